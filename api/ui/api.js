@@ -57,13 +57,13 @@ export let stalenessMs = 0;
  */
 export async function read(verb, body = {}) {
   const { text, headers } = await request('POST', `v1/${verb}?consistency=stale`, json, JSON.stringify(body));
-  if (verb !== 'cluster-health' && verb !== 'migration-status') stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
+  if (!['cluster-health', 'migration-status', 'access-status'].includes(verb)) stalenessMs = Number(headers.get('X-Cpnode-Staleness-Ms') ?? -1);
   return JSON.parse(text);
 }
 
 /**
  * Calls a route that only this page uses.
- * @param {'records' | 'group' | 'cluster'} route @param {object} [body] @returns {Promise<any>}
+ * @param {'records' | 'group' | 'cluster' | 'history' | 'configs'} route @param {object} [body] @returns {Promise<any>}
  */
 export const ask = async (route, body = {}) => JSON.parse((await request('POST', `ui/api/${route}`, json, JSON.stringify(body))).text);
 

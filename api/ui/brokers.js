@@ -1,10 +1,12 @@
 // @ts-check
 // Kafka brokers: those of nodes, and those without disks.
 /** @import {Broker, Cluster, Counts, View} from './types.js' */
+import { configFeed, configTable } from './configs.js';
 import { h } from './dom.js';
 import { count, dash, exact, flow } from './format.js';
-import { nodesSection } from './health.js';
-import { empty, facts, from, heading, link, name, prose, section, table, tag, tile, to } from './parts.js';
+import { nodesSection, thisNode } from './health.js';
+import { empty, facts, from, heading, link, name, prose, section, tag, tile, to } from './parts.js';
+import { sortable } from './sorting.js';
 import { heldBackSection } from './traffic.js';
 import { cluster, rate, total } from './usage.js';
 
@@ -30,16 +32,19 @@ function kind(b) {
 /** @param {Broker} b */
 const addresses = b => b.listeners?.map(l => h('div.address', name(l.addr), h('small.below', l.name === l.protocol ? l.name : `${l.name} (${l.protocol})`)));
 
-/** @param {(c: Counts) => number} of @returns {(b: Broker) => string} */
-const bytes = of => b => (b.usage ? flow(rate(b.usage.recent, of)) : dash);
+/** @param {string} title @param {(c: Counts) => number} of @returns {import('./sorting.js').Column<Broker>} */
+function bytes(title, of) {
+  const perSecond = (/** @type {Broker} */ b) => (b.usage ? rate(b.usage.recent, of) : -1);
+  return [title, b => flow(perSecond(b)), 'num', perSecond];
+}
 
 /** @param {Cluster} c */
-const brokerTable = c => table(c.brokers, [
-  ['Broker', b => [h('b', String(b.id)), h('small.below', kind(b)), h('small.narrow', addresses(b), b.zone && name(b.zone)), h('div.narrow', state(b))], 'short'],
-  ['State', state, 'wide'], ['Advertised addresses', addresses, 'wide'], ['Zone', b => (b.zone ? name(b.zone) : dash), 'wide'],
-  ['Connections', b => exact(b.usage?.connections ?? -1), 'num.wide'],
-  ['Bytes in', bytes(n => n.produced_bytes), 'num'], ['Bytes out', bytes(n => n.fetched_bytes), 'num'],
-]);
+const brokerTable = c => sortable('brokers', c.brokers, [
+  ['Broker', b => [h('b', String(b.id)), h('small.below', kind(b)), h('small.narrow', addresses(b), b.zone && name(b.zone)), h('div.narrow', state(b))], 'short', b => b.id],
+  ['State', state, 'wide'], ['Advertised addresses', addresses, 'wide'], ['Zone', b => (b.zone ? name(b.zone) : dash), 'wide', b => b.zone],
+  ['Connections', b => exact(b.usage?.connections ?? -1), 'num.wide', b => b.usage?.connections ?? -1],
+  bytes('Bytes in', n => n.produced_bytes), bytes('Bytes out', n => n.fetched_bytes),
+], { initial: { key: 'Broker', descending: false } });
 
 /** @param {Cluster} c */
 const summary = c => h('section.card.figures', facts([
@@ -58,11 +63,13 @@ export function brokersTile(c) {
 
 /** @returns {View} */
 export function brokersView() {
+  const configs = configFeed({});
   const draw = () => [
     heading('Brokers', ['Every broker serves every partition. ', link(to('traffic'), 'See the request latencies of this node'), '.']),
     h('div', from(cluster, c => (c.brokers.length === 0 ? h('section', empty(prose(noBrokers)))
       : [summary(c), section('Kafka brokers', 'Rates cover the last 10 s', brokerTable(c))]))),
-    heldBackSection(), nodesSection(),
+    h('div', heldBackSection()), nodesSection(),
+    !!configs.value?.length && section('Configuration', `The broker of ${thisNode()}, by Kafka’s names`, configTable(configs.value)),
   ];
-  return { title: 'Brokers', feeds: [cluster], draw };
+  return { title: 'Brokers', feeds: [cluster, configs], draw };
 }

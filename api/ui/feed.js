@@ -13,6 +13,7 @@ export class Feed {
   answeredAt = 0;
   #dueAt = 0;
   #asking = false;
+  #hurried = false;
 
   /** @param {() => Promise<T>} ask @param {(value: any) => number} [pauseMs] before the next question */
   constructor(ask, pauseMs = () => 2000) {
@@ -25,7 +26,7 @@ export class Feed {
   }
 
   async refresh() {
-    this.#asking = true;
+    [this.#asking, this.#hurried] = [true, false];
     try {
       this.value = await this.ask();
       this.error = undefined;
@@ -36,12 +37,13 @@ export class Feed {
     }
     // The node logs each question that a right is missing for.
     const afterError = this.error?.status === 403 ? 15_000 : 2000;
-    this.#dueAt = performance.now() + (this.error ? afterError : this.pauseMs(this.value));
+    this.#dueAt = this.#hurried ? 0 : performance.now() + (this.error ? afterError : this.pauseMs(this.value));
     this.#asking = false;
   }
 
+  /** A request in flight does not count, since it may ask for something else. */
   hurry() {
-    this.#dueAt = 0;
+    [this.#dueAt, this.#hurried] = [0, true];
   }
 
   reset() {

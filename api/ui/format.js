@@ -63,6 +63,17 @@ export function moment(ms) {
   return ms >= 0 && local.getUTCFullYear() <= 9999 ? local.toISOString().slice(0, -1).replace('T', ' ') : dash;
 }
 
+const zoneName = new Intl.DateTimeFormat('en', { timeZoneName: 'short' });
+
+/** The browser's time zone at a time, such as UTC, PST or GMT+1; empty if moment() is a dash. @param {number} ms since 1970 */
+export const zone = ms => (moment(ms) === dash ? '' : zoneName.formatToParts(ms).find(part => part.type === 'timeZoneName')?.value ?? '');
+
+/** To the second. @param {number} ms since 1970 */
+export const dateAndTime = ms => `${moment(ms).slice(0, 19)} ${zone(ms)}`;
+
+/** To the minute. @param {number} ms since 1970 */
+export const timeOfDay = ms => `${moment(ms).slice(11, 16)} ${zone(ms)}`;
+
 /** A time that somebody has set, in its largest unit. @param {number} ms */
 function duration(ms) {
   const [unitMs, one, many] = /** @type {[number, string, string][]} */ ([[86_400_000, 'day', 'days'], [3_600_000, 'hour', 'hours'], [60_000, 'min', 'min'], [1000, 's', 's']])

@@ -2,15 +2,19 @@
 // Consumer groups, by how far they are behind.
 /** @import {Group, GroupLag, Membership, Overview, View} from './types.js' */
 import { ask, read } from './api.js';
+import { configFeed, configTable } from './configs.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
 import { about, count, dash, exact, perSecond, span } from './format.js';
+import { thisNode } from './health.js';
+import { historyFeed, historySection } from './history.js';
 import { empty, facts, from, heading, link, name, search, section, table, tag, to } from './parts.js';
+import { sortable } from './sorting.js';
 import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 
 /** A consumer that commits every 5 s seems behind by as much. */
 const keepsUpMs = 10_000;
-const explained = 'Time lag is the age of the oldest record past the group’s committed offset; ≤ marks an upper bound.';
+const explained = 'Time lag is the age of the oldest record that the group has not committed; ≤ marks an upper bound. Offset lag also counts transaction markers.';
 
 /** @param {{lag_ms: number, estimated: boolean}} lag */
 function behind({ lag_ms, estimated }) {
@@ -21,7 +25,7 @@ function behind({ lag_ms, estimated }) {
 /** @param {Group} g */
 function trend(g) {
   if (g.partitions === 0) return tag('', 'no commits');
-  if (g.lag_records === 0) return tag('healthy', 'up to date');
+  if (g.lag_records === 0 || g.lag_ms === 0 && !g.estimated) return tag('healthy', 'up to date');
   if (g.members > 0 && (g.lag_ms > 0 || !g.estimated) && g.lag_ms < keepsUpMs) return tag('healthy', 'keeping up');
   if (g.trend === 'growing') return tag('degraded', '↑ growing');
   return g.trend === 'shrinking' ? tag('healthy', '↓ shrinking') : tag('', g.trend || 'measuring…');
@@ -31,15 +35,15 @@ function trend(g) {
 const members = (g, now) => (g.members > 0
   ? count(g.members, 'member') : `no members${g.empty_since > 0 ? ` for ${span(now - g.empty_since)}` : ''}`);
 
-/** @param {Overview} o @param {string} none */
-export const groupTable = (o, none) => (o.groups.length === 0 ? empty(none) : table(o.groups, [
-  ['Group', g => [name(g.group_id), h('small.narrow', members(g, o.now_ms))]],
-  ['Time lag', g => h('b', behind(g)), 'num'],
+/** @param {Overview} o @param {string} none @param {boolean} [sorted] whether the feed follows the table's order */
+export const groupTable = (o, none, sorted) => (o.groups.length === 0 ? empty(none) : sortable('groups', o.groups, [
+  ['Group', g => [name(g.group_id), h('small.narrow', members(g, o.now_ms))], '', 'name'],
+  ['Time lag', g => h('b', behind(g)), 'num', 'lag_ms'],
   ['Trend', trend],
-  ['Members', g => members(g, o.now_ms), 'wide'],
-  ['Offset lag', g => about(g.lag_records), 'num.wide'],
-  ['Records consumed/s', g => perSecond(g.records_read, o.window_ms), 'num.wide'],
-], g => to('group', { id: g.group_id })));
+  ['Members', g => members(g, o.now_ms), 'wide', 'members'],
+  ['Offset lag', g => about(g.lag_records), 'num.wide', 'lag_records'],
+  ['Records consumed/s', g => perSecond(g.records_read, o.window_ms), 'num.wide', 'rate'],
+], { href: g => to('group', { id: g.group_id }), initial: { key: 'lag_ms', descending: true }, fixed: !sorted }));
 
 const noGroups = 'No consumer groups yet.';
 
@@ -49,11 +53,11 @@ export const groupsSection = survey => section('Consumer group lag',
 
 /** @param {URLSearchParams} query @returns {View} */
 export function groupsView(query) {
-  const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match });
+  const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match }, 'groups');
   const draw = () => [
     heading('Groups', explained), search('Find a group', match),
-    section('Highest lag first', aside(survey, o => `${o.groups.length} of ${count(o.group_count, 'group')}`),
-      surveyed(survey, o => groupTable(o, match ? 'No matching groups.' : noGroups))),
+    section('All groups', aside(survey, o => `${o.groups.length} of ${count(o.group_count, 'group')}`),
+      surveyed(survey, o => groupTable(o, match ? 'No matching groups.' : noGroups, true))),
   ];
   return { title: 'Groups', feeds: [survey], draw };
 }
@@ -107,14 +111,18 @@ function partitions(id, { summary: [g], partitions: rows, next: [next], now_ms }
   const owners = new Map(m?.members.flatMap(c => c.assigned.flatMap(a => a.partitions.map(p => [`${a.topic} ${p}`, c]))));
   /** @param {Consumer | undefined} c */
   const owner = c => (c ? set(h('span', name(c.instance_id || c.client_id)), { title: c.id }) : dash);
-  return section('Lag by partition', worst, rows.length === 0 ? empty('No committed offsets.') : table(rows, [
-    ['Topic', p => name(p.topic_name), 'short'], ['Partition', p => String(p.partition), 'num'], ['Consumer', p => owner(owners.get(`${p.topic_name} ${p.partition}`)), 'wide.wraps'],
-    ['Time lag', p => h('b', behind(p)), 'num'], ['Offset lag', p => about(p.lag_records), 'num'],
-    ['Committed', p => exact(p.offset), 'num.wide'], ['End offset', p => exact(p.high_watermark), 'num.wide'],
-    ['Last commit', p => `${span(now_ms - p.committed_at)} ago`, 'num.wide'],
-  ], p => to('topic', { name: p.topic_name, partition: String(p.partition), start: 'offset', offset: String(p.offset) })),
+  return section('Lag by partition', [worst, next && ' · sorting applies to this page'], rows.length === 0 ? empty('No offsets and no assignments.') : sortable('lags', rows, [
+    ['Topic', p => name(p.topic_name), 'short', p => p.topic_name], ['Partition', p => String(p.partition), 'num', p => p.partition],
+    ['Consumer', p => owner(owners.get(`${p.topic_name} ${p.partition}`)), 'wide.wraps'],
+    ['Time lag', p => h('b', behind(p)), 'num', p => p.lag_ms], ['Offset lag', p => about(p.lag_records), 'num', p => p.lag_records],
+    ['Committed', p => exact(p.offset), 'num.wide', p => p.offset], ['End offset', p => exact(p.high_watermark), 'num.wide', p => p.high_watermark],
+    ['Last commit', p => (p.committed_at < 0 ? 'never' : `${span(now_ms - p.committed_at)} ago`), 'num.wide', p => p.committed_at],
+  ], { href: p => to('topic', { name: p.topic_name, partition: String(p.partition), start: 'offset', offset: String(Math.max(0, p.offset)) }) }),
   next && h('p.more', link(to('group', { id, topic: next.topic_id, from: String(next.partition) }), 'Next partitions')));
 }
+
+/** @type {Parameters<typeof historySection>[1]} */
+const charts = [['Time lag', 'lag_ms', span], ['Offset lag', 'lag_records', about], ['Records consumed', 'records_out', n => `${about(n)}/s`]];
 
 /** @param {URLSearchParams} query @returns {View} */
 export function groupView(query) {
@@ -125,14 +133,17 @@ export function groupView(query) {
   }));
   /** @type {Feed<Membership>} */
   const membership = new Feed(() => ask('group', { group_id: id }));
+  const history = historyFeed({ group_id: id }), configs = configFeed({ group_id: id });
   /** @param {GroupLag} l */
   const body = l => {
     const whole = l.next.length === 0 && !query.has('topic');
     return [
       h('div', l.summary.map(g => summary(whole ? { ...g, ...totals(l) } : g, l.now_ms, membership.value))),
+      historySection(history, charts),
       h('div', from(membership, m => memberSection(m, whole ? l : undefined))), partitions(id, l, membership.value),
+      membership.value?.type === 'consumer' && section('Configuration', `Defaults are those of ${thisNode()}`, from(configs, configTable)),
     ];
   };
   const draw = () => [heading(name(id), explained), from(lag, l => (l.error === 'NONE' ? body(l) : empty('Group not found.')))];
-  return { title: `Group ${id}`, feeds: [lag, membership], draw };
+  return { title: `Group ${id}`, feeds: [lag, membership, history, configs], draw };
 }

@@ -1,6 +1,7 @@
 // @ts-check
 // Shows the view that the address names, and keeps its feeds fresh while the tab is seen.
 /** @import {Status, View} from './types.js' */
+import { accessFeeds, accessView } from './access.js';
 import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
 import { brokersTile, brokersView } from './brokers.js';
 import { bucketTiles, bucketView } from './bucket.js';
@@ -10,10 +11,12 @@ import { Feed } from './feed.js';
 import { span } from './format.js';
 import { groupsSection, groupsView, groupView } from './groups.js';
 import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
+import { clusterHistory } from './history.js';
 import { askForLogin } from './login.js';
 import { metrics } from './metrics.js';
 import { hasSource, migrationView } from './migration.js';
 import { from, link, name, tag, to } from './parts.js';
+import { chooseOrder } from './sorting.js';
 import { surveyFeed } from './survey.js';
 import { topicsSection, topicsView, topicView } from './topics.js';
 import { heldBackSection, trafficSection, trafficView } from './traffic.js';
@@ -27,17 +30,19 @@ function homeView() {
   const parts = [verdictPanel, glance, trafficSection, heldBackSection, crossZoneSection, waitingSection, groupsSection, topicsSection, nodesSection];
   // All parts need the same right, so its lack is said once.
   const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => h('div', part(survey))));
-  return { title: 'Overview', feeds: [survey, cluster, estimate], draw };
+  return { title: 'Overview', feeds: [survey, cluster, clusterHistory, estimate], draw };
 }
 
 /** @type {Map<string, [tab: string, open: (query: URLSearchParams) => View]>} */
 const views = new Map([
   ['brokers', ['brokers', brokersView]], ['node', ['brokers', nodeView]], ['traffic', ['brokers', trafficView]],
   ['bucket', ['bucket', bucketView]], ['waiting', ['waiting', waitingView]], ['migration', ['migration', migrationView]],
-  ['groups', ['groups', groupsView]], ['group', ['groups', groupView]],
+  ['groups', ['groups', groupsView]], ['group', ['groups', groupView]], ['access', ['access', accessView]],
   ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]],
 ]);
-const tabs = Object.entries({ overview: 'Overview', topics: 'Topics', groups: 'Groups', brokers: 'Brokers', bucket: 'Bucket', waiting: 'Backlog' });
+const tabs = Object.entries({
+  overview: 'Overview', topics: 'Topics', groups: 'Groups', brokers: 'Brokers', bucket: 'Bucket', access: 'Access', waiting: 'Maintenance',
+});
 
 const [header, main, footer] = ['header', 'main', 'footer'].map(part => /** @type {HTMLElement} */ (document.querySelector(part)));
 const user = new Feed(whoAmI, () => 10_000);
@@ -105,7 +110,7 @@ function showLogin() {
   patch(footer, false);
   main.classList.remove('old');
   askForLogin(main, hasToken() ? 'Your session has expired.' : '', () => {
-    for (const feed of [user, health, metrics, cluster]) feed.reset();
+    for (const feed of [user, health, metrics, cluster, clusterHistory, ...accessFeeds]) feed.reset();
     loggingIn = false;
     arrive();
   });
@@ -114,6 +119,7 @@ function showLogin() {
 
 function show() {
   shown = locate();
+  for (const feed of accessFeeds) feed.hurry();
   paused = false;
   draw();
   refresh();
@@ -139,6 +145,13 @@ main.addEventListener('input', ({ target }) => {
   history.replaceState(null, '', to(shown.tab, { match: target.value }));
   shown = locate(); // the rows stay until the next answer
   paused = false;
+});
+main.addEventListener('click', ({ target }) => {
+  if (!(target instanceof HTMLButtonElement) || !chooseOrder(target)) return;
+  for (const feed of shown.feeds) feed.hurry(); // the node sorts the lists of which it sends a part
+  paused = false;
+  draw();
+  refresh();
 });
 for (const type of ['click', 'input', 'change', 'submit']) {
   main.addEventListener(type, async event => {

@@ -11,7 +11,7 @@ const windowMs = 10_000;
 /** @param {string} text in the text format of Prometheus @returns {Sample} */
 function parse(text) {
   const series = new Map();
-  for (const [, name, pairs = '', value] of text.matchAll(/^cpnode_((?:kafka|request|raft_log|apply|leader)\w+)(\{.*\})? (\S+)$/gm)) {
+  for (const [, name, pairs = '', value] of text.matchAll(/^cpnode_((?:kafka(?!_topic_)|request|raft_log|apply|leader)\w+)(\{.*\})? (\S+)$/gm)) {
     const labels = Object.fromEntries(Array.from(pairs.matchAll(/(\w+)="([^"]*)"/g), pair => pair.slice(1)));
     series.set(name + pairs, { name, labels, value: Number(value) });
   }
@@ -58,17 +58,12 @@ export class Change {
 /** @param {Change} c */
 export const servesKafka = c => c.select('kafka_fetched_bytes_total').length > 0;
 
-/** How often brokers looked for batches. @param {Change} c */
-export const reads = c => c.rate('requests_total', { operation: 'find-batches' });
-
 /** The histogram of writes as their senders wait for them. @param {Change} c @returns {[string, Record<string, string>]} */
 export const writes = c => (c.rate('kafka_request_duration_seconds_count', { request: 'Produce' }) > 0
   ? ['kafka_request_duration_seconds', { request: 'Produce' }] : ['request_duration_seconds', { operation: 'commit-file' }]);
 
 /** @type {Sample[]} */
 let samples = [];
-/** @type {{read: number, write: number}[]} */
-let history = [];
 
 /** Whether the node has started anew in between. @param {Change} c */
 const wentBack = c => c.select('requests_total').some(s => s.value < 0);
@@ -76,9 +71,8 @@ const wentBack = c => c.select('requests_total').some(s => s.value < 0);
 export const metrics = new Feed(async () => {
   const sample = parse((await request('GET', 'metrics', { Accept: 'text/plain' })).text);
   samples = samples.filter(s => s.at < sample.at && sample.at - s.at <= windowMs);
-  const last = samples.at(-1), step = last && new Change(last, sample);
-  if (step && !wentBack(step)) history = [...history.slice(-59), { read: reads(step), write: step.mean(...writes(step)) }];
-  else [samples, history] = [[], []];
+  const last = samples.at(-1);
+  if (last && wentBack(new Change(last, sample))) samples = [];
   samples.push(sample);
-  return { now: new Change(samples[0], sample), history };
+  return { now: new Change(samples[0], sample) };
 }, () => (samples.length > 1 ? 2000 : 1000));

@@ -83,18 +83,3 @@ export function table(rows, columns, href) {
 export const share = (part, all) => set(
   h('svg.share', set(h('rect'), { width: `${(all ? 100 * part / all : 0).toFixed(1)}%`, height: '100%' })),
   { role: 'img', 'aria-label': `${Math.round(all ? 100 * part / all : 0)}%` });
-
-const barsInChart = 60;
-
-/** The last values as bars from zero, the newest at the right. @param {number[]} all @param {(n: number) => string} show */
-export function chart(all, show) {
-  const values = [...Array(barsInChart).fill(NaN), ...all].slice(-barsInChart);
-  const top = Math.max(0, ...values.filter(v => v > 0));
-  const bars = values.map((v, i) => {
-    const height = v > 0 ? Math.max(1.5, 40 * v / top) : 1;
-    return set(h(v > 0 ? 'rect' : 'rect.none', h('title', show(v))), { x: i * 5, y: 40 - height, width: 3.6, height });
-  });
-  return set(h('svg.chart', bars), {
-    viewBox: `0 0 ${barsInChart * 5} 40`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `At most ${show(top)}`,
-  });
-}

@@ -4,7 +4,7 @@
 /** @import {Entry} from './listing.js' */
 /** @import {Payload} from './payload.js' */
 import { h, set } from './dom.js';
-import { capital, count, dash, exact, moment, size } from './format.js';
+import { capital, count, dash, exact, moment, size, zone } from './format.js';
 import { mostBytes } from './listing.js';
 import { button, facts, tag } from './parts.js';
 
@@ -63,7 +63,7 @@ function details(e) {
 function line(e) {
   const r = e.record;
   return set(h('button.line',
-    h('span.time', moment(r.timestamp)), h('span.partition.num', String(r.partition)), h('span.offset.num', exact(r.offset)),
+    h('span.time', `${moment(r.timestamp)} ${zone(r.timestamp)}`), h('span.partition.num', String(r.partition)), h('span.offset.num', exact(r.offset)),
     h('span.key', !isMarker(e) && e.key.line()), h('span.value', gist(e)), h('span.size.num', isMarker(e) ? dash : size(e.value.size)),
   ), { name: 'open', value: e.id, 'aria-expanded': String(e.open) });
 }

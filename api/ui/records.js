@@ -4,7 +4,7 @@
 /** @import {Search} from './listing.js' */
 /** @import {Format} from './payload.js' */
 import { h, set } from './dom.js';
-import { capital, count, exact, moment } from './format.js';
+import { capital, count, exact, moment, zone } from './format.js';
 import { Listing } from './listing.js';
 import { button, denied, empty, labelled, to } from './parts.js';
 import { recordList } from './record.js';
@@ -106,7 +106,7 @@ export class RecordsPanel {
     if (this.#start === 'offset') return h('div', labelled('Offset', wholeNumber('offset', this.#get('offset') || '0')));
     const value = moment(this.#number('time')).slice(0, -4).replace(' ', 'T');
     // Another tag, or typed text would stay when an offset takes its place.
-    return this.#start === 'time' ? h('p', labelled('Local time', set(h('input'), { type: 'datetime-local', name: 'time', step: 1, value }))) : h('span.none');
+    return this.#start === 'time' ? h('p', labelled(`Time (${zone(this.#number('time'))})`, set(h('input'), { type: 'datetime-local', name: 'time', step: 1, value }))) : h('span.none');
   }
 
   /** @param {number} partitions */

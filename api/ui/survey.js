@@ -6,12 +6,14 @@ import { read } from './api.js';
 import { Feed } from './feed.js';
 import { span } from './format.js';
 import { empty, from } from './parts.js';
+import { sortRequest } from './sorting.js';
 
 /** Rows of a list that has a view of its own. */
 export const listRows = 100;
 
-/** @param {{limit: number, match?: string, topic?: string}} request @returns {Feed<Overview>} */
-export const surveyFeed = request => new Feed(() => read('get-overview', request), o => (o.surveyed_at < 0 ? 200 : 2000));
+/** @param {{limit: number, match?: string, topic?: string}} request @param {string} [table] whose order applies @returns {Feed<Overview>} */
+export const surveyFeed = (request, table = '') => new Feed(() => read('get-overview', { ...request, ...sortRequest(table) }),
+  o => (o.surveyed_at < 0 ? 200 : 2000));
 
 /** @param {Feed<Overview>} feed @param {(o: Overview) => Child} draw */
 export const surveyed = (feed, draw) => from(feed, o => (o.surveyed_at < 0 ? empty('Counting…') : draw(o)));

@@ -1,27 +1,38 @@
 // @ts-check
 // Topics, by size.
-/** @import {Described, Log, Overview, View} from './types.js' */
+/** @import {Config, Described, Log, Overview, Topic, View} from './types.js' */
 /** @import {Child} from './dom.js' */
+/** @import {Column} from './sorting.js' */
 import { read } from './api.js';
+import { configFeed, configTable } from './configs.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
-import { about, count, dash, exact, perSecond, size, span, withUnit } from './format.js';
+import { about, count, dash, dateAndTime, exact, flow, perSecond, size, span, withUnit } from './format.js';
 import { groupTable } from './groups.js';
-import { denied, empty, facts, from, heading, link, name, prose, search, section, share, table, to } from './parts.js';
+import { thisNode } from './health.js';
+import { historyFeed, historySection } from './history.js';
+import { denied, empty, facts, from, heading, link, name, prose, search, section, share, to } from './parts.js';
 import { RecordsPanel } from './records.js';
+import { sortable } from './sorting.js';
 import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 
 const noTopics = 'No topics yet. Create one with `cpnode topic create orders --partitions 3`';
 
-/** @param {Overview} o @param {string} none */
-const topicTable = (o, none) => (o.topics.length === 0 ? empty(prose(none)) : table(o.topics, [
-  ['Topic', t => name(t.topic_name)],
-  ['Size', t => h('b', size(t.bytes)), 'num'],
-  ['Share', t => share(t.bytes, o.bytes), 'wide'],
-  ['Partitions', t => exact(t.partitions), 'num.wide'],
-  ['Records', t => about(t.records), 'num.wide'],
-  ['Records/s', t => perSecond(t.records_written, o.window_ms), 'num'],
-], t => to('topic', { name: t.topic_name })));
+/** @param {Overview} o @param {string} none @param {boolean} [sorted] whether the feed follows the table's order */
+function topicTable(o, none, sorted) {
+  if (o.topics.length === 0) return empty(prose(none));
+  const href = (/** @type {Topic} */ t) => to('topic', { name: t.topic_name });
+  /** @type {Column<Topic>[]} */
+  const columns = [
+    ['Topic', t => name(t.topic_name), '', 'name'],
+    ['Size', t => h('b', size(t.bytes)), 'num', 'bytes'],
+    ['Share', t => share(t.bytes, o.bytes), 'wide'],
+    ['Partitions', t => exact(t.partitions), 'num.wide', 'partitions'],
+    ['Records', t => about(t.records), 'num.wide', 'records'],
+    ['Records/s', t => perSecond(t.records_written, o.window_ms), 'num', 'rate'],
+  ];
+  return sortable('topics', o.topics, columns, { href, initial: { key: 'bytes', descending: true }, fixed: !sorted });
+}
 
 /** @param {Overview} o */
 const totals = o => `${count(o.topic_count, 'topic')}, ${count(o.partition_count, 'partition')}, ${size(o.bytes)}`;
@@ -32,11 +43,11 @@ export const topicsSection = survey => section('Largest topics',
 
 /** @param {URLSearchParams} query @returns {View} */
 export function topicsView(query) {
-  const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match });
+  const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match }, 'topics');
   const draw = () => [
     heading('Topics', 'Sizes and rates are cluster-wide and cover diskless storage only.'), search('Find a topic', match),
-    section('Largest first', aside(survey, o => `${o.topics.length} of ${totals(o)}`),
-      surveyed(survey, o => topicTable(o, match ? 'No matching topics.' : noTopics))),
+    section('All topics', aside(survey, o => `${o.topics.length} of ${totals(o)}`),
+      surveyed(survey, o => topicTable(o, match ? 'No matching topics.' : noTopics, true))),
   ];
   return { title: 'Topics', feeds: [survey], draw };
 }
@@ -59,7 +70,7 @@ function summary(t, o) {
 }
 
 /** @param {number | undefined} ms @param {number} now by the cluster's clock */
-const lastCompacted = (ms, now) => (ms ? set(h('span', `${span(Math.max(now - ms, 0))} ago`), { title: new Date(ms).toLocaleString() }) : 'not yet');
+const lastCompacted = (ms, now) => (ms ? set(h('span', `${span(Math.max(now - ms, 0))} ago`), { title: dateAndTime(ms) }) : 'not yet');
 
 /** @param {Described} t @param {number} now */
 function compaction(t, now) {
@@ -78,26 +89,35 @@ function compaction(t, now) {
 
 /** @param {Described} described @param {number} skip @param {number} now */
 function partitions({ topic_name: topic, compacted_since: marked, logs }, skip, now) {
-  const rows = logs.slice(skip, skip + listRows), largest = logs.reduce((most, l) => Math.max(most, l.byte_size), 0);
-  /** @type {[string, (l: Log) => Child, string][]} */
-  const ofCompaction = [['Dirty', l => size(l.dirty_bytes ?? 0), 'num.wide'], ['Last compacted', l => lastCompacted(l.compacted_at, now), 'num.wide']];
-  return section('Partitions', false, rows.length === 0 ? empty('No partition has a diskless log.') : table(rows, [
-    ['Partition', l => String(l.partition)], ['Size', l => h('b', size(l.byte_size)), 'num'],
+  const largest = logs.reduce((most, l) => Math.max(most, l.byte_size), 0);
+  /** @type {Column<Log>[]} */
+  const ofCompaction = [
+    ['Dirty', l => size(l.dirty_bytes ?? 0), 'num.wide', l => l.dirty_bytes ?? 0],
+    ['Last compacted', l => lastCompacted(l.compacted_at, now), 'num.wide', l => l.compacted_at ?? 0],
+  ];
+  return section('Partitions', false, logs.length <= skip ? empty('No partition has a diskless log.') : sortable('partitions', logs, [
+    ['Partition', l => String(l.partition), '', l => l.partition], ['Size', l => h('b', size(l.byte_size)), 'num', l => l.byte_size],
     ['Relative size', l => share(l.byte_size, largest), 'wide'], ...(marked ? ofCompaction : []),
-    ['Start offset', l => exact(l.log_start_offset), 'num'], ['End offset', l => exact(l.high_watermark), 'num'],
-  ], l => to('topic', { name: topic, partition: String(l.partition) })),
+    ['Start offset', l => exact(l.log_start_offset), 'num', l => l.log_start_offset], ['End offset', l => exact(l.high_watermark), 'num', l => l.high_watermark],
+  ], { href: l => to('topic', { name: topic, partition: String(l.partition) }), initial: { key: 'Partition', descending: false }, skip, limit: listRows }),
   logs.length > skip + listRows && h('p.more', link(to('topic', { name: topic, tab: 'partitions', from: String(skip + listRows) }), 'Next partitions')));
 }
-
-/** @param {[string, string]} config @returns {[string, Child]} */
-const setting = ([key, value]) => [key, withUnit(key, value) ? [withUnit(key, value), ' ', h('small', `(${value})`)] : value];
 
 /** Only brokers that embed cpnode have topics of another origin. @param {Described} t @returns {[string, Child][]} */
 const origin = t => (t.origin === 'diskless' ? [] : [['Origin', t.origin]]);
 
-/** @param {Described} t */
-const settings = t => section('Configuration', 'Other configs have their defaults',
-  h('div.card.pairs', facts([['Topic ID', t.topic_id], ...origin(t), ...Object.entries(t.config).map(setting)])));
+/** A user who may describe only the topic sees what it has set. @param {Described} t @param {Feed<Config[]>} configs */
+function settings(t, configs) {
+  const own = Object.entries(t.config).map(([key, value]) => ({ name: key, value, source: t.inherited?.includes(key) ? 'broker' : 'topic' }));
+  return [
+    h('section.card.pairs', facts([['Topic ID', t.topic_id], ...origin(t)])),
+    configs.error?.status === 403 ? section('Configuration', 'Other configs have their defaults', configTable(own))
+      : section('Configuration', `Defaults are those of ${thisNode()}`, from(configs, configTable)),
+  ];
+}
+
+/** @type {Parameters<typeof historySection>[1]} */
+const charts = [['Records in', 'records_in', n => `${about(n)}/s`], ['Bytes in, estimated', 'bytes_in', flow], ['Size', 'size', size]];
 
 const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', config: 'Configuration' };
 
@@ -107,7 +127,8 @@ const tabBar = (topic, current) => set(h('nav.tabs', Object.entries(tabs).map(([
 
 /** @param {URLSearchParams} query @returns {View} */
 export function topicView(query) {
-  const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic });
+  const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic }, 'groups');
+  const history = historyFeed({ topic }), configs = configFeed({ topic });
   const tab = Object.keys(tabs).find(t => t === query.get('tab')) ?? 'records', records = new RecordsPanel(query);
   /** @type {Feed<Described>} The answer has all partitions, so a topic with thousands is asked less often. */
   const described = new Feed(() => read('describe-topic', { topic_name: topic }), t => 2000 + 3 * t.logs.length);
@@ -115,13 +136,14 @@ export function topicView(query) {
   const body = t => {
     const now = survey.value?.now_ms ?? Date.now();
     if (tab === 'partitions') return [compaction(t, now), partitions(t, Number(query.get('from')) || 0, now)];
-    if (tab !== 'groups') return tab === 'config' ? settings(t) : records.draw(t.partitions);
-    return section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group has committed offsets for this topic.')));
+    if (tab !== 'groups') return tab === 'config' ? settings(t, configs) : records.draw(t.partitions);
+    return section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group consumes this topic.', true)));
   };
+  const past = () => h('div', history.error?.status !== 403 && historySection(history, charts));
   const draw = () => [heading(name(topic)), described.error?.status === 403 ? denied(described.error, `--allow read --topic ${topic}`)
-    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), tabBar(topic, tab), body(t)] : empty('Topic not found.')))];
+    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), past(), tabBar(topic, tab), body(t)] : empty('Topic not found.')))];
   return {
     title: `Topic ${topic}`, draw, handle: event => records.handle(event),
-    get feeds() { return [described, survey, ...(tab === 'records' ? [records.listing.feed] : [])]; },
+    get feeds() { return [described, survey, history, ...(tab === 'records' ? [records.listing.feed] : []), ...(tab === 'config' ? [configs] : [])]; },
   };
 }

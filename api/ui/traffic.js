@@ -6,34 +6,31 @@
 import { h } from './dom.js';
 import { about, count, dash, flow, latency, perSecond, span } from './format.js';
 import { health, otherNodes, thisNode } from './health.js';
-import { metrics, reads, servesKafka, writes } from './metrics.js';
-import { chart, empty, from, heading, link, name, prose, section, table, tag, tile, to } from './parts.js';
+import { chart, clusterHistory } from './history.js';
+import { metrics, servesKafka, writes } from './metrics.js';
+import { empty, from, heading, link, name, prose, section, table, tag, tile, to } from './parts.js';
 import { surveyed, surveyFeed } from './survey.js';
 import { cluster } from './usage.js';
 
 const slotSeconds = 2;
 
-/** @param {number[]} values @param {(n: number) => string} show */
-function past(values, show) {
-  const peak = Math.max(0, ...values.filter(v => v > 0));
-  return [chart(values, show), h('div.head.axis', h('small', '2 min ago'), peak > 0 && h('small', `peak ${show(peak)}`))];
-}
+/** @param {string} series @param {(n: number) => string} show */
+const past = (series, show) => chart(clusterHistory.value, series, show);
 
 /** @param {Overview} o */
 function written(o) {
   const rates = o.bytes_written.map(bytes => bytes / slotSeconds), last = rates.slice(-5);
   const records = o.window_ms ? `${perSecond(o.records_written, o.window_ms)} records/s over ${span(o.window_ms)}` : 'Counting records…';
-  return tile('topics', 'Bytes in', 'whole cluster', flow(last.reduce((a, b) => a + b, 0) / last.length), records, past(rates, flow));
+  return tile('topics', 'Bytes in', 'whole cluster', flow(last.reduce((a, b) => a + b, 0) / last.length), records, past('bytes_in', flow));
 }
 
 /** @param {Overview | undefined} o */
 function fetched(o) {
   const groups = o?.window_ms ? `Groups consume ${perSecond(o.records_read, o.window_ms)} records/s` : o && 'Counting records…';
   const c = cluster.value;
-  if (c?.brokers.some(b => b.name)) return tile('brokers', 'Bytes out', 'whole cluster', flow(c.fetched.at(-1) ?? NaN), groups, past(c.fetched, flow));
+  if (c?.brokers.some(b => b.name)) return tile('brokers', 'Bytes out', 'whole cluster', flow(c.fetched), groups, past('bytes_out', flow));
   // The brokers of other programs report no traffic.
-  const show = (/** @type {number} */ n) => (n >= 0 ? `${about(n)} lookups/s` : dash);
-  return from(cluster, () => from(metrics, ({ now, history }) => tile('groups', 'Reads', `${thisNode()} only`, show(reads(now)), groups, past(history.map(p => p.read), show))));
+  return from(cluster, () => tile('groups', 'Records consumed', 'whole cluster', o?.window_ms ? `${perSecond(o.records_read, o.window_ms)}/s` : dash, 'By committed offsets'));
 }
 
 /** @param {Change} c */
@@ -44,11 +41,11 @@ function howWritesGo(c) {
   return c.seconds ? 'No recent writes on this node' : 'Measuring…';
 }
 
-const writeTime = () => from(metrics, ({ now, history }) => tile('traffic', 'Produce latency', `${thisNode()} only`,
-  latency(now.mean(...writes(now))), howWritesGo(now), past(history.map(p => p.write), latency)));
+const writeTime = () => from(metrics, ({ now }) => tile('traffic', 'Produce latency', `${thisNode()} only`,
+  latency(now.mean(...writes(now))), howWritesGo(now), past('produce_seconds', latency)));
 
 /** @param {Feed<Overview>} survey */
-export const trafficSection = survey => section('Current traffic', 'Headline figures cover the last 10 s',
+export const trafficSection = survey => section('Current traffic', 'Headline figures cover the last 10 s, charts the last hour',
   h('div.cards', surveyed(survey, written), fetched(survey.value), writeTime()));
 
 /** Shown only while there are any. */
@@ -114,5 +111,5 @@ export function trafficView() {
       refusals(now),
     ]),
   ];
-  return { title: 'Traffic', feeds: [survey, cluster], draw };
+  return { title: 'Traffic', feeds: [survey, cluster, clusterHistory], draw };
 }

@@ -31,7 +31,13 @@
  * @typedef {{partition: number, error: string, log_start_offset: number, high_watermark: number,
  *   byte_size: number, dirty_bytes?: number, compacted_at?: number}} Log
  * @typedef {{error: string, topic_id: string, origin: string, partitions: number, config: Record<string, string>,
- *   topic_name: string, compacted_since?: number, logs: Log[]}} Described
+ *   topic_name: string, compacted_since?: number, inherited?: string[], logs: Log[]}} Described
+ *
+ * @typedef {{name: string, role: string, credentials: {mechanism: string}[], tokens: {token_id: string, expires_at: number}[]}} User
+ * @typedef {{resource_type: string, resource_name: string, pattern_type: string, principal: string, host: string, operation: string,
+ *   permission: string}} ACL
+ * @typedef {{entity: {user: string, client_id: string, default_user: boolean, default_client_id: boolean}, producer_byte_rate: number,
+ *   consumer_byte_rate: number}} Quota
  */
 
 /**
@@ -63,6 +69,9 @@
  *   failure: string, problem: string, bytes: number, lag_records: number, lag_ms: number, direct_write_at: number,
  *   stray_writes: boolean}} MigratingTopic
  * @typedef {{group_id: string, members: number, moved: boolean, denied: boolean, topics: string[], other_topics: string[]}} MigratingGroup
+ * @typedef {{topic?: string, group_id?: string}} Subject
+ * @typedef {{end_ms: number, step_ms: number, series: Record<string, number[] | undefined>, omitted: boolean}} History
+ * @typedef {{name: string, value: string, source: string}} Config
  * @typedef {{topics: MigratingTopic[], groups: MigratingGroup[], problem: string}} Migration
  */
 

@@ -4,15 +4,10 @@
 import { ask } from './api.js';
 import { Feed } from './feed.js';
 
-/** @type {{at: number, fetched: number}[]} */
-let history = [];
-
 export const cluster = new Feed(async () => {
   /** @type {Cluster} */
   const answer = await ask('cluster');
-  const at = Date.now(), fetched = total(processes(answer), u => rate(u.recent, c => c.fetched_bytes));
-  history = at - (history.at(-1)?.at ?? 0) > 10_000 ? [{ at, fetched }] : [...history.slice(-59), { at, fetched }];
-  return { ...answer, fetched: history.map(h => h.fetched) };
+  return { ...answer, fetched: total(processes(answer), u => rate(u.recent, c => c.fetched_bytes)) };
 });
 
 /** @typedef {{name: string, zone: string, usage: Usage | null}} Process */

@@ -3,8 +3,8 @@
 /** @import {Feed} from './feed.js' */
 /** @import {Backlog, Item, Overview, View} from './types.js' */
 import { h, set } from './dom.js';
-import { count, dash, exact, size, span } from './format.js';
-import { empty, heading, name, prose, section, table, tag, to } from './parts.js';
+import { count, dash, dateAndTime, exact, size, span } from './format.js';
+import { empty, facts, heading, name, prose, section, table, tag, to } from './parts.js';
 import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 
 /** Most transactions end sooner. */
@@ -47,7 +47,7 @@ function state(b, item, now) {
 
 /** The state does not say when a switch began. @param {Backlog} b @param {Item} item @param {number} now */
 const waited = (b, item, now) => set(h('span', b.kind === 'switch' && '≥ ', span(now - item.since)),
-  { title: `Since ${new Date(item.since).toLocaleString()}` });
+  { title: `Since ${dateAndTime(item.since)}` });
 
 /** @param {Backlog} b @param {number} now */
 function tile(b, now) {
@@ -62,14 +62,20 @@ const tiles = (all, now) => h('div.cards.small', all.map(b => tile(b, now)));
 /** Routine cleanup needs nobody, so only what is overdue, or holds up clients, is shown. @param {Feed<Overview>} survey */
 export function waitingSection({ value: o }) {
   const urgent = o?.waiting?.filter(b => b.count > 0 && (b.late || b.kind === 'switch' || b.kind === 'transaction' && o.now_ms - b.items[0].since >= longTransactionMs)) ?? [];
-  return o && urgent.length > 0 && section('Backlog', urgent.some(b => b.late) && 'Some work is overdue', tiles(urgent, o.now_ms));
+  return o && urgent.length > 0 && section('Maintenance', urgent.some(b => b.late) && 'Some work is overdue', tiles(urgent, o.now_ms));
 }
 
 /** @param {Backlog} b @param {number} now */
 function list(b, now) {
   const { title, noun, about, cure } = kinds[b.kind];
-  return section(title, `${b.items.length} of ${count(b.count, noun)}`,
-    h('p.note.lead', prose(about), b.late && [' ', prose(cure)]),
+  const lead = h('p.note.lead', prose(about), b.late && [' ', prose(cure)]), [oldest] = b.items;
+  // Only brokers may see the key of an object, and its file ID means nothing to a reader.
+  if (b.kind === 'clean') {
+    return section(title, false, lead, h('div.card.figures', facts([
+      ['Objects', exact(b.count)], ['Oldest pending for', waited(b, oldest, now)], ['State of the oldest', state(b, oldest, now)],
+    ])));
+  }
+  return section(title, `${b.items.length} of ${count(b.count, noun)}`, lead,
     table(b.items, [
       ['Name', item => name(item.name)], ['Pending for', item => waited(b, item, now), 'num'], ['State', item => state(b, item, now)],
       ['Partitions', item => (item.partitions ? exact(item.partitions) : dash), 'num.wide'], ['Size', item => size(item.bytes), 'num.wide'],
@@ -79,9 +85,9 @@ function list(b, now) {
 /** @param {URLSearchParams} query @returns {View} */
 export function waitingView(query) {
   const kind = query.get('kind'), survey = surveyFeed({ limit: kind ? listRows : 10 });
-  const draw = () => [heading('Backlog', aside(survey, () => 'Pending cleanup and background work')), surveyed(survey, o => [
+  const draw = () => [heading('Maintenance', aside(survey, () => 'Pending cleanup, switches and open transactions')), surveyed(survey, o => [
     h('section', h('h2.unseen', 'Summary'), o.waiting.some(b => b.count > 0) ? tiles(o.waiting.filter(b => b.count > 0), o.now_ms) : empty('Nothing is pending.')),
     o.waiting.filter(b => b.count > 0 && (!kind || b.kind === kind)).map(b => list(b, o.now_ms)),
   ])];
-  return { title: 'Backlog', feeds: [survey], draw };
+  return { title: 'Maintenance', feeds: [survey], draw };
 }

@@ -95,6 +95,12 @@ func (c *clients) abandon(ctx context.Context, group string) {
 	must.Do(errors.Join(consumer.PollRecords(ctx, 1).Err(), consumer.CommitUncommittedOffsets(ctx), consumer.LeaveGroupContext(ctx)))
 }
 
+// stall makes a group that never commits.
+func (c *clients) stall(ctx context.Context, group string) {
+	consumer := c.connect(kgo.WithContext(ctx), kgo.ConsumerGroup(group), kgo.ConsumeTopics("samples"), kgo.DisableAutoCommit())
+	must.Do(consumer.PollRecords(ctx, 1).Err())
+}
+
 // leaveOpen begins a transaction, and does not end it.
 func (c *clients) leaveOpen(ctx context.Context, id string) {
 	producer := c.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Minute))

@@ -15,6 +15,7 @@ type stage struct {
 	cluster     *localcluster.Cluster
 	clients     clients
 	long        longLog
+	migration   migration
 	binary, dir string
 	broker      *localcluster.Node // without disks
 	store       []string           // flags
@@ -38,6 +39,7 @@ func (s *stage) close() {
 	s.clients.close()
 	s.cluster.Close()
 	s.long.close()
+	s.migration.close()
 }
 
 // addBroker starts a broker without disks.
@@ -87,6 +89,13 @@ func (s *stage) act(ctx context.Context, cue, argument string) any {
 		return s.long.start(ctx, s.binary, s.dir).URL()
 	case "merge-long-log":
 		s.long.awaitMerging(ctx)
+	case "migration":
+		n := s.migration.start(ctx, s.binary, s.dir)
+		return node{n.ID, n.URL(), n.Dir, n.Binary}
+	case "end-migration":
+		s.migration.close()
+	case "stall":
+		s.clients.stall(ctx, argument)
 	case "grow":
 		s.clients.grow(ctx)
 	default:

@@ -1,6 +1,7 @@
 // An operator's day with the page. main.go runs it.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import { cue, page, picture, sees, tell, timeRecords } from './tools.js';
 
 const nodes = await cue('start');
@@ -19,7 +20,18 @@ async function leader() {
 }
 
 /** Runs a command as the owner of a node's directory. */
-const cpnode = (command, input) => execFileSync(here.binary, [...command.split(' '), '--data-dir', here.dir], { input });
+const cpnode = (command, input, node = here) => execFileSync(node.binary, [...command.split(' '), '--data-dir', node.dir], { input });
+
+/** Runs a command that speaks the Kafka protocol, as the user shop. */
+function asShop(command) {
+  const file = `${here.dir}.password`;
+  writeFileSync(file, shopPassword, { mode: 0o600 });
+  return execFileSync(here.binary, [...command.split(' '), '--endpoints', here.url, '--user', 'shop', '--password-file', file]);
+}
+
+const sortBy = title => page.getByRole('button', { name: title, exact: true }).click();
+/** Waits until a chart has a recorded value that is not zero. */
+const charted = title => sees('.tile:has(.chart)', new RegExp(`^${title}.*GMT\\+5:30peak`));
 
 async function logIn(user, secret = password) {
   await page.getByLabel('User').fill(user);
@@ -69,6 +81,22 @@ await tell({
     await timeLongLog('as produced');
   },
 
+  async 'a migration shows its topics and groups'() {
+    const target = await cue('migration');
+    await page.goto(`${target.url}/ui`);
+    await go('Migration');
+    await sees('.empty', 'No topics are being migrated');
+    cpnode('migrate start invoices customers', '', target);
+    await sees('tr', /<i>ledger<\/i>at the sourceinvoices/);
+    cpnode('migrate switch customers --quiet 0s', '', target);
+    await sees('.figures', /Topics switched1 of 2.*Records to copy0/);
+    await picture('migration');
+    await go('Access');
+    await sees('.caveat', 'Access control is off');
+    await page.goto('about:blank');
+    await cue('end-migration');
+  },
+
   async 'an empty cluster is healthy'() {
     await page.goto(here.url);
     assert.equal(page.url(), `${here.url}/ui`);
@@ -116,12 +144,13 @@ await tell({
     await page.keyboard.press('Tab');
     await page.keyboard.type('bill');
     await sees('.head', '1 of 4 groups');
-    await page.keyboard.press('Tab');
+    for (let i = 0; i < 6; i++) await page.keyboard.press('Tab'); // past the titles that sort
     for (let i = 0; i < 2; i++) await page.waitForResponse(/get-overview/); // the focus outlasts new numbers
     await page.keyboard.press('Enter');
     await sees('h1', 'billing');
     await sees('.head', 'Highest lag: orders');
     await sees('tr', /billing-3.*127\.0\.0\.1orders 0–5/);
+    await charted('Offset lag');
     await picture('group');
     await page.locator('td.num').first().click();
     await sees('h1', 'orders');
@@ -131,11 +160,13 @@ await tell({
     await sees('tr', 'shipping');
     await tab('Partitions');
     await sees('th', 'End offset');
+    await charted('Records in');
     await picture('topic');
     await tab('Consumers');
     await page.getByRole('link', { name: 'shipping' }).first().click();
     await sees('.head', /consumer protocol.*uniform assignor.*epoch/);
     await sees('tr', /shipping-1.*127\.0\.0\.1orders \d/);
+    await sees('tr', /consumer.session.timeout.ms45 s \(45000\)default/);
     await picture('group-consumer');
     await page.goBack();
     await tab('Partitions');
@@ -146,6 +177,7 @@ await tell({
     await tab('Records');
     await sees('.foot', /^50 records, [\d,]+ older ones left/);
     await record('till').locator('.line').click();
+    await sees('.record .time', /\d\.\d{3} GMT\+5:30$/);
     await picture('records');
     await page.getByLabel('Partition').selectOption('2');
     await page.getByLabel('Start at').selectOption('Offset');
@@ -197,8 +229,47 @@ await tell({
     await search('needle');
     await sees('.foot', /^1 match/);
     await tab('Configuration');
-    await sees('.pairs', /max.message.bytes20.0 MiB.*retention.ms7 days/);
+    await sees('tbody', /^max.message.bytes20.0 MiB.*this topicretention.ms7 days.*cleanup.policydeletedefault/);
     await picture('configuration');
+  },
+
+  async 'a group lags without a commit'() {
+    await cue('stall', 'auditor');
+    await page.goto(`${here.url}/ui#group?id=auditor`);
+    await sees('tr', /^samples0kgo\d+ s8–8never$/);
+    await picture('group-uncommitted');
+    asShop('group reset reporter --topic samples --to 7 --yes'); // before the last marker
+    cpnode('worker run gatherer');
+  },
+
+  async 'lists are sorted by their titles'() {
+    await go('Topics');
+    await sortBy('Topic');
+    await sees('tbody', /^clicks.*orders.*payments.*samples.*stock-levels/);
+    await sortBy('Topic');
+    await sees('tbody', /^stock-levels.*clicks/);
+    await picture('topics-sorted');
+    await page.getByText('orders').click();
+    await tab('Partitions');
+    await sortBy('Partition');
+    await sees('tbody tr:first-child td:first-child', '5');
+    await page.reload();
+  },
+
+  async 'users, ACLs and quotas can be read'() {
+    cpnode('acl add ada --deny write --topic payments');
+    const token = cpnode('token create shop --for 1h').toString().trim();
+    const quota = { entity: { default_user: true, client_id: oddName }, producer_byte_rate: 1 << 20 };
+    const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
+    assert((await fetch(`${here.url}/v1/alter-quota`, { method: 'POST', headers, body: JSON.stringify(quota) })).ok);
+    await go('Access');
+    await sees('tr', /^shopadmin.*SCRAM-SHA-256.*expires .* GMT\+5:30/);
+    await sees('tr', /^User:adadeny writepaymentstopic/);
+    await sees('tr', `default${oddName}1.0 MiB/s`);
+    await picture('access');
+    await page.getByRole('searchbox').fill('ada');
+    await sees('.head', '1 of 2 users');
+    await sees('.empty', 'No matching quotas');
   },
 
   async 'brokers, with and without disks, show their traffic'() {
@@ -206,6 +277,7 @@ await tell({
     await go('Brokers');
     await sees('tr', /node n2.*127\.0\.0\.1:\d+.*eu-west-1b\d+[\d.]+ (Ki)?B\/s/);
     await sees('tr', /without disks.*serving.*eu-west-1a\d+[\d.]+ (Ki)?B\/s/);
+    await sees('tr', /group.initial.rebalance.delay.ms0 ms \(0\)broker/);
     await picture('brokers');
   },
 
@@ -242,13 +314,19 @@ await tell({
       ['node', 'serves this page', '.pairs', new URL(here.url).host],
       ['traffic', 'Produce latency', 'tr', /Writing to the raft log.* ms/],
     ]) {
-      await go(name === 'waiting' ? 'Backlog' : 'Overview');
+      await go(name === 'waiting' ? 'Maintenance' : 'Overview');
       await page.locator('a.card', { hasText: tile }).click();
       await sees(selector, text);
+      if (name === 'waiting') {
+        await go('Maintenance');
+        await sees('.figures', /^Objects[\d,]+Oldest pending for/);
+      }
       await picture(name);
     }
     await go('Overview');
     await sees('tr', 'billing');
+    await page.reload(); // the charts are the node's
+    for (const title of ['Bytes in', 'Bytes out', 'Produce latency']) await charted(title);
     await picture('busy');
   },
 
@@ -303,6 +381,13 @@ await tell({
     await sees('[role=alert]', 'Your session has expired');
     await logIn('ada');
     await sees('.verdict', 'Healthy');
+  },
+
+  async 'a restarted node finds that a group is behind nothing but a marker'() {
+    await page.goto(`${here.url}/ui#group?id=reporter`);
+    await sees('.figures', /Time lag0 s up to dateOffset lag1/);
+    assert.match(asShop('group describe reporter').toString(), /lag 1 record, time lag 0s/);
+    await go('Overview');
   },
 
   async 'the long partition opens after merging and a restart'() {

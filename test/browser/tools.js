@@ -19,7 +19,7 @@ export async function cue(...words) {
 // The browser resolves no name, so it reaches nothing but the nodes.
 const browser = await chromium.launch({ executablePath, args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
 const desk = { width: 1280, height: 800 }, phone = { width: 390, height: 844 };
-export const page = await browser.newPage({ viewport: desk });
+export const page = await browser.newPage({ viewport: desk, timezoneId: 'Asia/Kolkata' }); // its offset has no daylight saving time
 page.setDefaultTimeout(60_000);
 
 const faults = [];

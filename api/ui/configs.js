@@ -1,0 +1,26 @@
+// @ts-check
+// The configs that are in effect for a topic, a group or a broker, and where each comes from.
+/** @import {Config, Subject} from './types.js' */
+import { ask } from './api.js';
+import { h } from './dom.js';
+import { Feed } from './feed.js';
+import { dash, withUnit } from './format.js';
+import { tag } from './parts.js';
+import { sortable } from './sorting.js';
+
+/** @param {Subject} subject @returns {Feed<Config[]>} */
+export const configFeed = subject => new Feed(() => ask('configs', subject), () => 10_000);
+
+/** @type {Record<string, string>} The most specific first. */
+const sources = { topic: 'this topic', group: 'this group', broker: 'broker', default: 'default' };
+/** @param {Config} c */
+const rank = c => Object.keys(sources).indexOf(c.source);
+
+/** @param {Config} c */
+const value = c => (withUnit(c.name, c.value) ? [withUnit(c.name, c.value), ' ', h('small', `(${c.value})`)] : c.value || dash);
+
+/** @param {Config[]} configs */
+export const configTable = configs => sortable('configs', [...configs].sort((a, b) => rank(a) - rank(b)), [
+  ['Name', c => c.name, '', c => c.name], ['Value', value, 'wraps'],
+  ['Source', c => (c.source === 'default' ? h('span.note', sources.default) : tag('', sources[c.source])), '', rank],
+], { initial: { key: 'Source', descending: false } });

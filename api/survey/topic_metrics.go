@@ -10,7 +10,7 @@ var (
 		"Size of a topic in diskless storage. On the leader only, for the 1,000 largest topics; the others share an empty label.",
 		[]string{"topic"}, nil)
 	topicRecords = prometheus.NewDesc("cpnode_topic_records",
-		"Offsets that those topics retain, including transaction markers and records that compaction has removed.", []string{"topic"}, nil)
+		"Offsets that a topic retains, including transaction markers and records that compaction has removed.", []string{"topic"}, nil)
 )
 
 // TopicMetrics exports the sizes of topics while exports returns true, like [Surveyor.LagMetrics].

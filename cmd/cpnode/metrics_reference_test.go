@@ -49,7 +49,8 @@ var sections = []section{
 	{"Raft and members", "", []string{"raft", "members", "failures", "peer", "leader_yields", "staleness", "clock"}},
 	{"Files and snapshots", "", []string{"store", "disk", "storage", "state", "snapshot", "restore", "node"}},
 	{"Consumer lag", "See [Consumer groups](consumer-groups.md#lag).", []string{"consumer_group_lag", "consumer_group_members"}},
-	{"Topics", "Sum the counters over all brokers.", []string{"topic_size", "topic_records", "kafka_topic"}},
+	{"Topics", "Each broker counts traffic for 1,000 topics: sum over the brokers. The leader has the gauges of the 1,000 largest.",
+		[]string{"topic_size", "topic_records", "kafka_topic"}},
 	{"State contents", "Read from running totals in the state, at the cost of one row.",
 		[]string{"topics", "logs", "batches", "files", "commit_replays", "producer_states", "object_fences", "brokers", "consumer_group"}},
 	{

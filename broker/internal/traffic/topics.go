@@ -21,9 +21,9 @@ var (
 		"Record batches that this broker has acknowledged, as producers sent them. Beyond 1,000 topics, further ones share an "+
 			"empty label. A topic loses its series after one to two idle hours.", []string{"topic"}, nil)
 	producedRecords = prometheus.NewDesc("cpnode_kafka_topic_produced_records_total",
-		"Records in those batches, for the same topics.", []string{"topic"}, nil)
+		"Records that this broker has acknowledged.", []string{"topic"}, nil)
 	fetchedBytes = prometheus.NewDesc("cpnode_kafka_topic_fetched_bytes_total",
-		"Record batches sent to consumers, for the same topics.", []string{"topic"}, nil)
+		"Record batches that this broker has sent to consumers.", []string{"topic"}, nil)
 )
 
 // Topics exports a broker's traffic by topic. It is safe for concurrent use.

@@ -100,18 +100,46 @@ var oauthSettings = map[string]string{
 	"sub.claim.name": "oauth.username.claim", "clock.skew.seconds": "", "jwks.endpoint.refresh.ms": "",
 }
 
-var jaasOption = regexp.MustCompile(`([\w.]+)\s*=\s*"([^"]*)"`)
+// jaasOption has a value in double quotes, in single quotes, or in none.
+var jaasOption = regexp.MustCompile(`([\w.]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s;"']+))`)
 
-// oauthOf returns a listener's settings by cpnode's keys, and the keys of Kafka that have them. It returns none if the
-// listener checks tokens in a way that cpnode cannot.
+func oauthListenerPrefix(l ops.Listener) string { return listenerPrefix(l) + "oauthbearer." }
+
+func (m *importer) oauthOptions(l ops.Listener) map[string]string {
+	options := map[string]string{}
+	for _, option := range jaasOption.FindAllStringSubmatch(m.from.Get(oauthListenerPrefix(l)+"sasl.jaas.config"), -1) {
+		options[option[1]] = option[2] + option[3] + option[4]
+	}
+	return options
+}
+
+// stockValidator matches the classes of Kafka and Strimzi, whose checks the configuration describes in full.
+var stockValidator = regexp.MustCompile(`^(org\.apache\.kafka|io\.strimzi)\.`)
+
+// oauthObstacle is the setting with which a listener checks tokens or names their users in a way that cpnode cannot; empty
+// for none. Without it more tokens would be accepted, or their users would get the permissions of others.
+func (m *importer) oauthObstacle(l ops.Listener) string {
+	options := m.oauthOptions(l)
+	for _, name := range []string{"oauth.custom.claim.check", "oauth.introspection.endpoint.uri", "oauth.username.prefix"} {
+		if options[name] != "" {
+			return name
+		}
+	}
+	if strings.HasPrefix(strings.TrimSpace(options["oauth.username.claim"]), "[") {
+		return "a nested oauth.username.claim"
+	}
+	for _, key := range []string{"sasl.server.callback.handler.class", oauthPrefix + "jwt.validator.class"} {
+		class := m.from.Get(oauthListenerPrefix(l)+key, m.listenerKey(l, key))
+		if class != "" && !stockValidator.MatchString(class) {
+			return "a custom " + key
+		}
+	}
+	return ""
+}
+
+// oauthOf returns a listener's settings by cpnode's keys, and the keys of Kafka that have them.
 func (m *importer) oauthOf(l ops.Listener) (settings map[string]string, from []string) {
-	prefix, options := listenerPrefix(l)+"oauthbearer.", map[string]string{}
-	for _, option := range jaasOption.FindAllStringSubmatch(m.from.Get(prefix+"sasl.jaas.config"), -1) {
-		options[option[1]] = option[2]
-	}
-	if options["oauth.custom.claim.check"] != "" {
-		return nil, nil
-	}
+	prefix, options := oauthListenerPrefix(l), m.oauthOptions(l)
 	if !strings.EqualFold(options["oauth.check.audience"], "true") {
 		delete(options, "oauth.client.id")
 	}
@@ -137,6 +165,11 @@ func (m *importer) importOAuth(all []ops.Listener) {
 	for _, l := range all {
 		own, from := m.oauthOf(l)
 		usable, imported = usable && maps.Equal(own, settings), append(imported, from...)
+		if obstacle := m.oauthObstacle(l); obstacle != "" {
+			usable = false
+			m.todo("The listener %s has %s, which cpnode lacks. Check which tokens would be accepted without it, and as which users.",
+				l.Name, obstacle)
+		}
 	}
 	for name, value := range settings {
 		key, known := keyNamed(name)
@@ -152,4 +185,15 @@ func (m *importer) importOAuth(all []ops.Listener) {
 		m.handled[key] = ""
 	}
 	m.todo("All listeners and the HTTP API accept the tokens that Kafka accepted on %s. Their users need ACLs.", listenerNames(all))
+	if slices.ContainsFunc(all, func(l ops.Listener) bool { return m.oauthOptions(l)["oauth.fallback.username.claim"] != "" }) {
+		m.todo("oauth.fallback.username.claim is dropped: a token without the claim of %ssub.claim.name is rejected.", oauthPrefix)
+	}
+	if slices.ContainsFunc(all, m.trustsOwnProviderCA) {
+		m.todo("The trust store for the OAuth provider is not imported. Set %sca.file to its certificates in PEM.", oauthPrefix)
+	}
+}
+
+func (m *importer) trustsOwnProviderCA(l ops.Listener) bool {
+	options := m.oauthOptions(l)
+	return cmp.Or(options["oauth."+trustStoreKey], options["oauth.ssl.truststore.certificates"], options[trustStoreKey]) != ""
 }

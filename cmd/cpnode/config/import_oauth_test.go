@@ -1,0 +1,44 @@
+package config_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/properties"
+)
+
+func TestImportedOAuthAdmitsNoMoreThanKafka(t *testing.T) {
+	const (
+		issuer, claim = "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.sub.claim.name"
+		own           = "\nlistener.name.a.oauthbearer."
+		handler       = ";" + own + "sasl.server.callback.handler.class="
+		strimzi       = "listeners=A://localhost:9092\nlistener.security.protocol.map=A:SASL_PLAINTEXT\nsasl.enabled.mechanisms=OAUTHBEARER" +
+			own + `sasl.jaas.config=M required oauth.valid.issuer.uri="https://id.example" oauth.client.id="kafka" oauth.check.audience="true" `
+	)
+	for _, c := range []struct{ more, key, want, says string }{
+		{`oauth.username.claim=email;`, claim, "email", "accept the tokens"},
+		{`oauth.username.claim='email';`, claim, "email", "accept the tokens"},
+		{handler + "io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler", issuer, "https://id.example", "accept the tokens"},
+		{handler + "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", issuer, "https://id.example", "accept"},
+		{`oauth.fallback.username.claim="client_id";`, issuer, "https://id.example", "oauth.fallback.username.claim is dropped"},
+		{`oauth.ssl.truststore.location="id.p12";`, issuer, "https://id.example", "sasl.oauthbearer.ca.file"},
+		{`oauth.username.prefix="sso-";`, issuer, "", "oauth.username.prefix"},
+		{`oauth.username.claim="['user'].['id']";`, issuer, "", "oauth.username.claim"},
+		{`oauth.custom.claim.check='@.team == 1';`, issuer, "", "oauth.custom.claim.check"},
+		{`oauth.introspection.endpoint.uri="https://id.example/introspect";`, issuer, "", "oauth.introspection.endpoint.uri"},
+		{handler + "com.example.ChecksScopes", issuer, "", "sasl.server.callback.handler.class"},
+		{";\nsasl.oauthbearer.jwt.validator.class=com.example.ChecksScopes", issuer, "", "sasl.oauthbearer.jwt.validator.class"},
+	} {
+		t.Run(c.says, func(t *testing.T) {
+			from, err := properties.Parse([]byte(strimzi + c.more))
+			require.NoError(t, err)
+			imported, err := config.Import(from, nil)
+			require.NoError(t, err)
+			require.Equal(t, c.want, imported.Settings[c.key], c.more)
+			require.Contains(t, strings.Join(imported.Todo, "\n"), c.says, c.more)
+		})
+	}
+}

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/properties"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -19,6 +21,7 @@ func (m *importer) importLogins(all []ops.Listener) {
 	for _, l := range all {
 		for _, mechanism := range m.mechanisms(l) {
 			byMechanism[mechanism] = append(byMechanism[mechanism], l)
+			m.importMaxReauth(l, mechanism)
 		}
 		if m.verifiesClients(l) && !l.RequiresSASL() {
 			byCertificate = append(byCertificate, l)
@@ -27,6 +30,7 @@ func (m *importer) importLogins(all []ops.Listener) {
 	m.importPrincipalRules(byCertificate)
 	for _, mechanism := range slices.Sorted(maps.Keys(byMechanism)) {
 		m.importMechanism(mechanism, byMechanism[mechanism])
+		m.adviseOnCleartext(mechanism, byMechanism[mechanism])
 	}
 	if m.from.Get("delegation.token.secret.key", "delegation.token.master.key") != "" {
 		m.todo("Logins with delegation tokens are dropped. Give those clients passwords, certificates or OAuth.")
@@ -42,6 +46,33 @@ func (m *importer) mechanisms(l ops.Listener) []string {
 		return nil
 	}
 	return properties.List(strings.ToUpper(cmp.Or(m.listenerValue(l, "sasl.enabled.mechanisms"), "GSSAPI")))
+}
+
+// importMaxReauth gives all listeners the shortest session of any, since cpnode has one limit.
+func (m *importer) importMaxReauth(l ops.Listener, mechanism string) {
+	const name = "connections.max.reauth.ms"
+	key, _ := keyNamed(name)
+	for _, own := range []string{listenerPrefix(l) + name, listenerPrefix(l) + strings.ToLower(mechanism) + "." + name} {
+		value := m.from.Get(own)
+		millis, err := strconv.ParseInt(value, 10, 64)
+		if err != nil || millis <= 0 || unfit(key, value) != "" {
+			continue
+		}
+		m.handled[own] = ""
+		shared, err := strconv.ParseInt(cmp.Or(m.Settings[name], "0"), 10, 64)
+		if err == nil && (shared == 0 || millis < shared) {
+			m.Settings[name] = value
+		}
+	}
+}
+
+// adviseOnCleartext names the listeners on which Kafka took a secret that cpnode takes only over TLS.
+func (m *importer) adviseOnCleartext(mechanism string, all []ops.Listener) {
+	exposed := slices.DeleteFunc(slices.Clone(all), func(l ops.Listener) bool { return l.UsesTLS() || hostport.Loopback(l.Addr) })
+	if len(exposed) > 0 && (mechanism == access.Plain || mechanism == access.OAuthBearer) {
+		m.todo("Logins with %s on %s are rejected beyond loopback, as they lack TLS. Use SASL_SSL, or set kafka.insecure: true.",
+			mechanism, listenerNames(exposed))
+	}
 }
 
 func listenerNames(all []ops.Listener) string {

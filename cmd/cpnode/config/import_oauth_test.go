@@ -42,3 +42,21 @@ func TestImportedOAuthAdmitsNoMoreThanKafka(t *testing.T) {
 		})
 	}
 }
+
+func TestImportOfSASLSettingsByListener(t *testing.T) {
+	const reauth = "connections.max.reauth.ms"
+	const sasl = "listeners=A://:9092\nlistener.security.protocol.map=A:SASL_PLAINTEXT\nsasl.enabled.mechanisms=PLAIN\n"
+	for more, want := range map[string]string{
+		"listener.name.a." + reauth + "=60000":                               "60000",
+		"listener.name.a.plain." + reauth + "=60000\n" + reauth + "=90000":   "60000",
+		"listener.name.a." + reauth + "=90000\n" + reauth + "=60000":         "60000",
+		"listener.name.a." + reauth + "=0\nlistener.name.b." + reauth + "=1": "",
+	} {
+		from, err := properties.Parse([]byte(sasl + more))
+		require.NoError(t, err)
+		imported, err := config.Import(from, nil)
+		require.NoError(t, err)
+		require.Equal(t, want, imported.Settings[reauth], more)
+		require.Contains(t, strings.Join(imported.Todo, "\n"), "Logins with PLAIN on A are rejected beyond loopback")
+	}
+}

@@ -58,7 +58,7 @@ func newPrincipalRule(pattern, replacement, letterCase string) (r principalRule,
 }
 
 // javaReference matches what is special in a replacement of Java: an escaped character, or a group.
-var javaReference = regexp.MustCompile(`\\.|\$\{\w+\}|\$\d?`)
+var javaReference = regexp.MustCompile(`\\.|\$\{\w+\}|\$(?:[1-9]\d|\d)?`)
 
 // templateOf translates a replacement of Java. Go would take all of $1x for the name of a group, and a missing group for empty.
 func templateOf(replacement string, pattern *regexp.Regexp) (template string, err error) {
@@ -68,6 +68,9 @@ func templateOf(replacement string, pattern *regexp.Regexp) (template string, er
 		}
 		group := strings.Trim(special, "${}")
 		number, notNumber := strconv.Atoi(group)
+		if number > pattern.NumSubexp() && len(group) == 2 && special == "$"+group && number/10 <= pattern.NumSubexp() {
+			return "${" + group[:1] + "}" + group[1:] // Java takes a second digit only if there is such a group
+		}
 		if notNumber != nil && pattern.SubexpIndex(group) < 0 || number > pattern.NumSubexp() {
 			err = fmt.Errorf(`%s names no group of the pattern; write a dollar sign as \$`, special)
 		}

@@ -20,6 +20,7 @@ func TestPrincipalRules(t *testing.T) {
 		{several, "O=Acme", "O=Acme"},
 		{`RULE:CN=(\w+)/$1/`, "CN=ada,O=Acme", ""},
 		{`RULE:CN=(\w+)/$1_x/`, "CN=ada", "ada_x"},
+		{`RULE:(.)(.)(.)(.)(.)(.)(.)(.)(.)(.+)/$10-$11/`, "O=Acme,CN=ada", "=ada-O1"},
 		{`RULE:CN=(?<user>\w+)\/(\w+)/${user}\/$2\$/`, "CN=kafka/host", "kafka/host$"},
 	} {
 		rules, err := access.ParsePrincipalRules(c.rules)

@@ -13,18 +13,20 @@ import (
 func TestImportedOAuthAdmitsNoMoreThanKafka(t *testing.T) {
 	const (
 		issuer, claim = "sasl.oauthbearer.expected.issuer", "sasl.oauthbearer.sub.claim.name"
+		url           = "https://id.example"
 		own           = "\nlistener.name.a.oauthbearer."
 		handler       = ";" + own + "sasl.server.callback.handler.class="
-		strimzi       = "listeners=A://localhost:9092\nlistener.security.protocol.map=A:SASL_PLAINTEXT\nsasl.enabled.mechanisms=OAUTHBEARER" +
-			own + `sasl.jaas.config=M required oauth.valid.issuer.uri="https://id.example" oauth.client.id="kafka" oauth.check.audience="true" `
+		strimzi       = "listeners=A://localhost:9092\nlistener.security.protocol.map=A:SASL_PLAINTEXT\n" +
+			"sasl.enabled.mechanisms=OAUTHBEARER" + own + `sasl.jaas.config=M required oauth.valid.issuer.uri="https://id.example" ` +
+			`oauth.client.id="kafka" oauth.check.audience="true" `
 	)
 	for _, c := range []struct{ more, key, want, says string }{
 		{`oauth.username.claim=email;`, claim, "email", "accept the tokens"},
 		{`oauth.username.claim='email';`, claim, "email", "accept the tokens"},
-		{handler + "io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler", issuer, "https://id.example", "accept the tokens"},
-		{handler + "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", issuer, "https://id.example", "accept"},
-		{`oauth.fallback.username.claim="client_id";`, issuer, "https://id.example", "oauth.fallback.username.claim is dropped"},
-		{`oauth.ssl.truststore.location="id.p12";`, issuer, "https://id.example", "sasl.oauthbearer.ca.file"},
+		{handler + "io.strimzi.kafka.oauth.server.JaasServerOauthValidatorCallbackHandler", issuer, url, "accept the tokens"},
+		{handler + "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler", issuer, url, "accept"},
+		{`oauth.fallback.username.claim="client_id";`, issuer, url, "oauth.fallback.username.claim is dropped"},
+		{`oauth.ssl.truststore.location="id.p12";`, issuer, url, "sasl.oauthbearer.ca.file"},
 		{`oauth.username.prefix="sso-";`, issuer, "", "oauth.username.prefix"},
 		{`oauth.username.claim="['user'].['id']";`, issuer, "", "oauth.username.claim"},
 		{`oauth.custom.claim.check='@.team == 1';`, issuer, "", "oauth.custom.claim.check"},

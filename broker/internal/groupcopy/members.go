@@ -3,11 +3,11 @@ package groupcopy
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 )
@@ -51,10 +51,15 @@ func (c *memberCount) add(id string, code int16, members int) {
 }
 
 // ofNewerProtocols counts the members of consumer groups (KIP-848) and streams groups (KIP-1071).
-func (c *memberCount) ofNewerProtocols(ctx context.Context, coordinator *kgo.Broker, ids []string) error {
-	listed, err := (&kmsg.ApiVersionsRequest{ClientSoftwareName: "cpnode", ClientSoftwareVersion: "1"}).RequestWith(ctx, coordinator)
+func (c *memberCount) ofNewerProtocols(ctx context.Context, coordinator kmsg.Requestor, ids []string) error {
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "cpnode", "1"
+	listed, err := request.RequestWith(ctx, coordinator)
 	if err != nil {
 		return err
+	}
+	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil { // it lists no requests then, and the groups would seem empty
+		return fmt.Errorf("ApiVersions: %w", err)
 	}
 	versions := kversion.FromApiVersionsResponse(listed)
 	if versions.HasKey(kmsg.ConsumerGroupDescribe.Int16()) {

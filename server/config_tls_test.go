@@ -21,6 +21,6 @@ func TestReloadRejectsTheNodesCAAsClientCA(t *testing.T) {
 	keys, err := c.watchTLS(slog.New(slog.NewTextHandler(&log, nil)))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(clients.CAFile, certs.Read(t, clients.CAFile, nodes.CAFile), 0o600))
-	require.Len(t, keys.Current().Authorities, 1)
+	require.Len(t, keys[c.TLS.files()].Current().Authorities, 1)
 	require.Contains(t, log.String(), "raft.tls.names")
 }

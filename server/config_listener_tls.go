@@ -52,7 +52,8 @@ func setByListener(all []kafkaListenerConfig, key, text string, field func(*TLS)
 		switch i := slices.IndexFunc(all, func(l kafkaListenerConfig) bool { return l.Name == name && l.UsesTLS() }); {
 		case len(all) == 0:
 		case i < 0:
-			return fmt.Errorf("%s: there is no listener %q with SSL or SASL_SSL; correct the name, or add it to %s", key, name, listenersKey)
+			return fmt.Errorf("%s: there is no listener %q with SSL or SASL_SSL; correct the name, or add it to %s",
+				key, name, listenersKey)
 		case *field(&all[i].tls) != "":
 			return fmt.Errorf("%s: %s appears twice", key, name)
 		default:

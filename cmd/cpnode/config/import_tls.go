@@ -96,7 +96,7 @@ func (m *importer) importListenerTLS(l ops.Listener, given keyfiles.Files) bool 
 	ca := cmp.Or(given.CAFile, m.listenerValue(l, trustStoreKey))
 	if verifies && !isPEM(keyfiles.Files{CAFile: ca}, ca) {
 		m.todo("The listener %s (%s) is left out: it needs the CAs of its clients in a PEM file on this machine. Name that in its "+
-			"%s, or with --tls.client.ca.file if it is the clients' first trust store, and import again.", l.Name, l.Protocol, trustStoreKey)
+			"%s and import again; --tls.client.ca.file replaces the first trust store.", l.Name, l.Protocol, trustStoreKey)
 		return false
 	}
 	if m.setForListener(l, "tls.cert.file", files.CertFile) { // each key store holds its key, so the two differ together

@@ -66,6 +66,7 @@ func (w *walk) groups() error {
 				return false, err
 			}
 			all.Groups, from = append(all.Groups, sum), id+"\x00"
+			w.left -= int(g.Members) // each was decoded for its assignment
 			return w.spend(), nil
 		})
 	})

@@ -147,3 +147,24 @@ func TestPartitionsWithoutACommitLag(t *testing.T) {
 	require.Equal(t, []string{"a", "b", "d"}, g.topics)
 	require.Equal(t, []topicLag{{20, 60_000}, {10, 60_000}, {20, 60_000}}, g.lags)
 }
+
+func TestMembersCountAsRowsOfAWalk(t *testing.T) {
+	s := newState(t)
+	s.create("a", 1)
+	for _, id := range []string{"x", "y", "z"} {
+		s.consume(id, "a", 0)
+		require.NoError(t, s.store.Update(func(tx *store.WriteTx) error {
+			g, _, err := tx.Group(id)
+			require.NoError(t, err)
+			g.Members, g.EmptySince = MaxRows, store.Absent
+			return tx.PutGroup(id, g)
+		}))
+	}
+	transactions := map[int64]bool{}
+	s.surveyor.SetSources(Sources{AssignedTopics: func(*store.ReadTx, string) []string {
+		transactions[s.reads.Load()] = true
+		return nil
+	}})
+	require.Len(t, s.walk(MaxRows).all.Groups, 3)
+	require.Len(t, transactions, 3)
+}

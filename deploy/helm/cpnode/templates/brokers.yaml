@@ -29,6 +29,8 @@ spec:
     matchLabels: {app.kubernetes.io/name: {{ $name }}-broker}
 {{- range $zone := $brokers.zones | default (list "") }}
 {{- $pool := print $name "-brokers-" $zone | trimSuffix "-" }}
+{{- /* The API server accepts a longer name, but then rejects each pod's label controller-revision-hash. */}}
+{{- if gt (len $pool) 52 }}{{ fail (printf "the name %s has more than 52 characters: shorten the release's name" $pool) }}{{ end }}
 {{- $labels := dict "app.kubernetes.io/name" (print $name "-broker") "app.kubernetes.io/component" $pool }}
 {{- $machines := deepCopy $brokers.nodeSelector }}
 {{- if $zone }}{{ $_ := set $machines "topology.kubernetes.io/zone" $zone }}{{ end }}

@@ -83,7 +83,10 @@ func (c *Config) validateListenerTLS() error {
 	if c.ListenerTLS.ClientCAFiles != "" && c.Node.RaftTLS.CAFile != "" && len(c.Node.RaftTLSNames) == 0 {
 		return errors.New("raft.tls.names: is required with " + listenerCAKey + ", so that no client's certificate passes for a node's")
 	}
-	all, _ := c.kafkaListeners() // validateKafka reports the error
+	all, err := c.kafkaListeners()
+	if err != nil {
+		return err
+	}
 	for _, l := range all {
 		if l.tls.requestsCertificates() && l.tls.ClientCAFile == "" {
 			return fmt.Errorf("%s: %s needs CAs to verify client certificates; set tls.client.ca.file or %s",

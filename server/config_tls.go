@@ -53,7 +53,10 @@ func (c *Config) servedTLS() (all []TLS) {
 	if c.HTTPSAddr != "" {
 		all = append(all, c.TLS)
 	}
-	kafka, _ := c.kafkaListeners() // validateKafka reports the error
+	kafka, err := c.kafkaListeners()
+	if err != nil { // validateKafka reports it
+		return all
+	}
 	for _, l := range kafka {
 		if l.UsesTLS() {
 			all = append(all, l.tls)

@@ -622,8 +622,8 @@ func (o Operations) GetCost(ctx context.Context, r *GetCostRequest, opts ...Opti
 	return do[GetCostResponse](ctx, o.by, "get-cost", r, opts)
 }
 
-// GetGroupLag asks how far a consumer group is behind in each partition that it has
-// committed, by topic id and partition.
+// GetGroupLag asks how far a consumer group is behind in each partition of the topics in which it has a
+// commit or an assignment, by topic id and partition.
 func (o Operations) GetGroupLag(ctx context.Context, r *GetGroupLagRequest, opts ...Option) (*GetGroupLagResponse, error) {
 	return do[GetGroupLagResponse](ctx, o.by, "get-group-lag", r, opts)
 }

@@ -136,7 +136,10 @@ func TestCopyFollowsTheLogStart(t *testing.T) {
 	m.there.writeSequence(5)
 	deleteBelow(7) // inside a batch
 	m.startBroker().awaitEnd(10)
-	m.requireSameFetch(7)
+	var copied kmsg.RecordBatch
+	until(t, "the broker serves the copy", func() bool { return copied.ReadFrom(m.here.fetchCommitted(7).RecordBatches) == nil })
+	require.EqualValues(t, 9, copied.FirstOffset+int64(copied.LastOffsetDelta))
+	require.EqualValues(t, 3, copied.NumRecords, "deleted records are not copied")
 	deleteBelow(9)
 	until(t, "the log start follows", func() bool { return m.describe().Logs[0].LogStartOffset == 9 })
 }

@@ -70,6 +70,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			sample = strings.Repeat("a7", 16)
 		case "super.users":
 			sample = "User:CN=a,O=b"
+		case "ssl.principal.mapping.rules":
+			sample = "DEFAULT"
 		case "log.format":
 			sample = "json"
 		case "tls.client.auth":

@@ -208,8 +208,9 @@ rules:
 release:
 	tools/release/build
 
-# What the gate leaves out, to run before a release: an hour or more, or a part of the mutations with SHARE=3/64.
+# What the gate leaves out, to run before a release: half an hour or more, or a part of the mutations with SHARE=3/64.
 release-check: lint-proof package-test mutants
+	go test -run '^TestExact$$' ./jepsen/sim/run
 
 # Installs the chart into an API server, and runs its pods as processes; needs helm, kubectl, kube-apiserver, etcd and Python.
 chart-test: build

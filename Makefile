@@ -19,13 +19,12 @@ build:
 SHORT ?= -short
 
 test:
-	go vet ./...
 	go run ./test/suite $(SHORT) $(PACKAGES)
 
 test-all:
 	@$(MAKE) --no-print-directory test SHORT=
 
-# make test and make lint do the vetting.
+# make lint does the vetting.
 RACE := go test -race -short -vet=off -ldflags=-w
 
 race:
@@ -45,20 +44,18 @@ precompile:
 	go list -race -export -test $(RACY) ./raftnode ./store >/dev/null
 	go list -export -test ./... >/dev/null
 
+# The linter includes the analyzers of go vet.
 lint: $(LINTER) $(RULES)
-	go vet ./...
 	$(LINTER) run --allow-parallel-runners ./...
 	$(RULES)
 
-# Vets the packages that the binary links as macOS builds them; the fault harness needs Linux. The overlay hides their
-# tests, and nothing is optimized, since no code is run.
+# Vets the packages that the binary links as macOS builds them; the fault harness needs Linux.
 DARWIN := CGO_ENABLED=0 GOOS=darwin GOARCH=arm64
 
 vet-darwin:
-	@mkdir -p bin
-	@git ls-files -co --exclude-standard '*_test.go' | sed 's/.*/"&": ""/' | paste -s -d , - | sed 's/.*/{"Replace": {&}}/' >bin/without-tests.json
+	go build -C tools -o ../bin/vet ./vet
 	packages=$$($(DARWIN) go list -deps -f '{{if and .Module .Module.Main}}{{.ImportPath}}{{end}}' ./cmd/cpnode) && \
-		$(DARWIN) go vet -overlay bin/without-tests.json -gcflags='all=-N -l -dwarf=false' $$packages
+		$(DARWIN) bin/vet -test=false $$packages
 
 # Records the long lines and if headers that older files still have. Run it after moving or cleaning up files.
 lint-backlog: $(RULES)

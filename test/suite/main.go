@@ -5,7 +5,7 @@
 //	go run ./test/suite [flags of go test] ./...
 //
 // The packages whose tests take longest begin first, so that the others run beside them and
-// not before them. Nothing is vetted: `go vet` finds more, and make test runs it first.
+// not before them. Nothing is vetted: make lint does that.
 //
 // Temporary files lie in memory where there is room: most of what tests of a disk would
 // wait for is its syncs, and none of them takes the power away from a machine.

@@ -386,7 +386,11 @@ await tell({
   async 'a restarted node finds that a group is behind nothing but a marker'() {
     await page.goto(`${here.url}/ui#group?id=reporter`);
     await sees('.figures', /Time lag0 s up to dateOffset lag1/);
-    assert.match(asShop('group describe reporter').toString(), /lag 1 record, time lag 0s/);
+    // The command may ask another node, which reads the marker only after it was first asked.
+    const caughtUp = /lag 1 record, time lag 0s/;
+    const describe = () => asShop('group describe reporter').toString();
+    for (let tries = 0; tries < 30 && !caughtUp.test(describe()); tries++) await page.waitForTimeout(500);
+    assert.match(describe(), caughtUp);
     await go('Overview');
   },
 

@@ -218,6 +218,9 @@ func (c *Controller) movedGroups(ctx context.Context, t *ops.TopicInfo) (map[str
 			return nil, err
 		}
 		for _, g := range page.Groups {
+			if err := c.checkShareGroup(ctx, t, g); err != nil {
+				return nil, err
+			}
 			offsets, err := c.movedOffsets(ctx, t, g.GroupID)
 			switch {
 			case err != nil:
@@ -232,6 +235,25 @@ func (c *Controller) movedGroups(ctx context.Context, t *ops.TopicInfo) (map[str
 		if !page.More {
 			return moved, nil
 		}
+	}
+}
+
+// checkShareGroup fails if g is a share group whose members would lose the topic. It has no committed offsets that show this.
+func (c *Controller) checkShareGroup(ctx context.Context, t *ops.TopicInfo, g ops.GroupInfo) error {
+	if g.Type != ops.ShareGroupType || g.Members == 0 {
+		return nil
+	}
+	for request := (&ops.ListSharePartitionsRequest{GroupID: g.GroupID, Limit: 1000}); ; {
+		page, err := c.plane.ListSharePartitions(ctx, request, api.Stale())
+		switch {
+		case err != nil:
+			return err
+		case slices.ContainsFunc(page.Partitions, func(p ops.ShareOffset) bool { return p.TopicID == t.TopicID }):
+			return invalid("share group %s has members here: stop them first, and set its start offsets at the source", safetext.Name(g.GroupID))
+		case page.Next == "":
+			return nil
+		}
+		request.After = page.Next
 	}
 }
 

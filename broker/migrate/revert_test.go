@@ -68,6 +68,25 @@ func TestRevertOfACopyReturnsItsGroups(t *testing.T) {
 	require.EqualValues(t, 2, m.source.committed())
 }
 
+func TestRevertRejectsAnActiveShareGroup(t *testing.T) {
+	m := copying(t)
+	m.here.create("jobs", 1)
+	join := func(group, topic string) *kgo.Client {
+		member := m.here.connect(kgo.ShareGroup(group), kgo.ConsumeTopics(topic))
+		require.Eventually(t, func() bool {
+			rows, err := m.ListSharePartitions(m.ctx, &ops.ListSharePartitionsRequest{GroupID: group, Limit: 1})
+			return err == nil && len(rows.Partitions) > 0 && rows.Partitions[0].StartOffset >= 0
+		}, patience, tick)
+		return member
+	}
+	join("unrelated", "jobs")
+	member := join("workers", "orders")
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "share group workers has members")
+	member.Close()
+	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	m.awaitPhase("")
+}
+
 func TestRevertAsksBeforeLoss(t *testing.T) {
 	m := copying(t)
 	m.switchOrders()

@@ -130,7 +130,7 @@ func migrateRevertCommand() *cobra.Command {
 		Long: `Rejects writes, lifts the fence, and appends the records that were written here since the
 switch to the source. Their offsets may change, so the offsets of groups are translated.
 Then the topic is deleted here. Before a switch, this gives the copy up. Stop the topic's
-consumers first.`,
+consumers first. Share groups are not moved: set their start offsets at the source.`,
 		Example: "  cpnode migrate revert orders",
 	}
 	request := &api.RevertMigrationRequest{}

@@ -15,6 +15,7 @@ import { aside, listRows, surveyed, surveyFeed } from './survey.js';
 /** A consumer that commits every 5 s seems behind by as much. */
 const keepsUpMs = 10_000;
 const explained = 'Time lag is the age of the oldest record that the group has not committed; ≤ marks an upper bound. Offset lag also counts transaction markers.';
+const shareExplained = 'A share group. Offset lag counts its unfinished records, and time lag is the age of the oldest; ≤ marks an upper bound.';
 
 /** @param {{lag_ms: number, estimated: boolean}} lag */
 function behind({ lag_ms, estimated }) {
@@ -152,6 +153,9 @@ export function groupView(query) {
       ['consumer', 'share'].includes(membership.value?.type ?? '') && section('Configuration', `Defaults are those of ${thisNode()}`, from(configs, configTable)),
     ];
   };
-  const draw = () => [heading(name(id), explained), from(lag, l => (l.error === 'NONE' ? body(l) : empty('Group not found.')))];
+  const draw = () => [
+    heading(name(id), membership.value?.type === 'share' ? shareExplained : explained),
+    from(lag, l => (l.error === 'NONE' ? body(l) : empty('Group not found.'))),
+  ];
   return { title: `Group ${id}`, feeds: [lag, membership, history, configs], draw };
 }

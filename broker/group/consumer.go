@@ -208,7 +208,7 @@ func (c *consumerGroup) expire(now time.Time) {
 	for _, m := range c.members {
 		switch {
 		case due(m.deadline, now):
-			c.group.log().Info("kafka: removed a consumer group member whose session timed out", "member", m.ID)
+			c.group.log().Info("kafka: removed a "+c.kind()+" group member whose session timed out", "member", m.ID)
 			c.group.term.metrics.silent.Inc()
 		case due(m.revokeDeadline, now):
 			c.group.log().Info("kafka: removed a consumer group member that did not release its partitions within the rebalance timeout",

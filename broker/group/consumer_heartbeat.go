@@ -144,7 +144,7 @@ func (r *memberRow) shownEpoch() int32 {
 }
 
 func (c *consumerGroup) leave(m *consumerMember, epoch int32, then func(code int16)) {
-	c.group.log().Info("kafka: a member left its consumer group", "member", m.ID, "keeps_partitions", epoch == staticLeaveEpoch)
+	c.group.log().Info("kafka: a member left its "+c.kind()+" group", "member", m.ID, "keeps_partitions", epoch == staticLeaveEpoch)
 	if epoch == leaveEpoch {
 		c.remove(m, then)
 		return
@@ -219,7 +219,7 @@ func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *patt
 	if m == nil {
 		m = c.add(memberRow{profile: wanted, Epoch: c.epoch + 1}, compiled)
 		c.bumpEpoch()
-		c.group.log().Info("kafka: a member joined a consumer group", "member", m.ID, "client", m.Client.ID, "epoch", c.epoch)
+		c.group.log().Info("kafka: a member joined a "+c.kind()+" group", "member", m.ID, "client", m.Client.ID, "epoch", c.epoch)
 		return m
 	}
 	was := m.profile

@@ -75,7 +75,7 @@ func (c *consumerGroup) computeTarget() {
 	case c.hasRoom(job.partitions):
 		c.install(job)
 	default:
-		c.group.log().Warn("kafka: a consumer group waits for its assignment: the groups on this broker hold too many partitions; "+
+		c.group.log().Warn("kafka: a "+c.kind()+" group waits for its assignment: the groups on this broker hold too many partitions; "+
 			"add brokers or narrow subscriptions",
 			"partitions", job.partitions, "limit", maxTermPartitions)
 		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(noRoomRetryInterval)
@@ -128,7 +128,7 @@ func (c *consumerGroup) install(j *targetJob) {
 	}
 	if j.epoch != j.before.epoch {
 		c.group.term.metrics.rebalances.Inc()
-		c.group.log().Info("kafka: a consumer group has a new target assignment",
+		c.group.log().Info("kafka: a "+c.kind()+" group has a new target assignment",
 			"epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
 	}
 	c.targeting.epoch, c.targeting.topics, c.targeting.partitions = j.epoch, j.topics, j.partitions

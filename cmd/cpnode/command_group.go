@@ -19,7 +19,7 @@ import (
 )
 
 func groupCommand() *cobra.Command {
-	return family("group", "Show consumer groups and their lag, reset offsets, delete groups",
+	return family("group", "Show consumer and share groups with their lag, reset offsets, delete groups",
 		groupListCommand(), groupDescribeCommand(), groupResetCommand(), groupDeleteCommand())
 }
 
@@ -37,7 +37,7 @@ func groupListCommand() *cobra.Command {
 		Use: "list",
 
 		SuggestFor: []string{"groups", "consumer-groups"},
-		Short:      "List consumer groups with their lag",
+		Short:      "List consumer and share groups with their lag",
 		Long:       "Lists the groups that you may describe, with their lag in the topics that you may.\n\n" + timeLagHelp,
 		Example:    "  cpnode group list\n  cpnode group list -o json",
 	}
@@ -58,10 +58,10 @@ func listGroups(ctx context.Context, s *kafkaSession) error {
 	s.addTimeLag(ctx, groups...)
 	return s.print(groupList{groups}, func(p *printer) {
 		for _, g := range groups {
-			p.row(g.ID, g.State, len(g.Members), g.LagRecords, timeLag(g.LagMs), orDash(strings.Join(g.Topics(), ",")))
+			p.row(g.ID, g.State, len(g.Members), g.LagRecords, timeLag(g.LagMs), orDash(strings.Join(g.Topics(), ",")), g.Type)
 		}
 		p.tableOr(fmt.Sprintf("no groups; `%s topic consume TOPIC --group NAME` starts one", program),
-			"GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS")
+			"GROUP", "STATE", "MEMBERS", "LAG", "TIME LAG", "TOPICS", "TYPE")
 	})
 }
 

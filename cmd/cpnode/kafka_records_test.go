@@ -139,7 +139,7 @@ func (g *guardedNode) testShareGroups(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "group reset g-jobs --share --topic t-jobs --to 1 -y" + g.reader, "new group g-jobs"},
 		{exitOK, "", "group describe g-jobs" + g.admin, `0 members, share protocol(?s).*START.*t-jobs +0 +1 +3 +2 +\d+s +-\n$`},
-		{exitOK, "", "group list" + g.watcher, `g-jobs +Empty +0 +2 `},
+		{exitOK, "", "group list" + g.watcher, `g-jobs +Empty +0 +2 .* share\n`},
 		{exitOK, "", "group reset g-jobs --shift-by 1 -y" + g.reader, `t-jobs +0 +1 +2 +\+1 +1\n`},
 		{exitOK, "", "group reset g-no-jobs --topic t-jobs --to 1 -y" + g.reader, "new group"},
 		{exitFailed, "", "group reset g-no-jobs --share --to 1 -y" + g.reader, "is not a share group"},

@@ -250,7 +250,7 @@ func (g *guardedNode) testMembers(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "group describe g-members" + g.watcher,
 			`Stable, 1 member(?s).*t-members +0 +0 +0 +0 +0s +#1 shop\\x1b.*t-members +1 +- +3 +3 +- +#1 .*127.0.0.1 .* t-members:0,1\n$`},
-		{exitOK, "", "group list" + g.watcher, `g-members +Stable +1 +3 +- +t-members\n`},
+		{exitOK, "", "group list" + g.watcher, `g-members +Stable +1 +3 +- +t-members +classic\n`},
 		{exitFailed, "", "group reset g-members --to start -y" + g.reader, "stop its consumers"},
 		{exitFailed, "", "group delete g-members -y" + g.deleter, "stop its consumers"},
 	})
@@ -265,7 +265,7 @@ func (g *guardedNode) testConsumerProtocol(t *testing.T) {
 		{exitOK, "", "group list" + g.watcher, `g-next +\w+ +1 +1 `},
 		{exitOK, "", "topic consume t-next -g g-hidden -n 1" + g.reader, `1\n`},
 		{exitOK, "", "topic consume t-next -g g-seen -n 1" + g.reader, `1\n`},
-		{exitOK, "", "group list" + g.observer, `TOPICS\ng-seen .*\n$`},
+		{exitOK, "", "group list" + g.observer, `TYPE\ng-seen .*\n$`},
 		{exitFailed, "", "group describe g-next" + g.observer, "describe on the topics of group g-next"},
 		{exitFailed, "", "group reset g-next --to start -y" + g.reader, "stop its consumers"},
 	})

@@ -101,6 +101,13 @@ func (c *clients) stall(ctx context.Context, group string) {
 	must.Do(consumer.PollRecords(ctx, 1).Err())
 }
 
+// share starts two members of a share group, which acknowledge nothing.
+func (c *clients) share(ctx context.Context, group string) {
+	for i := range 2 {
+		c.connect(kgo.WithContext(ctx), kgo.ClientID(fmt.Sprint("worker-", i)), kgo.ShareGroup(group), kgo.ConsumeTopics("shipments"))
+	}
+}
+
 // leaveOpen begins a transaction, and does not end it.
 func (c *clients) leaveOpen(ctx context.Context, id string) {
 	producer := c.connect(kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Minute))

@@ -97,6 +97,8 @@ func (s *stage) act(ctx context.Context, cue, argument string) any {
 		s.migration.close()
 	case "stall":
 		s.clients.stall(ctx, argument)
+	case "share":
+		s.clients.share(ctx, argument)
 	case "grow":
 		s.clients.grow(ctx)
 	default:

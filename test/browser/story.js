@@ -298,6 +298,19 @@ await tell({
     await sees('.head', '1 of 1 subject');
   },
 
+  async 'the members of a share group have a partition in common'() {
+    asShop('group reset couriers --share --topic shipments --to 2 --yes');
+    await cue('share', 'couriers');
+    await go('Groups');
+    await page.getByRole('link', { name: 'couriers' }).click();
+    await sees('.head', /share protocol.*simple assignor/);
+    await sees('tr', /worker-1.*shipments 0/);
+    await sees('th', 'Start offset');
+    await sees('tr', /^shipments02 members.* s729/); // a lag of 7, from offset 2 to 9
+    await sees('tr', /share.delivery.count.limit5default/);
+    await picture('group-share');
+  },
+
   async 'users, ACLs and quotas can be read'() {
     cpnode('acl add ada --deny write --topic payments');
     const token = cpnode('token create shop --for 1h').toString().trim();

@@ -166,8 +166,7 @@ func TestNothingListens(t *testing.T) {
 }
 
 // What is printed to be pasted begins as this program was called.
-func TestProgramIsNamedAsItWasCalled(t *testing.T) {
-	t.Parallel()
+func TestProgramIsNamedAsItWasCalled(t *testing.T) { // not in parallel: it changes program
 	for arg0, want := range map[string]string{
 		"cpnode": "cpnode", "bin/cpnode": "bin/cpnode", "/usr/bin/cpnode-2": "/usr/bin/cpnode-2",
 		"/tmp/go-build123/b001/exe/cpnode": "go run ./cmd/cpnode", "/tmp/main.test": "cpnode",

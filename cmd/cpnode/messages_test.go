@@ -22,13 +22,10 @@ import (
 // told why.
 func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	t.Parallel()
-	before := program
-	t.Cleanup(func() { program = before })
-	program = "cpnode"
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	endpoint := "--endpoints=" + n.URL()
 	for want, args := range map[string][]string{
-		"no topics yet; `cpnode topic create NAME --partitions 3` creates one\n":          {"topic", "list"},
+		"no topics yet; `" + program + " topic create NAME --partitions 3` creates one\n": {"topic", "list"},
 		"no files with an object; --state inline lists small writes that have none yet\n": {"files", "list"},
 		"no files in state deleting; brokers create them with commit-file\n":              {"files", "list", "--state=deleting"},
 		"no files after 7\n": {"files", "list", "--after=7"},
@@ -43,7 +40,7 @@ func TestEmptyListsAndRefusalsSayWhatToDo(t *testing.T) {
 	require.NoError(t, demo.RegisterBrokers(t.Context(), n.client))
 	require.NoError(t, demo.RegisterLedger(t.Context(), n.client))
 	require.Contains(t, mustRun(t, "topic", "describe", "ledger", endpoint),
-		"no diskless logs yet; `cpnode switch status ledger` shows its classic partitions\n")
+		"no diskless logs yet; `"+program+" switch status ledger` shows its classic partitions\n")
 
 	for want, args := range map[string][]string{
 		"topic a/b: INVALID_REQUEST: the name must be 1 to 249 letters": {"a/b"},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/registry"
 )
 
 type declaredTopic struct {
@@ -142,7 +143,8 @@ func (p *applyPlan) pruneTopics(ctx context.Context) error {
 		declared[t.Name] = true
 	}
 	for _, t := range all.Topics {
-		if declared[t.TopicName] || t.DeletedAt >= 0 || strings.HasPrefix(t.TopicName, "__") || t.Migration.SourceClusterID != "" {
+		internal := strings.HasPrefix(t.TopicName, "__") || t.TopicName == registry.Topic
+		if declared[t.TopicName] || t.DeletedAt >= 0 || internal || t.Migration.SourceClusterID != "" {
 			continue
 		}
 		outlook, err := deletionOutlook(ctx, p.Client, t.TopicID, false)

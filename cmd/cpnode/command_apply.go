@@ -39,8 +39,8 @@ What the file leaves out stays as it is, config keys included.
 An ACL also takes deny, transactional_ids, cluster and host, and a quota client_id.
 Password files are relative to the file. require_login is cpnode access on.
 
-Only --prune deletes. It spares administrators, topics that begin with __, and
-topics that are being migrated. If a topic would keep fewer records, nothing is
+Only --prune deletes. It spares administrators, _schemas, and topics that begin
+with __ or are being migrated. If a topic would keep fewer records, nothing is
 changed without --shorten-retention.`,
 		Example: "  cpnode apply -f cluster.yaml --dry-run\n  cpnode apply -f cluster.yaml --prune acls,quotas --yes",
 	}

@@ -14,7 +14,8 @@ func TestApply(t *testing.T) {
 	n := startDev(t, filepath.Join(t.TempDir(), "data"))
 	whole := `topics:
   - {name: orders, partitions: 2, config: {retention.ms: 7d}}
-  - {name: __schemas}
+  - {name: __internal}
+  - {name: _schemas, config: {cleanup.policy: compact}}
 users:
   - {name: ada, role: admin}
   - {name: shop, password_file: ` + secretFile(t, "till\n") + `}
@@ -30,7 +31,7 @@ quotas:
 		file, flags, says string
 	}{
 		{exitOK, whole, "--dry-run", "create topic orders: 2 partitions, retention.ms=604800000"},
-		{exitOK, whole, "", "applied 7 changes"},
+		{exitOK, whole, "", "applied 8 changes"},
 		{exitOK, "\ufeff" + strings.ReplaceAll(whole, "\n", "\r\n"), "--prune topics,users,acls,quotas", "no changes"},
 		{exitOK, nothing, "", "no changes"},
 		{exitOK, "topics: [{name: orders}]", "", "no changes"},
@@ -50,7 +51,7 @@ quotas:
 		{exitFailed, nothing, "--prune topics", "aborted"},
 		{exitOK, nothing, "--prune users --yes", "applied 3 changes"},
 		{exitOK, nothing, "--prune topics,quotas --yes", "applied 3 changes"},
-		{exitOK, "{topics: [{name: __schemas}], users: [{name: ada}]}", "--prune topics,users", "no changes"},
+		{exitOK, "{topics: [{name: __internal}, {name: _schemas}], users: [{name: ada}]}", "--prune topics,users", "no changes"},
 		{exitOK, "{require_login: true, users: [{name: ada, password_file: " + secretFile(t, "sesame") + "}]}", "", "update access on"},
 		{exitFailed, whole, "", "authentication required"},
 	} {

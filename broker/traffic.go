@@ -30,6 +30,9 @@ func (b *Broker) Flows() *console.Flows { return b.meter.Report() }
 
 // locate tells whether the records of a request cross zones. rack is a consumer's client.rack.
 func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Client {
+	if c.conn.local {
+		return traffic.Client{ID: c.clientID, Zone: b.config.Rack}
+	}
 	view, own := b.recentViewOf(ctx, c), b.config.Rack
 	client := traffic.Client{ID: c.clientID, Zone: view.Zone}
 	if rack != "" && !cluster.NamesZone(c.clientID) && (client.Zone == "" || view.HasZone(rack)) {

@@ -1,7 +1,9 @@
 package broker
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"testing"
 	"time"
 
@@ -88,6 +90,16 @@ func TestClientsStayInTheirZone(t *testing.T) {
 	for _, b := range p.brokers {
 		require.Empty(t, b.Flows().Clients, "no byte has crossed zones")
 	}
+}
+
+func TestClientInTheProcessCrossesNoZone(t *testing.T) {
+	t.Parallel()
+	p := startZones(t, func(*Config) {})
+	b := p.brokers[0]
+	local := p.client(t, kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return b.Dial(), nil }))
+	require.NoError(t, local.ProduceSync(t.Context(), &kgo.Record{Topic: "t0"}).FirstErr())
+	require.Positive(t, b.Traffic().ProducedBytes)
+	require.Empty(t, b.Flows().Clients)
 }
 
 func TestClientWhoseZoneHasNoBrokerUsesTheOthers(t *testing.T) {

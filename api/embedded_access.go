@@ -48,6 +48,9 @@ func (e *Embedded) authorize(ctx context.Context, by *access.Identity, op *opera
 			continue
 		}
 		if err := e.guard.Authorize(by, r.Right); err != nil {
+			if e.guard.Reserves(r.Right) && e.guard.Allows(by, access.Describe.Topic(r.Name)) {
+				return err // the missing permission may be the cluster's, and the caller knows the name
+			}
 			return r.hideName(by, err)
 		}
 	}

@@ -133,6 +133,7 @@ func TestChangingTheTopicNeedsAlterOnTheCluster(t *testing.T) {
 		status, response, err := client{t: t, url: "http://" + c.node.Addresses().HTTP.Listen, user: "app"}.try("POST /v1/"+verb, body)
 		require.NoError(t, err)
 		require.Equal(t, http.StatusForbidden, status, response)
+		require.Contains(t, response, access.Alter.Cluster().String())
 	}
 	refusedOverHTTP("create-topics",
 		`{"topics": [{"topic_id": "965eda32-dae4-4550-8201-e2bd73ab4876", "topic_name": "_schemas", "num_partitions": 1}]}`)

@@ -17,12 +17,15 @@ var updatePage = flag.Bool("update-page", false, "write docs/api-versions.md")
 func TestAPIVersionsPage(t *testing.T) {
 	const file = "../docs/api-versions.md"
 	page := "# API versions\n\nThe Kafka requests that brokers serve. `make docs` generates this page from their table. " +
-		"Some are listed only from [feature level](operating.md#upgrade) 7.\n\n" +
+		"Some are listed only from a [feature level](feature-levels.md).\n\n" +
 		"| key | request | versions | feature level |\n| --- | --- | --- | --- |\n"
 	for _, key := range slices.Sorted(maps.Keys(apis)) {
 		s, level := apis[key], ""
-		if slices.Contains(slices.Concat(transactionAPIs, consumerGroupAPIs), kmsg.Key(key)) {
+		switch {
+		case slices.Contains(slices.Concat(transactionAPIs, consumerGroupAPIs), kmsg.Key(key)):
 			level = "7 "
+		case slices.Contains(shareGroupAPIs, kmsg.Key(key)):
+			level = "8 "
 		}
 		page += fmt.Sprintf("| %d | %s | %d to %d | %s|\n", key, s.name, s.min, s.max, level)
 	}

@@ -108,8 +108,8 @@ func recompressionBegins(ctx context.Context, client *api.Client) (string, error
 	}
 	slices.Sort(names)
 	return fmt.Sprintf(`New records of these topics will be stored with their compression.type, as in Kafka: %s.
-Their consumers need that codec, and max.message.bytes applies to the result too. To keep the producers'
-codecs, set compression.type=producer first.
+That costs CPU, their consumers need the codec, and max.message.bytes applies to the result too. To keep the
+producers' codecs, set compression.type=producer first.
 `, firstNames(names)), nil
 }
 
@@ -141,8 +141,10 @@ there are. Raise it on the nodes if they send more today.
 `
 
 const restOfLevel8 = `Brokers will index each object once, and copy the live bytes out of mostly dead ones, which costs GETs and PUTs.
-They will merge by ranges, compress inline records, and hand groups over to brokers that join. A Produce or TxnOffsetCommit
-of transaction version 1 will cost one more read, which binds it to its transaction. A group will be stored at its first use,
-and wait for a topic in the trash. New topics will keep their replication factor, and know which configs are defaults.
+They will merge by ranges, and compress inline records, which costs CPU and saves traffic between zones.
+A Produce or TxnOffsetCommit of transaction version 1 will cost one more read, which binds it to its transaction.
+Groups will be stored at their first use, and move to brokers that join. Consumers of a topic in the trash will wait
+until it is undeleted or purged, and their other partitions may wait too.
+New topics will keep their replication factor, and know which configs are defaults.
 Share groups and cpnode migrate become available; they cost nothing until they are used.
 `

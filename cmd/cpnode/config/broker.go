@@ -42,8 +42,8 @@ func OnlyOfNodes(flag string) bool {
 
 func brokerReference() string {
 	return "\n## Brokers without disks\n\n" +
-		"[`cpnode broker`](scaling.md) takes the keys of the tables Kafka, Groups of the consumer protocol, TLS for clients, OAuth,\n" +
-		"Object store and Schema registry, and `" +
+		"[`cpnode broker`](scaling.md) takes the keys of the tables Kafka, Groups of the consumer protocol, Share groups,\n" +
+		"TLS for clients, OAuth, Object store and Schema registry, and `" +
 		strings.Join(brokerKeyNames, "`, `") + "`.\n" +
 		"It ignores the other keys in a file or the environment, so it can share them with the nodes, and rejects them as flags.\n" +
 		"`http.addr` defaults to a free loopback port. Without a Kafka listener it uses `" +

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/registry"
 )
 
 type declaredTopic struct {
@@ -143,7 +143,7 @@ func (p *applyPlan) pruneTopics(ctx context.Context) error {
 		declared[t.Name] = true
 	}
 	for _, t := range all.Topics {
-		internal := strings.HasPrefix(t.TopicName, "__") || t.TopicName == registry.Topic
+		internal := strings.HasPrefix(t.TopicName, "__") || t.TopicName == topicname.Schemas
 		if declared[t.TopicName] || t.DeletedAt >= 0 || internal || t.Migration.SourceClusterID != "" {
 			continue
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/records"
@@ -22,7 +23,7 @@ import (
 )
 
 // Topic is the name of the topic. Only its partition 0 is used.
-const Topic = "_schemas"
+const Topic = topicname.Schemas
 
 // Plane tells what Kafka's protocol does not: the end of the log as of now, and whether the topic is a copy.
 type Plane interface {

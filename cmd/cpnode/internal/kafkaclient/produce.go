@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/registry"
+	"github.com/cpnode/cpnode/internal/topicname"
 )
 
 const (
@@ -228,7 +228,7 @@ func (p *producer) result() (*Produced, error) {
 		return all, nil
 	case err == nil:
 		return all, errors.New("the brokers did not acknowledge all records in time; those that failed may or may not be written")
-	case errors.Is(p.failure, kerr.TopicAuthorizationFailed) && p.Topic == registry.Topic:
+	case errors.Is(p.failure, kerr.TopicAuthorizationFailed) && p.Topic == topicname.Schemas:
 		err = fmt.Errorf("%w, and with a schema registry also alter on the cluster", err)
 	case errors.Is(err, kerr.MessageTooLarge):
 		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s; raise that, or use --compression",

@@ -249,7 +249,8 @@ func (c *Controller) checkShareGroup(ctx context.Context, t *ops.TopicInfo, g op
 		case err != nil:
 			return err
 		case slices.ContainsFunc(page.Partitions, func(p ops.ShareOffset) bool { return p.TopicID == t.TopicID }):
-			return invalid("share group %s has members here: stop them first, and set its start offsets at the source", safetext.Name(g.GroupID))
+			return invalid("share group %s has members here: stop them first, and set its start offsets at the source",
+				safetext.Name(g.GroupID))
 		case page.Next == "":
 			return nil
 		}

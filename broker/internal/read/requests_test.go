@@ -75,13 +75,13 @@ func TestLoneReplayOfASmallPartitionReadsOnlyItsRows(t *testing.T) {
 // Each broker leads a third of the partitions, and the rows of the others lie between them.
 func TestReplayOfMergedRowsReadsLittleMoreThanItServes(t *testing.T) {
 	const partitions = 300
-	h := newHarness(t, 16<<20)
-	h.create("t", partitions)
-	for range 2 {
-		h.write("t", every(0, 1, partitions), 1, 40_000)
-	}
-	h.merge("t", every(0, 1, partitions))
 	for name, step := range map[string]int32{"a third": 3, "all": 1} {
+		h := newHarness(t, 16<<20) // its own, or one case would read from the cache of the other
+		h.create("t", partitions)
+		for range 2 {
+			h.write("t", every(0, 1, partitions), 1, 40_000)
+		}
+		h.merge("t", every(0, 1, partitions))
 		h.bucket.Reset()
 		c := h.client("t", every(0, step, partitions))
 		c.catchUp()

@@ -191,9 +191,11 @@ func (w *world) stored() (kind string, rows int) {
 type participant interface {
 	step() error
 	holds() []string // topic/partition, sorted
+	isRebalancing() bool
 }
 
 // settle has the members take steps until the partitions of these counts are shared out. No two may ever hold one.
+// A cooperative member has its final count before its last rejoin, so it also waits for that: the next step is then a heartbeat.
 func (w *world) settle(want []int, members ...participant) {
 	w.t.Helper()
 	w.eventually(fmt.Sprint("the members have ", want), func() bool {
@@ -204,6 +206,9 @@ func (w *world) settle(want []int, members ...participant) {
 			}
 			requireDisjoint(w.t, members...)
 			counts = append(counts, len(m.holds()))
+		}
+		if slices.ContainsFunc(members, participant.isRebalancing) {
+			return false
 		}
 		d := w.describe()
 		return slices.Equal(counts, want) && (d.State == string(stable) || d.ErrorCode == kerr.GroupIDNotFound.Code)
@@ -287,6 +292,8 @@ func (m *modern) send(r *kmsg.ConsumerGroupHeartbeatRequest) error {
 
 func (m *modern) step() error { return m.send(m.full()) }
 
+func (*modern) isRebalancing() bool { return false }
+
 func (m *modern) holds() (all []string) {
 	for id, partitions := range m.has {
 		for _, p := range partitions {
@@ -334,6 +341,8 @@ func (m *legacy) holds() (all []string) {
 	}
 	return all
 }
+
+func (m *legacy) isRebalancing() bool { return m.rejoin || m.joining != nil || m.syncing != nil }
 
 // step never waits for other members.
 func (m *legacy) step() error {

@@ -94,7 +94,10 @@ func testLateWrite(t *testing.T, w *world) {
 func testManyMembers(t *testing.T, w *world) {
 	w.topic("t", 600)
 	rows := map[string]memberRow{}
+	var arrival sync.Mutex // holds writes back while members start, or a busy machine would let them come one by one
 	w.intercept(func(r *ops.PutGroupRequest, send func() error) error {
+		arrival.Lock()
+		defer arrival.Unlock()
 		for _, m := range r.MemberStates {
 			delete(rows, m.MemberID)
 			if len(m.State) > 0 {
@@ -117,10 +120,17 @@ func testManyMembers(t *testing.T, w *world) {
 		members[i] = w.modern(fmt.Sprint(i), "t")
 	}
 	w.eventually("each has three", func() bool {
-		var all sync.WaitGroup
+		var started, all sync.WaitGroup
+		started.Add(len(members))
+		arrival.Lock()
 		for _, m := range members {
-			all.Go(func() { _ = m.step() })
+			all.Go(func() {
+				started.Done()
+				_ = m.step()
+			})
 		}
+		started.Wait()
+		arrival.Unlock()
 		all.Wait()
 		steps += len(members)
 		return !slices.ContainsFunc(members, func(m *modern) bool { return len(m.holds()) != 3 })

@@ -214,12 +214,24 @@ func TestCommitsGather(t *testing.T) {
 	require.Zero(t, receive(t, y))
 	require.Len(t, h.plane.sent, 2)
 
+	h.endLinger()
 	h.advance(frequentCommitInterval)
 	require.NoError(t, a.commit(2)())
 	next := commit("x") // the last check of Never may still read x
 	require.NoError(t, a.commit(3)())
 	require.Zero(t, receive(t, next))
 	require.Len(t, h.plane.sent, 4)
+}
+
+// endLinger stops the idle sender. One that noticed the clock's jump late would linger anew, while time stands still.
+func (h *cluster) endLinger() {
+	current := h.current()
+	current.commits.skipLinger()
+	h.eventually("the sender stops", func() bool {
+		current.mu.Lock()
+		defer current.mu.Unlock()
+		return !current.commits.running
+	})
 }
 
 // The clock stands still, so a commit that waited for others would never be sent.

@@ -19,12 +19,13 @@ import (
 // compaction; client quotas; defaults for new topics;
 // level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
 // use and lose the offsets of dropped topics, replication factors, compressed inline bytes, and one inline budget for all brokers;
-// the live bytes of objects, and batches that move; migration; share groups.
-const FeatureLevel = 8
+// the live bytes of objects, and batches that move; migration; share groups;
+// level 9 what docs/feature-levels.md lists for release 0.5.0.
+const FeatureLevel = 9
 
 // NewestFeatureLevel is the highest level that the code has rules for. One above
 // FeatureLevel is not released: no cluster reaches it, but tests and replay do.
-const NewestFeatureLevel = 8
+const NewestFeatureLevel = 9
 
 // TiersLevel is the level from which on the state knows what it may believe of tiered
 // storage. Below it an entry does what it did in the releases that had no such rules.

@@ -15,7 +15,7 @@ import (
 var packagedAs string
 
 // sourceVersion is the version of this source tree. tools/release/build reads it.
-const sourceVersion = "0.4.0-dev"
+const sourceVersion = "0.5.0-dev"
 
 // release is the version that this binary was built as.
 func release() string { return cmp.Or(packagedAs, sourceVersion) }

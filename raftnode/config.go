@@ -176,6 +176,8 @@ type Surroundings struct {
 	// Log keeps raft's entries and promises in place of the files of RaftLogStore. It
 	// is called once, by Open, and its result closed with the node.
 	Log func() (LogDisk, error)
+	// LogWrite is called before entries or a term are written to the log. The write waits until it returns.
+	LogWrite func()
 	// State sees each change to the files of the state before it is made, and refuses
 	// it with an error: see store.Options.Watch.
 	State func(store.Change) error

@@ -55,6 +55,10 @@ func (n *Node) openLog(dir string) (err error) {
 		Starved:      n.health.retryOnNoSpace("the raft log", &n.health.space.log),
 		BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,
 	}
+	if wait := n.config.Surroundings.LogWrite; wait != nil {
+		o.BeforeAppend = wait
+		o.BeforeTerm = func(uint64) { wait() }
+	}
 	if open := n.config.Surroundings.Log; open != nil {
 		disk, err := open()
 		if err != nil {

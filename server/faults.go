@@ -14,6 +14,7 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
 )
 
 // Fault injection, in builds with the tag faults. The variables are removed from the environment because the
@@ -28,6 +29,8 @@ var (
 	// or the apply of an entry.
 	// For the others see cluster.Delays.
 	faultDelayFile = takeEnv("CPNODE_FAULT_DELAY_FILE")
+	// faultHangFile names a file. While it exists, writes of the raft log and syncs of the state do not return.
+	faultHangFile = takeEnv("CPNODE_FAULT_HANG_FILE")
 )
 
 func takeEnv(name string) string {
@@ -52,7 +55,29 @@ func injectFaults(c *raftnode.Config, objects *objectstore.Lazy) (*objectstore.L
 		c.Surroundings.Apply = applyLate
 		objects = withDelays(objects)
 	}
+	if faultHangFile != "" {
+		c.Surroundings.LogWrite = awaitDisk
+		c.Surroundings.State = holdSyncs
+	}
 	return objects, nil
+}
+
+// awaitDisk returns when the disk does not hang.
+func awaitDisk() {
+	for {
+		if _, err := os.Stat(faultHangFile); err != nil {
+			return
+		}
+		time.Sleep(delayInterval)
+	}
+}
+
+// holdSyncs is raftnode.Surroundings.State. Other changes pass, as they do into the page cache of a disk that hangs.
+func holdSyncs(c store.Change) error {
+	if c.Op == store.OpSync {
+		awaitDisk()
+	}
+	return nil
 }
 
 // skewedClock returns the clock that faultClockOffset describes.

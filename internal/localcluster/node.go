@@ -28,6 +28,8 @@ type Node struct {
 	Binary             string            // of cpnode
 	Flags              []string          // extra flags of serve, after the cluster's
 	Env                map[string]string // added to this process's environment
+	// StoreEndpoint, if set, replaces the cluster's object.store.endpoint. It outlasts a replacement of Flags.
+	StoreEndpoint string
 
 	LogPipe LogPipe // of the latest process; nil without Cluster.PipeLog
 
@@ -49,13 +51,20 @@ func (n *Node) Start() error {
 		args := []string{
 			"broker", "--endpoints", strings.Join(n.Endpoints, ","), "--http-addr", n.HTTPAddr, "--kafka.listen.addr", n.KafkaAddr,
 		}
-		return n.Run(append(args, n.Flags...)...)
+		return n.Run(slices.Concat(args, n.Flags, n.endpointFlag())...)
 	}
 	args := []string{"serve", "--node-id", n.ID, "--data-dir", n.Dir, "--http-addr", n.HTTPAddr, "--raft-addr", n.RaftAddr}
 	if n.KafkaAddr != "" {
 		args = append(args, "--kafka.listen.addr", n.KafkaAddr)
 	}
-	return n.Run(slices.Concat(args, n.cluster.Flags, n.Flags)...)
+	return n.Run(slices.Concat(args, n.cluster.Flags, n.Flags, n.endpointFlag())...)
+}
+
+func (n *Node) endpointFlag() []string {
+	if n.StoreEndpoint == "" {
+		return nil
+	}
+	return []string{"--object.store.endpoint", n.StoreEndpoint}
 }
 
 // Run starts the node with these arguments instead of serve, unless it is running.

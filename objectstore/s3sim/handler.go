@@ -28,8 +28,12 @@ var errorCodes = map[int]string{
 }
 
 func fail(w http.ResponseWriter, status int) {
+	failWithCode(w, status, cmp.Or(errorCodes[status], "InternalError"))
+}
+
+func failWithCode(w http.ResponseWriter, status int, code string) {
 	w.WriteHeader(status)
-	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", cmp.Or(errorCodes[status], "InternalError"), http.StatusText(status))
+	fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", code, http.StatusText(status))
 }
 
 func respond(w http.ResponseWriter, status int, err error) {
@@ -183,6 +187,7 @@ func (s *Server) upload(w http.ResponseWriter, r *http.Request, key string) (o *
 		}
 	}()
 	_, _ = io.Copy(io.Discard, r.Body) // the server notices a disconnect only after the body
+	s.awaitBandwidth(r.Context(), size)
 	latency := s.latency.Load()
 	pause(r.Context(), latency.duration(latency.Put, size)-time.Since(began))
 	if _, answered := s.inject(r.Context(), w, Request{Method: http.MethodPut, Key: key, Size: size}); answered {

@@ -2,6 +2,7 @@
 // counts what it bills, and fails on request. Tests and the benchmark use it.
 //
 // [Start] runs a [Server]; [Server.Stats] has its counters and [Server.SetHook] injects faults.
+// A [Door] is a further endpoint of the same bucket, whose faults meet only those who use it.
 // It has one bucket, which answers to any name, and checks no signature. It measures clients
 // and proves no compatibility: package s3test has a real server for that.
 package s3sim
@@ -29,6 +30,8 @@ type Latency struct {
 	BytesPerSecond float64
 	// TailShare of the requests wait five times Put or Get.
 	TailShare float64
+	// UploadBytesPerSecond is shared equally by all uploads in flight; 0 is unlimited.
+	UploadBytesPerSecond float64
 }
 
 // S3Latency is what a client sees of Amazon S3 Standard within a region.
@@ -54,6 +57,7 @@ type Server struct {
 	counters counters
 	latency  atomic.Pointer[Latency]
 	hook     atomic.Pointer[Hook]
+	uploads  atomic.Int64 // that share Latency.UploadBytesPerSecond
 }
 
 // Start listens and serves until Close.
@@ -113,6 +117,22 @@ func (l *Latency) duration(base time.Duration, size int64) time.Duration {
 		base += time.Duration(float64(size) / l.BytesPerSecond * float64(time.Second))
 	}
 	return base
+}
+
+// awaitBandwidth returns when an upload has had its share of UploadBytesPerSecond. One that is given up takes no more of it.
+func (s *Server) awaitBandwidth(ctx context.Context, size int64) {
+	const step = 50 * time.Millisecond // after which the share is worked out again
+	s.uploads.Add(1)
+	defer s.uploads.Add(-1)
+	for left := float64(size); left >= 1; {
+		share := s.latency.Load().UploadBytesPerSecond / float64(s.uploads.Load())
+		if share == 0 {
+			return
+		}
+		began := time.Now()
+		pause(ctx, min(step, time.Duration(left/share*float64(time.Second))))
+		left -= share * time.Since(began).Seconds()
+	}
 }
 
 // pause waits for d, and drops the connection if the client disconnects first.

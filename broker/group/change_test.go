@@ -137,8 +137,8 @@ func TestLeave(t *testing.T) {
 	h.Leave()
 	require.Equal(t, kerr.NotCoordinator.Code, receive(t, joins).ErrorCode)
 	require.Equal(t, kerr.NotCoordinator.Code, receive(t, other).ErrorCode)
-	for _, settled := range commits {
-		require.Equal(t, kerr.NotCoordinator, settled())
+	for _, settled := range commits { // the one in flight may have been stored
+		require.Contains(t, []error{kerr.NotCoordinator, kerr.CoordinatorNotAvailable}, settled())
 	}
 	require.Equal(t, kerr.NotCoordinator, b.beat())
 	require.Equal(t, kerr.NotCoordinator, b.commit(1)())

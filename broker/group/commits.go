@@ -141,8 +141,9 @@ type commits struct {
 	running  bool
 	sequence int64 // of the last part that was queued
 
-	sent    time.Time     // when the last request was sent
-	sendNow chan struct{} // signalled to end the linger
+	sent    time.Time       // when the last request was sent
+	sendNow chan struct{}   // signalled to end the linger
+	idle    []chan struct{} // closed when no commit is left
 }
 
 // Each commit would cost a log entry of its own, so requests are at least commitLinger apart. The linger is skipped for a
@@ -254,11 +255,14 @@ func (g *group) afterCommits(do func()) {
 	}
 }
 
-// failAll fails all commits. One that is in flight may still be applied.
-func (c *commits) failAll(code int16) {
-	for _, p := range append(c.inFlight, c.drain()...) {
+// failAll fails all commits. One that is in flight may still be applied, so its error must not say that it had no effect.
+func (c *commits) failAll() {
+	for _, p := range c.inFlight {
+		p.commit.finish(kerr.CoordinatorNotAvailable.Code)
+	}
+	for _, p := range c.drain() {
 		if p.commit != nil {
-			p.commit.finish(code)
+			p.commit.finish(kerr.NotCoordinator.Code)
 		}
 	}
 	c.inFlight = nil
@@ -328,6 +332,12 @@ func (t *term) nextCommits() []*commitPart {
 		c.skipLinger() // the rest did not fit, and has lingered already
 	}
 	c.running = len(c.inFlight) > 0
+	if !c.running {
+		for _, idle := range c.idle {
+			close(idle)
+		}
+		c.idle = nil
+	}
 	return c.inFlight
 }
 

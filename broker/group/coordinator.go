@@ -174,11 +174,35 @@ func (c *Coordinator) Serve(brokerID int32, brokerEpoch int64) {
 }
 
 // Leave forgets all groups, and fails waiting requests with NOT_COORDINATOR. Call it when the broker is fenced, has lost the
-// control plane, or is about to close. Serve may follow. Leave is idempotent.
+// control plane, or is about to close. A commit that may have been stored gets COORDINATOR_NOT_AVAILABLE. Serve may follow.
+// Leave is idempotent.
 func (c *Coordinator) Leave() {
 	c.changing.Lock()
 	defer c.changing.Unlock()
 	c.leave()
+}
+
+// Resign prepares a planned Leave. It rejects further requests with NOT_COORDINATOR, and waits until the commits that were
+// accepted have their outcome, or until ctx ends.
+func (c *Coordinator) Resign(ctx context.Context) {
+	t := c.current()
+	if t == nil {
+		return
+	}
+	done := make(chan struct{})
+	t.mu.Lock()
+	t.ended = true
+	if t.commits.running {
+		t.commits.idle = append(t.commits.idle, done)
+		t.commits.skipLinger()
+	} else {
+		close(done)
+	}
+	t.mu.Unlock()
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
 }
 
 func (c *Coordinator) leave() {
@@ -202,7 +226,7 @@ func (t *term) end() {
 	for _, g := range t.groups {
 		g.drop(kerr.NotCoordinator.Code)
 	}
-	t.commits.failAll(kerr.NotCoordinator.Code)
+	t.commits.failAll()
 }
 
 func (c *Coordinator) current() *term {

@@ -19,7 +19,7 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return response
 	}
-	c.conn.named.Store(&software{r.ClientSoftwareName, r.ClientSoftwareVersion})
+	c.conn.named.Store(&software{name: r.ClientSoftwareName, version: r.ClientSoftwareVersion, negotiated: true, apiVersions: r.Version})
 	b.addFeatures(response)
 	unlisted := b.unlistedAPIs()
 	for key, s := range b.apis {

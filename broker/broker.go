@@ -75,6 +75,7 @@ type Broker struct {
 	// adopting starts adoption and handover of groups with the first listener.
 	adopting   sync.Once
 	drainBegan atomic.Pointer[time.Time] // nil before Drain
+	handedOver recentGroups
 
 	mu          sync.Mutex
 	advertised  string // host:port
@@ -353,8 +354,10 @@ func (b *Broker) Close() error {
 		c.finish()
 	}
 	b.mu.Unlock()
+	b.awaitFinished((*connection).isUnacknowledged) // their records must reach the writer
 	b.writer.Close(ctx)
 	b.upstream.Flush(ctx)
+	b.awaitFinished((*connection).isSpared) // their forwarded requests must not be cancelled
 	b.stop()
 	b.running.Wait()
 	b.holder.Close()

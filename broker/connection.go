@@ -65,15 +65,18 @@ type connection struct {
 	shares       *share.Connection  // nil before the first request of a share consumer
 	mutedUntil   time.Time          // the next request is not read before
 
-	named        atomic.Pointer[software] // nil before ApiVersions
-	disconnected atomic.Bool              // no more responses are sent
-	kept         atomic.Bool              // its producer is served until the drain ends
+	named          atomic.Pointer[software] // nil before ApiVersions
+	disconnected   atomic.Bool              // further requests are dropped
+	kept           atomic.Bool              // its client is served until the drain ends
+	unacknowledged atomic.Bool              // its client has produced with acks=0
 
 	mu            sync.Mutex
 	requests      int // so far
 	inProgress    int
+	dueResponses  int // to be sent before a disconnection takes effect
 	endsWhenIdle  bool
 	disconnecting *time.Timer // nil until disconnectUnlessUsed
+	finishBy      time.Time   // zero until finish
 }
 
 // pendingResponse is a request in the queue of responses. response blocks until it is ready; for nil, none is sent.
@@ -95,19 +98,6 @@ func newConnection(b *Broker, conn net.Conn) *connection {
 	return c
 }
 
-// finishTime is the grace period for requests that are in transit when a broker closes.
-const finishTime = 200 * time.Millisecond
-
-// finish stops the connection from reading requests, except those in transit. All that were read get their responses.
-func (c *connection) finish() {
-	deadline := time.Now()
-	if !c.kept.Load() { // that producer must find the connection closed, and not be rejected
-		deadline = deadline.Add(finishTime)
-	}
-	_ = c.conn.SetReadDeadline(deadline)
-	c.unmute()
-}
-
 // requestStarted and requestDone count requests in progress. An idle connection may be evicted to make room for another client.
 func (c *connection) requestStarted() {
 	c.mu.Lock()
@@ -121,10 +111,14 @@ func (c *connection) requestStarted() {
 func (c *connection) requestDone() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.dueResponses == 1 {
+		go c.closeWrite() // closing a TLS connection may block
+	}
+	c.dueResponses = max(c.dueResponses-1, 0)
 	if c.inProgress--; c.inProgress == 0 {
 		connlimit.Busy(c.conn, false)
 		if c.endsWhenIdle {
-			go c.disconnect() // closing a TLS connection may block
+			c.disconnect()
 		}
 	}
 }
@@ -139,6 +133,9 @@ func (c *connection) serve(ctx context.Context) {
 	var writing sync.WaitGroup
 	writing.Go(c.write)
 	err := c.read(ctx)
+	if errors.Is(err, os.ErrDeadlineExceeded) && c.isUnacknowledged() {
+		c.reset()
+	}
 	c.forwarder.close()
 	close(c.ended)
 	c.unmute()
@@ -252,6 +249,13 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	}
 	if err := decode(ctx, request, header.Src, lease); err != nil {
 		return nil, err
+	}
+	if c.drops(request) {
+		return &pendingResponse{request: request, id: id}, nil
+	}
+	if lacksResponse(request) {
+		c.unacknowledged.Store(true)
+		defer c.renewFinishDeadline()
 	}
 	r := &call{
 		Request:  request,

@@ -8,13 +8,47 @@ import (
 	"github.com/cpnode/cpnode/internal/connlimit"
 )
 
-// The protocol has no server-initiated messages, so a broker can signal a client only by closing its connection.
+// The protocol has no server-initiated messages, so a broker can signal a client only by closing its connection. kafka-go
+// does not notice that in time, so it stays connected until the broker closes.
 
-// disconnect closes only the write half of the connection, so that records with acks=0 in transit are still stored.
+// disconnect ends the connection between two requests. Those that have arrived get their responses, and later ones are
+// dropped, so a client that repeats what has no response duplicates nothing. It closes only the write half, so that records
+// with acks=0 in transit are still stored. It needs mu.
 func (c *connection) disconnect() {
-	c.disconnected.Store(true)
-	if half, ok := connlimit.Bare(c.conn).(interface{ CloseWrite() error }); !ok || half.CloseWrite() != nil {
+	if c.disconnected.Swap(true) {
+		return
+	}
+	c.dueResponses = c.inProgress
+	if c.dueResponses == 0 {
+		go c.closeWrite() // closing a TLS connection may block
+	}
+}
+
+func (c *connection) closeWrite() {
+	half, ok := connlimit.Bare(c.conn).(interface{ CloseWrite() error })
+	if !ok || half.CloseWrite() != nil {
 		c.close()
+	}
+	c.renewFinishDeadline()
+}
+
+// drops reports whether a request has arrived too late to be served.
+func (c *connection) drops(request kmsg.Request) bool {
+	return c.disconnected.Load() && !lacksResponse(request)
+}
+
+// lacksResponse recognizes Produce with acks=0.
+func lacksResponse(request kmsg.Request) bool {
+	produce, ok := request.(*kmsg.ProduceRequest)
+	return ok && produce.Acks == 0
+}
+
+// disconnectIfNoticed disconnects, unless that would move the client nowhere and only fail its next request.
+func (c *connection) disconnectIfNoticed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.software().isKafkaGo() {
+		c.disconnect()
 	}
 }
 
@@ -30,11 +64,11 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		switch {
-		case c.requests != requests || c.hasEnded():
+		case c.requests != requests || c.hasEnded() || c.software().isKafkaGo():
 		case c.inProgress > 0:
 			c.disconnecting.Reset(within)
 		default:
-			go c.disconnect() // closing a TLS connection may block
+			c.disconnect()
 		}
 	})
 }
@@ -44,7 +78,7 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 func (c *connection) disconnectAfterResponse() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.endsWhenIdle = true
+	c.endsWhenIdle = !c.software().isKafkaGo()
 }
 
 func (c *connection) hasEnded() bool {

@@ -2,7 +2,10 @@ package broker
 
 import (
 	"context"
+	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -22,14 +25,18 @@ const (
 	drainFetchWait = 250 * time.Millisecond
 	// acceptProduceFraction is the fraction of the drain time during which producers that may not retry are served.
 	acceptProduceFraction = 0.5
-	// keepClientsFraction is the fraction during which clients that an error would harm are still served. By default that
-	// is a little more than the five seconds for which some of them cache metadata.
+	// moveClientsFraction is the fraction after which clients that an error could harm are disconnected when they pause.
+	moveClientsFraction = 0.5
+	// keepClientsFraction is the fraction after which they are disconnected in any case.
 	keepClientsFraction = 0.85
+	// maxDrainOvertime bounds how much longer a drain waits for producers with acks=0. kafka-go asks for metadata within 6 s,
+	// and needs two attempts if the broker that it used to ask has left.
+	maxDrainOvertime = 5 * time.Second
 )
 
 // Drain withdraws this broker from the cluster, which frees its groups and partitions for the others, and directs its
 // clients to those for Config.DrainTime, or until ctx ends. It does not wait without another broker in service, or without
-// clients. Call it once, before Close.
+// clients. It waits up to five seconds longer while a producer with acks=0 is connected. Call it once, before Close.
 //
 // Clients learn of other brokers only from one that they know, and some never return to their bootstrap address.
 func (b *Broker) Drain(ctx context.Context) {
@@ -42,17 +49,28 @@ func (b *Broker) Drain(ctx context.Context) {
 	for _, c := range b.openConnections() { // those in use learn it from their responses
 		c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
 	}
-	b.awaitDrained(ctx, keepClientsFraction)
-	for _, c := range b.openConnections() {
-		if c.kept.Load() { // some then ask for metadata, while this broker can still name the others
-			c.disconnectAfterResponse()
-		}
-	}
-	b.awaitDrained(ctx, 1)
+	// Some of the kept clients ask for metadata only when they are disconnected, and only a broker that they know. They get two
+	// chances while this one can still name the others: first at a pause between requests, and then wherever their requests end.
+	b.awaitDrained(ctx, func() bool { return b.drainElapsed(moveClientsFraction) })
+	b.eachKept((*connection).disconnectAfterResponse)
+	b.awaitDrained(ctx, func() bool { return b.drainElapsed(keepClientsFraction) })
+	b.eachKept((*connection).disconnectIfNoticed)
+	b.awaitDrained(ctx, func() bool { return b.drainElapsed(1) })
+	overtime, cancel := context.WithTimeout(ctx, min(maxDrainOvertime, b.config.DrainTime))
+	defer cancel()
+	b.awaitDrained(overtime, func() bool { return !slices.ContainsFunc(b.openConnections(), (*connection).isUnacknowledged) })
 }
 
-func (b *Broker) awaitDrained(ctx context.Context, fraction float64) {
-	for !b.drainElapsed(fraction) && ctx.Err() == nil && b.hasOtherBrokers(ctx) && !b.isClosing() {
+func (b *Broker) eachKept(do func(*connection)) {
+	for _, c := range b.openConnections() {
+		if c.kept.Load() {
+			do(c)
+		}
+	}
+}
+
+func (b *Broker) awaitDrained(ctx context.Context, done func() bool) {
+	for !done() && ctx.Err() == nil && b.hasOtherBrokers(ctx) && !b.isClosing() {
 		sleep.For(ctx, drainPoll)
 	}
 }
@@ -62,9 +80,19 @@ const leaveTimeout = 2 * time.Second
 
 // withdraw takes this broker out of service permanently.
 func (b *Broker) withdraw() {
+	b.resignGroups()
 	ctx, cancel := context.WithTimeout(b.ctx, leaveTimeout)
 	defer cancel()
 	b.brokers.Leave(ctx)
+}
+
+// resignTimeout bounds the wait for the offset commits that were accepted.
+const resignTimeout = time.Second
+
+func (b *Broker) resignGroups() {
+	ctx, cancel := context.WithTimeout(b.ctx, resignTimeout)
+	defer cancel()
+	b.groups.Resign(ctx)
 }
 
 // draining reports whether Drain has begun.
@@ -81,8 +109,24 @@ func (b *Broker) behindBalancer(c *call) bool { return b.brokers.SharesAddress(c
 
 // keepsConsumer reports whether a draining broker serves a fetch instead of redirecting it.
 func (b *Broker) keepsConsumer(c *call) bool {
-	return b.draining() &&
-		(b.behindBalancer(c) || c.conn.software().mayFailOnRedirect(c.GetVersion()) && !b.drainElapsed(keepClientsFraction))
+	if !b.draining() {
+		return false
+	}
+	if c.conn.software().takesFetchRedirect(c.GetVersion()) {
+		return b.behindBalancer(c)
+	}
+	c.conn.kept.Store(true)
+	return true
+}
+
+// dismissesMember reports whether a draining broker responds to a request with NOT_COORDINATOR instead of forwarding it.
+// Behind a load balancer only kafka-go needs that: the others reconnect when they are disconnected.
+func (b *Broker) dismissesMember(c *call) bool {
+	library := c.conn.software()
+	if !b.draining() || c.Key() != int16(kmsg.Heartbeat) || !library.movesAtHeartbeat(c.GetVersion()) {
+		return false
+	}
+	return !b.behindBalancer(c) || library.isKafkaGo() && b.drainElapsed(balancerNoticesAfter)
 }
 
 // keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
@@ -98,18 +142,17 @@ func (b *Broker) hasOtherBrokers(ctx context.Context) bool {
 }
 
 // shouldRedirect reports whether a batch is rejected so that its producer goes to another broker. A draining broker
-// still accepts the batches of producers that may not retry, and moves those with moveByDisconnect. If that has not worked
-// after half of the drain time, it returns an error, because the producer then at least knows what was stored.
+// keeps the producers that it does not know. It also accepts the batches of known ones that may not retry, and moves those with
+// moveByDisconnect. If that has not worked after half of the drain time, it returns an error, because the producer then at least
+// knows what was stored.
 func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
 	b, conn := p.broker, p.call.conn
 	switch {
 	case p.request.Acks == 0 || conn.local:
 		return false
-	case conn.disconnected.Load(): // the producer gets no response, and will send the batch again
-		return true
 	case !b.draining() || b.brokers.InService():
 		return conn.redirects.rejects(topic, partition, records)
-	case b.behindBalancer(p.call) || conn.software().mayRepartition(p.request.Version):
+	case b.behindBalancer(p.call) || !conn.software().isKnownProducer():
 		conn.kept.Store(true)
 		return false
 	case records.ProducerID() < 0:
@@ -123,10 +166,10 @@ func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, reco
 // moveByDisconnect moves a producer without an error: the end of its connection makes it ask for metadata.
 func (p *produceCall) moveByDisconnect() {
 	if p.request.Acks == 0 { // it waits for no response
-		p.call.conn.disconnect()
+		p.call.conn.disconnectIfNoticed()
 		return
 	}
-	if p.call.conn.software().mayRepartition(p.request.Version) { // it would fail the request that waits for the throttle
+	if !p.call.conn.software().isKnownProducer() { // kafkajs, for one, would fail the request that waits for the throttle
 		return
 	}
 	p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(drainThrottle.Milliseconds()))

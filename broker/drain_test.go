@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,6 +58,22 @@ func (l line) requireDisconnected() {
 	require.ErrorIs(l.t, err, io.EOF)
 }
 
+// connectionOf returns the broker's end of a connection; nil once it is closed.
+func (b *countedBroker) connectionOf(l line) *connection {
+	for _, c := range b.openConnections() {
+		if c.conn.RemoteAddr().String() == l.LocalAddr().String() {
+			return c
+		}
+	}
+	return nil
+}
+
+// hangUp returns when the broker has completed all that a client has sent.
+func (b *countedBroker) hangUp(t *testing.T, l line) {
+	require.NoError(t, l.Close())
+	until(t, "the connection has ended", func() bool { return b.connectionOf(l) == nil })
+}
+
 func (l line) coordinatorOf(group string) int32 {
 	return l.ask(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorKey: group}).(*kmsg.FindCoordinatorResponse).NodeID
 }
@@ -80,14 +95,14 @@ func (l line) beat(r *kmsg.HeartbeatRequest) error {
 func TestDrainDirectsClientsToOtherBrokers(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)
-	quiet, consumer := dialLine(t, b.addr), dialLine(t, b.addr)
+	quiet, consumer := dialLine(t, b.addr), dialWith(t, b.addr, "librdkafka")
 	require.NoError(t, quiet.errorOf(sequenced(0, 7, 0)))
 	heartbeat := consumer.joinAlone("g")
 	consumer.fetchBoth()
 	other, id := b.addBroker(t)
 	done, cancel := b.startDrain(t, other)
 
-	member := dialLine(t, b.addr)
+	member := dialWith(t, b.addr, "librdkafka")
 	require.Equal(t, kerr.NotCoordinator, member.beat(heartbeat))
 	require.Equal(t, id, member.coordinatorOf("g"))
 	require.NoError(t, other.beat(heartbeat), "the group goes on without a rebalance")
@@ -107,7 +122,7 @@ func TestDrainDirectsClientsToOtherBrokers(t *testing.T) {
 func TestDrainMovesAConsumerThatIsBehind(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)
-	consumer := dialLine(t, b.addr)
+	consumer := dialWith(t, b.addr, "librdkafka")
 	require.NoError(t, consumer.errorOf(sequenced(0, 7, 0)))
 	other, _ := b.addBroker(t)
 	consumer.fetchBoth()
@@ -121,14 +136,14 @@ func TestDrainLosesNothingOfProducersThatDoNotRetry(t *testing.T) {
 	other, _ := b.addBroker(t)
 	b.startDrain(t, other)
 
-	acknowledged := dialLine(t, b.addr)
+	acknowledged := dialWith(t, b.addr, "sarama")
 	response := acknowledged.ask(sequenced(0, -1, 0)).(*kmsg.ProduceResponse)
 	require.NoError(t, firstError(response))
 	require.Positive(t, response.ThrottleMillis, "so it has nothing in flight when its connection ends")
 	acknowledged.requireDisconnected()
 
 	acknowledged.send(sequenced(0, -1, 0)) // sarama notices the end only now, and sends this again elsewhere
-	until(t, "it is rejected", func() bool { return testutil.ToFloat64(b.metrics.produceRedirects) == 1 })
+	b.hangUp(t, acknowledged)
 	require.EqualValues(t, 1, other.highWatermark(0))
 
 	unacknowledged, request := dialLine(t, b.addr), sequenced(1, -1, 0)
@@ -139,7 +154,7 @@ func TestDrainLosesNothingOfProducersThatDoNotRetry(t *testing.T) {
 	until(t, "both are stored", func() bool { return other.highWatermark(1) == 2 })
 
 	b.skipDrainTo(acceptProduceFraction)
-	require.Equal(t, kerr.NotLeaderForPartition, dialLine(t, b.addr).errorOf(sequenced(0, -1, 0)), "it has had its time")
+	require.Equal(t, kerr.NotLeaderForPartition, dialWith(t, b.addr, "sarama").errorOf(sequenced(0, -1, 0)), "it has had its time")
 }
 
 func TestDrainNeverRejectsKafkajs(t *testing.T) {
@@ -147,17 +162,16 @@ func TestDrainNeverRejectsKafkajs(t *testing.T) {
 	b := startDrainable(t)
 	other, _ := b.addBroker(t)
 	b.startDrain(t, other)
-	b.skipDrainTo(acceptProduceFraction)
 	l := dialLine(t, b.addr)
 	for _, producerID := range []int64{7, -1} {
-		response := l.ask(inVersion(kafkajsProduce, sequenced(0, producerID, 0))).(*kmsg.ProduceResponse)
+		response := l.ask(inVersion(7, sequenced(0, producerID, 0))).(*kmsg.ProduceResponse)
 		require.NoError(t, firstError(response))
 		require.Zero(t, response.ThrottleMillis, "a request that waits for it would fail with the connection")
 	}
 	require.NoError(t, l.errorOf(l.initTransactor("tx", firstProtocol).addGroupRequest()), "it would not retry")
 	require.Equal(t, kerr.CoordinatorNotAvailable, dialWith(t, b.addr, "librdkafka").errorOf(initRequest("other")))
 
-	b.skipDrainTo(keepClientsFraction)
+	b.skipDrainTo(moveClientsFraction)
 	until(t, "it is disconnected after a response", func() bool {
 		l.send(&kmsg.MetadataRequest{})
 		_, err := l.frame()
@@ -191,7 +205,7 @@ func TestDrainLetsPlatformaticMoveByItself(t *testing.T) {
 	other, _ := b.addBroker(t)
 	b.startDrain(t, other)
 	r := kmsg.NewPtrFetchRequest()
-	r.Version, r.MinBytes, r.MaxWaitMillis = fetchNamesTopicIDs, 1, math.MaxInt32
+	r.Version, r.MinBytes, r.MaxWaitMillis = 17, 1, math.MaxInt32
 	r.Topics = []kmsg.FetchRequestTopic{{Partitions: []kmsg.FetchRequestTopicPartition{kmsg.NewFetchRequestTopicPartition()}}}
 	r.Topics[0].TopicID = other.ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics[0].TopicID
 	fetch := func(l line) error {
@@ -200,7 +214,7 @@ func TestDrainLetsPlatformaticMoveByItself(t *testing.T) {
 	require.NoError(t, fetch(dialLine(t, b.addr)))
 	require.Equal(t, kerr.NotLeaderForPartition, fetch(dialWith(t, b.addr, "kgo")))
 	b.skipDrainTo(keepClientsFraction)
-	require.Equal(t, kerr.NotLeaderForPartition, fetch(dialLine(t, b.addr)))
+	require.NoError(t, fetch(dialLine(t, b.addr)))
 }
 
 // A client takes its connection for one to the leader, and would repeat a rejected request on it.

@@ -16,6 +16,7 @@ import (
 
 // Brokers that advertise the same address are behind a load balancer, so a client reaches any of them. Any can serve its
 // partitions and transactions, but a group has one coordinator. The others forward the group's requests to that one.
+// A broker also forwards the requests of a group that has left it in a planned change: see forward_moved.go.
 
 // maxRoutes bounds the groups whose coordinators a connection remembers.
 const maxRoutes = 256
@@ -26,6 +27,8 @@ type forwarder struct {
 	version uint64           // of the membership that the routes were found in
 	stale   atomic.Bool      // a response has said NOT_COORDINATOR
 	links   map[int32]*link
+	// unreachable is set when no link can be made to a coordinator in service.
+	unreachable bool
 }
 
 // route serves a request here, or where its groups are coordinated.
@@ -33,9 +36,19 @@ func (b *Broker) route(ctx context.Context, c *call, s *apiEntry) func() kmsg.Re
 	if !s.needs.beforeLogin && b.returnsToBalancer(c) {
 		c.conn.disconnectUnlessUsed(sharedAddressGrace)
 	}
-	if !isGroupRequest(c.Key()) || c.conn.forwardedFor != nil || !b.brokers.SharesAddress(c.conn.listener) {
+	switch {
+	case !isGroupRequest(c.Key()) || c.conn.forwardedFor != nil || b.dismissesMember(c):
 		return s.handle(b, ctx, c)
+	case c.needsMovedGroupFollowed():
+		return readyResponse(b.followGroup(ctx, c, s))
+	case b.behindBalancer(c):
+		return b.serveByCoordinator(ctx, c, s)
 	}
+	return s.handle(b, ctx, c)
+}
+
+// serveByCoordinator has each group of a request served by its coordinator.
+func (b *Broker) serveByCoordinator(ctx context.Context, c *call, s *apiEntry) func() kmsg.Response {
 	view := b.viewOf(ctx, c)
 	parts := b.byCoordinator(ctx, c, view)
 	var responses []func() kmsg.Response
@@ -79,7 +92,7 @@ func (b *Broker) hasOwnAddress(c *call, other *cluster.Broker) bool {
 const here = -1
 
 // byCoordinator parts the groups of a request by the brokers that are to serve them. This one takes those that have an
-// error, and those whose coordinator the client can reach by itself.
+// error, and those whose coordinator the client is to find by itself.
 func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View) map[int32][]string {
 	ids := distinct(slices.Clone(groupsOf(c.Request)), itself)
 	if len(ids) == 0 {
@@ -90,7 +103,7 @@ func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View)
 	parts := map[int32][]string{}
 	for _, id := range ids {
 		to, found := routes[id]
-		if !found || to == self || !b.hasOwnAddress(c, view.All.ByID(to)) {
+		if !found || to == self || !b.hasOwnAddress(c, view.All.ByID(to)) && !b.followsGroup(c, id) {
 			to = here
 		}
 		parts[to] = append(parts[to], id)
@@ -134,7 +147,8 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.
 	l, err := b.linkTo(ctx, c, to)
 	if err != nil {
 		b.warnOfForwarding(to, err)
-		if b.draining() { // a coordinator that has joined since does not know this broker's key
+		c.conn.forwarder.unreachable = b.brokers.Alive(to.ID, to.Epoch)
+		if b.draining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
 			c.conn.disconnectUnlessUsed(sharedAddressGrace)
 		}
 		return s.handle(b, ctx, c)
@@ -150,8 +164,8 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.
 
 func (b *Broker) warnOfForwarding(to *cluster.Broker, err error) {
 	b.metrics.forwardFailures.Inc()
-	b.logger.Warn("kafka: cannot forward a request to its group's coordinator, which has the same address as this broker; "+
-		"brokers must reach each other at broker.peer.addr", "coordinator", to.ID, "peer_addr", to.PeerAddr, "error", err)
+	b.logger.Warn("kafka: cannot forward a request to its group's coordinator; brokers must reach each other at broker.peer.addr",
+		"coordinator", to.ID, "peer_addr", to.PeerAddr, "error", err)
 }
 
 // sharedAddressGrace is the pause between two requests in which a broker ends a connection to a shared address.

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -56,14 +57,18 @@ func (b *Broker) linkTo(ctx context.Context, c *call, to *cluster.Broker) (*link
 	if l := f.links[to.ID]; l != nil {
 		return l, nil
 	}
-	if to.PeerAddr == "" {
+	addr := to.PeerAddr
+	if addr == "" && to.PeerKey != "" && !b.hasOwnAddress(c, to) {
+		addr = net.JoinHostPort(to.Host, strconv.Itoa(int(to.Port)))
+	}
+	if addr == "" {
 		return nil, errors.New("it has no such address: upgrade it, or give it an advertised address of its own")
 	}
 	client := forwardedClient{Addr: c.conn.clientAddr()}
 	if c.user != nil {
 		client.User = *c.user
 	}
-	conn, err := b.peerKey.Dial(ctx, to.PeerAddr, to.PeerKey, &client)
+	conn, err := b.peerKey.Dial(ctx, addr, to.PeerKey, &client)
 	if err != nil {
 		return nil, err
 	}
@@ -89,13 +94,8 @@ func (l *link) roundTrip(ctx context.Context, c *call, inService func() bool) (k
 	if _, err := l.conn.Write(formatter.AppendRequest(nil, c.Request, 0)); err != nil {
 		return nil, err
 	}
-	switch r := c.Request.(type) { // as at the coordinator, members that wait for a rebalance must not keep the others out
-	case *kmsg.JoinGroupRequest:
-		r.Protocols, r.UnknownTags = nil, kmsg.Tags{}
-		c.lease.Release()
-	case *kmsg.SyncGroupRequest:
-		r.GroupAssignment, r.UnknownTags = nil, kmsg.Tags{}
-		c.lease.Release()
+	if r, joins := c.Request.(*kmsg.JoinGroupRequest); joins {
+		c.detachJoin(r)
 	}
 	if err := l.awaitResponse(kmsg.Key(c.Key()), inService); err != nil {
 		return nil, err

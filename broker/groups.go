@@ -22,19 +22,23 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	if code := b.joinWait(ctx, r.Group, r.MemberID == ""); code != 0 {
 		return &kmsg.JoinGroupResponse{ErrorCode: code, Generation: -1, MemberID: r.MemberID}
 	}
-	// A rebalance waits for all members, so those that are parked must not keep the others out. Their metadata
-	// counts against the coordinator's own bound, and nothing else may keep the frame alive.
+	c.detachJoin(r)
+	response := b.groups.Join(ctx, c.client(), r)
+	for _, m := range response.Members {
+		c.reserve(ctx, 1, len(m.ProtocolMetadata))
+	}
+	return response
+}
+
+// detachJoin releases the memory of a request. A rebalance waits for all members, so those that are parked must not keep the
+// others out. Their metadata counts against the coordinator's own bound, and nothing else may keep the frame alive.
+func (c *call) detachJoin(r *kmsg.JoinGroupRequest) {
 	r.Protocols = slices.Clone(distinct(r.Protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name }))
 	r.UnknownTags = kmsg.Tags{}
 	for i, p := range r.Protocols {
 		r.Protocols[i] = kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)}
 	}
 	c.lease.Release()
-	response := b.groups.Join(ctx, c.client(), r)
-	for _, m := range response.Members {
-		c.reserve(ctx, 1, len(m.ProtocolMetadata))
-	}
-	return response
 }
 
 func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {

@@ -36,27 +36,57 @@ func (b *Broker) balanceGroups(ctx context.Context) {
 }
 
 // adoptOrphanedGroups loads the groups that no request loads because all their members have died, so that their sessions
-// end and their offsets expire. After the set of brokers changes, the interval starts short and doubles, because during a
-// rollout a group changes its coordinator again within a minute.
+// end and their offsets expire.
 func (b *Broker) adoptOrphanedGroups(ctx context.Context) {
-	checked, hadOthers := time.Now(), false
+	schedule := adoptSchedule{searched: time.Now()}
+	hadOthers := false
 	for sleep.For(ctx, time.Second) == nil {
 		if !b.brokers.InService() {
 			continue
 		}
 		hadOthers = hadOthers || b.hasOtherBrokers(ctx)
-		interval := adoptInterval
-		if unchanged := time.Since(b.brokers.Membership().Since); hadOthers && unchanged >= adoptAfter {
-			interval = min(unchanged/2, adoptInterval)
+		if hadOthers {
+			schedule.noteChange(b.brokers.Membership().Since)
 		}
-		if time.Since(checked) < interval {
+		if !schedule.startSearch(time.Now()) {
 			continue
 		}
-		checked = time.Now()
 		if err := b.groups.Adopt(ctx, b.brokers.Alive); err != nil && ctx.Err() == nil {
 			b.logger.Warn("kafka: cannot adopt consumer groups without a coordinator; retrying", "error", err)
 		}
 	}
+}
+
+// adoptSchedule times the searches for orphaned groups. One follows adoptAfter behind a change of the brokers, even if they have
+// changed again meanwhile. The interval then doubles, because during a rollout a group changes its coordinator again within a minute.
+type adoptSchedule struct {
+	searched time.Time
+	changed  time.Time // the latest change; zero before the first
+	due      time.Time // the search that follows a change; zero if there is none
+}
+
+func (s *adoptSchedule) noteChange(at time.Time) {
+	if at.Equal(s.changed) {
+		return
+	}
+	s.changed = at
+	if s.due.IsZero() {
+		s.due = at.Add(adoptAfter)
+	}
+}
+
+// startSearch reports whether a search is due, and takes it as done.
+func (s *adoptSchedule) startSearch(now time.Time) bool {
+	unchanged := now.Sub(s.changed)
+	if s.due.IsZero() && now.Sub(s.searched) < min(unchanged/2, adoptInterval) || now.Before(s.due) {
+		return false
+	}
+	s.searched = now
+	s.due = time.Time{}
+	if unchanged < adoptAfter {
+		s.due = s.changed.Add(adoptAfter)
+	}
+	return true
 }
 
 // handOverGroups makes one pass over this broker's groups. It stops moving them if the set of brokers changes.
@@ -70,6 +100,7 @@ func (b *Broker) handOverGroups(ctx context.Context) error {
 		if to == nil || b.brokers.Membership().Version != version {
 			return group.Successor{}, false
 		}
+		b.handedOver.add(id) // before any request can find the group gone
 		return group.Successor{BrokerID: to.ID, BrokerEpoch: to.Epoch}, true
 	})
 }

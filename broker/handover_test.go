@@ -16,7 +16,7 @@ import (
 func TestAddedBrokerTakesAShareOfTheGroups(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t)
-	first, heartbeats := dialLine(t, b.addr), make([]*kmsg.HeartbeatRequest, 20)
+	first, heartbeats := dialWith(t, b.addr, "librdkafka"), make([]*kmsg.HeartbeatRequest, 20)
 	for i := range heartbeats {
 		heartbeats[i] = first.joinAlone(fmt.Sprint("g", i))
 	}
@@ -55,4 +55,25 @@ func TestDeadMembersOfAGroupThatWasHandedOverExpire(t *testing.T) {
 		return len(added.ask(&kmsg.ListGroupsRequest{Version: 4, StatesFilter: []string{state}}).(*kmsg.ListGroupsResponse).Groups)
 	}
 	until(t, "the sessions have ended", func() bool { return listed("Stable") == 0 && listed("Empty") > 0 })
+}
+
+func TestOrphanedGroupsAreSoughtWhileBrokersKeepChanging(t *testing.T) {
+	t.Parallel()
+	start := time.Now()
+	searches := func(changeEvery, seconds int) (at []int) {
+		schedule := adoptSchedule{searched: start}
+		for second := range seconds {
+			now := start.Add(time.Duration(second) * time.Second)
+			if second%changeEvery == 0 {
+				schedule.noteChange(now)
+			}
+			if schedule.startSearch(now) {
+				at = append(at, second)
+			}
+		}
+		return at
+	}
+	require.Equal(t, []int{4, 8, 12, 16}, searches(2, 20))
+	require.Equal(t, []int{4, 7, 10, 13, 16, 19}, searches(3, 20))
+	require.Equal(t, []int{4, 8, 16, 32, 64, 124, 184}, searches(1000, 200))
 }

@@ -35,6 +35,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], create, view))
 	}
 	c.addOperations(r, response)
+	b.adaptMetadata(c, view, response)
 	return response
 }
 

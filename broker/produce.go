@@ -116,7 +116,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	switch {
 	case p.rejection != nil:
 		return nil, p.rejection
-	case !b.brokers.InService() && !b.draining():
+	case !b.brokers.InService() && !b.draining() && (p.request.Acks != 0 || !b.isClosing()): // with acks=0 nobody would resend
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
 		return nil, &batchError{code: kerr.RequestTimedOut.Code}

@@ -6,8 +6,13 @@ import (
 )
 
 // software is a client's library, as it names itself in ApiVersions (KIP-511). Libraries differ in what moves them to
-// another broker without harm. The name is empty on a connection whose client has not sent one.
-type software struct{ name, version string }
+// another broker without harm, and those without a name are recognized by their request versions. A library that is not
+// recognized gets no error from a planned change: it is served for most of a drain, and then disconnected between requests.
+type software struct {
+	name, version string // empty on a connection whose client has not sent them
+	negotiated    bool   // the client has sent ApiVersions on this connection
+	apiVersions   int16  // the version of that request
+}
 
 func (c *connection) software() software {
 	if s := c.named.Load(); s != nil {
@@ -29,26 +34,50 @@ func (s software) isRelocatable() bool {
 
 // relocatesProducer is isRelocatable for an idempotent producer. One of sarama keeps its leaders until it gets an error.
 func (s software) relocatesProducer(produceVersion int16) bool {
-	return s.isRelocatable() || s.name == "sarama" && produceVersion >= saramaKeepsOrder
+	return s.isRelocatable() || s.isSarama() && produceVersion >= saramaKeepsOrder
 }
 
-// kafkajsProduce is the version of Produce that kafkajs sends.
-const kafkajsProduce = 7
+// isKnownProducer reports whether a producer is known to go on after NOT_LEADER_OR_FOLLOWER from a broker that leaves.
+func (s software) isKnownProducer() bool { return s.isRelocatable() || s.isSarama() }
 
-// mayRepartition recognizes kafkajs. When one broker fails its part of a send, it partitions all the records anew and
-// skips the brokers that have responded, which loses some records and duplicates others. Only a refused connection makes
-// it ask for metadata before it has sent any part.
-func (s software) mayRepartition(produceVersion int16) bool {
-	return s.name == "" && produceVersion == kafkajsProduce
+// isSarama is false for its releases and settings that send no name.
+func (s software) isSarama() bool { return s.name == "sarama" }
+
+// The versions of the requests that kafkajs and @platformatic/kafka send.
+const (
+	kafkajsAPIVersions   = 2
+	kafkajsMetadata      = 6
+	kafkajsHeartbeat     = 3
+	kafkajsFetch         = 11
+	platformaticMetadata = 12
+)
+
+// mayBeKafkajs is true for other libraries too. kafkajs sends ApiVersions on its first connection only.
+func (s software) mayBeKafkajs() bool { return !s.negotiated || s.apiVersions == kafkajsAPIVersions }
+
+// isKafkaGo recognizes segmentio/kafka-go, which sends version 0 of ApiVersions on each connection. It does not read from an
+// idle connection, so it notices a disconnection only when a request fails.
+func (s software) isKafkaGo() bool { return s.negotiated && s.apiVersions == 0 }
+
+// needsOneLeader recognizes the libraries that go wrong if the partitions of one request get different leaders.
+//
+// When one broker fails its part of a send, kafkajs partitions all the records anew and skips the brokers that have responded,
+// which loses some records and duplicates others. @platformatic/kafka repeats a failed fetch as a whole, and ends its consumer
+// unless one broker leads all its partitions. It names itself on its first connection only.
+func (s software) needsOneLeader(metadataVersion int16) bool {
+	return s.mayBeKafkajs() && metadataVersion == kafkajsMetadata ||
+		s.name == "platformatic-kafka" || !s.negotiated && metadataVersion == platformaticMetadata
 }
 
-// fetchNamesTopicIDs is the first version of Fetch with topic IDs.
-const fetchNamesTopicIDs = 13
+// takesFetchRedirect reports whether a consumer is known to go on after NOT_LEADER_OR_FOLLOWER from a broker that leaves.
+func (s software) takesFetchRedirect(fetchVersion int16) bool {
+	return s.isRelocatable() || s.isSarama() || s.isKafkaGo() || !s.negotiated && fetchVersion == kafkajsFetch
+}
 
-// mayFailOnRedirect recognizes @platformatic/kafka, which names itself on one connection only. It repeats a rejected
-// fetch as a whole, and gives up if its broker is no longer listed. It refreshes its metadata every five seconds.
-func (s software) mayFailOnRedirect(fetchVersion int16) bool {
-	return (s.name == "" || s.name == "platformatic-kafka") && fetchVersion >= fetchNamesTopicIDs
+// movesAtHeartbeat recognizes the group members that rejoin without an error in the application if a heartbeat gets
+// NOT_COORDINATOR, but not if their coordinator disappears. A Reader of kafka-go then drops the record that it cannot commit.
+func (s software) movesAtHeartbeat(heartbeatVersion int16) bool {
+	return s.isKafkaGo() || s.isSarama() || s.mayBeKafkajs() && heartbeatVersion == kafkajsHeartbeat
 }
 
 // isFranzGo matters because its producer asks for metadata at most every five seconds, however often it is rejected.

@@ -14,6 +14,40 @@ type Membership struct {
 	ids []int32
 	// peerKeys maps the key of a broker to the time at which it left; that is zero while it is in service.
 	peerKeys map[string]time.Time
+	// listeners are those of each broker in service. departures has the time at which a broker last left each address.
+	listeners  map[int32]map[string]Endpoint
+	departures map[Endpoint]time.Time
+}
+
+// departuresKeptFor is longer than a broker drains.
+const departuresKeptFor = 10 * time.Minute
+
+// LeftWithin reports whether a broker that advertised an address has left service within that time.
+func (m Membership) LeftWithin(address Endpoint, within time.Duration) bool {
+	left, known := m.departures[address]
+	return known && time.Since(left) < within
+}
+
+func (m *Membership) noteDepartures(inService map[int32]Broker) {
+	departures := map[Endpoint]time.Time{}
+	for address, left := range m.departures {
+		if time.Since(left) < departuresKeptFor {
+			departures[address] = left
+		}
+	}
+	for id, listeners := range m.listeners {
+		if _, stays := inService[id]; stays {
+			continue
+		}
+		for _, address := range listeners {
+			departures[address] = time.Now()
+		}
+	}
+	m.departures = departures
+	m.listeners = map[int32]map[string]Endpoint{}
+	for id, b := range inService {
+		m.listeners[id] = b.Listeners
+	}
 }
 
 // Share is one broker's part of a cluster's budget, rounded up.
@@ -53,5 +87,6 @@ func (r *Registry) noteMembership() {
 		keys[other.PeerKey] = time.Time{}
 	}
 	now.peerKeys = keys
+	now.noteDepartures(r.others)
 	r.membership.Store(&now)
 }

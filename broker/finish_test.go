@@ -1,0 +1,113 @@
+package broker
+
+import (
+	"errors"
+	"io"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestDrainGivesAnUnknownLibraryNoError(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	member := dialLine(t, b.addr).joinAlone("g")
+	other, _ := b.addBroker(t)
+	b.startDrain(t, other)
+	for i, part := range []float64{0, keepClientsFraction} {
+		b.skipDrainTo(part)
+		for _, r := range []kmsg.Request{sequenced(0, 7, int32(i)), sequenced(0, -1, 0), commitOf(member, 1), member} {
+			require.NoError(t, dialWith(t, b.addr, "unheard-of").errorOf(r), kmsg.NameForKey(r.Key()))
+		}
+		require.Zero(t, dialWith(t, b.addr, "unheard-of").fetchBoth()[0].ErrorCode)
+	}
+}
+
+// A producer that is not idempotent repeats what has no response.
+func TestBusyProducerHasAResponseToAllThatIsStored(t *testing.T) {
+	t.Parallel()
+	for name, end := range map[string]func(b *countedBroker){
+		"in the drain": func(b *countedBroker) { b.skipDrainTo(keepClientsFraction) },
+		"at its end":   func(b *countedBroker) { go b.Close() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := startDrainable(t)
+			other, _ := b.addBroker(t)
+			b.startDrain(t, other)
+			l := dialWith(t, b.addr, "unheard-of")
+			request := sequenced(0, -1, 0)
+			for range 8 { // it never pauses
+				l.send(request)
+			}
+			responses := 0
+			for ; ; responses++ {
+				frame, err := l.frame()
+				if errors.Is(err, io.EOF) {
+					break
+				}
+				require.NoError(t, err)
+				response := request.ResponseKind()
+				require.NoError(t, response.ReadFrom(frame[5:]))
+				require.NoError(t, firstError(response))
+				l.send(request)
+				if responses == 0 {
+					end(b)
+				}
+			}
+			b.hangUp(t, l)
+			require.EqualValues(t, responses, other.highWatermark(0))
+		})
+	}
+}
+
+// A Writer of kafka-go never reads from such a connection.
+func TestDrainLosesNothingOfAProducerThatNeverReads(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	l := dialKafkaGo(t, b.addr)
+	request := sequenced(0, -1, 0)
+	request.Acks = 0
+	l.send(request)
+	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
+	_, cancel := b.startDrain(t, other)
+	cancel()
+
+	const inTransit = 200
+	for range inTransit {
+		l.send(request)
+	}
+	require.NoError(t, b.Close())
+	require.EqualValues(t, 1+inTransit, other.highWatermark(0))
+	_, err := l.frame()
+	require.ErrorIs(t, err, syscall.ECONNRESET, "after an orderly close, its next write would succeed and be lost")
+}
+
+func TestDrainWaitsForAProducerWithoutAcks(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	l := dialKafkaGo(t, b.addr)
+	request := sequenced(0, -1, 0)
+	request.Acks = 0
+	l.send(request)
+	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
+	done, _ := b.startDrain(t, other)
+	sentinel := dialLine(t, b.addr)
+	require.NoError(t, sentinel.errorOf(sequenced(1, -1, 0)))
+	ended := time.Now()
+	b.skipDrainTo(1)
+	sentinel.requireDisconnected() // the last step within the drain time
+	require.Len(t, l.brokers(), 1)
+	select {
+	case <-done:
+		require.GreaterOrEqual(t, time.Since(ended), maxDrainOvertime, "only its bound may end the wait")
+	default:
+	}
+	require.NoError(t, l.Close())
+	<-done
+}

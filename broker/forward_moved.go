@@ -1,0 +1,93 @@
+package broker
+
+import (
+	"context"
+	"hash/maphash"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// In Apache Kafka a group keeps its coordinator when brokers are added, and some libraries pass NOT_COORDINATOR on to the
+// application. So a broker that has handed a group over, or drains, follows the group for such a client: it forwards each
+// request until a coordinator has served it. The client moves when it next looks for its coordinator.
+
+const (
+	// followFor bounds the search for a group's coordinator. kafka-go gives up on a request after five seconds.
+	followFor = 4 * time.Second
+	// followPause lets a change reach the control plane and this broker.
+	followPause = 25 * time.Millisecond
+)
+
+// needsMovedGroupFollowed reports whether a request is about one group, and its client might not take NOT_COORDINATOR well.
+// Clients that name several groups have just looked for their coordinators.
+func (c *call) needsMovedGroupFollowed() bool {
+	return !c.conn.local && !c.conn.software().isRelocatable() && len(groupsOf(c.Request)) == 1
+}
+
+// followsGroup reports whether this broker forwards a request to its group's coordinator, whatever address that has.
+func (b *Broker) followsGroup(c *call, id string) bool {
+	return c.needsMovedGroupFollowed() && (b.draining() || b.handedOver.has(id))
+}
+
+// followGroup serves a request about one group, and repeats it while the group is between two coordinators.
+//
+// NOT_COORDINATOR means that a request has had no effect. It waits for each response before the connection's next request is read,
+// as Apache Kafka does, because a commit that is repeated must not overwrite a later one.
+func (b *Broker) followGroup(ctx context.Context, c *call, s *apiEntry) kmsg.Response {
+	id := groupsOf(c.Request)[0]
+	forwarder := &c.conn.forwarder
+	forwarder.unreachable = false
+	var giveUp time.Time
+	for {
+		response := b.serveOnce(ctx, c, s, id)
+		mayMove := b.followsGroup(c, id) || b.behindBalancer(c) && b.brokers.InService()
+		if response == nil || !mayMove || forwarder.unreachable || !saysNotCoordinator(response) {
+			return response
+		}
+		if giveUp.IsZero() { // a JoinGroup may have waited for long
+			giveUp = time.Now().Add(followFor)
+		}
+		if time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
+			return response
+		}
+	}
+}
+
+func (b *Broker) serveOnce(ctx context.Context, c *call, s *apiEntry, id string) kmsg.Response {
+	if b.behindBalancer(c) || b.followsGroup(c, id) {
+		return b.serveByCoordinator(ctx, c, s)()
+	}
+	return s.handle(b, ctx, c)()
+}
+
+// maxRecentGroups is how many groups a recentGroups remembers at least. It holds up to twice as many.
+const maxRecentGroups = 1 << 16
+
+var recentGroupsSeed = maphash.MakeSeed()
+
+// recentGroups is a bounded set of groups, by the hashes of their IDs. The zero value is empty.
+type recentGroups struct {
+	mu           sync.RWMutex
+	newer, older map[uint64]bool
+}
+
+func (r *recentGroups) add(id string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.newer == nil || len(r.newer) >= maxRecentGroups {
+		r.older = r.newer
+		r.newer = map[uint64]bool{}
+	}
+	r.newer[maphash.String(recentGroupsSeed, id)] = true
+}
+
+func (r *recentGroups) has(id string) bool {
+	hash := maphash.String(recentGroupsSeed, id)
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return r.newer[hash] || r.older[hash]
+}

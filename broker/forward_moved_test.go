@@ -1,0 +1,197 @@
+package broker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// dialKafkaGo begins a connection as segmentio/kafka-go does.
+func dialKafkaGo(t *testing.T, addr string) line {
+	l := dialLine(t, addr)
+	require.NoError(t, l.errorOf(&kmsg.ApiVersionsRequest{}))
+	return l
+}
+
+// commitOf commits an offset of t0 for the member that sends this heartbeat.
+func commitOf(member *kmsg.HeartbeatRequest, offset int64) *kmsg.OffsetCommitRequest {
+	return &kmsg.OffsetCommitRequest{Version: 2, Group: member.Group, Generation: member.Generation, MemberID: member.MemberID,
+		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "t0", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: offset}}}}}
+}
+
+func (l line) storedOffset(group string) int64 {
+	response := l.ask(&kmsg.OffsetFetchRequest{Version: 1, Group: group,
+		Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}}}).(*kmsg.OffsetFetchResponse)
+	require.NoError(l.t, firstError(response))
+	return response.Topics[0].Partitions[0].Offset
+}
+
+// groupFor returns the ID of a group that belongs to a broker.
+func (b *countedBroker) groupFor(t *testing.T, id int32, among []string) string {
+	brokers := cluster.Leaders(b.brokers.List(t.Context()))
+	i := slices.IndexFunc(among, func(group string) bool { return brokers.Coordinator(group).ID == id })
+	require.GreaterOrEqual(t, i, 0)
+	return among[i]
+}
+
+// commitUntil commits one offset after the other, and returns the last. Each must succeed.
+func (l line) commitUntil(done <-chan struct{}, member *kmsg.HeartbeatRequest) int64 {
+	for offset := int64(1); ; offset++ {
+		isLast := false
+		select {
+		case <-done:
+			isLast = true
+		default:
+		}
+		require.NoError(l.t, l.errorOf(commitOf(member, offset)))
+		if isLast {
+			return offset
+		}
+	}
+}
+
+func TestHandoverFailsNoRequestOfAnUnknownLibrary(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	l := dialKafkaGo(t, b.addr)
+	var groups []string
+	members := map[string]*kmsg.HeartbeatRequest{}
+	for i := range 24 {
+		groups = append(groups, fmt.Sprint("g", i))
+		members[groups[i]] = l.joinAlone(groups[i])
+	}
+	added, id := b.addBroker(t)
+	member := members[b.groupFor(t, id, groups)]
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		_ = b.handOverGroups(t.Context()) // the coordinator is checked below
+	}()
+	last := l.commitUntil(done, member)
+
+	require.Equal(t, id, l.coordinatorOf(member.Group))
+	require.Equal(t, last, added.storedOffset(member.Group))
+	require.NoError(t, l.beat(member), "there is no rebalance")
+	require.NoError(t, dialLine(t, b.addr).beat(member), "a client may reconnect")
+	require.Equal(t, kerr.NotCoordinator, dialWith(t, b.addr, "kgo").beat(member), "this one moves at once")
+}
+
+// A Reader of kafka-go drops the record that it cannot commit, and looks for its coordinator only after a failed heartbeat.
+func TestDrainMovesKafkaGoByAHeartbeatAlone(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	l := dialKafkaGo(t, b.addr)
+	member := l.joinAlone("g")
+	quiet := dialWith(t, b.addr, "kgo")
+	other, _ := b.addBroker(t)
+	require.NoError(t, l.errorOf(commitOf(member, 1)))
+	b.startDrain(t, other)
+	quiet.requireDisconnected()
+
+	require.NoError(t, l.errorOf(commitOf(member, 2)))
+	require.Equal(t, kerr.NotCoordinator, l.beat(member))
+	require.NoError(t, l.errorOf(commitOf(member, 3)))
+	require.EqualValues(t, 3, other.storedOffset("g"))
+
+	kafkajs := *member
+	kafkajs.Version = kafkajsHeartbeat
+	require.Equal(t, kerr.NotCoordinator, dialLine(t, b.addr).beat(&kafkajs))
+}
+
+// The coordinator that a broker forwards to may leave too.
+func TestForwardedGroupIsFollowedToItsNextCoordinator(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 3)
+	id, _ := p.brokers[0].brokers.Self()
+	l := dialKafkaGo(t, p.direct[1])
+	brokers := cluster.Leaders(p.brokers[1].brokers.List(t.Context()))
+	group := "g"
+	for brokers.Coordinator(group).ID != id {
+		group += "g"
+	}
+	member := l.joinAlone(group)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		p.brokers[0].withdraw()
+	}()
+	last := l.commitUntil(done, member)
+	require.Equal(t, last, dialLine(t, p.direct[2]).storedOffset(group))
+	require.NoError(t, l.beat(member))
+}
+
+// slowOffsets stores each commit of offsets, and holds its response until it is released.
+type slowOffsets struct {
+	*api.Embedded
+	stored  atomic.Int32
+	release chan struct{}
+}
+
+func (p *slowOffsets) CommitOffsets(ctx context.Context, r *ops.CommitOffsetsRequest, o ...api.Option) (*ops.CommitOffsetsResponse, error) {
+	response, err := p.Embedded.CommitOffsets(ctx, r, o...)
+	p.stored.Add(1)
+	select {
+	case <-p.release:
+	case <-ctx.Done():
+	}
+	return response, err
+}
+
+func TestStoredCommitNeverGetsNotCoordinator(t *testing.T) {
+	t.Parallel()
+	node := startDrainable(t)
+	require.NoError(t, node.Close())
+	plane := &slowOffsets{Embedded: node.embedded, release: make(chan struct{})}
+	config := DefaultConfig()
+	config.NodeID = "slow"
+	config.InitialRebalanceDelay = 0
+	b, err := New(plane, node.bucket, config)
+	require.NoError(t, err)
+	t.Cleanup(func() { b.Close() })
+	listener := listenLocally(t)
+	go b.Serve(listener)
+	until(t, "the broker is in service", b.InService)
+	l := dialWith(t, listener.Addr().String(), "librdkafka")
+	member := l.joinAlone("g")
+	commit := commitOf(member, 1)
+
+	l.send(commit)
+	until(t, "the commit is stored", func() bool { return plane.stored.Load() == 1 })
+	resigned := make(chan struct{})
+	go func() {
+		defer close(resigned)
+		b.groups.Resign(t.Context())
+		b.groups.Leave()
+	}()
+	until(t, "the broker takes no more requests", func() bool { return b.groups.Coordinates(t.Context(), "g") != 0 })
+	plane.release <- struct{}{}
+	require.NoError(t, firstError(l.receive(commit)), "a planned departure waits for the outcome")
+	<-resigned
+
+	self := b.brokers.List(t.Context())[0]
+	b.groups.Serve(self.ID, self.Epoch)
+	l.send(commit)
+	until(t, "the commit is stored", func() bool { return plane.stored.Load() == 2 })
+	b.groups.Leave()
+	require.Equal(t, kerr.CoordinatorNotAvailable, firstError(l.receive(commit)), "a sudden one does not know it")
+}
+
+func TestRecentGroupsAreBounded(t *testing.T) {
+	t.Parallel()
+	var groups recentGroups
+	for i := range 2*maxRecentGroups + 1 {
+		groups.add(fmt.Sprint(i))
+	}
+	require.False(t, groups.has("0"))
+	require.True(t, groups.has(fmt.Sprint(maxRecentGroups)))
+}

@@ -1,0 +1,73 @@
+package broker
+
+import (
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+)
+
+// adaptMetadata changes a response for the libraries that would otherwise lose records or fail when a broker leaves.
+func (b *Broker) adaptMetadata(c *call, view *cluster.View, response *kmsg.MetadataResponse) {
+	switch library := c.conn.software(); {
+	case library.needsOneLeader(c.GetVersion()):
+		nameOneLeader(c, view, response)
+	case library.isKafkaGo() && c.GetVersion() >= kafkaGoTransportMetadata:
+		b.renewSharedAddresses(response)
+	}
+}
+
+// nameOneLeader gives all partitions to one of the client's leaders. Every broker chooses the same one for a host and client ID,
+// and the choice changes only if that broker leaves, or if one joins that takes over its share of the clients.
+func nameOneLeader(c *call, view *cluster.View, response *kmsg.MetadataResponse) {
+	host, _, _ := net.SplitHostPort(c.conn.clientAddr()) // it is an address of TCP
+	leader := view.Leaders.Coordinator(host + " " + c.clientID)
+	if leader == nil {
+		return
+	}
+	for i := range response.Topics {
+		for j := range response.Topics[i].Partitions {
+			p := &response.Topics[i].Partitions[j]
+			if p.ErrorCode == 0 {
+				p.Leader = leader.ID
+				p.Replicas = ledBy(leader, p.Replicas, view)
+				p.ISR = p.Replicas
+			}
+		}
+	}
+}
+
+// ledBy puts a leader first among replicas, in place of one in its zone. Those of the other zones stay, because Fetch may name
+// them as preferred replicas.
+func ledBy(leader *cluster.Broker, replicas []int32, view *cluster.View) []int32 {
+	replaced := slices.Index(replicas, leader.ID)
+	if replaced < 0 {
+		replaced = slices.IndexFunc(replicas, func(id int32) bool { return view.ByID(id).Rack == leader.Rack })
+	}
+	if replaced >= 0 {
+		replicas = slices.Delete(replicas, replaced, replaced+1)
+	}
+	return slices.Insert(replicas, 0, leader.ID)
+}
+
+// kafkaGoTransportMetadata is the version of Metadata that a Writer of kafka-go sends. A Reader sends an older one.
+const kafkaGoTransportMetadata = 8
+
+// renewSharedAddresses makes a Writer of kafka-go reconnect to the load balancer while a broker behind it may be draining.
+//
+// With acks=0, its default, it never reads from its connections, and a load balancer accepts its writes even after their broker
+// has gone. It closes them itself only if Metadata describes their broker differently than before. The rack is the one field
+// that can change without other effects.
+func (b *Broker) renewSharedAddresses(response *kmsg.MetadataResponse) {
+	membership := b.brokers.Membership()
+	for i := range response.Brokers {
+		listed := &response.Brokers[i]
+		if membership.LeftWithin(cluster.Endpoint{Host: listed.Host, Port: listed.Port}, b.config.DrainTime+maxDrainOvertime) {
+			listed.Rack = new(text(listed.Rack) + "#" + strconv.FormatInt(time.Now().UnixNano(), 10))
+		}
+	}
+}

@@ -17,7 +17,7 @@ await consumer.connect()
 await consumer.subscribe({ topic, fromBeginning: true })
 await consumer.run({ eachMessage: async m => console.log(`read ${m.message.value} ${m.partition} ${m.message.offset} ${Date.now()}`) })
 
-const producer = kafka.producer({ idempotent: true, createPartitioner: kafkajs.Partitioners.DefaultPartitioner })
+const producer = kafka.producer({ idempotent: process.env.IDEMPOTENT !== '0', createPartitioner: kafkajs.Partitioners.DefaultPartitioner })
 await producer.connect()
 for (let n = 0; ; await sleep(100)) {
   const messages = Array.from({ length: 5 }, () => ({ value: `${n++}` }))

@@ -15,7 +15,7 @@ const consumer = new Consumer({ ...client, groupId: topic, deserializers: string
 const stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
 stream.on('data', m => console.log(`read ${m.value} ${m.partition} ${m.offset} ${Date.now()}`)).on('error', report)
 
-const producer = new Producer({ ...client, serializers: stringSerializers, idempotent: true })
+const producer = new Producer({ ...client, serializers: stringSerializers, idempotent: process.env.IDEMPOTENT !== '0' })
 for (let n = 0; ; await sleep(100)) {
   const messages = Array.from({ length: 5 }, () => ({ topic, partition: n % partitions, value: `${n++}` }))
   await producer.send({ messages }).then(() => messages.forEach(m => console.log(`sent ${m.value}`)), report)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -55,6 +56,7 @@ func (r *running) upgradeNodes(ctx context.Context) {
 		r.fleet.note("node upgraded", n, func() {
 			must.Do(n.Stop())
 			n.Binary = r.Binary()
+			cluster.AllowHangs(n)
 			must.Do(r.Cluster.Network.Connect(r.Cluster))
 			must.Do(n.Start())
 			must.Do(r.Cluster.AwaitReady(ctx))

@@ -1,6 +1,7 @@
 package compaction
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"io"
@@ -57,7 +58,8 @@ func (b *bucket) close() error {
 
 func (b *bucket) endpointFor(n *localcluster.Node) string {
 	config := b.server.S3Config()
-	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(config.Endpoint)))
+	target := cmp.Or(n.StoreEndpoint, config.Endpoint) // the node's door, if the run has faults of the bucket
+	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(target)))
 	proxy.ErrorLog = log.New(io.Discard, "", 0) // killed nodes break their requests
 	proxy.ModifyResponse = func(r *http.Response) error {
 		key := strings.TrimPrefix(r.Request.URL.Path, "/"+config.Bucket+"/")

@@ -22,7 +22,7 @@ import (
 
 // Workload is this package's row of the runner's table.
 var Workload = runner.Workload{
-	Name: "compaction", Run: run,
+	Name: "compaction", Run: run, Bucket: true,
 	Faults: []runner.Fault{
 		aimed("calm", (*round).calm),
 		aimed("kill-worker", (*round).killWorker),
@@ -64,7 +64,8 @@ func run(ctx context.Context, testbed *runner.Testbed) {
 	t.CreateBrokers() // restart sets the flags
 	for i, n := range t.Nodes {
 		cluster.AllowDelays(n)
-		n.Flags = append(n.Flags, "--object.store.endpoint", t.bucket.endpointFor(n), "--compaction.memory.bytes", tables[i])
+		n.StoreEndpoint = t.bucket.endpointFor(n)
+		n.Flags = append(n.Flags, "--compaction.memory.bytes", tables[i])
 	}
 	t.Rounds(ctx, func(number int) report.Counts { return t.runRound(ctx, number) })
 	t.CompareNodes(ctx)

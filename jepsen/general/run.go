@@ -21,7 +21,7 @@ import (
 
 // Workload is this package's row of the runner's table.
 var Workload = runner.Workload{
-	Name: "general", Run: run, Shared: []string{"kill", "pause"}, Count: 200, Callers: true,
+	Name: "general", Run: run, Shared: []string{"kill", "pause"}, Count: 200, Callers: true, Bucket: true,
 	Flags: []string{"nodes", "ops", "objects", "brokers", "kafka", "damage", "careless"},
 }
 

@@ -23,7 +23,7 @@ import (
 
 // Workload is this package's row of the runner's table.
 var Workload = runner.Workload{
-	Name: "migration", Run: run,
+	Name: "migration", Run: run, Bucket: true,
 	Faults: []runner.Fault{
 		scenario("calm", (*migration).calm),
 		scenario("leader-steps", func(m *migration, ctx context.Context) { m.atEveryStep(ctx, m.killRaftLeader) }),

@@ -2,7 +2,7 @@ package nemesis
 
 import (
 	"context"
-	"slices"
+	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 )
@@ -11,6 +11,7 @@ import (
 type Kind struct {
 	Name  string
 	Needs Needs
+	takes time.Duration // roughly, with the quiet after it
 	do    func(n *Nemesis, ctx context.Context, f *Fault, leader *localcluster.Node)
 }
 
@@ -19,11 +20,13 @@ type Needs int
 
 // The bits of Needs.
 const (
-	Hooks       Needs = 1 << iota // a build with cluster.FaultsTag
-	Proxies                       // cluster.Interpose
-	LogPipes                      // cluster.ReadLogs
-	OwnDisk                       // a SmallDisk
-	NextRelease                   // Nemesis.Next
+	Hooks        Needs = 1 << iota // a build with cluster.FaultsTag
+	Proxies                        // cluster.Interpose
+	LogPipes                       // cluster.ReadLogs
+	OwnDisk                        // a SmallDisk
+	NextRelease                    // Nemesis.Next
+	Doors                          // Nemesis.Doors, and so a simulated bucket
+	HangingDisks                   // cluster.AllowHangs
 )
 
 // Names of kinds that other packages treat specially.
@@ -35,21 +38,27 @@ const (
 	KindDisk  = "disk"
 )
 
-// Kinds are the faults that can meet any workload, in the order of the documentation.
+// Kinds are the faults that can meet any workload that has what they need, in the order of the documentation.
 var Kinds = []Kind{
-	{"kill", 0, (*Nemesis).kill},
-	{"pause", 0, (*Nemesis).pause},
-	{KindCut, Hooks | Proxies, (*Nemesis).cut},
-	{"mix", Hooks | Proxies, (*Nemesis).mix},
-	{KindSlow, Hooks | Proxies | LogPipes, (*Nemesis).slow},
-	{"restart", 0, (*Nemesis).restartAll},
-	{"upgrade", NextRelease, (*Nemesis).upgrade},
-	{"members", 0, (*Nemesis).changeMembers},
-	{"transfer", 0, (*Nemesis).transfer},
-	{KindClock, Hooks, (*Nemesis).skewClock},
-	{KindBoot, Hooks, (*Nemesis).bootWrong},
-	{KindDisk, OwnDisk, (*Nemesis).fillDisk},
-	{"corrupt", 0, (*Nemesis).corrupt},
+	{"kill", 0, period, (*Nemesis).kill},
+	{"pause", 0, period, (*Nemesis).pause},
+	{KindCut, Hooks | Proxies, period, (*Nemesis).cut},
+	{"mix", Hooks | Proxies, period, (*Nemesis).mix},
+	{KindSlow, Hooks | Proxies | LogPipes, slowPeriod, (*Nemesis).slow},
+	{"restart", 0, period, (*Nemesis).restartAll},
+	{"upgrade", NextRelease, period, (*Nemesis).upgrade},
+	{"members", 0, period, (*Nemesis).changeMembers},
+	{"transfer", 0, period, (*Nemesis).transfer},
+	{KindClock, Hooks, period, (*Nemesis).skewClock},
+	{KindBoot, Hooks, period, (*Nemesis).bootWrong},
+	{KindDisk, OwnDisk, period, (*Nemesis).fillDisk},
+	{"corrupt", 0, period, (*Nemesis).corrupt},
+	sickKind("no-bucket", FailingBucket, RefusedBucket, BlackholeBucket),
+	sickKind(SlowBucket.Name, SlowBucket),
+	sickKind(ThrottledBucket.Name, ThrottledBucket),
+	sickKind(SilentBucket.Name, SilentBucket),
+	sickKind(HungDisk.Name, HungDisk),
+	sickKind("one-way", DropsOutgoing, DropsIncoming),
 }
 
 // Names are those of Kinds.
@@ -58,12 +67,4 @@ func Names() (names []string) {
 		names = append(names, k.Name)
 	}
 	return names
-}
-
-// NeedsOf returns what the kind of that name needs, and nothing for another name.
-func NeedsOf(name string) Needs {
-	if i := slices.Index(Names(), name); i >= 0 {
-		return Kinds[i].Needs
-	}
-	return 0
 }

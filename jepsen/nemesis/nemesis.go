@@ -1,6 +1,6 @@
 // Package nemesis does to a cluster what happens to clusters: nodes die, stop for a
-// while, lose each other, their disk or their clock, are restarted, replaced and
-// upgraded.
+// while, lose each other, their disk, their bucket or their clock, are restarted,
+// replaced and upgraded.
 package nemesis
 
 import (
@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 // Bounds of times, chosen evenly between them.
@@ -31,16 +32,16 @@ var (
 )
 
 // About how long one fault takes, with the quiet after it.
-const period, slowPeriod = 2300 * time.Millisecond, 17 * time.Second
+const (
+	period     = 2300 * time.Millisecond
+	slowPeriod = 17 * time.Second
+	sickPeriod = 20 * time.Second
+)
 
 // Periods is about how long so many faults of these kinds take.
 func Periods(count int, kinds []string) (all time.Duration) {
 	for i := range count {
-		if kinds[i%len(kinds)] == KindSlow {
-			all += slowPeriod
-		} else {
-			all += period
-		}
+		all += Kinds[slices.Index(Names(), kinds[i%len(kinds)])].takes
 	}
 	return all
 }
@@ -58,10 +59,13 @@ type Nemesis struct {
 	Now     func() int64 // the history's clock
 	Disk    *SmallDisk   // nil when no node is on one
 	Next    string       // binary of a release of the next feature level, taken by the first upgrade
+	// Doors are the ways of the processes to the bucket.
+	Doors map[*localcluster.Node]*s3sim.Door
 
-	released bool // the next release runs
-	spares   int  // nodes that joined and were removed
-	slowed   int  // faults of KindSlow
+	turns    map[string]int // the latest case of each kind of sickness
+	released bool           // the next release runs
+	spares   int            // nodes that joined and were removed
+	slowed   int            // faults of KindSlow
 }
 
 // Inject injects one fault of a kind, from a whole cluster to a whole cluster. It fails when the cluster does not come back.

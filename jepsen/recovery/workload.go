@@ -15,7 +15,7 @@ import (
 
 // Workload is this package's row of the runner's table.
 var Workload = runner.Workload{
-	Name: "recovery", Run: run, Flags: []string{"store"},
+	Name: "recovery", Run: run, Bucket: true, Flags: []string{"store"},
 	Faults: []runner.Fault{
 		fault("loss", (*scenario).loseDisks),
 		fault("minority", (*scenario).strandLeader),

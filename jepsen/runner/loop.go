@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/test/must"
@@ -25,6 +26,9 @@ func (t *Testbed) Count() int {
 
 // hasNextFault reports whether another fault is to begin. A run that has a length has at least one.
 func (t *Testbed) hasNextFault() bool {
+	if t.Options.Length > 0 && t.plan.covers && t.done < len(t.plan.faults) {
+		return true
+	}
 	if t.Options.Length > 0 {
 		return t.done == 0 || time.Duration(t.Now()) < t.Options.Length
 	}
@@ -64,6 +68,15 @@ func (t *Testbed) InjectAll(ctx context.Context, target Target) {
 func (t *Testbed) Inject(ctx context.Context, name string) {
 	f, err := t.nemesis.Inject(ctx, name)
 	f.Whole = f.Whole && t.plan.Callers
+	t.recordFault(f, err)
+}
+
+// Sicken has processes be sick until meanwhile returns. It returns when all nodes are ready again.
+func (t *Testbed) Sicken(ctx context.Context, s nemesis.Sickness, victims []*localcluster.Node, meanwhile func()) {
+	t.recordFault(t.nemesis.Sicken(ctx, s, victims, meanwhile))
+}
+
+func (t *Testbed) recordFault(f nemesis.Fault, err error) {
 	if f.Kind != "" { // also one from which the cluster does not come back
 		t.Say("  %s %v %s", f.Kind, f.Nodes, f.Note)
 		err = errors.Join(err, nemesis.Append(t.Path(checker.FaultsFile), f))

@@ -15,6 +15,7 @@ type Options struct {
 	Count  int           // of faults; negative: the workload's default
 	Seed   uint64
 	Binary string // of cpnode; empty: built from this module
+	List   bool   // print the matrix of workloads and faults, and run nothing
 
 	// The rest is for the workloads that name the flag in Workload.Flags.
 
@@ -33,12 +34,13 @@ type Options struct {
 }
 
 func (o *Options) define(flags *flag.FlagSet) {
-	flags.DurationVar(&o.Length, "for", 0, "how long new faults begin; the workloads share this time equally")
+	flags.DurationVar(&o.Length, "for", 0, "how long new faults begin; several workloads share this time, but each meets each of its faults")
 	flags.IntVar(&o.Count, "count", -1, "without --for: how many faults each workload meets; -1: the workload's default")
 	flags.Uint64Var(&o.Seed, "seed", rand.Uint64N(1e9), "chooses the order and the nodes of faults; their times differ all the same")
 	flags.StringVar(&o.Binary, "cpnode", "", "binary to run, of a build with the tag faults; built from this module when not given")
+	flags.BoolVar(&o.List, "list", false, "print which workload would meet which fault, and run nothing")
 
-	flags.BoolVar(&o.FranzGo, "franz-go", false, "leave out Java and librdkafka")
+	flags.BoolVar(&o.FranzGo, "franz-go", false, "leave out all Kafka clients but franz-go")
 	flags.StringVar(&o.Old, "old", "", "binary of an earlier release, which some nodes and brokers run")
 	flags.StringVar(&o.Store, "store", objectstore.TypeS3, "s3 for a simulated S3 endpoint, or directory")
 	flags.IntVar(&o.Nodes, "nodes", 3, "nodes of the cluster")

@@ -22,14 +22,23 @@ func Run(ctx context.Context, table []Workload, args []string, out io.Writer) (e
 	defer must.Catch(&err)
 	o, plans, root := parse(table, args)
 	o.Length /= time.Duration(len(plans))
-	for _, p := range plans {
+	covered := newMatrix(plans)
+	if o.List {
+		return covered.print(out, false)
+	}
+	defer func() { err = errors.Join(err, covered.print(out, true)) }()
+	for i, p := range plans {
 		must.Do(ctx.Err())
 		dir := root
 		if len(plans) > 1 {
 			dir = filepath.Join(root, p.Name)
 			must.Do(os.Mkdir(dir, 0o700))
 		}
-		if failure := newTestbed(p, o, dir, out).run(ctx); failure != nil {
+		testbed := newTestbed(p, o, dir, out)
+		failure := testbed.run(ctx)
+		covered[i].met = testbed.met
+		covered[i].finished = failure == nil
+		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("workload %s, seed %d: %w", p.Name, o.Seed, failure))
 			fmt.Fprintf(out, "workload %s has failed\n", p.Name)
 		}
@@ -53,6 +62,9 @@ func parse(table []Workload, args []string) (o Options, plans []plan, dir string
 	chosen := selectWorkloads(table, *workloads)
 	rejectUnread(flags, table, chosen)
 	plans = selectFaults(chosen, *faults, o.Store)
+	if o.List {
+		return o, plans, ""
+	}
 	return o, plans, must.Get(command.NewDir(flags))
 }
 

@@ -24,7 +24,10 @@ func own(name string) Fault {
 }
 
 var table = []Workload{
-	{Name: "one", Faults: []Fault{own("end").AtEnd(), own("hold").OnS3()}, Shared: []string{"kill"}, Quick: []string{"end"}},
+	{
+		Name: "one", Faults: []Fault{own("end").AtEnd(), own("hold").OnS3()}, Shared: []string{"kill"}, Quick: []string{"end"},
+		Bucket: true, Flags: []string{"store"},
+	},
 	{Name: "two", Faults: []Fault{own("churn")}, Flags: []string{"old"}},
 }
 
@@ -38,7 +41,8 @@ func TestSelection(t *testing.T) {
 		"":                               "one: end hold kill",
 		"--store directory":              "one: end kill",
 		"--workloads all --faults quick": "one: end; two: churn",
-		"--workloads two --faults all":   "two: churn " + strings.Join(nemesis.Names(), " "),
+		"--faults all":                   "one: end hold " + strings.Join(nemesis.Names(), " "),
+		"--workloads all --faults no-bucket,hung-disk":       "one: no-bucket hung-disk; two: hung-disk",
 		"--workloads two,one --faults cut,churn,cut --old x": "two: cut churn cut; one: cut cut",
 	} {
 		_, plans, err := parsed(t, args)
@@ -85,4 +89,5 @@ func TestLoop(t *testing.T) {
 	require.Len(t, injected(t, "--faults kill,cut --count 5"), 5)
 	require.Len(t, injected(t, "--faults kill,cut --count 1 --for 3s"), 3)
 	require.Equal(t, []string{"kill", "end"}, injected(t, "--faults end,kill,kill,kill --for 1s"), "a round that is cut short still ends")
+	require.ElementsMatch(t, met, injected(t, "--workloads all --faults all --for 1s"), "each of several workloads meets all its faults")
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -13,7 +14,13 @@ import (
 type plan struct {
 	Workload
 	faults []Fault
+	// impossible has the reason for each selected fault that it cannot meet.
+	impossible map[string]string
+	// covers says that the first round is completed even if --for has passed.
+	covers bool
 }
+
+const noBucket = "the workload has no simulated bucket"
 
 func workloadNames(table []Workload) (all []string) {
 	for _, w := range table {
@@ -44,15 +51,19 @@ func selectFaults(workloads []Workload, list, store string) (plans []plan) {
 	}
 	known = slices.Compact(slices.Sorted(slices.Values(known)))
 	for _, w := range workloads {
-		p, all := plan{Workload: w}, w.allFaults()
+		p := plan{Workload: w, impossible: map[string]string{}, covers: len(workloads) > 1}
+		all := w.allFaults()
 		wanted, explicit := w.expand(list)
 		for _, name := range wanted {
 			must.Hold(slices.Contains(known, name), "no fault is called %q; there are %s", name, strings.Join(known, ", "))
 			i := slices.Index(names(all), name)
 			switch {
 			case i < 0: // it is another workload's
-			case all[i].NeedsS3 && store != objectstore.TypeS3:
+			case all[i].Needs&nemesis.Doors != 0 && !w.Bucket:
+				p.impossible[name] = noBucket
+			case all[i].NeedsS3 && store != objectstore.TypeS3 && slices.Contains(w.Flags, "store"):
 				must.Hold(!explicit, "fault %s needs --store s3", name)
+				p.impossible[name] = noBucket
 			default:
 				p.faults = append(p.faults, all[i])
 			}

@@ -57,7 +57,7 @@ func newTestbed(p plan, o Options, dir string, out io.Writer) *Testbed {
 	t := &Testbed{Options: o, Out: out, Random: rand.New(rand.NewPCG(o.Seed, faultStream)), plan: p, Dir: dir, met: report.Counts{}}
 	t.disks = map[*localcluster.Cluster]*nemesis.SmallDisk{}
 	t.clock = func() int64 { return int64(time.Since(t.began)) }
-	t.nemesis = nemesis.Nemesis{Random: t.Random, Now: t.Now}
+	t.nemesis = nemesis.Nemesis{Random: t.Random, Now: t.Now, Doors: map[*localcluster.Node]*s3sim.Door{}}
 	return t
 }
 
@@ -73,9 +73,6 @@ func (t *Testbed) run(ctx context.Context) (err error) {
 	t.Say("workload %s, seed %d, under %s: %s", t.plan.Name, t.Options.Seed, t.Dir, strings.Join(t.Faults(), ", "))
 	t.plan.Run(ctx, t)
 	t.Say("workload %s has no violation in %d faults: %s", t.plan.Name, t.done, t.met)
-	if missed := slices.DeleteFunc(t.Faults(), func(name string) bool { return t.met[name] > 0 }); len(missed) > 0 {
-		t.Say("the run was too short for %s", strings.Join(missed, ", "))
-	}
 	return nil
 }
 

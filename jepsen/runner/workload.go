@@ -27,6 +27,8 @@ type Workload struct {
 	Count int
 	// Flags names the flags that it reads and that other workloads may not.
 	Flags []string
+	// Bucket says that it calls OpenBucket, at least by default. Without one it cannot meet the faults of the bucket.
+	Bucket bool
 	// CutsLinks gives it proxies between the nodes even if no shared fault needs them.
 	CutsLinks bool
 	// Callers says that it has the clients by which package checker judges who is served while a quorum is healthy.
@@ -45,6 +47,8 @@ type Fault struct {
 	Name    string
 	Last    bool // it ends its round
 	NeedsS3 bool // it holds or fails requests, which --store directory cannot
+	// Needs is what the runner must provide for it.
+	Needs nemesis.Needs
 
 	run func(Target, context.Context)
 }
@@ -66,11 +70,18 @@ func (f Fault) OnS3() Fault {
 	return f
 }
 
+// Needing returns the fault with Needs set.
+func (f Fault) Needing(needs nemesis.Needs) Fault {
+	f.Needs = needs
+	return f
+}
+
 // allFaults are its own, and then the shared ones.
 func (w *Workload) allFaults() []Fault {
 	all := slices.Clone(w.Faults)
 	for _, kind := range nemesis.Kinds {
-		all = append(all, Fault{Name: kind.Name, run: func(target Target, ctx context.Context) { target.Meet(ctx, kind.Name) }})
+		meet := func(target Target, ctx context.Context) { target.Meet(ctx, kind.Name) }
+		all = append(all, Fault{Name: kind.Name, Needs: kind.Needs, NeedsS3: kind.Needs&nemesis.Doors != 0, run: meet})
 	}
 	return all
 }

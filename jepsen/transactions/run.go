@@ -22,7 +22,7 @@ import (
 
 // Workload is this package's row of the runner's table.
 var Workload = runner.Workload{
-	Name: "transactions", Run: run, Flags: []string{"franz-go"},
+	Name: "transactions", Run: run, Bucket: true, Flags: []string{"franz-go"},
 	Faults: []runner.Fault{
 		script("late-end", (*scene).lateEnd),
 		script("late-batch", (*scene).lateBatch),

@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean"
 
 all: build lint test
 
@@ -160,6 +160,14 @@ jepsen-scaling:
 # Topics move from Apache Kafka and back, once under each fault.
 jepsen-migration:
 	go run ./jepsen --workloads migration $(RUN)
+
+# Five client libraries must go on while one process is sick in each way, for half an hour.
+jepsen-progress:
+	go run ./jepsen --workloads progress $(RUN)
+
+# Every workload meets every fault that it can at least once, which takes hours. The run ends with the matrix.
+jepsen-matrix:
+	go run ./jepsen --workloads all --faults all $(RUN)
 
 # Kafka clients that others wrote take the same steps against a node, or the broker at ADDR; Kafka Streams and
 # Connect follow. Without ADDR they also meet crashes, brokers that come and go, a restore and compaction, franz-go runs

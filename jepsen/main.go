@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/general"
 	"github.com/cpnode/cpnode/jepsen/groups"
 	"github.com/cpnode/cpnode/jepsen/migration"
+	"github.com/cpnode/cpnode/jepsen/progress"
 	"github.com/cpnode/cpnode/jepsen/recovery"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/schemas"
@@ -40,6 +41,7 @@ var workloads = []runner.Workload{
 	recovery.Workload,
 	migration.Workload,
 	schemas.Workload,
+	progress.Workload,
 }
 
 func main() { command.Main("jepsen", start) }

@@ -1,4 +1,5 @@
-// Package runtimes starts a scenario's Kafka clients in other languages, from its folders java and librdkafka.
+// Package runtimes starts a scenario's Kafka clients in other languages, from its folders java, librdkafka, kafkajs
+// and kafka-go.
 package runtimes
 
 import (
@@ -18,37 +19,53 @@ import (
 type Installed struct {
 	classpath string // of Java
 	python    string // directory of Python's libraries
+	modules   string // directory of Node.js's libraries
+	kafkaGo   string // the scenario's program
 	source    string // directory of the clients
 }
 
-// Provide installs the libraries as test/clients does, and compiles the Java clients of jepsen/SCENARIO into the
-// directory classes. It reports a missing runtime to out, and goes on without it.
-func Provide(ctx context.Context, scenario, classes string, out io.Writer) (r Installed) {
-	var root string
-	err := must.Try(func() {
-		root = must.Get(cluster.ModuleRoot(ctx))
-		r.source = filepath.Join(root, "jepsen", scenario)
-		r.classpath = r.provideJava(ctx, root, classes)
-	})
+// Provide installs the libraries as test/clients does, and compiles the clients of jepsen/SCENARIO into the directory
+// built. It reports a missing runtime to out, and goes on without it.
+func Provide(ctx context.Context, scenario, built string, out io.Writer) (r Installed) {
+	root, err := cluster.ModuleRoot(ctx)
 	if err != nil {
-		fmt.Fprintln(out, "no Java clients:", err)
+		fmt.Fprintln(out, "no clients but franz-go:", err)
+		return r
 	}
-	if err := must.Try(func() { r.python = libraries(ctx, root, "confluent-kafka") }); err != nil {
-		fmt.Fprintln(out, "no librdkafka:", err)
+	r.source = filepath.Join(root, "jepsen", scenario)
+	provide := func(folder string, install func()) {
+		if _, err := os.Stat(filepath.Join(r.source, folder)); err != nil {
+			return // the scenario has no such client
+		}
+		if err := must.Try(install); err != nil {
+			fmt.Fprintf(out, "no %s clients: %v\n", folder, err)
+		}
 	}
+	provide("java", func() { r.classpath = r.provideJava(ctx, root, built) })
+	provide("librdkafka", func() { r.python = filepath.Join(home(ctx, root, "confluent-kafka"), "lib") })
+	provide("kafkajs", func() { r.modules = filepath.Join(home(ctx, root, "kafkajs"), "node_modules") })
+	provide("kafka-go", func() { r.kafkaGo = r.buildKafkaGo(ctx, built) })
 	return r
 }
 
-// libraries installs a client of test/clients, and says where its libraries are.
-func libraries(ctx context.Context, root, client string) string {
+// home installs a client of test/clients, and returns its directory.
+func home(ctx context.Context, root, client string) string {
 	command := exec.CommandContext(ctx, filepath.Join(root, "test", "clients", "run"), "--home", client)
 	command.Stderr = os.Stderr
-	home := must.Get(command.Output())
-	return filepath.Join(strings.TrimSpace(string(home)), "lib")
+	return strings.TrimSpace(string(must.Get(command.Output())))
+}
+
+// buildKafkaGo builds a module of its own, so that cpnode does not depend on kafka-go.
+func (r *Installed) buildKafkaGo(ctx context.Context, built string) (program string) {
+	program = must.Get(filepath.Abs(filepath.Join(built, "kafka-go")))
+	command := exec.CommandContext(ctx, "go", "build", "-C", filepath.Join(r.source, "kafka-go"), "-o", program)
+	out, err := command.CombinedOutput()
+	must.Hold(err == nil, "go build: %w: %s", err, out)
+	return program
 }
 
 func (r *Installed) provideJava(ctx context.Context, root, classes string) (classpath string) {
-	lib := libraries(ctx, root, "java")
+	lib := filepath.Join(home(ctx, root, "java"), "lib")
 	sources := must.Get(filepath.Glob(filepath.Join(r.source, "java", "*.java")))
 	out, err := exec.CommandContext(ctx, "javac", append([]string{"-cp", lib + "/*", "-d", classes}, sources...)...).CombinedOutput()
 	must.Hold(err == nil, "javac: %w: %s", err, out)
@@ -74,3 +91,19 @@ func (r *Installed) Librdkafka(script string, args ...string) *exec.Cmd {
 	command.Env = append(os.Environ(), "PYTHONPATH="+r.python, "PYTHONUNBUFFERED=")
 	return command
 }
+
+// HasKafkaJS reports whether KafkaJS can be used.
+func (r *Installed) HasKafkaJS() bool { return r.modules != "" }
+
+// KafkaJS is a command that runs a CommonJS script.
+func (r *Installed) KafkaJS(script string, args ...string) *exec.Cmd {
+	command := exec.Command("node", append([]string{filepath.Join(r.source, "kafkajs", script)}, args...)...)
+	command.Env = append(os.Environ(), "NODE_PATH="+r.modules)
+	return command
+}
+
+// HasKafkaGo reports whether KafkaGo can be used.
+func (r *Installed) HasKafkaGo() bool { return r.kafkaGo != "" }
+
+// KafkaGo is a command that runs the scenario's program.
+func (r *Installed) KafkaGo(args ...string) *exec.Cmd { return exec.Command(r.kafkaGo, args...) }

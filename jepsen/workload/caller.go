@@ -2,9 +2,7 @@ package workload
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/starvation"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -101,31 +100,16 @@ func (c *caller) beat(ctx context.Context) {
 	}
 }
 
-const (
-	feelEvery = 100 * time.Millisecond
-	// heldUp is a part of what followers wait for their leader.
-	heldUp = 250 * time.Millisecond
-)
-
-// feel writes down when the machine is too busy to run a process or to sync a file in time: nodes
-// lose their leader then, and nobody is to blame.
+// feel writes down when the machine is starved.
 func (c *caller) feel(ctx context.Context) {
-	file, err := os.Create(filepath.Join(filepath.Dir(c.load.config.Command), "synced"))
+	path := filepath.Join(filepath.Dir(c.load.config.Command), "synced")
+	sleep := func(d time.Duration) bool { return c.wait(ctx, d) }
+	err := starvation.Watch(path, c.load.recorder.Now, sleep, func(begin, end int64) {
+		c.load.recorder.Add(&history.Record{Group: c.group, Client: c.id, Op: history.HeldUp, Invoke: begin,
+			Return: end, Outcome: history.OK, Request: history.Encode(struct{}{}), Response: history.Encode(struct{}{})})
+	})
 	if err != nil {
 		c.fail("%s", err)
-		return
-	}
-	defer file.Close() //nolint:errcheck // nobody reads it
-	for begin := c.load.recorder.Now(); c.wait(ctx, feelEvery); begin = c.load.recorder.Now() {
-		_, err := file.WriteAt([]byte{1}, 0)
-		if err = errors.Join(err, file.Sync()); err != nil {
-			c.fail("%s", err)
-			return
-		}
-		if end := c.load.recorder.Now(); end-begin > int64(feelEvery+heldUp) {
-			c.load.recorder.Add(&history.Record{Group: c.group, Client: c.id, Op: history.HeldUp, Invoke: begin,
-				Return: end, Outcome: history.OK, Request: history.Encode(struct{}{}), Response: history.Encode(struct{}{})})
-		}
 	}
 }
 

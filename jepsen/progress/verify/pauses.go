@@ -1,0 +1,62 @@
+package verify
+
+import (
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Pause is the longest time for which a stream got nothing done.
+type Pause struct {
+	*Stream
+	Length time.Duration
+}
+
+// Client names the producer or consumer of a stream.
+func (s *Stream) Client() string {
+	role := "producer"
+	if s.Consumer {
+		role = "consumer"
+	}
+	return fmt.Sprintf("%s %s (%s)", s.Library, role, s.Route)
+}
+
+func (c *checker) checkPauses() {
+	for i := range c.Streams {
+		s := &c.Streams[i]
+		longest := Pause{Stream: s}
+		for _, gap := range s.gaps(c.Watched) {
+			longest.Length = max(longest.Length, gap.length())
+			if c.charged(s, gap) > MaxPause {
+				c.fail(Paused, "%s, partition %d: %s from %s on", s.Client(), s.Partition, short(gap.length()), short(gap.Begin))
+			}
+		}
+		c.result.Pauses = append(c.result.Pauses, longest)
+		if !slices.ContainsFunc(s.Steps, func(at time.Duration) bool { return at > c.Fault.End }) {
+			c.fail(Paused, "%s, partition %d: it does not go on after the fault", s.Client(), s.Partition)
+		}
+	}
+}
+
+// gaps are the times between the steps within a span. The last one is still open at its end.
+func (s *Stream) gaps(watched Span) (gaps []Span) {
+	last := watched.Begin
+	for _, at := range s.Steps {
+		if at > last && at < watched.End {
+			gaps = append(gaps, Span{last, at})
+			last = at
+		}
+	}
+	return append(gaps, Span{last, watched.End})
+}
+
+// charged is the part of a gap during which the stream had a healthy way.
+func (c *checker) charged(s *Stream, gap Span) time.Duration {
+	switch {
+	case c.Want.ClientsCutOff:
+		return 0
+	case c.Want.NoHealthyBucket && s.Route == Bucket:
+		return c.net(gap.within(Span{c.Fault.End, c.Watched.End}))
+	}
+	return c.net(gap)
+}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/storeretry"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
@@ -28,6 +29,7 @@ type RestoreOptions struct {
 // new cluster takes the prefix over, and all earlier owners end. After an error dir is empty, and the restore can be
 // repeated.
 func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Peer) (raftnode.RestoreReport, Point, error) {
+	ctx = storeretry.Patient(ctx)
 	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: bucket{o.Objects}}
 	report, err := datadir.RestoreFrom(r, dir, self)
 	if err != nil && r.claimed {

@@ -37,7 +37,7 @@ type S3Config struct {
 // S3 is a store in a bucket of an S3-compatible service. In a versioned bucket, Delete leaves the old versions.
 type S3 struct {
 	client     *minio.Client
-	transport  *http.Transport
+	transport  *remote.Transport
 	hazards    *hazardWatch
 	found      *awsCredentials // nil with configured keys
 	bucket     string

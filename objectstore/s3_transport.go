@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+
+	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
 
 // withoutRetries is a context that failFast cancels at the first transient failure of a request,
@@ -31,7 +33,7 @@ func (f failFast) RoundTrip(request *http.Request) (*http.Response, error) {
 	if !ok {
 		return response, err
 	}
-	if err == nil && isTransient(response.StatusCode) {
+	if err == nil && remote.IsTransient(response.StatusCode) {
 		const maxErrorBytes = 16 << 10
 		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes)) // also keeps the connection
 		response.Body.Close()
@@ -50,8 +52,4 @@ func (f failFast) RoundTrip(request *http.Request) (*http.Response, error) {
 		cancel(transientError{err})
 	}
 	return response, err
-}
-
-func isTransient(status int) bool {
-	return status >= http.StatusInternalServerError || status == http.StatusTooManyRequests || status == http.StatusRequestTimeout
 }

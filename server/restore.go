@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeretry"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
@@ -42,7 +43,7 @@ func (s *Server) restoreIfLost(ctx context.Context) error {
 	if err != nil || !unused {
 		return err
 	}
-	switch err := s.restore(ctx); {
+	switch err := s.restore(storeretry.Patient(ctx)); {
 	case errors.Is(err, errNotLost):
 		s.logger.Warn(err.Error())
 	case err != nil:

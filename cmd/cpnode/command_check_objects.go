@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/objectcheck"
+	"github.com/cpnode/cpnode/internal/storeretry"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/server"
@@ -80,8 +81,14 @@ func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error
 	})
 }
 
-// openObjects opens the store that flags, environment and file name.
+// openObjects opens the store for a command that makes many requests, of which none may fail. It replaces the command's context.
 func openObjects(cmd *cobra.Command) (*objectstore.Lazy, error) {
+	cmd.SetContext(storeretry.Patient(cmd.Context()))
+	return openStore(cmd)
+}
+
+// openStore opens the store that flags, environment and file name.
+func openStore(cmd *cobra.Command) (*objectstore.Lazy, error) {
 	l, err := config.Load(config.Default(), cmd.Flags(), os.Environ())
 	if err == nil {
 		printWarnings(cmd, l.InputWarnings)

@@ -44,7 +44,7 @@ the object, it says why and what to check, and exits 1.`,
 	config.AddObjectStoreFlags(c.Flags())
 	output := addOutputFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		objects, err := openObjects(cmd)
+		objects, err := openStore(cmd)
 		if objects == nil {
 			return err
 		}

@@ -35,7 +35,7 @@ const (
 
 type store struct {
 	container *container.Client
-	transport *http.Transport
+	transport *remote.Transport
 }
 
 var _ remote.RangeReader = (*store)(nil)

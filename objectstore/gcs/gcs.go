@@ -31,7 +31,7 @@ const (
 
 type store struct {
 	objects        *storage.ObjectsService
-	transport      *http.Transport
+	transport      *remote.Transport
 	bucket, kmsKey string
 }
 

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/cpnode/cpnode/internal/storeretry"
 )
 
 const (
@@ -18,24 +20,43 @@ const (
 	writeBytes = 256 << 10
 )
 
+// Transport carries the requests to one store. It gives up a request that makes no progress (stall.go), and repeats those
+// of a patient caller (retry.go).
+type Transport struct {
+	pool   *http.Transport
+	limits *stallLimits
+}
+
 // NewTransport leaves the size of socket buffers to the kernel: setting one turns its tuning
 // off, and Linux's default limit for a set size is far below what tuning reaches.
-func NewTransport(secure bool) (*http.Transport, error) {
-	transport, err := minio.DefaultTransport(secure)
+func NewTransport(secure bool) (*Transport, error) {
+	pool, err := minio.DefaultTransport(secure)
 	if err != nil {
 		return nil, err
 	}
-	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = idleConnections, idleConnections
-	dial := transport.DialContext
-	transport.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
+	pool.MaxIdleConns = idleConnections
+	pool.MaxIdleConnsPerHost = idleConnections
+	dial := pool.DialContext
+	pool.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
 		if err != nil {
 			return nil, err
 		}
 		return bulkConn{conn}, nil
 	}
-	return transport, nil
+	return &Transport{pool: pool, limits: newStallLimits()}, nil
 }
+
+// RoundTrip implements http.RoundTripper.
+func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if storeretry.IsPatient(request.Context()) {
+		return t.sendWithRetries(request)
+	}
+	return t.send(request)
+}
+
+// CloseIdleConnections closes the connections that carry no request.
+func (t *Transport) CloseIdleConnections() { t.pool.CloseIdleConnections() }
 
 // bulkConn sends request bodies in few system calls.
 type bulkConn struct{ net.Conn }

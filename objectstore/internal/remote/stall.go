@@ -1,0 +1,128 @@
+package remote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// A connection goes silent when a NAT gateway or a load balancer forgets it. TCP needs minutes to notice, while a new
+// connection works at once. So a request is given up when none of its bytes has moved for a few seconds. A transfer that
+// keeps moving may take as long as it needs.
+
+// stallError is the failure of a request that made no progress. It is a net.Error, which the stores' libraries retry.
+type stallError struct{ after time.Duration }
+
+func (e stallError) Error() string {
+	return fmt.Sprintf("the request made no progress for %s", e.after.Round(100*time.Millisecond))
+}
+
+func (stallError) Timeout() bool   { return true }
+func (stallError) Temporary() bool { return true }
+
+// send makes one attempt under a watchdog, which goes on until the body of the response is closed.
+func (t *Transport) send(request *http.Request) (*http.Response, error) {
+	w := t.watch(request)
+	watched := request.WithContext(w.ctx)
+	if request.Body != nil && request.Body != http.NoBody {
+		watched.Body = &sentBody{request.Body, w}
+	}
+	response, err := t.pool.RoundTrip(watched)
+	silence := w.responded()
+	if err != nil {
+		err = w.explain(err)
+		w.cancel(nil)
+		return nil, err
+	}
+	t.limits.responded(request, silence)
+	response.Request = request
+	response.Body = &receivedBody{response.Body, w}
+	return response, nil
+}
+
+// watchdog cancels one request when it has waited for the store for longer than its limit.
+type watchdog struct {
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	limit  time.Duration
+	timer  *time.Timer
+
+	mu          sync.Mutex // guards these, since net/http sends the request's body from another goroutine
+	movedAt     time.Time
+	hasResponse bool
+}
+
+func (t *Transport) watch(request *http.Request) *watchdog {
+	w := &watchdog{limit: t.limits.of(request), movedAt: time.Now()}
+	w.ctx, w.cancel = context.WithCancelCause(request.Context())
+	w.timer = time.AfterFunc(w.limit, func() {
+		t.limits.stalled(request, w.limit)
+		// What silenced this connection has probably silenced the idle ones too, and the retry must not take one of them.
+		t.pool.CloseIdleConnections()
+		w.cancel(stallError{w.limit})
+	})
+	return w
+}
+
+// sent notes that the connection has taken more of the request's body.
+func (w *watchdog) sent() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.hasResponse {
+		w.movedAt = time.Now()
+		w.timer.Reset(w.limit)
+	}
+}
+
+// responded stops the timer, and returns for how long the store was silent before its response.
+func (w *watchdog) responded() time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.hasResponse = true
+	w.timer.Stop()
+	return time.Since(w.movedAt)
+}
+
+// explain replaces the error of a request that the watchdog has canceled.
+func (w *watchdog) explain(err error) error {
+	if stall, ok := errors.AsType[stallError](context.Cause(w.ctx)); ok {
+		return stall
+	}
+	return err
+}
+
+type sentBody struct {
+	io.ReadCloser
+	watchdog *watchdog
+}
+
+func (b *sentBody) Read(p []byte) (int, error) {
+	defer b.watchdog.sent()
+	return b.ReadCloser.Read(p)
+}
+
+// receivedBody runs the timer only during a Read, because a caller that reads slowly is no fault of the store.
+type receivedBody struct {
+	io.ReadCloser
+	watchdog *watchdog
+}
+
+func (b *receivedBody) Read(p []byte) (int, error) {
+	w := b.watchdog
+	w.timer.Reset(w.limit)
+	n, err := b.ReadCloser.Read(p)
+	w.timer.Stop()
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = w.explain(err)
+	}
+	return n, err
+}
+
+func (b *receivedBody) Close() error {
+	defer b.watchdog.cancel(nil)
+	return b.ReadCloser.Close()
+}

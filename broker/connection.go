@@ -206,6 +206,7 @@ func (c *connection) read(ctx context.Context) error {
 			return errAuthentication
 		}
 		time.Sleep(time.Until(c.mutedUntil))
+		c.broker.writer.AwaitRoom(&c.sender, c.unmuted)
 	}
 }
 

@@ -154,6 +154,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		Deadline:   p.deadline,
 		Forwarded:  !info.Migration.AcceptsWrites(),
 	}
+	batch.Unacknowledged = p.request.Acks == 0
 	if batch.Forwarded && p.call.conn.local {
 		return nil, rejectBatch(kerr.PolicyViolation, "the topic is being migrated")
 	}

@@ -4,8 +4,9 @@ import "github.com/cpnode/cpnode/test/mutation"
 
 // inlineMutations are those of small writes.
 var inlineMutations = []mutation.Row{
-	{"inline: an object overtakes a buffer", "broker/internal/write/writer.go",
-		"if p.inline > 0 {", "if p.inline < 0 {", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+	{"inline: an object overtakes a buffer", "broker/internal/write/route.go",
+		"for b.route.inline > 0 {", "for b.route.inline < 0 {",
+		test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a key is looked up and not fenced", "broker/internal/write/inline.go",
 		"Fence: true", "Fence: false", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a partition stays in the bucket", "broker/internal/write/route.go",

@@ -1,8 +1,9 @@
 // Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them as one object
 // (writer.go, upload.go) and commits it (commit.go). Some batches are written inline, in the commit itself (inline.go,
 // inline_queue.go): small ones, those of topics that ask for it, and those of producers that the object store's latency would
-// hold back (sender.go, held_back.go). route.go keeps each partition in order across these paths. limits.go keeps one producer
-// from getting a shared commit rejected.
+// hold back (sender.go, held_back.go). route.go keeps each producer in order across these paths. limits.go keeps one producer
+// from getting a shared commit rejected. window.go bounds the uploads on a slow store, and inline_rejected.go and evict.go keep
+// small writes going while it is unavailable.
 package write
 
 import (
@@ -66,6 +67,8 @@ type Batch struct {
 	Latency ops.Latency
 	// Forwarded batches go to the source of a migration, and never to a Writer.
 	Forwarded bool
+	// Unacknowledged says that the producer waits for no response (acks=0), and so never retries.
+	Unacknowledged bool
 	// Deadline is when the producer gives up, and sends the batch again.
 	Deadline time.Time
 	// Done is called once, with the result.
@@ -75,6 +78,10 @@ type Batch struct {
 	forceInline bool   // its topic or its held-back producer makes it inline, whatever the traffic
 	tiny        bool   // its request has at most tinyRequest bytes
 	serial      uint64 // numbers the batches in the order in which they were added
+	request     uint64 // the serial of the first batch of its request
+	added       time.Time
+	route       *route
+	evicted     bool // it got its result while its object was pending
 	// session ends when the writer is suspended or closed. The batch is neither uploaded nor committed after that.
 	session context.Context
 }

@@ -61,7 +61,7 @@ func newInlinePath(config *Config) *inlinePath {
 		maxBytes: config.InlineMaxBytes, entryRoom: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval),
 	}
 	path.bulk = inlineQueue{
-		number: 1, maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval),
+		maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval),
 	}
 	return path
 }
@@ -89,10 +89,10 @@ func (path *inlinePath) queueFor(b *Batch, p *route, now time.Time) *inlineQueue
 		q = &path.bulk
 	case !b.forceInline && (!path.isSmall(b) || path.rate.high || !path.hasLevel(ops.InlineLevel)):
 		return nil
-	case p.inline > 0: // a small batch joins the queue that its partition already uses
+	case p.inline > 0: // a small batch joins the queue that its route already uses
 		q = p.queue
 	}
-	if now.Sub(q.rejectedAt) < rejectionPause {
+	if q == nil || !q.accepts(b, now) {
 		return nil
 	}
 	return q

@@ -8,12 +8,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// inlineQueueCount counts the small queue and the bulk queue.
-const inlineQueueCount = 2
-
 // inlineQueue is a FIFO queue of buffers that are committed inline, one at a time. The zero value accepts no batch.
 type inlineQueue struct {
-	number     int
 	maxBytes   int // of a buffer, unless it has one batch only
 	entryRoom  int // bytes that a log entry has for records and their batches
 	maxBuffers int
@@ -23,10 +19,23 @@ type inlineQueue struct {
 	compressor compression.Compressor
 
 	// These need the writer's mu.
-	buffers    []*object     // not sent yet
-	last       chan struct{} // the done channel of the newest buffer
-	rejectedAt time.Time
-	running    bool // sendInline is running
+	buffers []*object // not sent yet
+	// For rejectionPause after rejectedAt the queue accepts nothing, and after limitedAt only what fits reservedCommitBytes.
+	rejectedAt, limitedAt time.Time
+	lastFallback          <-chan struct{} // the done channel of the newest object of rejected batches
+	running               bool            // sendInline is running
+}
+
+func (q *inlineQueue) isLimited() bool {
+	return !q.limitedAt.IsZero() && time.Since(q.limitedAt) < rejectionPause
+}
+
+// accepts reports whether no recent rejection keeps a batch out of the queue.
+func (q *inlineQueue) accepts(b *Batch, now time.Time) bool {
+	if now.Sub(q.rejectedAt) < rejectionPause {
+		return false
+	}
+	return !q.isLimited() || len(b.Records) <= reservedCommitBytes
 }
 
 func (q *inlineQueue) fitsEntry(bytes, weight int) bool {
@@ -35,14 +44,14 @@ func (q *inlineQueue) fitsEntry(bytes, weight int) bool {
 
 // addInline adds a batch to a queue, and reports whether there was room. It needs mu.
 func (w *Writer) addInline(q *inlineQueue, b *Batch) bool {
-	if n := len(q.buffers); n == 0 || !w.fitsBuffer(q, q.buffers[n-1], b) {
-		if n == q.maxBuffers {
-			return false
-		}
-		q.last = make(chan struct{})
-		q.buffers = append(q.buffers, &object{key: w.nextKey(), inline: true, done: q.last})
+	room := q.maxBuffers
+	if q.isLimited() { // the same bytes take more buffers
+		room *= max(q.maxBytes/reservedCommitBytes, 1)
 	}
-	q.buffers[len(q.buffers)-1].add(b)
+	if len(q.buffers) >= room && !w.fitsLastBuffer(q, b) {
+		return false
+	}
+	w.appendInline(q, b)
 	if !q.running {
 		q.running = true
 		go w.sendInline(q)
@@ -50,8 +59,23 @@ func (w *Writer) addInline(q *inlineQueue, b *Batch) bool {
 	return true
 }
 
-func (w *Writer) fitsBuffer(q *inlineQueue, o *object, b *Batch) bool {
-	return w.hasRoom(o, b, q.maxBytes) && q.fitsEntry(o.bytes+len(b.Records), o.weight+b.weight())
+func (w *Writer) appendInline(q *inlineQueue, b *Batch) {
+	if !w.fitsLastBuffer(q, b) {
+		q.buffers = append(q.buffers, &object{key: w.nextKey(), inline: true, done: make(chan struct{})})
+	}
+	q.buffers[len(q.buffers)-1].add(b)
+}
+
+func (w *Writer) fitsLastBuffer(q *inlineQueue, b *Batch) bool {
+	if len(q.buffers) == 0 {
+		return false
+	}
+	maxBytes := q.maxBytes
+	if q.isLimited() {
+		maxBytes = min(maxBytes, reservedCommitBytes)
+	}
+	o := q.buffers[len(q.buffers)-1]
+	return w.hasRoom(o, b, maxBytes) && q.fitsEntry(o.bytes+len(b.Records), o.weight+b.weight())
 }
 
 // sendInline commits buffers until the queue is empty.
@@ -62,17 +86,19 @@ func (w *Writer) sendInline(q *inlineQueue) {
 		o := q.popBuffer()
 		w.mu.Unlock()
 		q.next = time.Now().Add(q.interval)
-		more = w.completeBuffers(q, w.writeInline(q, o))
+		w.writeInline(q, o)
+		more = w.completeBuffer(q, o)
 	}
 }
 
-// completeBuffers completes buffers, and reports whether another one waits.
-func (w *Writer) completeBuffers(q *inlineQueue, written []*object) (more bool) {
+// completeBuffer completes a buffer, and reports whether another one waits.
+func (w *Writer) completeBuffer(q *inlineQueue, o *object) (more bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, o := range written {
-		w.complete(o)
+	for _, b := range o.batches {
+		b.sender.lastInline = max(b.sender.lastInline, b.serial)
 	}
+	w.complete(o)
 	if q == &w.inline.bulk && len(q.buffers) > 1 {
 		q.next = time.Time{}
 	}
@@ -86,22 +112,18 @@ func (q *inlineQueue) popBuffer() *object {
 	return o
 }
 
-// writeInline commits a buffer, and returns the buffers whose batches all have their results. A rejected buffer is uploaded as
-// an object by the queue's own goroutine, so no later buffer overtakes it.
-func (w *Writer) writeInline(q *inlineQueue, o *object) (written []*object) {
+// writeInline commits a buffer. Afterwards all batches that are still in it have their results.
+func (w *Writer) writeInline(q *inlineQueue, o *object) {
 	body, placed := o.layOut()
 	left, rejection := w.committer.commit(w.inlineFile(q, o, body), placed)
 	if rejection == nil {
-		return []*object{o}
+		return
 	}
 	w.metrics.inlineRefused.Inc()
 	w.inline.rejectionLog.Say("", func() {
 		w.logger.Warn("kafka: inline writes are unavailable; small writes are using the object store", "reason", rejection)
 	})
-	fallback, absorbed := w.fallBackToObject(q, left)
-	body, placed = fallback.layOut()
-	w.write(fallback, body, placed)
-	return append([]*object{o}, absorbed...)
+	w.reroute(q, o, left, rejection)
 }
 
 // inlineFile compresses a buffer where that pays. The nodes store it compressed.
@@ -125,24 +147,4 @@ func (o *object) mostlyCompressed() bool {
 		}
 	}
 	return 4*compressed > 3*o.bytes
-}
-
-// fallBackToObject makes an object of rejected batches. It absorbs the buffers queued behind them, which would otherwise each
-// wait for an upload of their own.
-func (w *Writer) fallBackToObject(q *inlineQueue, refused []placedBatch) (fallback *object, absorbed []*object) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	q.rejectedAt = time.Now()
-	fallback = &object{key: w.nextKey()} // the old key may be fenced
-	for _, b := range refused {
-		fallback.add(b.Batch)
-	}
-	for len(q.buffers) > 0 && fallback.bytes+q.buffers[0].bytes <= objectBytes && fallback.weight+q.buffers[0].weight <= w.maxBatches {
-		o := q.popBuffer()
-		for _, b := range o.batches {
-			fallback.add(b)
-		}
-		absorbed = append(absorbed, o)
-	}
-	return fallback, absorbed
 }

@@ -76,9 +76,10 @@ func (p *keepingPlane) apply(r *ops.CommitFileRequest) (*ops.CommitFileResponse,
 // inlineWriter is a writer that writes both inline and to objects, whose PUTs take 300 ms.
 type inlineWriter struct {
 	*Writer
-	plane *keepingPlane
-	store *slowStore
-	sent  map[int32][]int64
+	plane  *keepingPlane
+	store  *slowStore
+	sent   map[int32][]int64
+	sender *Sender
 }
 
 func newInlineWriter() *inlineWriter {
@@ -93,7 +94,7 @@ func newBulkWriter(budget int64) *inlineWriter {
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
 	p := &keepingPlane{level: ops.BulkLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
 	w.config.Limits, w.config.Inline = p.Settings().Limits, p
-	return &inlineWriter{New(p, w.store, w.config), p, w.store, map[int32][]int64{}}
+	return &inlineWriter{New(p, w.store, w.config), p, w.store, map[int32][]int64{}, &Sender{}}
 }
 
 // send gives the writer the next batch of a partition, of no idempotent producer: the state would not
@@ -102,7 +103,7 @@ func (l *inlineWriter) send(partition int32, size int) <-chan time.Duration {
 	number, began, took := int64(len(l.sent[partition])), time.Now(), make(chan time.Duration, 1)
 	l.sent[partition] = append(l.sent[partition], number)
 	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.MaxTimestamp = -1, number }), make([]byte, size)...)
-	l.Add(&Sender{}, []*Batch{{
+	l.Add(l.sender, []*Batch{{
 		Log:      ops.LogRef{Partition: partition},
 		Records:  records,
 		Deadline: began.Add(time.Hour),

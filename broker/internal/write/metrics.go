@@ -10,6 +10,7 @@ import (
 type metrics struct {
 	produced, notCommitted, hedged    prometheus.Counter
 	inline, inlineSent, inlineRefused prometheus.Counter
+	backpressure                      prometheus.Counter
 	heldBack                          *prometheus.CounterVec
 	putTime, written                  prometheus.Histogram
 	interval, budget                  prometheus.Gauge
@@ -28,6 +29,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		notCommitted: counter("batches_not_committed_total",
 			"Record batches that were accepted but not committed; the producer received an error."),
 		hedged: counter("object_puts_hedged_total", "Slow PUT requests that were hedged with a second request."),
+		backpressure: counter("produce_backpressure_seconds_total",
+			"Time for which connections were not read because the object store took less than their producers sent."),
 		putTime: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_put_duration_seconds", Buckets: latencies,
 			Help: "Time to upload an object of records to the object store, including retries."}),
 		written: with.NewHistogram(prometheus.HistogramOpts{

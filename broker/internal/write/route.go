@@ -6,14 +6,17 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// route tracks the pending batches of one partition. They are committed in arrival order, whichever path each takes:
-//   - an object is committed after the inline buffers with earlier batches of its partitions;
-//   - no batch enters an inline queue while an earlier one of its partition is in an object, or in the other queue.
+// route tracks the pending batches of one producer in one partition. They are committed in arrival order, whichever path each
+// takes:
+//   - an object is committed once the routes of its batches have no inline batches left;
+//   - no batch enters an inline queue while an earlier one of its route is in an object, or in the other queue.
 //
-// So an inline buffer never waits for an object. All fields need the writer's mu.
+// So an inline buffer never waits for an object, and no producer waits for the object of another. All fields need the
+// writer's mu.
 type route struct {
+	key               routeKey
 	inline, inObjects int          // pending batches on each path
-	queue             *inlineQueue // of the inline batches
+	queue             *inlineQueue // of the inline batches; nil once they were rejected, and are being uploaded
 	object            *object      // the last one that got a batch
 	// held are inline candidates that wait for a closed object, or for the other queue. They must wait for that commit anyway.
 	// If they followed the earlier batches instead, a partition that is written steadily would never change its path.
@@ -21,13 +24,31 @@ type route struct {
 	lastCompleted uint64 // serial of the latest batch that has a result
 }
 
+// routeKey identifies an idempotent producer by its id, and any other by its connection. Producers with acks=0 share one
+// route, because they wait for nothing before they go on over another connection.
+type routeKey struct {
+	log        ops.LogRef
+	producerID int64
+	sender     *Sender
+}
+
+func routeKeyOf(b *Batch) routeKey {
+	key := routeKey{log: b.Log, producerID: b.Records.ProducerID()}
+	if key.producerID < 0 && !b.Unacknowledged {
+		key.sender = b.sender
+	}
+	return key
+}
+
 // dispatch sends a batch inline or into an object.
 func (w *Writer) dispatch(b *Batch, now time.Time) {
-	p := w.routes[b.Log]
+	key := routeKeyOf(b)
+	p := w.routes[key]
 	if p == nil {
-		p = &route{}
-		w.routes[b.Log] = p
+		p = &route{key: key}
+		w.routes[key] = p
 	}
+	b.route = p
 	switch q := w.inline.queueFor(b, p, now); {
 	case q == nil:
 	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
@@ -53,31 +74,56 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 func (w *Writer) complete(o *object) {
 	now := time.Now()
 	for _, b := range o.batches {
-		p := w.routes[b.Log]
-		p.lastCompleted = b.serial
-		if o.inline {
-			p.inline--
-		} else {
-			p.inObjects--
-		}
-		if p.inline+p.inObjects == 0 {
-			w.dispatchHeld(b.Log, p, now)
+		if !b.evicted {
+			w.completeBatch(o, b, now)
 		}
 	}
-	w.forgetGaps()
 	close(o.done)
-	w.completed.Broadcast()
+	w.announceResults()
 }
 
-// dispatchHeld dispatches the held batches of a partition, once its earlier batches have their results.
-func (w *Writer) dispatchHeld(log ops.LogRef, p *route, now time.Time) {
+func (w *Writer) completeBatch(o *object, b *Batch, now time.Time) {
+	p := b.route
+	p.lastCompleted = max(p.lastCompleted, b.serial)
+	if o.inline {
+		p.inline--
+	} else {
+		p.inObjects--
+		b.sender.objectBytes.Add(-int64(len(b.Records)))
+	}
+	if p.inline+p.inObjects == 0 {
+		w.dispatchHeld(p, now)
+	}
+}
+
+// announceResults wakes all that wait for batches to get their results.
+func (w *Writer) announceResults() {
+	w.forgetGaps()
+	w.completed.Broadcast()
+	w.uploader.window.changed.Wake()
+}
+
+// awaitInline returns once the earlier batches of an object's routes that went inline have their results. No further ones
+// follow them while the object is pending.
+func (w *Writer) awaitInline(placed []placedBatch) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, b := range placed {
+		for b.route.inline > 0 {
+			w.completed.Wait()
+		}
+	}
+}
+
+// dispatchHeld dispatches the held batches of a route, once its earlier batches have their results.
+func (w *Writer) dispatchHeld(p *route, now time.Time) {
 	held := p.held
 	p.held, p.object = nil, nil
 	for _, b := range held {
 		w.dispatch(b, now)
 	}
 	if p.inline+p.inObjects == 0 {
-		delete(w.routes, log)
+		delete(w.routes, p.key)
 	}
 }
 
@@ -98,7 +144,8 @@ func (w *Writer) isBehindGap(b *Batch) bool {
 // forgetGaps unblocks the producers whose pending batches all have their results.
 func (w *Writer) forgetGaps() {
 	for producer, last := range w.gaps {
-		if p := w.routes[producer.log]; p == nil || last <= p.lastCompleted {
+		p := w.routes[routeKey{log: producer.log, producerID: producer.id}]
+		if p == nil || last <= p.lastCompleted {
 			delete(w.gaps, producer)
 		}
 	}

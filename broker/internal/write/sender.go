@@ -1,6 +1,9 @@
 package write
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Sender is the producer of one connection. It is held back if its limit of requests in flight, times the latency of the
 // object store, caps its throughput: a producer of small batches gets only a few of them through per upload. Such a producer
@@ -20,6 +23,9 @@ type Sender struct {
 	round                   round
 	small                   rate // its contribution to the broker's rate of small batches
 	inObjects               rate
+
+	lastInline  uint64       // the serial of its last batch that was written inline
+	objectBytes atomic.Int64 // of its pending batches in objects; read without mu
 
 	width        int // the most batches in one of its requests, since widest
 	widest       time.Time

@@ -3,6 +3,7 @@ package write
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -12,30 +13,41 @@ import (
 )
 
 // uploader uploads objects. A store occasionally takes seconds for one, and all later records wait. So a slow PUT is hedged
-// with a second one under the same key.
+// with a second one under the same key, unless the store is the bottleneck already.
 type uploader struct {
 	objects objectstore.Store
 	logger  *slog.Logger
 	hedger  *hedge.Hedger
+	window  *window
 }
 
 // putLatency is the typical latency of a small PUT on S3.
 const putLatency = 100 * time.Millisecond
 
 func newUploader(objects objectstore.Store, logger *slog.Logger, m *metrics) *uploader {
-	return &uploader{objects: objects, logger: logger, hedger: hedge.New(putLatency, m.hedged)}
+	return &uploader{objects: objects, logger: logger, hedger: hedge.New(putLatency, m.hedged), window: newWindow()}
 }
 
 var putBackoff = backoff.Policy{First: 50 * time.Millisecond, Max: 2 * time.Second}
 
-// put retries until ctx ends, so a store that is slow, throttling or briefly unavailable only adds latency.
-func (p *uploader) put(ctx context.Context, key string, body []byte) error {
+// put retries until ctx ends, so a store that is slow, throttling or briefly unavailable only adds latency. It gives up the
+// object's place in the window.
+func (p *uploader) put(ctx context.Context, place *upload, key string, body []byte) error {
+	defer p.window.leave(place)
+	send := func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, p.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
+	}
 	for retry := 0; ; retry++ {
-		_, err := hedge.Do(ctx, p.hedger, int64(len(body)), func(ctx context.Context) (struct{}, error) {
-			return struct{}{}, p.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
+		err := p.window.try(ctx, place, func(ctx context.Context, congested bool) (err error) {
+			if congested {
+				_, err = send(ctx)
+			} else {
+				_, err = hedge.Do(ctx, p.hedger, int64(len(body)), send)
+			}
+			return err
 		})
-		if err == nil {
-			return nil
+		if err == nil || errors.Is(err, errBacklog) {
+			return err
 		}
 		p.logger.Debug("kafka: an object upload failed", "object", key, "error", err)
 		if putBackoff.Wait(ctx, retry) != nil {
@@ -49,9 +61,31 @@ func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string
 	w.mu.Lock()
 	key := w.nextKey()
 	w.mu.Unlock()
-	err := w.uploader.put(ctx, key, content)
+	err := w.uploader.put(ctx, w.uploader.window.enter(len(content)), key, content)
 	if err == nil && cache {
 		w.config.Uploaded(key, content)
 	}
 	return key, err
+}
+
+// lightBytes is what a sender may have waiting for the store without being made to wait itself.
+const lightBytes = 256 << 10
+
+// AwaitRoom returns when the sender's next request may be read, or stop is closed. While uploads wait for the store, a
+// sender with records among them waits too, so the backlog stays with its producer instead of timing out here.
+func (w *Writer) AwaitRoom(s *Sender, stop <-chan struct{}) {
+	window := w.uploader.window
+	isFree := func() bool { return window.waiting.Load() == 0 || s.objectBytes.Load() <= lightBytes }
+	if isFree() {
+		return
+	}
+	began := time.Now()
+	defer func() { w.metrics.backpressure.Add(time.Since(began).Seconds()) }()
+	for changed := window.changed.Next(); !isFree(); changed = window.changed.Next() {
+		select {
+		case <-changed:
+		case <-stop:
+			return
+		}
+	}
 }

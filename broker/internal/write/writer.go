@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -26,7 +27,7 @@ const maxInFlight = 8
 
 // Writer buffers the batches of all connections and partitions in one open object. While one object is uploaded, the next
 // fills. Objects are committed one at a time in the order in which they were filled, which preserves each producer's order.
-// Inline batches overtake them only where that reorders no partition: see route.
+// Inline batches overtake them only where that reorders no producer: see route.
 type Writer struct {
 	plane      Plane
 	uploader   *uploader
@@ -51,7 +52,7 @@ type Writer struct {
 	lastSerial uint64
 	inFlight   int
 	completed  *sync.Cond // signalled when an object or an inline buffer completes
-	routes     map[ops.LogRef]*route
+	routes     map[routeKey]*route
 	budget     budget
 	heldBack   heldBackTable
 	// gaps has the producers with a failed batch, and the last serial that was assigned at that time. Their batches up to that
@@ -64,12 +65,15 @@ type object struct {
 	key          string
 	batches      []*Batch
 	bytes        int
-	weight       int                               // of its batches
-	inline       bool                              // it is a buffer of an inline queue
-	overdue      bool                              // its interval ended while maxInFlight objects were in flight
-	previousDone <-chan struct{}                   // the done channel of the previous object
-	inlineDone   [inlineQueueCount]<-chan struct{} // the done channels of the inline buffers that must be committed first
-	done         chan struct{}                     // closed when all its batches have their results
+	weight       int             // of its batches
+	inline       bool            // its batches count as inline: it is a buffer of an inline queue, or has rejected batches of one
+	overdue      bool            // its interval ended while maxInFlight objects were in flight
+	previousDone <-chan struct{} // the done channel of the previous object
+	done         chan struct{}   // closed when all its batches have their results
+
+	evicting     *time.Timer
+	cancelUpload context.CancelFunc // nil while it is open
+	settled      bool               // its upload has ended, so no batch is evicted from it any more
 }
 
 func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
@@ -93,7 +97,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 		metrics:    m,
 		maxBatches: maxBatches(config.Limits),
 		inline:     newInlinePath(&config),
-		routes:     map[ops.LogRef]*route{},
+		routes:     map[routeKey]*route{},
 		gaps:       map[producerKey]uint64{},
 		budget:     newBudget(config.InlineBudgetBytes),
 		heldBack:   heldBackTable{logger: config.Logger, series: m.heldBack, named: map[clientTopic]*heldBackRow{}},
@@ -136,6 +140,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	if w.budget.configured > 0 && (r.bytes > 0 || r.large) {
 		heldBack, delay = w.classifySender(s, r, now)
 	}
+	request := w.lastSerial + 1
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
 			b.Done(errorResult(kerr.InvalidRecord))
@@ -144,6 +149,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		w.lastSerial++
 		s.lastSent = w.lastSerial
 		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
+		b.request = request
+		b.added = now
 		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
 			s.small.add(len(b.Records), now)
 			w.inline.rate.add(len(b.Records), now)
@@ -181,9 +188,7 @@ func (w *Writer) addToObject(b *Batch, p *route) {
 	}
 	w.open.add(b)
 	p.inObjects, p.object = p.inObjects+1, w.open
-	if p.inline > 0 {
-		w.open.inlineDone[p.queue.number] = p.queue.last
-	}
+	b.sender.objectBytes.Add(int64(len(b.Records)))
 }
 
 func (w *Writer) nextKey() string {
@@ -195,6 +200,7 @@ func (w *Writer) nextKey() string {
 func (w *Writer) openObject() {
 	o := &object{key: w.nextKey(), done: make(chan struct{})}
 	w.open = o
+	w.watchForEviction(o)
 	time.AfterFunc(w.linger(), func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
@@ -244,10 +250,9 @@ func (w *Writer) closeObject() {
 	w.lastClosed = time.Now()
 	w.open, o.previousDone, w.lastDone = nil, w.lastDone, o.done
 	w.inFlight++
+	write := w.prepareWrite(o)
 	go func() {
-		body, placed := o.layOut()
-		w.lastRows.Store(rowsOf(placed))
-		w.write(o, body, placed)
+		write()
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.inFlight--
@@ -258,33 +263,45 @@ func (w *Writer) closeObject() {
 	}()
 }
 
-// write uploads an object and commits it. Every batch gets a result, whatever happens.
-func (w *Writer) write(o *object, body []byte, placed []placedBatch) {
-	session := o.session()
-	ctx, cancel := context.WithDeadline(session, o.deadline())
+// prepareWrite gives an object its place among the uploads. It needs mu; the function that it returns must be called without.
+func (w *Writer) prepareWrite(o *object) (write func()) {
+	ctx, cancel := context.WithDeadline(o.session(), o.deadline())
+	o.cancelUpload = cancel
+	place := w.uploader.window.enter(o.bytes)
+	return func() {
+		defer cancel()
+		w.write(ctx, o, place)
+	}
+}
+
+// write uploads an object within ctx, and commits it. Every batch gets a result, whatever happens.
+func (w *Writer) write(ctx context.Context, o *object, place *upload) {
+	body, placed := o.layOut()
+	if !o.inline {
+		w.lastRows.Store(rowsOf(placed))
+	}
 	began := time.Now()
-	err := w.uploader.put(ctx, o.key, body)
-	cancel()
+	err := w.uploader.put(ctx, place, o.key, body)
 	w.metrics.putTime.Observe(time.Since(began).Seconds())
 	w.metrics.written.Observe(float64(len(body)))
+	placed = w.endEvictions(o, placed)
 	if o.previousDone != nil {
 		<-o.previousDone
 	}
-	for _, done := range o.inlineDone {
-		if done != nil {
-			<-done
-		}
+	if !o.inline {
+		w.awaitInline(placed)
 	}
-	if err != nil {
-		if session.Err() == nil {
-			w.warn("kafka: uploading records to the object store timed out; producers will retry",
-				"object", o.key, "bytes", len(body), "error", err)
-		}
-		w.committer.failAll(placed)
+	if err == nil {
+		w.config.Uploaded(o.key, body)
+		_, _ = w.committer.commit(file{key: o.key, size: int64(len(body))}, placed) // only inline bytes can be rejected
 		return
 	}
-	w.config.Uploaded(o.key, body)
-	_, _ = w.committer.commit(file{key: o.key, size: int64(len(body))}, placed) // only inline bytes can be rejected
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		w.warn("kafka: uploading records to the object store timed out; producers will retry",
+			"object", o.key, "bytes", len(body), "error", err)
+	}
+	// After the end of their session they get NOT_LEADER_OR_FOLLOWER, which sends their producers to another broker.
+	w.committer.failAll(w.committer.dropAbandoned(placed))
 }
 
 func (w *Writer) warn(line string, args ...any) {
@@ -310,12 +327,17 @@ type placedBatch struct {
 // layOut returns the content of the object. The batches of a partition are contiguous and in arrival order, so that the
 // control plane stores one row for them and a reader needs one range.
 func (o *object) layOut() (body []byte, placed []placedBatch) {
-	slices.SortFunc(o.batches, func(x, y *Batch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.serial, y.serial)) })
 	placed = make([]placedBatch, len(o.batches))
-	parts, at := make([][]byte, len(o.batches)), int64(0)
 	for i, b := range o.batches {
-		placed[i], parts[i] = placedBatch{b, at}, b.Records
-		at += int64(len(b.Records))
+		placed[i].Batch = b
+	}
+	slices.SortFunc(placed, func(x, y placedBatch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.serial, y.serial)) })
+	parts := make([][]byte, len(placed))
+	var at int64
+	for i := range placed {
+		placed[i].at = at
+		parts[i] = placed[i].Records
+		at += int64(len(parts[i]))
 	}
 	return bytes.Join(parts, nil), placed // unlike make, it does not clear the memory first
 }

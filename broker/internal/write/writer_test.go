@@ -261,7 +261,8 @@ func TestSuspendAnswersEveryBatch(t *testing.T) {
 		w.Suspend()
 		synctest.Wait()
 		timedOut := []int16{kerr.RequestTimedOut.Code}
-		require.Equal(t, map[int32][]int16{0: timedOut, 1: {kerr.NotLeaderForPartition.Code}, 2: timedOut}, w.codes)
+		notLeader := []int16{kerr.NotLeaderForPartition.Code}
+		require.Equal(t, map[int32][]int16{0: timedOut, 1: notLeader, 2: notLeader}, w.codes)
 
 		w.plane.answers, w.plane.asked, w.store.takes = nil, nil, nil
 		w.send(3, time.Minute)

@@ -1,0 +1,77 @@
+package write
+
+import (
+	"math"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// newOutage is a writer whose store fails, while the control plane has only its reserve for small commits left.
+func newOutage() *inlineWriter {
+	l := newBulkWriter(0)
+	l.store.failures = math.MaxInt
+	l.plane.meddle = func(r *ops.CommitFileRequest) error {
+		if r.FileSize > reservedCommitBytes {
+			return ops.Errorf(ops.InlineRefused, "full")
+		}
+		return nil
+	}
+	return l
+}
+
+func (l *inlineWriter) endOutage() {
+	l.store.mu.Lock()
+	defer l.store.mu.Unlock()
+	l.store.failures = 0
+}
+
+func TestOneRecordStopsNoSmallWritesOfOthersInAnOutage(t *testing.T) {
+	for _, size := range []int{12_000, largeBatch} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newOutage()
+			large := l.send(0, size)
+			l.sender = &Sender{}
+			for range 100 {
+				var waits []<-chan time.Duration
+				for i := range int32(6) { // together they exceed a reserved commit
+					waits = append(waits, l.send(i%2, 2000))
+				}
+				for _, wait := range waits {
+					require.Less(t, <-wait, 10*inlineInterval)
+				}
+				time.Sleep(200 * time.Millisecond)
+			}
+			require.Empty(t, large, "it holds nobody up, so it waits for the store")
+			l.endOutage()
+			l.Close(t.Context())
+			require.Equal(t, l.sent[1], l.plane.logs[1])
+			require.Equal(t, append(l.sent[0][1:], 0), l.plane.logs[0])
+		})
+	}
+}
+
+func TestABatchThatHoldsUpItsClientsSmallWritesFailsEarly(t *testing.T) {
+	for _, size := range []int{12_000, largeBatch} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newOutage()
+			other := l.sender
+			for range 2 * maxInFlight { // so that the open object stays open
+				l.sender = other
+				l.send(bucketPartition, 10)
+				time.Sleep(300 * time.Millisecond)
+				l.sender = &Sender{}
+				large := l.send(0, size)
+				<-l.send(1, 10)
+				require.LessOrEqual(t, <-large, evictAfter+evictInterval)
+			}
+			l.endOutage()
+			delete(l.sent, 0) // what has failed is never committed
+			l.verify(t)
+		})
+	}
+}

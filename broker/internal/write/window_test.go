@@ -1,0 +1,127 @@
+package write
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// narrowStore divides its rate equally among the uploads in progress, and keeps nothing.
+type narrowStore struct {
+	objectstore.Store
+	rate, uploads, puts, wasted atomic.Int64
+	latency                     time.Duration
+}
+
+func (s *narrowStore) Put(ctx context.Context, _ string, _ io.Reader, size int64) error {
+	const steps = 50 // a second
+	s.uploads.Add(1)
+	for left := size; left > 0; left -= s.rate.Load() / steps / s.uploads.Load() {
+		if err := sleep.For(ctx, time.Second/steps); err != nil {
+			s.uploads.Add(-1)
+			s.wasted.Add(size - left)
+			return err
+		}
+	}
+	s.uploads.Add(-1)
+	s.puts.Add(1)
+	return sleep.For(ctx, s.latency)
+}
+
+// flood is producers that send as fast as the writer reads, each up to its rate.
+type flood struct {
+	*Writer
+	acknowledged, failed atomic.Int64 // bytes
+	stop                 chan struct{}
+	sending              sync.WaitGroup
+}
+
+func startFlood(store *narrowStore, producers, requestBytes int, pause time.Duration) *flood {
+	f := &flood{Writer: New(&scriptedPlane{}, store, newWritten().config), stop: make(chan struct{})}
+	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID = -1 }), make([]byte, requestBytes)...)
+	count := func(r Result) {
+		if r.Code == 0 {
+			f.acknowledged.Add(int64(requestBytes))
+		} else {
+			f.failed.Add(int64(requestBytes))
+		}
+	}
+	for partition := range int32(producers) {
+		f.sending.Go(func() {
+			for s := new(Sender); ; f.AwaitRoom(s, f.stop) {
+				select {
+				case <-f.stop:
+					return
+				case <-time.After(pause):
+				}
+				deadline := time.Now().Add(30 * time.Second)
+				f.Add(s, []*Batch{{Log: ops.LogRef{Partition: partition}, Records: records, Deadline: deadline, Done: count}})
+			}
+		})
+	}
+	return f
+}
+
+// during returns the bytes that are acknowledged in the next period.
+func (f *flood) during(period time.Duration) float64 {
+	before := f.acknowledged.Load()
+	time.Sleep(period)
+	return float64(f.acknowledged.Load() - before)
+}
+
+func (f *flood) end() {
+	close(f.stop)
+	f.sending.Wait()
+	f.Close(context.Background())
+}
+
+func TestAStoreAtATenthOfTheLoadIsUsed(t *testing.T) {
+	for _, test := range []struct{ rate, producers, requestBytes int }{{2e6, 4, 500_000}, {400e3, 4, 100_000}, {1e6, 30, 500_000}} {
+		t.Run(fmt.Sprint(test), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := &narrowStore{latency: 100 * time.Millisecond}
+				store.rate.Store(1e9)
+				pause := time.Duration(test.producers*test.requestBytes) * time.Second / time.Duration(10*test.rate)
+				f := startFlood(store, test.producers, test.requestBytes, pause)
+				defer f.end()
+				time.Sleep(2 * time.Second)
+
+				store.rate.Store(int64(test.rate))
+				time.Sleep(40 * time.Second)
+				wasted, failed := store.wasted.Load(), f.failed.Load()
+				require.Greater(t, f.during(time.Minute), 0.85*60*float64(test.rate))
+				require.Less(t, store.wasted.Load()-wasted, int64(0.05*60*float64(test.rate)))
+				require.Equal(t, failed, f.failed.Load(), "producers are held back, and do not time out")
+
+				store.rate.Store(1e9)
+				time.Sleep(2 * time.Second)
+				require.Greater(t, f.during(2*time.Second), 0.7*2*10*float64(test.rate), "the window opens again")
+			})
+		})
+	}
+}
+
+func TestLatencyAloneLimitsNoProducer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate = 30e6
+		store := &narrowStore{latency: 3 * time.Second}
+		store.rate.Store(1e10)
+		f := startFlood(store, 3, 1e6, 100*time.Millisecond)
+		defer f.end()
+		time.Sleep(25 * time.Second)
+		require.Greater(t, f.during(6*time.Second), 0.85*6*rate)
+	})
+}

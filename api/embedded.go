@@ -98,6 +98,7 @@ type Embedded struct {
 	backups    requestMetrics
 	watches    *watchMetrics
 	sessions   *sessions.Sessions
+	health     healthBoard
 	surveyor   *survey.Surveyor
 	workers    atomic.Pointer[Workers]
 	usage      atomic.Pointer[func() console.Usage]

@@ -45,6 +45,7 @@ var adminVerbs = []*verb{
 	direct("archive-abandon", "Give up the archive of the state in the object store.", true, archiveAbandon),
 	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),
 	direct("run-worker", "Run one cycle of a background worker now.", true, runWorker),
+	direct("report-health", "Report the health of a node or a broker to the leader.", true, reportHealth),
 	direct("report-remote-offsets",
 		"Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
 }
@@ -89,6 +90,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		return err
 	})
 	answer.MergeLagMs, answer.HeldBack = e.sessions.MergeLagMs(), e.sessions.HeldBack()
+	answer.BrokerProblems = e.health.problems()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())
 	}

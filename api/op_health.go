@@ -37,6 +37,7 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 		return []Finding{s.withoutLeader()}
 	}
 	found := append([]Finding{}, append(s.storeFindings(), s.Archive.findings()...)...)
+	found = s.addBrokerProblems(found)
 	for _, m := range s.Members {
 		if !m.Reachable || m.Problem != "" {
 			found = append(found, m.finding())
@@ -74,6 +75,22 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 		return []Finding{{Degraded, "", "the object store is failing", found[0].Cause,
 			"Run `cpnode store check` with the nodes' settings. Meanwhile only small writes, which are stored inline, " +
 				"and cached reads succeed."}}
+	}
+	return found
+}
+
+// addBrokerProblems leaves out what the findings about the object store say already.
+func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
+	for _, p := range s.BrokerProblems {
+		hasProblem := func(m MemberStatus) bool { return m.NodeID == p.Name && m.Reachable && m.StoreProblem != "" }
+		known := p.IsNode && p.Cause != CauseStaleState && slices.ContainsFunc(s.Members, hasProblem)
+		if known && !p.Withdrawn {
+			continue
+		}
+		if known {
+			found = slices.DeleteFunc(found, func(f Finding) bool { return f.NodeID == p.Name })
+		}
+		found = append(found, p.finding())
 	}
 	return found
 }

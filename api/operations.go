@@ -801,6 +801,12 @@ func (o Operations) PlanMigration(ctx context.Context, r *PlanMigrationRequest, 
 	return do[PlanMigrationResponse](ctx, o.by, "plan-migration", r, opts)
 }
 
+// ReportHealth tells the leader how a node or a broker is, and returns whether others can take its work. cpnode's own
+// processes send it every few seconds, from feature level 9. The leader keeps it only in memory.
+func (o Operations) ReportHealth(ctx context.Context, r *ReportHealthRequest, opts ...Option) (*ReportHealthResponse, error) {
+	return do[ReportHealthResponse](ctx, o.by, "report-health", r, opts)
+}
+
 // ReportRemoteOffsets reports what has been copied to tiered storage, in `offsets` and `log_starts`, for the
 // consolidation pruner and the cross-tier reporter. The leader keeps it only in memory, so repeat it regularly.
 func (o Operations) ReportRemoteOffsets(ctx context.Context, r *ReportRemoteOffsetsRequest, opts ...Option) (*ReportRemoteOffsetsResponse, error) {

@@ -36,7 +36,7 @@ var needs = []struct {
 		"find-files-to-reclaim", "find-batches-in-file", "move-batches", "index-files",
 		"prune-diskless-logs", "enforce-retention", "advance-cross-tier-log-start", "report-remote-offsets", "init-diskless-log",
 		"expire-producers", "expire-fences", "expire-replays", "expire-gathered", "expire-offsets",
-		"register-broker", "register-node-broker", "broker-heartbeat", "register-partitions", "alter-partition",
+		"register-broker", "register-node-broker", "broker-heartbeat", "report-health", "register-partitions", "alter-partition",
 		"commit-seal", "commit-prefix-in-remote-storage", "commit-copy", "copy-offsets", "update-migration",
 		"claim-groups", "put-group", "commit-offsets",
 		"alter-share-partitions", "claim-share-partitions", "put-share-partitions",

@@ -253,6 +253,7 @@ func (b *Broker) ServeListener(l net.Listener, as ops.Listener) error {
 	b.adopting.Do(func() {
 		b.running.Go(func() { b.adoptOrphanedGroups(b.ctx) })
 		b.running.Go(func() { b.balanceGroups(b.ctx) })
+		b.running.Go(func() { b.shedSharedAddresses(b.ctx) })
 	})
 	b.mu.Unlock()
 	b.brokers.Start(b.ctx)
@@ -307,6 +308,10 @@ func (b *Broker) open(c *connection) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.finishing || !c.login.decidable() { // until it finishes, clients are accepted and redirected
+		Refuse(c.conn)
+		return
+	}
+	if b.brokers.Suspended() && b.isBalanced(c) { // the client's next attempt may reach another broker
 		Refuse(c.conn)
 		return
 	}

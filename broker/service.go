@@ -1,4 +1,54 @@
 package broker
 
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
 // InService reports whether the broker has a session with the control plane, and so accepts records.
 func (b *Broker) InService() bool { return b.brokers.InService() }
+
+// ID is the id under which the broker has last registered; 0 before that.
+func (b *Broker) ID() int32 {
+	id, _ := b.brokers.Self()
+	return id
+}
+
+// Withdraw takes the broker out of service until Rejoin. It is for a broker that cannot serve its clients while others can,
+// for example because it has lost the object store. Its pending batches fail with a retriable error, and the others take its
+// partitions and groups. For a planned stop, call Drain instead.
+func (b *Broker) Withdraw(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	b.brokers.Suspend(ctx)
+}
+
+// Rejoin ends a Withdraw. It has no effect after Drain or Close.
+func (b *Broker) Rejoin() { b.brokers.Resume() }
+
+// shedInterval is how often a broker that is out of service closes the connections of shared addresses.
+const shedInterval = time.Second
+
+// shedSharedAddresses runs until ctx ends. Behind a load balancer an error brings a client back to the same connection, so
+// only the end of that connection takes it from a broker that is out of service to another one.
+func (b *Broker) shedSharedAddresses(ctx context.Context) {
+	for wasOut := false; sleep.For(ctx, shedInterval) == nil; {
+		isOut := !b.brokers.InService() && !b.draining()
+		if isOut && (wasOut || b.brokers.Suspended()) {
+			for _, c := range b.openConnections() {
+				if b.isBalanced(c) {
+					c.disconnectAfterResponse()
+					c.disconnectUnlessUsed(shedInterval / 2)
+				}
+			}
+		}
+		wasOut = isOut
+	}
+}
+
+// isBalanced reports whether a connection's client finds other brokers at the same address.
+func (b *Broker) isBalanced(c *connection) bool {
+	return !c.local && b.brokers.SharesAddress(c.listener)
+}

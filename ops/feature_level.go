@@ -127,6 +127,9 @@ const MigrationLevel = 8
 // ShareGroupsLevel is the level that brings share groups (KIP-932).
 const ShareGroupsLevel = 8
 
+// HealthLevel is the level from which on nodes and brokers report their health to the leader, and sick ones hand their work over.
+const HealthLevel = 9
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

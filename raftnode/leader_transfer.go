@@ -125,7 +125,7 @@ func (m *members) best(since time.Time, last uint64) (best raft.Server, fit, all
 		if !p.keepsUp(since, last) {
 			continue
 		}
-		isFit := p.report.Unfit == "" && p.report.Problem == ""
+		isFit := p.report.Unfit == "" && p.report.Problem == "" && p.report.Store.Problem == ""
 		if isFit && !fit || isFit == fit && p.report.LastIndex >= end {
 			best, fit, end = s, isFit, p.report.LastIndex
 		}

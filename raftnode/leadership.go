@@ -96,6 +96,9 @@ func (l *leadership) anotherLeads() bool {
 // none. It is cheap.
 func (n *Node) LeaderID() string { return n.leadership.leaderID() }
 
+// Leading reports whether this node can act as the leader. One whose disk hangs cannot, although LeaderID may still name it.
+func (n *Node) Leading() bool { return n.leadership.leading() != nil }
+
 func (l *leadership) leaderID() string {
 	_, id := l.raft.LeaderWithID()
 	return peer.NameOf(id)

@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry"
+	"github.com/cpnode/cpnode/server/internal/health"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/server/internal/usage"
 )
@@ -38,6 +39,7 @@ type host struct {
 	observed  objectstore.Store    // objects behind the monitor, for the archiver
 	guarded   objectstore.Store    // observed behind the check of ownership, for all others
 	monitor   *storehealth.Monitor // nil for a private store, or one in memory
+	health    *health.Watcher      // set before startHTTP
 	meter     *usage.Meter
 	verifier  *oauth.Verifier    // nil without an OAuth provider
 	schemas   *registry.Registry // nil unless the schema registry is on; set before startHTTP

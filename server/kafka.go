@@ -44,7 +44,7 @@ func (h *host) outOfService() error {
 	if h.leaving.Load() {
 		return errLeaving
 	}
-	return errNotRegistered
+	return cmp.Or(h.health.Withdrawn(), errNotRegistered)
 }
 
 // startKafka serves Kafka clients once the node is ready.

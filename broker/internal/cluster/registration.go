@@ -16,29 +16,22 @@ const (
 	noLeaderInterval = 50 * time.Millisecond
 )
 
-// Start registers this broker and keeps its session alive, until Leave or the end of ctx.
-func (r *Registry) Start(ctx context.Context) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.stop == nil {
-		ctx, r.stop = context.WithCancel(ctx)
-		r.running.Go(func() { r.run(ctx) })
-	}
-}
-
 func (r *Registry) run(ctx context.Context) {
 	if r.config.NodeID == "" {
 		r.serveUnregistered()
 		return
 	}
 	request := &ops.RegisterNodeBrokerRequest{NodeID: r.config.NodeID, IncarnationID: r.incarnation, Rack: r.config.Rack,
-		Endpoints: r.endpoints(), TLSEndpoint: r.config.TLSAdvertisedAddr, Transient: r.config.Transient, Restarted: r.config.Transient}
+		Endpoints: r.endpoints(), TLSEndpoint: r.config.TLSAdvertisedAddr, Transient: r.config.Transient}
 	logged := ""
 	for ctx.Err() == nil {
+		// Only at first: otherwise two brokers with the same name and address would evict each other for ever.
+		request.Restarted = r.config.Transient && !r.registeredBefore
 		response, pending, err := r.register(ctx, request)
 		switch {
 		case err == nil && response.Error == ops.None:
-			logged, request.Restarted = "", false // otherwise two brokers with the same name and address would evict each other for ever
+			logged = ""
+			r.registeredBefore = true
 			self := newBroker(response.BrokerID, response.BrokerEpoch, r.incarnation, request.Rack, request.Endpoints, request.TLSEndpoint)
 			r.heartbeat(ctx, self, pending)
 			sleep.For(ctx, retryInterval)

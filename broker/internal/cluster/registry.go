@@ -58,8 +58,13 @@ type Registry struct {
 	known        chan struct{} // closed when self and others are known
 	sessionTimer *time.Timer   // fires at sessionEnd
 
-	stop    context.CancelFunc // ends the registration loop
-	running sync.WaitGroup
+	lifecycle        sync.Mutex         // held by Start, Suspend, Resume and Leave, and taken before mu; it guards the next three
+	ctx              context.Context    // of Start; nil before
+	stop             context.CancelFunc // ends the registration loop; nil while none runs
+	left             bool
+	running          sync.WaitGroup
+	suspended        atomic.Bool
+	registeredBefore bool // for the registration loop alone
 
 	notifying         sync.Mutex // held while changed is called
 	notifiedInService bool       // the argument of the last call of changed
@@ -299,28 +304,5 @@ func (r *Registry) Successors(ctx context.Context) func(group string) *Broker {
 			return to
 		}
 		return nil
-	}
-}
-
-// Leave takes this broker out of service, so that clients are redirected while it can still respond.
-func (r *Registry) Leave(ctx context.Context) {
-	r.mu.Lock()
-	if r.stop == nil {
-		r.stop = func() {}
-	}
-	r.stop()
-	r.mu.Unlock()
-	r.running.Wait()
-	r.mu.Lock()
-	self, registered := r.self, r.self.Epoch >= 0 && r.serving()
-	r.sessionEnd = time.Time{}
-	r.sessionTimer.Stop()
-	r.mu.Unlock()
-	r.notify()
-	if !registered {
-		return
-	}
-	if _, err := r.plane.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: self.ID}); err != nil {
-		r.logger.Info("kafka: cannot deregister this broker; other brokers will notice when its session times out", "error", err)
 	}
 }

@@ -51,6 +51,7 @@ type Monitor struct {
 	marker   func() string         // the key of its marker; empty for a broker, which would leave one behind
 	compare  func(context.Context) // finds out whether the store is the cluster's
 	objects  objectstore.Store
+	pulse    *Pulse
 	interval time.Duration
 	logger   *slog.Logger
 	errors   *prometheus.CounterVec
@@ -88,6 +89,7 @@ func newMonitor(
 		member: member, objects: objects, interval: interval, logger: logger, failed: make(chan struct{}, 1), compared: make(chan struct{}),
 		report: first, failures: map[objectstore.Request]*failures{},
 	}
+	m.pulse = newPulse(objects, func() bool { return m.mayWrite() && m.Compared() && !member.StoreReport().Mismatch })
 	m.errors = promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_object_store_errors_total",
 		Help: "Failed requests to the object store, by kind: put, get, list or delete. Probes are not counted."}, []string{"request"})
 	for _, kind := range []objectstore.Request{
@@ -112,11 +114,15 @@ func RegisterFailing(member Member, r prometheus.Registerer) {
 	})
 }
 
+// Pulse tells within seconds how well the store is reached.
+func (m *Monitor) Pulse() *Pulse { return m.pulse }
+
 // Run watches until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
-	var comparing sync.WaitGroup
-	defer comparing.Wait()
-	comparing.Go(func() { m.compare(ctx) })
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { m.compare(ctx) })
+	background.Go(func() { m.pulse.run(ctx) })
 	for full := true; ; {
 		writes := m.mayWrite()
 		var problem string
@@ -129,6 +135,9 @@ func (m *Monitor) Run(ctx context.Context) {
 			return
 		}
 		m.update(func() { m.probed = problem })
+		if problem != "" {
+			m.pulse.Probe()
+		}
 		full = m.pause(ctx) || problem != "" || full && !writes || m.lacksMarker()
 	}
 }
@@ -188,7 +197,7 @@ func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func
 			return errors.New(report.Problem)
 		}
 	}
-	err := do()
+	err := m.pulse.observe(ctx, kind, do)
 	failed := err != nil && !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrShort)
 	if failed && errors.Is(ctx.Err(), context.Canceled) { // the loser of a hedged request, or a node that stops
 		return err

@@ -1,0 +1,140 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+const (
+	// healthReportTTL is three times the interval at which a healthy process reports.
+	healthReportTTL = 6 * time.Second
+	// uploadedTTL is how long a report proves that the PUTs of its process succeed. One that is asked reports more often.
+	uploadedTTL = 2 * time.Second
+	// maxHealthReports is several times the number of brokers that a leader can serve.
+	maxHealthReports = 4096
+)
+
+// healthBoard has the latest report of each process. Reports expire, so those of an earlier leadership do not count.
+type healthBoard struct {
+	mu      sync.Mutex
+	reports map[reporter]healthReport
+	sweptAt time.Time
+	// askedAt is when a process last had work to hand over.
+	askedAt time.Time
+}
+
+// reporter has the broker's id, because several brokers without disks may have one name.
+type reporter struct {
+	name     string
+	isNode   bool
+	brokerID int32
+}
+
+type healthReport struct {
+	ReportHealthRequest
+	at time.Time
+}
+
+// isSpared reports whether a process is free of what ails another, so that it can take that one's work.
+func (r *healthReport) isSpared(cause string) bool {
+	if r.Cause == CauseStaleState || r.Withdrawn {
+		return false
+	}
+	return cause == CauseStaleState || (r.Cause != CauseObjectStore && r.Uploaded && time.Since(r.at) < uploadedTTL)
+}
+
+// add reports whether some process waits for the others to try a PUT.
+func (b *healthBoard) add(r *ReportHealthRequest) (probe bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	if b.reports == nil {
+		b.reports = map[reporter]healthReport{}
+	}
+	if now.Sub(b.sweptAt) > healthReportTTL {
+		b.sweptAt = now
+		maps.DeleteFunc(b.reports, func(_ reporter, r healthReport) bool { return now.Sub(r.at) > healthReportTTL })
+	}
+	key := reporter{name: r.Name, isNode: r.IsNode}
+	if !r.IsNode {
+		key.brokerID = r.BrokerID
+	}
+	if _, known := b.reports[key]; known || len(b.reports) < maxHealthReports {
+		b.reports[key] = healthReport{*r, now}
+	}
+	if r.HandsOver {
+		b.askedAt = now
+	}
+	return now.Sub(b.askedAt) < uploadedTTL
+}
+
+func (b *healthBoard) current() (all []healthReport) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, r := range b.reports {
+		if time.Since(r.at) <= healthReportTTL {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func (b *healthBoard) problems() (all []BrokerProblem) {
+	for _, r := range b.current() {
+		if r.Cause != "" {
+			all = append(all, BrokerProblem{r.Name, r.IsNode, r.Cause, r.Detail, r.Withdrawn})
+		}
+	}
+	slices.SortFunc(all, func(x, y BrokerProblem) int { return cmp.Compare(x.Name, y.Name) })
+	return all
+}
+
+// reportHealth costs a healthy process one update of a map. A process that reports nothing is never a successor.
+func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
+	if e.node.LeaderID() != e.id {
+		return nil, raftnode.ErrNotLeader
+	}
+	response := &ReportHealthResponse{Probe: e.health.add(r)}
+	if !r.HandsOver && !r.Withdrawn {
+		return response, nil
+	}
+	brokers, err := e.brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	substitutes := map[int32]bool{}
+	for _, other := range brokers {
+		if !other.Fenced && other.BrokerID != r.BrokerID && other.hasListeners(r.Listeners) {
+			substitutes[other.BrokerID] = true
+		}
+	}
+	response.Needed = len(substitutes) == 0
+	for _, other := range e.health.current() { // in no fixed order, so a node that cannot lead is not named every time
+		if !other.isSpared(r.Cause) {
+			continue
+		}
+		if substitutes[other.BrokerID] {
+			response.HasSuccessor = true
+		}
+		if other.IsNode && other.Name != r.Name {
+			response.NextLeader = other.Name
+		}
+	}
+	return response, nil
+}
+
+func (b *BrokerStatus) hasListeners(names []string) bool {
+	for _, name := range names {
+		if !slices.ContainsFunc(b.Listeners, func(l ops.Listener) bool { return l.Name == name }) {
+			return false
+		}
+	}
+	return true
+}

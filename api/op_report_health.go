@@ -1,0 +1,86 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// ReportHealthRequest tells the leader how a node or a broker is, and returns whether others can take its work. cpnode's own
+// processes send it every few seconds, from feature level 9. The leader keeps it only in memory.
+type ReportHealthRequest struct {
+	Name      string   `json:"name" maxlen:"256" doc:"ID of the node, or the name of a broker without disks."`
+	IsNode    bool     `json:"is_node" default:"false"`
+	BrokerID  int32    `json:"broker_id" default:"0" doc:"The latest id of its broker; 0 if it has none."`
+	Listeners []string `json:"listeners" default:"[]" maxlen:"256" doc:"Names of its Kafka listeners."`
+	Cause     string   `json:"cause" default:"" doc:"object_store, stale_state, object_store_slow or object_store_throttled; empty if it is well."`
+	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
+	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
+	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
+	HandsOver bool     `json:"hands_over" default:"false" doc:"It has work to hand over, so the others should try a PUT."`
+}
+
+// ReportHealthResponse says where the work of the reporting process can go.
+type ReportHealthResponse struct {
+	HasSuccessor bool   `json:"has_successor" doc:"Another broker in service has all its listeners, and is spared by its cause."`
+	Needed       bool   `json:"needed" doc:"No other broker in service has all its listeners."`
+	NextLeader   string `json:"next_leader" doc:"Another node whose PUTs succeed; empty if none is known."`
+	Probe        bool   `json:"probe" doc:"Another process waits to hear whether this one's PUTs succeed."`
+}
+
+// The causes of ReportHealthRequest. Only the first two make a broker leave service.
+const (
+	CauseObjectStore          = "object_store"
+	CauseStaleState           = "stale_state"
+	CauseObjectStoreSlow      = "object_store_slow"
+	CauseObjectStoreThrottled = "object_store_throttled"
+)
+
+// BrokerProblem is what a node or a broker has reported about itself.
+type BrokerProblem struct {
+	Name      string `json:"name" doc:"ID of the node, or the name of a broker without disks."`
+	IsNode    bool   `json:"is_node"`
+	Cause     string `json:"cause" doc:"As in report-health."`
+	Detail    string `json:"detail"`
+	Withdrawn bool   `json:"withdrawn" doc:"Its broker has left service, and the others serve its clients."`
+}
+
+// Validate wants a name, and a cause that this release knows.
+func (r *ReportHealthRequest) Validate(ops.Limits) error {
+	const maxListeners = 64
+	causes := []string{"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled}
+	if !slices.Contains(causes, r.Cause) {
+		return ops.Errorf(ops.InvalidRequest, "cause: must be empty or one of %q", causes[1:])
+	}
+	if len(r.Listeners) > maxListeners {
+		return ops.Errorf(ops.RequestTooLarge, "listeners: %d elements, the limit is %d", len(r.Listeners), maxListeners)
+	}
+	return given("name", r.Name)
+}
+
+func (p *BrokerProblem) finding() Finding {
+	f := Finding{Severity: Degraded, Title: "broker " + p.Name, Cause: p.Detail}
+	if p.IsNode {
+		f.NodeID = p.Name
+		f.Title = "node " + p.Name
+	}
+	switch p.Cause {
+	case CauseObjectStore:
+		f.Title += " cannot use the object store"
+		f.Cure = "Run `cpnode store check` on its machine, with its settings."
+	case CauseStaleState:
+		f.Title += " has a stale state"
+		f.Cure = "Check its disk and its network."
+	case CauseObjectStoreSlow:
+		f.Title += " finds the object store slow"
+		f.Cure = "Check its network, and the load on the store. Producers are held back to what the store takes."
+	default:
+		f.Title += " is throttled by the object store"
+		f.Cure = "Check the store's request limits, and other users of the bucket."
+	}
+	if p.Withdrawn {
+		f.Title += ", and is out of service"
+		f.Cure += " The other brokers serve its clients, and it returns by itself."
+	}
+	return f
+}

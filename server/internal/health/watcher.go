@@ -1,0 +1,289 @@
+// Package health takes a sick broker out of service, and a sick leader out of office, while another process can do their work.
+//
+// Every node and broker reports its own condition to the leader, which says whether there is a successor. A fault that all
+// share therefore moves nothing. A process comes back only after it has been well for a while, so nothing flaps.
+package health
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
+)
+
+const (
+	checkInterval = 250 * time.Millisecond
+	// A process reports at urgentInterval while it or another has work to hand over.
+	reportInterval, urgentInterval = 2 * time.Second, 500 * time.Millisecond
+	callTimeout                    = 2 * time.Second
+
+	// A state is stale from staleAfter on, which no election reaches, and fresh again below freshBelow.
+	staleAfter, freshBelow = 5 * time.Second, 2 * time.Second
+	// cutOffAfter is how long a node may take itself for the leader without being able to lead.
+	cutOffAfter = 2 * time.Second
+
+	// A broker returns once it has been well for its probation. That doubles if it falls ill again within relapseWithin.
+	minProbation, maxProbation = 10 * time.Second, 5 * time.Minute
+	relapseWithin              = 30 * time.Second
+)
+
+// Plane is what a Watcher needs of the control plane.
+type Plane interface {
+	ReportHealth(context.Context, *api.ReportHealthRequest, ...api.Option) (*api.ReportHealthResponse, error)
+	FeatureLevel() uint64
+}
+
+// Store is a storehealth.Pulse.
+type Store interface {
+	Vitals() storehealth.Vitals
+	Probe()
+}
+
+// Node is a raftnode.Node.
+type Node interface {
+	LeaderID() string
+	Leading() bool
+	Staleness() time.Duration
+	Transfer(ctx context.Context, id string) error
+}
+
+// Broker is a broker.Broker.
+type Broker interface {
+	ID() int32
+	InService() bool
+	Withdraw(context.Context)
+	Rejoin()
+}
+
+// Config describes the process.
+type Config struct {
+	Name      string
+	Listeners []string // the names of its Kafka listeners
+	Plane     Plane
+	Store     Store // nil without a store that the processes share
+	// Node is nil for a broker without disks. That needs no check of staleness, because it leaves a node whose state is stale.
+	Node Node
+	// Broker returns nil while the process has none.
+	Broker     func() Broker
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Watcher watches one process. Only Withdrawn may be called concurrently with Run.
+type Watcher struct {
+	Config
+	unhealthy, degraded *prometheus.GaugeVec
+	withdrawn           atomic.Pointer[condition] // why the broker is withdrawn; nil while it is not
+
+	reported     api.ReportHealthRequest
+	reportedAt   time.Time
+	asked        bool      // another process waits to hear whether this one's PUTs succeed
+	unwellAt     time.Time // when anything was last wrong or in doubt
+	connectedAt  time.Time // when the node was last not cut off
+	rejoinedAt   time.Time
+	probation    time.Duration
+	transferring time.Time // when a transfer of leadership was last tried
+}
+
+// condition is what ails a process; the zero value says that it is well.
+type condition struct{ cause, detail string }
+
+// isDisabling reports whether clients are better off at another broker.
+func (c condition) isDisabling() bool {
+	return c.cause == api.CauseObjectStore || c.cause == api.CauseStaleState
+}
+
+// New returns a watcher that does nothing until it runs.
+func New(config Config) *Watcher {
+	with := promauto.With(config.Registerer)
+	w := &Watcher{Config: config, connectedAt: time.Now()}
+	w.unhealthy = with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_broker_unhealthy",
+		Help: "1 while this broker has left service, by cause: object_store or stale_state. The other brokers serve its clients."},
+		[]string{"cause"})
+	w.degraded = with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_object_store_degraded",
+		Help: "1 for 30 s after several requests to the object store, by cause, were slow (2 s or more) or throttled."},
+		[]string{"cause"})
+	w.export(storehealth.Vitals{})
+	return w
+}
+
+// Withdrawn returns why the broker has left service, or nil if it has not.
+func (w *Watcher) Withdrawn() error {
+	why := w.withdrawn.Load()
+	if why == nil {
+		return nil
+	}
+	if why.cause == api.CauseObjectStore {
+		return fmt.Errorf("this broker has left service because it cannot use the object store: %s", why.detail)
+	}
+	return fmt.Errorf("this broker has left service because its state is stale: %s", why.detail)
+}
+
+// Run watches until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	for sleep.For(ctx, checkInterval) == nil {
+		var vitals storehealth.Vitals
+		if w.Store != nil {
+			vitals = w.Store.Vitals()
+		}
+		if w.Plane.FeatureLevel() >= ops.HealthLevel {
+			w.check(ctx, vitals)
+		}
+		w.export(vitals)
+	}
+}
+
+func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
+	now := w.diagnose(vitals)
+	broker := w.Broker()
+	serves := broker != nil && broker.InService()
+	leads := w.Node != nil && w.Node.Leading()
+	if serves && w.isCutOff() { // it can commit nothing, and cannot ask for a successor
+		w.withdraw(ctx, broker, now)
+		return
+	}
+
+	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: vitals.Uploaded}
+	report.HandsOver = now.isDisabling() && (serves || leads)
+	if broker != nil {
+		report.BrokerID = broker.ID()
+	}
+	shown := now
+	if why := w.withdrawn.Load(); why != nil {
+		report.Withdrawn = true
+		if now.isDisabling() {
+			w.withdrawn.Store(&now)
+		} else {
+			shown = *why
+		}
+	}
+	report.Cause = shown.cause
+	report.Detail = shown.detail
+	if w.Store != nil && (w.asked || report.Withdrawn) {
+		w.Store.Probe()
+	}
+
+	response := w.report(ctx, &report)
+	switch {
+	case response == nil:
+	case report.Withdrawn && response.Needed:
+		w.rejoin(broker, "no other broker can serve its clients")
+	case report.Withdrawn && time.Since(w.unwellAt) >= w.probation:
+		w.rejoin(broker, "it is well again")
+	case report.HandsOver && serves && response.HasSuccessor:
+		w.withdraw(ctx, broker, now)
+	}
+	if response != nil && leads && now.cause == api.CauseObjectStore && response.NextLeader != "" {
+		w.transferLeadership(ctx, response.NextLeader, now)
+	}
+}
+
+// diagnose returns the worst of what ails the process.
+func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
+	var staleness time.Duration
+	if w.Node != nil {
+		staleness = w.Node.Staleness()
+		if w.Node.LeaderID() != w.Name || w.Node.Leading() {
+			w.connectedAt = time.Now()
+		}
+	}
+	if vitals.InDoubt || staleness >= freshBelow || w.isCutOff() {
+		w.unwellAt = time.Now()
+	}
+	switch {
+	case w.isCutOff():
+		return condition{api.CauseStaleState, "its node has given up the leadership, and cannot follow another leader; check its disk"}
+	case staleness >= staleAfter:
+		detail := fmt.Sprintf("its node has applied nothing newer than %s ago; check its disk and network", staleness.Round(time.Second))
+		return condition{api.CauseStaleState, detail}
+	case vitals.Lost != "":
+		return condition{api.CauseObjectStore, vitals.Lost}
+	case vitals.Throttled != "":
+		return condition{api.CauseObjectStoreThrottled, vitals.Throttled}
+	case vitals.Slow != "":
+		return condition{api.CauseObjectStoreSlow, vitals.Slow}
+	}
+	return condition{}
+}
+
+// isCutOff recognizes a leader whose disk hangs. The others elect a new one, of which its Raft library cannot learn.
+func (w *Watcher) isCutOff() bool { return w.Node != nil && time.Since(w.connectedAt) >= cutOffAfter }
+
+// report returns nil if no report was due, or the leader has not responded.
+func (w *Watcher) report(ctx context.Context, r *api.ReportHealthRequest) *api.ReportHealthResponse {
+	interval := reportInterval
+	if r.HandsOver || r.Withdrawn || w.asked {
+		interval = urgentInterval
+	}
+	if time.Since(w.reportedAt) < interval && r.Cause == w.reported.Cause {
+		return nil
+	}
+	w.reported = *r
+	w.reportedAt = time.Now()
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	response, err := w.Plane.ReportHealth(ctx, r)
+	w.asked = err == nil && response.Probe
+	if err != nil {
+		w.Logger.Debug("a health report got no response", "error", err)
+		return nil
+	}
+	return response
+}
+
+func (w *Watcher) withdraw(ctx context.Context, broker Broker, why condition) {
+	if time.Since(w.rejoinedAt) < relapseWithin {
+		w.probation = min(2*w.probation, maxProbation)
+	} else {
+		w.probation = minProbation
+	}
+	w.withdrawn.Store(&why)
+	w.Logger.Error("this broker is leaving service, and the others take its clients", "cause", why.cause, "reason", why.detail)
+	broker.Withdraw(ctx)
+}
+
+func (w *Watcher) rejoin(broker Broker, reason string) {
+	w.Logger.Info("this broker is returning to service", "reason", reason)
+	w.rejoinedAt = time.Now()
+	w.withdrawn.Store(nil)
+	if broker != nil {
+		broker.Rejoin()
+	}
+}
+
+// transferLeadership is needed because only the leader archives, flushes inline records and deletes objects.
+func (w *Watcher) transferLeadership(ctx context.Context, to string, why condition) {
+	if time.Since(w.transferring) < reportInterval {
+		return
+	}
+	w.transferring = time.Now()
+	w.Logger.Warn("this node cannot use the object store, and is transferring the leadership", "to", to, "reason", why.detail)
+	if err := w.Node.Transfer(ctx, to); err != nil && ctx.Err() == nil {
+		w.Logger.Warn("leadership transfer failed", "to", to, "error", err)
+	}
+}
+
+func (w *Watcher) export(vitals storehealth.Vitals) {
+	set := func(gauge prometheus.Gauge, holds bool) {
+		if holds {
+			gauge.Set(1)
+		} else {
+			gauge.Set(0)
+		}
+	}
+	why := w.withdrawn.Load()
+	for _, cause := range []string{api.CauseObjectStore, api.CauseStaleState} {
+		set(w.unhealthy.WithLabelValues(cause), why != nil && why.cause == cause)
+	}
+	set(w.degraded.WithLabelValues("slow"), vitals.Slow != "")
+	set(w.degraded.WithLabelValues("throttled"), vitals.Throttled != "")
+}

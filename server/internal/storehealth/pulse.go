@@ -1,0 +1,272 @@
+package storehealth
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+const (
+	// lostAfter is longer than it takes to replace a silent connection, and leaves clients time to move within 20 s.
+	lostAfter = 5 * time.Second
+	// slowAfter is ten times what a healthy store needs for a full object.
+	slowAfter = 2 * time.Second
+	// uploadedFor is how long a successful PUT counts as recent. It is shorter than lostAfter, so a process that lost the
+	// store together with another never passes for its successor.
+	uploadedFor   = 2 * time.Second
+	pulseInterval = time.Second
+	// A store is degraded if degradedBy of the last sampled requests of a kind were slow, or throttled. That shows for degradedFor.
+	sampled, degradedBy = 16, 3
+	degradedFor         = 30 * time.Second
+)
+
+// Vitals say how well this process reaches the object store.
+type Vitals struct {
+	// Lost is set once no PUT, or no GET, has succeeded for several seconds. Throttling does not count.
+	Lost string
+	// Slow and Throttled are set while the store works, but not well. Like Lost, each is a line for operators.
+	Slow, Throttled string
+	// InDoubt says that a probe has failed or is overdue, and that nothing has succeeded since.
+	InDoubt bool
+	// Uploaded says that a PUT has just succeeded, and quickly.
+	Uploaded bool
+}
+
+// Pulse finds out within seconds whether this process has lost the object store. It sends no request while all goes well.
+// A request that fails or is slow makes it probe, and only failed probes count: one damaged object, which a consumer may ask
+// every broker for, must not take a broker out of service.
+type Pulse struct {
+	objects  objectstore.Store
+	mayWrite func() bool
+	key      string
+	wanted   chan struct{}
+
+	mu         sync.Mutex // guards these
+	put, get   track
+	uploadedAt time.Time
+}
+
+// track is the recent history of one kind of request.
+type track struct {
+	doubtSince time.Time // the start of the first probe that no success has followed; zero if there is none
+	doubt      error     // of the last probe that failed since then
+	slow       episode
+	throttled  episode
+}
+
+// episode notices a condition that several recent requests have met.
+type episode struct {
+	history  [sampled]time.Time // of each request that met it; zero for the others
+	next     int
+	until    time.Time
+	describe string
+}
+
+func (e *episode) add(met bool, describe func() string) {
+	e.next = (e.next + 1) % sampled
+	e.history[e.next] = time.Time{}
+	if !met {
+		return
+	}
+	e.history[e.next] = time.Now()
+	count := 0
+	for _, at := range e.history {
+		if time.Since(at) < degradedFor {
+			count++
+		}
+	}
+	if count >= degradedBy {
+		e.until = time.Now().Add(degradedFor)
+		e.describe = describe()
+	}
+}
+
+func (e *episode) current() string {
+	if time.Now().After(e.until) {
+		return ""
+	}
+	return e.describe
+}
+
+func newPulse(objects objectstore.Store, mayWrite func() bool) *Pulse {
+	return &Pulse{objects: objects, mayWrite: mayWrite, key: storeprobe.Prefix + rand.Text(), wanted: make(chan struct{}, 1)}
+}
+
+// Probe has a PUT and a GET tried soon.
+func (p *Pulse) Probe() { wake.One(p.wanted) }
+
+// Vitals never waits for the store.
+func (p *Pulse) Vitals() Vitals {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor}
+	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
+		t := p.trackOf(kind)
+		if slow := t.slow.current(); slow != "" {
+			v.Slow = slow
+		}
+		if throttled := t.throttled.current(); throttled != "" {
+			v.Throttled = throttled
+		}
+		if t.doubtSince.IsZero() {
+			continue
+		}
+		since := time.Since(t.doubtSince)
+		v.InDoubt = v.InDoubt || t.doubt != nil || since >= slowAfter
+		if since >= lostAfter {
+			v.Lost = problemOf(kind, t.doubt)
+		}
+	}
+	v.Uploaded = v.Uploaded && !v.InDoubt
+	return v
+}
+
+var errNoResponse = &objectstore.Error{Cause: objectstore.CauseTimeout, Err: fmt.Errorf("no response in %s", lostAfter)}
+
+func problemOf(kind objectstore.Request, err error) string {
+	if err == nil {
+		err = errNoResponse
+	}
+	return storeprobe.Problem([]storeprobe.Result{{Request: kind, Err: err}})
+}
+
+// trackOf is nil for the kinds of request that no client waits for.
+func (p *Pulse) trackOf(kind objectstore.Request) *track {
+	switch kind {
+	case objectstore.RequestPut:
+		return &p.put
+	case objectstore.RequestGet:
+		return &p.get
+	}
+	return nil
+}
+
+// observe runs one of the process's own requests.
+func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func() error) error {
+	if p.trackOf(kind) == nil {
+		return do()
+	}
+	overdue := time.AfterFunc(slowAfter, p.Probe)
+	defer overdue.Stop()
+	began := time.Now()
+	err := do()
+	if objectstore.Failed(ctx, err) {
+		p.Probe()
+	}
+	p.note(kind, time.Since(began), err)
+	return err
+}
+
+// note takes in the outcome of any request.
+func (p *Pulse) note(kind objectstore.Request, took time.Duration, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t := p.trackOf(kind)
+	throttled := objectstore.CauseOf(err) == objectstore.CauseThrottled
+	t.throttled.add(throttled, func() string { return problemOf(kind, err) })
+	t.slow.add(took >= slowAfter && !throttled, func() string {
+		return fmt.Sprintf("several %s requests were slow or got no response; the last one took %s",
+			strings.ToUpper(string(kind)), took.Round(100*time.Millisecond))
+	})
+	// A store that throttles is reachable, and would throttle another broker too if that got the load.
+	if err == nil || throttled {
+		t.doubtSince = time.Time{}
+		t.doubt = nil
+	}
+	if err == nil && kind == objectstore.RequestPut && took < slowAfter {
+		p.uploadedAt = time.Now()
+	}
+}
+
+// run probes on demand, and for as long as there is doubt, until ctx ends.
+func (p *Pulse) run(ctx context.Context) {
+	for wake.Wait(ctx, p.wanted) == nil {
+		stored := false
+		for again := true; again && ctx.Err() == nil; again = p.hasDoubt() || p.isWanted() {
+			next := time.Now().Add(pulseInterval)
+			stored = p.probe(ctx) || stored
+			sleep.For(ctx, time.Until(next))
+		}
+		if stored {
+			p.removeProbe(ctx)
+		}
+	}
+}
+
+func (p *Pulse) isWanted() bool {
+	select {
+	case <-p.wanted:
+		return true
+	default:
+		return false
+	}
+}
+
+func (p *Pulse) hasDoubt() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !p.put.doubtSince.IsZero() || !p.get.doubtSince.IsZero()
+}
+
+// probe reports whether it has stored its object. A cluster that may not write only reads, so none of its processes is
+// ever the successor of another.
+func (p *Pulse) probe(ctx context.Context) (stored bool) {
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	reading.Go(func() {
+		p.try(ctx, objectstore.RequestGet, func(ctx context.Context) error {
+			_, err := storeprobe.Read(ctx, p.objects, p.key)
+			if errors.Is(err, objectstore.ErrNotFound) {
+				return nil
+			}
+			return err
+		})
+	})
+	return p.try(ctx, objectstore.RequestPut, func(ctx context.Context) error {
+		return p.objects.Put(ctx, p.key, strings.NewReader(p.key), int64(len(p.key)))
+	})
+}
+
+func (p *Pulse) try(ctx context.Context, kind objectstore.Request, request func(context.Context) error) (succeeded bool) {
+	t := p.trackOf(kind)
+	began := time.Now()
+	skipped := kind == objectstore.RequestPut && !p.mayWrite()
+	p.mu.Lock()
+	switch {
+	case skipped:
+		t.doubtSince = time.Time{}
+	case t.doubtSince.IsZero():
+		t.doubtSince = began
+		t.doubt = nil
+	}
+	p.mu.Unlock()
+	if skipped {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
+	defer cancel()
+	err := request(ctx)
+	p.mu.Lock()
+	t.doubt = err
+	p.mu.Unlock()
+	p.note(kind, time.Since(began), err)
+	return err == nil
+}
+
+// removeProbe also runs when the process stops, so it waits only briefly.
+func (p *Pulse) removeProbe(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pulseInterval)
+	defer cancel()
+	if p.mayWrite() {
+		p.objects.Delete(ctx, []string{p.key}) // if that fails, the next probe replaces the object
+	}
+}

@@ -252,6 +252,15 @@ groups:
           action: >-
             Its log and its /readyz give the reason; see docs/scaling.md. Its clients use the other brokers.
 
+      - alert: CpnodeBrokerUnhealthy
+        expr: cpnode_broker_unhealthy == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the broker has left service ({{ $labels.cause }})"
+          action: >-
+            Its /readyz and "cpnode cluster status" give the reason. For object_store, run "cpnode store check" on its machine;
+            for stale_state, check its disk and network. Its clients use the other brokers, and it returns by itself.
+
       - alert: CpnodeKafkaPutsSlow
         expr: histogram_quantile(0.9, sum by (job, le) (rate(cpnode_kafka_object_put_duration_seconds_bucket[5m]))) > 2
         for: 5m
@@ -352,6 +361,17 @@ groups:
           action: >-
             "cpnode cluster status" says which requests fail and why, or that the node has another store than the others; for a broker
             without a disk, its log does. Small writes still succeed until inline storage is full.
+
+      # One incident shows for 30 s, so this fires only if the trouble goes on.
+      - alert: CpnodeObjectStoreDegraded
+        expr: cpnode_object_store_degraded == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: requests to the object store are {{ $labels.cause }}"
+          action: >-
+            "cpnode cluster status" says which. Check this machine's network, the store's request limits, and other users of the
+            bucket. Meanwhile producers are held back to what the store takes.
 
       - alert: CpnodeArchiveBehind
         expr: max by (job) (cpnode_archive_lag_seconds) > 60

@@ -357,6 +357,23 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 45s, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeObjectStoreFailing", alertstate="firing", job="bad", instance="a", severity="critical"}', value: 1}]}
 
+  - name: a broker leaves service
+    interval: 5s
+    input_series:
+      - {series: 'cpnode_broker_unhealthy{job="c", instance="a", cause="object_store"}', values: '0x10 1x30'}
+      - {series: 'cpnode_broker_unhealthy{job="c", instance="a", cause="stale_state"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 45s, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeBrokerUnhealthy", alertstate="firing", job="c", instance="a", cause="object_store", severity="warning"}', value: 1}]}
+
+  - name: the object store throttles one broker for long, and is slow for another once
+    interval: 5s
+    input_series:
+      - {series: 'cpnode_object_store_degraded{job="c", instance="a", cause="throttled"}', values: '0x10 1x50'}
+      - {series: 'cpnode_object_store_degraded{job="c", instance="b", cause="slow"}', values: '0x30 1x6 0x23'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 3m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeObjectStoreDegraded", alertstate="firing", job="c", instance="a", cause="throttled", severity="warning"}', value: 1}]}
+
   - name: the archive falls behind; its interval is no matter
     interval: 1m
     input_series:

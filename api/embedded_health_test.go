@@ -1,0 +1,66 @@
+package api
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
+	t.Parallel()
+	e := newSingle(t).embedded
+	register := func(name string) int32 {
+		response, err := e.RegisterNodeBroker(t.Context(),
+			&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{name + ":9092"}, Transient: true})
+		require.NoError(t, err)
+		return response.BrokerID
+	}
+	report := func(r ReportHealthRequest) ReportHealthResponse {
+		response, err := e.ReportHealth(t.Context(), &r)
+		require.NoError(t, err)
+		response.Probe = false
+		return *response
+	}
+	plaintext := []string{ops.ProtocolPlaintext}
+	sick := ReportHealthRequest{Name: "a", IsNode: true, BrokerID: register("a"), Listeners: plaintext, Cause: CauseObjectStore, HandsOver: true}
+	require.Equal(t, ReportHealthResponse{Needed: true}, report(sick), "it is alone")
+	peer := ReportHealthRequest{Name: "b", IsNode: true, BrokerID: register("b"), Listeners: plaintext}
+	require.Zero(t, report(sick), "the peer reports nothing")
+
+	for name, test := range map[string]struct {
+		cause, peerCause string
+		uploaded         bool
+		moves            bool
+	}{
+		"the peer has uploaded":         {CauseObjectStore, "", true, true},
+		"the peer has not uploaded":     {CauseObjectStore, "", false, false},
+		"both have lost the store":      {CauseObjectStore, CauseObjectStore, true, false},
+		"the peer is stale":             {CauseObjectStore, CauseStaleState, true, false},
+		"stale in an outage of a store": {CauseStaleState, CauseObjectStore, false, true},
+		"both are stale":                {CauseStaleState, CauseStaleState, true, false},
+	} {
+		sick.Cause = test.cause
+		peer.Cause = test.peerCause
+		peer.Uploaded = test.uploaded
+		want := ReportHealthResponse{}
+		if test.moves {
+			want = ReportHealthResponse{HasSuccessor: true, NextLeader: "b"}
+		}
+		var got ReportHealthResponse
+		for range 3 { // a report expires if the machine stalls
+			report(peer)
+			if got = report(sick); got.HasSuccessor {
+				break
+			}
+		}
+		require.Equal(t, want, got, name)
+	}
+
+	peer.Cause = ""
+	report(peer)
+	sick.Listeners = []string{ops.ProtocolPlaintext, "EDGE"}
+	response := report(sick)
+	require.True(t, response.Needed && !response.HasSuccessor, "the peer lacks a listener")
+}

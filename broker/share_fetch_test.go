@@ -2,6 +2,7 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -94,6 +95,57 @@ func TestFailingRecordsGoOutInSmallerPortionsUntilTheLimit(t *testing.T) {
 	}
 	require.Equal(t, "4", q.stored())
 	require.Empty(t, w.poll())
+}
+
+// A member that crashes releases all records of its response, whatever their partitions.
+func TestFailingRecordsShareNoResponseWithOtherPartitions(t *testing.T) {
+	t.Parallel()
+	const partitions = 3
+	for limit, want := range map[string][]int{"2": {1}, "5": {partitions, partitions, 1, 1}} {
+		t.Run(limit, func(t *testing.T) {
+			t.Parallel()
+			registry := prometheus.NewRegistry()
+			b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.Registerer = registry })
+			b.addTopics(t, 1, partitions)
+			w := newQueue(t, b.embedded, b.Broker, "t0", ops.ShareDeliveryLimit, limit).worker(b.addr)
+			w.partitions = []int32{0, 1, 2}
+			w.fillOnce(w.partitions...)
+			lockAll := func() (most int) {
+				for locked := 0; locked < partitions; {
+					got := len(acquiredPartitions(w.ask(w.fetchRequest(100, patience/2))))
+					require.Positive(t, got)
+					locked += got
+					most = max(most, got)
+				}
+				return most
+			}
+			buffered := func() int { return metric(t, registry, "cpnode_kafka_share_buffer_bytes") }
+			lockAll()
+			for attempt, perResponse := range want {
+				for _, p := range w.partitions {
+					before := buffered()
+					require.NoError(t, w.ackEach([]int32{p}, ackOf(0, 0, ackRelease)))
+					until(t, "the record is ready again", func() bool { return buffered() > before })
+				}
+				require.Equal(t, perResponse, lockAll(), "attempt %d", attempt+2)
+			}
+		})
+	}
+}
+
+func TestLastAttemptDoesNotWaitBehindABusyPartition(t *testing.T) {
+	b, q := startQueue(t, 2, ops.ShareDeliveryLimit, "2")
+	w := q.worker(b.addr)
+	w.fill(1, 1)
+	require.Equal(t, "0-0 x1", w.fetch(1))
+	w.partitions = []int32{1, 0}
+	w.fillOnce(1, 1, 1)
+	until(t, "partition 1 delivers", func() bool { return slices.Contains(acquiredPartitions(w.ask(w.fetchRequest(1, patience/2))), 1) })
+	require.NoError(t, w.ackEach([]int32{0}, ackOf(0, 0, ackRelease)))
+	if w.epoch%2 == 0 { // the epoch says which partition is served first
+		require.NoError(t, w.ackEach(nil))
+	}
+	require.Equal(t, "0-0 x2", w.fetch(100))
 }
 
 func TestPartitionStartsWhereTheGroupSays(t *testing.T) {

@@ -113,6 +113,17 @@ func (l line) fill(batches ...int) {
 	}
 }
 
+// fillOnce produces one record to each of these partitions of t0.
+func (l line) fillOnce(partitions ...int32) {
+	for _, p := range partitions {
+		r := &kmsg.ProduceRequest{Version: 9, Acks: -1, TimeoutMillis: int32(patience.Milliseconds())}
+		r.Topics = []kmsg.ProduceRequestTopic{
+			{Topic: "t0", Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p, Records: batchtest.Of(1, nil)}}},
+		}
+		require.NoError(l.t, l.errorOf(r))
+	}
+}
+
 // queueWorker sends the raw requests of one member.
 type queueWorker struct {
 	line
@@ -179,6 +190,18 @@ func acquiredIn(response kmsg.Response) string {
 	return strings.Join(parts, ", ")
 }
 
+// acquiredPartitions are those of which a response has records.
+func acquiredPartitions(response kmsg.Response) (partitions []int32) {
+	for _, topic := range response.(*kmsg.ShareFetchResponse).Topics {
+		for _, p := range topic.Partitions {
+			if len(p.AcquiredRecords) > 0 {
+				partitions = append(partitions, p.Partition)
+			}
+		}
+	}
+	return partitions
+}
+
 type ackBatch = kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledgementBatch
 
 func ackOf(first, last int64, types ...int8) ackBatch {
@@ -198,6 +221,17 @@ func (w *queueWorker) ackRequest(batches ...ackBatch) *kmsg.ShareAcknowledgeRequ
 
 func (w *queueWorker) ack(first, last int64, types ...int8) error {
 	return w.errorOf(w.ackRequest(ackOf(first, last, types...)))
+}
+
+// ackEach acknowledges the same offsets in several partitions.
+func (w *queueWorker) ackEach(partitions []int32, batches ...ackBatch) error {
+	r := w.ackRequest()
+	r.Topics[0].Partitions = nil
+	for _, p := range partitions {
+		r.Topics[0].Partitions = append(r.Topics[0].Partitions,
+			kmsg.ShareAcknowledgeRequestTopicPartition{Partition: p, AcknowledgementBatches: batches})
+	}
+	return w.errorOf(r)
 }
 
 // gatedPuts is a control plane whose writes of share partitions each wait for a function to pass them.

@@ -42,7 +42,7 @@ type acquirer struct {
 	lock      delivery
 	room      int64           // in the window, up to the lock limit
 	batch     *read.FeedBatch // that was taken last
-	// retries is how many more records may join those that have failed repeatedly; noLimit if the fetch has none of them.
+	// retries is how many more records may join those that have failed repeatedly; noLimit if it has none of them.
 	retries int64
 }
 
@@ -58,6 +58,9 @@ func (p *partition) acquire(m *member, a *allowance) acquisition {
 	p.buffer.prune(&p.window)
 	if q.records == 0 {
 		return acquisition{}
+	}
+	if q.retries != noLimit { // no other partition may add to the response
+		a.records = 0
 	}
 	p.skipUndeliverable()
 	p.expireAt(lock.expires)
@@ -114,23 +117,35 @@ func (q *acquirer) limit(r *run, batch *read.FeedBatch) int64 {
 	return limit
 }
 
-// retryLimit isolates a record that makes its consumers crash, so that it does not take its neighbours to the delivery limit.
-// As in Kafka, from half of that limit on, records go out apart from others, in portions that halve with each failure. Their
-// last attempt is alone.
+// retryLimit isolates a record that makes its consumers crash, so that it does not take others to the delivery limit. As in
+// Kafka, from half of that limit on, records go out apart from others, in portions that halve with each failure. Their last
+// attempt is alone. A crash releases the whole response, so the records of other partitions count as others too.
 func (q *acquirer) retryLimit(r *run) int64 {
-	deliveryLimit := q.group.settings.DeliveryLimit
-	failures := int(r.count) - max(2, (deliveryLimit+1)/2) + 1
-	isLast := deliveryLimit > 2 && int(r.count) >= deliveryLimit-1
+	halvings, isLast := q.suspicion(r)
+	isSuspect := halvings > 0 || isLast
 	isolated := q.retries != noLimit
 	switch {
-	case q.records > 0 && (isLast || isolated != (failures > 0)):
+	case q.allowance.used && (isLast || isolated != isSuspect):
 		return 0
 	case isLast:
 		q.retries = 1
-	case failures > 0 && !isolated:
-		q.retries = max(1, int64(r.portion)>>failures)
+	case isSuspect && !isolated:
+		q.retries = max(1, int64(r.portion)>>halvings)
 	}
 	return q.retries
+}
+
+// suspicion returns how often the portion of an available run is halved, and whether its next attempt is the last.
+func (p *partition) suspicion(r *run) (halvings int, isLast bool) {
+	limit := p.group.settings.DeliveryLimit
+	return int(r.count) - max(2, (limit+1)/2) + 1, r.count > 0 && int(r.count) >= limit-1
+}
+
+// isolatesNext reports whether the next records need a response of their own.
+func (p *partition) isolatesNext() bool {
+	next := p.window.nextAvailable(p.window.start)
+	halvings, isLast := p.suspicion(&next)
+	return halvings > 0 || isLast
 }
 
 func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {

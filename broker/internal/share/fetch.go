@@ -247,6 +247,7 @@ func (f *fetch) try() {
 		exact: r.ShareAcquireMode == recordLimit, rangeSize: int64(r.BatchSize),
 	}
 	loading := false
+	f.putIsolatedFirst()
 	for _, s := range f.sources {
 		switch p := s.partition; {
 		case p == nil || left.records <= 0:
@@ -261,6 +262,16 @@ func (f *fetch) try() {
 	}
 	if left.used || f.overdue && !loading {
 		f.finish()
+	}
+}
+
+// putIsolatedFirst gives the response to records that need it for themselves. Behind a busy partition they would never get one.
+func (f *fetch) putIsolatedFirst() {
+	i := slices.IndexFunc(f.sources, func(s *source) bool {
+		return s.partition != nil && s.partition.hasRecords() && s.partition.isolatesNext()
+	})
+	if i > 0 {
+		f.sources[0], f.sources[i] = f.sources[i], f.sources[0]
 	}
 }
 

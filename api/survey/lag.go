@@ -30,7 +30,8 @@ func Lags(
 	return q.run(from)
 }
 
-// Lags is like the function [Lags], and also covers the topics that are assigned to the members of the group.
+// Lags is like the function [Lags], and also covers the topics that are assigned to the members of the group. While a share
+// group has an assignment, it lags in no other topic: its rows never expire, so a topic that it has dropped would lag for ever.
 func (s *Surveyor) Lags(
 	tx *store.ReadTx, id string, g *store.Group, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
 ) (next *store.LogKey, err error) {
@@ -105,10 +106,11 @@ func (q *lagQuery) topicFrom(from store.TopicID) (topic store.TopicID, ok bool, 
 		return false, nil
 	}
 	start := store.LogKey{Topic: from}
-	if q.share {
-		err = q.tx.SharePartitions(q.group, start, func(k store.LogKey, _ *store.SharePartition) (bool, error) { return first(k) })
-	} else {
+	switch {
+	case !q.share:
 		err = q.tx.GroupOffsets(q.group, start, func(k store.LogKey, _ *store.GroupOffset) (bool, error) { return first(k) })
+	case len(q.assigned) == 0:
+		err = q.tx.SharePartitions(q.group, start, func(k store.LogKey, _ *store.SharePartition) (bool, error) { return first(k) })
 	}
 	i, _ := slices.BinarySearchFunc(q.assigned, from, store.TopicID.Compare)
 	if i < len(q.assigned) && (!ok || q.assigned[i].Compare(topic) < 0) {

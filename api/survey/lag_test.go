@@ -186,4 +186,14 @@ func TestLagOfAShareGroup(t *testing.T) {
 	require.Equal(t, []string{"g 5s false"}, lagsOf(s.after(5*time.Second)))
 	require.Equal(t, []topicLag{{3, 5000}}, s.last.all.Groups[0].lags)
 	require.EqualValues(t, 3, s.last.all.Groups[0].Partitions)
+
+	s.create("b", 1)
+	s.do(&ops.PutGroupRequest{GroupID: "g", GroupEpoch: 2, Type: ops.ShareGroupType, Sequence: 2, Follows: 1, Members: 1})
+	var assigned []string
+	s.surveyor.SetSources(Sources{AssignedTopics: func(*store.ReadTx, string) []string { return assigned }})
+	require.Equal(t, []string{"a"}, s.after(0).Groups[0].topics, "its member has no assignment yet")
+	assigned = []string{"b"}
+	s.after(0)
+	require.Equal(t, []string{"b"}, s.last.all.Groups[0].topics, "it has dropped the other topic")
+	require.Zero(t, s.last.all.Groups[0].LagRecords)
 }

@@ -17,21 +17,28 @@ func (b *Broker) shareGroupHeartbeat(ctx context.Context, c *call, r *kmsg.Share
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: message("MemberId must not be empty")}
 	case slices.ContainsFunc(r.SubscribedTopicNames, func(name string) bool { return !c.mayTopic(name) }):
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: topicDenied, ErrorMessage: c.denialMessage()}
-	case b.refusesShareMember(c, r.MemberEpoch):
+	}
+	switch shared, lasting := b.sharedAddress(c.conn.listener); {
+	case lasting && r.MemberEpoch >= 0:
 		// Clients end with this code and show its message. They replace that of UNSUPPORTED_VERSION by their own.
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: kerr.InvalidRequest.Code, ErrorMessage: message(
 			"share consumers must reach the broker that holds a partition, but brokers share an address on the listener " +
 				c.conn.listener + "; connect to a listener on which each broker advertises its own address")}
+	case shared && r.MemberEpoch == 0:
+		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, ErrorMessage: message(
+			"brokers share an address on the listener " + c.conn.listener + "; waiting to see whether one has replaced the other")}
 	}
 	return b.groups.ShareHeartbeat(ctx, c.client(), r)
 }
 
-// replacedBrokerLingers is how long a broker may stay registered beside the one that has taken over its address.
-const replacedBrokerLingers = 30 * time.Second
+// replacedBrokerSessions is for how many session timeouts a crashed broker may stay registered beside the one that has taken
+// over its address. It is more than one, because a new Raft leader starts every session anew.
+const replacedBrokerSessions = 3
 
-// refusesShareMember reports whether the client is behind a load balancer. The refusal ends a consumer, so one that has joined
-// is refused only when the shared address has lasted.
-func (b *Broker) refusesShareMember(c *call, memberEpoch int32) bool {
-	settled := time.Since(b.brokers.Membership().Since) > replacedBrokerLingers
-	return (memberEpoch == 0 || memberEpoch > 0 && settled) && b.brokers.HasBalancer(c.conn.listener)
+// sharedAddress reports whether two brokers have the same address, and whether that has lasted so long that it is a load
+// balancer's. Until then one of them may have crashed, which is no reason to end a consumer.
+func (b *Broker) sharedAddress(listener string) (shared, lasting bool) {
+	since, shared := b.brokers.SharedAddressSince(listener)
+	session := time.Duration(b.plane.Settings().BrokerSessionMs) * time.Millisecond
+	return shared, shared && time.Since(since) > replacedBrokerSessions*session
 }

@@ -2,7 +2,9 @@ package broker
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -89,12 +91,50 @@ func TestBrokerWithoutDisksReadsShareClientsOnlyAfterAChange(t *testing.T) {
 	require.Contains(t, []int{1, 2}, reads(), "one for each broker that was asked")
 }
 
+// brokerSession is a control plane that reports another session timeout than it enforces.
+type brokerSession struct {
+	*api.Embedded
+	timeoutMs *atomic.Int64
+}
+
+func (p brokerSession) Settings() ops.Settings {
+	settings := p.Embedded.Settings()
+	settings.BrokerSessionMs = p.timeoutMs.Load()
+	return settings
+}
+
+// A crashed broker stays registered beside its replacement, which looks like a load balancer for a while.
 func TestShareGroupsBehindOneAddress(t *testing.T) {
 	t.Parallel()
-	refused := beatShare(t, startPool(t, 2).client(t), 0)
+	node := startCounted(t)
+	node.addTopics(t, 1, 1)
+	require.NoError(t, node.Close())
+	plane := brokerSession{node.embedded, new(atomic.Int64)}
+	plane.timeoutMs.Store(time.Hour.Milliseconds())
+	l, config := listenLocally(t), DefaultConfig()
+	config.NodeID, config.Transient = "new", true
+	b, err := New(plane, node.bucket, config)
+	require.NoError(t, err)
+	t.Cleanup(func() { b.Close() })
+	go b.Serve(l)
+	join := func() *kmsg.ShareGroupHeartbeatResponse {
+		r := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "g", MemberID: "m", SubscribedTopicNames: []string{"t0"}}
+		return dialLine(t, l.Addr().String()).ask(r).(*kmsg.ShareGroupHeartbeatResponse)
+	}
+	other, err := plane.RegisterNodeBroker(t.Context(),
+		&ops.RegisterNodeBrokerRequest{NodeID: "old", IncarnationID: "old", Endpoints: []string{l.Addr().String()}, Transient: true})
+	require.NoError(t, err)
+	until(t, "both brokers are known", func() bool { return len(b.brokers.List(t.Context())) == 2 })
+	require.Equal(t, kerr.CoordinatorLoadInProgress.Code, join().ErrorCode)
+
+	plane.timeoutMs.Store(0)
+	refused := join()
 	require.Equal(t, kerr.InvalidRequest.Code, refused.ErrorCode)
 	require.Contains(t, *refused.ErrorMessage, "each broker advertises its own address")
-	joinShare(t, startPool(t, 1).client(t))
+
+	_, err = plane.FenceBroker(t.Context(), &ops.FenceBrokerRequest{BrokerID: other.BrokerID})
+	require.NoError(t, err)
+	until(t, "the member joins", func() bool { return join().ErrorCode == 0 })
 }
 
 func TestShareGroupsAreAdministered(t *testing.T) {

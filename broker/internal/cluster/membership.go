@@ -11,7 +11,8 @@ type Membership struct {
 	Version uint64 // rises with each change
 	Since   time.Time
 
-	ids []int32
+	ids    []int32
+	joined map[int32]time.Time
 	// peerKeys maps the key of a broker to the time at which it left; that is zero while it is in service.
 	peerKeys map[string]time.Time
 	// listeners are those of each broker in service. departures has the time at which a broker last left each address.
@@ -73,6 +74,7 @@ func (r *Registry) noteMembership() {
 	now := r.Membership()
 	if ids := slices.Sorted(maps.Keys(r.others)); !slices.Equal(ids, now.ids) {
 		now.Version, now.Since, now.ids = now.Version+1, time.Now(), ids
+		now.joined = now.joinTimes(ids)
 	}
 	keys := map[string]time.Time{}
 	for key, left := range now.peerKeys {

@@ -232,21 +232,6 @@ func (r *Registry) SharesAddress(listener string) bool {
 	return false
 }
 
-// HasBalancer reports whether any two brokers in service advertise the same address for a listener.
-func (r *Registry) HasBalancer(listener string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	seen := make(map[Endpoint]bool, len(r.others))
-	for _, other := range r.others {
-		at := other.Listeners[listener]
-		if seen[at] {
-			return true
-		}
-		seen[at] = at != Endpoint{}
-	}
-	return false
-}
-
 // List returns the brokers in service, ordered by id. After the start it waits until they are known, at most awaitTimeout.
 func (r *Registry) List(ctx context.Context) []Broker {
 	late := false

@@ -1,0 +1,40 @@
+package cluster
+
+import (
+	"slices"
+	"time"
+)
+
+// SharedAddressSince returns since when the same two brokers in service have advertised one address for a listener, as far as
+// this broker has seen. Brokers that come and go beside them do not change it.
+func (r *Registry) SharedAddressSince(listener string) (since time.Time, shared bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	joined := r.Membership().joined
+	byAddress := map[Endpoint][]time.Time{}
+	for id, other := range r.others {
+		if at := other.Listeners[listener]; at != (Endpoint{}) {
+			byAddress[at] = append(byAddress[at], joined[id])
+		}
+	}
+	for _, times := range byAddress {
+		slices.SortFunc(times, time.Time.Compare)
+		if len(times) > 1 && (!shared || times[1].Before(since)) {
+			since, shared = times[1], true
+		}
+	}
+	return since, shared
+}
+
+// joinTimes returns when each of the brokers came into service. Those that are new to it have come now.
+func (m Membership) joinTimes(ids []int32) map[int32]time.Time {
+	times := make(map[int32]time.Time, len(ids))
+	for _, id := range ids {
+		since, known := m.joined[id]
+		if !known {
+			since = time.Now()
+		}
+		times[id] = since
+	}
+	return times
+}

@@ -171,6 +171,7 @@ func (o Operations) ClaimGroups(ctx context.Context, r *ops.ClaimGroupsRequest, 
 
 // ClaimSharePartitions makes a broker the holder of partitions of share groups. Each claim begins a holder epoch
 // that is never used twice, and so fences the holder before it.
+// See [ops.ClaimSharePartitionsRequest].
 func (o Operations) ClaimSharePartitions(ctx context.Context, r *ops.ClaimSharePartitionsRequest, opts ...Option) (*ops.ClaimSharePartitionsResponse, error) {
 	return do[ops.ClaimSharePartitionsResponse](ctx, o.by, "claim-share-partitions", r, opts)
 }
@@ -547,7 +548,7 @@ func (o Operations) ListQuotas(ctx context.Context, r *ops.ListQuotasRequest, op
 	return do[ops.ListQuotasResponse](ctx, o.by, "list-quotas", r, opts)
 }
 
-// ListShareClients lists the client ids that members of share groups have, in order. Brokers ignore their zones.
+// ListShareClients lists the client ids that members of share groups have, in order. Only such a client can be a member.
 func (o Operations) ListShareClients(ctx context.Context, r *ops.ListShareClientsRequest, opts ...Option) (*ops.ListShareClientsResponse, error) {
 	return do[ops.ListShareClientsResponse](ctx, o.by, "list-share-clients", r, opts)
 }

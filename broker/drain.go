@@ -44,6 +44,7 @@ func (b *Broker) Drain(ctx context.Context) {
 		return
 	}
 	b.logger.Info("kafka: directing clients to the other brokers", "duration", b.config.DrainTime)
+	b.awaitShareLocks(ctx)
 	b.drainBegan.Store(new(time.Now()))
 	b.withdraw()
 	for _, c := range b.openConnections() { // those in use learn it from their responses

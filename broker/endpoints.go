@@ -9,15 +9,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// viewOf is the brokers in service as a client sees them, by its listener and its zone. Only its client ID tells
-// that a client is a member of a share group, which must be sent to the holders of its partitions.
+// viewOf is the brokers in service as a client sees them, by its listener and its zone.
 func (b *Broker) viewOf(ctx context.Context, c *call) *cluster.View {
-	brokers := b.brokers.List(ctx)
-	view := cluster.NewView(brokers, c.conn.listener, c.clientID, c.conn.zone)
-	if b.planeHas.shares && view.BypassesHolders(brokers) && b.sharers.Has(ctx, c.clientID) {
-		view.FollowHolders(brokers)
-	}
-	return view
+	return cluster.NewView(b.brokers.List(ctx), c.conn.listener, c.clientID, c.conn.zone)
 }
 
 // cachedView is a view with what it was made from.

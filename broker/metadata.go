@@ -34,6 +34,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	for i := range r.Topics {
 		response.Topics = append(response.Topics, b.describeTopic(ctx, c, &r.Topics[i], create, view))
 	}
+	b.nameHolders(ctx, c, view, response.Topics)
 	c.addOperations(r, response)
 	b.adaptMetadata(c, view, response)
 	return response

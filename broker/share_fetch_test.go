@@ -2,7 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
@@ -136,15 +135,15 @@ func TestFailingRecordsShareNoResponseWithOtherPartitions(t *testing.T) {
 func TestLastAttemptDoesNotWaitBehindABusyPartition(t *testing.T) {
 	b, q := startQueue(t, 2, ops.ShareDeliveryLimit, "2")
 	w := q.worker(b.addr)
-	w.fill(1, 1)
-	require.Equal(t, "0-0 x1", w.fetch(1))
-	w.partitions = []int32{1, 0}
 	w.fillOnce(1, 1, 1)
-	until(t, "partition 1 delivers", func() bool { return slices.Contains(acquiredPartitions(w.ask(w.fetchRequest(1, patience/2))), 1) })
-	require.NoError(t, w.ackEach([]int32{0}, ackOf(0, 0, ackRelease)))
-	if w.epoch%2 == 0 { // the epoch says which partition is served first
-		require.NoError(t, w.ackEach(nil))
-	}
+	w.partitions = []int32{1}
+	require.Equal(t, "0-0 x1", w.fetch(1))
+	failing := q.worker(b.addr)
+	failing.fill(2) // the second record keeps the batch in the buffer
+	require.Equal(t, "0-0 x1", failing.fetchExactly(1))
+	require.NoError(t, failing.ack(0, 0, ackRelease))
+	require.NoError(t, w.ackEach(nil)) // with an even epoch, the session's first partition is served first
+	w.partitions = []int32{1, 0}
 	require.Equal(t, "0-0 x2", w.fetch(100))
 }
 

@@ -28,7 +28,7 @@ func (b *Broker) shareGroupHeartbeat(ctx context.Context, c *call, r *kmsg.Share
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, ErrorMessage: message(
 			"brokers share an address on the listener " + c.conn.listener + "; waiting to see whether one has replaced the other")}
 	}
-	return b.groups.ShareHeartbeat(ctx, c.client(), r)
+	return b.groups.ShareHeartbeatAs(ctx, c.client(), c.shareUser(), r)
 }
 
 // replacedBrokerSessions is for how many session timeouts a crashed broker may stay registered beside the one that has taken

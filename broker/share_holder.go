@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/broker/internal/share"
 	"github.com/cpnode/cpnode/ops"
@@ -22,10 +23,14 @@ func (b *Broker) newHolder() *share.Holder {
 		Topic: func(ctx context.Context, id store.TopicID, partition int32) (*ops.TopicInfo, error) {
 			return b.topics.Find(ctx, "", id, partition)
 		},
-		Settings:   b.shareSettings,
-		Offsets:    b.shareStartOffsets,
-		Logger:     b.logger,
-		Registerer: b.config.Registerer,
+		Members: func(ctx context.Context, id string) ([]group.ShareMember, error) {
+			return b.groups.ShareMembers(ctx, id)
+		},
+		FeatureLevel: b.featureLevel,
+		Settings:     b.shareSettings,
+		Offsets:      b.shareStartOffsets,
+		Logger:       b.logger,
+		Registerer:   b.config.Registerer,
 	})
 }
 
@@ -37,6 +42,14 @@ func (b *Broker) shareStartOffsets(ctx context.Context, topics []*ops.TopicInfo,
 	}
 	pending.resolve(ctx, 0)
 	return lookups
+}
+
+// awaitShareLocks lets running jobs end before this broker withdraws, for at most the drain time. Once it has withdrawn, Metadata
+// names other brokers, and clients drop their acknowledgements.
+func (b *Broker) awaitShareLocks(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, b.config.DrainTime)
+	defer cancel()
+	b.holder.HandOver(ctx)
 }
 
 func (c *connection) shareConnection() *share.Connection {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -12,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -64,11 +67,58 @@ func TestMetadataSendsShareMembersToTheHolders(t *testing.T) {
 		zonal := leadersOfT0(t, c)
 		require.NotEqual(t, holders, zonal)
 		joinShare(t, c)
-		require.Equal(t, holders, leadersOfT0(t, c), id)
+		until(t, "the member is sent to the holders", func() bool { return slices.Equal(holders, leadersOfT0(t, c)) })
 		require.NotEqual(t, holders, leadersOfT0(t, other))
 		require.Zero(t, beatShare(t, c, -1).ErrorCode)
 		require.Equal(t, zonal, leadersOfT0(t, c), id)
 	}
+}
+
+func TestShareMemberReroutesNoOtherTopicAndNoOtherListener(t *testing.T) {
+	t.Parallel()
+	node := startCounted(t)
+	node.addTopics(t, 2, 6)
+	require.NoError(t, node.Close())
+	p := startPoolOn(t, node.embedded, node.bucket, 3, func(i int, c *Config) {
+		c.AdvertisedAddr = c.PeerAddr
+		c.SubnetZones = "127.0.0.0/8=z0"
+		if i < 2 {
+			c.NamedListeners = fmt.Sprintf("EDGE:PLAINTEXT://edge:%d", 9000+i)
+		}
+	})
+	b, member := p.brokers[0], p.client(t)
+	leaders := func(listener, topic string) map[int32]bool {
+		c := &call{clientID: "kgo", conn: &connection{listener: listener, zone: "z0", conn: dialLine(t, p.direct[0]).Conn}}
+		view := b.viewOf(t.Context(), c)
+		info, err := b.topics.Find(t.Context(), topic, [16]byte{}, 0)
+		require.NoError(t, err)
+		topics := []kmsg.MetadataResponseTopic{topicMetadata(view, 0, info)}
+		b.nameHolders(t.Context(), c, view, topics)
+		ids := map[int32]bool{}
+		for _, partition := range topics[0].Partitions {
+			require.NotNil(t, view.Listed.ByID(partition.Leader))
+			ids[partition.Leader] = true
+		}
+		return ids
+	}
+	joinShare(t, member)
+	until(t, "the member's topic is at its holders", func() bool { return len(leaders(ops.ProtocolPlaintext, "t0")) == 3 })
+	require.Len(t, leaders(ops.ProtocolPlaintext, "t1"), 1)
+	require.Len(t, leaders("EDGE", "t0"), 2, "each partition has a leader that the client can reach")
+}
+
+func TestShareMemberIsStoredWithItsUser(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 1)
+	ada := (&call{user: &access.Identity{Kind: access.ByPassword, Name: "ada"}}).shareUser()
+	r := &kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "m", SubscribedTopicNames: []string{"t0"}}
+	client := group.Client{ID: "kgo", Host: "/10.0.0.1"}
+	until(t, "the member joins", func() bool { return b.groups.ShareHeartbeatAs(t.Context(), client, ada, r).ErrorCode == 0 })
+	members, err := b.groups.ShareMembers(t.Context(), "g")
+	require.NoError(t, err)
+	user := group.Viewer{Kind: access.ByPassword, Name: "ada"}
+	require.Equal(t, []group.ShareMember{{ID: "m", Client: client, User: user, Topics: []string{"t0"}}}, members)
 }
 
 func TestBrokerWithoutDisksReadsShareClientsOnlyAfterAChange(t *testing.T) {

@@ -4,10 +4,15 @@ import "github.com/cpnode/cpnode/store"
 
 // ClaimSharePartitionsRequest makes a broker the holder of partitions of share groups. Each claim begins a holder epoch
 // that is never used twice, and so fences the holder before it.
+//
+// With `pin` (feature level 9), no other broker can claim these partitions while this one is in service under its epoch. They
+// get `FENCED_STATE_EPOCH`. The holder removes the pin by a claim without it.
 type ClaimSharePartitionsRequest struct {
 	BrokerID    int32                 `json:"broker_id" min:"0"`
 	BrokerEpoch int64                 `json:"broker_epoch"`
 	Partitions  []ClaimSharePartition `json:"partitions"`
+
+	Pin bool `json:"pin,omitzero" default:"false"`
 }
 
 // ClaimSharePartition is one of them.
@@ -41,12 +46,12 @@ const claimWeight = 5
 
 // Begin logs entries of s.ItemRows/claimWeight partitions.
 func (r *ClaimSharePartitionsRequest) Begin(s Settings) Steps {
-	by := claimSharePartitions{brokerID: r.BrokerID, brokerEpoch: r.BrokerEpoch}
-	return &together[ClaimSharePartition, *ClaimedSharePartition]{
+	by := claimSharePartitions{brokerID: r.BrokerID, brokerEpoch: r.BrokerEpoch, pin: r.Pin}
+	steps := &together[ClaimSharePartition, *ClaimedSharePartition]{
 		items: r.Partitions, budget: s.ItemRows, decide: by.decide,
 		weigh: func(c *ClaimSharePartition) int64 { return claimWeight + textWeight(c.GroupID) },
 		command: func(items []ClaimSharePartition) Command {
-			return &claimSharePartitions{r.BrokerID, r.BrokerEpoch, items}
+			return &claimSharePartitions{r.BrokerID, r.BrokerEpoch, items, r.Pin}
 		},
 		respond: func(answers []*ClaimedSharePartition) any {
 			answer := &ClaimSharePartitionsResponse{Partitions: make([]ClaimedSharePartition, len(answers))}
@@ -56,6 +61,10 @@ func (r *ClaimSharePartitionsRequest) Begin(s Settings) Steps {
 			return answer
 		},
 	}
+	if r.Pin {
+		return gate(steps, SharePinLevel, "pin")
+	}
+	return steps
 }
 
 // claimSharePartitions is the logged command.
@@ -63,12 +72,13 @@ type claimSharePartitions struct {
 	brokerID    int32
 	brokerEpoch int64
 	partitions  []ClaimSharePartition
+	pin         bool
 }
 
 func (*claimSharePartitions) Op() string { return "claim-share-partitions" }
 
 func (c *claimSharePartitions) fields() []any {
-	return []any{&c.brokerID, &c.brokerEpoch, &c.partitions}
+	return []any{&c.brokerID, &c.brokerEpoch, &c.partitions, later{&c.pin}}
 }
 
 // Apply writes a row an item of the command.
@@ -86,6 +96,14 @@ func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, 
 	row, ok, err := p.row(tx)
 	if err != nil || !ok {
 		return refuse(UnknownTopicOrPartition, err)
+	}
+	pin, err := row.pin(tx)
+	if err != nil || pin.Excludes(c.brokerID) {
+		return refuse(FencedStateEpoch, err)
+	}
+	row.PinnedID, row.PinnedEpoch = 0, 0
+	if c.pin {
+		row.PinnedID, row.PinnedEpoch = c.brokerID, c.brokerEpoch
 	}
 	start := row.StartOffset
 	if start < 0 {

@@ -109,7 +109,7 @@ func sampleCommands() []Command {
 			store.MigrationControl{SwitchID: "s", QuietMs: 1, TimeoutMs: 2, Force: true, Failure: "f", Fenced: true,
 				Original: map[string]string{"compression.type": "lz4"}}}, 86_400_000, 500},
 		&alterSharePartitions{AlterSharePartitionsRequest{"g", 4, ShareReset, []AlterSharePartition{{idA, 1, 70}, {idB, 2, -1}}}},
-		&claimSharePartitions{3, 4, []ClaimSharePartition{{SharePartition{"g", idA, 1}, 70}}},
+		&claimSharePartitions{3, 4, []ClaimSharePartition{{SharePartition{"g", idA, 1}, 70}}, false},
 		&someItems[sharePut, SharePartitionResult, *sharePut]{[]sharePut{{SharePartition{"g", idA, 1}, 5, 6, 7, 70, []byte{1, 2, 3}}}},
 	}
 }

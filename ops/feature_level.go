@@ -130,6 +130,10 @@ const ShareGroupsLevel = 8
 // HealthLevel is the level from which on nodes and brokers report their health to the leader, and sick ones hand their work over.
 const HealthLevel = 9
 
+// SharePinLevel is the level from which on a claim can pin a partition of a share group to its holder, and every node can list
+// the groups of one type.
+const SharePinLevel = 9
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -23,6 +23,7 @@ type SharePartitionState struct {
 	Sequence    int64      `json:"sequence"`
 	StartOffset int64      `json:"start_offset" doc:"-1 until the first claim."`
 	Runs        []ShareRun `json:"runs,omitzero" doc:"Only with with_runs."`
+	Pin         SharePin   `json:"pin,omitzero" doc:"The holder, if it has pinned the partition and is in service."`
 }
 
 // Validate bounds the request.
@@ -30,15 +31,16 @@ func (r *GetSharePartitionsRequest) Validate(lim Limits) error {
 	return atMost("partitions", len(r.Partitions), lim.Items)
 }
 
-// Query reads three rows a partition.
+// Query reads up to four rows a partition.
 func (r *GetSharePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	left := max(lim.AnswerRows, MaxShareRuns)
 	states, err := answerEach(r.Partitions, func(p *SharePartition) (SharePartitionState, error) {
 		row, ok, err := p.row(tx)
 		if err != nil || !ok {
-			return SharePartitionState{UnknownTopicOrPartition, -1, -1, -1, nil}, err
+			return SharePartitionState{UnknownTopicOrPartition, -1, -1, -1, nil, SharePin{}}, err
 		}
-		state := SharePartitionState{None, row.HolderEpoch, row.Sequence, row.StartOffset, nil}
+		pin, err := row.pin(tx)
+		state := SharePartitionState{None, row.HolderEpoch, row.Sequence, row.StartOffset, nil, pin}
 		if r.WithRuns {
 			state.Runs = row.runs()
 		}

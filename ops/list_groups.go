@@ -10,6 +10,8 @@ type ListGroupsRequest struct {
 	After    string `json:"after" default:"" maxlen:"1024" doc:"The last group id of the previous page."`
 	BrokerID int32  `json:"broker_id" default:"-1" doc:"Only those that this broker coordinates; -1 = all."`
 	Limit    int64  `json:"limit" default:"100" min:"1"`
+
+	Type string `json:"type,omitzero" default:"" doc:"Only groups of this type: consumer or share. It requires feature level 9."`
 }
 
 // ListGroupsResponse is one page.
@@ -19,14 +21,25 @@ type ListGroupsResponse struct {
 }
 
 // Validate bounds the page.
-func (r *ListGroupsRequest) Validate(lim Limits) error { return checkListLimit(r.Limit, lim) }
+func (r *ListGroupsRequest) Validate(lim Limits) error {
+	if r.Type != "" && r.Type != ConsumerGroupType && r.Type != ShareGroupType {
+		return invalid("type", "must be %s, %s, or empty for all groups", ConsumerGroupType, ShareGroupType)
+	}
+	return checkListLimit(r.Limit, lim)
+}
 
 // Query is one forward scan, over all groups where those of one broker are few. A page never
 // ends at the group whose id is empty: as a position that is the start.
 func (r *ListGroupsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	if err := needsLevel(tx, SharePinLevel, "type", r.Type != ""); err != nil {
+		return nil, err
+	}
 	answer, rows := &ListGroupsResponse{Groups: []GroupInfo{}}, listRows(r.Limit, lim)
 	err := tx.Groups(r.After, func(id string, g *store.Group) (bool, error) {
 		if id == r.After && id != "" || r.BrokerID != noBroker && g.BrokerID != r.BrokerID {
+			return true, nil
+		}
+		if r.Type == ConsumerGroupType && !g.Consumer || r.Type == ShareGroupType && !g.Share {
 			return true, nil
 		}
 		if n := len(answer.Groups); n >= rows && answer.Groups[n-1].GroupID != "" {

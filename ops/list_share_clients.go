@@ -6,7 +6,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ListShareClientsRequest lists the client ids that members of share groups have, in order. Brokers ignore their zones.
+// ListShareClientsRequest lists the client ids that members of share groups have, in order. Only such a client can be a member.
 type ListShareClientsRequest struct {
 	From  string `json:"from" default:"" maxlen:"1024" doc:"The next value of the previous response; empty = from the start."`
 	Limit int64  `json:"limit" default:"1000" min:"0"`

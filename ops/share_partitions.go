@@ -49,6 +49,27 @@ func (p *SharePartition) row(tx *store.ReadTx) (r shareRow, ok bool, err error) 
 	return r, ok, err
 }
 
+// SharePin is the registration of a holder that no other broker can replace while it is in service.
+type SharePin struct {
+	BrokerID    int32 `json:"broker_id"`
+	BrokerEpoch int64 `json:"broker_epoch"`
+}
+
+// Excludes reports whether the pin is that of another broker. The zero value excludes none.
+func (p SharePin) Excludes(brokerID int32) bool { return p != SharePin{} && p.BrokerID != brokerID }
+
+// pin is zero if the row has none, or its broker is no longer in service.
+func (r *shareRow) pin(tx *store.ReadTx) (SharePin, error) {
+	if r.PinnedEpoch == 0 {
+		return SharePin{}, nil
+	}
+	code, err := mayCoordinate(tx, r.PinnedID, r.PinnedEpoch)
+	if err != nil || code != None {
+		return SharePin{}, err
+	}
+	return SharePin{r.PinnedID, r.PinnedEpoch}, nil
+}
+
 // put writes the row with a start offset, which may be its present one.
 func (r shareRow) put(tx *store.WriteTx, start, nowMs int64) error {
 	if start != r.StartOffset {

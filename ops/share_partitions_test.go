@@ -129,3 +129,49 @@ func TestOffsetResets(t *testing.T) {
 		require.Error(t, err, text)
 	}
 }
+
+func TestPinKeepsOtherBrokersOutWhileItsHolderIsInService(t *testing.T) {
+	n, puts := shareGroup(t, 1)
+	row, first := puts[0].SharePartition, ops.SharePin{BrokerID: 1_000_001, BrokerEpoch: 1}
+	request := func(by ops.SharePin, pin bool) *ops.ClaimSharePartitionsRequest {
+		partitions := []ops.ClaimSharePartition{{SharePartition: row}}
+		return &ops.ClaimSharePartitionsRequest{BrokerID: by.BrokerID, BrokerEpoch: by.BrokerEpoch, Partitions: partitions, Pin: pin}
+	}
+	claim := func(by ops.SharePin, pin bool) ops.Code {
+		return ask[ops.ClaimSharePartitionsResponse](n, request(by, pin)).Partitions[0].Error
+	}
+	stored := func() ops.SharePartitionState {
+		return ask[ops.GetSharePartitionsResponse](n, &ops.GetSharePartitionsRequest{Partitions: []ops.SharePartition{row}}).Partitions[0]
+	}
+	_, err := n.run(request(first, true), startMs)
+	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel))
+
+	n.level(ops.SharePinLevel)
+	registered := ask[ops.RegisterNodeBrokerResponse](n,
+		&ops.RegisterNodeBrokerRequest{NodeID: "other", IncarnationID: "other", Endpoints: []string{"other:9092"}})
+	second := ops.SharePin{BrokerID: registered.BrokerID, BrokerEpoch: registered.BrokerEpoch}
+	ask[ops.BrokerHeartbeatResponse](n, &ops.BrokerHeartbeatRequest{BrokerID: second.BrokerID, BrokerEpoch: second.BrokerEpoch})
+	require.Equal(t, ops.None, claim(first, true))
+	puts[0].HolderEpoch = stored().HolderEpoch
+	require.Equal(t, ops.None, ask[ops.PutSharePartitionsResponse](n, &ops.PutSharePartitionsRequest{Partitions: puts}).Partitions[0].Error)
+	require.Equal(t, first, stored().Pin, "a write keeps it")
+	require.Equal(t, ops.FencedStateEpoch, claim(second, true))
+	require.Equal(t, ops.FencedStateEpoch, claim(second, false), "a late removal of an earlier pin")
+
+	require.Equal(t, ops.None, claim(first, false))
+	require.Zero(t, stored().Pin)
+	require.Equal(t, ops.None, claim(second, true))
+	ask[ops.FenceBrokerResponse](n, &ops.FenceBrokerRequest{BrokerID: second.BrokerID})
+	require.Zero(t, stored().Pin)
+	require.Equal(t, ops.None, claim(first, true))
+}
+
+func TestGroupsAreListedByType(t *testing.T) {
+	n, _ := shareGroup(t, 1)
+	_, err := n.run(&ops.ListGroupsRequest{BrokerID: -1, Limit: 10, Type: ops.ShareGroupType}, startMs)
+	require.True(t, ops.HasCode(err, ops.UnsupportedFeatureLevel))
+	n.level(ops.SharePinLevel)
+	for kind, want := range map[string]int{ops.ShareGroupType: 1, ops.ConsumerGroupType: 0} {
+		require.Len(t, ask[ops.ListGroupsResponse](n, &ops.ListGroupsRequest{BrokerID: -1, Limit: 10, Type: kind}).Groups, want, kind)
+	}
+}

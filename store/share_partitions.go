@@ -20,6 +20,10 @@ type SharePartition struct {
 	// AdvancedAt is when StartOffset was set, and UnreadSince a time before which its record was not appended, or 0.
 	AdvancedAt, UnreadSince int64
 	Runs                    ShareRuns
+	// PinnedID and PinnedEpoch are the registration of a holder that keeps the partition while it is in service. Without one
+	// they are 0, and are not encoded.
+	PinnedID    int32
+	PinnedEpoch int64
 }
 
 // ShareRun is consecutive offsets that are finished, or available after the same number of deliveries.
@@ -108,6 +112,9 @@ func (tx *ReadTx) SharePartitions(group uint64, from LogKey, fn func(LogKey, *Sh
 func (tx *WriteTx) PutSharePartition(group uint64, k LogKey, p SharePartition) error {
 	payload := appendInts(nil, p.HolderEpoch, p.Sequence, p.StartOffset, p.AdvancedAt, p.UnreadSince)
 	payload = append(binary.AppendUvarint(payload, uint64(len(p.Runs))), p.Runs...)
+	if p.PinnedEpoch != 0 {
+		payload = appendInts(payload, int64(p.PinnedID), p.PinnedEpoch)
+	}
 	return tx.putOrDelete(bucketSharePartitions, appendGroupOffsetKey(nil, groupOffsetKey{group, k}), payload)
 }
 
@@ -120,6 +127,11 @@ func decodeSharePartition(key, payload []byte) (SharePartition, error) {
 	r := rowReader{buf: payload}
 	p := SharePartition{HolderEpoch: r.int(), Sequence: r.int(), StartOffset: r.int(), AdvancedAt: r.int(), UnreadSince: r.int()}
 	p.Runs = r.bytes(r.uint())
+	if len(r.buf) > 0 {
+		p.PinnedID = int32(r.int())
+		p.PinnedEpoch = r.int()
+		r.bad = r.bad || p.PinnedEpoch <= 0
+	}
 	r.bad = r.bad || len(key) != groupOffsetKeySize
 	return p, r.done(bucketSharePartitions, key)
 }
@@ -131,10 +143,15 @@ func sharePartitionValues(key, payload []byte) (values, error) {
 		runs = append(runs,
 			values{"first_offset": r.FirstOffset, "last_offset": r.LastOffset, "delivery_count": r.DeliveryCount, "finished": r.Finished})
 	}
-	return values{
+	row := values{
 		"holder_epoch": p.HolderEpoch, "sequence": p.Sequence, "start_offset": p.StartOffset,
 		"advanced_at": p.AdvancedAt, "unread_since": p.UnreadSince, "runs": runs,
-	}, err
+	}
+	if p.PinnedEpoch != 0 {
+		row["pinned_broker_id"] = p.PinnedID
+		row["pinned_broker_epoch"] = p.PinnedEpoch
+	}
+	return row, err
 }
 
 func (c *checker) checkSharePartitions(shareGroups map[uint64]bool) {

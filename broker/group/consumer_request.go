@@ -21,6 +21,8 @@ type heartbeatRequest struct {
 	pattern *pattern
 	listed  partition.Set
 	known   map[string]catalog.Entry // topics that were looked up for a change of the group's type
+	// keepsViewer stores the viewer even without an expression.
+	keepsViewer bool
 }
 
 func newHeartbeatRequest(
@@ -116,7 +118,7 @@ func (b *heartbeatRequest) profile(p profile) profile {
 		p.Topics = b.SubscribedTopicNames
 	}
 	p.Client, p.Viewer = b.client, Viewer{}
-	if p.Regex != "" {
+	if p.Regex != "" || b.keepsViewer {
 		p.Viewer = b.viewer
 	}
 	return p

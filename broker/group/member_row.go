@@ -34,7 +34,7 @@ type profile struct {
 	Rebalance          time.Duration
 	Topics             []string // sorted
 	Regex              string
-	Viewer             Viewer // zero without Regex
+	Viewer             Viewer // zero without Regex, except in a share group
 	Assignor           string
 	Classic            *classicProfile // nil for a member of the consumer protocol
 }

@@ -69,7 +69,14 @@ func (c *Coordinator) createShareGroup(ctx context.Context, id string) int16 {
 func (c *Coordinator) ShareHeartbeat(
 	ctx context.Context, client Client, r *kmsg.ShareGroupHeartbeatRequest,
 ) *kmsg.ShareGroupHeartbeatResponse {
-	a := c.shareHeartbeat(ctx, client, r)
+	return c.ShareHeartbeatAs(ctx, client, Viewer{}, r)
+}
+
+// ShareHeartbeatAs is ShareHeartbeat for an authenticated client, whose user is stored with the member.
+func (c *Coordinator) ShareHeartbeatAs(
+	ctx context.Context, client Client, who Viewer, r *kmsg.ShareGroupHeartbeatRequest,
+) *kmsg.ShareGroupHeartbeatResponse {
+	a := c.shareHeartbeat(ctx, client, who, r)
 	if a.ErrorCode == kerr.GroupIDNotFound.Code {
 		a = heartbeatError(a.ErrorCode, "the group %s is not a share group; use another group.id", r.GroupID)
 	}
@@ -87,7 +94,7 @@ func (c *Coordinator) ShareHeartbeat(
 	return response
 }
 
-func (c *Coordinator) shareHeartbeat(ctx context.Context, client Client, r *kmsg.ShareGroupHeartbeatRequest) *consumerResponse {
+func (c *Coordinator) shareHeartbeat(ctx context.Context, client Client, who Viewer, r *kmsg.ShareGroupHeartbeatRequest) *consumerResponse {
 	if !c.ServesShareType() {
 		return heartbeatError(kerr.UnsupportedVersion.Code, "share groups require feature level 8; run cpnode cluster upgrade")
 	}
@@ -95,6 +102,8 @@ func (c *Coordinator) shareHeartbeat(ctx context.Context, client Client, r *kmsg
 	if rejection != nil {
 		return rejection
 	}
+	b.viewer = who
+	b.keepsViewer = true
 	if r.MemberEpoch == joinEpoch {
 		if code := c.createShareGroup(ctx, r.GroupID); code != 0 {
 			return heartbeatError(code, "")

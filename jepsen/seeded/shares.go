@@ -19,8 +19,8 @@ var shareBugs = []mutation.Row{
 		"if w.runs[i].state != skipped {", "if w.runs[i].state <= skipped {", shares("gap", verify.WindowFull)},
 	{"shares: reset unnoticed", "broker/internal/share/check.go",
 		"		h.verify(h.ctx, claims)\n", "", shares("reset", verify.ResetUnnoticed)},
-	{"shares: zone kept", "broker/endpoints.go",
-		"		view.FollowHolders(brokers)\n", "		_ = brokers\n", shares("rejoin", verify.Stalled)},
+	{"shares: zone kept", "broker/share_metadata.go",
+		"			p.Leader = holder.ID\n", "", shares("rejoin", verify.Stalled)},
 }
 
 // shares finds a bug with one fault of that workload.

@@ -53,7 +53,8 @@ func (g *Gen) alterShares(m *Model) any {
 
 func (g *Gen) claimShares(m *Model) any {
 	b := g.nodeBroker(m)
-	return claimShares{natural(b.ID), b.Epoch, some(g, func() claimShare { return claimShare{g.shareItem(m), g.upTo(2) - 1} })}
+	pins := m.cfg.FeatureLevel >= sharePinLevel && g.one(2)
+	return claimShares{natural(b.ID), b.Epoch, some(g, func() claimShare { return claimShare{g.shareItem(m), g.upTo(2) - 1} }), pins}
 }
 
 func (g *Gen) putShares(m *Model) any {
@@ -61,7 +62,7 @@ func (g *Gen) putShares(m *Model) any {
 	return partitionsOf[putShare]{some(g, func() putShare {
 		p := putShare{shareItem: g.shareItem(m), LeaderEpoch: int32(seldom())}
 		row, _ := m.share(p.shareItem)
-		p.shareRow = shareRow{row.HolderEpoch - seldom(), row.Sequence + 1 - seldom() + seldom(), row.Start + g.upTo(1) - seldom(), nil}
+		p.shareRow = shareRow{row.HolderEpoch - seldom(), row.Sequence + 1 - seldom() + seldom(), row.Start + g.upTo(1) - seldom(), nil, nil}
 		for next := p.Start; !g.one(3); {
 			first := next + g.upTo(2) - seldom()
 			next = first + 1 + g.upTo(3)

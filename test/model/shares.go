@@ -9,6 +9,9 @@ import (
 // shareGroupsLevel is the feature level that added share groups.
 const shareGroupsLevel = 8
 
+// sharePinLevel is the feature level that added pins.
+const sharePinLevel = 9
+
 const shareType, unknownShare = "share", "UNKNOWN_TOPIC_OR_PARTITION"
 
 // shareRow is never changed in place.
@@ -17,6 +20,20 @@ type shareRow struct {
 	Sequence    int64      `json:"sequence"`
 	Start       int64      `json:"start_offset"`
 	Runs        []shareRun `json:"runs,omitzero"`
+	pin         *sharePin
+}
+
+type sharePin struct {
+	Broker int32 `json:"broker_id"`
+	Epoch  int64 `json:"broker_epoch"`
+}
+
+// livePin is nil unless the pin's broker is in service.
+func (m *Model) livePin(row shareRow) *sharePin {
+	if row.pin == nil || m.serves(row.pin.Broker, row.pin.Epoch) != noError {
+		return nil
+	}
+	return row.pin
 }
 
 type shareRun struct {
@@ -115,6 +132,7 @@ type claimShares struct {
 	Broker      natural      `json:"broker_id"`
 	BrokerEpoch int64        `json:"broker_epoch"`
 	Partitions  []claimShare `json:"partitions"`
+	Pin         bool         `json:"pin,omitzero"`
 }
 
 type claimedShare struct {
@@ -126,6 +144,10 @@ type claimedShare struct {
 }
 
 func (m *Model) claimShares(r claimShares) (any, string) {
+	var pin *sharePin
+	if r.Pin {
+		pin = &sharePin{int32(r.Broker), r.BrokerEpoch}
+	}
 	return partitionsOf[claimedShare]{mapped(r.Partitions, func(p claimShare) claimedShare {
 		problem := m.serves(int32(r.Broker), r.BrokerEpoch)
 		row, ok := m.share(p.shareItem)
@@ -136,11 +158,13 @@ func (m *Model) claimShares(r claimShares) (any, string) {
 		case problem != noError:
 		case !ok:
 			problem = unknownShare
+		case m.livePin(row) != nil && row.pin.Broker != int32(r.Broker):
+			problem = "FENCED_STATE_EPOCH"
 		case row.Start == none:
 			problem = invalidRequest
 		default:
 			m.lastEpoch++
-			m.setShare(p.shareItem, shareRow{m.lastEpoch, 0, row.Start, row.Runs})
+			m.setShare(p.shareItem, shareRow{m.lastEpoch, 0, row.Start, row.Runs, pin})
 			return claimedShare{noError, m.lastEpoch, 0, row.Start, append([]shareRun{}, row.Runs...)}
 		}
 		return claimedShare{problem, none, none, none, []shareRun{}}
@@ -169,6 +193,7 @@ func (m *Model) putShare(p putShare) string {
 	case p.Sequence != row.Sequence+1 || p.Start < max(0, row.Start) || !p.ordered():
 		return invalidRequest
 	default:
+		p.pin = row.pin
 		m.setShare(p.shareItem, p.shareRow)
 	}
 	return noError
@@ -193,19 +218,20 @@ type getShares struct {
 type shareState struct {
 	Error string `json:"error"`
 	shareRow
+	Pin *sharePin `json:"pin,omitzero"`
 }
 
 func (m *Model) getShares(r getShares) (any, string) {
 	return partitionsOf[shareState]{mapped(r.Partitions, func(p shareItem) shareState {
 		row, ok := m.share(p)
 		if !ok {
-			return shareState{unknownShare, shareRow{none, none, none, nil}}
+			return shareState{unknownShare, shareRow{none, none, none, nil, nil}, nil}
 		}
 		row.Runs = append([]shareRun{}, row.Runs...)
 		if !r.WithRuns {
 			row.Runs = nil
 		}
-		return shareState{noError, row}
+		return shareState{noError, row, m.livePin(row)}
 	})}, ""
 }
 

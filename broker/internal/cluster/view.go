@@ -21,8 +21,7 @@ type View struct {
 	// Leaders are the listed brokers of that zone, or all if it has none, in the order of their ranges.
 	Leaders Leaders
 
-	zones   Zones   // of Listed
-	holders Leaders // nil unless the client is a member of a share group
+	zones Zones // of Listed
 }
 
 // NewView takes brokers that are ordered by id. A zone in the client ID takes precedence over the zone argument.
@@ -55,23 +54,8 @@ func NewView(brokers []Broker, listener, clientID, zone string) *View {
 	return v
 }
 
-// BypassesHolders reports whether the client's leaders are other brokers than the Holders, for its zone or its listener. Behind
-// a load balancer they do not matter: share groups are refused there.
-func (v *View) BypassesHolders(brokers []Broker) bool {
-	return len(v.Leaders) < len(brokers) && len(v.Listed) == len(v.All)
-}
-
-// FollowHolders makes it the view of a member of a share group. Zone stays, since it says where the records go.
-func (v *View) FollowHolders(brokers []Broker) {
-	v.Leaders, v.holders = interleaved(v.Listed), Holders(brokers)
-}
-
-// Leader is the broker that Metadata names for a partition. It is nil without brokers, and for a member of a share group while
-// the holder lacks its listener.
+// Leader is the broker that Metadata names for a partition. It is nil without brokers.
 func (v *View) Leader(topic *ops.TopicInfo, partition int32) *Broker {
-	if holder := v.holders.Of(topic, partition); holder != nil {
-		return v.Listed.ByID(holder.ID)
-	}
 	return v.Leaders.Of(topic, partition)
 }
 

@@ -31,6 +31,8 @@ type acknowledgementBatch = kmsg.ShareAcknowledgeRequestTopicPartitionAcknowledg
 type acknowledgement struct {
 	log     ops.LogRef
 	batches []acknowledgementBatch
+	// ledElsewhere says that another broker leads the partition, as far as this one knows.
+	ledElsewhere bool
 	requestError
 	write *write // that stores it; nil if none is needed
 }
@@ -94,7 +96,7 @@ func (h *Holder) applyRequest(r *kmsg.ShareAcknowledgeRequest, acks *acknowledge
 	return int32(m.group.settings.LockDuration.Milliseconds()), requestError{}
 }
 
-// validate gives an error to the partitions that the client may not acknowledge here, or whose batches are malformed.
+// validate gives an error to the partitions that the client may not acknowledge, or whose batches are malformed.
 func (h *Holder) validate(ctx context.Context, client Client, acks *acknowledgements, mayRenew bool) {
 	if len(acks.all) == 0 {
 		return
@@ -106,9 +108,7 @@ func (h *Holder) validate(ctx context.Context, client Client, acks *acknowledgem
 			continue
 		}
 		topic, code := client.Resolve(ctx, "", a.log.TopicID, a.log.Partition)
-		if code == 0 && len(a.batches) > 0 && !leads(topic, a.log.Partition) {
-			code = notLeader
-		}
+		a.ledElsewhere = code == 0 && !leads(topic, a.log.Partition)
 		a.code = code
 	}
 }
@@ -141,6 +141,10 @@ func (m *member) acknowledge(acks *acknowledgements) {
 			continue
 		}
 		p := m.group.partitions[a.log]
+		if a.ledElsewhere && (p == nil || !p.held || !p.pinned) {
+			a.code = notLeader
+			continue
+		}
 		if p == nil || !p.held {
 			a.requestError = errorf(kerr.InvalidRecordState, "the locks of this partition were lost; its records are delivered again")
 			continue

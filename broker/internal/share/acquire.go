@@ -48,7 +48,8 @@ type acquirer struct {
 
 // acquire locks the lowest available offsets for a member, as far as they are buffered.
 func (p *partition) acquire(m *member, a *allowance) acquisition {
-	lock := delivery{state: acquired, owner: m, expires: time.Now().Add(p.group.settings.LockDuration)}
+	now := time.Now()
+	lock := delivery{state: acquired, owner: m, since: now, expires: now.Add(p.group.settings.LockDuration)}
 	q := acquirer{partition: p, allowance: a, lock: lock, room: p.maxLocks() - p.window.size(), retries: noLimit}
 	for offset, more := p.window.start, true; more; {
 		offset, more = q.take(p.window.nextAvailable(offset))

@@ -2,7 +2,6 @@ package share
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -38,7 +37,7 @@ func (h *Holder) checkRegularly() {
 	}
 }
 
-// sweep drops what nobody uses, and returns the rest.
+// sweep drops what nobody uses, and returns the groups that have partitions, and those of them that are held.
 func (h *Holder) sweep() (groups []*shareGroup, claims []claim) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -56,19 +55,21 @@ func (h *Holder) sweep() (groups []*shareGroup, claims []claim) {
 				claims = append(claims, claim{p, p.holderEpoch})
 			}
 		}
-		if len(g.members) == 0 && len(g.partitions) == 0 {
+		switch {
+		case len(g.partitions) > 0:
+			groups = append(groups, g)
+		case len(g.members) == 0:
 			g.drop()
 		}
 	}
-	return slices.Collect(maps.Values(h.groups)), claims
+	return groups, claims
 }
 
 func (p *partition) sweep() {
 	h := p.group.holder
 	isIdle := len(p.group.members) == 0 || time.Since(p.used) > idleAfter
-	isLocked := func(r run) bool { return r.state == acquired }
 	switch {
-	case isIdle && p.unstored == nil && p.inFlight == nil && !slices.ContainsFunc(p.window.runs, isLocked):
+	case isIdle && !p.isBusy():
 		p.forget()
 	case h.isOverBudget() && p.buffer.bytes > h.bufferShare() && time.Since(p.used) > checkInterval:
 		p.buffer.clear()
@@ -83,20 +84,46 @@ func (g *shareGroup) drop() {
 	}
 }
 
-// checkLeaders forgets the partitions that another broker leads now.
+// checkLeaders begins to move the partitions that another broker leads now, and advances all moves.
 func (h *Holder) checkLeaders(claims []claim) {
 	ctx, cancel := context.WithTimeout(h.ctx, checkTimeout)
 	defer cancel()
 	leads := h.leadership(h.config.Brokers(ctx))
-	var lost []claim
+	var deleted []claim
+	led := make(map[*partition]bool, len(claims))
 	for _, c := range claims {
 		log := c.partition.log
-		topic, err := h.config.Topic(ctx, log.TopicID, log.Partition)
-		if err == nil && (topic == nil || !leads(topic, log.Partition)) {
-			lost = append(lost, c)
+		switch topic, err := h.config.Topic(ctx, log.TopicID, log.Partition); {
+		case err != nil:
+		case topic == nil:
+			deleted = append(deleted, c)
+		default:
+			led[c.partition] = leads(topic, log.Partition)
 		}
 	}
-	h.forget(lost)
+	h.forget(deleted)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for p, isLed := range led {
+		p.followLeader(isLed)
+	}
+	for _, m := range h.moves {
+		m.advance()
+	}
+}
+
+func (p *partition) followLeader(isLed bool) {
+	switch {
+	case p.forgotten:
+	case isLed && p.move != nil:
+		p.leaveMove()
+		p.offer()
+	case isLed:
+	case p.pinned:
+		p.displace()
+	default:
+		p.forget()
+	}
 }
 
 // verify forgets the partitions whose rows were claimed, reset or deleted since. Without a control plane it keeps them: the

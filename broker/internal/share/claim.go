@@ -36,6 +36,10 @@ func (g *shareGroup) prepare(sources []*source) {
 		if s.code == 0 && !h.self.serving {
 			s.code = notLeader
 		}
+		// With pins, only the row says whether this broker is the holder of a partition that another one leads.
+		if s.code == 0 && s.ledElsewhere && (!h.pins() || p != nil && p.held && !p.pinned) {
+			s.code = notLeader
+		}
 		if s.code == notLeader && s.topic != nil && p != nil {
 			p.forget()
 		}
@@ -66,6 +70,7 @@ type candidate struct {
 	partition *partition
 	topic     *ops.TopicInfo
 	start     int64 // for a row without a start offset
+	displaced bool  // another broker leads it
 	code      int16
 	row       ops.ClaimedSharePartition
 }
@@ -94,7 +99,7 @@ func (g *shareGroup) claim(self identity, candidates []*candidate) {
 	}
 }
 
-// claimRows first confirms that this broker leads. With an outdated list of brokers it would fence the true holder.
+// claimRows first confirms that this broker is the one to hold the rows. Otherwise it could fence the true holder.
 func (g *shareGroup) claimRows(ctx context.Context, self identity, candidates []*candidate) (settings group.ShareSettings, _ error) {
 	h := g.holder
 	keys := make([]ops.SharePartition, len(candidates))
@@ -111,8 +116,9 @@ func (g *shareGroup) claimRows(ctx context.Context, self identity, candidates []
 	leads := h.leadership(cluster.InService(stored.Brokers))
 	var unstarted []*candidate
 	for i, c := range candidates {
+		c.displaced = !leads(c.topic, c.partition.log.Partition)
 		switch row := &stored.Partitions[i]; {
-		case !leads(c.topic, c.partition.log.Partition):
+		case !c.mayClaim(self, row.Pin):
 			c.code = notLeader
 		case row.Error != ops.None:
 			c.code = kerr.UnknownTopicOrPartition.Code
@@ -122,6 +128,24 @@ func (g *shareGroup) claimRows(ctx context.Context, self identity, candidates []
 	}
 	h.findStarts(ctx, unstarted, settings)
 	return settings, h.sendClaim(ctx, self, slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return c.code != 0 }))
+}
+
+// mayClaim reports whether this broker leads a partition that no other has pinned. It also claims a partition that it still
+// holds for another group, because Metadata sends the members of both here.
+func (c *candidate) mayClaim(self identity, pin ops.SharePin) bool {
+	p := c.partition
+	h := p.group.holder
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	switch {
+	case pin.Excludes(self.id):
+		return false
+	case !c.displaced || h.moves[p.log] != nil:
+		return true
+	case pin != ops.SharePin{} && !p.forgotten: // it is left over, and would send the members here for ever
+		h.unpinner.enqueue(p.key())
+	}
+	return false
 }
 
 // Kafka's timestamps for the ends of a log.
@@ -164,7 +188,12 @@ func (h *Holder) sendClaim(ctx context.Context, self identity, candidates []*can
 	if len(candidates) == 0 {
 		return nil
 	}
-	request := &ops.ClaimSharePartitionsRequest{BrokerID: self.id, BrokerEpoch: self.epoch}
+	h.unpinner.order.RLock()
+	defer h.unpinner.order.RUnlock()
+	request := &ops.ClaimSharePartitionsRequest{BrokerID: self.id, BrokerEpoch: self.epoch, Pin: h.pins()}
+	if request.Pin {
+		candidates = h.notePins(candidates)
+	}
 	for _, c := range candidates {
 		request.Partitions = append(request.Partitions, ops.ClaimSharePartition{SharePartition: c.partition.key(), StartOffset: c.start})
 	}
@@ -177,6 +206,18 @@ func (h *Holder) sendClaim(ctx context.Context, self identity, candidates []*can
 		c.code = codeOf(c.row.Error)
 	}
 	return nil
+}
+
+// notePins returns the candidates that are still wanted, and cancels the removal of their earlier pins.
+func (h *Holder) notePins(candidates []*candidate) []*candidate {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	candidates = slices.DeleteFunc(candidates, func(c *candidate) bool { return c.partition.forgotten })
+	for _, c := range candidates {
+		c.partition.pinned = true
+		delete(h.unpinner.pending, c.partition.key())
+	}
+	return candidates
 }
 
 // codeOf makes a client ask for metadata and retry, whatever the control plane has refused.
@@ -198,6 +239,10 @@ func (c *candidate) finish() {
 	default:
 		p.held, p.holderEpoch, p.leaderEpoch = true, c.row.HolderEpoch, c.row.LeaderEpoch
 		p.window = newWindow(c.row.StartOffset, c.row.Runs)
+		if c.displaced {
+			p.displace()
+			p.move.advance()
+		}
 		p.offer()
 	}
 }

@@ -46,9 +46,11 @@ type fetch struct {
 // source is a partition of a fetch.
 type source struct {
 	*entry
-	topic     *ops.TopicInfo
-	code      int16
-	partition *partition // nil if code was set at the beginning
+	topic *ops.TopicInfo
+	code  int16
+	// ledElsewhere says that another broker leads it, as far as this one knows.
+	ledElsewhere bool
+	partition    *partition // nil if code was set at the beginning
 	acquisition
 }
 
@@ -65,6 +67,7 @@ func (c *Connection) Fetch(ctx context.Context, client Client, r *kmsg.ShareFetc
 	}
 	if f.problem = f.check(); f.problem.code == 0 {
 		c.holder.validate(ctx, client, &f.acks, f.renews())
+		c.holder.learnMembersIfCrowded(ctx, r.ShareSessionEpoch == initialEpoch, len(r.Topics) > 0)
 		f.problem = f.begin()
 	}
 	return func() *read.Response {
@@ -103,7 +106,7 @@ func (f *fetch) begin() (problem requestError) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r.ShareSessionEpoch == initialEpoch {
-		f.member, problem = f.connection.open(*r.GroupID, *r.MemberID)
+		f.member, problem = f.connection.open(*r.GroupID, *r.MemberID, f.client.Peer())
 	} else {
 		f.member, problem = h.resume(*r.GroupID, *r.MemberID, r.ShareSessionEpoch)
 	}
@@ -171,9 +174,7 @@ func (f *fetch) resolve(ctx context.Context) {
 	leads := h.leadership(h.config.Brokers(ctx))
 	for _, s := range f.sources {
 		s.topic, s.code = f.client.Resolve(ctx, "", s.log.TopicID, s.log.Partition)
-		if s.code == 0 && !leads(s.topic, s.log.Partition) {
-			s.code = notLeader
-		}
+		s.ledElsewhere = s.code == 0 && !leads(s.topic, s.log.Partition)
 	}
 	var added []claim
 	h.mu.Lock()

@@ -22,6 +22,7 @@ type Plane interface {
 	ClaimSharePartitions(context.Context, *ops.ClaimSharePartitionsRequest, ...api.Option) (*ops.ClaimSharePartitionsResponse, error)
 	PutSharePartitions(context.Context, *ops.PutSharePartitionsRequest, ...api.Option) (*ops.PutSharePartitionsResponse, error)
 	GetSharePartitions(context.Context, *ops.GetSharePartitionsRequest, ...api.Option) (*ops.GetSharePartitionsResponse, error)
+	ListGroups(context.Context, *ops.ListGroupsRequest, ...api.Option) (*ops.ListGroupsResponse, error)
 }
 
 // Config configures a Holder.
@@ -38,6 +39,10 @@ type Config struct {
 	Topic func(ctx context.Context, id store.TopicID, partition int32) (*ops.TopicInfo, error)
 	// Settings returns those of a group.
 	Settings func(ctx context.Context, groupID string) (group.ShareSettings, error)
+	// Members returns those of a group.
+	Members func(ctx context.Context, groupID string) ([]group.ShareMember, error)
+	// FeatureLevel returns the cluster's.
+	FeatureLevel func() uint64
 	// Offsets looks up one timestamp of ListOffsets in partitions, each of the topic with the same index.
 	Offsets func(ctx context.Context, topics []*ops.TopicInfo, partitions []int32, timestamp int64) []*read.Lookup
 
@@ -51,6 +56,8 @@ type Client interface {
 	Resolve(ctx context.Context, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16)
 	// MayRead reports whether the client still has the permission. It does not block, and may be called from any goroutine.
 	MayRead(topic string) bool
+	// Peer says who it is.
+	Peer() Peer
 	// InTheWay reports whether the request holds memory that other requests wait for.
 	InTheWay() bool
 	// Counter returns a function that receives the record bytes of each partition in a response.
@@ -59,11 +66,13 @@ type Client interface {
 
 // Holder serves the partitions of share groups that its broker leads. It is safe for concurrent use.
 type Holder struct {
-	plane   Plane
-	reader  *read.Reader
-	config  Config
-	metrics *metrics
-	writer  writer
+	plane    Plane
+	reader   *read.Reader
+	config   Config
+	metrics  *metrics
+	writer   writer
+	unpinner unpinner
+	roster   roster
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -71,7 +80,9 @@ type Holder struct {
 
 	mu             sync.Mutex
 	self           identity
+	leaving        bool // HandOver was called
 	groups         map[string]*shareGroup
+	moves          map[ops.LogRef]*move
 	sessions       int
 	sessionEntries int   // partitions in all sessions
 	partitions     int64 // in all groups
@@ -99,11 +110,14 @@ type shareGroup struct {
 
 // New starts a Holder, which holds nothing before Serve. The caller closes it before the reader.
 func New(plane Plane, reader *read.Reader, config Config) *Holder {
-	h := &Holder{plane: plane, reader: reader, config: config, groups: map[string]*shareGroup{}}
+	h := &Holder{plane: plane, reader: reader, config: config, groups: map[string]*shareGroup{}, moves: map[ops.LogRef]*move{}}
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.metrics = newMetrics(config.Registerer, h)
 	h.writer = writer{holder: h, wake: make(chan struct{}, 1)}
+	h.unpinner = unpinner{holder: h, wake: make(chan struct{}, 1), pending: map[ops.SharePartition]struct{}{}}
+	h.roster.known.Store(&members{})
 	h.running.Go(h.writer.run)
+	h.running.Go(h.unpinner.run)
 	h.running.Go(h.checkRegularly)
 	return h
 }
@@ -128,6 +142,7 @@ func (h *Holder) become(self identity) {
 			p.forget()
 		}
 	}
+	clear(h.unpinner.pending) // pins end with the registration
 }
 
 // Close ends the waits of all requests, and of the holder's own work. It is idempotent.

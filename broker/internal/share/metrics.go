@@ -8,6 +8,7 @@ import (
 // metrics count records by what happened to them. None has a series for a group.
 type metrics struct {
 	acquired, accepted, released, rejected, expired, exhausted prometheus.Counter
+	evicted                                                    prometheus.Counter // sessions
 }
 
 func newMetrics(registerer prometheus.Registerer, h *Holder) *metrics {
@@ -21,6 +22,8 @@ func newMetrics(registerer prometheus.Registerer, h *Holder) *metrics {
 	}
 	gauge("sessions", "Share sessions: members of share groups that fetch from this broker.", func() int64 { return int64(h.sessions) })
 	gauge("partitions", "Partitions of share groups that this broker holds or claims.", func() int64 { return h.partitions })
+	gauge("moving_partitions", "Partitions that another broker leads, and that stay on this one until their locks have ended.",
+		func() int64 { return int64(len(h.moves)) })
 	gauge("buffer_bytes", "Records that were read ahead for share groups.", func() int64 { return h.buffered })
 	records := with.NewCounterVec(prometheus.CounterOpts{
 		Name: "cpnode_kafka_share_records_total",
@@ -28,5 +31,11 @@ func newMetrics(registerer prometheus.Registerer, h *Holder) *metrics {
 			"or exhausted (given up at the delivery limit).",
 	}, []string{"event"})
 	event := records.WithLabelValues
-	return &metrics{event("acquired"), event("accepted"), event("released"), event("rejected"), event("expired"), event("exhausted")}
+	evicted := with.NewCounter(prometheus.CounterOpts{
+		Name: "cpnode_kafka_share_sessions_evicted_total",
+		Help: "Share sessions that were ended at the broker's limit, to make room for a member or for a client that has fewer.",
+	})
+	return &metrics{
+		event("acquired"), event("accepted"), event("released"), event("rejected"), event("expired"), event("exhausted"), evicted,
+	}
 }

@@ -32,6 +32,10 @@ type partition struct {
 	code    int16
 	retryAt time.Time
 
+	// pinned says that the row may name this broker. It is set before a claim is sent, whose outcome may stay unknown.
+	pinned bool
+	move   *move // nil while this broker leads it
+
 	// The other fields are those of its claim.
 	held        bool
 	holderEpoch int64
@@ -70,6 +74,10 @@ func (p *partition) forget() {
 	p.forgotten, p.held, p.window = true, false, window{}
 	delete(g.partitions, p.log)
 	g.holder.partitions--
+	p.leaveMove()
+	if p.pinned {
+		g.holder.unpinner.enqueue(p.key())
+	}
 	p.buffer.clear()
 	if p.expiry != nil {
 		p.expiry.Stop()
@@ -100,10 +108,10 @@ func (p *partition) problem() int16 {
 	return p.code
 }
 
-// nextOffset returns the offset that a fetch would acquire first; ok is false if the window has no room for it.
+// nextOffset returns the offset that a fetch would acquire first; ok is false if the window has no room for it, or during a pause.
 func (p *partition) nextOffset() (offset int64, ok bool) {
 	offset = p.window.nextAvailable(p.window.start).first
-	return offset, p.held && (offset < p.window.end || p.window.size() < p.maxLocks())
+	return offset, p.held && !p.isPaused() && (offset < p.window.end || p.window.size() < p.maxLocks())
 }
 
 func (p *partition) maxLocks() int64 { return int64(min(p.group.settings.MaxLocks, maxWindow)) }

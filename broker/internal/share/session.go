@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +21,7 @@ const (
 const (
 	// maxGroupID is the control plane's, and maxMemberID Kafka's.
 	maxGroupID, maxMemberID = 1024, 36
-	// maxConnectionSessions keeps one client from taking all sessions of a broker. A consumer needs one.
+	// maxConnectionSessions is generous: a consumer needs one.
 	maxConnectionSessions = 64
 	// maxSessionEntries and maxEntries bound the partitions of one session and of all, at about 100 bytes each.
 	maxSessionEntries, maxEntries = 20_000, 500_000
@@ -31,11 +32,13 @@ type Connection struct {
 	holder  *Holder
 	gone    <-chan struct{}
 	members map[*member]struct{}
+	// rejectedAt is when a session last found no room.
+	rejectedAt time.Time
 }
 
 // NewConnection returns the state of a connection. gone is closed when the client has left; the caller then closes it.
 func (h *Holder) NewConnection(gone <-chan struct{}) *Connection {
-	return &Connection{h, gone, map[*member]struct{}{}}
+	return &Connection{holder: h, gone: gone, members: map[*member]struct{}{}}
 }
 
 // Close ends the connection's sessions, which releases their records.
@@ -60,6 +63,7 @@ func (c *Connection) isGone() bool {
 type member struct {
 	group      *shareGroup
 	id         string
+	peer       Peer
 	connection *Connection // nil once the session has ended
 	epoch      int32       // of the next request
 	entries    []*entry
@@ -99,14 +103,11 @@ func checkIDs(groupID, memberID *string) requestError {
 	return requestError{}
 }
 
-// open begins a session, which replaces the member's earlier one.
-func (c *Connection) open(groupID, memberID string) (*member, requestError) {
+// open begins a session, which replaces the member's earlier one. The caller then updates it, which checks the broker's limits.
+func (c *Connection) open(groupID, memberID string, peer Peer) (*member, requestError) {
 	h := c.holder
 	m := h.member(groupID, memberID)
 	switch {
-	case m == nil && h.sessions >= h.config.MaxSessions:
-		return nil, errorf(kerr.ShareSessionLimitReached,
-			"this broker has %d share sessions; raise group.share.max.share.sessions", h.sessions)
 	case (m == nil || m.connection != c) && len(c.members) >= maxConnectionSessions:
 		return nil, errorf(kerr.ShareSessionLimitReached, "this connection has %d share sessions; use another", len(c.members))
 	case m == nil:
@@ -117,6 +118,7 @@ func (c *Connection) open(groupID, memberID string) (*member, requestError) {
 		m.detach()
 	}
 	m.connection, m.epoch, m.byLog = c, initialEpoch+1, map[ops.LogRef]*entry{}
+	m.peer = peer
 	c.members[m] = struct{}{}
 	return m, requestError{}
 }
@@ -149,7 +151,7 @@ func (m *member) interrupt() {
 	}
 }
 
-// update adds and removes the partitions of a session. A session that would be too large ends.
+// update adds and removes the partitions of a session. A session that would be too large, or finds no room, ends.
 func (m *member) update(r *kmsg.ShareFetchRequest) requestError {
 	h, before := m.group.holder, len(m.entries)
 	for i := range r.Topics {
@@ -171,12 +173,11 @@ func (m *member) update(r *kmsg.ShareFetchRequest) requestError {
 		m.entries = slices.DeleteFunc(m.entries, func(e *entry) bool { return m.byLog[e.log] == nil })
 	}
 	h.sessionEntries += len(m.entries) - before
-	if tooMany || h.sessionEntries > maxEntries {
+	if tooMany {
 		m.end()
-		return errorf(kerr.ShareSessionLimitReached, "a share session has at most %d partitions, and all sessions of a broker %d",
-			maxSessionEntries, maxEntries)
+		return errorf(kerr.ShareSessionLimitReached, "a share session has at most %d partitions", maxSessionEntries)
 	}
-	return requestError{}
+	return m.admit()
 }
 
 // detach ends the session, but not its locks.

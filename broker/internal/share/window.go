@@ -35,7 +35,8 @@ type delivery struct {
 	// portion is how many records were delivered together the first time.
 	portion int32
 	owner   *member
-	expires time.Time
+	// A lock began at since, whatever its renewals.
+	since, expires time.Time
 }
 
 // run is the offsets from first up to next.

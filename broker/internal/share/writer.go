@@ -156,6 +156,9 @@ func (w *writer) settle(partitions []*partition, results []ops.SharePartitionRes
 			continue
 		}
 		p.window.advance(storing, available)
+		if p.move != nil && p.move.isIdle() {
+			p.move.finish()
+		}
 		p.offer()
 	}
 }

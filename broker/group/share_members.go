@@ -1,0 +1,41 @@
+package group
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// ShareMember is a stored member of a share group.
+type ShareMember struct {
+	ID     string
+	Client Client
+	// User is zero if the member has not authenticated, or its coordinator is of a release that does not store users.
+	User Viewer
+	// Topics are those that it subscribes to, sorted.
+	Topics []string
+}
+
+// ShareMembers returns the members of a share group by stale reads. Any broker that ServesShareType may ask.
+func (c *Coordinator) ShareMembers(ctx context.Context, id string) ([]ShareMember, error) {
+	var members []ShareMember
+	for request := (&ops.ListGroupMembersRequest{GroupID: id}); ; {
+		page, err := c.consumerPlane.ListGroupMembers(ctx, request, api.Stale())
+		if err != nil {
+			return nil, err
+		}
+		for _, stored := range page.Members {
+			row, err := decodeRow(stored.MemberID, stored.State)
+			if err != nil {
+				return nil, fmt.Errorf("group %q: %w", id, err)
+			}
+			members = append(members, ShareMember{row.ID, row.Client, row.Viewer, row.Topics})
+			request.After = stored.MemberID
+		}
+		if !page.More {
+			return members, nil
+		}
+	}
+}

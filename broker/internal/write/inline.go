@@ -44,10 +44,12 @@ type inlinePath struct {
 	// These need the writer's mu.
 	small, bulk inlineQueue
 	rate        rate // of the small batches without forceInline, whether they go inline or not
+	quietRate   rate // of those of them whose senders are quiet
 }
 
 func newInlinePath(config *Config) *inlinePath {
 	path := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
+	path.quietRate = rate{limit: config.InlineRateBytes / allQuietDivisor, began: path.rate.began}
 	if path.plane = config.Inline; path.plane == nil {
 		return path
 	}
@@ -87,7 +89,7 @@ func (path *inlinePath) queueFor(b *Batch, p *route, now time.Time) *inlineQueue
 	switch {
 	case b.forceInline && (!b.tiny || !path.isSmall(b) || len(path.small.buffers) > 1):
 		q = &path.bulk
-	case !b.forceInline && (!path.isSmall(b) || path.rate.high || !path.hasLevel(ops.InlineLevel)):
+	case !b.forceInline && (!path.isSmall(b) || !path.hasRateFor(b) || !path.hasLevel(ops.InlineLevel)):
 		return nil
 	case p.inline > 0: // a small batch joins the queue that its route already uses
 		q = p.queue

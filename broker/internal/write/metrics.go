@@ -30,7 +30,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 			"Record batches that were accepted but not committed; the producer received an error."),
 		hedged: counter("object_puts_hedged_total", "Slow PUT requests that were hedged with a second request."),
 		backpressure: counter("produce_backpressure_seconds_total",
-			"Time for which connections were not read because the object store took less than their producers sent."),
+			"Time for which connections were not read because the object store or the commits took less than their producers sent."),
 		putTime: with.NewHistogram(prometheus.HistogramOpts{Name: "cpnode_kafka_object_put_duration_seconds", Buckets: latencies,
 			Help: "Time to upload an object of records to the object store, including retries."}),
 		written: with.NewHistogram(prometheus.HistogramOpts{

@@ -83,6 +83,7 @@ func (w *Writer) complete(o *object) {
 }
 
 func (w *Writer) completeBatch(o *object, b *Batch, now time.Time) {
+	w.notePending(b, -1)
 	p := b.route
 	p.lastCompleted = max(p.lastCompleted, b.serial)
 	if o.inline {

@@ -26,6 +26,8 @@ type Sender struct {
 
 	lastInline  uint64       // the serial of its last batch that was written inline
 	objectBytes atomic.Int64 // of its pending batches in objects; read without mu
+	// pendingBatches counts those without a result, on all paths. It too is read without mu.
+	pendingBatches atomic.Int64
 
 	width        int // the most batches in one of its requests, since widest
 	widest       time.Time

@@ -72,10 +72,13 @@ func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string
 const lightBytes = 256 << 10
 
 // AwaitRoom returns when the sender's next request may be read, or stop is closed. While uploads wait for the store, a
-// sender with records among them waits too, so the backlog stays with its producer instead of timing out here.
+// sender with records among them waits too, so the backlog stays with its producer instead of timing out here. So does a
+// sender with many batches while commits are behind.
 func (w *Writer) AwaitRoom(s *Sender, stop <-chan struct{}) {
 	window := w.uploader.window
-	isFree := func() bool { return window.waiting.Load() == 0 || s.objectBytes.Load() <= lightBytes }
+	isFree := func() bool {
+		return (window.waiting.Load() == 0 || s.objectBytes.Load() <= lightBytes) && !w.addsToBacklog(s)
+	}
 	if isFree() {
 		return
 	}

@@ -38,6 +38,8 @@ type Writer struct {
 	maxBatches int    // of a commit
 	failures   lograte.Lines
 	lastRows   atomic.Int64 // of the object that was closed last
+	// pendingBatches counts those without a result, on all paths.
+	pendingBatches atomic.Int64
 
 	committer *committer
 	inline    *inlinePath
@@ -141,6 +143,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		heldBack, delay = w.classifySender(s, r, now)
 	}
 	request := w.lastSerial + 1
+	quiet := w.inline.isQuiet(s, bytes, now)
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
 			b.Done(errorResult(kerr.InvalidRecord))
@@ -151,10 +154,11 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
 		b.request = request
 		b.added = now
+		b.quiet = quiet
 		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
-			s.small.add(len(b.Records), now)
-			w.inline.rate.add(len(b.Records), now)
+			w.inline.countSmall(b, now)
 		}
+		w.notePending(b, 1)
 		w.dispatch(b, now)
 	}
 	w.endRequest(s)

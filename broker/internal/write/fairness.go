@@ -1,0 +1,54 @@
+package write
+
+import "time"
+
+// All producers of a broker share the commits, which are made one after the other, and the rate of small writes. Two rules keep
+// a few of them from taking either.
+//
+// A commit costs by its batches, however few their bytes, so the limits on memory and uploads do not bound the wait for one. The
+// batches that wait are therefore bounded too, by not reading from the senders that have many of them.
+//
+// A high rate of small batches sends them to the object store, except those of senders that contribute next to nothing.
+
+const (
+	// backlogCommits is how many full commits may wait before senders are held back. One is made while the next is uploaded.
+	backlogCommits = 2
+	// lightBatches is how many pending batches a sender may have without being made to wait itself.
+	lightBatches = 256
+
+	// A sender is quiet below this fraction of the rate of small writes: 12 KiB/s by default.
+	quietDivisor = 32
+	// All quiet senders together have this fraction. It bounds what they cost beside the objects that are uploaded anyway.
+	allQuietDivisor = 2
+)
+
+// notePending counts a batch that was accepted (1), or that has its result (-1).
+func (w *Writer) notePending(b *Batch, change int64) {
+	w.pendingBatches.Add(change)
+	b.sender.pendingBatches.Add(change)
+}
+
+// addsToBacklog reports whether a sender must wait for commits. It needs no lock.
+func (w *Writer) addsToBacklog(s *Sender) bool {
+	return s.pendingBatches.Load() > lightBatches && w.pendingBatches.Load() > backlogCommits*int64(w.maxBatches)
+}
+
+// isQuiet reports whether a sender stays quiet with a request of so many bytes. It needs the writer's mu, as countSmall does.
+func (path *inlinePath) isQuiet(s *Sender, bytes int, now time.Time) bool {
+	s.small.add(0, now)
+	return (s.small.sum+int64(bytes))/rateSeconds < path.rate.limit/quietDivisor
+}
+
+// countSmall adds a small batch to the rates that decide whether such batches go inline.
+func (path *inlinePath) countSmall(b *Batch, now time.Time) {
+	b.sender.small.add(len(b.Records), now)
+	path.rate.add(len(b.Records), now)
+	if b.quiet {
+		path.quietRate.add(len(b.Records), now)
+	}
+}
+
+// hasRateFor reports whether the rate of small batches lets one go inline.
+func (path *inlinePath) hasRateFor(b *Batch) bool {
+	return !path.rate.high || b.quiet && !path.quietRate.high
+}

@@ -89,6 +89,7 @@ type Watcher struct {
 	asked        bool      // another process waits to hear whether this one's PUTs succeed
 	unwellAt     time.Time // when anything was last wrong or in doubt
 	connectedAt  time.Time // when the node was last not cut off
+	outAt        time.Time // when the broker was last out of service
 	rejoinedAt   time.Time
 	probation    time.Duration
 	transferring time.Time // when a transfer of leadership was last tried
@@ -146,6 +147,9 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	now := w.diagnose(vitals)
 	broker := w.Broker()
 	serves := broker != nil && broker.InService()
+	if !serves {
+		w.outAt = time.Now()
+	}
 	leads := w.Node != nil && w.Node.Leading()
 	if serves && w.isCutOff() { // it can commit nothing, and cannot ask for a successor
 		w.withdraw(ctx, broker, now)
@@ -153,7 +157,7 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	}
 
 	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: vitals.Uploaded}
-	report.HandsOver = now.isDisabling() && (serves || leads)
+	report.HandsOver = now.isDisabling() && (serves || leads) && !w.isCatchingUp(now)
 	if broker != nil {
 		report.BrokerID = broker.ID()
 	}
@@ -213,6 +217,12 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		return condition{api.CauseObjectStoreSlow, vitals.Slow}
 	}
 	return condition{}
+}
+
+// isCatchingUp gives a broker that has just come into service staleAfter to become fresh. After a network partition its
+// session is renewed before its state has caught up, and it would otherwise take its clients only to send them away again.
+func (w *Watcher) isCatchingUp(now condition) bool {
+	return now.cause == api.CauseStaleState && time.Since(w.outAt) < staleAfter
 }
 
 // isCutOff recognizes a leader whose disk hangs. The others elect a new one, of which its Raft library cannot learn.

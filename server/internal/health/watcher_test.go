@@ -151,3 +151,21 @@ func TestAFaultThatComesAndGoesKeepsABrokerOut(t *testing.T) {
 		require.Equal(t, 3, locked(p, func() int { return p.withdrawals }))
 	})
 }
+
+func TestABrokerThatRegainsItsSessionHasTimeToCatchUp(t *testing.T) {
+	for catchUp, withdrawals := range map[time.Duration]int{staleAfter - time.Second: 0, staleAfter + time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			p, _ := watch(t)
+			p.change(func() {
+				p.out = true
+				p.staleness = time.Minute
+			})
+			time.Sleep(time.Minute)
+			p.Rejoin()
+			time.Sleep(catchUp)
+			p.change(func() { p.staleness = 0 })
+			time.Sleep(time.Minute)
+			require.Equal(t, withdrawals, locked(p, func() int { return p.withdrawals }), catchUp)
+		})
+	}
+}

@@ -133,7 +133,10 @@ func (m *MemberStatus) finding() Finding {
 		return Finding{Degraded, m.NodeID, "node " + m.NodeID + " has a problem", m.Problem,
 			"Check its log, and restart it if it has stopped."}
 	}
-	cause := cmp.Or(m.Problem, "it has not responded to the leader")
+	cause := "it has not responded to the leader"
+	if m.Problem != "" { // by itself an error of the connection, such as a time-out, does not say what is wrong
+		cause += ": " + m.Problem
+	}
 	return Finding{Degraded, m.NodeID, "node " + m.NodeID + " is unreachable", cause,
 		"Start it, or restore network connectivity. If it is permanently lost, run `cpnode cluster remove " +
 			m.NodeID + "` and add a new node."}

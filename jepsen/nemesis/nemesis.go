@@ -62,10 +62,11 @@ type Nemesis struct {
 	// Doors are the ways of the processes to the bucket.
 	Doors map[*localcluster.Node]*s3sim.Door
 
-	turns    map[string]int // the latest case of each kind of sickness
-	released bool           // the next release runs
-	spares   int            // nodes that joined and were removed
-	slowed   int            // faults of KindSlow
+	turns    map[string]int       // the latest case of each kind of sickness
+	restedAt map[string]time.Time // when each node may be made sick again
+	released bool                 // the next release runs
+	spares   int                  // nodes that joined and were removed
+	slowed   int                  // faults of KindSlow
 }
 
 // Inject injects one fault of a kind, from a whole cluster to a whole cluster. It fails when the cluster does not come back.
@@ -81,6 +82,7 @@ func (n *Nemesis) Inject(ctx context.Context, kind string) (f Fault, err error) 
 	if err := f.Take(ctx, n.Cluster, n.Now, func() { Kinds[i].do(n, ctx, &f, leader) }); err != nil {
 		return f, err
 	}
+	n.noteReturn(f)
 	return f, sleep.For(ctx, quietFor.choose(n.Random))
 }
 

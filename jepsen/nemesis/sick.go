@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
@@ -82,7 +83,7 @@ func sickKind(name string, ways ...Sickness) Kind {
 		turn := n.nextTurn(name, 2*len(ways))
 		victim := leader
 		if turn%2 == 0 {
-			victim = n.other(leader)
+			victim = n.RestedFollower(leader)
 		}
 		way := ways[turn/2]
 		n.sicken(ctx, f, way, []*localcluster.Node{victim}, func() { must.Sleep(ctx, sickFor.choose(n.Random)) })
@@ -106,12 +107,46 @@ func (n *Nemesis) nextTurn(kind string, cases int) int {
 // Sicken has processes be sick until meanwhile returns, and then waits until all nodes are ready.
 func (n *Nemesis) Sicken(ctx context.Context, s Sickness, victims []*localcluster.Node, meanwhile func()) (f Fault, err error) {
 	err = f.Take(ctx, n.Cluster, n.Now, func() { n.sicken(ctx, &f, s, victims, meanwhile) })
+	n.noteReturn(f)
 	return f, err
+}
+
+// A broker that falls sick again within restFor of its return stays out twice as long each time, and would soon outlast
+// the patience of the harness. So a node that was out of service is given that rest before it is made sick again.
+const (
+	restFor = 30 * time.Second
+	// withdrawnFrom is how long a node must take to become ready after a fault to count as having been out of service.
+	withdrawnFrom = 5 * time.Second
+)
+
+func (n *Nemesis) noteReturn(f Fault) {
+	if time.Duration(f.Ready-f.End) < withdrawnFrom {
+		return
+	}
+	if n.restedAt == nil {
+		n.restedAt = map[string]time.Time{}
+	}
+	for _, id := range f.Nodes {
+		n.restedAt[id] = time.Now().Add(restFor)
+	}
+}
+
+// RestedFollower returns any follower, but one that has had its rest if there is one.
+func (n *Nemesis) RestedFollower(leader *localcluster.Node) *localcluster.Node {
+	isResting := func(node *localcluster.Node) bool { return time.Now().Before(n.restedAt[node.ID]) }
+	rested := slices.DeleteFunc(n.Cluster.Others(leader), isResting)
+	if len(rested) == 0 {
+		return n.other(leader)
+	}
+	return rested[n.Random.IntN(len(rested))]
 }
 
 func (n *Nemesis) sicken(ctx context.Context, f *Fault, s Sickness, victims []*localcluster.Node, meanwhile func()) {
 	f.Kind = s.Name
 	f.Nodes = localcluster.IDs(victims)
+	for _, victim := range victims {
+		must.Sleep(ctx, max(0, time.Until(n.restedAt[victim.ID])))
+	}
 	before := n.doorHits()
 	for _, victim := range victims {
 		defer s.begin(n, ctx, victim)()

@@ -7,22 +7,29 @@ import (
 
 // The alerts of deploy/prometheus/rules.yml that can name a sick broker.
 var (
-	lostBucket  = verify.Alert{Name: "CpnodeBrokerUnhealthy", Cause: "object_store"}
-	staleState  = verify.Alert{Name: "CpnodeBrokerUnhealthy", Cause: "stale_state"}
-	unreachable = verify.Alert{Name: "CpnodeMemberUnreachable"}
+	lostBucket      = verify.Alert{Name: "CpnodeBrokerUnhealthy", Cause: "object_store"}
+	staleState      = verify.Alert{Name: "CpnodeBrokerUnhealthy", Cause: "stale_state"}
+	slowStore       = verify.Alert{Name: "CpnodeObjectStoreDegraded", Cause: "slow"}
+	throttlingStore = verify.Alert{Name: "CpnodeObjectStoreDegraded", Cause: "throttled"}
+	unreachable     = verify.Alert{Name: "CpnodeMemberUnreachable"}
 )
 
-// The metrics in their expressions.
-const (
-	unhealthyMetric = "cpnode_broker_unhealthy"
-	peerUpMetric    = "cpnode_peer_up"
-)
+// gauges are the metrics on which the alerts with a cause fire at 1.
+var gauges = map[verify.Alert]string{
+	lostBucket:      "cpnode_broker_unhealthy",
+	staleState:      "cpnode_broker_unhealthy",
+	slowStore:       "cpnode_object_store_degraded",
+	throttlingStore: "cpnode_object_store_degraded",
+}
 
-// firing evaluates the expressions on the metrics of one process. Most alerts wait for longer than a fault lasts, which is
+// peerUpMetric is the one on which unreachable fires below 1.
+const peerUpMetric = "cpnode_peer_up"
+
+// firing evaluates the expressions on the metrics of one process. Some alerts wait for longer than a fault lasts, which is
 // left out here.
 func firing(process string, metrics map[string]float64, brokers []*localcluster.Node) (alerts []verify.Alert) {
-	for _, alert := range []verify.Alert{lostBucket, staleState} {
-		if metrics[unhealthyMetric+`{cause="`+alert.Cause+`"}`] == 1 {
+	for alert, gauge := range gauges {
+		if metrics[gauge+`{cause="`+alert.Cause+`"}`] == 1 {
 			alert.Broker = process
 			alerts = append(alerts, alert)
 		}

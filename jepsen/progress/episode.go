@@ -34,6 +34,7 @@ func (r *running) play(ctx context.Context, e *verify.Episode, inject func()) {
 		inject()
 		o.awaitService(ctx)
 		must.Sleep(ctx, calmLength)
+		o.awaitService(ctx) // a broker that has left again is reported for flapping, not for staying away
 		r.awaitClients(ctx, localcluster.Patience)
 	})
 	acked := verify.Span{Begin: r.delivered, End: r.now()}

@@ -13,12 +13,15 @@ import (
 
 // What is promised when one process is sick.
 var (
-	withoutBucket = verify.Expectation{Reaction: verify.Withdraws, Alerts: []verify.Alert{lostBucket}, Cause: `object store`}
+	withoutBucket = verify.Expectation{Reaction: verify.Withdraws, Alerts: []verify.Alert{lostBucket}, Cause: `(the|object) store`}
 	withoutDisk   = verify.Expectation{Reaction: verify.Withdraws, Alerts: []verify.Alert{staleState}, Cause: `stale|behind|disk`}
 	withoutPeers  = verify.Expectation{
 		Reaction: verify.Withdraws, Alerts: []verify.Alert{unreachable, staleState}, Cause: `reach|respond|stale|behind`,
 	}
-	unmoved = verify.Expectation{Reaction: verify.NothingMoves}
+	slowed    = verify.Expectation{Reaction: verify.NothingMoves, Alerts: []verify.Alert{slowStore}, Cause: `slow`}
+	throttled = verify.Expectation{Reaction: verify.NothingMoves, Alerts: []verify.Alert{throttlingStore}, Cause: `throttl`}
+	// New connections work, so clients need not move.
+	silenced = verify.Expectation{Reaction: verify.MayWithdraw}
 )
 
 // sicknesses each meet a follower and the leader.
@@ -29,9 +32,9 @@ var sicknesses = []struct {
 	{nemesis.FailingBucket, withoutBucket},
 	{nemesis.RefusedBucket, withoutBucket},
 	{nemesis.BlackholeBucket, withoutBucket},
-	{nemesis.SlowBucket, unmoved},
-	{nemesis.ThrottledBucket, unmoved},
-	{nemesis.SilentBucket, verify.Expectation{Reaction: verify.MayWithdraw}},
+	{nemesis.SlowBucket, slowed},
+	{nemesis.ThrottledBucket, throttled},
+	{nemesis.SilentBucket, silenced},
 	{nemesis.HungDisk, withoutDisk},
 	{nemesis.DropsOutgoing, withoutPeers},
 	{nemesis.DropsIncoming, withoutPeers},
@@ -47,7 +50,7 @@ func faults() (all []runner.Fault) {
 	nobodyHasIt := verify.Expectation{Reaction: verify.NothingMoves, NoHealthyBucket: true, NoArchive: true}
 	return append(all,
 		sicken("failing-bucket-all", nemesis.FailingBucket, (*running).allNodes, nobodyHasIt),
-		sicken("throttled-bucket-all", nemesis.ThrottledBucket, (*running).allNodes, unmoved),
+		sicken("throttled-bucket-all", nemesis.ThrottledBucket, (*running).allNodes, verify.Expectation{Reaction: verify.NothingMoves}),
 		own("failing-bucket-diskless", (*running).failDiskless).Needing(nemesis.Doors),
 		own("drops-to-clients", (*running).dropToClients).Needing(nemesis.DropsOutgoing.Needs),
 		own("overload", (*running).overload).AtEnd(),
@@ -78,8 +81,7 @@ func (r *running) leader(ctx context.Context) []*localcluster.Node {
 }
 
 func (r *running) follower(ctx context.Context) []*localcluster.Node {
-	followers := r.Cluster.Others(must.Get(r.Cluster.Leader(ctx)))
-	return []*localcluster.Node{followers[r.Random.IntN(len(followers))]}
+	return []*localcluster.Node{r.RestedFollower(ctx)}
 }
 
 func (r *running) allNodes(context.Context) []*localcluster.Node { return r.Nodes }

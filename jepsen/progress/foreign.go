@@ -31,7 +31,8 @@ func (r *running) startForeign(library string, command *exec.Cmd) {
 		for lines.Scan() {
 			r.noteLine(library, lines.Text())
 		}
-		if err := command.Wait(); !killed.Load() { // its streams then pause, which fails the run
+		err := command.Wait()
+		if !killed.Load() { // its streams then pause, which fails the run
 			r.Say("%s has ended (%v); see %s", library, err, log.Name())
 		}
 	}()

@@ -112,7 +112,7 @@ func (l *ledger) unread(acked verify.Span) (all []string) {
 			}
 		}
 		if len(missing) > 0 {
-			all = append(all, fmt.Sprintf("the group of %s has not read %d records, the first being %d", name, len(missing), slices.Min(missing)))
+			all = append(all, fmt.Sprintf("group %s has not read %d records, from %d on", name, len(missing), slices.Min(missing)))
 		}
 	}
 	return all

@@ -27,6 +27,6 @@ func TestLedger(t *testing.T) {
 	require.Equal(t, []time.Duration{3}, streams[1+partitions].Steps, "a record that is read again is no progress")
 	require.Equal(t, "franz-go producer (log), partition 0", l.idle(0))
 	require.Empty(t, l.unread(verify.Span{End: 1}))
-	require.Equal(t, []string{"the group of franz-go-log has not read 1 records, the first being 7"}, l.unread(verify.Span{End: now}))
+	require.Equal(t, []string{"group franz-go-log has not read 1 records, from 7 on"}, l.unread(verify.Span{End: now}))
 	require.Error(t, l.note("lost", topic, 1))
 }

@@ -35,6 +35,7 @@ type observer struct {
 	client  *kgo.Client // of the witness
 	cancel  context.CancelFunc
 	running sync.WaitGroup
+	asking  sync.Mutex // held during a request for Metadata
 
 	mu      sync.Mutex
 	samples []verify.Sample
@@ -49,12 +50,13 @@ func (r *running) newObserver(e *verify.Episode) *observer {
 
 func (o *observer) start(ctx context.Context) {
 	ctx, o.cancel = context.WithCancel(ctx)
+	o.samples = nil // they are from before the episode
 	o.running.Go(func() {
 		for ok := true; ok; ok = sleep.For(ctx, sampleInterval) == nil {
 			o.add(o.sample(ctx))
 		}
 	})
-	if o.episode.Want.Reaction == verify.Withdraws {
+	if len(o.episode.Want.Alerts) > 0 {
 		o.running.Go(func() { o.watchStatus(ctx) })
 	}
 }
@@ -83,7 +85,7 @@ func (o *observer) sample(ctx context.Context) verify.Sample {
 	metrics := make([]map[string]float64, len(brokers))
 	reasons := make([]string, len(brokers))
 	var asking sync.WaitGroup
-	asking.Go(func() { s.Listed, _ = o.metadata(ctx) })
+	asking.Go(func() { o.sampleBrokers(ctx) })
 	for i, n := range brokers {
 		asking.Go(func() { metrics[i], _ = n.Metrics(ctx) })
 		asking.Go(func() { reasons[i] = unready(ctx, n) })
@@ -103,14 +105,18 @@ func (o *observer) sample(ctx context.Context) verify.Sample {
 	return s
 }
 
-// metadata returns the brokers that the witness lists, and those that lead a partition. Both are nil without a response.
-func (o *observer) metadata(ctx context.Context) (listed, leading []string) {
+// sampleBrokers records which brokers the witness lists, and returns those that lead a partition.
+func (o *observer) sampleBrokers(ctx context.Context) (leading []string) {
+	// Two requests at once could be recorded in the wrong order, which would look like flapping.
+	o.asking.Lock()
+	defer o.asking.Unlock()
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(topicName(franzGo, verify.Bucket))}}
 	response, err := request.RequestWith(ctx, o.client.SeedBrokers()[0])
 	if err != nil {
-		return nil, nil
+		return nil
 	}
+	var listed []string
 	names := map[int32]string{}
 	for _, b := range response.Brokers {
 		names[b.NodeID] = o.run.advertised[fmt.Sprint(b.Host, ":", b.Port)]
@@ -121,7 +127,8 @@ func (o *observer) metadata(ctx context.Context) (listed, leading []string) {
 			leading = append(leading, names[p.Leader])
 		}
 	}
-	return listed, leading
+	o.add(verify.Sample{At: o.run.now(), Listed: listed})
+	return leading
 }
 
 // awaitService returns when every broker leads a partition, so that a fault of any of them meets clients.
@@ -129,7 +136,7 @@ func (o *observer) awaitService(ctx context.Context) {
 	poll(ctx, localcluster.Patience, "all brokers to be in service", func() string {
 		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 		defer cancel()
-		_, leading := o.metadata(ctx)
+		leading := o.sampleBrokers(ctx)
 		for _, n := range o.run.brokers {
 			if !slices.Contains(leading, n.ID) {
 				return n.ID + " leads no partition"

@@ -76,6 +76,11 @@ func (t *Testbed) Sicken(ctx context.Context, s nemesis.Sickness, victims []*loc
 	t.recordFault(t.nemesis.Sicken(ctx, s, victims, meanwhile))
 }
 
+// RestedFollower returns a follower that Sicken need not wait for, if there is one.
+func (t *Testbed) RestedFollower(ctx context.Context) *localcluster.Node {
+	return t.nemesis.RestedFollower(must.Get(t.Cluster.Leader(ctx)))
+}
+
 func (t *Testbed) recordFault(f nemesis.Fault, err error) {
 	if f.Kind != "" { // also one from which the cluster does not come back
 		t.Say("  %s %v %s", f.Kind, f.Nodes, f.Note)

@@ -34,7 +34,7 @@ type Options struct {
 }
 
 func (o *Options) define(flags *flag.FlagSet) {
-	flags.DurationVar(&o.Length, "for", 0, "how long new faults begin; several workloads share this time, but each meets each of its faults")
+	flags.DurationVar(&o.Length, "for", 0, "how long new faults begin; several workloads share this time, but each meets all its faults")
 	flags.IntVar(&o.Count, "count", -1, "without --for: how many faults each workload meets; -1: the workload's default")
 	flags.Uint64Var(&o.Seed, "seed", rand.Uint64N(1e9), "chooses the order and the nodes of faults; their times differ all the same")
 	flags.StringVar(&o.Binary, "cpnode", "", "binary to run, of a build with the tag faults; built from this module when not given")

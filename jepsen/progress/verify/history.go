@@ -43,10 +43,10 @@ type Alert struct {
 	Broker string // that it is about
 }
 
-// Sample is what an operator sees at one time.
+// Sample is a part of what an operator sees at one time. What was not asked for, or got no response, is empty.
 type Sample struct {
 	At time.Duration
-	// Listed are the brokers in the Metadata of a healthy one, or nil if that did not respond.
+	// Listed are the brokers in the Metadata of a healthy one.
 	Listed []string
 	// RaftLeader is empty if no node says that it leads.
 	RaftLeader string
@@ -55,7 +55,7 @@ type Sample struct {
 	Alerts        []Alert
 	// Unready has the reason of each process whose /readyz responds with 503.
 	Unready map[string]string
-	// Status is the output of `cpnode cluster status`, in some samples.
+	// Status is the output of `cpnode cluster status`.
 	Status string
 }
 
@@ -70,16 +70,16 @@ const (
 	NothingMoves
 	// MayWithdraw lets the victim leave Metadata once.
 	MayWithdraw
-	// Withdraws has the victim leave Metadata once, until the fault is over, and has the operator told why.
+	// Withdraws has the victim leave Metadata once, until the fault is over, and has its /readyz say why.
 	Withdraws
 )
 
 // Expectation is what is promised under a fault.
 type Expectation struct {
 	Reaction Reaction
-	// Alerts are without a Broker. With Withdraws, one of them must name the victim.
+	// Alerts are without a Broker. If there are any, one of them must name the victim.
 	Alerts []Alert
-	// Cause is a regular expression. With Withdraws, a line of the status must match it and name the victim.
+	// Cause is a regular expression. With Alerts, a line of the status must match it and name the victim.
 	Cause string
 	// NoHealthyBucket excuses the streams of the route Bucket while the fault lasts.
 	NoHealthyBucket bool

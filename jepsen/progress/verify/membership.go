@@ -73,7 +73,7 @@ func (c *checker) checkVictim(broker string, all []absence) {
 	}
 }
 
-// sampleSkew is how much later than a sample's time its response may have been made.
+// sampleSkew is how far a sample's time may be from when its response was made.
 const sampleSkew = 3 * time.Second
 
 func (c *checker) unexcused(all []absence) []absence {

@@ -1,19 +1,21 @@
 package verify
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// checkSignals requires /readyz, an alert and the status to report a victim that is to withdraw, while the fault lasts.
+// checkSignals requires an alert and the status to report each victim while the fault lasts, and /readyz one that withdraws.
 func (c *checker) checkSignals() {
-	if c.Want.Reaction != Withdraws {
+	if len(c.Want.Alerts) == 0 {
 		return
 	}
 	during := slices.DeleteFunc(slices.Clone(c.Samples), func(s Sample) bool { return s.At > c.Fault.End })
 	for _, victim := range c.Victims {
-		if !slices.ContainsFunc(during, func(s Sample) bool { return s.Unready[victim] != "" }) {
+		unready := slices.ContainsFunc(during, func(s Sample) bool { return s.Unready[victim] != "" })
+		if c.Want.Reaction == Withdraws && !unready {
 			c.fail(Unreported, "/readyz of %s never fails with a reason", victim)
 		}
 		if !slices.ContainsFunc(during, func(s Sample) bool { return c.Want.alerted(s.Alerts, victim) }) {
@@ -34,8 +36,8 @@ func (e *Expectation) alerted(firing []Alert, victim string) bool {
 
 // StatusLine returns the line of `cpnode cluster status` that names the broker and the expected cause, or "".
 func (e *Expectation) StatusLine(status, broker string) string {
-	// The name must be followed by punctuation, since "a" is also a word and begins a row of the table of nodes.
-	name := regexp.MustCompile(`(^|[ (])` + regexp.QuoteMeta(broker) + `[:),]`)
+	// The name alone does not count, since "a" is also a word and begins a row of the table of nodes.
+	name := regexp.MustCompile(fmt.Sprintf(`^%[1]s:|\b(node|broker) %[1]s\b`, regexp.QuoteMeta(broker)))
 	cause := regexp.MustCompile(e.Cause)
 	for line := range strings.SplitSeq(status, "\n") {
 		if name.MatchString(line) && cause.MatchString(line) {

@@ -90,9 +90,13 @@ type Watcher struct {
 	unwellAt     time.Time // when anything was last wrong or in doubt
 	connectedAt  time.Time // when the node was last not cut off
 	outAt        time.Time // when the broker was last out of service
+	lostAt       time.Time // when the object store was last lost
 	rejoinedAt   time.Time
 	probation    time.Duration
 	transferring time.Time // when a transfer of leadership was last tried
+	served       bool      // the broker has been in service
+	// stranded says that the broker has lost its session with a stale state. Without a leader it could not withdraw first.
+	stranded bool
 }
 
 // condition is what ails a process; the zero value says that it is well.
@@ -150,13 +154,15 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	if !serves {
 		w.outAt = time.Now()
 	}
+	w.served = w.served || serves
+	w.stranded = w.served && broker != nil && !serves && now.cause == api.CauseStaleState
 	leads := w.Node != nil && w.Node.Leading()
 	if serves && w.isCutOff() { // it can commit nothing, and cannot ask for a successor
 		w.withdraw(ctx, broker, now)
 		return
 	}
 
-	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: vitals.Uploaded}
+	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: w.vouchesForStore(vitals)}
 	report.HandsOver = now.isDisabling() && (serves || leads) && !w.isCatchingUp(now)
 	if broker != nil {
 		report.BrokerID = broker.ID()
@@ -203,6 +209,9 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 	if vitals.InDoubt || staleness >= freshBelow || w.isCutOff() {
 		w.unwellAt = time.Now()
 	}
+	if vitals.Lost != "" {
+		w.lostAt = time.Now()
+	}
 	switch {
 	case w.isCutOff():
 		return condition{api.CauseStaleState, "its node has given up the leadership, and cannot follow another leader; check its disk"}
@@ -217,6 +226,12 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		return condition{api.CauseObjectStoreSlow, vitals.Slow}
 	}
 	return condition{}
+}
+
+// vouchesForStore reports whether this process may take over from one that has lost the store. When an outage of all ends, one
+// is the first to notice. If it counted at once, the others would leave service just as the store returns.
+func (w *Watcher) vouchesForStore(vitals storehealth.Vitals) bool {
+	return vitals.Uploaded && time.Since(w.lostAt) >= minProbation
 }
 
 // isCatchingUp gives a broker that has just come into service staleAfter to become fresh. After a network partition its
@@ -291,6 +306,9 @@ func (w *Watcher) export(vitals storehealth.Vitals) {
 		}
 	}
 	why := w.withdrawn.Load()
+	if why == nil && w.stranded {
+		why = &condition{cause: api.CauseStaleState}
+	}
 	for _, cause := range []string{api.CauseObjectStore, api.CauseStaleState} {
 		set(w.unhealthy.WithLabelValues(cause), why != nil && why.cause == cause)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
@@ -24,6 +25,7 @@ type process struct {
 	leader    string
 	leading   bool
 	response  api.ReportHealthResponse
+	reported  api.ReportHealthRequest
 	out       bool
 	// withdrawals counts the times that the broker has left.
 	withdrawals int
@@ -41,7 +43,8 @@ func (p *process) change(fn func()) {
 	fn()
 }
 
-func (p *process) ReportHealth(context.Context, *api.ReportHealthRequest, ...api.Option) (*api.ReportHealthResponse, error) {
+func (p *process) ReportHealth(_ context.Context, r *api.ReportHealthRequest, _ ...api.Option) (*api.ReportHealthResponse, error) {
+	p.change(func() { p.reported = *r })
 	return locked(p, func() *api.ReportHealthResponse { return new(p.response) }), nil
 }
 
@@ -168,4 +171,39 @@ func TestABrokerThatRegainsItsSessionHasTimeToCatchUp(t *testing.T) {
 			require.Equal(t, withdrawals, locked(p, func() int { return p.withdrawals }), catchUp)
 		})
 	}
+}
+
+func TestTheFirstToRegainTheStoreIsNoSuccessorAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := watch(t)
+		vouches := func() bool { return p.reported.Uploaded }
+		p.change(func() {
+			p.vitals = lost
+			p.response.HasSuccessor = false
+		})
+		time.Sleep(time.Minute)
+		p.change(func() { p.vitals = storehealth.Vitals{Uploaded: true} })
+		time.Sleep(minProbation - time.Second)
+		require.False(t, locked(p, vouches))
+		time.Sleep(2 * reportInterval)
+		require.True(t, locked(p, vouches))
+	})
+}
+
+func TestAStaleBrokerThatLosesItsSessionRaisesTheAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, w := watch(t)
+		alertAfter := func(out bool, staleness time.Duration) float64 {
+			p.change(func() {
+				p.out = out
+				p.staleness = staleness
+			})
+			time.Sleep(time.Minute)
+			return testutil.ToFloat64(w.unhealthy.WithLabelValues(api.CauseStaleState))
+		}
+		require.Zero(t, alertAfter(true, time.Hour), "it is still starting")
+		require.Zero(t, alertAfter(false, 0))
+		require.EqualValues(t, 1, alertAfter(true, staleAfter))
+		require.Zero(t, alertAfter(false, 0))
+	})
 }

@@ -10,7 +10,7 @@ import (
 
 func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 	t.Parallel()
-	e := newSingle(t).embedded
+	e := single(t, nil).embedded
 	register := func(name string) int32 {
 		response, err := e.RegisterNodeBroker(t.Context(),
 			&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{name + ":9092"}, Transient: true})

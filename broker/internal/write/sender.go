@@ -29,6 +29,9 @@ type Sender struct {
 	// pendingBatches counts those without a result, on all paths. It too is read without mu.
 	pendingBatches atomic.Int64
 
+	doomed  map[producerKey]int32 // the sequence that follows a batch whose upload has failed
+	endTurn func()                // nil unless it has the turn of AwaitRoom; for its connection's goroutine alone
+
 	width        int // the most batches in one of its requests, since widest
 	widest       time.Time
 	backlogSince time.Time // zero while it keeps up

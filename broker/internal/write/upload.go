@@ -67,28 +67,3 @@ func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string
 	}
 	return key, err
 }
-
-// lightBytes is what a sender may have waiting for the store without being made to wait itself.
-const lightBytes = 256 << 10
-
-// AwaitRoom returns when the sender's next request may be read, or stop is closed. While uploads wait for the store, a
-// sender with records among them waits too, so the backlog stays with its producer instead of timing out here. So does a
-// sender with many batches while commits are behind.
-func (w *Writer) AwaitRoom(s *Sender, stop <-chan struct{}) {
-	window := w.uploader.window
-	isFree := func() bool {
-		return (window.waiting.Load() == 0 || s.objectBytes.Load() <= lightBytes) && !w.addsToBacklog(s)
-	}
-	if isFree() {
-		return
-	}
-	began := time.Now()
-	defer func() { w.metrics.backpressure.Add(time.Since(began).Seconds()) }()
-	for changed := window.changed.Next(); !isFree(); changed = window.changed.Next() {
-		select {
-		case <-changed:
-		case <-stop:
-			return
-		}
-	}
-}

@@ -200,6 +200,13 @@ func (w *window) failingFor() time.Duration {
 	return time.Since(w.failingAt)
 }
 
+// isSlow reports whether the latest upload took much longer than a healthy store needs.
+func (w *window) isSlow() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.lastTook > windowTime/4
+}
+
 // objectBytes is the size at which an object is full. On a slow store, one of the usual size would take too long.
 func (w *window) objectBytes() int {
 	w.mu.Lock()

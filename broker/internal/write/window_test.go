@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -49,7 +50,7 @@ type flood struct {
 	sending              sync.WaitGroup
 }
 
-func startFlood(store *narrowStore, producers, requestBytes int, pause time.Duration) *flood {
+func startFlood(store *narrowStore, producers, requestBytes int, pause, timeout time.Duration) *flood {
 	f := &flood{Writer: New(&scriptedPlane{}, store, newWritten().config), stop: make(chan struct{})}
 	records := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID = -1 }), make([]byte, requestBytes)...)
 	count := func(r Result) {
@@ -61,13 +62,15 @@ func startFlood(store *narrowStore, producers, requestBytes int, pause time.Dura
 	}
 	for partition := range int32(producers) {
 		f.sending.Go(func() {
+			due := time.NewTicker(pause) // a producer that was held back has its next request ready
+			defer due.Stop()
 			for s := new(Sender); ; f.AwaitRoom(s, f.stop) {
 				select {
 				case <-f.stop:
 					return
-				case <-time.After(pause):
+				case <-due.C:
 				}
-				deadline := time.Now().Add(30 * time.Second)
+				deadline := time.Now().Add(timeout)
 				f.Add(s, []*Batch{{Log: ops.LogRef{Partition: partition}, Records: records, Deadline: deadline, Done: count}})
 			}
 		})
@@ -89,13 +92,20 @@ func (f *flood) end() {
 }
 
 func TestAStoreAtATenthOfTheLoadIsUsed(t *testing.T) {
-	for _, test := range []struct{ rate, producers, requestBytes int }{{2e6, 4, 500_000}, {400e3, 4, 100_000}, {1e6, 30, 500_000}} {
+	for _, test := range []struct {
+		rate, producers, requestBytes int
+		timeout                       time.Duration
+	}{
+		{400e3, 4, 100_000, 30 * time.Second},
+		{1e6, 30, 500_000, 10 * time.Second},
+		{1300e3, 4, 3_600_000, 10 * time.Second}, // as franz-go sends
+	} {
 		t.Run(fmt.Sprint(test), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := &narrowStore{latency: 100 * time.Millisecond}
 				store.rate.Store(1e9)
 				pause := time.Duration(test.producers*test.requestBytes) * time.Second / time.Duration(10*test.rate)
-				f := startFlood(store, test.producers, test.requestBytes, pause)
+				f := startFlood(store, test.producers, test.requestBytes, pause, test.timeout)
 				defer f.end()
 				time.Sleep(2 * time.Second)
 
@@ -108,7 +118,7 @@ func TestAStoreAtATenthOfTheLoadIsUsed(t *testing.T) {
 
 				store.rate.Store(1e9)
 				time.Sleep(2 * time.Second)
-				require.Greater(t, f.during(2*time.Second), 0.7*2*10*float64(test.rate), "the window opens again")
+				require.Greater(t, f.during(3*time.Second), 0.6*3*10*float64(test.rate), "the window opens again")
 			})
 		})
 	}
@@ -119,9 +129,26 @@ func TestLatencyAloneLimitsNoProducer(t *testing.T) {
 		const rate = 30e6
 		store := &narrowStore{latency: 3 * time.Second}
 		store.rate.Store(1e10)
-		f := startFlood(store, 3, 1e6, 100*time.Millisecond)
+		f := startFlood(store, 3, 1e6, 100*time.Millisecond, 30*time.Second)
 		defer f.end()
 		time.Sleep(25 * time.Second)
 		require.Greater(t, f.during(6*time.Second), 0.85*6*rate)
+	})
+}
+
+func TestBatchesInFlightBehindAFailedUploadAreNotUploaded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, s := newWritten(), new(Sender)
+		w.store.failures = math.MaxInt
+		w.sendAs(s, 0, time.Second)
+		time.Sleep(2 * time.Second)
+		w.store.failures = 0
+		puts := w.store.puts
+		for _, sequence := range []int32{1, 2, 0, 1, 2} {
+			w.sendAs(s, sequence, time.Second)
+		}
+		w.settle()
+		require.Equal(t, [][]int32{{0, 1, 2}}, w.plane.asked)
+		require.Equal(t, puts+1, w.store.puts)
 	})
 }

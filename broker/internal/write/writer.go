@@ -43,6 +43,7 @@ type Writer struct {
 
 	committer *committer
 	inline    *inlinePath
+	turn      chan struct{} // has an element while a sender has the turn of AwaitRoom
 
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
@@ -99,6 +100,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 		metrics:    m,
 		maxBatches: maxBatches(config.Limits),
 		inline:     newInlinePath(&config),
+		turn:       make(chan struct{}, 1),
 		routes:     map[routeKey]*route{},
 		gaps:       map[producerKey]uint64{},
 		budget:     newBudget(config.InlineBudgetBytes),
@@ -149,6 +151,11 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 			b.Done(errorResult(kerr.InvalidRecord))
 			continue
 		}
+		if s.isDoomed(b) {
+			w.metrics.notCommitted.Inc()
+			b.Done(errorResult(kerr.NotEnoughReplicas))
+			continue
+		}
 		w.lastSerial++
 		s.lastSent = w.lastSerial
 		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
@@ -162,6 +169,10 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		w.dispatch(b, now)
 	}
 	w.endRequest(s)
+	if s.endTurn != nil {
+		s.endTurn()
+		s.endTurn = nil
+	}
 	return delay
 }
 
@@ -304,6 +315,7 @@ func (w *Writer) write(ctx context.Context, o *object, place *upload) {
 		w.warn("kafka: uploading records to the object store timed out; producers will retry",
 			"object", o.key, "bytes", len(body), "error", err)
 	}
+	w.noteFailedUpload(placed)
 	// After the end of their session they get NOT_LEADER_OR_FOLLOWER, which sends their producers to another broker.
 	w.committer.failAll(w.committer.dropAbandoned(placed))
 }

@@ -107,8 +107,10 @@ func newWritten() *written {
 }
 
 // send gives the writer a batch of one record of an idempotent producer.
-func (w *written) send(sequence int32, timeout time.Duration) {
-	w.Add(&Sender{}, []*Batch{{
+func (w *written) send(sequence int32, timeout time.Duration) { w.sendAs(&Sender{}, sequence, timeout) }
+
+func (w *written) sendAs(s *Sender, sequence int32, timeout time.Duration) {
+	w.Add(s, []*Batch{{
 		Log: ops.LogRef{TopicID: store.TopicID{1}}, Deadline: time.Now().Add(timeout),
 		Records: batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence }),
 		Done: func(c Result) {

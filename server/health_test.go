@@ -15,7 +15,7 @@ import (
 func TestABrokerThatHasLostTheStoreLeavesUntilItIsNeeded(t *testing.T) {
 	t.Parallel()
 	bucket := objectstore.NewMemory(nil)
-	c := watchedConfig(t, bucket)
+	c := watchedConfig(t, newFlakyStore(bucket))
 	c.Kafka.InlineMaxBytes = 0
 	node := startReady(t, c)
 	objects := newFlakyStore(bucket)

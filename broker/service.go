@@ -39,8 +39,9 @@ func (b *Broker) shedSharedAddresses(ctx context.Context) {
 		if isOut && (wasOut || b.brokers.Suspended()) {
 			for _, c := range b.openConnections() {
 				if b.isBalanced(c) {
-					c.disconnectAfterResponse()
-					c.disconnectUnlessUsed(shedInterval / 2)
+					c.mu.Lock()
+					c.disconnect()
+					c.mu.Unlock()
 				}
 			}
 		}

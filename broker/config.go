@@ -44,8 +44,8 @@ type Config struct {
 	// NamedListeners advertises further listeners, which ServeListener serves: the [ops.Listener.Endpoint] of each, with
 	// commas between them. With any, an empty AdvertisedAddr says that this broker has no listener PLAINTEXT.
 	NamedListeners string
-	// PeerAddr is where other brokers reach one of this broker's listeners, to forward the requests of its groups if they
-	// advertise the same address; empty: they cannot (broker.peer.addr). Only package server makes that work over TLS.
+	// PeerAddr is where other brokers reach one of this broker's listeners, to forward the requests of its groups; empty: at
+	// its advertised address, unless they share that (broker.peer.addr). Only package server makes that work over TLS.
 	PeerAddr string
 	// Policy decides which listeners require a login before access control is on, and where passwords are accepted (kafka.insecure).
 	Policy access.Policy

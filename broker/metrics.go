@@ -30,7 +30,7 @@ func newMetrics(r prometheus.Registerer, apis apiTable) *metrics {
 		[]string{"request"})
 	m.produceRedirects, m.fetchRedirects = redirects.WithLabelValues("Produce"), redirects.WithLabelValues("Fetch")
 	m.forwarded = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forwarded_requests_total",
-		Help: "Group requests forwarded to a coordinator that advertises the same address as this broker."})
+		Help: "Group requests forwarded to a coordinator that has the same address, or has taken the group from this broker."})
 	m.forwardFailures = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forward_failures_total",
 		Help: "Group requests whose coordinator could not be reached, or did not respond; their clients retry."})
 	for _, entry := range apis {

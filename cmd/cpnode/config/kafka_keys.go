@@ -25,7 +25,7 @@ var kafkaKeys = []Key{
 	{"listener.zone.map", false, func(c *Config) value { return listText(&c.Kafka.ListenerZones, "NAME:ZONE,...") },
 		"Zone of the clients of each listener, if no subnet has them."},
 	{"broker.peer.addr", false, func(c *Config) value { return address(&c.Kafka.PeerAddr, true) },
-		"Where brokers that advertise the same address reach a Kafka listener of this one. Empty: where the first one listens."},
+		"Where other brokers reach a Kafka listener of this one, to forward group requests. Empty: where the first one listens."},
 	{"broker.drain.ms", false, func(c *Config) value { return millis(&c.Kafka.DrainTime, 0, 600_000) },
 		"How long a broker directs its clients to the other brokers after SIGTERM, before it stops. A second signal ends the wait."},
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },

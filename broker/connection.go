@@ -58,6 +58,7 @@ type connection struct {
 	// These are for the reader alone.
 	transactions transactionNumbers
 	sendsOffsets bool // from AddOffsetsToTxn to the end of that transaction
+	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	redirects    producerRedirects
 	forwarder    forwarder
 	sender       write.Sender
@@ -65,10 +66,11 @@ type connection struct {
 	shares       *share.Connection  // nil before the first request of a share consumer
 	mutedUntil   time.Time          // the next request is not read before
 
-	named          atomic.Pointer[software] // nil before ApiVersions
-	disconnected   atomic.Bool              // further requests are dropped
-	kept           atomic.Bool              // its client is served until the drain ends
-	unacknowledged atomic.Bool              // its client has produced with acks=0
+	named           atomic.Pointer[software] // nil before ApiVersions
+	disconnected    atomic.Bool              // further requests are dropped
+	kept            atomic.Bool              // its client is served until the drain ends
+	unacknowledged  atomic.Bool              // its client has produced with acks=0
+	awaitsHeartbeat atomic.Bool              // its client is a group member that only a heartbeat can move
 
 	mu            sync.Mutex
 	requests      int // so far
@@ -251,6 +253,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	if err := decode(ctx, request, header.Src, lease); err != nil {
 		return nil, err
 	}
+	c.recognize(kmsg.Key(key), version)
 	if c.drops(request) {
 		return &pendingResponse{request: request, id: id}, nil
 	}

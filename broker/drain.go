@@ -29,14 +29,16 @@ const (
 	moveClientsFraction = 0.5
 	// keepClientsFraction is the fraction after which they are disconnected in any case.
 	keepClientsFraction = 0.85
-	// maxDrainOvertime bounds how much longer a drain waits for producers with acks=0. kafka-go asks for metadata within 6 s,
-	// and needs two attempts if the broker that it used to ask has left.
+	// maxDrainOvertime bounds how much longer a drain waits for clients that must leave by themselves. A Writer of kafka-go asks
+	// for metadata within 6 s, and needs two attempts if the broker that it used to ask has left. A consumer of kafkajs rejoins up
+	// to 5 s after its heartbeat has failed, and may crash if a broker that it knows is gone by then.
 	maxDrainOvertime = 5 * time.Second
 )
 
 // Drain withdraws this broker from the cluster, which frees its groups and partitions for the others, and directs its
 // clients to those for Config.DrainTime, or until ctx ends. It does not wait without another broker in service, or without
-// clients. It waits up to five seconds longer while a producer with acks=0 is connected. Call it once, before Close.
+// clients. It waits up to five seconds longer for producers with acks=0, and for group members of kafkajs and kafka-go.
+// Call it once, before Close.
 //
 // Clients learn of other brokers only from one that they know, and some never return to their bootstrap address.
 func (b *Broker) Drain(ctx context.Context) {
@@ -48,7 +50,9 @@ func (b *Broker) Drain(ctx context.Context) {
 	b.drainBegan.Store(new(time.Now()))
 	b.withdraw()
 	for _, c := range b.openConnections() { // those in use learn it from their responses
-		c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
+		if !c.awaitsHeartbeat.Load() {
+			c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
+		}
 	}
 	// Some of the kept clients ask for metadata only when they are disconnected, and only a broker that they know. They get two
 	// chances while this one can still name the others: first at a pause between requests, and then wherever their requests end.
@@ -59,8 +63,11 @@ func (b *Broker) Drain(ctx context.Context) {
 	b.awaitDrained(ctx, func() bool { return b.drainElapsed(1) })
 	overtime, cancel := context.WithTimeout(ctx, min(maxDrainOvertime, b.config.DrainTime))
 	defer cancel()
-	b.awaitDrained(overtime, func() bool { return !slices.ContainsFunc(b.openConnections(), (*connection).isUnacknowledged) })
+	b.awaitDrained(overtime, func() bool { return !slices.ContainsFunc(b.openConnections(), (*connection).needsOvertime) })
 }
+
+// needsOvertime reports whether a client would come to harm if the broker closed before the client has left by itself.
+func (c *connection) needsOvertime() bool { return c.isUnacknowledged() || c.awaitsHeartbeat.Load() }
 
 func (b *Broker) eachKept(do func(*connection)) {
 	for _, c := range b.openConnections() {
@@ -121,13 +128,25 @@ func (b *Broker) keepsConsumer(c *call) bool {
 }
 
 // dismissesMember reports whether a draining broker responds to a request with NOT_COORDINATOR instead of forwarding it.
-// Behind a load balancer only kafka-go needs that: the others reconnect when they are disconnected.
+//
+// Behind a load balancer, kafka-go then opens a new connection, so it is dismissed once that leads elsewhere. kafkajs keeps its
+// connection, and is dismissed once before it is disconnected: that may fail a request, and its consumer crashes at the sixth
+// failure since it last rejoined.
 func (b *Broker) dismissesMember(c *call) bool {
 	library := c.conn.software()
 	if !b.draining() || c.Key() != int16(kmsg.Heartbeat) || !library.movesAtHeartbeat(c.GetVersion()) {
 		return false
 	}
-	return !b.behindBalancer(c) || library.isKafkaGo() && b.drainElapsed(balancerNoticesAfter)
+	switch {
+	case !b.behindBalancer(c):
+		return true
+	case library.isKafkaGo():
+		return b.drainElapsed(balancerNoticesAfter)
+	case library.isSarama() || c.conn.dismissed:
+		return false
+	}
+	c.conn.dismissed = true
+	return true
 }
 
 // keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.

@@ -3,6 +3,8 @@ package broker
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/split"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -40,7 +43,7 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	if r.CoordinatorType == coordinatesTransactions {
 		b.spreadTransactions(view, allowed)
 	} else {
-		b.claimGroups(ctx, view, allowed)
+		view = b.claimSettledGroups(ctx, c, view, allowed)
 	}
 	for _, found := range allowed {
 		if at := view.Listing(view.All.ByID(found.NodeID)); at != nil {
@@ -87,6 +90,23 @@ func (b *Broker) spreadTransactions(view *cluster.View, ids []*coordinator) {
 		} else {
 			id.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		}
+	}
+}
+
+// claimSettledGroups is claimGroups, repeated for a moment while this broker and the control plane disagree about a broker that
+// joins or leaves. After an error, kafka-go leaves its group for five seconds. It returns the view that has the coordinators.
+func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) *cluster.View {
+	giveUp := time.Now().Add(redirectAfter)
+	for {
+		b.claimGroups(ctx, view, groups)
+		unsettled := slices.ContainsFunc(groups, func(g *coordinator) bool { return g.ErrorCode != 0 && g.ErrorMessage == nil })
+		if !unsettled || c.conn.software().isRelocatable() || time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
+			return view
+		}
+		for _, g := range groups {
+			*g = coordinator{Key: g.Key, NodeID: -1, Port: -1}
+		}
+		view = b.viewOf(ctx, c)
 	}
 }
 

@@ -47,7 +47,8 @@ func (c *connection) renewFinishDeadline() {
 // reset ends a connection with acks=0 as soon as it is no longer read. After an orderly close, the client's next write would
 // succeed and be lost. After a reset it fails, and the client sends the records elsewhere.
 func (c *connection) reset() {
-	c.end.Do(func() { Refuse(c.conn) })
+	Refuse(c.conn)
+	c.close()
 }
 
 // awaitFinished waits until no more requests are read from the connections that match, at most maxFinishTime.

@@ -70,7 +70,7 @@ func TestDrainLosesNothingOfAProducerThatNeverReads(t *testing.T) {
 	b := startDrainable(t)
 	other, _ := b.addBroker(t)
 	l := dialKafkaGo(t, b.addr)
-	request := sequenced(0, -1, 0)
+	request := inVersion(8, sequenced(0, -1, 0))
 	request.Acks = 0
 	l.send(request)
 	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
@@ -92,7 +92,7 @@ func TestDrainWaitsForAProducerWithoutAcks(t *testing.T) {
 	b := startDrainable(t)
 	other, _ := b.addBroker(t)
 	l := dialKafkaGo(t, b.addr)
-	request := sequenced(0, -1, 0)
+	request := inVersion(8, sequenced(0, -1, 0))
 	request.Acks = 0
 	l.send(request)
 	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
@@ -110,4 +110,17 @@ func TestDrainWaitsForAProducerWithoutAcks(t *testing.T) {
 	}
 	require.NoError(t, l.Close())
 	<-done
+}
+
+// aiokafka begins like kafka-go, but asks for metadata only when it is disconnected, and never asks its bootstrap address again.
+func TestDrainDisconnectsAiokafka(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	b.startDrain(t, other)
+	l := dialKafkaGo(t, b.addr)
+	require.NoError(t, l.errorOf(&kmsg.MetadataRequest{Version: 5}))
+	require.NoError(t, l.errorOf(inVersion(7, sequenced(0, -1, 0))))
+	b.skipDrainTo(keepClientsFraction)
+	l.requireDisconnected()
 }

@@ -79,7 +79,11 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 	if b.brokers.InService() || !b.behindBalancer(c) {
 		return false
 	}
-	return !b.draining() || b.drainElapsed(balancerNoticesAfter)
+	if !b.draining() {
+		return true
+	}
+	hasRejoined := c.conn.dismissed && c.Key() == int16(kmsg.Heartbeat)
+	return b.drainElapsed(balancerNoticesAfter) && (hasRejoined || !c.conn.awaitsHeartbeat.Load())
 }
 
 // hasOwnAddress reports whether the client knows a broker, which may be nil, by this one's address. That holds during a

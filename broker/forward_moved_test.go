@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -92,6 +93,10 @@ func TestDrainMovesKafkaGoByAHeartbeatAlone(t *testing.T) {
 	b := startDrainable(t)
 	l := dialKafkaGo(t, b.addr)
 	member := l.joinAlone("g")
+	kafkajs := *member
+	kafkajs.Version = kafkajsHeartbeat
+	slow := dialLine(t, b.addr)
+	require.NoError(t, slow.beat(&kafkajs))
 	quiet := dialWith(t, b.addr, "kgo")
 	other, _ := b.addBroker(t)
 	require.NoError(t, l.errorOf(commitOf(member, 1)))
@@ -102,10 +107,8 @@ func TestDrainMovesKafkaGoByAHeartbeatAlone(t *testing.T) {
 	require.Equal(t, kerr.NotCoordinator, l.beat(member))
 	require.NoError(t, l.errorOf(commitOf(member, 3)))
 	require.EqualValues(t, 3, other.storedOffset("g"))
-
-	kafkajs := *member
-	kafkajs.Version = kafkajsHeartbeat
-	require.Equal(t, kerr.NotCoordinator, dialLine(t, b.addr).beat(&kafkajs))
+	require.Equal(t, kerr.NotCoordinator, slow.beat(&kafkajs))
+	require.True(t, b.connectionOf(slow).needsOvertime())
 }
 
 // The coordinator that a broker forwards to may leave too.
@@ -128,6 +131,25 @@ func TestForwardedGroupIsFollowedToItsNextCoordinator(t *testing.T) {
 	last := l.commitUntil(done, member)
 	require.Equal(t, last, dialLine(t, p.direct[2]).storedOffset(group))
 	require.NoError(t, l.beat(member))
+}
+
+// kafkajs counts failed requests until it rejoins, so the disconnections of several rollouts would add up to a crash.
+func TestKafkajsRejoinsBeforeItReturnsToTheBalancer(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 2, func(_ int, c *Config) { c.DrainTime = time.Hour })
+	b := p.brokers[0]
+	l := dialLine(t, p.direct[0])
+	member := l.joinAlone("g")
+	member.Version = kafkajsHeartbeat
+	require.NoError(t, l.beat(member))
+	b.drainBegan.Store(new(time.Now().Add(-b.config.DrainTime)))
+	b.withdraw()
+
+	require.NoError(t, l.errorOf(commitOf(member, 1)))
+	require.Equal(t, kerr.NotCoordinator, l.beat(member))
+	require.NoError(t, l.errorOf(commitOf(member, 2)))
+	require.NoError(t, l.beat(member))
+	l.requireDisconnected()
 }
 
 // slowOffsets stores each commit of offsets, and holds its response until it is released.

@@ -3,6 +3,8 @@ package broker
 import (
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // software is a client's library, as it names itself in ApiVersions (KIP-511). Libraries differ in what moves them to
@@ -12,6 +14,7 @@ type software struct {
 	name, version string // empty on a connection whose client has not sent them
 	negotiated    bool   // the client has sent ApiVersions on this connection
 	apiVersions   int16  // the version of that request
+	kafkaGo       bool   // see recognize
 }
 
 func (c *connection) software() software {
@@ -55,9 +58,33 @@ const (
 // mayBeKafkajs is true for other libraries too. kafkajs sends ApiVersions on its first connection only.
 func (s software) mayBeKafkajs() bool { return !s.negotiated || s.apiVersions == kafkajsAPIVersions }
 
-// isKafkaGo recognizes segmentio/kafka-go, which sends version 0 of ApiVersions on each connection. It does not read from an
-// idle connection, so it notices a disconnection only when a request fails.
-func (s software) isKafkaGo() bool { return s.negotiated && s.apiVersions == 0 }
+// isKafkaGo matters because segmentio/kafka-go does not read from an idle connection. It notices a disconnection only when
+// a request fails.
+func (s software) isKafkaGo() bool { return s.kafkaGo }
+
+// kafkaGoVersions are the request versions that tell kafka-go from aiokafka, which must be disconnected to ask for metadata.
+// Both begin each connection with version 0 of ApiVersions.
+var kafkaGoVersions = map[kmsg.Key][]int16{
+	kmsg.Produce:   {8},
+	kmsg.Fetch:     {10},
+	kmsg.Metadata:  {6, kafkaGoTransportMetadata},
+	kmsg.JoinGroup: {2},
+	kmsg.SyncGroup: {0},
+	kmsg.Heartbeat: {0},
+}
+
+// recognize learns from a request what kind of client the connection has.
+func (c *connection) recognize(key kmsg.Key, version int16) {
+	s := c.software()
+	if !s.kafkaGo && s.negotiated && s.apiVersions == 0 && slices.Contains(kafkaGoVersions[key], version) {
+		s.kafkaGo = true
+		c.named.Store(new(s))
+	}
+	isMember := key == kmsg.Heartbeat || key == kmsg.SyncGroup // both libraries send the same version of the two
+	if isMember && c.forwardedFor == nil && !s.isSarama() && s.movesAtHeartbeat(version) {
+		c.awaitsHeartbeat.Store(true)
+	}
+}
 
 // needsOneLeader recognizes the libraries that go wrong if the partitions of one request get different leaders.
 //

@@ -14,7 +14,7 @@ import (
 )
 
 // recordsPerWrite fills no batch, so each write takes the Writer's batch timeout of one second.
-const recordsPerWrite = 12
+const recordsPerWrite = 6
 
 func main() {
 	address := os.Args[1]

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -8,8 +9,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/placement"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -136,6 +139,38 @@ func TestRunningJobsKeepTheirLocksWhenLeadersChange(t *testing.T) {
 			require.Zero(t, c.moving())
 		})
 	}
+}
+
+// franz-go drops an acknowledgement, unsent, if its metadata names another leader by then.
+func TestFranzGoFinishesAJobAfterABrokerHasJoined(t *testing.T) {
+	c := startQueueCluster(t, 2, 0)
+	topic, err := c.node.topics.Current(t.Context(), "t0", c.topic)
+	require.NoError(t, err)
+	moves := int32(0) // the partition in the range of a second broker
+	if placement.Range(placement.Position(topic.TopicID, 0, 2), 2) == 0 {
+		moves = 1
+	}
+	l := dialLine(t, c.node.addr)
+	require.NoError(t, l.errorOf(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "q", MemberID: "m", MemberEpoch: -1}))
+	member, err := kgo.NewClient(kgo.SeedBrokers(c.node.addr), kgo.ConsumeTopics("t0"), kgo.ShareGroup("q"),
+		kgo.FetchMaxWait(50*time.Millisecond), kgo.MetadataMinAge(10*time.Millisecond), kgo.MetadataMaxAge(50*time.Millisecond))
+	require.NoError(t, err)
+	t.Cleanup(member.Close)
+	next := func() *kgo.Record {
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		defer cancel()
+		l.fillOnce(moves)
+		fetches := member.PollRecords(ctx, 1)
+		require.NoError(t, fetches.Err())
+		return fetches.Records()[0]
+	}
+	job := next()
+	c.addBroker()
+	until(t, "the holder and the member have noticed", func() bool { return c.moving() == 1 && len(member.DiscoveredBrokers()) == 2 })
+	job.Ack(kgo.AckAccept)
+	require.NoError(t, member.FlushAcks(t.Context()))
+	until(t, "the partition has moved", func() bool { return c.moving() == 0 })
+	require.Equal(t, int64(1), next().Offset)
 }
 
 func TestPinThatItsBrokerDoesNotKnowIsRemoved(t *testing.T) {

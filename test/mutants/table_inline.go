@@ -32,4 +32,10 @@ var inlineMutations = []mutation.Row{
 	{"inline: batches go into an object that may be deleted", "ops/merge_apply.go",
 		"f.exists && f.State == store.FileDeleting", "!f.exists && f.State == store.FileDeleting",
 		test("./ops", "TestObjectLosesItsBatchesBetweenTwoEntries")},
+	{"wide producers queue without a bound", "broker/internal/write/upload.go",
+		" && !w.addsToBacklog(s)", "",
+		test("./broker/internal/write", "TestWideProducersPutABoundedBacklogBeforeOthers")},
+	{"busy producer takes the rate of quiet ones", "broker/internal/write/fairness.go",
+		" || b.quiet && !path.quietRate.high", "",
+		test("./broker/internal/write", "TestQuietProducersStayInlineBesideABusyOne")},
 }

@@ -40,6 +40,8 @@ const (
 // clients. It waits up to five seconds longer for producers with acks=0, and for group members of kafkajs and kafka-go.
 // Call it once, before Close.
 //
+// If members of share groups have locked records here, it first waits for those, for up to another Config.DrainTime.
+//
 // Clients learn of other brokers only from one that they know, and some never return to their bootstrap address.
 func (b *Broker) Drain(ctx context.Context) {
 	if b.config.DrainTime == 0 || !b.brokers.InService() || !b.hasOtherBrokers(ctx) || len(b.openConnections()) == 0 {

@@ -62,7 +62,9 @@ func (g *Gen) putShares(m *Model) any {
 	return partitionsOf[putShare]{some(g, func() putShare {
 		p := putShare{shareItem: g.shareItem(m), LeaderEpoch: int32(seldom())}
 		row, _ := m.share(p.shareItem)
-		p.shareRow = shareRow{row.HolderEpoch - seldom(), row.Sequence + 1 - seldom() + seldom(), row.Start + g.upTo(1) - seldom(), nil, nil}
+		p.HolderEpoch = row.HolderEpoch - seldom()
+		p.Sequence = row.Sequence + 1 - seldom() + seldom()
+		p.Start = row.Start + g.upTo(1) - seldom()
 		for next := p.Start; !g.one(3); {
 			first := next + g.upTo(2) - seldom()
 			next = first + 1 + g.upTo(3)

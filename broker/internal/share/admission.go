@@ -41,7 +41,8 @@ func (m *member) admit() requestError {
 	for h.sessions > h.config.MaxSessions {
 		if !m.evictAnother(func(*member) int { return 1 }) {
 			m.end()
-			return errorf(kerr.ShareSessionLimitReached, "this broker has %d share sessions; raise group.share.max.share.sessions", h.sessions)
+			return errorf(kerr.ShareSessionLimitReached,
+				"this broker has %d share sessions; raise group.share.max.share.sessions", h.sessions)
 		}
 	}
 	for h.sessionEntries > maxEntries {

@@ -18,7 +18,7 @@ var shareMutations = []mutation.Row{
 		"copied, holesOf(copied)", "copied, nil", test("./broker", "TestCompactedOffsetsTakeNoRoomInTheWindow")},
 	{"last attempt shares its response", "broker/internal/share/acquire.go",
 		"if q.retries != noLimit { // no other", "if q.retries < 0 { // no other",
-		test("./broker", "TestFailingRecordsShareNoResponseWithOtherPartitions")},
+		test("./broker", "TestLastAttemptDoesNotWaitBehindABusyPartition")},
 	{"last attempt waits behind a busy partition", "broker/internal/share/fetch.go",
 		"\tf.putIsolatedFirst()\n", "",
 		test("./broker", "TestLastAttemptDoesNotWaitBehindABusyPartition")},

@@ -129,19 +129,21 @@ func (b *Broker) keepsConsumer(c *call) bool {
 	return true
 }
 
-// dismissesMember reports whether a draining broker responds to a request with NOT_COORDINATOR instead of forwarding it.
+// dismissesMember reports whether a broker that is leaving responds to a request with NOT_COORDINATOR instead of forwarding it.
 //
 // Behind a load balancer, kafka-go then opens a new connection, so it is dismissed once that leads elsewhere. kafkajs keeps its
 // connection, and is dismissed once before it is disconnected: that may fail a request, and its consumer crashes at the sixth
 // failure since it last rejoined.
 func (b *Broker) dismissesMember(c *call) bool {
 	library := c.conn.software()
-	if !b.draining() || c.Key() != int16(kmsg.Heartbeat) || !library.movesAtHeartbeat(c.GetVersion()) {
+	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !library.movesAtHeartbeat(c.GetVersion()) {
 		return false
 	}
 	switch {
 	case !b.behindBalancer(c):
 		return true
+	case !b.draining(): // it is sick, and closes the connection
+		return false
 	case library.isKafkaGo():
 		return b.drainElapsed(balancerNoticesAfter)
 	case library.isSarama() || c.conn.dismissed:

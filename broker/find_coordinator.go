@@ -93,10 +93,11 @@ func (b *Broker) spreadTransactions(view *cluster.View, ids []*coordinator) {
 	}
 }
 
-// claimSettledGroups is claimGroups, repeated for a moment while this broker and the control plane disagree about a broker that
-// joins or leaves. After an error, kafka-go leaves its group for five seconds. It returns the view that has the coordinators.
+// claimSettledGroups is claimGroups, repeated during an election, and while this broker and the control plane disagree about a
+// broker that joins or leaves. After an error, kafka-go forgets its member ID, and its group waits out that member's session. It
+// returns the view that has the coordinators.
 func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) *cluster.View {
-	giveUp := time.Now().Add(redirectAfter)
+	giveUp := time.Now().Add(followFor)
 	for {
 		b.claimGroups(ctx, view, groups)
 		unsettled := slices.ContainsFunc(groups, func(g *coordinator) bool { return g.ErrorCode != 0 && g.ErrorMessage == nil })

@@ -12,8 +12,9 @@ import (
 )
 
 // In Apache Kafka a group keeps its coordinator when brokers are added, and some libraries pass NOT_COORDINATOR on to the
-// application. So a broker that has handed a group over, or drains, follows the group for such a client: it forwards each
-// request until a coordinator has served it. The client moves when it next looks for its coordinator.
+// application. So a broker that has handed a group over, drains or has withdrawn follows the group for such a client:
+// it forwards each request until a coordinator has served it. The client moves when it next looks for its
+// coordinator.
 
 const (
 	// followFor bounds the search for a group's coordinator. kafka-go gives up on a request after five seconds.
@@ -30,7 +31,7 @@ func (c *call) needsMovedGroupFollowed() bool {
 
 // followsGroup reports whether this broker forwards a request to its group's coordinator, whatever address that has.
 func (b *Broker) followsGroup(c *call, id string) bool {
-	return c.needsMovedGroupFollowed() && (b.draining() || b.handedOver.has(id))
+	return c.needsMovedGroupFollowed() && (b.isLeaving() || b.handedOver.has(id))
 }
 
 // followGroup serves a request about one group, and repeats it while the group is between two coordinators.

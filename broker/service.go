@@ -28,6 +28,9 @@ func (b *Broker) Withdraw(ctx context.Context) {
 // Rejoin ends a Withdraw. It has no effect after Drain or Close.
 func (b *Broker) Rejoin() { b.brokers.Resume() }
 
+// isLeaving reports whether the broker has left service of its own accord, for good or while it is sick.
+func (b *Broker) isLeaving() bool { return b.draining() || b.brokers.Suspended() }
+
 // shedInterval is how often a broker that is out of service closes the connections of shared addresses.
 const shedInterval = time.Second
 

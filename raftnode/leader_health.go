@@ -44,6 +44,8 @@ type watcher struct {
 	tried time.Time // to hand over, last
 	// yielding: that attempt has not ended.
 	yielding atomic.Bool
+	// asking: the others are being asked who leads.
+	asking atomic.Bool
 }
 
 func (h *health) watch() {
@@ -56,6 +58,7 @@ func (h *health) watch() {
 		h.space.look(now)
 		h.certificate.Look(now)
 		h.checkLeader(&w, now)
+		h.followHearsay(&w, now)
 	}
 }
 

@@ -26,9 +26,8 @@ type elected struct {
 // serves is the leader that requests go to, if there is one that has not refused in its term. This
 // node is one once it is open.
 func (l *leadership) serves(refused elected) (elected, bool) {
-	_, id := l.raft.LeaderWithID()
-	now := elected{id, l.raft.CurrentTerm()}
-	return now, id != "" && now != refused && (id != l.id() || l.leading() != nil)
+	now := l.known()
+	return now, now.id != "" && now != refused && (now.id != l.id() || l.leading() != nil)
 }
 
 // awaitLeader waits until somebody serves, but no longer than until. Errors: ErrNotLeader when

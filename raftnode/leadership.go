@@ -14,8 +14,9 @@ import (
 // leadership is whether this node leads, since when, and what it does meanwhile.
 type leadership struct {
 	*core
-	leads atomic.Pointer[tenure]
-	tasks *leaderTasks
+	leads   atomic.Pointer[tenure]
+	hearsay atomic.Pointer[elected] // nil unless the disk hangs: see leader_hearsay.go
+	tasks   *leaderTasks
 	held
 	elections wake.All // when another node leads, or none, or this one is open
 }
@@ -100,6 +101,5 @@ func (n *Node) LeaderID() string { return n.leadership.leaderID() }
 func (n *Node) Leading() bool { return n.leadership.leading() != nil }
 
 func (l *leadership) leaderID() string {
-	_, id := l.raft.LeaderWithID()
-	return peer.NameOf(id)
+	return peer.NameOf(l.known().id)
 }

@@ -94,16 +94,6 @@ func (p *polls) of(id raft.ServerID) poll {
 	return poll{}
 }
 
-// DiskHangs reports whether the member with this node ID has last told the leader that its disk hangs. It is false on a follower.
-func (n *Node) DiskHangs(id string) bool {
-	for _, s := range called(n.servers(), id) {
-		if p := n.members.polls.of(s.ID); p.report != nil && p.report.Unfit == unfitHangs {
-			return true
-		}
-	}
-	return false
-}
-
 // answered says whether the member was asked after a moment, and answered.
 func (p *poll) answered(after time.Time) bool { return p.asked.After(after) && p.problem == "" }
 

@@ -112,6 +112,13 @@ func TestHungLeaderMakesWay(t *testing.T) {
 	}
 	require.True(t, brakes[old].holds.Load(), "its disk still hangs")
 	require.ErrorContains(t, c.nodes[old].Ready(), "hangs")
+	for _, n := range c.nodes {
+		echo(n)
+	}
+	eventually(t, func() bool {
+		answer, err := c.nodes[old].Forward(t.Context(), []byte("call"))
+		return err == nil && string(answer) != c.configs[old].NodeID+" call"
+	}, "it forwards to its successor, of which raft cannot learn")
 	_, err = commit(t.Context(), c.nodes[old], "refused", 0)
 	require.ErrorIs(t, err, ErrNotLeader)
 	yields := func(kind unfitKind) float64 {

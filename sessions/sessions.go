@@ -25,14 +25,11 @@ type Node interface {
 	Events() uint64
 }
 
-// diskWatcher is a Node that knows which disks hang. A leader whose disk hangs never learns that it was replaced, so its own
-// broker cannot reach the new one to say that it is out of service.
-type diskWatcher interface {
-	Leading() bool
-	DiskHangs(nodeID string) bool
-}
+// leader is a Node that knows whether it can still lead. The context of Run does not end while the node's disk hangs,
+// although the others have long elected another leader.
+type leader interface{ Leading() bool }
 
-var _ diskWatcher = (*raftnode.Node)(nil)
+var _ leader = (*raftnode.Node)(nil)
 
 // Config says how sessions are kept. Timeout is all that it needs.
 type Config struct {
@@ -55,7 +52,7 @@ const looksPerTimeout = 10
 // Sessions are those of all brokers. They may be used from any goroutine.
 type Sessions struct {
 	node    Node
-	disks   diskWatcher // nil if the node is none
+	leader  leader // nil if the node is none
 	config  Config
 	metrics *metrics
 
@@ -91,7 +88,7 @@ func New(node Node, config Config) *Sessions {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Sessions{node: node, config: config}
-	s.disks, _ = node.(diskWatcher)
+	s.leader, _ = node.(leader)
 	s.metrics = newMetrics(s, config.Registerer)
 	return s
 }
@@ -99,7 +96,7 @@ func New(node Node, config Config) *Sessions {
 // Heartbeat answers a broker that says that it is alive. Index is that of the entry that
 // unfenced it, if that was needed. Errors are those of the node's Propose.
 func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest) (answer *ops.BrokerHeartbeatResponse, index uint64, err error) {
-	if s.hear(r) && (s.disks == nil || s.disks.Leading()) {
+	if s.hear(r) && (s.leader == nil || s.leader.Leading()) {
 		s.metrics.memory.Inc()
 		answer = &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds(), InlineShare: s.inlineShare(r)}
 		return answer, 0, nil
@@ -205,7 +202,7 @@ func (s *Sessions) reset(brokers map[int32]session) {
 
 // look fences the brokers whose sessions have ended.
 func (s *Sessions) look(ctx context.Context) error {
-	var silent []silentBroker
+	var silent []ops.FenceSilentBroker
 	_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
 		silent, err = s.silent(tx)
 		return err
@@ -220,7 +217,7 @@ func (s *Sessions) look(ctx context.Context) error {
 
 // silent is the brokers whose sessions have ended. Those of brokers that are not fenced
 // and have none begin.
-func (s *Sessions) silent(tx *store.ReadTx) (ended []silentBroker, err error) {
+func (s *Sessions) silent(tx *store.ReadTx) (ended []ops.FenceSilentBroker, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, live := s.config.Clock.Now(), map[int32]bool{}
@@ -230,8 +227,8 @@ func (s *Sessions) silent(tx *store.ReadTx) (ended []silentBroker, err error) {
 		case b.Fenced:
 		case !ok || known.epoch != b.Epoch:
 			s.brokers[id] = session{epoch: b.Epoch, heard: now}
-		case now.Sub(known.heard) > s.timeoutOf(b):
-			ended = append(ended, silentBroker{ops.FenceSilentBroker{BrokerID: id, BrokerEpoch: b.Epoch}, s.timeoutOf(b)})
+		case now.Sub(known.heard) > s.config.Timeout:
+			ended = append(ended, ops.FenceSilentBroker{BrokerID: id, BrokerEpoch: b.Epoch})
 		}
 		return true
 	})
@@ -241,29 +238,15 @@ func (s *Sessions) silent(tx *store.ReadTx) (ended []silentBroker, err error) {
 	return ended, err
 }
 
-// timeoutOf is the silence after which a broker is fenced. One missed heartbeat is enough if the disk of its node hangs.
-func (s *Sessions) timeoutOf(b *store.Broker) time.Duration {
-	if s.disks != nil && b.NodeID != "" && !b.Transient && s.disks.DiskHangs(b.NodeID) {
-		return s.config.Timeout / 3
-	}
-	return s.config.Timeout
-}
-
-// silentBroker is a broker whose session has ended.
-type silentBroker struct {
-	ops.FenceSilentBroker
-	timeout time.Duration
-}
-
 // fence fences a broker that is silent, unless it was heard since.
-func (s *Sessions) fence(ctx context.Context, f *silentBroker) error {
+func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
 	s.mu.Lock()
 	silence := s.config.Clock.Since(s.brokers[f.BrokerID].heard)
 	s.mu.Unlock()
-	if silence <= f.timeout {
+	if silence <= s.config.Timeout {
 		return nil
 	}
-	if _, err := s.node.Propose(ctx, &f.FenceSilentBroker); err != nil {
+	if _, err := s.node.Propose(ctx, f); err != nil {
 		return fmt.Errorf("fence broker %d after its session timed out: %w", f.BrokerID, err)
 	}
 	s.config.Logger.Info("fenced a broker whose session timed out", "broker", f.BrokerID, "epoch", f.BrokerEpoch, "silence", silence)

@@ -12,7 +12,7 @@ var progressBugs = []mutation.Row{
 		"serves && response.HasSuccessor:", "serves && response.HasSuccessor && now.cause != api.CauseObjectStore:",
 		progress("failing-bucket-follower", verify.Paused)},
 	{"progress: a stale state goes unnoticed", healthFile,
-		"case staleness >= staleAfter:", "case staleness < 0:", progress("hung-disk-follower", verify.Paused)},
+		"case hangs || staleness >= staleAfter:", "case staleness < 0:", progress("hung-disk-follower", verify.Paused)},
 	{"progress: a leader without the bucket stays leader", healthFile,
 		`&& response.NextLeader != "" {`, `&& response.NextLeader == w.Name {`, progress("failing-bucket-leader", verify.RecoveryPoint)},
 }

@@ -28,8 +28,6 @@ const (
 
 	// A state is stale from staleAfter on, which no election reaches, and fresh again below freshBelow.
 	staleAfter, freshBelow = 5 * time.Second, 2 * time.Second
-	// cutOffAfter is how long a node may take itself for the leader without being able to lead.
-	cutOffAfter = 2 * time.Second
 
 	// A broker returns once it has been well for its probation. That doubles if it falls ill again within relapseWithin.
 	minProbation, maxProbation = 10 * time.Second, 5 * time.Minute
@@ -50,7 +48,7 @@ type Store interface {
 
 // Node is a raftnode.Node.
 type Node interface {
-	LeaderID() string
+	DiskHangs() bool
 	Leading() bool
 	Staleness() time.Duration
 	Transfer(ctx context.Context, id string) error
@@ -87,8 +85,8 @@ type Watcher struct {
 	reported     api.ReportHealthRequest
 	reportedAt   time.Time
 	asked        bool      // another process waits to hear whether this one's PUTs succeed
+	unanswered   bool      // the last report; a new leader knows no successor until it has heard from one
 	unwellAt     time.Time // when anything was last wrong or in doubt
-	connectedAt  time.Time // when the node was last not cut off
 	outAt        time.Time // when the broker was last out of service
 	lostAt       time.Time // when the object store was last lost
 	rejoinedAt   time.Time
@@ -110,7 +108,7 @@ func (c condition) isDisabling() bool {
 // New returns a watcher that does nothing until it runs.
 func New(config Config) *Watcher {
 	with := promauto.With(config.Registerer)
-	w := &Watcher{Config: config, connectedAt: time.Now()}
+	w := &Watcher{Config: config}
 	w.unhealthy = with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_broker_unhealthy",
 		Help: "1 while this broker has left service, by cause: object_store or stale_state. The other brokers serve its clients."},
 		[]string{"cause"})
@@ -157,10 +155,6 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	w.served = w.served || serves
 	w.stranded = w.served && broker != nil && !serves && now.cause == api.CauseStaleState
 	leads := w.Node != nil && w.Node.Leading()
-	if serves && w.isCutOff() { // it can commit nothing, and cannot ask for a successor
-		w.withdraw(ctx, broker, now)
-		return
-	}
 
 	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: w.vouchesForStore(vitals)}
 	report.HandsOver = now.isDisabling() && (serves || leads) && !w.isCatchingUp(now)
@@ -200,24 +194,20 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 // diagnose returns the worst of what ails the process.
 func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 	var staleness time.Duration
+	var hangs bool
 	if w.Node != nil {
 		staleness = w.Node.Staleness()
-		if w.Node.LeaderID() != w.Name || w.Node.Leading() {
-			w.connectedAt = time.Now()
-		}
+		hangs = w.Node.DiskHangs()
 	}
-	if vitals.InDoubt || staleness >= freshBelow || w.isCutOff() {
+	if vitals.InDoubt || staleness >= freshBelow || hangs {
 		w.unwellAt = time.Now()
 	}
 	if vitals.Lost != "" {
 		w.lostAt = time.Now()
 	}
 	switch {
-	case w.isCutOff():
-		return condition{api.CauseStaleState, "its node has given up the leadership, and cannot follow another leader; check its disk"}
-	case staleness >= staleAfter:
-		detail := fmt.Sprintf("its node has applied nothing newer than %s ago; check its disk and network", staleness.Round(time.Second))
-		return condition{api.CauseStaleState, detail}
+	case hangs || staleness >= staleAfter: // a leader whose disk hangs counts as fresh until it gives up
+		return condition{api.CauseStaleState, describeStaleness(staleness, hangs)}
 	case vitals.Lost != "":
 		return condition{api.CauseObjectStore, vitals.Lost}
 	case vitals.Throttled != "":
@@ -226,6 +216,13 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		return condition{api.CauseObjectStoreSlow, vitals.Slow}
 	}
 	return condition{}
+}
+
+func describeStaleness(staleness time.Duration, hangs bool) string {
+	if hangs {
+		return "its node's disk hangs"
+	}
+	return fmt.Sprintf("its node is %s behind the leader", staleness.Round(time.Second))
 }
 
 // vouchesForStore reports whether this process may take over from one that has lost the store. When an outage of all ends, one
@@ -240,13 +237,10 @@ func (w *Watcher) isCatchingUp(now condition) bool {
 	return now.cause == api.CauseStaleState && time.Since(w.outAt) < staleAfter
 }
 
-// isCutOff recognizes a leader whose disk hangs. The others elect a new one, of which its Raft library cannot learn.
-func (w *Watcher) isCutOff() bool { return w.Node != nil && time.Since(w.connectedAt) >= cutOffAfter }
-
 // report returns nil if no report was due, or the leader has not responded.
 func (w *Watcher) report(ctx context.Context, r *api.ReportHealthRequest) *api.ReportHealthResponse {
 	interval := reportInterval
-	if r.HandsOver || r.Withdrawn || w.asked {
+	if r.HandsOver || r.Withdrawn || w.asked || w.unanswered {
 		interval = urgentInterval
 	}
 	if time.Since(w.reportedAt) < interval && r.Cause == w.reported.Cause {
@@ -257,6 +251,7 @@ func (w *Watcher) report(ctx context.Context, r *api.ReportHealthRequest) *api.R
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	response, err := w.Plane.ReportHealth(ctx, r)
+	w.unanswered = err != nil
 	w.asked = err == nil && response.Probe
 	if err != nil {
 		w.Logger.Debug("a health report got no response", "error", err)

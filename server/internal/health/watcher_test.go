@@ -24,6 +24,7 @@ type process struct {
 	staleness time.Duration
 	leader    string
 	leading   bool
+	hangs     bool
 	response  api.ReportHealthResponse
 	reported  api.ReportHealthRequest
 	out       bool
@@ -58,6 +59,7 @@ func (p *process) Leading() bool    { return locked(p, func() bool { return p.le
 func (p *process) Staleness() time.Duration {
 	return locked(p, func() time.Duration { return p.staleness })
 }
+func (p *process) DiskHangs() bool { return locked(p, func() bool { return p.hangs }) }
 func (p *process) ID() int32       { return 1 }
 func (p *process) InService() bool { return locked(p, func() bool { return !p.out }) }
 func (p *process) Rejoin()         { p.change(func() { p.out = false }) }
@@ -91,14 +93,14 @@ func TestWhatMovesWork(t *testing.T) {
 		fault  func(*process)
 		leaves bool
 	}{
-		"the store is lost":     {func(p *process) { p.vitals = lost }, true},
-		"the state is stale":    {func(p *process) { p.staleness = staleAfter }, true},
-		"the leader is cut off": {func(p *process) { p.leader, p.response = "a", api.ReportHealthResponse{} }, true},
-		"an election":           {func(p *process) { p.leader, p.staleness = "", 3*time.Second }, false},
-		"no successor":          {func(p *process) { p.vitals, p.response.HasSuccessor = lost, false }, false},
-		"throttling":            {func(p *process) { p.vitals.Throttled = "SlowDown" }, false},
-		"slowness":              {func(p *process) { p.vitals.Slow = "3 s" }, false},
-		"an earlier level":      {func(p *process) { p.vitals, p.level = lost, ops.HealthLevel-1 }, false},
+		"the store is lost":  {func(p *process) { p.vitals = lost }, true},
+		"the state is stale": {func(p *process) { p.staleness = staleAfter }, true},
+		"the disk hangs":     {func(p *process) { p.hangs = true }, true},
+		"an election":        {func(p *process) { p.leader, p.staleness = "", 3*time.Second }, false},
+		"no successor":       {func(p *process) { p.vitals, p.response.HasSuccessor = lost, false }, false},
+		"throttling":         {func(p *process) { p.vitals.Throttled = "SlowDown" }, false},
+		"slowness":           {func(p *process) { p.vitals.Slow = "3 s" }, false},
+		"an earlier level":   {func(p *process) { p.vitals, p.level = lost, ops.HealthLevel-1 }, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, w := watch(t)

@@ -62,9 +62,16 @@ func (r *running) offer(ctx context.Context, b *bulk) *verify.Overload {
 	must.Sleep(ctx, overloadWarmUp)
 	begin := r.now()
 	before := b.acknowledgedBytes()
+	first := r.Bucket.Stats()
 	must.Sleep(ctx, overloadMeasured)
 	measured := verify.Span{Begin: begin, End: r.now()}
-	return &verify.Overload{Measured: measured, BytesPerSecond: bucketRate, Acknowledged: b.acknowledgedBytes() - before}
+	acknowledged := b.acknowledgedBytes() - before
+	last := r.Bucket.Stats()
+	// The differences tell an idle bucket from uploads that were given up, and from objects that were stored in vain.
+	r.Say("  the bucket could take %.0f MB: uploads of %d MB began, %d MB were stored, and %d MB acknowledged",
+		bucketRate*overloadMeasured.Seconds()/1e6, (last.PutBytes-first.PutBytes)/1e6, (last.StoredBytes-first.StoredBytes)/1e6,
+		acknowledged/1e6)
+	return &verify.Overload{Measured: measured, BytesPerSecond: bucketRate, Acknowledged: acknowledged}
 }
 
 // checkBulkEnds requires the partitions to reach as far as was acknowledged. Reading them would take the processors from the nodes.

@@ -178,7 +178,9 @@ func (c *connection) read(ctx context.Context) error {
 		}
 		defer guard.Watch(c.login.isValid, c.close)()
 	}
-	in := bufio.NewReaderSize(c.conn, 4<<10)
+	ahead := c.broker.memory.NewReadAhead(c.conn)
+	defer ahead.Release()
+	in := bufio.NewReaderSize(ahead, 4<<10)
 	if _, err := in.Peek(1); err != nil {
 		return err
 	}
@@ -208,8 +210,19 @@ func (c *connection) read(ctx context.Context) error {
 			return errAuthentication
 		}
 		time.Sleep(time.Until(c.mutedUntil))
-		c.broker.writer.AwaitRoom(&c.sender, c.unmuted)
+		c.awaitRoom(ahead)
 	}
+}
+
+// awaitRoom holds back a producer while the write path is behind. If a write of franz-go blocks for 10 s, it closes the
+// connection and sends everything again, also what is being uploaded. So its few requests in flight are read meanwhile.
+func (c *connection) awaitRoom(ahead *memory.ReadAhead) {
+	writer := c.broker.writer
+	if writer.IsBehindWith(&c.sender) && c.software().isFranzGo() {
+		ahead.Start()
+		defer ahead.Stop()
+	}
+	writer.AwaitRoom(&c.sender, c.unmuted)
 }
 
 // requestHeaderBytes covers the API key, the version and the correlation ID.

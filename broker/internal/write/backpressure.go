@@ -13,6 +13,9 @@ const (
 	lightBytes = 256 << 10
 	// turnTime is how long a sender may take to use its turn. It may have nothing more to send.
 	turnTime = 20 * time.Millisecond
+	// overloadGrace is added to the time-out of idempotent batches while the store is slow. franz-go asks for 10 s and waits
+	// for 20, and a batch that is stored after its producer has given up is only recognized as a duplicate later.
+	overloadGrace = 8 * time.Second
 	// maxHold is a little less than clients wait for a response by default.
 	maxHold = 25 * time.Second
 )
@@ -43,12 +46,17 @@ func (w *Writer) countBackpressure(since time.Time) {
 	w.metrics.backpressure.Add(time.Since(since).Seconds())
 }
 
+// IsBehindWith reports whether the sender has to wait for the store.
+func (w *Writer) IsBehindWith(s *Sender) bool {
+	return s.objectBytes.Load() > lightBytes && (w.uploader.window.waiting.Load() > 0 || len(w.turn) > 0)
+}
+
 // awaitStore holds back a sender with many bytes in objects until it has the turn, and no upload waits.
 func (w *Writer) awaitStore(s *Sender, stop <-chan struct{}) {
-	window := w.uploader.window
-	if s.objectBytes.Load() <= lightBytes || (window.waiting.Load() == 0 && len(w.turn) == 0) {
+	if !w.IsBehindWith(s) {
 		return
 	}
+	window := w.uploader.window
 	defer w.countBackpressure(time.Now())
 	limit := time.NewTimer(maxHold)
 	defer limit.Stop()

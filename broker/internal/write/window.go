@@ -17,6 +17,8 @@ const (
 	windowTime = 4 * time.Second
 	// overdueAfter is when an upload that has not ended counts as a measurement.
 	overdueAfter = 6 * time.Second
+	// slowUpload is several times what a healthy store needs for a full object.
+	slowUpload = 1500 * time.Millisecond
 	// objectsPerWindow keeps several uploads in flight, so that a slow store is not idle between two of them.
 	objectsPerWindow = 4
 
@@ -33,14 +35,14 @@ type window struct {
 	waiting atomic.Int32 // uploads that are not admitted
 	changed wake.All     // when uploads are admitted, and when batches get their results
 
-	mu      sync.Mutex // guards all below, and the uploads; the writer's mu is taken before it
-	limit   int
-	uploads []*upload // oldest first
-	// delivered counts the bytes that the store has taken, and deliveredAt is when that last changed, or the store was idle.
-	delivered   int64
-	deliveredAt time.Time
-	lastTook    time.Duration // the latest attempt that succeeded
-	failingAt   time.Time     // the first failure since then; zero if there was none
+	mu        sync.Mutex // guards all below, and the uploads; the writer's mu is taken before it
+	limit     int
+	uploads   []*upload     // oldest first
+	delivered int64         // the bytes that the store has taken
+	recent    []delivery    // the uploads of the last windowTime
+	slowAt    time.Time     // when an upload last ended that took slowUpload or more
+	slowTook  time.Duration // how long that one took
+	failingAt time.Time     // the first failure since the last success; zero if there was none
 }
 
 // upload is one object's place in the window, which it keeps across its attempts.
@@ -53,8 +55,14 @@ type upload struct {
 
 // attempt is what the window knew when a PUT began.
 type attempt struct {
-	began, since time.Time
-	delivered    int64
+	began     time.Time
+	delivered int64
+}
+
+// delivery is an upload that has succeeded.
+type delivery struct {
+	began, ended time.Time
+	size         int
 }
 
 var (
@@ -68,9 +76,6 @@ func newWindow() *window { return &window{limit: initialWindow} }
 func (w *window) enter(size int) *upload {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.uploads) == 0 {
-		w.deliveredAt = time.Now()
-	}
 	u := &upload{size: size}
 	w.uploads = append(w.uploads, u)
 	w.admit(false)
@@ -147,29 +152,57 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 		}
 	}
 	// An upload that would end after its producers have given up takes the store's time from one that they still wait for.
-	if deadline, ok := ctx.Deadline(); ok && u.waited && time.Until(deadline) < min(w.lastTook, windowTime) {
+	if deadline, ok := ctx.Deadline(); ok && u.waited && u.size > lightBytes && time.Until(deadline) < min(w.slowness(), windowTime) {
 		return attempt{}, false, errBacklog
 	}
 	u.preempt = preempt
-	return attempt{time.Now(), w.deliveredAt, w.delivered}, u.waited || w.lastTook > windowTime/2, nil
+	return attempt{time.Now(), w.delivered}, u.waited || w.slowness() > 0, nil
 }
 
-// measured is what the store took in windowTime, at its rate during an attempt. It needs mu.
+// measured is what the store takes in windowTime, at its rate during an attempt that has lasted longer than that. It needs mu.
 func (w *window) measured(a attempt) int {
-	elapsed := max(time.Since(a.since), time.Millisecond)
-	bytes := float64(w.delivered-a.delivered) * windowTime.Seconds() / elapsed.Seconds()
-	return int(min(max(bytes, minWindow), maxWindow))
+	bytes := float64(w.delivered-a.delivered) * windowTime.Seconds() / time.Since(a.began).Seconds()
+	return int(max(bytes, minWindow))
+}
+
+// recentlyTaken is what the store has certainly taken in the last windowTime. An upload that began earlier counts only in part,
+// or a few large ones that end together would pass for a fast store. It needs mu.
+func (w *window) recentlyTaken(now time.Time) (bytes int) {
+	from := now.Add(-windowTime)
+	w.recent = slices.DeleteFunc(w.recent, func(d delivery) bool { return d.ended.Before(from) })
+	for _, d := range w.recent {
+		share := 1.0
+		if d.began.Before(from) {
+			share = d.ended.Sub(from).Seconds() / d.ended.Sub(d.began).Seconds()
+		}
+		bytes += int(share * float64(d.size))
+	}
+	return bytes
 }
 
 // noteDelivered needs mu. A quick upload never lowers the limit, since the store may just have had little to do.
 func (w *window) noteDelivered(u *upload, a attempt) {
+	now := time.Now()
+	took := now.Sub(a.began)
+	w.recent = append(w.recent, delivery{a.began, now, u.size})
 	w.delivered += int64(u.size)
-	w.deliveredAt = time.Now()
-	w.lastTook = time.Since(a.began)
 	w.failingAt = time.Time{}
-	if measured := w.measured(a); measured > w.limit || w.lastTook > windowTime {
-		w.limit = min(measured, 2*w.limit)
+	if took > windowTime {
+		w.limit = min(w.limit, w.measured(a))
 	}
+	w.limit = max(w.limit, min(w.recentlyTaken(now), maxWindow))
+	if took > slowUpload {
+		w.slowAt = now
+		w.slowTook = took
+	}
+}
+
+// slowness is how long the latest slow upload took; 0 if none has ended recently. It needs mu.
+func (w *window) slowness() time.Duration {
+	if time.Since(w.slowAt) > overdueAfter {
+		return 0
+	}
+	return w.slowTook
 }
 
 // noteOverdue reacts to a store that has slowed down so much that no upload ends.
@@ -200,11 +233,11 @@ func (w *window) failingFor() time.Duration {
 	return time.Since(w.failingAt)
 }
 
-// isSlow reports whether the latest upload took much longer than a healthy store needs.
+// isSlow reports whether a recent upload took much longer than a healthy store needs.
 func (w *window) isSlow() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.lastTook > windowTime/4
+	return w.slowness() > 0
 }
 
 // objectBytes is the size at which an object is full. On a slow store, one of the usual size would take too long.

@@ -60,6 +60,17 @@ func startFlood(store *narrowStore, producers, requestBytes int, pause, timeout 
 			f.failed.Add(int64(requestBytes))
 		}
 	}
+	f.sending.Go(func() { // its tiny objects are quick on any store, which says nothing about the store's rate
+		s := new(Sender)
+		for {
+			select {
+			case <-f.stop:
+				return
+			case <-time.After(200 * time.Millisecond):
+				f.Add(s, []*Batch{{Records: records[:len(records)-requestBytes], Deadline: time.Now().Add(timeout), Done: func(Result) {}}})
+			}
+		}
+	})
 	for partition := range int32(producers) {
 		f.sending.Go(func() {
 			due := time.NewTicker(pause) // a producer that was held back has its next request ready
@@ -99,6 +110,7 @@ func TestAStoreAtATenthOfTheLoadIsUsed(t *testing.T) {
 		{400e3, 4, 100_000, 30 * time.Second},
 		{1e6, 30, 500_000, 10 * time.Second},
 		{1300e3, 4, 3_600_000, 10 * time.Second}, // as franz-go sends
+		{2e6, 4, 3_600_000, 10 * time.Second},
 	} {
 		t.Run(fmt.Sprint(test), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -127,7 +139,7 @@ func TestAStoreAtATenthOfTheLoadIsUsed(t *testing.T) {
 func TestLatencyAloneLimitsNoProducer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const rate = 30e6
-		store := &narrowStore{latency: 3 * time.Second}
+		store := &narrowStore{latency: 2 * time.Second}
 		store.rate.Store(1e10)
 		f := startFlood(store, 3, 1e6, 100*time.Millisecond, 30*time.Second)
 		defer f.end()

@@ -145,6 +145,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		heldBack, delay = w.classifySender(s, r, now)
 	}
 	request := w.lastSerial + 1
+	overloaded := w.uploader.window.isSlow()
 	quiet := w.inline.isQuiet(s, bytes, now)
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
@@ -161,6 +162,9 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
 		b.request = request
 		b.added = now
+		if overloaded && b.Records.ProducerID() >= 0 {
+			b.Deadline = b.Deadline.Add(overloadGrace)
+		}
 		b.quiet = quiet
 		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
 			w.inline.countSmall(b, now)

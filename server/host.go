@@ -51,6 +51,7 @@ type host struct {
 	publicHost   func() string // advertised for a listener on all interfaces
 	kafkaFailed  func(error)
 	kafka        atomic.Pointer[broker.Broker] // nil until clients may be served
+	kafkaOpened  atomic.Pointer[time.Time]     // set before kafka
 	kafkaEnded   atomic.Bool
 	leaving      atomic.Bool
 	anyKafkaPort bool // a free port replaces a KafkaAddr that is in use

@@ -108,6 +108,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 	if err != nil {
 		return err
 	}
+	h.kafkaOpened.Store(new(time.Now()))
 	h.kafka.Store(b)
 	h.meter.SetTraffic(b.Traffic)
 	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a listener must not be advertised
@@ -152,8 +153,16 @@ func (h *host) brokerConfig(clusterID string) broker.Config {
 }
 
 // awaitReady returns the socket once the node is ready. Until then clients wait in the backlog, unless there are
-// other brokers: then their connections are reset, so that they try those.
+// other brokers: then their connections are refused, so that they try those. Where the system cannot do that they are
+// accepted and reset, after which kafkajs gives up a transaction.
 func (l *listener) awaitReady(ctx context.Context, ready func() error, otherBrokers bool) (net.Listener, error) {
+	if otherBrokers && l.fixedPort && ready() != nil {
+		if resume, err := pauseListening(l.tcp); err == nil {
+			for ready() != nil && sleep.For(ctx, readyInterval) == nil {
+			}
+			return l.tcp, resume()
+		}
+	}
 	for ready() != nil && ctx.Err() == nil {
 		if !otherBrokers {
 			sleep.For(ctx, readyInterval)

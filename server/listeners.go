@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strconv"
 	"syscall"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -64,6 +65,7 @@ type listener struct {
 	tls            TLS              // if it does
 	protocols      []string         // offered through ALPN
 	tcp            *net.TCPListener // nil if the node does not have this listener
+	fixedPort      bool             // the port was configured, and not picked
 	advertised     string
 	maxConnections int
 	kafka          ops.Listener // zero for HTTP
@@ -177,6 +179,8 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 		return h.listeners.explainAddress(err, key, addr)
 	}
 	l.key, l.tcp = key, socket.(*net.TCPListener)
+	_, asked, _ := net.SplitHostPort(addr) // it was valid
+	l.fixedPort = asked == strconv.Itoa(l.tcp.Addr().(*net.TCPAddr).Port)
 	if l.advertised = cmp.Or(advertised, socket.Addr().String()); advertised == "" && hostport.Wildcard(l.advertised) {
 		// No client can dial a wildcard address.
 		_, port, _ := net.SplitHostPort(l.advertised)

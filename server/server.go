@@ -64,7 +64,7 @@ func (s *Server) Ready() error {
 	if kafka := s.kafka.Load(); len(s.listeners.kafka) > 0 && !s.kafkaEnded.Load() && (kafka == nil || !kafka.InService()) {
 		return s.outOfService()
 	}
-	return nil
+	return s.checkStoreTrial()
 }
 
 func (s *Server) mayServe() error {

@@ -98,7 +98,8 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 
 // reportHealth costs a healthy process one update of a map. A process that reports nothing is never a successor.
 func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
-	if e.node.LeaderID() != e.id {
+	// A leader whose disk hangs has given up before it knows its successor, and could not have a broker fenced.
+	if node, ok := e.node.(interface{ Leading() bool }); e.node.LeaderID() != e.id || (ok && !node.Leading()) {
 		return nil, raftnode.ErrNotLeader
 	}
 	response := &ReportHealthResponse{Probe: e.health.add(r)}

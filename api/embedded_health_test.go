@@ -24,7 +24,8 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 		return *response
 	}
 	plaintext := []string{ops.ProtocolPlaintext}
-	sick := ReportHealthRequest{Name: "a", IsNode: true, BrokerID: register("a"), Listeners: plaintext, Cause: CauseObjectStore, HandsOver: true}
+	sick := ReportHealthRequest{Name: "a", IsNode: true, BrokerID: register("a"), Listeners: plaintext, HandsOver: true}
+	sick.Cause = CauseObjectStore
 	require.Equal(t, ReportHealthResponse{Needed: true}, report(sick), "it is alone")
 	peer := ReportHealthRequest{Name: "b", IsNode: true, BrokerID: register("b"), Listeners: plaintext}
 	require.Zero(t, report(sick), "the peer reports nothing")

@@ -29,7 +29,7 @@ type ClusterStatusResponse struct {
 	Archive            ArchiveStatus          `json:"archive,omitzero" doc:"Absent if the leader has no durable object store."`
 	HeldBack           []ops.HeldBackProducer `json:"held_back,omitzero" doc:"The busiest producers whose records go through the log because their requests in flight hold them back."`
 	Brokers            []BrokerStatus         `json:"brokers,omitzero" doc:"The Kafka brokers; absent from one node's local view."`
-	BrokerProblems     []BrokerProblem        `json:"broker_problems,omitzero" doc:"The nodes and brokers that report a problem with the object store or their state."`
+	BrokerProblems     []BrokerProblem        `json:"broker_problems,omitzero" doc:"What nodes and brokers report about themselves."`
 
 	Storage store.ObjectBytes `json:"storage,omitzero" doc:"The size of the objects with records; absent from one node's local view."`
 }

@@ -13,7 +13,7 @@ type ReportHealthRequest struct {
 	IsNode    bool     `json:"is_node" default:"false"`
 	BrokerID  int32    `json:"broker_id" default:"0" doc:"The latest id of its broker; 0 if it has none."`
 	Listeners []string `json:"listeners" default:"[]" maxlen:"256" doc:"Names of its Kafka listeners."`
-	Cause     string   `json:"cause" default:"" doc:"object_store, stale_state, object_store_slow or object_store_throttled; empty if it is well."`
+	Cause     string   `json:"cause" default:"" doc:"Empty, object_store, stale_state, object_store_slow or object_store_throttled."`
 	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`

@@ -93,13 +93,12 @@ func (b *Broker) spreadTransactions(view *cluster.View, ids []*coordinator) {
 	}
 }
 
-// claimSettledGroups is claimGroups, repeated during an election, and while this broker and the control plane disagree about a
-// broker that joins or leaves. After an error, kafka-go forgets its member ID, and its group waits out that member's session. It
-// returns the view that has the coordinators.
+// claimSettledGroups is locateGroups, repeated for a moment while this broker and the control plane disagree about a broker
+// that joins or leaves, since some libraries take an error badly. It returns the view that has the coordinators.
 func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) *cluster.View {
-	giveUp := time.Now().Add(followFor)
+	giveUp := time.Now().Add(redirectAfter)
 	for {
-		b.claimGroups(ctx, view, groups)
+		b.locateGroups(ctx, c, view, groups)
 		unsettled := slices.ContainsFunc(groups, func(g *coordinator) bool { return g.ErrorCode != 0 && g.ErrorMessage == nil })
 		if !unsettled || c.conn.software().isRelocatable() || time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
 			return view
@@ -108,6 +107,29 @@ func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.
 			*g = coordinator{Key: g.Key, NodeID: -1, Port: -1}
 		}
 		view = b.viewOf(ctx, c)
+	}
+}
+
+// locateGroups fills in the node IDs of the coordinators of groups. kafka-go and kafkajs keep asking a broker that has lost the
+// control plane, and kafka-go forgets its member ID after an error. So they are told the broker that the others would choose.
+func (b *Broker) locateGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) {
+	library := c.conn.software()
+	asksLikeKafkaGo := c.Key() == int16(kmsg.FindCoordinator) && c.GetVersion() == 0 && !library.isRelocatable()
+	takesGuess := asksLikeKafkaGo || library.isKafkaGo() || library.mayBeKafkajs()
+	if !takesGuess || len(view.All) == 0 {
+		b.claimGroups(ctx, view, groups)
+		return
+	}
+	hasControlPlane := b.brokers.InService() || b.isLeaving()
+	if hasControlPlane {
+		ctx, cancel := context.WithTimeout(ctx, followFor/2)
+		defer cancel()
+		b.claimGroups(ctx, view, groups)
+	}
+	for _, g := range groups {
+		if likely := view.All.Coordinator(g.Key); likely.Epoch >= 0 && (!hasControlPlane || g.ErrorCode != 0) {
+			*g = coordinator{Key: g.Key, NodeID: likely.ID, Port: -1}
+		}
 	}
 }
 

@@ -129,7 +129,7 @@ func (b *Broker) findRoutes(ctx context.Context, c *call, view *cluster.View, id
 			unknown = append(unknown, &coordinator{Key: id})
 		}
 	}
-	b.claimGroups(ctx, view, unknown)
+	b.locateGroups(ctx, c, view, unknown)
 	for _, g := range unknown {
 		if g.ErrorCode == 0 {
 			routes[g.Key] = g.NodeID

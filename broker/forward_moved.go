@@ -12,13 +12,14 @@ import (
 )
 
 // In Apache Kafka a group keeps its coordinator when brokers are added, and some libraries pass NOT_COORDINATOR on to the
-// application. So a broker that has handed a group over, drains or has withdrawn follows the group for such a client:
-// it forwards each request until a coordinator has served it. The client moves when it next looks for its
-// coordinator.
+// application. So a broker that has handed a group over, drains or is sick follows the group for such a client: it
+// forwards each request until a coordinator has served it. The client moves when it next looks for its coordinator.
 
 const (
 	// followFor bounds the search for a group's coordinator. kafka-go gives up on a request after five seconds.
 	followFor = 4 * time.Second
+	// followRejoinFor outlasts the session of a coordinator that has failed. kafka-go waits 35 s for a JoinGroup.
+	followRejoinFor = 15 * time.Second
 	// followPause lets a change reach the control plane and this broker.
 	followPause = 25 * time.Millisecond
 )
@@ -31,7 +32,14 @@ func (c *call) needsMovedGroupFollowed() bool {
 
 // followsGroup reports whether this broker forwards a request to its group's coordinator, whatever address that has.
 func (b *Broker) followsGroup(c *call, id string) bool {
-	return c.needsMovedGroupFollowed() && (b.isLeaving() || b.handedOver.has(id))
+	return c.needsMovedGroupFollowed() && (b.isLeaving() || b.handedOver.has(id) || c.isFragileRejoin())
+}
+
+// isFragileRejoin recognizes a member of kafka-go that joins again. After any error it would join as a new member, and its group
+// would wait until the session of the old one has timed out.
+func (c *call) isFragileRejoin() bool {
+	join, ok := c.Request.(*kmsg.JoinGroupRequest)
+	return ok && join.MemberID != "" && c.conn.software().isKafkaGo()
 }
 
 // followGroup serves a request about one group, and repeats it while the group is between two coordinators.
@@ -42,17 +50,22 @@ func (b *Broker) followGroup(ctx context.Context, c *call, s *apiEntry) kmsg.Res
 	id := groupsOf(c.Request)[0]
 	forwarder := &c.conn.forwarder
 	forwarder.unreachable = false
-	var giveUp time.Time
+	patience := followFor
+	if c.isFragileRejoin() {
+		patience = followRejoinFor
+	}
+	var began time.Time
 	for {
 		response := b.serveOnce(ctx, c, s, id)
 		mayMove := b.followsGroup(c, id) || b.behindBalancer(c) && b.brokers.InService()
 		if response == nil || !mayMove || forwarder.unreachable || !saysNotCoordinator(response) {
 			return response
 		}
-		if giveUp.IsZero() { // a JoinGroup may have waited for long
-			giveUp = time.Now().Add(followFor)
+		if began.IsZero() { // a JoinGroup may have waited for long
+			began = time.Now()
 		}
-		if time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
+		waited := time.Since(began)
+		if waited > patience || sleep.For(ctx, followPause+waited/16) != nil {
 			return response
 		}
 	}

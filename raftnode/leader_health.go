@@ -33,6 +33,7 @@ type health struct {
 
 	space    space
 	progress progress
+	applying progress // of the state alone
 	fresh    freshness
 }
 
@@ -69,6 +70,7 @@ func (h *health) checkLeader(w *watcher, now time.Time) {
 		w.led, w.tried = leads, time.Time{}
 		h.log.ForgetSlow()
 		h.progress.forget()
+		h.applying.forget()
 	}
 	if !leads {
 		if h.transport.IsMute() {

@@ -66,6 +66,11 @@ func (h *health) stuckUnfit(now time.Time) *unfit {
 	if h.config.LeaderSlowDisk > 0 && stuck >= h.config.LeaderSlowDisk {
 		return &unfit{unfitStuck, "entries are pending, and none has been committed for too long", true}
 	}
+	// If only the state file hangs, raft goes on committing until its queue to the state is full, but no write gets its result.
+	unapplied := h.applying.stuck(now, h.fsm.Applied(), !h.caughtUp(h.raft.CommitIndex()))
+	if h.config.LeaderSlowDisk > 0 && unapplied >= h.config.LeaderSlowDisk {
+		return &unfit{unfitStuck, "entries are committed, and none has been applied for too long", true}
+	}
 	return nil
 }
 

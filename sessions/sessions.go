@@ -96,7 +96,7 @@ func New(node Node, config Config) *Sessions {
 // Heartbeat answers a broker that says that it is alive. Index is that of the entry that
 // unfenced it, if that was needed. Errors are those of the node's Propose.
 func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest) (answer *ops.BrokerHeartbeatResponse, index uint64, err error) {
-	if s.hear(r) && (s.leader == nil || s.leader.Leading()) {
+	if s.hear(r) && s.leads() {
 		s.metrics.memory.Inc()
 		answer = &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds(), InlineShare: s.inlineShare(r)}
 		return answer, 0, nil
@@ -115,6 +115,8 @@ func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest)
 	}
 	return answer, result.Index, nil
 }
+
+func (s *Sessions) leads() bool { return s.leader == nil || s.leader.Leading() }
 
 // hear takes a heartbeat in, and says whether nothing else is to be done.
 func (s *Sessions) hear(r *ops.BrokerHeartbeatRequest) bool {
@@ -202,6 +204,9 @@ func (s *Sessions) reset(brokers map[int32]session) {
 
 // look fences the brokers whose sessions have ended.
 func (s *Sessions) look(ctx context.Context) error {
+	if !s.leads() {
+		return nil
+	}
 	var silent []ops.FenceSilentBroker
 	_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
 		silent, err = s.silent(tx)

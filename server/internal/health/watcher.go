@@ -195,7 +195,7 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 	var staleness time.Duration
 	var hangs bool
-	if w.Node != nil {
+	if w.Node != nil && !w.Node.Leading() { // a sick leader could not have its broker fenced, and steps down first
 		staleness = w.Node.Staleness()
 		hangs = w.Node.DiskHangs()
 	}
@@ -206,7 +206,7 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		w.lostAt = time.Now()
 	}
 	switch {
-	case hangs || staleness >= staleAfter: // a leader whose disk hangs counts as fresh until it gives up
+	case hangs || staleness >= staleAfter: // a former leader has counted as fresh until it gave up
 		return condition{api.CauseStaleState, describeStaleness(staleness, hangs)}
 	case vitals.Lost != "":
 		return condition{api.CauseObjectStore, vitals.Lost}

@@ -58,10 +58,11 @@ type Monitor struct {
 	failed   chan struct{} // a request has failed
 	compared chan struct{} // closed once the first comparison with the other nodes has ended
 
-	mu       sync.Mutex
-	report   raftnode.StoreReport
-	probed   string // the problem that the last probe found
-	failures map[objectstore.Request]*failures
+	mu        sync.Mutex
+	report    raftnode.StoreReport
+	probed    string // the problem that the last probe found
+	hasWorked bool   // a probe has passed, or the marker was put, since the start
+	failures  map[objectstore.Request]*failures
 }
 
 // failures are those since the last success of a kind of request.
@@ -134,7 +135,10 @@ func (m *Monitor) Run(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		m.update(func() { m.probed = problem })
+		m.update(func() {
+			m.probed = problem
+			m.hasWorked = m.hasWorked || problem == "" || m.report.Token != ""
+		})
 		if problem != "" {
 			m.pulse.Probe()
 		}
@@ -213,6 +217,13 @@ func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func
 		*f = failures{}
 	}
 	return err
+}
+
+// HasWorked reports whether the store has worked at any time since the start.
+func (m *Monitor) HasWorked() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.hasWorked
 }
 
 // Compared reports whether the node knows if its store is that of the others, or has found that it cannot tell.

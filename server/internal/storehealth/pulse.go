@@ -1,6 +1,7 @@
 package storehealth
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -24,6 +25,8 @@ const (
 	// store together with another never passes for its successor.
 	uploadedFor   = 2 * time.Second
 	pulseInterval = time.Second
+	// probeBytes exceeds a jumbo frame, so a path that drops only full packets fails the probe as it fails uploads.
+	probeBytes = 16 << 10
 	// A store is degraded if degradedBy of the last sampled requests of a kind were slow, or throttled. That shows for degradedFor.
 	sampled, degradedBy = 16, 3
 	degradedFor         = 30 * time.Second
@@ -232,7 +235,7 @@ func (p *Pulse) probe(ctx context.Context) (stored bool) {
 		})
 	})
 	return p.try(ctx, objectstore.RequestPut, func(ctx context.Context) error {
-		return p.objects.Put(ctx, p.key, strings.NewReader(p.key), int64(len(p.key)))
+		return p.objects.Put(ctx, p.key, bytes.NewReader(make([]byte, probeBytes)), probeBytes)
 	})
 }
 

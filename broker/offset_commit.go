@@ -52,6 +52,9 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	wait := b.commitOffsets(ctx, commit)
 	return func() kmsg.Response {
 		code, each := wait()
+		if code == kerr.CoordinatorNotAvailable.Code && c.conn.software().restartsOnUnavailableCoordinator(r.Version) {
+			code = kerr.RebalanceInProgress.Code
+		}
 		for i, to := range answers {
 			*to = code
 			if code == 0 {

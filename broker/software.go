@@ -51,6 +51,7 @@ const (
 	kafkajsAPIVersions   = 2
 	kafkajsMetadata      = 6
 	kafkajsHeartbeat     = 3
+	kafkajsOffsetCommit  = 5
 	kafkajsFetch         = 11
 	platformaticMetadata = 12
 )
@@ -105,6 +106,12 @@ func (s software) takesFetchRedirect(fetchVersion int16) bool {
 // NOT_COORDINATOR, but not if their coordinator disappears. A Reader of kafka-go then drops the record that it cannot commit.
 func (s software) movesAtHeartbeat(heartbeatVersion int16) bool {
 	return s.isKafkaGo() || s.isSarama() || s.mayBeKafkajs() && heartbeatVersion == kafkajsHeartbeat
+}
+
+// restartsOnUnavailableCoordinator recognizes kafkajs. If a commit gets COORDINATOR_NOT_AVAILABLE, its consumer crashes and
+// pauses for 15 s. After REBALANCE_IN_PROGRESS it rejoins at once.
+func (s software) restartsOnUnavailableCoordinator(commitVersion int16) bool {
+	return s.mayBeKafkajs() && commitVersion == kafkajsOffsetCommit
 }
 
 // isFranzGo matters because its producer asks for metadata at most every five seconds, however often it is rejected.

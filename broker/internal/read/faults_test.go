@@ -110,6 +110,12 @@ func TestLostObjectIsAnErrorAndNoSkip(t *testing.T) {
 	h.write("t", []int32{0}, 1, 0)
 	require.NoError(t, h.objects.Delete(t.Context(), []string{lost})[0])
 	require.Equal(t, "+--+", h.readable(0))
+
+	h.out.Store(true)
+	c := h.client("t", []int32{0})
+	c.seek("t", 0, 1)
+	_, codes := c.poll()
+	require.Equal(t, kerr.NotLeaderForPartition.Code, codes[place{"t", 0}], "another broker may be able to read it")
 }
 
 // A consumer is in the middle of rows that are merged and deleted, with some of them read ahead.

@@ -454,12 +454,12 @@ func (r *Reader) reportReadError(row row, err error) int16 {
 	return kerr.KafkaStorageError.Code
 }
 
-// redirect sends a client to another broker for the partitions without records, because this one may not learn of new commits.
-// Records that it knows are still served.
+// redirect sends a client to another broker for the partitions without records, because this one may not learn of new commits,
+// or may have lost the object store. Records that it has are still served.
 func (f *fetch) redirect() {
 	f.session.each(func(p *partition) {
 		f.session.activate(p)
-		if p.code == 0 && p.size == 0 {
+		if (p.code == 0 && p.size == 0) || p.code == kerr.KafkaStorageError.Code { // after which kafkajs would stay
 			p.code = kerr.NotLeaderForPartition.Code
 		}
 	})

@@ -197,8 +197,12 @@ func TestStoreThatDoesNotRespondProvesNothing(t *testing.T) {
 	right, away := newFlakyStore(bucket), newFlakyStore(bucket)
 	away.deny(objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete)
 	nodes, _ := startThree(t, false, right, right, away)
-	eventually(t, "readiness", func() bool { return nodes[2].Ready() == nil })
-	awaitFinding(t, nodes[0], "PUT, GET, LIST, DELETE failed")
+	eventually(t, "its broker to start, and to leave its clients to the others", func() bool {
+		err := nodes[2].Ready()
+		return err != nil && strings.Contains(err.Error(), "left service because it cannot use the object store")
+	})
+	eventually(t, "the node to stay a member", func() bool { return nodes[2].Node().Ready() == nil })
+	awaitFinding(t, nodes[0], "failed: access is denied")
 	require.False(t, nodes[2].Node().StoreReport().Mismatch)
 }
 

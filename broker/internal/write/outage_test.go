@@ -24,12 +24,6 @@ func newOutage() *inlineWriter {
 	return l
 }
 
-func (l *inlineWriter) endOutage() {
-	l.store.mu.Lock()
-	defer l.store.mu.Unlock()
-	l.store.failures = 0
-}
-
 func TestOneRecordStopsNoSmallWritesOfOthersInAnOutage(t *testing.T) {
 	for _, size := range []int{12_000, largeBatch} {
 		synctest.Test(t, func(t *testing.T) {
@@ -47,7 +41,7 @@ func TestOneRecordStopsNoSmallWritesOfOthersInAnOutage(t *testing.T) {
 				time.Sleep(200 * time.Millisecond)
 			}
 			require.Empty(t, large, "it holds nobody up, so it waits for the store")
-			l.endOutage()
+			l.store.heal()
 			l.Close(t.Context())
 			require.Equal(t, l.sent[1], l.plane.logs[1])
 			require.Equal(t, append(l.sent[0][1:], 0), l.plane.logs[0])
@@ -69,7 +63,7 @@ func TestABatchThatHoldsUpItsClientsSmallWritesFailsEarly(t *testing.T) {
 				<-l.send(1, 10)
 				require.LessOrEqual(t, <-large, evictAfter+evictInterval)
 			}
-			l.endOutage()
+			l.store.heal()
 			delete(l.sent, 0) // what has failed is never committed
 			l.verify(t)
 		})

@@ -154,8 +154,7 @@ func TestBatchesInFlightBehindAFailedUploadAreNotUploaded(t *testing.T) {
 		w.store.failures = math.MaxInt
 		w.sendAs(s, 0, time.Second)
 		time.Sleep(2 * time.Second)
-		w.store.failures = 0
-		puts := w.store.puts
+		puts := w.store.heal()
 		for _, sequence := range []int32{1, 2, 0, 1, 2} {
 			w.sendAs(s, sequence, time.Second)
 		}

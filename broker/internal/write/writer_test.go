@@ -83,6 +83,14 @@ func (s *slowStore) Put(ctx context.Context, key string, body io.Reader, size in
 	return s.Memory.Put(ctx, key, body, size)
 }
 
+// heal ends the failures, and returns the number of puts so far.
+func (s *slowStore) heal() (puts int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.failures = 0
+	return s.puts
+}
+
 // written is a writer in a bubble of its own time, and what became of the batches.
 type written struct {
 	*Writer

@@ -134,6 +134,18 @@ func TestHungLeaderMakesWay(t *testing.T) {
 	c.settled()
 }
 
+func TestLeaderWhoseStateAloneHangsMakesWay(t *testing.T) {
+	t.Parallel()
+	c, _ := startBraked(t, 2*time.Second)
+	old := c.leader()
+	release := block(t, c.nodes[old])
+	_, err := commit(t.Context(), c.nodes[old], "committed, but not applied", 0)
+	requireCode(t, err, ops.OutcomeUnknown)
+	mustCommit(t, c.nodes[c.otherLeader(old)], "after", 0)
+	release()
+	c.settled()
+}
+
 func TestSlowLeaderHandsOver(t *testing.T) {
 	t.Parallel()
 	c, brakes := startBraked(t, time.Second)

@@ -30,7 +30,7 @@ func launchBroker(t *testing.T, c server.BrokerConfig) *server.Broker {
 	return b
 }
 
-func awaitReason(t *testing.T, b *server.Broker, reason string) {
+func awaitReason(t *testing.T, b interface{ Ready() error }, reason string) {
 	t.Helper()
 	eventually(t, reason, func() bool {
 		err := b.Ready()

@@ -43,3 +43,17 @@ func TestABrokerThatHasLostTheStoreLeavesUntilItIsNeeded(t *testing.T) {
 	node.CloseKafka()
 	eventually(t, "the last broker to return", func() bool { return b.Ready() == nil })
 }
+
+func TestANodeThatRestartsWithoutTheStoreIsNotReady(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	objects := newFlakyStore(bucket)
+	nodes, configs := startThree(t, true, objects, newFlakyStore(bucket), newFlakyStore(bucket))
+	for _, node := range nodes {
+		require.NoError(t, node.WaitReady(t.Context()))
+	}
+	require.NoError(t, nodes[0].Close())
+
+	objects.deny(objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete)
+	awaitReason(t, launch(t, configs[0]), "has not reached the object store since its start")
+}

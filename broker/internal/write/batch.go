@@ -3,7 +3,7 @@
 // inline_queue.go): small ones, those of topics that ask for it, and those of producers that the object store's latency would
 // hold back (sender.go, held_back.go). route.go keeps each producer in order across these paths. limits.go keeps one producer
 // from getting a shared commit rejected. window.go bounds the uploads on a slow store, and inline_rejected.go and evict.go keep
-// small writes going while it is unavailable. fairness.go keeps a few producers from delaying all others.
+// small writes going while it is unavailable. fairness.go and express.go keep a few producers from delaying all others.
 package write
 
 import (
@@ -78,6 +78,7 @@ type Batch struct {
 	forceInline bool   // its topic or its held-back producer makes it inline, whatever the traffic
 	tiny        bool   // its request has at most tinyRequest bytes
 	quiet       bool   // its sender adds little to the rate of small batches
+	light       bool   // its sender has little pending
 	serial      uint64 // numbers the batches in the order in which they were added
 	request     uint64 // the serial of the first batch of its request
 	added       time.Time

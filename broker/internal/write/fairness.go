@@ -22,10 +22,11 @@ const (
 	allQuietDivisor = 2
 )
 
-// notePending counts a batch that was accepted (1), or that has its result (-1).
+// notePending counts a batch that was accepted (1), or that has its result (-1). It needs mu.
 func (w *Writer) notePending(b *Batch, change int64) {
 	w.pendingBatches.Add(change)
 	b.sender.pendingBatches.Add(change)
+	b.sender.pendingBytes += int(change) * len(b.Records)
 }
 
 // addsToBacklog reports whether a sender must wait for commits. It needs no lock.

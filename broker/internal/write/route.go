@@ -16,9 +16,10 @@ import (
 type route struct {
 	key               routeKey
 	inline, inObjects int          // pending batches on each path
-	queue             *inlineQueue // of the inline batches; nil once they were rejected, and are being uploaded
+	express           int          // those of the inline ones that are in express objects
+	queue             *inlineQueue // of the inline batches; nil while they are being uploaded
 	object            *object      // the last one that got a batch
-	// held are inline candidates that wait for a closed object, or for the other queue. They must wait for that commit anyway.
+	// held are candidates for a faster path that wait for a closed object, or for the other queue. They must wait for that anyway.
 	// If they followed the earlier batches instead, a partition that is written steadily would never change its path.
 	held          []*Batch
 	lastCompleted uint64 // serial of the latest batch that has a result
@@ -50,7 +51,10 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 	}
 	b.route = p
 	switch q := w.inline.queueFor(b, p, now); {
-	case q == nil:
+	case q == nil && !w.mayOvertake(b, p):
+	case q == nil && p.inObjects == 0 && len(p.held) == 0:
+		w.addExpress(b, p)
+		return
 	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
 		if w.addInline(q, b) {
 			p.inline, p.queue = p.inline+1, q
@@ -86,6 +90,9 @@ func (w *Writer) completeBatch(o *object, b *Batch, now time.Time) {
 	w.notePending(b, -1)
 	p := b.route
 	p.lastCompleted = max(p.lastCompleted, b.serial)
+	if o.express {
+		p.express--
+	}
 	if o.inline {
 		p.inline--
 	} else {

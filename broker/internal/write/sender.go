@@ -28,6 +28,7 @@ type Sender struct {
 	objectBytes atomic.Int64 // of its pending batches in objects; read without mu
 	// pendingBatches counts those without a result, on all paths. It too is read without mu.
 	pendingBatches atomic.Int64
+	pendingBytes   int // of those batches
 
 	doomed  map[producerKey]int32 // the sequence that follows a batch whose upload has failed
 	endTurn func()                // nil unless it has the turn of AwaitRoom; for its connection's goroutine alone

@@ -61,7 +61,7 @@ func (w *Writer) Upload(ctx context.Context, content []byte, cache bool) (string
 	w.mu.Lock()
 	key := w.nextKey()
 	w.mu.Unlock()
-	err := w.uploader.put(ctx, w.uploader.window.enter(len(content)), key, content)
+	err := w.uploader.put(ctx, w.uploader.window.enter(len(content), false), key, content)
 	if err == nil && cache {
 		w.config.Uploaded(key, content)
 	}

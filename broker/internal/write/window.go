@@ -30,14 +30,15 @@ const (
 // window bounds the bytes of the uploads in flight by what the store takes. Without it, a store that is slower than the
 // producers is shared among ever more uploads, until each of them times out and nothing is stored at all.
 //
-// Uploads are admitted oldest first, because objects are committed in that order. The oldest is always admitted.
+// Express uploads are admitted first, and then the others. Within each kind the oldest goes first, because objects are
+// committed in that order, and it is always admitted.
 type window struct {
 	waiting atomic.Int32 // uploads that are not admitted
 	changed wake.All     // when uploads are admitted, and when batches get their results
 
 	mu        sync.Mutex // guards all below, and the uploads; the writer's mu is taken before it
 	limit     int
-	uploads   []*upload     // oldest first
+	uploads   []*upload     // in the order of admission
 	delivered int64         // the bytes that the store has taken
 	recent    []delivery    // the uploads of the last windowTime
 	slowAt    time.Time     // when an upload last ended that took slowUpload or more
@@ -48,6 +49,7 @@ type window struct {
 // upload is one object's place in the window, which it keeps across its attempts.
 type upload struct {
 	size     int
+	express  bool
 	admitted bool
 	waited   bool
 	preempt  context.CancelCauseFunc // ends the attempt in progress; may be nil
@@ -72,12 +74,16 @@ var (
 
 func newWindow() *window { return &window{limit: initialWindow} }
 
-// enter queues an upload behind all others. The caller must call leave.
-func (w *window) enter(size int) *upload {
+// enter queues an upload behind all others of its kind. The caller must call leave.
+func (w *window) enter(size int, express bool) *upload {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	u := &upload{size: size}
-	w.uploads = append(w.uploads, u)
+	u := &upload{size: size, express: express}
+	at := len(w.uploads)
+	for express && at > 0 && !w.uploads[at-1].express {
+		at--
+	}
+	w.uploads = slices.Insert(w.uploads, at, u)
 	w.admit(false)
 	u.waited = !u.admitted
 	return u
@@ -96,8 +102,9 @@ func (w *window) admit(preempt bool) {
 	var waiting int32
 	for i, u := range w.uploads {
 		bytes += u.size
+		isOldest := i == 0 || u.express != w.uploads[i-1].express
 		switch {
-		case i == 0 || bytes <= w.limit:
+		case isOldest || bytes <= w.limit:
 			u.admitted = true
 		case preempt && u.admitted:
 			u.admitted = false
@@ -238,6 +245,16 @@ func (w *window) isSlow() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.slowness() > 0
+}
+
+// hasBacklog reports whether the store is slow, and a new object would wait for large or queued ones.
+func (w *window) hasBacklog() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.slowness() == 0 && w.limit >= initialWindow {
+		return false
+	}
+	return slices.ContainsFunc(w.uploads, func(u *upload) bool { return !u.express && (u.size > lightBytes || !u.admitted) })
 }
 
 // objectBytes is the size at which an object is full. On a slow store, one of the usual size would take too long.

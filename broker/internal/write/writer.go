@@ -48,7 +48,8 @@ type Writer struct {
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
 	endSession context.CancelFunc
-	open       *object       // nil if no batch is buffered
+	open       *object // nil if no batch is buffered
+	express    expressLane
 	lastClosed time.Time     // when an object was closed last
 	lastDone   chan struct{} // the done channel of the object that was closed last
 	objectNo   uint64
@@ -69,7 +70,8 @@ type object struct {
 	batches      []*Batch
 	bytes        int
 	weight       int             // of its batches
-	inline       bool            // its batches count as inline: it is a buffer of an inline queue, or has rejected batches of one
+	inline       bool            // its batches count as inline: it is an inline buffer, has rejected batches of one, or is express
+	express      bool            // see express.go
 	overdue      bool            // its interval ended while maxInFlight objects were in flight
 	previousDone <-chan struct{} // the done channel of the previous object
 	done         chan struct{}   // closed when all its batches have their results
@@ -147,6 +149,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	request := w.lastSerial + 1
 	overloaded := w.uploader.window.isSlow()
 	quiet := w.inline.isQuiet(s, bytes, now)
+	light := s.isLight(bytes)
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
 			b.Done(errorResult(kerr.InvalidRecord))
@@ -166,6 +169,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 			b.Deadline = b.Deadline.Add(overloadGrace)
 		}
 		b.quiet = quiet
+		b.light = light
 		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
 			w.inline.countSmall(b, now)
 		}
@@ -286,7 +290,7 @@ func (w *Writer) closeObject() {
 func (w *Writer) prepareWrite(o *object) (write func()) {
 	ctx, cancel := context.WithDeadline(o.session(), o.deadline())
 	o.cancelUpload = cancel
-	place := w.uploader.window.enter(o.bytes)
+	place := w.uploader.window.enter(o.bytes, o.express)
 	return func() {
 		defer cancel()
 		w.write(ctx, o, place)

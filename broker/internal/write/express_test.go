@@ -1,0 +1,57 @@
+package write
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// The light producer sends before, during and after the overload, so its batches change their path twice.
+func TestALightProducerPassesTheQueueOfAnOverloadInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rate, batches = 1e6, 600
+		store := &narrowStore{latency: 100 * time.Millisecond}
+		store.rate.Store(1e9)
+		f := startFlood(store, 4, 3_600_000, time.Second, 30*time.Second)
+
+		type answer struct {
+			sequence int32
+			code     int16
+			took     time.Duration
+		}
+		answers := make(chan answer, batches)
+		light := new(Sender)
+		for sequence := range int32(batches) {
+			switch sequence {
+			case 50:
+				store.rate.Store(rate)
+			case 550:
+				store.rate.Store(1e9)
+			}
+			sent := time.Now()
+			f.Add(light, []*Batch{{
+				Log: ops.LogRef{Partition: 9}, Deadline: sent.Add(30 * time.Second),
+				Records: batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.FirstSequence = 7, sequence }),
+				Done:    func(r Result) { answers <- answer{sequence, r.Code, time.Since(sent)} },
+			}})
+			time.Sleep(200 * time.Millisecond)
+		}
+		f.end()
+
+		for sequence := range int32(batches) {
+			a := <-answers
+			require.Equal(t, sequence, a.sequence)
+			if sequence >= 300 { // by then the objects have ended that it shared with the others when the store slowed down
+				require.Zero(t, a.code, sequence)
+				require.Less(t, a.took, 2*time.Second, sequence)
+			}
+		}
+		require.Greater(t, float64(f.acknowledged.Load()), 0.85*100*rate, "the others still use the store")
+	})
+}

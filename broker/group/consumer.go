@@ -177,12 +177,15 @@ func (c *consumerGroup) renewSession(m *consumerMember) {
 	c.startSession(m)
 }
 
-func (c *consumerGroup) startSession(m *consumerMember) {
-	session := c.group.timing.SessionTimeout
+func (c *consumerGroup) sessionOf(m *consumerMember) time.Duration {
 	if m.Classic != nil {
-		session = m.Classic.Session
+		return m.Classic.Session
 	}
-	m.deadline = c.group.term.now().Add(session - m.Silent)
+	return c.group.timing.SessionTimeout
+}
+
+func (c *consumerGroup) startSession(m *consumerMember) {
+	m.deadline = c.group.term.now().Add(c.sessionOf(m) - m.Silent)
 	c.group.scheduleCheck(m.deadline)
 }
 

@@ -108,16 +108,17 @@ type term struct {
 	running         sync.WaitGroup
 	deadlineChanged chan struct{} // signalled when the earliest timer has moved forward
 
-	mu       sync.Mutex
-	ended    bool
-	groups   map[string]*group
-	timers   timerHeap
-	members  uint64   // counts the members that ever joined, to order them by age
-	bytes    int      // of the members of all groups
-	unloaded []*group // queued for loading
-	loading  bool
-	commits  commits
-	written  int64 // the sequence of the last write of a group
+	mu        sync.Mutex
+	ended     bool
+	resigning bool // Resign was called
+	groups    map[string]*group
+	timers    timerHeap
+	members   uint64   // counts the members that ever joined, to order them by age
+	bytes     int      // of the members of all groups
+	unloaded  []*group // queued for loading
+	loading   bool
+	commits   commits
+	written   int64 // the sequence of the last write of a group
 
 	consumers map[*group]*consumerGroup // the groups of the consumer type
 	following sync.Once
@@ -189,6 +190,7 @@ func (c *Coordinator) Resign(ctx context.Context) {
 	if t == nil {
 		return
 	}
+	t.storeSilences(ctx)
 	done := make(chan struct{})
 	t.mu.Lock()
 	t.ended = true

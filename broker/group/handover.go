@@ -98,6 +98,8 @@ func (g *group) canMove() bool {
 	switch {
 	case !g.loaded || g.writes.running || g.writes.failed || g.writes.outline || len(g.pending) > 0:
 		return false
+	case g.hasSilentMember(g.term.now()): // the next coordinator would begin its session anew
+		return false
 	case g.consumer != nil:
 		return g.consumer.state() == stable || g.consumer.state() == empty
 	}

@@ -1,6 +1,11 @@
 package group
 
-import "time"
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/wake"
+)
 
 // A new coordinator cannot know when a member was last heard from, so it gives each a whole session. If coordinators changed
 // more often than that, a dead member would never be removed. So each coordinator stores how long a member has been silent,
@@ -11,6 +16,8 @@ const (
 	firstSilence = 5 * time.Second
 	// silenceInterval is how often the silence is stored after that.
 	silenceInterval = 2 * time.Second
+	// resignSilenceTimeout leaves most of a resignation's time to the offset commits, which matter more.
+	resignSilenceTimeout = 250 * time.Millisecond
 )
 
 // resumeSession starts the session of a member from a stored state.
@@ -25,12 +32,79 @@ func (g *group) resumeSession(m *member, silent time.Duration) {
 	g.scheduleCheck(earliest(m.deadline, g.silenceDue))
 }
 
-// silence is zero once this coordinator has heard from the member.
-func (m *member) silence(now time.Time) time.Duration {
-	if m.silentSince.IsZero() {
-		return 0
+// silenceToStore is zero once this coordinator has heard from the member, since no later heartbeat would correct the stored
+// value. A coordinator that resigns takes no more heartbeats.
+func (g *group) silenceToStore(m *member) time.Duration {
+	now := g.term.now()
+	switch {
+	case !m.silentSince.IsZero():
+		return now.Sub(m.silentSince)
+	case g.term.resigning && g.phase == stable:
+		return m.silence(now)
 	}
-	return now.Sub(m.silentSince)
+	return 0
+}
+
+// silence is how much of its session a member of a stable group has used.
+func (m *member) silence(now time.Time) time.Duration { return m.session - m.deadline.Sub(now) }
+
+func (c *consumerGroup) silence(m *consumerMember, now time.Time) time.Duration {
+	return c.sessionOf(m) - m.deadline.Sub(now)
+}
+
+// hasSilentMember reports whether a member has probably died: it has missed heartbeats, and used a quarter of its session.
+func (g *group) hasSilentMember(now time.Time) bool {
+	if c := g.consumer; c != nil {
+		for _, m := range c.members {
+			if c.silence(m, now) >= max(c.sessionOf(m)/4, g.timing.HeartbeatInterval+silenceInterval) {
+				return true
+			}
+		}
+		return false
+	}
+	for _, m := range g.members {
+		if g.phase == stable && m.silence(now) >= max(m.session/4, firstSilence) {
+			return true
+		}
+	}
+	return false
+}
+
+// storeSilences stores the groups with a silent member for a coordinator that resigns. It returns when they are stored, or
+// ctx ends.
+func (t *term) storeSilences(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, resignSilenceTimeout)
+	defer cancel()
+	var stored []chan struct{}
+	t.mu.Lock()
+	t.resigning = true
+	now := t.now()
+	for _, g := range t.groups {
+		if t.ended || !g.loaded || !g.hasSilentMember(now) {
+			continue
+		}
+		if c := g.consumer; c != nil {
+			c.saveSilentMembers(now)
+		}
+		done := make(chan struct{})
+		g.store(func(int16) { close(done) })
+		stored = append(stored, done)
+	}
+	t.mu.Unlock()
+	for _, done := range stored {
+		if wake.Wait(ctx, done) != nil {
+			return
+		}
+	}
+}
+
+func (c *consumerGroup) saveSilentMembers(now time.Time) {
+	for _, m := range c.members {
+		if silence := c.silence(m, now); silence >= c.group.timing.HeartbeatInterval+silenceInterval {
+			m.Silent = silence
+			c.save(m, "")
+		}
+	}
 }
 
 // storeSilence stores the group while a member is not heard from, and once more when all are.

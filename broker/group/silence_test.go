@@ -48,3 +48,21 @@ func (h *cluster) awaitStored() {
 	h.t.Helper()
 	h.eventually("the state is stored", func() bool { return look(h, func(g *group) bool { return !g.writes.running }) })
 }
+
+// The coordinator has heard from the member before it died, so nothing but the resignation stores its silence.
+func TestAResigningCoordinatorPassesTheSilenceOn(t *testing.T) {
+	h, alive, gone := pair(t)
+	serve := func() {
+		for range 6 { // a little more than half a session
+			_ = h.as(alive).beat()
+			h.advance(time.Second)
+			h.awaitStored()
+		}
+	}
+	serve()
+	h.requireHandedTo(1)
+	h.Resign(t.Context())
+	h = h.next()
+	serve()
+	require.True(t, look(h, func(g *group) bool { return g.members[gone.id] == nil && g.members[alive.id] != nil }))
+}

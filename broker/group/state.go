@@ -108,7 +108,8 @@ func (g *group) state() *storedGroup {
 		}
 		s.Members = append(s.Members, storedMember{ID: m.id, Instance: m.instance, ClientID: m.client.ID, ClientHost: m.client.Host,
 			SessionMs: m.session.Milliseconds(), RebalanceMs: m.rebalance.Milliseconds(), Protocols: m.protocols, Assignment: m.assignment})
-		s.SilentMs, s.Outline = append(s.SilentMs, m.silence(g.term.now()).Milliseconds()), s.Outline || m.outlined
+		s.SilentMs = append(s.SilentMs, g.silenceToStore(m).Milliseconds())
+		s.Outline = s.Outline || m.outlined
 		s.Epochs = append(s.Epochs, m.epoch)
 	}
 	if !slices.ContainsFunc(s.Epochs, func(epoch int32) bool { return epoch != 0 }) {

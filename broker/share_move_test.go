@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -226,4 +227,49 @@ func TestDrainGivesUpAJobThatOutlastsIt(t *testing.T) {
 	c.node.Drain(t.Context())
 	successor := c.worker(c.addrs[1])
 	until(t, "the job is given out again", func() bool { return successor.poll() == "0-0 x1" })
+}
+
+func TestAPartitionThatWasClaimedWithoutAPinGetsOneAfterTheUpgrade(t *testing.T) {
+	b, q := startQueue(t, 1)
+	require.NoError(t, b.Close())
+	plane := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
+	plane.level.Store(ops.SharePinLevel - 1)
+	config := DefaultConfig()
+	config.NodeID = "upgraded"
+	w := q.worker(serveBeside(t, plane, b.bucket, config).RemoteAddr().String())
+	isPinned := func() bool {
+		rows := []ops.SharePartition{{GroupID: "q", TopicID: q.topic}}
+		found, err := q.plane.GetSharePartitions(t.Context(), &ops.GetSharePartitionsRequest{Partitions: rows, WithBrokers: true})
+		require.NoError(t, err)
+		return found.Partitions[0].Pin != ops.SharePin{}
+	}
+	w.fill(1)
+	require.Equal(t, "0-0 x1", w.fetch(1))
+	require.False(t, isPinned())
+
+	plane.level.Store(ops.SharePinLevel)
+	require.NoError(t, w.ack(0, 0, ackAccept))
+	until(t, "the partition is pinned", func() bool {
+		w.poll()
+		return isPinned()
+	})
+}
+
+// One poll can merge the responses of several brokers, so one attempt alone would not prove that a record is at fault.
+func TestAmongSeveralBrokersTheLastTwoAttemptsAreAlone(t *testing.T) {
+	c := startQueueCluster(t, 1, 0)
+	c.addBroker()
+	w := c.workerOf(dialLine(t, c.node.addr).leaderAddrs()[0], 0)
+	w.fill(4)
+	for attempt := 1; attempt <= 3; attempt++ {
+		require.Equal(t, fmt.Sprint("0-3 x", attempt), w.fetch(100))
+		require.NoError(t, w.ack(0, 3, ackRelease))
+	}
+	require.Equal(t, "0-0 x4", w.fetch(100))
+	require.NoError(t, w.ack(0, 0, ackRelease))
+	var rest []string
+	for range 4 { // their order depends on the pause before the last attempt
+		rest = append(rest, w.fetch(100))
+	}
+	require.ElementsMatch(t, []string{"1-1 x4", "2-2 x4", "3-3 x4", "0-0 x5"}, rest)
 }

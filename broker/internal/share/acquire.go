@@ -118,37 +118,6 @@ func (q *acquirer) limit(r *run, batch *read.FeedBatch) int64 {
 	return limit
 }
 
-// retryLimit isolates a record that makes its consumers crash, so that it does not take others to the delivery limit. As in
-// Kafka, from half of that limit on, records go out apart from others, in portions that halve with each failure. Their last
-// attempt is alone. A crash releases the whole response, so the records of other partitions count as others too.
-func (q *acquirer) retryLimit(r *run) int64 {
-	halvings, isLast := q.suspicion(r)
-	isSuspect := halvings > 0 || isLast
-	isolated := q.retries != noLimit
-	switch {
-	case q.allowance.used && (isLast || isolated != isSuspect):
-		return 0
-	case isLast:
-		q.retries = 1
-	case isSuspect && !isolated:
-		q.retries = max(1, int64(r.portion)>>halvings)
-	}
-	return q.retries
-}
-
-// suspicion returns how often the portion of an available run is halved, and whether its next attempt is the last.
-func (p *partition) suspicion(r *run) (halvings int, isLast bool) {
-	limit := p.group.settings.DeliveryLimit
-	return int(r.count) - max(2, (limit+1)/2) + 1, r.count > 0 && int(r.count) >= limit-1
-}
-
-// isolatesNext reports whether the next records need a response of their own.
-func (p *partition) isolatesNext() bool {
-	next := p.window.nextAvailable(p.window.start)
-	halvings, isLast := p.suspicion(&next)
-	return halvings > 0 || isLast
-}
-
 func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {
 	a, last := q.allowance, len(q.ranges)-1
 	joins := last >= 0 && q.ranges[last].LastOffset+1 == first && q.ranges[last].DeliveryCount == q.lock.count

@@ -19,6 +19,7 @@ const claimTimeout = 30 * time.Second
 func (h *Holder) leadership(brokers []cluster.Broker) func(*ops.TopicInfo, int32) bool {
 	h.mu.Lock()
 	self := h.self
+	h.hasPeers = len(brokers) > 1
 	h.mu.Unlock()
 	holders := cluster.Holders(brokers)
 	return func(topic *ops.TopicInfo, partition int32) bool {

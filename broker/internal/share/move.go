@@ -31,7 +31,7 @@ type move struct {
 	paused bool
 }
 
-// displace makes a pinned partition part of a move. The caller then advances that.
+// displace makes a partition part of a move. The caller then advances that.
 func (p *partition) displace() {
 	if p.move != nil {
 		return

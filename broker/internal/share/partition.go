@@ -230,8 +230,9 @@ func (p *partition) expireLocks() {
 	now := time.Now()
 	p.expiresAt = time.Time{}
 	p.releaseAll(h.metrics.expired, func(r *run) bool { return !r.expires.After(now) })
+	p.endRests(now)
 	for _, r := range p.window.runs {
-		if r.state == acquired {
+		if r.state == acquired || r.state == resting {
 			p.expireAt(r.expires)
 		}
 	}

@@ -20,6 +20,8 @@ const (
 	// A record that was given up is released, then storing while a write has it, and only then available.
 	released
 	storing
+	// resting comes between storing and available before a last attempt, until expires: see isolation.go.
+	resting
 	finished
 	// skipped is finished without taking room in the window: nothing was delivered, or an earlier holder finished it.
 	skipped

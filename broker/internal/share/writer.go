@@ -155,6 +155,7 @@ func (w *writer) settle(partitions []*partition, results []ops.SharePartitionRes
 			p.forget()
 			continue
 		}
+		p.startRests()
 		p.window.advance(storing, available)
 		if p.move != nil && p.move.isIdle() {
 			p.move.finish()

@@ -13,7 +13,7 @@ type ReportHealthRequest struct {
 	IsNode    bool     `json:"is_node" default:"false"`
 	BrokerID  int32    `json:"broker_id" default:"0" doc:"The latest id of its broker; 0 if it has none."`
 	Listeners []string `json:"listeners" default:"[]" maxlen:"256" doc:"Names of its Kafka listeners."`
-	Cause     string   `json:"cause" default:"" doc:"Empty, object_store, stale_state, object_store_slow or object_store_throttled."`
+	Cause     string   `json:"cause" default:"" doc:"Empty, object_store, stale_state, or object_store_ with slow, throttled or silent."`
 	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
@@ -34,6 +34,7 @@ const (
 	CauseStaleState           = "stale_state"
 	CauseObjectStoreSlow      = "object_store_slow"
 	CauseObjectStoreThrottled = "object_store_throttled"
+	CauseObjectStoreSilent    = "object_store_silent"
 )
 
 // BrokerProblem is what a node or a broker has reported about itself.
@@ -48,7 +49,7 @@ type BrokerProblem struct {
 // Validate wants a name, and a cause that this release knows.
 func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	const maxListeners = 64
-	causes := []string{"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled}
+	causes := []string{"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent}
 	if !slices.Contains(causes, r.Cause) {
 		return ops.Errorf(ops.InvalidRequest, "cause: must be empty or one of %q", causes[1:])
 	}
@@ -74,6 +75,9 @@ func (p *BrokerProblem) finding() Finding {
 	case CauseObjectStoreSlow:
 		f.Title += " finds the object store slow"
 		f.Cure = "Check its network, and the load on the store. Producers are held back to what the store takes."
+	case CauseObjectStoreSilent:
+		f.Title += " has had silent connections to the object store"
+		f.Cure = "They were replaced. Check whether a NAT gateway, firewall or load balancer forgets idle connections."
 	default:
 		f.Title += " is throttled by the object store"
 		f.Cure = "Check the store's request limits, and other users of the bucket."

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+
+	"github.com/cpnode/cpnode/internal/storestall"
 )
 
 // Request is a kind of request to a store.
@@ -40,6 +42,7 @@ func (i *intercepted) List(ctx context.Context, prefix, after string, fn func(Ob
 }
 
 func (i *intercepted) Stat(ctx context.Context, key string) (o Object, _ error) {
+	ctx = storestall.Track(ctx)
 	err := i.around(ctx, RequestGet, func() (err error) {
 		o, err = i.Store.Stat(ctx, key)
 		return err
@@ -48,6 +51,7 @@ func (i *intercepted) Stat(ctx context.Context, key string) (o Object, _ error) 
 }
 
 func (i *intercepted) Get(ctx context.Context, key string) (body io.ReadCloser, _ error) {
+	ctx = storestall.Track(ctx)
 	err := i.around(ctx, RequestGet, func() (err error) {
 		body, err = i.Store.Get(ctx, key)
 		return err
@@ -56,10 +60,12 @@ func (i *intercepted) Get(ctx context.Context, key string) (body io.ReadCloser, 
 }
 
 func (i *intercepted) readRange(ctx context.Context, key string, from int64, into []byte) error {
+	ctx = storestall.Track(ctx)
 	return i.around(ctx, RequestGet, func() error { return ReadRange(ctx, i.Store, key, from, into) })
 }
 
 func (i *intercepted) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	ctx = storestall.Track(ctx)
 	return i.around(ctx, RequestPut, func() error { return i.Store.Put(ctx, key, body, size) })
 }
 

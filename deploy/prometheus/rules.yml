@@ -364,7 +364,7 @@ groups:
 
       # One incident shows for 30 s, so this fires only if the trouble goes on.
       - alert: CpnodeObjectStoreDegraded
-        expr: cpnode_object_store_degraded == 1
+        expr: cpnode_object_store_degraded{cause!="silent"} == 1
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -372,6 +372,16 @@ groups:
           action: >-
             "cpnode cluster status" says which. Check this machine's network, the store's request limits, and other users of the
             bucket. Meanwhile producers are held back to what the store takes.
+
+      # Connections are replaced within seconds, so this trouble never lasts. It comes back after each idle period.
+      - alert: CpnodeObjectStoreConnectionsSilent
+        expr: cpnode_object_store_degraded{cause="silent"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: connections to the object store went silent, and were replaced"
+          action: >-
+            Each incident delays records by about 4 s. Check whether a NAT gateway, firewall or load balancer between this
+            machine and the object store forgets idle connections.
 
       - alert: CpnodeArchiveBehind
         expr: max by (job) (cpnode_archive_lag_seconds) > 60

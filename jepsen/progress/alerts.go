@@ -11,6 +11,7 @@ var (
 	staleState      = verify.Alert{Name: "CpnodeBrokerUnhealthy", Cause: "stale_state"}
 	slowStore       = verify.Alert{Name: "CpnodeObjectStoreDegraded", Cause: "slow"}
 	throttlingStore = verify.Alert{Name: "CpnodeObjectStoreDegraded", Cause: "throttled"}
+	silentStore     = verify.Alert{Name: "CpnodeObjectStoreConnectionsSilent", Cause: "silent"}
 	unreachable     = verify.Alert{Name: "CpnodeMemberUnreachable"}
 )
 
@@ -20,6 +21,7 @@ var gauges = map[verify.Alert]string{
 	staleState:      "cpnode_broker_unhealthy",
 	slowStore:       "cpnode_object_store_degraded",
 	throttlingStore: "cpnode_object_store_degraded",
+	silentStore:     "cpnode_object_store_degraded",
 }
 
 // peerUpMetric is the one on which unreachable fires below 1.

@@ -21,7 +21,7 @@ var (
 	slowed    = verify.Expectation{Reaction: verify.NothingMoves, Alerts: []verify.Alert{slowStore}, Cause: `slow`}
 	throttled = verify.Expectation{Reaction: verify.NothingMoves, Alerts: []verify.Alert{throttlingStore}, Cause: `throttl`}
 	// New connections work, so clients need not move.
-	silenced = verify.Expectation{Reaction: verify.MayWithdraw}
+	silenced = verify.Expectation{Reaction: verify.MayWithdraw, Alerts: []verify.Alert{silentStore}, Cause: `silent`}
 )
 
 // sicknesses each meet a follower and the leader.

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/storestall"
 )
 
 // A connection goes silent when a NAT gateway or a load balancer forgets it. TCP needs minutes to notice, while a new
@@ -61,6 +63,7 @@ func (t *Transport) watch(request *http.Request) *watchdog {
 	w.ctx, w.cancel = context.WithCancelCause(request.Context())
 	w.timer = time.AfterFunc(w.limit, func() {
 		t.limits.stalled(request, w.limit)
+		storestall.Note(request.Context())
 		// What silenced this connection has probably silenced the idle ones too, and the retry must not take one of them.
 		t.pool.CloseIdleConnections()
 		w.cancel(stallError{w.limit})

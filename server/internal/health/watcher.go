@@ -113,7 +113,8 @@ func New(config Config) *Watcher {
 		Help: "1 while this broker has left service, by cause: object_store or stale_state. The other brokers serve its clients."},
 		[]string{"cause"})
 	w.degraded = with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_object_store_degraded",
-		Help: "1 for 30 s after several requests to the object store, by cause, were slow (2 s or more) or throttled."},
+		Help: "1 for 30 s after several requests to the object store, by cause, were slow (2 s or more), throttled, or met " +
+			"silent connections."},
 		[]string{"cause"})
 	w.export(storehealth.Vitals{})
 	return w
@@ -212,6 +213,8 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		return condition{api.CauseObjectStore, vitals.Lost}
 	case vitals.Throttled != "":
 		return condition{api.CauseObjectStoreThrottled, vitals.Throttled}
+	case vitals.Silent != "":
+		return condition{api.CauseObjectStoreSilent, vitals.Silent}
 	case vitals.Slow != "":
 		return condition{api.CauseObjectStoreSlow, vitals.Slow}
 	}
@@ -309,4 +312,5 @@ func (w *Watcher) export(vitals storehealth.Vitals) {
 	}
 	set(w.degraded.WithLabelValues("slow"), vitals.Slow != "")
 	set(w.degraded.WithLabelValues("throttled"), vitals.Throttled != "")
+	set(w.degraded.WithLabelValues("silent"), vitals.Silent != "")
 }

@@ -100,6 +100,7 @@ func TestWhatMovesWork(t *testing.T) {
 		"no successor":       {func(p *process) { p.vitals, p.response.HasSuccessor = lost, false }, false},
 		"throttling":         {func(p *process) { p.vitals.Throttled = "SlowDown" }, false},
 		"slowness":           {func(p *process) { p.vitals.Slow = "3 s" }, false},
+		"silent connections": {func(p *process) { p.vitals.Silent = "no progress" }, false},
 		"an earlier level":   {func(p *process) { p.vitals, p.level = lost, ops.HealthLevel-1 }, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -29,15 +30,17 @@ const (
 	probeBytes = 16 << 10
 	// A store is degraded if degradedBy of the last sampled requests of a kind were slow, or throttled. That shows for degradedFor.
 	sampled, degradedBy = 16, 3
-	degradedFor         = 30 * time.Second
+	// silentBy requests that got through only on a new connection are more than the rare one that a healthy store loses.
+	silentBy    = 2
+	degradedFor = 30 * time.Second
 )
 
 // Vitals say how well this process reaches the object store.
 type Vitals struct {
 	// Lost is set once no PUT, or no GET, has succeeded for several seconds. Throttling does not count.
 	Lost string
-	// Slow and Throttled are set while the store works, but not well. Like Lost, each is a line for operators.
-	Slow, Throttled string
+	// Slow, Throttled and Silent are set while the store works, but not well. Like Lost, each is a line for operators.
+	Slow, Throttled, Silent string
 	// InDoubt says that a probe has failed or is overdue, and that nothing has succeeded since.
 	InDoubt bool
 	// Uploaded says that a PUT has just succeeded, and quickly.
@@ -56,6 +59,7 @@ type Pulse struct {
 	mu         sync.Mutex // guards these
 	put, get   track
 	uploadedAt time.Time
+	silent     episode
 }
 
 // track is the recent history of one kind of request.
@@ -74,7 +78,7 @@ type episode struct {
 	describe string
 }
 
-func (e *episode) add(met bool, describe func() string) {
+func (e *episode) add(met bool, needed int, describe func() string) {
 	e.next = (e.next + 1) % sampled
 	e.history[e.next] = time.Time{}
 	if !met {
@@ -87,7 +91,7 @@ func (e *episode) add(met bool, describe func() string) {
 			count++
 		}
 	}
-	if count >= degradedBy {
+	if count >= needed {
 		e.until = time.Now().Add(degradedFor)
 		e.describe = describe()
 	}
@@ -111,7 +115,7 @@ func (p *Pulse) Probe() { wake.One(p.wanted) }
 func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor}
+	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor, Silent: p.silent.current()}
 	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
 		t := p.trackOf(kind)
 		if slow := t.slow.current(); slow != "" {
@@ -165,21 +169,24 @@ func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func()
 	if objectstore.Failed(ctx, err) {
 		p.Probe()
 	}
-	p.note(kind, time.Since(began), err)
+	p.note(ctx, kind, time.Since(began), err)
 	return err
 }
 
 // note takes in the outcome of any request.
-func (p *Pulse) note(kind objectstore.Request, took time.Duration, err error) {
+func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t := p.trackOf(kind)
 	throttled := objectstore.CauseOf(err) == objectstore.CauseThrottled
-	t.throttled.add(throttled, func() string { return problemOf(kind, err) })
-	t.slow.add(took >= slowAfter && !throttled, func() string {
+	t.throttled.add(throttled, degradedBy, func() string { return problemOf(kind, err) })
+	t.slow.add(took >= slowAfter && !throttled, degradedBy, func() string {
 		return fmt.Sprintf("several %s requests were slow or got no response; the last one took %s",
 			strings.ToUpper(string(kind)), took.Round(100*time.Millisecond))
 	})
+	if err == nil && storestall.Within(ctx, slowAfter) {
+		p.silent.add(true, silentBy, func() string { return "several requests made no progress, and succeeded at once on new connections" })
+	}
 	// A store that throttles is reachable, and would throttle another broker too if that got the load.
 	if err == nil || throttled {
 		t.doubtSince = time.Time{}
@@ -255,13 +262,13 @@ func (p *Pulse) try(ctx context.Context, kind objectstore.Request, request func(
 	if skipped {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
+	ctx, cancel := context.WithTimeout(storestall.Track(ctx), storeprobe.RequestTimeout)
 	defer cancel()
 	err := request(ctx)
 	p.mu.Lock()
 	t.doubt = err
 	p.mu.Unlock()
-	p.note(kind, time.Since(began), err)
+	p.note(ctx, kind, time.Since(began), err)
 	return err == nil
 }
 

@@ -3,6 +3,7 @@ package storehealth
 import (
 	"context"
 	"errors"
+	"io"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -86,6 +88,54 @@ func TestVitals(t *testing.T) {
 			require.Equal(t, before, probes.Load(), "%s: a store that works is not probed", name)
 			_, err := memory.Stat(t.Context(), p.key)
 			require.ErrorIs(t, err, objectstore.ErrNotFound, name)
+		})
+	}
+}
+
+// smallOnly loses uploads that need a full packet.
+type smallOnly struct{ objectstore.Store }
+
+func (s smallOnly) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	const jumboFrame = 9000
+	if size > jumboFrame {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return s.Store.Put(ctx, key, body, size)
+}
+
+func TestAPathThatDropsOnlyLargePacketsIsLost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPulse(smallOnly{objectstore.NewMemory(nil)}, func() bool { return true })
+		go p.run(t.Context())
+		p.Probe()
+		time.Sleep(lostAfter + time.Second)
+		require.Contains(t, p.Vitals().Lost, "PUT")
+	})
+}
+
+func TestSilentConnectionsAreToldFromASlowStore(t *testing.T) {
+	for name, test := range map[string]struct {
+		requests int
+		retry    time.Duration
+		silent   bool
+	}{
+		"one lost request":         {1, 0, false},
+		"new connections work":     {silentBy, 0, true},
+		"the retries are slow too": {silentBy, 2 * slowAfter, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPulse(objectstore.NewMemory(nil), func() bool { return true })
+			for range test.requests {
+				ctx := storestall.Track(t.Context())
+				require.NoError(t, p.observe(ctx, objectstore.RequestPut, func() error {
+					storestall.Note(ctx)
+					return sleep.For(ctx, test.retry)
+				}))
+			}
+			require.Equal(t, test.silent, p.Vitals().Silent != "", name)
+			time.Sleep(2 * degradedFor)
+			require.Empty(t, p.Vitals().Silent, name)
 		})
 	}
 }

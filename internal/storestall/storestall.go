@@ -1,0 +1,41 @@
+// Package storestall tells the sender of a request to the object store that one of its attempts made no progress. The stores'
+// libraries repeat such an attempt, so the request's result does not show it.
+package storestall
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+)
+
+type key struct{}
+
+func lastOf(ctx context.Context) *atomic.Pointer[time.Time] {
+	last, _ := ctx.Value(key{}).(*atomic.Pointer[time.Time]) // nil without Track
+	return last
+}
+
+// Track returns a context for one request, which remembers its stalls.
+func Track(ctx context.Context) context.Context {
+	if lastOf(ctx) != nil {
+		return ctx
+	}
+	return context.WithValue(ctx, key{}, new(atomic.Pointer[time.Time]))
+}
+
+// Note records that an attempt was just given up.
+func Note(ctx context.Context) {
+	if last := lastOf(ctx); last != nil {
+		last.Store(new(time.Now()))
+	}
+}
+
+// Within reports whether an attempt was given up in the last period.
+func Within(ctx context.Context, period time.Duration) bool {
+	last := lastOf(ctx)
+	if last == nil {
+		return false
+	}
+	at := last.Load()
+	return at != nil && time.Since(*at) < period
+}

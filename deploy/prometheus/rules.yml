@@ -376,6 +376,7 @@ groups:
       # Connections are replaced within seconds, so this trouble never lasts. It comes back after each idle period.
       - alert: CpnodeObjectStoreConnectionsSilent
         expr: cpnode_object_store_degraded{cause="silent"} == 1
+        for: 15s
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: connections to the object store went silent, and were replaced"

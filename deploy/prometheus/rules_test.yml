@@ -379,7 +379,7 @@ tests:
     input_series:
       - {series: 'cpnode_object_store_degraded{job="c", instance="a", cause="silent"}', values: '0x10 1x6 0x20'}
     promql_expr_test:
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 70s, exp_samples: [{labels: 'ALERTS{alertname="CpnodeObjectStoreConnectionsSilent", alertstate="firing", job="c", instance="a", cause="silent", severity="warning"}', value: 1}]}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 80s, exp_samples: [{labels: 'ALERTS{alertname="CpnodeObjectStoreConnectionsSilent", alertstate="firing", job="c", instance="a", cause="silent", severity="warning"}', value: 1}]}
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
 
   - name: the archive falls behind; its interval is no matter

@@ -30,7 +30,7 @@ const (
 	probeBytes = 16 << 10
 	// A store is degraded if degradedBy of the last sampled requests of a kind were slow, or throttled. That shows for degradedFor.
 	sampled, degradedBy = 16, 3
-	// silentBy requests that got through only on a new connection are more than the rare one that a healthy store loses.
+	// silentBy requests without a response are more than the rare one that a healthy store loses.
 	silentBy    = 2
 	degradedFor = 30 * time.Second
 )
@@ -115,7 +115,7 @@ func (p *Pulse) Probe() { wake.One(p.wanted) }
 func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor, Silent: p.silent.current()}
+	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor}
 	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
 		t := p.trackOf(kind)
 		if slow := t.slow.current(); slow != "" {
@@ -134,6 +134,12 @@ func (p *Pulse) Vitals() Vitals {
 		}
 	}
 	v.Uploaded = v.Uploaded && !v.InDoubt
+	if v.Lost != "" { // new connections do not work either
+		p.silent = episode{}
+	}
+	if !v.InDoubt {
+		v.Silent = p.silent.current()
+	}
 	return v
 }
 
@@ -184,9 +190,7 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 		return fmt.Sprintf("several %s requests were slow or got no response; the last one took %s",
 			strings.ToUpper(string(kind)), took.Round(100*time.Millisecond))
 	})
-	if err == nil && storestall.Within(ctx, slowAfter) {
-		p.silent.add(true, silentBy, func() string { return "several requests made no progress, and succeeded at once on new connections" })
-	}
+	p.noteSilence(ctx, took, err)
 	// A store that throttles is reachable, and would throttle another broker too if that got the load.
 	if err == nil || throttled {
 		t.doubtSince = time.Time{}
@@ -194,6 +198,19 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 	}
 	if err == nil && kind == objectstore.RequestPut && took < slowAfter {
 		p.uploadedAt = time.Now()
+	}
+}
+
+// noteSilence counts the requests that got no response on their connection: they were repeated at once with success, or were
+// canceled because a second, hedged request had succeeded. A store that responds slowly explains those too. It needs mu.
+func (p *Pulse) noteSilence(ctx context.Context, took time.Duration, err error) {
+	repeated := err == nil && storestall.Within(ctx, slowAfter)
+	overtaken := err != nil && took >= slowAfter && errors.Is(context.Cause(ctx), context.Canceled)
+	switch {
+	case repeated || overtaken:
+		p.silent.add(true, silentBy, func() string { return "connections to the object store went silent, while new ones work" })
+	case err == nil && took >= slowAfter:
+		p.silent = episode{}
 	}
 }
 

@@ -114,6 +114,20 @@ func TestAPathThatDropsOnlyLargePacketsIsLost(t *testing.T) {
 	})
 }
 
+func TestRequestsThatLoseToTheirHedgesShowSilentConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPulse(objectstore.NewMemory(nil), func() bool { return true })
+		for range silentBy {
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(slowAfter, cancel)
+			require.Error(t, p.observe(ctx, objectstore.RequestPut, func() error { return sleep.For(ctx, time.Hour) }))
+		}
+		require.Contains(t, p.Vitals().Silent, "silent")
+		require.NoError(t, p.observe(t.Context(), objectstore.RequestPut, func() error { return sleep.For(t.Context(), slowAfter) }))
+		require.Empty(t, p.Vitals().Silent, "the store is slow")
+	})
+}
+
 func TestSilentConnectionsAreToldFromASlowStore(t *testing.T) {
 	for name, test := range map[string]struct {
 		requests int

@@ -5,6 +5,7 @@ import (
 	"context"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/cpnode/cpnode/api/cost"
 	"github.com/cpnode/cpnode/api/survey"
@@ -57,6 +58,9 @@ func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
 	return given, nil
 }
 
+// costPeriod is that over which the processes report their requests and traffic.
+const costPeriod = 15 * time.Minute
+
 func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.ReadOptions) (*GetCostResponse, raftnode.ReadInfo, error) {
 	overview, saw, err := getOverview(ctx, e, &GetOverviewRequest{Limit: survey.MaxRows}, read)
 	if err != nil {
@@ -74,6 +78,7 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 	if err != nil {
 		return nil, saw, err
 	}
+	e.surveyor.AverageRates(&overview.Overview, costPeriod)
 	prices, err := r.prices()
 	c := cost.Cluster{
 		Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting,

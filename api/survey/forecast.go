@@ -3,6 +3,7 @@ package survey
 import (
 	"math"
 	"strconv"
+	"time"
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -39,12 +40,30 @@ func (o *Overview) forecast() {
 		if t.Records > 0 && o.WindowMs > 0 {
 			t.BytesPerSecond = int64(float64(t.Bytes) / float64(t.Records) * float64(t.RecordsWritten) * 1000 / float64(o.WindowMs))
 		}
-		var sum float64
-		for day := range forecastDays {
-			sum += t.sizeAfter((float64(day)+0.5)*dayMs, float64(o.SurveyedAt-t.createdAt))
-		}
-		t.MonthBytes = int64(min(sum/forecastDays, maxForecast))
-		o.BytesPerSecond, o.MonthBytes = o.BytesPerSecond+t.BytesPerSecond, min(o.MonthBytes+t.MonthBytes, maxForecast)
+		o.forecastTopic(t)
+	}
+}
+
+// forecastTopic sets a topic's mean size by its rate, and adds both to the totals.
+func (o *Overview) forecastTopic(t *TopicSize) {
+	var sum float64
+	for day := range forecastDays {
+		sum += t.sizeAfter((float64(day)+0.5)*dayMs, float64(o.SurveyedAt-t.createdAt))
+	}
+	t.MonthBytes = int64(min(sum/forecastDays, maxForecast))
+	o.BytesPerSecond += t.BytesPerSecond
+	o.MonthBytes = min(o.MonthBytes+t.MonthBytes, maxForecast)
+}
+
+// AverageRates repeats the forecast of an overview of this surveyor with each topic's mean rate over the last period. The
+// overview's own rates are of a few seconds, so a pause of the producers would pass for the whole month.
+func (s *Surveyor) AverageRates(o *Overview, period time.Duration) {
+	for i := range o.Topics {
+		t := &o.Topics[i]
+		o.BytesPerSecond -= t.BytesPerSecond
+		o.MonthBytes -= t.MonthBytes
+		t.BytesPerSecond = s.history.meanRate(t, o.SurveyedAt, period)
+		o.forecastTopic(t)
 	}
 }
 

@@ -28,3 +28,28 @@ func TestForecastFollowsRetention(t *testing.T) {
 		require.InEpsilon(t, c.days*daily, o.MonthBytes, 0.001, name)
 	}
 }
+
+func TestAPauseLowersTheForecastOnlyByItsShareOfThePeriod(t *testing.T) {
+	var s Surveyor
+	now := int64(dayMs)
+	survey := func(records int64) *Overview {
+		now += historyStep.Milliseconds()
+		o := &Overview{SurveyedAt: now, WindowMs: historyStep.Milliseconds(), Topics: []TopicSize{
+			{TopicName: "a", Bytes: 1000, Records: 1, RecordsWritten: records, retention: retentionOf(&store.Topic{})},
+		}}
+		o.forecast()
+		s.history.add(o, unknownPoint, 1)
+		return o
+	}
+	var busy *Overview
+	for range 40 {
+		busy = survey(30_000)
+	}
+	survey(0)
+	survey(0)
+	paused := survey(0)
+	require.Zero(t, paused.BytesPerSecond)
+	s.AverageRates(paused, 30*historyStep)
+	require.EqualValues(t, 900_000, paused.BytesPerSecond)
+	require.InEpsilon(t, 0.9*float64(busy.MonthBytes), paused.MonthBytes, 0.001)
+}

@@ -108,6 +108,31 @@ func (h *history) add(o *Overview, cluster point, steps int) {
 	h.groups.push(groups, steps)
 }
 
+// meanRate is the bytes a second that a topic got in the period before now, as far as its history reaches. Its present rate
+// stands in for the time since the last step.
+func (h *history) meanRate(t *TopicSize, nowMs int64, period time.Duration) int64 {
+	const bytesIn = 1 // in topicSeries
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	points := h.topics[t.TopicName]
+	if points == nil || t.createdAt > h.endMs { // the history may be that of a deleted topic of this name
+		return t.BytesPerSecond
+	}
+	steps := max(float64(nowMs-h.endMs), 0) / float64(historyStep.Milliseconds())
+	sum := steps * float64(t.BytesPerSecond)
+	sinceCreation := int((h.endMs-t.createdAt)/historyStep.Milliseconds()) + 1
+	for _, p := range points[historyPoints-min(int(period/historyStep), sinceCreation, historyPoints):] {
+		if p[bytesIn] >= 0 {
+			sum += float64(p[bytesIn])
+			steps++
+		}
+	}
+	if steps == 0 {
+		return t.BytesPerSecond
+	}
+	return int64(sum / steps)
+}
+
 // History returns the last hour of a topic, of a group, or else of the cluster. It is empty unless Run is running.
 func (s *Surveyor) History(r *console.Subject) *console.History {
 	h := &s.history

@@ -2,7 +2,6 @@ package server
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/registry/serde"
 	"github.com/cpnode/cpnode/server/internal/schemaview"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
@@ -35,17 +33,9 @@ func (s *Server) showSchemas(config *api.ServerConfig) error {
 	if s.schemas != nil {
 		config.SchemaRegistry, config.Console.Schemas = s.schemas, schemaview.OfOwn(s.schemas.Handler)
 	}
-	c := &s.config.SchemaRegistry
-	if c.UIURL == "" && c.UIClientFile == "" {
-		return nil
-	}
-	other, err := serde.ReadConfig(c.UIClientFile, c.UIURL)
-	if err != nil {
-		return fmt.Errorf("ui.schema.registry.client.file: %w", err)
-	}
-	client, err := serde.New(other)
-	if err != nil {
-		return fmt.Errorf("ui.schema.registry.url: %w", err)
+	client, err := s.config.SchemaRegistry.openUIClient()
+	if client == nil {
+		return err
 	}
 	s.onClose(func() error {
 		client.Close()

@@ -123,19 +123,9 @@ func (s *Source) read() ([]kgo.Opt, error) {
 }
 
 func optionsOf(file properties.File) ([]kgo.Opt, error) {
-	config, err := clientconfig.FromProperties(file)
+	config, err := clientconfig.WithBrokers(file)
 	if err != nil {
 		return nil, err
-	}
-	if len(config.Brokers) == 0 {
-		return nil, errors.New("bootstrap.servers: is required")
-	}
-	for i, entry := range config.Brokers {
-		addr, ok := clientconfig.BrokerAddr(entry)
-		if !ok {
-			return nil, fmt.Errorf("bootstrap.servers: entry %d is not a host:port", i+1)
-		}
-		config.Brokers[i] = addr
 	}
 	config.ClientID = cmp.Or(config.ClientID, "cpnode-migration")
 	return config.Options(), nil

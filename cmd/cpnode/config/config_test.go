@@ -411,6 +411,10 @@ func TestFilesThatAreNamedAreLookedAt(t *testing.T) {
 		{[]string{"--raft.tls.cert.file=none", "--raft.tls.key.file=none", "--raft.tls.ca.file=none"}, "raft.tls.*: "},
 		{[]string{"--object.store.type=directory", "--object.store.directory", filepath.Join(dir, "none")}, "object.store.directory: "},
 		{[]string{"--object.store.type=s3", "--object.store.secret.key.file=none"}, "object.store.secret.key.file: "},
+		{[]string{"--migration.source.file=none"}, "migration.source.file: "},
+		{[]string{"--migration.source.file", short}, "bootstrap.servers: is required"},
+		{[]string{"--ui.schema.registry.client.file=none"}, "ui.schema.registry.client.file: "},
+		{[]string{"--ui.schema.registry.client.file", short}, "the URL of the registry is missing"},
 		{[]string{"--object.store.type=directory", "--object.store.directory", dir}, ""},
 	} {
 		l, err := load(t, "", nil, c.args...)

@@ -1,0 +1,51 @@
+package server
+
+import (
+	"fmt"
+
+	"github.com/cpnode/cpnode/internal/clientconfig"
+	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/registry/serde"
+)
+
+// checkClientFiles reads the files with which this process connects to other services. A node reads that of a migration's
+// source only when it needs it, so a mistake in it would show much later.
+func (c *Config) checkClientFiles() error {
+	if path := c.Kafka.MigrationSourceFile; path != "" {
+		if err := checkSourceFile(path); err != nil {
+			return fmt.Errorf("migration.source.file: %w", err)
+		}
+	}
+	client, err := c.SchemaRegistry.openUIClient()
+	if client != nil {
+		client.Close()
+	}
+	return err
+}
+
+func checkSourceFile(path string) error {
+	file, err := properties.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if _, err := clientconfig.WithBrokers(file); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+// openUIClient returns nil unless the web UI has a registry of its own.
+func (c *SchemaRegistry) openUIClient() (*serde.Client, error) {
+	if c.UIURL == "" && c.UIClientFile == "" {
+		return nil, nil
+	}
+	other, err := serde.ReadConfig(c.UIClientFile, c.UIURL)
+	if err != nil {
+		return nil, fmt.Errorf("ui.schema.registry.client.file: %w", err)
+	}
+	client, err := serde.New(other)
+	if err != nil {
+		return nil, fmt.Errorf("ui.schema.registry.url: %w", err)
+	}
+	return client, nil
+}

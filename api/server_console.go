@@ -90,12 +90,15 @@ func (s *Server) records(ctx context.Context, by *access.Identity, r *console.Re
 	if err := guard.Authorize(by, right); err != nil {
 		return nil, err
 	}
+	if schemas := s.config.Console.Schemas; schemas != nil {
+		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, by, r, page) }
+	}
 	page, err := s.config.Console.Records(ctx, r)
 	if err == nil && guard.Version() != version { // the records may be of a newer state than the permission
 		err = guard.Authorize(by, right)
 	}
-	if schemas := s.config.Console.Schemas; err == nil && schemas != nil {
-		schemas.Decode(ctx, by, r, page)
+	if err == nil && r.Decode != nil {
+		r.Decode(page)
 	}
 	return page, err
 }

@@ -33,11 +33,13 @@ type RecordsRequest struct {
 	Since int64 `json:"since"`
 	// Ranges replace the start: they are Rest or Newer of an earlier page.
 	Ranges []Range `json:"ranges"`
-	// Filter is text that a key, value or header must contain. The case of ASCII letters is ignored.
+	// Filter is text that a key, value or header must contain, as it is stored or decoded. The case of ASCII letters is ignored.
 	Filter string `json:"filter"`
 	Limit  int    `json:"limit"`
 	// FieldBytes is where a key, a value, and all headers of a record together are cut.
 	FieldBytes int `json:"field_bytes"`
+	// Decode sets Decoded in the records of a page, for the filter. The server provides it if it knows a registry.
+	Decode func(*RecordsPage) `json:"-"`
 }
 
 // Range is offsets of a partition from From up to, but without, To. A To of -1 is the end of the log.

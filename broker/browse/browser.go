@@ -4,7 +4,7 @@
 //	browser.go  the bounds of a request, and where it begins
 //	scan.go     merges the partitions, and reads only those whose records may come next
 //	stream.go   one partition: its rows, and what is left of it
-//	decode.go   turns a row into records
+//	decode.go   turns a row into records; schema_filter.go searches those with a schema
 package browse
 
 import (

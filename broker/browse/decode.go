@@ -44,6 +44,7 @@ func (s *scan) decodeRows(ctx context.Context, one *stream, rows []*row) {
 			if len(one.found) >= s.wanted() || s.spent() {
 				return
 			}
+			s.previewer.Also = s.decodedMatches(ctx, one, p)
 			if ctx.Err() != nil {
 				s.page.Limited = true
 				return
@@ -121,16 +122,16 @@ func (s *scan) matches(one *stream, p part, room int) (records []console.Record,
 		from = latest[max(n-room, 0)%room]
 	}
 	err = each(func(r *recordbatch.Preview) bool {
-		records = append(records, s.keep(p, r))
+		records = append(records, copyRecord(p, r, &s.left.held))
 		return len(records) < room
 	})
 	return records, err
 }
 
-// keep copies a record.
-func (s *scan) keep(p part, r *recordbatch.Preview) console.Record {
+// copyRecord takes the size of the copy from budget.
+func copyRecord(p part, r *recordbatch.Preview, budget *int64) console.Record {
 	field := func(h recordbatch.Head) console.Field {
-		s.left.held -= int64(len(h.Bytes)) + recordOverhead/2
+		*budget -= int64(len(h.Bytes)) + recordOverhead/2
 		return console.Field{Bytes: bytes.Clone(h.Bytes), Size: h.Size}
 	}
 	record := console.Record{Partition: p.row.Partition, Offset: r.Offset, LastOffset: r.Offset, Timestamp: r.Timestamp, Kind: kindOf(p, r),

@@ -127,6 +127,14 @@ func (g *guardedNode) testSchemasInTheUI(t *testing.T) {
 	typing(t, exitOK, "{\"a\": 1}\n{\"a\": \""+strings.Repeat("x", 100)+`"}`, "topic produce t-ui --schema t-ui-value"+g.admin)
 	typing(t, exitOK, "{}", "topic produce t-ui --schema hidden-value"+g.admin)
 
+	symbols := `{"type": "enum", "name": "Status", "symbols": ["NEW", "SHIPPED"]}`
+	g.topic(t, "t-filter", "shipped by hand\n")
+	typing(t, exitOK, symbols, "schema register t-filter-value -"+g.admin)
+	typing(t, exitOK, `"NEW"`+"\n"+`"SHIPPED"`, "topic produce t-filter --schema t-filter-value"+g.admin)
+	var found console.RecordsPage
+	askUI(t, url, "admin", "records", `{"topic": "t-filter", "filter": "Shipped", "limit": 10, "field_bytes": 100}`, &found)
+	assert.Equal(t, []int64{0, 2}, mapEach(found.Records, func(r console.Record) int64 { return r.Offset }))
+
 	assert.Equal(t, "hidden-value", valuesInUI(t, url, "admin", "t-ui")[3].Subject)
 	values := valuesInUI(t, url, "reader", "t-ui")
 	require.Len(t, values, 4)

@@ -30,6 +30,8 @@ type Preview struct {
 type Previewer struct {
 	// Decoded counts the bytes of records that were read, after decompression.
 	Decoded int64
+	// Also has the offsets that match whatever their records contain.
+	Also map[int64]bool
 
 	keep   int
 	text   []byte
@@ -54,6 +56,12 @@ func appendLower(dst, src []byte) []byte {
 		}
 	}
 	return dst
+}
+
+// Matches reports whether content contains the text.
+func (p *Previewer) Matches(content []byte) bool {
+	p.window = appendLower(p.window[:0], content)
+	return bytes.Contains(p.window, p.text)
 }
 
 // Each calls fn with the matching records from offset from up to, but without, offset to, until it returns false. The batch
@@ -81,7 +89,8 @@ func (p *Previewer) Each(b Batch, baseOffset, from, to int64, fn func(*Preview) 
 			if b.HasAppendTime() {
 				p.record.Timestamp = b.MaxTimestamp()
 			}
-			if r.err != nil || p.found && !fn(&p.record) {
+			matches := p.found || p.Also[offset]
+			if r.err != nil || (matches && !fn(&p.record)) {
 				break
 			}
 		}

@@ -43,6 +43,8 @@ var adminVerbs = []*verb{
 	nodeQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
 	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true, archiveClaim),
 	direct("archive-abandon", "Give up the archive of the state in the object store.", true, archiveAbandon),
+	direct("hold-objects", "Keep the objects of a backup.", true, holdObjects),
+	direct("release-objects", "End holds on objects early.", true, releaseObjects),
 	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),
 	direct("run-worker", "Run one cycle of a background worker now.", true, runWorker),
 	direct("report-health", "Report the health of a node or a broker to the leader.", true, reportHealth),
@@ -170,6 +172,8 @@ type Workers struct {
 	Archive ArchiveHooks
 	// Migrator is the controller of migrations; nil rejects their verbs.
 	Migrator Migrator
+	// Deletion is how the node deletes objects.
+	Deletion DeletionHooks
 }
 
 // SetWorkers makes the node's workers known, whose calls this is for. Before, and

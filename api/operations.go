@@ -791,6 +791,13 @@ func (o Operations) GetOverview(ctx context.Context, r *GetOverviewRequest, opts
 	return do[GetOverviewResponse](ctx, o.by, "get-overview", r, opts)
 }
 
+// HoldObjects keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
+// ends, get-files-to-delete lists no file that is marked after it began. A hold needs feature level 9, and is rejected if
+// it would break `reclaim.max.dead.age.ms`.
+func (o Operations) HoldObjects(ctx context.Context, r *HoldObjectsRequest, opts ...Option) (*HoldObjectsResponse, error) {
+	return do[HoldObjectsResponse](ctx, o.by, "hold-objects", r, opts)
+}
+
 // MigrationStatus describes the migrations that are not finished.
 func (o Operations) MigrationStatus(ctx context.Context, r *MigrationStatusRequest, opts ...Option) (*MigrationStatusResponse, error) {
 	return do[MigrationStatusResponse](ctx, o.by, "migration-status", r, opts)
@@ -800,6 +807,11 @@ func (o Operations) MigrationStatus(ctx context.Context, r *MigrationStatusReque
 // steps of a migration a failure of the source is `INVALID_REQUEST`, and each may be repeated.
 func (o Operations) PlanMigration(ctx context.Context, r *PlanMigrationRequest, opts ...Option) (*PlanMigrationResponse, error) {
 	return do[PlanMigrationResponse](ctx, o.by, "plan-migration", r, opts)
+}
+
+// ReleaseObjects ends a hold of hold-objects early, or all of them. Their backups can then lose records.
+func (o Operations) ReleaseObjects(ctx context.Context, r *ReleaseObjectsRequest, opts ...Option) (*ReleaseObjectsResponse, error) {
+	return do[ReleaseObjectsResponse](ctx, o.by, "release-objects", r, opts)
 }
 
 // ReportHealth tells the leader how a node or a broker is, and returns whether others can take its work. cpnode's own

@@ -58,7 +58,7 @@ var needs = []struct {
 	{forAdministrators, true, []string{
 		"cluster-join", "cluster-remove", "cluster-transfer", "cluster-upgrade", "run-worker", "archive-claim", "archive-abandon",
 		"put-user", "delete-user", "create-token", "delete-token", "create-acls", "delete-acls", "set-access",
-		"start-migration", "switch-migration", "revert-migration", "finish-migration",
+		"start-migration", "switch-migration", "revert-migration", "finish-migration", "hold-objects", "release-objects",
 	}},
 	{forAdministrators, false, []string{"plan-migration", "verify-migration"}},
 }

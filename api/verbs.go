@@ -83,13 +83,13 @@ type marksKnower interface{ MarkedBefore(ms int64) int64 }
 var _ marksKnower = (*raftnode.Node)(nil)
 
 // runFilesToDelete finds no file while the node cannot tell how long ago files were marked:
-// who asks deletes their objects.
+// who asks deletes their objects. It also leaves out the files that a backup holds.
 func runFilesToDelete(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	r := *req.(*ops.GetFilesToDeleteRequest)
 	if node, ok := e.node.(marksKnower); ok {
 		r.MarkedBefore = node.MarkedBefore(r.MarkedBefore)
 	}
-	return runQuery(ctx, e, &r, read)
+	return runQuery(ctx, e, &unheldFiles{r, e.nowMs()}, read)
 }
 
 func runQuery(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (answer any, info Info, err error) {

@@ -46,6 +46,7 @@ func sampleCommands() []Command {
 		&initLogs{maxPartitions: 10_000, items: []InitLog{{TopicID: idA, TopicName: "a", Partition: 1, LogStartOffset: 2, DisklessStartOffset: 30,
 			ProducerStates: []ProducerState{{ProducerID: 1, ProducerEpoch: 2, BaseSequence: 3, LastSequence: 4, AssignedOffset: 5, BatchMaxTimestamp: 6}}}}},
 		&updateArchive{UpdateArchive{State: store.ArchiveOwned, Claim: 3, Inherits: true, Floor: 70, Other: "0f"}},
+		&updateHolds{UpdateHolds{NowMs: 1_700_000_000_000, Until: 1_700_172_800_000, Release: store.Hold{From: 1, Until: 2}, ReleaseAll: true}},
 		&doubtTiers{store.TierDoubt{Index: 70, CreatedMs: 1_700_000_000_000}},
 		&fenceFile{key: "wal/1", fence: true, fenceMs: 604_800_000},
 		&mergeBatches{digest: "000102030405060708090a0b0c0d0e0f", before: "\x00\x02", object: MergeBatchesRequest{ObjectKey: "merged/1", Format: 1, UploaderBrokerID: 4, FileSize: 300,

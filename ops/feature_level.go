@@ -134,6 +134,9 @@ const HealthLevel = 9
 // the groups of one type.
 const SharePinLevel = 9
 
+// HoldsLevel is the level from which on a backup can hold its objects.
+const HoldsLevel = 9
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

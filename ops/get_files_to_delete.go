@@ -36,3 +36,13 @@ func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 	})
 	return &GetFilesToDeleteResponse{Files: orEmpty(files.rows)}, err
 }
+
+// MayDelete reports whether get-files-to-delete would list the file of an object.
+func MayDelete(tx *store.ReadTx, objectKey string, markedBefore int64) (bool, error) {
+	f, exists, err := tx.FileByKey(objectKey)
+	if err != nil || !exists || f.State != store.FileDeleting || f.MarkedForDeletionAt >= markedBefore {
+		return false, err
+	}
+	lineage, err := tx.Lineage()
+	return err == nil && lineage.Archive != store.ArchiveRestored && mayDelete(&lineage, &f), err
+}

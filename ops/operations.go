@@ -136,6 +136,7 @@ func init() {
 	internal[doubtTiers]("doubt-tiers", "Mark remote storage metadata as untrusted after a state rollback.").since(TiersLevel)
 	internal[releaseTopics]("release-topics", "Schedule deleted topics for purging once their restore period ends.").since(UndeleteLevel)
 	internal[updateArchive]("update-archive", "Record a claim on the object store prefix, the archive's floor, or its end.").since(ArchiveLevel)
+	internal[updateHolds]("update-holds", "Hold objects for a backup, or release them.").since(HoldsLevel)
 	internal[advanceBroker]("advance-broker", "Continue a broker state change across its partitions.").since(2)
 }
 

@@ -79,6 +79,7 @@ func (s *Server) startWorkers() error {
 	for _, name := range c.DisabledWorkers {
 		w.unavailable(name, "is disabled by the program that embeds this node")
 	}
+	w.hooks.Deletion = s.deletionHooks()
 	s.plane.SetSchedule(s.cleanupSchedule())
 	s.plane.SetWorkers(w.hooks)
 	return nil

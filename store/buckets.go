@@ -58,7 +58,9 @@ const (
 	bucketShareMembers    bucket = 45 // group, member id -> its client id
 	bucketShareClients    bucket = 46 // client id -> how many members have it; metaKey -> their version
 
-	bucketCount = 47
+	bucketHolds bucket = 47 // metaKey -> Holds
+
+	bucketCount = 48
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -129,9 +131,11 @@ var bucketTable = [bucketCount]struct {
 	bucketSharePartitions: {name: "share_partitions", logical: true, late: true},
 	bucketShareMembers:    {name: "share_members", logical: true, late: true},
 	bucketShareClients:    {name: "share_clients", logical: true, late: true},
+
+	bucketHolds: {name: "holds", logical: true, late: true},
 }
 
-// metaKey is the one key of bucketMeta, bucketAccess and bucketLineage.
+// metaKey is the one key of bucketMeta, bucketAccess, bucketLineage and bucketHolds.
 var metaKey = []byte("state")
 
 func (b bucket) String() string { return bucketTable[b].name }

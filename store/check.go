@@ -103,6 +103,7 @@ func (c *checker) run() {
 	}
 	c.checkTopics()
 	c.checkLineage()
+	c.checkHolds()
 	c.checkLogs()
 	c.checkInline()
 	c.checkBatches()

@@ -44,6 +44,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
+		sampleHolds(t, tx)
 		sampleTransactions(t, tx)
 		sampleCompaction(t, tx)
 		sampleUsage(t, tx, w.logs[0].key)

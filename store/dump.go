@@ -105,6 +105,8 @@ var dumpTable = [bucketCount]struct {
 	bucketSharePartitions: {groupOffsetKeySize, groupOffsetOfKey, sharePartitionValues},
 	bucketShareMembers:    {-groupStateKeySize, groupMemberOfKey, shareMemberValues},
 	bucketShareClients:    {-1, shareClientOfKey, shareClientValues},
+
+	bucketHolds: {0, func([]byte) values { return values{} }, holdsValues},
 }
 
 func dumpBlock(key, payload []byte, row func(Row) error) error {

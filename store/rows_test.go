@@ -66,6 +66,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleInline(t, tx)
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
+		sampleHolds(t, tx)
 		sampleTransactions(t, tx)
 		sampleCompaction(t, tx)
 		sampleUsage(t, tx, LogKey{a, 7})

@@ -111,9 +111,14 @@ func (item *WaitingItem) addUnpruned(tx *store.ReadTx, t *store.Topic, k store.L
 // files reads the oldest alone: the state has them in that order, and their number.
 func (w *walk) files() error {
 	return w.read(func(tx *store.ReadTx) error {
-		err := tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
+		holds, err := tx.Holds()
+		if err != nil {
+			return err
+		}
+		err = tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
 			item := WaitingItem{Name: fmt.Sprint("file ", f.ID), Bytes: f.Size, Since: f.MarkedForDeletionAt}
-			w.clean.add(w.schedule.Clean.withDueTime(item, item.Since, w.now()))
+			from := max(item.Since, holds.Until(item.Since)-w.schedule.Clean.Grace.Milliseconds()) // a held file is not late
+			w.clean.add(w.schedule.Clean.withDueTime(item, from, w.now()))
 			return w.clean.Count < MaxRows
 		})
 		w.clean.Count = tx.Meta().Totals.FilesDeleting

@@ -25,38 +25,84 @@ func backupCommand() *cobra.Command {
 backup contains every write acknowledged before it started; with --stale, whatever
 that node has. It is verified and synced before it is renamed to FILE; - writes to
 standard output. cpnode check FILE verifies a backup, and cpnode restore creates a
-new cluster from it.`,
+new cluster from it.
+
+A backup has no objects, and merging soon deletes those that it refers to. The command
+says until when the backup is complete. --keep pauses the deletion of objects for that
+long, so the store keeps up to four times what is written meanwhile.`,
 		Example: `  cpnode backup state.cpnode
-  cpnode backup backups/$(date +%F).cpnode --endpoints http://10.0.0.2:7480`,
+  cpnode backup backups/$(date +%F).cpnode --keep 2d --endpoints http://10.0.0.2:7480`,
 	}
 	yes := c.Flags().BoolP("yes", "y", false, "overwrite FILE without confirmation if it exists")
 	stale := c.Flags().Bool("stale", false, "back up the node's local state, which may be stale; works without a leader")
-	return clientCommand(c, func(ctx context.Context, s *session, args []string) (err error) {
-		var index uint64
-		if !*stale {
-			if index, err = lastWrite(ctx, s.Client); err != nil {
-				return err
-			}
-		}
-		if args[0] == "-" {
-			return backupThrough(ctx, s, index)
-		}
-		if there, err := os.Stat(args[0]); err == nil {
-			if !there.Mode().IsRegular() {
-				return usagef("FILE: %s is not a regular file, and would be replaced by one", args[0])
-			}
-			if err := confirmed(s.cmd, *yes, args[0]+" exists. Overwrite it?"); err != nil {
-				return err
-			}
-		}
-		made, err := backup(ctx, s, index, args[0])
+	keepText := c.Flags().String("keep", "", "keep the objects that the backup refers to for this long, such as 2d")
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		keep, err := parseKeep(s.cmd, *keepText, *stale)
 		if err != nil {
 			return err
 		}
-		return s.flags.output.print(s.cmd, made, func(p *printer) {
+		if err := checkBackupTarget(s.cmd, args[0], *yes); err != nil {
+			return err
+		}
+		var hold api.HoldObjectsResponse
+		var index uint64
+		if !*stale {
+			if hold, index, err = prepareBackup(ctx, s, keep); err != nil {
+				return err
+			}
+		}
+		return writeBackup(ctx, s, args[0], index, hold)
+	})
+}
+
+// checkBackupTarget rejects what a backup must not replace or be written to.
+func checkBackupTarget(cmd *cobra.Command, path string, yes bool) error {
+	there, err := os.Stat(path)
+	switch {
+	case path == "-" && isTerminal(cmd.OutOrStdout()):
+		return usagef("-: not writing a binary backup to a terminal; specify a file, or use a pipe: | gzip > state.cpnode.gz")
+	case path == "-" || err != nil:
+		return nil
+	case !there.Mode().IsRegular():
+		return usagef("FILE: %s is not a regular file, and would be replaced by one", path)
+	}
+	return confirmed(cmd, yes, path+" exists. Overwrite it?")
+}
+
+// prepareBackup holds the objects, and returns an index that follows both the hold and every acknowledged write.
+func prepareBackup(ctx context.Context, s *session, keep time.Duration) (hold api.HoldObjectsResponse, index uint64, err error) {
+	if _, err := lastWrite(ctx, s.Client); err != nil { // it explains best why a cluster does not respond
+		return hold, 0, err
+	}
+	if hold, err = holdObjects(ctx, s, keep); err != nil {
+		return hold, 0, err
+	}
+	if index, err = lastWrite(ctx, s.Client); err != nil {
+		releaseFailed(ctx, s, hold)
+	}
+	return hold, index, err
+}
+
+// writeBackup says on standard error how long the backup is complete: scripts read the standard output.
+func writeBackup(ctx context.Context, s *session, path string, index uint64, hold api.HoldObjectsResponse) (err error) {
+	var made backedUp
+	if path == "-" {
+		err = backupThrough(ctx, s, index)
+	} else {
+		made, err = backup(ctx, s, index, path)
+	}
+	if err != nil {
+		releaseFailed(ctx, s, hold)
+		return err
+	}
+	if path != "-" {
+		made.CompleteUntil = hold.CompleteUntil
+		err = s.flags.output.print(s.cmd, made, func(p *printer) {
 			p.linef("%s: %s, everything up to index %d (term %d)", made.File, size(made.Bytes), made.Index, made.Term)
 		})
-	})
+	}
+	fmt.Fprintln(s.cmd.ErrOrStderr(), describeCompleteness(hold))
+	return err
 }
 
 // backedUp is the output of `cpnode backup -o json`.
@@ -65,6 +111,8 @@ type backedUp struct {
 	Bytes int64  `json:"bytes"`
 	Index uint64 `json:"index"` // of the last log entry in it
 	Term  uint64 `json:"term"`
+
+	CompleteUntil int64 `json:"complete_until"` // Unix ms until which its objects exist; 0 if unknown
 }
 
 // lastWrite is the index of a log entry behind which no write had been answered.
@@ -95,14 +143,11 @@ func backup(ctx context.Context, s *session, index uint64, path string) (made ba
 	if err != nil {
 		return made, err
 	}
-	return backedUp{path, written.Size(), info.Index, info.Term}, file.Keep()
+	return backedUp{File: path, Bytes: written.Size(), Index: info.Index, Term: info.Term}, file.Keep()
 }
 
 // backupThrough writes a backup for a program that reads it. Whether it was whole, the exit code says.
 func backupThrough(ctx context.Context, s *session, index uint64) error {
-	if isTerminal(s.cmd.OutOrStdout()) {
-		return usagef("-: not writing a binary backup to a terminal; specify a file, or use a pipe: | gzip > state.cpnode.gz")
-	}
 	info, err := download(ctx, s, index, s.cmd.OutOrStdout())
 	if err == nil {
 		fmt.Fprintf(s.cmd.ErrOrStderr(), "everything up to index %d (term %d)\n", info.Index, info.Term)

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -82,6 +83,27 @@ func TestBackupOfARunningNode(t *testing.T) {
 		require.Contains(t, r.stderr, "cannot be restored")
 		require.NoFileExists(t, filepath.Join(dir, "state.db"))
 	}
+}
+
+func TestBackupKeepsItsObjects(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	endpoint, dir := "--endpoints="+n.URL(), t.TempDir()
+	plain := cpnode(t, "backup", filepath.Join(dir, "plain"), endpoint)
+	require.Regexp(t, `^complete .*until .*--keep 2d holds them`, plain.stderr)
+
+	var made backedUp
+	earliest := time.Now().Add(48 * time.Hour).UnixMilli()
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "backup", filepath.Join(dir, "kept"), "--keep=2d", endpoint, "-o=json")), &made))
+	require.GreaterOrEqual(t, made.CompleteUntil, earliest)
+
+	require.Equal(t, exitFailed, cpnode(t, "backup", filepath.Join(dir, "missing", "file"), "--keep=2d", endpoint).code)
+	for _, bad := range [][]string{{"--keep=2"}, {"--keep="}, {"--keep=2d", "--stale"}} {
+		r := cpnode(t, append([]string{"backup", filepath.Join(dir, "bad"), endpoint}, bad...)...)
+		require.Equal(t, exitUsage, r.code, bad)
+		require.Contains(t, r.stderr, "--keep: ")
+	}
+	require.Equal(t, "released 1 hold\n", mustRun(t, "files", "release", "--yes", endpoint), "a failed backup leaves none")
 }
 
 // restored makes a node of a backup, which serves what the backup holds.

@@ -47,6 +47,10 @@ everything else under the prefix is checked. Exits 1 if it finds anything that
 		if err != nil {
 			return err
 		}
+		if backup, _ := isBackup(args[0]); backup && found.Clean && found.State != nil && found.State.Totals.FilesUploaded > 0 {
+			fmt.Fprintf(cmd.ErrOrStderr(), "note: the objects that this backup refers to were not checked, and may be deleted; "+
+				"`%s restore --read-only --config FILE` into an empty directory looks for them\n", program)
+		}
 		return verdict(found.Clean, f.output.print(cmd, found, found.print))
 	}
 	return c

@@ -10,7 +10,7 @@ import (
 )
 
 func filesCommand() *cobra.Command {
-	return family("files", "Inspect the objects that contain batches", filesListCommand())
+	return family("files", "Inspect the objects that contain batches", filesListCommand(), filesReleaseCommand())
 }
 
 func filesListCommand() *cobra.Command {

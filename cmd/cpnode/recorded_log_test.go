@@ -107,6 +107,7 @@ func recordLevel(t *testing.T) {
 	proposeMoves(t, nodes)
 	proposeShares(t, nodes)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
+	propose(t, nodes, &ops.UpdateHolds{NowMs: clock.Load(), Until: clock.Load() + 1000})
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them

@@ -42,8 +42,8 @@ func printMissingObjects(p *printer, o restore.Objects) {
 
 func printBackupAge(p *printer, lastWriteAt int64) {
 	p.linef(`A backup stays complete for file.cleaner.retention.period.ms (default: %s, or %s with an archive); the
-last write in this one is %s old. Use restore --from-bucket, or set that key above the time between
-two backups plus the time until a restore: 2d for daily backups.`,
+last write in this one is %s old. Use restore --from-bucket. For future backups, set backup --keep above
+the time between two of them plus the time until a restore: 2d for daily backups.`,
 		purger.DefaultFileCleanerConfig().Retention, server.DefaultArchiveWindow,
 		max(0, time.Since(time.UnixMilli(lastWriteAt))).Round(time.Second))
 }

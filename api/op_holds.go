@@ -1,0 +1,147 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// DeletionHooks tell the API how a node deletes objects. The zero value means that another system deletes them.
+type DeletionHooks struct {
+	// Grace returns how long the node keeps an object that no batch refers to.
+	Grace func() time.Duration
+	// LongestHold is the longest hold that the erasure bound allows; 0 means that there is no bound.
+	LongestHold time.Duration
+}
+
+// HoldObjectsRequest keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold
+// ends, get-files-to-delete lists no file that is marked after it began. A hold needs feature level 9, and is rejected if
+// it would break `reclaim.max.dead.age.ms`.
+type HoldObjectsRequest struct {
+	KeepMs int64 `json:"keep_ms" default:"0" min:"0" doc:"How long to hold the objects, up to ten years. 0 only reports complete_until."`
+}
+
+// HoldObjectsResponse describes the hold.
+type HoldObjectsResponse struct {
+	HeldFrom      int64 `json:"held_from" doc:"Unix ms; 0 without a hold."`
+	HeldUntil     int64 `json:"held_until" doc:"Unix ms; 0 without a hold."`
+	CompleteUntil int64 `json:"complete_until" doc:"Unix ms until which the objects exist, by hold or grace period; 0 if unknown."`
+}
+
+// ReleaseObjectsRequest ends a hold of hold-objects early, or all of them. Their backups can then lose records.
+type ReleaseObjectsRequest struct {
+	HeldFrom  int64 `json:"held_from" default:"0" min:"0" doc:"As hold-objects returned it."`
+	HeldUntil int64 `json:"held_until" default:"0" min:"0" doc:"As hold-objects returned it."`
+	All       bool  `json:"all" default:"false" doc:"End every hold instead."`
+}
+
+// ReleaseObjectsResponse counts the holds that were ended.
+type ReleaseObjectsResponse struct {
+	Released int64 `json:"released"`
+}
+
+const longestHold = 3650 * 24 * time.Hour
+
+// Validate bounds the duration.
+func (r *HoldObjectsRequest) Validate(ops.Limits) error {
+	if r.KeepMs < 0 || r.KeepMs > longestHold.Milliseconds() {
+		return ops.Errorf(ops.InvalidRequest, "keep_ms: must be between 0 and ten years")
+	}
+	return nil
+}
+
+// Validate demands either one hold or all.
+func (r *ReleaseObjectsRequest) Validate(ops.Limits) error {
+	if r.All == (r.HeldUntil != 0) {
+		return ops.Errorf(ops.InvalidRequest, "all: set either this, or held_from and held_until")
+	}
+	return nil
+}
+
+func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*HoldObjectsResponse, error) {
+	if e.node.LeaderID() != e.id {
+		return nil, raftnode.ErrNotLeader
+	}
+	var hooks DeletionHooks
+	if w := e.workers.Load(); w != nil {
+		hooks = w.Deletion
+	}
+	now, lineage, response := e.nowMs(), e.lineage(), &HoldObjectsResponse{}
+	if hooks.Grace != nil && !deletedByAnother(lineage) {
+		response.CompleteUntil = now + hooks.Grace().Milliseconds()
+	}
+	if r.KeepMs == 0 {
+		return response, nil
+	}
+	if err := checkHold(r.KeepMs, hooks.LongestHold, lineage); err != nil {
+		return nil, err
+	}
+	response.HeldFrom, response.HeldUntil = now, now+r.KeepMs
+	response.CompleteUntil = max(response.CompleteUntil, response.HeldUntil)
+	updated, err := e.updateHolds(ctx, ops.UpdateHolds{NowMs: now, Until: response.HeldUntil})
+	if updated.Full {
+		return nil, ops.Errorf(ops.InvalidRequest, "keep_ms: the cluster has too many holds: keep fewer backups, or run cpnode files release")
+	}
+	return response, err
+}
+
+// deletedByAnother reports whether another cluster owns the prefix, or may: it knows nothing of this cluster's holds.
+func deletedByAnother(l store.Lineage) bool {
+	return ops.NotOwner(l) != nil || l.Unclaimed() || l.Archive == store.ArchiveRestored
+}
+
+func checkHold(keepMs int64, longest time.Duration, lineage store.Lineage) error {
+	switch {
+	case deletedByAnother(lineage):
+		return ops.Errorf(ops.InvalidRequest, "keep_ms: this cluster does not own its object store prefix, so it cannot hold objects: "+
+			"back up the owner, or run cpnode archive claim")
+	case longest > 0 && keepMs > longest.Milliseconds():
+		return ops.Errorf(ops.InvalidRequest, "keep_ms: reclaim.max.dead.age.ms allows at most %s, since held objects keep deleted "+
+			"records: ask for less, or raise that key", longest)
+	}
+	return nil
+}
+
+func releaseObjects(ctx context.Context, e *Embedded, r *ReleaseObjectsRequest) (*ReleaseObjectsResponse, error) {
+	hold := store.Hold{From: r.HeldFrom, Until: r.HeldUntil}
+	updated, err := e.updateHolds(ctx, ops.UpdateHolds{NowMs: e.nowMs(), Release: hold, ReleaseAll: r.All})
+	return &ReleaseObjectsResponse{updated.Released}, err
+}
+
+func (e *Embedded) updateHolds(ctx context.Context, update ops.UpdateHolds) (ops.HoldsUpdated, error) {
+	if level := e.node.FeatureLevel(); level < ops.HoldsLevel {
+		return ops.HoldsUpdated{}, ops.Errorf(ops.UnsupportedFeatureLevel,
+			"holds on objects need feature level %d, and the cluster is at %d: run cpnode cluster upgrade", ops.HoldsLevel, level)
+	}
+	result, err := e.node.Propose(ctx, &update)
+	updated, _ := result.Answer.(ops.HoldsUpdated)
+	return updated, err
+}
+
+// nowMs is the clock with which the node stamps its entries.
+func (e *Embedded) nowMs() int64 {
+	if node, ok := e.node.(interface{ Now() time.Time }); ok {
+		return node.Now().UnixMilli()
+	}
+	return time.Now().UnixMilli()
+}
+
+// unheldFiles is get-files-to-delete without the files that are held. Whether a hold has ended depends on the clock, which
+// no query of the state reads.
+type unheldFiles struct {
+	ops.GetFilesToDeleteRequest
+	nowMs int64
+}
+
+func (r *unheldFiles) Query(tx *store.ReadTx, limits ops.Limits) (any, error) {
+	holds, err := tx.Holds()
+	if err != nil {
+		return nil, err
+	}
+	request := r.GetFilesToDeleteRequest
+	request.MarkedBefore = holds.Limit(request.MarkedBefore, r.nowMs)
+	return request.Query(tx, limits)
+}

@@ -89,7 +89,15 @@ func (f *clientFlags) clientConfig(retry time.Duration) (c api.ClientConfig, err
 	if wrong, ok := errors.AsType[*configerr.Error](err); ok {
 		return c, usageError{wrong.Renamed(map[configerr.Name]string{"Endpoints": "--endpoints or " + config.EndpointsEnv})}
 	}
-	return c, err
+	if err != nil {
+		return c, err
+	}
+	if f.login.dataDir != "" {
+		nameCluster(f.login.command, "Cluster of "+f.login.dataDir)
+	} else {
+		nameClusterAt(f.login.command, f.endpoints...)
+	}
+	return c, checkOneCluster(f.login.command, c)
 }
 
 // refused is the error of an item, nil for NONE.
@@ -104,13 +112,13 @@ func addYesFlag(c *cobra.Command) *bool {
 	return c.Flags().BoolP("yes", "y", false, "skip the confirmation prompt")
 }
 
-// confirmed asks the person at the terminal, unless --yes has said it.
+// confirmed asks the person at the terminal, unless --yes has said it. The question names the cluster.
 func confirmed(cmd *cobra.Command, yes bool, question string) error {
-	if yes {
-		return nil
+	if err := interruptedBeforeChange(cmd.Context()); err != nil || yes {
+		return err
 	}
-	if name := profileOf(cmd); name != "" { // it may have been selected long ago
-		question = "Profile " + name + ": " + question
+	if cluster := clusterOf(cmd); cluster != "" {
+		question = cluster + ": " + question
 	}
 	question = printable(question)
 	if !canPrompt(cmd) {
@@ -118,7 +126,7 @@ func confirmed(cmd *cobra.Command, yes bool, question string) error {
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s [y/N] ", question)
 	answer, err := awaitInput(cmd.Context(), func() (string, error) { return bufio.NewReader(cmd.InOrStdin()).ReadString('\n') })
-	if err != nil {
+	if err := cmp.Or(interruptedBeforeChange(cmd.Context()), err); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr()) // the question stays on a line of its own
 		return err
 	}

@@ -66,6 +66,7 @@ func (f *kafkaFlags) run(cmd *cobra.Command, act func(context.Context, *kafkaSes
 		defer s.http.Close()
 	}
 	if len(c.Brokers) > 0 {
+		nameClusterAt(cmd, c.Brokers...)
 		s.Client, err = kafkaclient.Connect(ctx, c)
 	} else {
 		s.Client, err = f.discover(ctx, s.http, c)

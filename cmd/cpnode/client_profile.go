@@ -29,8 +29,8 @@ func (p *profileFlag) add(c *cobra.Command) {
 	completeFlagWith(c, "profile", completeProfiles)
 }
 
-// applyProfile sets the flags that the selected profile stands for, once. Flags and the environment take precedence,
-// and if they name an address that the profile lacks, nothing of it is used.
+// applyProfile sets the flags that the selected profile stands for, once. Other flags take precedence, and so does
+// the environment unless --profile is given. If they name an address that the profile lacks, nothing of it is used.
 func (f *clientFlags) applyProfile() error {
 	if !f.profile.pending {
 		return nil
@@ -41,16 +41,15 @@ func (f *clientFlags) applyProfile() error {
 	if err != nil || name == "" {
 		return err
 	}
+	if cmd.Flags().Changed("profile") {
+		f.dropEnvironment(cmd.Flags(), p)
+	}
 	endpoints, brokers := f.givenAddresses(cmd.Flags())
 	if !p.Covers(endpoints, brokers) {
-		if f.profile.name != "" {
-			warn(cmd, fmt.Sprintf("profile %s is not used: --endpoints, %s or --bootstrap-server names an address that it lacks",
-				name, config.EndpointsEnv))
-		}
-		return nil
+		return f.reportUnusedProfile(cmd)
 	}
 	if !cmd.Flags().Changed("command-config") { // which may name another cluster's brokers
-		cmd.Annotations = map[string]string{profileAnnotation: name}
+		annotate(cmd, profileAnnotation, name)
 	}
 	values := p.Flags()
 	dropOverridden(values, cmd.Flags(), len(endpoints)+len(brokers) > 0)
@@ -63,6 +62,45 @@ func (f *clientFlags) applyProfile() error {
 		}
 	}
 	return err
+}
+
+// dropEnvironment forgets what variables have set, where the profile has a value of its own. It always has the addresses.
+func (f *clientFlags) dropEnvironment(flags *pflag.FlagSet, p profile.Profile) {
+	dropIf := func(condition bool, name string, value *string) {
+		if condition && !flags.Changed(name) {
+			*value = ""
+		}
+	}
+	if !flags.Changed("endpoints") {
+		f.endpoints = nil
+	}
+	l := &f.login
+	hasKafkaLogin := p.CommandConfig != "" && flags.Lookup("bootstrap-server") != nil
+	hasLogin := p.User != "" || p.TokenFile != "" || hasKafkaLogin
+	otherUser := l.user != "" && l.user != p.User
+	dropIf(hasLogin && otherUser && !flags.Changed("user"), "password-file", &l.passwordFile) // it is that user's
+	dropIf(hasLogin, "user", &l.user)
+	dropIf(p.PasswordFile != "" && cmp.Or(l.user, p.User) == p.User, "password-file", &l.passwordFile)
+	dropIf(hasLogin, "token-file", &l.tokenFile)
+	dropIf(p.CAFile != "", "ca-file", &f.tls.ca)
+	dropIf(p.CertFile != "" && !flags.Changed("key-file"), "cert-file", &f.tls.cert)
+	dropIf(p.CertFile != "" && !flags.Changed("cert-file"), "key-file", &f.tls.key)
+}
+
+// reportUnusedProfile is for a profile that lacks a given address. Of two variables, neither is the stronger, so a
+// destructive command does not choose.
+func (f *clientFlags) reportUnusedProfile(cmd *cobra.Command) error {
+	name := f.profile.name
+	if name == "" { // the current profile is only a default
+		return nil
+	}
+	if isDestructive(cmd) && !cmd.Flags().Changed("endpoints") && !cmd.Flags().Changed("bootstrap-server") {
+		return usagef("%s names an address that profile %s of %s lacks: choose the cluster with --profile or --endpoints",
+			config.EndpointsEnv, name, config.ProfileEnv)
+	}
+	warn(cmd, fmt.Sprintf("profile %s is not used: --endpoints, %s or --bootstrap-server names an address that it lacks",
+		name, config.EndpointsEnv))
+	return nil
 }
 
 // selectedProfile has no name if none is selected.

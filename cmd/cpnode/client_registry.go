@@ -22,7 +22,7 @@ func addRegistryFlag(c *cobra.Command) *string {
 
 // openRegistry returns the registry that --registry or the properties file names, or else that of the nodes. Only the
 // nodes get the cluster's login.
-func openRegistry(url, propertiesFile string, nodes func() (api.ClientConfig, error)) (*serde.Client, error) {
+func openRegistry(cmd *cobra.Command, url, propertiesFile string, nodes func() (api.ClientConfig, error)) (*serde.Client, error) {
 	c, err := serde.ReadConfig(propertiesFile, url)
 	if err != nil {
 		return nil, usagef("--command-config: %w", err)
@@ -33,6 +33,8 @@ func openRegistry(url, propertiesFile string, nodes func() (api.ClientConfig, er
 			return nil, err
 		}
 		c = registryOfNodes(cluster)
+	} else {
+		nameCluster(cmd, "Schema registry at "+strings.Join(c.URLs, ",")) // serde.New rejects URLs with credentials
 	}
 	client, err := serde.New(c)
 	if err != nil {
@@ -56,7 +58,7 @@ var errOnlyKafka = errors.New("no schema registry is known: use --registry or --
 
 // registry is openRegistry for a verb that speaks the Kafka protocol.
 func (s *kafkaSession) registry(url string) (*serde.Client, error) {
-	return openRegistry(url, s.flags.properties, func() (api.ClientConfig, error) {
+	return openRegistry(s.cmd, url, s.flags.properties, func() (api.ClientConfig, error) {
 		if s.http == nil {
 			return api.ClientConfig{}, errOnlyKafka
 		}

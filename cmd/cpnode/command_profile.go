@@ -133,8 +133,8 @@ func profileSetCommand() *cobra.Command {
 tokens stay in their files. A command takes the profile of --profile, else that of
 ` + config.ProfileEnv + `, else the current one: see cpnode profile use.
 
-Flags and the environment take precedence. If they name an address that the
-profile lacks, nothing of it is used.`,
+Other flags take precedence, and so does the environment unless --profile is given.
+If they name an address that the profile lacks, nothing of it is used.`,
 		Example: `  cpnode profile set prod --endpoints https://cp.example.com:7443 \
     --ca-file ca.pem --user ada --password-file ada.password
   cpnode profile set prod --user '' --password-file '' --token-file ada.token

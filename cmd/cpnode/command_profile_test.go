@@ -32,7 +32,7 @@ func (g *guardedNode) testProfiles(t *testing.T) {
 		{exitFailed, "", "topic consume t-profiles -e --profile admin -b " + g.kafka, "^warning: profile admin is not used.*\n.*a login"},
 		{exitUsage, "", "topic list --profile kafka", "profile kafka has no endpoints"},
 		{exitOK, "", "profile use admin", "is current"},
-		{exitFailed, "n\n", "topic delete t-profiles", `Profile admin: .*\[y/N\]`},
+		{exitFailed, "n\n", "topic delete t-profiles", `Cluster at http://\S+ \(profile admin\): .*\[y/N\]`},
 	})
 	require.Equal(t, "t-profiles", offered(t, "topic describe t-prof"))
 	require.Equal(t, "t-profiles", offered(t, "topic consume --profile kafka t-prof"))
@@ -89,7 +89,18 @@ func TestProfileCredentialsStayWithTheirEndpoints(t *testing.T) {
 	t.Setenv("CPNODE_ENDPOINTS", prod)
 	check("", "", none)
 	t.Setenv("CPNODE_TOKEN_FILE", secretFile(t, "own"))
-	check("--profile prod", "Bearer own", none)
+	check("--profile=", "Bearer own", none)
+	check("--profile prod", "ada:sesame", none)
+	check("--profile other", none, "Bearer abc")
+	t.Setenv("CPNODE_USER", "eve")
+	t.Setenv("CPNODE_PASSWORD_FILE", secretFile(t, "apple"))
+	check("--profile prod", "ada:sesame", none)
+	check("--profile other", none, "Bearer abc")
+	check("--profile prod --user eve", "eve:apple", none)
+	typing(t, exitOK, "", "profile set prod --password-file=")
+	check("--profile prod", none, none) // eve's password is not tried for ada
+	typing(t, exitOK, "", "profile set other --token-file=")
+	check("--profile other", none, "Bearer own")
 }
 
 func TestProfileVerbs(t *testing.T) {

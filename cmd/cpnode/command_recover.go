@@ -77,6 +77,7 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 		return f.output.print(cmd, found, func(p *printer) { printRecoverable(p, found) })
 	}
 	printRecoverable(&printer{w: cmd.ErrOrStderr()}, found)
+	nameCluster(cmd, "Cluster "+found[0].ClusterID)
 	if err := confirmed(cmd, f.yes, "Create a new cluster from "+dirs[0]+"?"); err != nil {
 		return err
 	}

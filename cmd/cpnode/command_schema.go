@@ -42,7 +42,7 @@ func registryCommand(c *cobra.Command, act func(context.Context, *schemaSession,
 		if err := f.applyProfile(); err != nil {
 			return nil, err
 		}
-		return openRegistry(*url, *file, func() (api.ClientConfig, error) { return f.clientConfig(f.patience) })
+		return openRegistry(c, *url, *file, func() (api.ClientConfig, error) { return f.clientConfig(f.patience) })
 	}
 	c.ValidArgsFunction = completeSubject(open)
 	c.RunE = func(cmd *cobra.Command, args []string) error {

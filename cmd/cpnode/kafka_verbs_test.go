@@ -289,7 +289,7 @@ func (g *guardedNode) testReset(t *testing.T) {
 		{exitFailed, "", "group describe g-reset" + g.writer, "requires the permission describe on group g-reset"},
 		{exitOK, "", "group reset g-reset --to end --dry-run" + g.watcher, `t-reset +0 +1 +4 +\+3 +0\ndry run`},
 		{exitFailed, "n\n", "group reset g-reset --to end" + g.reader,
-			`\+3 +0\nReset the offsets of group g-reset in 1 partition\? .*aborted`},
+			`\+3 +0\n.*: Reset the offsets of group g-reset in 1 partition\? .*aborted`},
 		{exitFailed, "", "group reset g-reset --to end -y" + g.watcher, "requires the permission read on group g-reset"},
 		{exitOK, "", next, "^2\n$"},
 		{exitOK, "y\n", "group reset g-reset --to -1h" + g.reader, `t-reset +0 +2 +0 +-2 +4\n`},

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -28,11 +29,24 @@ func (v *flagValue) Set(text string) error {
 	return v.value.Set(text)
 }
 
-// warnIfRepeated says that only the last value of a listener's flag counts.
+// WarnsIfRepeated reports whether a flag is that of a key. Load adds a warning if such a flag is repeated.
+func WarnsIfRepeated(f *pflag.Flag) bool {
+	_, ofKey := f.Value.(*flagValue)
+	return ofKey
+}
+
+// warnIfRepeated says that only the last value of a flag counts. It quotes only listeners, since other values may be secrets.
 func (l *Loaded) warnIfRepeated(k Key, f *pflag.Flag) {
-	cure, ofListeners := repeatCures[k.Name]
 	v, ok := f.Value.(*flagValue)
-	if !ofListeners || !ok || len(v.given) < 2 {
+	if !ok || len(v.given) < 2 {
+		return
+	}
+	cure, ofListeners := repeatCures[k.Name]
+	if !ofListeners {
+		if len(slices.Compact(slices.Clone(v.given))) > 1 {
+			l.InputWarnings = append(l.InputWarnings,
+				fmt.Sprintf("--%s is given %d times, and only the last value applies", f.Name, len(v.given)))
+		}
 		return
 	}
 	if cure == "" {

@@ -34,12 +34,13 @@ func TestMessageMaxBytesIsUnderstood(t *testing.T) {
 	require.Equal(t, 2<<20, l.Server().Kafka.MaxMessageBytes)
 }
 
-func TestRepeatedListenerFlagWinsWithAWarning(t *testing.T) {
+func TestRepeatedFlagWinsWithAWarning(t *testing.T) {
 	l, err := load(t, "", nil, "--kafka.listen.addr=:1", "--kafka.listen.addr=:2",
 		"--listeners=A://:3", "--listeners=B://:4", "--node-id=a", "--node-id=b")
 	require.NoError(t, err)
 	require.Equal(t, ":2", l.KafkaAddr)
-	require.Len(t, l.InputWarnings, 2)
-	require.Contains(t, l.InputWarnings[0], `only the last value, ":2", applies; for several listeners use --listeners`)
-	require.Contains(t, l.InputWarnings[1], "write --listeners A://:3,B://:4")
+	require.Len(t, l.InputWarnings, 3)
+	require.Equal(t, "--node-id is given 2 times, and only the last value applies", l.InputWarnings[0])
+	require.Contains(t, l.InputWarnings[1], `only the last value, ":2", applies; for several listeners use --listeners`)
+	require.Contains(t, l.InputWarnings[2], "write --listeners A://:3,B://:4")
 }

@@ -2,10 +2,12 @@ package main
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/ops"
@@ -109,6 +111,22 @@ func (f *aclFlags) filters(user string) (all []ops.DescribeAclsRequest, err erro
 		}
 	}
 	return all, nil
+}
+
+// checkNotWidened rejects an empty value, such as an unset variable of a script, where it would match any.
+func (f *aclFlags) checkNotWidened(flags *pflag.FlagSet) error {
+	anyResource, anyOperation := f.resources()[0].ResourceType == "", len(f.allow)+len(f.deny) == 0
+	widens := map[string]bool{
+		"topic": anyResource || slices.Contains(f.topics, ""), "cluster": anyResource,
+		"group": slices.Contains(f.groups, ""), "transactional-id": slices.Contains(f.transactionalIDs, ""),
+		"allow": anyOperation, "deny": anyOperation, "host": f.host == "",
+	}
+	for _, name := range slices.Sorted(maps.Keys(widens)) {
+		if widens[name] && flags.Changed(name) {
+			return usagef("--%s: is empty, and would match any ACL; give it a value, or leave the flag out", name)
+		}
+	}
+	return nil
 }
 
 // whole are the ACLs, of which all but the host must have been said.

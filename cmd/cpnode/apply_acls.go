@@ -49,7 +49,15 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	missing, extra := diffACLs(p.want.ACLs, have.ACLs)
+	var declared []ops.ACL
+	for _, item := range p.want.ACLs {
+		declared = append(declared, item.acls...)
+	}
+	missing, extra := diffACLs(declared, have.ACLs)
+	if err := p.checkPatterns(declared, func(acl ops.ACL) bool { return slices.Contains(missing, acl) }); err != nil {
+		return err
+	}
+	p.warnOfUnknownUsers(ctx, nameEach(missing, func(acl ops.ACL) string { return acl.Principal }), p.declaredUsers())
 	// Denials are the first to come and the last to go, so that no step allows what is denied both before and after.
 	slices.SortStableFunc(missing, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
 	slices.SortStableFunc(extra, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
@@ -59,7 +67,9 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 		})
 	}
 	for _, acl := range extra {
-		if p.prunes("acls") || acl.Permission == ops.Allow && slices.Contains(p.deletedUsers, acl.Principal) {
+		if p.prunes("acls") && p.keepsForBrokers(acl, declared) {
+			p.keep("acl", acl.Principal+" "+aclDetails(acl)[0], brokerLoginReason)
+		} else if p.prunes("acls") || acl.Permission == ops.Allow && slices.Contains(p.deletedUsers, acl.Principal) {
 			p.add(actionDelete, "acl", acl.Principal, aclDetails(acl), func() error {
 				return accessError(p.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: []ops.ACL{acl}}))
 			})
@@ -68,27 +78,22 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 	return nil
 }
 
-func diffACLs(want []declaredACL, have []ops.ACL) (missing, extra []ops.ACL) {
+func diffACLs(want, have []ops.ACL) (missing, extra []ops.ACL) {
 	present, declared := map[ops.ACL]bool{}, map[ops.ACL]bool{}
 	for _, acl := range have {
 		present[acl] = true
 	}
-	for _, item := range want {
-		for _, acl := range item.acls {
-			if !present[acl] && !declared[acl] {
-				missing = append(missing, acl)
-			}
-			declared[acl] = true
+	for _, acl := range want {
+		if !present[acl] && !declared[acl] {
+			missing = append(missing, acl)
 		}
+		declared[acl] = true
 	}
 	return missing, slices.DeleteFunc(have, func(acl ops.ACL) bool { return declared[acl] })
 }
 
 func aclDetails(a ops.ACL) []string {
-	text := strings.ToLower(fmt.Sprintf("%s %s on %s ", a.Permission, a.Operation, a.ResourceType)) + a.ResourceName
-	if a.PatternType == ops.PatternPrefixed {
-		text += "*"
-	}
+	text := strings.ToLower(fmt.Sprintf("%s %s on %s ", a.Permission, a.Operation, a.ResourceType)) + aclPattern(a)
 	if a.Host != ops.Wildcard {
 		text += " from " + a.Host
 	}

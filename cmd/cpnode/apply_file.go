@@ -20,12 +20,41 @@ type declaration struct {
 	ACLs         []declaredACL   `yaml:"acls"`
 	Quotas       []declaredQuota `yaml:"quotas"`
 	RequireLogin bool            `yaml:"require_login"`
+	names        []string        // of the items that may be declared only once, each behind its section
+}
+
+// readDeclarations joins files. No file overrides another, so their order does not matter.
+func readDeclarations(paths []string, stdin io.Reader) (*declaration, error) {
+	all, declaredIn := &declaration{}, map[string]string{}
+	for _, path := range paths {
+		d, err := readDeclaration(path, stdin)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range d.names {
+			if first, twice := declaredIn[name]; twice {
+				return nil, fmt.Errorf("%s: %s is declared twice: also in %s", path, name, first)
+			}
+			declaredIn[name] = path
+		}
+		all.Topics = joinSections(all.Topics, d.Topics)
+		all.Users = joinSections(all.Users, d.Users)
+		all.ACLs = joinSections(all.ACLs, d.ACLs)
+		all.Quotas = joinSections(all.Quotas, d.Quotas)
+		all.RequireLogin = all.RequireLogin || d.RequireLogin
+	}
+	return all, nil
+}
+
+// joinSections keeps an empty section apart from an absent one.
+func joinSections[T any](first, second []T) []T {
+	if first == nil {
+		return second
+	}
+	return append(first, second...)
 }
 
 func readDeclaration(path string, from io.Reader) (*declaration, error) {
-	if path == "" {
-		return nil, errors.New("--file: is required")
-	}
 	if path != "-" {
 		file, err := os.Open(path)
 		if err != nil {
@@ -56,25 +85,28 @@ func (d *declaration) parse(data []byte, dir string) error {
 		return errors.New("declares no topics, users, acls or quotas")
 	}
 	return cmp.Or(
-		resolveSection("topics", d.Topics, (*declaredTopic).resolve),
-		resolveSection("users", d.Users, func(u *declaredUser) (string, error) { return u.Name, u.resolve(dir) }),
-		resolveSection("acls", d.ACLs, func(a *declaredACL) (string, error) { return "", a.resolve() }),
-		resolveSection("quotas", d.Quotas, (*declaredQuota).resolve),
+		resolveSection(d, "topics", d.Topics, (*declaredTopic).resolve),
+		resolveSection(d, "users", d.Users, func(u *declaredUser) (string, error) { return u.Name, u.resolve(dir) }),
+		resolveSection(d, "acls", d.ACLs, func(a *declaredACL) (string, error) { return "", a.resolve() }),
+		resolveSection(d, "quotas", d.Quotas, (*declaredQuota).resolve),
 	)
 }
 
 // resolveSection validates and completes each item. The names that resolve returns must be unique, or empty.
-func resolveSection[T any](section string, items []T, resolve func(*T) (name string, err error)) error {
+func resolveSection[T any](d *declaration, section string, items []T, resolve func(*T) (name string, err error)) error {
 	seen := map[string]bool{}
 	for i := range items {
 		name, err := resolve(&items[i])
 		if err != nil {
 			return fmt.Errorf("%s, item %d: %w", section, i+1, err)
 		}
-		if name != "" && seen[name] {
+		if seen[name] {
 			return fmt.Errorf("%s, item %d: %s is declared twice", section, i+1, name)
 		}
-		seen[name] = true
+		if name != "" {
+			seen[name] = true
+			d.names = append(d.names, section+": "+name)
+		}
 	}
 	return nil
 }

@@ -99,15 +99,19 @@ func (p *applyPlan) planQuotas(ctx context.Context) error {
 	for _, q := range all.Quotas {
 		remaining[q.Entity] = q
 	}
+	var newUsers []string
 	for _, want := range p.want.Quotas {
 		have, exists := remaining[want.request.Entity]
 		action := actionCreate
 		if exists {
 			action = actionUpdate
+		} else {
+			newUsers = append(newUsers, want.User)
 		}
 		p.planQuota(ctx, action, have, want.request)
 		delete(remaining, want.request.Entity)
 	}
+	p.warnOfUnknownUsers(ctx, newUsers, p.declaredUsers())
 	for _, q := range all.Quotas {
 		if _, extra := remaining[q.Entity]; extra && p.prunes("quotas") {
 			p.planQuota(ctx, actionDelete, q, quotaRemoval(q.Entity))

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
-	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -46,19 +45,42 @@ func (t *declaredTopic) asNew() ops.CreateTopic {
 }
 
 func (p *applyPlan) planTopics(ctx context.Context) error {
+	if p.want.Topics == nil {
+		return nil
+	}
+	all, err := p.listTopics(ctx)
+	if err != nil {
+		return err
+	}
+	trash := inTrash(all)
 	for _, want := range p.want.Topics {
-		if err := p.planTopic(ctx, want); err != nil {
+		if err := p.planTopic(ctx, want, trash); err != nil {
 			return fmt.Errorf("topic %s: %w", want.Name, err)
 		}
 	}
 	if p.prunes("topics") {
-		return p.pruneTopics(ctx)
+		return p.pruneTopics(ctx, all)
 	}
 	return nil
 }
 
+// listTopics needs a permission on the cluster only for the flags that rest on a complete list.
+func (p *applyPlan) listTopics(ctx context.Context) ([]ops.TopicInfo, error) {
+	all, err := listing.Topics(ctx, p.Client)
+	if ops.HasCode(err, ops.Unauthorized) && !p.prunes("topics") && p.ifDeleted != ifDeletedRestore {
+		all, _, err = listing.VisibleTopics(ctx, p.Client)
+		if ops.HasCode(err, ops.Unauthorized) { // an earlier release cannot filter
+			return nil, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return all.Topics, nil
+}
+
 // planTopic gives a new topic a new ID, so that its config cannot land on one of that name that was created meanwhile.
-func (p *applyPlan) planTopic(ctx context.Context, want declaredTopic) error {
+func (p *applyPlan) planTopic(ctx context.Context, want declaredTopic, trash []ops.TopicInfo) error {
 	topic := want.asNew()
 	have, err := presentTopic(ctx, p.Client, &topic, "")
 	if err != nil {
@@ -66,6 +88,9 @@ func (p *applyPlan) planTopic(ctx context.Context, want declaredTopic) error {
 	}
 	if have != nil {
 		return p.planAlter(ctx, want, &have.TopicInfo)
+	}
+	if restored, err := p.planDeletedTopic(ctx, want, trash); err != nil || restored {
+		return err
 	}
 	details := []string{counted(int(topic.NumPartitions), "partition")}
 	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
@@ -131,30 +156,4 @@ func retentionLimit(value string) int64 {
 		return math.MaxInt64
 	}
 	return n
-}
-
-func (p *applyPlan) pruneTopics(ctx context.Context) error {
-	all, err := listing.Topics(ctx, p.Client)
-	if err != nil {
-		return err
-	}
-	declared := map[string]bool{}
-	for _, t := range p.want.Topics {
-		declared[t.Name] = true
-	}
-	for _, t := range all.Topics {
-		internal := strings.HasPrefix(t.TopicName, "__") || t.TopicName == topicname.Schemas
-		if declared[t.TopicName] || t.DeletedAt >= 0 || internal || t.Migration.SourceClusterID != "" {
-			continue
-		}
-		outlook, err := deletionOutlook(ctx, p.Client, t.TopicID, false)
-		if err != nil {
-			return err
-		}
-		p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error {
-			_, err := deleteTopic(ctx, p.Client, t.TopicID, false)
-			return err
-		})
-	}
-	return nil
 }

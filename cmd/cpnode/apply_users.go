@@ -54,15 +54,33 @@ func (p *applyPlan) planUsers(ctx context.Context) error {
 		}
 		delete(roles, want.Name)
 	}
-	for _, name := range slices.Sorted(maps.Keys(roles)) {
-		if p.prunes("users") && roles[name] != ops.RoleAdmin && name != p.flags.login.user {
-			p.deletedUsers = append(p.deletedUsers, principalOf(name))
-			p.add(actionDelete, "user", name, nil, func() error {
-				return accessError(p.DeleteUser(ctx, &ops.DeleteUserRequest{Name: name}))
-			})
+	if p.prunes("users") {
+		for _, name := range slices.Sorted(maps.Keys(roles)) {
+			p.pruneUser(ctx, name, roles[name])
 		}
 	}
 	return nil
+}
+
+func (p *applyPlan) pruneUser(ctx context.Context, name, role string) {
+	switch {
+	case role == ops.RoleAdmin:
+		p.keep("user", name, "it is an administrator, and can still log in")
+	case name == p.flags.login.user:
+		p.keep("user", name, "this command is logged in as it")
+	case p.brokerLogins[principalOf(name)]:
+		p.keep("user", name, brokerLoginReason)
+	default:
+		p.deletedUsers = append(p.deletedUsers, principalOf(name))
+		p.add(actionDelete, "user", name, nil, func() error {
+			return accessError(p.DeleteUser(ctx, &ops.DeleteUserRequest{Name: name}))
+		})
+	}
+}
+
+// declaredUsers are the names of the users in the file.
+func (p *applyPlan) declaredUsers() []string {
+	return nameEach(p.want.Users, func(u declaredUser) string { return u.Name })
 }
 
 // planUser takes the user's present role, which is empty if there is no such user.

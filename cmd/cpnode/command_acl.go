@@ -23,8 +23,8 @@ func aclAddCommand() *cobra.Command {
 		Use:   "add USER",
 		Short: "Add ACLs that allow or deny operations for a user",
 		Long: `Adds an ACL for each operation on each resource. USER is a user name, a certificate
-subject, or * for all users. A resource name that ends in * is a prefix. Deny takes
-precedence over allow. kafka-acls manages the same ACLs.`,
+subject, or * for all users. A resource name that ends in * is a prefix; there are no
+other patterns. Deny takes precedence over allow. kafka-acls manages the same ACLs.`,
 		Example: `  cpnode acl add shop --allow write --topic orders
   cpnode acl add billing --allow read --topic 'orders*' --group billing
   cpnode acl add billing --allow alter-configs --group billing
@@ -37,9 +37,18 @@ precedence over allow. kafka-acls manages the same ACLs.`,
 		if err != nil {
 			return err
 		}
+		if err := s.checkPatterns(acls, func(ops.ACL) bool { return true }); err != nil {
+			return err
+		}
+		if s.cmd.Flags().Changed("host") && said.host == "" {
+			warn(s.cmd, "--host is empty, so the ACLs apply to all hosts")
+		}
 		answer, err := s.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
 		if err != nil {
 			return err
+		}
+		if answer.Created > 0 {
+			s.warnOfUnknownUsers(ctx, args, nil)
 		}
 		if answer.Error == ops.None && slices.ContainsFunc(acls, func(acl ops.ACL) bool { return acl.Permission == ops.Deny }) {
 			warnIfAccessIsOff(ctx, s)
@@ -89,6 +98,9 @@ func aclDeleteCommand() *cobra.Command {
 	said := addACLFlags(c, f)
 	yes := addYesFlag(c)
 	return f.command(c, func(ctx context.Context, s *session, args []string) error {
+		if err := said.checkNotWidened(s.cmd.Flags()); err != nil {
+			return err
+		}
 		filters, err := said.filters(principalOf(args[0]))
 		if err != nil {
 			return err
@@ -98,6 +110,9 @@ func aclDeleteCommand() *cobra.Command {
 			return cmp.Or(err, errors.New("no matching ACL; see "+program+" acl list"))
 		}
 		printACLs(&printer{w: s.cmd.ErrOrStderr()}, acls)
+		if slices.ContainsFunc(acls, neededByBrokers) {
+			warnIfBrokerLogin(ctx, s, args[0])
+		}
 		if err := confirmed(s.cmd, *yes, "Delete these ACLs?"); err != nil {
 			return err
 		}
@@ -126,6 +141,9 @@ func deleteACLs(ctx context.Context, client *api.Client, acls []ops.ACL) (*ops.D
 	total := &ops.DeleteAclsResponse{}
 	for some := range slices.Chunk(acls, ops.ACLsPerRequest) {
 		answer, err := client.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: some})
+		if err != nil && total.Deleted > 0 {
+			return nil, unfinishedError{fmt.Errorf("after %d of %d ACLs: %w", total.Deleted, len(acls), err)}
+		}
 		if err != nil {
 			return nil, err
 		}

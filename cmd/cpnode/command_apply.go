@@ -11,7 +11,8 @@ import (
 
 // applyFlags are the command line of apply.
 type applyFlags struct {
-	file            string
+	files           pathsFlag
+	ifDeleted       string
 	prune           []string
 	dryRun, shorten bool
 	yes             *bool
@@ -38,41 +39,70 @@ What the file leaves out stays as it is, config keys included.
 
 An ACL also takes deny, transactional_ids, cluster and host, and a quota client_id.
 Password files are relative to the file. require_login is cpnode access on.
+Several files, or the .yaml and .yml files of a folder, count as one.
 
-Only --prune deletes. It spares administrators, _schemas, and topics that begin
-with __ or are being migrated. If a topic would keep fewer records, nothing is
-changed without --shorten-retention.`,
-		Example: "  cpnode apply -f cluster.yaml --dry-run\n  cpnode apply -f cluster.yaml --prune acls,quotas --yes",
+Only --prune deletes. It spares administrators, the logins of brokers, _schemas,
+the internal topics of Streams and Connect, and topics that begin with __ or are
+being migrated. If a topic would keep fewer records, nothing is changed without
+--shorten-retention. If a declared topic is in the trash, --prune topics
+requires --if-deleted.`,
+		Example: `  cpnode apply -f cluster.yaml --dry-run
+  cpnode apply -f cluster.yaml --prune acls,quotas --yes
+  cpnode apply -f users.yaml -f teams/ --prune topics --if-deleted restore`,
 	}
 	f := applyFlags{yes: addYesFlag(c)}
-	c.Flags().StringVarP(&f.file, "file", "f", "", "the YAML file, or - for standard input")
+	c.Flags().VarP(&f.files, "file", "f", "a YAML file, a folder of them, or - for standard input; may be repeated")
+	c.Flags().StringVar(&f.ifDeleted, "if-deleted", "", "for a declared topic that is in the trash: restore it, or create an empty one")
+	completeWords(c, "if-deleted", ifDeletedRestore, ifDeletedCreate)
 	c.Flags().StringSliceVar(&f.prune, "prune", nil, "delete what the file lacks, of these kinds: topics, users, acls, quotas")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "only show the changes")
 	c.Flags().BoolVar(&f.shorten, "shorten-retention", false, "allow changes that make a topic keep fewer records")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		want, err := readDeclaration(f.file, s.cmd.InOrStdin())
-		if err == nil {
-			err = want.checkPrune(f.prune)
-		}
+		want, err := f.read(s.cmd)
 		if err != nil {
 			return usageError{err}
 		}
 		p := &applyPlan{session: s, applyFlags: f, want: want, changes: []plannedChange{}}
 		// Permissions go last: the caller may be changing its own.
-		for _, plan := range []func(context.Context) error{p.planTopics, p.planQuotas, p.planUsers, p.planACLs, p.planLogin} {
+		steps := []func(context.Context) error{p.findBrokerLogins, p.planTopics, p.planQuotas, p.planUsers, p.planACLs, p.planLogin}
+		for _, plan := range steps {
 			if err := plan(ctx); err != nil {
-				return fmt.Errorf("%w; nothing was changed", err)
+				return fmt.Errorf("%w; %w", err, errUnchanged)
 			}
 		}
 		return p.execute()
 	})
 }
 
+// read checks the flags, and returns what the files declare together.
+func (f *applyFlags) read(cmd *cobra.Command) (*declaration, error) {
+	if !slices.Contains([]string{"", ifDeletedRestore, ifDeletedCreate}, f.ifDeleted) {
+		return nil, fmt.Errorf("--if-deleted: %q is not restore or create", f.ifDeleted)
+	}
+	files, unread, err := declarationFiles(f.files)
+	if err != nil {
+		return nil, err
+	}
+	if len(unread) > 0 {
+		omission := fmt.Sprintf("subfolders are not read, which leaves out %s, such as %s", counted(len(unread), "file"), unread[0])
+		if len(f.prune) > 0 {
+			return nil, fmt.Errorf("--prune: %s; add their folders with --file, or name the files instead of the folder", omission)
+		}
+		warn(cmd, omission)
+	}
+	want, err := readDeclarations(files, cmd.InOrStdin())
+	if err != nil {
+		return nil, err
+	}
+	return want, want.checkPrune(f.prune)
+}
+
 // The actions of a plannedChange.
 const (
-	actionCreate = "create"
-	actionUpdate = "update"
-	actionDelete = "delete"
+	actionCreate  = "create"
+	actionUpdate  = "update"
+	actionDelete  = "delete"
+	actionRestore = "restore"
 )
 
 // plannedChange is one line of what apply prints.
@@ -98,6 +128,8 @@ type applyPlan struct {
 	demoted      []string        // administrators that become users
 	demotions    []plannedChange // made once their successors exist: a token does not tell which user the caller is
 	shortened    []string        // the configs that would keep fewer records
+	kept         []keptItem
+	brokerLogins map[string]bool // principals; only with --prune users or acls
 	deletedUsers []string        // as principals
 }
 
@@ -134,7 +166,8 @@ func (p *applyPlan) execute() error {
 	}
 	for i, c := range p.changes {
 		if err := c.run(); err != nil {
-			return fmt.Errorf("%s %s %s failed after %d of %d changes: %w", c.Action, c.Kind, c.Name, i, len(p.changes), err)
+			err = fmt.Errorf("%s %s %s failed after %d of %d changes: %w", c.Action, c.Kind, c.Name, i, len(p.changes), err)
+			return unfinishedError{err}
 		}
 	}
 	fmt.Fprintln(p.cmd.ErrOrStderr(), "applied "+counted(len(p.changes), "change"))
@@ -142,7 +175,14 @@ func (p *applyPlan) execute() error {
 }
 
 func (p *applyPlan) show() error {
-	return p.flags.output.print(p.cmd, map[string]any{"changes": p.changes}, func(out *printer) {
+	plan := map[string]any{"changes": p.changes}
+	if len(p.kept) > 0 {
+		plan["kept"] = p.kept
+	}
+	for _, item := range p.kept {
+		warn(p.cmd, item.String())
+	}
+	return p.flags.output.print(p.cmd, plan, func(out *printer) {
 		for _, c := range p.changes {
 			out.line(c.String())
 		}

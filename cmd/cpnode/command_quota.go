@@ -95,6 +95,7 @@ stays as it is. Requires the permission alter on the cluster.`,
 		if err := alterQuota(ctx, s.Client, &q.request); err != nil {
 			return err
 		}
+		s.warnOfUnknownUsers(ctx, []string{q.User}, nil)
 		now, _, err := findQuota(ctx, s.Client, q.entity())
 		return s.report(&now, err, func(p *printer) {
 			p.linef("quota %s: produce %s, consume %s", entityName(now.Entity), rateOrNone(now.ProducerByteRate),

@@ -73,6 +73,7 @@ func tokenRevokeCommand() *cobra.Command {
 		Use: "revoke USER ID", Aliases: []string{"delete"}, Short: "Revoke a token", Example: "  cpnode token revoke prometheus k3v7qzma",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		warnIfBrokerLogin(ctx, s, args[0])
 		answer, err := s.DeleteToken(ctx, &ops.DeleteTokenRequest{User: args[0], TokenID: args[1]})
 		if err != nil {
 			return err

@@ -32,19 +32,24 @@ offsets. cpnode topic list --deleted shows which topics can be restored, and unt
 			return err
 		}
 		name := cmp.Or(*newName, topic.TopicName)
-		answer, err := s.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: topic.TopicID, TopicName: name})
-		switch {
-		case err != nil:
-			return err
-		case answer.Error == ops.TopicAlreadyExists:
-			return fmt.Errorf("another topic is named %s: delete that one first, or restore this one under another name with --name", name)
-		case answer.Error != ops.None:
-			return fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
-		}
-		return s.print(answer, func(p *printer) {
+		answer, err := undeleteTopic(ctx, s.Client, topic.TopicID, name)
+		return s.report(answer, err, func(p *printer) {
 			p.linef("topic %s  %s  restored with %s", name, topic.TopicID, counted(topic.Partitions, "partition"))
 		})
 	})
+}
+
+func undeleteTopic(ctx context.Context, client *api.Client, id store.TopicID, name string) (*ops.UndeleteTopicResponse, error) {
+	answer, err := client.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: id, TopicName: name})
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Error == ops.TopicAlreadyExists:
+		return nil, fmt.Errorf("another topic is named %s: delete that one first, or restore this one under another name with --name", name)
+	case answer.Error != ops.None:
+		return nil, fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
+	}
+	return answer, nil
 }
 
 // topicInTrash is the one topic of a name or an id that can be brought back. Among several it does not guess.

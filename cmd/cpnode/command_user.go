@@ -114,6 +114,7 @@ Its allow ACLs are deleted too, so a later user with the same name inherits noth
 	}
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		warnIfBrokerLogin(ctx, s, args[0])
 		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the user %s and its permissions?", args[0])); err != nil {
 			return err
 		}
@@ -129,7 +130,8 @@ Its allow ACLs are deleted too, so a later user with the same name inherits noth
 			_, err = deleteACLs(ctx, s.Client, rights.ACLs)
 		}
 		if err != nil {
-			return fmt.Errorf("its ACLs remain; remove them with %s acl delete %s: %w", program, args[0], explainNoAnswer(err))
+			err = fmt.Errorf("its ACLs remain; remove them with %s acl delete %s: %w", program, args[0], explainNoAnswer(err))
+			return unfinishedError{err}
 		}
 		return nil
 	})

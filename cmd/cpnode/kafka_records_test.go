@@ -115,7 +115,8 @@ func (g *guardedNode) testVisibleTopics(t *testing.T) {
 func (g *guardedNode) testQuotasAndGroupConfigs(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "quota list" + g.admin, "^no quotas"},
-		{exitOK, "", "quota set User:shop --produce 1MiB" + g.admin, "^quota user=shop: produce 1.0 MiB/s, consume none\n$"},
+		{exitOK, "", "quota set User:shop --produce 1MiB" + g.admin,
+			"^warning: there is no user shop.*\nquota user=shop: produce 1.0 MiB/s, consume none\n$"},
 		{exitOK, "", "quota set shop --consume 2KiB/s -o json" + g.admin, `"producer_byte_rate": 1048576,\s+"consumer_byte_rate": 2048`},
 		{exitOK, "", "quota set * --client-id import --consume 5MB" + g.admin, `user=\* client_id=import`},
 		{exitOK, "", "quota list" + g.observer, `\n\* +import +none +4.8 MiB/s\nshop +- +1.0 MiB/s +2.0 KiB/s\n$`},

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// aclPattern is an ACL's resource name as people write it.
+func aclPattern(a ops.ACL) string {
+	if a.PatternType == ops.PatternPrefixed {
+		return a.ResourceName + "*"
+	}
+	return a.ResourceName
+}
+
+// patternDoubt says why an ACL's resource name does not mean what it seems to; it is empty if it does.
+func patternDoubt(a ops.ACL) (doubt string, matchesNothing bool) {
+	const forms = "a resource is NAME, PREFIX* or *"
+	name := a.ResourceName
+	if a.PatternType == ops.PatternPrefixed {
+		name = strings.ReplaceAll(name, ".", "_") // . and .. are legal beginnings
+	}
+	switch {
+	case a.ResourceType == ops.ResourceCluster || a.ResourceName == ops.Wildcard && a.PatternType == ops.PatternLiteral:
+		return "", false
+	case a.ResourceType == ops.ResourceTopic && ops.CheckTopicName(name) != nil:
+		return fmt.Sprintf("%q matches no topic, since none can have that name; %s", aclPattern(a), forms), true
+	case strings.Contains(name, "*"):
+		return fmt.Sprintf("%q matches only names that contain a literal *; %s", aclPattern(a), forms), false
+	}
+	return "", false
+}
+
+// checkPatterns warns of ACLs whose resource is in doubt. It rejects a new denial that can match nothing, since that
+// leaves open what its author believes to be closed.
+func (s *session) checkPatterns(acls []ops.ACL, isNew func(ops.ACL) bool) error {
+	warned := map[string]bool{}
+	for _, acl := range acls {
+		doubt, matchesNothing := patternDoubt(acl)
+		if matchesNothing && acl.Permission == ops.Deny && isNew(acl) {
+			return usagef("the denial for %s would have no effect: %s", acl.Principal, doubt)
+		}
+		if text := fmt.Sprintf("ACL of %s: %s", acl.Principal, doubt); doubt != "" && !warned[text] {
+			warned[text] = true
+			warn(s.cmd, text)
+		}
+	}
+	return nil
+}
+
+// warnOfUnknownUsers takes the names in new ACLs or quotas, and those of users that are about to be created. An unknown
+// name is no error: certificates and OAuth tokens name users that the cluster does not keep.
+func (s *session) warnOfUnknownUsers(ctx context.Context, names, known []string) {
+	names = nameEach(names, func(name string) string { return strings.TrimPrefix(name, "User:") })
+	names = slices.DeleteFunc(names, func(name string) bool {
+		isSubject := strings.Contains(name, "=")
+		return name == "" || name == ops.Wildcard || name == "ANONYMOUS" || isSubject || slices.Contains(known, name)
+	})
+	if len(names) == 0 {
+		return
+	}
+	all, err := s.ListUsers(ctx, &ops.ListUsersRequest{})
+	if err != nil {
+		if ctx.Err() == nil {
+			warn(s.cmd, "the user names were not checked: "+explainNoAnswer(err).Error())
+		}
+		return
+	}
+	known = slices.Concat(known, nameEach(all.Users, func(u ops.UserInfo) string { return u.Name }))
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if !slices.Contains(known, name) {
+			warn(s.cmd, fmt.Sprintf("there is no user %s%s: until one is added, this applies only to a certificate or "+
+				"OAuth token with exactly that name", name, spelling.Suggest(name, known)))
+		}
+	}
+}

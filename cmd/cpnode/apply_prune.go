@@ -1,0 +1,122 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/internal/topicname"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// The names of topics that frameworks create for their own state. No file declares them.
+var (
+	streamsTopic     = regexp.MustCompile(`^.+-.+-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$`)
+	connectTopic     = regexp.MustCompile(`^(.*)[-._](config|offset|status)(?:s|es)?(?:[-._]storage)?(?:[-._]topic)?$`)
+	mirrorMakerTopic = regexp.MustCompile(`^mm2-.+\.internal$|\.checkpoints\.internal$`)
+)
+
+// keptItem is something that the file lacks, and that --prune does not delete.
+type keptItem struct {
+	Kind   string `json:"kind"`
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+}
+
+func (p *applyPlan) keep(kind, name, reason string) {
+	p.kept = append(p.kept, keptItem{kind, name, reason})
+}
+
+func (k keptItem) String() string {
+	return fmt.Sprintf("keeping the undeclared %s %s: %s; `%s %s delete` deletes it", k.Kind, k.Name, k.Reason, program, k.Kind)
+}
+
+func (p *applyPlan) findBrokerLogins(ctx context.Context) (err error) {
+	if p.prunes("users") || p.prunes("acls") {
+		p.brokerLogins, err = brokerPrincipals(ctx, p.Client)
+	}
+	return err
+}
+
+// keepsForBrokers reports whether brokers may need an ACL that the file lacks. They do not if the file gives their
+// user the same permissions in another form.
+func (p *applyPlan) keepsForBrokers(acl ops.ACL, declared []ops.ACL) bool {
+	if !p.brokerLogins[acl.Principal] || !neededByBrokers(acl) {
+		return false
+	}
+	declares := func(operation access.Operation) bool {
+		return slices.ContainsFunc(declared, func(a ops.ACL) bool {
+			return a.Principal == acl.Principal && allowsOnCluster(a, operation, access.All)
+		})
+	}
+	return !declares(access.ClusterAction) || !declares(access.Alter)
+}
+
+func (p *applyPlan) pruneTopics(ctx context.Context, all []ops.TopicInfo) error {
+	declared := map[string]bool{}
+	for _, t := range p.want.Topics {
+		declared[t.Name] = true
+	}
+	ofConnect := connectTopics(all)
+	for _, t := range all {
+		switch name := t.TopicName; {
+		case declared[name] || t.DeletedAt >= 0 || strings.HasPrefix(name, "__") || name == topicname.Schemas:
+		case t.Migration.SourceClusterID != "":
+			p.keep("topic", name, "it is being migrated")
+		case streamsTopic.MatchString(name):
+			p.keep("topic", name, "it is named like an internal topic of Kafka Streams")
+		case ofConnect[name]:
+			p.keep("topic", name, "it is named like an internal topic of Kafka Connect")
+		case mirrorMakerTopic.MatchString(name) || strings.HasPrefix(name, "_confluent"):
+			p.keep("topic", name, "it is named like an internal topic of MirrorMaker or ksqlDB")
+		default:
+			if err := p.pruneTopic(ctx, t); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (p *applyPlan) pruneTopic(ctx context.Context, t ops.TopicInfo) error {
+	outlook, err := deletionOutlook(ctx, p.Client, t.TopicID, false)
+	if err != nil {
+		return err
+	}
+	p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error {
+		_, err := deleteTopic(ctx, p.Client, t.TopicID, false)
+		return err
+	})
+	return nil
+}
+
+// connectTopics finds the topics in which Connect keeps configs, offsets and status. Its users choose the names, so
+// order-status counts only beside order-configs and order-offsets.
+func connectTopics(all []ops.TopicInfo) map[string]bool {
+	byStem := map[string]map[string][]string{} // names by stem and purpose
+	for _, t := range all {
+		parts := connectTopic.FindStringSubmatch(strings.ToLower(t.TopicName))
+		if parts == nil || t.DeletedAt >= 0 {
+			continue
+		}
+		stem, purpose := parts[1], parts[2]
+		if byStem[stem] == nil {
+			byStem[stem] = map[string][]string{}
+		}
+		byStem[stem][purpose] = append(byStem[stem][purpose], t.TopicName)
+	}
+	found := map[string]bool{}
+	for stem, purposes := range byStem {
+		words := strings.FieldsFunc(stem, func(r rune) bool { return strings.ContainsRune("-._", r) })
+		if !slices.Contains(words, "connect") && (purposes["config"] == nil || purposes["offset"] == nil) {
+			continue
+		}
+		for _, name := range slices.Concat(purposes["config"], purposes["offset"], purposes["status"]) {
+			found[name] = true
+		}
+	}
+	return found
+}

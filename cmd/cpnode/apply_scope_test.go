@@ -1,0 +1,130 @@
+package main
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func TestApplyTakesSeveralFiles(t *testing.T) {
+	t.Parallel()
+	apply := "apply --yes --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"a.yaml": "topics: [{name: a}]", "b.yml": "{topics: [{name: b}], users: [{name: shop, password_file: shop.password}]}",
+		"shop.password": "till", ".#a.yaml": "[", "..data/a.yaml": "[", "more/c.yaml": "{topics: [{name: c}], quotas: []}",
+	} {
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	all, a, b, more := " -f "+dir, " -f "+dir+"/a.yaml", " -f "+dir+"/b.yml", " -f "+dir+"/more"
+	runSteps(t, []step{
+		{exitOK, "", apply + all, "^warning: subfolders are not read, which leaves out 1 file.*c.yaml\n(?s).*applied 3 changes"},
+		{exitOK, "", apply + a + b + more + " --prune topics,quotas", "^create topic c: 1 partition\napplied 1 change\n$"},
+		{exitUsage, "", apply + all + " --prune topics", "subfolders are not read"},
+		{exitOK, "", apply + all + more + a + " --prune topics", "^no changes\n$"},
+		{exitUsage, "topics: [{name: a}]", apply + a + " -f -", "topics: a is declared twice: also in .*a.yaml"},
+		{exitUsage, "", apply + " -f " + dir + "/none.yaml" + a + " --prune topics", "none.yaml: no such file"},
+		{exitUsage, "", apply + " --file=" + a, "--file: is empty"},
+		{exitUsage, "", apply + a + b + " --prune acls", "has no acls"},
+	})
+	require.Contains(t, mustRun(t, "apply", "--help"), "-f, --file string ")
+}
+
+func TestPruneSparesWhatNoFileDeclares(t *testing.T) {
+	t.Parallel()
+	at := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
+	apply := "apply -f - --yes" + at
+	spared := []string{"shop-counts-changelog", "shop-KSTREAM-AGGREGATE-STATE-STORE-0000000001-repartition", "connect-offsets",
+		"shop-join-subscription-response-topic", "mm2-offset-syncs.b.internal", "_confluent-ksql-default__command_topic"}
+	typing(t, exitOK, "topics: [{name: changelog}, {name: order-status}, {name: "+strings.Join(spared, "}, {name: ")+`}]
+users: [{name: ada, role: admin}, {name: broker}, {name: operator}]
+acls:
+  - {user: broker, allow: [cluster-action, alter], cluster: true}
+  - {user: broker, allow: [read], topics: [a]}
+  - {user: operator, allow: [all], cluster: true}`, apply)
+	typing(t, exitOK, "", "token create broker"+at)
+
+	const nothing = "{topics: [], users: [], acls: []}"
+	said := typing(t, exitOK, nothing, apply+" --prune topics,users,acls")
+	for _, text := range []string{"delete topic changelog", "delete topic order-status", "delete user operator",
+		"delete acl User:operator", "delete acl User:broker: allow read on topic a", "applied 5 changes"} {
+		require.Contains(t, said, text)
+	}
+	said = typing(t, exitOK, nothing, apply+" --prune topics,users,acls")
+	for _, name := range spared {
+		require.Contains(t, said, "keeping the undeclared topic "+name)
+	}
+	require.Regexp(t, "(?s)user ada: it is an administrator.*user broker: .*acl User:broker .*acl User:broker .*\nno changes\n$", said)
+	runSteps(t, []step{
+		{exitOK, "", "token list" + at, "\nbroker "},
+		{exitOK, nothing, apply + " --prune users -o json", `"kept": \[\s+{\s+"kind": "user",\s+"name": "ada"`},
+		{exitOK, "acls: [{user: broker, allow: [all], cluster: true}]", apply + " --prune acls", "^create acl(?s).*applied 3 changes"},
+	})
+}
+
+func TestConnectTopics(t *testing.T) {
+	t.Parallel()
+	ofConnect := []string{"connect-configs", "docker-connect-offsets", "my_connect_statuses", "connect-cluster-status",
+		"etl.config", "etl.offset-storage", "etl.status-topic"}
+	names := append([]string{"order-status", "app-config", "app-status", "disconnect-status", "connect-events"}, ofConnect...)
+	found := connectTopics(mapEach(names, func(name string) ops.TopicInfo { return ops.TopicInfo{TopicName: name, DeletedAt: -1} }))
+	require.ElementsMatch(t, ofConnect, slices.Collect(maps.Keys(found)))
+}
+
+func TestApplyLooksIntoTheTrash(t *testing.T) {
+	t.Parallel()
+	at := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
+	apply, prune := "apply -f - --yes"+at, "apply -f - --yes --prune topics"+at
+	const payments = "topics: [{name: payments, partitions: 2}]"
+	runSteps(t, []step{
+		{exitOK, payments, apply, "^create topic payments"},
+		{exitOK, noTopics, prune, "^delete topic payments"},
+		{exitFailed, payments, prune, "payments: was deleted at .* in the trash until .*--if-deleted restore.*nothing was changed"},
+		{exitUsage, payments, prune + " --if-deleted undelete", "is not restore or create"},
+		{exitOK, "topics: [{name: payments, partitions: 3}]", prune + " --if-deleted restore",
+			"^restore topic payments: .*\nupdate topic payments: partitions 2 -> 3\napplied 2 changes"},
+		{exitOK, "", "topic list --deleted" + at, "^no "},
+		{exitOK, noTopics, prune, "^delete topic payments"},
+		{exitOK, payments, apply, "^warning: topic payments was deleted .*the new topic is empty.*\ncreate topic payments"},
+		{exitOK, noTopics, prune, "^delete topic payments"},
+		{exitFailed, payments, prune + " --if-deleted restore", "2 deleted topics have this name"},
+		{exitOK, payments, prune + " --if-deleted create", "^create topic payments"},
+	})
+}
+
+func TestACLsThatMatchNothing(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	at := " --endpoints " + n.URL()
+	apply := "apply -f -" + at
+	const denial = `acls: [{user: billing, deny: [read], topics: ["*.pii"]}]`
+	runSteps(t, []step{
+		{exitOK, `{users: [{name: billing}], acls: [{user: billing, allow: [read], topics: ["*", ".*", "a.b*"]}]}`, apply, "^create user"},
+		{exitUsage, denial, apply, `"\*.pii" matches no topic.*nothing was changed`},
+		{exitUsage, "", "acl add billing --deny read --topic orders,*.pii" + at, "the denial for User:billing would have no effect"},
+		{exitOK, "", "acl list --deny read" + at, "^no ACLs"},
+		{exitOK, "", "acl add billing --allow read,write --topic a*b*" + at, "^warning: .* matches no topic.*\nACLs added: 2"},
+		{exitOK, "", "acl add billing --allow read --group *-app" + at, `^warning: .* contain a literal \*.*\nACLs added: 1`},
+		{exitOK, "", "acl add biling --allow read --topic a" + at, `^warning: there is no user biling \(did you mean billing\?\)`},
+		{exitOK, "acls: [{user: bill*, deny: [read], topics: [a]}]", apply, `^warning: there is no user bill\*`},
+		{exitOK, "quotas: [{user: biling, produce: 1MiB}]", apply, "^warning: there is no user biling"},
+		{exitOK, "", "acl add CN=app --allow read --topic a" + at, "^ACLs added: 1"},
+		{exitOK, "", "acl add * --allow read --topic a" + at, "^ACLs added: 1"},
+	})
+
+	// A file that an earlier release has applied can be applied again.
+	_, err := n.client.CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{{
+		ResourceType: ops.ResourceTopic, ResourceName: "*.pii", PatternType: ops.PatternLiteral,
+		Principal: "User:billing", Host: ops.Wildcard, Operation: "READ", Permission: ops.Deny,
+	}}})
+	require.NoError(t, err)
+	runSteps(t, []step{{exitOK, denial, apply, "^warning: .* matches no topic.*\nno changes\n$"}})
+}

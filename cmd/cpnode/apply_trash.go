@@ -1,0 +1,40 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// The values of --if-deleted.
+const (
+	ifDeletedRestore = "restore"
+	ifDeletedCreate  = "create"
+)
+
+// planDeletedTopic handles a declared topic that does not exist. It reports whether it is restored.
+func (p *applyPlan) planDeletedTopic(ctx context.Context, want declaredTopic, trash []ops.TopicInfo) (restored bool, _ error) {
+	named := slices.DeleteFunc(slices.Clone(trash), func(t ops.TopicInfo) bool { return t.TopicName != want.Name })
+	if len(named) == 0 || p.ifDeleted == ifDeletedCreate {
+		return false, nil
+	}
+	t := named[len(named)-1]
+	state := fmt.Sprintf("was deleted at %s, and its records are in the trash until %s", at(t.DeletedAt), at(t.PurgeAt))
+	switch {
+	case p.ifDeleted == ifDeletedRestore && len(named) > 1:
+		return false, fmt.Errorf("%d deleted topics have this name: choose one with `%s topic undelete`", len(named), program)
+	case p.ifDeleted == ifDeletedRestore:
+		p.add(actionRestore, "topic", want.Name, []string{"deleted at " + at(t.DeletedAt)}, func() error {
+			_, err := undeleteTopic(ctx, p.Client, t.TopicID, want.Name)
+			return err
+		})
+		return true, p.planAlter(ctx, want, &t)
+	case p.prunes("topics"): // a file that was reverted; without --prune, only a person can have deleted the topic
+		return false, fmt.Errorf("%s: use --if-deleted restore to get them back, or --if-deleted create for an empty topic", state)
+	}
+	warn(p.cmd, fmt.Sprintf("topic %s %s; the new topic is empty. `%s topic undelete %s --name NAME` restores them",
+		want.Name, state, program, t.TopicID))
+	return false, nil
+}

@@ -46,6 +46,7 @@ type Client struct {
 	*sr.Client
 	transport http.RoundTripper
 	cache     cache
+	misses    misses
 }
 
 // New returns a client. It makes no request.

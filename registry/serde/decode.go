@@ -130,8 +130,12 @@ func (c *Client) lookUp(ctx context.Context, key schemaKey) *entry {
 	}
 	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
+	if !c.mayLookUp(bounded, key) {
+		return &entry{err: errNotListed}
+	}
 	e, err := c.fetch(bounded, key)
 	if err != nil {
+		c.misses.add(c.cache.now())
 		e = &entry{err: Explain(err)}
 	}
 	if ctx.Err() == nil { // else the failure is this caller's alone

@@ -1,6 +1,7 @@
 package serde
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"encoding/pem"
 	"fmt"
@@ -99,6 +100,27 @@ func TestFailureIsRetriedLater(t *testing.T) {
 	decoded, err := c.Decode(t.Context(), withID(9), Value)
 	require.NoError(t, err)
 	assert.Equal(t, &Decoded{Schema{ID: 9, Type: format.Avro}, []byte("0")}, decoded)
+}
+
+func TestFalseIDsCostFewRequests(t *testing.T) {
+	registry, now := newFakeRegistry(), time.Now()
+	registry.paths["/schemas"] = []sr.SubjectSchema{{ID: 9}}
+	registry.paths["/schemas/ids/9"] = sr.Schema{Schema: `"int"`}
+	registry.paths["/schemas/ids/10"] = sr.Schema{Schema: `"int"`}
+	c := ForHandler(registry)
+	c.cache.now = func() time.Time { return now }
+	for id := range uint32(10_000) {
+		_, err := c.Decode(t.Context(), &kgo.Record{Value: binary.BigEndian.AppendUint32([]byte{0}, 1000+id)}, Value)
+		require.Error(t, err)
+	}
+	require.Equal(t, missBurst+1, registry.requests)
+	_, err := c.Decode(t.Context(), withID(9), Value)
+	require.NoError(t, err, "it is listed")
+	_, err = c.Decode(t.Context(), withID(10), Value)
+	require.ErrorIs(t, err, errNotListed)
+	now = now.Add(missInterval)
+	_, err = c.Decode(t.Context(), withID(10), Value)
+	require.NoError(t, err)
 }
 
 func TestServerWithoutRegistryIsAskedOnce(t *testing.T) {

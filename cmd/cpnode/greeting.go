@@ -82,6 +82,9 @@ func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func
 	for _, url := range schemaRegistryURLs(s.SchemaRegistryAddresses()) {
 		fmt.Fprintf(&text, "  schema registry %s\n", url)
 	}
+	if s.SchemaRegistryAddresses().HTTP.Advertised == server.DefaultSchemaRegistryAddr {
+		fmt.Fprintln(&text, "If your own registry needs that port, move this one: --schema.registry.addr 127.0.0.1:8082")
+	}
 	fmt.Fprintf(&text, "Until the node is ready, %s/readyz shows what it is waiting for. Press Ctrl-C to stop it.\n", http)
 	fmt.Fprint(out, text.String())
 	return func() { suggestCommands(out, a.Kafka.Listen, http) }

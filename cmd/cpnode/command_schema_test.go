@@ -77,7 +77,7 @@ func (g *guardedNode) testRecordsWithSchemas(t *testing.T) {
 			`^warning: partition 0, offset 3: the value is printed undecoded.*schema 65536: .*\n` +
 				`\x00\x00\x01\x00\x00a\n\x00\x00\x01\x00\x00b\n$`},
 		{exitOK, "", consume + " --offset 1 -n 2 -o json" + g.reader, `"value_json":{"item":"b"},"value_schema":{"id":\d+,"type":"AVRO",` +
-			`"subject":"t-avro-value","version":1}}\n.*"value":"plain","headers":\[\]}\n$`},
+			`"subject":"t-avro-value","version":1},"partition_count":1}\n.*"value":"plain","headers":\[\],"partition_count":1}\n$`},
 		{exitFailed, "", produce + ":9" + g.writer, "--schema: .*not found"},
 		{exitFailed, "", produce + " --message M" + g.writer, "only Protobuf has messages"},
 		{exitUsage, "", "topic produce t-avro --message M" + g.writer, "requires --schema"},
@@ -165,12 +165,18 @@ func TestSchemasOfAnotherRegistry(t *testing.T) {
 	registry := start() + api.SchemaRegistryPath
 	node := start("--schema.registry.addr", "", "--ui.schema.registry.url", registry)
 	at, other := " --endpoints "+node, " --registry "+registry
+	withFile := "topic consume n -e" + at + " --command-config " + secretFile(t, "schema.registry.url="+registry)
 	runSteps(t, []step{
 		{exitFailed, "", "schema list" + at, "no schema registry: start the node with --schema.registry.addr"},
 		{exitOK, `"int"`, "schema register n-value -" + other, "version 1"},
 		{exitOK, "7", "topic produce n --schema n-value" + at + other, "1 record written"},
 		{exitOK, "", "topic consume n -e" + at + other, "^7\n$"},
 		{exitOK, "", "topic consume n -e" + at, `^\x00\x00\x00\x00.\x0e\n$`},
+		{exitOK, "", withFile, `^warning: .*only with --decode.*\n\x00\x00\x00\x00.\x0e\n$`},
+		{exitOK, "", withFile + " --decode", "^7\n$"},
+		{exitOK, "", withFile + " --print value,value-schema", "^7\tn-value:1\n$"},
+		{exitOK, "", withFile + " -o json", `^{.*"value_json":7,`},
+		{exitUsage, "", withFile + " --decode --raw", "use only one of them"},
 	})
 	assert.Equal(t, "7", string(valuesInUI(t, node, "", "n")[0].JSON.Bytes))
 }

@@ -44,6 +44,8 @@ with base64 for what is not UTF-8.
 Keys and values with a schema are printed as JSON, unless --raw is given. -o json
 keeps their bytes, and adds value_json and value_schema, and the same for the key.
 What does not decode is printed as it is, with the reason on standard error.
+With a registry that only --command-config names, a pipe gets the bytes, unless
+--decode is given.
 
 With --group it continues from the group's offsets, and commits exactly the records
 that it has printed. Requires the permission read on the topic, and on the group.
@@ -65,6 +67,7 @@ that it has printed. Requires the permission read on the topic, and on the group
 	c.Flag("partitions").DefValue = "all"
 	c.Flags().BoolVar(&o.ReadCommitted, "read-committed", false, "leave out records of open and aborted transactions")
 	raw := c.Flags().Bool("raw", false, "do not decode keys and values that have a schema")
+	decode := c.Flags().Bool("decode", false, "decode into a pipe too with the registry of --command-config")
 	registry, decoder := addRegistryFlag(c), &recordDecoder{}
 	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
 	completeFlagWith(c, "group", f.completion((*kafkaclient.Client).GroupIDs, 2))
@@ -79,6 +82,11 @@ that it has printed. Requires the permission read on the topic, and on the group
 		if err != nil {
 			return err
 		}
+		if *raw && *decode {
+			return usagef("--raw, --decode: use only one of them")
+		}
+		decoder.requested = *decode || *registry != "" || slices.Contains(*fields, "key-schema") || slices.Contains(*fields, "value-schema")
+		decoder.keepsBytes = *f.output == outputJSON
 		if err := checkConsume(cmd, &o, *f.output); err != nil {
 			return err
 		}
@@ -136,10 +144,10 @@ var recordFields = map[string]func(*kgo.Record) []byte{
 }
 
 // recordFormat leaves the bytes of a record as they are, except on a terminal, which would act on some of them.
-func recordFormat(output outputFormat, names []string, terminal bool, d *recordDecoder) (func([]byte, *kgo.Record) []byte, error) {
+func recordFormat(output outputFormat, names []string, terminal bool, d *recordDecoder) (kafkaclient.Format, error) {
 	if output == outputJSON && terminal {
-		return func(line []byte, r *kgo.Record) []byte {
-			return appendPrintableJSON(line, d.appendJSON(nil, r))
+		return func(line []byte, r *kgo.Record, partitions int) []byte {
+			return appendPrintableJSON(line, d.appendJSON(nil, r, partitions))
 		}, nil
 	}
 	if output == outputJSON {
@@ -153,7 +161,7 @@ func recordFormat(output outputFormat, names []string, terminal bool, d *recordD
 			return nil, usagef("--print: %q is not one of %s", name, recordFieldNames)
 		}
 	}
-	return func(line []byte, r *kgo.Record) []byte {
+	return func(line []byte, r *kgo.Record, _ int) []byte {
 		for _, name := range names {
 			switch field := d.field(name, r); {
 			case !terminal:

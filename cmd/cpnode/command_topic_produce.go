@@ -29,7 +29,11 @@ fails, says how many were written, and exits 1.
 
 A line of JSON has a value, and may have a key, headers, a timestamp and a
 partition. A key or value that is no string is written as its JSON text.
---partition overrides the lines' partitions.
+--partition overrides the lines' partitions. If a line's partition_count, which
+consume prints, is not that of the topic, a record with a key is partitioned by key.
+
+A record that is too large for a batch is compressed with gzip, unless
+--compression is given.
 
 With --schema, each value is JSON, and is written as Avro, Protobuf or JSON in
 the format of Confluent's serializers. The subject's latest version is the default.
@@ -49,6 +53,8 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
 		`split each line into key and value at the first occurrence of this; \t is a tab`)
 	c.Flags().StringArrayP("header", "H", nil, "header of every record, key=value; may be repeated")
 	partition := c.Flags().Int32P("partition", "p", -1, "partition to write to; -1 chooses by key")
+	c.Flags().BoolVar(&o.KeepPartitions, "keep-partitions", false, "keep the lines' partitions, also if the partition count differs")
+	c.Flags().String("timestamp-unit", "", "unit of the lines' timestamps: s, ms, us or ns; default: ms, but seconds are rejected")
 	c.Flags().BoolVarP(&o.Tombstones, "tombstone", "Z", false, "write empty values as null")
 	c.Flags().StringVar(&o.Format, "input-format", kafkaclient.FormatLines,
 		"lines; json, as consume prints it; or raw: all input is one record")
@@ -57,14 +63,19 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
 	schemas := addEncodingFlags(c)
 	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
 	completeWords(c, "input-format", inputFormats...)
+	completeWords(c, "timestamp-unit", slices.Sorted(maps.Keys(kafkaclient.TimestampUnits))...)
 	completeWords(c, "compression", slices.Sorted(maps.Keys(kafkaclient.Codecs))...)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		o.Topic, o.Warn = args[0], func(text string) { warn(cmd, text) }
 		if cmd.Flags().Changed("partition") {
 			o.Partition = partition
 		}
-		if err := errors.Join(setKeyAndHeaders(cmd, &o.Input), checkProduce(&o), schemas.check(cmd)); err != nil {
+		err := errors.Join(setKeyAndHeaders(cmd, &o.Input), setTimestampUnit(cmd, &o.Input), checkProduce(&o), schemas.check(cmd))
+		if err != nil {
 			return err
+		}
+		if !cmd.Flags().Changed("compression") {
+			o.Compression = ""
 		}
 		return f.run(cmd, func(ctx context.Context, s *kafkaSession) error {
 			if err := schemas.setEncoders(ctx, s, &o.Input); err != nil {
@@ -92,6 +103,16 @@ func setKeyAndHeaders(cmd *cobra.Command, in *kafkaclient.Input) error {
 	return err
 }
 
+func setTimestampUnit(cmd *cobra.Command, in *kafkaclient.Input) error {
+	flag := cmd.Flags().Lookup("timestamp-unit")
+	unit, known := kafkaclient.TimestampUnits[flag.Value.String()]
+	if flag.Changed && !known {
+		return usagef("--timestamp-unit: %q is not s, ms, us or ns", flag.Value)
+	}
+	in.TimestampUnit = unit
+	return nil
+}
+
 func checkProduce(o *kafkaclient.ProduceOptions) error {
 	switch _, codec := kafkaclient.Codecs[o.Compression]; {
 	case !slices.Contains(inputFormats, o.Format):
@@ -102,6 +123,10 @@ func checkProduce(o *kafkaclient.ProduceOptions) error {
 		return usagef("--key, --key-separator: use only one of them")
 	case o.KeySeparator != "" && o.Format != kafkaclient.FormatLines:
 		return usagef("--key-separator: requires --input-format lines")
+	case (o.KeepPartitions || o.TimestampUnit != 0) && o.Format != kafkaclient.FormatJSON:
+		return usagef("--keep-partitions, --timestamp-unit: require --input-format json")
+	case o.KeepPartitions && o.Partition != nil:
+		return usagef("--keep-partitions, --partition: use only one of them")
 	case o.Partition != nil && *o.Partition < -1:
 		return usagef("--partition: must be >= 0, or -1 to choose by key")
 	case o.Timeout < time.Second:

@@ -43,6 +43,37 @@ func (g *guardedNode) testCopies(t *testing.T) {
 	})
 }
 
+func (g *guardedNode) testCopyIntoMorePartitions(t *testing.T) {
+	const lines = "a:1\nb:1\nc:1\nd:1\ne:1\nf:1\ng:1\nh:1\n"
+	for topic, partitions := range map[string]string{"t-narrow": "3", "t-wide": "6", "t-wide-copy": "6", "t-wide-kept": "6"} {
+		g.topic(t, topic+" -p "+partitions, "")
+	}
+	typing(t, exitOK, lines, "topic produce t-narrow -K :"+g.writer)
+	typing(t, exitOK, lines, "topic produce t-wide -K :"+g.writer)
+	printed := typing(t, exitOK, "", "topic consume t-narrow -e -o json"+g.reader)
+	runSteps(t, []step{
+		{exitOK, printed, "topic produce t-wide-copy --input-format json" + g.writer, "^8 records"},
+		{exitOK, printed, "topic produce t-wide-kept --input-format json --keep-partitions" + g.writer, "^8 records"},
+		{exitUsage, printed, "topic produce t-wide --input-format json --keep-partitions -p -1" + g.writer, "use only one of them"},
+	})
+	placed := func(topic string) []string {
+		return slices.Sorted(strings.Lines(typing(t, exitOK, "", "topic consume -e --print key,partition "+topic+g.reader)))
+	}
+	require.NotEqual(t, placed("t-narrow"), placed("t-wide"))
+	require.Equal(t, placed("t-wide"), placed("t-wide-copy"))
+	require.Equal(t, placed("t-narrow"), placed("t-wide-kept"))
+}
+
+func (g *guardedNode) testLargeRecordIsCompressed(t *testing.T) {
+	document := strings.Repeat("compressible", 140_000)
+	g.topic(t, "t-document", document)
+	require.Contains(t, typing(t, exitFailed, document, "topic produce t-document -z none"+g.writer), "MESSAGE_TOO_LARGE")
+	fetches := g.client(t, kgo.ConsumeTopics("t-document")).PollRecords(t.Context(), 1)
+	require.NoError(t, fetches.Err())
+	require.EqualValues(t, kgo.CodecGzip, fetches.Records()[0].Attrs.CompressionType())
+	require.True(t, document == string(fetches.Records()[0].Value), "the bytes differ")
+}
+
 func (g *guardedNode) testNoCompression(t *testing.T) {
 	g.topic(t, "t-codec", strings.Repeat("compressible", 100))
 	fetches := g.client(t, kgo.ConsumeTopics("t-codec")).PollRecords(t.Context(), 1)

@@ -98,6 +98,7 @@ func TestKafkaVerbs(t *testing.T) { // not in parallel: it changes the patience,
 		"commits": g.testCommits, "members": g.testMembers, "reset and delete": g.testReset,
 		"logins": g.testLogins, "topics and brokers": g.testLists,
 		"consumer protocol": g.testConsumerProtocol, "added partitions": g.testAddedPartitions,
+		"copies into more partitions": g.testCopyIntoMorePartitions, "large record that compresses": g.testLargeRecordIsCompressed,
 		"copies": g.testCopies, "no compression": g.testNoCompression, "last records": g.testLastRecords,
 		"schemas": g.testSchemas, "records with schemas": g.testRecordsWithSchemas, "schemas in the web UI": g.testSchemasInTheUI,
 		"visible topics": g.testVisibleTopics, "quotas": g.testQuotasAndGroupConfigs, "share groups": g.testShareGroups,
@@ -119,7 +120,8 @@ func (g *guardedNode) testProduce(t *testing.T) {
 		{exitOK, "", "topic consume t-keys -e --print partition,offset,key,headers,value" + g.reader,
 			"^2\t0\ta\th=1,2,i=j\t1:x\n2\t1\tb\th=1,2,i=j\t\n2\t2\tc\t\t\n2\t3\tc\t\tlast\n$"},
 		{exitOK, "", "topic consume t-keys -p 2 --offset 1 -n 2 -o json" + g.reader,
-			`^{"topic":"t-keys","partition":2,"offset":1,"timestamp":\d+,"key":"b","value":null,.*\n.*"value":"","headers":\[\]}\n$`},
+			`^{"topic":"t-keys","partition":2,"offset":1,"timestamp":\d+,"key":"b","value":null,.*\n.*"value":"","headers":\[\],` +
+				`"partition_count":3}\n$`},
 		{exitOK, "", "topic consume t-keys -p 0,1 -e" + g.reader, "^$"},
 		{exitOK, "x\n", "topic produce t-keys -k 21" + g.writer, "partition 0,"}, // murmur2 is -973932308, as in Java
 		{exitFailed, "a:1\nb\nc:3\n", "topic produce t-keys -K :" + g.writer, `^1 record written.*\n.*line 2: has no key separator ":"`},
@@ -375,7 +377,7 @@ func TestRecordsCannotControlATerminal(t *testing.T) {
 	} {
 		format, err := recordFormat(output, []string{"key", "value"}, true, &recordDecoder{})
 		require.NoError(t, err)
-		require.Contains(t, string(format(nil, r)), want)
+		require.Contains(t, string(format(nil, r, 1)), want)
 	}
 }
 

@@ -22,22 +22,42 @@ type recordDecoder struct {
 	// quiet omits that there is no registry: a script that reads binary records never asked for one.
 	quiet  bool
 	warned map[string]bool
+
+	requested  bool // a flag asks for decoding
+	keepsBytes bool // the output has the bytes beside what is decoded
 }
+
+var errNotRequested = errors.New("the registry of --command-config is used for a pipe only with --decode; --raw silences this")
 
 // open finds the registry, and returns what closes it.
 func (d *recordDecoder) open(ctx context.Context, s *kafkaSession, url string) (closeRegistry func(), _ error) {
 	d.warn, d.warned = func(text string) { warn(s.cmd, text) }, map[string]bool{}
-	d.quiet = url == "" && !isTerminal(s.cmd.OutOrStdout())
+	unasked := !d.requested && !isTerminal(s.cmd.OutOrStdout())
+	d.quiet = unasked
+	// A file that applications share names a registry for their sake. A script that uses it may decode the bytes itself.
+	if unasked && !d.keepsBytes && namesRegistry(s.flags.properties) {
+		return d.failWith(errNotRequested), nil
+	}
 	registry, err := s.registry(url)
 	if err != nil && url != "" {
 		return nil, err
 	}
-	if err != nil { // it matters only once a record has a schema
-		d.decode = func(*kgo.Record, serde.Part) (*serde.Decoded, error) { return nil, err }
-		return func() {}, nil
+	if err != nil {
+		return d.failWith(err), nil
 	}
 	d.decode = func(r *kgo.Record, part serde.Part) (*serde.Decoded, error) { return registry.Decode(ctx, r, part) }
 	return registry.Close, nil
+}
+
+// failWith gives the reason that nothing is decoded, which matters only once a record has a schema.
+func (d *recordDecoder) failWith(reason error) (closeRegistry func()) {
+	d.decode = func(*kgo.Record, serde.Part) (*serde.Decoded, error) { return nil, reason }
+	return func() {}
+}
+
+func namesRegistry(propertiesFile string) bool {
+	c, _ := serde.ReadConfig(propertiesFile, "") // opening the registry reports the error
+	return len(c.URLs) > 0
 }
 
 // part returns nil for a key or value that is printed as it is.
@@ -86,7 +106,7 @@ func schemaLabel(decoded *serde.Decoded) []byte {
 	return fmt.Appendf(nil, "%s:%d", decoded.Schema.Subject, decoded.Schema.Version)
 }
 
-func (d *recordDecoder) appendJSON(line []byte, r *kgo.Record) []byte {
+func (d *recordDecoder) appendJSON(line []byte, r *kgo.Record, partitions int) []byte {
 	var fields kafkaclient.DecodedFields
 	if key := d.part(r, serde.Key); key != nil {
 		fields.KeyJSON, fields.KeySchema = key.JSON, key.Schema
@@ -94,7 +114,7 @@ func (d *recordDecoder) appendJSON(line []byte, r *kgo.Record) []byte {
 	if value := d.part(r, serde.Value); value != nil {
 		fields.ValueJSON, fields.ValueSchema = value.JSON, value.Schema
 	}
-	return kafkaclient.AppendJSON(line, r, fields)
+	return kafkaclient.AppendJSON(line, r, partitions, fields)
 }
 
 // encodingFlags are the flags of produce that name schemas.

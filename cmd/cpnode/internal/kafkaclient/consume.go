@@ -23,6 +23,9 @@ const (
 	fetchPartitionBytes = 8 << 20
 )
 
+// Format appends a record of a topic with so many partitions.
+type Format func(line []byte, r *kgo.Record, partitions int) []byte
+
 // ConsumeOptions say what to read.
 type ConsumeOptions struct {
 	Topic         string
@@ -32,7 +35,7 @@ type ConsumeOptions struct {
 	Count         int64 // 0 for no limit
 	UntilEnd      bool  // stop at the end that each partition had at the start
 	ReadCommitted bool
-	Format        func(line []byte, r *kgo.Record) []byte // appends a record
+	Format        Format
 	Warn          func(string)
 }
 
@@ -60,6 +63,8 @@ type consumer struct {
 	printed int64
 	lookAt  time.Time // when to look for added partitions
 	silent  bool      // the user knows that no broker answers
+
+	partitionCount int // of the topic, as far as it is known; it can grow
 
 	mu       sync.Mutex      // a group's callbacks change the rest
 	next     map[int32]int64 // by partition that is read; -1 until the group's commit is known
@@ -216,7 +221,8 @@ func (r *consumer) print(ctx context.Context, fetches kgo.Fetches) (map[int32]in
 			continue
 		}
 		if !record.Attrs.IsControl() {
-			w.text = r.Format(w.text, record)
+			r.partitionCount = max(r.partitionCount, len(r.spans), len(r.starts), int(record.Partition)+1)
+			w.text = r.Format(w.text, record, r.partitionCount)
 			r.printed++
 		}
 		w.mark(record.Partition, record.Offset+1)

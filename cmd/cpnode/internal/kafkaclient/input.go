@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -35,6 +36,12 @@ type Input struct {
 	Warn         func(string)
 	// EncodeKey and EncodeValue are nil without a schema.
 	EncodeKey, EncodeValue Encode
+
+	KeepPartitions bool          // also of keyed records whose lines have another partition count
+	TimestampUnit  time.Duration // of the lines of JSON; 0: milliseconds, if that is plausible
+
+	partitions   int // of the topic that is written
+	warnedOfTime bool
 }
 
 // each calls fn for every record with the number of its line, until it returns false.

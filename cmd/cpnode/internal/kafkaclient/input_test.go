@@ -48,6 +48,51 @@ func TestLines(t *testing.T) {
 	require.Equal(t, []string{"1: =a", "2: =", "3: =b"}, records(Input{Format: FormatLines}, "a\r\rb\r"))
 }
 
+func TestKeysOfAnotherPartitionCount(t *testing.T) {
+	const lines = `{"key": "k", "value": "a", "partition": 1, "partition_count": 3}
+{"key": null, "value": "b", "partition": 1, "partition_count": 3}
+{"key": "k", "value": "c", "partition": 1}`
+	kept := []string{"1: k=a in 1", "2: =b in 1", "3: k=c in 1"}
+	require.Equal(t, kept, records(Input{Format: FormatJSON, partitions: 3}, lines))
+	require.Equal(t, kept, records(Input{Format: FormatJSON, partitions: 6, KeepPartitions: true}, lines))
+	for _, partitions := range []int{2, 6} {
+		require.Equal(t, []string{"1: k=a", kept[1], kept[2]}, records(Input{Format: FormatJSON, partitions: partitions}, lines))
+	}
+}
+
+func TestTimestampUnits(t *testing.T) {
+	for _, c := range []struct {
+		unit, fields string
+		want         int64
+		says         string
+	}{
+		{"", `"timestamp": 1769846400123`, 1769846400123, ""},
+		{"", `"timestamp": 1000`, 1000, ""},
+		{"", `"timestamp": 1769846400`, 0, "line 1: timestamp: 1769846400 is 1970-01-21 in milliseconds"},
+		{"", `"timestamp": 1769846400, "topic": "a", "offset": 0`, 1769846400, "in the year 1970"},
+		{"", `"timestamp": 1769846400123456`, 1769846400123456, "in the year 58054"},
+		{"ms", `"timestamp": 1769846400`, 1769846400, ""},
+		{"s", `"timestamp": 1769846400`, 1769846400000, ""},
+		{"s", `"timestamp": 1769846400123`, 0, "too large"},
+		{"us", `"timestamp": 1769846400123456`, 1769846400123, ""},
+		{"ns", `"timestamp": 1769846400123456789`, 1769846400123, ""},
+	} {
+		var got int64
+		var said string
+		in := Input{Format: FormatJSON, TimestampUnit: TimestampUnits[c.unit], Warn: func(text string) { said += text }}
+		err := in.each(strings.NewReader(`{"value": "", `+c.fields+"}"), func(_ int64, r *kgo.Record) bool {
+			got = r.Timestamp.UnixMilli()
+			return true
+		})
+		if err != nil {
+			said += err.Error()
+		}
+		require.Equal(t, c.want, got, c)
+		require.Contains(t, said, c.says, c)
+		require.Equal(t, c.says == "", said == "", c)
+	}
+}
+
 func TestJSONLines(t *testing.T) {
 	for text, want := range map[string]string{
 		`{"key": "k", "value": "v\n", "partition": 0}`:                   "1: k=v\n in 0",

@@ -42,8 +42,8 @@ var Codecs = map[string]kgo.CompressionCodec{
 type ProduceOptions struct {
 	Input
 	Topic       string
-	Partition   *int32 // of all records, whatever their lines name; -1: by the key's hash, as the Java client does
-	Compression string
+	Partition   *int32        // of all records, whatever their lines name; -1: by the key's hash, as the Java client does
+	Compression string        // empty: none, but gzip for a record that is too large for a batch
 	Timeout     time.Duration // for which records may wait without any being acknowledged
 }
 
@@ -78,7 +78,7 @@ func (c *Client) Produce(ctx context.Context, from io.Reader, o ProduceOptions) 
 	defer p.stalled.Stop()
 	read := make(chan error, 1)
 	go func() { // a read cannot be interrupted, so nobody waits for this
-		read <- o.each(from, func(line int64, r *kgo.Record) bool { return p.send(delivery, line, r) })
+		read <- p.each(from, func(line int64, r *kgo.Record) bool { return p.send(delivery, line, r) })
 	}()
 	select {
 	case err = <-read:
@@ -113,7 +113,7 @@ type producer struct {
 
 func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, error) {
 	options := []kgo.Opt{kgo.DefaultProduceTopic(o.Topic), kgo.RecordPartitioner(partitioner{}),
-		kgo.ProducerBatchCompression(Codecs[o.Compression]), kgo.MaxBufferedRecords(bufferedRecords),
+		kgo.MaxBufferedRecords(bufferedRecords),
 		kgo.AllowIdempotentProduceCancellation(), kgo.StopProducerOnDataLossDetected()}
 	var named []int32
 	if o.Partition != nil && *o.Partition != anyPartition {
@@ -124,12 +124,15 @@ func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, 
 		return nil, err
 	}
 	p := &producer{ProduceOptions: o, batchBytes: c.batchLimit(ctx, t), partitions: map[int32]ProducedPartition{}}
+	p.Input.partitions = len(t.Partitions)
 	p.placement = newPlacement(o.Topic, len(t.Partitions), o.Warn)
+	p.placement.warnedHash = o.KeepPartitions // it was asked for
 	if p.batched, err = c.another(append(options, kgo.ProducerBatchMaxBytes(int32(p.batchBytes)),
-		kgo.MaxBufferedBytes(bufferedBytes))...); err != nil {
+		kgo.ProducerBatchCompression(Codecs[cmp.Or(o.Compression, "none")]), kgo.MaxBufferedBytes(bufferedBytes))...); err != nil {
 		return nil, err
 	}
-	if p.single, err = c.another(append(options,
+	// max.message.bytes applies to the compressed batch, and gzip is the codec that every client reads.
+	if p.single, err = c.another(append(options, kgo.ProducerBatchCompression(Codecs[cmp.Or(o.Compression, "gzip")]),
 		kgo.ProducerBatchMaxBytes(maxRecordBytes+batchBytes), kgo.ProducerLinger(0))...); err != nil {
 		p.batched.Close()
 		return nil, err
@@ -231,7 +234,7 @@ func (p *producer) result() (*Produced, error) {
 	case errors.Is(p.failure, kerr.TopicAuthorizationFailed) && p.Topic == topicname.Schemas:
 		err = fmt.Errorf("%w, and with a schema registry also alter on the cluster", err)
 	case errors.Is(err, kerr.MessageTooLarge):
-		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s; raise that, or use --compression",
+		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s; raise that, or try another --compression",
 			kerr.MessageTooLarge.Message, p.Topic)
 	case errors.Is(err, kerr.InvalidRecord):
 		err = fmt.Errorf("%w (a compacted topic requires a key)", err)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,11 +17,12 @@ import (
 type inputRecord struct {
 	Topic     string `json:"topic"`
 	Partition *int32 `json:"partition"`
-	Offset    int64  `json:"offset"`
+	Offset    *int64 `json:"offset"`
 	Timestamp *int64 `json:"timestamp"`
 	inputPair
 	Headers json.RawMessage `json:"headers"`
 	DecodedFields
+	PartitionCount int `json:"partition_count"`
 }
 
 type inputPair struct {
@@ -46,13 +46,17 @@ func (in *Input) parseJSON(line []byte) (r *kgo.Record, err error) {
 		return nil, errors.New("is not UTF-8")
 	case j.Partition != nil && *j.Partition < anyPartition:
 		return nil, errors.New("partition: must be >= 0, or -1 to choose by key")
+	case j.PartitionCount < 0:
+		return nil, errors.New("partition_count: must be > 0")
 	}
 	r = &kgo.Record{Partition: anyPartition}
 	if j.Partition != nil {
 		r.Partition = *j.Partition
 	}
 	if j.Timestamp != nil && *j.Timestamp >= 0 {
-		r.Timestamp = time.UnixMilli(*j.Timestamp)
+		if r.Timestamp, err = in.timeOf(*j.Timestamp, j.Topic != "" && j.Offset != nil); err != nil {
+			return nil, err
+		}
 	}
 	if r.Headers, err = parseHeaders(j.Headers); err != nil {
 		return nil, fmt.Errorf("headers: %w", err)
@@ -64,7 +68,16 @@ func (in *Input) parseJSON(line []byte) (r *kgo.Record, err error) {
 	if in.EncodeValue != nil {
 		r.Value = textFor(j.ValueJSON, j.Value)
 	}
+	if r.Key != nil && in.repartitions(j.PartitionCount) {
+		r.Partition = anyPartition
+	}
 	return r, err
+}
+
+// repartitions reports whether the keys of a topic with so many partitions belong elsewhere in this one. Left in their
+// partitions, they would lie apart from the records that producers write later.
+func (in *Input) repartitions(sourcePartitions int) bool {
+	return !in.KeepPartitions && sourcePartitions > 0 && sourcePartitions != in.partitions
 }
 
 func decodeStrictly(data []byte, v any) error {

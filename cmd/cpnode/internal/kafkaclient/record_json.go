@@ -19,6 +19,7 @@ type jsonRecord struct {
 	jsonPair
 	Headers []jsonPair `json:"headers"`
 	DecodedFields
+	PartitionCount int `json:"partition_count"` // of the topic, so that produce can tell whether keys belong elsewhere
 }
 
 type jsonPair struct {
@@ -46,10 +47,10 @@ func encode(data []byte) (text *string, encoding string) {
 	return new(base64.StdEncoding.EncodeToString(data)), inBase64
 }
 
-// AppendJSON appends a record as one line.
-func AppendJSON(line []byte, r *kgo.Record, decoded DecodedFields) []byte {
+// AppendJSON appends a record of a topic with so many partitions as one line.
+func AppendJSON(line []byte, r *kgo.Record, partitions int, decoded DecodedFields) []byte {
 	j := jsonRecord{r.Topic, r.Partition, r.Offset, new(r.Timestamp.UnixMilli()), pairOf(r.Key, r.Value),
-		make([]jsonPair, len(r.Headers)), decoded}
+		make([]jsonPair, len(r.Headers)), decoded, partitions}
 	for i, h := range r.Headers {
 		j.Headers[i] = pairOf([]byte(h.Key), h.Value)
 	}

@@ -46,6 +46,7 @@ var destructiveCases = map[string]destructiveCase{
 	},
 	"cluster remove":       {"n3", "--force=false --force", "''", true, false},
 	"cluster upgrade":      {"", twoProfiles, "--endpoints ''", false, false},
+	"files release":        {"", twoProfiles, "--endpoints ''", true, false},
 	"group delete":         {"billing", "--command-config a --command-config b", "billing ''", true, false},
 	"group reset":          {"billing --to end", "--to start", "billing --to end --topic ''", true, false},
 	"migrate finish":       {"orders", "--force=false --force", "orders ''", false, false},

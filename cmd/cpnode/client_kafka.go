@@ -103,6 +103,8 @@ func (f *kafkaFlags) kafkaConfig() (c kafkaclient.Config, err error) {
 		c.Brokers = f.bootstrap
 	} else if f.login.command.Flags().Changed("endpoints") {
 		c.Brokers = nil
+	} else if len(c.Brokers) > 0 && f.profile.name != "" && profileOf(f.login.command) == "" {
+		warn(f.login.command, fmt.Sprintf("the brokers are those of %s, not of profile %s", f.properties, f.profile.name))
 	}
 	for i, broker := range c.Brokers {
 		addr, ok := clientconfig.BrokerAddr(broker)

@@ -30,6 +30,8 @@ func (g *guardedNode) testProfiles(t *testing.T) {
 		{exitOK, "", "topic consume t-profiles -e --profile admin", "^hello\n$"},
 		{exitOK, "", "topic consume t-profiles -e --profile kafka", "^hello\n$"},
 		{exitFailed, "", "topic consume t-profiles -e --profile admin -b " + g.kafka, "^warning: profile admin is not used.*\n.*a login"},
+		{exitFailed, "", "topic consume t-profiles -e --profile admin --command-config " + secretFile(t, "bootstrap.servers="+g.kafka),
+			"^warning: the brokers are those of .*, not of profile admin\n"},
 		{exitUsage, "", "topic list --profile kafka", "profile kafka has no endpoints"},
 		{exitOK, "", "profile use admin", "is current"},
 		{exitFailed, "n\n", "topic delete t-profiles", `Cluster at http://\S+ \(profile admin\): .*\[y/N\]`},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
+	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -23,10 +24,25 @@ const (
 // manifest is the content of the object that completes a base. The stream has a checksum of its own.
 type manifest struct {
 	Format int `json:"format"`
+	// Members are the raft addresses of the cluster's nodes. Releases before 0.5.0 wrote none.
+	Members []string `json:"members,omitempty"`
+}
+
+// maxMemberBytes of addresses keep a manifest below maxNoteBytes, even if JSON escapes every byte.
+const maxMemberBytes = 600
+
+func newManifest(members []raftnode.Peer) manifest {
+	m, size := manifest{Format: format}, 0
+	for _, p := range members {
+		if size += len(p.Addr) + 1; size <= maxMemberBytes {
+			m.Members = append(m.Members, p.Addr)
+		}
+	}
+	return m
 }
 
 // writeBase uploads a backup stream of the state at index.
-func (b bucket) writeBase(ctx context.Context, at location, index uint64, timeMs int64, state io.WriterTo) (base, error) {
+func (b bucket) writeBase(ctx context.Context, at location, index uint64, timeMs int64, state io.WriterTo, m manifest) (base, error) {
 	var nonce [8]byte
 	rand.Read(nonce[:]) // never fails
 	w := &partWriter{ctx: ctx, bucket: b, at: at, base: base{index: index, timeMs: timeMs, nonce: hex.EncodeToString(nonce[:])}}
@@ -45,7 +61,7 @@ func (b bucket) writeBase(ctx context.Context, at location, index uint64, timeMs
 	}
 	complete := w.base
 	complete.parts = len(complete.listed)
-	if err := b.putJSON(ctx, at.manifest(complete), manifest{format}); err != nil {
+	if err := b.putJSON(ctx, at.manifest(complete), m); err != nil {
 		return w.base, err
 	}
 	return complete, nil

@@ -120,6 +120,8 @@ type replayer struct {
 	point   Point
 	last    uint64 // the last entry that was read; the state's index leaves out Raft's own entries
 	arrived bool   // the next entry lies beyond the selected state
+
+	manifest string // the key of the base's manifest
 }
 
 // startReplay brings the state at path as far as the catalog allows. The caller closes the replayer's state.
@@ -153,7 +155,7 @@ func (r *replayer) extract(ctx context.Context, c *catalog, path string) error {
 		}
 		err := bucket{r.from.Objects}.extractBase(ctx, c.at, b, path)
 		if !errors.Is(err, errDamaged) {
-			r.last, r.point.BaseIndex = b.index, b.index
+			r.last, r.point.BaseIndex, r.manifest = b.index, b.index, c.at.manifest(b)
 			return err
 		}
 		damage = errors.Join(damage, err)

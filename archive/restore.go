@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/storeretry"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
@@ -23,6 +24,16 @@ type RestoreOptions struct {
 	ReadOnly bool
 	// Confirm, if set, is shown the replayed state before anything is claimed. An error cancels the restore.
 	Confirm func(Point) error
+	// BeforeClaim, if set, follows Confirm unless the restore is read-only. An error cancels the restore.
+	BeforeClaim func(Takeover) error
+}
+
+// Takeover describes a claim that is about to be made.
+type Takeover struct {
+	// ClusterID is that of the new cluster.
+	ClusterID string
+	// FormerNodes are the raft addresses of the restored cluster's nodes, as far as its archive has them.
+	FormerNodes []string
 }
 
 // Restore creates in dir the only node of a new cluster, with a state from the archive. Unless it is read-only, the
@@ -30,7 +41,7 @@ type RestoreOptions struct {
 // repeated.
 func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Peer) (raftnode.RestoreReport, Point, error) {
 	ctx = storeretry.Patient(ctx)
-	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: bucket{o.Objects}}
+	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: bucket{o.Objects}, self: self}
 	report, err := datadir.RestoreFrom(r, dir, self)
 	if err != nil && r.claimed {
 		err = fmt.Errorf("%w; the prefix is claimed already, so the previous cluster may have ended: run the restore again", err)
@@ -43,6 +54,7 @@ type restorer struct {
 	RestoreOptions
 	ctx     context.Context
 	bucket  bucket
+	self    raftnode.Peer
 	cluster string  // the new one
 	known   []Owner // before the replay
 	claimed bool
@@ -62,10 +74,8 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 		return err
 	}
 	defer func() { _ = replay.state.Close() }() // the file is removed
-	if r.Confirm != nil {
-		if err := r.Confirm(replay.point); err != nil {
-			return err
-		}
+	if err := r.confirm(replay); err != nil {
+		return err
 	}
 	lineage, err := r.claim(replay.machine.Lineage())
 	if err == nil && !r.ReadOnly {
@@ -81,6 +91,39 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 	}
 	stream := datadir.NewSending(snapshot)
 	return errors.Join(install(stream, &lineage), stream.Close())
+}
+
+func (r *restorer) confirm(replay *replayer) error {
+	if r.Confirm != nil {
+		if err := r.Confirm(replay.point); err != nil {
+			return err
+		}
+	}
+	if r.BeforeClaim == nil || r.ReadOnly {
+		return nil
+	}
+	nodes, err := r.formerNodes(replay)
+	if err != nil {
+		return err
+	}
+	return r.BeforeClaim(Takeover{ClusterID: r.cluster, FormerNodes: nodes})
+}
+
+// formerNodes are the members of the newest configuration in the segments, or else those at the time of the base.
+func (r *restorer) formerNodes(replay *replayer) (addrs []string, _ error) {
+	members, _ := replay.machine.Members()
+	for _, s := range members.Servers {
+		addrs = append(addrs, string(s.Address))
+	}
+	if len(addrs) > 0 {
+		return addrs, nil
+	}
+	var m manifest
+	err := r.bucket.getJSON(r.ctx, replay.manifest, &m)
+	if errors.Is(err, objectstore.ErrNotFound) { // a running owner has replaced the base, which the caller finds out
+		return nil, nil
+	}
+	return m.Members, err
 }
 
 // claim takes the prefix over, unless the restore is read-only, and returns the new cluster's lineage.
@@ -138,7 +181,8 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 	if r.ReadOnly {
 		return nil
 	}
-	if _, err := r.bucket.writeBase(r.ctx, location(r.cluster), state.Index(), max(time.Now().UnixMilli(), r.point.TimeMs), state); err != nil {
+	timeMs, members := max(time.Now().UnixMilli(), r.point.TimeMs), newManifest([]raftnode.Peer{r.self})
+	if _, err := r.bucket.writeBase(r.ctx, location(r.cluster), state.Index(), timeMs, state, members); err != nil {
 		return err
 	}
 	by, err := EndedBy(r.ctx, r.Objects, r.cluster)

@@ -250,7 +250,7 @@ func (w *writer) startBase() {
 			return
 		}
 		defer backup.Release()
-		u.base, u.err = w.bucket.writeBase(ctx, w.at, backup.Index(), w.node.Now().UnixMilli(), backup)
+		u.base, u.err = w.bucket.writeBase(ctx, w.at, backup.Index(), w.node.Now().UnixMilli(), backup, newManifest(w.node.Status().Peers))
 	}()
 }
 

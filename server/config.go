@@ -91,7 +91,8 @@ type Config struct {
 	ArchiveWindow time.Duration
 	// RestoreClusterID names a cluster that has lost all its disks. If the node with the greatest ID is empty, its Start
 	// waits for the peers. It restores from the archive if all are empty, that cluster owns the prefix, and none of its
-	// nodes responds through the object store. The leader then adds the empty peers.
+	// nodes responds, through the object store or at its raft address. The leader then adds the empty peers. A value that
+	// fails these checks is noted in the data directory, and ignored until the node has been started without it.
 	RestoreClusterID string
 	// AdminPasswordsDir has a file for each administrator that the leader maintains: the user's name, holding the password.
 	AdminPasswordsDir string

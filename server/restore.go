@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/archive"
@@ -12,14 +14,17 @@ import (
 	"github.com/cpnode/cpnode/internal/storeretry"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 )
 
 const peerRetry = 500 * time.Millisecond
 
-// errNotLost ends an automatic restore. The node starts as any empty one, and does not try again: it would otherwise
-// take a running cluster over at that cluster's next outage.
-var errNotLost = errors.New("restore.cluster.id is ignored")
+// notLost ends an automatic restore. The node starts as any empty one, and does not try again, also after a restart: it
+// would otherwise take a running cluster over at that cluster's next outage.
+type notLost string
+
+func (n notLost) Error() string { return "restore.cluster.id is ignored: " + string(n) }
 
 // restores reports whether this node is the one that restores: that with the greatest ID. A StatefulSet updates that pod
 // first, and no other until it is ready.
@@ -36,45 +41,66 @@ func (c *Config) validateRestore() error {
 
 // restoreIfLost fills an empty data directory from the archive: see Config.RestoreClusterID.
 func (s *Server) restoreIfLost(ctx context.Context) error {
+	dir := s.config.Node.DataDir
 	if !s.config.restores() {
-		return nil
+		return datadir.RemoveRestoreNote(dir)
 	}
-	unused, err := datadir.ClearUnused(s.config.Node.DataDir)
-	if err != nil || !unused {
+	unused, err := datadir.ClearUnused(dir)
+	if err != nil {
 		return err
 	}
-	switch err := s.restore(storeretry.Patient(ctx)); {
-	case errors.Is(err, errNotLost):
-		s.logger.Warn(err.Error())
-	case err != nil:
+	if !unused {
+		return datadir.RemoveRestoreNote(dir)
+	}
+	note, err := datadir.ReadRestoreNote(dir, s.config.RestoreClusterID)
+	if err == nil && note.Stale == "" {
+		err = s.restore(storeretry.Patient(ctx), &note)
+	}
+	if why, stale := errors.AsType[notLost](err); stale {
+		note.Stale = fmt.Sprintf("at %s, %s", time.Now().UTC().Format(time.RFC3339), string(why))
+		err = note.Save(dir)
+	}
+	if err != nil {
 		return fmt.Errorf("restore.cluster.id: %w", err)
+	}
+	if note.Stale != "" {
+		s.logger.Warn(notLost(note.Stale).Error() + "; to arm it again, stop that cluster, start this node once without the key " +
+			"or delete " + filepath.Join(dir, datadir.RestoreNoteFile) + ", and then start it with the key")
 	}
 	return nil
 }
 
-func (s *Server) restore(ctx context.Context) error {
+func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 	self, err := s.awaitEmptyPeers(ctx)
 	if err != nil {
 		return err
 	}
-	before, err := s.lostArchive(ctx)
+	before, err := s.lostArchive(ctx, note)
 	if err != nil {
 		return err
 	}
-	if _, err := datadir.ClearUnused(s.config.Node.DataDir); err != nil {
+	dir := s.config.Node.DataDir
+	if _, err := datadir.ClearUnused(dir); err != nil {
 		return err
 	}
 	s.logger.Info("all nodes are empty: replaying the archive", "cluster", before.ClusterID)
 	report, point, err := archive.Restore(ctx, archive.RestoreOptions{
-		Source:  archive.Source{Objects: s.objects},
-		Confirm: func(archive.Point) error { return s.confirmLost(ctx, before) },
-	}, s.config.Node.DataDir, self)
+		Source: archive.Source{Objects: s.objects},
+		BeforeClaim: func(t archive.Takeover) error {
+			if err := s.confirmLost(ctx, note, before, self, t.FormerNodes); err != nil {
+				return err
+			}
+			// The note comes first, so that a restart recognizes the claim whenever the restore is interrupted.
+			note.Claims = append(note.Claims, t.ClusterID)
+			return note.Save(dir)
+		},
+	}, dir, self)
 	if err != nil {
 		return err
 	}
 	s.logger.Warn("restored from the archive; cpnode check --objects verifies the records", "from", point.ClusterID,
 		"cluster", report.ClusterID, "index", point.Index, "last_change", time.UnixMilli(point.TimeMs).UTC())
-	return nil
+	return datadir.RemoveRestoreNote(dir)
 }
 
 // awaitEmptyPeers runs a node that never forms a cluster, to ask the peers over their authenticated transport.
@@ -92,7 +118,7 @@ func (s *Server) awaitEmptyPeers(ctx context.Context) (self raftnode.Peer, err e
 	for {
 		switch allEmpty, withState := node.SurveyPeers(ctx); {
 		case withState != "":
-			return self, fmt.Errorf("%w: node %s has state", errNotLost, withState)
+			return self, notLost("node " + withState + " had state")
 		case allEmpty:
 			return raftnode.Peer{ID: c.NodeID, Addr: node.RaftAdvertised()}, nil
 		}
@@ -102,38 +128,75 @@ func (s *Server) awaitEmptyPeers(ctx context.Context) (self raftnode.Peer, err e
 	}
 }
 
-// lostArchive describes the archive of the cluster to restore, which must own the prefix.
-func (s *Server) lostArchive(ctx context.Context) (owner archive.Summary, _ error) {
+// lostArchive describes the archive of the cluster to restore. The newest claim must be that cluster's, or that of an
+// interrupted restore of this node. It drops all other claims from the note, which bounds it.
+func (s *Server) lostArchive(ctx context.Context, note *datadir.RestoreNote) (archive.Summary, error) {
 	all, err := archive.Inspect(ctx, s.objects)
 	if err != nil {
-		return owner, err
+		return archive.Summary{}, err
 	}
 	if len(all) == 0 { // an empty cluster must not pass for the restored one
-		return owner, errors.New("the object store prefix has no archive: correct it, or unset this key to form a new cluster")
+		return archive.Summary{}, errors.New("the object store prefix has no archive: correct it, or unset this key to form a new cluster")
 	}
-	owner = all[len(all)-1]
-	if owner.ClusterID != s.config.RestoreClusterID {
-		return owner, fmt.Errorf("%w: cluster %s owns the prefix, not %s", errNotLost, owner.ClusterID, s.config.RestoreClusterID)
+	owner := all[len(all)-1].ClusterID
+	note.Claims = slices.DeleteFunc(note.Claims, func(claim string) bool { return claim != owner })
+	lost := slices.IndexFunc(all, func(a archive.Summary) bool { return a.ClusterID == note.Cluster })
+	if lost < 0 || owner != note.Cluster && len(note.Claims) == 0 {
+		return archive.Summary{}, notLost(fmt.Sprintf("cluster %s owned the prefix, not %s", owner, note.Cluster))
 	}
-	return owner, nil
+	return all[lost], nil
 }
 
 // confirmLost is the last step before the claim. Empty peers prove nothing about a cluster that runs elsewhere.
-func (s *Server) confirmLost(ctx context.Context, before archive.Summary) error {
+func (s *Server) confirmLost(
+	ctx context.Context, note *datadir.RestoreNote, before archive.Summary, self raftnode.Peer, formerNodes []string,
+) error {
+	if before.Ended && len(note.Claims) > 0 {
+		s.logger.Info("continuing the interrupted restore", "cluster", before.ClusterID, "claim", note.Claims[0])
+		_, err := s.lostArchive(ctx, note)
+		return err
+	}
 	s.logger.Info("waiting to see whether a node of the lost cluster is still running", "cluster", before.ClusterID)
+	if err := s.askFormerNodes(ctx, self, formerNodes); err != nil {
+		return err
+	}
 	responded, err := storehealth.CallRoll(ctx, s.objects, before.ClusterID, s.config.StoreProbeInterval)
 	if err != nil {
 		return err
 	}
-	after, err := s.lostArchive(ctx)
+	after, err := s.lostArchive(ctx, note)
 	if err != nil {
 		return err
 	}
 	if responded || after.Tail != before.Tail { // releases before 0.4.0 know no roll call
-		return fmt.Errorf("%w: cluster %s is running or being restored elsewhere; to replace it, stop it and restart this node",
-			errNotLost, before.ClusterID)
+		return notLost("cluster " + before.ClusterID + " was running or being restored elsewhere")
 	}
-	return nil
+	return s.askFormerNodes(ctx, self, formerNodes) // one may have been restarting
+}
+
+// askFormerNodes finds a node of the lost cluster that is cut off from the bucket, and so misses the roll call.
+func (s *Server) askFormerNodes(ctx context.Context, self raftnode.Peer, addrs []string) error {
+	c := s.config.raftConfig()
+	security, err := c.Security().Open(s.logger)
+	if err != nil {
+		return err
+	}
+	options := peer.Options{
+		Security: security, Dial: c.Surroundings.Dial, Self: func() peer.Party { return peer.Party{NodeID: self.ID, Addr: self.Addr} },
+	}
+	running := make([]bool, len(addrs))
+	var asking sync.WaitGroup
+	for i, addr := range addrs {
+		asking.Go(func() {
+			other, err := peer.Identify(ctx, addr, options)
+			running[i] = err == nil && other.Cluster.String() == s.config.RestoreClusterID
+		})
+	}
+	asking.Wait()
+	if i := slices.Index(running, true); i >= 0 {
+		return notLost(fmt.Sprintf("a node of cluster %s was running at %s", s.config.RestoreClusterID, addrs[i]))
+	}
+	return ctx.Err()
 }
 
 // joinPeers adds the empty peers to a cluster that has replaced the lost one, and returns once all are members.

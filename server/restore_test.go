@@ -2,6 +2,8 @@ package server_test
 
 import (
 	"context"
+	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,8 +13,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/server"
 )
 
@@ -55,6 +59,13 @@ func TestAutomaticRestore(t *testing.T) {
 	require.NoError(t, old.Close())
 
 	c = start(last)
+	require.Empty(t, c.Node().Status().ClusterID, "the key was found stale")
+	require.NoError(t, c.Close())
+	unset := last
+	unset.RestoreClusterID = ""
+	require.NoError(t, start(unset).Close())
+
+	c = start(last)
 	restored := c.Node().Status().ClusterID
 	require.NotEmpty(t, restored)
 	for _, s := range []*server.Server{a, b, c} {
@@ -80,6 +91,85 @@ func TestAutomaticRestore(t *testing.T) {
 	start(empty(0))
 	start(empty(1))
 	require.Empty(t, start(empty(2)).Node().Status().ClusterID, "the key names an earlier owner")
+}
+
+// standbyOf is an empty node on the store of a cluster that has archived one record.
+func standbyOf(t *testing.T, live *server.Server, of server.Config) server.Config {
+	produce(t, live, "tea")
+	_, err := runWorker(t, live, "archiver")
+	require.NoError(t, err)
+	c := testConfig(t)
+	c.ObjectStore, c.StoreProbeInterval, c.RestoreClusterID = of.ObjectStore, 20*time.Millisecond, live.Node().Status().ClusterID
+	return c
+}
+
+// clusterAfterStart is the cluster of a node that is started and stopped again, or "".
+func clusterAfterStart(t *testing.T, c server.Config) string {
+	s, err := server.Start(t.Context(), c)
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	return s.Node().Status().ClusterID
+}
+
+func TestAStandbySparesAClusterThatMissesTheRollCall(t *testing.T) {
+	t.Parallel()
+	deaf := testConfig(t)
+	deaf.StoreProbeInterval = time.Hour
+	deaf.Node.RaftSecretFile = filepath.Join(t.TempDir(), "secret") // which the standby lacks
+	require.NoError(t, os.WriteFile(deaf.Node.RaftSecretFile, []byte(strings.Repeat("s", 32)), 0o600))
+	live := startReady(t, deaf)
+	standby := standbyOf(t, live, deaf)
+	require.Empty(t, clusterAfterStart(t, standby), "its raft port responds")
+
+	require.NoError(t, live.Close())
+	require.Empty(t, clusterAfterStart(t, standby), "a stale key stays so")
+	require.NoError(t, os.Remove(filepath.Join(standby.Node.DataDir, datadir.RestoreNoteFile)))
+	require.NotEmpty(t, clusterAfterStart(t, standby))
+}
+
+// failingPuts is a store that rejects the keys which contain a text.
+type failingPuts struct {
+	objectstore.Store
+	containing string
+}
+
+func (f failingPuts) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	if strings.Contains(key, f.containing) {
+		return errors.New("interrupted")
+	}
+	return f.Store.Put(ctx, key, body, size)
+}
+
+func TestAnInterruptedRestoreGoesOnWhileItsClaimIsTheNewest(t *testing.T) {
+	t.Parallel()
+	lost := testConfig(t)
+	old := startReady(t, lost)
+	first := standbyOf(t, old, lost)
+	require.NoError(t, old.Close())
+	objects, err := objectstore.OpenDirectory(lost.ObjectStore.Directory)
+	require.NoError(t, err)
+	defer objects.Close()
+	interrupt := func(c server.Config, at string) {
+		c.Objects = failingPuts{objects, at}
+		_, err := server.Start(t.Context(), c)
+		require.ErrorContains(t, err, "the prefix is claimed already")
+	}
+	for _, at := range []string{"/ended", "/bases/", "/owners/"} {
+		interrupt(first, at)
+	}
+	other, overtaken := first, first
+	other.Node.DataDir, overtaken.Node.DataDir = t.TempDir(), t.TempDir()
+	require.Empty(t, clusterAfterStart(t, other), "the claim is another node's")
+	note, err := os.ReadFile(filepath.Join(first.Node.DataDir, datadir.RestoreNoteFile))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(overtaken.Node.DataDir, datadir.RestoreNoteFile), note, 0o600))
+
+	restored := startReady(t, first)
+	topic, err := restored.Plane().DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: "orders"})
+	require.NoError(t, err)
+	require.EqualValues(t, 1, topic.Logs[0].HighWatermark)
+	require.NoFileExists(t, filepath.Join(first.Node.DataDir, datadir.RestoreNoteFile))
+	require.Empty(t, clusterAfterStart(t, overtaken), "its claim is no longer the newest")
 }
 
 func TestRestoreFromAnEmptyPrefixFormsNoCluster(t *testing.T) {

@@ -154,8 +154,10 @@ func Read(dir string) (id Identity, err error) {
 }
 
 // systemEntry reports whether a name may be in a directory that its user takes for empty: a fresh file system has
-// lost+found, and the Finder of macOS leaves .DS_Store.
-func systemEntry(name string) bool { return name == "lost+found" || name == ".DS_Store" }
+// lost+found, and the Finder of macOS leaves .DS_Store. The note of a restore must outlast that restore's failure.
+func systemEntry(name string) bool {
+	return name == "lost+found" || name == ".DS_Store" || name == RestoreNoteFile
+}
 
 func newIdentity(dir, nodeID string) (Identity, error) {
 	entries, err := os.ReadDir(dir)

@@ -13,7 +13,8 @@ objectStore:
 # Further keys of docs/configuration.md for nodes and brokers, such as log.retention.hours: 168.
 config: {}
 
-# After the loss of all volumes: the lost cluster's ID, which the waiting nodes log. It may stay set.
+# After the loss of all volumes: the lost cluster's ID, which the waiting nodes log. It may stay set afterwards.
+# If the nodes once found that cluster running, they ignore its ID until they have been started without it.
 restoreClusterId: ""
 
 serviceAccount:

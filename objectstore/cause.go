@@ -34,6 +34,8 @@ const (
 	CauseThrottled      Cause = "throttled"
 	CauseUnavailable    Cause = "unavailable"
 	CauseFull           Cause = "full"
+	CauseArchived       Cause = "archived" // the object is in a storage class that cannot be read at once
+	CauseAddressing     Cause = "addressing"
 )
 
 var explanations = map[Cause]struct{ why, check string }{
@@ -52,6 +54,9 @@ var explanations = map[Cause]struct{ why, check string }{
 	CauseThrottled:      {"the store throttles requests", "its request limits, and other users of the bucket"},
 	CauseUnavailable:    {"the store reports an internal error", "its status and logs"},
 	CauseFull:           {"the store is full", "its free space and quotas"},
+	CauseArchived: {"the object is in an archive storage class",
+		"the bucket's lifecycle and tiering rules: exclude the prefix from them, and restore the object to a class that can be read"},
+	CauseAddressing: {"the service demands virtual-hosted addresses", "object.store.addressing, and set it to virtual"},
 }
 
 // Error is a store's error with its cause. Its text is that of Err.

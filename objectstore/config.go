@@ -2,6 +2,7 @@ package objectstore
 
 import (
 	"log/slog"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -27,7 +28,8 @@ type Config struct {
 	Directory string // root path, for TypeDirectory
 	// S3 locates the bucket, also for TypeGCS and TypeAzure. On Azure the keys are the account's name and key.
 	S3 S3Config
-	// RenewedSecretKey, unless nil, is asked for each request, and replaces the S3.SecretKey that is set.
+	// RenewedSecretKey, unless nil, is asked for each request, and replaces the S3.SecretKey that is set. On S3 a new one
+	// does so only once the service has accepted it.
 	RenewedSecretKey interface{ Current() string }
 	// Prefix is prepended verbatim to every object key, so a path prefix must end in a slash.
 	Prefix string
@@ -72,6 +74,13 @@ func (c *Config) validateBucket() error {
 		return configerr.Errorf("S3.Endpoint", "%q must be a URL of http or https", b.Endpoint)
 	case !slices.Contains([]string{"", ChecksumAuto, ChecksumMD5, ChecksumNone}, b.Checksum):
 		return configerr.Errorf("S3.Checksum", "%q must be %q, %q or %q", b.Checksum, ChecksumAuto, ChecksumMD5, ChecksumNone)
+	case !slices.Contains([]string{"", AddressingAuto, AddressingPath, AddressingVirtual}, b.Addressing):
+		return configerr.Errorf("S3.Addressing", "%q must be %q, %q or %q", b.Addressing, AddressingAuto, AddressingPath, AddressingVirtual)
+	case b.Addressing == AddressingVirtual && c.Type != TypeS3:
+		return configerr.Errorf("S3.Addressing", "applies only to S3: remove it")
+	case b.Addressing == AddressingVirtual && hasIPHost(b.Endpoint):
+		return configerr.Errorf("S3.Addressing", "%s needs a host name in %s, not an IP address",
+			b.Addressing, configerr.Name("S3.Endpoint"))
 	case c.Type == TypeGCS && b.AccessKey+b.SecretKey != "":
 		return configerr.Errorf("S3.AccessKey, S3.SecretKey", "gs:// uses Application Default Credentials: remove both, or use HMAC keys with s3:// and the endpoint https://storage.googleapis.com")
 	case c.Type == TypeAzure && b.KMSKey != "":
@@ -92,4 +101,9 @@ func (c *Config) validateKeyPair() error {
 func isURL(text string) bool {
 	u, err := url.Parse(text)
 	return err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+}
+
+func hasIPHost(endpoint string) bool {
+	u, err := url.Parse(endpoint)
+	return err == nil && net.ParseIP(u.Hostname()) != nil
 }

@@ -32,6 +32,20 @@ type S3Config struct {
 	KMSKey string
 	// Checksum is one of the Checksum constants; empty: ChecksumAuto.
 	Checksum string
+	// Addressing is one of the Addressing constants; empty: AddressingAuto.
+	Addressing string
+}
+
+// The values of S3Config.Addressing.
+const (
+	AddressingAuto    = "auto"    // virtual-hosted on AWS, Google Cloud and Alibaba Cloud, and otherwise path
+	AddressingPath    = "path"    // https://endpoint/bucket/key
+	AddressingVirtual = "virtual" // https://bucket.endpoint/key
+)
+
+var bucketLookups = map[string]minio.BucketLookupType{
+	"": minio.BucketLookupAuto, AddressingAuto: minio.BucketLookupAuto,
+	AddressingPath: minio.BucketLookupPath, AddressingVirtual: minio.BucketLookupDNS,
 }
 
 // S3 is a store in a bucket of an S3-compatible service. In a versioned bucket, Delete leaves the old versions.
@@ -44,6 +58,7 @@ type S3 struct {
 	encryption encrypt.ServerSide // nil: the bucket's default
 	checksums  bool
 	md5        atomic.Bool // checksums are MD5, not CRC32C
+	aes256     atomic.Bool // the bucket's policy demands the header of SSE-S3
 	single     atomic.Bool // the service has no multi-object delete
 }
 
@@ -90,6 +105,11 @@ func connectS3(ctx context.Context, c *Config) (*S3, error) {
 	if err == nil && !exists {
 		err = minio.ErrorResponse{Code: minio.NoSuchBucket, Message: "the bucket does not exist"}
 	}
+	if minio.ToErrorResponse(err).StatusCode == http.StatusBadRequest { // the response to a HEAD has no error code
+		if listed := listOne(ctx, s.client, s.bucket, c.Prefix); CauseOf(listed) == CauseAddressing {
+			return nil, errors.Join(fmt.Errorf("object store: bucket %q: %w", s.bucket, listed), s.Close())
+		}
+	}
 	if err != nil && minio.ToErrorResponse(err).StatusCode != http.StatusForbidden {
 		return nil, errors.Join(fmt.Errorf("object store: bucket %q: %w", s.bucket, classifyS3(err)), s.Close())
 	}
@@ -115,17 +135,36 @@ func newS3(c *Config) (*S3, error) {
 	s.single.Store(google)
 	s.md5.Store(google || c.S3.Checksum == ChecksumMD5)
 	s.hazards = &hazardWatch{next: s.transport, warn: c.warn}
+	var transport http.RoundTripper = s.hazards
 	keys := credentials.NewStaticV4(c.S3.AccessKey, c.S3.SecretKey, "")
 	if c.S3.AccessKey == "" && c.S3.SecretKey == "" {
 		s.found = newAWSCredentials(c)
 		keys = credentials.New(s.found)
 	} else if c.RenewedSecretKey != nil {
-		keys = credentials.New(renewedKeys{c.S3.AccessKey, c.RenewedSecretKey.Current})
+		renewed := newRenewedKeys(c, s.transport)
+		keys, transport = credentials.New(renewed), denialWatch{transport, &renewed.denied}
 	}
-	s.client, err = minio.New(endpoint.Host, &minio.Options{
-		Creds: keys, Secure: secure, Region: c.S3.Region, MaxRetries: s3Attempts, Transport: failFast{s.hazards},
-	})
+	s.client, err = c.S3.newClient(keys, failFast{transport})
 	return s, err
+}
+
+func (c *S3Config) newClient(keys *credentials.Credentials, transport http.RoundTripper) (*minio.Client, error) {
+	endpoint, err := url.Parse(c.endpoint())
+	if err != nil {
+		return nil, err
+	}
+	return minio.New(endpoint.Host, &minio.Options{
+		Creds: keys, Secure: endpoint.Scheme == "https", Region: c.Region, MaxRetries: s3Attempts, Transport: transport,
+		BucketLookup: bucketLookups[c.Addressing],
+	})
+}
+
+// listOne makes one request for a listing, and returns its error.
+func listOne(ctx context.Context, client *minio.Client, bucket, prefix string) error {
+	for o := range client.ListObjectsIter(ctx, bucket, minio.ListObjectsOptions{Prefix: prefix, Recursive: true, MaxKeys: 1}) {
+		return classifyS3(o.Err)
+	}
+	return ctx.Err()
 }
 
 // endpoint defaults to the variables of AWS's tools, then to AWS.

@@ -200,17 +200,3 @@ func (a *awsCredentials) pause() time.Duration {
 }
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
-
-// renewedKeys are a configured access key, and a secret key that may change.
-type renewedKeys struct {
-	access string
-	secret func() string
-}
-
-func (renewedKeys) IsExpired() bool { return true }
-
-func (k renewedKeys) Retrieve() (credentials.Value, error) { return k.RetrieveWithCredContext(nil) }
-
-func (k renewedKeys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	return credentials.Value{AccessKeyID: k.access, SecretAccessKey: k.secret(), SignerType: credentials.SignatureV4}, nil
-}

@@ -20,6 +20,10 @@ var s3Causes = map[string]Cause{
 	"SlowDown": CauseThrottled, "SlowDownRead": CauseThrottled, "SlowDownWrite": CauseThrottled,
 	"KMS.ThrottlingException": CauseThrottled, "ThrottlingException": CauseThrottled,
 	"InternalError": CauseUnavailable, "QuotaExceeded": CauseFull,
+	"InvalidObjectState": CauseArchived,
+	// Services that take only virtual-hosted addresses each have a code of their own.
+	"PathStyleDomainForbidden": CauseAddressing, "PathStyleRequestNotAllowed": CauseAddressing, "InvalidPathAccess": CauseAddressing,
+	"SecondLevelDomainForbidden": CauseAddressing, "VirtualHostDomainRequired": CauseAddressing,
 }
 
 // classifyS3 gives an error response its cause.
@@ -57,8 +61,8 @@ func (s *S3) readError(ctx context.Context, key string, err error) error {
 		case CauseOf(failed) == CauseDenied:
 			return &Error{Cause: CauseDenied, Check: "the permissions s3:GetObject and s3:ListBucket",
 				Err: fmt.Errorf("%w (without the permission to list, S3 also denies access to a missing object)", err)}
-		case CauseOf(failed) == CauseBadCredentials || CauseOf(failed) == CauseClockSkew: // a HEAD response has no error code
-			return failed
+		case CauseOf(failed) == CauseBadCredentials || CauseOf(failed) == CauseClockSkew || CauseOf(failed) == CauseAddressing:
+			return failed // a HEAD response has no error code
 		case failed != nil || o.Key == key:
 			return err
 		}

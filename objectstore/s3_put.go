@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
@@ -38,18 +39,59 @@ func (s *S3) Put(ctx context.Context, key string, r io.Reader, size int64) error
 		return s3Error(key, err)
 	}
 	defer body.Close()
-	useMD5 := s.md5.Load()
-	err = s.putWhole(ctx, key, body, useMD5)
-	if s.checksums && !useMD5 && rejectsCRC(err) {
-		if err = s.putWhole(ctx, key, body, true); err == nil {
-			s.md5.Store(true)
-		}
+	aes256 := s.aes256.Load()
+	err = s.putChecked(ctx, key, body, aes256)
+	if s.encryption == nil && mayBeEncryptionPolicy(err) {
+		err = s.putOtherwise(ctx, key, body, aes256, err)
 	}
 	return s3Error(key, err)
 }
 
-func (s *S3) putWhole(ctx context.Context, key string, body *remote.Body, useMD5 bool) (err error) {
-	options := minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption}
+// mayBeEncryptionPolicy reports a denial that names no other reason. A policy on x-amz-server-side-encryption gives none.
+func mayBeEncryptionPolicy(err error) bool {
+	return minio.ToErrorResponse(err).Code == minio.AccessDenied && CauseOf(classifyS3(err)) == CauseDenied
+}
+
+// putOtherwise repeats a denied upload with the header of SSE-S3, or without it if it had it, and keeps to what works.
+func (s *S3) putOtherwise(ctx context.Context, key string, body *remote.Body, aes256 bool, denied error) error {
+	if s.putChecked(ctx, key, body, !aes256) != nil {
+		return denied
+	}
+	// The denial may have ended by itself. The header overrides the bucket's default encryption, which may be SSE-KMS, so it
+	// stays only if the same upload is denied without it again.
+	if !aes256 {
+		if err := s.putChecked(ctx, key, body, false); !mayBeEncryptionPolicy(err) {
+			return err
+		}
+	}
+	if s.aes256.Swap(!aes256) == aes256 && !aes256 {
+		s.hazards.warn("object store: the bucket accepts uploads only with x-amz-server-side-encryption: AES256, so they now have it")
+	}
+	return nil
+}
+
+// encryptionOf returns the header of an upload, or nil for the bucket's default.
+func (s *S3) encryptionOf(aes256 bool) encrypt.ServerSide {
+	if aes256 {
+		return encrypt.NewSSE()
+	}
+	return s.encryption
+}
+
+// putChecked uploads with the checksum that the service accepts.
+func (s *S3) putChecked(ctx context.Context, key string, body *remote.Body, aes256 bool) error {
+	useMD5 := s.md5.Load()
+	err := s.putWhole(ctx, key, body, useMD5, aes256)
+	if s.checksums && !useMD5 && rejectsCRC(err) {
+		if err = s.putWhole(ctx, key, body, true, aes256); err == nil {
+			s.md5.Store(true)
+		}
+	}
+	return err
+}
+
+func (s *S3) putWhole(ctx context.Context, key string, body *remote.Body, useMD5, aes256 bool) (err error) {
+	options := minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryptionOf(aes256)}
 	var md5Sum, crc []byte
 	switch {
 	case !s.checksums:
@@ -80,7 +122,7 @@ func rejectsCRC(err error) bool {
 // putParts aborts its upload on failure, also once ctx has ended.
 func (s *S3) putParts(ctx context.Context, key string, r io.Reader, size int64) error {
 	_, err := s.client.PutObject(ctx, s.bucket, key, r, size, minio.PutObjectOptions{
-		DisableContentSha256: true, SendContentMd5: s.checksums, ServerSideEncryption: s.encryption,
+		DisableContentSha256: true, SendContentMd5: s.checksums, ServerSideEncryption: s.encryptionOf(s.aes256.Load()),
 	})
 	return err
 }

@@ -65,6 +65,43 @@ func TestS3PutHeaders(t *testing.T) {
 	}
 }
 
+func TestS3SendsTheAES256HeaderOnlyWhereItIsDemanded(t *testing.T) {
+	t.Parallel()
+	var puts, denyNext atomic.Int64
+	var demanded, last atomic.Value
+	demanded.Store("any")
+	s := mustOpenS3(t, intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if r.Method != http.MethodPut {
+			return false
+		}
+		puts.Add(1)
+		header := r.Header.Get("X-Amz-Server-Side-Encryption")
+		if denyNext.Swap(0) > 0 || demanded.Load() != "any" && demanded.Load() != header {
+			return refuse(w, http.StatusForbidden, "AccessDenied")
+		}
+		last.Store(header)
+		return false
+	}))
+	upload := func(requests int, header string) {
+		t.Helper()
+		put(t, s, "a", "content")
+		require.EqualValues(t, requests, puts.Swap(0))
+		require.Equal(t, header, last.Load())
+		require.Equal(t, "content", get(t, s, "a"))
+	}
+	denyNext.Store(1)
+	upload(3, "") // a passing denial must not replace the bucket's default encryption
+	upload(1, "")
+	demanded.Store("AES256")
+	upload(3, "AES256")
+	upload(1, "AES256")
+	demanded.Store("")
+	upload(2, "")
+	upload(1, "")
+	demanded.Store("aws:kms")
+	require.Equal(t, objectstore.CauseDenied, objectstore.CauseOf(s.Put(t.Context(), "a", strings.NewReader("x"), 1)))
+}
+
 func TestS3AbortsCanceledMultipartUpload(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -121,6 +158,8 @@ func TestS3Causes(t *testing.T) {
 		{403, "RequestTimeTooSkewed", objectstore.CauseClockSkew},
 		{404, "NoSuchBucket", objectstore.CauseNoBucket},
 		{400, "KMS.DisabledException", objectstore.CauseEncryption},
+		{403, "InvalidObjectState", objectstore.CauseArchived},
+		{403, "PathStyleDomainForbidden", objectstore.CauseAddressing},
 		{503, "SlowDown", objectstore.CauseThrottled},
 	} {
 		t.Run(c.code, func(t *testing.T) {

@@ -111,7 +111,7 @@ var keyNames = map[configerr.Name]string{
 	"MaxObjectBytes": "merge.max.object.bytes",
 	"Directory":      "object.store.directory", "S3.Endpoint": "object.store.endpoint", "S3.Bucket": "object.store.bucket",
 	"URL": "object.store.url", "Type": "object.store.type", "Prefix": "object.store.prefix", "S3.Region": "object.store.region",
-	"S3.KMSKey": "object.store.kms.key", "S3.AccessKey": "object.store.access.key",
+	"S3.Addressing": "object.store.addressing", "S3.KMSKey": "object.store.kms.key", "S3.AccessKey": "object.store.access.key",
 	"S3.AccessKey, S3.SecretKey": "object.store.access.key, object.store.secret.key.file",
 }
 

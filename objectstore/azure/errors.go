@@ -17,6 +17,7 @@ var causes = map[string]objectstore.Cause{
 	"ContainerNotFound": objectstore.CauseNoBucket, "ContainerBeingDeleted": objectstore.CauseNoBucket,
 	"AuthenticationFailed": objectstore.CauseBadCredentials, "InvalidAuthenticationInfo": objectstore.CauseBadCredentials,
 	"ServerBusy": objectstore.CauseThrottled, "OperationTimedOut": objectstore.CauseTimeout,
+	"BlobArchived": objectstore.CauseArchived, "BlobBeingRehydrated": objectstore.CauseArchived,
 	"KeyVaultEncryptionKeyNotFound": objectstore.CauseEncryption, "KeyVaultAccessTokenCannotBeAcquired": objectstore.CauseEncryption,
 }
 

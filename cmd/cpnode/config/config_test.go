@@ -84,6 +84,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			sample = "boltdb"
 		case "object.store.checksum":
 			sample = "md5"
+		case "object.store.addressing":
+			sample = "path"
 		case "object.store.type":
 			sample = "memory"
 		}
@@ -450,6 +452,9 @@ func TestSettingAPrintedDefaultChangesNothing(t *testing.T) {
 			require.NoError(t, err)
 			if k.Name == "object.store.checksum" { // auto is the name of the empty value
 				after.ObjectStore.S3.Checksum = ""
+			}
+			if k.Name == "object.store.addressing" {
+				after.ObjectStore.S3.Addressing = ""
 			}
 			require.Equal(t, applied(before), applied(after), k.Name)
 		}

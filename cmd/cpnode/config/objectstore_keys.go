@@ -44,6 +44,13 @@ var objectStoreKeys = []Key{
 		return v
 	},
 		"Checksum of S3 uploads. auto: CRC32C, or MD5 if the service rejects that."},
+	{"object.store.addressing", false, func(c *Config) value {
+		v := oneOf(&c.ObjectStore.S3.Addressing, objectstore.AddressingAuto, objectstore.AddressingPath, objectstore.AddressingVirtual)
+		v.get = func() string { return cmp.Or(c.ObjectStore.S3.Addressing, objectstore.AddressingAuto) }
+		return v
+	},
+		"Where S3 requests name the bucket. path: in the path. virtual: in the host name. " +
+			"auto: virtual on AWS, Google Cloud and Alibaba Cloud, and path elsewhere."},
 }
 
 // resolveObjectStore sets the keys that object.store.url implies. Validate reports other conflicts.

@@ -43,6 +43,10 @@ func (s *Server) watchObjects() error {
 	return nil
 }
 
+// ReachedObjectStore reports whether the object store has worked since the start. It is true for a store that is not probed,
+// such as one in memory, and without a store.
+func (s *Server) ReachedObjectStore() bool { return s.monitor == nil || s.monitor.HasWorked() }
+
 // guardObjects runs the monitor, if there is one, and keeps a cluster that does not own its prefix from changing it.
 func (h *host) guardObjects(member storehealth.Member) {
 	h.observed = objectstore.Intercept(h.objects, h.meter.Observe)

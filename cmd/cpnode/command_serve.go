@@ -79,7 +79,8 @@ func devCommand() *cobra.Command {
 		l.KafkaOptional = l.Origins["kafka.listen.addr"] == "default" // another Kafka may have the port
 		l.SchemaRegistry.AnyPort = l.Origins["schema.registry.addr"] == "default"
 		l.PrivateObjects = l.ObjectStore.Type == objectstore.TypeDirectory && l.Origins["object.store.directory"] == "default"
-		return serve(cmd, l.Config, printGreeting, end)
+		devUploads(l)
+		return serve(cmd, l.Config, greetOnceStoreWorks(ctx), end)
 	}
 	return c
 }

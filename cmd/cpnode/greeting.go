@@ -62,7 +62,7 @@ func listenerURL(scheme string, a server.Address) string {
 	return scheme + "://" + a.Advertised
 }
 
-// printGreeting is the announcer of dev. It prints in one write, so that a reader gets all of the text or none.
+// printGreeting shows the addresses of dev. It prints in one write, so that a reader gets all of the text or none.
 func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func()) {
 	a := s.Addresses()
 	http := listenerURL("http", a.HTTP)

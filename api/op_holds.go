@@ -83,7 +83,8 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	response.CompleteUntil = max(response.CompleteUntil, response.HeldUntil)
 	updated, err := e.updateHolds(ctx, ops.UpdateHolds{NowMs: now, Until: response.HeldUntil})
 	if updated.Full {
-		return nil, ops.Errorf(ops.InvalidRequest, "keep_ms: the cluster has too many holds: keep fewer backups, or run cpnode files release")
+		return nil, ops.Errorf(ops.InvalidRequest,
+			"keep_ms: the cluster has too many holds: keep fewer backups, or run cpnode files release")
 	}
 	return response, err
 }

@@ -63,7 +63,8 @@ func releaseFailed(ctx context.Context, s *session, hold api.HoldObjectsResponse
 func describeCompleteness(hold api.HoldObjectsResponse) string {
 	switch {
 	case hold.HeldUntil != 0:
-		return fmt.Sprintf("complete until %s: no object that is needed now or written later is deleted before then", at(hold.CompleteUntil))
+		return fmt.Sprintf("complete until %s: no object that is needed now or written later is deleted before then",
+			at(hold.CompleteUntil))
 	case hold.CompleteUntil != 0:
 		return fmt.Sprintf("complete until %s: it has no objects, and those that it refers to may then be deleted; --keep 2d holds them",
 			at(hold.CompleteUntil))

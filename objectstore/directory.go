@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/durable"
+	"github.com/cpnode/cpnode/internal/owner"
 )
 
 // Directory is a store on a local or shared file system: each object is a file whose path is its key. No key or
@@ -21,7 +22,9 @@ import (
 //
 // Put and Delete are durable when they return. Empty directories are not removed.
 type Directory struct {
-	root *os.Root
+	root      *os.Root
+	owner     owner.Owner
+	handsOver bool // this process is root, and owner is not
 }
 
 var _ Store = (*Directory)(nil)
@@ -39,7 +42,8 @@ func OpenDirectory(dir string) (*Directory, error) {
 	case err != nil:
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	d := &Directory{root}
+	d := &Directory{root: root}
+	d.owner, d.handsOver = owner.Other(root)
 	d.removeAbandoned()
 	return d, nil
 }
@@ -116,15 +120,8 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader, size in
 	if err := errors.Join(checkPath(key), ctx.Err()); err != nil {
 		return err
 	}
-	if err := durable.Make(d.root, incoming); err != nil {
-		return err
-	}
-	parent := path.Dir(key)
-	if err := durable.Make(d.root, parent); err != nil {
-		return err
-	}
-	beside := path.Join(incoming, rand.Text())
-	f, err := d.root.OpenFile(beside, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	parent, beside := path.Dir(key), path.Join(incoming, rand.Text())
+	f, err := d.create(beside, parent)
 	if err != nil {
 		return err
 	}
@@ -139,6 +136,25 @@ func (d *Directory) Put(ctx context.Context, key string, body io.Reader, size in
 		return errors.Join(err, d.root.Remove(beside))
 	}
 	return durable.Sync(d.root, parent)
+}
+
+// create makes a temporary file, and the directory of its key. What root makes, as in a restore, goes to the store's owner:
+// the nodes could not use it otherwise.
+func (d *Directory) create(name, parent string) (*os.File, error) {
+	var tree durable.Tree = d.root
+	if d.handsOver {
+		tree = owner.Tree{Root: d.root, Owner: d.owner}
+	}
+	for _, dir := range []string{incoming, parent} {
+		if err := durable.Make(tree, dir); err != nil {
+			return nil, err
+		}
+	}
+	f, err := d.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err == nil && d.handsOver {
+		_ = f.Chown(d.owner.UID, d.owner.GID) // a shared file system may not allow it, and then decides the owner itself
+	}
+	return f, err
 }
 
 // place renames a written file to its key. It syncs first: otherwise a power cut could leave the key with an empty file,

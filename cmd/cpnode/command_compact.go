@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/raftnode"
@@ -24,7 +26,10 @@ each file is either unchanged or fully compacted.`,
 		before, after, err := raftnode.CompactDir(cmd.Context(), store.Child{}, args[0])
 		show("")
 		if err != nil {
-			return explainDump(err)
+			return errors.Join(explainDump(err), handOver(args[0]))
+		}
+		if err := handOver(args[0]); err != nil {
+			return err
 		}
 		return output.print(cmd, compacted{args[0], before, after}, func(p *printer) {
 			p.linef("%s: %s before, %s now", args[0], size(before), size(after))

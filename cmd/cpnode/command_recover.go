@@ -83,7 +83,10 @@ func (f *recoverFlags) run(cmd *cobra.Command, dirs []string) error {
 	}
 	done, err := raftnode.RecoverDir(cmd.Context(), store.Child{}, dirs[0], peers, false)
 	if err != nil {
-		return explainRecover(dirs[0], err)
+		return errors.Join(explainRecover(dirs[0], err), handOver(dirs[0]))
+	}
+	if err := handOver(dirs[0]); err != nil {
+		return err
 	}
 	return f.output.print(cmd, done, func(p *printer) {
 		p.linef("%s is node %s of the new cluster %s; start it as before", dirs[0], done.NodeID, done.NewClusterID)

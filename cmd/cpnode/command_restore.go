@@ -1,18 +1,15 @@
 package main
 
 import (
+	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/restore"
-	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -63,9 +60,9 @@ the new one accepts writes, but archives and deletes nothing until cpnode archiv
 		case f.self.ID == "":
 			return usagef("--node-id: is required")
 		case f.fromBucket:
-			return f.runFromBucket(cmd)
+			return errors.Join(f.runFromBucket(cmd), handOver(f.dir))
 		}
-		return f.runFromFile(cmd, args[0])
+		return errors.Join(f.runFromFile(cmd, args[0]), handOver(f.dir))
 	}
 	return c
 }
@@ -159,6 +156,9 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 }
 
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
+	noteRootOwner(cmd, f.dir)
+	warnOfDefaultAddress(cmd, f.self, f.readOnly)
+	next, omitted := serveLine(cmd.Flags(), f.dir, f.self, f.readOnly)
 	return f.output.print(cmd, r, func(p *printer) {
 		p.linef("%s contains everything up to index %d, digest %s, as node %s of the new cluster %s",
 			f.dir, r.Index, r.Digest, r.NodeID, r.ClusterID)
@@ -169,35 +169,11 @@ func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 				printBackupAge(p, r.Objects.LastWriteAt)
 			}
 		}
-		p.line("next: " + serveLine(cmd.Flags(), f.dir, f.self))
-	})
-}
-
-// serveLine starts the restored node on the same object store, whether flags, the environment or a file named it. It
-// leaves out --config, which names the old peers.
-func serveLine(flags *pflag.FlagSet, dir string, self raftnode.Peer) string {
-	words := []string{program, "serve", "--node-id", self.ID, "--data-dir", shellWord(dir), "--raft-addr", shellWord(self.Addr)}
-	if !hostport.Loopback(self.Addr) {
-		words = append(words, "--raft.secret.file", "SECRET")
-	}
-	return strings.Join(append(words, objectStoreWords(flags)...), " ")
-}
-
-// objectStoreWords are the flags for the object.store.* keys that are set, except those that the URL implies.
-func objectStoreWords(flags *pflag.FlagSet) (words []string) {
-	l, err := config.Load(config.Default(), flags, os.Environ())
-	if err != nil { // the check of the objects has reported it
-		return nil
-	}
-	const urlKey = "object.store.url"
-	for _, k := range slices.SortedFunc(slices.Values(config.Keys), func(a, b config.Key) int { return strings.Compare(a.Name, b.Name) }) {
-		origin := l.Origins[k.Name]
-		implied := k.Name != urlKey && origin == l.Origins[urlKey]
-		if strings.HasPrefix(k.Name, "object.store.") && origin != "default" && !implied {
-			words = append(words, "--"+k.Flag(), shellWord(k.Value(&l.Config)))
+		if omitted {
+			p.line("The next line leaves out your listeners and TLS, so that clients do not take this drill for the real cluster.")
 		}
-	}
-	return words
+		p.line("next: " + next)
+	})
 }
 
 // shellWord is text as it must be typed.

@@ -1,0 +1,37 @@
+package main
+
+import (
+	"fmt"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/internal/owner"
+	"github.com/cpnode/cpnode/raftnode/datadir"
+)
+
+// handOver gives the files that root has written in a data directory to the directory's owner, who runs the node. It follows
+// a failed command too, which may have replaced some.
+func handOver(dir string) error {
+	if _, err := datadir.Read(dir); err != nil { // a wrong path must not change anything
+		return nil
+	}
+	if err := owner.HandOver(dir); err != nil {
+		return fmt.Errorf("the owner of %s may be unable to open its files: %w; run chown -R --reference=%s %[3]s",
+			dir, err, shellWord(dir))
+	}
+	return nil
+}
+
+// noteRootOwner says so if a new data directory has no owner to hand its files to.
+func noteRootOwner(cmd *cobra.Command, dir string) {
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return
+	}
+	defer root.Close() //nolint:errcheck // only read
+	if _, other := owner.Other(root); os.Geteuid() == 0 && !other {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: %s belongs to root; if the node runs as another user, such as the package's, "+
+			"run chown -R cpnode: %s\n", dir, shellWord(dir))
+	}
+}

@@ -42,7 +42,7 @@ var groupMutations = []mutation.Row{
 		"q.turns = append(q.turns, b)\n", "q.turns = append([]*backlog{b}, q.turns...)\n",
 		test("./broker/group", "TestGroupsTakeTurnsToCommit")},
 	{"consumer protocol: each coordinator gives a whole session", "broker/group/consumer.go",
-		"Add(session - m.Silent)", "Add(session)", test("./broker/group", "TestConsumerProtocol/silence")},
+		"Add(c.sessionOf(m) - m.Silent)", "Add(c.sessionOf(m))", test("./broker/group", "TestConsumerProtocol/silence")},
 	{"consumer protocol: a lagging watch takes partitions away", "broker/group/resolver.go",
 		"if e.Topic != nil {", "if e.Topic != nil && e.Partitions < 0 {", test("./broker/group", "TestConsumerProtocol/topics")},
 	{"consumer protocol: old epoch commits any partition", "broker/group/reconcile.go",

@@ -364,6 +364,8 @@ func (b *Broker) Close() error {
 	b.upstream.Flush(ctx)
 	b.awaitFinished((*connection).isSpared) // their forwarded requests must not be cancelled
 	b.stop()
+	stuck := time.AfterFunc(maxFinishTime, b.closeConnections) // of clients that do not read their responses
+	defer stuck.Stop()
 	b.running.Wait()
 	b.holder.Close()
 	b.reader.Close()

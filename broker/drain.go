@@ -51,6 +51,7 @@ func (b *Broker) Drain(ctx context.Context) {
 	b.awaitShareLocks(ctx)
 	b.drainBegan.Store(new(time.Now()))
 	b.withdraw()
+	b.writer.PrepareToLeave()
 	for _, c := range b.openConnections() { // those in use learn it from their responses
 		if !c.awaitsHeartbeat.Load() {
 			c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))

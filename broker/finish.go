@@ -65,3 +65,9 @@ func (b *Broker) awaitFinished(matches func(*connection) bool) {
 		}
 	}
 }
+
+func (b *Broker) closeConnections() {
+	for _, c := range b.openConnections() {
+		c.close()
+	}
+}

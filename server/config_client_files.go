@@ -35,11 +35,11 @@ func checkSourceFile(path string) error {
 }
 
 // openUIClient returns nil unless the web UI has a registry of its own.
-func (c *SchemaRegistry) openUIClient() (*serde.Client, error) {
-	if c.UIURL == "" && c.UIClientFile == "" {
+func (r *SchemaRegistry) openUIClient() (*serde.Client, error) {
+	if r.UIURL == "" && r.UIClientFile == "" {
 		return nil, nil
 	}
-	other, err := serde.ReadConfig(c.UIClientFile, c.UIURL)
+	other, err := serde.ReadConfig(r.UIClientFile, r.UIURL)
 	if err != nil {
 		return nil, fmt.Errorf("ui.schema.registry.client.file: %w", err)
 	}

@@ -1,5 +1,5 @@
 // Package storestall tells the sender of a request to the object store that one of its attempts made no progress. The stores'
-// libraries repeat such an attempt, so the request's result does not show it.
+// libraries repeat such an attempt, so the request's result does not show it. A sender can also ask for more patience.
 package storestall
 
 import (
@@ -38,4 +38,20 @@ func Within(ctx context.Context, period time.Duration) bool {
 	}
 	at := last.Load()
 	return at != nil && time.Since(*at) < period
+}
+
+type toleranceKey struct{}
+
+// Tolerate returns a context whose requests may be without progress for at least that long.
+func Tolerate(ctx context.Context, silence time.Duration) context.Context {
+	if silence == 0 {
+		return ctx
+	}
+	return context.WithValue(ctx, toleranceKey{}, silence)
+}
+
+// Tolerance is what Tolerate has set, or 0.
+func Tolerance(ctx context.Context) time.Duration {
+	silence, _ := ctx.Value(toleranceKey{}).(time.Duration) // 0 without Tolerate
+	return silence
 }

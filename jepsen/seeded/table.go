@@ -98,7 +98,8 @@ var clusterBugs = []mutation.Row{
 		"for _, one := range r.rows {\n\t\to.append", "for _, one := range slices.Backward(r.rows) {\n\t\to.append",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged
 	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/route.go",
-		"case p.inObjects == 0 && len(p.held) == 0 &&", "case len(p.held) == 0 &&", small("a record of slow-puts is out of its place")},
+		"case len(p.inObjects) == 0 && len(p.held) == 0 &&", "case len(p.held) == 0 &&",
+		small("a record of slow-puts is out of its place")},
 	{"inline: a repeat goes by the bucket without a fence", "broker/internal/write/commit.go",
 		"if c.fence(ctx, request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
 	{"memory of an object gives its beginning", "broker/internal/read/plan.go",

@@ -10,7 +10,7 @@ var inlineMutations = []mutation.Row{
 	{"inline: a key is looked up and not fenced", "broker/internal/write/inline.go",
 		"Fence: true", "Fence: false", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a partition stays in the bucket", "broker/internal/write/route.go",
-		"p.object != w.open:", "p.object == nil:", test("./broker/internal/write", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
+		"].object != w.open:", "].object == nil:", test("./broker/internal/write", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
 	{"inline: a batch overtakes the other queue", "broker/internal/write/route.go",
 		"(p.inline == 0 || p.queue == q)", "true", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a producer that has sent all it had is held back", "broker/internal/write/sender.go",

@@ -107,6 +107,7 @@ type shareGroup struct {
 	partitions   map[ops.LogRef]*partition
 	waiting      list.List // of *fetch, oldest first
 	feed         feed
+	isolatedAt   time.Time // when a record last had the first of its two attempts alone
 }
 
 // New starts a Holder, which holds nothing before Serve. The caller closes it before the reader.

@@ -52,6 +52,9 @@ func (q *acquirer) retryLimit(r *run) int64 {
 		return 0
 	case isAlone:
 		q.retries = 1
+		if int(r.count) < q.group.settings.DeliveryLimit-1 {
+			q.group.isolatedAt = time.Now()
+		}
 	case isSuspect && !isolated:
 		q.retries = max(1, int64(r.portion)>>halvings)
 	}
@@ -67,18 +70,26 @@ func (p *partition) startRests() {
 		r := &p.window.runs[i]
 		if r.state == storing && int(r.count) >= p.group.settings.DeliveryLimit-1 {
 			r.state = resting
-			r.expires = time.Now().Add(minRest + rand.N(maxRest-minRest))
+			r.since = time.Now()
+			r.expires = r.since.Add(randomRest())
 			p.expireAt(r.expires)
 		}
 	}
 }
 
-// endRests makes the records available whose pause is over.
+func randomRest() time.Duration { return minRest + rand.N(maxRest-minRest) }
+
+// endRests makes the records available whose pause is over. While other records have their first attempt alone, most polls merge
+// several responses, so the pause then goes on, for up to a lock's duration.
 func (p *partition) endRests(now time.Time) {
+	isIsolating := now.Sub(p.group.isolatedAt) < maxRest
 	ended := false
 	for i := range p.window.runs {
-		r := &p.window.runs[i]
-		if r.state == resting && !r.expires.After(now) {
+		switch r := &p.window.runs[i]; {
+		case r.state != resting || r.expires.After(now):
+		case now.Sub(r.since) < p.group.settings.LockDuration && isIsolating:
+			r.expires = now.Add(randomRest())
+		default:
 			r.delivery = delivery{count: r.count, portion: r.portion}
 			ended = true
 		}

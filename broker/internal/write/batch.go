@@ -78,12 +78,13 @@ type Batch struct {
 	forceInline bool   // its topic or its held-back producer makes it inline, whatever the traffic
 	tiny        bool   // its request has at most tinyRequest bytes
 	quiet       bool   // its sender adds little to the rate of small batches
-	light       bool   // its sender has little pending
+	senderBytes int    // that its sender had pending, with its request
 	serial      uint64 // numbers the batches in the order in which they were added
 	request     uint64 // the serial of the first batch of its request
 	added       time.Time
 	route       *route
-	evicted     bool // it got its result while its object was pending
+	object      *object // nil if it is inline
+	evicted     bool    // it got its result, or was dispatched again, while its object was pending
 	// session ends when the writer is suspended or closed. The batch is neither uploaded nor committed after that.
 	session context.Context
 }

@@ -9,7 +9,8 @@ import (
 
 // A connection's responses are sent in order. In an outage of the object store, one batch that needs an object would
 // therefore hold up the responses to its client's small writes, which are stored already, until it times out. Such a batch is
-// evicted from its object, and fails early with a retriable error. A batch that holds nothing up keeps waiting for the store.
+// evicted from its object, and fails early with a retriable error. A batch that holds nothing up keeps waiting for the store,
+// unless the broker is leaving: its producer is then better off at another one.
 
 const (
 	// evictAfter is how long uploads must have failed, and the batch must have waited.
@@ -17,7 +18,7 @@ const (
 	evictInterval = time.Second
 )
 
-// watchForEviction looks at an object at intervals, until its upload has ended. It needs mu.
+// watchForEviction looks at an object at intervals, until it is next to be committed. It needs mu.
 func (w *Writer) watchForEviction(o *object) {
 	o.evicting = time.AfterFunc(evictAfter, func() {
 		w.mu.Lock()
@@ -28,8 +29,18 @@ func (w *Writer) watchForEviction(o *object) {
 		o.evicting.Reset(evictInterval)
 		if w.uploader.window.failingFor() >= evictAfter {
 			w.evict(o)
+		} else if !o.inline && w.hasExpressLane() {
+			w.rescueLight(o)
 		}
+		w.dropIfEvicted(o)
 	})
+}
+
+// PrepareToLeave is for a broker that drains. Its batches no longer wait for a store that fails.
+func (w *Writer) PrepareToLeave() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.leaving = true
 }
 
 func (b *Batch) holdsUpInline() bool { return !b.Unacknowledged && b.sender.lastInline >= b.request }
@@ -37,8 +48,13 @@ func (b *Batch) holdsUpInline() bool { return !b.Unacknowledged && b.sender.last
 // evict needs mu.
 func (w *Writer) evict(o *object) {
 	now := time.Now()
+	code := kerr.NotEnoughReplicas
+	if w.leaving {
+		code = kerr.NotLeaderForPartition
+	}
 	for _, b := range o.batches {
-		if b.evicted || !b.holdsUpInline() || now.Sub(b.added) < evictAfter {
+		failsEarly := b.holdsUpInline() || (w.leaving && !b.Unacknowledged)
+		if b.evicted || !failsEarly || now.Sub(b.added) < evictAfter {
 			continue
 		}
 		b.evicted = true
@@ -46,10 +62,14 @@ func (w *Writer) evict(o *object) {
 			w.gaps[producer(b)] = w.lastSerial
 		}
 		w.metrics.notCommitted.Inc()
-		b.Done(errorResult(kerr.NotEnoughReplicas))
+		b.Done(errorResult(code))
 		w.completeBatch(o, b, now)
 	}
 	w.announceResults()
+}
+
+// dropIfEvicted spares the store the batches that have left an object, as far as that is possible.
+func (w *Writer) dropIfEvicted(o *object) {
 	switch {
 	case o == w.open:
 		w.dropEvictedFromOpen()
@@ -74,7 +94,7 @@ func (w *Writer) dropEvictedFromOpen() {
 	}
 }
 
-// endEvictions ends the evictions from an object whose upload has ended, and returns the batches that are left in it.
+// endEvictions ends the evictions from an object that is next to be committed, and returns the batches that are left in it.
 func (w *Writer) endEvictions(o *object, placed []placedBatch) []placedBatch {
 	w.mu.Lock()
 	defer w.mu.Unlock()

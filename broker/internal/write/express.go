@@ -1,6 +1,9 @@
 package write
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // While the store takes less than the producers send, the uploads wait in a queue of several seconds. A producer that sends
 // little has not caused that, and may give up sooner than its turn comes. So its batches get objects of their own, which are
@@ -11,6 +14,8 @@ const (
 	expressLinger = 500 * time.Millisecond
 	// maxExpressInFlight lets express objects follow one another on a store that needs 8 s for each.
 	maxExpressInFlight = 16
+	// lightPerObject light senders fill one object together. On a narrow store, larger ones would fill the express objects too.
+	lightPerObject = 4
 )
 
 // expressLane is the state of the express objects. It needs the writer's mu.
@@ -20,13 +25,44 @@ type expressLane struct {
 	inFlight int
 }
 
-// isLight reports whether a sender has little pending, even with a request of so many bytes.
-func (s *Sender) isLight(requestBytes int) bool { return s.pendingBytes+requestBytes <= lightBytes }
+// isLight reports whether a batch's sender had little pending, for what the store takes now. It needs mu.
+func (w *Writer) isLight(b *Batch) bool {
+	return b.senderBytes <= min(lightBytes, w.uploader.window.objectBytes()/lightPerObject)
+}
 
 // mayOvertake reports whether a batch should pass the objects that wait for the store. It needs mu.
 func (w *Writer) mayOvertake(b *Batch, p *route) bool {
 	onlyExpress := p.inline == p.express // it must not pass an inline buffer of its route
-	return b.light && onlyExpress && w.express.inFlight < maxExpressInFlight && w.uploader.window.hasBacklog()
+	return onlyExpress && b.senderBytes <= lightBytes && w.hasExpressLane() && w.isLight(b)
+}
+
+// hasExpressLane needs mu.
+func (w *Writer) hasExpressLane() bool {
+	return w.express.inFlight < maxExpressInFlight && w.uploader.window.hasBacklog()
+}
+
+// rescueLight takes the light routes out of an object that was filled before the store slowed down, and out of the later
+// ones. A route moves as a whole, which keeps its order. It needs mu.
+func (w *Writer) rescueLight(o *object) {
+	mustStay := func(b *Batch) bool { return b.object.settled || !w.isLight(b) }
+	for _, b := range slices.Clone(o.batches) {
+		if p := b.route; !b.evicted && p.inline == p.express && !slices.ContainsFunc(p.inObjects, mustStay) {
+			w.dispatchAgain(p)
+		}
+	}
+}
+
+// dispatchAgain evicts a route's batches from their objects, and dispatches copies of them.
+func (w *Writer) dispatchAgain(p *route) {
+	var again []*Batch
+	for _, b := range p.inObjects {
+		again = append(again, new(*b))
+		b.evicted = true
+		b.sender.objectBytes.Add(-int64(len(b.Records)))
+	}
+	p.inObjects = nil
+	p.held = append(again, p.held...)
+	w.dispatchHeld(p, time.Now())
 }
 
 // addExpress needs mu, as closeExpress does.

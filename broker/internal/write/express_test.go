@@ -47,10 +47,12 @@ func TestALightProducerPassesTheQueueOfAnOverloadInOrder(t *testing.T) {
 		for sequence := range int32(batches) {
 			a := <-answers
 			require.Equal(t, sequence, a.sequence)
-			if sequence >= 300 { // by then the objects have ended that it shared with the others when the store slowed down
-				require.Zero(t, a.code, sequence)
-				require.Less(t, a.took, 2*time.Second, sequence)
+			require.Zero(t, a.code, sequence)
+			limit := 2 * time.Second
+			if sequence < 150 { // it shares objects with the others until the store is known to be slow
+				limit = 2 * overdueAfter
 			}
+			require.Less(t, a.took, limit, sequence)
 		}
 		require.Greater(t, float64(f.acknowledged.Load()), 0.85*100*rate, "the others still use the store")
 	})

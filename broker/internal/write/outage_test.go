@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/ops"
 )
@@ -68,4 +69,19 @@ func TestABatchThatHoldsUpItsClientsSmallWritesFailsEarly(t *testing.T) {
 			l.verify(t)
 		})
 	}
+}
+
+func TestABrokerThatLeavesKeepsNoBatchWaitingForAFailingStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWritten()
+		w.store.failures = math.MaxInt
+		w.send(0, time.Minute)
+		time.Sleep(10 * time.Second)
+		require.False(t, w.answered(0))
+		w.PrepareToLeave()
+		time.Sleep(2 * evictInterval)
+		require.True(t, w.answered(0))
+		w.settle()
+		require.Equal(t, []int16{kerr.NotLeaderForPartition.Code}, w.codes[0])
+	})
 }

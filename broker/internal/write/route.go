@@ -1,6 +1,7 @@
 package write
 
 import (
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/ops"
@@ -14,15 +15,26 @@ import (
 // So an inline buffer never waits for an object, and no producer waits for the object of another. All fields need the
 // writer's mu.
 type route struct {
-	key               routeKey
-	inline, inObjects int          // pending batches on each path
-	express           int          // those of the inline ones that are in express objects
-	queue             *inlineQueue // of the inline batches; nil while they are being uploaded
-	object            *object      // the last one that got a batch
+	key       routeKey
+	inObjects []*Batch     // the pending batches in objects, oldest first
+	inline    int          // counts the other pending ones
+	express   int          // those of the inline ones that are in express objects
+	queue     *inlineQueue // of the inline batches; nil while they are being uploaded
 	// held are candidates for a faster path that wait for a closed object, or for the other queue. They must wait for that anyway.
 	// If they followed the earlier batches instead, a partition that is written steadily would never change its path.
 	held          []*Batch
 	lastCompleted uint64 // serial of the latest batch that has a result
+}
+
+func (p *route) isIdle() bool { return p.inline == 0 && len(p.inObjects) == 0 }
+
+func (p *route) removeFromObjects(b *Batch) {
+	if p.inObjects[0] != b { // it was evicted
+		p.inObjects = slices.DeleteFunc(p.inObjects, func(other *Batch) bool { return other == b })
+		return
+	}
+	p.inObjects[0] = nil
+	p.inObjects = p.inObjects[1:]
 }
 
 // routeKey identifies an idempotent producer by its id, and any other by its connection. Producers with acks=0 share one
@@ -52,10 +64,10 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 	b.route = p
 	switch q := w.inline.queueFor(b, p, now); {
 	case q == nil && !w.mayOvertake(b, p):
-	case q == nil && p.inObjects == 0 && len(p.held) == 0:
+	case q == nil && len(p.inObjects) == 0 && len(p.held) == 0:
 		w.addExpress(b, p)
 		return
-	case p.inObjects == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
+	case len(p.inObjects) == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
 		if w.addInline(q, b) {
 			p.inline, p.queue = p.inline+1, q
 			if b.forceInline && b.Latency != ops.LatencyLow {
@@ -63,7 +75,7 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 			}
 			return
 		}
-	case p.inObjects == 0 || p.object != w.open:
+	case len(p.inObjects) == 0 || p.inObjects[len(p.inObjects)-1].object != w.open:
 		p.held = append(p.held, b)
 		return
 	}
@@ -96,10 +108,10 @@ func (w *Writer) completeBatch(o *object, b *Batch, now time.Time) {
 	if o.inline {
 		p.inline--
 	} else {
-		p.inObjects--
+		p.removeFromObjects(b)
 		b.sender.objectBytes.Add(-int64(len(b.Records)))
 	}
-	if p.inline+p.inObjects == 0 {
+	if p.isIdle() {
 		w.dispatchHeld(p, now)
 	}
 }
@@ -126,11 +138,11 @@ func (w *Writer) awaitInline(placed []placedBatch) {
 // dispatchHeld dispatches the held batches of a route, once its earlier batches have their results.
 func (w *Writer) dispatchHeld(p *route, now time.Time) {
 	held := p.held
-	p.held, p.object = nil, nil
+	p.held = nil
 	for _, b := range held {
 		w.dispatch(b, now)
 	}
-	if p.inline+p.inObjects == 0 {
+	if p.isIdle() {
 		delete(w.routes, p.key)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/internal/wake"
 )
 
@@ -19,6 +20,8 @@ const (
 	overdueAfter = 6 * time.Second
 	// slowUpload is several times what a healthy store needs for a full object.
 	slowUpload = 1500 * time.Millisecond
+	// slowRateFor is how long the rate of a slow upload predicts that of others.
+	slowRateFor = 30 * time.Second
 	// objectsPerWindow keeps several uploads in flight, so that a slow store is not idle between two of them.
 	objectsPerWindow = 4
 
@@ -43,6 +46,7 @@ type window struct {
 	recent    []delivery    // the uploads of the last windowTime
 	slowAt    time.Time     // when an upload last ended that took slowUpload or more
 	slowTook  time.Duration // how long that one took
+	slowRate  float64       // the bytes a second that the store took meanwhile
 	failingAt time.Time     // the first failure since the last success; zero if there was none
 }
 
@@ -59,6 +63,7 @@ type upload struct {
 type attempt struct {
 	began     time.Time
 	delivered int64
+	expected  time.Duration // how long it should take; 0 unless the store is slow
 }
 
 // delivery is an upload that has succeeded.
@@ -131,7 +136,8 @@ func (w *window) try(ctx context.Context, u *upload, put func(ctx context.Contex
 		return err
 	}
 	overdue := time.AfterFunc(overdueAfter, func() { w.noteOverdue(a) })
-	err = put(ctx, congested)
+	// A proxy can take a whole body at once. A large upload to a slow store then makes no visible progress, and is not silent.
+	err = put(storestall.Tolerate(ctx, 2*a.expected), congested)
 	overdue.Stop()
 
 	w.mu.Lock()
@@ -159,11 +165,22 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 		}
 	}
 	// An upload that would end after its producers have given up takes the store's time from one that they still wait for.
-	if deadline, ok := ctx.Deadline(); ok && u.waited && u.size > lightBytes && time.Until(deadline) < min(w.slowness(), windowTime) {
+	expected := w.expectedTime(u)
+	needed := max(expected, min(w.slowness(), windowTime))
+	if deadline, ok := ctx.Deadline(); ok && u.waited && u.size > lightBytes && time.Until(deadline) < needed {
 		return attempt{}, false, errBacklog
 	}
 	u.preempt = preempt
-	return attempt{time.Now(), w.delivered}, u.waited || w.slowness() > 0, nil
+	return attempt{time.Now(), w.delivered, expected}, u.waited || w.slowness() > 0, nil
+}
+
+// expectedTime is how long a slow store needs for an upload alone, by the rate of its latest slow uploads. It is 0 if there has
+// been none for a while. It needs mu.
+func (w *window) expectedTime(u *upload) time.Duration {
+	if time.Since(w.slowAt) > slowRateFor {
+		return 0
+	}
+	return time.Duration(float64(u.size) / max(w.slowRate, float64(w.limit)/windowTime.Seconds()) * float64(time.Second))
 }
 
 // measured is what the store takes in windowTime, at its rate during an attempt that has lasted longer than that. It needs mu.
@@ -201,6 +218,7 @@ func (w *window) noteDelivered(u *upload, a attempt) {
 	if took > slowUpload {
 		w.slowAt = now
 		w.slowTook = took
+		w.slowRate = float64(w.delivered-a.delivered) / took.Seconds()
 	}
 }
 

@@ -55,6 +55,7 @@ type Writer struct {
 	objectNo   uint64
 	lastSerial uint64
 	inFlight   int
+	leaving    bool       // PrepareToLeave was called
 	completed  *sync.Cond // signalled when an object or an inline buffer completes
 	routes     map[routeKey]*route
 	budget     budget
@@ -78,7 +79,7 @@ type object struct {
 
 	evicting     *time.Timer
 	cancelUpload context.CancelFunc // nil while it is open
-	settled      bool               // its upload has ended, so no batch is evicted from it any more
+	settled      bool               // it is next to be committed, so no batch is evicted from it any more
 }
 
 func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
@@ -149,7 +150,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	request := w.lastSerial + 1
 	overloaded := w.uploader.window.isSlow()
 	quiet := w.inline.isQuiet(s, bytes, now)
-	light := s.isLight(bytes)
+	senderBytes := s.pendingBytes + bytes
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
 			b.Done(errorResult(kerr.InvalidRecord))
@@ -169,7 +170,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 			b.Deadline = b.Deadline.Add(overloadGrace)
 		}
 		b.quiet = quiet
-		b.light = light
+		b.senderBytes = senderBytes
 		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
 			w.inline.countSmall(b, now)
 		}
@@ -210,7 +211,8 @@ func (w *Writer) addToObject(b *Batch, p *route) {
 		w.openObject()
 	}
 	w.open.add(b)
-	p.inObjects, p.object = p.inObjects+1, w.open
+	b.object = w.open
+	p.inObjects = append(p.inObjects, b)
 	b.sender.objectBytes.Add(int64(len(b.Records)))
 }
 
@@ -307,10 +309,10 @@ func (w *Writer) write(ctx context.Context, o *object, place *upload) {
 	err := w.uploader.put(ctx, place, o.key, body)
 	w.metrics.putTime.Observe(time.Since(began).Seconds())
 	w.metrics.written.Observe(float64(len(body)))
-	placed = w.endEvictions(o, placed)
 	if o.previousDone != nil {
 		<-o.previousDone
 	}
+	placed = w.endEvictions(o, placed)
 	if !o.inline {
 		w.awaitInline(placed)
 	}

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/storestall"
 )
 
 const (
@@ -49,6 +51,7 @@ func newStallLimits() *stallLimits {
 
 func (l *stallLimits) of(r *http.Request) time.Duration {
 	usual := minStallLimit + time.Duration(max(r.ContentLength, 0)/(bufferedRate/1000))*time.Millisecond
+	usual = max(usual, storestall.Tolerance(r.Context()))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return min(max(usual, 2*l.slowest[r.Method].recentSilence(), l.retries[keyOf(r)]), maxStallLimit)

@@ -42,6 +42,11 @@ func NewTransport(secure bool) (*Transport, error) {
 		if err != nil {
 			return nil, err
 		}
+		// After an orderly close, the kernel would go on sending the megabytes of an upload that was given up, and on a narrow
+		// link they would take the place of those that are still wanted.
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			_ = tcp.SetLinger(0) // it fails only if the connection is broken already
+		}
 		return bulkConn{conn}, nil
 	}
 	return &Transport{pool: pool, limits: newStallLimits()}, nil

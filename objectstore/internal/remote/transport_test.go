@@ -16,6 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeretry"
+	"github.com/cpnode/cpnode/internal/storestall"
 )
 
 // service is an HTTP server on pipes, so that it runs in a bubble of synctest. It numbers its connections from 1.
@@ -143,6 +144,21 @@ func TestAStoreThatIsAlwaysSlowIsStillUsed(t *testing.T) {
 			}
 		}
 		require.EqualValues(t, 3+2, requests.Load(), "only the first request is given up, after 4 and 8 s")
+	})
+}
+
+func TestASenderCanAskForMorePatience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newService(t, func(_ int32, _ http.ResponseWriter, r *http.Request) { sleep.For(r.Context(), 10*time.Second) })
+		ctx := storestall.Track(storestall.Tolerate(t.Context(), 11*time.Second))
+		_, _, err := s.call(ctx, http.MethodPut, "a", nil)
+		require.NoError(t, err)
+		require.False(t, storestall.Within(ctx, time.Hour))
+
+		ctx = storestall.Track(t.Context())
+		_, _, err = s.call(ctx, http.MethodGet, "a", nil)
+		require.Error(t, err)
+		require.True(t, storestall.Within(ctx, time.Second))
 	})
 }
 

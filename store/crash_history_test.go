@@ -167,6 +167,7 @@ const (
 	reopenEach  = 70
 	installAt   = 200 // and again at twice that
 	installJump = 40
+	eraseAt     = 17 * pointEach
 )
 
 func (l *life) open() {
@@ -196,6 +197,12 @@ func (l *life) run() {
 		case l.applied%reopenEach == 0:
 			require.NoError(l.t, l.store.Close())
 			l.open()
+		case l.applied == eraseAt:
+			l.point()
+			next, err := l.store.EraseFreePages(0)
+			require.NoError(l.t, err)
+			require.Zero(l.t, next)
+			l.unpin()
 		case l.applied%pointEach == 0:
 			l.point()
 		}

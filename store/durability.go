@@ -26,6 +26,8 @@ var (
 	ErrStream = engine.ErrStream
 	// ErrReceiving: another Receiver is active.
 	ErrReceiving = engine.ErrReceiving
+	// ErrPagesInUse: a reader, a snapshot or the recovery point may still need a free page.
+	ErrPagesInUse = engine.ErrPagesInUse
 )
 
 // NoSpace reports whether err is due to a full disk or to Options.MaxBytes. The transaction was then

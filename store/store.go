@@ -110,6 +110,11 @@ func (s *Store) Unrecorded() uint64 { return s.engine.Unrecorded() }
 // copies nothing. The caller must release it; until then Close blocks.
 func (s *Store) Snapshot() (*Snapshot, error) { return s.engine.Snapshot() }
 
+// EraseFreePages overwrites free pages, which hold deleted rows, with zeros. It does a bounded step from a page ID on, and
+// returns where the next one begins, or 0 at the end of the file. The next sync point makes the zeros durable. After
+// ErrPagesInUse the caller takes a sync point and repeats the step.
+func (s *Store) EraseFreePages(from int) (next int, err error) { return s.engine.EraseFreePages(from) }
+
 // Receive begins to receive a snapshot for Install. It returns ErrReceiving until the previous
 // Receiver is installed or aborted. Any goroutine may call it.
 func (s *Store) Receive() (*Receiver, error) { return s.engine.Receive() }

@@ -86,9 +86,14 @@ func (p *Point) Index() uint64 { return p.record.Index }
 // point. If p is older than that one, or its file was replaced, it is only released. part computes Record.Part
 // from the previous one; nil keeps it. After an ErrSync no more transactions are accepted.
 func (p *Point) Commit(part func(last []byte) ([]byte, error)) (err error) {
+	p.engine.committing.Lock()
+	defer p.engine.committing.Unlock()
+	return p.commit(part)
+}
+
+// commit requires committing.
+func (p *Point) commit(part func(last []byte) ([]byte, error)) (err error) {
 	e := p.engine
-	e.committing.Lock()
-	defer e.committing.Unlock()
 	defer p.Release()
 	if p.tx == nil || e.closed {
 		return ErrClosed

@@ -10,13 +10,17 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/cpnode/cpnode/store/internal/boltfile"
 )
 
 // Snapshot streams one state, which a read transaction pins until Release or Detach. Pages freed meanwhile are not
 // reused. One goroutine may read it; others may call Detach and Release.
 type Snapshot struct {
-	info StreamInfo
-	dir  string
+	info  StreamInfo
+	dir   string
+	file  *os.File
+	metas boltfile.MetaPages
 
 	mu    sync.Mutex
 	tx    *held    // nil once it is detached or released
@@ -46,7 +50,7 @@ func (e *Engine) Snapshot() (*Snapshot, error) {
 	info := StreamInfo{Index: p.record.Index, Term: p.record.Term, Size: p.tx.Size()}
 	front := append(StreamHeader(info), pages...)
 	return &Snapshot{
-		info: info, dir: filepath.Dir(e.path), tx: p.tx,
+		info: info, dir: filepath.Dir(e.path), tx: p.tx, file: p.file, metas: p.record.metas,
 		front: bytes.NewReader(front), pages: io.NewSectionReader(p.file, int64(len(pages)), info.Size-int64(len(pages))),
 		left: StreamHeaderSize + info.Size, hash: sha256.New(),
 	}, nil

@@ -40,7 +40,9 @@ func (b *Backup) Release() { b.release() }
 // Backup takes hold of the present state of this node, which need not lead. It
 // copies nothing; the caller must release it, and before that Close does not return.
 // Errors: *ops.Error with OVERLOADED, SHUTTING_DOWN or NODE_CORRUPT.
-func (n *Node) Backup() (*Backup, error) {
+func (n *Node) Backup() (*Backup, error) { return n.backup(n.config.EraseInterval > 0) }
+
+func (n *Node) backup(zeroFreePages bool) (*Backup, error) {
 	if err := n.serving(); err != nil {
 		return nil, err
 	}
@@ -59,6 +61,9 @@ func (n *Node) Backup() (*Backup, error) {
 		}
 		return nil, corruptError(err)
 	}
+	if zeroFreePages {
+		s.ZeroFreePages()
+	}
 	state := datadir.NewSending(s)
 	return &Backup{state, sync.OnceFunc(func() {
 		_ = state.Close() // always nil
@@ -75,8 +80,8 @@ func (n *Node) serveState(raw net.Conn, from peer.Party) {
 	}
 	// raft's index also counts entries that no state ever sees.
 	whole := n.health.caughtUp(request.Index)
-	applied := n.fsm.Applied() // a file without space stays behind it
-	state, err := n.Backup()
+	applied := n.fsm.Applied()    // a file without space stays behind it
+	state, err := n.backup(false) // the receiver erases free pages itself
 	said := stateAnswer{}
 	switch {
 	case n.missing.Load() != nil: // why not may quote what the asking node says of itself

@@ -93,7 +93,10 @@ func (w *writers) more(n int) {
 
 func TestLeadersComeAndGoAndNothingAcknowledgedIsLost(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, nil)
+	loseLeadersUnderLoad(t, startCluster(t, nil))
+}
+
+func loseLeadersUnderLoad(t *testing.T, c *cluster) {
 	createTopic(t, c.nodes[c.leader()])
 	w := &writers{c: c, count: 8, acked: map[string]int64{}, last: time.Now()}
 	ctx, cancel := context.WithCancel(t.Context())

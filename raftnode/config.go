@@ -124,6 +124,9 @@ type Config struct {
 	StateSyncMaxTransactions int
 	// LogMaxBytes is the size beyond which the log keeps fewer entries than TrailingLogs; 0 is no bound.
 	LogMaxBytes int64
+	// EraseInterval is how often the node removes old log entries, whatever TrailingLogs says, and overwrites the free pages
+	// of its state. Both can hold inline records. Backups then have zeros for free pages. 0 turns all this off.
+	EraseInterval time.Duration
 	// StateMaxBytes bounds the state file, and is at least 64 MiB. 0 stands for 64 GiB with
 	// StateSync "interval", else for no bound. A quarter of it, at most 256 MiB, is reserved
 	// for operations that free space. Entries that do not fit wait.

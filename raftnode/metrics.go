@@ -34,6 +34,7 @@ type metrics struct {
 	persistedAt   prometheus.Gauge
 	replacedAt    prometheus.Gauge
 	syncTime      prometheus.Histogram
+	eraseErrors   prometheus.Counter
 }
 
 var (
@@ -71,11 +72,13 @@ func newMetrics(registerer prometheus.Registerer) *metrics {
 			"diverged state, in Unix time; 0 if not since startup."),
 		syncTime: histogram("cpnode_state_sync_duration_seconds",
 			"Duration of syncing the state to disk, excluding snapshots.", ioSeconds),
+		eraseErrors: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_state_erasure_failures_total",
+			Help: "Failed rounds of removing deleted records from this node's raft log and state file."}),
 		restoreTime: histogram("cpnode_restore_duration_seconds", "Time to install a snapshot as the state.", copySeconds),
 	}
 	m.collectors = []prometheus.Collector{
 		m.yields, m.proposals, m.reads, m.entryBytes, m.batchEntries, m.applySeconds, m.logSeconds, m.confirmations, m.confirmTime,
-		m.persistTime, m.persistFails, m.persistedAt, m.replacedAt, m.syncTime, m.restoreTime,
+		m.persistTime, m.persistFails, m.persistedAt, m.replacedAt, m.syncTime, m.restoreTime, m.eraseErrors,
 	}
 	m.begin()
 	return m

@@ -254,6 +254,7 @@ func (n *Node) start() {
 	n.run(func() { n.confirmer.run(n.ctx) })
 	n.run(n.syncState)
 	n.run(n.boundLog)
+	n.run(n.eraseRegularly)
 	n.run(n.health.watch)
 	n.run(n.flushState)
 	n.run(n.divergence.verifyCheckpoints)

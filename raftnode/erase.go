@@ -1,0 +1,108 @@
+package raftnode
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Inline records leave the state when they are flushed, but their bytes stay in the log and in free pages. With
+// Config.EraseInterval each node removes those by age, whether or not the records have been deleted since.
+
+const (
+	// firstErasure bounds the wait for the first round, so that a node that is often restarted still erases.
+	firstErasure = time.Minute
+	// erasePause lies between two steps over the state file, so that flushes get their turn.
+	erasePause = 100 * time.Millisecond
+	// eraseAttempts bounds the attempts of one step. It outlasts the time for which a snapshot pins pages.
+	eraseAttempts = 300
+)
+
+// eraseRegularly runs as long as the node does.
+func (n *Node) eraseRegularly() {
+	interval := n.config.EraseInterval
+	if interval <= 0 {
+		return
+	}
+	if n.log.Kind() == LogStoreBoltDB {
+		n.logger.Warn("reclaim.max.dead.age.ms does not cover the free pages of " + datadir.LogFile + ", which holds the raft log; " +
+			"replace this node by one with raft.log.store=wal: see docs/operating.md")
+	}
+	var erased uint64 // the applied index before the last complete pass over the state file
+	previous := n.fsm.Applied()
+	for wait := min(interval, firstErasure); sleep.For(n.ctx, wait) == nil; wait = interval {
+		if n.missing.Load() != nil {
+			continue
+		}
+		applied := n.fsm.Applied()
+		var err error
+		if applied != erased {
+			if err = n.eraseFreePages(); err == nil {
+				erased = applied
+			}
+		}
+		err = errors.Join(err, n.eraseLog(previous), n.removeDamagedState())
+		if err != nil && n.ctx.Err() == nil {
+			n.metrics.eraseErrors.Inc()
+			n.logger.Warn("deleted records may remain in the data directory beyond reclaim.max.dead.age.ms", "error", err)
+		}
+		previous = applied
+	}
+}
+
+// eraseFreePages overwrites all pages of the state file that the entries applied so far have freed.
+func (n *Node) eraseFreePages() error {
+	for page, attempts := 0, 1; ; attempts++ {
+		if err := n.fsm.Sync(); err != nil {
+			return err
+		}
+		next, err := n.store.EraseFreePages(page)
+		switch {
+		case err == nil && next == 0:
+			return n.fsm.Sync()
+		case err == nil:
+			page, attempts = next, 0
+		case errors.Is(err, store.ErrSync):
+			return n.fail(err)
+		case !errors.Is(err, store.ErrPagesInUse) || attempts == eraseAttempts:
+			return fmt.Errorf("erase free pages: %w", err)
+		}
+		if err := sleep.For(n.ctx, erasePause); err != nil {
+			return err
+		}
+	}
+}
+
+// eraseLog removes the entries before an index that the previous round had applied, so followers have had time to get them.
+func (n *Node) eraseLog(before uint64) error {
+	// Invariant: erasure never opens a hole in the archive. Any node may lead next and must then archive from its own log.
+	// The floor is never beyond the archive's end, and every node knows it.
+	if lineage := n.Lineage(); lineage.Archive == store.ArchiveOwned {
+		before = min(before, lineage.Floor)
+	}
+	if err := n.log.EraseBefore(before); err != nil {
+		return fmt.Errorf("erase the raft log: %w", err)
+	}
+	return nil
+}
+
+// removeDamagedState removes the state file that a repair has set aside, two intervals after it was last written.
+func (n *Node) removeDamagedState() error {
+	path := filepath.Join(n.config.DataDir, datadir.StateFile+damagedSuffix)
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil || time.Since(info.ModTime()) < 2*n.config.EraseInterval {
+		return err
+	}
+	n.logger.Info("removing the damaged state file, which may hold deleted records", "path", path)
+	return os.Remove(path)
+}

@@ -32,6 +32,9 @@ type Config struct {
 	// ListInterval is how often the archive is listed and its new objects are read back, to find what is missing or
 	// damaged. 0 means an hour.
 	ListInterval time.Duration
+	// MaxBaseAge makes a base due once the last one is that old and segments follow it. Older bases and segments, which
+	// hold inline records, can go one window later. 0 means no limit.
+	MaxBaseAge time.Duration
 }
 
 // DefaultConfig returns the defaults of docs/configuration.md.

@@ -56,6 +56,7 @@ func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int6
 	old, _ := w.catalog.newestBase(func(b base) bool { return b.timeMs < windowStart })
 	floor := w.firstRestorable(max(wanted, old.index))
 	if max(wanted, old.index) <= w.node.Lineage().Floor || floor == 0 {
+		w.removeLeftovers(ctx)
 		return nil
 	}
 	// A restore puts ended and then reads the floor. With the opposite order here, it sees this floor, or this
@@ -78,6 +79,18 @@ func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int6
 		w.logger.Warn("old parts of the archive were not deleted", "error", err)
 	}
 	return nil
+}
+
+// removeLeftovers deletes what lies below the committed floor although that has not moved, as it may never do again in a
+// quiet cluster: a deletion failed, a put arrived late, or a base was completed after the floor had passed it.
+func (w *writer) removeLeftovers(ctx context.Context) {
+	lineage := w.node.Lineage()
+	if lineage.Archive != store.ArchiveOwned || lineage.Floor == 0 {
+		return
+	}
+	if err := w.removeObsolete(ctx, lineage.Floor); err != nil {
+		w.logger.Warn("old parts of the archive were not deleted", "error", err)
+	}
 }
 
 // firstRestorable is the lowest index from the given one on that can be restored, or 0 if there is none.

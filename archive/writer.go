@@ -41,6 +41,7 @@ type writer struct {
 	backlog bool      // more is committed than fitted into pending
 
 	baseDue   bool
+	baseDueAt int64       // by Config.MaxBaseAge, in Unix ms; 0 means never
 	base      *baseUpload // in progress, or nil
 	baseErr   error       // of the last attempt
 	baseAfter time.Time
@@ -126,7 +127,8 @@ func (w *writer) step(ctx context.Context, now bool) error {
 	w.finishBase()
 	w.stepScrub(ctx, now)
 	err := w.upload(ctx, now)
-	if w.baseDue && w.base == nil && err == nil && time.Now().After(w.baseAfter) {
+	aged := w.baseDueAt > 0 && w.node.Now().UnixMilli() >= w.baseDueAt
+	if (w.baseDue || aged) && w.base == nil && err == nil && time.Now().After(w.baseAfter) {
 		w.startBase()
 	}
 	if listErr != nil { // a restore begins with the same listing
@@ -158,6 +160,12 @@ func (w *writer) review() {
 	}
 	hole := w.end == 0 || w.end < w.uploaded() || w.scrubber.baseFrom > 0
 	w.baseDue = hole || size > max(newest.size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments
+	// Inline records in a base leave the state by a later change, so a base without segments after it holds none. An idle
+	// cluster therefore stops putting bases.
+	w.baseDueAt = 0
+	if w.config.MaxBaseAge > 0 && len(since) > 0 {
+		w.baseDueAt = newest.timeMs + w.config.MaxBaseAge.Milliseconds()
+	}
 	if hole {
 		w.health.fallBehind()
 	}

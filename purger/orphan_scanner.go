@@ -1,6 +1,7 @@
 package purger
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -32,19 +33,22 @@ type ScanTotals struct {
 	MoreRemain                    bool // the next cycle goes on with this pass
 }
 
-// OrphanScanner counts the objects that no file knows, a part of the store in each cycle. It deletes nothing: only
-// an operator can tell that they are not somebody else's. Those whose keys name another cluster are not counted.
+// OrphanScanner counts the objects that no file knows, a part of the store in each cycle. After DeleteOwn it
+// deletes those that the cluster has written, and counts the rest: only an operator can tell that they are not somebody
+// else's. Those whose keys name another cluster are not counted.
 type OrphanScanner struct {
 	worker  *worker.Worker
 	config  OrphanScannerConfig
 	index   FileIndex
 	objects objectstore.Store
+	own     *OwnOrphans // nil: nothing is deleted
 
 	// These belong to the cycle under way.
 	after          string // key that the pass has come to
 	pass, lastPass ScanTotals
 
 	orphans, bytes prometheus.Gauge
+	deleted        prometheus.Counter
 }
 
 // NewOrphanScanner makes one that does nothing until it runs.
@@ -52,9 +56,10 @@ func NewOrphanScanner(config OrphanScannerConfig, index FileIndex, objects objec
 	m := worker.Metrics{Prefix: "orphan_scanner", Registerer: deps.Registerer}
 	return &OrphanScanner{
 		worker: worker.New("orphan-scanner", m, deps), config: config, index: index, objects: objects,
-		orphans: m.Gauge("orphans", "Orphaned objects older than a day, according to the leader's last scan of the object "+
-			"store, or the current scan if it has found more."),
-		bytes: m.Gauge("orphan_bytes", "Size of orphaned objects."),
+		orphans: m.Gauge("orphans", "Orphaned objects that were not deleted, according to the leader's last scan of the object "+
+			"store, or the current scan if it has found more. Those of other programs count after a day."),
+		bytes:   m.Gauge("orphan_bytes", "Size of orphaned objects."),
+		deleted: m.Counter("objects_deleted_total", "Orphaned objects of this cluster that the leader has fenced and deleted."),
 	}
 }
 
@@ -79,15 +84,81 @@ func (s *OrphanScanner) Run(ctx context.Context) {
 func (s *OrphanScanner) RunOnce(ctx context.Context) (totals ScanTotals, err error) {
 	err = s.worker.Once(ctx, func(ctx context.Context) error {
 		part := &listedPart{Store: s.objects, after: s.after, limit: s.config.MaxObjectsPerCycle}
-		f := newFinder(part, s.index, OrphanOptions{ModifiedBefore: s.worker.Clock.Now().Add(-OrphanAge)})
-		if err := f.lookUpObjects(ctx); err != nil {
+		c := &scanCycle{OrphanScanner: s, began: s.worker.Clock.Now(), totals: s.pass}
+		if err := c.scan(ctx, part); err != nil {
 			return fmt.Errorf("scanning for orphans: %w", err)
 		}
-		totals = ScanTotals{s.pass.Objects + f.totals.Objects, s.pass.Orphans + f.totals.Orphans, s.pass.OrphanBytes + f.totals.OrphanBytes, part.more}
+		totals = c.totals
 		s.record(totals, part.after)
 		return nil
 	})
 	return totals, err
+}
+
+// scanCycle is one cycle under way.
+type scanCycle struct {
+	*OrphanScanner
+	began  time.Time
+	totals ScanTotals
+	due    []Finding // for deletion
+
+	removed, failed int
+	firstFailure    error
+}
+
+func (c *scanCycle) scan(ctx context.Context, part *listedPart) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	defer c.logDeletions()
+	age := OrphanAge
+	if c.own != nil {
+		age = min(age, c.own.Age)
+	}
+	deleteDue := func(OrphanTotals) {
+		if err := c.deleteOwn(ctx, c.due, c.count); err != nil {
+			fail(err)
+		}
+		c.due = c.due[:0]
+	}
+	f := newFinder(part, c.index, OrphanOptions{ModifiedBefore: c.began.Add(-age), Found: c.classify, Progress: deleteDue})
+	err := f.lookUpObjects(ctx)
+	c.totals.Objects += f.totals.Objects
+	c.totals.MoreRemain = part.more
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+func (c *scanCycle) classify(o Finding) {
+	if c.isDueForDeletion(o, c.began) {
+		c.due = append(c.due, o)
+		return
+	}
+	if o.ModifiedAt <= c.began.Add(-OrphanAge).UnixMilli() {
+		c.totals.Orphans++
+		c.totals.OrphanBytes += o.Size
+	}
+}
+
+// count takes an orphan that was due for deletion.
+func (c *scanCycle) count(o Finding) {
+	if o.Deleted {
+		c.removed++
+		c.deleted.Inc()
+		return
+	}
+	c.totals.Orphans++
+	c.totals.OrphanBytes += o.Size
+	if o.Err != nil {
+		c.failed, c.firstFailure = c.failed+1, cmp.Or(c.firstFailure, o.Err)
+	}
+}
+
+func (c *scanCycle) logDeletions() {
+	if c.removed > 0 {
+		c.worker.Logger.Info("deleted orphaned objects", "objects", c.removed)
+	}
+	if c.failed > 0 {
+		c.worker.Logger.Warn("cannot delete orphaned objects; the next scan tries again", "objects", c.failed, "error", c.firstFailure)
+	}
 }
 
 func (s *OrphanScanner) record(t ScanTotals, after string) {

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
+	"github.com/cpnode/cpnode/internal/scratchkey"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
@@ -68,7 +69,7 @@ type scratch struct {
 
 // Put implements latest.Scratch. The index calls it from one goroutine.
 func (s *scratch) Put(ctx context.Context, content []byte) (string, error) {
-	key := s.swapper.NextKey()
+	key := s.swapper.NextKey() + scratchkey.Suffix
 	s.written = append(s.written, key)
 	s.metrics.spilled.Add(float64(len(content)))
 	return key, s.put(ctx, key, content)

@@ -27,6 +27,7 @@ func (c *Config) Warnings() (warnings []string) {
 					c.Node.RaftAddr, p.Addr))
 		}
 	}
+	warnings = append(warnings, c.erasureWarnings()...)
 	return append(warnings, c.tlsWarnings()...)
 }
 

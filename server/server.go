@@ -28,6 +28,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	if err := cmp.Or(ctx.Err(), config.Validate(), config.checkAdminFiles()); err != nil {
 		return nil, err
 	}
+	config.paceErasure()
 	s := &Server{host: newHost(config)}
 	s.ready, s.publicHost = s.mayServe, s.raftHost
 	for _, warning := range config.Warnings() {

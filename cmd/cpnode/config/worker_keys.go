@@ -30,8 +30,8 @@ var workerKeys = []Key{
 		"A lost cluster to restore from the archive, if it owns the prefix, no longer runs, and all peers are empty. " +
 			"A value that was once found stale is ignored until the node has been started without it."},
 	{"orphan.scanner.interval.ms", false, func(c *Config) value { return millis(&c.OrphanScanner.Interval, 0, year) },
-		"How often the leader scans for orphaned objects; a tenth of this before the first cycle and after one that reached " +
-			"its limit. 0 disables the scan."},
+		"How often the leader scans for orphaned objects and deletes the cluster's own; a tenth of this before the first cycle " +
+			"and after one that reached its limit. 0 disables the scan."},
 	{"orphan.scanner.max.objects.per.cycle", false,
 		func(c *Config) value { return count(&c.OrphanScanner.MaxObjectsPerCycle, 0, unbounded) },
 		"Maximum objects examined per cycle; 0 means no limit."},
@@ -45,9 +45,9 @@ var workerKeys = []Key{
 	{"merge.max.object.bytes", false, func(c *Config) value { return bytes(&c.Merge.MaxObjectBytes, 1024, gib) },
 		"Maximum size of an object of merged batches, at least 4 MiB. Objects never exceed 128 MiB."},
 	{"reclaim.max.dead.age.ms", false, func(c *Config) value { return millis(&c.Merge.MaxDeadAge, 0, year) },
-		"Maximum time that deleted records stay in an object, however much of it is live; 0 means no limit. At least four times " +
-			"the sum of the deletion grace period, file.cleaner.interval.ms and merge.interval.ms. Use the same value on all nodes " +
-			"and brokers."},
+		"Maximum time that deleted records stay in the bucket, the archive, the raft log and the state file; 0 means no limit. " +
+			"At least four times the sum of the deletion grace period, file.cleaner.interval.ms and merge.interval.ms. Use the same " +
+			"value on all nodes and brokers."},
 	{"compaction.enable", false, func(c *Config) value { return boolean(&c.Node.Settings.Compaction) },
 		"Whether topics with cleanup.policy=compact are compacted. If it is false on the leader, no topic is marked for " +
 			"compaction and no pass begins."},

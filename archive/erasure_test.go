@@ -1,0 +1,125 @@
+package archive_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server"
+)
+
+func TestOldBaseIsReplacedOnceAndKeptForTheWindow(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	n := startOwner(t, objects, func(c *server.Config) { c.Archive.MaxBaseAge, c.ArchiveWindow = time.Millisecond, time.Hour })
+	first := n.meta()
+	n.mustWrite()
+	written := n.meta().AppliedIndex
+	eventually(t, func() bool {
+		n.mustRun("archiver")
+		return len(objects.keys(t, fmt.Sprintf("/bases/%019d", written))) == 2
+	}, "a base follows the change")
+	puts := objects.putCount("")
+	for range 5 {
+		n.nextMillisecond()
+		n.mustRun("archiver")
+		n.mustRun("file-cleaner")
+	}
+	require.Equal(t, puts, objects.putCount(""), "an idle cluster puts no base")
+	reached, err := replay(t, archive.Source{Objects: objects, ToIndex: first.AppliedIndex})
+	require.NoError(t, err)
+	require.Equal(t, first.Digest.String(), reached.Digest)
+}
+
+func TestSegmentThatArrivesBelowTheFloorIsDeleted(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	n := startOwner(t, objects, func(c *server.Config) { c.Archive.ListInterval = time.Millisecond })
+	eventually(t, func() bool {
+		n.mustRun("file-cleaner")
+		return n.Node().Lineage().Floor > 0
+	}, "the floor rises to the base")
+	late := fmt.Sprintf("cpnode-archive/%s/segments/%019d-%019d-%015d", n.id(), 1, 2, 3)
+	require.NoError(t, objects.Store.Put(t.Context(), late, strings.NewReader("records"), 7))
+	eventually(t, func() bool {
+		n.mustRun("file-cleaner")
+		return !n.exists(late)
+	}, "the segment goes although the floor stays")
+	n.mustWrite()
+	n.mustRun("archiver")
+	n.requireRestorable()
+}
+
+// oldBucket is a store whose objects are all old enough to be orphans.
+func oldBucket() *view {
+	return &view{Store: objectstore.NewMemory(func() time.Time { return time.Now().Add(-48 * time.Hour) })}
+}
+
+// deletesOrphan reports whether a scan deletes an uncommitted object with the cluster's id.
+func (n *node) deletesOrphan() bool {
+	key := fmt.Sprintf("%s/%013d-%016x/%010d", n.id(), 1, 2, 3)
+	require.NoError(n.t, n.objects.Store.Put(context.Background(), key, strings.NewReader("record"), 6))
+	_ = n.run("orphan-scanner") // a cluster that does not own its prefix may reject the scan
+	return !n.exists(key)
+}
+
+func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
+	t.Parallel()
+	abandon := func(n *node) *node {
+		_, err := n.Plane().ArchiveAbandon(n.t.Context(), &api.ArchiveAbandonRequest{})
+		require.NoError(n.t, err)
+		return n
+	}
+	for name, test := range map[string]struct {
+		cluster func(t *testing.T, owner *node) *node
+		deletes bool
+	}{
+		"owner":     {func(_ *testing.T, owner *node) *node { return owner }, true},
+		"abandoned": {func(_ *testing.T, owner *node) *node { return abandon(owner) }, true},
+		"without an archive": {func(t *testing.T, _ *node) *node {
+			c := configOf(t, oldBucket())
+			c.Archive.Enable = false
+			return start(t, c)
+		}, true},
+		"short fences": {func(t *testing.T, _ *node) *node {
+			return startOwner(t, oldBucket(), func(c *server.Config) { c.Node.Settings.ObjectFenceRetentionMs = 1000 })
+		}, false},
+		"read-only": {func(t *testing.T, owner *node) *node { return start(t, restoreFileReadOnly(t, owner)) }, false},
+		"unclaimed": {func(t *testing.T, owner *node) *node { return start(t, restoreFile(t, owner)) }, false},
+		"ended, and not aware of it": {func(t *testing.T, owner *node) *node {
+			startRestored(t, owner.objects.another(), archive.RestoreOptions{})
+			return owner
+		}, false},
+		"abandoned and ended": {func(t *testing.T, owner *node) *node {
+			require.NoError(t, start(t, restoreFile(t, abandon(owner))).claim())
+			return owner
+		}, false},
+		"started from an old copy of its disk": {startFromOldCopy, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			require.Equal(t, test.deletes, test.cluster(t, startOwner(t, oldBucket())).deletesOrphan())
+		})
+	}
+}
+
+func startFromOldCopy(t *testing.T, n *node) *node {
+	require.NoError(t, n.Close())
+	stale := n.config
+	stale.Node.DataDir = filepath.Join(t.TempDir(), "copy")
+	require.NoError(t, os.CopyFS(stale.Node.DataDir, os.DirFS(n.config.Node.DataDir)))
+	n = start(t, n.config)
+	n.mustWrite()
+	n.mustRun("archiver")
+	require.NoError(t, n.Close())
+	return start(t, stale)
+}

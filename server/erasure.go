@@ -1,0 +1,111 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger"
+	"github.com/cpnode/cpnode/store"
+)
+
+// minErasureStep keeps a tiny bound from causing busy loops.
+const minErasureStep = 100 * time.Millisecond
+
+// paceErasure shortens intervals, so that every copy of a record is gone within Merge.MaxDeadAge of its deletion. The merger
+// sees to the committed objects. All other copies go by age, counted from the write, which is before any deletion:
+//
+//	state file   flushed 1/8, free pages overwritten 1/8
+//	archive      flushed or uploaded 1/8, next base 1/4, window and file cleaner 1/4 (see validateDeadAge)
+//	raft log     as the archive, since it waits for the floor, and the next round 1/8
+//	orphans      age 1/4, next scan 1/4
+//
+// The window is never shortened.
+func (c *Config) paceErasure() {
+	if c.Merge.MaxDeadAge <= 0 {
+		return
+	}
+	eighth := max(c.Merge.MaxDeadAge/8, minErasureStep)
+	c.Gather.MaxAge, c.Archive.Interval = min(c.Gather.MaxAge, eighth), min(c.Archive.Interval, eighth)
+	c.Node.EraseInterval = atMost(c.Node.EraseInterval, eighth)
+	c.Archive.MaxBaseAge = atMost(c.Archive.MaxBaseAge, 2*eighth)
+	c.Archive.ListInterval = min(cmp.Or(c.Archive.ListInterval, time.Hour), 2*eighth) // finds puts that timed out and still arrived
+	if c.OrphanScanner.Interval > 0 {
+		c.OrphanScanner.Interval = min(c.OrphanScanner.Interval, 2*eighth)
+		c.OrphanScanner.MaxObjectsPerCycle = 0 // pauses would make a scan of a large bucket outlast the bound
+	}
+}
+
+// atMost limits a duration for which 0 means never.
+func atMost(d, limit time.Duration) time.Duration { return min(cmp.Or(d, limit), limit) }
+
+// minOrphanFence is far longer than a broker or worker goes on trying to commit an object.
+const minOrphanFence = 10 * time.Minute
+
+func (c *Config) fencesOrphans() bool {
+	return c.Node.Settings.ObjectFenceRetentionMs >= minOrphanFence.Milliseconds()
+}
+
+// erasureWarnings name the settings that leave copies beyond the bound.
+func (c *Config) erasureWarnings() (warnings []string) {
+	if c.Merge.MaxDeadAge <= 0 || !c.hasObjectStore() {
+		return nil
+	}
+	const uncovered = "reclaim.max.dead.age.ms: does not cover orphaned objects, "
+	if c.OrphanScanner.Interval <= 0 {
+		warnings = append(warnings, uncovered+"because orphan.scanner.interval.ms is 0; remove that setting")
+	}
+	if !c.fencesOrphans() {
+		warnings = append(warnings, fmt.Sprintf(uncovered+"unless object.fence.retention.ms is at least %d", minOrphanFence.Milliseconds()))
+	}
+	return warnings
+}
+
+func (w *workerSet) newOrphanScanner() *purger.OrphanScanner {
+	c, age := &w.config, purger.OrphanAge
+	if c.Merge.MaxDeadAge > 0 {
+		age = min(age, c.Merge.MaxDeadAge/4)
+	}
+	scanner := purger.NewOrphanScanner(c.OrphanScanner, w.plane, w.guarded, w.deps)
+	scanner.DeleteOwn(purger.OwnOrphans{Age: age, ClusterID: w.clusterID, MayDelete: w.mayDeleteOrphans})
+	return scanner
+}
+
+func (s *Server) clusterID() string { return s.node.Status().ClusterID }
+
+// mayDeleteOrphans returns why this cluster's state must not decide which of its objects are needed, or nil.
+func (s *Server) mayDeleteOrphans(ctx context.Context) error {
+	lineage := s.node.Lineage()
+	switch {
+	case !s.config.fencesOrphans():
+		return fmt.Errorf("object.fence.retention.ms is below %d, so a late commit might not be rejected", minOrphanFence.Milliseconds())
+	case ops.NotOwner(lineage) != nil:
+		return ops.NotOwner(lineage)
+	case lineage.Unclaimed():
+		return fmt.Errorf("cluster %s owns the object store prefix", lineage.Other)
+	case lineage.Archive == store.ArchiveRestored:
+		return errors.New("this restored cluster has not yet looked for the owner of its object store prefix")
+	case lineage.Claim > 0 && s.archiver == nil:
+		return errors.New("the leader lacks the cluster's durable object store")
+	case lineage.Archive == store.ArchiveAbandoned:
+		return s.checkNotEnded(ctx)
+	case lineage.Archive == store.ArchiveOwned, s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel:
+		// Invariant: the state must be the newest of its cluster id. One from an old copy of a data directory has that id too,
+		// and would take every later object for an orphan. Archiving fails for such a state, and also after a takeover.
+		_, err := s.archiver.RunOnce(ctx)
+		return err
+	}
+	return nil
+}
+
+func (s *Server) checkNotEnded(ctx context.Context) error {
+	by, err := archive.EndedBy(ctx, s.observed, s.clusterID())
+	if by != "" {
+		return ops.NotOwner(store.Lineage{Archive: store.ArchiveEnded, Other: by})
+	}
+	return err
+}

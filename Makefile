@@ -129,7 +129,7 @@ jepsen-recovery:
 	go run ./jepsen --workloads recovery $(RUN)-s3
 	go run ./jepsen --workloads recovery --store directory $(RUN)-directory
 
-# Reclaims dead bytes beside retention, compaction, transactions and restores, for a quarter of an hour.
+# Reclaims dead bytes and deletes orphans beside retention, compaction, transactions and restores, for a quarter of an hour.
 jepsen-reclaim:
 	go run ./jepsen --workloads recovery --for 15m $(RUN)
 

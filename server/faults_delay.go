@@ -90,6 +90,10 @@ func brokerPlane(plane *api.Embedded) broker.ControlPlane { return &latePlane{Em
 
 // CommitFile implements broker.ControlPlane.
 func (p *latePlane) CommitFile(ctx context.Context, r *ops.CommitFileRequest, opts ...api.Option) (*ops.CommitFileResponse, error) {
+	if r.Bytes == nil && delay("object-commit") > 0 { // a request that is on its way arrives even if its sender gives up
+		ctx = context.WithoutCancel(ctx)
+		_ = waitDelay(ctx, "object-commit")
+	}
 	by := delay("commit")
 	if by == 0 || r.Bytes == nil || r.ObjectKey == p.held {
 		return p.Embedded.CommitFile(ctx, r, opts...)

@@ -39,6 +39,8 @@ type Delays struct {
 	Stored time.Duration
 	// Commit is how late the first try of a broker's inline commit arrives; its outcome is unknown at once.
 	Commit time.Duration
+	// ObjectCommit is how long a broker's commit of an object is on its way.
+	ObjectCommit time.Duration
 	// GroupWrite is how long a coordinator's write of a group waits. GroupLate is Commit for such a write.
 	GroupWrite, GroupLate time.Duration
 	// ShareWrite and ShareLate are the same for a holder's write of share partitions.
@@ -50,7 +52,7 @@ type Delays struct {
 func Delay(n *localcluster.Node, by Delays) error {
 	var lines strings.Builder
 	for what, delay := range map[string]time.Duration{
-		"put": by.Put, "get": by.Get, "apply": by.Apply, "stored": by.Stored, "commit": by.Commit,
+		"put": by.Put, "get": by.Get, "apply": by.Apply, "stored": by.Stored, "commit": by.Commit, "object-commit": by.ObjectCommit,
 		"group-write": by.GroupWrite, "group-late": by.GroupLate, "share-write": by.ShareWrite, "share-late": by.ShareLate,
 	} {
 		fmt.Fprintln(&lines, what, delay.Milliseconds())

@@ -20,6 +20,8 @@ import (
 const (
 	interval = 500 * time.Millisecond
 	window   = 4 * time.Second
+	// erasureBound is the shortest that the window allows. Orphans are deleted at a quarter of it.
+	erasureBound = 21 * time.Second
 	// objective allows for one put on a machine that is shared with other work.
 	objective = interval + 2500*time.Millisecond
 )
@@ -31,7 +33,7 @@ var pace = []string{
 	"--archive.interval.ms", ms(interval), "--file.cleaner.retention.period.ms", ms(window), "--file.cleaner.interval.ms", "700",
 	"--merge.interval.ms", "500", "--merge.min.age.ms", "1500", "--retention.enforcement.interval.ms", "500", "--clock.settle.ms", "1000",
 	"--produce.commit.interval.ms", "100", "--produce.inline.max.bytes", strconv.Itoa(largeBytes / 2), "--inline.gather.max.age.ms", "1000",
-	"--broker.session.timeout.ms", "3000", "--reclaim.max.dead.age.ms", "21000",
+	"--broker.session.timeout.ms", "3000", "--reclaim.max.dead.age.ms", ms(erasureBound),
 	// The low rate keeps a pass under way most of the time.
 	"--compaction.interval.ms", "200", "--compaction.max.bytes.per.second", "32KiB",
 }

@@ -1,6 +1,6 @@
 // Package recovery is the workload that shows that the bucket alone restores a cluster.
 //
-// Three nodes serve Kafka clients while merging, compaction, retention and reclaiming run. Each fault ends with the
+// Three nodes serve Kafka clients while merging, compaction, retention, reclaiming and erasure run. Each fault ends with the
 // loss of all disks and `cpnode restore --from-bucket`. The restored cluster is checked against what was acknowledged,
 // and meets the next fault. One consumer runs through all of it.
 package recovery
@@ -18,6 +18,7 @@ var Workload = runner.Workload{
 	Name: "recovery", Run: run, Bucket: true, Flags: []string{"store"},
 	Faults: []runner.Fault{
 		fault("loss", (*scenario).loseDisks),
+		fault("late-commit", (*scenario).delayCommits),
 		fault("minority", (*scenario).strandLeader),
 		fault("clock-jump", (*scenario).jumpClocks),
 		fault("puts", (*scenario).disturbPuts).OnS3(),

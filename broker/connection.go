@@ -6,10 +6,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -62,6 +64,7 @@ type connection struct {
 	redirects    producerRedirects
 	forwarder    forwarder
 	sender       write.Sender
+	fetchDue     atomic.Int64       // when the wait of its present fetch ends, in Unix nanoseconds; 0 without one
 	upstream     *upstream.Producer // nil until a batch is forwarded to the source of a migration
 	shares       *share.Connection  // nil before the first request of a share consumer
 	mutedUntil   time.Time          // the next request is not read before
@@ -137,6 +140,9 @@ func (c *connection) serve(ctx context.Context) {
 	err := c.read(ctx)
 	if errors.Is(err, os.ErrDeadlineExceeded) && c.isUnacknowledged() {
 		c.reset()
+	}
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+		c.sender.Gone()
 	}
 	c.forwarder.close()
 	close(c.ended)

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"context"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,6 +24,8 @@ func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func(
 			c.conn.consumer = b.reader.NewConsumer(c.conn.ended)
 		}
 		return b.fetchWithinQuota(c, first, &r.MaxBytes, func() *read.Response {
+			c.conn.fetchDue.Store(time.Now().Add(time.Duration(r.MaxWaitMillis) * time.Millisecond).UnixNano())
+			defer c.conn.fetchDue.Store(0)
 			return c.conn.consumer.Fetch(ctx, fetchClient{b, c, r.Rack}, r)
 		})
 	}

@@ -48,7 +48,22 @@ func (b *Broker) shedSharedAddresses(ctx context.Context) {
 				}
 			}
 		}
+		if isOut {
+			b.closeStuckFetches()
+		}
 		wasOut = isOut
+	}
+}
+
+// stuckFetchAfter is how long a fetch may exceed its wait on a broker that is out of service.
+const stuckFetchAfter = 8 * time.Second
+
+// closeStuckFetches frees the consumers whose fetches still wait for a control plane that does not respond.
+func (b *Broker) closeStuckFetches() {
+	for _, c := range b.openConnections() {
+		if due := c.fetchDue.Load(); due != 0 && time.Since(time.Unix(0, due)) > stuckFetchAfter && !c.local {
+			c.close()
+		}
 	}
 }
 

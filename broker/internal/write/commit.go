@@ -92,7 +92,7 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 }
 
 // dropAbandoned fails the batches that must not be committed, and returns the rest. A batch is abandoned if its session or
-// deadline is over, or if an earlier batch of its producer was not committed.
+// deadline is over, if its producer has given up, or if an earlier batch of its producer was not committed.
 func (c *committer) dropAbandoned(placed []placedBatch) []placedBatch {
 	now, kept := time.Now(), placed[:0:0]
 	for _, b := range placed {
@@ -102,7 +102,7 @@ func (c *committer) dropAbandoned(placed []placedBatch) []placedBatch {
 		case c.writer.isBehindGap(b.Batch):
 			c.writer.metrics.notCommitted.Inc()
 			b.Done(errorResult(kerr.NotEnoughReplicas))
-		case now.After(b.Deadline):
+		case now.After(b.Deadline) || b.wasGivenUp(now):
 			c.fail(b.Batch, kerr.RequestTimedOut)
 		default:
 			kept = append(kept, b)

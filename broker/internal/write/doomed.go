@@ -2,6 +2,7 @@ package write
 
 import (
 	"math"
+	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 )
@@ -47,4 +48,17 @@ func (s *Sender) isDoomed(b *Batch) bool {
 
 func nextSequence(records recordbatch.Batch) int32 {
 	return int32((int64(records.Sequence()) + int64(records.Count())) & math.MaxInt32)
+}
+
+// goneAfter is how long a batch must have waited before the end of its connection counts as its producer giving up. A client
+// that closes without waiting for its responses still gets its records stored.
+const goneAfter = 2 * time.Second
+
+// Gone says that the client has closed its connection. It may be called from any goroutine.
+func (s *Sender) Gone() { s.gone.Store(true) }
+
+// wasGivenUp reports whether the producer has probably timed out, and sends the batch again. Storing it would make a duplicate,
+// also for an idempotent producer, which takes a new epoch after some time-outs.
+func (b *Batch) wasGivenUp(now time.Time) bool {
+	return !b.Unacknowledged && b.sender.gone.Load() && now.Sub(b.added) >= goneAfter
 }

@@ -85,3 +85,16 @@ func TestABrokerThatLeavesKeepsNoBatchWaitingForAFailingStore(t *testing.T) {
 		require.Equal(t, []int16{kerr.NotLeaderForPartition.Code}, w.codes[0])
 	})
 }
+
+func TestOnlyABatchThatHasWaitedIsDroppedWithItsConnection(t *testing.T) {
+	for upload, commits := range map[time.Duration]int{goneAfter / 4: 1, 2 * goneAfter: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			w, s := newWritten(), new(Sender)
+			w.store.takes = func(int) time.Duration { return upload }
+			w.sendAs(s, 0, time.Minute)
+			s.Gone()
+			w.settle()
+			require.Len(t, w.plane.asked, commits, upload)
+		})
+	}
+}

@@ -30,6 +30,8 @@ type Sender struct {
 	pendingBatches atomic.Int64
 	pendingBytes   int // of those batches
 
+	gone atomic.Bool // the client has closed its connection
+
 	doomed  map[producerKey]int32 // the sequence that follows a batch whose upload has failed
 	endTurn func()                // nil unless it has the turn of AwaitRoom; for its connection's goroutine alone
 

@@ -154,7 +154,7 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 		w.outAt = time.Now()
 	}
 	w.served = w.served || serves
-	w.stranded = w.served && broker != nil && !serves && now.cause == api.CauseStaleState
+	w.stranded = w.served && broker != nil && !serves && (now.cause == api.CauseStaleState || w.isCutOff(broker))
 	leads := w.Node != nil && w.Node.Leading()
 
 	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: w.vouchesForStore(vitals)}
@@ -170,6 +170,9 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 		} else {
 			shown = *why
 		}
+	}
+	if w.isCutOff(broker) { // its reports may still arrive
+		shown = condition{api.CauseStaleState, "it gets no responses from the nodes, so its state is stale and it is out of service"}
 	}
 	report.Cause = shown.cause
 	report.Detail = shown.detail
@@ -190,6 +193,11 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	if response != nil && leads && now.cause == api.CauseObjectStore && response.NextLeader != "" {
 		w.transferLeadership(ctx, response.NextLeader, now)
 	}
+}
+
+// isCutOff reports whether a broker without disks has lost its session because it does not hear from the nodes.
+func (w *Watcher) isCutOff(broker Broker) bool {
+	return w.Node == nil && w.served && w.unanswered && broker != nil && !broker.InService()
 }
 
 // diagnose returns the worst of what ails the process.

@@ -28,6 +28,7 @@ type process struct {
 	response  api.ReportHealthResponse
 	reported  api.ReportHealthRequest
 	out       bool
+	deaf      bool // it gets no responses
 	// withdrawals counts the times that the broker has left.
 	withdrawals int
 }
@@ -46,6 +47,9 @@ func (p *process) change(fn func()) {
 
 func (p *process) ReportHealth(_ context.Context, r *api.ReportHealthRequest, _ ...api.Option) (*api.ReportHealthResponse, error) {
 	p.change(func() { p.reported = *r })
+	if locked(p, func() bool { return p.deaf }) {
+		return nil, context.DeadlineExceeded
+	}
 	return locked(p, func() *api.ReportHealthResponse { return new(p.response) }), nil
 }
 
@@ -208,5 +212,21 @@ func TestAStaleBrokerThatLosesItsSessionRaisesTheAlert(t *testing.T) {
 		require.Zero(t, alertAfter(false, 0))
 		require.EqualValues(t, 1, alertAfter(true, staleAfter))
 		require.Zero(t, alertAfter(false, 0))
+	})
+}
+
+func TestABrokerThatHearsNoNodeSaysSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &process{level: ops.HealthLevel}
+		go New(Config{Name: "x", Plane: p, Broker: func() Broker { return p }, Logger: slog.New(slog.DiscardHandler)}).Run(t.Context())
+		cause := func() string {
+			time.Sleep(2 * reportInterval)
+			return locked(p, func() string { return p.reported.Cause })
+		}
+		require.Empty(t, cause())
+		p.change(func() { p.deaf, p.out = true, true })
+		require.Equal(t, api.CauseStaleState, cause())
+		p.change(func() { p.deaf, p.out = false, false })
+		require.Empty(t, cause())
 	})
 }

@@ -91,6 +91,8 @@ func (s *Server) mayDeleteOrphans(ctx context.Context) error {
 		return errors.New("this restored cluster has not yet looked for the owner of its object store prefix")
 	case lineage.Claim > 0 && s.archiver == nil:
 		return errors.New("the leader lacks the cluster's durable object store")
+	case !s.config.archives() && s.config.Merge.MaxDeadAge <= 0:
+		return errors.New("without an archive, nothing shows that this state is not an old copy")
 	case lineage.Archive == store.ArchiveAbandoned:
 		return s.checkNotEnded(ctx)
 	case lineage.Archive == store.ArchiveOwned, s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel:

@@ -21,7 +21,6 @@ func (p *applyPlan) planDeletedTopic(ctx context.Context, want declaredTopic, tr
 		return false, nil
 	}
 	t := named[len(named)-1]
-	state := fmt.Sprintf("was deleted at %s, and its records are in the trash until %s", at(t.DeletedAt), at(t.PurgeAt))
 	switch {
 	case p.ifDeleted == ifDeletedRestore && len(named) > 1:
 		return false, fmt.Errorf("%d deleted topics have this name: choose one with `%s topic undelete`", len(named), program)
@@ -32,9 +31,8 @@ func (p *applyPlan) planDeletedTopic(ctx context.Context, want declaredTopic, tr
 		})
 		return true, p.planAlter(ctx, want, &t)
 	case p.prunes("topics"): // a file that was reverted; without --prune, only a person can have deleted the topic
-		return false, fmt.Errorf("%s: use --if-deleted restore to get them back, or --if-deleted create for an empty topic", state)
+		return false, fmt.Errorf("%s: use --if-deleted restore to get them back, or --if-deleted create for an empty topic", trashState(t))
 	}
-	warn(p.cmd, fmt.Sprintf("topic %s %s; the new topic is empty. `%s topic undelete %s --name NAME` restores them",
-		want.Name, state, program, t.TopicID))
+	warnOfEmptyTopic(p.cmd, t)
 	return false, nil
 }

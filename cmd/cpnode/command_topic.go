@@ -64,6 +64,8 @@ replicas Kafka clients are told of.`,
 				return err
 			}
 			topic.Config = nil
+		} else {
+			warnIfInTrash(ctx, s, topic.TopicName)
 		}
 		answer, err := createWithReplicas(ctx, s, topic, present != nil)
 		if err == nil {

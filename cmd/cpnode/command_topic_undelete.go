@@ -94,3 +94,25 @@ func printDeletedTopics(p *printer, topics []ops.TopicInfo, none string) {
 	}
 	p.tableOr(none, "NAME", "ID", "LOGS LEFT", "DELETED", "RESTORABLE UNTIL")
 }
+
+func trashState(t ops.TopicInfo) string {
+	return fmt.Sprintf("was deleted at %s, and its records are in the trash until %s", at(t.DeletedAt), at(t.PurgeAt))
+}
+
+// warnOfEmptyTopic precedes the creation of a topic with the name of a deleted one.
+func warnOfEmptyTopic(cmd *cobra.Command, deleted ops.TopicInfo) {
+	warn(cmd, fmt.Sprintf("topic %s %s; the new topic is empty. `%s topic undelete %s --name NAME` restores them",
+		deleted.TopicName, trashState(deleted), program, deleted.TopicID))
+}
+
+// warnIfInTrash is silent if the topics cannot be listed: a user who may create a topic need not be allowed to see any.
+func warnIfInTrash(ctx context.Context, s *session, name string) {
+	all, _, err := listing.VisibleTopics(ctx, s.Client)
+	if err != nil {
+		return
+	}
+	named := inTrash(slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool { return t.TopicName != name }))
+	if len(named) > 0 {
+		warnOfEmptyTopic(s.cmd, named[len(named)-1])
+	}
+}

@@ -97,7 +97,8 @@ func (f *clientFlags) clientConfig(retry time.Duration) (c api.ClientConfig, err
 	} else {
 		nameClusterAt(f.login.command, f.endpoints...)
 	}
-	return c, checkOneCluster(f.login.command, c)
+	idAt := func(ctx context.Context, endpoint string) (string, error) { return clusterIDAt(ctx, c, endpoint) }
+	return c, checkOneCluster(f.login.command, "endpoints", c.Endpoints, idAt)
 }
 
 // refused is the error of an item, nil for NONE.

@@ -59,6 +59,12 @@ func (f *kafkaFlags) run(cmd *cobra.Command, act func(context.Context, *kafkaSes
 		return err
 	}
 	s.config = c
+	idAt := func(ctx context.Context, broker string) (string, error) {
+		return kafkaclient.ClusterIDAt(ctx, c, broker)
+	}
+	if err := checkOneCluster(cmd, "bootstrap-server", c.Brokers, idAt); err != nil {
+		return err
+	}
 	if len(c.Brokers) == 0 || cmd.Flags().Changed("endpoints") || f.login.dataDir != "" {
 		if s.http, err = f.httpClient(c); err != nil {
 			return err

@@ -38,6 +38,9 @@ func (f *clientFlags) applyProfile() error {
 	f.profile.pending = false
 	cmd := f.login.command
 	name, p, err := f.selectedProfile(cmd.Flags())
+	if err == nil {
+		err = f.checkEmptySelector(cmd, name)
+	}
 	if err != nil || name == "" {
 		return err
 	}

@@ -1,11 +1,17 @@
 package main
 
 import (
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/textfile"
 )
 
 // destructiveCommands delete, overwrite or take over. They reject a command line whose scope is in doubt, where other
@@ -42,6 +48,7 @@ func checkCommandLine(cmd *cobra.Command, line, args []string) error {
 	if cmd.DisableFlagParsing { // a shell asks for completions
 		return nil
 	}
+	warnOfOctalNumbers(cmd, line)
 	if err := checkRepeatedFlags(cmd, line); err != nil || !isDestructive(cmd) {
 		return err
 	}
@@ -61,8 +68,7 @@ func checkEmptyAddress(cmd *cobra.Command) error {
 	if flags.Lookup("profile") == nil { // it calls no cluster
 		return nil
 	}
-	hasValue := func(name string) bool { return flags.Changed(name) && !isEmpty(flags.Lookup(name)) }
-	if hasValue("profile") || slices.ContainsFunc(addressFlags, hasValue) {
+	if namesCluster(flags) {
 		return nil
 	}
 	for _, name := range []string{"endpoints", "bootstrap-server", "data-dir"} {
@@ -71,6 +77,47 @@ func checkEmptyAddress(cmd *cobra.Command) error {
 		}
 	}
 	return nil
+}
+
+// namesCluster reports whether a flag says which cluster a command acts on.
+func namesCluster(flags *pflag.FlagSet) bool {
+	hasValue := func(name string) bool { return flags.Changed(name) && !isEmpty(flags.Lookup(name)) }
+	return hasValue("profile") || slices.ContainsFunc(addressFlags, hasValue)
+}
+
+// checkEmptySelector is checkEmptyAddress for the environment and --profile. There an empty value also means "none", so
+// it is rejected only where it falls through to the current profile, which no line of the script names.
+func (f *clientFlags) checkEmptySelector(cmd *cobra.Command, profile string) error {
+	if !isDestructive(cmd) || namesCluster(cmd.Flags()) {
+		return nil
+	}
+	hasEndpoints := textfile.Getenv(config.EndpointsEnv) != ""
+	var empty string
+	switch {
+	case cmd.Flags().Changed("profile"):
+		empty = "--profile"
+	case isEmptyVariable(config.EndpointsEnv):
+		empty = config.EndpointsEnv
+	case isEmptyVariable(config.ProfileEnv) && !hasEndpoints:
+		empty = config.ProfileEnv
+	default:
+		return nil
+	}
+	switch {
+	case profile == "":
+		endpoints := strings.Join(nameEach(f.endpoints, safetext.WithoutCredentials), ",")
+		warn(cmd, fmt.Sprintf("%s is empty, so this acts on the cluster at %s", empty, endpoints))
+	case f.profile.name == "":
+		return usagef("%s is empty, which would select the current profile %s; give it a value, unset it, or use --profile", empty, profile)
+	default:
+		warn(cmd, fmt.Sprintf("%s is empty, so this acts on the cluster of profile %s", empty, profile))
+	}
+	return nil
+}
+
+func isEmptyVariable(name string) bool {
+	_, isSet := os.LookupEnv(name)
+	return isSet && textfile.Getenv(name) == ""
 }
 
 func isEmpty(f *pflag.Flag) bool {

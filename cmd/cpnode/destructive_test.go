@@ -253,16 +253,60 @@ func TestConfirmationsNameTheCluster(t *testing.T) {
 	})
 }
 
-func TestRepeatedEndpointsAreOfOneCluster(t *testing.T) {
+func TestAddressesAreOfOneCluster(t *testing.T) {
 	t.Parallel()
-	prod := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
-	staging := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
+	start := func() (url, kafka string) {
+		kafka, err := loopback.FreeAddr()
+		require.NoError(t, err)
+		return startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", kafka).URL(), kafka
+	}
+	prodURL, prodKafka := start()
+	stagingURL, stagingKafka := start()
+	down, err := loopback.FreeAddr()
+	require.NoError(t, err)
+	prod, staging := " --endpoints "+prodURL, " --endpoints "+stagingURL
+	reset := "group reset billing --topic orders --to end --yes -b " + prodKafka
 	runSteps(t, []step{
 		{exitOK, "", "topic create orders -p 1 -p 2" + prod,
 			"^warning: --partitions is given more than once, and only the last value applies\n.*created: 2"},
 		{exitUsage, "", "topic delete orders --yes" + prod + staging, "for different clusters"},
+		{exitUsage, "", "topic delete orders --yes" + prod + "," + stagingURL, "for different clusters"},
+		{exitOK, "", "topic list" + prod + staging, "^warning: .* for different clusters"},
+		{exitOK, "", "group list" + prod, "^no "},
+		{exitOK, "", "group list" + staging, "^no "},
+		{exitUsage, "", reset + " -b " + stagingKafka, "for different clusters"},
+		{exitUsage, "", reset + "," + stagingKafka, "for different clusters"},
+		{exitOK, "", reset + "," + down, "^TOPIC"},
+		{exitOK, "", "topic alter orders --partitions 3" + prod + ",http://" + down, "^topic orders was updated"},
 		{exitOK, "", "topic delete orders --yes --yes -o json -o text" + prod + prod, "^warning: --output .*\ntopic orders deleted"},
+		{exitOK, "", "topic create orders" + prod, "^warning: topic orders was deleted .* the new topic is empty.*\ntopic orders "},
+		{exitOK, "", "topic create orders" + prod, "^topic orders "},
 	})
+}
+
+func TestEmptyVariableSelectsNoClusterInSilence(t *testing.T) { // not in parallel: it sets variables
+	ownProfiles(t)
+	prod, atProd := countingEndpoint(t, func(*http.Request) {})
+	typing(t, exitOK, "", "profile set prod --endpoints "+prod)
+	typing(t, exitOK, "", "profile use prod")
+	for _, name := range []string{"CPNODE_ENDPOINTS", "CPNODE_PROFILE"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv(name, "")
+			for _, line := range []string{"topic delete x --yes", "group delete x --yes", "schema delete x --yes"} {
+				require.Contains(t, typing(t, exitUsage, "", line), name+" is empty, which would select the current profile prod")
+			}
+			require.Zero(t, atProd())
+			for _, line := range []string{"topic list", "topic delete x --yes --profile prod"} {
+				require.NotContains(t, typing(t, exitFailed, "", line), "is empty")
+				require.Positive(t, atProd())
+			}
+		})
+	}
+	t.Setenv("CPNODE_ENDPOINTS", prod)
+	require.Contains(t, typing(t, exitFailed, "", "topic delete x --yes --profile="), "is empty, so this acts on the cluster at "+prod)
+	t.Setenv("CPNODE_ENDPOINTS", "")
+	t.Setenv("CPNODE_PROFILE", "prod")
+	require.Contains(t, typing(t, exitFailed, "", "topic delete x --yes"), "is empty, so this acts on the cluster of profile prod")
 }
 
 func TestEmptyValueDoesNotWidenAnACLFilter(t *testing.T) {

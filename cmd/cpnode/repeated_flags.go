@@ -20,8 +20,10 @@ var overridableFlags = []string{
 // checkRepeatedFlags reports each value that a later one replaces. It quotes none, since one may hold a secret.
 func checkRepeatedFlags(cmd *cobra.Command, line []string) error {
 	given := givenValues(cmd.Flags(), line)
-	if len(given["endpoints"]) > 1 {
-		annotate(cmd, repeatedEndpointsAnnotation, "true")
+	for _, name := range []string{"endpoints", "bootstrap-server"} {
+		if len(given[name]) > 1 {
+			annotate(cmd, repeatedAnnotation+name, "true")
+		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		f := cmd.Flags().Lookup(name)

@@ -80,6 +80,18 @@ func connect(ctx context.Context, c Config) (*Client, error) {
 	return &Client{kafka, kadm.NewClient(kafka), options}, nil
 }
 
+// ClusterIDAt is the id of the cluster of one broker; empty if that reports none.
+func ClusterIDAt(ctx context.Context, c Config, broker string) (string, error) {
+	c.Brokers = []string{broker}
+	client, err := Connect(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	defer client.Close()
+	metadata, err := client.admin.BrokerMetadata(ctx)
+	return metadata.Cluster, err
+}
+
 // explain names the cause of a first request that failed.
 func explain(c Config, err error) error {
 	at := strings.Join(c.Brokers, ",")

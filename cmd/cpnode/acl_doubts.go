@@ -3,8 +3,11 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/internal/spelling"
 	"github.com/cpnode/cpnode/ops"
@@ -32,6 +35,8 @@ func patternDoubt(a ops.ACL) (doubt string, matchesNothing bool) {
 		return fmt.Sprintf("%q matches no topic, since none can have that name; %s", aclPattern(a), forms), true
 	case strings.Contains(name, "*"):
 		return fmt.Sprintf("%q matches only names that contain a literal *; %s", aclPattern(a), forms), false
+	case strings.Contains(name, ","):
+		return fmt.Sprintf("%q is one name with a comma, not a list; give each name by itself", aclPattern(a)), false
 	}
 	return "", false
 }
@@ -53,10 +58,37 @@ func (s *session) checkPatterns(acls []ops.ACL, isNew func(ops.ACL) bool) error 
 	return nil
 }
 
+// One part of a certificate's subject, as access.Subject writes it.
+const subjectPart = `(CN|C|L|ST|STREET|O|OU|DC|UID|[0-9.]+)=(\\.|[^ ,+=\\])( *(\\.|[^ ,+=\\]))*`
+
+var (
+	likeSubject  = regexp.MustCompile(`(?i)(^|[/,= ])(CN|O|OU|DC|UID) *=`)
+	exactSubject = regexp.MustCompile(`^` + subjectPart + `([,+]` + subjectPart + `)*$`)
+)
+
+// warnOfSubjectForm reports a subject in the form of another tool, such as openssl.
+func warnOfSubjectForm(cmd *cobra.Command, name string) {
+	if likeSubject.MatchString(name) && !exactSubject.MatchString(name) {
+		warn(cmd, fmt.Sprintf("%q is not how a certificate's subject is written here, so it matches none: "+
+			"use the form of RFC 2253, without spaces around , and =, such as CN=shop,O=Acme", name))
+	}
+}
+
+// warnOfClientIDPattern reports a quota whose client id seems to stand for several.
+func warnOfClientIDPattern(cmd *cobra.Command, id string) {
+	if id != ops.Wildcard && strings.ContainsAny(id, "*,") {
+		warn(cmd, fmt.Sprintf("the quota applies only to the exact client id %q: quotas have no prefixes or lists", id))
+	}
+}
+
 // warnOfUnknownUsers takes the names in new ACLs or quotas, and those of users that are about to be created. An unknown
 // name is no error: certificates and OAuth tokens name users that the cluster does not keep.
 func (s *session) warnOfUnknownUsers(ctx context.Context, names, known []string) {
 	names = nameEach(names, func(name string) string { return strings.TrimPrefix(name, "User:") })
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	for _, name := range names {
+		warnOfSubjectForm(s.cmd, name)
+	}
 	names = slices.DeleteFunc(names, func(name string) bool {
 		isSubject := strings.Contains(name, "=")
 		return name == "" || name == ops.Wildcard || name == "ANONYMOUS" || isSubject || slices.Contains(known, name)
@@ -72,7 +104,7 @@ func (s *session) warnOfUnknownUsers(ctx context.Context, names, known []string)
 		return
 	}
 	known = slices.Concat(known, nameEach(all.Users, func(u ops.UserInfo) string { return u.Name }))
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, name := range names {
 		if !slices.Contains(known, name) {
 			warn(s.cmd, fmt.Sprintf("there is no user %s%s: until one is added, this applies only to a certificate or "+
 				"OAuth token with exactly that name", name, spelling.Suggest(name, known)))

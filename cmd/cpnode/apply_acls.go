@@ -58,6 +58,7 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 		return err
 	}
 	p.warnOfUnknownUsers(ctx, nameEach(missing, func(acl ops.ACL) string { return acl.Principal }), p.declaredUsers())
+	p.warnIfOwnPermission(ctx, missing, ops.Deny)
 	// Denials are the first to come and the last to go, so that no step allows what is denied both before and after.
 	slices.SortStableFunc(missing, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
 	slices.SortStableFunc(extra, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })
@@ -67,9 +68,12 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 		})
 	}
 	for _, acl := range extra {
-		if p.prunes("acls") && p.keepsForBrokers(acl, declared) {
-			p.keep("acl", acl.Principal+" "+aclDetails(acl)[0], brokerLoginReason)
-		} else if p.prunes("acls") || acl.Permission == ops.Allow && slices.Contains(p.deletedUsers, acl.Principal) {
+		switch name := acl.Principal + " " + aclDetails(acl)[0]; {
+		case p.prunes("acls") && p.keepsForBrokers(acl, declared):
+			p.keep("acl", name, brokerLoginReason)
+		case p.prunes("acls") && p.keepsForCaller(acl, declared):
+			p.keep("acl", name, ownLoginReason)
+		case p.prunes("acls") || acl.Permission == ops.Allow && slices.Contains(p.deletedUsers, acl.Principal):
 			p.add(actionDelete, "acl", acl.Principal, aclDetails(acl), func() error {
 				return accessError(p.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: []ops.ACL{acl}}))
 			})

@@ -21,6 +21,7 @@ type declaration struct {
 	Quotas       []declaredQuota `yaml:"quotas"`
 	RequireLogin bool            `yaml:"require_login"`
 	names        []string        // of the items that may be declared only once, each behind its section
+	doubts       []string        // to warn of
 }
 
 // readDeclarations joins files. No file overrides another, so their order does not matter.
@@ -41,6 +42,7 @@ func readDeclarations(paths []string, stdin io.Reader) (*declaration, error) {
 		all.Users = joinSections(all.Users, d.Users)
 		all.ACLs = joinSections(all.ACLs, d.ACLs)
 		all.Quotas = joinSections(all.Quotas, d.Quotas)
+		all.doubts = append(all.doubts, d.doubts...)
 		all.RequireLogin = all.RequireLogin || d.RequireLogin
 	}
 	return all, nil
@@ -54,7 +56,7 @@ func joinSections[T any](first, second []T) []T {
 	return append(first, second...)
 }
 
-func readDeclaration(path string, from io.Reader) (*declaration, error) {
+func declarationText(path string, from io.Reader) ([]byte, error) {
 	if path != "-" {
 		file, err := os.Open(path)
 		if err != nil {
@@ -63,7 +65,15 @@ func readDeclaration(path string, from io.Reader) (*declaration, error) {
 		defer file.Close() //nolint:errcheck // it was only read
 		from = file
 	}
-	data, err := io.ReadAll(io.LimitReader(from, maxDeclarationBytes+1))
+	return io.ReadAll(io.LimitReader(from, maxDeclarationBytes+1))
+}
+
+func (d *declaration) isEmpty() bool {
+	return d.Topics == nil && d.Users == nil && d.ACLs == nil && d.Quotas == nil && !d.RequireLogin
+}
+
+func readDeclaration(path string, from io.Reader) (*declaration, error) {
+	data, err := declarationText(path, from)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +81,7 @@ func readDeclaration(path string, from io.Reader) (*declaration, error) {
 	if err := d.parse(data, filepath.Dir(path)); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	d.doubts = nameEach(wideningValues(data), func(doubt string) string { return path + ": " + doubt })
 	return d, nil
 }
 
@@ -81,7 +92,7 @@ func (d *declaration) parse(data []byte, dir string) error {
 	if err := config.DecodeYAML(data, d); err != nil {
 		return err
 	}
-	if d.Topics == nil && d.Users == nil && d.ACLs == nil && d.Quotas == nil && !d.RequireLogin {
+	if d.isEmpty() {
 		return errors.New("declares no topics, users, acls or quotas")
 	}
 	return cmp.Or(
@@ -123,4 +134,25 @@ func (d *declaration) checkPrune(kinds []string) error {
 		}
 	}
 	return nil
+}
+
+// wideningValues finds keys that are written without a value, as a template does with an unset variable. Such a key
+// counts as absent, so its item applies to more than it seems to.
+func wideningValues(data []byte) (doubts []string) {
+	var sections map[string]any
+	_ = config.DecodeYAML(data, &sections) // it was accepted as a declaration
+	for _, c := range []struct{ section, key, effect string }{
+		{"acls", "host", "the ACLs apply to all hosts"},
+		{"quotas", "user", "the quota is that of the client id, for all users"},
+		{"quotas", "client_id", "the quota is that of the user, for all client ids"},
+	} {
+		items, _ := sections[c.section].([]any)
+		for i, item := range items {
+			fields, _ := item.(map[string]any)
+			if value, written := fields[c.key]; written && (value == nil || value == "") {
+				doubts = append(doubts, fmt.Sprintf("%s, item %d: %s is empty, so %s", c.section, i+1, c.key, c.effect))
+			}
+		}
+	}
+	return doubts
 }

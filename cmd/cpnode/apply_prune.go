@@ -16,7 +16,7 @@ import (
 var (
 	streamsTopic     = regexp.MustCompile(`^.+-.+-(changelog|repartition|subscription-(registration|response)(-\d+)?-topic)$`)
 	connectTopic     = regexp.MustCompile(`^(.*)[-._](config|offset|status)(?:s|es)?(?:[-._]storage)?(?:[-._]topic)?$`)
-	mirrorMakerTopic = regexp.MustCompile(`^mm2-.+\.internal$|\.checkpoints\.internal$`)
+	mirrorMakerTopic = regexp.MustCompile(`^mm2-.+\.internal$|\.checkpoints\.internal$|(^|\.)heartbeats$`)
 )
 
 // keptItem is something that the file lacks, and that --prune does not delete.
@@ -34,11 +34,21 @@ func (k keptItem) String() string {
 	return fmt.Sprintf("keeping the undeclared %s %s: %s; `%s %s delete` deletes it", k.Kind, k.Name, k.Reason, program, k.Kind)
 }
 
-func (p *applyPlan) findBrokerLogins(ctx context.Context) (err error) {
+func (p *applyPlan) findLogins(ctx context.Context) (err error) {
 	if p.prunes("users") || p.prunes("acls") {
+		p.ownLogin = p.limitedCaller(ctx)
 		p.brokerLogins, err = brokerPrincipals(ctx, p.Client)
 	}
 	return err
+}
+
+const ownLoginReason = "this command is logged in as this user"
+
+// keepsForCaller reports whether the next apply may need an ACL that the file lacks. It does not if the file lets the
+// caller change ACLs, since the caller can then get the others back.
+func (p *applyPlan) keepsForCaller(acl ops.ACL, declared []ops.ACL) bool {
+	allowsCaller := func(a ops.ACL) bool { return a.Principal == p.ownLogin && a.Permission == ops.Allow }
+	return allowsCaller(acl) && !slices.ContainsFunc(declared, func(a ops.ACL) bool { return allowsCaller(a) && governsACLs(a) })
 }
 
 // keepsForBrokers reports whether brokers may need an ACL that the file lacks. They do not if the file gives their

@@ -107,6 +107,7 @@ func (p *applyPlan) planQuotas(ctx context.Context) error {
 			action = actionUpdate
 		} else {
 			newUsers = append(newUsers, want.User)
+			warnOfClientIDPattern(p.cmd, want.ClientID)
 		}
 		p.planQuota(ctx, action, have, want.request)
 		delete(remaining, want.request.Entity)

@@ -26,7 +26,7 @@ func TestApplyTakesSeveralFiles(t *testing.T) {
 	}
 	all, a, b, more := " -f "+dir, " -f "+dir+"/a.yaml", " -f "+dir+"/b.yml", " -f "+dir+"/more"
 	runSteps(t, []step{
-		{exitOK, "", apply + all, "^warning: subfolders are not read, which leaves out 1 file.*c.yaml\n(?s).*applied 3 changes"},
+		{exitOK, "", apply + all, "^warning: subfolders are not read.* leaves out 1 file.*c.yaml\n(?s).*applied 3 changes"},
 		{exitOK, "", apply + a + b + more + " --prune topics,quotas", "^create topic c: 1 partition\napplied 1 change\n$"},
 		{exitUsage, "", apply + all + " --prune topics", "subfolders are not read"},
 		{exitOK, "", apply + all + more + a + " --prune topics", "^no changes\n$"},
@@ -38,12 +38,40 @@ func TestApplyTakesSeveralFiles(t *testing.T) {
 	require.Contains(t, mustRun(t, "apply", "--help"), "-f, --file string ")
 }
 
+func TestFolderReportsAllThatItLeavesUnread(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "..2026", "team"), 0o700))
+	for name, text := range map[string]string{
+		"..2026/a.yaml": noTopics, "..2026/team/b.yaml": noTopics, "c.json": `{"topics": []}`, ".d.yaml": noTopics,
+		"package.json": `{"name": "shop"}`, ".gitlab-ci.yml": "stages: []",
+	} {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	for name, target := range map[string]string{
+		"..data": "..2026", "a.yaml": "..data/a.yaml", "team": "..data/team", "cycle": ".", "dangling": "none", ".#a.yaml": "lock",
+	} {
+		require.NoError(t, os.Symlink(target, filepath.Join(dir, name)))
+	}
+	in := func(names ...string) []string {
+		return mapEach(names, func(name string) string { return filepath.Join(dir, name) })
+	}
+	files, unread, err := declarationFiles([]string{dir})
+	require.NoError(t, err)
+	require.Equal(t, in("a.yaml"), files)
+	require.Equal(t, in(".d.yaml", "c.json", "dangling", "team/b.yaml"), unread)
+	_, unread, err = declarationFiles(in(".", "..data/team", "c.json", ".d.yaml"))
+	require.NoError(t, err)
+	require.Equal(t, in("dangling"), unread)
+}
+
 func TestPruneSparesWhatNoFileDeclares(t *testing.T) {
 	t.Parallel()
 	at := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
 	apply := "apply -f - --yes" + at
 	spared := []string{"shop-counts-changelog", "shop-KSTREAM-AGGREGATE-STATE-STORE-0000000001-repartition", "connect-offsets",
-		"shop-join-subscription-response-topic", "mm2-offset-syncs.b.internal", "_confluent-ksql-default__command_topic"}
+		"shop-join-subscription-response-topic", "mm2-offset-syncs.b.internal", "_confluent-ksql-default__command_topic",
+		"heartbeats", "b.heartbeats"}
 	typing(t, exitOK, "topics: [{name: changelog}, {name: order-status}, {name: "+strings.Join(spared, "}, {name: ")+`}]
 users: [{name: ada, role: admin}, {name: broker}, {name: operator}]
 acls:
@@ -117,6 +145,15 @@ func TestACLsThatMatchNothing(t *testing.T) {
 		{exitOK, "acls: [{user: bill*, deny: [read], topics: [a]}]", apply, `^warning: there is no user bill\*`},
 		{exitOK, "quotas: [{user: biling, produce: 1MiB}]", apply, "^warning: there is no user biling"},
 		{exitOK, "", "acl add CN=app --allow read --topic a" + at, "^ACLs added: 1"},
+		{exitOK, "", "acl add /O=Acme/CN=app --allow read --topic a" + at, "^warning: .* is not how a certificate's subject is written"},
+		{exitOK, `acls: [{user: "CN=a, O=B", deny: [read], topics: [a]}]`, apply, "^warning: .* is not how a certificate's subject"},
+		{exitOK, `acls: [{user: 'CN=a b,O=B\, Inc.', deny: [read], topics: [a]}]`, apply, "^create acl"},
+		{exitOK, "", "acl add billing --allow read --group a,b" + at, "^warning: .* is one name with a comma"},
+		{exitOK, "", "quota set billing --client-id imp* --produce 1MiB" + at, "^warning: .* only to the exact client id"},
+		{exitOK, "quotas: [{client_id: a*, produce: 1MiB}]", apply, "^warning: .* only to the exact client id"},
+		{exitOK, `acls: [{user: billing, allow: [read], topics: [x], host: ""}]`, apply, "^warning: -: acls, item 1: host is empty"},
+		{exitOK, `quotas: [{user: "", client_id: x, produce: 1MiB}, {user: billing, client_id: ~, produce: 1MiB}]`, apply,
+			"^warning: .* item 1: user is empty.*\nwarning: .* item 2: client_id is empty"},
 		{exitOK, "", "acl add * --allow read --topic a" + at, "^ACLs added: 1"},
 	})
 

@@ -120,10 +120,17 @@ func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops
 			return fmt.Errorf("%s of an existing topic cannot be changed from %s; remove the key", key, from)
 		}
 		change.Config[key] = to
-		details = append(details, fmt.Sprintf("%s %s -> %s", key, orDash(from), to))
+		detail := fmt.Sprintf("%s %s -> %s", key, orDash(from), to)
+		if from == to {
+			detail = fmt.Sprintf("%s %s (default) -> %s", key, orDash(from), to)
+		}
+		details = append(details, detail)
 		if keepsLess(key, from, to) {
 			p.shortened = append(p.shortened, key+" of "+want.Name)
 		}
+	}
+	if err := checkSchemasTopic(have, change); err != nil {
+		return err
 	}
 	if len(details) > 0 {
 		p.addTopic(ctx, actionUpdate, change, details)

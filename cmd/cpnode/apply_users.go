@@ -66,8 +66,8 @@ func (p *applyPlan) pruneUser(ctx context.Context, name, role string) {
 	switch {
 	case role == ops.RoleAdmin:
 		p.keep("user", name, "it is an administrator, and can still log in")
-	case name == p.flags.login.user:
-		p.keep("user", name, "this command is logged in as it")
+	case name == p.flags.login.user || principalOf(name) == p.ownLogin:
+		p.keep("user", name, ownLoginReason)
 	case p.brokerLogins[principalOf(name)]:
 		p.keep("user", name, brokerLoginReason)
 	default:

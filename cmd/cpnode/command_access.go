@@ -73,6 +73,9 @@ directory can always connect with --data-dir.`,
 		if status.Users == 0 {
 			question = "There are no users yet. " + question
 		}
+		if !status.On {
+			warnIfNoAdmin(ctx, s)
+		}
 		if !*yes && !status.On {
 			printStrangers(&printer{w: s.cmd.ErrOrStderr()}, status)
 		}

@@ -43,6 +43,7 @@ other patterns. Deny takes precedence over allow. kafka-acls manages the same AC
 		if s.cmd.Flags().Changed("host") && said.host == "" {
 			warn(s.cmd, "--host is empty, so the ACLs apply to all hosts")
 		}
+		s.warnIfOwnPermission(ctx, acls, ops.Deny)
 		answer, err := s.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
 		if err != nil {
 			return err
@@ -113,6 +114,7 @@ func aclDeleteCommand() *cobra.Command {
 		if slices.ContainsFunc(acls, neededByBrokers) {
 			warnIfBrokerLogin(ctx, s, args[0])
 		}
+		s.warnIfOwnPermission(ctx, acls, ops.Allow)
 		if err := confirmed(s.cmd, *yes, "Delete these ACLs?"); err != nil {
 			return err
 		}

@@ -41,11 +41,11 @@ An ACL also takes deny, transactional_ids, cluster and host, and a quota client_
 Password files are relative to the file. require_login is cpnode access on.
 Several files, or the .yaml and .yml files of a folder, count as one.
 
-Only --prune deletes. It spares administrators, the logins of brokers, _schemas,
-the internal topics of Streams and Connect, and topics that begin with __ or are
-being migrated. If a topic would keep fewer records, nothing is changed without
---shorten-retention. If a declared topic is in the trash, --prune topics
-requires --if-deleted.`,
+Only --prune deletes. It spares administrators, its own login and those of
+brokers, _schemas, the internal topics of Streams and Connect, and topics that
+begin with __ or are being migrated. If a topic would keep fewer records, nothing
+is changed without --shorten-retention. If a declared topic is in the trash,
+--prune topics requires --if-deleted.`,
 		Example: `  cpnode apply -f cluster.yaml --dry-run
   cpnode apply -f cluster.yaml --prune acls,quotas --yes
   cpnode apply -f users.yaml -f teams/ --prune topics --if-deleted restore`,
@@ -64,7 +64,7 @@ requires --if-deleted.`,
 		}
 		p := &applyPlan{session: s, applyFlags: f, want: want, changes: []plannedChange{}}
 		// Permissions go last: the caller may be changing its own.
-		steps := []func(context.Context) error{p.findBrokerLogins, p.planTopics, p.planQuotas, p.planUsers, p.planACLs, p.planLogin}
+		steps := []func(context.Context) error{p.findLogins, p.planTopics, p.planQuotas, p.planUsers, p.planACLs, p.planLogin}
 		for _, plan := range steps {
 			if err := plan(ctx); err != nil {
 				return fmt.Errorf("%w; %w", err, errUnchanged)
@@ -84,15 +84,19 @@ func (f *applyFlags) read(cmd *cobra.Command) (*declaration, error) {
 		return nil, err
 	}
 	if len(unread) > 0 {
-		omission := fmt.Sprintf("subfolders are not read, which leaves out %s, such as %s", counted(len(unread), "file"), unread[0])
+		omission := fmt.Sprintf("subfolders are not read, nor hidden and JSON files, which leaves out %s, such as %s",
+			counted(len(unread), "file"), unread[0])
 		if len(f.prune) > 0 {
-			return nil, fmt.Errorf("--prune: %s; add their folders with --file, or name the files instead of the folder", omission)
+			return nil, fmt.Errorf("--prune: %s; add them with --file, or name the files instead of the folder", omission)
 		}
 		warn(cmd, omission)
 	}
 	want, err := readDeclarations(files, cmd.InOrStdin())
 	if err != nil {
 		return nil, err
+	}
+	for _, doubt := range want.doubts {
+		warn(cmd, doubt)
 	}
 	return want, want.checkPrune(f.prune)
 }
@@ -130,6 +134,7 @@ type applyPlan struct {
 	shortened    []string        // the configs that would keep fewer records
 	kept         []keptItem
 	brokerLogins map[string]bool // principals; only with --prune users or acls
+	ownLogin     string          // likewise; the principal of the caller, unless that needs no ACLs
 	deletedUsers []string        // as principals
 }
 

@@ -264,6 +264,12 @@ func TestBrokerWithTLSAndAccessControl(t *testing.T) {
 	b := broker(tokens["broker"], append(secure, "--https-addr="+addrs[1], "--kafka.tls.listen.addr="+addrs[2])...)
 	require.NoError(t, b.AwaitReady(t.Context()))
 
+	const brokersStop = "warning: brokers without disks may log in as broker"
+	require.Contains(t, typing(t, exitFailed, "n\n", "user delete broker"+owner), brokersStop)
+	require.Contains(t, typing(t, exitFailed, "n\n", "acl delete broker"+owner), brokersStop)
+	require.Contains(t, typing(t, exitFailed, "", "token revoke broker aaaaaaaa"+owner), brokersStop)
+	require.NotContains(t, typing(t, exitFailed, "n\n", "user delete shop"+owner), "warning")
+
 	trusting := certs.Files{CAFile: ca.File}.Client(t)
 	shop := kafkaClient(t, addrs[2], kgo.DialTLSConfig(trusting), kgo.SASL(scram.Auth{User: "shop", Pass: "sesame"}.AsSha512Mechanism()))
 	require.NoError(t, shop.ProduceSync(t.Context(), kgo.StringRecord("0")).FirstErr())

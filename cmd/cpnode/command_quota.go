@@ -95,6 +95,7 @@ stays as it is. Requires the permission alter on the cluster.`,
 		if err := alterQuota(ctx, s.Client, &q.request); err != nil {
 			return err
 		}
+		warnOfClientIDPattern(s.cmd, q.ClientID)
 		s.warnOfUnknownUsers(ctx, []string{q.User}, nil)
 		now, _, err := findQuota(ctx, s.Client, q.entity())
 		return s.report(&now, err, func(p *printer) {

@@ -74,6 +74,7 @@ func tokenRevokeCommand() *cobra.Command {
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		warnIfBrokerLogin(ctx, s, args[0])
+		warnIfLastAdminToken(ctx, s, args[0], args[1])
 		answer, err := s.DeleteToken(ctx, &ops.DeleteTokenRequest{User: args[0], TokenID: args[1]})
 		if err != nil {
 			return err

@@ -25,6 +25,7 @@ func topicAlterCommand() *cobra.Command {
 		Short: "Change a topic's configuration, or add partitions",
 		Long: `Sets config keys of a topic, or resets them to their defaults. If the change would
 make retention or compaction delete records, it says so and asks for confirmation.
+Without a terminal, adding compaction only prints a warning.
 
 Partitions can only be added. Existing records stay where they are, so the new
 records of a key may go to another partition than its old ones.`,
@@ -61,6 +62,9 @@ records of a key may go to another partition than its old ones.`,
 func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicResponse, change ops.CreateTopic, unset []string, yes bool) error {
 	for _, key := range unset { // or a longer one, if the nodes' default has grown since
 		change.Config[key] = cmp.Or(topic.Defaults[key], change.Config[key])
+	}
+	if err := checkSchemasTopic(&topic.TopicInfo, change); err != nil {
+		return err
 	}
 	if err := confirmLoss(ctx, s, yes, topic, change.Config); err != nil {
 		return err

@@ -35,6 +35,7 @@ brokers, and below feature level 5. The confirmation prompt says when it is.`,
 		if err != nil {
 			return err
 		}
+		warnIfSchemasTopic(s.cmd, topic.TopicName)
 		if err := confirmed(s.cmd, *yes, deleteQuestion(topic)+" "+outlook); err != nil {
 			return err
 		}

@@ -60,6 +60,11 @@ func userRoleCommand() *cobra.Command {
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		r := &ops.PutUserRequest{Name: args[0], MustExist: true, Role: strings.ToLower(args[1])}
+		if r.Role == ops.RoleUser {
+			if err := checkNotLastAdmin(ctx, s, r.Name); err != nil {
+				return err
+			}
+		}
 		return s.putUser(ctx, r, false, fmt.Sprintf("%s has the role %s", r.Name, r.Role))
 	})
 }
@@ -114,25 +119,32 @@ Its allow ACLs are deleted too, so a later user with the same name inherits noth
 	}
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		if err := checkNotLastAdmin(ctx, s, args[0]); err != nil {
+			return err
+		}
 		warnIfBrokerLogin(ctx, s, args[0])
 		if err := confirmed(s.cmd, *yes, fmt.Sprintf("Delete the user %s and its permissions?", args[0])); err != nil {
 			return err
 		}
-		answer, err := s.DeleteUser(ctx, &ops.DeleteUserRequest{Name: args[0]})
-		if err != nil {
-			return err
-		}
-		if err := s.printChange(answer, args[0]+" was deleted"); err != nil {
-			return err
-		}
-		rights, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: principalOf(args[0]), Permission: ops.Allow})
-		if err == nil {
-			_, err = deleteACLs(ctx, s.Client, rights.ACLs)
-		}
-		if err != nil {
-			err = fmt.Errorf("its ACLs remain; remove them with %s acl delete %s: %w", program, args[0], explainNoAnswer(err))
-			return unfinishedError{err}
-		}
-		return nil
+		return deleteUser(ctx, s, args[0])
 	})
+}
+
+// deleteUser lists the ACLs first, since a caller that has deleted itself can no longer see whether any remain.
+func deleteUser(ctx context.Context, s *session, name string) error {
+	allowed, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: principalOf(name), Permission: ops.Allow})
+	if err != nil {
+		return err
+	}
+	answer, err := s.DeleteUser(ctx, &ops.DeleteUserRequest{Name: name})
+	if err != nil {
+		return err
+	}
+	if err := s.printChange(answer, name+" was deleted"); err != nil {
+		return err
+	}
+	if _, err := deleteACLs(ctx, s.Client, allowed.ACLs); err != nil {
+		return unfinishedError{fmt.Errorf("its ACLs remain; remove them with %s acl delete %s: %w", program, name, explainNoAnswer(err))}
+	}
+	return nil
 }

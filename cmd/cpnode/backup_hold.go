@@ -87,6 +87,9 @@ The backups can then lose records.`,
 			return err
 		}
 		response, err := s.ReleaseObjects(ctx, &api.ReleaseObjectsRequest{All: true})
+		if ops.HasCode(err, ops.UnknownOperation) {
+			return errors.New("the cluster has no holds: they need release 0.5.0 on all nodes, and then cpnode cluster upgrade")
+		}
 		return s.report(response, err, func(p *printer) { p.line("released " + counted(response.Released, "hold")) })
 	})
 }

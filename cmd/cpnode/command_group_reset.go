@@ -39,7 +39,7 @@ and the topics. A share group also forgets its acknowledgements and delivery cou
 	completeFlagWith(c, "topic", f.completion((*kafkaclient.Client).TopicNames, 2))
 	completeWords(c, "to", "start", "end")
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
-		o.Group = args[0]
+		o.Group, o.Warn = args[0], func(text string) { warn(cmd, text) }
 		if (*to == "") == (o.ShiftBy == 0) {
 			return usagef("specify one of --to and --shift-by, such as --to start")
 		}

@@ -75,6 +75,7 @@ that it has printed. Requires the permission read on the topic, and on the group
 	completeWords(c, "print", strings.Split(recordFieldNames, ", ")...)
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		o.Topic, o.Warn = args[0], func(text string) { warn(cmd, text) }
+		o.WarnOfAborted = !cmd.Flags().Changed("read-committed")
 		if o.From, err = kafkaclient.ParsePosition(*from, time.Now()); err != nil {
 			return usagef("--offset: %w", err)
 		}
@@ -127,6 +128,10 @@ func consume(ctx context.Context, s *kafkaSession, o kafkaclient.ConsumeOptions)
 	defer signal.Stop(pipe)
 	if err := s.Consume(ctx, s.cmd.OutOrStdout(), o); !errors.Is(err, syscall.EPIPE) {
 		return err
+	}
+	if o.Group != "" {
+		warn(s.cmd, fmt.Sprintf("the reader of the pipe has ended, and group %s has committed all that entered the pipe, read or not; "+
+			"`%s group reset` moves it back", o.Group, program))
 	}
 	return nil
 }

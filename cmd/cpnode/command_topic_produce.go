@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -45,7 +46,8 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
   cpnode topic produce orders --schema orders-value < orders.jsonl
   echo | cpnode topic produce users --key ada --tombstone
   cpnode topic produce images --input-format raw < logo.png
-  cpnode topic consume a -e -o json | cpnode topic produce b --input-format json`,
+  cpnode topic consume a -e -o json --read-committed |
+    cpnode topic produce b --input-format json`,
 	}
 	f, o := addKafkaFlags(c), kafkaclient.ProduceOptions{}
 	c.Flags().StringP("key", "k", "", "key of every record")
@@ -77,14 +79,32 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
 		if !cmd.Flags().Changed("compression") {
 			o.Compression = ""
 		}
-		return f.run(cmd, func(ctx context.Context, s *kafkaSession) error {
+		err = f.run(cmd, func(ctx context.Context, s *kafkaSession) error {
 			if err := schemas.setEncoders(ctx, s, &o.Input); err != nil {
 				return err
 			}
+			if o.Format == kafkaclient.FormatJSON {
+				closeRegistry := checkCopiedSchemas(ctx, s, *schemas.registry, &o.Input)
+				defer closeRegistry()
+			}
 			return produce(ctx, s, o)
 		})
+		if err != nil && o.Format == kafkaclient.FormatJSON && readsPipe(cmd) {
+			warn(cmd, fmt.Sprintf("if the input is from consume --group, that group has also committed the records that were not written: "+
+				"move it back with `%s group reset` before you try again", program))
+		}
+		return err
 	}
 	return c
+}
+
+func readsPipe(cmd *cobra.Command) bool {
+	file, isFile := cmd.InOrStdin().(*os.File)
+	if !isFile {
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0
 }
 
 func setKeyAndHeaders(cmd *cobra.Command, in *kafkaclient.Input) error {

@@ -92,11 +92,12 @@ func (g *guardedNode) testLastRecords(t *testing.T) {
 		require.NoError(t, c.EndTransaction(t.Context(), end))
 	}
 	transact(kgo.TryCommit, "c1", "c2")
+	require.Equal(t, "plain\nc1\nc2\n", typing(t, exitOK, "", "topic consume t-last -e"+g.reader), "a commit causes no warning")
 	transact(kgo.TryAbort, "a1", "a2", "a3")
 	last := "topic consume t-last -e" + g.reader + " --offset "
 	runSteps(t, []step{
-		{exitOK, "", last + "-1", "^a3\n$"},
-		{exitOK, "", last + "-4", "^c2\na1\na2\na3\n$"},
+		{exitOK, "", last + "-1 --read-committed=false", "^a3\n$"},
+		{exitOK, "", last + "-4 --read-committed=false", "^c2\na1\na2\na3\n$"},
 		{exitOK, "", last + "-1 --read-committed", "^c2\n$"},
 		{exitOK, "", last + "-4 --read-committed", "^plain\nc1\nc2\n$"},
 		{exitOK, "", "group reset g-last --topic t-last --to -1 --dry-run" + g.reader, `t-last +0 +- +6 `},

@@ -173,9 +173,18 @@ func (g *guardedNode) testPositions(t *testing.T) {
 		"-99": "72 3 2 0", "-150m": "2 0", "-2d": "3 2 0", "2999-01-01": "",
 		time.Now().Add(-time.Hour).Format(time.RFC3339): "0",
 	} {
-		require.Equal(t, strings.Fields(want),
-			strings.Fields(typing(t, exitOK, "", "topic consume t-times -e --offset "+offset+g.reader)), offset)
+		r := cpnode(t, strings.Fields("topic consume t-times -e --offset "+offset+g.reader)...)
+		require.Equal(t, exitOK, r.code, r.stderr)
+		require.Equal(t, strings.Fields(want), strings.Fields(r.stdout), offset)
+		require.Equal(t, offset == "99" || offset == "2999-01-01", r.stderr != "", "%s: %s", offset, r.stderr)
 	}
+	reset := "group reset g-times --topic t-times --dry-run" + g.reader
+	runSteps(t, []step{
+		{exitOK, "", reset + " --to 1798576000000", "^warning: offset 1798576000000 is beyond the end of t-times-0, so 4 is used"},
+		{exitOK, "", reset + " --to 2999-01-01", "^warning: 2999-01-01T00:00:00Z is in the future"},
+		{exitOK, "", reset + " --to 4", "^TOPIC"},
+		{exitOK, "", "topic consume t-times -e -n 010" + g.reader, "^warning: --num: 010 is read as the octal number for 8"},
+	})
 }
 
 // The last stable offset follows an aborted record, so no record that a consumer gets tells it of the end.
@@ -188,8 +197,11 @@ func (g *guardedNode) testTransactions(t *testing.T) {
 		return c
 	}
 	aborted, open := begin("aborted"), begin("open")
+	require.Contains(t, typing(t, exitOK, "", "topic consume t-txn -e"+g.reader), "warning: records of an open transaction were printed")
 	require.NoError(t, aborted.EndTransaction(t.Context(), kgo.TryAbort))
-	require.Equal(t, "plain\naborted\nopen\n", typing(t, exitOK, "", "topic consume t-txn -e"+g.reader))
+	printed := cpnode(t, strings.Fields("topic consume t-txn -e"+g.reader)...)
+	require.Equal(t, "plain\naborted\nopen\n", printed.stdout)
+	require.Regexp(t, "^warning: partition 0: records of an aborted transaction were printed.*\n$", printed.stderr)
 	require.Equal(t, "plain\n", typing(t, exitOK, "", "topic consume t-txn -e --read-committed"+g.reader))
 	require.NoError(t, open.EndTransaction(t.Context(), kgo.TryCommit))
 	require.Equal(t, "plain\nopen\n", typing(t, exitOK, "", "topic consume t-txn -e --read-committed -g g-txn"+g.reader))
@@ -208,6 +220,7 @@ func (g *guardedNode) testCommits(t *testing.T) {
 	var stderr bytes.Buffer
 	require.Equal(t, exitOK, run(t.Context(), strings.Fields(line), nil, shortPipe(len("3\n4")), &stderr), &stderr)
 	require.EqualValues(t, 3, g.group(t, "g-commits", g.watcher).Partitions[0].Offset, "half a record is not printed")
+	require.Contains(t, stderr.String(), "group g-commits has committed all that entered the pipe")
 
 	ctx, interrupt := context.WithCancel(t.Context())
 	out := &listening{onWrite: interrupt}

@@ -35,6 +35,7 @@ type ConsumeOptions struct {
 	Count         int64 // 0 for no limit
 	UntilEnd      bool  // stop at the end that each partition had at the start
 	ReadCommitted bool
+	WarnOfAborted bool // without ReadCommitted: say if records of aborted or open transactions were printed
 	Format        Format
 	Warn          func(string)
 }
@@ -48,6 +49,9 @@ func (c *Client) Consume(ctx context.Context, out io.Writer, o ConsumeOptions) e
 		for err == nil && !r.finished() {
 			r.assignAdded(ctx)
 			err = r.poll(ctx)
+		}
+		if err == nil && !r.counted() {
+			r.warnOfOpenTransactions()
 		}
 	}
 	return denied(err, "read", o.Topic, o.Group)
@@ -66,6 +70,8 @@ type consumer struct {
 
 	partitionCount int // of the topic, as far as it is known; it can grow
 
+	undecided map[transactionKey]bool // transactions with printed records, whose marker has not come yet
+
 	mu       sync.Mutex      // a group's callbacks change the rest
 	next     map[int32]int64 // by partition that is read; -1 until the group's commit is known
 	assigned bool            // next is complete
@@ -79,6 +85,9 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	spans, err := c.spans(ctx, o.ReadCommitted, o.Topic)
 	if err != nil {
 		return nil, err
+	}
+	if doubt := o.From.overshoot(o.Topic, only(spans[o.Topic], o.Partitions), time.Now()); doubt != "" {
+		o.Warn(doubt)
 	}
 	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
 	if r.starts, err = c.resolve(ctx, o.Topic, only(r.spans, o.Partitions), o.From, o.ReadCommitted); err != nil {
@@ -220,6 +229,7 @@ func (r *consumer) print(ctx context.Context, fetches kgo.Fetches) (map[int32]in
 			w.mark(record.Partition, end)
 			continue
 		}
+		r.noteTransaction(record)
 		if !record.Attrs.IsControl() {
 			r.partitionCount = max(r.partitionCount, len(r.spans), len(r.starts), int(record.Partition)+1)
 			w.text = r.Format(w.text, record, r.partitionCount)

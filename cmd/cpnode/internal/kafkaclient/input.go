@@ -36,12 +36,17 @@ type Input struct {
 	Warn         func(string)
 	// EncodeKey and EncodeValue are nil without a schema.
 	EncodeKey, EncodeValue Encode
+	// CheckSchemas, unless nil, may reject a record whose bytes keep the schema ids of its source.
+	CheckSchemas func(*kgo.Record, DecodedFields) error
 
 	KeepPartitions bool          // also of keyed records whose lines have another partition count
 	TimestampUnit  time.Duration // of the lines of JSON; 0: milliseconds, if that is plausible
 
-	partitions   int // of the topic that is written
+	partitions   int         // of the topic that is written
+	config       topicConfig // likewise
+	placesAll    bool        // the lines' partitions are overridden
 	warnedOfTime bool
+	keyOrder     keyOrder
 }
 
 // each calls fn for every record with the number of its line, until it returns false.

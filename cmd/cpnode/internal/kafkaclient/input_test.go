@@ -70,7 +70,10 @@ func TestTimestampUnits(t *testing.T) {
 		{"", `"timestamp": 1000`, 1000, ""},
 		{"", `"timestamp": 1769846400`, 0, "line 1: timestamp: 1769846400 is 1970-01-21 in milliseconds"},
 		{"", `"timestamp": 1769846400, "topic": "a", "offset": 0`, 1769846400, "in the year 1970"},
-		{"", `"timestamp": 1769846400123456`, 1769846400123456, "in the year 58054"},
+		{"", `"timestamp": 1769846400123456`, 0, "too large"},
+		{"", `"timestamp": 1769846400123456789, "topic": "a", "offset": 0`, 0, "too large"},
+		{"ms", `"timestamp": 9223372036855`, 0, "too large"},
+		{"us", `"timestamp": 1769846400123456789`, 0, "too large"},
 		{"ms", `"timestamp": 1769846400`, 1769846400, ""},
 		{"s", `"timestamp": 1769846400`, 1769846400000, ""},
 		{"s", `"timestamp": 1769846400123`, 0, "too large"},
@@ -80,6 +83,7 @@ func TestTimestampUnits(t *testing.T) {
 		var got int64
 		var said string
 		in := Input{Format: FormatJSON, TimestampUnit: TimestampUnits[c.unit], Warn: func(text string) { said += text }}
+		in.config = topicConfig{"retention.ms": "-1"}
 		err := in.each(strings.NewReader(`{"value": "", `+c.fields+"}"), func(_ int64, r *kgo.Record) bool {
 			got = r.Timestamp.UnixMilli()
 			return true
@@ -91,6 +95,11 @@ func TestTimestampUnits(t *testing.T) {
 		require.Contains(t, said, c.says, c)
 		require.Equal(t, c.says == "", said == "", c)
 	}
+}
+
+func TestOldRecordOfATopicWithUnknownRetention(t *testing.T) {
+	const line = `{"value": "v", "timestamp": 1700000000000}` + "\n"
+	require.Equal(t, []string{"warning", "1: =v", "2: =v"}, records(Input{Format: FormatJSON}, line+line))
 }
 
 func TestJSONLines(t *testing.T) {

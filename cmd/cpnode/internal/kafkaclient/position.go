@@ -79,6 +79,21 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 	return time.Time{}, false
 }
 
+// overshoot says why a position stands for the end of a partition although it does not name that; empty if it does not.
+func (at Position) overshoot(topic string, spans map[int32]span, now time.Time) string {
+	if at.kind == atTime && at.n > now.UnixMilli() {
+		return fmt.Sprintf("%s is in the future, so it skips all earlier records of topic %s",
+			time.UnixMilli(at.n).UTC().Format(time.RFC3339), topic)
+	}
+	for _, p := range slices.Sorted(maps.Keys(spans)) {
+		if at.kind == atOffset && at.n > spans[p].end {
+			return fmt.Sprintf("offset %d is beyond the end of %s-%d, so %d is used; a time is written as 2026-01-31 or @UNIX_TIME",
+				at.n, topic, p, spans[p].end)
+		}
+	}
+	return ""
+}
+
 // span is the offsets of a partition: its first, and the one after its last.
 type span struct{ start, end int64 }
 

@@ -9,14 +9,11 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/topicname"
 )
@@ -123,7 +120,8 @@ func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, 
 	if err != nil {
 		return nil, err
 	}
-	p := &producer{ProduceOptions: o, batchBytes: c.batchLimit(ctx, t), partitions: map[int32]ProducedPartition{}}
+	o.config, o.placesAll = c.configOf(ctx, t), o.Partition != nil
+	p := &producer{ProduceOptions: o, batchBytes: o.config.batchLimit(), partitions: map[int32]ProducedPartition{}}
 	p.Input.partitions = len(t.Partitions)
 	p.placement = newPlacement(o.Topic, len(t.Partitions), o.Warn)
 	p.placement.warnedHash = o.KeepPartitions // it was asked for
@@ -139,22 +137,6 @@ func (c *Client) newProducer(ctx context.Context, o ProduceOptions) (*producer, 
 	}
 	p.stopped, p.stop = context.WithCancel(ctx)
 	return p, nil
-}
-
-// batchLimit is lower for a topic with a small max.message.bytes, if the user may see that.
-func (c *Client) batchLimit(ctx context.Context, t *kmsg.MetadataResponseTopic) int {
-	if !slices.Contains(kadm.DecodeACLOperations(t.AuthorizedOperations), kadm.OpDescribeConfigs) {
-		return batchBytes
-	}
-	described, _ := c.admin.DescribeTopicConfigs(ctx, *t.Topic) // without it, the broker refuses what is too large
-	for _, topic := range described {
-		for _, config := range topic.Configs {
-			if n, err := strconv.Atoi(config.MaybeValue()); err == nil && config.Key == "max.message.bytes" {
-				return min(max(n, minBatchBytes), batchBytes)
-			}
-		}
-	}
-	return batchBytes
 }
 
 func (p *producer) send(ctx context.Context, line int64, r *kgo.Record) bool {

@@ -71,7 +71,10 @@ func (in *Input) parseJSON(line []byte) (r *kgo.Record, err error) {
 	if r.Key != nil && in.repartitions(j.PartitionCount) {
 		r.Partition = anyPartition
 	}
-	return r, err
+	if err != nil {
+		return nil, err
+	}
+	return r, in.checkCopy(r, &j)
 }
 
 // repartitions reports whether the keys of a topic with so many partitions belong elsewhere in this one. Left in their

@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -9,32 +10,24 @@ import (
 // TimestampUnits are those in which the lines of JSON may count.
 var TimestampUnits = map[string]time.Duration{"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond}
 
-// As milliseconds, the first range is in the first months of 1970, and the second begins in the year 5138.
-const (
-	minSeconds, maxSeconds = 1e8, 1e10
-	minMicroseconds        = 1e14
-)
+// As milliseconds, this range is in the first months of 1970.
+const minSeconds, maxSeconds = 1e8, 1e10
 
 // timeOf converts a line's timestamp. Without a unit it rejects one that looks like seconds, since retention would
 // delete the record at once. A copied record really has its timestamp, so that is kept, with a warning.
 func (in *Input) timeOf(timestamp int64, copied bool) (time.Time, error) {
-	switch unit := in.TimestampUnit; {
-	case unit == time.Second && timestamp > math.MaxInt64/int64(time.Second):
-		return time.Time{}, fmt.Errorf("timestamp: %d is too large for --timestamp-unit s", timestamp)
-	case unit == time.Second:
-		return time.Unix(timestamp, 0), nil
-	case unit == time.Millisecond:
-		return time.UnixMilli(timestamp), nil
-	case unit != 0:
-		return time.UnixMilli(timestamp / int64(time.Millisecond/unit)), nil
+	unit := cmp.Or(in.TimestampUnit, time.Millisecond)
+	if timestamp > math.MaxInt64/int64(unit) { // the client library counts nanoseconds, and would write another time
+		return time.Time{}, fmt.Errorf("timestamp: %d is too large, since it is after the year 2262; "+
+			"use --timestamp-unit with the unit that it counts, such as us or ns", timestamp)
 	}
-	t := time.UnixMilli(timestamp)
-	inSeconds := timestamp >= minSeconds && timestamp < maxSeconds
+	t := time.Unix(0, timestamp*int64(unit)).Truncate(time.Millisecond)
+	inSeconds := in.TimestampUnit == 0 && timestamp >= minSeconds && timestamp < maxSeconds
 	switch {
 	case inSeconds && !copied:
 		return t, fmt.Errorf("timestamp: %d is %s in milliseconds, and retention would delete the record; "+
 			"use --timestamp-unit s if it counts seconds, or ms to keep it", timestamp, t.UTC().Format(time.DateOnly))
-	case (inSeconds || timestamp >= minMicroseconds) && !in.warnedOfTime:
+	case inSeconds && !in.warnedOfTime:
 		in.warnedOfTime = true
 		in.Warn(fmt.Sprintf("the timestamp %d is in the year %d, and retention counts from then; "+
 			"use --timestamp-unit if it is not in milliseconds", timestamp, t.UTC().Year()))

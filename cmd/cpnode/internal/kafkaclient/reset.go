@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,6 +22,7 @@ type ResetOptions struct {
 	To      Position
 	ShiftBy int64 // if not 0, it counts from the committed offsets, in place of To
 	Share   bool  // a group that does not exist becomes a share group
+	Warn    func(string)
 }
 
 // Reset is a change of a group's offsets.
@@ -92,6 +94,9 @@ func (c *Client) planTopic(
 	spans, err := c.spans(ctx, false, topic)
 	if err != nil {
 		return nil, err
+	}
+	if doubt := o.To.overshoot(topic, only(spans[topic], named), time.Now()); doubt != "" {
+		o.Warn(doubt)
 	}
 	targets, err := c.resolve(ctx, topic, only(spans[topic], named), o.To, false)
 	for _, p := range slices.Sorted(maps.Keys(targets)) {

@@ -96,7 +96,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	t := &term{Archiver: a, ctx: ctx, at: location(a.node.Status().ClusterID)}
 	for ctx.Err() == nil {
 		pause := min(pollInterval, a.config.Interval/2)
-		if err := t.step(ctx, false); err != nil {
+		if err := t.step(ctx, false); err != nil && !errors.Is(err, errCopied) {
 			pause = min(retryPause, a.config.Interval)
 		} else if t.writer != nil && t.writer.backlog {
 			pause = 0
@@ -197,7 +197,12 @@ func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err 
 			return err
 		}
 	}
-	return t.writer.step(ctx, now)
+	err = t.writer.step(ctx, now)
+	if t.forked {
+		t.stopWriting()
+		t.health.fallBehind()
+	}
+	return err
 }
 
 func (t *term) stopWriting() {

@@ -26,6 +26,8 @@ type manifest struct {
 	Format int `json:"format"`
 	// Members are the raft addresses of the cluster's nodes. Releases before 0.5.0 wrote none.
 	Members []string `json:"members,omitempty"`
+	// Entry is the fingerprint of the log entry at the base's index, if the log still had it. Releases before 0.5.0 wrote none.
+	Entry string `json:"entry,omitempty"`
 }
 
 // maxMemberBytes of addresses keep a manifest below maxNoteBytes, even if JSON escapes every byte.
@@ -41,11 +43,15 @@ func newManifest(members []raftnode.Peer) manifest {
 	return m
 }
 
-// writeBase uploads a backup stream of the state at index.
-func (b bucket) writeBase(ctx context.Context, at location, index uint64, timeMs int64, state io.WriterTo, m manifest) (base, error) {
+func newNonce() string {
 	var nonce [8]byte
 	rand.Read(nonce[:]) // never fails
-	w := &partWriter{ctx: ctx, bucket: b, at: at, base: base{index: index, timeMs: timeMs, nonce: hex.EncodeToString(nonce[:])}}
+	return hex.EncodeToString(nonce[:])
+}
+
+// writeBase uploads a backup stream of the state under the index, time and nonce of to.
+func (b bucket) writeBase(ctx context.Context, at location, to base, state io.WriterTo, m manifest) (base, error) {
+	w := &partWriter{ctx: ctx, bucket: b, at: at, base: to}
 	compressed, err := zstd.NewWriter(w, encoderOptions...)
 	if err != nil {
 		return w.base, err

@@ -39,6 +39,7 @@ type catalog struct {
 	segments         []segment // by first index
 	floors           []uint64  // ascending
 	ended, abandoned bool
+	forked           bool
 }
 
 func (b bucket) catalog(ctx context.Context, cluster string) (*catalog, error) {
@@ -63,6 +64,7 @@ func (c *catalog) add(name string, o objectstore.Object) {
 		}
 	}
 	c.ended, c.abandoned = c.ended || name == "ended", c.abandoned || name == "abandoned"
+	c.forked = c.forked || name == "forked"
 }
 
 // addSegment replaces a segment with the same key.

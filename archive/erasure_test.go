@@ -3,8 +3,6 @@ package archive_test
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -59,6 +57,8 @@ func TestSegmentThatArrivesBelowTheFloorIsDeleted(t *testing.T) {
 	n.requireRestorable()
 }
 
+func erasureBound(c *server.Config) { c.Merge.MaxDeadAge = 24 * time.Hour }
+
 // oldBucket is a store whose objects are all old enough to be orphans.
 func oldBucket() *view {
 	return &view{Store: objectstore.NewMemory(func() time.Time { return time.Now().Add(-48 * time.Hour) })}
@@ -84,10 +84,19 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 		deletes bool
 	}{
 		"owner":     {func(_ *testing.T, owner *node) *node { return owner }, true},
-		"abandoned": {func(_ *testing.T, owner *node) *node { return abandon(owner) }, true},
+		"abandoned": {func(_ *testing.T, owner *node) *node { return abandon(owner) }, false},
+		"abandoned, with an erasure bound": {func(t *testing.T, _ *node) *node {
+			return abandon(startOwner(t, oldBucket(), erasureBound))
+		}, true},
 		"without an archive": {func(t *testing.T, _ *node) *node {
 			c := configOf(t, oldBucket())
 			c.Archive.Enable = false
+			return start(t, c)
+		}, false},
+		"without an archive, with an erasure bound": {func(t *testing.T, _ *node) *node {
+			c := configOf(t, oldBucket())
+			c.Archive.Enable = false
+			erasureBound(&c)
 			return start(t, c)
 		}, true},
 		"short fences": {func(t *testing.T, _ *node) *node {
@@ -99,7 +108,8 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 			startRestored(t, owner.objects.another(), archive.RestoreOptions{})
 			return owner
 		}, false},
-		"abandoned and ended": {func(t *testing.T, owner *node) *node {
+		"abandoned and ended": {func(t *testing.T, _ *node) *node {
+			owner := startOwner(t, oldBucket(), erasureBound)
 			require.NoError(t, start(t, restoreFile(t, abandon(owner))).claim())
 			return owner
 		}, false},
@@ -113,10 +123,7 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 }
 
 func startFromOldCopy(t *testing.T, n *node) *node {
-	require.NoError(t, n.Close())
-	stale := n.config
-	stale.Node.DataDir = filepath.Join(t.TempDir(), "copy")
-	require.NoError(t, os.CopyFS(stale.Node.DataDir, os.DirFS(n.config.Node.DataDir)))
+	stale := n.stopAndCopy()
 	n = start(t, n.config)
 	n.mustWrite()
 	n.mustRun("archiver")

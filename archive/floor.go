@@ -31,6 +31,9 @@ func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 			if t.writer == nil || !t.writer.scrubber.sound() { // an older base may be the only whole one
 				return nil
 			}
+			if err := t.writer.copyErr(); err != nil {
+				return err
+			}
 			return t.writer.raiseFloor(ctx, wanted, windowStart)
 		})
 	}

@@ -14,6 +14,7 @@ import (
 //	owners/NUMBER-CLUSTER                      a claim
 //	CLUSTER/ended                              another cluster has taken the prefix over
 //	CLUSTER/abandoned                          the operator has given the archive up
+//	CLUSTER/forked                             a leader has found entries here that its log lacks
 //	CLUSTER/floors/INDEX
 //	CLUSTER/bases/INDEX-TIME-NONCE/PART        and complete-PARTS, which is put last
 //	CLUSTER/segments/FIRST-LAST-TIME           TIME is that of the last entry, in Unix ms
@@ -38,6 +39,7 @@ type location string
 func (l location) prefix() string    { return ops.ArchivePrefix + string(l) + "/" }
 func (l location) ended() string     { return l.prefix() + "ended" }
 func (l location) abandoned() string { return l.prefix() + "abandoned" }
+func (l location) forked() string    { return l.prefix() + "forked" }
 
 func (l location) floor(index uint64) string { return fmt.Sprintf("%sfloors/%019d", l.prefix(), index) }
 

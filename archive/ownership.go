@@ -152,6 +152,9 @@ func (t *term) clearAbandoned(ctx context.Context) error {
 	if err == nil {
 		err = t.bucket.delete(ctx, c.dropAll()...)
 	}
+	if err == nil && c.forked {
+		err = t.bucket.delete(ctx, t.at.forked())
+	}
 	t.cleared = err == nil
 	return err
 }

@@ -182,7 +182,8 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 		return nil
 	}
 	timeMs, members := max(time.Now().UnixMilli(), r.point.TimeMs), newManifest([]raftnode.Peer{r.self})
-	if _, err := r.bucket.writeBase(r.ctx, location(r.cluster), state.Index(), timeMs, state, members); err != nil {
+	first := base{index: state.Index(), timeMs: timeMs, nonce: newNonce()}
+	if _, err := r.bucket.writeBase(r.ctx, location(r.cluster), first, state, members); err != nil {
 		return err
 	}
 	by, err := EndedBy(r.ctx, r.Objects, r.cluster)

@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -30,7 +29,10 @@ type writer struct {
 	owner    Owner
 	catalog  *catalog
 	listedAt time.Time
+	listDue  bool   // before ListInterval has passed
 	end      uint64 // catalog.end()
+	// unverified is the highest index of what appeared in the archive and could not be compared with the log.
+	unverified uint64
 
 	removedEnded bool // the archives of earlier owners are gone
 	scrubber     scrubber
@@ -52,6 +54,7 @@ type writer struct {
 type baseUpload struct {
 	cancel context.CancelFunc
 	done   chan struct{}
+	nonce  string
 	base   base
 	err    error
 }
@@ -62,19 +65,14 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 	if err := w.list(ctx); err != nil {
 		return nil, err
 	}
+	if err := w.checkTail(ctx); err != nil {
+		return nil, err
+	}
 	committed, err := t.node.Committed(ctx)
 	if err != nil {
 		return nil, err
 	}
 	tail := w.catalog.tail()
-	if !t.forked {
-		if t.forked = tail > committed.AppliedIndex; !t.forked {
-			t.forked, err = w.lastSegmentDiffers(ctx)
-		}
-	}
-	if t.forked || err != nil {
-		return nil, cmp.Or(err, errForked)
-	}
 	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
 	// A base may be ahead of the segments. The entries between belong to the window too.
 	if ranges := w.catalog.ranges(); len(ranges) > 1 && ranges[len(ranges)-1].First == tail {
@@ -84,20 +82,6 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 	}
 	w.review()
 	return w, w.upload(ctx, true) // what the previous leader left may be overdue
-}
-
-// lastSegmentDiffers reports whether the archive ends with another entry than the log has at that index. Appending
-// to it would join two histories.
-func (w *writer) lastSegmentDiffers(ctx context.Context) (bool, error) {
-	archived, err := w.bucket.lastEntry(ctx, w.catalog)
-	if archived == nil {
-		return false, err
-	}
-	var own raft.Log
-	if w.node.Entry(archived.Index, &own) != nil { // compacted: a new base follows, or has followed
-		return false, nil
-	}
-	return archived.Term != own.Term || !bytes.Equal(archived.Data, own.Data), nil
 }
 
 // list reads the catalog. A leader whose store lacks the cluster's claim must not write there: the floor would rise
@@ -111,17 +95,23 @@ func (w *writer) list(ctx context.Context) error {
 		return fmt.Errorf("the leader's object store lacks this cluster's claim, %s: check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.key())
 	}
 	c, err := w.bucket.catalog(ctx, w.owner.ClusterID)
+	if err == nil && w.catalog != nil {
+		err = w.checkAdditions(ctx, c)
+	}
 	if err != nil {
 		return err
 	}
-	w.catalog, w.listedAt, w.scrubber.due = c, time.Now(), true
+	w.catalog, w.listedAt, w.listDue, w.scrubber.due = c, time.Now(), false, true
 	return nil
 }
 
 func (w *writer) step(ctx context.Context, now bool) error {
 	var listErr error
-	if time.Since(w.listedAt) >= cmp.Or(w.config.ListInterval, defaultListInterval) {
+	if w.listDue || time.Since(w.listedAt) >= cmp.Or(w.config.ListInterval, defaultListInterval) {
 		listErr = w.list(ctx)
+		if err := w.recordFork(ctx); err != nil {
+			return err
+		}
 		w.review()
 	}
 	w.finishBase()
@@ -137,9 +127,9 @@ func (w *writer) step(ctx context.Context, now bool) error {
 		w.health.catchUp()
 	}
 	if w.base != nil {
-		return cmp.Or(err, listErr, w.scrubber.err)
+		return cmp.Or(err, listErr, w.scrubber.err, w.copyErr())
 	}
-	return cmp.Or(err, listErr, w.scrubber.err, w.baseErr)
+	return cmp.Or(err, listErr, w.scrubber.err, w.baseErr, w.copyErr())
 }
 
 // uploaded is the last entry that was read and is not pending.
@@ -248,7 +238,7 @@ func (w *writer) putSegment(ctx context.Context, s segment, content []byte) erro
 
 func (w *writer) startBase() {
 	ctx, cancel := context.WithCancel(w.ctx)
-	u := &baseUpload{cancel: cancel, done: make(chan struct{})}
+	u := &baseUpload{cancel: cancel, done: make(chan struct{}), nonce: newNonce()}
 	w.base = u
 	go func() {
 		defer close(u.done)
@@ -258,7 +248,10 @@ func (w *writer) startBase() {
 			return
 		}
 		defer backup.Release()
-		u.base, u.err = w.bucket.writeBase(ctx, w.at, backup.Index(), w.node.Now().UnixMilli(), backup, newManifest(w.node.Status().Peers))
+		m := newManifest(w.node.Status().Peers)
+		m.Entry = w.fingerprintAt(backup.Index())
+		to := base{index: backup.Index(), timeMs: w.node.Now().UnixMilli(), nonce: u.nonce}
+		u.base, u.err = w.bucket.writeBase(ctx, w.at, to, backup, m)
 	}()
 }
 

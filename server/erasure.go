@@ -80,6 +80,7 @@ func (s *Server) clusterID() string { return s.node.Status().ClusterID }
 // mayDeleteOrphans returns why this cluster's state must not decide which of its objects are needed, or nil.
 func (s *Server) mayDeleteOrphans(ctx context.Context) error {
 	lineage := s.node.Lineage()
+	archives := s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel && lineage.Archive != store.ArchiveAbandoned
 	switch {
 	case !s.config.fencesOrphans():
 		return fmt.Errorf("object.fence.retention.ms is below %d, so a late commit might not be rejected", minOrphanFence.Milliseconds())
@@ -91,15 +92,15 @@ func (s *Server) mayDeleteOrphans(ctx context.Context) error {
 		return errors.New("this restored cluster has not yet looked for the owner of its object store prefix")
 	case lineage.Claim > 0 && s.archiver == nil:
 		return errors.New("the leader lacks the cluster's durable object store")
-	case !s.config.archives() && s.config.Merge.MaxDeadAge <= 0:
+	case !archives && s.config.Merge.MaxDeadAge <= 0:
 		return errors.New("without an archive, nothing shows that this state is not an old copy")
 	case lineage.Archive == store.ArchiveAbandoned:
 		return s.checkNotEnded(ctx)
-	case lineage.Archive == store.ArchiveOwned, s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel:
+	case lineage.Archive == store.ArchiveOwned, archives:
 		// Invariant: the state must be the newest of its cluster id. One from an old copy of a data directory has that id too,
-		// and would take every later object for an orphan. Archiving fails for such a state, and also after a takeover.
-		_, err := s.archiver.RunOnce(ctx)
-		return err
+		// and would take every later object for an orphan. So would a copy that runs beside the original. The check fails for
+		// both, and also after a takeover.
+		return s.archiver.CheckSoleWriter(ctx)
 	}
 	return nil
 }

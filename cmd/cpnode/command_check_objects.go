@@ -167,6 +167,9 @@ func printObjects(p *printer, found *objectcheck.Report, f *objectsFlags) {
 	t := found.Totals
 	p.linef("objects: %d checked, %d of them newer than %s; %s (%s), %d of them deleted", t.Objects, t.YoungObjects, f.olderThan,
 		counted(t.Orphans, "orphan"), size(t.OrphanBytes), t.Deleted)
+	if found.OrphansInDoubt != "" {
+		p.line("warning: these orphans may be needed, and --delete is rejected: " + found.OrphansInDoubt)
+	}
 	if t.OtherClusterObjects > 0 {
 		p.linef("skipped: %s of other clusters (%s); --former-cluster ID includes those of a former cluster",
 			counted(t.OtherClusterObjects, "object"), strings.Join(found.OtherClusters, ", "))

@@ -186,3 +186,29 @@ func TestObjectsOfOtherClustersAreNoOrphans(t *testing.T) {
 		require.FileExists(t, filepath.Join(w.dir, key))
 	}
 }
+
+// Objects that a copy of the cluster has written look orphaned to this one.
+func TestCheckObjectsDeletesNothingIfTheArchiveHasAnotherHistory(t *testing.T) {
+	t.Parallel()
+	w := newObjectsWorld(t)
+	status, err := w.client.ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+	require.NoError(t, err)
+	w.commit("fine")
+	w.put("fine", 512, time.Hour)
+	w.put("newer", 10, 48*time.Hour)
+	for name, reason := range map[string]string{
+		"segments/0000000000000001000-0000000000000001001-000000000000001": "the archive has entries that this cluster's log lacks",
+		"forked": "two copies of this cluster's data directories have run",
+	} {
+		key := ops.ArchivePrefix + status.ClusterID + "/" + name
+		w.put(key, 1, 0)
+		require.Contains(t, w.check("").stdout, "--delete is rejected: "+reason)
+		r := w.check("", "--delete", "--yes")
+		require.Equal(t, exitFailed, r.code)
+		require.Contains(t, r.stderr, reason)
+		require.FileExists(t, filepath.Join(w.dir, "newer"))
+		require.NoError(t, os.Remove(filepath.Join(w.dir, key)))
+	}
+	require.Equal(t, exitOK, w.check("", "--delete", "--yes").code)
+	require.NoFileExists(t, filepath.Join(w.dir, "newer"))
+}

@@ -54,6 +54,8 @@ type Report struct {
 	Lost          []LostRecords       `json:"lost,omitempty"`
 	OtherClusters []string            `json:"other_clusters,omitempty"` // the first few whose objects were spared
 	Totals        purger.OrphanTotals `json:"totals"`
+	// OrphansInDoubt is why the orphans may be needed after all, and cannot be deleted.
+	OrphansInDoubt string `json:"orphans_in_doubt,omitempty"`
 }
 
 // Finding is one discrepancy, with the reason if an orphan could not be deleted.
@@ -69,7 +71,8 @@ func (c *Check) Compare(ctx context.Context) (*Report, error) { return c.run(ctx
 func (c *Check) DeleteOrphans(ctx context.Context) (*Report, error) { return c.run(ctx, true) }
 
 // SafeToDelete returns ErrEmptyCluster or ErrOtherStore if store and cluster seem not to belong together. It also fails
-// if another cluster owns the prefix, which an ended cluster may not know yet.
+// if another cluster owns the prefix, which an ended cluster may not know yet, and if the archive does not
+// confirm that the cluster's state is the newest.
 func (c *Check) SafeToDelete(ctx context.Context) error {
 	status, err := c.Client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	if err != nil {
@@ -80,6 +83,9 @@ func (c *Check) SafeToDelete(ctx context.Context) error {
 	}
 	if owner := status.Archive.Owner; owner != "" {
 		return fmt.Errorf("cluster %s owns this prefix, so this cluster deletes nothing: run cpnode archive claim first", owner)
+	}
+	if err := c.checkHistory(ctx); err != nil {
+		return fmt.Errorf("nothing is deleted, because objects that look orphaned may be needed: %w", err)
 	}
 	page, err := listing.Files(ctx, c.Client, "", "", 1)
 	if err != nil {
@@ -97,6 +103,22 @@ func (c *Check) SafeToDelete(ctx context.Context) error {
 		}
 	}
 	return ErrOtherStore
+}
+
+// checkHistory returns why the cluster's state may lack files that the archive, or a copy of the cluster, has.
+func (c *Check) checkHistory(ctx context.Context) error {
+	status, err := c.Client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	if err != nil {
+		return err
+	}
+	if a := status.Archive; a.State == "owner" && a.Problem != "" {
+		return errors.New(a.Problem)
+	}
+	return archive.CheckHistory(ctx, c.Objects, status.ClusterID, func() (uint64, error) {
+		var info api.Info
+		_, err := c.Client.ListFiles(ctx, &ops.ListFilesRequest{Limit: 1}, api.Observe(&info))
+		return info.AppliedIndex, err
+	})
 }
 
 // Count returns how many objects and files a check will examine. It takes a fraction of the check's time.
@@ -139,6 +161,11 @@ func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err err
 	})
 	t := r.Totals
 	r.Clean = t.Orphans == t.Deleted && t.Missing == 0 && t.SizesDiffer == 0
+	if err == nil && t.Orphans > t.Deleted {
+		if doubt := c.checkHistory(ctx); doubt != nil {
+			r.OrphansInDoubt = doubt.Error()
+		}
+	}
 	if err == nil && t.Missing > 0 && t.Missing < t.Files {
 		r.Lost, err = findLost(ctx, c.Client, missing)
 	}

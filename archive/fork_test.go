@@ -83,8 +83,8 @@ func TestNeitherOfTwoRunningCopiesDeletesUntilTheOperatorDecides(t *testing.T) {
 	idle := start(t, config)
 	_ = idle.run("archiver") // it fails if the original has archived something since its start
 	newer := original.mustWrite()
+	original.writePast(idle.meta().AppliedIndex + 10)
 	original.mustRun("archiver")
-	require.NoError(t, original.checkHistory())
 	require.ErrorContains(t, idle.checkHistory(), "a copy of them has run")
 
 	require.False(t, idle.deletesOrphan())

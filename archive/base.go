@@ -126,13 +126,20 @@ func (b bucket) extractBase(ctx context.Context, at location, from base, path st
 
 // readBase passes the backup stream of a complete base to consume.
 func (b bucket) readBase(ctx context.Context, at location, from base, consume func(io.Reader) error) error {
-	var m manifest
-	if err := b.getJSON(ctx, at.manifest(from), &m); err != nil {
+	if _, err := b.readManifest(ctx, at, from); err != nil {
 		return err
 	}
-	if err := checkFormat(at.manifest(from), m.Format); err != nil {
-		return err
+	return b.readParts(ctx, at, from, consume)
+}
+
+func (b bucket) readManifest(ctx context.Context, at location, of base) (m manifest, _ error) {
+	if err := b.getJSON(ctx, at.manifest(of), &m); err != nil {
+		return m, err
 	}
+	return m, checkFormat(at.manifest(of), m.Format)
+}
+
+func (b bucket) readParts(ctx context.Context, at location, from base, consume func(io.Reader) error) error {
 	objects := make([]wanted, from.parts)
 	for n := range objects {
 		objects[n] = wanted{at.part(from, n), min(from.size, partBytes)}

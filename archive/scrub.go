@@ -44,6 +44,7 @@ type scrub struct {
 
 	intact          map[wanted]bool
 	baseDamage      error
+	lacksMembers    bool // the base is of a release before 0.5.0
 	damagedSegments []segment
 	err             error
 }
@@ -75,7 +76,10 @@ func (w *writer) startScrub() {
 func (s *scrub) readBase(ctx context.Context, b bucket, at location, known map[wanted]bool) error {
 	object := wanted{at.base(s.base), s.base.size}
 	if !known[object] {
-		err := b.readBase(ctx, at, s.base, discardStream)
+		m, err := b.readManifest(ctx, at, s.base)
+		if err == nil {
+			err = b.readParts(ctx, at, s.base, discardStream)
+		}
 		if isLost(err) {
 			s.baseDamage = err
 			return nil
@@ -83,8 +87,9 @@ func (s *scrub) readBase(ctx context.Context, b bucket, at location, known map[w
 		if err != nil {
 			return err
 		}
+		s.lacksMembers = len(m.Members) == 0
 	}
-	s.intact[object] = true
+	s.intact[object] = !s.lacksMembers // so that a repair that fails is repeated
 	return nil
 }
 
@@ -157,6 +162,11 @@ func (w *writer) repair(ctx context.Context, s *scrub) error {
 		w.logger.Error("the newest base of the archive is damaged; a new one is needed", "error", s.baseDamage)
 		w.requireBase(s.base.index)
 	}
+	if s.lacksMembers && newest.nonce == s.base.nonce {
+		if err := w.addMembers(ctx, newest); err != nil {
+			return err
+		}
+	}
 	// What a newer base has replaced meanwhile may have been deleted on purpose.
 	for _, damaged := range slices.DeleteFunc(s.damagedSegments, func(s segment) bool { return s.last <= newest.index }) {
 		switch err := w.rewrite(ctx, damaged); {
@@ -172,6 +182,11 @@ func (w *writer) repair(ctx context.Context, s *scrub) error {
 		}
 	}
 	return nil
+}
+
+// addMembers puts a base's manifest again, with the addresses at which a standby finds nodes that have lost the bucket.
+func (w *writer) addMembers(ctx context.Context, b base) error {
+	return w.bucket.putJSON(ctx, w.at.manifest(b), newManifest(w.node.Status().Peers))
 }
 
 func (w *writer) requireBase(index uint64) {

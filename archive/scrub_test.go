@@ -157,3 +157,22 @@ func TestStoreThatListsUnsorted(t *testing.T) {
 		require.NoError(t, n.Close())
 	}
 }
+
+func TestLeaderAddsTheAddressesToABaseOfAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	n := startOwner(t, objects, longWindow)
+	require.NoError(t, n.Close())
+	for _, key := range objects.keys(t, "/complete-") {
+		objects.spoil(t, key, func([]byte) []byte { return []byte(`{"format":1}`) })
+	}
+	start(t, n.config).mustRun("archiver")
+
+	var found []string
+	_, _, err := restore(t, objects.another(), archive.RestoreOptions{BeforeClaim: func(to archive.Takeover) error {
+		found = to.FormerNodes
+		return nil
+	}})
+	require.NoError(t, err)
+	require.Equal(t, []string{n.config.Node.RaftAddr}, found)
+}

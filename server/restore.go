@@ -157,6 +157,9 @@ func (s *Server) confirmLost(
 		return err
 	}
 	s.logger.Info("waiting to see whether a node of the lost cluster is still running", "cluster", before.ClusterID)
+	if len(formerNodes) == 0 {
+		s.logger.Warn("the archive has no addresses of nodes, so one that is cut off from the bucket is not found: stop it now")
+	}
 	if err := s.askFormerNodes(ctx, self, formerNodes); err != nil {
 		return err
 	}

@@ -99,6 +99,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	if w := e.workers.Load(); w != nil && w.Archive.Status != nil {
 		answer.Archive = w.Archive.Status()
 	}
+	answer.Archive.InheritedHoldUntil = e.inheritedHoldUntil(ctx)
 	for i, m := range s.Members {
 		answer.Members[i] = MemberStatus{
 			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr,

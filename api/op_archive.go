@@ -19,6 +19,7 @@ type ArchiveStatus struct {
 	LagMs               int64  `json:"lag_ms" doc:"The age of the oldest change that cannot be restored yet."`
 	Problem             string `json:"problem" doc:"Why the archive is not being written; empty if it is."`
 	KeepsEarlierObjects bool   `json:"keeps_earlier_objects" doc:"Objects of an earlier cluster id are due for deletion, and wait for archive-claim."`
+	InheritedHoldUntil  int64  `json:"inherited_hold_until,omitzero" doc:"Unix ms at which the last hold from before a restore ends."`
 }
 
 // ArchiveHooks connect the API to a node's archiver. The zero value means that the node has none.

@@ -94,6 +94,26 @@ func deletedByAnother(l store.Lineage) bool {
 	return ops.NotOwner(l) != nil || l.Unclaimed() || l.Archive == store.ArchiveRestored
 }
 
+// inheritedHoldUntil is the end of the last active hold that may be of the cluster that this one was restored from, or 0.
+// That cluster's later backups refer to objects that this state does not know. A state that cannot be read gives 0, but
+// then it fences no orphan either.
+func (e *Embedded) inheritedHoldUntil(ctx context.Context) (until int64) {
+	lineage, now := e.lineage(), e.nowMs()
+	if lineage.LeaderEpoch == 0 { // never restored
+		return 0
+	}
+	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+		holds, err := tx.Holds()
+		for _, h := range holds {
+			if h.Until > now && (lineage.ClaimedAt == 0 || h.From <= lineage.ClaimedAt) {
+				until = max(until, h.Until)
+			}
+		}
+		return err
+	})
+	return until
+}
+
 func checkHold(keepMs int64, longest time.Duration, lineage store.Lineage) error {
 	switch {
 	case deletedByAnother(lineage):

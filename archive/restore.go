@@ -22,6 +22,8 @@ type RestoreOptions struct {
 	Source
 	// ReadOnly claims nothing and writes nothing to the store. The new cluster serves consumers only.
 	ReadOnly bool
+	// Notice, if set, is told before Confirm what becomes of the holds that were made after the selected state.
+	Notice func(string)
 	// Confirm, if set, is shown the replayed state before anything is claimed. An error cancels the restore.
 	Confirm func(Point) error
 	// BeforeClaim, if set, follows Confirm unless the restore is read-only. An error cancels the restore.
@@ -74,6 +76,10 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 		return err
 	}
 	defer func() { _ = replay.state.Close() }() // the file is removed
+	holds, err := r.laterHolds(replay, workDir)
+	if err != nil {
+		return err
+	}
 	if err := r.confirm(replay); err != nil {
 		return err
 	}
@@ -82,6 +88,9 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 		err = r.catchUp(replay, path)
 	}
 	if err != nil {
+		return err
+	}
+	if err := addHolds(replay.state, holds); err != nil {
 		return err
 	}
 	r.point = replay.point

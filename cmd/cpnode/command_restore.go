@@ -59,7 +59,9 @@ the new one accepts writes, but archives and deletes nothing until cpnode archiv
 			return usagef("--data-dir: is required")
 		case f.self.ID == "":
 			return usagef("--node-id: is required")
-		case f.fromBucket:
+		}
+		makeForParentsOwner(f.dir)
+		if f.fromBucket {
 			return errors.Join(f.runFromBucket(cmd), handOver(f.dir))
 		}
 		return errors.Join(f.runFromFile(cmd, args[0]), handOver(f.dir))
@@ -141,8 +143,9 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	}
 	defer objects.Close() //nolint:errcheck // every put was confirmed
 	source.Objects = objects
+	notice := func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), printable(text)) }
 	report, point, err := archive.Restore(cmd.Context(),
-		archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Confirm: func(p archive.Point) error {
+		archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: notice, Confirm: func(p archive.Point) error {
 			fmt.Fprintln(cmd.ErrOrStderr(), "replayed "+describePoint(p))
 			nameCluster(cmd, "Cluster "+p.ClusterID)
 			return confirmed(cmd, *f.yes || f.readOnly,

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
@@ -21,6 +22,20 @@ func handOver(dir string) error {
 			dir, err, shellWord(dir))
 	}
 	return nil
+}
+
+// makeForParentsOwner creates a missing data directory for the user who owns its parent, if this process is root. The
+// command that fills the directory reports what is wrong with the path.
+func makeForParentsOwner(dir string) {
+	dir = filepath.Clean(dir)
+	parent, err := os.OpenRoot(filepath.Dir(dir))
+	if err != nil {
+		return
+	}
+	defer parent.Close() //nolint:errcheck // a directory
+	if to, other := owner.Other(parent); other {
+		_ = owner.Tree{Root: parent, Owner: to}.Mkdir(filepath.Base(dir), 0o700)
+	}
 }
 
 // noteRootOwner says so if a new data directory has no owner to hand its files to.

@@ -1,0 +1,103 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// laterHolds returns the active holds that the selected state lacks. A backup is often taken just before a rollback, and
+// its objects would be deleted without them. An archive whose end cannot be read is a reason for --to, so that only causes
+// a warning.
+func (r *restorer) laterHolds(replay *replayer, workDir string) (later store.Holds, _ error) {
+	sources := r.laterSources()
+	if len(sources) == 0 {
+		return nil, nil
+	}
+	known, err := holdsOf(replay.state)
+	if err != nil {
+		return nil, err
+	}
+	now, until := time.Now().UnixMilli(), int64(0)
+	for _, from := range sources {
+		holds, err := r.replayHolds(from, filepath.Join(workDir, "newest.db"))
+		if r.ctx.Err() != nil {
+			return nil, r.ctx.Err()
+		}
+		if err != nil {
+			r.notify("warning: the holds of later backups end, if there are any, because the newest state cannot be read: %v", err)
+		}
+		for _, h := range holds {
+			if h.Until > now && !slices.Contains(known, h) && !slices.Contains(later, h) {
+				later, until = append(later, h), max(until, h.Until)
+			}
+		}
+	}
+	if len(later) == 0 {
+		return nil, nil
+	}
+	if replay.machine.FeatureLevel() < ops.HoldsLevel {
+		r.notify("warning: the holds of later backups end, because this state is below feature level %d: "+
+			"those backups can then lose records", ops.HoldsLevel)
+		return nil, nil
+	}
+	r.notify("note: the holds of later backups are kept, the last until %s", time.UnixMilli(until).UTC().Format(time.RFC3339))
+	return later, nil
+}
+
+// laterSources select the newest states that the restore replaces. A read-only one replaces none.
+func (r *restorer) laterSources() (sources []Source) {
+	if r.ReadOnly {
+		return nil
+	}
+	if r.ToIndex > 0 || !r.ToTime.IsZero() {
+		sources = append(sources, Source{Objects: r.Objects, ClusterID: r.ClusterID})
+	}
+	if r.ClusterID != "" && len(r.known) > 0 && r.known[len(r.known)-1].ClusterID != r.ClusterID {
+		sources = append(sources, Source{Objects: r.Objects})
+	}
+	return sources
+}
+
+func (r *restorer) replayHolds(from Source, path string) (store.Holds, error) {
+	defer os.Remove(path) //nolint:errcheck // its directory is removed later
+	replay, err := listAndReplay(r.ctx, from, path)
+	if err != nil {
+		return nil, err
+	}
+	holds, err := holdsOf(replay.state)
+	return holds, errors.Join(err, replay.state.Close())
+}
+
+func (r *restorer) notify(format string, args ...any) {
+	if r.Notice != nil {
+		r.Notice(fmt.Sprintf(format, args...))
+	}
+}
+
+func holdsOf(state *store.Store) (holds store.Holds, _ error) {
+	err := state.View(func(tx *store.ReadTx) (err error) {
+		holds, err = tx.Holds()
+		return err
+	})
+	return holds, err
+}
+
+func addHolds(state *store.Store, more store.Holds) error {
+	if len(more) == 0 {
+		return nil
+	}
+	return state.Update(func(tx *store.WriteTx) error {
+		holds, err := tx.Holds()
+		if err != nil {
+			return err
+		}
+		return tx.SetHolds(append(holds, more...))
+	})
+}

@@ -39,6 +39,7 @@ type host struct {
 	observed  objectstore.Store    // objects behind the monitor, for the archiver
 	guarded   objectstore.Store    // observed behind the check of ownership, for all others
 	monitor   *storehealth.Monitor // nil for a private store, or one in memory
+	ownStore  *ownStore            // nil for a broker, or without a durable store
 	health    *health.Watcher      // set before startHTTP
 	meter     *usage.Meter
 	verifier  *oauth.Verifier    // nil without an OAuth provider

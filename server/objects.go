@@ -39,6 +39,10 @@ func (s *Server) watchObjects() error {
 		s.monitor = storehealth.NewMonitor(s.node, s.objects, s.config.StoreProbeInterval, s.logger, s.registry)
 		s.background(func(ctx context.Context) { s.monitor.RespondToRollCalls(ctx, s.node) })
 	}
+	if s.config.durableStore() {
+		s.ownStore = newOwnStore()
+		s.background(s.checkOwnStore)
+	}
 	s.guardObjects(s.node)
 	return nil
 }
@@ -54,9 +58,12 @@ func (h *host) guardObjects(member storehealth.Member) {
 		h.observed = objectstore.Intercept(h.observed, h.monitor.Observe)
 		h.background(h.monitor.Run)
 	}
-	h.guarded = objectstore.Intercept(h.observed, func(_ context.Context, kind objectstore.Request, do func() error) error {
+	h.guarded = objectstore.Intercept(h.observed, func(ctx context.Context, kind objectstore.Request, do func() error) error {
 		if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
 			if err := ops.NotOwner(member.Lineage()); err != nil {
+				return err
+			}
+			if err := h.ownStore.await(ctx); err != nil {
 				return err
 			}
 		}

@@ -81,7 +81,7 @@ func (s *Server) mayServe() error {
 	if s.monitor != nil && !s.monitor.Compared() {
 		return errComparingStores
 	}
-	return nil
+	return s.ownStore.err()
 }
 
 // WaitReady blocks until Ready returns nil, the server stops, or ctx ends.

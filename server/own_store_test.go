@@ -1,0 +1,73 @@
+package server_test
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/server"
+)
+
+func awaitUnready(t *testing.T, s *server.Server, reason string) {
+	t.Helper()
+	var wasReady bool
+	eventually(t, reason, func() bool {
+		err := s.Ready()
+		wasReady = err == nil
+		return wasReady || strings.Contains(err.Error(), reason)
+	})
+	require.False(t, wasReady)
+}
+
+// stoppedOwner returns the configuration of a single node that has claimed its prefix.
+func stoppedOwner(t *testing.T, objects objectstore.Store) server.Config {
+	c := watchedConfig(t, objects)
+	s := startReady(t, c)
+	_, err := runWorker(t, s, "archiver")
+	require.NoError(t, err)
+	require.NoError(t, s.Close())
+	return c
+}
+
+func TestSingleNodeWithoutItsClaimIsReadyOnlyAfterANewClaim(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	c := stoppedOwner(t, objectstore.WithPrefix(bucket, "prod/"))
+	c.Objects = objectstore.WithPrefix(bucket, "prd/")
+	s := launch(t, c)
+	awaitUnready(t, s, "lacks its cluster's claim")
+
+	_, err := s.Plane().ArchiveClaim(t.Context(), &api.ArchiveClaimRequest{})
+	require.NoError(t, err)
+	eventually(t, "readiness", func() bool { return s.Ready() == nil })
+	produce(t, s, "in the new bucket")
+}
+
+func TestOwnerStartsWhileItsStoreIsUnavailable(t *testing.T) {
+	t.Parallel()
+	objects := newFlakyStore(objectstore.NewMemory(nil))
+	c := stoppedOwner(t, objects)
+	objects.deny(objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete)
+	produce(t, startReady(t, c), "small writes still work")
+}
+
+func TestPrivateStoreWithoutTheClustersObjectsIsRejected(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.Objects, c.Archive.Enable, c.InlineBytes, c.PrivateObjects = nil, false, 0, true
+	c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: filepath.Join(t.TempDir(), "first")}
+	s := startReady(t, c)
+	produce(t, s, "in an object")
+	require.NoError(t, s.Close())
+
+	other := c
+	other.ObjectStore.Directory = filepath.Join(t.TempDir(), "second")
+	s = launch(t, other)
+	awaitUnready(t, s, "are in another object store")
+	require.NoError(t, s.Close())
+	startReady(t, c)
+}

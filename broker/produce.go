@@ -18,6 +18,8 @@ import (
 const (
 	// minProduceTimeout is for producers that send no timeout, but still expect their records to be stored.
 	minProduceTimeout = 5 * time.Second
+	// unacknowledgedTimeout is the least for acks=0. Such a producer never retries, so a batch that times out is lost.
+	unacknowledgedTimeout = time.Minute
 	// maxProduceTimeout bounds how long one producer can have an upload retried, since later objects wait for it.
 	maxProduceTimeout = 2 * time.Minute
 	// maxExplained bounds the errors of a response that have a message, which may be much larger than the batch was.
@@ -50,6 +52,9 @@ type produceCall struct {
 // produce validates the batches of a request, and responds when each of them is committed or has failed.
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
 	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, minProduceTimeout), maxProduceTimeout)
+	if r.Acks == 0 {
+		timeout = max(timeout, unacknowledgedTimeout)
+	}
 	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
 	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited && !c.conn.local {
 		// With acks=0 the mute alone holds the client back.

@@ -50,7 +50,9 @@ func (b *Broker) Drain(ctx context.Context) {
 	b.logger.Info("kafka: directing clients to the other brokers", "duration", b.config.DrainTime)
 	b.awaitShareLocks(ctx)
 	b.drainBegan.Store(new(time.Now()))
-	b.withdraw()
+	if !b.withdraw() { // the others keep sending clients here until its session has timed out
+		b.drainBegan.Store(new(time.Now().Add(min(unannouncedDelay, b.config.DrainTime))))
+	}
 	b.writer.PrepareToLeave()
 	for _, c := range b.openConnections() { // those in use learn it from their responses
 		if !c.awaitsHeartbeat.Load() {
@@ -89,12 +91,15 @@ func (b *Broker) awaitDrained(ctx context.Context, done func() bool) {
 // leaveTimeout bounds the announcement that this broker leaves. Without it, the others still notice, only later.
 const leaveTimeout = 2 * time.Second
 
-// withdraw takes this broker out of service permanently.
-func (b *Broker) withdraw() {
+// unannouncedDelay postpones a drain whose announcement has failed, for example because the leader's disk hangs.
+const unannouncedDelay = 7 * time.Second
+
+// withdraw takes this broker out of service permanently, and reports whether the other brokers know that.
+func (b *Broker) withdraw() (announced bool) {
 	b.resignGroups()
 	ctx, cancel := context.WithTimeout(b.ctx, leaveTimeout)
 	defer cancel()
-	b.brokers.Leave(ctx)
+	return b.brokers.Leave(ctx)
 }
 
 // resignTimeout bounds the wait for the offset commits that were accepted.

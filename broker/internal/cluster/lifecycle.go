@@ -38,12 +38,13 @@ func (r *Registry) Resume() {
 // Suspended reports whether Suspend was called, and Resume not since.
 func (r *Registry) Suspended() bool { return r.suspended.Load() }
 
-// Leave takes this broker out of service for good, so that clients are redirected while it can still respond.
-func (r *Registry) Leave(ctx context.Context) {
+// Leave takes this broker out of service for good, so that clients are redirected while it can still respond. It reports whether
+// the other brokers know that.
+func (r *Registry) Leave(ctx context.Context) (announced bool) {
 	r.lifecycle.Lock()
 	defer r.lifecycle.Unlock()
 	r.left = true
-	r.deregister(ctx)
+	return r.deregister(ctx)
 }
 
 // startRegistration needs the lifecycle lock, as deregister does.
@@ -57,7 +58,7 @@ func (r *Registry) startRegistration() {
 }
 
 // deregister ends the heartbeats first, since the next one would unfence the broker.
-func (r *Registry) deregister(ctx context.Context) {
+func (r *Registry) deregister(ctx context.Context) (announced bool) {
 	if r.stop != nil {
 		r.stop()
 		r.stop = nil
@@ -71,9 +72,11 @@ func (r *Registry) deregister(ctx context.Context) {
 	r.mu.Unlock()
 	r.notify()
 	if !registered {
-		return
+		return true
 	}
-	if _, err := r.plane.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: self.ID}); err != nil {
+	_, err := r.plane.FenceBroker(ctx, &ops.FenceBrokerRequest{BrokerID: self.ID})
+	if err != nil {
 		r.logger.Info("kafka: cannot deregister this broker; other brokers will notice when its session times out", "error", err)
 	}
+	return err == nil
 }

@@ -60,6 +60,7 @@ type Pulse struct {
 	put, get   track
 	uploadedAt time.Time
 	silent     episode
+	large      largeUploads
 }
 
 // track is the recent history of one kind of request.
@@ -115,6 +116,9 @@ func (p *Pulse) Probe() { wake.One(p.wanted) }
 func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.large.areInDoubt() && p.mayWrite() {
+		p.Probe()
+	}
 	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor}
 	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
 		t := p.trackOf(kind)
@@ -168,6 +172,11 @@ func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func()
 	if p.trackOf(kind) == nil {
 		return do()
 	}
+	if kind == objectstore.RequestPut {
+		p.mu.Lock()
+		p.large.begin(storestall.Size(ctx))
+		p.mu.Unlock()
+	}
 	overdue := time.AfterFunc(slowAfter, p.Probe)
 	defer overdue.Stop()
 	began := time.Now()
@@ -192,7 +201,12 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 	})
 	p.noteSilence(ctx, took, err)
 	// A store that throttles is reachable, and would throttle another broker too if that got the load.
-	if err == nil || throttled {
+	reached := err == nil || throttled
+	if kind == objectstore.RequestPut && reached {
+		p.large.succeed(storestall.Size(ctx))
+		reached = !p.large.areInDoubt()
+	}
+	if reached {
 		t.doubtSince = time.Time{}
 		t.doubt = nil
 	}
@@ -251,15 +265,18 @@ func (p *Pulse) probe(ctx context.Context) (stored bool) {
 	defer reading.Wait()
 	reading.Go(func() {
 		p.try(ctx, objectstore.RequestGet, func(ctx context.Context) error {
-			_, err := storeprobe.Read(ctx, p.objects, p.key)
+			err := objectstore.ReadRange(ctx, p.objects, p.key, 0, make([]byte, 1)) // as consumers read
 			if errors.Is(err, objectstore.ErrNotFound) {
 				return nil
 			}
 			return err
 		})
 	})
-	return p.try(ctx, objectstore.RequestPut, func(ctx context.Context) error {
-		return p.objects.Put(ctx, p.key, bytes.NewReader(make([]byte, probeBytes)), probeBytes)
+	p.mu.Lock()
+	size := p.large.probeSize()
+	p.mu.Unlock()
+	return p.try(storestall.WithSize(ctx, size), objectstore.RequestPut, func(ctx context.Context) error {
+		return p.objects.Put(ctx, p.key, bytes.NewReader(make([]byte, size)), size)
 	})
 }
 

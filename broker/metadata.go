@@ -19,6 +19,9 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	view := b.viewOf(ctx, c)
 	brokers := view.Listed
 	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(brokers)
+	if len(brokers) == 0 { // librdkafka would forget all addresses, and not come back after a restart of the whole cluster
+		brokers = cluster.NewView(b.brokers.Own(), c.conn.listener, c.clientID, c.conn.zone).Listed
+	}
 	for i := range brokers {
 		m := kmsg.MetadataResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
 		response.Brokers = append(response.Brokers, m)

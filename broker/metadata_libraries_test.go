@@ -67,3 +67,14 @@ func TestKafkaGoReconnectsToTheBalancerAfterABrokerHasLeft(t *testing.T) {
 	until(t, "each response describes the address anew", func() bool { return changes(writer) })
 	require.False(t, changes(dialWith(t, p.direct[1], "kgo")))
 }
+
+func TestTheLastBrokerThatLeavesStillNamesItself(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 1)
+	l := dialLine(t, b.addr)
+	before := l.brokers()
+	b.withdraw()
+	require.Equal(t, before, l.brokers())
+	require.Equal(t, []string{""}, l.leaderAddrs(), "it leads nothing")
+}

@@ -194,6 +194,16 @@ func (r *Registry) Self() (id int32, registered bool) {
 	return r.self.ID, r.self.Epoch >= 0
 }
 
+// Own returns this broker as it has last registered, in service or not. It is empty before the first registration.
+func (r *Registry) Own() []Broker {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.self.Epoch < 0 {
+		return nil
+	}
+	return []Broker{r.self}
+}
+
 // IDOfNode is the id of a node's broker, in service or not; 0 if it has none.
 func (r *Registry) IDOfNode(node string) int32 {
 	r.mu.Lock()

@@ -55,16 +55,3 @@ func Tolerance(ctx context.Context) time.Duration {
 	silence, _ := ctx.Value(toleranceKey{}).(time.Duration) // 0 without Tolerate
 	return silence
 }
-
-type sizeKey struct{}
-
-// WithSize returns a context for an upload of so many bytes.
-func WithSize(ctx context.Context, size int64) context.Context {
-	return context.WithValue(ctx, sizeKey{}, size)
-}
-
-// Size is what WithSize has set, or 0.
-func Size(ctx context.Context) int64 {
-	size, _ := ctx.Value(sizeKey{}).(int64) // 0 without WithSize
-	return size
-}

@@ -60,7 +60,6 @@ type Pulse struct {
 	put, get   track
 	uploadedAt time.Time
 	silent     episode
-	large      largeUploads
 }
 
 // track is the recent history of one kind of request.
@@ -116,9 +115,6 @@ func (p *Pulse) Probe() { wake.One(p.wanted) }
 func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.large.areInDoubt() && p.mayWrite() {
-		p.Probe()
-	}
 	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor}
 	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
 		t := p.trackOf(kind)
@@ -172,11 +168,6 @@ func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func()
 	if p.trackOf(kind) == nil {
 		return do()
 	}
-	if kind == objectstore.RequestPut {
-		p.mu.Lock()
-		p.large.begin(storestall.Size(ctx))
-		p.mu.Unlock()
-	}
 	overdue := time.AfterFunc(slowAfter, p.Probe)
 	defer overdue.Stop()
 	began := time.Now()
@@ -201,12 +192,7 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 	})
 	p.noteSilence(ctx, took, err)
 	// A store that throttles is reachable, and would throttle another broker too if that got the load.
-	reached := err == nil || throttled
-	if kind == objectstore.RequestPut && reached {
-		p.large.succeed(storestall.Size(ctx))
-		reached = !p.large.areInDoubt()
-	}
-	if reached {
+	if err == nil || throttled {
 		t.doubtSince = time.Time{}
 		t.doubt = nil
 	}
@@ -272,11 +258,8 @@ func (p *Pulse) probe(ctx context.Context) (stored bool) {
 			return err
 		})
 	})
-	p.mu.Lock()
-	size := p.large.probeSize()
-	p.mu.Unlock()
-	return p.try(storestall.WithSize(ctx, size), objectstore.RequestPut, func(ctx context.Context) error {
-		return p.objects.Put(ctx, p.key, bytes.NewReader(make([]byte, size)), size)
+	return p.try(ctx, objectstore.RequestPut, func(ctx context.Context) error {
+		return p.objects.Put(ctx, p.key, bytes.NewReader(make([]byte, probeBytes)), probeBytes)
 	})
 }
 

@@ -1,7 +1,6 @@
 package storehealth
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -93,20 +92,12 @@ func TestVitals(t *testing.T) {
 	}
 }
 
-// smallOnly loses uploads above a limit.
-type smallOnly struct {
-	objectstore.Store
-	limit atomic.Int64
-}
+// smallOnly loses uploads that need a full packet.
+type smallOnly struct{ objectstore.Store }
 
-func newSmallOnly(limit int64) *smallOnly {
-	s := &smallOnly{Store: objectstore.NewMemory(nil)}
-	s.limit.Store(limit)
-	return s
-}
-
-func (s *smallOnly) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	if size > s.limit.Load() {
+func (s smallOnly) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	const jumboFrame = 9000
+	if size > jumboFrame {
 		<-ctx.Done()
 		return ctx.Err()
 	}
@@ -115,38 +106,11 @@ func (s *smallOnly) Put(ctx context.Context, key string, body io.Reader, size in
 
 func TestAPathThatDropsOnlyLargePacketsIsLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const jumboFrame = 9000
-		p := newPulse(newSmallOnly(jumboFrame), func() bool { return true })
+		p := newPulse(smallOnly{objectstore.NewMemory(nil)}, func() bool { return true })
 		go p.run(t.Context())
 		p.Probe()
 		time.Sleep(lostAfter + time.Second)
 		require.Contains(t, p.Vitals().Lost, "PUT")
-	})
-}
-
-func TestAPathThatPassesOnlySmallUploadsIsLostUntilItPassesLargeOnes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const large = 100_000
-		path := newSmallOnly(2 * probeBytes)
-		p := newPulse(path, func() bool { return true })
-		objects := objectstore.Intercept(path, p.observe)
-		put := func(size int64) {
-			_ = objects.Put(t.Context(), "key", bytes.NewReader(make([]byte, size)), size) // the pulse has the outcome
-		}
-		lostAfterSmallUploads := func(period time.Duration) bool {
-			for range period / time.Second {
-				put(1)
-				p.Vitals()
-				time.Sleep(time.Second)
-			}
-			return p.Vitals().Lost != ""
-		}
-		go p.run(t.Context())
-		go put(large)
-		require.True(t, lostAfterSmallUploads(largeFailAfter+lostAfter+2*time.Second))
-		require.True(t, lostAfterSmallUploads(time.Minute))
-		path.limit.Store(large)
-		require.False(t, lostAfterSmallUploads(time.Minute))
 	})
 }
 

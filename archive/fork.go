@@ -229,3 +229,12 @@ func CheckHistory(ctx context.Context, objects objectstore.Store, clusterID stri
 	}
 	return nil
 }
+
+// DescribeFork returns a sentence for operators if the archive of a cluster has the marker of a fork, and else "".
+func DescribeFork(ctx context.Context, objects objectstore.Store, clusterID string) (string, error) {
+	c, err := bucket{objects}.catalog(ctx, clusterID)
+	if err != nil || !c.forked {
+		return "", err
+	}
+	return "two copies of this cluster's data directories have run, and the archive lacks the records of one of them", nil
+}

@@ -103,6 +103,13 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 }
 
 func (r *restorer) confirm(replay *replayer) error {
+	fork, err := DescribeFork(r.ctx, r.Objects, replay.point.ClusterID)
+	if err != nil {
+		return err
+	}
+	if fork != "" {
+		r.notify("warning: %s", fork)
+	}
 	if r.Confirm != nil {
 		if err := r.Confirm(replay.point); err != nil {
 			return err

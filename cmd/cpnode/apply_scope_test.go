@@ -116,6 +116,7 @@ func TestApplyLooksIntoTheTrash(t *testing.T) {
 		{exitOK, payments, apply, "^create topic payments"},
 		{exitOK, noTopics, prune, "^delete topic payments"},
 		{exitFailed, payments, prune, "payments: was deleted at .* in the trash until .*--if-deleted restore.*nothing was changed"},
+		{exitOK, payments, prune + " --dry-run", "^warning: topic payments is in the trash.*\ncreate topic payments"},
 		{exitUsage, payments, prune + " --if-deleted undelete", "is not restore or create"},
 		{exitOK, "topics: [{name: payments, partitions: 3}]", prune + " --if-deleted restore",
 			"^restore topic payments: .*\nupdate topic payments: partitions 2 -> 3\napplied 2 changes"},

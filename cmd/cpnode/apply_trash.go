@@ -30,6 +30,9 @@ func (p *applyPlan) planDeletedTopic(ctx context.Context, want declaredTopic, tr
 			return err
 		})
 		return true, p.planAlter(ctx, want, &t)
+	case p.prunes("topics") && p.dryRun: // it changes nothing, and scripts rely on its plan
+		warn(p.cmd, fmt.Sprintf("topic %s is in the trash, so without --dry-run this needs --if-deleted restore or create", want.Name))
+		return false, nil
 	case p.prunes("topics"): // a file that was reverted; without --prune, only a person can have deleted the topic
 		return false, fmt.Errorf("%s: use --if-deleted restore to get them back, or --if-deleted create for an empty topic", trashState(t))
 	}

@@ -158,6 +158,8 @@ func printVerified(p *printer, v restore.Verification) {
 	switch {
 	case v.Clean:
 		p.line("the archive is intact")
+	case v.Fork != "":
+		p.line("the archive is FORKED: " + v.Fork)
 	case v.State.Err() == nil && v.Objects.Missing == 0:
 		p.line("the archive is NOT VERIFIED: its objects could not be looked up")
 	default:
@@ -182,6 +184,9 @@ are deleted once their records are gone.`,
 		if err != nil {
 			return err
 		}
+		if err := checkClaimHelps(s.cmd, status.Archive.Problem); err != nil {
+			return err
+		}
 		other := "Any other cluster on it"
 		if status.Archive.Owner != "" {
 			other = "Cluster " + status.Archive.Owner
@@ -194,6 +199,18 @@ are deleted once their records are gone.`,
 		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{})
 		return s.report(response, err, func(p *printer) { p.linef("cluster %s owns its object store prefix", status.ClusterID) })
 	})
+}
+
+// checkClaimHelps goes by the words of the archive's problem, since the status has nothing else.
+func checkClaimHelps(cmd *cobra.Command, problem string) error {
+	switch {
+	case strings.Contains(problem, "archive abandon and then"):
+		return fmt.Errorf("a claim alone changes nothing: %s", problem)
+	case strings.Contains(problem, "lacks this cluster's claim"):
+		warn(cmd, "the leader's object store lacks this cluster's claim. If its bucket or prefix is mistyped, correct that instead: "+
+			"after a claim there, the records in the right one cannot be read")
+	}
+	return nil
 }
 
 func archiveAbandonCommand() *cobra.Command {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
@@ -50,6 +51,18 @@ func TestRestoreFromBucket(t *testing.T) {
 	run := func(args ...string) result { return cpnode(t, slices.Concat(args, storeFlags)...) }
 	require.Regexp(t, `claim 1: cluster \w+ \(owner\)\n.*\n  restorable: index \d+ to \d+`, run("archive", "status").stdout)
 	require.Contains(t, run("archive", "verify").stdout, "objects: 1 needed, none missing\nthe archive is intact")
+
+	var verified struct {
+		Reached archive.Point `json:"reached"`
+	}
+	require.NoError(t, json.Unmarshal([]byte(run("archive", "verify", "-o", "json").stdout), &verified))
+	marker := filepath.Join(objects, ops.ArchivePrefix, verified.Reached.ClusterID, "forked")
+	require.NoError(t, os.WriteFile(marker, nil, 0o600))
+	forked := run("archive", "verify")
+	require.Equal(t, exitFailed, forked.code)
+	require.Contains(t, forked.stdout, "the archive is FORKED")
+	require.Contains(t, run("restore", "--data-dir", t.TempDir(), "--node-id", "a", "--from-bucket").stderr, "warning: two copies")
+	require.NoError(t, os.Remove(marker))
 
 	dir := filepath.Join(t.TempDir(), "restored")
 	restore := func(args ...string) result {
@@ -143,4 +156,15 @@ func TestStoreCheck(t *testing.T) {
 	r = cpnode(t, "store", "check", "--object.store.url", "file://"+dir)
 	require.Equal(t, exitFailed, r.code)
 	require.Regexp(t, `\nPUT.* failed: .*: check `, r.stdout)
+}
+
+func TestAClaimThatCannotHelpSaysSo(t *testing.T) {
+	var stderr strings.Builder
+	cmd := archiveClaimCommand()
+	cmd.SetErr(&stderr)
+	require.NoError(t, checkClaimHelps(cmd, ""))
+	require.Empty(t, stderr.String())
+	require.ErrorContains(t, checkClaimHelps(cmd, "keep its state with cpnode archive abandon and then cpnode archive claim"), "alone")
+	require.NoError(t, checkClaimHelps(cmd, "the leader's object store lacks this cluster's claim"))
+	require.Contains(t, stderr.String(), "mistyped")
 }

@@ -16,6 +16,8 @@ type Verification struct {
 	Point   archive.Point `json:"reached"`
 	State   store.Report  `json:"state"`
 	Objects Objects       `json:"objects"`
+	// Fork says that two copies of the cluster have run, so that the archive may lack acknowledged records.
+	Fork string `json:"fork,omitempty"`
 }
 
 // verifyAttempts bounds the verifications whose state leaves the window before its objects are looked up.
@@ -51,6 +53,9 @@ func verifyOnce(ctx context.Context, from archive.Source) (v Verification, err e
 		return v, err
 	}
 	v.Objects = CheckObjects(ctx, dir, from.Objects, nil)
-	v.Clean = v.State.Err() == nil && v.Objects.Complete()
+	if v.Fork, err = archive.DescribeFork(ctx, from.Objects, v.Point.ClusterID); err != nil {
+		return v, err
+	}
+	v.Clean = v.State.Err() == nil && v.Objects.Complete() && v.Fork == ""
 	return v, nil
 }

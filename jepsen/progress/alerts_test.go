@@ -24,8 +24,9 @@ func TestAlertsAreThoseOfTheRules(t *testing.T) {
 			expressions[rule.Alert] = rule.Expr
 		}
 	}
+	selectors := map[string]string{slowStore.Name: `{cause!="silent"}`, silentStore.Name: `{cause="silent"}`}
 	for alert, gauge := range gauges {
-		require.Equal(t, gauge+" == 1", expressions[alert.Name])
+		require.Equal(t, gauge+selectors[alert.Name]+" == 1", expressions[alert.Name])
 	}
 	require.Equal(t, peerUpMetric+" < 1", expressions[unreachable.Name])
 }

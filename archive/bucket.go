@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// requestTimeout bounds a request, with one more second for each timeoutBytes of its body.
+	// requestTimeout bounds a request, with one more second for each timeoutBytes of its body. That rate is low because a segment
+	// which times out is put again with more entries, so the archive would never catch up on a link below it. The stores give up a
+	// request that makes no progress much sooner.
 	requestTimeout = 10 * time.Second
-	timeoutBytes   = 256 << 10
+	timeoutBytes   = 16 << 10
 	// listTimeout bounds a whole listing, which may have hundreds of pages.
 	listTimeout = 2 * time.Minute
 	// maxNoteBytes bounds the small JSON objects: claims, manifests and ended.

@@ -1,0 +1,28 @@
+package archive
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+func TestASegmentPassesANarrowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, bytesPerSecond = 4_000_000, 50_000
+		narrow := objectstore.Intercept(objectstore.NewMemory(nil), func(ctx context.Context, _ objectstore.Request, do func() error) error {
+			if err := sleep.For(ctx, size/bytesPerSecond*time.Second); err != nil {
+				return err
+			}
+			return do()
+		})
+		require.NoError(t, bucket{narrow}.put(t.Context(), "segment", make([]byte, size)))
+		_, err := bucket{narrow}.get(t.Context(), "segment", size)
+		require.NoError(t, err)
+	})
+}

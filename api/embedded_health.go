@@ -28,6 +28,8 @@ type healthBoard struct {
 	sweptAt time.Time
 	// askedAt is when a process last had work to hand over.
 	askedAt time.Time
+	// starvedAt and uploadedLargeAt are when any process last reported that.
+	starvedAt, uploadedLargeAt time.Time
 }
 
 // reporter has the broker's id, because several brokers without disks may have one name.
@@ -75,6 +77,22 @@ func (b *healthBoard) add(r *ReportHealthRequest) (probe bool) {
 	return now.Sub(b.askedAt) < uploadedTTL
 }
 
+// compare reports whether a process should try a large PUT. A starved one tries only after another has succeeded, since in an
+// overload that all share its probes would take the link from the records.
+func (b *healthBoard) compare(r *ReportHealthRequest) (probeLarge bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r.Starved {
+		b.starvedAt = time.Now()
+		return time.Since(b.uploadedLargeAt) < uploadedTTL
+	}
+	if r.UploadedLarge {
+		b.uploadedLargeAt = time.Now()
+	}
+	// One success is enough for a while, however many brokers there are.
+	return time.Since(b.starvedAt) < uploadedTTL && time.Since(b.uploadedLargeAt) >= uploadedTTL
+}
+
 func (b *healthBoard) current() (all []healthReport) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -102,7 +120,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 	if node, ok := e.node.(interface{ Leading() bool }); e.node.LeaderID() != e.id || (ok && !node.Leading()) {
 		return nil, raftnode.ErrNotLeader
 	}
-	response := &ReportHealthResponse{Probe: e.health.add(r)}
+	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.compare(r)}
 	if !r.HandsOver && !r.Withdrawn {
 		return response, nil
 	}

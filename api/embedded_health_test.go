@@ -2,6 +2,8 @@ package api
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -64,4 +66,20 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 	sick.Listeners = []string{ops.ProtocolPlaintext, "EDGE"}
 	response := report(sick)
 	require.True(t, response.Needed && !response.HasSuccessor, "the peer lacks a listener")
+}
+
+func TestAStarvedProcessProbesOnlyAfterAnotherHasSucceeded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var board healthBoard
+		starved := &ReportHealthRequest{Starved: true}
+		require.False(t, board.compare(&ReportHealthRequest{}), "all are well")
+		require.False(t, board.compare(starved))
+		require.False(t, board.compare(starved), "all may be starved")
+		require.True(t, board.compare(&ReportHealthRequest{}))
+		require.False(t, board.compare(&ReportHealthRequest{UploadedLarge: true}))
+		require.False(t, board.compare(&ReportHealthRequest{}), "one success is enough")
+		require.True(t, board.compare(starved))
+		time.Sleep(uploadedTTL)
+		require.False(t, board.compare(starved))
+	})
 }

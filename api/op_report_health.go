@@ -18,6 +18,9 @@ type ReportHealthRequest struct {
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
 	HandsOver bool     `json:"hands_over" default:"false" doc:"It has work to hand over, so the others should try a PUT."`
+	Starved   bool     `json:"starved" default:"false" doc:"Its large uploads have not got through for several seconds."`
+
+	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"It has just stored a large probe quickly."`
 }
 
 // ReportHealthResponse says where the work of the reporting process can go.
@@ -26,6 +29,7 @@ type ReportHealthResponse struct {
 	Needed       bool   `json:"needed" doc:"No other broker in service has all its listeners."`
 	NextLeader   string `json:"next_leader" doc:"Another node whose PUTs succeed; empty if none is known."`
 	Probe        bool   `json:"probe" doc:"Another process waits to hear whether this one's PUTs succeed."`
+	ProbeLarge   bool   `json:"probe_large" doc:"It should try a large PUT, to compare a starved process with one that is not."`
 }
 
 // The causes of ReportHealthRequest. Only the first two make a broker leave service.

@@ -2,7 +2,10 @@ package main
 
 import (
 	"cmp"
+	"context"
+	"crypto/rand"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -37,8 +40,8 @@ func storeCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Put, get, list and delete a small object, and print the latencies",
 		Long: `Tries the requests that a node needs on the object store, which is configured as for serve.
-It needs no running cluster. If a request fails, or the bucket announces that it will expire
-the object, it says why and what to check, and exits 1.`,
+It also puts one object of 4 MiB, and needs no running cluster. If a request fails, or the bucket
+announces that it will expire the object, it says why and what to check, and exits 1.`,
 		Example: "  cpnode store check --config cpnode.yaml\n  cpnode store check --object.store.url s3://records/prod/",
 	}
 	config.AddObjectStoreFlags(c.Flags())
@@ -55,7 +58,11 @@ the object, it says why and what to check, and exits 1.`,
 		results := storeprobe.Probe(cmd.Context(), objects)
 		hazards := objectstore.HazardsOf(objects)
 		problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
-		checked := storeChecked{OK: problem == "", Problem: problem, Warning: hazards.Versioning}
+		var slow string
+		if problem == "" {
+			problem, slow = checkLargePut(cmd.Context(), objects)
+		}
+		checked := storeChecked{OK: problem == "", Problem: problem, Warning: cmp.Or(slow, hazards.Versioning)}
 		for _, r := range results {
 			checked.Requests = append(checked.Requests,
 				storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
@@ -73,4 +80,17 @@ the object, it says why and what to check, and exits 1.`,
 		}))
 	}
 	return c
+}
+
+// checkLargePut finds a proxy that passes only small bodies. A time-out is only a warning, since the operator's own link may be narrow.
+func checkLargePut(ctx context.Context, objects objectstore.Store) (problem, warning string) {
+	const cure = "objects of records are that large, so check the link, and the size limit of any proxy"
+	err := storeprobe.PutLarge(ctx, objects, storeprobe.Prefix+rand.Text(), storeprobe.RequestTimeout)
+	switch {
+	case err == nil:
+		return "", ""
+	case objectstore.CauseOf(err) == objectstore.CauseTimeout:
+		return "", fmt.Sprintf("a PUT of %d MiB took over %s: %s", storeprobe.LargeBytes>>20, storeprobe.RequestTimeout, cure)
+	}
+	return fmt.Sprintf("a PUT of %d MiB failed (%v): %s", storeprobe.LargeBytes>>20, err, cure), ""
 }

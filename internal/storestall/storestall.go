@@ -1,5 +1,6 @@
 // Package storestall tells the sender of a request to the object store that one of its attempts made no progress. The stores'
-// libraries repeat such an attempt, so the request's result does not show it. A sender can also ask for more patience.
+// libraries repeat such an attempt, so the request's result does not show it. A sender can also ask for more patience,
+// and note the size of its upload.
 package storestall
 
 import (
@@ -54,4 +55,17 @@ func Tolerate(ctx context.Context, silence time.Duration) context.Context {
 func Tolerance(ctx context.Context) time.Duration {
 	silence, _ := ctx.Value(toleranceKey{}).(time.Duration) // 0 without Tolerate
 	return silence
+}
+
+type sizeKey struct{}
+
+// WithSize returns a context for an upload of so many bytes.
+func WithSize(ctx context.Context, size int64) context.Context {
+	return context.WithValue(ctx, sizeKey{}, size)
+}
+
+// Size is what WithSize has set, or 0.
+func Size(ctx context.Context) int64 {
+	size, _ := ctx.Value(sizeKey{}).(int64) // 0 without WithSize
+	return size
 }

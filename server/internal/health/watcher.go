@@ -44,6 +44,7 @@ type Plane interface {
 type Store interface {
 	Vitals() storehealth.Vitals
 	Probe()
+	ProbeLarge(starved bool)
 }
 
 // Node is a raftnode.Node.
@@ -85,6 +86,7 @@ type Watcher struct {
 	reported     api.ReportHealthRequest
 	reportedAt   time.Time
 	asked        bool      // another process waits to hear whether this one's PUTs succeed
+	compared     bool      // its large uploads are being compared with those of another process
 	unanswered   bool      // the last report; a new leader knows no successor until it has heard from one
 	unwellAt     time.Time // when anything was last wrong or in doubt
 	outAt        time.Time // when the broker was last out of service
@@ -159,6 +161,8 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 
 	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: w.vouchesForStore(vitals)}
 	report.HandsOver = now.isDisabling() && (serves || leads) && !w.isCatchingUp(now)
+	report.Starved = vitals.Starved
+	report.UploadedLarge = vitals.UploadedLarge
 	if broker != nil {
 		report.BrokerID = broker.ID()
 	}
@@ -251,7 +255,7 @@ func (w *Watcher) isCatchingUp(now condition) bool {
 // report returns nil if no report was due, or the leader has not responded.
 func (w *Watcher) report(ctx context.Context, r *api.ReportHealthRequest) *api.ReportHealthResponse {
 	interval := reportInterval
-	if r.HandsOver || r.Withdrawn || w.asked || w.unanswered {
+	if r.HandsOver || r.Withdrawn || r.Starved || w.asked || w.compared || w.unanswered {
 		interval = urgentInterval
 	}
 	if time.Since(w.reportedAt) < interval && r.Cause == w.reported.Cause {
@@ -264,9 +268,13 @@ func (w *Watcher) report(ctx context.Context, r *api.ReportHealthRequest) *api.R
 	response, err := w.Plane.ReportHealth(ctx, r)
 	w.unanswered = err != nil
 	w.asked = err == nil && response.Probe
+	w.compared = err == nil && response.ProbeLarge
 	if err != nil {
 		w.Logger.Debug("a health report got no response", "error", err)
 		return nil
+	}
+	if w.compared && w.Store != nil {
+		w.Store.ProbeLarge(r.Starved)
 	}
 	return response
 }

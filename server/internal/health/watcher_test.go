@@ -31,6 +31,7 @@ type process struct {
 	deaf      bool // it gets no responses
 	// withdrawals counts the times that the broker has left.
 	withdrawals int
+	largeProbes int
 }
 
 func locked[T any](p *process, read func() T) T {
@@ -58,6 +59,7 @@ func (p *process) Vitals() storehealth.Vitals {
 	return locked(p, func() storehealth.Vitals { return p.vitals })
 }
 func (p *process) Probe()           {}
+func (p *process) ProbeLarge(bool)  { p.change(func() { p.largeProbes++ }) }
 func (p *process) LeaderID() string { return locked(p, func() string { return p.leader }) }
 func (p *process) Leading() bool    { return locked(p, func() bool { return p.leading }) }
 func (p *process) Staleness() time.Duration {
@@ -104,6 +106,7 @@ func TestWhatMovesWork(t *testing.T) {
 		"no successor":       {func(p *process) { p.vitals, p.response.HasSuccessor = lost, false }, false},
 		"throttling":         {func(p *process) { p.vitals.Throttled = "SlowDown" }, false},
 		"slowness":           {func(p *process) { p.vitals.Slow = "3 s" }, false},
+		"an overload":        {func(p *process) { p.vitals.Starved = true }, false},
 		"silent connections": {func(p *process) { p.vitals.Silent = "no progress" }, false},
 		"an earlier level":   {func(p *process) { p.vitals, p.level = lost, ops.HealthLevel-1 }, false},
 	} {
@@ -228,5 +231,18 @@ func TestABrokerThatHearsNoNodeSaysSo(t *testing.T) {
 		require.Equal(t, api.CauseStaleState, cause())
 		p.change(func() { p.deaf, p.out = false, false })
 		require.Empty(t, cause())
+	})
+}
+
+func TestLargeProbesFollowTheLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, _ := watch(t)
+		p.change(func() { p.vitals.Starved = true })
+		time.Sleep(time.Minute)
+		require.True(t, locked(p, func() bool { return p.reported.Starved }))
+		require.Zero(t, locked(p, func() int { return p.largeProbes }))
+		p.change(func() { p.response.ProbeLarge = true })
+		time.Sleep(time.Second)
+		require.NotZero(t, locked(p, func() int { return p.largeProbes }))
 	})
 }

@@ -37,7 +37,7 @@ const (
 
 // Vitals say how well this process reaches the object store.
 type Vitals struct {
-	// Lost is set once no PUT, or no GET, has succeeded for several seconds. Throttling does not count.
+	// Lost is set once no PUT, or no GET, has succeeded for several seconds, or the large probe has failed. Throttling does not count.
 	Lost string
 	// Slow, Throttled and Silent are set while the store works, but not well. Like Lost, each is a line for operators.
 	Slow, Throttled, Silent string
@@ -45,21 +45,26 @@ type Vitals struct {
 	InDoubt bool
 	// Uploaded says that a PUT has just succeeded, and quickly.
 	Uploaded bool
+	// Starved says that large uploads have not got through for several seconds, and UploadedLarge that a large probe just has.
+	Starved, UploadedLarge bool
 }
 
 // Pulse finds out within seconds whether this process has lost the object store. It sends no request while all goes well.
 // A request that fails or is slow makes it probe, and only failed probes count: one damaged object, which a consumer may ask
 // every broker for, must not take a broker out of service.
 type Pulse struct {
-	objects  objectstore.Store
-	mayWrite func() bool
-	key      string
-	wanted   chan struct{}
+	objects     objectstore.Store
+	mayWrite    func() bool
+	key         string
+	wanted      chan struct{}
+	largeWanted chan bool // unbuffered, because a request must not outlive its reason
 
-	mu         sync.Mutex // guards these
-	put, get   track
-	uploadedAt time.Time
-	silent     episode
+	mu              sync.Mutex // guards these
+	put, get        track
+	uploadedAt      time.Time
+	large           largeUploads
+	uploadedLargeAt time.Time
+	silent          episode
 }
 
 // track is the recent history of one kind of request.
@@ -105,7 +110,10 @@ func (e *episode) current() string {
 }
 
 func newPulse(objects objectstore.Store, mayWrite func() bool) *Pulse {
-	return &Pulse{objects: objects, mayWrite: mayWrite, key: storeprobe.Prefix + rand.Text(), wanted: make(chan struct{}, 1)}
+	return &Pulse{
+		objects: objects, mayWrite: mayWrite, key: storeprobe.Prefix + rand.Text(),
+		wanted: make(chan struct{}, 1), largeWanted: make(chan bool),
+	}
 }
 
 // Probe has a PUT and a GET tried soon.
@@ -115,7 +123,13 @@ func (p *Pulse) Probe() { wake.One(p.wanted) }
 func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	v := Vitals{Uploaded: time.Since(p.uploadedAt) < uploadedFor}
+	v := Vitals{
+		Lost:          p.large.verdict(),
+		Uploaded:      time.Since(p.uploadedAt) < uploadedFor,
+		Starved:       p.isStarved(),
+		UploadedLarge: time.Since(p.uploadedLargeAt) < vouchesFor,
+	}
+	v.InDoubt = v.Lost != ""
 	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
 		t := p.trackOf(kind)
 		if slow := t.slow.current(); slow != "" {
@@ -168,6 +182,11 @@ func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func()
 	if p.trackOf(kind) == nil {
 		return do()
 	}
+	if kind == objectstore.RequestPut {
+		p.mu.Lock()
+		p.large.begin(storestall.Size(ctx))
+		p.mu.Unlock()
+	}
 	overdue := time.AfterFunc(slowAfter, p.Probe)
 	defer overdue.Stop()
 	began := time.Now()
@@ -196,7 +215,11 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 		t.doubtSince = time.Time{}
 		t.doubt = nil
 	}
-	if err == nil && kind == objectstore.RequestPut && took < slowAfter {
+	if err != nil || kind != objectstore.RequestPut {
+		return
+	}
+	p.large.succeed(storestall.Size(ctx))
+	if took < slowAfter {
 		p.uploadedAt = time.Now()
 	}
 }
@@ -216,6 +239,9 @@ func (p *Pulse) noteSilence(ctx context.Context, took time.Duration, err error) 
 
 // run probes on demand, and for as long as there is doubt, until ctx ends.
 func (p *Pulse) run(ctx context.Context) {
+	var large sync.WaitGroup
+	defer large.Wait()
+	large.Go(func() { p.runLargeProbes(ctx) })
 	for wake.Wait(ctx, p.wanted) == nil {
 		stored := false
 		for again := true; again && ctx.Err() == nil; again = p.hasDoubt() || p.isWanted() {

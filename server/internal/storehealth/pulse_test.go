@@ -3,7 +3,6 @@ package storehealth
 import (
 	"context"
 	"errors"
-	"io"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -90,28 +89,6 @@ func TestVitals(t *testing.T) {
 			require.ErrorIs(t, err, objectstore.ErrNotFound, name)
 		})
 	}
-}
-
-// smallOnly loses uploads that need a full packet.
-type smallOnly struct{ objectstore.Store }
-
-func (s smallOnly) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	const jumboFrame = 9000
-	if size > jumboFrame {
-		<-ctx.Done()
-		return ctx.Err()
-	}
-	return s.Store.Put(ctx, key, body, size)
-}
-
-func TestAPathThatDropsOnlyLargePacketsIsLost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		p := newPulse(smallOnly{objectstore.NewMemory(nil)}, func() bool { return true })
-		go p.run(t.Context())
-		p.Probe()
-		time.Sleep(lostAfter + time.Second)
-		require.Contains(t, p.Vitals().Lost, "PUT")
-	})
 }
 
 func TestRequestsThatLoseToTheirHedgesShowSilentConnections(t *testing.T) {

@@ -15,7 +15,8 @@ import (
 func TestASegmentPassesANarrowLink(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size, bytesPerSecond = 4_000_000, 50_000
-		narrow := objectstore.Intercept(objectstore.NewMemory(nil), func(ctx context.Context, _ objectstore.Request, do func() error) error {
+		memory := objectstore.NewMemory(nil)
+		narrow := objectstore.Intercept(memory, func(ctx context.Context, _ objectstore.Request, do func() error) error {
 			if err := sleep.For(ctx, size/bytesPerSecond*time.Second); err != nil {
 				return err
 			}

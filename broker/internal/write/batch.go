@@ -82,6 +82,7 @@ type Batch struct {
 	serial      uint64 // numbers the batches in the order in which they were added
 	request     uint64 // the serial of the first batch of its request
 	added       time.Time
+	inOutage    bool // uploads were failing when it was added
 	route       *route
 	object      *object // nil if it is inline
 	evicted     bool    // it got its result, or was dispatched again, while its object was pending

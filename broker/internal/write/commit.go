@@ -102,7 +102,7 @@ func (c *committer) dropAbandoned(placed []placedBatch) []placedBatch {
 		case c.writer.isBehindGap(b.Batch):
 			c.writer.metrics.notCommitted.Inc()
 			b.Done(errorResult(kerr.NotEnoughReplicas))
-		case now.After(b.Deadline) || b.wasGivenUp(now):
+		case now.After(b.Deadline) || b.wasGivenUp(now) || c.writer.isSuperseded(b.Batch, now):
 			c.fail(b.Batch, kerr.RequestTimedOut)
 		default:
 			kept = append(kept, b)

@@ -2,7 +2,6 @@ package write
 
 import (
 	"math"
-	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 )
@@ -48,17 +47,4 @@ func (s *Sender) isDoomed(b *Batch) bool {
 
 func nextSequence(records recordbatch.Batch) int32 {
 	return int32((int64(records.Sequence()) + int64(records.Count())) & math.MaxInt32)
-}
-
-// goneAfter is how long a batch must have waited before the end of its connection counts as its producer giving up. It is more
-// than a store needs that is merely slow, so a client that exits without waiting for its responses still gets its records stored.
-const goneAfter = overdueAfter
-
-// Gone says that the client has closed its connection. It may be called from any goroutine.
-func (s *Sender) Gone() { s.gone.Store(true) }
-
-// wasGivenUp reports whether an idempotent producer has probably timed out. It may send the records again under a new epoch,
-// so storing the batch would make duplicates that its sequence does not prevent. Other producers accept duplicates.
-func (b *Batch) wasGivenUp(now time.Time) bool {
-	return b.Records.ProducerID() >= 0 && b.sender.gone.Load() && now.Sub(b.added) >= goneAfter
 }

@@ -98,3 +98,31 @@ func TestOnlyABatchThatHasWaitedIsDroppedWithItsConnection(t *testing.T) {
 		})
 	}
 }
+
+func TestABatchOfAnOutageIsDroppedWithItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, s := newWritten(), new(Sender)
+		w.store.failures = 4
+		w.sendAs(s, 0, 100*time.Millisecond)
+		time.Sleep(time.Second)
+		require.True(t, w.answered(0))
+		retry := new(Sender)
+		w.sendAs(retry, 0, time.Minute)
+		retry.Gone()
+		w.settle()
+		require.Empty(t, w.plane.asked)
+	})
+}
+
+func TestALaterEpochSupersedesTheBatchesThatWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWritten()
+		w.store.takes = func(int) time.Duration { return 2 * time.Second }
+		w.sendInEpoch(new(Sender), 0, 5, time.Minute)
+		time.Sleep(time.Second)
+		w.sendInEpoch(new(Sender), 1, 0, time.Minute)
+		w.settle()
+		require.Equal(t, map[int32][]int16{5: {kerr.RequestTimedOut.Code}, 0: {0}}, w.codes)
+		require.Len(t, w.plane.asked, 1)
+	})
+}

@@ -24,6 +24,7 @@ type route struct {
 	// If they followed the earlier batches instead, a partition that is written steadily would never change its path.
 	held          []*Batch
 	lastCompleted uint64 // serial of the latest batch that has a result
+	latestEpoch   int16  // of its producer
 }
 
 func (p *route) isIdle() bool { return p.inline == 0 && len(p.inObjects) == 0 }
@@ -58,10 +59,11 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 	key := routeKeyOf(b)
 	p := w.routes[key]
 	if p == nil {
-		p = &route{key: key}
+		p = &route{key: key, latestEpoch: b.Records.ProducerEpoch()}
 		w.routes[key] = p
 	}
 	b.route = p
+	p.latestEpoch = max(p.latestEpoch, b.Records.ProducerEpoch())
 	switch q := w.inline.queueFor(b, p, now); {
 	case q == nil && !w.mayOvertake(b, p):
 	case q == nil && len(p.inObjects) == 0 && len(p.held) == 0:

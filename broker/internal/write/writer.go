@@ -149,6 +149,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	}
 	request := w.lastSerial + 1
 	overloaded := w.uploader.window.isSlow()
+	inOutage := w.uploader.window.failingFor() > 0
 	quiet := w.inline.isQuiet(s, bytes, now)
 	senderBytes := s.pendingBytes + bytes
 	for _, b := range batches {
@@ -166,6 +167,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
 		b.request = request
 		b.added = now
+		b.inOutage = inOutage
 		if overloaded && b.Records.ProducerID() >= 0 {
 			b.Deadline = b.Deadline.Add(overloadGrace)
 		}

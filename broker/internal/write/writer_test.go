@@ -118,9 +118,13 @@ func newWritten() *written {
 func (w *written) send(sequence int32, timeout time.Duration) { w.sendAs(&Sender{}, sequence, timeout) }
 
 func (w *written) sendAs(s *Sender, sequence int32, timeout time.Duration) {
+	w.sendInEpoch(s, 0, sequence, timeout)
+}
+
+func (w *written) sendInEpoch(s *Sender, epoch int16, sequence int32, timeout time.Duration) {
 	w.Add(s, []*Batch{{
 		Log: ops.LogRef{TopicID: store.TopicID{1}}, Deadline: time.Now().Add(timeout),
-		Records: batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, 0, sequence }),
+		Records: batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.ProducerEpoch, b.FirstSequence = 7, epoch, sequence }),
 		Done: func(c Result) {
 			w.mu.Lock()
 			defer w.mu.Unlock()

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/scratchkey"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -38,6 +40,9 @@ type OrphanOptions struct {
 	// FormerClusters are the ids of clusters that are gone, such as the one that this was
 	// restored from. Their objects are orphans too unless a file knows them.
 	FormerClusters []string
+	// OpenPrefix says that the store's prefix does not end in a slash, so that it also matches its neighbours: img matches
+	// img3/photo.png. Then only the keys that cpnode makes can be orphans, and other unknown objects are Foreign.
+	OpenPrefix bool
 	// Spared is told the cluster id of each object that is left to another cluster; nil for nobody.
 	Spared func(clusterID string)
 	// Found is told of each finding, one at a time; nil for nobody.
@@ -57,11 +62,13 @@ const (
 	Missing FindingKind = "missing"
 	// SizeDiffers: the object is not as large as its file says.
 	SizeDiffers FindingKind = "size_differs"
+	// Foreign: no file knows the object, but it may be a neighbour's. See OrphanOptions.OpenPrefix.
+	Foreign FindingKind = "foreign"
 )
 
 // Finding is one object that is not as it should be.
 type Finding struct {
-	Kind       FindingKind `json:"kind" doc:"orphan, missing or size_differs."`
+	Kind       FindingKind `json:"kind" doc:"orphan, missing, size_differs or foreign."`
 	ObjectKey  string      `json:"object_key"`
 	Size       int64       `json:"size" doc:"Size of the object in bytes; -1 if it is missing."`
 	FileSize   int64       `json:"file_size" doc:"Size recorded in the file metadata; -1 for an orphan."`
@@ -82,6 +89,7 @@ type OrphanTotals struct {
 	SizesDiffer         int64 `json:"sizes_differ"`
 	YoungObjects        int64 `json:"young_objects" doc:"Objects skipped because of their age."`
 	OtherClusterObjects int64 `json:"other_cluster_objects,omitzero" doc:"Objects skipped because their keys belong to another cluster."`
+	ForeignObjects      int64 `json:"foreign_objects,omitzero" doc:"Objects skipped because they may belong to a neighbour of the prefix."`
 }
 
 const (
@@ -195,22 +203,35 @@ func (f *finder) lookUpPage(ctx context.Context, page []objectstore.Object) erro
 	orphans := slices.DeleteFunc(found, func(o *Finding) bool { return o == nil })
 	f.deleteOrphans(ctx, orphans)
 	for _, o := range orphans {
-		f.totals.Orphans++
-		f.totals.OrphanBytes += o.Size
-		if o.Deleted {
-			f.totals.Deleted++
-		}
+		f.totals.addUnknown(o)
 		f.Found(*o)
 	}
 	f.Progress(f.totals)
 	return nil
 }
 
+// addUnknown counts an object that no file knows.
+func (t *OrphanTotals) addUnknown(o *Finding) {
+	if o.Kind == Foreign {
+		t.ForeignObjects++
+		return
+	}
+	t.Orphans++
+	t.OrphanBytes += o.Size
+	if o.Deleted {
+		t.Deleted++
+	}
+}
+
 // lookUpObject is the finding for an object that no file knows. When orphans are to be
 // deleted, the same question fences the key.
 func (f *finder) lookUpObject(ctx context.Context, o objectstore.Object) (*Finding, error) {
 	finding := &Finding{Kind: Orphan, ObjectKey: o.Key, Size: o.Size, FileSize: -1, ModifiedAt: o.ModifiedAt.UnixMilli()}
-	answer, err := f.index.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: o.Key, Fence: f.Delete})
+	if f.OpenPrefix && !ops.IsBrokerKey(strings.TrimSuffix(o.Key, scratchkey.Suffix)) {
+		finding.Kind = Foreign
+	}
+	fence := f.Delete && finding.Kind == Orphan
+	answer, err := f.index.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: o.Key, Fence: fence})
 	if errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) { // not a key that a file can have, nor a fence
 		finding.Err = err
 		return finding, nil
@@ -236,7 +257,7 @@ func (f *finder) deleteOrphans(ctx context.Context, orphans []*Finding) {
 	var fenced []*Finding
 	var keys []string
 	for _, o := range orphans {
-		if o.Err == nil {
+		if o.Kind == Orphan && o.Err == nil {
 			fenced, keys = append(fenced, o), append(keys, o.ObjectKey)
 		}
 	}

@@ -63,14 +63,19 @@ func (f *objectsFlags) checkArgs(cmd *cobra.Command, args []string) error {
 var clusterIDText = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
 func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error {
-	objects, err := openObjects(cmd)
+	l, err := loadStoreConfig(cmd)
+	if err != nil {
+		return err
+	}
+	cmd.SetContext(storeretry.Patient(cmd.Context()))
+	objects, err := openLoadedStore(cmd.Context(), l)
 	if err != nil {
 		return err
 	}
 	defer objects.Close() //nolint:errcheck // only read, or answered
 	return flags.run(cmd, nil, func(ctx context.Context, s *session, _ []string) error {
 		check := &objectcheck.Check{
-			Client: s.Client, Objects: objects, ModifiedBefore: time.Now().Add(-f.olderThan),
+			Client: s.Client, Objects: objects, Prefix: l.ObjectStore.Prefix, ModifiedBefore: time.Now().Add(-f.olderThan),
 			FormerClusters: f.formerClusters, MaxFindings: f.limit,
 		}
 		found, err := f.run(ctx, cmd, check)
@@ -89,6 +94,14 @@ func openObjects(cmd *cobra.Command) (*objectstore.Lazy, error) {
 
 // openStore opens the store that flags, environment and file name.
 func openStore(cmd *cobra.Command) (*objectstore.Lazy, error) {
+	l, err := loadStoreConfig(cmd)
+	if err != nil {
+		return nil, err
+	}
+	return openLoadedStore(cmd.Context(), l)
+}
+
+func loadStoreConfig(cmd *cobra.Command) (*config.Loaded, error) {
 	l, err := config.Load(config.Default(), cmd.Flags(), os.Environ())
 	if err == nil {
 		printWarnings(cmd, l.InputWarnings)
@@ -101,11 +114,15 @@ func openStore(cmd *cobra.Command) (*objectstore.Lazy, error) {
 		return nil, usagef("object.store.type: %q has no objects to check; configure the object store as for serve, with "+
 			"flags, environment or --config", t)
 	}
+	return l, nil
+}
+
+func openLoadedStore(ctx context.Context, l *config.Loaded) (*objectstore.Lazy, error) {
 	objects, err := l.LazyObjectStore()
 	if err != nil {
 		return nil, err
 	}
-	return objects, objects.Ready(cmd.Context())
+	return objects, objects.Ready(ctx)
 }
 
 // run compares, and with --delete deletes the orphans after confirmation.
@@ -157,7 +174,7 @@ func withCheckProgress(
 func printObjects(p *printer, found *objectcheck.Report, f *objectsFlags) {
 	if len(found.Findings) > 0 {
 		for _, o := range found.Findings { // with exact sizes: they may differ by one
-			p.row(string(o.Kind), o.ObjectKey, known(o.Size), known(o.FileSize), at(o.ModifiedAt), outcome(o))
+			p.row(string(o.Kind), found.OpenPrefix+o.ObjectKey, known(o.Size), known(o.FileSize), at(o.ModifiedAt), outcome(o))
 		}
 		p.table("FINDING", "OBJECT KEY", "SIZE", "EXPECTED SIZE", "MODIFIED", "ACTION")
 	}
@@ -174,6 +191,10 @@ func printObjects(p *printer, found *objectcheck.Report, f *objectsFlags) {
 		p.linef("skipped: %s of other clusters (%s); --former-cluster ID includes those of a former cluster",
 			counted(t.OtherClusterObjects, "object"), strings.Join(found.OtherClusters, ", "))
 	}
+	if t.ForeignObjects > 0 {
+		p.linef("skipped: %s that cpnode cannot have written; the prefix %q does not end in a slash, so they may be a neighbour's",
+			counted(t.ForeignObjects, "foreign object"), found.OpenPrefix)
+	}
 	p.linef("files: %d checked; %s missing, %d with a size mismatch", t.Files, counted(t.Missing, "object"), t.SizesDiffer)
 	if t.Missing > 0 && t.Missing == t.Files {
 		p.line(objectcheck.ErrOtherStore.Error())
@@ -185,6 +206,8 @@ func outcome(f objectcheck.Finding) string {
 	switch {
 	case f.Deleted:
 		return "deleted"
+	case f.Kind == purger.Foreign:
+		return "skipped"
 	case f.Problem != "":
 		return "not deleted: " + f.Problem
 	}

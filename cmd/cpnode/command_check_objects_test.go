@@ -212,3 +212,25 @@ func TestCheckObjectsDeletesNothingIfTheArchiveHasAnotherHistory(t *testing.T) {
 	require.Equal(t, exitOK, w.check("", "--delete", "--yes").code)
 	require.NoFileExists(t, filepath.Join(w.dir, "newer"))
 }
+
+func TestCheckObjectsSparesTheNeighboursOfAPrefixWithoutASlash(t *testing.T) {
+	t.Parallel()
+	w := newObjectsWorld(t)
+	status, err := w.client.ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+	require.NoError(t, err)
+	orphan := "img" + status.ClusterID + "/1700000000000-0123456789abcdef/0000000001"
+	foreign := []string{"img3/photo.png", "img/photo.png", "img.png"}
+	w.commit("fine")
+	for _, key := range append([]string{"imgfine", orphan}, foreign...) {
+		w.put(key, 512, 48*time.Hour)
+	}
+	r := w.check("", "--object.store.prefix=img", "--delete", "--yes")
+	require.Equal(t, exitOK, r.code, r.stderr)
+	require.Contains(t, r.stdout, "skipped: 3 foreign objects")
+	for _, key := range foreign {
+		require.FileExists(t, filepath.Join(w.dir, key))
+		require.Regexp(t, `foreign +`+key+` .*skipped\n`, r.stdout)
+	}
+	require.FileExists(t, filepath.Join(w.dir, "imgfine"))
+	require.NoFileExists(t, filepath.Join(w.dir, orphan))
+}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
@@ -36,6 +37,8 @@ const (
 type Check struct {
 	Client  *api.Client
 	Objects objectstore.Store
+	// Prefix is the one that Objects prepends to keys. Unless it ends in a slash, only keys that cpnode makes can be orphans.
+	Prefix string
 	// ModifiedBefore spares newer objects, whose commit may be in flight.
 	ModifiedBefore time.Time
 	// FormerClusters are the ids of other clusters whose objects may be orphans too.
@@ -54,6 +57,8 @@ type Report struct {
 	Lost          []LostRecords       `json:"lost,omitempty"`
 	OtherClusters []string            `json:"other_clusters,omitempty"` // the first few whose objects were spared
 	Totals        purger.OrphanTotals `json:"totals"`
+	// OpenPrefix is the store's prefix if it does not end in a slash. It precedes the key of each finding in the bucket.
+	OpenPrefix string `json:"open_prefix,omitempty"`
 	// OrphansInDoubt is why the orphans may be needed after all, and cannot be deleted.
 	OrphansInDoubt string `json:"orphans_in_doubt,omitempty"`
 }
@@ -149,8 +154,12 @@ func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err err
 		return nil, err
 	}
 	r, missing := &Report{Findings: []Finding{}}, map[string]bool{}
+	if !strings.HasSuffix(c.Prefix, "/") {
+		r.OpenPrefix = c.Prefix
+	}
 	r.Totals, err = purger.FindOrphans(ctx, c.Objects, c.Client, purger.OrphanOptions{
 		ModifiedBefore: c.ModifiedBefore, Delete: deleteOrphans, FormerClusters: former, Spared: r.addOtherCluster,
+		OpenPrefix: r.OpenPrefix != "",
 		Found: func(f purger.Finding) {
 			if f.Kind == purger.Missing {
 				missing[f.ObjectKey] = true

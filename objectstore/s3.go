@@ -139,7 +139,7 @@ func newS3(c *Config) (*S3, error) {
 	keys := credentials.NewStaticV4(c.S3.AccessKey, c.S3.SecretKey, "")
 	if c.S3.AccessKey == "" && c.S3.SecretKey == "" {
 		s.found = newAWSCredentials(c)
-		keys = credentials.New(s.found)
+		keys, transport = credentials.New(s.found), rejectionWatch{transport, s.found.noteRejection}
 	} else if c.RenewedSecretKey != nil {
 		renewed := newRenewedKeys(c, s.transport)
 		keys, transport = credentials.New(renewed), denialWatch{transport, &renewed.denied}

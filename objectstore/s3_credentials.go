@@ -104,6 +104,8 @@ type awsCredentials struct {
 	failure   error         // of the last search
 	required  bool          // anonymous access is an error
 	searchAt  time.Time     // zero before the first search has ended
+	searched  time.Time     // when the last search ended
+	rejected  bool          // since then, the service has rejected a request's credentials
 	searching chan struct{} // is closed when the running search ends; nil without one
 }
 
@@ -156,14 +158,22 @@ func (a *awsCredentials) valid() bool {
 func (a *awsCredentials) searchIfDue() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.searching == nil && !a.clock.Now().Before(a.searchAt) && a.ctx.Err() == nil {
+	due := !a.clock.Now().Before(a.searchAt) || a.rejected && a.clock.Since(a.searched) >= leastSearchPause
+	if a.searching == nil && due && a.ctx.Err() == nil {
 		a.searching = make(chan struct{})
 		a.searches.Go(a.renew)
 	}
-	if anonymous := !a.required && !a.searchAt.IsZero(); anonymous || a.valid() {
+	if anonymous := !a.required && !a.searchAt.IsZero(); anonymous || a.valid() && !a.rejected {
 		return nil
 	}
 	return a.searching
+}
+
+// noteRejection makes the next request search again: the credentials may have been revoked, and replaced at their source.
+func (a *awsCredentials) noteRejection() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.rejected = true
 }
 
 func (a *awsCredentials) renew() {
@@ -182,6 +192,7 @@ func (a *awsCredentials) renew() {
 		a.warn("object store: no credentials found, so requests are anonymous; check "+awsSources, "error", oneLine(err))
 	}
 	a.failure = err
+	a.searched, a.rejected = a.clock.Now(), false
 	a.searchAt = a.clock.Now().Add(a.pause())
 	close(a.searching)
 	a.searching = nil

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -195,4 +196,30 @@ func TestS3AsksForTheRenewedSecretKey(t *testing.T) {
 	before := key.asked.Load()
 	put(t, s, "a", "x")
 	require.Greater(t, key.asked.Load(), before)
+}
+
+func TestS3RereadsCredentialsOnceTheyAreRejected(t *testing.T) {
+	m := newAWSMachine(t)
+	var oldKeyGets atomic.Value
+	oldKeyGets.Store("")
+	bucket := intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
+		code := oldKeyGets.Load().(string)
+		if code == "" || !strings.Contains(r.Header.Get("Authorization"), "=OLD/") {
+			return false
+		}
+		w.WriteHeader(http.StatusForbidden)
+		fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+		return true
+	})
+	bucket.AccessKey, bucket.SecretKey = "", ""
+	const pair = "[default]\naws_access_key_id = %s\naws_secret_access_key = secret\n"
+	m.write("credentials", fmt.Sprintf(pair, "OLD"))
+	s, err := objectstore.Open(t.Context(), objectstore.Config{URL: "s3://records", S3: bucket})
+	require.NoError(t, err)
+	defer s.Close()
+	m.write("credentials", fmt.Sprintf(pair, "NEW"))
+	oldKeyGets.Store("InvalidAccessKeyId")
+	tryPut := func() error { return s.Put(t.Context(), "a", strings.NewReader("x"), 1) }
+	require.Equal(t, objectstore.CauseBadCredentials, objectstore.CauseOf(tryPut()))
+	require.Eventually(t, func() bool { return tryPut() == nil }, 15*time.Second, 50*time.Millisecond, "without a rejection it takes 30 s")
 }

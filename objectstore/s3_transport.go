@@ -3,6 +3,7 @@ package objectstore
 import (
 	"bytes"
 	"context"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,9 @@ import (
 
 	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
+
+// maxErrorBytes bounds what is read of an error response.
+const maxErrorBytes = 16 << 10
 
 // withoutRetries is a context that failFast cancels at the first transient failure of a request,
 // with that failure as its cause. minio-go has no such option: even with one attempt it backs
@@ -34,7 +38,6 @@ func (f failFast) RoundTrip(request *http.Request) (*http.Response, error) {
 		return response, err
 	}
 	if err == nil && remote.IsTransient(response.StatusCode) {
-		const maxErrorBytes = 16 << 10
 		body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes)) // also keeps the connection
 		response.Body.Close()
 		cause := CauseOfStatus(response.StatusCode)
@@ -52,4 +55,26 @@ func (f failFast) RoundTrip(request *http.Request) (*http.Response, error) {
 		cancel(transientError{err})
 	}
 	return response, err
+}
+
+// rejectionWatch is a transport that reports responses which reject the credentials themselves. A missing permission is a 403
+// too, but new credentials would not cure it.
+type rejectionWatch struct {
+	next     http.RoundTripper
+	rejected func()
+}
+
+func (w rejectionWatch) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := w.next.RoundTrip(request)
+	if err != nil || response.StatusCode < http.StatusBadRequest || response.StatusCode > http.StatusForbidden {
+		return response, err
+	}
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes)) // the status counts even if the body is cut short
+	response.Body.Close()
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	var reason struct{ Code string }
+	if xml.Unmarshal(body, &reason) == nil && s3Causes[reason.Code] == CauseBadCredentials {
+		w.rejected()
+	}
+	return response, nil
 }

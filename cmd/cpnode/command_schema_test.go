@@ -77,7 +77,7 @@ func (g *guardedNode) testRecordsWithSchemas(t *testing.T) {
 			`^warning: partition 0, offset 3: the value is printed undecoded.*schema 65536: .*\n` +
 				`\x00\x00\x01\x00\x00a\n\x00\x00\x01\x00\x00b\n$`},
 		{exitOK, "", consume + " --offset 1 -n 2 -o json" + g.reader, `"value_json":{"item":"b"},"value_schema":{"id":\d+,"type":"AVRO",` +
-			`"subject":"t-avro-value","version":1},"partition_count":1}\n.*"value":"plain","headers":\[\],"partition_count":1}\n$`},
+			`"subject":"t-avro-value","version":1}}\n.*"value":"plain","headers":\[\]}\n$`},
 		{exitFailed, "", produce + ":9" + g.writer, "--schema: .*not found"},
 		{exitFailed, "", produce + " --message M" + g.writer, "only Protobuf has messages"},
 		{exitUsage, "", "topic produce t-avro --message M" + g.writer, "requires --schema"},

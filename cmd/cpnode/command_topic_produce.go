@@ -30,8 +30,8 @@ fails, says how many were written, and exits 1.
 
 A line of JSON has a value, and may have a key, headers, a timestamp and a
 partition. A key or value that is no string is written as its JSON text.
---partition overrides the lines' partitions. If a line's partition_count, which
-consume prints, is not that of the topic, a record with a key is partitioned by key.
+--partition overrides the lines' partitions. If the partition count that consume
+prints in key_schema is not that of the topic, the record is partitioned by key.
 
 A record that is too large for a batch is compressed with gzip, unless
 --compression is given.

@@ -51,7 +51,7 @@ func TestCopyLosesNoRecordsInSilence(t *testing.T) {
 	t.Parallel()
 	at := startWithRegistry(t)
 	line := func(partition int, age time.Duration) string {
-		const format = `{"key": "k", "value": "v", "partition": %d, "partition_count": 4, "timestamp": %d}` + "\n"
+		const format = `{"key": "k", "value": "v", "partition": %d, "key_schema": {"partition_count": 4}, "timestamp": %d}` + "\n"
 		return fmt.Sprintf(format, partition, time.Now().Add(-age).UnixMilli())
 	}
 	produce := func(topic string) string { return "topic produce " + topic + " --input-format json" + at }
@@ -59,7 +59,7 @@ func TestCopyLosesNoRecordsInSilence(t *testing.T) {
 	runSteps(t, []step{
 		{exitOK, "", "topic create table -p 8 --config cleanup.policy=compact,retention.ms=1d" + at, ""},
 		{exitOK, "", "topic create events -p 8 --config retention.ms=1d" + at, ""},
-		{exitFailed, newer + older, produce("table"), "^1 record written.*\n.*line 2: .* which compaction would delete"},
+		{exitOK, newer + older + older, produce("table"), "^warning: .* which compaction will delete.*\n3 records"},
 		{exitOK, older + newer + line(3, time.Hour), produce("table"), "^3 records"},
 		{exitOK, newer + older, produce("table") + " --keep-partitions", "^2 records"},
 		{exitOK, newer + older + older, produce("events"), "^warning: .* the last value of such keys is an old one.*\n3 records"},

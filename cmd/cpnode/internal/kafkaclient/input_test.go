@@ -1,7 +1,10 @@
 package kafkaclient
 
 import (
+	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -49,8 +52,8 @@ func TestLines(t *testing.T) {
 }
 
 func TestKeysOfAnotherPartitionCount(t *testing.T) {
-	const lines = `{"key": "k", "value": "a", "partition": 1, "partition_count": 3}
-{"key": null, "value": "b", "partition": 1, "partition_count": 3}
+	const lines = `{"key": "k", "value": "a", "partition": 1, "key_schema": {"partition_count": 3}}
+{"key": null, "value": "b", "partition": 1, "key_schema": {"partition_count": 3}}
 {"key": "k", "value": "c", "partition": 1}`
 	kept := []string{"1: k=a in 1", "2: =b in 1", "3: k=c in 1"}
 	require.Equal(t, kept, records(Input{Format: FormatJSON, partitions: 3}, lines))
@@ -127,4 +130,26 @@ func TestJSONLines(t *testing.T) {
 	} {
 		require.Regexp(t, "^line 1: .*"+says, strings.Join(records(Input{Format: FormatJSON}, text), "|"), text)
 	}
+}
+
+// Release 0.4.0 reads lines strictly, and knows only these fields.
+func TestLinesHaveOnlyTheFieldsOfRelease040(t *testing.T) {
+	known := strings.Fields("topic partition offset timestamp key key_encoding value value_encoding headers " +
+		"key_json key_schema value_json value_schema")
+	for _, schema := range []any{nil, map[string]int{"id": 7}} {
+		line := AppendJSON(nil, &kgo.Record{Key: []byte("k"), Value: []byte("v"), Partition: 1}, 3, DecodedFields{KeySchema: schema})
+		var fields map[string]any
+		require.NoError(t, json.Unmarshal(line, &fields))
+		require.Subset(t, known, slices.Collect(maps.Keys(fields)))
+
+		var read inputRecord
+		require.NoError(t, decodeStrictly(line, &read))
+		count, err := read.takePartitionCount()
+		require.NoError(t, err)
+		require.Equal(t, 3, count)
+		want, _ := json.Marshal(schema)
+		left, _ := json.Marshal(read.KeySchema)
+		require.Equal(t, want, left)
+	}
+	require.Contains(t, records(Input{Format: FormatJSON}, `{"value": "v", "key_schema": {"partition_count": "3"}}`)[0], "whole number")
 }

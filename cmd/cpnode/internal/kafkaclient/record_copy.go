@@ -1,7 +1,6 @@
 package kafkaclient
 
 import (
-	"errors"
 	"fmt"
 	"hash/maphash"
 	"time"
@@ -16,9 +15,7 @@ const maxOrderedKeys = 1 << 20
 func (in *Input) checkCopy(r *kgo.Record, line *inputRecord) error {
 	if !r.Timestamp.IsZero() {
 		in.warnIfExpired(r.Timestamp)
-		if err := in.checkKeyOrder(r, line); err != nil {
-			return err
-		}
+		in.warnOfKeyOrder(r, line)
 	}
 	if in.CheckSchemas == nil {
 		return nil
@@ -43,33 +40,32 @@ func (in *Input) warnIfExpired(timestamp time.Time) {
 	}
 }
 
-// checkKeyOrder is for a key whose records lie in several partitions of the source, as after partitions were added, and
-// come together here. consume prints partitions in no order, so an old value may follow a new one. That is rejected
-// only where compaction would then delete the new value.
-func (in *Input) checkKeyOrder(r *kgo.Record, line *inputRecord) error {
+// warnOfKeyOrder is for a key whose records lie in several partitions of the source, as after partitions were added, and
+// come together here. consume prints partitions in no order, so an old value may follow a new one. The copy goes on,
+// because the source still has every record, and a stop would leave a part of them in the target.
+func (in *Input) warnOfKeyOrder(r *kgo.Record, line *inputRecord) {
 	if r.Key == nil || line.Partition == nil || *line.Partition == anyPartition || in.keyOrder.ended {
-		return nil
+		return
 	}
 	if moves := in.placesAll || r.Partition == anyPartition || int(r.Partition) >= in.partitions; !moves {
-		return nil
+		return
 	}
 	if len(in.keyOrder.newest) >= maxOrderedKeys {
 		in.keyOrder = keyOrder{ended: true}
 		in.Warn(fmt.Sprintf("after %d keys, it is no longer checked whether a key from two partitions keeps its order", maxOrderedKeys))
-		return nil
+		return
 	}
 	newer, isLate := in.keyOrder.add(r.Key, keyOrigin{*line.Partition, r.Timestamp.UnixMilli()})
 	if !isLate {
-		return nil
+		return
 	}
 	const cure = "sort the lines with jq -sc 'sort_by(.timestamp)[]', or use --keep-partitions"
 	disorder := fmt.Sprintf("a record from partition %d follows a newer one with the same key from partition %d", *line.Partition, newer)
 	if in.config.hasPolicy("compact") {
-		return errors.New(disorder + ", which compaction would delete; " + cure)
+		disorder += ", which compaction will delete"
 	}
 	in.keyOrder = keyOrder{ended: true}
 	in.Warn(disorder + ", so the last value of such keys is an old one; " + cure)
-	return nil
 }
 
 // keyOrder remembers where the newest record of each key came from.

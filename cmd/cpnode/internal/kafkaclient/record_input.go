@@ -22,7 +22,6 @@ type inputRecord struct {
 	inputPair
 	Headers json.RawMessage `json:"headers"`
 	DecodedFields
-	PartitionCount int `json:"partition_count"`
 }
 
 type inputPair struct {
@@ -46,8 +45,10 @@ func (in *Input) parseJSON(line []byte) (r *kgo.Record, err error) {
 		return nil, errors.New("is not UTF-8")
 	case j.Partition != nil && *j.Partition < anyPartition:
 		return nil, errors.New("partition: must be >= 0, or -1 to choose by key")
-	case j.PartitionCount < 0:
-		return nil, errors.New("partition_count: must be > 0")
+	}
+	sourcePartitions, err := j.takePartitionCount()
+	if err != nil {
+		return nil, err
 	}
 	r = &kgo.Record{Partition: anyPartition}
 	if j.Partition != nil {
@@ -68,7 +69,7 @@ func (in *Input) parseJSON(line []byte) (r *kgo.Record, err error) {
 	if in.EncodeValue != nil {
 		r.Value = textFor(j.ValueJSON, j.Value)
 	}
-	if r.Key != nil && in.repartitions(j.PartitionCount) {
+	if r.Key != nil && in.repartitions(sourcePartitions) {
 		r.Partition = anyPartition
 	}
 	if err != nil {

@@ -19,7 +19,6 @@ type jsonRecord struct {
 	jsonPair
 	Headers []jsonPair `json:"headers"`
 	DecodedFields
-	PartitionCount int `json:"partition_count"` // of the topic, so that produce can tell whether keys belong elsewhere
 }
 
 type jsonPair struct {
@@ -49,8 +48,11 @@ func encode(data []byte) (text *string, encoding string) {
 
 // AppendJSON appends a record of a topic with so many partitions as one line.
 func AppendJSON(line []byte, r *kgo.Record, partitions int, decoded DecodedFields) []byte {
+	if r.Key != nil {
+		decoded.KeySchema = withPartitionCount(decoded.KeySchema, partitions)
+	}
 	j := jsonRecord{r.Topic, r.Partition, r.Offset, new(r.Timestamp.UnixMilli()), pairOf(r.Key, r.Value),
-		make([]jsonPair, len(r.Headers)), decoded, partitions}
+		make([]jsonPair, len(r.Headers)), decoded}
 	for i, h := range r.Headers {
 		j.Headers[i] = pairOf([]byte(h.Key), h.Value)
 	}

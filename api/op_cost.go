@@ -5,8 +5,8 @@ import (
 	"context"
 	"strconv"
 	"strings"
-	"time"
 
+	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/cost"
 	"github.com/cpnode/cpnode/api/survey"
 	"github.com/cpnode/cpnode/ops"
@@ -58,9 +58,6 @@ func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
 	return given, nil
 }
 
-// costPeriod is that over which the processes report their requests and traffic.
-const costPeriod = 15 * time.Minute
-
 func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.ReadOptions) (*GetCostResponse, raftnode.ReadInfo, error) {
 	overview, saw, err := getOverview(ctx, e, &GetOverviewRequest{Limit: survey.MaxRows}, read)
 	if err != nil {
@@ -78,7 +75,7 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 	if err != nil {
 		return nil, saw, err
 	}
-	e.surveyor.AverageRates(&overview.Overview, costPeriod)
+	e.surveyor.AverageRates(&overview.Overview, console.LongPeriod)
 	prices, err := r.prices()
 	c := cost.Cluster{
 		Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting,

@@ -1,6 +1,10 @@
 package console
 
-import "github.com/cpnode/cpnode/ops"
+import (
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+)
 
 // GroupRequest asks for the members of a consumer group.
 type GroupRequest struct {
@@ -67,7 +71,7 @@ type Usage struct {
 	Store        string `json:"store"`
 	StoreProblem string `json:"store_problem,omitempty"`
 	Connections  int64  `json:"connections"`
-	// Recent covers about 10 s. Long covers up to 15 minutes, which evens out merging and archiving.
+	// Recent covers about 10 s. Long covers up to LongPeriod.
 	Recent Counts `json:"recent"`
 	Long   Counts `json:"long"`
 	// Flows is nil for a process without a broker, and for one of release 0.3.0.
@@ -100,3 +104,6 @@ type Requests struct {
 	Failed int64 `json:"failed"`
 	Micros int64 `json:"micros"`
 }
+
+// LongPeriod is the longest time that Usage.Long covers. It evens out merging and archiving.
+const LongPeriod = 15 * time.Minute

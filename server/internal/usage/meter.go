@@ -18,7 +18,6 @@ import (
 const (
 	sampleEvery = 2 * time.Second
 	recent      = 10 * time.Second
-	long        = 15 * time.Minute
 )
 
 // Meter is safe for concurrent use.
@@ -90,7 +89,7 @@ func (m *Meter) sample() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.refresh()
-	m.samples = append(m.samples[m.startOf(long):], m.totals)
+	m.samples = append(m.samples[m.startOf(console.LongPeriod):], m.totals)
 }
 
 func (m *Meter) refresh() (connections int64) {
@@ -115,7 +114,7 @@ func (m *Meter) Report() console.Usage {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	connections := m.refresh()
-	return console.Usage{Connections: connections, Recent: m.within(recent), Long: m.within(long)}
+	return console.Usage{Connections: connections, Recent: m.within(recent), Long: m.within(console.LongPeriod)}
 }
 
 func (m *Meter) within(window time.Duration) console.Counts {

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/objectstore/s3sim"
 )
 
 func TestDevUploadsToABucketAsServeDoes(t *testing.T) {
@@ -32,7 +35,33 @@ func TestDevUploadsToABucketAsServeDoes(t *testing.T) {
 
 func TestDevIsNotReadyWithoutItsStore(t *testing.T) {
 	t.Parallel()
-	missing := filepath.Join(t.TempDir(), "objects")
+	requireDevWaits(t, "does not exist", "--object.store.url=file://"+filepath.Join(t.TempDir(), "objects"))
+}
+
+func TestDevIsNotReadyWhilePutsAreDenied(t *testing.T) {
+	t.Parallel()
+	for name, allowed := range map[string]string{"all": "nothing", "all but the marker": "/nodes/"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			bucket, err := s3sim.Start(s3sim.Config{})
+			require.NoError(t, err)
+			defer bucket.Close()
+			bucket.SetHook(func(r s3sim.Request) (fault s3sim.Fault) {
+				if r.Method == http.MethodPut && !strings.Contains(r.Key, allowed) {
+					fault.Status = http.StatusForbidden
+				}
+				return fault
+			})
+			c := bucket.S3Config()
+			requireDevWaits(t, "PUT failed", "--object.store.url=s3://"+c.Bucket, "--object.store.endpoint="+c.Endpoint,
+				"--object.store.region=us-east-1", "--object.store.access.key=key", "--object.store.secret.key.file="+secretFile(t, "secret"))
+		})
+	}
+}
+
+var devVerdict = regexp.MustCompile(`Waiting for the object store: |Ready\.`)
+
+func requireDevWaits(t *testing.T, reason string, storeFlags ...string) {
 	out, err := os.Create(filepath.Join(t.TempDir(), "out"))
 	require.NoError(t, err)
 	defer out.Close()
@@ -44,11 +73,11 @@ func TestDevIsNotReadyWithoutItsStore(t *testing.T) {
 	defer stop()
 	code := make(chan int, 1)
 	go func() {
-		code <- run(ctx, []string{"dev", "--ephemeral", "--http-addr=127.0.0.1:0", "--kafka.listen.addr=", "--log-level=error",
-			"--object.store.url=file://" + missing}, strings.NewReader(""), out, out)
+		code <- run(ctx, append([]string{"dev", "--ephemeral", "--http-addr=127.0.0.1:0", "--kafka.listen.addr=", "--log-level=error"},
+			storeFlags...), strings.NewReader(""), out, out)
 	}()
-	require.Eventually(t, func() bool { return strings.Contains(said(), "Waiting for the object store: ") }, time.Minute, storePoll)
-	require.Contains(t, said(), "does not exist")
+	require.Eventually(t, func() bool { return devVerdict.MatchString(said()) }, time.Minute, storePoll)
+	require.Contains(t, said(), reason)
 	require.NotContains(t, said(), "Ready.")
 	stop()
 	require.Equal(t, exitOK, <-code)

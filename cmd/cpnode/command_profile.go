@@ -115,7 +115,7 @@ func changeProfiles(c *cobra.Command, change func(f *profile.File, name string) 
 			if done, err = change(f, strings.Join(args, "")); err != nil {
 				return usageError{err}
 			}
-			return nil
+			return interruptedBeforeChange(cmd.Context()) // it may have waited for the file's lock
 		})
 		if err != nil {
 			return err

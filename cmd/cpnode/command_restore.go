@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -100,6 +101,7 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 		return openErr
 	}
 	options := restore.FileOptions{ReadOnly: f.readOnly, Show: showBytes(cmd.ErrOrStderr())}
+	options.Interrupted = cmd.Context().Err
 	if openErr == nil {
 		if owners, _ := archive.Owners(cmd.Context(), objects); len(owners) > 0 { // only messages depend on it
 			options.Owner = owners[len(owners)-1].ClusterID
@@ -107,7 +109,7 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 	}
 	report, err := restore.FromFile(file, f.dir, f.self, options)
 	if err != nil {
-		return err
+		return cmp.Or(interruptedBeforeChange(cmd.Context()), err)
 	}
 	if notice := ownerNotice(report.FeatureLevel, options.Owner, openErr == nil); notice != "" && !f.readOnly {
 		fmt.Fprintln(cmd.ErrOrStderr(), notice)

@@ -27,7 +27,7 @@ type destructiveCase struct {
 	repeated string // a flag with two values, added to args
 	empty    string // instead of args: they select nothing
 	asks     bool   // it asks for confirmation on the node of TestConfirmationsNameTheCluster
-	local    bool   // it calls no cluster
+	local    bool   // it calls no cluster, so localTrials has its wrong cluster and its interruption
 }
 
 const twoProfiles = "--profile staging --profile prod"
@@ -169,7 +169,7 @@ func TestDestructiveCommands(t *testing.T) { // not in parallel: it sets variabl
 				require.NoError(t, err)
 				require.Equal(t, saved, now, line)
 			}
-			if c.repeated != "" {
+			if c.repeated != "" { // profile delete has no flag that selects anything
 				changesNothing(t.Context(), c.args+" "+c.repeated, exitUsage, "is given more than once, with different values")
 			}
 			changesNothing(t.Context(), c.empty, exitUsage, `empty|is required|no \.yaml|specify --config|is not another TOPIC`)
@@ -177,6 +177,7 @@ func TestDestructiveCommands(t *testing.T) { // not in parallel: it sets variabl
 			end()
 			changesNothing(ended, c.args, exitInterrupted, "^cpnode: interrupted; nothing was changed\n$")
 			if c.local {
+				require.Contains(t, localTrials, verb)
 				return
 			}
 			d.interruptRequest(t, c.args)
@@ -316,4 +317,14 @@ func TestEmptyValueDoesNotWidenAnACLFilter(t *testing.T) {
 		require.Contains(t, typing(t, exitUsage, "", "acl delete shop --yes --endpoints "+url+" "+flags), "would match any ACL")
 	}
 	require.Zero(t, requests())
+}
+
+func TestLocalhostIsTheProfilesLoopbackAddress(t *testing.T) { // not in parallel: it sets variables
+	ownProfiles(t)
+	url, requests := countingEndpoint(t, func(*http.Request) {})
+	typing(t, exitOK, "", "profile set local --endpoints "+url)
+	t.Setenv("CPNODE_PROFILE", "local")
+	t.Setenv("CPNODE_ENDPOINTS", strings.Replace(url, "127.0.0.1", "localhost", 1))
+	require.Contains(t, typing(t, exitFailed, "", "topic delete x --yes"), "counted")
+	require.Positive(t, requests())
 }

@@ -5,6 +5,7 @@ package restore
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/cpnode/cpnode/internal/progress"
@@ -15,6 +16,8 @@ import (
 
 // FileOptions say how FromFile restores.
 type FileOptions struct {
+	// Interrupted, if set, is called after each read. Its error ends the restore, which then leaves no state.
+	Interrupted func() error
 	// ReadOnly makes a cluster that serves only consumers. Owner is the cluster that owns the prefix, if that is known.
 	ReadOnly bool
 	Owner    string
@@ -33,7 +36,7 @@ func FromFile(file, dir string, self raftnode.Peer, o FileOptions) (report raftn
 	if err != nil {
 		return report, err
 	}
-	stream := &progress.Reader{From: from, Total: info.Size(), Show: o.Show}
+	stream := &progress.Reader{From: interruptible{from, o.Interrupted}, Total: info.Size(), Show: o.Show}
 	if o.ReadOnly {
 		report, err = datadir.RestoreReadOnly(stream, dir, self, o.Owner)
 	} else {
@@ -43,4 +46,17 @@ func FromFile(file, dir string, self raftnode.Peer, o FileOptions) (report raftn
 		return report, fmt.Errorf("%s cannot be restored: %w", file, err)
 	}
 	return report, err
+}
+
+type interruptible struct {
+	from        io.Reader
+	interrupted func() error
+}
+
+func (r interruptible) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if r.interrupted != nil && r.interrupted() != nil {
+		return 0, r.interrupted()
+	}
+	return n, err
 }

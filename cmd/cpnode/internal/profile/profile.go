@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -95,9 +96,14 @@ func (p *Profile) Covers(endpoints, brokers []string) bool {
 
 func subset(some, all []string, canonical func(string) string) bool {
 	return !slices.ContainsFunc(some, func(a string) bool {
-		return !slices.ContainsFunc(all, func(b string) bool { return canonical(a) == canonical(b) })
+		return !slices.ContainsFunc(all, func(b string) bool { return resolved(canonical(a)) == resolved(canonical(b)) })
 	})
 }
+
+var localhost = regexp.MustCompile(`^([a-z]+://)?localhost([:/]|$)`)
+
+// resolved replaces localhost by its address. Other names are not resolved: behind a proxy, one address serves several clusters.
+func resolved(address string) string { return localhost.ReplaceAllString(address, "${1}127.0.0.1${2}") }
 
 // Trim removes the spaces around values, and splits the items of a list at commas, as the flags do.
 func (p *Profile) Trim() {

@@ -107,7 +107,7 @@ func recordLevel(t *testing.T) {
 	proposeMoves(t, nodes)
 	proposeShares(t, nodes)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
-	propose(t, nodes, &ops.UpdateHolds{NowMs: clock.Load(), Until: clock.Load() + 1000})
+	proposeHolds(t, nodes, clock.Load())
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
 	propose(t, nodes, &ops.DoubtTiers{Doubt: store.TierDoubt{Index: 10, CreatedMs: clock.Load()}})
 	require.Eventually(t, func() bool { // each has all of the log, which is taken from one of them
@@ -134,6 +134,24 @@ func recordLevel(t *testing.T) {
 	require.NoError(t, err)
 	_, err = fmt.Fprintln(f, name, digest)
 	require.NoError(t, errors.Join(err, f.Close()))
+}
+
+// proposeHolds ends holds in every way, and leaves one. The release of one of two equal holds keeps the other.
+func proposeHolds(t *testing.T, nodes []embeddedNode, now int64) {
+	for _, step := range []struct {
+		update   ops.UpdateHolds
+		released int64
+	}{
+		{ops.UpdateHolds{NowMs: now - 20, Until: now - 10}, 0},
+		{ops.UpdateHolds{NowMs: now - 20, Until: now + 500}, 0},
+		{ops.UpdateHolds{NowMs: now - 20, Until: now + 500}, 0},
+		{ops.UpdateHolds{NowMs: now - 20, Release: store.Hold{From: now - 20, Until: now + 500}}, 1},
+		{ops.UpdateHolds{NowMs: now - 10}, 0}, // the first has expired
+		{ops.UpdateHolds{NowMs: now - 10, ReleaseAll: true}, 1},
+		{ops.UpdateHolds{NowMs: now, Until: now + 1000}, 0},
+	} {
+		require.Equal(t, &ops.HoldsUpdated{Released: step.released}, propose(t, nodes, &step.update))
+	}
 }
 
 // proposeTrash has a topic come back once, and then be purged when its time has come.

@@ -20,21 +20,35 @@ type ArchiveStatus struct {
 	Problem             string `json:"problem" doc:"Why the archive is not being written; empty if it is."`
 	KeepsEarlierObjects bool   `json:"keeps_earlier_objects" doc:"Objects of an earlier cluster id are due for deletion, and wait for archive-claim."`
 	InheritedHoldUntil  int64  `json:"inherited_hold_until,omitzero" doc:"Unix ms at which the last hold from before a restore ends."`
+	Forked              bool   `json:"forked,omitzero" doc:"The problem is that two copies of the cluster's data directories have run."`
+	Location            string `json:"location,omitzero" doc:"The leader's bucket or directory, and its prefix."`
 }
 
 // ArchiveHooks connect the API to a node's archiver. The zero value means that the node has none.
 type ArchiveHooks struct {
 	Status         func() ArchiveStatus
 	Claim, Abandon func(context.Context) error
+	// CheckClaim, if set, is called before Claim. It looks up the state's objects, and rejects a claim on the wrong store.
+	CheckClaim func(context.Context, *ArchiveClaimRequest) (ClaimedObjects, error)
 }
 
 // ArchiveClaimRequest makes this cluster the owner of its object store prefix, and of the objects of the clusters that
 // it was restored from. Every other owner of the prefix ends.
-type ArchiveClaimRequest struct{}
+type ArchiveClaimRequest struct {
+	Force bool `json:"force,omitzero" default:"false" doc:"Also claim a store that seems to be the wrong one, because objects are missing."`
+}
+
+// ClaimedObjects says whether the claimed store has the objects that the state refers to.
+type ClaimedObjects struct {
+	Needed  int64 `json:"needed" doc:"Objects that the state refers to."`
+	Checked int64 `json:"checked" doc:"Those that were looked up: the oldest, at most 1,000."`
+	Missing int64 `json:"missing" doc:"Those of the checked ones that the store lacks."`
+}
 
 // ArchiveClaimResponse is the status afterwards.
 type ArchiveClaimResponse struct {
-	Archive ArchiveStatus `json:"archive"`
+	Archive ArchiveStatus  `json:"archive"`
+	Objects ClaimedObjects `json:"objects,omitzero" doc:"Absent if the state refers to none."`
 }
 
 // ArchiveAbandonRequest gives the archive up. Objects are then deleted without waiting for it, and the cluster can no
@@ -52,13 +66,19 @@ func (*ArchiveClaimRequest) Validate(ops.Limits) error { return nil }
 // Validate has nothing to check.
 func (*ArchiveAbandonRequest) Validate(ops.Limits) error { return nil }
 
-func archiveClaim(ctx context.Context, e *Embedded, _ *ArchiveClaimRequest) (*ArchiveClaimResponse, error) {
+func archiveClaim(ctx context.Context, e *Embedded, r *ArchiveClaimRequest) (*ArchiveClaimResponse, error) {
 	hooks, err := e.archiveHooks()
 	if err != nil {
 		return nil, err
 	}
-	err = hooks.Claim(ctx)
-	return &ArchiveClaimResponse{hooks.Status()}, err
+	var objects ClaimedObjects
+	if hooks.CheckClaim != nil {
+		objects, err = hooks.CheckClaim(ctx, r)
+	}
+	if err == nil {
+		err = hooks.Claim(ctx)
+	}
+	return &ArchiveClaimResponse{hooks.Status(), objects}, err
 }
 
 func archiveAbandon(ctx context.Context, e *Embedded, _ *ArchiveAbandonRequest) (*ArchiveAbandonResponse, error) {

@@ -12,6 +12,7 @@ type Summary struct {
 	Owner
 	Ended     bool    `json:"ended"`
 	Abandoned bool    `json:"abandoned"`
+	Forked    bool    `json:"forked,omitempty"` // two copies of the cluster's data directories have run
 	Floor     uint64  `json:"floor"`
 	Ranges    []Range `json:"restorable"`
 	// Tail is the newest entry. If it lies after the last range, a segment is missing or a base is being written.
@@ -38,7 +39,8 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 			return nil, err
 		}
 		s := Summary{
-			Owner: o, Ended: c.ended, Abandoned: c.abandoned, Floor: c.floor(), Ranges: append([]Range{}, c.ranges()...), Tail: c.tail(),
+			Owner: o, Ended: c.ended, Abandoned: c.abandoned, Forked: c.forked,
+			Floor: c.floor(), Ranges: append([]Range{}, c.ranges()...), Tail: c.tail(),
 			Bases: len(c.completeBases()), Segments: len(c.segments),
 		}
 		for _, base := range c.bases {

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"sync"
 	"time"
 
@@ -19,6 +20,8 @@ type Status struct {
 	Lag time.Duration
 	// Problem is why the last step failed, or empty.
 	Problem string
+	// Forked says that the problem is a fork: two copies of the cluster's data directories have run.
+	Forked bool
 }
 
 // Status returns the current status.
@@ -26,7 +29,7 @@ func (a *Archiver) Status() Status {
 	h := &a.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := Status{Index: h.index, Problem: h.problem}
+	s := Status{Index: h.index, Problem: h.problem, Forked: h.forked}
 	if !h.behindSince.IsZero() {
 		s.Lag = time.Since(h.behindSince)
 	}
@@ -39,6 +42,7 @@ type health struct {
 	index       uint64
 	behindSince time.Time
 	problem     string
+	forked      bool
 	loggedAt    time.Time
 }
 
@@ -60,7 +64,7 @@ func (h *health) catchUp()              { h.change(func() { h.behindSince = time
 func (h *health) archived(index uint64) { h.change(func() { h.index = index }) }
 
 func (h *health) reset() {
-	h.change(func() { h.index, h.behindSince, h.problem = 0, time.Time{}, "" })
+	h.change(func() { h.index, h.behindSince, h.problem, h.forked = 0, time.Time{}, "", false })
 }
 
 // logInterval spaces the log lines of an archive that keeps failing.
@@ -80,12 +84,13 @@ func (t *term) report(err error) {
 	switch {
 	case err != nil:
 		t.metrics.errors.Inc()
+		h.forked = errors.Is(err, errForked) || errors.Is(err, errCopied)
 		if h.problem = err.Error(); time.Since(h.loggedAt) >= logInterval {
 			h.loggedAt = time.Now()
 			t.logger.Warn("the archive is not being written", "error", err)
 		}
 	case h.problem != "" && h.behindSince.IsZero():
-		h.problem = ""
+		h.problem, h.forked = "", false
 		t.logger.Info("the archive is up to date again")
 	}
 }

@@ -92,7 +92,7 @@ func (w *writer) list(ctx context.Context) error {
 		return err
 	}
 	if !slices.Contains(owners, w.owner) {
-		return fmt.Errorf("the leader's object store lacks this cluster's claim, %s: check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.key())
+		return w.explainMissingClaim(owners)
 	}
 	c, err := w.bucket.catalog(ctx, w.owner.ClusterID)
 	if err == nil && w.catalog != nil {
@@ -103,6 +103,15 @@ func (w *writer) list(ctx context.Context) error {
 	}
 	w.catalog, w.listedAt, w.listDue, w.scrubber.due = c, time.Now(), false, true
 	return nil
+}
+
+func (w *writer) explainMissingClaim(owners []Owner) error {
+	if slices.ContainsFunc(owners, func(o Owner) bool { return o.ClusterID == w.owner.ClusterID }) {
+		return fmt.Errorf("the leader's object store lacks this cluster's claim, %s, but has an earlier one: "+
+			"if the cluster has claimed another prefix by mistake, run cpnode archive claim here", w.owner.key())
+	}
+	return fmt.Errorf("the leader's object store lacks this cluster's claim, %s: "+
+		"check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.key())
 }
 
 func (w *writer) step(ctx context.Context, now bool) error {

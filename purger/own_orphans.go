@@ -16,8 +16,9 @@ type OwnOrphans struct {
 	Age time.Duration
 	// ClusterID returns the id of this cluster.
 	ClusterID func() string
-	// MayDelete is called before each deletion. It returns why the cluster must delete nothing now, or nil.
-	MayDelete func(context.Context) error
+	// MayDelete is called before each deletion. Its error says why the cluster must delete nothing now. Objects from before
+	// sinceMs stay, because the state may be that of a copy which never knew them.
+	MayDelete func(context.Context) (sinceMs int64, err error)
 }
 
 // DeleteOwn makes the scanner delete the cluster's own orphans. It must be called before the scanner runs.
@@ -42,16 +43,21 @@ func (s *OrphanScanner) deleteOwn(ctx context.Context, orphans []Finding, found 
 	if len(orphans) == 0 {
 		return nil
 	}
-	if err := s.own.MayDelete(ctx); err != nil {
+	sinceMs, err := s.own.MayDelete(ctx)
+	if err != nil {
 		s.worker.Logger.Info("orphaned objects are not deleted", "objects", len(orphans), "reason", err)
 		for _, o := range orphans {
 			found(o)
 		}
 		return ctx.Err()
 	}
-	page := make([]objectstore.Object, len(orphans))
-	for i, o := range orphans {
-		page[i] = objectstore.Object{Key: o.ObjectKey, Size: o.Size, ModifiedAt: time.UnixMilli(o.ModifiedAt)}
+	var page []objectstore.Object
+	for _, o := range orphans {
+		if o.ModifiedAt < sinceMs {
+			found(o)
+			continue
+		}
+		page = append(page, objectstore.Object{Key: o.ObjectKey, Size: o.Size, ModifiedAt: time.UnixMilli(o.ModifiedAt)})
 	}
 	// Invariant: an object is deleted only after a log entry has found no file with its key and has fenced the key. A commit
 	// before that entry keeps the object, and one after it is rejected. Neither the age nor the earlier look-up makes the

@@ -26,7 +26,8 @@ func (w *world) clusterID() string { return w.node.Status().ClusterID }
 // deleter deletes own orphans after an hour.
 func (w *world) deleter(objects objectstore.Store, mayDelete func(context.Context) error) *OrphanScanner {
 	s := NewOrphanScanner(OrphanScannerConfig{}, w, objects, worker.Deps{Clock: w.clock})
-	s.DeleteOwn(OwnOrphans{Age: time.Hour, ClusterID: w.clusterID, MayDelete: mayDelete})
+	s.DeleteOwn(OwnOrphans{Age: time.Hour, ClusterID: w.clusterID,
+		MayDelete: func(ctx context.Context) (int64, error) { return 0, mayDelete(ctx) }})
 	return s
 }
 

@@ -55,9 +55,16 @@ func (w *workerSet) startArchiver() {
 		Status: func() api.ArchiveStatus {
 			status := archiveStatus(w.node.Lineage(), a.Status())
 			status.KeepsEarlierObjects = w.cleanup.sparing.Load()
+			status.Location = w.config.storeLocation()
 			return status
 		},
-		Claim:   func(ctx context.Context) error { return archiveError(a.Claim(ctx)) },
+		CheckClaim: w.checkClaim,
+		Claim: func(ctx context.Context) error {
+			if err := a.Claim(ctx); err != nil {
+				return archiveError(err)
+			}
+			return archiveError(w.resetHighWater(ctx))
+		},
 		Abandon: func(ctx context.Context) error { return archiveError(a.Abandon(ctx)) },
 	}
 	w.onClose(func() error {
@@ -73,7 +80,8 @@ func (w *workerSet) startArchiver() {
 func archiveStatus(l store.Lineage, s archive.Status) api.ArchiveStatus {
 	status := api.ArchiveStatus{
 		State: l.Archive.String(), Owner: l.Other, FloorIndex: int64(l.Floor), ArchivedIndex: int64(s.Index), Problem: s.Problem,
-		LagMs: (s.Lag + time.Millisecond - 1).Milliseconds(), // rounded up, because 0 means up to date
+		LagMs:  (s.Lag + time.Millisecond - 1).Milliseconds(), // rounded up, because 0 means up to date
+		Forked: s.Forked && l.Archive == store.ArchiveOwned,   // the problem outlasts archive abandon by one step
 	}
 	switch {
 	case l.Unclaimed():

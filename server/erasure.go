@@ -77,10 +77,17 @@ func (w *workerSet) newOrphanScanner() *purger.OrphanScanner {
 
 func (s *Server) clusterID() string { return s.node.Status().ClusterID }
 
-// mayDeleteOrphans returns why this cluster's state must not decide which of its objects are needed, or nil.
-func (s *Server) mayDeleteOrphans(ctx context.Context) error {
-	lineage := s.node.Lineage()
-	archives := s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel && lineage.Archive != store.ArchiveAbandoned
+// mayDeleteOrphans returns the time since which this cluster's state is known to have every committed object.
+func (s *Server) mayDeleteOrphans(ctx context.Context) (sinceMs int64, _ error) {
+	if err := s.checkDecidesOnOrphans(ctx); err != nil || s.highWater == nil || !s.needsHighWater() {
+		return 0, err
+	}
+	return s.highWater.Advance(ctx)
+}
+
+// checkDecidesOnOrphans returns why this cluster's state must not decide which of its objects are needed, or nil.
+func (s *Server) checkDecidesOnOrphans(ctx context.Context) error {
+	lineage, archives := s.node.Lineage(), s.writesArchive()
 	switch {
 	case !s.config.fencesOrphans():
 		return fmt.Errorf("object.fence.retention.ms is below %d, so a late commit might not be rejected", minOrphanFence.Milliseconds())

@@ -11,15 +11,17 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/highwater"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
 // Server is a running node. Its methods are safe for concurrent use.
 type Server struct {
 	*host
-	node     *raftnode.Node
-	plane    *api.Embedded
-	archiver *archive.Archiver // nil without a durable object store
+	node      *raftnode.Node
+	plane     *api.Embedded
+	archiver  *archive.Archiver // nil without a durable object store
+	highWater *highwater.Keeper // nil without a durable store
 }
 
 // Start opens the listeners and the data directory, and starts all parts. Only a restore waits for the other nodes: see

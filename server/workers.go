@@ -71,6 +71,7 @@ func (s *Server) startWorkers() error {
 	}
 	w.startStateWorkers()
 	w.startTierWorkers()
+	w.startHighWater()
 	w.startArchiver()
 	w.startObjectWorkers()
 	w.startMerger()

@@ -64,6 +64,9 @@ func printOwners(p *printer, owners []archive.Summary) {
 		p.linef("claim %d: cluster %s (%s)", o.Number, o.ClusterID, state)
 		p.linef("  %s and %s, %s; floor %d, newest entry %d",
 			counted(o.Bases, "base"), counted(o.Segments, "segment"), size(o.Bytes), o.Floor, o.Tail)
+		if o.Forked {
+			p.line("  FORKED: two copies of its data directories have run, and the archive lacks the records of one of them")
+		}
 		for _, r := range o.Ranges {
 			p.line("  restorable: " + r.String())
 		}
@@ -175,42 +178,49 @@ func archiveClaimCommand() *cobra.Command {
 and refuses all writes, for good, and its archive is deleted after one window. A read-only
 cluster starts to accept records, an unclaimed one starts to archive and to delete, and an
 abandoned archive is started anew. Objects of the clusters that this one was restored from
-are deleted once their records are gone.`,
+are deleted once their records are gone.
+
+The leader first looks up the oldest 1,000 objects. If some are missing and nothing shows
+that the store is this cluster's, as with a mistyped prefix, the claim needs --force.`,
 		Example: "  cpnode archive claim --endpoints http://10.0.0.1:7480",
 	}
 	yes := addYesFlag(c)
+	force := c.Flags().Bool("force", false, "claim a store that lacks the cluster's objects, after the loss of the bucket")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
 			return err
 		}
-		if err := checkClaimHelps(s.cmd, status.Archive.Problem); err != nil {
-			return err
+		if status.Archive.Forked {
+			return fmt.Errorf("a claim alone changes nothing: %s", status.Archive.Problem)
 		}
 		other := "Any other cluster on it"
 		if status.Archive.Owner != "" {
 			other = "Cluster " + status.Archive.Owner
 		}
-		question := fmt.Sprintf("Make cluster %s the owner of its prefix? %s ends, and its objects may be deleted. "+
-			"So is its archive, with all records that this cluster lacks.", status.ClusterID, other)
+		question := fmt.Sprintf("Make cluster %s the owner of %s? %s ends, and its objects may be deleted. "+
+			"So is its archive, with all records that this cluster lacks.", status.ClusterID, claimedPrefix(status.Archive), other)
 		if err := confirmed(s.cmd, *yes, question); err != nil {
 			return err
 		}
-		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{})
-		return s.report(response, err, func(p *printer) { p.linef("cluster %s owns its object store prefix", status.ClusterID) })
+		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{Force: *force})
+		if err == nil {
+			warnOfMissingObjects(s.cmd, response.Objects)
+		}
+		return s.report(response, err, func(p *printer) { p.linef("cluster %s owns %s", status.ClusterID, claimedPrefix(status.Archive)) })
 	})
 }
 
-// checkClaimHelps goes by the words of the archive's problem, since the status has nothing else.
-func checkClaimHelps(cmd *cobra.Command, problem string) error {
-	switch {
-	case strings.Contains(problem, "archive abandon and then"):
-		return fmt.Errorf("a claim alone changes nothing: %s", problem)
-	case strings.Contains(problem, "lacks this cluster's claim"):
-		warn(cmd, "the leader's object store lacks this cluster's claim. If its bucket or prefix is mistyped, correct that instead: "+
-			"after a claim there, the records in the right one cannot be read")
+// claimedPrefix has no location if the leader is of an earlier release, or embedded with a store of its own.
+func claimedPrefix(a api.ArchiveStatus) string {
+	return strings.TrimSpace("its object store prefix " + a.Location)
+}
+
+func warnOfMissingObjects(cmd *cobra.Command, found api.ClaimedObjects) {
+	if found.Missing > 0 {
+		warn(cmd, fmt.Sprintf("the store lacks %d of the %s looked up (the state refers to %d): `%s check --objects` lists the lost records",
+			found.Missing, counted(found.Checked, "object"), found.Needed, program))
 	}
-	return nil
 }
 
 func archiveAbandonCommand() *cobra.Command {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -158,13 +159,85 @@ func TestStoreCheck(t *testing.T) {
 	require.Regexp(t, `\nPUT.* failed: .*: check `, r.stdout)
 }
 
-func TestAClaimThatCannotHelpSaysSo(t *testing.T) {
-	var stderr strings.Builder
-	cmd := archiveClaimCommand()
-	cmd.SetErr(&stderr)
-	require.NoError(t, checkClaimHelps(cmd, ""))
-	require.Empty(t, stderr.String())
-	require.ErrorContains(t, checkClaimHelps(cmd, "keep its state with cpnode archive abandon and then cpnode archive claim"), "alone")
-	require.NoError(t, checkClaimHelps(cmd, "the leader's object store lacks this cluster's claim"))
-	require.Contains(t, stderr.String(), "mistyped")
+// claimant is a node that can be restarted with another prefix, or another data directory.
+type claimant struct {
+	t      *testing.T
+	config server.Config
+}
+
+func newClaimant(t *testing.T) *claimant {
+	c := server.DefaultConfig()
+	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.HTTPAddr = "a", t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
+	c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: t.TempDir(), Prefix: "prod/"}
+	c.Logger = slog.New(slog.DiscardHandler)
+	return &claimant{t, c}
+}
+
+// while runs the node during fn, and gives it the flag that names the node.
+func (c *claimant) while(fn func(s *server.Server, at string)) {
+	s, err := server.Start(c.t.Context(), c.config)
+	require.NoError(c.t, err)
+	defer func() { require.NoError(c.t, s.Close()) }()
+	require.Eventually(c.t, func() bool { return s.Node().Ready() == nil }, time.Minute, time.Millisecond)
+	fn(s, " --endpoints http://"+s.Addresses().HTTP.Advertised)
+}
+
+// commit adds and archives a topic with one object for each name.
+func (c *claimant) commit(names ...string) {
+	c.while(func(s *server.Server, at string) {
+		dir := filepath.Join(c.config.ObjectStore.Directory, c.config.ObjectStore.Prefix)
+		require.NoError(c.t, os.MkdirAll(dir, 0o700))
+		for _, name := range names {
+			topic := store.TopicID{name[0]}
+			_, err := s.Plane().CreateTopics(c.t.Context(),
+				&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: name, NumPartitions: 1}}})
+			require.NoError(c.t, err)
+			require.NoError(c.t, os.WriteFile(filepath.Join(dir, name), []byte("record"), 0o600))
+			_, err = s.Plane().CommitFile(c.t.Context(),
+				&ops.CommitFileRequest{ObjectKey: name, FileSize: 6, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 1).At(0, 6)}})
+			require.NoError(c.t, err)
+		}
+		typing(c.t, exitOK, "", "worker run archiver"+at)
+	})
+}
+
+func TestClaimOnAMistypedPrefix(t *testing.T) {
+	t.Parallel()
+	c := newClaimant(t)
+	c.commit("a", "b")
+	c.config.ObjectStore.Prefix = "prd/"
+	c.while(func(_ *server.Server, at string) {
+		runSteps(t, []step{
+			{exitFailed, "n\n", "archive claim" + at, `owner of its object store prefix /.*/prd/\?`},
+			{exitFailed, "", "archive claim --yes" + at, "/prd/ lacks 2 of the 2 objects .* archive claim --force"},
+			{exitOK, "", "archive claim --yes --force" + at, "^warning: the store lacks 2 of the 2 objects.*\n.* owns .*/prd/\n"},
+		})
+	})
+	c.config.ObjectStore.Prefix = "prod/"
+	require.NoError(t, os.Remove(filepath.Join(c.config.ObjectStore.Directory, "prod/a")))
+	c.while(func(_ *server.Server, at string) {
+		runSteps(t, []step{
+			{exitFailed, "", "worker run archiver" + at, "but has an earlier one"},
+			{exitOK, "", "archive claim --yes" + at, "^warning: the store lacks 1 of the 2 objects"},
+			{exitOK, "", "worker run archiver" + at, "archived"},
+		})
+	})
+}
+
+func TestClaimOnAForkSaysThatItCannotHelp(t *testing.T) {
+	t.Parallel()
+	c, old := newClaimant(t), t.TempDir()
+	c.commit("a")
+	require.NoError(t, os.CopyFS(old, os.DirFS(c.config.Node.DataDir)))
+	c.commit("b", "c", "d", "e")
+	c.config.Node.DataDir = old
+	c.while(func(_ *server.Server, at string) {
+		runSteps(t, []step{
+			{exitFailed, "", "worker run archiver" + at, "put back from a copy"},
+			{exitFailed, "", "archive claim --yes" + at, "a claim alone changes nothing: .* archive abandon"},
+			{exitOK, "", "archive status --object.store.prefix prod/ --object.store.url file://" + c.config.ObjectStore.Directory, "FORKED"},
+			{exitOK, "", "archive abandon --yes" + at, "abandoned"},
+			{exitOK, "", "archive claim --yes" + at, "owns"},
+		})
+	})
 }

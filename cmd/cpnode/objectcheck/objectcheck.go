@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/highwater"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
@@ -122,6 +123,9 @@ func (c *Check) checkHistory(ctx context.Context) error {
 	}
 	if a := status.Archive; a.State == "owner" && a.Problem != "" {
 		return errors.New(a.Problem)
+	}
+	if err := highwater.CheckVerdict(ctx, c.Objects, status.ClusterID); err != nil {
+		return err
 	}
 	return archive.CheckHistory(ctx, c.Objects, status.ClusterID, func() (uint64, error) {
 		var info api.Info

@@ -1,0 +1,112 @@
+package server_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/highwater"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
+)
+
+// unarchived is a node with an erasure bound and no archive.
+type unarchived struct {
+	*server.Server
+	t      *testing.T
+	config server.Config
+}
+
+func startUnarchived(t *testing.T, c server.Config) *unarchived {
+	const often = 10 * time.Millisecond
+	c.Archive.Enable, c.Node.ClockSettle, c.Merge.MaxDeadAge = false, 0, 400*time.Millisecond
+	c.FileCleaner.Retention, c.FileCleaner.Interval, c.Merge.Interval = often, often, often
+	c.DisabledWorkers = []string{"merger"}
+	return &unarchived{startReady(t, c), t, c}
+}
+
+// upload writes an object with a broker's key, and returns the key and the path.
+func (u *unarchived) upload(number int) (key, path string) {
+	key = fmt.Sprintf("%s/1700000000000-0123456789abcdef/%010d", u.Node().Status().ClusterID, number)
+	path = filepath.Join(u.config.ObjectStore.Directory, key)
+	require.NoError(u.t, os.MkdirAll(filepath.Dir(path), 0o700))
+	require.NoError(u.t, os.WriteFile(path, []byte("record"), 0o600))
+	require.NoError(u.t, os.Chtimes(path, time.Time{}, time.Now())) // the file system's own clock is coarse
+	return key, path
+}
+
+func (u *unarchived) commit(number int) (path string) {
+	key, path := u.upload(number)
+	topic := store.TopicID{byte(number)}
+	_, err := u.Plane().CreateTopics(u.t.Context(),
+		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: fmt.Sprint("t", number), NumPartitions: 1}}})
+	require.NoError(u.t, err)
+	batch := ops.PlainBatch(topic, 0, 1).At(0, 6).Stamped(time.Now().UnixMilli())
+	_, err = u.Plane().CommitFile(u.t.Context(), &ops.CommitFileRequest{ObjectKey: key, FileSize: 6, Batches: []ops.CommitBatch{batch}})
+	require.NoError(u.t, err)
+	return path
+}
+
+// awaitOrphans scans until so many orphans were due for deletion, and have stayed.
+func (u *unarchived) awaitOrphans(want int64) {
+	eventually(u.t, "the orphans that stay", func() bool {
+		response, err := u.Plane().RunWorker(u.t.Context(), &api.RunWorkerRequest{Worker: "orphan-scanner"})
+		require.NoError(u.t, err)
+		for _, total := range response.Totals {
+			if total.Name == "orphans" {
+				return total.Value == want
+			}
+		}
+		return false
+	})
+}
+
+// awaitDeletion uploads an orphan after the first mark, and waits until it is gone.
+func (u *unarchived) awaitDeletion(number int) {
+	mark := filepath.Join(u.config.ObjectStore.Directory, ops.ArchivePrefix, "high-water", u.Node().Status().ClusterID)
+	exists := func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	}
+	eventually(u.t, "the mark", func() bool { return exists(mark) })
+	_, orphan := u.upload(number)
+	eventually(u.t, "the deletion of an orphan", func() bool { return !exists(orphan) })
+}
+
+func TestOldCopyWithoutAnArchiveDeletesNoLaterObjects(t *testing.T) {
+	t.Parallel()
+	c, old := testConfig(t), t.TempDir()
+	original := startUnarchived(t, c)
+	original.commit(1)
+	require.NoError(t, original.Close())
+	require.NoError(t, os.CopyFS(old, os.DirFS(c.Node.DataDir)))
+	original = startUnarchived(t, c)
+	original.awaitDeletion(100)
+	later := original.commit(2)
+	require.NoError(t, original.Close())
+
+	c.Node.DataDir = old
+	copied := startUnarchived(t, c)
+	copied.commit(3) // its file ids pass the mark
+	copied.commit(4)
+	copied.awaitOrphans(1)
+	objects, err := objectstore.OpenDirectory(c.ObjectStore.Directory)
+	require.NoError(t, err)
+	defer objects.Close()
+	require.ErrorIs(t, highwater.CheckVerdict(t.Context(), objects, copied.Node().Status().ClusterID), highwater.ErrCopied)
+	require.NoError(t, copied.Close())
+	copied = startUnarchived(t, c)
+	copied.awaitOrphans(1)
+
+	_, err = copied.Plane().ArchiveClaim(t.Context(), &api.ArchiveClaimRequest{})
+	require.NoError(t, err)
+	copied.awaitDeletion(101)
+	require.FileExists(t, later, "it is older than the new first mark")
+}

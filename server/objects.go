@@ -47,9 +47,16 @@ func (s *Server) watchObjects() error {
 	return nil
 }
 
-// ReachedObjectStore reports whether the object store has worked since the start. It is true for a store that is not probed,
-// such as one in memory, and without a store.
-func (s *Server) ReachedObjectStore() bool { return s.monitor == nil || s.monitor.HasWorked() }
+// ReachedObjectStore reports whether the object store has worked since the start, and no kind of request fails now. It is true
+// for a store that is not probed, such as one in memory, and without a store.
+func (s *Server) ReachedObjectStore() bool {
+	if s.monitor == nil {
+		return true
+	}
+	worked := s.monitor.HasWorked() // one accepted request is enough for that
+	problem := s.node.StoreReport().Problem
+	return worked && (problem == "" || problem == objectstore.HazardsOf(s.objects).Expiration)
+}
 
 // guardObjects runs the monitor, if there is one, and keeps a cluster that does not own its prefix from changing it.
 func (h *host) guardObjects(member storehealth.Member) {

@@ -40,15 +40,10 @@ func greetOnceStoreWorks(ctx context.Context) announcer {
 	}
 }
 
-// awaitStore reports whether the store has worked, without a problem, before the node stopped.
+// awaitStore reports whether the store has worked before the node stopped.
 func awaitStore(ctx context.Context, out io.Writer, s *server.Server) bool {
-	for said := false; ; {
-		reached := s.ReachedObjectStore() // which one accepted request can make true
-		problem := s.Node().StoreReport().Problem
-		if reached && problem == "" {
-			return true
-		}
-		if problem != "" && !said {
+	for said := false; !s.ReachedObjectStore(); {
+		if problem := s.Node().StoreReport().Problem; problem != "" && !said {
 			fmt.Fprintf(out, "Waiting for the object store: %s\n", printable(safetext.WithoutCredentials(problem)))
 			said = true
 		}
@@ -56,4 +51,5 @@ func awaitStore(ctx context.Context, out io.Writer, s *server.Server) bool {
 			return false
 		}
 	}
+	return true
 }

@@ -150,7 +150,7 @@ func proposeHolds(t *testing.T, nodes []embeddedNode, now int64) {
 		{ops.UpdateHolds{NowMs: now - 10, ReleaseAll: true}, 1},
 		{ops.UpdateHolds{NowMs: now, Until: now + 1000}, 0},
 	} {
-		require.Equal(t, &ops.HoldsUpdated{Released: step.released}, propose(t, nodes, &step.update))
+		require.Equal(t, ops.HoldsUpdated{Released: step.released}, propose(t, nodes, &step.update))
 	}
 }
 

@@ -64,9 +64,12 @@ func oldBucket() *view {
 	return &view{Store: objectstore.NewMemory(func() time.Time { return time.Now().Add(-48 * time.Hour) })}
 }
 
-// deletesOrphan reports whether a scan deletes an uncommitted object with the cluster's id.
-func (n *node) deletesOrphan() bool {
-	key := fmt.Sprintf("%s/%013d-%016x/%010d", n.id(), 1, 2, 3)
+// deletesOrphan reports whether a scan deletes an uncommitted object with the cluster's id. Without an archive, the first
+// object may be older than the first high-water mark, which its scan puts at the latest.
+func (n *node) deletesOrphan() bool { return n.deletesOrphanNumber(1) || n.deletesOrphanNumber(2) }
+
+func (n *node) deletesOrphanNumber(number int) bool {
+	key := fmt.Sprintf("%s/%013d-%016x/%010d", n.id(), 1, 2, number)
 	require.NoError(n.t, n.objects.Store.Put(context.Background(), key, strings.NewReader("record"), 6))
 	_ = n.run("orphan-scanner") // a cluster that does not own its prefix may reject the scan
 	return !n.exists(key)

@@ -22,7 +22,7 @@ func (w *workerSet) startHighWater() {
 		return
 	}
 	w.highWater = &highwater.Keeper{
-		Objects: w.guarded, ClusterID: w.clusterID, NowMs: func() int64 { return w.node.Now().UnixMilli() },
+		Objects: w.guarded, ClusterID: w.clusterID,
 		View: func(ctx context.Context, fn func(*store.ReadTx) error) error {
 			_, err := w.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Linearizable}, fn)
 			return err

@@ -38,7 +38,6 @@ func (u *unarchived) upload(number int) (key, path string) {
 	path = filepath.Join(u.config.ObjectStore.Directory, key)
 	require.NoError(u.t, os.MkdirAll(filepath.Dir(path), 0o700))
 	require.NoError(u.t, os.WriteFile(path, []byte("record"), 0o600))
-	require.NoError(u.t, os.Chtimes(path, time.Time{}, time.Now())) // the file system's own clock is coarse
 	return key, path
 }
 

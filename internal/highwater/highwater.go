@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"sync"
 
 	"github.com/cpnode/cpnode/objectstore"
@@ -34,14 +35,13 @@ func verdictKey(clusterID string) string { return markKey(clusterID) + "-copied"
 type mark struct {
 	FileID    uint64 `json:"file_id"`
 	ObjectKey string `json:"object_key"` // tells histories apart that have both reached the id; empty if the file was gone
-	SinceMs   int64  `json:"since_ms"`   // when the first mark was put
+	SinceMs   int64  `json:"since_ms"`   // when the first mark was put, by the store's clock; 0 in that mark itself
 }
 
 // Keeper moves the mark of one cluster. It is safe for concurrent use.
 type Keeper struct {
 	Objects   objectstore.Store
 	ClusterID func() string
-	NowMs     func() int64
 	// View reads the state linearizably, so that a deposed leader does not take its successor's mark for a copy's.
 	View func(context.Context, func(*store.ReadTx) error) error
 
@@ -59,9 +59,6 @@ func (k *Keeper) Advance(ctx context.Context) (sinceMs int64, _ error) {
 		return 0, err
 	}
 	next := mark{SinceMs: found.SinceMs}
-	if found == (mark{}) {
-		next.SinceMs = k.NowMs()
-	}
 	err = k.View(ctx, func(tx *store.ReadTx) error {
 		next.FileID = tx.Meta().LastFileID
 		newest, _, newestErr := tx.File(next.FileID)
@@ -76,6 +73,8 @@ func (k *Keeper) Advance(ctx context.Context) (sinceMs int64, _ error) {
 		return 0, err
 	case k.copied:
 		return 0, k.putVerdict(ctx)
+	case found.SinceMs == 0:
+		return math.MaxInt64, k.put(ctx, markKey(k.ClusterID()), next)
 	case next != found:
 		err = k.put(ctx, markKey(k.ClusterID()), next)
 	}
@@ -117,10 +116,15 @@ func (k *Keeper) read(ctx context.Context) (found mark, _ error) {
 	}
 	defer body.Close()
 	content, err := io.ReadAll(io.LimitReader(body, maxMarkBytes))
-	if json.Unmarshal(content, &found) != nil {
-		found = mark{}
+	if err != nil || json.Unmarshal(content, &found) != nil {
+		return mark{}, err
 	}
-	return found, err
+	if found.SinceMs == 0 {
+		first, err := k.Objects.Stat(ctx, markKey(k.ClusterID()))
+		found.SinceMs = first.ModifiedAt.UnixMilli()
+		return found, err
+	}
+	return found, nil
 }
 
 func (k *Keeper) put(ctx context.Context, key string, m mark) error {

@@ -31,6 +31,8 @@ type Config struct {
 	// RenewedSecretKey, unless nil, is asked for each request, and replaces the S3.SecretKey that is set. On S3 a new one
 	// does so only once the service has accepted it.
 	RenewedSecretKey interface{ Current() string }
+	// RenewedAccessKey, unless nil, is asked on S3 for the access key that goes with a new secret key.
+	RenewedAccessKey interface{ Current() string }
 	// Prefix is prepended verbatim to every object key, so a path prefix must end in a slash.
 	Prefix string
 	// UntrimmedPrefix, if set, is Prefix with the white space that the environment had around it. Earlier releases

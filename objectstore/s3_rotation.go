@@ -20,18 +20,20 @@ const (
 	trialPause      = 5 * time.Minute
 )
 
-// renewedKeys are a configured access key, and a secret key that may change. A new secret key is used only once the service
-// has accepted it: when a whole pair is rotated, it belongs to another access key, and the old pair still works.
+type keyPair struct{ access, secret string }
+
+// renewedKeys are a configured pair that may change. A new secret key is used only once the service has accepted it: when a
+// whole pair is rotated, its access key may not be known yet, and the old pair still works.
 type renewedKeys struct {
-	access string
-	latest func() string
-	try    func(ctx context.Context, secret string) error // sends a request that changes nothing
-	warn   func(message string, args ...any)
-	clock  clockwork.Clock
-	denied atomic.Bool // a request got 401 or 403 since the last trial
+	latest       func() string                        // the secret key
+	latestAccess func() string                        // is asked only for a trial, since it may read a whole configuration
+	try          func(context.Context, keyPair) error // sends a request that changes nothing
+	warn         func(message string, args ...any)
+	clock        clockwork.Clock
+	denied       atomic.Bool // a request got 401 or 403 since the last trial
 
 	mu      sync.Mutex
-	inUse   string
+	inUse   keyPair
 	tried   string
 	triedAt time.Time
 }
@@ -43,10 +45,10 @@ func (k *renewedKeys) Retrieve() (credentials.Value, error) { return k.RetrieveW
 func (k *renewedKeys) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if latest := k.latest(); latest != k.inUse && k.trialIsDue(latest) {
+	if latest := k.latest(); latest != k.inUse.secret && k.trialIsDue(latest) {
 		k.consider(latest)
 	}
-	return credentials.Value{AccessKeyID: k.access, SecretAccessKey: k.inUse, SignerType: credentials.SignatureV4}, nil
+	return credentials.Value{AccessKeyID: k.inUse.access, SecretAccessKey: k.inUse.secret, SignerType: credentials.SignatureV4}, nil
 }
 
 // trialIsDue also holds after a denial: the service may have changed the secret key later than the file did.
@@ -58,14 +60,15 @@ func (k *renewedKeys) trialIsDue(latest string) bool {
 func (k *renewedKeys) consider(latest string) {
 	ctx, cancel := context.WithTimeout(context.Background(), trialTimeout)
 	defer cancel()
-	err := k.try(ctx, latest)
+	pair := keyPair{k.latestAccess(), latest}
+	err := k.try(ctx, pair)
 	// Without the permission to list, the trial is denied to the right key too.
 	if err == nil || CauseOf(err) == CauseDenied && CauseOf(k.try(ctx, k.inUse)) == CauseBadCredentials {
-		k.inUse = latest
+		k.inUse = pair
 	} else if latest != k.tried {
 		k.warn("object store: the new secret key does not work with this access key, so the previous one stays in use; "+
-			"if the whole pair was rotated, restart with the new object.store.access.key before the old pair is revoked",
-			"access_key", k.access, "error", oneLine(err))
+			"if the whole pair was rotated, change object.store.access.key in the configuration file, or restart with the new one",
+			"access_key", pair.access, "error", oneLine(err))
 	}
 	k.tried, k.triedAt = latest, k.clock.Now()
 	k.denied.Store(false)
@@ -89,11 +92,15 @@ func (w denialWatch) RoundTrip(request *http.Request) (*http.Response, error) {
 func newRenewedKeys(c *Config, transport http.RoundTripper) *renewedKeys {
 	config := c.S3
 	prefix := cmp.Or(c.UntrimmedPrefix, c.Prefix)
+	latestAccess := func() string { return config.AccessKey }
+	if c.RenewedAccessKey != nil {
+		latestAccess = c.RenewedAccessKey.Current
+	}
 	return &renewedKeys{
-		access: config.AccessKey, inUse: config.SecretKey, latest: c.RenewedSecretKey.Current,
+		inUse: keyPair{config.AccessKey, config.SecretKey}, latest: c.RenewedSecretKey.Current, latestAccess: latestAccess,
 		warn: c.warn, clock: clockwork.NewRealClock(),
-		try: func(ctx context.Context, secret string) error {
-			client, err := config.newClient(credentials.NewStaticV4(config.AccessKey, secret, ""), transport)
+		try: func(ctx context.Context, pair keyPair) error {
+			client, err := config.newClient(credentials.NewStaticV4(pair.access, pair.secret, ""), transport)
 			if err != nil {
 				return err
 			}

@@ -16,10 +16,11 @@ func TestANewSecretKeyIsUsedOnceItIsAccepted(t *testing.T) {
 	clock, file, accepted, trials, warnings := clockwork.NewFakeClock(), "old", "old", 0, 0
 	var withRightKey error
 	k := &renewedKeys{
-		inUse: "old", latest: func() string { return file }, clock: clock, warn: func(string, ...any) { warnings++ },
-		try: func(_ context.Context, secret string) error {
+		inUse: keyPair{"A", "old"}, latest: func() string { return file }, latestAccess: func() string { return "A" },
+		clock: clock, warn: func(string, ...any) { warnings++ },
+		try: func(_ context.Context, pair keyPair) error {
 			trials++
-			if secret != accepted {
+			if pair.secret != accepted {
 				return &Error{Cause: CauseBadCredentials, Err: errors.New("SignatureDoesNotMatch")}
 			}
 			return withRightKey

@@ -71,6 +71,7 @@ func (f *brokerFlags) load(cmd *cobra.Command) (c config.Config, controlPlane ap
 	if err != nil {
 		return c, controlPlane, usageError{err}
 	}
+	l.WatchAccessKey(cmd.Flags(), os.Environ())
 	l.Kafka.NodeID = f.name
 	if controlPlane, err = f.clientConfig(api.DefaultClientConfig().RetryFor); err != nil {
 		return c, controlPlane, err

@@ -19,6 +19,7 @@ func configCommand() *cobra.Command {
 func loadConfig(cmd *cobra.Command, base config.Config, complete ...func(*config.Config)) (*config.Loaded, error) {
 	l, err := config.Load(base, cmd.Flags(), os.Environ())
 	if err == nil {
+		l.WatchAccessKey(cmd.Flags(), os.Environ())
 		for _, add := range complete {
 			add(&l.Config)
 		}

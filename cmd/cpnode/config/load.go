@@ -77,11 +77,7 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 	if err != nil {
 		return nil, err
 	}
-	path := textfile.Path(env[FileEnv])
-	if f := flags.Lookup(FileFlag); f.Changed {
-		path = f.Value.String()
-	}
-	if path != "" {
+	if path := filePath(flags, env); path != "" {
 		if err := l.loadFile(path); err != nil {
 			return nil, err
 		}
@@ -104,6 +100,14 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 		return nil, err
 	}
 	return l, nil
+}
+
+// filePath is empty if there is no configuration file.
+func filePath(flags *pflag.FlagSet, env map[string]string) string {
+	if f := flags.Lookup(FileFlag); f.Changed {
+		return f.Value.String()
+	}
+	return textfile.Path(env[FileEnv])
 }
 
 // derive changes the values that depend on another key, so that what is printed is what applies.

@@ -132,7 +132,8 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
-          files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**", "!$test"]
+          files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**",
+            "!${base-path}/internal/highwater/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
           deny:
@@ -142,6 +143,13 @@ linters:
           files: ["${base-path}/internal/**", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/internal/storeprobe, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/internal/highwater, desc: it is not a leaf}
+        highwater:
+          files: ["${base-path}/internal/highwater/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops, github.com/cpnode/cpnode/store]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: the mark needs only the object store and the state}
         storeprobe:
           files: ["${base-path}/internal/storeprobe/**", "!$test"]
           list-mode: lax

@@ -218,7 +218,8 @@ func claimedPrefix(a api.ArchiveStatus) string {
 
 func warnOfMissingObjects(cmd *cobra.Command, found api.ClaimedObjects) {
 	if found.Missing > 0 {
-		warn(cmd, fmt.Sprintf("the store lacks %d of the %s looked up (the state refers to %d): `%s check --objects` lists the lost records",
+		warn(cmd, fmt.Sprintf("the store lacks %d of the %s looked up (the state refers to %d): "+
+			"`%s check --objects` lists the lost records",
 			found.Missing, counted(found.Checked, "object"), found.Needed, program))
 	}
 }

@@ -235,7 +235,7 @@ func TestClaimOnAForkSaysThatItCannotHelp(t *testing.T) {
 		runSteps(t, []step{
 			{exitFailed, "", "worker run archiver" + at, "put back from a copy"},
 			{exitFailed, "", "archive claim --yes" + at, "a claim alone changes nothing: .* archive abandon"},
-			{exitOK, "", "archive status --object.store.prefix prod/ --object.store.url file://" + c.config.ObjectStore.Directory, "FORKED"},
+			{exitOK, "", "archive status --object.store.url file://" + c.config.ObjectStore.Directory + "/prod", "FORKED"},
 			{exitOK, "", "archive abandon --yes" + at, "abandoned"},
 			{exitOK, "", "archive claim --yes" + at, "owns"},
 		})

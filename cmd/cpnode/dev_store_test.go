@@ -54,7 +54,8 @@ func TestDevIsNotReadyWhilePutsAreDenied(t *testing.T) {
 			})
 			c := bucket.S3Config()
 			requireDevWaits(t, "PUT failed", "--object.store.url=s3://"+c.Bucket, "--object.store.endpoint="+c.Endpoint,
-				"--object.store.region=us-east-1", "--object.store.access.key=key", "--object.store.secret.key.file="+secretFile(t, "secret"))
+				"--object.store.region=us-east-1", "--object.store.access.key=key",
+				"--object.store.secret.key.file="+secretFile(t, "secret"))
 		})
 	}
 }

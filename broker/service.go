@@ -16,6 +16,10 @@ func (b *Broker) ID() int32 {
 	return id
 }
 
+// PrepareWithdraw stops giving records to share groups until Rejoin, but accepts their acknowledgements. It reports whether
+// all their locks have ended, so that Withdraw repeats no job. It does not block, and may be called repeatedly.
+func (b *Broker) PrepareWithdraw() (ready bool) { return b.holder.Pause() }
+
 // Withdraw takes the broker out of service until Rejoin. It is for a broker that cannot serve its clients while others can,
 // for example because it has lost the object store. Its pending batches fail with a retriable error, and the others take its
 // partitions and groups. For a planned stop, call Drain instead.
@@ -25,8 +29,11 @@ func (b *Broker) Withdraw(ctx context.Context) {
 	b.brokers.Suspend(ctx)
 }
 
-// Rejoin ends a Withdraw. It has no effect after Drain or Close.
-func (b *Broker) Rejoin() { b.brokers.Resume() }
+// Rejoin ends a Withdraw or PrepareWithdraw. It has no effect after Drain or Close.
+func (b *Broker) Rejoin() {
+	b.holder.Resume()
+	b.brokers.Resume()
+}
 
 // isLeaving reports whether the broker has left service of its own accord, for good or while it is sick.
 func (b *Broker) isLeaving() bool { return b.draining() || b.brokers.Suspended() }

@@ -220,6 +220,18 @@ func TestDrainWaitsForRunningJobs(t *testing.T) {
 	until(t, "no job is done again", func() bool { return successor.poll() == fmt.Sprintf("%d-%[1]d x1", next) })
 }
 
+func TestPrepareWithdrawLetsRunningJobsEnd(t *testing.T) {
+	c := startQueueCluster(t, 1, 0)
+	w := c.startJobs([]string{c.node.addr})[0]
+	require.False(t, c.node.PrepareWithdraw())
+	w.fill(1)
+	require.Empty(t, w.poll())
+	require.NoError(t, w.ack(0, 0, ackAccept))
+	require.True(t, c.node.PrepareWithdraw())
+	c.node.Rejoin()
+	require.Equal(t, "1-1 x1", w.fetch(1))
+}
+
 func TestDrainGivesUpAJobThatOutlastsIt(t *testing.T) {
 	c := startQueueCluster(t, 1, 100*time.Millisecond)
 	c.startJobs([]string{c.node.addr})

@@ -81,6 +81,7 @@ type Holder struct {
 	mu             sync.Mutex
 	self           identity
 	leaving        bool // HandOver was called
+	paused         bool // from Pause until Resume
 	hasPeers       bool // other brokers were in service when that was last checked
 	groups         map[string]*shareGroup
 	moves          map[ops.LogRef]*move

@@ -58,7 +58,10 @@ func (p *partition) leaveMove() {
 }
 
 // isPaused reports whether the partition gives out no records, because it is about to move.
-func (p *partition) isPaused() bool { return p.group.holder.leaving || p.move != nil && p.move.paused }
+func (p *partition) isPaused() bool {
+	h := p.group.holder
+	return h.leaving || h.paused || p.move != nil && p.move.paused
+}
 
 // isBusy reports whether the partition has a lock, or a change that is not stored.
 func (p *partition) isBusy() bool {
@@ -106,6 +109,26 @@ func (h *Holder) HandOver(ctx context.Context) {
 	h.mu.Unlock()
 	for h.isBusy() && sleep.For(ctx, handOverPoll) == nil {
 		continue
+	}
+}
+
+// Pause stops giving out records until Resume. It reports whether all locks have ended, and their outcome is stored.
+func (h *Holder) Pause() (idle bool) {
+	h.mu.Lock()
+	h.paused = true
+	h.mu.Unlock()
+	return !h.isBusy()
+}
+
+// Resume ends a Pause, but not a HandOver.
+func (h *Holder) Resume() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.paused = false
+	for _, g := range h.groups {
+		for _, p := range g.partitions {
+			p.offer()
+		}
 	}
 }
 

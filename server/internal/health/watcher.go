@@ -59,6 +59,7 @@ type Node interface {
 type Broker interface {
 	ID() int32
 	InService() bool
+	PrepareWithdraw() (ready bool)
 	Withdraw(context.Context)
 	Rejoin()
 }
@@ -94,7 +95,8 @@ type Watcher struct {
 	rejoinedAt   time.Time
 	probation    time.Duration
 	transferring time.Time // when a transfer of leadership was last tried
-	served       bool      // the broker has been in service
+	departure    departure
+	served       bool // the broker has been in service
 	// stranded says that the broker has lost its session with a stale state. Without a leader it could not withdraw first.
 	stranded bool
 }
@@ -191,8 +193,12 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 		w.rejoin(broker, "no other broker can serve its clients")
 	case report.Withdrawn && time.Since(w.unwellAt) >= w.probation:
 		w.rejoin(broker, "it is well again")
-	case report.HandsOver && serves && response.HasSuccessor:
+	case report.HandsOver && serves && response.HasSuccessor && w.departure.prepare(broker):
 		w.withdraw(ctx, broker, now)
+	}
+	// A new leader knows no successor for a moment, so the lack of one ends a departure only when that is overdue.
+	if !report.HandsOver || !serves || response != nil && !response.HasSuccessor && w.departure.isOverdue() {
+		w.departure.cancel(broker)
 	}
 	if response != nil && leads && now.cause == api.CauseObjectStore && response.NextLeader != "" {
 		w.transferLeadership(ctx, response.NextLeader, now)
@@ -212,9 +218,11 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		staleness = w.Node.Staleness()
 		hangs = w.Node.DiskHangs()
 	}
-	if vitals.InDoubt || staleness >= freshBelow || hangs {
+	isUnwell := vitals.InDoubt || staleness >= freshBelow || hangs
+	if isUnwell {
 		w.unwellAt = time.Now()
 	}
+	w.departure.noteSymptoms(isUnwell || vitals.Slow != "")
 	if vitals.Lost != "" {
 		w.lostAt = time.Now()
 	}
@@ -285,6 +293,7 @@ func (w *Watcher) withdraw(ctx context.Context, broker Broker, why condition) {
 	} else {
 		w.probation = minProbation
 	}
+	w.departure.finish()
 	w.withdrawn.Store(&why)
 	w.Logger.Error("this broker is leaving service, and the others take its clients", "cause", why.cause, "reason", why.detail)
 	broker.Withdraw(ctx)

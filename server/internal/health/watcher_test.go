@@ -29,6 +29,8 @@ type process struct {
 	reported  api.ReportHealthRequest
 	out       bool
 	deaf      bool // it gets no responses
+	hasJobs   bool // share groups hold locks
+	paused    bool // it gives them no records
 	// withdrawals counts the times that the broker has left.
 	withdrawals int
 	largeProbes int
@@ -68,7 +70,12 @@ func (p *process) Staleness() time.Duration {
 func (p *process) DiskHangs() bool { return locked(p, func() bool { return p.hangs }) }
 func (p *process) ID() int32       { return 1 }
 func (p *process) InService() bool { return locked(p, func() bool { return !p.out }) }
-func (p *process) Rejoin()         { p.change(func() { p.out = false }) }
+func (p *process) Rejoin()         { p.change(func() { p.out, p.paused = false, false }) }
+
+func (p *process) PrepareWithdraw() bool {
+	p.change(func() { p.paused = true })
+	return locked(p, func() bool { return !p.hasJobs })
+}
 
 func (p *process) Withdraw(context.Context) {
 	p.change(func() {

@@ -30,6 +30,8 @@ type healthBoard struct {
 	askedAt time.Time
 	// starvedAt and uploadedLargeAt are when any process last reported that.
 	starvedAt, uploadedLargeAt time.Time
+
+	addresses addressBoard
 }
 
 // reporter has the broker's id, because several brokers without disks may have one name.
@@ -121,6 +123,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 		return nil, raftnode.ErrNotLeader
 	}
 	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.compare(r)}
+	response.Dial, response.Missed = e.health.addresses.add(r)
 	if !r.HandsOver && !r.Withdrawn {
 		return response, nil
 	}

@@ -13,7 +13,7 @@ type ReportHealthRequest struct {
 	IsNode    bool     `json:"is_node" default:"false"`
 	BrokerID  int32    `json:"broker_id" default:"0" doc:"The latest id of its broker; 0 if it has none."`
 	Listeners []string `json:"listeners" default:"[]" maxlen:"256" doc:"Names of its Kafka listeners."`
-	Cause     string   `json:"cause" default:"" doc:"Empty, object_store, stale_state, or object_store_ with slow, throttled or silent."`
+	Cause     string   `json:"cause" default:"" doc:"Empty, stale_state, address, object_store, or object_store_{slow,throttled,silent}."`
 	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
@@ -21,6 +21,16 @@ type ReportHealthRequest struct {
 	Starved   bool     `json:"starved" default:"false" doc:"Its large uploads have not got through for several seconds."`
 
 	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"It has just stored a large probe quickly."`
+
+	Addresses []AddressReport `json:"addresses" default:"[]" doc:"What it knows of the advertised address of each listener."`
+}
+
+// AddressReport is one broker's evidence of wrong advertised addresses, for one of its listeners.
+type AddressReport struct {
+	Listener   string  `json:"listener" maxlen:"256"`
+	HasClients bool    `json:"has_clients" default:"false" doc:"A client has produced or fetched there since the broker's start."`
+	LeadsHere  bool    `json:"leads_here" default:"false" doc:"The broker has just reached itself at its advertised address."`
+	ReferredTo []int32 `json:"referred_to" default:"[]" doc:"Brokers that it has just named to clients as leaders."`
 }
 
 // ReportHealthResponse says where the work of the reporting process can go.
@@ -30,6 +40,9 @@ type ReportHealthResponse struct {
 	NextLeader   string `json:"next_leader" doc:"Another node whose PUTs succeed; empty if none is known."`
 	Probe        bool   `json:"probe" doc:"Another process waits to hear whether this one's PUTs succeed."`
 	ProbeLarge   bool   `json:"probe_large" doc:"It should try a large PUT, to compare a starved process with one that is not."`
+
+	Dial   []string `json:"dial" doc:"Listeners whose advertised address it should try."`
+	Missed []string `json:"missed" doc:"Listeners at which clients should have reached it, and other brokers reach themselves."`
 }
 
 // The causes of ReportHealthRequest. Only the first two make a broker leave service.
@@ -39,7 +52,12 @@ const (
 	CauseObjectStoreSlow      = "object_store_slow"
 	CauseObjectStoreThrottled = "object_store_throttled"
 	CauseObjectStoreSilent    = "object_store_silent"
+	CauseAddress              = "address"
 )
+
+// AddressCure is the remedy for CauseAddress.
+const AddressCure = "Correct `kafka.advertised.addr`, `kafka.tls.advertised.addr` or `advertised.listeners` and restart it, " +
+	"or open the path to that address. Clients of its partitions wait until then, or until it is stopped."
 
 // BrokerProblem is what a node or a broker has reported about itself.
 type BrokerProblem struct {
@@ -53,12 +71,17 @@ type BrokerProblem struct {
 // Validate wants a name, and a cause that this release knows.
 func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	const maxListeners = 64
-	causes := []string{"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent}
+	causes := []string{
+		"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent, CauseAddress,
+	}
 	if !slices.Contains(causes, r.Cause) {
 		return ops.Errorf(ops.InvalidRequest, "cause: must be empty or one of %q", causes[1:])
 	}
 	if len(r.Listeners) > maxListeners {
 		return ops.Errorf(ops.RequestTooLarge, "listeners: %d elements, the limit is %d", len(r.Listeners), maxListeners)
+	}
+	if len(r.Addresses) > maxListeners {
+		return ops.Errorf(ops.RequestTooLarge, "addresses: %d elements, the limit is %d", len(r.Addresses), maxListeners)
 	}
 	return given("name", r.Name)
 }
@@ -76,6 +99,9 @@ func (p *BrokerProblem) finding() Finding {
 	case CauseStaleState:
 		f.Title += " has a stale state"
 		f.Cure = "Check its disk and its network."
+	case CauseAddress:
+		f.Title += " is not reached at its advertised address"
+		f.Cure = AddressCure
 	case CauseObjectStoreSlow:
 		f.Title += " finds the object store slow"
 		f.Cure = "Check its network, and the load on the store. Producers are held back to what the store takes."

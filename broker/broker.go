@@ -73,9 +73,10 @@ type Broker struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	// adopting starts adoption and handover of groups with the first listener.
-	adopting   sync.Once
-	drainBegan atomic.Pointer[time.Time] // nil before Drain
-	handedOver recentGroups
+	adopting     sync.Once
+	drainBegan   atomic.Pointer[time.Time] // nil before Drain
+	handedOver   recentGroups
+	listenerUses sync.Map // *listenerUse by the name of the listener
 
 	mu          sync.Mutex
 	advertised  string // host:port

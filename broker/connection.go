@@ -59,6 +59,7 @@ type connection struct {
 	fetchMembership membershipCursor
 	// These are for the reader alone.
 	transactions transactionNumbers
+	usesLeader   bool // it has produced or fetched
 	sendsOffsets bool // from AddOffsetsToTxn to the end of that transaction
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	redirects    producerRedirects
@@ -273,6 +274,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 		return nil, err
 	}
 	c.recognize(kmsg.Key(key), version)
+	c.noteUse(kmsg.Key(key))
 	if c.drops(request) {
 		return &pendingResponse{request: request, id: id}, nil
 	}

@@ -40,6 +40,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	b.nameHolders(ctx, c, view, response.Topics)
 	c.addOperations(r, response)
 	b.adaptMetadata(c, view, response)
+	b.noteReferrals(c, r, response)
 	return response
 }
 

@@ -9,9 +9,9 @@ import (
 
 // watchHealth lets the host hand its work to others while it is sick. node is nil for a broker without disks.
 func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
-	config := health.Config{Name: name, Plane: plane, Node: node, Logger: h.logger, Registerer: h.registry, Listeners: []string{}}
+	config := health.Config{Name: name, Plane: plane, Node: node, Logger: h.logger, Registerer: h.registry}
 	for _, l := range h.listeners.kafka {
-		config.Listeners = append(config.Listeners, l.kafka.Name)
+		config.Addresses = append(config.Addresses, health.Address{Listener: l.kafka.Name, Advertised: l.advertised, Dial: l.dialSelf})
 	}
 	if h.monitor != nil {
 		config.Store = h.monitor.Pulse()

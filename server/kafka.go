@@ -113,7 +113,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 	h.meter.SetTraffic(b.Traffic)
 	serving, ctx := errgroup.WithContext(ctx) // a broker that has lost a listener must not be advertised
 	for i, l := range all {
-		wrapped := h.listeners.wrap(l, ready[i], h.registry)
+		wrapped := h.listeners.wrap(l, countingListener{ready[i], &l.accepted}, h.registry)
 		serving.Go(func() error {
 			if err := b.ServeListener(wrapped, l.kafka); !errors.Is(err, broker.ErrClosed) {
 				return err

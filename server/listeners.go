@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -59,6 +60,8 @@ func (l *listeners) describeKafka() (all []KafkaListener) {
 
 // listener is one address on which clients are served.
 type listener struct {
+	accepted atomic.Int64 // connections of a Kafka listener, before any handshake
+
 	name           string           // in metrics and the log
 	key            string           // that configures its address
 	secure         bool             // it uses TLS

@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -59,6 +60,7 @@ type Node interface {
 type Broker interface {
 	ID() int32
 	InService() bool
+	ListenerUse(name string) (hasClients bool, referredTo []int32)
 	PrepareWithdraw() (ready bool)
 	Withdraw(context.Context)
 	Rejoin()
@@ -67,7 +69,7 @@ type Broker interface {
 // Config describes the process.
 type Config struct {
 	Name      string
-	Listeners []string // the names of its Kafka listeners
+	Addresses []Address // of its Kafka listeners
 	Plane     Plane
 	Store     Store // nil without a store that the processes share
 	// Node is nil for a broker without disks. That needs no check of staleness, because it leaves a node whose state is stale.
@@ -83,6 +85,10 @@ type Watcher struct {
 	Config
 	unhealthy, degraded *prometheus.GaugeVec
 	withdrawn           atomic.Pointer[condition] // why the broker is withdrawn; nil while it is not
+
+	listeners []string // their names
+	addresses []*addressCheck
+	dialing   sync.WaitGroup
 
 	reported     api.ReportHealthRequest
 	reportedAt   time.Time
@@ -112,7 +118,11 @@ func (c condition) isDisabling() bool {
 // New returns a watcher that does nothing until it runs.
 func New(config Config) *Watcher {
 	with := promauto.With(config.Registerer)
-	w := &Watcher{Config: config}
+	w := &Watcher{Config: config, listeners: []string{}}
+	for _, address := range config.Addresses {
+		w.listeners = append(w.listeners, address.Listener)
+		w.addresses = append(w.addresses, &addressCheck{Address: address})
+	}
 	w.unhealthy = with.NewGaugeVec(prometheus.GaugeOpts{Name: "cpnode_broker_unhealthy",
 		Help: "1 while this broker has left service, by cause: object_store or stale_state. The other brokers serve its clients."},
 		[]string{"cause"})
@@ -138,6 +148,7 @@ func (w *Watcher) Withdrawn() error {
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
+	defer w.dialing.Wait()
 	for sleep.For(ctx, checkInterval) == nil {
 		var vitals storehealth.Vitals
 		if w.Store != nil {
@@ -161,12 +172,13 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	w.stranded = w.served && broker != nil && !serves && (now.cause == api.CauseStaleState || w.isCutOff(broker))
 	leads := w.Node != nil && w.Node.Leading()
 
-	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.Listeners, Uploaded: w.vouchesForStore(vitals)}
+	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.listeners, Uploaded: w.vouchesForStore(vitals)}
 	report.HandsOver = now.isDisabling() && (serves || leads) && !w.isCatchingUp(now)
 	report.Starved = vitals.Starved
 	report.UploadedLarge = vitals.UploadedLarge
 	if broker != nil {
 		report.BrokerID = broker.ID()
+		report.Addresses = w.reportAddresses(broker)
 	}
 	shown := now
 	if why := w.withdrawn.Load(); why != nil {
@@ -187,6 +199,9 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	}
 
 	response := w.report(ctx, &report)
+	if response != nil {
+		w.checkAddresses(ctx, response)
+	}
 	switch {
 	case response == nil:
 	case report.Withdrawn && response.Needed:
@@ -238,7 +253,7 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 	case vitals.Slow != "":
 		return condition{api.CauseObjectStoreSlow, vitals.Slow}
 	}
-	return condition{}
+	return w.diagnoseAddresses()
 }
 
 func describeStaleness(staleness time.Duration, hangs bool) string {

@@ -19,18 +19,19 @@ import (
 // process is all that a Watcher sees. The tests change it only while the watcher sleeps.
 type process struct {
 	sync.Mutex
-	level     uint64
-	vitals    storehealth.Vitals
-	staleness time.Duration
-	leader    string
-	leading   bool
-	hangs     bool
-	response  api.ReportHealthResponse
-	reported  api.ReportHealthRequest
-	out       bool
-	deaf      bool // it gets no responses
-	hasJobs   bool // share groups hold locks
-	paused    bool // it gives them no records
+	level      uint64
+	vitals     storehealth.Vitals
+	staleness  time.Duration
+	leader     string
+	leading    bool
+	hangs      bool
+	response   api.ReportHealthResponse
+	reported   api.ReportHealthRequest
+	out        bool
+	deaf       bool // it gets no responses
+	hasClients bool
+	hasJobs    bool // share groups hold locks
+	paused     bool // it gives them no records
 	// withdrawals counts the times that the broker has left.
 	withdrawals int
 	largeProbes int
@@ -72,6 +73,10 @@ func (p *process) ID() int32       { return 1 }
 func (p *process) InService() bool { return locked(p, func() bool { return !p.out }) }
 func (p *process) Rejoin()         { p.change(func() { p.out, p.paused = false, false }) }
 
+func (p *process) ListenerUse(string) (bool, []int32) {
+	return locked(p, func() bool { return p.hasClients }), nil
+}
+
 func (p *process) PrepareWithdraw() bool {
 	p.change(func() { p.paused = true })
 	return locked(p, func() bool { return !p.hasJobs })
@@ -94,9 +99,12 @@ func (p *process) Transfer(_ context.Context, id string) error {
 
 var lost = storehealth.Vitals{Lost: "PUT failed", InDoubt: true}
 
-func watch(t *testing.T) (*process, *Watcher) {
+func watch(t *testing.T, addresses ...Address) (*process, *Watcher) {
 	p := &process{level: ops.HealthLevel, leader: "b", response: api.ReportHealthResponse{HasSuccessor: true, NextLeader: "c"}}
-	w := New(Config{Name: "a", Plane: p, Store: p, Node: p, Broker: func() Broker { return p }, Logger: slog.New(slog.DiscardHandler)})
+	w := New(Config{
+		Name: "a", Addresses: addresses, Plane: p, Store: p, Node: p,
+		Broker: func() Broker { return p }, Logger: slog.New(slog.DiscardHandler),
+	})
 	go w.Run(t.Context())
 	return p, w
 }

@@ -41,7 +41,7 @@ func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone f
 		}
 		return service{
 			lifecycle: node, announceReady: announce(cmd.OutOrStdout(), c, node),
-			describe: func() []any { return []any{"role", node.Node().Status().Role} },
+			describe: func() []any { return []any{"role", node.Node().Status().Role} }, diskHangs: node.Node().DiskHangs,
 		}, nil
 	})
 }
@@ -60,6 +60,7 @@ type service struct {
 	lifecycle
 	announceReady func()
 	describe      func() []any // attributes of the log line at its stop
+	diskHangs     func() bool  // nil for a broker without disks
 }
 
 // runService sets up what belongs to the process, and runs what start returns.
@@ -78,7 +79,7 @@ func runService(
 		return err
 	}
 	defer func() { err = errors.Join(err, stopProfiles()) }()
-	s, err := start(context.WithoutCancel(cmd.Context()), c) // an early signal is a clean stop too
+	s, err := startUnlessStuck(cmd.Context(), c, start)
 	if err != nil {
 		return err
 	}
@@ -94,15 +95,9 @@ func runService(
 		err = s.Err()
 	}
 	notify(c.Logger, stateStopping)
-	drain(s)
-	return errors.Join(err, s.Close())
-}
-
-// drain gives Kafka clients time to move. A second signal ends only that, so that accepted records are still committed.
-func drain(s service) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	defer stop()
-	s.Drain(ctx)
+	// A second signal ends only the drain, so that accepted records are still committed.
+	draining, endDrain := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	return errors.Join(err, s.stop(draining, endDrain, c))
 }
 
 // newRegistry has the metrics that exist once in a process: those of Go, the system and the log.

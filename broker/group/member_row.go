@@ -21,8 +21,9 @@ type memberRow struct {
 	Assigned      partition.Set
 	Revoking      partition.Set // it must give these up, and still holds them
 	Away          bool          // a static member that has left: its partitions wait for its successor
-	// Silent is for how long coordinators have served without hearing from it.
-	Silent time.Duration
+	// Silent is for how long coordinators have not heard from it, as of the Unix time SilentAtMs.
+	Silent     time.Duration
+	SilentAtMs int64
 	// LeaderEpoch is the cluster's when the member was last heard. A restore raises it.
 	LeaderEpoch int32
 }
@@ -102,6 +103,7 @@ type storedRow struct {
 	SubscriptionVersion int16
 
 	SilentMs, LeaderEpoch int32
+	SilentAtMs            int64
 }
 
 // DecodeMsgpack takes an array with more or fewer fields.
@@ -110,7 +112,7 @@ func (s *storedRow) DecodeMsgpack(d *msgpack.Decoder) error {
 		&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned,
 		&s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
 		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost,
-		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch,
+		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch, &s.SilentAtMs,
 	})
 }
 
@@ -135,6 +137,9 @@ func (r *memberRow) encode() []byte {
 		ViewerHost:    r.Viewer.Host,
 		SilentMs:      int32(r.Silent.Milliseconds()),
 		LeaderEpoch:   r.LeaderEpoch,
+	}
+	if r.Silent > 0 {
+		s.SilentAtMs = r.SilentAtMs
 	}
 	if c := r.Classic; c != nil {
 		s.SessionMs, s.Protocols, s.SubscriptionVersion = int32(c.Session.Milliseconds()), c.Protocols, c.Version
@@ -163,7 +168,8 @@ func decodeRow(id string, data []byte) (memberRow, error) {
 			Viewer:    Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost},
 		},
 	}
-	r.Silent, r.LeaderEpoch = millis(s.SilentMs), s.LeaderEpoch
+	r.Silent, r.SilentAtMs = millis(s.SilentMs), s.SilentAtMs
+	r.LeaderEpoch = s.LeaderEpoch
 	if len(s.Protocols) > 0 {
 		r.Classic = &classicProfile{millis(s.SessionMs), s.Protocols, s.SubscriptionVersion}
 	}

@@ -9,16 +9,32 @@ import (
 
 // A new coordinator cannot know when a member was last heard from, so it gives each a whole session. If coordinators changed
 // more often than that, a dead member would never be removed. So each coordinator stores how long a member has been silent,
-// and the next one waits only for the rest of the session.
+// and when. The next one waits only for the rest of the session.
 
 const (
 	// firstSilence is longer than clients take for their first heartbeat, so a healthy group is not stored for this.
 	firstSilence = 5 * time.Second
+	// missedHeartbeatAfter is a little more than the heartbeat interval of most classic members.
+	missedHeartbeatAfter = 4 * time.Second
 	// silenceInterval is how often the silence is stored after that.
 	silenceInterval = 2 * time.Second
 	// resignSilenceTimeout leaves most of a resignation's time to the offset commits, which matter more.
 	resignSilenceTimeout = 250 * time.Millisecond
+	// maxUnservedSilence covers the time until a group without live members is adopted, and the age of what was stored.
+	maxUnservedSilence = 10 * time.Second
 )
+
+// silenceOnLoad adds the time since a member's silence was stored, in which its group may have had no coordinator.
+//
+// A live member may have had nobody to send heartbeats to, and the clocks of two brokers may differ. So only a part of the
+// session can pass that way, and the member keeps the time that it needs to find this coordinator.
+func silenceOnLoad(stored time.Duration, storedAtMs int64, session time.Duration, now time.Time) time.Duration {
+	if stored == 0 || storedAtMs == 0 {
+		return stored
+	}
+	unserved := min(now.Sub(time.UnixMilli(storedAtMs)), maxUnservedSilence, session/4, session-stored-firstSilence)
+	return stored + max(unserved, 0)
+}
 
 // resumeSession starts the session of a member from a stored state.
 func (g *group) resumeSession(m *member, silent time.Duration) {
@@ -70,6 +86,28 @@ func (g *group) hasSilentMember(now time.Time) bool {
 	return false
 }
 
+// hasSilenceToPassOn reports whether a coordinator that resigns knows more of a member's silence than is stored.
+func (g *group) hasSilenceToPassOn(now time.Time) bool {
+	if c := g.consumer; c != nil {
+		for _, m := range c.members {
+			if c.hasMissedHeartbeat(m, now) {
+				return true
+			}
+		}
+		return false
+	}
+	for _, m := range g.members {
+		if g.phase == stable && (!m.silentSince.IsZero() || m.silence(now) >= missedHeartbeatAfter) {
+			return true
+		}
+	}
+	return g.silenceStored && g.phase == stable
+}
+
+func (c *consumerGroup) hasMissedHeartbeat(m *consumerMember, now time.Time) bool {
+	return !m.silentSince.IsZero() || c.silence(m, now) >= c.group.timing.HeartbeatInterval+time.Second
+}
+
 // storeSilences stores the groups with a silent member for a coordinator that resigns. It returns when they are stored, or
 // ctx ends.
 func (t *term) storeSilences(ctx context.Context) {
@@ -80,7 +118,7 @@ func (t *term) storeSilences(ctx context.Context) {
 	t.resigning = true
 	now := t.now()
 	for _, g := range t.groups {
-		if t.ended || !g.loaded || !g.hasSilentMember(now) {
+		if t.ended || !g.loaded || !g.hasSilenceToPassOn(now) {
 			continue
 		}
 		if c := g.consumer; c != nil {
@@ -100,8 +138,8 @@ func (t *term) storeSilences(ctx context.Context) {
 
 func (c *consumerGroup) saveSilentMembers(now time.Time) {
 	for _, m := range c.members {
-		if silence := c.silence(m, now); silence >= c.group.timing.HeartbeatInterval+silenceInterval {
-			m.Silent = silence
+		if c.hasMissedHeartbeat(m, now) {
+			m.Silent, m.SilentAtMs = c.silence(m, now), now.UnixMilli()
 			c.save(m, "")
 		}
 	}
@@ -131,7 +169,9 @@ func (c *consumerGroup) awaitMembers() {
 	now := c.group.term.now()
 	c.silenceDue = now.Add(c.group.timing.HeartbeatInterval + silenceInterval) // a healthy member has sent a heartbeat by then
 	for _, m := range c.members {
+		m.Silent, m.SilentAtMs = silenceOnLoad(m.Silent, m.SilentAtMs, c.sessionOf(m), now), now.UnixMilli()
 		m.silentSince = now.Add(-m.Silent)
+		c.startSession(m)
 	}
 }
 
@@ -145,7 +185,7 @@ func (c *consumerGroup) storeSilence(now time.Time) {
 		}
 		c.silenceDue = now.Add(memberSilenceInterval)
 		if !busy {
-			m.Silent = now.Sub(m.silentSince)
+			m.Silent, m.SilentAtMs = now.Sub(m.silentSince), now.UnixMilli()
 			c.save(m, "")
 		}
 	}

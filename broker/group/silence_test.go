@@ -66,3 +66,39 @@ func TestAResigningCoordinatorPassesTheSilenceOn(t *testing.T) {
 	serve()
 	require.True(t, look(h, func(g *group) bool { return g.members[gone.id] == nil && g.members[alive.id] != nil }))
 }
+
+// In a rollout, each coordinator serves for a moment, and the group then waits for its adoption.
+func TestTheTimeBetweenCoordinatorsCountsAsSilence(t *testing.T) {
+	h, alive, gone := pair(t)
+	died := h.clock.Now()
+	serve := func(seconds int) {
+		for range seconds {
+			_ = h.as(alive).beat()
+			h.advance(time.Second)
+			h.awaitStored()
+		}
+	}
+	serve(4)
+	h.Resign(t.Context())
+	h.clock.Advance(time.Second)
+	h = h.next()
+	require.NoError(t, h.as(alive).beat())
+	require.Equal(t, session, look(h, func(g *group) time.Duration { return g.members[gone.id].deadline.Sub(died) }).Round(time.Second))
+}
+
+func TestSilenceOnLoad(t *testing.T) {
+	const s = time.Second
+	now := time.UnixMilli(1_700_000_000_000)
+	for name, test := range map[string]struct{ stored, age, session, want time.Duration }{
+		"an adoption":               {8 * s, 5 * s, 45 * s, 13 * s},
+		"a member that was heard":   {0, 5 * s, 45 * s, 0},
+		"a long outage":             {8 * s, time.Hour, 45 * s, 18 * s},
+		"a short session":           {s, time.Hour, 12 * s, 4 * s},
+		"time to find this broker":  {38 * s, 5 * s, 45 * s, 40 * s},
+		"a session that has ended":  {45 * s, 5 * s, 45 * s, 45 * s},
+		"a clock that is behind it": {8 * s, -time.Hour, 45 * s, 8 * s},
+	} {
+		require.Equal(t, test.want, silenceOnLoad(test.stored, now.Add(-test.age).UnixMilli(), test.session, now), name)
+	}
+	require.Equal(t, 8*s, silenceOnLoad(8*s, 0, 45*s, now), "an earlier release stores no time")
+}

@@ -31,6 +31,8 @@ type storedGroup struct {
 	Epochs []int32
 	// LeaderEpoch is the cluster's, which a restore raises.
 	LeaderEpoch int32
+	// SilentAtMs is the Unix time as of which SilentMs holds; 0 if that is empty, or from an earlier release.
+	SilentAtMs int64
 }
 
 type storedMember struct {
@@ -48,7 +50,7 @@ type storedMember struct {
 
 func (s *storedGroup) fields() []any {
 	return []any{&s.Version, &s.Generation, &s.Reserved, &s.Rebalancing, &s.Protocol, &s.Leader, &s.Members, &s.Outline,
-		&s.SilentMs, &s.Epochs, &s.LeaderEpoch}
+		&s.SilentMs, &s.Epochs, &s.LeaderEpoch, &s.SilentAtMs}
 }
 
 func (m *storedMember) fields() []any {
@@ -67,13 +69,15 @@ func (p *protocol) DecodeMsgpack(d *msgpack.Decoder) error     { return decodeFi
 func (s *storedGroup) EncodeMsgpack(e *msgpack.Encoder) error {
 	fields := s.fields()
 	switch {
+	case s.SilentAtMs > 0:
 	case s.LeaderEpoch > 0:
-	case len(s.Epochs) > 0:
 		fields = fields[:len(fields)-1]
-	case s.Outline || len(s.SilentMs) > 0:
+	case len(s.Epochs) > 0:
 		fields = fields[:len(fields)-2]
+	case s.Outline || len(s.SilentMs) > 0:
+		fields = fields[:len(fields)-3]
 	default:
-		fields = fields[:len(fields)-4]
+		fields = fields[:len(fields)-5]
 	}
 	return e.Encode(fields)
 }
@@ -117,6 +121,8 @@ func (g *group) state() *storedGroup {
 	}
 	if !slices.ContainsFunc(s.SilentMs, func(ms int64) bool { return ms > 0 }) {
 		s.SilentMs = nil
+	} else {
+		s.SilentAtMs = g.term.now().UnixMilli()
 	}
 	return s
 }
@@ -148,7 +154,7 @@ func (g *group) restore(s *storedGroup) {
 		if i < len(s.SilentMs) {
 			silent = time.Duration(s.SilentMs[i]) * time.Millisecond
 		}
-		g.resumeSession(m, silent)
+		g.resumeSession(m, silenceOnLoad(silent, s.SilentAtMs, m.session, g.term.now()))
 	}
 	switch {
 	case len(g.members) == 0:

@@ -22,9 +22,10 @@ var getBackoff = backoff.Policy{First: 10 * time.Millisecond, Max: time.Second}
 
 // loader reads ranges of objects from the store.
 type loader struct {
-	objects objectstore.Store
-	metrics *metrics
-	hedger  *hedge.Hedger
+	objects  objectstore.Store
+	metrics  *metrics
+	hedger   *hedge.Hedger
+	archived archivedObjects
 }
 
 func newLoader(objects objectstore.Store, m *metrics) *loader {
@@ -33,10 +34,17 @@ func newLoader(objects objectstore.Store, m *metrics) *loader {
 
 // load returns exactly the range, or an error after all tries.
 func (l *loader) load(ctx context.Context, key string, from, size int64) ([]byte, error) {
+	if err := l.archived.refusal(key); err != nil {
+		return nil, err
+	}
 	began := time.Now()
 	defer func() { l.metrics.getTime.Observe(time.Since(began).Seconds()) }()
 	for try := 0; ; try++ {
 		content, err := l.hedged(ctx, key, from, size, firstTimeout<<try)
+		if objectstore.CauseOf(err) == objectstore.CauseArchived {
+			l.archived.add(key, err)
+			return nil, err
+		}
 		// Objects do not grow, so one that is short twice stays short.
 		final := errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) && try > 0
 		if err == nil || final || try == tries-1 || getBackoff.Wait(ctx, try) != nil {

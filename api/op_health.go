@@ -103,6 +103,7 @@ var remedies = []remedy{
 	{"does not keep up", "is lagging", "Check its disk and network. Do not stop another node until it has caught up."},
 	{"lead: disk_hangs", "has a hung disk", "Check its disk."},
 	{"raft log hangs", "has a hung disk", "Check its disk."},
+	{"raft log are slow", "has a slow disk", "Check its disk."},
 	{"lead: disk_slow", "has a slow disk", "Check its disk. If all disks are that slow, raise `leader.slow.disk.ms`."},
 	{"lead: space", "is low on disk space",
 		"Free or add space on its disk. If its state file is near `state.max.bytes`, raise that or delete topics."},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -48,13 +49,14 @@ type ClusterStatus struct {
 }
 
 // Cluster is what the leader knows of the members. Error: ErrNotLeader.
-func (n *Node) Cluster(context.Context) (ClusterStatus, error) {
+func (n *Node) Cluster(ctx context.Context) (ClusterStatus, error) {
 	leads := n.leadership.leading()
 	if leads == nil {
 		return ClusterStatus{}, ErrNotLeader
 	}
 	_, index := n.fsm.Members()
 	servers := n.servers()
+	n.members.askAbsentAgain(ctx, servers)
 	s := ClusterStatus{
 		ClusterID: n.identity.Load().Cluster.String(), LeaderID: n.config.NodeID, Term: leads.term,
 		ConfigurationIndex: index, FeatureLevel: n.fsm.FeatureLevel(),
@@ -64,6 +66,20 @@ func (n *Node) Cluster(context.Context) (ClusterStatus, error) {
 		s.Members = append(s.Members, n.memberStatus(server))
 	}
 	return s, nil
+}
+
+// askAbsentTimeout is what a member that does not respond adds to the time of a status.
+const askAbsentTimeout = 200 * time.Millisecond
+
+// askAbsentAgain keeps a member that has started since the last poll from being shown as down.
+func (m *members) askAbsentAgain(ctx context.Context, servers []raft.Server) {
+	absent := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return m.polls.of(s.ID).problem == "" })
+	if len(absent) == 0 {
+		return
+	}
+	m.askNow(ctx, askAbsentTimeout, func(since time.Time) bool {
+		return !slices.ContainsFunc(absent, func(s raft.Server) bool { return !m.polls.of(s.ID).asked.After(since) })
+	})
 }
 
 func (n *Node) memberStatus(s raft.Server) MemberStatus {

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,4 +84,20 @@ func TestFollowersHoldTheSameState(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotLeader)
 	_, _, err = highWatermark(t.Context(), c.nodes[c.followers()[0]], ReadOptions{}, 0)
 	require.ErrorIs(t, err, ErrNotLeader)
+}
+
+func TestStatusAsksAMemberThatWasAbsent(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, steady)
+	leader := c.nodes[c.leader()]
+	back := c.nodes[c.followers()[0]].id()
+	eventually(t, func() bool { return leader.members.reachable(back) }, "the member is polled")
+	// The status waits only briefly, so a busy machine may need several attempts.
+	eventually(t, func() bool {
+		leader.members.polls.mu.Lock()
+		leader.members.polls.all[back].problem = "connection refused"
+		leader.members.polls.mu.Unlock()
+		status, err := leader.Cluster(t.Context())
+		return err == nil && !slices.ContainsFunc(status.Members, func(m MemberStatus) bool { return m.Problem == "connection refused" })
+	}, "the status does not repeat the last poll")
 }

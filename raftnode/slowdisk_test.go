@@ -242,3 +242,15 @@ func TestProgress(t *testing.T) {
 	p.outcome(after(15*time.Second), true)
 	require.Zero(t, p.stuck(after(15*time.Second), 8, false))
 }
+
+func TestANodeWithASlowDiskDoesNotBlameTheQuorum(t *testing.T) {
+	t.Parallel()
+	c, brakes := startBraked(t, time.Second, steady)
+	leader := c.leader()
+	slow := (leader + 1) % len(c.nodes)
+	brakes[slow].delay.Store(int64(150 * time.Millisecond))
+	mustCommit(t, c.nodes[leader], "slow", 0)
+	c.settled()
+	c.nodes[slow].log.ForgetSlow() // as a leader does that steps down
+	require.ErrorContains(t, c.nodes[slow].leaderless(), "check its disk")
+}

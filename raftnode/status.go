@@ -106,10 +106,16 @@ func (n *Node) Ready() error {
 	return nil
 }
 
+// slowDiskBlamedFor covers an election, in which a node writes only its term and its vote.
+const slowDiskBlamedFor = 15 * time.Second
+
 // leaderless says why this node may know no leader.
 func (n *Node) leaderless() error {
 	if refusal := n.members.waiting.Load(); refusal != nil && *refusal != "" {
 		return fmt.Errorf("no leader is known: %s", *refusal)
+	}
+	if n.log.WasSlowWithin(time.Now(), slowDiskBlamedFor) {
+		return errors.New("no leader is known to this node, whose writes to the raft log are slow: check its disk; the others may have one")
 	}
 	var names []string
 	for _, s := range voters(n.servers()) {

@@ -13,6 +13,7 @@ type slowness struct {
 	mu      sync.Mutex
 	began   time.Time // of the write in progress
 	lasting time.Duration
+	slowAt  time.Time // when a slow write last ended; forget keeps it
 }
 
 func (p *slowness) begin(now time.Time) {
@@ -26,6 +27,7 @@ func (p *slowness) end(now time.Time) {
 	defer p.mu.Unlock()
 	if took := now.Sub(p.began); p.isSlow(took) {
 		p.lasting += took
+		p.slowAt = now
 	} else {
 		p.lasting = 0
 	}
@@ -52,4 +54,11 @@ func (p *slowness) run(now time.Time) (run, hangs time.Duration) {
 		}
 	}
 	return p.lasting + hangs, hangs
+}
+
+// wasSlowWithin includes the write in progress.
+func (p *slowness) wasSlowWithin(now time.Time, within time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return now.Sub(p.slowAt) < within || !p.began.IsZero() && p.isSlow(now.Sub(p.began))
 }

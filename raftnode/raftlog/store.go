@@ -98,6 +98,11 @@ func (s *Store) Size() (size Size, err error) {
 // included; hangs is how much of that is the latter.
 func (s *Store) Slow(now time.Time) (run, hangs time.Duration) { return s.slowness.run(now) }
 
+// WasSlowWithin reports whether an append has been slow in that time before now.
+func (s *Store) WasSlowWithin(now time.Time, within time.Duration) bool {
+	return s.slowness.wasSlowWithin(now, within)
+}
+
 // ForgetSlow begins anew: a new leader has its whole time.
 func (s *Store) ForgetSlow() { s.slowness.forget() }
 

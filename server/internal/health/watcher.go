@@ -237,7 +237,7 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 	if isUnwell {
 		w.unwellAt = time.Now()
 	}
-	w.departure.noteSymptoms(isUnwell || vitals.Slow != "")
+	w.departure.noteSymptoms(isUnwell || vitals.Starved || vitals.Slow != "")
 	if vitals.Lost != "" {
 		w.lostAt = time.Now()
 	}

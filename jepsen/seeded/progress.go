@@ -9,7 +9,7 @@ const healthFile = "server/internal/health/watcher.go"
 
 var progressBugs = []mutation.Row{
 	{"progress: a broker without the bucket keeps its partitions", healthFile,
-		"serves && response.HasSuccessor:", "serves && response.HasSuccessor && now.cause != api.CauseObjectStore:",
+		"serves && response.HasSuccessor &&", "serves && response.HasSuccessor && now.cause != api.CauseObjectStore &&",
 		progress("failing-bucket-follower", verify.Paused)},
 	{"progress: a stale state goes unnoticed", healthFile,
 		"case hangs || staleness >= staleAfter:", "case staleness < 0:", progress("hung-disk-follower", verify.Paused)},

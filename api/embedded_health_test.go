@@ -83,3 +83,14 @@ func TestAStarvedProcessProbesOnlyAfterAnotherHasSucceeded(t *testing.T) {
 		require.False(t, board.compare(starved))
 	})
 }
+
+func TestAFailedRequestDoesNotHideASlowStore(t *testing.T) {
+	t.Parallel()
+	for cause, findings := range map[string]int{CauseObjectStore: 1, CauseObjectStoreSlow: 2} {
+		status := ClusterStatusResponse{
+			Members:        []MemberStatus{{NodeID: "a", Reachable: true, StoreProblem: "DELETE failed"}, {NodeID: "b", Reachable: true}},
+			BrokerProblems: []BrokerProblem{{Name: "a", IsNode: true, Cause: cause}},
+		}
+		require.Len(t, status.addBrokerProblems(status.storeFindings()), findings, cause)
+	}
+}

@@ -83,7 +83,8 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
 	for _, p := range s.BrokerProblems {
 		hasProblem := func(m MemberStatus) bool { return m.NodeID == p.Name && m.Reachable && m.StoreProblem != "" }
-		known := p.IsNode && p.Cause != CauseStaleState && p.Cause != CauseAddress && slices.ContainsFunc(s.Members, hasProblem)
+		failsRequests := p.Cause == CauseObjectStore || p.Cause == CauseObjectStoreThrottled
+		known := p.IsNode && failsRequests && slices.ContainsFunc(s.Members, hasProblem)
 		if known && !p.Withdrawn {
 			continue
 		}

@@ -18,9 +18,9 @@ type ReportHealthRequest struct {
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
 	HandsOver bool     `json:"hands_over" default:"false" doc:"It has work to hand over, so the others should try a PUT."`
-	Starved   bool     `json:"starved" default:"false" doc:"Its large uploads have not got through for several seconds."`
+	Starved   bool     `json:"starved" default:"false" doc:"Its large transfers have not got through for several seconds."`
 
-	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"It has just stored a large probe quickly."`
+	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"It has just stored and read a large probe quickly."`
 
 	Addresses []AddressReport `json:"addresses" default:"[]" doc:"What it knows of the advertised address of each listener."`
 }

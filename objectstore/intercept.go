@@ -60,7 +60,7 @@ func (i *intercepted) Get(ctx context.Context, key string) (body io.ReadCloser, 
 }
 
 func (i *intercepted) readRange(ctx context.Context, key string, from int64, into []byte) error {
-	ctx = storestall.Track(ctx)
+	ctx = storestall.WithSize(storestall.Track(ctx), int64(len(into)))
 	return i.around(ctx, RequestGet, func() error { return ReadRange(ctx, i.Store, key, from, into) })
 }
 

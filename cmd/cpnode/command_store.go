@@ -40,7 +40,7 @@ func storeCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Put, get, list and delete a small object, and print the latencies",
 		Long: `Tries the requests that a node needs on the object store, which is configured as for serve.
-It also puts one object of 4 MiB, and needs no running cluster. If a request fails, or the bucket
+It also tries one object of 4 MiB, and needs no running cluster. If a request fails, or the bucket
 announces that it will expire the object, it says why and what to check, and exits 1.`,
 		Example: "  cpnode store check --config cpnode.yaml\n  cpnode store check --object.store.url s3://records/prod/",
 	}
@@ -60,7 +60,7 @@ announces that it will expire the object, it says why and what to check, and exi
 		problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
 		var slow string
 		if problem == "" {
-			problem, slow = checkLargePut(cmd.Context(), objects)
+			problem, slow = checkLarge(cmd.Context(), objects)
 		}
 		checked := storeChecked{OK: problem == "", Problem: problem, Warning: cmp.Or(slow, hazards.Versioning)}
 		for _, r := range results {
@@ -76,21 +76,30 @@ announces that it will expire the object, it says why and what to check, and exi
 			if checked.Warning != "" {
 				p.line("warning: " + checked.Warning)
 			}
-			p.line(cmp.Or(problem, "the object store works"))
+			if slow == "" {
+				p.line(cmp.Or(problem, "the object store works"))
+			}
 		}))
 	}
 	return c
 }
 
-// checkLargePut finds a proxy that passes only small bodies. A time-out is only a warning, since the operator's own link may be narrow.
-func checkLargePut(ctx context.Context, objects objectstore.Store) (problem, warning string) {
+// checkLarge finds a proxy that passes only small bodies. A time-out is only a warning, since the operator's own link may be narrow.
+func checkLarge(ctx context.Context, objects objectstore.Store) (problem, warning string) {
 	const cure = "objects of records are that large, so check the link, and the size limit of any proxy"
-	err := storeprobe.PutLarge(ctx, objects, storeprobe.Prefix+rand.Text(), storeprobe.RequestTimeout)
+	key := storeprobe.Prefix + rand.Text()
+	defer storeprobe.Remove(ctx, objects, key)
+	request := "PUT"
+	err := storeprobe.PutLarge(ctx, objects, key, storeprobe.RequestTimeout)
+	if err == nil {
+		request = "GET"
+		err = storeprobe.GetLarge(ctx, objects, key, storeprobe.RequestTimeout)
+	}
 	switch {
 	case err == nil:
 		return "", ""
 	case objectstore.CauseOf(err) == objectstore.CauseTimeout:
-		return "", fmt.Sprintf("a PUT of %d MiB took over %s: %s", storeprobe.LargeBytes>>20, storeprobe.RequestTimeout, cure)
+		return "", fmt.Sprintf("a %s of %d MiB timed out: %s", request, storeprobe.LargeBytes>>20, cure)
 	}
-	return fmt.Sprintf("a PUT of %d MiB failed (%v): %s", storeprobe.LargeBytes>>20, err, cure), ""
+	return fmt.Sprintf("a %s of %d MiB failed (%v): %s", request, storeprobe.LargeBytes>>20, err, cure), ""
 }

@@ -20,7 +20,7 @@ func TestStoreCheckFindsAProxyThatLimitsBodies(t *testing.T) {
 			}
 			return do()
 		})
-		problem, warning = checkLargePut(t.Context(), limited)
+		problem, warning = checkLarge(t.Context(), limited)
 		require.NoError(t, memory.List(t.Context(), "", "", func(left objectstore.Object) bool {
 			t.Errorf("%s was left behind", left.Key)
 			return true

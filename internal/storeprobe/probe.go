@@ -3,7 +3,6 @@
 package storeprobe
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -117,20 +116,4 @@ func Read(ctx context.Context, objects objectstore.Store, key string) (string, e
 	defer body.Close()
 	content, err := io.ReadAll(io.LimitReader(body, maxBytes))
 	return string(content), err
-}
-
-// LargeBytes is the size of an ordinary object of records. A proxy that limits bodies may pass only smaller ones.
-const LargeBytes = 4 << 20
-
-// PutLarge puts an object of LargeBytes within the limit, and deletes it. It returns the error of the PUT.
-func PutLarge(ctx context.Context, objects objectstore.Store, key string, limit time.Duration) error {
-	bounded, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	err := objects.Put(bounded, key, bytes.NewReader(make([]byte, LargeBytes)), LargeBytes)
-
-	// After a time-out the store may have the object too. The wait is short because the process may be stopping.
-	cleanup, cancelCleanup := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-	defer cancelCleanup()
-	objects.Delete(cleanup, []string{key})
-	return err
 }

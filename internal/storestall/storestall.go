@@ -1,6 +1,6 @@
 // Package storestall tells the sender of a request to the object store that one of its attempts made no progress. The stores'
 // libraries repeat such an attempt, so the request's result does not show it. A sender can also ask for more patience,
-// and note the size of its upload.
+// and note the size of its transfer.
 package storestall
 
 import (
@@ -59,7 +59,7 @@ func Tolerance(ctx context.Context) time.Duration {
 
 type sizeKey struct{}
 
-// WithSize returns a context for an upload of so many bytes.
+// WithSize returns a context for a transfer of so many bytes.
 func WithSize(ctx context.Context, size int64) context.Context {
 	return context.WithValue(ctx, sizeKey{}, size)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -139,4 +140,45 @@ func TestOnlyAWideAndIdleLinkVouchesForLargeUploads(t *testing.T) {
 			require.ErrorIs(t, err, objectstore.ErrNotFound, name)
 		})
 	}
+}
+
+func TestLargeDownloadsCountOnlyIfTheyStall(t *testing.T) {
+	for name, stalls := range map[string]bool{"a proxy holds them": true, "the link is busy": false} {
+		synctest.Test(t, func(t *testing.T) {
+			slowDown := func(ctx context.Context, kind objectstore.Request, do func() error) error {
+				if kind != objectstore.RequestGet || storestall.Size(ctx) <= probeBytes {
+					return do()
+				}
+				if stalls {
+					time.Sleep(starvedAfter)
+					storestall.Note(ctx)
+				}
+				return sleep.For(ctx, time.Hour)
+			}
+			through := objectstore.Intercept(objectstore.NewMemory(nil), slowDown)
+			p := newPulse(through, func() bool { return true })
+			go p.run(t.Context())
+			go func() {
+				_ = objectstore.ReadRange(t.Context(), objectstore.Intercept(through, p.observe), "key", 0, make([]byte, 100_000))
+			}()
+			time.Sleep(starvedAfter)
+			require.True(t, p.Vitals().Starved, name)
+			require.Equal(t, stalls, probeLargeFor(p, storeprobe.RequestTimeout+time.Second).Lost != "", name)
+			time.Sleep(time.Minute)
+		})
+	}
+}
+
+func TestUploadsThatRarelyEndStillShowAsSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		through := newPath(1<<20, 0)
+		p, _ := pulseOn(t, through)
+		for range 10 {
+			const size = 2 << 20
+			ctx, cancel := context.WithTimeout(t.Context(), starvedFor-time.Second)
+			require.Error(t, objectstore.Intercept(through, p.observe).Put(ctx, "key", bytes.NewReader(make([]byte, size)), size))
+			cancel()
+			require.Contains(t, p.Vitals().Slow, "2048 KiB")
+		}
+	})
 }

@@ -136,6 +136,9 @@ func (m *Monitor) Run(ctx context.Context) {
 			return
 		}
 		m.update(func() {
+			if m.probed != "" && problem == "" { // the outage that has ended explains them, and a DELETE may not follow for long
+				m.forgetFailures()
+			}
 			m.probed = problem
 			m.hasWorked = m.hasWorked || problem == "" || m.report.Token != ""
 		})
@@ -265,4 +268,10 @@ func (m *Monitor) repeatedFailures() string {
 		}
 	}
 	return storeprobe.Problem(results)
+}
+
+func (m *Monitor) forgetFailures() {
+	for _, f := range m.failures {
+		*f = failures{}
+	}
 }

@@ -2,6 +2,7 @@ package storehealth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -45,7 +46,7 @@ type Vitals struct {
 	InDoubt bool
 	// Uploaded says that a PUT has just succeeded, and quickly.
 	Uploaded bool
-	// Starved says that large uploads have not got through for several seconds, and UploadedLarge that a large probe just has.
+	// Starved says that large transfers have not got through for several seconds, and UploadedLarge that a large probe just has.
 	Starved, UploadedLarge bool
 }
 
@@ -62,7 +63,6 @@ type Pulse struct {
 	mu              sync.Mutex // guards these
 	put, get        track
 	uploadedAt      time.Time
-	large           largeUploads
 	uploadedLargeAt time.Time
 	silent          episode
 }
@@ -73,6 +73,7 @@ type track struct {
 	doubt      error     // of the last probe that failed since then
 	slow       episode
 	throttled  episode
+	large      largeTransfers
 }
 
 // episode notices a condition that several recent requests have met.
@@ -124,15 +125,15 @@ func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := Vitals{
-		Lost:          p.large.verdict(),
+		Lost:          cmp.Or(p.put.large.verdict(), p.get.large.verdict()),
 		Uploaded:      time.Since(p.uploadedAt) < uploadedFor,
-		Starved:       p.isStarved(),
+		Starved:       p.put.isStarved() || p.get.isStarved(),
 		UploadedLarge: time.Since(p.uploadedLargeAt) < vouchesFor,
 	}
 	v.InDoubt = v.Lost != ""
 	for _, kind := range []objectstore.Request{objectstore.RequestGet, objectstore.RequestPut} {
 		t := p.trackOf(kind)
-		if slow := t.slow.current(); slow != "" {
+		if slow := cmp.Or(t.starvation(kind), t.slow.current()); slow != "" {
 			v.Slow = slow
 		}
 		if throttled := t.throttled.current(); throttled != "" {
@@ -182,11 +183,9 @@ func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func()
 	if p.trackOf(kind) == nil {
 		return do()
 	}
-	if kind == objectstore.RequestPut {
-		p.mu.Lock()
-		p.large.begin(storestall.Size(ctx))
-		p.mu.Unlock()
-	}
+	p.mu.Lock()
+	p.trackOf(kind).large.begin(storestall.Size(ctx))
+	p.mu.Unlock()
 	overdue := time.AfterFunc(slowAfter, p.Probe)
 	defer overdue.Stop()
 	began := time.Now()
@@ -215,11 +214,12 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 		t.doubtSince = time.Time{}
 		t.doubt = nil
 	}
-	if err != nil || kind != objectstore.RequestPut {
-		return
+	if err == nil || errors.Is(err, objectstore.ErrNotFound) {
+		t.large.succeed(storestall.Size(ctx))
+	} else if objectstore.Failed(ctx, err) {
+		t.large.fail(storestall.Size(ctx))
 	}
-	p.large.succeed(storestall.Size(ctx))
-	if took < slowAfter {
+	if err == nil && kind == objectstore.RequestPut && took < slowAfter {
 		p.uploadedAt = time.Now()
 	}
 }
@@ -249,8 +249,8 @@ func (p *Pulse) run(ctx context.Context) {
 			stored = p.probe(ctx) || stored
 			sleep.For(ctx, time.Until(next))
 		}
-		if stored {
-			p.removeProbe(ctx)
+		if stored && p.mayWrite() {
+			storeprobe.Remove(ctx, p.objects, p.key)
 		}
 	}
 }
@@ -313,13 +313,4 @@ func (p *Pulse) try(ctx context.Context, kind objectstore.Request, request func(
 	p.mu.Unlock()
 	p.note(ctx, kind, time.Since(began), err)
 	return err == nil
-}
-
-// removeProbe also runs when the process stops, so it waits only briefly.
-func (p *Pulse) removeProbe(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), pulseInterval)
-	defer cancel()
-	if p.mayWrite() {
-		p.objects.Delete(ctx, []string{p.key}) // if that fails, the next probe replaces the object
-	}
 }

@@ -1,0 +1,51 @@
+package storehealth
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+type member struct {
+	report atomic.Pointer[raftnode.StoreReport]
+}
+
+func (*member) Lineage() store.Lineage                  { return store.Lineage{} }
+func (m *member) StoreReport() raftnode.StoreReport     { return *m.report.Load() }
+func (m *member) SetStoreReport(r raftnode.StoreReport) { m.report.Store(&r) }
+
+func TestTheFailuresOfAnOutageEndWithIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var down atomic.Bool
+		objects := objectstore.Intercept(objectstore.NewMemory(nil), func(_ context.Context, _ objectstore.Request, do func() error) error {
+			if down.Load() {
+				return errors.New("503")
+			}
+			return do()
+		})
+		node := &member{}
+		m := newMonitor(node, raftnode.StoreReport{}, objects, DefaultInterval, slog.New(slog.DiscardHandler), nil)
+		m.marker = func() string { return "" }
+		m.compare = func(context.Context) { close(m.compared) }
+		down.Store(true)
+		go m.Run(t.Context())
+		for range failuresInARow {
+			require.Error(t, objectstore.Intercept(objects, m.Observe).Delete(t.Context(), []string{"key"})[0])
+		}
+		time.Sleep(DefaultInterval)
+		require.NotEmpty(t, node.StoreReport().Problem)
+		down.Store(false)
+		time.Sleep(2 * DefaultInterval)
+		require.Empty(t, node.StoreReport().Problem)
+	})
+}

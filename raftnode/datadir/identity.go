@@ -164,6 +164,9 @@ func newIdentity(dir, nodeID string) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() == workDir }) {
+		return Identity{}, fmt.Errorf("%w: a restore into %s was interrupted; run the same cpnode restore again", ErrNotDataDir, dir)
+	}
 	for _, e := range entries {
 		// A crash can leave the temporary file.
 		if !systemEntry(e.Name()) && e.Name() != IdentityFile+".tmp" {

@@ -30,3 +30,12 @@ func TestIdentityAsOperatorsEditIt(t *testing.T) {
 	_, err := read(strings.TrimSuffix(edited, "}\n"))
 	require.ErrorContains(t, err, "unexpected end of JSON")
 }
+
+func TestDirectoryOfAKilledRestoreSaysToRepeatIt(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, os.Mkdir(filepath.Join(dir, workDir), 0o700))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, LogFile), nil, 0o600))
+	_, err := Load(dir, "a")
+	require.ErrorIs(t, err, ErrNotDataDir)
+	require.ErrorContains(t, err, "run the same cpnode restore again")
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -77,6 +78,8 @@ func checkObjects(cmd *cobra.Command, flags *clientFlags, f *objectsFlags) error
 		check := &objectcheck.Check{
 			Client: s.Client, Objects: objects, Prefix: l.ObjectStore.Prefix, ModifiedBefore: time.Now().Add(-f.olderThan),
 			FormerClusters: f.formerClusters, MaxFindings: f.limit,
+			Location:    cmp.Or(l.ObjectStore.S3.Bucket, l.ObjectStore.Directory) + "/" + l.ObjectStore.Prefix,
+			IsDirectory: l.ObjectStore.Type == objectstore.TypeDirectory,
 		}
 		found, err := f.run(ctx, cmd, check)
 		if err != nil {
@@ -133,16 +136,17 @@ func (f *objectsFlags) run(ctx context.Context, cmd *cobra.Command, check *objec
 	if err := check.SafeToDelete(ctx); err != nil {
 		return nil, err
 	}
-	if !f.yes {
-		found, err := withCheckProgress(ctx, cmd, check, check.Compare)
-		if err != nil || found.Totals.Orphans == 0 {
-			return found, err
-		}
-		question := fmt.Sprintf("Delete %s (%s) older than %s?",
-			counted(found.Totals.Orphans, "orphaned object"), size(found.Totals.OrphanBytes), f.olderThan)
-		if err := confirmed(cmd, false, question); err != nil {
-			return nil, err
-		}
+	found, err := withCheckProgress(ctx, cmd, check, check.Compare)
+	if err != nil || found.Totals.Orphans == 0 {
+		return found, err
+	}
+	if err := found.SafeToDelete(); err != nil {
+		return nil, err
+	}
+	question := fmt.Sprintf("Delete %s (%s) older than %s from %s?",
+		counted(found.Totals.Orphans, "orphaned object"), size(found.Totals.OrphanBytes), f.olderThan, check.Location)
+	if err := confirmed(cmd, f.yes, question); err != nil {
+		return nil, err
 	}
 	return withCheckProgress(ctx, cmd, check, check.DeleteOrphans)
 }

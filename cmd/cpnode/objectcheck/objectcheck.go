@@ -40,6 +40,10 @@ type Check struct {
 	Objects objectstore.Store
 	// Prefix is the one that Objects prepends to keys. Unless it ends in a slash, only keys that cpnode makes can be orphans.
 	Prefix string
+	// Location is the bucket or directory and the prefix, in the form of api.ArchiveStatus.Location.
+	Location string
+	// IsDirectory says that Location is a path, which other machines may know by another name.
+	IsDirectory bool
 	// ModifiedBefore spares newer objects, whose commit may be in flight.
 	ModifiedBefore time.Time
 	// FormerClusters are the ids of other clusters whose objects may be orphans too.
@@ -73,7 +77,7 @@ type Finding struct {
 // Compare runs the check and changes nothing.
 func (c *Check) Compare(ctx context.Context) (*Report, error) { return c.run(ctx, false) }
 
-// DeleteOrphans runs the check and deletes the orphans. Call SafeToDelete first.
+// DeleteOrphans runs the check and deletes the orphans. Call SafeToDelete first, and that of a comparison.
 func (c *Check) DeleteOrphans(ctx context.Context) (*Report, error) { return c.run(ctx, true) }
 
 // SafeToDelete returns ErrEmptyCluster or ErrOtherStore if store and cluster seem not to belong together. It also fails
@@ -87,7 +91,7 @@ func (c *Check) SafeToDelete(ctx context.Context) error {
 	if by, err := archive.EndedBy(ctx, c.Objects, status.ClusterID); by != "" || err != nil {
 		return cmp.Or(err, fmt.Errorf("this cluster has ended: run the check against cluster %s, which owns the prefix", by))
 	}
-	if owner := status.Archive.Owner; owner != "" {
+	if owner := status.Archive.Owner; owner != "" && status.Archive.State != "owner" {
 		return fmt.Errorf("cluster %s owns this prefix, so this cluster deletes nothing: run cpnode archive claim first", owner)
 	}
 	if until := status.Archive.InheritedHoldUntil; until != 0 {
@@ -95,7 +99,7 @@ func (c *Check) SafeToDelete(ctx context.Context) error {
 			"wait until then, or end all holds with cpnode files release", time.UnixMilli(until).UTC().Format(time.RFC3339))
 	}
 	if err := c.checkHistory(ctx); err != nil {
-		return fmt.Errorf("nothing is deleted, because objects that look orphaned may be needed: %w", err)
+		return inDoubt(err.Error())
 	}
 	page, err := listing.Files(ctx, c.Client, "", "", 1)
 	if err != nil {
@@ -115,7 +119,19 @@ func (c *Check) SafeToDelete(ctx context.Context) error {
 	return ErrOtherStore
 }
 
-// checkHistory returns why the cluster's state may lack files that the archive, or a copy of the cluster, has.
+// SafeToDelete returns why the orphans of a comparison must stay, or nil.
+func (r *Report) SafeToDelete() error {
+	if r.OrphansInDoubt != "" {
+		return inDoubt(r.OrphansInDoubt)
+	}
+	return nil
+}
+
+func inDoubt(reason string) error {
+	return errors.New("nothing is deleted, because objects that look orphaned may be needed: " + reason)
+}
+
+// checkHistory returns why the cluster's state may lack files that the archive, or a copy of the cluster or of its store, has.
 func (c *Check) checkHistory(ctx context.Context) error {
 	status, err := c.Client.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	if err != nil {
@@ -123,6 +139,9 @@ func (c *Check) checkHistory(ctx context.Context) error {
 	}
 	if a := status.Archive; a.State == "owner" && a.Problem != "" {
 		return errors.New(a.Problem)
+	}
+	if err := c.checkNodesStore(ctx, status); err != nil {
+		return err
 	}
 	if err := highwater.CheckVerdict(ctx, c.Objects, status.ClusterID); err != nil {
 		return err
@@ -179,7 +198,7 @@ func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err err
 	t := r.Totals
 	r.Clean = t.Orphans == t.Deleted && t.Missing == 0 && t.SizesDiffer == 0
 	if err == nil && t.Orphans > t.Deleted {
-		if doubt := c.checkHistory(ctx); doubt != nil {
+		if doubt := cmp.Or(c.checkHistory(ctx), c.checkComplete(t)); doubt != nil {
 			r.OrphansInDoubt = doubt.Error()
 		}
 	}

@@ -13,11 +13,11 @@ import (
 // ArchiveStatus is the archive of the state in the object store, as the leader sees it.
 type ArchiveStatus struct {
 	State               string `json:"state" doc:"none, owner, abandoned, restored, unclaimed, read-only or ended."`
-	Owner               string `json:"owner" doc:"With unclaimed, read-only and ended: the cluster that owns the object store prefix."`
+	Owner               string `json:"owner" doc:"With unclaimed, read-only, ended or a wrong store: the cluster that owns the prefix."`
 	FloorIndex          int64  `json:"floor_index" doc:"The oldest log index that can be restored; 0 until objects are first deleted."`
 	ArchivedIndex       int64  `json:"archived_index" doc:"The newest log index that can be restored; 0 if none."`
 	LagMs               int64  `json:"lag_ms" doc:"The age of the oldest change that cannot be restored yet."`
-	Problem             string `json:"problem" doc:"Why the archive is not being written; empty if it is."`
+	Problem             string `json:"problem" doc:"Why the archive is not being written, or deletion waits; otherwise empty."`
 	KeepsEarlierObjects bool   `json:"keeps_earlier_objects" doc:"Objects of an earlier cluster id are due for deletion, and wait for archive-claim."`
 	InheritedHoldUntil  int64  `json:"inherited_hold_until,omitzero" doc:"Unix ms at which the last hold from before a restore ends."`
 	Forked              bool   `json:"forked,omitzero" doc:"The problem is that two copies of the cluster's data directories have run."`
@@ -35,7 +35,7 @@ type ArchiveHooks struct {
 // ArchiveClaimRequest makes this cluster the owner of its object store prefix, and of the objects of the clusters that
 // it was restored from. Every other owner of the prefix ends.
 type ArchiveClaimRequest struct {
-	Force bool `json:"force,omitzero" default:"false" doc:"Also claim a store that seems to be the wrong one, because objects are missing."`
+	Force bool `json:"force,omitzero" default:"false" doc:"Also claim a store that lacks the objects, or is an unrelated cluster's."`
 }
 
 // ClaimedObjects says whether the claimed store has the objects that the state refers to.
@@ -134,6 +134,12 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 		found = append(found, Finding{Degraded, "", "this restored cluster archives nothing and deletes no objects",
 			"cluster " + a.Owner + " owns its object store prefix",
 			"After a drill, stop it. To replace the other cluster and discard its archive, run `cpnode archive claim`."})
+	case a.Forked && a.State != "owner":
+		found = append(found, Finding{Degraded, "", "no objects are deleted", "two copies of this cluster's data directories have run",
+			"Keep the copy that has your records, and stop the other for good. Then run `cpnode archive claim`."})
+	case a.State == "owner" && a.Owner != "":
+		found = append(found, Finding{Degraded, "", "the leader has another cluster's object store", "cluster " + a.Owner + " owns it",
+			"Correct the object.store.* settings, the prefix included, and restart the nodes."})
 	case lag >= archiveLagLimit || a.Problem != "":
 		cause := cmp.Or(a.Problem, "a base is still being uploaded or read back")
 		if lag > 0 && a.State == "owner" {

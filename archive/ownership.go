@@ -69,7 +69,8 @@ func (t *term) settleOwnership(ctx context.Context, now bool) error {
 	owner, err := t.bucket.claimFirst(ctx, string(t.at), t.newClaim())
 	if errors.Is(err, ErrOwned) {
 		t.claimAt = time.Now().Add(claimRetry/2 + rand.N(claimRetry))
-		t.claimErr = fmt.Errorf("%w; this cluster has no archive until it has a prefix of its own, or cpnode archive claim ends the other", err)
+		t.claimErr = fmt.Errorf("%w; this cluster has no archive until it has a prefix of its own, "+
+			"or cpnode archive claim --force ends the other", err)
 		return t.claimErr
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -41,6 +42,7 @@ func (w *workerSet) startArchiver() {
 	a := archive.NewArchiver(config, w.node, w.observed, w.logger, w.registry)
 	w.archiver = a
 	w.node.WhileLeading(a.Run)
+	w.node.WhileLeading(w.warnOfAbandonedArchive)
 	if !w.config.runs(fileCleaner) {
 		w.node.WhileLeading(w.raiseFloorForOthers)
 	}
@@ -56,6 +58,8 @@ func (w *workerSet) startArchiver() {
 			status := archiveStatus(w.node.Lineage(), a.Status())
 			status.KeepsEarlierObjects = w.cleanup.sparing.Load()
 			status.Location = w.config.storeLocation()
+			status.Owner = cmp.Or(w.ownStore.otherOwner(), status.Owner)
+			w.reportCopy(&status)
 			return status
 		},
 		CheckClaim: w.checkClaim,
@@ -63,9 +67,15 @@ func (w *workerSet) startArchiver() {
 			if err := a.Claim(ctx); err != nil {
 				return archiveError(err)
 			}
+			w.ownStore.owner.Store("")
 			return archiveError(w.resetHighWater(ctx))
 		},
-		Abandon: func(ctx context.Context) error { return archiveError(a.Abandon(ctx)) },
+		Abandon: func(ctx context.Context) error {
+			if err := w.checkAbandon(ctx); err != nil {
+				return err
+			}
+			return archiveError(a.Abandon(ctx))
+		},
 	}
 	w.onClose(func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), flushTimeout)
@@ -75,6 +85,14 @@ func (w *workerSet) startArchiver() {
 		}
 		return nil
 	})
+}
+
+// warnOfAbandonedArchive is for the operator who has enabled the archive, and expects that to start it.
+func (s *Server) warnOfAbandonedArchive(context.Context) {
+	if s.config.archives() && s.node.Lineage().Archive == store.ArchiveAbandoned {
+		s.logger.Warn("nothing is archived although archive.enable is true, because the archive was abandoned, " +
+			"or the prefix was claimed while it was off: run cpnode archive claim to start it")
+	}
 }
 
 func archiveStatus(l store.Lineage, s archive.Status) api.ArchiveStatus {

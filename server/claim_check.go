@@ -31,40 +31,75 @@ func (c *Config) storeLocation() string {
 	return cmp.Or(named.S3.Bucket, named.Directory) + "/" + named.Prefix
 }
 
-// checkClaim rejects a claim on a store that shows no sign of being this cluster's, and lacks its objects. After such a claim
-// the cluster would look healthy, while no consumer could read those records. Only the operator can tell a mistyped prefix
-// from a lost bucket.
+// checkClaim rejects a claim on a store that shows no sign of being this cluster's, if that would end another cluster or the store
+// lacks this one's objects. In the second case the cluster would look healthy, while no consumer could read those records. Only
+// the operator can tell a mistyped prefix from a lost bucket.
 func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (api.ClaimedObjects, error) {
-	found, err := s.lookUpObjects(ctx)
+	found, writers, err := s.lookUpObjects(ctx)
 	if r.Force {
 		return found, nil // also if the objects could not be looked up
 	}
-	if err != nil || found.Missing == 0 {
+	if err != nil {
 		return found, archiveError(err)
 	}
 	owners, err := archive.Owners(ctx, s.observed)
-	if err != nil || s.recognizesStore(owners, found) {
+	if err != nil || hasClaim(owners, s.clusterID()) {
 		return found, archiveError(err)
+	}
+	location, lineage := cmp.Or(s.config.storeLocation(), "the leader's object store"), s.node.Lineage()
+	switch owner := currentOwner(owners); {
+	case owner != "" && !mayReplace(lineage, owners, writers, found):
+		return found, ops.Errorf(ops.InvalidRequest, "cluster %s owns %s, and nothing shows that this cluster was restored from it: "+
+			"correct the object.store.* settings, the prefix included, and restart the nodes; "+
+			"to end that cluster for good, run cpnode archive claim --force", owner, location)
+	case owner != "", found.Missing == 0, lineage.Archive != store.ArchiveOwned && found.Missing < found.Checked:
+		return found, nil // a stale backup lacks some objects
 	}
 	return found, ops.Errorf(ops.InvalidRequest, "%s lacks %d of the %d objects that were looked up (the state refers to %d), "+
 		"and has no claim of this cluster: correct the object.store.* settings, the prefix included, and restart the nodes; "+
 		"if the bucket was lost, run cpnode archive claim --force, and then cpnode check --objects to list the lost records",
-		cmp.Or(s.config.storeLocation(), "the leader's object store"), found.Missing, found.Checked, found.Needed)
+		location, found.Missing, found.Checked, found.Needed)
 }
 
-// recognizesStore reports whether a store that lacks some objects is the cluster's all the same, as after the restore of a
-// stale backup.
-func (s *Server) recognizesStore(owners []archive.Owner, found api.ClaimedObjects) bool {
-	lineage := s.node.Lineage()
-	known := []string{s.clusterID(), lineage.Origin().ClusterID}
-	if slices.ContainsFunc(owners, func(o archive.Owner) bool { return slices.Contains(known, o.ClusterID) }) {
+// mayReplace reports whether a cluster descends from the store's owner, as far as its state can tell. writers are the clusters
+// that wrote its objects.
+func mayReplace(lineage store.Lineage, owners []archive.Owner, writers []string, found api.ClaimedObjects) bool {
+	owner := currentOwner(owners)
+	if slices.Contains(writers, owner) {
 		return true
 	}
-	return lineage.Archive != store.ArchiveOwned && found.Missing < found.Checked
+	// A restored cluster records whichever owner it finds, also on a wrong prefix. Only its objects can contradict that.
+	foreign := len(writers) > 0 && found.Missing == found.Checked && !hasClaim(owners, writers...)
+	return lineage.Origin().ClusterID == owner && !foreign
 }
 
-// lookUpObjects counts the missing ones among the oldest objects that batches refer to.
-func (s *Server) lookUpObjects(ctx context.Context) (found api.ClaimedObjects, _ error) {
+func hasClaim(owners []archive.Owner, clusters ...string) bool {
+	return slices.ContainsFunc(owners, func(o archive.Owner) bool { return slices.Contains(clusters, o.ClusterID) })
+}
+
+// currentOwner is empty if the prefix is free.
+func currentOwner(owners []archive.Owner) string {
+	if len(owners) == 0 {
+		return ""
+	}
+	return owners[len(owners)-1].ClusterID
+}
+
+// checkAbandon keeps a node that has rejected its store from becoming ready on it: without an archive it looks for no claim.
+// Any other node may abandon, whatever its store does, because that is the way out of a failing archive.
+func (s *Server) checkAbandon(ctx context.Context) error {
+	if err := s.ownStore.await(ctx); !errors.Is(err, errLacksClaim) {
+		return ctx.Err()
+	}
+	err := s.findClaim(ctx) // the verdict may be older than a claim
+	if errors.Is(err, errLacksClaim) {
+		return ops.Errorf(ops.InvalidRequest, "the archive is not abandoned, because %v", err)
+	}
+	return archiveError(err)
+}
+
+// lookUpObjects counts the missing ones among the oldest objects that batches refer to, and names the clusters that wrote them.
+func (s *Server) lookUpObjects(ctx context.Context) (found api.ClaimedObjects, writers []string, _ error) {
 	var keys []string
 	err := s.viewState(ctx, func(tx *store.ReadTx) error {
 		found.Needed = tx.Meta().Totals.FilesUploaded
@@ -76,7 +111,12 @@ func (s *Server) lookUpObjects(ctx context.Context) (found api.ClaimedObjects, _
 		})
 	})
 	if err != nil {
-		return found, err
+		return found, nil, err
+	}
+	for _, key := range keys {
+		if cluster, isBrokerKey := ops.ClusterOfKey(key); isBrokerKey && !slices.Contains(writers, cluster) {
+			writers = append(writers, cluster)
+		}
 	}
 	var checked, missing atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
@@ -94,5 +134,5 @@ func (s *Server) lookUpObjects(ctx context.Context) (found api.ClaimedObjects, _
 	}
 	err = group.Wait()
 	found.Checked, found.Missing = checked.Load(), missing.Load()
-	return found, err
+	return found, writers, err
 }

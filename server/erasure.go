@@ -79,8 +79,11 @@ func (s *Server) clusterID() string { return s.node.Status().ClusterID }
 
 // mayDeleteOrphans returns the time since which this cluster's state is known to have every committed object.
 func (s *Server) mayDeleteOrphans(ctx context.Context) (sinceMs int64, _ error) {
-	if err := s.checkDecidesOnOrphans(ctx); err != nil || s.highWater == nil || !s.needsHighWater() {
+	if err := s.checkDecidesOnOrphans(ctx); err != nil {
 		return 0, err
+	}
+	if s.highWater == nil || !s.needsHighWater() {
+		return 0, s.checkNoCopy(ctx)
 	}
 	return s.highWater.Advance(ctx)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/highwater"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -84,15 +85,34 @@ func (s *Server) newestFile(ctx context.Context) (id uint64) {
 func (s *Server) warnOfHighWater(err error) {
 	switch {
 	case errors.Is(err, highwater.ErrCopied):
-		s.logger.Error("orphaned objects are not deleted", "reason", err)
+		s.logger.Error("no objects are deleted", "reason", err)
 	case err != nil:
 		s.logger.Warn("the mark of the newest file was not written to the object store", "error", err)
 	}
 }
 
+// checkNoCopy precedes each deletion: what one copy has merged or expired, the other may still need. A verdict counts also if the
+// bound was removed or the archive enabled since.
+func (s *Server) checkNoCopy(ctx context.Context) error {
+	if s.highWater == nil {
+		return nil
+	}
+	return s.highWater.Check(ctx)
+}
+
+func (s *Server) knowsOfCopy() bool { return s.highWater != nil && s.highWater.Copied() }
+
+// reportCopy adds the mark's verdict to the status. An owner is not reported as forked, since a claim alone is the cure.
+func (s *Server) reportCopy(status *api.ArchiveStatus) {
+	if s.knowsOfCopy() && !status.Forked {
+		status.Problem = highwater.ErrCopied.Error()
+		status.Forked = s.node.Lineage().Archive != store.ArchiveOwned
+	}
+}
+
 // resetHighWater follows a claim, by which the operator has chosen this state.
 func (s *Server) resetHighWater(ctx context.Context) error {
-	err := highwater.CheckVerdict(ctx, s.observed, s.clusterID())
+	err := s.highWater.Check(ctx)
 	if errors.Is(err, highwater.ErrCopied) {
 		return s.highWater.Reset(ctx)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -79,11 +80,17 @@ func (u *unarchived) awaitDeletion(number int) {
 	eventually(u.t, "the deletion of an orphan", func() bool { return !exists(orphan) })
 }
 
+func (u *unarchived) findings() string {
+	status, err := u.Plane().ClusterStatus(u.t.Context(), &api.ClusterStatusRequest{})
+	require.NoError(u.t, err)
+	return fmt.Sprint(status.Findings())
+}
+
 func TestOldCopyWithoutAnArchiveDeletesNoLaterObjects(t *testing.T) {
 	t.Parallel()
 	c, old := testConfig(t), t.TempDir()
 	original := startUnarchived(t, c)
-	original.commit(1)
+	shared := original.commit(1)
 	require.NoError(t, original.Close())
 	require.NoError(t, os.CopyFS(old, os.DirFS(c.Node.DataDir)))
 	original = startUnarchived(t, c)
@@ -104,8 +111,23 @@ func TestOldCopyWithoutAnArchiveDeletesNoLaterObjects(t *testing.T) {
 	copied = startUnarchived(t, c)
 	copied.awaitOrphans(1)
 
+	_, err = copied.Plane().DeleteRecords(t.Context(),
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: 1}}})
+	require.NoError(t, err)
+	eventually(t, "the file cleaner's refusal", func() bool {
+		_, err := copied.Plane().RunWorker(t.Context(), &api.RunWorkerRequest{Worker: "file-cleaner"})
+		return err != nil && strings.Contains(err.Error(), "two copies")
+	})
+	require.FileExists(t, shared, "the original still needs it")
+	require.Contains(t, copied.findings(), "no objects are deleted")
+
 	_, err = copied.Plane().ArchiveClaim(t.Context(), &api.ArchiveClaimRequest{})
 	require.NoError(t, err)
+	require.NotContains(t, copied.findings(), "no objects are deleted")
+	eventually(t, "the deletion of the object", func() bool {
+		_, err := os.Stat(shared)
+		return err != nil
+	})
 	copied.awaitDeletion(101)
 	require.FileExists(t, later, "it is older than the new first mark")
 }

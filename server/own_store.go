@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 	"errors"
-	"slices"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,9 +20,8 @@ import (
 
 var (
 	errCheckingStore = errors.New("this node is checking that its object store is its cluster's")
-	errLacksClaim    = errors.New("this node's object store lacks its cluster's claim: correct the object.store.* settings, " +
-		"the prefix included, and restart it; if the bucket was lost or replaced, run cpnode archive claim")
-	errLacksObjects = errors.New("the records of this data directory are in another object store: " +
+	errLacksClaim    = errors.New("this node's object store lacks its cluster's claim")
+	errLacksObjects  = errors.New("the records of this data directory are in another object store: " +
 		"restart with the object.store.* settings that they were written with, or use an empty data directory")
 )
 
@@ -40,6 +39,7 @@ const (
 type ownStore struct {
 	checked chan struct{} // closed with the first verdict
 	verdict atomic.Pointer[error]
+	owner   atomic.Value // string: the other cluster that owns a rejected store
 }
 
 func newOwnStore() *ownStore {
@@ -54,6 +54,15 @@ func (o *ownStore) err() error {
 		return nil
 	}
 	return *o.verdict.Load()
+}
+
+// otherOwner is the cluster that owns the store which the node has rejected, or empty.
+func (o *ownStore) otherOwner() string {
+	if o.err() == nil {
+		return ""
+	}
+	owner, _ := o.owner.Load().(string)
+	return owner
 }
 
 // await is err after the first verdict.
@@ -110,10 +119,16 @@ func (s *Server) examineStore(ctx context.Context) error {
 
 func (s *Server) findClaim(ctx context.Context) error {
 	owners, err := archive.Owners(ctx, s.objects)
-	if err == nil && !slices.ContainsFunc(owners, func(o archive.Owner) bool { return o.ClusterID == s.clusterID() }) {
-		return errLacksClaim
+	if err != nil || hasClaim(owners, s.clusterID()) {
+		return err
 	}
-	return err
+	const cure = "correct the object.store.* settings, the prefix included, and restart it"
+	owner := currentOwner(owners)
+	s.ownStore.owner.Store(owner)
+	if owner != "" {
+		return fmt.Errorf("%w, and belongs to cluster %s: %s", errLacksClaim, owner, cure)
+	}
+	return fmt.Errorf("%w: %s; if the bucket was lost or replaced, run cpnode archive claim --force", errLacksClaim, cure)
 }
 
 // findOwnObject accepts a store that has any of the first objects that this cluster's brokers wrote, or if there are none.

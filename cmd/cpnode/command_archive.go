@@ -180,19 +180,23 @@ cluster starts to accept records, an unclaimed one starts to archive and to dele
 abandoned archive is started anew. Objects of the clusters that this one was restored from
 are deleted once their records are gone.
 
-The leader first looks up the oldest 1,000 objects. If some are missing and nothing shows
-that the store is this cluster's, as with a mistyped prefix, the claim needs --force.`,
+On a store without a claim of this cluster, as with a mistyped prefix, it needs --force if
+the owner is a cluster that this one was not restored from, or if some of the oldest 1,000
+objects are missing and nothing shows that the store is this cluster's.`,
 		Example: "  cpnode archive claim --endpoints http://10.0.0.1:7480",
 	}
 	yes := addYesFlag(c)
-	force := c.Flags().Bool("force", false, "claim a store that lacks the cluster's objects, after the loss of the bucket")
+	force := c.Flags().Bool("force", false, "claim a store that lacks the cluster's objects, or that an unrelated cluster owns")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
 		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
 			return err
 		}
-		if status.Archive.Forked {
+		if hasForkedArchive(status.Archive) {
 			return fmt.Errorf("a claim alone changes nothing: %s", status.Archive.Problem)
+		}
+		if a := status.Archive; a.State == "none" && a.Problem != "" && !a.Forked { // it names the owner that the cluster has found
+			warn(s.cmd, a.Problem)
 		}
 		other := "Any other cluster on it"
 		if status.Archive.Owner != "" {
@@ -206,9 +210,19 @@ that the store is this cluster's, as with a mistyped prefix, the claim needs --f
 		response, err := s.ArchiveClaim(ctx, &api.ArchiveClaimRequest{Force: *force})
 		if err == nil {
 			warnOfMissingObjects(s.cmd, response.Objects)
+			warnOfDisabledArchive(s.cmd, response.Archive)
 		}
 		return s.report(response, err, func(p *printer) { p.linef("cluster %s owns %s", status.ClusterID, claimedPrefix(status.Archive)) })
 	})
+}
+
+// hasForkedArchive is false for a copy of a cluster without an archive, which a claim does cure.
+func hasForkedArchive(a api.ArchiveStatus) bool { return a.Forked && a.State == "owner" }
+
+func warnOfDisabledArchive(cmd *cobra.Command, a api.ArchiveStatus) {
+	if a.State == "abandoned" {
+		warn(cmd, "archive.enable is false, so the archive counts as abandoned: if you enable it, run `"+program+" archive claim` again")
+	}
 }
 
 // claimedPrefix has no location if the leader is of an earlier release, or embedded with a store of its own.
@@ -234,6 +248,14 @@ backup file. cpnode archive claim starts a new archive.`,
 	}
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
+		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+		if err != nil {
+			return err
+		}
+		if hasForkedArchive(status.Archive) {
+			warn(s.cmd, "the archive may have records that this cluster lacks, because two copies of its data directories have run: "+
+				"to keep those, stop the nodes and run `"+program+" restore --from-bucket` instead")
+		}
 		if err := confirmed(s.cmd, *yes, "Delete the archive? The cluster can no longer be restored from its object store."); err != nil {
 			return err
 		}
@@ -247,6 +269,8 @@ func printArchiveStatus(p *printer, a api.ArchiveStatus) {
 	switch {
 	case a.State == "unclaimed":
 		p.linef("archive: unclaimed; nothing is archived or deleted while cluster %s owns the prefix", a.Owner)
+	case a.State != "owner" && a.Forked:
+		p.linef("archive: %s; deletion waits", a.State)
 	case a.State != "owner":
 		p.line("archive: " + cmp.Or(a.State, "none"))
 	case a.LagMs == 0 && a.Problem != "":

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -190,14 +191,16 @@ func (c *claimant) commit(names ...string) {
 		for _, name := range names {
 			topic := store.TopicID{name[0]}
 			_, err := s.Plane().CreateTopics(c.t.Context(),
-				&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: name, NumPartitions: 1}}})
+				&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: topic, TopicName: name[:1], NumPartitions: 1}}})
 			require.NoError(c.t, err)
 			require.NoError(c.t, os.WriteFile(filepath.Join(dir, name), []byte("record"), 0o600))
 			_, err = s.Plane().CommitFile(c.t.Context(),
 				&ops.CommitFileRequest{ObjectKey: name, FileSize: 6, Batches: []ops.CommitBatch{ops.PlainBatch(topic, 0, 1).At(0, 6)}})
 			require.NoError(c.t, err)
 		}
-		typing(c.t, exitOK, "", "worker run archiver"+at)
+		if c.config.Archive.Enable {
+			typing(c.t, exitOK, "", "worker run archiver"+at)
+		}
 	})
 }
 
@@ -209,6 +212,7 @@ func TestClaimOnAMistypedPrefix(t *testing.T) {
 	c.while(func(_ *server.Server, at string) {
 		runSteps(t, []step{
 			{exitFailed, "n\n", "archive claim" + at, `owner of its object store prefix /.*/prd/\?`},
+			{exitFailed, "", "archive abandon --yes" + at, "not abandoned, .* lacks its cluster's claim.* archive claim --force"},
 			{exitFailed, "", "archive claim --yes" + at, "/prd/ lacks 2 of the 2 objects .* archive claim --force"},
 			{exitOK, "", "archive claim --yes --force" + at, "^warning: the store lacks 2 of the 2 objects.*\n.* owns .*/prd/\n"},
 		})
@@ -236,8 +240,114 @@ func TestClaimOnAForkSaysThatItCannotHelp(t *testing.T) {
 			{exitFailed, "", "worker run archiver" + at, "put back from a copy"},
 			{exitFailed, "", "archive claim --yes" + at, "a claim alone changes nothing: .* archive abandon"},
 			{exitOK, "", "archive status --object.store.url file://" + c.config.ObjectStore.Directory + "/prod", "FORKED"},
-			{exitOK, "", "archive abandon --yes" + at, "abandoned"},
+			{exitOK, "", "archive abandon --yes" + at, "^warning: the archive may have records that this cluster lacks.*\n.*abandoned"},
 			{exitOK, "", "archive claim --yes" + at, "owns"},
 		})
 	})
+}
+
+// id returns the cluster's id.
+func (c *claimant) id() (id string) {
+	c.while(func(s *server.Server, _ string) { id = s.Node().Status().ClusterID })
+	return id
+}
+
+func TestClaimOnThePrefixOfAnUnrelatedCluster(t *testing.T) {
+	t.Parallel()
+	prod, stage := newClaimant(t), newClaimant(t)
+	prod.commit("a")
+	owner := prod.id()
+	stage.commit() // it has no object that could be missed
+	stage.config.ObjectStore = prod.config.ObjectStore
+	rejected := "cluster " + owner + " owns /.*/prod/, .* archive claim --force"
+	unarchived := newClaimant(t)
+	unarchived.config.Archive.Enable = false
+	unarchived.commit()
+	unarchived.config.Archive.Enable, unarchived.config.ObjectStore = true, prod.config.ObjectStore
+	unarchived.while(func(_ *server.Server, at string) {
+		runSteps(t, []step{
+			{exitFailed, "", "worker run archiver" + at, "archive claim --force ends the other"},
+			{exitFailed, "", "archive claim --yes" + at, "(?s)^warning: .*" + owner + ".*" + rejected},
+		})
+	})
+	stage.while(func(s *server.Server, at string) {
+		namesOwner := func() bool { return strings.Contains(fmt.Sprint(s.Ready()), "belongs to cluster "+owner) }
+		require.Eventually(t, namesOwner, time.Minute, time.Millisecond)
+		runSteps(t, []step{
+			{exitFailed, "n\n", "archive claim" + at, "Cluster " + owner + " ends"},
+			{exitFailed, "", "archive claim --yes" + at, rejected},
+			{exitFailed, "", "archive abandon --yes" + at, "not abandoned, .* belongs to cluster " + owner},
+			{exitOK, "", "archive claim --yes --force" + at, "owns"},
+			{exitOK, "", "archive abandon --yes" + at, "abandoned"},
+		})
+	})
+}
+
+func TestRestoredClusterClaimsWithoutForceOnlyFromItsAncestor(t *testing.T) {
+	t.Parallel()
+	ancestor, unrelated, file := newClaimant(t), newClaimant(t), filepath.Join(t.TempDir(), "backup")
+	unrelated.commit()
+	key := ancestor.id() + "/1700000000000-0123456789abcdef/0000000001"
+	path := filepath.Join(ancestor.config.ObjectStore.Directory, "prod", key)
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	ancestor.commit(key)
+	ancestor.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "backup "+file+at) })
+	require.NoError(t, os.Remove(path)) // the backup is stale
+	for owner, code := range map[*claimant]int{ancestor: exitOK, unrelated: exitFailed} {
+		c := newClaimant(t)
+		c.config.ObjectStore = owner.config.ObjectStore
+		mustRun(t, "restore", file, "--data-dir", c.config.Node.DataDir, "--node-id=a")
+		c.while(func(s *server.Server, at string) {
+			require.Eventually(t, func() bool { return s.Node().Lineage().Unclaimed() }, time.Minute, time.Millisecond)
+			require.Contains(t, typing(t, code, "", "archive claim --yes"+at), " owns ")
+		})
+	}
+}
+
+func TestClaimWithTheArchiveOffSaysHowToStartItLater(t *testing.T) {
+	t.Parallel()
+	c, log := newClaimant(t), filepath.Join(t.TempDir(), "log")
+	c.config.Archive.Enable = false
+	c.while(func(_ *server.Server, at string) {
+		runSteps(t, []step{{exitOK, "", "archive claim --yes" + at, "^warning: archive.enable is false.* archive claim` again"}})
+	})
+	out, err := os.Create(log)
+	require.NoError(t, err)
+	defer out.Close()
+	c.config.Archive.Enable, c.config.Logger = true, slog.New(slog.NewTextHandler(out, nil))
+	c.while(func(_ *server.Server, at string) {
+		require.Eventually(t, func() bool {
+			text, _ := os.ReadFile(log)
+			return strings.Contains(string(text), "nothing is archived although archive.enable is true")
+		}, time.Minute, time.Millisecond)
+		runSteps(t, []step{{exitOK, "", "archive claim --yes" + at, "^cluster"}, {exitOK, "", "worker run archiver" + at, "archived"}})
+	})
+}
+
+func TestCheckObjectsDeletesNothingFromASnapshotOfTheStore(t *testing.T) {
+	t.Parallel()
+	for archives, reason := range map[bool]string{true: "lacks the cluster's current archive", false: "the nodes use /.*/prod/, not"} {
+		c, snapshot := newClaimant(t), t.TempDir()
+		c.config.Archive.Enable, c.config.Node.ClockSettle = archives, 0
+		c.config.FileCleaner.Retention, c.config.ArchiveWindow = time.Millisecond, time.Millisecond
+		c.config.FileCleaner.Interval, c.config.TopicPurger.Interval = 10*time.Millisecond, 10*time.Millisecond
+		live := filepath.Join(c.config.ObjectStore.Directory, "prod")
+		c.commit("a", "b")
+		c.while(func(s *server.Server, at string) {
+			require.Eventually(t, func() bool { return s.Node().StoreReport().Token != "" }, time.Minute, time.Millisecond)
+			require.Eventually(t, func() bool { // probes come and go meanwhile
+				return os.RemoveAll(snapshot) == nil && os.CopyFS(snapshot, os.DirFS(live)) == nil
+			}, time.Minute, time.Millisecond)
+			_, err := s.Plane().DeleteRecords(t.Context(),
+				&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{'b'}, Offset: 1}}})
+			require.NoError(t, err)
+			require.Eventually(t, func() bool {
+				_, err := os.Stat(filepath.Join(live, "b"))
+				return err != nil
+			}, time.Minute, time.Millisecond)
+			remove := "check --objects --older-than=0 --delete --yes" + at + " --object.store.url file://"
+			runSteps(t, []step{{exitFailed, "", remove + snapshot, reason}, {exitOK, "", remove + live, "0 objects missing"}})
+			require.FileExists(t, filepath.Join(snapshot, "b"))
+		})
+	}
 }

@@ -14,6 +14,7 @@ import (
 	"io"
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -47,6 +48,8 @@ type Keeper struct {
 
 	mu     sync.Mutex
 	copied bool // also while the verdict could not be put
+	// known is the outcome of the last look. It is read without mu, which is held during requests.
+	known atomic.Bool
 }
 
 // Advance moves the mark to the state's newest file, or returns ErrCopied. sinceMs is when the first mark was put: about
@@ -72,6 +75,7 @@ func (k *Keeper) Advance(ctx context.Context) (sinceMs int64, _ error) {
 	case err != nil:
 		return 0, err
 	case k.copied:
+		k.known.Store(true)
 		return 0, k.putVerdict(ctx)
 	case found.SinceMs == 0:
 		return math.MaxInt64, k.put(ctx, markKey(k.ClusterID()), next)
@@ -79,6 +83,27 @@ func (k *Keeper) Advance(ctx context.Context) (sinceMs int64, _ error) {
 		err = k.put(ctx, markKey(k.ClusterID()), next)
 	}
 	return next.SinceMs, err
+}
+
+// Check returns ErrCopied if this or another leader has found a copy. It puts nothing, so it also works on a full store.
+func (k *Keeper) Check(ctx context.Context) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.copied {
+		return ErrCopied
+	}
+	return k.readVerdict(ctx)
+}
+
+// Copied reports whether the last Advance or Check has found a copy. It makes no request.
+func (k *Keeper) Copied() bool { return k.known.Load() }
+
+func (k *Keeper) readVerdict(ctx context.Context) error {
+	err := CheckVerdict(ctx, k.Objects, k.ClusterID())
+	if err == nil || errors.Is(err, ErrCopied) {
+		k.known.Store(err != nil || k.copied)
+	}
+	return err
 }
 
 func (k *Keeper) putVerdict(ctx context.Context) error {
@@ -99,12 +124,13 @@ func (k *Keeper) Reset(ctx context.Context) error {
 		}
 	}
 	k.copied = false
+	k.known.Store(false)
 	return nil
 }
 
 // read returns the zero mark if there is none, or if it is damaged: a first mark then proves nothing about earlier objects.
 func (k *Keeper) read(ctx context.Context) (found mark, _ error) {
-	if err := CheckVerdict(ctx, k.Objects, k.ClusterID()); err != nil {
+	if err := k.readVerdict(ctx); err != nil {
 		return found, err
 	}
 	body, err := k.Objects.Get(ctx, markKey(k.ClusterID()))

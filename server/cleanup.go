@@ -40,7 +40,7 @@ func (c *cleanup) GetFilesToDelete(
 	if err != nil {
 		return nil, err
 	}
-	if len(response.Files) > 0 || s.knowsOfCopy() { // another leader may have reset the verdict
+	if s.knowsOfCopy() { // another leader may have reset the verdict
 		if err := s.checkNoCopy(ctx); err != nil {
 			return nil, ops.Errorf(ops.Internal, "no objects are deleted: %v", err)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/cpnode/cpnode/internal/highwater"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -98,6 +99,16 @@ func (s *Server) checkNoCopy(ctx context.Context) error {
 		return nil
 	}
 	return s.highWater.Check(ctx)
+}
+
+// unlessCopied returns the file cleaner's store. A check that fails counts there as a failed deletion, which is retried.
+func (s *Server) unlessCopied() objectstore.Store {
+	return objectstore.Intercept(s.guarded, func(ctx context.Context, _ objectstore.Request, do func() error) error {
+		if err := s.checkNoCopy(ctx); err != nil {
+			return err
+		}
+		return do()
+	})
 }
 
 func (s *Server) knowsOfCopy() bool { return s.highWater != nil && s.highWater.Copied() }

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
@@ -114,10 +113,12 @@ func TestOldCopyWithoutAnArchiveDeletesNoLaterObjects(t *testing.T) {
 	_, err = copied.Plane().DeleteRecords(t.Context(),
 		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: 1}}})
 	require.NoError(t, err)
-	eventually(t, "the file cleaner's refusal", func() bool {
-		_, err := copied.Plane().RunWorker(t.Context(), &api.RunWorkerRequest{Worker: "file-cleaner"})
-		return err != nil && strings.Contains(err.Error(), "two copies")
+	eventually(t, "a file that is due", func() bool {
+		due, err := copied.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: time.Now().UnixMilli() - 100})
+		return err == nil && len(due.Files) == 1
 	})
+	_, err = copied.Plane().RunWorker(t.Context(), &api.RunWorkerRequest{Worker: "file-cleaner"})
+	require.ErrorContains(t, err, "two copies")
 	require.FileExists(t, shared, "the original still needs it")
 	require.Contains(t, copied.findings(), "no objects are deleted")
 

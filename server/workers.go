@@ -125,7 +125,7 @@ func (w *workerSet) startObjectWorkers() {
 	}
 	c := &w.config
 	w.node.WhileLeading(w.stepDownOnMismatch)
-	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, w.cleanup, w.guarded, w.deps), cleanTotals)
+	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, w.cleanup, w.unlessCopied(), w.deps), cleanTotals)
 	onLeader(w, orphanScanner, w.newOrphanScanner(), scanTotals)
 	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.guarded, w.objectPrefix, w.deps), gatherTotals)
 }

@@ -104,7 +104,7 @@ func (p *BrokerProblem) finding() Finding {
 		f.Cure = AddressCure
 	case CauseObjectStoreSlow:
 		f.Title += " finds the object store slow"
-		f.Cure = "Check its network, and the load on the store. Producers are held back to what the store takes."
+		f.Cure = "Check its network, and the load on the store. Clients are held back to what the store takes."
 	case CauseObjectStoreSilent:
 		f.Title += " has had silent connections to the object store"
 		f.Cure = "They were replaced. Check whether a NAT gateway, firewall or load balancer forgets idle connections."

@@ -23,6 +23,9 @@ const (
 
 // Hedger learns the latency of one kind of request. It is safe for concurrent use.
 type Hedger struct {
+	// IsPaused, if set before the first request, says when a hedge would only add to the load.
+	IsPaused func() bool
+
 	roundTripBytes float64 // bytes that take as long to transfer as one round trip
 	hedged         prometheus.Counter
 
@@ -106,6 +109,9 @@ func (h *Hedger) earn() {
 }
 
 func (h *Hedger) spend() bool {
+	if h.IsPaused != nil && h.IsPaused() {
+		return false
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	switch {

@@ -83,6 +83,8 @@ type cache struct {
 	load     func(ctx context.Context, key string, from, size int64) ([]byte, error)
 	metrics  *metrics
 	loads    sync.WaitGroup
+	// isCongested, if set, reports whether the link to the store is the bottleneck.
+	isCongested func() bool
 
 	mu           sync.Mutex
 	tail, replay cachePool
@@ -221,7 +223,7 @@ func (c *cache) advance() {
 			pool.bytes += e.size()
 			c.move(e, queued)
 		}
-		for e := pool.first(queued); e != nil && pool.loads < pool.maxLoads; e = pool.first(queued) {
+		for e := pool.first(queued); e != nil && c.mayLoad(pool); e = pool.first(queued) {
 			pool.loads++
 			c.move(e, loading)
 			c.metrics.misses.Inc()
@@ -229,6 +231,13 @@ func (c *cache) advance() {
 		}
 	}
 	c.evict()
+}
+
+func (c *cache) mayLoad(pool *cachePool) bool {
+	if pool == &c.replay && pool.loads >= congestedLoads && c.isCongested != nil && c.isCongested() {
+		return false
+	}
+	return pool.loads < pool.maxLoads
 }
 
 func (pool *cachePool) first(s state) *extent {

@@ -7,13 +7,14 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/hedge"
 	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
 const (
 	// getLatency is the typical latency of a small GET on S3.
 	getLatency = 30 * time.Millisecond
-	// The timeout doubles with each try. All tries take about a minute.
+	// The timeout counts from the last progress, and doubles with each try. All tries take about a minute.
 	tries        = 5
 	firstTimeout = 2 * time.Second
 )
@@ -22,14 +23,17 @@ var getBackoff = backoff.Policy{First: 10 * time.Millisecond, Max: time.Second}
 
 // loader reads ranges of objects from the store.
 type loader struct {
-	objects  objectstore.Store
-	metrics  *metrics
-	hedger   *hedge.Hedger
-	archived archivedObjects
+	objects    objectstore.Store
+	metrics    *metrics
+	hedger     *hedge.Hedger
+	archived   archivedObjects
+	congestion congestion
 }
 
 func newLoader(objects objectstore.Store, m *metrics) *loader {
-	return &loader{objects: objects, metrics: m, hedger: hedge.New(getLatency, m.hedged)}
+	l := &loader{objects: objects, metrics: m, hedger: hedge.New(getLatency, m.hedged)}
+	l.hedger.IsPaused = l.congestion.holds
+	return l
 }
 
 // load returns exactly the range, or an error after all tries.
@@ -54,8 +58,10 @@ func (l *loader) load(ctx context.Context, key string, from, size int64) ([]byte
 }
 
 func (l *loader) hedged(ctx context.Context, key string, from, size int64, timeout time.Duration) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(timeout, 2*l.hedger.Delay(size)))
+	ctx, cancel := context.WithTimeout(ctx, maxGetTime)
 	defer cancel()
+	ctx, cancelIdle := storestall.WithIdleTimeout(ctx, max(timeout, 2*l.hedger.Delay(size)), l.congestion.watchGet())
+	defer cancelIdle()
 	return hedge.Do(ctx, l.hedger, size, func(ctx context.Context) ([]byte, error) {
 		l.metrics.gets.Inc()
 		content := newBuffer(size)

@@ -93,7 +93,9 @@ func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	ctx, stop := context.WithCancel(context.Background())
 	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: lograte.Lines{For: time.Minute}, stop: stop}
 	r.metrics = newMetrics(config.Registerer, r)
-	r.cache = newCache(ctx, config.CacheBytes, newLoader(objects, r.metrics).load, r.metrics)
+	loader := newLoader(objects, r.metrics)
+	r.cache = newCache(ctx, config.CacheBytes, loader.load, r.metrics)
+	r.cache.isCongested = loader.congestion.holds
 	r.watched = config.Follower != nil || config.Watcher != nil
 	if config.Follower != nil {
 		r.startTails(ctx, config.Follower)

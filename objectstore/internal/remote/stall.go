@@ -42,7 +42,7 @@ func (t *Transport) send(request *http.Request) (*http.Response, error) {
 	}
 	t.limits.responded(request, silence)
 	response.Request = request
-	response.Body = &receivedBody{response.Body, w}
+	response.Body = &receivedBody{response.Body, w, storestall.ProgressOf(request.Context())}
 	return response, nil
 }
 
@@ -112,6 +112,7 @@ func (b *sentBody) Read(p []byte) (int, error) {
 type receivedBody struct {
 	io.ReadCloser
 	watchdog *watchdog
+	progress *storestall.Progress
 }
 
 func (b *receivedBody) Read(p []byte) (int, error) {
@@ -119,6 +120,9 @@ func (b *receivedBody) Read(p []byte) (int, error) {
 	w.timer.Reset(w.limit)
 	n, err := b.ReadCloser.Read(p)
 	w.timer.Stop()
+	if n > 0 {
+		b.progress.Note()
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = w.explain(err)
 	}

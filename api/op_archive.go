@@ -21,6 +21,7 @@ type ArchiveStatus struct {
 	KeepsEarlierObjects bool   `json:"keeps_earlier_objects" doc:"Objects of an earlier cluster id are due for deletion, and wait for archive-claim."`
 	InheritedHoldUntil  int64  `json:"inherited_hold_until,omitzero" doc:"Unix ms at which the last hold from before a restore ends."`
 	Forked              bool   `json:"forked,omitzero" doc:"The problem is that two copies of the cluster's data directories have run."`
+	Disabled            bool   `json:"disabled,omitzero" doc:"The problem is that archive.enable is false on the leader of an owner."`
 	Location            string `json:"location,omitzero" doc:"The leader's bucket or directory, and its prefix."`
 }
 

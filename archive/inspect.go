@@ -53,3 +53,19 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 	}
 	return summaries, nil
 }
+
+// NodesOf returns the raft addresses of a cluster's nodes at the time of its newest base. Releases before 0.5.0 wrote none.
+func NodesOf(ctx context.Context, objects objectstore.Store, cluster string) ([]string, error) {
+	b := bucket{objects}
+	c, err := b.catalog(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	bases := c.completeBases()
+	if len(bases) == 0 {
+		return nil, nil
+	}
+	var m manifest
+	err = b.getJSON(ctx, c.at.manifest(bases[len(bases)-1]), &m)
+	return m.Members, err
+}

@@ -108,8 +108,12 @@ func (t *term) takeOver(ctx context.Context) error {
 }
 
 func (t *term) becomeOwner(ctx context.Context, own Owner) error {
-	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil || t.config.Enable {
+	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil {
 		return err
+	}
+	t.health.forgetProblem()
+	if t.config.Enable {
+		return nil
 	}
 	return t.abandon(ctx)
 }

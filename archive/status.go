@@ -63,6 +63,15 @@ func (h *health) fallBehind() {
 func (h *health) catchUp()              { h.change(func() { h.behindSince = time.Time{} }) }
 func (h *health) archived(index uint64) { h.change(func() { h.index = index }) }
 
+// forgetProblem follows a claim, which ends the problems that are about the owner. The next step reports any that remains.
+func (h *health) forgetProblem() {
+	h.change(func() {
+		if !h.forked {
+			h.problem = ""
+		}
+	})
+}
+
 func (h *health) reset() {
 	h.change(func() { h.index, h.behindSince, h.problem, h.forked = 0, time.Time{}, "", false })
 }

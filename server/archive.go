@@ -59,6 +59,7 @@ func (w *workerSet) startArchiver() {
 			status.KeepsEarlierObjects = w.cleanup.sparing.Load()
 			status.Location = w.config.storeLocation()
 			status.Owner = cmp.Or(w.ownStore.otherOwner(), status.Owner)
+			status.Disabled = w.node.Lineage().Archive == store.ArchiveOwned && !w.config.archives()
 			w.reportCopy(&status)
 			return status
 		},
@@ -68,7 +69,9 @@ func (w *workerSet) startArchiver() {
 				return archiveError(err)
 			}
 			w.ownStore.owner.Store("")
-			return archiveError(w.resetHighWater(ctx))
+			err := w.resetHighWater(ctx)
+			awaitFirstBase(ctx, a)
+			return archiveError(err)
 		},
 		Abandon: func(ctx context.Context) error {
 			if err := w.checkAbandon(ctx); err != nil {
@@ -85,6 +88,15 @@ func (w *workerSet) startArchiver() {
 		}
 		return nil
 	})
+}
+
+// awaitFirstBase keeps a stop right after a claim from leaving the new owner without an archive. The base of a large state goes on
+// in the background.
+func awaitFirstBase(ctx context.Context, a *archive.Archiver) {
+	const limit = 3 * time.Second
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, _ = a.RunOnce(ctx) // the claim holds, and the status names any problem
 }
 
 // warnOfAbandonedArchive is for the operator who has enabled the archive, and expects that to start it.

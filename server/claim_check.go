@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -52,6 +54,8 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		return found, ops.Errorf(ops.InvalidRequest, "cluster %s owns %s, and nothing shows that this cluster was restored from it: "+
 			"correct the object.store.* settings, the prefix included, and restart the nodes; "+
 			"to end that cluster for good, run cpnode archive claim --force", owner, location)
+	case owner != "" && lineage.Unclaimed() && found.Checked == 0:
+		return found, s.checkOwnerIsDown(ctx, owner)
 	case owner != "", found.Missing == 0, lineage.Archive != store.ArchiveOwned && found.Missing < found.Checked:
 		return found, nil // a stale backup lacks some objects
 	}
@@ -61,11 +65,36 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		location, found.Missing, found.Checked, found.Needed)
 }
 
-// mayReplace reports whether a cluster descends from the store's owner, as far as its state can tell. writers are the clusters
-// that wrote its objects.
+// checkOwnerIsDown is for a cluster from a backup file without objects, in which nothing shows whose backup that was.
+func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
+	const askTimeout = 3 * time.Second
+	addrs, err := archive.NodesOf(ctx, s.observed, owner)
+	if err != nil {
+		return archiveError(err)
+	}
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var self raftnode.Peer // with the address that it advertises
+	for _, member := range s.node.Status().Peers {
+		if member.ID == s.config.Node.NodeID {
+			self = member
+		}
+	}
+	addr, _ := s.findRunningNode(asking, self, owner, addrs) // lost machines do not respond
+	if addr == "" {
+		return ctx.Err()
+	}
+	return ops.Errorf(ops.InvalidRequest, "cluster %s owns the prefix and is running at %s, "+
+		"and nothing shows that the backup was its own: check the object.store.* settings, the prefix included; "+
+		"to end that cluster for good, run cpnode archive claim --force", owner, addr)
+}
+
+// mayReplace reports whether the store is the cluster's, or its owner the cluster's ancestor, as far as the state can tell. writers
+// are the clusters that wrote its objects.
 func mayReplace(lineage store.Lineage, owners []archive.Owner, writers []string, found api.ClaimedObjects) bool {
 	owner := currentOwner(owners)
-	if slices.Contains(writers, owner) {
+	hasAllObjects := found.Checked > 0 && found.Missing == 0 // so the prefix is not mistyped
+	if hasAllObjects || slices.Contains(writers, owner) {
 		return true
 	}
 	// A restored cluster records whichever owner it finds, also on a wrong prefix. Only its objects can contradict that.

@@ -179,10 +179,19 @@ func (s *Server) confirmLost(
 
 // askFormerNodes finds a node of the lost cluster that is cut off from the bucket, and so misses the roll call.
 func (s *Server) askFormerNodes(ctx context.Context, self raftnode.Peer, addrs []string) error {
+	addr, err := s.findRunningNode(ctx, self, s.config.RestoreClusterID, addrs)
+	if addr != "" {
+		return notLost(fmt.Sprintf("a node of cluster %s was running at %s", s.config.RestoreClusterID, addr))
+	}
+	return err
+}
+
+// findRunningNode returns one of the addresses at which a node of the cluster responds, or "".
+func (s *Server) findRunningNode(ctx context.Context, self raftnode.Peer, cluster string, addrs []string) (string, error) {
 	c := s.config.raftConfig()
 	security, err := c.Security().Open(s.logger)
 	if err != nil {
-		return err
+		return "", err
 	}
 	options := peer.Options{
 		Security: security, Dial: c.Surroundings.Dial, Self: func() peer.Party { return peer.Party{NodeID: self.ID, Addr: self.Addr} },
@@ -192,14 +201,14 @@ func (s *Server) askFormerNodes(ctx context.Context, self raftnode.Peer, addrs [
 	for i, addr := range addrs {
 		asking.Go(func() {
 			other, err := peer.Identify(ctx, addr, options)
-			running[i] = err == nil && other.Cluster.String() == s.config.RestoreClusterID
+			running[i] = err == nil && other.Cluster.String() == cluster
 		})
 	}
 	asking.Wait()
 	if i := slices.Index(running, true); i >= 0 {
-		return notLost(fmt.Sprintf("a node of cluster %s was running at %s", s.config.RestoreClusterID, addrs[i]))
+		return addrs[i], nil
 	}
-	return ctx.Err()
+	return "", ctx.Err()
 }
 
 // joinPeers adds the empty peers to a cluster that has replaced the lost one, and returns once all are members.

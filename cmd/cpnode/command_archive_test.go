@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -350,4 +351,51 @@ func TestCheckObjectsDeletesNothingFromASnapshotOfTheStore(t *testing.T) {
 			require.FileExists(t, filepath.Join(snapshot, "b"))
 		})
 	}
+}
+
+func TestABackupWithoutObjectsEndsARunningOwnerOnlyWithForce(t *testing.T) {
+	t.Parallel()
+	prod, stage, restored, file := newClaimant(t), newClaimant(t), newClaimant(t), filepath.Join(t.TempDir(), "backup")
+	stage.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "backup "+file+at) })
+	mustRun(t, "restore", file, "--data-dir", restored.config.Node.DataDir, "--node-id=a")
+	restored.config.ObjectStore = prod.config.ObjectStore
+	claim := func(want int, output string) {
+		restored.while(func(s *server.Server, at string) {
+			require.Eventually(t, func() bool { return s.Node().Lineage().Unclaimed() }, time.Minute, time.Millisecond)
+			runSteps(t, []step{{want, "", "archive claim --yes" + at, output}})
+			require.True(t, want != exitOK || statusOfArchive(t, s).Problem == "", "the claim has ended the problem")
+		})
+	}
+	require.NoError(t, os.MkdirAll(filepath.Join(prod.config.ObjectStore.Directory, "prod"), 0o700))
+	prod.while(func(_ *server.Server, at string) {
+		typing(t, exitOK, "", "worker run archiver"+at)
+		claim(exitFailed, "is running at .* archive claim --force")
+	})
+	claim(exitOK, "owns")
+}
+
+func statusOfArchive(t *testing.T, s *server.Server) api.ArchiveStatus {
+	status, err := s.Plane().ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+	require.NoError(t, err)
+	return status.Archive
+}
+
+func TestAClusterWithItsObjectsInTheStoreReplacesARetiredOwner(t *testing.T) {
+	t.Parallel()
+	retired, successor := newClaimant(t), newClaimant(t)
+	retired.commit("a")
+	successor.config.ObjectStore = retired.config.ObjectStore
+	successor.config.Archive.Enable = false
+	successor.commit("b")
+	successor.config.Archive.Enable = true
+	successor.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "archive claim --yes"+at) })
+
+	successor.config.Archive.Enable = false
+	successor.while(func(_ *server.Server, at string) {
+		store := " --object.store.url file://" + successor.config.ObjectStore.Directory + "/prod/"
+		runSteps(t, []step{
+			{exitFailed, "", "worker run archiver" + at, "archive.enable is false"},
+			{exitOK, "", "check --objects --delete --yes" + store + at, "1 checked"},
+		})
+	})
 }

@@ -137,7 +137,7 @@ func (c *Check) checkHistory(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if a := status.Archive; a.State == "owner" && a.Problem != "" {
+	if a := status.Archive; a.State == "owner" && a.Problem != "" && !a.Disabled {
 		return errors.New(a.Problem)
 	}
 	if err := c.checkNodesStore(ctx, status); err != nil {

@@ -75,6 +75,7 @@ type connection struct {
 	kept            atomic.Bool              // its client is served until the drain ends
 	unacknowledged  atomic.Bool              // its client has produced with acks=0
 	awaitsHeartbeat atomic.Bool              // its client is a group member that only a heartbeat can move
+	transacts       atomic.Bool              // its client is a transactional producer of kafkajs
 
 	mu            sync.Mutex
 	requests      int // so far
@@ -275,6 +276,7 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	}
 	c.recognize(kmsg.Key(key), version)
 	c.noteUse(kmsg.Key(key))
+	c.moveTransactor(request)
 	if c.drops(request) {
 		return &pendingResponse{request: request, id: id}, nil
 	}

@@ -43,11 +43,35 @@ func lacksResponse(request kmsg.Request) bool {
 	return ok && produce.Acks == 0
 }
 
+// staysConnected reports whether a disconnection between two requests could fail the next one in the application.
+func (c *connection) staysConnected() bool { return c.software().isKafkaGo() || c.movesAtProduce() }
+
+// movesAtProduce reports whether the client is a transactional producer of kafkajs that a drain must return to the load balancer.
+//
+// It knows one broker there, so it does not retry FindCoordinator on a closed connection, and it never retries AddOffsetsToTxn,
+// TxnOffsetCommit or EndTxn. One of these may follow any response and any pause, also the end of a transaction.
+func (c *connection) movesAtProduce() bool {
+	return c.transacts.Load() && c.broker.draining() && c.broker.isBalanced(c)
+}
+
+// moveTransactor precedes each request. It disconnects such a producer while that waits for the response to a Produce request,
+// which is then dropped. The producer sends it again on a new connection, and its transaction goes on.
+func (c *connection) moveTransactor(request kmsg.Request) {
+	if c.software().isKafkajsTransaction(request) {
+		c.transacts.Store(true)
+	}
+	if request.Key() == int16(kmsg.Produce) && c.movesAtProduce() && c.broker.drainElapsed(balancerNoticesAfter) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.disconnect()
+	}
+}
+
 // disconnectIfNoticed disconnects, unless that would move the client nowhere and only fail its next request.
 func (c *connection) disconnectIfNoticed() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.software().isKafkaGo() {
+	if !c.staysConnected() {
 		c.disconnect()
 	}
 }
@@ -64,7 +88,7 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		switch {
-		case c.requests != requests || c.hasEnded() || c.software().isKafkaGo():
+		case c.requests != requests || c.hasEnded() || c.staysConnected():
 		case c.inProgress > 0:
 			c.disconnecting.Reset(within)
 		default:
@@ -78,7 +102,7 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 func (c *connection) disconnectAfterResponse() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.endsWhenIdle = !c.software().isKafkaGo()
+	c.endsWhenIdle = !c.staysConnected()
 }
 
 func (c *connection) hasEnded() bool {

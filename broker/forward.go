@@ -153,6 +153,7 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.
 		b.warnOfForwarding(to, err)
 		c.conn.forwarder.unreachable = b.brokers.Alive(to.ID, to.Epoch)
 		if b.draining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
+			c.conn.transacts.Store(false) // kafkajs would repeat its TxnOffsetCommit here, and never come to a Produce
 			c.conn.disconnectUnlessUsed(sharedAddressGrace)
 		}
 		return s.handle(b, ctx, c)

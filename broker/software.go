@@ -48,16 +48,29 @@ func (s software) isSarama() bool { return s.name == "sarama" }
 
 // The versions of the requests that kafkajs and @platformatic/kafka send.
 const (
-	kafkajsAPIVersions   = 2
-	kafkajsMetadata      = 6
-	kafkajsHeartbeat     = 3
-	kafkajsOffsetCommit  = 5
-	kafkajsFetch         = 11
-	platformaticMetadata = 12
+	kafkajsAPIVersions     = 2
+	kafkajsMetadata        = 6
+	kafkajsHeartbeat       = 3
+	kafkajsOffsetCommit    = 5
+	kafkajsProduce         = 7
+	kafkajsFindCoordinator = 2
+	kafkajsFetch           = 11
+	platformaticMetadata   = 12
 )
 
 // mayBeKafkajs is true for other libraries too. kafkajs sends ApiVersions on its first connection only.
 func (s software) mayBeKafkajs() bool { return !s.negotiated || s.apiVersions == kafkajsAPIVersions }
+
+// isKafkajsTransaction recognizes a transactional producer of kafkajs, which looks for its coordinator before each step.
+func (s software) isKafkajsTransaction(request kmsg.Request) bool {
+	switch r := request.(type) {
+	case *kmsg.FindCoordinatorRequest:
+		return s.mayBeKafkajs() && r.Version == kafkajsFindCoordinator && r.CoordinatorType == coordinatesTransactions
+	case *kmsg.ProduceRequest:
+		return s.mayBeKafkajs() && r.Version == kafkajsProduce && text(r.TransactionID) != ""
+	}
+	return false
+}
 
 // isKafkaGo matters because segmentio/kafka-go does not read from an idle connection. It notices a disconnection only when
 // a request fails.

@@ -17,6 +17,8 @@ const (
 	healthReportTTL = 6 * time.Second
 	// uploadedTTL is how long a report proves that the PUTs of its process succeed. One that is asked reports more often.
 	uploadedTTL = 2 * time.Second
+	// standbyTTL is four times the interval at which a broker reports while it is withdrawn.
+	standbyTTL = 2 * time.Second
 	// maxHealthReports is several times the number of brokers that a leader can serve.
 	maxHealthReports = 4096
 )
@@ -30,6 +32,8 @@ type healthBoard struct {
 	askedAt time.Time
 	// starvedAt and uploadedLargeAt are when any process last reported that.
 	starvedAt, uploadedLargeAt time.Time
+	// standbyAt is when a broker last reported that it is withdrawn.
+	standbyAt time.Time
 
 	addresses addressBoard
 }
@@ -95,6 +99,16 @@ func (b *healthBoard) compare(r *ReportHealthRequest) (probeLarge bool) {
 	return time.Since(b.starvedAt) < uploadedTTL && time.Since(b.uploadedLargeAt) >= uploadedTTL
 }
 
+// hasStandby reports whether a withdrawn broker waits to return. One that is stopping reports no broker id.
+func (b *healthBoard) hasStandby(r *ReportHealthRequest) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r.Withdrawn && r.BrokerID != 0 {
+		b.standbyAt = time.Now()
+	}
+	return !r.Withdrawn && time.Since(b.standbyAt) < standbyTTL
+}
+
 func (b *healthBoard) current() (all []healthReport) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -122,7 +136,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 	if node, ok := e.node.(interface{ Leading() bool }); e.node.LeaderID() != e.id || (ok && !node.Leading()) {
 		return nil, raftnode.ErrNotLeader
 	}
-	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.compare(r)}
+	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.compare(r), HasStandby: e.health.hasStandby(r)}
 	response.Dial, response.Missed = e.health.addresses.add(r)
 	if !r.HandsOver && !r.Withdrawn {
 		return response, nil

@@ -94,3 +94,16 @@ func TestAFailedRequestDoesNotHideASlowStore(t *testing.T) {
 		require.Len(t, status.addBrokerProblems(status.storeFindings()), findings, cause)
 	}
 }
+
+func TestAWithdrawnBrokerIsAStandby(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var board healthBoard
+		well := &ReportHealthRequest{BrokerID: 1}
+		require.False(t, board.hasStandby(&ReportHealthRequest{Withdrawn: true}))
+		require.False(t, board.hasStandby(well), "the other one is stopping")
+		require.False(t, board.hasStandby(&ReportHealthRequest{BrokerID: 2, Withdrawn: true}), "it is not its own standby")
+		require.True(t, board.hasStandby(well))
+		time.Sleep(standbyTTL)
+		require.False(t, board.hasStandby(well))
+	})
+}

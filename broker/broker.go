@@ -73,10 +73,11 @@ type Broker struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 	// adopting starts adoption and handover of groups with the first listener.
-	adopting     sync.Once
-	drainBegan   atomic.Pointer[time.Time] // nil before Drain
-	handedOver   recentGroups
-	listenerUses sync.Map // *listenerUse by the name of the listener
+	adopting       sync.Once
+	drainBegan     atomic.Pointer[time.Time] // nil before Drain
+	expectsStandby atomic.Bool               // see ExpectStandby
+	handedOver     recentGroups
+	listenerUses   sync.Map // *listenerUse by the name of the listener
 
 	mu          sync.Mutex
 	advertised  string // host:port

@@ -36,24 +36,33 @@ const (
 )
 
 // Drain withdraws this broker from the cluster, which frees its groups and partitions for the others, and directs its
-// clients to those for Config.DrainTime, or until ctx ends. It does not wait without another broker in service, or without
-// clients. It waits up to five seconds longer for producers with acks=0, and for group members of kafkajs and kafka-go.
-// Call it once, before Close.
+// clients to those for Config.DrainTime, or until ctx ends. It does not wait without clients, or without another broker in
+// service (but see ExpectStandby). It waits up to five seconds longer for producers with acks=0, and for group members of kafkajs
+// and kafka-go. Call it once, before Close.
 //
 // If members of share groups have locked records here, it first waits for those, for up to another Config.DrainTime.
 //
 // Clients learn of other brokers only from one that they know, and some never return to their bootstrap address.
 func (b *Broker) Drain(ctx context.Context) {
-	if b.config.DrainTime == 0 || !b.brokers.InService() || !b.hasOtherBrokers(ctx) || len(b.openConnections()) == 0 {
+	if b.config.DrainTime == 0 || !b.brokers.InService() || len(b.openConnections()) == 0 {
+		return
+	}
+	isLast := !b.hasOtherBrokers(ctx)
+	if isLast && !b.expectsStandby.Load() {
 		return
 	}
 	b.logger.Info("kafka: directing clients to the other brokers", "duration", b.config.DrainTime)
-	b.awaitShareLocks(ctx)
+	if !isLast { // a standby may never come, as when all brokers stop
+		b.awaitShareLocks(ctx)
+	}
 	b.drainBegan.Store(new(time.Now()))
 	if !b.withdraw() { // the others keep sending clients here until its session has timed out
 		b.drainBegan.Store(new(time.Now().Add(min(unannouncedDelay, b.config.DrainTime))))
 	}
 	b.writer.PrepareToLeave()
+	if isLast && !b.awaitStandby(ctx) {
+		return
+	}
 	for _, c := range b.openConnections() { // those in use learn it from their responses
 		if !c.awaitsHeartbeat.Load() {
 			c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
@@ -69,6 +78,25 @@ func (b *Broker) Drain(ctx context.Context) {
 	overtime, cancel := context.WithTimeout(ctx, min(maxDrainOvertime, b.config.DrainTime))
 	defer cancel()
 	b.awaitDrained(overtime, func() bool { return !slices.ContainsFunc(b.openConnections(), (*connection).needsOvertime) })
+}
+
+// ExpectStandby tells Drain that a sick broker returns to service once no other is left. If this one is the last, Drain then
+// withdraws it, waits up to two seconds for that one, and directs the clients there.
+func (b *Broker) ExpectStandby() { b.expectsStandby.Store(true) }
+
+// maxStandbyWait is about twice the time in which a sick broker hears that it is needed, and registers.
+const maxStandbyWait = 2 * time.Second
+
+// awaitStandby reports whether another broker has come into service in time.
+func (b *Broker) awaitStandby(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(maxStandbyWait, b.config.DrainTime))
+	defer cancel()
+	for !b.hasOtherBrokers(ctx) {
+		if b.isClosing() || sleep.For(ctx, drainPoll) != nil {
+			return false
+		}
+	}
+	return true
 }
 
 // needsOvertime reports whether a client would come to harm if the broker closed before the client has left by itself.

@@ -30,6 +30,9 @@ func (s *Server) Drain(ctx context.Context) { s.drain(ctx) }
 func (h *host) drain(ctx context.Context) {
 	if kafka := h.kafka.Load(); kafka != nil && h.running.Err() == nil {
 		h.leaving.Store(true)
+		if h.health.HasStandby() {
+			kafka.ExpectStandby()
+		}
 		kafka.Drain(ctx)
 	}
 }

@@ -29,7 +29,7 @@ var shareMutations = []mutation.Row{
 		"err != nil || pin.Excludes(c.brokerID)", "err != nil || pin.BrokerID < 0",
 		test("./ops", "TestPinKeepsOtherBrokersOutWhileItsHolderIsInService")},
 	{"drain ignores running jobs", "broker/drain.go",
-		"\tb.awaitShareLocks(ctx)\n", "",
+		"\t\tb.awaitShareLocks(ctx)\n", "",
 		test("./broker", "TestDrainWaitsForRunningJobs")},
 	{"sessions of strangers kept", "broker/internal/share/admission.go",
 		"case known.has(g.id, m.id):", "case known != nil:",

@@ -80,11 +80,12 @@ type Config struct {
 	Registerer prometheus.Registerer
 }
 
-// Watcher watches one process. Only Withdrawn may be called concurrently with Run.
+// Watcher watches one process. Only Withdrawn and HasStandby may be called concurrently with Run.
 type Watcher struct {
 	Config
 	unhealthy, degraded *prometheus.GaugeVec
 	withdrawn           atomic.Pointer[condition] // why the broker is withdrawn; nil while it is not
+	hasStandby          atomic.Bool
 
 	listeners []string // their names
 	addresses []*addressCheck
@@ -145,6 +146,9 @@ func (w *Watcher) Withdrawn() error {
 	}
 	return fmt.Errorf("this broker has left service because its state is stale: %s", why.detail)
 }
+
+// HasStandby reports whether the leader last said that a sick broker would return to service if no other were left.
+func (w *Watcher) HasStandby() bool { return w.hasStandby.Load() }
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
@@ -292,6 +296,7 @@ func (w *Watcher) report(ctx context.Context, r *api.ReportHealthRequest) *api.R
 	w.unanswered = err != nil
 	w.asked = err == nil && response.Probe
 	w.compared = err == nil && response.ProbeLarge
+	w.hasStandby.Store(err == nil && response.HasStandby)
 	if err != nil {
 		w.Logger.Debug("a health report got no response", "error", err)
 		return nil

@@ -261,3 +261,15 @@ func TestLargeProbesFollowTheLeader(t *testing.T) {
 		require.NotZero(t, locked(p, func() int { return p.largeProbes }))
 	})
 }
+
+func TestAStandbyCountsWhileTheLeaderRespondsSo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, w := watch(t)
+		p.change(func() { p.response.HasStandby = true })
+		time.Sleep(2 * reportInterval)
+		require.True(t, w.HasStandby())
+		p.change(func() { p.deaf = true })
+		time.Sleep(2 * reportInterval)
+		require.False(t, w.HasStandby())
+	})
+}

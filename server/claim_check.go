@@ -49,12 +49,13 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		return found, archiveError(err)
 	}
 	location, lineage := cmp.Or(s.config.storeLocation(), "the leader's object store"), s.node.Lineage()
+	ancestors := slices.DeleteFunc(slices.Clone(writers), func(writer string) bool { return writer == s.clusterID() })
 	switch owner := currentOwner(owners); {
-	case owner != "" && !mayReplace(lineage, owners, writers, found):
+	case owner != "" && !mayReplace(lineage, owners, ancestors, found):
 		return found, ops.Errorf(ops.InvalidRequest, "cluster %s owns %s, and nothing shows that this cluster was restored from it: "+
 			"correct the object.store.* settings, the prefix included, and restart the nodes; "+
 			"to end that cluster for good, run cpnode archive claim --force", owner, location)
-	case owner != "" && lineage.Unclaimed() && found.Checked == 0:
+	case owner != "" && lineage.Unclaimed() && len(writers) > 0 && !hasClaim(owners, writers...):
 		return found, s.checkOwnerIsDown(ctx, owner)
 	case owner != "", found.Missing == 0, lineage.Archive != store.ArchiveOwned && found.Missing < found.Checked:
 		return found, nil // a stale backup lacks some objects
@@ -65,7 +66,8 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		location, found.Missing, found.Checked, found.Needed)
 }
 
-// checkOwnerIsDown is for a cluster from a backup file without objects, in which nothing shows whose backup that was.
+// checkOwnerIsDown is for a cluster from a backup file whose records no owner of the prefix has written. The cluster may have moved
+// the backup's inline records to objects of its own, and then nothing shows whose backup that was.
 func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
 	const askTimeout = 3 * time.Second
 	addrs, err := archive.NodesOf(ctx, s.observed, owner)
@@ -90,7 +92,7 @@ func (s *Server) checkOwnerIsDown(ctx context.Context, owner string) error {
 }
 
 // mayReplace reports whether the store is the cluster's, or its owner the cluster's ancestor, as far as the state can tell. writers
-// are the clusters that wrote its objects.
+// are the other clusters that wrote its records.
 func mayReplace(lineage store.Lineage, owners []archive.Owner, writers []string, found api.ClaimedObjects) bool {
 	owner := currentOwner(owners)
 	hasAllObjects := found.Checked > 0 && found.Missing == 0 // so the prefix is not mistyped
@@ -127,12 +129,16 @@ func (s *Server) checkAbandon(ctx context.Context) error {
 	return archiveError(err)
 }
 
-// lookUpObjects counts the missing ones among the oldest objects that batches refer to, and names the clusters that wrote them.
+// lookUpObjects counts the missing ones among the oldest objects that batches refer to, and names the clusters that wrote
+// them or the inline records among them.
 func (s *Server) lookUpObjects(ctx context.Context) (found api.ClaimedObjects, writers []string, _ error) {
 	var keys []string
 	err := s.viewState(ctx, func(tx *store.ReadTx) error {
 		found.Needed = tx.Meta().Totals.FilesUploaded
 		return tx.Files(0, func(f *store.File) bool {
+			if cluster, isBrokerKey := ops.ClusterOfKey(f.ObjectKey); isBrokerKey && !slices.Contains(writers, cluster) {
+				writers = append(writers, cluster)
+			}
 			if f.State == store.FileUploaded {
 				keys = append(keys, f.ObjectKey)
 			}
@@ -141,11 +147,6 @@ func (s *Server) lookUpObjects(ctx context.Context) (found api.ClaimedObjects, w
 	})
 	if err != nil {
 		return found, nil, err
-	}
-	for _, key := range keys {
-		if cluster, isBrokerKey := ops.ClusterOfKey(key); isBrokerKey && !slices.Contains(writers, cluster) {
-			writers = append(writers, cluster)
-		}
 	}
 	var checked, missing atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
@@ -353,7 +354,7 @@ func TestCheckObjectsDeletesNothingFromASnapshotOfTheStore(t *testing.T) {
 	}
 }
 
-func TestABackupWithoutObjectsEndsARunningOwnerOnlyWithForce(t *testing.T) {
+func TestABackupOfUnknownOriginEndsARunningOwnerOnlyWithForce(t *testing.T) {
 	t.Parallel()
 	prod, stage, restored, file := newClaimant(t), newClaimant(t), newClaimant(t), filepath.Join(t.TempDir(), "backup")
 	stage.while(func(_ *server.Server, at string) { typing(t, exitOK, "", "backup "+file+at) })
@@ -366,9 +367,16 @@ func TestABackupWithoutObjectsEndsARunningOwnerOnlyWithForce(t *testing.T) {
 			require.True(t, want != exitOK || statusOfArchive(t, s).Problem == "", "the claim has ended the problem")
 		})
 	}
-	require.NoError(t, os.MkdirAll(filepath.Join(prod.config.ObjectStore.Directory, "prod"), 0o700))
-	prod.while(func(_ *server.Server, at string) {
-		typing(t, exitOK, "", "worker run archiver"+at)
+	raftAddr, err := loopback.FreeAddr() // the archive must have the address of its next start
+	require.NoError(t, err)
+	prod.config.Node.RaftAddr = raftAddr
+	prod.commit()
+	key := restored.id() + "/1700000000000-0123456789abcdef/0000000001"
+	require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(prod.config.ObjectStore.Directory, "prod", key)), 0o700))
+	restored.config.Archive.Enable = false // commit would run the archiver
+	restored.commit(key)
+	restored.config.Archive.Enable = true
+	prod.while(func(*server.Server, string) {
 		claim(exitFailed, "is running at .* archive claim --force")
 	})
 	claim(exitOK, "owns")

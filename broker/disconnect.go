@@ -44,7 +44,10 @@ func lacksResponse(request kmsg.Request) bool {
 }
 
 // staysConnected reports whether a disconnection between two requests could fail the next one in the application.
-func (c *connection) staysConnected() bool { return c.software().isKafkaGo() || c.movesAtProduce() }
+// kafkajs does not retry a login that is cut off.
+func (c *connection) staysConnected() bool {
+	return c.software().isKafkaGo() || c.movesAtProduce() || c.login.isUnderWay()
+}
 
 // movesAtProduce reports whether the client is a transactional producer of kafkajs that a drain must return to the load balancer.
 //

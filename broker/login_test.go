@@ -207,3 +207,17 @@ func TestFetchDeliversNothingAfterItsRightWasTaken(t *testing.T) {
 		})
 	}
 }
+
+func TestALoginIsNotCutOffToMoveItsClient(t *testing.T) {
+	t.Parallel()
+	b := startGuarded(t, objectstore.NewMemory(nil))
+	b.addAdmin(t, "ada")
+	l := dialLine(t, b.addr)
+	l.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
+	conn := (&countedBroker{Broker: b.Broker}).connectionOf(l)
+	conn.disconnectIfNoticed()
+	response := l.ask(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte("\x00ada\x00" + password)})
+	require.Zero(t, response.(*kmsg.SASLAuthenticateResponse).ErrorCode)
+	conn.disconnectIfNoticed()
+	l.requireDisconnected()
+}

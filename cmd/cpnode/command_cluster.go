@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -51,6 +52,7 @@ not be a quorum: start the others first, or use --force.`,
 	yes := addYesFlag(c)
 	force := c.Flags().Bool("force", false, "remove even if the remaining reachable voters are not a quorum")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		warnOfServingBroker(ctx, s, args[0])
 		if err := confirmed(s.cmd, *yes,
 			fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {
 			return err
@@ -58,6 +60,18 @@ not be a quorum: start the others first, or use --force.`,
 		answer, err := s.ClusterRemove(ctx, &api.ClusterRemoveRequest{NodeID: args[0], Force: *force})
 		return s.report(answer, err, func(p *printer) { p.line(args[0] + " was removed; its process can be stopped") })
 	})
+}
+
+// warnOfServingBroker is needed because a removed node gets no more of the state, and so cannot drain its broker.
+func warnOfServingBroker(ctx context.Context, s *session, node string) {
+	status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	if err != nil { // the removal may still work, and reports its own error
+		return
+	}
+	if slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name == node && !b.Fenced }) {
+		warn(s.cmd, "the broker of "+node+" is in service, and its clients will see the removal as a crash: "+
+			"if the other nodes are a quorum, stop it with SIGTERM first, which moves them without errors")
+	}
 }
 
 func clusterTransferCommand() *cobra.Command {

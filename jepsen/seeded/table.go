@@ -238,7 +238,7 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 			"	return r.throttle(ctx, j.bytes, began)\n",
 		recovery("loss", "a needed object is gone")},
 	{"orphans: an object is deleted before its commit", "purger/orphans.go",
-		"Fence: fence}", "Fence: false}", recovery("late-commit,late-commit", "a needed object is gone")},
+		"Fence: fence}", "Fence: fence && false}", recovery("late-commit,late-commit", "a needed object is gone")},
 	{"txn: a batch's epoch is checked only on arrival", "ops/commit_transactional.go",
 		"	case code == ProducerFenced:\n		return m, outcomeInvalidEpoch, nil\n	case code != None:",
 		"	case code != None && code != ProducerFenced:",

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -109,5 +110,59 @@ func (s *session) warnOfUnknownUsers(ctx context.Context, names, known []string)
 			warn(s.cmd, fmt.Sprintf("there is no user %s%s: until one is added, this applies only to a certificate or "+
 				"OAuth token with exactly that name", name, spelling.Suggest(name, known)))
 		}
+	}
+}
+
+// warnOfDeniedAdministrators takes new ACLs, and the roles that users are about to get.
+func (s *session) warnOfDeniedAdministrators(ctx context.Context, acls []ops.ACL, newRoles map[string]string) {
+	var denied []string
+	for _, acl := range acls {
+		if name := strings.TrimPrefix(acl.Principal, "User:"); acl.Permission == ops.Deny && !slices.Contains(denied, name) {
+			denied = append(denied, name)
+		}
+	}
+	if len(denied) == 0 {
+		return
+	}
+	all, err := s.ListUsers(ctx, &ops.ListUsersRequest{})
+	if err != nil { // warnOfUnknownUsers has said so
+		return
+	}
+	roles := map[string]string{}
+	for _, user := range all.Users {
+		roles[user.Name] = user.Role
+	}
+	for _, name := range denied {
+		if cmp.Or(newRoles[name], roles[name]) == ops.RoleAdmin {
+			warn(s.cmd, name+" is an administrator, to whom no ACL applies: the denial has no effect while it has that role")
+		}
+	}
+}
+
+// warnOfLostDenials precedes the restoration of a topic under another name. ACLs go by name, so its records leave their denials.
+func (s *session) warnOfLostDenials(ctx context.Context, oldName, newName string) {
+	all, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{})
+	if err != nil {
+		if ctx.Err() == nil {
+			warn(s.cmd, "denials of "+oldName+" may not apply to "+newName+"; the ACLs were not checked: "+explainNoAnswer(err).Error())
+		}
+		return
+	}
+	deniesNewName := func(like ops.ACL) bool {
+		return slices.ContainsFunc(all.ACLs, func(acl ops.ACL) bool {
+			covers := acl.Covers(newName)
+			acl.ResourceName, acl.PatternType = like.ResourceName, like.PatternType
+			return covers && acl == like
+		})
+	}
+	var principals []string
+	for _, acl := range all.ACLs {
+		if acl.Permission == ops.Deny && acl.ResourceType == ops.ResourceTopic && acl.Covers(oldName) && !deniesNewName(acl) {
+			principals = append(principals, acl.Principal)
+		}
+	}
+	if len(principals) > 0 {
+		warn(s.cmd, fmt.Sprintf("the denials of topic %s for %s do not apply to %s: add them with `%s acl add`",
+			oldName, strings.Join(slices.Compact(slices.Sorted(slices.Values(principals))), ", "), newName, program))
 	}
 }

@@ -166,3 +166,27 @@ func TestACLsThatMatchNothing(t *testing.T) {
 	require.NoError(t, err)
 	runSteps(t, []step{{exitOK, denial, apply, "^warning: .* matches no topic.*\nno changes\n$"}})
 }
+
+func TestChangesThatProtectLessThanTheySeemTo(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr=127.0.0.1:0")
+	at := " --endpoints " + n.URL()
+	const roles = "{users: [{name: shop}, {name: ops, role: admin}], acls: [{user: ops, deny: [read], topics: [a]}]}"
+	runSteps(t, []step{
+		{exitOK, roles, "apply -f -" + at, "^warning: ops is an administrator"},
+		{exitOK, "", "acl add ops --deny all --topic b" + at, "^warning: ops is an administrator"},
+		{exitOK, "", "acl add shop --deny read --topic pii,kept*" + at, "^warning: access.*\nACLs added"},
+
+		{exitOK, "", "topic create pii --config cleanup.policy=compact,min.compaction.lag.ms=30d" + at, "created"},
+		{exitOK, "v\n", "topic produce pii --key k" + at, ""},
+		{exitOK, "", "topic alter pii --config min.compaction.lag.ms=40d" + at, "^topic pii was updated"},
+		{exitFailed, "n\n", "topic alter pii --unset min.compaction.lag.ms" + at, "lag.ms lowered .* replaced records"},
+		{exitOK, "y\n", "topic alter pii --config delete.retention.ms=1" + at, "With delete.retention.ms lowered .* tombstones"},
+		{exitOK, "", "topic alter pii --partitions 9" + at, "^warning: topic pii is compacted"},
+
+		{exitOK, "", "topic delete pii --yes" + at, ""},
+		{exitOK, "", "topic undelete pii --name kept-pii" + at, "^topic kept-pii"},
+		{exitOK, "", "topic delete kept-pii --yes" + at, ""},
+		{exitOK, "", "topic undelete kept-pii --name old" + at, "^warning: the denials .* for User:shop do not apply to old"},
+	})
+}

@@ -106,6 +106,7 @@ func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops
 	switch n := int64(want.partitions); {
 	case n > have.Partitions:
 		change.NumPartitions = want.partitions
+		warnOfMovedKeys(p.cmd, have)
 		details = append(details, fmt.Sprintf("partitions %d -> %d", have.Partitions, n))
 	case n > 0 && n < have.Partitions:
 		return fmt.Errorf("has %d partitions, not %d, and none can be removed", have.Partitions, n)

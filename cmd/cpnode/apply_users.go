@@ -83,6 +83,15 @@ func (p *applyPlan) declaredUsers() []string {
 	return nameEach(p.want.Users, func(u declaredUser) string { return u.Name })
 }
 
+// declaredRoles has an empty role for a user whose role stays.
+func (p *applyPlan) declaredRoles() map[string]string {
+	roles := map[string]string{}
+	for _, user := range p.want.Users {
+		roles[user.Name] = user.Role
+	}
+	return roles
+}
+
 // planUser takes the user's present role, which is empty if there is no such user.
 func (p *applyPlan) planUser(ctx context.Context, want declaredUser, role string) (err error) {
 	r := &ops.PutUserRequest{Name: want.Name, Role: want.Role, MustBeNew: role == ""}

@@ -50,6 +50,7 @@ other patterns. Deny takes precedence over allow. kafka-acls manages the same AC
 		}
 		if answer.Created > 0 {
 			s.warnOfUnknownUsers(ctx, args, nil)
+			s.warnOfDeniedAdministrators(ctx, acls, nil)
 		}
 		if answer.Error == ops.None && slices.ContainsFunc(acls, func(acl ops.ACL) bool { return acl.Permission == ops.Deny }) {
 			warnIfAccessIsOff(ctx, s)

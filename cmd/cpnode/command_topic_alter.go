@@ -25,7 +25,7 @@ func topicAlterCommand() *cobra.Command {
 		Short: "Change a topic's configuration, or add partitions",
 		Long: `Sets config keys of a topic, or resets them to their defaults. If the change would
 make retention or compaction delete records, it says so and asks for confirmation.
-Without a terminal, adding compaction only prints a warning.
+Without a terminal, a change of compaction only prints a warning.
 
 Partitions can only be added. Existing records stay where they are, so the new
 records of a key may go to another partition than its old ones.`,
@@ -66,6 +66,9 @@ func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicRespons
 	if err := checkSchemasTopic(&topic.TopicInfo, change); err != nil {
 		return err
 	}
+	if int(change.NumPartitions) > len(topic.Logs) && byteSize(topic) > 0 {
+		warnOfMovedKeys(s.cmd, &topic.TopicInfo)
+	}
 	if err := confirmLoss(ctx, s, yes, topic, change.Config); err != nil {
 		return err
 	}
@@ -97,8 +100,8 @@ func applyAlter(ctx context.Context, s *session, topic *ops.DescribeTopicRespons
 	})
 }
 
-// confirmLoss asks before a change of config that deletes records. A script that adds compact is only warned: released
-// versions did not ask it.
+// confirmLoss asks before a change of config that deletes records. A script that makes compaction delete more is only
+// warned: released versions did not ask it.
 func confirmLoss(ctx context.Context, s *session, yes bool, t *ops.DescribeTopicResponse, config map[string]string) error {
 	before, err := beyondRetention(ctx, s.Client, t, nil)
 	if err != nil {
@@ -112,17 +115,50 @@ func confirmLoss(ctx context.Context, s *session, yes bool, t *ops.DescribeTopic
 	if after > before {
 		loss = fmt.Sprintf("With this change, retention permanently deletes about %s of topic %s. ", counted(after, "record"), t.TopicName)
 	}
-	switch {
-	case !ops.HasCleanupPolicy(config, "compact") || ops.HasCleanupPolicy(t.Config, "compact") || byteSize(t) == 0:
+	switch effect := compactionLoss(t, config); {
+	case effect == "":
 	case canPrompt(s.cmd):
-		loss += compactionEffect(t) + " "
+		loss += effect + " "
 	case !yes:
-		warn(s.cmd, compactionEffect(t))
+		warn(s.cmd, effect)
 	}
 	if loss == "" {
 		return nil
 	}
 	return confirmed(s.cmd, yes, loss+"Continue?")
+}
+
+// compactionLoss says what more compaction deletes with a change of config; it is empty if nothing.
+func compactionLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
+	if byteSize(t) == 0 {
+		return ""
+	}
+	if !ops.HasCleanupPolicy(t.Config, "compact") {
+		if ops.HasCleanupPolicy(config, "compact") {
+			return compactionEffect(t)
+		}
+		return ""
+	}
+	var effects []string
+	for _, k := range []struct{ key, deletes string }{
+		{"min.compaction.lag.ms", "replaced records"},
+		{"delete.retention.ms", "tombstones"},
+	} {
+		from := topicSetting(t.Config, k.key)
+		if to, changes := config[k.key]; changes && keepsLess(k.key, from, to) {
+			effects = append(effects, fmt.Sprintf("With %s lowered from %s to %s, compaction permanently deletes %s of topic %s sooner.",
+				k.key, from, to, k.deletes, t.TopicName))
+		}
+	}
+	return strings.Join(effects, " ")
+}
+
+// warnOfMovedKeys precedes the addition of partitions.
+func warnOfMovedKeys(cmd *cobra.Command, t *ops.TopicInfo) {
+	if ops.HasCleanupPolicy(t.Config, "compact") {
+		warn(cmd, "topic "+t.TopicName+" is compacted, and keys move to other partitions: a later record or tombstone "+
+			"does not replace the record that its key has now")
+	}
 }
 
 // alterTopic removes the unset keys from a topic, so that a broker's own defaults apply again. A cluster below

@@ -32,6 +32,9 @@ offsets. cpnode topic list --deleted shows which topics can be restored, and unt
 			return err
 		}
 		name := cmp.Or(*newName, topic.TopicName)
+		if name != topic.TopicName {
+			s.warnOfLostDenials(ctx, topic.TopicName, name)
+		}
 		answer, err := undeleteTopic(ctx, s.Client, topic.TopicID, name)
 		return s.report(answer, err, func(p *printer) {
 			p.linef("topic %s  %s  restored with %s", name, topic.TopicID, counted(topic.Partitions, "partition"))

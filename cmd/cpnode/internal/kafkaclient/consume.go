@@ -71,6 +71,8 @@ type consumer struct {
 	partitionCount int // of the topic, as far as it is known; it can grow
 
 	undecided map[transactionKey]bool // transactions with printed records, whose marker has not come yet
+	// deletedBelow has, by partition, the end of the deleted offsets that were reported.
+	deletedBelow map[int32]int64
 
 	mu       sync.Mutex      // a group's callbacks change the rest
 	next     map[int32]int64 // by partition that is read; -1 until the group's commit is known
@@ -82,6 +84,13 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	if _, err := c.topic(ctx, o.Topic, "read", false, o.Partitions...); err != nil {
 		return nil, err
 	}
+	var withUnstable map[string]map[int32]span
+	if o.ReadCommitted && o.UntilEnd { // first, so that records which arrive meanwhile do not pass for unstable ones
+		var err error
+		if withUnstable, err = c.spans(ctx, false, o.Topic); err != nil {
+			return nil, err
+		}
+	}
 	spans, err := c.spans(ctx, o.ReadCommitted, o.Topic)
 	if err != nil {
 		return nil, err
@@ -90,6 +99,8 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 		o.Warn(doubt)
 	}
 	r := &consumer{ConsumeOptions: o, client: c, out: out, spans: spans[o.Topic], next: map[int32]int64{}, lookAt: time.Now().Add(idleTime)}
+	r.deletedBelow = map[int32]int64{}
+	r.warnOfUnstableEnd(withUnstable[o.Topic])
 	if r.starts, err = c.resolve(ctx, o.Topic, only(r.spans, o.Partitions), o.From, o.ReadCommitted); err != nil {
 		return nil, err
 	}
@@ -175,6 +186,7 @@ func (r *consumer) poll(ctx context.Context) error {
 	defer cancel()
 	fetches := r.kafka.PollFetches(wait)
 	defer r.kafka.AllowRebalance()
+	r.warnOfOvertaking(fetches)
 	reached, err := r.print(ctx, fetches)
 	if err == nil && wait.Err() != nil && ctx.Err() == nil && len(reached) == 0 {
 		reached, err = r.whenIdle(ctx)
@@ -317,6 +329,7 @@ func (r *consumer) firstVisible(
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			spans, _ := r.client.spans(ctx, false, r.Topic) // without them, the next round tries again
 			after = spans[r.Topic][p.Partition].start
+			r.warnOfDeleted(p.Partition, next, after)
 		}
 		if after <= next {
 			break

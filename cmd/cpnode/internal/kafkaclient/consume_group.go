@@ -54,8 +54,8 @@ func (r *consumer) onOffsets(_ context.Context, offsets map[string]map[int32]kgo
 		if next < 0 {
 			next = r.starts[p]
 		}
-		next = max(next, r.spans[p].start)
-		r.next[p], offsets[r.Topic][p] = next, kgo.NewOffset().At(next)
+		r.next[p] = next // it may lie below the log start, which is then reported
+		offsets[r.Topic][p] = kgo.NewOffset().At(max(next, r.spans[p].start))
 	}
 	return offsets, nil
 }

@@ -1,0 +1,46 @@
+package kafkaclient
+
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// A copy or an export with a hole must not pass for complete.
+
+// warnOfOvertaking looks for partitions whose log start has passed the reader. The client library goes on there without a word.
+func (r *consumer) warnOfOvertaking(fetches kgo.Fetches) {
+	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
+		r.mu.Lock()
+		next, isRead := r.next[p.Partition]
+		r.mu.Unlock()
+		if isRead && next >= 0 && len(p.Records) > 0 {
+			r.warnOfDeleted(p.Partition, next, min(p.LogStartOffset, p.Records[0].Offset))
+		}
+	})
+}
+
+// warnOfDeleted names the offsets [from, to) once.
+func (r *consumer) warnOfDeleted(partition int32, from, to int64) {
+	from = max(from, r.deletedBelow[partition])
+	if r.UntilEnd {
+		to = min(to, r.spans[partition].end)
+	}
+	if from >= to {
+		return
+	}
+	r.deletedBelow[partition] = to
+	r.Warn(fmt.Sprintf("offsets %d to %d of partition %d were deleted before they were read", from, to-1, partition))
+}
+
+// warnOfUnstableEnd is for a reader of committed records that stops at the end, which is then the oldest open transaction.
+func (r *consumer) warnOfUnstableEnd(all map[int32]span) {
+	var behind int64
+	for partition, stable := range only(r.spans, r.Partitions) {
+		behind += max(all[partition].end-stable.end, 0)
+	}
+	if behind > 0 {
+		r.Warn(fmt.Sprintf("%d offsets of topic %s lie behind an open transaction, and are not read; cpnode txn list shows it",
+			behind, r.Topic))
+	}
+}

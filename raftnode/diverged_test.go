@@ -32,10 +32,13 @@ func TestSnapshotBelowADivergedTail(t *testing.T) {
 	require.NoError(t, log.StoreLogs(strayEntries(last+1, tail, term)))
 	require.NoError(t, log.Close())
 
-	leader := c.nodes[c.leader()]
-	for i := range 100 {
-		mustCommit(t, leader, fmt.Sprint(i), 0)
+	for i := range 100 { // with two nodes left, one stall of the disk costs the leadership; a repeated commit counts once
+		eventually(t, func() bool {
+			_, err := commit(t.Context(), c.nodes[c.leader()], fmt.Sprint(i), 0)
+			return err == nil
+		}, "a commit succeeds")
 	}
+	leader := c.nodes[c.leader()]
 	eventually(t, func() bool { return startedLate(t, leader) }, "the log is compacted")
 	require.Less(t, leader.raft.LastIndex(), tail)
 	ready(t, c.start(cut))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/loopback"
@@ -27,6 +28,14 @@ func TestAnExportWithAHoleSaysSo(t *testing.T) {
 	producer, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("open"))
 	require.NoError(t, err)
 	defer producer.Close()
+	var stale kadm.Offsets
+	stale.AddOffset("t", 0, 20, -1)
+	require.NoError(t, kadm.NewClient(producer).CommitAllOffsets(t.Context(), "stale", stale))
+	runSteps(t, []step{
+		{exitOK, "", "topic consume t -g stale -n 1" + at, "offset 20 is beyond the end of partition 0"},
+		{exitOK, "", "topic consume t -g stale -e" + at, "^$"},
+	})
+
 	require.NoError(t, producer.BeginTransaction())
 	require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
 	runSteps(t, []step{

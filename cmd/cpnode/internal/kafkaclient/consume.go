@@ -186,7 +186,7 @@ func (r *consumer) poll(ctx context.Context) error {
 	defer cancel()
 	fetches := r.kafka.PollFetches(wait)
 	defer r.kafka.AllowRebalance()
-	r.warnOfOvertaking(fetches)
+	r.noteResets(fetches)
 	reached, err := r.print(ctx, fetches)
 	if err == nil && wait.Err() != nil && ctx.Err() == nil && len(reached) == 0 {
 		reached, err = r.whenIdle(ctx)

@@ -8,15 +8,22 @@ import (
 
 // A copy or an export with a hole must not pass for complete.
 
-// warnOfOvertaking looks for partitions whose log start has passed the reader. The client library goes on there without a word.
-func (r *consumer) warnOfOvertaking(fetches kgo.Fetches) {
+// noteResets looks for partitions in which the reader was out of range. The client library goes on at the log start without a word.
+func (r *consumer) noteResets(fetches kgo.Fetches) {
 	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 		r.mu.Lock()
+		defer r.mu.Unlock()
 		next, isRead := r.next[p.Partition]
-		r.mu.Unlock()
-		if isRead && next >= 0 && len(p.Records) > 0 {
-			r.warnOfDeleted(p.Partition, next, min(p.LogStartOffset, p.Records[0].Offset))
+		if !isRead || next < 0 || len(p.Records) == 0 {
+			return
 		}
+		first := p.Records[0].Offset
+		if first >= next || next <= p.HighWatermark {
+			r.warnOfDeleted(p.Partition, next, min(p.LogStartOffset, first))
+			return
+		}
+		r.next[p.Partition] = first // or a group would keep its commit, and later skip the records below it
+		r.Warn(fmt.Sprintf("offset %d is beyond the end of partition %d, so it is read from offset %d", next, p.Partition, first))
 	})
 }
 

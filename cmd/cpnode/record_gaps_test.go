@@ -28,12 +28,16 @@ func TestAnExportWithAHoleSaysSo(t *testing.T) {
 	producer, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.TransactionalID("open"))
 	require.NoError(t, err)
 	defer producer.Close()
+	typing(t, exitOK, "", "topic create empty --partitions 1"+at)
 	var stale kadm.Offsets
 	stale.AddOffset("t", 0, 20, -1)
+	stale.AddOffset("empty", 0, 20, -1)
 	require.NoError(t, kadm.NewClient(producer).CommitAllOffsets(t.Context(), "stale", stale))
 	runSteps(t, []step{
 		{exitOK, "", "topic consume t -g stale -n 1" + at, "offset 20 is beyond the end of partition 0"},
 		{exitOK, "", "topic consume t -g stale -e" + at, "^$"},
+		{exitOK, "", "topic consume empty -g stale -e" + at, "group stale is set to offset 0"},
+		{exitOK, "", "topic consume empty -g stale -e" + at, "^$"},
 	})
 
 	require.NoError(t, producer.BeginTransaction())

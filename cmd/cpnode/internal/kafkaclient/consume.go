@@ -52,6 +52,7 @@ func (c *Client) Consume(ctx context.Context, out io.Writer, o ConsumeOptions) e
 		}
 		if err == nil && !r.counted() {
 			r.warnOfOpenTransactions()
+			err = r.correctCommits(ctx)
 		}
 	}
 	return denied(err, "read", o.Topic, o.Group)

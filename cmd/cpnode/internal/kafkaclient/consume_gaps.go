@@ -1,7 +1,9 @@
 package kafkaclient
 
 import (
+	"context"
 	"fmt"
+	"maps"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -50,4 +52,32 @@ func (r *consumer) warnOfUnstableEnd(all map[int32]span) {
 		r.Warn(fmt.Sprintf("%d offsets of topic %s lie behind an open transaction, and are not read; cpnode txn list shows it",
 			behind, r.Topic))
 	}
+}
+
+// correctCommits ends a group's run to the end. A commit beyond the end counts as finished there, perhaps before any record has
+// shown that it is out of range, and the group would later skip all records below it.
+func (r *consumer) correctCommits(ctx context.Context) error {
+	r.mu.Lock()
+	ahead := maps.Clone(r.next)
+	r.mu.Unlock()
+	maps.DeleteFunc(ahead, func(partition int32, next int64) bool { return next <= r.spans[partition].end })
+	if r.Group == "" || len(ahead) == 0 {
+		return nil
+	}
+	spans, err := r.client.spans(ctx, false, r.Topic) // another member may have read records that came after the start
+	if err != nil {
+		return err
+	}
+	starts := map[int32]int64{}
+	for partition, next := range ahead {
+		if now, known := spans[r.Topic][partition]; known && next > now.end {
+			starts[partition] = now.start
+			r.Warn(fmt.Sprintf("offset %d is beyond the end of partition %d, so group %s is set to offset %d",
+				next, partition, r.Group, now.start))
+		}
+	}
+	if len(starts) == 0 {
+		return nil
+	}
+	return r.commit(ctx, starts)
 }

@@ -26,10 +26,7 @@ var adminVerbs = []*verb{
 			instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
 			return &ClusterJoinResponse{instance}, err
 		}),
-	direct("cluster-remove", "Remove a node from the cluster permanently.", true,
-		func(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
-			return &ClusterRemoveResponse{r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
-		}),
+	direct("cluster-remove", "Remove a node from the cluster permanently.", true, clusterRemove),
 	direct("cluster-transfer", "Transfer leadership to another node.", true,
 		func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
 			err := e.node.Transfer(ctx, r.NodeID)

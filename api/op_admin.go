@@ -68,15 +68,18 @@ type ClusterJoinResponse struct {
 	Instance string `json:"instance"`
 }
 
-// ClusterRemoveRequest removes a node for good; a leader hands over first.
+// ClusterRemoveRequest removes a node for good. Its broker is drained first, for up to 8 s, and a leader hands over.
 type ClusterRemoveRequest struct {
 	NodeID string `json:"node_id"`
 	Force  bool   `json:"force" default:"false" doc:"Remove the node even if the remaining reachable voters are not a quorum."`
+
+	AwaitDrain bool `json:"await_drain,omitzero" default:"false" doc:"Respond with draining instead of ending a drain that takes over 8 s."`
 }
 
 // ClusterRemoveResponse names the node that was removed.
 type ClusterRemoveResponse struct {
-	NodeID string `json:"node_id"`
+	NodeID   string `json:"node_id"`
+	Draining bool   `json:"draining,omitzero" doc:"With await_drain: the node is not removed yet, so repeat the request."`
 }
 
 // ClusterTransferRequest transfers leadership to the specified node, or to any up-to-date node.

@@ -740,7 +740,7 @@ func (o Operations) ClusterJoin(ctx context.Context, r *ClusterJoinRequest, opts
 	return do[ClusterJoinResponse](ctx, o.by, "cluster-join", r, opts)
 }
 
-// ClusterRemove removes a node for good; a leader hands over first.
+// ClusterRemove removes a node for good. Its broker is drained first, for up to 8 s, and a leader hands over.
 func (o Operations) ClusterRemove(ctx context.Context, r *ClusterRemoveRequest, opts ...Option) (*ClusterRemoveResponse, error) {
 	return do[ClusterRemoveResponse](ctx, o.by, "cluster-remove", r, opts)
 }

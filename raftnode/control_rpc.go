@@ -28,6 +28,7 @@ const (
 	verbReport  = "report"  // how the node is
 	verbReadmit = "readmit" // take the caller back under its new instance
 	verbRemove  = "remove"  // remove the node named by ID
+	verbRetire  = "retire"  // get ready to be removed: see Node.Retire
 	verbNote    = "note"    // what the node's owner has to say: see Node.Notes
 )
 
@@ -35,6 +36,8 @@ type controlAnswer struct {
 	Error  *ops.Error      `json:"error,omitempty"`
 	Report *nodeReport     `json:"report,omitempty"`
 	Note   json.RawMessage `json:"note,omitempty"`
+
+	Retiring bool `json:"retiring,omitempty"` // the node is not yet ready to be removed
 }
 
 const (
@@ -71,17 +74,25 @@ func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAn
 		return controlAnswer{Report: n.report(from)}
 	case verbReadmit:
 		return controlAnswer{Error: errorObject(n.members.readmit(ctx, from))}
-	case verbRemove, verbNote:
+	case verbRemove, verbRetire, verbNote:
 		if n.members.isNonMember(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
 			return controlAnswer{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
 		}
-		if request.Verb == verbNote {
-			return controlAnswer{Note: n.ownNote()}
-		}
-		return controlAnswer{Error: errorObject(n.Remove(ctx, request.ID, request.Force))}
+		return n.answerMember(ctx, request)
 	default:
 		return controlAnswer{Error: ops.Errorf(ops.UnknownOperation, "unknown control verb %q", request.Verb)}
 	}
+}
+
+// answerMember handles the verbs that only members may send.
+func (n *Node) answerMember(ctx context.Context, request *controlRequest) controlAnswer {
+	switch request.Verb {
+	case verbNote:
+		return controlAnswer{Note: n.ownNote()}
+	case verbRetire:
+		return controlAnswer{Retiring: !n.retireSelf()}
+	}
+	return controlAnswer{Error: errorObject(n.Remove(ctx, request.ID, request.Force))}
 }
 
 // errorObject is what an error of a change looks like to another node.

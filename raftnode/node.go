@@ -42,6 +42,7 @@ type Node struct {
 	confirmer   *confirmer
 	backups     atomic.Int32 // that are being read
 	note        atomic.Pointer[func() json.RawMessage]
+	retire      atomic.Pointer[func() bool]
 	storeReport atomic.Pointer[StoreReport]
 	flusher     flusher
 	syncedFrom  atomic.Uint64 // the applied index when the last sync point began

@@ -55,7 +55,8 @@ type host struct {
 	kafkaOpened  atomic.Pointer[time.Time]     // set before kafka
 	kafkaEnded   atomic.Bool
 	leaving      atomic.Bool
-	anyKafkaPort bool // a free port replaces a KafkaAddr that is in use
+	drained      chan struct{} // closed when the drain that set leaving has ended
+	anyKafkaPort bool          // a free port replaces a KafkaAddr that is in use
 
 	running   context.Context // ends with the reason that Err reports
 	fail      context.CancelCauseFunc
@@ -68,6 +69,7 @@ func newHost(config Config) *host {
 	config.ResolveObjectStore()
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	h := &host{config: config, logger: config.Logger, registry: cmp.Or(config.Registry, prometheus.NewRegistry())}
+	h.drained = make(chan struct{})
 	h.meter = usage.NewMeter(clockwork.NewRealClock())
 	h.running, h.fail = context.WithCancelCause(context.Background())
 	h.kafkaFailed = func(err error) { h.logger.Error("the Kafka listener has stopped", "error", err) }

@@ -26,15 +26,24 @@ func (s *Server) CloseKafka() { s.stopKafka() }
 // ends. Call it once, before Close.
 func (s *Server) Drain(ctx context.Context) { s.drain(ctx) }
 
-// drain does not wait on a host that has failed.
+// drain does not wait on a host that has failed. A second call, such as for SIGTERM during a removal, waits for the first.
 func (h *host) drain(ctx context.Context) {
-	if kafka := h.kafka.Load(); kafka != nil && h.running.Err() == nil {
-		h.leaving.Store(true)
-		if h.health.HasStandby() {
-			kafka.ExpectStandby()
-		}
-		kafka.Drain(ctx)
+	kafka := h.kafka.Load()
+	if kafka == nil || h.running.Err() != nil {
+		return
 	}
+	if h.leaving.Swap(true) {
+		select {
+		case <-h.drained:
+		case <-ctx.Done():
+		}
+		return
+	}
+	defer close(h.drained)
+	if h.health.HasStandby() {
+		kafka.ExpectStandby()
+	}
+	kafka.Drain(ctx)
 }
 
 var (
@@ -58,6 +67,7 @@ func (s *Server) startKafka() error {
 		return broker.New(brokerPlane(s.plane), s.guarded, c)
 	})
 	s.withdrawKafka(s.node)
+	s.retireBeforeRemoval()
 	return nil
 }
 

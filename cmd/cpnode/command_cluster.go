@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,34 +45,45 @@ func clusterRemoveCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove NAME",
 		Short: "Remove a node from the cluster permanently",
-		Long: `Removes a node. It can rejoin only with an empty data directory. A leader transfers
-leadership first. The removal is rejected if the remaining reachable voters would
-not be a quorum: start the others first, or use --force.`,
+		Long: `Removes a node. It can rejoin only with an empty data directory. If it runs, its
+broker first moves its clients to the others, and a leader transfers leadership.
+The removal is rejected if the remaining reachable voters would not be a quorum:
+start the others first, or use --force.`,
 		Example: "  cpnode cluster remove n3",
 	}
 	yes := addYesFlag(c)
 	force := c.Flags().Bool("force", false, "remove even if the remaining reachable voters are not a quorum")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
-		warnOfServingBroker(ctx, s, args[0])
+		request := &api.ClusterRemoveRequest{NodeID: args[0], Force: *force}
+		serves, drains := brokerOfNode(ctx, s, request.NodeID)
+		if serves && !drains {
+			warn(s.cmd, "the broker of "+request.NodeID+" is in service, and below feature level 9 its clients may see the removal as "+
+				"a crash: if the other nodes are a quorum, stop it with SIGTERM first, which moves them without errors")
+		}
 		if err := confirmed(s.cmd, *yes,
 			fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {
 			return err
 		}
-		answer, err := s.ClusterRemove(ctx, &api.ClusterRemoveRequest{NodeID: args[0], Force: *force})
+		request.AwaitDrain = drains
+		answer, err := s.ClusterRemove(ctx, request)
+		for err == nil && answer.Draining {
+			answer, err = s.ClusterRemove(ctx, request)
+		}
+		if err != nil && serves && drains && !errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) {
+			warn(s.cmd, "the broker of "+request.NodeID+" may have stopped: repeat the command, or restart the node to keep it")
+		}
 		return s.report(answer, err, func(p *printer) { p.line(args[0] + " was removed; its process can be stopped") })
 	})
 }
 
-// warnOfServingBroker is needed because a removed node gets no more of the state, and so cannot drain its broker.
-func warnOfServingBroker(ctx context.Context, s *session, node string) {
+// brokerOfNode reports whether a node's broker is in service, and whether all nodes are known to drain theirs before a removal.
+func brokerOfNode(ctx context.Context, s *session, node string) (serves, drains bool) {
 	status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 	if err != nil { // the removal may still work, and reports its own error
-		return
+		return false, false
 	}
-	if slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name == node && !b.Fenced }) {
-		warn(s.cmd, "the broker of "+node+" is in service, and its clients will see the removal as a crash: "+
-			"if the other nodes are a quorum, stop it with SIGTERM first, which moves them without errors")
-	}
+	serves = slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name == node && !b.Fenced })
+	return serves, status.FeatureLevel >= ops.HealthLevel
 }
 
 func clusterTransferCommand() *cobra.Command {

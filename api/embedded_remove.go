@@ -1,0 +1,43 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/raftnode"
+)
+
+const (
+	// maxDrainWait exceeds the default of broker.drain.ms, and leaves time for the removal within a client's AttemptTimeout.
+	maxDrainWait = 8 * time.Second
+	drainPoll    = 100 * time.Millisecond
+)
+
+// clusterRemove drains the node's broker first, because a removed node gets no more of the state, and can only fail its clients.
+func clusterRemove(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
+	drained, err := e.awaitDrain(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	if !drained && r.AwaitDrain {
+		return &ClusterRemoveResponse{NodeID: r.NodeID, Draining: true}, nil
+	}
+	return &ClusterRemoveResponse{NodeID: r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
+}
+
+func (e *Embedded) awaitDrain(ctx context.Context, r *ClusterRemoveRequest) (drained bool, err error) {
+	node, ok := e.node.(*raftnode.Node)
+	if !ok {
+		return true, nil
+	}
+	for began := time.Now(); ; {
+		drained, err = node.Retire(ctx, r.NodeID, r.Force)
+		if drained || err != nil || time.Since(began) >= maxDrainWait {
+			return drained, err
+		}
+		if err := sleep.For(ctx, drainPoll); err != nil {
+			return false, err
+		}
+	}
+}

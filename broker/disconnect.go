@@ -15,6 +15,10 @@ import (
 // dropped, so a client that repeats what has no response duplicates nothing. It closes only the write half, so that records
 // with acks=0 in transit are still stored. It needs mu.
 func (c *connection) disconnect() {
+	if c.mayBeLoggingIn() { // kafkajs does not retry a login that is cut off
+		c.endsWhenIdle = false
+		return
+	}
 	if c.disconnected.Swap(true) {
 		return
 	}
@@ -22,6 +26,11 @@ func (c *connection) disconnect() {
 	if c.dueResponses == 0 {
 		go c.closeWrite() // closing a TLS connection may block
 	}
+}
+
+// mayBeLoggingIn also holds while a request that may be the SASL handshake is in progress. It needs mu.
+func (c *connection) mayBeLoggingIn() bool {
+	return c.login.guard != nil && c.login.user.Load() == nil && (c.login.begun.Load() || c.inProgress > 0)
 }
 
 func (c *connection) closeWrite() {
@@ -43,10 +52,9 @@ func lacksResponse(request kmsg.Request) bool {
 	return ok && produce.Acks == 0
 }
 
-// staysConnected reports whether a disconnection between two requests could fail the next one in the application.
-// kafkajs does not retry a login that is cut off.
+// staysConnected reports whether a disconnection between two requests could fail the next one in the application. It needs mu.
 func (c *connection) staysConnected() bool {
-	return c.software().isKafkaGo() || c.movesAtProduce() || c.login.isUnderWay()
+	return c.software().isKafkaGo() || c.movesAtProduce() || c.mayBeLoggingIn()
 }
 
 // movesAtProduce reports whether the client is a transactional producer of kafkajs that a drain must return to the load balancer.

@@ -68,9 +68,6 @@ func (l *login) isRequired() bool {
 	return l.guard != nil && l.user.Load() == nil && (l.begun.Load() || l.guard.Asks(l.peer))
 }
 
-// isUnderWay reports whether the client has begun SASL and has no user yet. Any goroutine may call it.
-func (l *login) isUnderWay() bool { return l.begun.Load() && l.user.Load() == nil }
-
 // decidable is false while a broker without disks does not know the cluster's users and ACLs. It then closes connections
 // without a response, so that clients go to another broker: they would treat an authentication error as fatal.
 func (l *login) decidable() bool { return l.guard == nil || l.guard.Current() }

@@ -213,8 +213,15 @@ func TestALoginIsNotCutOffToMoveItsClient(t *testing.T) {
 	b := startGuarded(t, objectstore.NewMemory(nil))
 	b.addAdmin(t, "ada")
 	l := dialLine(t, b.addr)
-	l.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
+	l.ask(&kmsg.ApiVersionsRequest{})
 	conn := (&countedBroker{Broker: b.Broker}).connectionOf(l)
+	until(t, "a disconnection is due after the next response", func() bool {
+		conn.disconnectAfterResponse()
+		conn.mu.Lock()
+		defer conn.mu.Unlock()
+		return conn.endsWhenIdle
+	})
+	l.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
 	conn.disconnectIfNoticed()
 	response := l.ask(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte("\x00ada\x00" + password)})
 	require.Zero(t, response.(*kmsg.SASLAuthenticateResponse).ErrorCode)

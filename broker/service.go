@@ -48,7 +48,7 @@ func (b *Broker) shedSharedAddresses(ctx context.Context) {
 		isOut := !b.brokers.InService() && !b.draining()
 		if isOut && (wasOut || b.brokers.Suspended()) {
 			for _, c := range b.openConnections() {
-				if b.isBalanced(c) && !c.login.isUnderWay() {
+				if b.isBalanced(c) {
 					c.mu.Lock()
 					c.disconnect()
 					c.mu.Unlock()

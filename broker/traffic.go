@@ -25,6 +25,9 @@ func (b *Broker) Traffic() Traffic {
 	return Traffic{valueOf(produced), valueOf(inline), valueOf(b.reader.Fetched()), valueOf(b.metrics.connections)}
 }
 
+// DamagedReads counts the reads that found an object missing, truncated, or with a wrong checksum.
+func (b *Broker) DamagedReads() int64 { return int64(valueOf(b.reader.Damaged())) }
+
 // Flows returns the records of the last minutes by what they cost.
 func (b *Broker) Flows() *console.Flows { return b.meter.Report() }
 

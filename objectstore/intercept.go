@@ -66,6 +66,7 @@ func (i *intercepted) readRange(ctx context.Context, key string, from int64, int
 
 func (i *intercepted) Put(ctx context.Context, key string, body io.Reader, size int64) error {
 	ctx = storestall.WithSize(storestall.Track(ctx), size)
+	ctx = storestall.WithObject(ctx, key)
 	return i.around(ctx, RequestPut, func() error { return i.Store.Put(ctx, key, body, size) })
 }
 

@@ -57,6 +57,7 @@ type S3 struct {
 	bucket     string
 	encryption encrypt.ServerSide // nil: the bucket's default
 	checksums  bool
+	etags      atomic.Bool // the service has confirmed an upload with an ETag
 	md5        atomic.Bool // checksums are MD5, not CRC32C
 	aes256     atomic.Bool // the bucket's policy demands the header of SSE-S3
 	single     atomic.Bool // the service has no multi-object delete

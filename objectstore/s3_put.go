@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
+	"errors"
 	"hash/crc32"
 	"io"
 	"net/http"
@@ -106,8 +107,26 @@ func (s *S3) putWhole(ctx context.Context, key string, body *remote.Body, useMD5
 		return err
 	}
 	content := body.Reader()
-	_, err = minio.Core{Client: s.client}.PutObject(ctx, s.bucket, key, content, content.Size(), base64.StdEncoding.EncodeToString(md5Sum), "", options)
-	return err
+	md5Header := base64.StdEncoding.EncodeToString(md5Sum)
+	info, err := minio.Core{Client: s.client}.PutObject(ctx, s.bucket, key, content, content.Size(), md5Header, "", options)
+	if err != nil {
+		return err
+	}
+	return s.checkReceipt(info.ETag)
+}
+
+var errNoReceipt = &Error{Cause: CauseUnknown, Check: "whether a proxy responds in the place of the store",
+	Err: errors.New("the response to an upload lacks the ETag that earlier ones had")}
+
+// checkReceipt keeps a proxy's own page with status 200 from passing for a stored object, whose records would be acknowledged and
+// lost. A service that never sends an ETag is believed.
+func (s *S3) checkReceipt(etag string) error {
+	if etag != "" {
+		s.etags.Store(true)
+	} else if s.etags.Load() {
+		return errNoReceipt
+	}
+	return nil
 }
 
 // rejectsCRC reports whether a service may not know the CRC32C header, or demands Content-MD5. Services word that

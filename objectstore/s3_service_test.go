@@ -209,3 +209,21 @@ func TestCausesOfOpening(t *testing.T) {
 		require.Equal(t, want, objectstore.CauseOf(err), "%s: %v", url, err)
 	}
 }
+
+func TestAProxysOwnPageDoesNotPassForAnUpload(t *testing.T) {
+	var signedOut atomic.Bool
+	config := intercepted(t, func(w http.ResponseWriter, _ *http.Request) bool {
+		if !signedOut.Load() {
+			return false
+		}
+		_, _ = w.Write([]byte("<html>Please sign in</html>"))
+		return true
+	})
+	s, err := objectstore.Open(t.Context(), objectstore.Config{URL: "s3://records", S3: config})
+	require.NoError(t, err)
+	put(t, s, "a", "content")
+	signedOut.Store(true)
+	require.ErrorContains(t, s.Put(t.Context(), "b", strings.NewReader("content"), 7), "ETag")
+	signedOut.Store(false)
+	put(t, s, "b", "content")
+}

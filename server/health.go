@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -15,6 +16,7 @@ func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
 	}
 	if h.monitor != nil {
 		config.Store = h.monitor.Pulse()
+		h.background(func(ctx context.Context) { h.monitor.Pulse().WatchDamage(ctx, h.damagedReads) })
 	}
 	config.Broker = func() health.Broker {
 		if kafka := h.kafka.Load(); kafka != nil && !h.leaving.Load() && !h.kafkaEnded.Load() {
@@ -24,6 +26,13 @@ func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
 	}
 	h.health = health.New(config)
 	h.onceReady(h.health.Run)
+}
+
+func (h *host) damagedReads() int64 {
+	if kafka := h.kafka.Load(); kafka != nil {
+		return kafka.DamagedReads()
+	}
+	return 0
 }
 
 func (s *Server) startHealth() error {

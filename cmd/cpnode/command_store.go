@@ -90,10 +90,10 @@ func checkLarge(ctx context.Context, objects objectstore.Store) (problem, warnin
 	key := storeprobe.Prefix + rand.Text()
 	defer storeprobe.Remove(ctx, objects, key)
 	request := "PUT"
-	err := storeprobe.PutLarge(ctx, objects, key, storeprobe.RequestTimeout)
+	err := storeprobe.Put(ctx, objects, key, storeprobe.LargeBytes, storeprobe.RequestTimeout)
 	if err == nil {
 		request = "GET"
-		err = storeprobe.GetLarge(ctx, objects, key, storeprobe.RequestTimeout)
+		err = storeprobe.Verify(ctx, objects, key, storeprobe.LargeBytes, storeprobe.RequestTimeout)
 	}
 	switch {
 	case err == nil:

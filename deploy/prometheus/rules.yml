@@ -311,6 +311,15 @@ groups:
           action: >-
             Consumers cannot read them. The node logs name the object: restore it from bucket versioning or a backup.
 
+      - alert: CpnodeRecordsUnreadable
+        expr: sum by (job, instance) (increase(cpnode_kafka_damaged_reads_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: consumers keep asking for records whose objects are missing or corrupt"
+          action: >-
+            Those consumers stand still. The broker's log names the object: restore it from bucket versioning or a backup.
+
       - alert: CpnodeCompactionBehind
         expr: max by (job) (cpnode_compactor_delay_seconds) > 3600
         for: 5m

@@ -1,6 +1,6 @@
 // Package storestall tells the sender of a request to the object store that one of its attempts made no progress. The stores'
 // libraries repeat such an attempt, so the request's result does not show it. A sender can also ask for more patience,
-// and note the size of its transfer.
+// and note the size and the object of its transfer.
 package storestall
 
 import (
@@ -68,4 +68,17 @@ func WithSize(ctx context.Context, size int64) context.Context {
 func Size(ctx context.Context) int64 {
 	size, _ := ctx.Value(sizeKey{}).(int64) // 0 without WithSize
 	return size
+}
+
+type objectKey struct{}
+
+// WithObject returns a context for the upload of the object with that key.
+func WithObject(ctx context.Context, name string) context.Context {
+	return context.WithValue(ctx, objectKey{}, name)
+}
+
+// Object is what WithObject has set, or empty.
+func Object(ctx context.Context) string {
+	name, _ := ctx.Value(objectKey{}).(string) // empty without WithObject
+	return name
 }

@@ -44,3 +44,6 @@ func newMetrics(registerer prometheus.Registerer, r *Reader) *metrics {
 
 // Fetched counts the bytes that were sent to consumers.
 func (r *Reader) Fetched() prometheus.Counter { return r.metrics.fetched }
+
+// Damaged counts the reads that found an object missing or corrupt.
+func (r *Reader) Damaged() prometheus.Counter { return r.metrics.damaged }

@@ -250,6 +250,8 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 		return condition{api.CauseStaleState, describeStaleness(staleness, hangs)}
 	case vitals.Lost != "":
 		return condition{api.CauseObjectStore, vitals.Lost}
+	case vitals.Unreadable != "":
+		return condition{api.CauseUnreadable, vitals.Unreadable}
 	case vitals.Throttled != "":
 		return condition{api.CauseObjectStoreThrottled, vitals.Throttled}
 	case vitals.Silent != "":

@@ -123,6 +123,7 @@ func TestWhatMovesWork(t *testing.T) {
 		"slowness":           {func(p *process) { p.vitals.Slow = "3 s" }, false},
 		"an overload":        {func(p *process) { p.vitals.Starved = true }, false},
 		"silent connections": {func(p *process) { p.vitals.Silent = "no progress" }, false},
+		"a lost object":      {func(p *process) { p.vitals.Unreadable = "missing" }, false},
 		"an earlier level":   {func(p *process) { p.vitals, p.level = lost, ops.HealthLevel-1 }, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {

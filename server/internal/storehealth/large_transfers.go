@@ -91,6 +91,9 @@ func (l *largeTransfers) verdict() string {
 // ProbeLarge has the large probe tried now, unless one has just been. starved is what the process has told the leader: only then does
 // the leader's request mean that another has passed it.
 func (p *Pulse) ProbeLarge(starved bool) {
+	if starved && p.noteOtherReadsBack() {
+		return
+	}
 	select {
 	case p.largeWanted <- starved:
 	default:
@@ -147,7 +150,8 @@ func (p *Pulse) probeLarge(ctx context.Context, starved bool) bool {
 		return true
 	}
 	defer storeprobe.Remove(ctx, p.objects, key)
-	if storeprobe.PutLarge(ctx, p.objects, key, slowAfter) != nil || storeprobe.GetLarge(ctx, p.objects, key, slowAfter) != nil {
+	if storeprobe.Put(ctx, p.objects, key, storeprobe.LargeBytes, slowAfter) != nil ||
+		storeprobe.Verify(ctx, p.objects, key, storeprobe.LargeBytes, slowAfter) != nil {
 		return false
 	}
 	p.mu.Lock()
@@ -159,7 +163,7 @@ func (p *Pulse) probeLarge(ctx context.Context, starved bool) bool {
 // testOwnPath is the probe of a starved process.
 func (p *Pulse) testOwnPath(ctx context.Context, key string) (passed bool) {
 	const mebibytes = storeprobe.LargeBytes >> 20
-	err := storeprobe.PutLarge(ctx, p.objects, key, starvedAfter)
+	err := storeprobe.Put(ctx, p.objects, key, storeprobe.LargeBytes, starvedAfter)
 	p.noteOwnProbe(&p.put, err, fmt.Sprintf("a PUT of %d MiB fails or takes over %s", mebibytes, starvedAfter))
 	if err != nil {
 		return false
@@ -168,7 +172,7 @@ func (p *Pulse) testOwnPath(ctx context.Context, key string) (passed bool) {
 	// No window bounds the downloads in flight, so those of consumers that catch up can make a good link slow for the probe.
 	// Only a probe that stands still counts.
 	ctx = storestall.Track(ctx)
-	err = storeprobe.GetLarge(ctx, p.objects, key, storeprobe.RequestTimeout)
+	err = storeprobe.Verify(ctx, p.objects, key, storeprobe.LargeBytes, storeprobe.RequestTimeout)
 	if objectstore.CauseOf(err) == objectstore.CauseTimeout && !storestall.Within(ctx, storeprobe.RequestTimeout) {
 		return false
 	}

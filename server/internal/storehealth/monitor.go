@@ -187,6 +187,9 @@ func (m *Monitor) probeGet(ctx context.Context) (problem string) {
 	defer cancel()
 	_, err := storeprobe.Read(ctx, m.objects, cmp.Or(m.marker(), storeprobe.Prefix+"absent"))
 	if errors.Is(err, objectstore.ErrNotFound) { // it is put again
+		if m.member.StoreReport().Token != "" {
+			m.pulse.suspect()
+		}
 		m.update(func() { m.report.Token = "" })
 		return ""
 	}

@@ -38,7 +38,8 @@ const (
 
 // Vitals say how well this process reaches the object store.
 type Vitals struct {
-	// Lost is set once no PUT, or no GET, has succeeded for several seconds, or the large probe has failed. Throttling does not count.
+	// Lost is set once no PUT, or no GET, has succeeded for several seconds, or the large probe has failed, or only this process
+	// cannot read back what it puts. Throttling does not count.
 	Lost string
 	// Slow, Throttled and Silent are set while the store works, but not well. Like Lost, each is a line for operators.
 	Slow, Throttled, Silent string
@@ -46,25 +47,31 @@ type Vitals struct {
 	InDoubt bool
 	// Uploaded says that a PUT has just succeeded, and quickly.
 	Uploaded bool
-	// Starved says that large transfers have not got through for several seconds, and UploadedLarge that a large probe just has.
+	// Unreadable is a line for operators while consumers ask for records that are missing or corrupt.
+	Unreadable string
+	// Starved says that large transfers have not got through intact for several seconds, and UploadedLarge that a large probe just has.
 	Starved, UploadedLarge bool
 }
 
-// Pulse finds out within seconds whether this process has lost the object store. It sends no request while all goes well.
-// A request that fails or is slow makes it probe, and only failed probes count: one damaged object, which a consumer may ask
-// every broker for, must not take a broker out of service.
+// Pulse finds out within seconds whether this process has lost the object store. While all goes well, it only looks up an
+// upload now and then. A request that fails or is slow makes it probe, and only failed probes count: one damaged object,
+// which a consumer may ask every broker for, must not take a broker out of service.
 type Pulse struct {
 	objects     objectstore.Store
 	mayWrite    func() bool
 	key         string
 	wanted      chan struct{}
-	largeWanted chan bool // unbuffered, because a request must not outlive its reason
+	largeWanted chan bool     // unbuffered, because a request must not outlive its reason
+	suspected   chan struct{} // a read-back is wanted
+	uploads     chan string   // the keys to look up; unbuffered, so most are passed over
 
 	mu              sync.Mutex // guards these
 	put, get        track
 	uploadedAt      time.Time
 	uploadedLargeAt time.Time
 	silent          episode
+	misread         misreading
+	unreadableAt    time.Time
 }
 
 // track is the recent history of one kind of request.
@@ -114,6 +121,7 @@ func newPulse(objects objectstore.Store, mayWrite func() bool) *Pulse {
 	return &Pulse{
 		objects: objects, mayWrite: mayWrite, key: storeprobe.Prefix + rand.Text(),
 		wanted: make(chan struct{}, 1), largeWanted: make(chan bool),
+		suspected: make(chan struct{}, 1), uploads: make(chan string),
 	}
 }
 
@@ -125,9 +133,10 @@ func (p *Pulse) Vitals() Vitals {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := Vitals{
-		Lost:          cmp.Or(p.put.large.verdict(), p.get.large.verdict()),
+		Lost:          cmp.Or(p.put.large.verdict(), p.get.large.verdict(), p.misread.verdict()),
+		Unreadable:    p.unreadable(),
 		Uploaded:      time.Since(p.uploadedAt) < uploadedFor,
-		Starved:       p.put.isStarved() || p.get.isStarved(),
+		Starved:       p.put.isStarved() || p.get.isStarved() || p.misread.wantsComparison(),
 		UploadedLarge: time.Since(p.uploadedLargeAt) < vouchesFor,
 	}
 	v.InDoubt = v.Lost != ""
@@ -194,6 +203,7 @@ func (p *Pulse) observe(ctx context.Context, kind objectstore.Request, do func()
 		p.Probe()
 	}
 	p.note(ctx, kind, time.Since(began), err)
+	p.screen(ctx, kind, err)
 	return err
 }
 
@@ -239,9 +249,11 @@ func (p *Pulse) noteSilence(ctx context.Context, took time.Duration, err error) 
 
 // run probes on demand, and for as long as there is doubt, until ctx ends.
 func (p *Pulse) run(ctx context.Context) {
-	var large sync.WaitGroup
-	defer large.Wait()
-	large.Go(func() { p.runLargeProbes(ctx) })
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { p.runLargeProbes(ctx) })
+	background.Go(func() { p.runReadBacks(ctx) })
+	background.Go(func() { p.lookUpUploads(ctx) })
 	for wake.Wait(ctx, p.wanted) == nil {
 		stored := false
 		for again := true; again && ctx.Err() == nil; again = p.hasDoubt() || p.isWanted() {

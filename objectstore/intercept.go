@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/cpnode/cpnode/internal/downlink"
 	"github.com/cpnode/cpnode/internal/storestall"
 )
 
@@ -30,12 +31,16 @@ func Failed(ctx context.Context, err error) bool {
 }
 
 // Intercept returns s with an interceptor. Unlike a type that embeds s, it keeps ranged reads efficient.
-func Intercept(s Store, around Interceptor) Store { return &intercepted{s, around} }
+func Intercept(s Store, around Interceptor) Store { return &intercepted{s, around, downlink.Of(s)} }
 
 type intercepted struct {
 	Store
 	around Interceptor
+	link   *downlink.Link
 }
+
+// Downlink lets the readers and the background workers that were given one store share its link.
+func (i *intercepted) Downlink() *downlink.Link { return i.link }
 
 func (i *intercepted) List(ctx context.Context, prefix, after string, fn func(Object) bool) error {
 	return i.around(ctx, RequestList, func() error { return i.Store.List(ctx, prefix, after, fn) })

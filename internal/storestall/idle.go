@@ -9,20 +9,38 @@ import (
 
 type progressKey struct{}
 
-// Progress is when bytes of a response last arrived. The nil Progress ignores them.
-type Progress struct{ at atomic.Pointer[time.Time] }
+// maxTransferTime bounds a transfer that makes progress.
+const maxTransferTime = 3 * time.Minute
 
-// ProgressOf is nil unless the context derives from one of WithIdleTimeout.
+// Progress is when bytes of a transfer last moved. The nil Progress ignores them.
+type Progress struct {
+	at    atomic.Pointer[time.Time]
+	outer *Progress // of the context that this one's derives from
+}
+
+// WithProgress returns a context whose requests note their progress in p too.
+func WithProgress(ctx context.Context, p *Progress) context.Context {
+	p.outer = ProgressOf(ctx)
+	return context.WithValue(ctx, progressKey{}, p)
+}
+
+// ProgressOf is nil unless the context derives from one of WithProgress or WithIdleTimeout.
 func ProgressOf(ctx context.Context) *Progress {
 	p, _ := ctx.Value(progressKey{}).(*Progress)
 	return p
 }
 
-// Note records that bytes have just arrived.
+// Note records that bytes have just moved.
 func (p *Progress) Note() {
-	if p != nil {
+	for ; p != nil; p = p.outer {
 		p.at.Store(new(time.Now()))
 	}
+}
+
+// Within reports whether bytes have moved in the last period.
+func (p *Progress) Within(period time.Duration) bool {
+	at := p.at.Load()
+	return at != nil && time.Since(*at) < period
 }
 
 // idleContext has a done channel of its own, so that the contexts derived from it get its error too. A canceled one would not
@@ -52,13 +70,15 @@ func (c *idleContext) end(err error) {
 	})
 }
 
-// WithIdleTimeout is like context.WithTimeout, but the limit counts from the last bytes of a response. It calls extended each time
-// that this saves the request. With a store that reports no progress, it is a plain time-out.
-func WithIdleTimeout(ctx context.Context, limit time.Duration, extended func()) (context.Context, context.CancelFunc) {
+// WithIdleTimeout is like context.WithTimeout, but the limit counts from the last bytes that moved, for up to three
+// minutes in all. With a store that reports no progress, it is a plain time-out.
+func WithIdleTimeout(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	progress := new(Progress)
 	progress.Note()
-	c := &idleContext{Context: context.WithValue(ctx, progressKey{}, progress), done: make(chan struct{})}
+	ctx, cancel := context.WithTimeout(ctx, maxTransferTime)
+	c := &idleContext{Context: WithProgress(ctx, progress), done: make(chan struct{})}
 	go func() {
+		defer cancel()
 		timer := time.NewTimer(limit)
 		defer timer.Stop()
 		for {
@@ -73,7 +93,6 @@ func WithIdleTimeout(ctx context.Context, limit time.Duration, extended func()) 
 					c.end(context.DeadlineExceeded)
 					return
 				}
-				extended()
 				timer.Reset(left)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/downlink"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -20,6 +21,9 @@ const (
 	extentOverhead = 256
 	// The limits on concurrent reads of each pool. Together they leave most of a process's default 1,024 file descriptors to the node.
 	tailLoads, replayLoads = 64, 128
+	// A read at the tail of up to urgentBytes passes larger ones, which leave it one part in urgentShare of the pool's memory
+	// and connections.
+	urgentBytes, urgentShare = 256 << 10, 16
 	// failureTTL is how long later reads get the error of a failed one, while it is still pinned.
 	failureTTL = 250 * time.Millisecond
 	// A damaged object is read row by row for suspectTTL.
@@ -33,6 +37,8 @@ type extent struct {
 	from, to int64
 	pool     *cachePool
 	written  bool // by this broker, whose hedged PUT may still read the content
+	urgent   bool // it is small and at the tail
+	optional bool // on a narrow link it would have been planned smaller
 
 	// The other fields need the cache's mu. content and err do not change once the state is done.
 	state    state
@@ -49,7 +55,7 @@ type state uint8
 
 const (
 	waiting state = iota // for memory
-	queued               // for a connection
+	queued               // for a connection, and for room on the link
 	loading
 	done
 	dropped
@@ -64,11 +70,11 @@ func (e *extent) size() int64 {
 // that no replay can evict or delay the tail. Either pool may borrow the other's free memory for unpinned extents.
 type cachePool struct {
 	share    int64
-	maxLoads int
+	maxLoads int64
 
 	bytes  int64 // of its extents that are queued, loading or done
 	idle   int64 // of those that are done and not pinned
-	loads  int
+	loads  int64
 	lists  [done + 1]list.List // by state, oldest first; that of loading stays empty
 	useLRU bool                // otherwise done extents are evicted first in, first out
 }
@@ -80,21 +86,20 @@ type cache struct {
 	ctx      context.Context
 	limit    int64 // eviction keeps all extents within this
 	capacity int64 // admission keeps the extents that are in use within this
-	load     func(ctx context.Context, key string, from, size int64) ([]byte, error)
+	loader   *loader
 	metrics  *metrics
 	loads    sync.WaitGroup
-	// isCongested, if set, reports whether the link to the store is the bottleneck.
-	isCongested func() bool
 
 	mu           sync.Mutex
 	tail, replay cachePool
 	// objects has the extents of each key by offset. None contains another. The slices are replaced, never changed.
 	objects  map[string][]*extent
 	suspects map[string]time.Time
+	awaited  <-chan struct{} // the change of the link after which advance runs again
 }
 
-func newCache(ctx context.Context, limit int64, load func(context.Context, string, int64, int64) ([]byte, error), m *metrics) *cache {
-	c := &cache{ctx: ctx, limit: limit, capacity: max(limit, minCapacity), load: load, metrics: m,
+func newCache(ctx context.Context, limit int64, l *loader, m *metrics) *cache {
+	c := &cache{ctx: ctx, limit: limit, capacity: max(limit, minCapacity), loader: l, metrics: m,
 		objects: map[string][]*extent{}, suspects: map[string]time.Time{}}
 	c.tail.share, c.tail.maxLoads = c.capacity-replayShare(c.capacity), tailLoads
 	c.replay.share, c.replay.maxLoads, c.replay.useLRU = replayShare(c.capacity), replayLoads, true
@@ -109,6 +114,17 @@ func (c *cache) extentsOf(key string) (extents []*extent, suspect bool) {
 	defer c.mu.Unlock()
 	at, suspect := c.suspects[key]
 	return c.objects[key], suspect && time.Since(at) < suspectTTL
+}
+
+// forgetOptional hides the optional extents of an object that have not begun, so that their consumers plan smaller reads.
+func (c *cache) forgetOptional(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, e := range c.objects[key] {
+		if e.optional && e.state < loading {
+			c.unindex(e)
+		}
+	}
 }
 
 // covering is the extent that contains a range, or nil.
@@ -148,11 +164,11 @@ func (c *cache) pin(s *span, mustWait bool, notify chan<- struct{}) *extent {
 }
 
 func (c *cache) create(s *span, mustWait bool) *extent {
-	e := &extent{key: s.key, from: s.from, to: s.to, pool: &c.replay}
+	e := &extent{key: s.key, from: s.from, to: s.to, pool: &c.replay, optional: s.optional}
 	if s.live {
-		e.pool = &c.tail
+		e.pool, e.urgent = &c.tail, s.to-s.from <= urgentBytes
 	}
-	if !mustWait && (e.pool.lists[waiting].Len() > 0 || !c.fits(e)) {
+	if !mustWait && (e.pool.lists[waiting].Len() > 0 && !e.urgent || !c.fits(e)) {
 		return nil
 	}
 	c.move(e, waiting)
@@ -163,7 +179,15 @@ func (c *cache) create(s *span, mustWait bool) *extent {
 // fits always admits one extent to a pool, so that a row larger than the cache can be read.
 func (c *cache) fits(e *extent) bool {
 	held := e.pool.inUse()
-	return held == 0 || held+e.size() <= e.pool.share && c.tail.inUse()+c.replay.inUse()+e.size() <= c.capacity
+	return held == 0 || held+e.size() <= c.allowance(e, e.pool.share) && c.tail.inUse()+c.replay.inUse()+e.size() <= c.capacity
+}
+
+// allowance is the part of its pool's memory or connections up to which an extent is admitted.
+func (c *cache) allowance(e *extent, all int64) int64 {
+	if e.pool == &c.tail && !e.urgent {
+		return all - all/urgentShare
+	}
+	return all
 }
 
 // unpin releases pins. An extent whose read has not begun is dropped with its last pin.
@@ -216,28 +240,42 @@ func (c *cache) isUnderPressure(pool *cachePool, own []*extent) bool {
 	return pool.inUse() > replayShare(c.limit)/8*7 || next != nil && !c.fits(next) && !slices.Contains(own, next)
 }
 
-// advance grants memory and connections to the waiting extents, first in, first out.
+// advance grants memory, connections and the link to the waiting extents: first in, first out, and the tail first.
 func (c *cache) advance() {
 	for _, pool := range []*cachePool{&c.tail, &c.replay} {
 		for e := pool.first(waiting); e != nil && c.fits(e); e = pool.first(waiting) {
 			pool.bytes += e.size()
 			c.move(e, queued)
 		}
-		for e := pool.first(queued); e != nil && c.mayLoad(pool); e = pool.first(queued) {
+		for e := pool.first(queued); e != nil && pool.loads < c.allowance(e, pool.maxLoads); e = pool.first(queued) {
+			download, changed := c.loader.link.TryBegin(e.to-e.from, e.urgent)
+			if download == nil {
+				c.advanceAfter(changed)
+				break
+			}
 			pool.loads++
 			c.move(e, loading)
 			c.metrics.misses.Inc()
-			c.loads.Go(func() { c.read(e) })
+			c.loads.Go(func() { c.read(e, download) })
 		}
 	}
 	c.evict()
 }
 
-func (c *cache) mayLoad(pool *cachePool) bool {
-	if pool == &c.replay && pool.loads >= congestedLoads && c.isCongested != nil && c.isCongested() {
-		return false
+func (c *cache) advanceAfter(changed <-chan struct{}) {
+	if c.awaited == changed {
+		return
 	}
-	return pool.loads < pool.maxLoads
+	c.awaited = changed
+	c.loads.Go(func() {
+		select {
+		case <-changed:
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.advance()
+		case <-c.ctx.Done():
+		}
+	})
 }
 
 func (pool *cachePool) first(s state) *extent {
@@ -247,8 +285,9 @@ func (pool *cachePool) first(s state) *extent {
 	return nil
 }
 
-func (c *cache) read(e *extent) {
-	content, err := c.load(c.ctx, e.key, e.from, e.to-e.from)
+func (c *cache) read(e *extent, download *downlink.Download) {
+	content, err := c.loader.load(download.Watch(c.ctx), e.key, e.from, e.to-e.from)
+	download.End(err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	e.pool.loads--
@@ -320,9 +359,23 @@ func (c *cache) move(e *extent, to state) {
 		e.pool.lists[e.state].Remove(e.element)
 	}
 	e.state, e.element = to, nil
-	if to != loading && to != dropped {
+	switch {
+	case to == loading || to == dropped:
+	case e.urgent && to != done:
+		e.element = pushUrgent(&e.pool.lists[to], e)
+	default:
 		e.element = e.pool.lists[to].PushBack(e)
 	}
+}
+
+// pushUrgent puts e behind the other urgent extents of a queue, which are at its front.
+func pushUrgent(queue *list.List, e *extent) *list.Element {
+	for at := queue.Back(); at != nil; at = at.Prev() {
+		if at.Value.(*extent).urgent {
+			return queue.InsertAfter(e, at)
+		}
+	}
+	return queue.PushFront(e)
 }
 
 // index adds e to the index, and removes the extents that it contains.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/hedge"
 	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/downlink"
 	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -23,16 +24,16 @@ var getBackoff = backoff.Policy{First: 10 * time.Millisecond, Max: time.Second}
 
 // loader reads ranges of objects from the store.
 type loader struct {
-	objects    objectstore.Store
-	metrics    *metrics
-	hedger     *hedge.Hedger
-	archived   archivedObjects
-	congestion congestion
+	objects  objectstore.Store
+	metrics  *metrics
+	hedger   *hedge.Hedger
+	archived archivedObjects
+	link     *downlink.Link
 }
 
 func newLoader(objects objectstore.Store, m *metrics) *loader {
-	l := &loader{objects: objects, metrics: m, hedger: hedge.New(getLatency, m.hedged)}
-	l.hedger.IsPaused = l.congestion.holds
+	l := &loader{objects: objects, metrics: m, hedger: hedge.New(getLatency, m.hedged), link: downlink.Of(objects)}
+	l.hedger.IsPaused = l.link.IsBusy
 	return l
 }
 
@@ -58,10 +59,8 @@ func (l *loader) load(ctx context.Context, key string, from, size int64) ([]byte
 }
 
 func (l *loader) hedged(ctx context.Context, key string, from, size int64, timeout time.Duration) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxGetTime)
+	ctx, cancel := storestall.WithIdleTimeout(ctx, max(timeout, 2*l.hedger.Delay(size)))
 	defer cancel()
-	ctx, cancelIdle := storestall.WithIdleTimeout(ctx, max(timeout, 2*l.hedger.Delay(size)), l.congestion.watchGet())
-	defer cancelIdle()
 	return hedge.Do(ctx, l.hedger, size, func(ctx context.Context) ([]byte, error) {
 		l.metrics.gets.Inc()
 		content := newBuffer(size)

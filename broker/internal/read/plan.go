@@ -16,6 +16,9 @@ const (
 	// Rows of a merged object are read together, up to blockBytes, if the gap between them is small.
 	blockBytes = 4 << 20
 	smallGap   = 32 << 10
+	// On a narrow link, rows are read together up to turnBytes. Only small ones are widened, once manyParts of their object
+	// were read.
+	turnBytes, manyParts = 1 << 20, 8
 	// maxRowBytes is far above what a broker writes. A row is read whole, and a response has less than 2 GiB.
 	maxRowBytes = 1 << 30
 )
@@ -28,6 +31,7 @@ type span struct {
 	wanted   int64 // bytes of its rows
 	rank     int64 // commit time of its oldest row
 	head     bool  // it has the first row of a partition, so records can be sent as soon as it is read
+	optional bool  // on a narrow link it would have been planned smaller
 	cached   *extent
 
 	extent *extent // that contains it; nil unless it is pinned
@@ -84,6 +88,10 @@ func (s *span) order() int64 {
 // appendSpans covers the rows of one object with cached extents where possible, and otherwise with few new spans.
 func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span {
 	slices.SortFunc(rows, func(a, b placedRow) int { return cmp.Compare(a.ByteOffset, b.ByteOffset) })
+	narrow, _ := c.loader.link.Narrow()
+	if narrow {
+		c.forgetOptional(key)
+	}
 	extents, suspect := c.extentsOf(key)
 	first := rows[0]
 	produced := !first.Merged && first.ObjectSize > 0 && first.ObjectSize <= largeObject &&
@@ -101,7 +109,7 @@ func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span
 			hit.add(r)
 			continue
 		}
-		if miss == nil || suspect || !produced && !miss.reaches(from, to) {
+		if miss == nil || suspect || !produced && !miss.reaches(from, to) || narrow && to-miss.from > turnBytes {
 			miss = &span{key: key, from: from, to: to, live: live}
 			missed = append(missed, miss)
 		}
@@ -109,9 +117,11 @@ func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span
 		miss.add(r)
 	}
 	for _, s := range missed {
-		if !suspect {
+		size := s.to - s.from
+		if !suspect && (!narrow || size < smallGap && len(extents) >= manyParts) {
 			s.widen(first.ObjectSize, produced, len(extents) > 0)
 		}
+		s.optional = !narrow && s.to-s.from > min(size, turnBytes)
 	}
 	return append(spans, missed...)
 }

@@ -35,9 +35,13 @@ type budget struct {
 }
 
 // fairShare divides bytes of the cache among the replays. It leaves a third of their pool for the extent by which each exceeds
-// its share, and for new consumers.
+// its share, and for new consumers. On a narrow link they divide little more than can be in flight, so that their turns are short.
 func (a *readAhead) fairShare(bytes int64) int64 {
-	return replayShare(bytes) / 3 * 2 / max(a.reader.replays.Load(), 1)
+	all := replayShare(bytes) / 3 * 2
+	if narrow, window := a.reader.cache.loader.link.Narrow(); narrow {
+		all = min(all, window/2*3)
+	}
+	return all / max(a.reader.replays.Load(), 1)
 }
 
 // plan pins spans for the cursors: responseBytes of their rows, and the read-ahead. The starved cursors get a quarter of the

@@ -94,8 +94,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Reader {
 	r := &Reader{plane: plane, config: config, notifier: newNotifier(), unreadable: lograte.Lines{For: time.Minute}, stop: stop}
 	r.metrics = newMetrics(config.Registerer, r)
 	loader := newLoader(objects, r.metrics)
-	r.cache = newCache(ctx, config.CacheBytes, loader.load, r.metrics)
-	r.cache.isCongested = loader.congestion.holds
+	r.cache = newCache(ctx, config.CacheBytes, loader, r.metrics)
 	r.watched = config.Follower != nil || config.Watcher != nil
 	if config.Follower != nil {
 		r.startTails(ctx, config.Follower)

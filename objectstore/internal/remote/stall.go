@@ -105,6 +105,7 @@ type sentBody struct {
 
 func (b *sentBody) Read(p []byte) (int, error) {
 	defer b.watchdog.sent()
+	defer storestall.ProgressOf(b.watchdog.ctx).Note()
 	return b.ReadCloser.Read(p)
 }
 

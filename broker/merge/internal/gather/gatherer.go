@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -238,7 +239,7 @@ func (g *Gatherer) put(ctx context.Context, key string, body []byte) error {
 	if len(body) == 0 { // batches in objects filled the request
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, putTimeout)
+	ctx, cancel := storestall.WithIdleTimeout(ctx, putTimeout)
 	defer cancel()
 	return g.objects.Put(ctx, key, bytes.NewReader(body), int64(len(body)))
 }

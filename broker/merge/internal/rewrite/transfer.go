@@ -16,6 +16,8 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/internal/downlink"
+	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )
@@ -27,7 +29,8 @@ const (
 	ExtentBytes = 32 << 20
 	// requestTries is how often a GET or PUT is sent before its job fails.
 	requestTries = 3
-	// A request times out after stallAfter, plus the time for its bytes at stallRate a second. Each try gets twice the time.
+	// A request times out when it has made no progress for stallAfter, plus the time for its bytes at stallRate a second,
+	// since not every store reports progress. Each try gets twice the time.
 	stallAfter, stallRate = 3 * time.Second, 8 << 20
 )
 
@@ -76,6 +79,7 @@ type Transfer struct {
 	Objects         objectstore.Store
 	gets, bytesRead prometheus.Counter
 	StallAfter      time.Duration
+	link            *downlink.Link
 
 	mu      sync.Mutex
 	reads   int64 // that succeeded
@@ -84,7 +88,8 @@ type Transfer struct {
 
 // NewTransfer returns a Transfer that counts its GETs and their bytes.
 func NewTransfer(objects objectstore.Store, gets, bytesRead prometheus.Counter) *Transfer {
-	return &Transfer{Objects: objects, gets: gets, bytesRead: bytesRead, StallAfter: stallAfter, failing: map[string]failures{}}
+	return &Transfer{Objects: objects, gets: gets, bytesRead: bytesRead, StallAfter: stallAfter,
+		link: downlink.Of(objects), failing: map[string]failures{}}
 }
 
 // failures is the history of an extent whose GETs end in errors that say nothing about its content.
@@ -182,7 +187,7 @@ func (g *Gets) Start(e *Extent, into []byte) bool {
 func (r *Transfer) Put(ctx context.Context, key string, content *Body, size int64) error {
 	defer content.release()
 	err := retry(ctx, func(try int) error {
-		ctx, cancel := context.WithTimeout(ctx, r.timeout(size, try+1)) // a PUT is the slower request
+		ctx, cancel := storestall.WithIdleTimeout(ctx, r.timeout(size, try+1)) // a PUT is the slower request
 		defer cancel()
 		return r.Objects.Put(ctx, key, io.NewSectionReader(content, 0, size), size)
 	})
@@ -198,11 +203,18 @@ func (r *Transfer) ReadAt(ctx context.Context, key string, offset int64, into []
 }
 
 func (r *Transfer) get(ctx context.Context, e *Extent, into []byte, try int) error {
-	ctx, cancel := context.WithTimeout(ctx, r.timeout(int64(len(into)), try))
+	size := int64(len(into))
+	download, err := r.link.BeginBackground(ctx, size)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := storestall.WithIdleTimeout(download.Watch(ctx), r.timeout(size, try))
 	defer cancel()
 	r.gets.Inc()
-	r.bytesRead.Add(float64(len(into)))
-	return objectstore.ReadRange(ctx, r.Objects, e.key, e.from, into)
+	r.bytesRead.Add(float64(size))
+	err = objectstore.ReadRange(ctx, r.Objects, e.key, e.from, into)
+	download.End(err)
+	return err
 }
 
 func (r *Transfer) timeout(bytes int64, try int) time.Duration {

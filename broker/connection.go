@@ -82,6 +82,7 @@ type connection struct {
 	inProgress    int
 	dueResponses  int // to be sent before a disconnection takes effect
 	endsWhenIdle  bool
+	idleSince     time.Time   // when inProgress last became 0
 	disconnecting *time.Timer // nil until disconnectUnlessUsed
 	finishBy      time.Time   // zero until finish
 }
@@ -124,6 +125,7 @@ func (c *connection) requestDone() {
 	c.dueResponses = max(c.dueResponses-1, 0)
 	if c.inProgress--; c.inProgress == 0 {
 		connlimit.Busy(c.conn, false)
+		c.idleSince = time.Now()
 		if c.endsWhenIdle {
 			c.disconnect()
 		}

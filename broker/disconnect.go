@@ -87,7 +87,8 @@ func (c *connection) disconnectIfNoticed() {
 	}
 }
 
-// disconnectUnlessUsed disconnects after a time, unless another request has arrived by then. Pending responses are sent first.
+// disconnectUnlessUsed disconnects after a time, unless another request has arrived by then. The time counts from the last
+// response, because a client that has waited long for one, as for JoinGroup, sends its next request right afterwards.
 func (c *connection) disconnectUnlessUsed(within time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -102,6 +103,8 @@ func (c *connection) disconnectUnlessUsed(within time.Duration) {
 		case c.requests != requests || c.hasEnded() || c.staysConnected():
 		case c.inProgress > 0:
 			c.disconnecting.Reset(within)
+		case time.Since(c.idleSince) < within:
+			c.disconnecting.Reset(within - time.Since(c.idleSince))
 		default:
 			c.disconnect()
 		}

@@ -138,6 +138,13 @@ func (g *group) reserve() {
 	})
 }
 
+// A member of kafkajs restarts under a new ID if any broker closes a connection between its JoinGroup and its SyncGroup, and its
+// group would wait for the old one's whole session. It owns no partitions then and syncs at once, so it can be removed sooner.
+const (
+	kafkajsAssignor    = "RoundRobinAssigner" // its default, which no other library has
+	kafkajsSyncTimeout = 8 * time.Second
+)
+
 // beginGeneration responds to all members that have joined. The leader then assigns the partitions.
 func (g *group) beginGeneration() {
 	g.lastIssued++
@@ -147,6 +154,10 @@ func (g *group) beginGeneration() {
 	for _, m := range g.members {
 		m.isNew, m.synced, m.epoch = false, false, 0
 		g.renewSession(m)
+		if g.protocol == kafkajsAssignor && m.session > kafkajsSyncTimeout {
+			m.deadline = g.term.now().Add(kafkajsSyncTimeout)
+			g.scheduleCheck(m.deadline)
+		}
 		g.respondToJoin(m, g.joinResponse(m))
 	}
 	g.syncDeadline = g.term.now().Add(g.rebalanceTimeout())

@@ -77,3 +77,23 @@ func TestAlarms(t *testing.T) {
 	})
 	a.joined(joins)
 }
+
+func TestAMemberOfKafkajsThatNeverSyncsIsRemovedSooner(t *testing.T) {
+	for protocol, remaining := range map[string]int{kafkajsAssignor: 0, "range": 1} {
+		h := newCluster(t)
+		a := h.consumer()
+		a.protocols = []string{protocol}
+		a.joined(a.join())
+		h.advance(kafkajsSyncTimeout)
+		require.Equal(t, remaining, look(h, func(g *group) int { return len(g.members) }), protocol)
+	}
+}
+
+func TestAMemberOfKafkajsThatSyncsHasItsWholeSession(t *testing.T) {
+	h := newCluster(t)
+	a := h.consumer()
+	a.protocols = []string{kafkajsAssignor}
+	h.gather(a)
+	h.advance(session - time.Second)
+	require.NoError(t, a.beat())
+}

@@ -114,6 +114,7 @@ var remedies = []remedy{
 		"Follow the message above. `cpnode store check` and `cpnode archive status` examine the store."},
 	{"not part of a cluster yet", "is not part of a cluster yet",
 		"Start its peers. To add it to a running cluster, use `cpnode cluster join`."},
+	{"removal has begun", "is being removed", "If `cpnode cluster remove` has ended, repeat it, or restart the node to keep its broker."},
 	{"was removed", "was removed from the cluster", "Stop it. It can rejoin only with an empty data directory."},
 }
 

@@ -19,6 +19,8 @@ const (
 	// successorWait is how long is waited for further voters to choose from once one has
 	// answered that may lead.
 	successorWait = 100 * time.Millisecond
+	// catchUpWait lets the voters store the latest entries, which may have been appended just before the transfer.
+	catchUpWait = 500 * time.Millisecond
 )
 
 // Transfer hands leadership to the node with the id, or to any voter that is up to
@@ -101,6 +103,9 @@ func (m *members) successor(ctx context.Context, id string) (raft.Server, error)
 	m.askNow(ctx, askTimeout, func(since time.Time) bool {
 		to, fit, all := m.best(since, last)
 		best = to
+		if best.ID == "" {
+			return all && time.Since(since) >= catchUpWait
+		}
 		return all || fit && time.Since(since) >= successorWait
 	})
 	if best.ID == "" {

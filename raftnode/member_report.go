@@ -15,7 +15,7 @@ type nodeReport struct {
 	peer.Party
 	HTTPAddr  string `json:"http_addr,omitempty"`
 	HTTPSAddr string `json:"https_addr,omitempty"`
-	Problem   string `json:"problem,omitempty"` // why it has stopped
+	Problem   string `json:"problem,omitempty"` // why it, or its broker, has stopped
 	Removed   bool   `json:"removed,omitempty"`
 
 	Role         string        `json:"role"`
@@ -96,6 +96,8 @@ func (n *Node) report(from peer.Party) *nodeReport {
 	}
 	if err := n.Err(); err != nil {
 		r.Problem = err.Error()
+	} else if n.retired.Load() {
+		r.Problem = "its removal has begun, and stops its broker"
 	}
 	r.Checkpoints = n.divergence.checkpoints.all()
 	known, index := n.fsm.Members()

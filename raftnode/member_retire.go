@@ -43,5 +43,9 @@ func (n *Node) retireMember(ctx context.Context, id raft.ServerID) (ready bool) 
 
 func (n *Node) retireSelf() (done bool) {
 	retire := n.retire.Load()
-	return retire == nil || (*retire)()
+	if retire == nil {
+		return true
+	}
+	n.retired.Store(true)
+	return (*retire)()
 }

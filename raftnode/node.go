@@ -43,6 +43,7 @@ type Node struct {
 	backups     atomic.Int32 // that are being read
 	note        atomic.Pointer[func() json.RawMessage]
 	retire      atomic.Pointer[func() bool]
+	retired     atomic.Bool // retire has been called
 	storeReport atomic.Pointer[StoreReport]
 	flusher     flusher
 	syncedFrom  atomic.Uint64 // the applied index when the last sync point began

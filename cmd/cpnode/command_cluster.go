@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -55,35 +54,39 @@ start the others first, or use --force.`,
 	force := c.Flags().Bool("force", false, "remove even if the remaining reachable voters are not a quorum")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		request := &api.ClusterRemoveRequest{NodeID: args[0], Force: *force}
-		serves, drains := brokerOfNode(ctx, s, request.NodeID)
-		if serves && !drains {
-			warn(s.cmd, "the broker of "+request.NodeID+" is in service, and below feature level 9 its clients may see the removal as "+
-				"a crash: if the other nodes are a quorum, stop it with SIGTERM first, which moves them without errors")
+		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+		if err == nil { // without it the removal may still work
+			request.AwaitDrain = status.FeatureLevel >= ops.HealthLevel
+			warnOfRemoval(s.cmd, status, request.NodeID)
 		}
 		if err := confirmed(s.cmd, *yes,
 			fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {
 			return err
 		}
-		request.AwaitDrain = drains
 		answer, err := s.ClusterRemove(ctx, request)
 		for err == nil && answer.Draining {
 			answer, err = s.ClusterRemove(ctx, request)
 		}
-		if err != nil && serves && drains && !errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) {
-			warn(s.cmd, "the broker of "+request.NodeID+" may have stopped: repeat the command, or restart the node to keep it")
+		if err != nil && status != nil && hasBrokerInService(status, request.NodeID) {
+			warn(s.cmd, "if the removal had begun, the node's broker has stopped: see "+program+" cluster status")
 		}
 		return s.report(answer, err, func(p *printer) { p.line(args[0] + " was removed; its process can be stopped") })
 	})
 }
 
-// brokerOfNode reports whether a node's broker is in service, and whether all nodes are known to drain theirs before a removal.
-func brokerOfNode(ctx context.Context, s *session, node string) (serves, drains bool) {
-	status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-	if err != nil { // the removal may still work, and reports its own error
-		return false, false
+func warnOfRemoval(cmd *cobra.Command, status *api.ClusterStatusResponse, node string) {
+	switch {
+	case !hasBrokerInService(status, node):
+	case !slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name != node && !b.Fenced }):
+		warn(cmd, "the broker of "+node+" is the only one in service, so its clients have no healthy broker to go to")
+	case status.FeatureLevel < ops.HealthLevel:
+		warn(cmd, "the broker of "+node+" is in service, and below feature level 9 its clients may see the removal as a crash: "+
+			"if the other nodes are a quorum, stop it with SIGTERM first, which moves them without errors")
 	}
-	serves = slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name == node && !b.Fenced })
-	return serves, status.FeatureLevel >= ops.HealthLevel
+}
+
+func hasBrokerInService(status *api.ClusterStatusResponse, node string) bool {
+	return slices.ContainsFunc(status.Brokers, func(b api.BrokerStatus) bool { return b.Name == node && !b.Fenced })
 }
 
 func clusterTransferCommand() *cobra.Command {

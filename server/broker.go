@@ -69,7 +69,7 @@ func (b *Broker) Ready() error {
 	if kafka := b.kafka.Load(); kafka == nil || !kafka.InService() {
 		return b.outOfService()
 	}
-	return nil
+	return b.checkStoreTrial()
 }
 
 func (b *Broker) mayServe() error {

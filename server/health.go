@@ -48,14 +48,14 @@ func (b *Broker) startHealth() error {
 // storeTrial is how long a broker needs at most to leave service after it has started without the object store.
 const storeTrial = 12 * time.Second
 
-var errTryingStore = errors.New("this node has not reached the object store since its start")
+var errTryingStore = errors.New("this process has not reached the object store since its start")
 
-// checkStoreTrial keeps a node from being ready before it has either reached the store or had the time to leave service.
-// Otherwise a rolling restart would spread a wrong credential to all nodes. If none can reach the store, none leaves, and the
+// checkStoreTrial keeps a host from being ready before it has either reached the store or had the time to leave service.
+// Otherwise a rolling restart would spread a wrong credential to all brokers. If none can reach the store, none leaves, and the
 // restart goes on.
-func (s *Server) checkStoreTrial() error {
-	opened := s.kafkaOpened.Load()
-	if s.monitor == nil || opened == nil || len(s.config.Node.Peers) <= 1 || s.monitor.HasWorked() || time.Since(*opened) >= storeTrial {
+func (h *host) checkStoreTrial() error {
+	opened := h.kafkaOpened.Load()
+	if h.monitor == nil || opened == nil || h.monitor.HasWorked() || time.Since(*opened) >= storeTrial {
 		return nil
 	}
 	return errTryingStore

@@ -57,3 +57,15 @@ func TestANodeThatRestartsWithoutTheStoreIsNotReady(t *testing.T) {
 	objects.deny(objectstore.RequestPut, objectstore.RequestGet, objectstore.RequestList, objectstore.RequestDelete)
 	awaitReason(t, launch(t, configs[0]), "has not reached the object store since its start")
 }
+
+func TestABrokerThatStartsWithoutPermissionToPutIsNotReady(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	c := watchedConfig(t, newFlakyStore(bucket))
+	node := startReady(t, c)
+	readOnly := newFlakyStore(bucket)
+	readOnly.deny(objectstore.RequestPut, objectstore.RequestDelete)
+	brokerConfig := server.BrokerConfig{Config: c, ControlPlane: api.DefaultClientConfig("http://" + node.Addresses().HTTP.Advertised)}
+	brokerConfig.Objects = readOnly
+	awaitReason(t, launchBroker(t, brokerConfig), "has not reached the object store since its start")
+}

@@ -70,6 +70,9 @@ func (s *Server) Ready() error {
 	if kafka := s.kafka.Load(); len(s.listeners.kafka) > 0 && !s.kafkaEnded.Load() && (kafka == nil || !kafka.InService()) {
 		return s.outOfService()
 	}
+	if len(s.config.Node.Peers) <= 1 {
+		return nil
+	}
 	return s.checkStoreTrial()
 }
 

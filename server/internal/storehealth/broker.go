@@ -61,6 +61,7 @@ func NewBrokerStore(
 	b.verdict.Store(&errVerifying)
 	b.Monitor = newMonitor(b, raftnode.StoreReport{}, objects, interval, logger, r)
 	b.marker, b.compare = func() string { return "" }, b.verify
+	b.isStarting = func() bool { return cluster.ClusterID() == "" }
 	return b
 }
 

@@ -47,16 +47,18 @@ type Member interface {
 
 // Monitor watches a member's object store, and publishes what it finds in the member's report.
 type Monitor struct {
-	member   Member
-	marker   func() string         // the key of its marker; empty for a broker, which would leave one behind
-	compare  func(context.Context) // finds out whether the store is the cluster's
-	objects  objectstore.Store
-	pulse    *Pulse
-	interval time.Duration
-	logger   *slog.Logger
-	errors   *prometheus.CounterVec
-	failed   chan struct{} // a request has failed
-	compared chan struct{} // closed once the first comparison with the other nodes has ended
+	member  Member
+	marker  func() string         // the key of its marker; empty for a broker, which would leave one behind
+	compare func(context.Context) // finds out whether the store is the cluster's
+	// isStarting, if set, holds the first probe back until it is known whether that may include a PUT.
+	isStarting func() bool
+	objects    objectstore.Store
+	pulse      *Pulse
+	interval   time.Duration
+	logger     *slog.Logger
+	errors     *prometheus.CounterVec
+	failed     chan struct{} // a request has failed
+	compared   chan struct{} // closed once the first comparison with the other nodes has ended
 
 	mu        sync.Mutex
 	report    raftnode.StoreReport
@@ -124,6 +126,8 @@ func (m *Monitor) Run(ctx context.Context) {
 	defer background.Wait()
 	background.Go(func() { m.compare(ctx) })
 	background.Go(func() { m.pulse.run(ctx) })
+	for m.isStarting != nil && m.isStarting() && sleep.For(ctx, memberPoll) == nil {
+	}
 	for full := true; ; {
 		writes := m.mayWrite()
 		var problem string

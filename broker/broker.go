@@ -313,10 +313,6 @@ func (b *Broker) open(c *connection) {
 		Refuse(c.conn)
 		return
 	}
-	if b.brokers.Suspended() && b.isBalanced(c) { // the client's next attempt may reach another broker
-		Refuse(c.conn)
-		return
-	}
 	b.connections[c] = struct{}{}
 	b.metrics.connections.Inc()
 	b.running.Go(func() {

@@ -62,6 +62,7 @@ type connection struct {
 	usesLeader   bool // it has produced or fetched
 	sendsOffsets bool // from AddOffsetsToTxn to the end of that transaction
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
+	resynced     bool // its member has sent SyncGroup since then
 	redirects    producerRedirects
 	forwarder    forwarder
 	sender       write.Sender
@@ -74,6 +75,7 @@ type connection struct {
 	disconnected    atomic.Bool              // further requests are dropped
 	kept            atomic.Bool              // its client is served until the drain ends
 	unacknowledged  atomic.Bool              // its client has produced with acks=0
+	wasServed       bool                     // see returnsNewcomer; only its reader uses this
 	awaitsHeartbeat atomic.Bool              // its client is a group member that only a heartbeat can move
 	transacts       atomic.Bool              // its client is a transactional producer of kafkajs
 
@@ -279,6 +281,10 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	c.recognize(kmsg.Key(key), version)
 	c.noteUse(kmsg.Key(key))
 	c.moveTransactor(request)
+	if c.returnsNewcomer(request) {
+		c.reset()
+		return nil, net.ErrClosed
+	}
 	if c.drops(request) {
 		return &pendingResponse{request: request, id: id}, nil
 	}
@@ -329,7 +335,7 @@ func (c *connection) write() {
 		if a.response != nil {
 			response = a.response()
 		}
-		if response != nil {
+		if response != nil && !c.withholds(a.request, response) {
 			if a.time != nil {
 				a.time.Observe(time.Since(a.received).Seconds())
 			}

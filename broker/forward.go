@@ -82,7 +82,9 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 	if !b.draining() {
 		return true
 	}
-	hasRejoined := c.conn.dismissed && c.Key() == int16(kmsg.Heartbeat)
+	// kafkajs may send another heartbeat before it rejoins, and must not be disconnected on the FindCoordinator that follows.
+	c.conn.resynced = c.conn.resynced || c.conn.dismissed && c.Key() == int16(kmsg.SyncGroup)
+	hasRejoined := c.conn.resynced && c.Key() == int16(kmsg.Heartbeat)
 	return b.drainElapsed(balancerNoticesAfter) && (hasRejoined || !c.conn.awaitsHeartbeat.Load())
 }
 

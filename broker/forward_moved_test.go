@@ -147,7 +147,12 @@ func TestKafkajsRejoinsBeforeItReturnsToTheBalancer(t *testing.T) {
 
 	require.NoError(t, l.errorOf(commitOf(member, 1)))
 	require.Equal(t, kerr.NotCoordinator, l.beat(member))
+	require.NoError(t, l.beat(member), "one that was sent before it has noticed")
+	bystander := dialLine(t, p.direct[0]) // it shows that the pause was long enough for a disconnection
+	bystander.brokers()
+	bystander.requireDisconnected()
 	require.NoError(t, l.errorOf(commitOf(member, 2)))
+	require.NoError(t, l.errorOf(&kmsg.SyncGroupRequest{Group: member.Group, MemberID: member.MemberID, Generation: member.Generation}))
 	require.NoError(t, l.beat(member))
 	l.requireDisconnected()
 }

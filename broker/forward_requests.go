@@ -118,8 +118,11 @@ func mergeResponses(others, part kmsg.Response) kmsg.Response {
 }
 
 // saysNotCoordinator reports whether a response has that error anywhere. Each kind has its own place for it.
-func saysNotCoordinator(response kmsg.Response) bool {
-	return hasErrorCode(reflect.ValueOf(response).Elem(), kerr.NotCoordinator.Code)
+func saysNotCoordinator(response kmsg.Response) bool { return says(response, kerr.NotCoordinator) }
+
+// says reports whether a response has an error, at any level.
+func says(response kmsg.Response, e *kerr.Error) bool {
+	return hasErrorCode(reflect.ValueOf(response).Elem(), e.Code)
 }
 
 func hasErrorCode(v reflect.Value, code int16) bool {

@@ -16,6 +16,7 @@ func (b *Broker) adaptMetadata(c *call, view *cluster.View, response *kmsg.Metad
 	switch library := c.conn.software(); {
 	case library.needsOneLeader(c.GetVersion()):
 		nameOneLeader(c, view, response)
+		omitSharedRacks(response)
 	case library.isKafkaGo() && c.GetVersion() >= kafkaGoTransportMetadata:
 		b.renewSharedAddresses(response)
 	}
@@ -37,6 +38,16 @@ func nameOneLeader(c *call, view *cluster.View, response *kmsg.MetadataResponse)
 				p.Replicas = ledBy(leader, p.Replicas, view)
 				p.ISR = p.Replicas
 			}
+		}
+	}
+}
+
+// omitSharedRacks keeps the description of a shared address the same while brokers come and go behind it. After a change kafkajs
+// closes its connections to the address, fails the next request on the new ones, and may end its consumer.
+func omitSharedRacks(response *kmsg.MetadataResponse) {
+	for i := range response.Brokers {
+		if listed := &response.Brokers[i]; cluster.IsSharedID(listed.NodeID) {
+			listed.Rack = nil
 		}
 	}
 }

@@ -22,6 +22,8 @@ type Broker struct {
 	PeerAddr, PeerKey string
 	// Listeners has the advertised address of each listener by its name. It is never changed.
 	Listeners map[string]Endpoint
+	// sharedBefore has the addresses that two brokers have had at once. Only Registry.List sets it.
+	sharedBefore map[Endpoint]bool
 	// Endpoint is the listener that a View has chosen for its client.
 	Endpoint
 }

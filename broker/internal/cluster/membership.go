@@ -18,6 +18,8 @@ type Membership struct {
 	// listeners are those of each broker in service. departures has the time at which a broker last left each address.
 	listeners  map[int32]map[string]Endpoint
 	departures map[Endpoint]time.Time
+	// shared has the addresses that two brokers have had at once.
+	shared map[Endpoint]bool
 }
 
 // departuresKeptFor is longer than a broker drains.
@@ -90,5 +92,6 @@ func (r *Registry) noteMembership() {
 	}
 	now.peerKeys = keys
 	now.noteDepartures(r.others)
+	now.noteSharedAddresses(r.others)
 	r.membership.Store(&now)
 }

@@ -263,6 +263,9 @@ func (r *Registry) List(ctx context.Context) []Broker {
 	if r.serving() {
 		all = append(all, r.self)
 	}
+	for i := range all {
+		all[i].sharedBefore = r.Membership().shared
+	}
 	slices.SortFunc(all, func(x, y Broker) int { return cmp.Compare(x.ID, y.ID) })
 	return all
 }

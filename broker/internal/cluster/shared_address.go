@@ -38,3 +38,25 @@ func (m Membership) joinTimes(ids []int32) map[int32]time.Time {
 	}
 	return times
 }
+
+// noteSharedAddresses remembers an address while a broker has it, and for a while after the last one has left.
+func (m *Membership) noteSharedAddresses(inService map[int32]Broker) {
+	brokersAt := map[Endpoint]int{}
+	for _, b := range inService {
+		for _, address := range b.Listeners {
+			brokersAt[address]++
+		}
+	}
+	shared := map[Endpoint]bool{}
+	for address := range m.shared {
+		if brokersAt[address] > 0 || m.LeftWithin(address, departuresKeptFor) {
+			shared[address] = true
+		}
+	}
+	for address, brokers := range brokersAt {
+		if brokers > 1 {
+			shared[address] = true
+		}
+	}
+	m.shared = shared
+}

@@ -43,6 +43,9 @@ func NewView(brokers []Broker, listener, clientID, zone string) *View {
 			v.Listed[at].Rack = ""
 		}
 	}
+	if len(v.All) == 1 && v.All[0].sharedBefore[v.All[0].Endpoint] { // the last one behind a load balancer
+		v.Listed[0].ID = sharedID(v.Listed[0].Endpoint)
+	}
 	slices.SortFunc(v.Listed, func(x, y Broker) int { return cmp.Compare(x.ID, y.ID) })
 	if named := zoneIn(clientID, brokers); named != "" {
 		v.Zone = named
@@ -63,10 +66,13 @@ func (v *View) Leader(topic *ops.TopicInfo, partition int32) *Broker {
 const firstSharedID, sharedIDs = 1_100_000_000, 1_000_000_000
 
 // sharedID stays the same while the brokers behind an address come and go. librdkafka fails the requests to a broker that is
-// no longer listed, and with them a transaction.
+// no longer listed, and with them a transaction. A consumer of kafkajs can end if the ID of its bootstrap address changes.
 func sharedID(e Endpoint) int32 {
 	return firstSharedID + int32(hashOf(fmt.Sprint(e.Host, ":", e.Port))%sharedIDs)
 }
+
+// IsSharedID reports whether an ID is that of a shared address, and not of one broker.
+func IsSharedID(id int32) bool { return id >= firstSharedID }
 
 // ByID returns a broker that is in service or listed; nil if there is none.
 func (v *View) ByID(id int32) *Broker { return cmp.Or(v.All.ByID(id), v.Listed.ByID(id)) }

@@ -1,0 +1,61 @@
+package broker
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func TestASickBrokerServesTheFindCoordinatorOfANewKafkajsConnection(t *testing.T) {
+	t.Parallel()
+	pool := startPool(t, 2)
+	sick := pool.brokers[0]
+	until(t, "both are in service", func() bool { return len(sick.brokers.List(t.Context())) == 2 })
+	sick.Withdraw(t.Context())
+	conn := sick.newConnectionAt(dialLine(t, pool.direct[1]).Conn, nil, ops.Listener{})
+	require.False(t, conn.returnsNewcomer(&kmsg.SASLHandshakeRequest{}))
+	require.False(t, conn.returnsNewcomer(&kmsg.FindCoordinatorRequest{}))
+	require.True(t, conn.returnsNewcomer(&kmsg.JoinGroupRequest{}))
+	for name, isReset := range map[string]bool{"kgo": false, "apache-kafka-java": true} {
+		conn = sick.newConnectionAt(conn.conn, nil, ops.Listener{})
+		require.Equal(t, isReset, conn.returnsNewcomer(&kmsg.ApiVersionsRequest{ClientSoftwareName: name}), name)
+	}
+}
+
+func TestKafkajsIsNotSentToFindItsCoordinatorOnAClosingConnection(t *testing.T) {
+	t.Parallel()
+	pool := startPool(t, 2)
+	b := &countedBroker{Broker: pool.brokers[0]}
+	until(t, "both are in service", func() bool { return len(b.brokers.List(t.Context())) == 2 })
+	l := dialLine(t, pool.direct[0])
+	heartbeat := &kmsg.HeartbeatRequest{Version: kafkajsHeartbeat, Group: "g", MemberID: "gone"}
+	l.ask(&kmsg.FindCoordinatorRequest{Version: kafkajsFindCoordinator, CoordinatorKey: "g"})
+	require.NotZero(t, l.ask(heartbeat).(*kmsg.HeartbeatResponse).ErrorCode)
+	conn := b.connectionOf(l)
+	until(t, "the connection is idle", func() bool {
+		conn.mu.Lock()
+		defer conn.mu.Unlock()
+		return conn.inProgress == 0
+	})
+	conn.disconnectAfterResponse()
+	l.send(heartbeat)
+	l.requireDisconnected()
+}
+
+func TestASharedAddressStaysTheSameForKafkajsWhenOneBrokerIsLeft(t *testing.T) {
+	t.Parallel()
+	pool := startPool(t, 2)
+	last := pool.brokers[1]
+	until(t, "both are in service", func() bool { return len(last.brokers.List(t.Context())) == 2 })
+	l := dialLine(t, pool.direct[1])
+	listed := func() []kmsg.MetadataResponseBroker {
+		return l.ask(&kmsg.MetadataRequest{Version: kafkajsMetadata}).(*kmsg.MetadataResponse).Brokers
+	}
+	before := listed()
+	pool.brokers[0].Withdraw(t.Context())
+	until(t, "one is left", func() bool { return len(last.brokers.List(t.Context())) == 1 })
+	require.Equal(t, before, listed())
+}

@@ -13,7 +13,7 @@ type ReportHealthRequest struct {
 	IsNode    bool     `json:"is_node" default:"false"`
 	BrokerID  int32    `json:"broker_id" default:"0" doc:"The latest id of its broker; 0 if it has none."`
 	Listeners []string `json:"listeners" default:"[]" maxlen:"256" doc:"Names of its Kafka listeners."`
-	Cause     string   `json:"cause" default:"" doc:"Empty, stale_state, address, unreadable, or object_store[_slow,_throttled,_silent]."`
+	Cause     string   `json:"cause" default:"" doc:"Empty, stale_state, address, peer, unreadable, or one that begins with object_store."`
 	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
@@ -55,6 +55,7 @@ const (
 	CauseObjectStoreSilent    = "object_store_silent"
 	CauseAddress              = "address"
 	CauseUnreadable           = "unreadable"
+	CausePeer                 = "peer"
 )
 
 // AddressCure is the remedy for CauseAddress.
@@ -75,7 +76,7 @@ func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	const maxListeners = 64
 	causes := []string{
 		"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent, CauseAddress,
-		CauseUnreadable,
+		CauseUnreadable, CausePeer,
 	}
 	if !slices.Contains(causes, r.Cause) {
 		return ops.Errorf(ops.InvalidRequest, "cause: must be empty or one of %q", causes[1:])
@@ -105,6 +106,10 @@ func (p *BrokerProblem) finding() Finding {
 	case CauseAddress:
 		f.Title += " is not reached at its advertised address"
 		f.Cure = AddressCure
+	case CausePeer:
+		f.Title += " cannot forward the requests of groups"
+		f.Cure = "Open the path to that address, correct that broker's `broker.peer.addr`, or stop it. Members of its groups " +
+			"reconnect until they reach it."
 	case CauseUnreadable:
 		f.Title += " cannot read some records"
 		f.Cure = "Its log names the objects. Restore them from bucket versioning or a backup."

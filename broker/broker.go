@@ -77,6 +77,7 @@ type Broker struct {
 	drainBegan     atomic.Pointer[time.Time] // nil before Drain
 	expectsStandby atomic.Bool               // see ExpectStandby
 	handedOver     recentGroups
+	paths          peerPaths
 	listenerUses   sync.Map // *listenerUse by the name of the listener
 
 	mu          sync.Mutex

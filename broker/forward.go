@@ -154,6 +154,9 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.
 	if err != nil {
 		b.warnOfForwarding(to, err)
 		c.conn.forwarder.unreachable = b.brokers.Alive(to.ID, to.Epoch)
+		if b.behindBalancer(c) && c.conn.forwarder.unreachable { // the client's next connection may lead to the coordinator
+			c.conn.disconnectAfterResponse()
+		}
 		if b.draining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
 			c.conn.transacts.Store(false) // kafkajs would repeat its TxnOffsetCommit here, and never come to a Produce
 			c.conn.disconnectUnlessUsed(sharedAddressGrace)
@@ -161,7 +164,7 @@ func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.
 		return s.handle(b, ctx, c)
 	}
 	b.metrics.forwarded.Inc()
-	response, err := l.roundTrip(ctx, c, func() bool { return b.brokers.Alive(to.ID, to.Epoch) })
+	response, err := l.roundTrip(ctx, c, func() bool { return b.brokers.Alive(to.ID, to.Epoch) && b.pathFailure(to, l.addr, true) == nil })
 	if err != nil {
 		b.warnOfForwarding(to, err)
 		c.conn.close()

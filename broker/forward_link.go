@@ -28,7 +28,7 @@ const (
 	maxLinkIdle = 30 * time.Second
 	// forwardTimeout bounds a request that does not wait for a rebalance.
 	forwardTimeout = 30 * time.Second
-	// coordinatorPoll is how often a request that waits checks that its coordinator is in service.
+	// coordinatorPoll is how often a request that waits checks that its coordinator is in service, and can be reached.
 	coordinatorPoll = time.Second
 )
 
@@ -41,6 +41,7 @@ type forwardedClient struct {
 type link struct {
 	conn  net.Conn
 	in    *bufio.Reader
+	addr  string
 	epoch int64 // of the coordinator
 	used  time.Time
 }
@@ -68,14 +69,18 @@ func (b *Broker) linkTo(ctx context.Context, c *call, to *cluster.Broker) (*link
 	if c.user != nil {
 		client.User = *c.user
 	}
+	if err := b.pathFailure(to, addr, false); err != nil {
+		return nil, err
+	}
 	conn, err := b.peerKey.Dial(ctx, addr, to.PeerKey, &client)
+	b.paths.note(to, addr, err)
 	if err != nil {
 		return nil, err
 	}
 	if f.links == nil {
 		f.links = map[int32]*link{}
 	}
-	f.links[to.ID] = &link{conn: conn, in: bufio.NewReaderSize(conn, 512), epoch: to.Epoch}
+	f.links[to.ID] = &link{conn: conn, in: bufio.NewReaderSize(conn, 512), addr: addr, epoch: to.Epoch}
 	return f.links[to.ID], nil
 }
 
@@ -86,7 +91,7 @@ func (f *forwarder) close() {
 }
 
 // roundTrip sends a request and returns its response. The link is useless after an error.
-func (l *link) roundTrip(ctx context.Context, c *call, inService func() bool) (kmsg.Response, error) {
+func (l *link) roundTrip(ctx context.Context, c *call, mayRespond func() bool) (kmsg.Response, error) {
 	defer func() { l.used = time.Now() }()
 	defer context.AfterFunc(ctx, func() { l.conn.Close() })()
 	l.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
@@ -97,19 +102,19 @@ func (l *link) roundTrip(ctx context.Context, c *call, inService func() bool) (k
 	if r, joins := c.Request.(*kmsg.JoinGroupRequest); joins {
 		c.detachJoin(r)
 	}
-	if err := l.awaitResponse(kmsg.Key(c.Key()), inService); err != nil {
+	if err := l.awaitResponse(kmsg.Key(c.Key()), mayRespond); err != nil {
 		return nil, err
 	}
 	return l.readResponse(ctx, c)
 }
 
 // awaitResponse returns when the response begins to arrive.
-func (l *link) awaitResponse(key kmsg.Key, inService func() bool) error {
+func (l *link) awaitResponse(key kmsg.Key, mayRespond func() bool) error {
 	rebalances := key == kmsg.JoinGroup || key == kmsg.SyncGroup
 	for began := time.Now(); ; {
 		l.conn.SetReadDeadline(time.Now().Add(coordinatorPoll))
 		_, err := l.in.Peek(1)
-		if !errors.Is(err, os.ErrDeadlineExceeded) || !inService() || !rebalances && time.Since(began) > forwardTimeout {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !mayRespond() || !rebalances && time.Since(began) > forwardTimeout {
 			return err
 		}
 	}

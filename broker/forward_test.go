@@ -230,10 +230,28 @@ func TestUnreachableCoordinatorIsARetriableError(t *testing.T) {
 	t.Parallel()
 	p := startPool(t, 2, func(_ int, c *Config) { c.PeerAddr = "" })
 	heartbeat := dialLine(t, p.direct[1]).joinAlone(p.groupAt(t, 1))
-	require.Equal(t, kerr.NotCoordinator, dialLine(t, p.direct[0]).beat(heartbeat))
+	require.Equal(t, kerr.NotCoordinator, dialWith(t, p.direct[0], "librdkafka").beat(heartbeat))
 	require.EqualValues(t, 1, valueOf(p.brokers[0].metrics.forwardFailures))
 	listed := dialLine(t, p.direct[0]).ask(&kmsg.ListGroupsRequest{Version: 4}).(*kmsg.ListGroupsResponse)
 	require.Len(t, listed.Groups, 1, "its groups are listed as they are stored")
+}
+
+func TestAMemberIsDisconnectedWhileItsCoordinatorIsSilent(t *testing.T) {
+	t.Parallel()
+	silent := listenLocally(t)
+	p := startPool(t, 2, func(i int, c *Config) {
+		if i == 1 {
+			c.PeerAddr = silent.Addr().String()
+		}
+	})
+	heartbeat := dialLine(t, p.direct[1]).joinAlone(p.groupAt(t, 1))
+	require.NoError(t, p.brokers[0].UnreachablePeer())
+	for range 2 { // the second does not wait for a dial
+		l := dialWith(t, p.direct[0], "librdkafka")
+		require.Equal(t, kerr.NotCoordinator, l.beat(heartbeat))
+		l.requireDisconnected()
+	}
+	require.ErrorContains(t, p.brokers[0].UnreachablePeer(), silent.Addr().String())
 }
 
 func TestDrainingBrokerForwardsUntilTheBalancerHasNoticed(t *testing.T) {

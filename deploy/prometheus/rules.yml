@@ -311,6 +311,16 @@ groups:
           action: >-
             Consumers cannot read them. The node logs name the object: restore it from bucket versioning or a backup.
 
+      - alert: CpnodeCoordinatorUnreachable
+        expr: sum by (job, instance) (increase(cpnode_kafka_forward_failures_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the requests of groups cannot be forwarded to their coordinator"
+          action: >-
+            Those groups pause while their members reconnect. "cpnode cluster status" names the broker: open the path to its
+            broker.peer.addr.
+
       - alert: CpnodeRecordsUnreadable
         expr: sum by (job, instance) (increase(cpnode_kafka_damaged_reads_total[5m])) > 0
         for: 10m

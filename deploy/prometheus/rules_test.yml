@@ -418,6 +418,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMergingFindsDamage", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
 
+  - name: a coordinator cannot be reached again and again; a burst is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_kafka_forward_failures_total{job="bad", instance="a"}', values: '0+60x40'}
+      - {series: 'cpnode_kafka_forward_failures_total{job="good", instance="a"}', values: '0x5 60x35'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCoordinatorUnreachable", alertstate="firing", instance="a", job="bad", severity="warning"}', value: 1}]}
+
   - name: consumers keep asking for a lost object; a burst is no matter
     interval: 1m
     input_series:

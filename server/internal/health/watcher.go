@@ -5,6 +5,7 @@
 package health
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -61,6 +62,7 @@ type Broker interface {
 	ID() int32
 	InService() bool
 	ListenerUse(name string) (hasClients bool, referredTo []int32)
+	UnreachablePeer() error
 	PrepareWithdraw() (ready bool)
 	Withdraw(context.Context)
 	Rejoin()
@@ -259,7 +261,16 @@ func (w *Watcher) diagnose(vitals storehealth.Vitals) condition {
 	case vitals.Slow != "":
 		return condition{api.CauseObjectStoreSlow, vitals.Slow}
 	}
-	return w.diagnoseAddresses()
+	return cmp.Or(w.diagnoseAddresses(), w.diagnosePeers())
+}
+
+func (w *Watcher) diagnosePeers() condition {
+	if broker := w.Broker(); broker != nil && broker.InService() {
+		if err := broker.UnreachablePeer(); err != nil {
+			return condition{api.CausePeer, err.Error()}
+		}
+	}
+	return condition{}
 }
 
 func describeStaleness(staleness time.Duration, hangs bool) string {

@@ -77,6 +77,8 @@ func (p *process) ListenerUse(string) (bool, []int32) {
 	return locked(p, func() bool { return p.hasClients }), nil
 }
 
+func (p *process) UnreachablePeer() error { return nil }
+
 func (p *process) PrepareWithdraw() bool {
 	p.change(func() { p.paused = true })
 	return locked(p, func() bool { return !p.hasJobs })

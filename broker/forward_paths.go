@@ -1,0 +1,111 @@
+package broker
+
+import (
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+)
+
+// A link whose packets are dropped looks like a JoinGroup that waits. So a broker whose response is late is dialed anew, once for
+// all links. While that fails, requests for it fail at once, and their clients go back to the load balancer.
+
+const (
+	// pathCheckInterval is the least time between two checks of a path.
+	pathCheckInterval = time.Second
+	// pathFailureTTL is longer than a check takes, so that a path that stays broken is never waited for again.
+	pathFailureTTL = 10 * time.Second
+)
+
+// peerPaths has the latest attempt to reach each other broker. The zero value is empty.
+type peerPaths struct {
+	mu   sync.Mutex
+	byID map[int32]*peerPath
+}
+
+type peerPath struct {
+	to        cluster.Broker
+	addr      string
+	checking  bool
+	checkedAt time.Time
+	err       error
+}
+
+// of needs mu.
+func (p *peerPaths) of(to *cluster.Broker, addr string) *peerPath {
+	if path := p.byID[to.ID]; path != nil && path.to.Epoch == to.Epoch {
+		return path
+	}
+	if p.byID == nil {
+		p.byID = map[int32]*peerPath{}
+	}
+	maps.DeleteFunc(p.byID, func(_ int32, old *peerPath) bool { return !old.checking && time.Since(old.checkedAt) > pathFailureTTL })
+	p.byID[to.ID] = &peerPath{to: *to, addr: addr}
+	return p.byID[to.ID]
+}
+
+// note records the result of a dial.
+func (p *peerPaths) note(to *cluster.Broker, addr string, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	path := p.of(to, addr)
+	path.checkedAt = time.Now()
+	path.err = err
+}
+
+// pathFailure returns the recent error of the path to a broker. It checks the path in the background if that has failed, or if
+// the caller has doubts.
+func (b *Broker) pathFailure(to *cluster.Broker, addr string, doubts bool) error {
+	b.paths.mu.Lock()
+	defer b.paths.mu.Unlock()
+	path := b.paths.of(to, addr)
+	if doubts || path.err != nil {
+		b.checkPath(path)
+	}
+	if time.Since(path.checkedAt) > pathFailureTTL {
+		return nil
+	}
+	return path.err
+}
+
+// checkPath needs paths.mu.
+func (b *Broker) checkPath(path *peerPath) {
+	if path.checking || time.Since(path.checkedAt) < pathCheckInterval {
+		return
+	}
+	path.checking = true
+	go func() {
+		conn, err := b.peerKey.Dial(b.ctx, path.addr, path.to.PeerKey, &forwardedClient{})
+		if err == nil {
+			conn.Close()
+		}
+		b.paths.mu.Lock()
+		defer b.paths.mu.Unlock()
+		path.checking = false
+		path.checkedAt = time.Now()
+		path.err = err
+	}()
+}
+
+// UnreachablePeer describes a broker in service to which this one cannot forward the requests of groups; nil if there is none.
+// Each call lets such a path be checked again, so call it regularly.
+func (b *Broker) UnreachablePeer() error {
+	b.paths.mu.Lock()
+	defer b.paths.mu.Unlock()
+	var first *peerPath
+	for id, path := range b.paths.byID {
+		if path.err == nil || !b.brokers.Alive(id, path.to.Epoch) {
+			continue
+		}
+		b.checkPath(path)
+		if first == nil || id < first.to.ID {
+			first = path
+		}
+	}
+	if first == nil {
+		return nil
+	}
+	return fmt.Errorf("it cannot reach broker %d at %s: %w", first.to.ID, first.addr, first.err)
+}

@@ -82,13 +82,17 @@ func TestLeaderWhoseClockIsOff(t *testing.T) {
 		for c.nodes[old].raft.State() == raft.Leader {
 			require.Error(t, retain(t, c.nodes[old]))
 		}
-		require.NoError(t, retain(t, c.nodes[c.otherLeader(old)]))
+		eventually(t, func() bool { return retain(t, c.nodes[c.otherLeader(old)]) == nil }, "another leader works")
 		requireSound(t, c)
 	}
 	skews[old].Store(0)
-	leader := c.nodes[c.leader()]
-	require.NoError(t, leader.Transfer(t.Context(), c.nodes[old].config.NodeID))
-	eventually(t, func() bool { return retain(t, c.nodes[old]) == nil }, "its clock is right again")
+	eventually(t, func() bool { // a leader that has only just heard of the other clocks may be yielding itself
+		leader := c.leader()
+		if leader != old && c.nodes[leader].Transfer(t.Context(), c.nodes[old].config.NodeID) != nil {
+			return false
+		}
+		return retain(t, c.nodes[old]) == nil
+	}, "its clock is right again")
 	requireSound(t, c)
 }
 

@@ -102,6 +102,7 @@ type remedy struct{ problem, title, cure string }
 // remedies go by the words of raftnode, since a leader of an earlier release sends nothing else.
 var remedies = []remedy{
 	{"does not keep up", "is lagging", "Check its disk and network. Do not stop another node until it has caught up."},
+	{"cannot connect to the leader", "cannot connect to the leader", "Check the firewall and the network between it and the leader."},
 	{"lead: disk_hangs", "has a hung disk", "Check its disk."},
 	{"raft log hangs", "has a hung disk", "Check its disk."},
 	{"raft log are slow", "has a slow disk", "Check its disk."},
@@ -129,6 +130,10 @@ func (m *MemberStatus) remedied(severity Severity) (Finding, bool) {
 }
 
 func (m *MemberStatus) finding() Finding {
+	if strings.HasPrefix(m.Problem, "its raft port is unreachable") {
+		return Finding{Degraded, m.NodeID, "node " + m.NodeID + " cannot be reached at its raft port", m.Problem,
+			"Check the firewall, and any proxy, between the other nodes and its raft address."}
+	}
 	if f, ok := m.remedied(Degraded); ok {
 		return f
 	}

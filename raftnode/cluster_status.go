@@ -91,6 +91,9 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 	if s.ID == n.id() {
 		m.Leader, m.LastContact = true, 0
 		m.fill(n.report(n.self()))
+		if reason := n.health.unreachableUnfit(); reason != nil {
+			m.Problem = cmp.Or(m.Problem, reason.why)
+		}
 		return m
 	}
 	p := n.members.polls.of(s.ID)
@@ -101,7 +104,7 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.silentAfter() {
 		m.Problem = fmt.Sprintf("does not keep up: its log lacks what was committed %s ago", lag.Round(time.Second))
 	}
-	m.Problem = cmp.Or(p.problem, m.Problem)
+	m.Problem = cmp.Or(n.members.portProblem(&p), p.problem, m.Problem, n.health.forwardProblem(&p))
 	return m
 }
 

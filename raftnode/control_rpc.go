@@ -71,6 +71,7 @@ func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAn
 	defer cancel()
 	switch request.Verb {
 	case verbReport:
+		n.members.polls.noteCall(from.ServerID())
 		return controlAnswer{Report: n.report(from)}
 	case verbReadmit:
 		return controlAnswer{Error: errorObject(n.members.readmit(ctx, from))}

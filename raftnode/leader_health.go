@@ -120,7 +120,7 @@ func (w *watcher) say(logger *slog.Logger, reason *unfit) {
 func (h *health) yield(reason *unfit) {
 	var to raft.Server
 	h.members.askNow(h.ctx, askTimeout, func(since time.Time) (all bool) {
-		to, all = h.fitVoter(since)
+		to, all = h.fitVoter(since, reason.kind)
 		return all || to.ID != ""
 	})
 	if to.ID == "" {
@@ -141,7 +141,7 @@ func (h *health) yield(reason *unfit) {
 
 // fitVoter is the voter whose log ends last of those that have said since that they are fit,
 // and whose clock agrees with a majority's. all says that every voter was asked.
-func (h *health) fitVoter(since time.Time) (best raft.Server, all bool) {
+func (h *health) fitVoter(since time.Time, reason unfitKind) (best raft.Server, all bool) {
 	clocks := h.clocks.ofVoters()
 	var end uint64
 	all = true
@@ -149,6 +149,9 @@ func (h *health) fitVoter(since time.Time) (best raft.Server, all bool) {
 		p := h.members.polls.of(s.ID)
 		all = all && (s.ID == h.id() || p.asked.After(since))
 		if s.ID == h.id() || !p.answered(since) || p.report.Unfit != "" || p.report.Problem != "" {
+			continue
+		}
+		if reason == unfitUnreachable && !h.members.linksMajority(s.ID) {
 			continue
 		}
 		if i < len(clocks) && h.clocks.agrees(clocks, clocks[i].offset) && p.report.LastIndex >= end {

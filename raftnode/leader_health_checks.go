@@ -23,13 +23,15 @@ const (
 	unfitSpace unfitKind = "space"
 	unfitClock unfitKind = "clock"
 	unfitState unfitKind = "state"
+
+	unfitUnreachable unfitKind = "unreachable"
 )
 
-var unfitKinds = []unfitKind{unfitHangs, unfitSlow, unfitStuck, unfitSpace, unfitClock, unfitState}
+var unfitKinds = []unfitKind{unfitHangs, unfitSlow, unfitStuck, unfitSpace, unfitClock, unfitState, unfitUnreachable}
 
 // unfit is why this leader should not lead, nil while it should.
 func (h *health) unfit(now time.Time) *unfit {
-	return cmp.Or(h.hangUnfit(now), h.stuckUnfit(now), h.hostUnfit(now), h.clockUnfit())
+	return cmp.Or(h.hangUnfit(now), h.stuckUnfit(now), h.hostUnfit(now), h.clockUnfit(), h.unreachableUnfit())
 }
 
 // hostUnfit is what can be said of a follower as well.

@@ -33,6 +33,7 @@ type poll struct {
 	replication replicationLag // behind the commit index
 	problem     string         // of the last attempt, empty when it was answered
 	absence     absence
+	called      time.Time // when it last asked for this node's report, as a member does that hears from no leader
 
 	conn *peer.Dialed // kept between polls, used by who asks
 }
@@ -81,6 +82,15 @@ func (p *polls) done(id raft.ServerID, line *poll, note func(*poll)) {
 	note(line)
 	if p.all[id] != line { // nobody will ask it again
 		line.hangUp()
+	}
+}
+
+// noteCall notes that a member has asked for this node's report.
+func (p *polls) noteCall(id raft.ServerID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if line := p.all[id]; line != nil {
+		line.called = time.Now()
 	}
 }
 

@@ -32,6 +32,8 @@ type nodeReport struct {
 	Unread       bool          `json:"unread,omitempty"`      // see readers
 	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // the latest
 
+	CutOff *cutOff `json:"cut_off,omitempty"` // older releases do not say
+
 	Store      StoreReport `json:"object_store,omitzero"`
 	MayNotForm bool        `json:"may_not_form,omitempty"` // while it has no cluster: see Config.MayForm
 
@@ -89,7 +91,7 @@ func (n *Node) report(from peer.Party) *nodeReport {
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
 		FeatureLevel: n.config.featureLevel, ClockMs: clock, SteadyMs: &steadyMs, DiskFree: diskFree(n.config.DataDir),
 		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt, Store: n.StoreReport(), Unread: n.unread(),
-		MayNotForm: n.config.MayForm != nil && !n.members.mayForm.Load(),
+		MayNotForm: n.config.MayForm != nil && !n.members.mayForm.Load(), CutOff: n.members.cutOff.Load(),
 	}
 	if reason := n.health.hostUnfit(time.Now()); reason != nil {
 		r.Unfit = reason.kind

@@ -20,6 +20,7 @@ type members struct {
 	waiting  atomic.Pointer[string] // why this node is not part of a cluster yet, or who refuses it
 	removed  chan struct{}          // closed when the node finds that it is no member any more
 	mayForm  atomic.Bool            // Config.MayForm has agreed
+	cutOff   atomic.Pointer[cutOff] // nil unless this node cannot connect to its leader
 }
 
 func newMembers(c *core, l *leadership) *members {

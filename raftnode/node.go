@@ -258,6 +258,7 @@ func (n *Node) start() {
 	n.run(n.boundLog)
 	n.run(n.eraseRegularly)
 	n.run(n.health.watch)
+	n.run(n.members.probeLeader)
 	n.run(n.flushState)
 	n.run(n.divergence.verifyCheckpoints)
 	n.run(n.clocks.noteClock)

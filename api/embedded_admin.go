@@ -90,6 +90,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	})
 	answer.MergeLagMs, answer.HeldBack = e.sessions.MergeLagMs(), e.sessions.HeldBack()
 	answer.BrokerProblems = e.health.problems()
+	answer.TimedOutBrokers = e.timedOutBrokers()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())
 	}

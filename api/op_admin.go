@@ -30,6 +30,7 @@ type ClusterStatusResponse struct {
 	HeldBack           []ops.HeldBackProducer `json:"held_back,omitzero" doc:"The busiest producers whose records go through the log because their requests in flight hold them back."`
 	Brokers            []BrokerStatus         `json:"brokers,omitzero" doc:"The Kafka brokers; absent from one node's local view."`
 	BrokerProblems     []BrokerProblem        `json:"broker_problems,omitzero" doc:"What nodes and brokers report about themselves."`
+	TimedOutBrokers    []TimedOutBroker       `json:"timed_out_brokers,omitzero" doc:"Brokers without disks lost in the last ten minutes."`
 
 	Storage store.ObjectBytes `json:"storage,omitzero" doc:"The size of the objects with records; absent from one node's local view."`
 }

@@ -20,6 +20,20 @@ type BrokerStatus struct {
 	Listeners []ops.Listener `json:"listeners" doc:"Its advertised addresses."`
 }
 
+// TimedOutBroker is a broker without disks whose session has timed out, and that has not returned.
+type TimedOutBroker struct {
+	BrokerID int32  `json:"broker_id"`
+	Name     string `json:"name"`
+	AgoMs    int64  `json:"ago_ms" doc:"Time since the leader fenced it."`
+}
+
+func (e *Embedded) timedOutBrokers() (all []TimedOutBroker) {
+	for _, b := range e.sessions.TimedOut() {
+		all = append(all, TimedOutBroker{b.BrokerID, b.Name, b.Ago.Milliseconds()})
+	}
+	return all
+}
+
 type brokerList struct {
 	Brokers []BrokerStatus `json:"brokers"`
 }

@@ -43,6 +43,9 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 			found = append(found, m.finding())
 		}
 	}
+	for _, b := range s.TimedOutBrokers {
+		found = append(found, b.finding())
+	}
 	if lag := time.Duration(s.MergeLagMs) * time.Millisecond; lag >= mergeBehindAfter {
 		found = append(found, Finding{Degraded, "", "merging is lagging",
 			fmt.Sprintf("small batches have waited %s to be merged, so the state grows and reads of old data are slow",
@@ -94,6 +97,14 @@ func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
 		found = append(found, p.finding())
 	}
 	return found
+}
+
+// finding is informational, because a broker without disks holds no data and may have been replaced under another name.
+func (b *TimedOutBroker) finding() Finding {
+	ago := (time.Duration(b.AgoMs) * time.Millisecond).Round(time.Second)
+	return Finding{Healthy, "", "broker " + b.Name + " has timed out",
+		fmt.Sprintf("the leader stopped receiving the heartbeats of broker %d, and took it out of service %s ago", b.BrokerID, ago),
+		"If it should be running, check its process, its `/readyz` and its connection to the nodes. It returns by itself."}
 }
 
 // remedy is the title and the cure of the problems that contain a text.

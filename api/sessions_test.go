@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,4 +60,14 @@ func TestSilentBrokerIsFenced(t *testing.T) {
 	s := single(t, func(c *raftnode.Config) { c.Settings.BrokerSessionMs = 100 })
 	s.registerBroker(t, 7)
 	eventually(t, "it is fenced", func() bool { return s.broker(t, 7).Fenced })
+}
+
+func TestStatusNamesABrokerThatTimedOut(t *testing.T) {
+	t.Parallel()
+	s := single(t, func(c *raftnode.Config) { c.Settings.BrokerSessionMs = 100 })
+	s.propose(t, &ops.RegisterNodeBrokerRequest{NodeID: "x", IncarnationID: "a", Endpoints: []string{"host:9092"}, Transient: true})
+	eventually(t, "it is named", func() bool {
+		status, err := s.embedded.ClusterStatus(t.Context(), &ClusterStatusRequest{})
+		return err == nil && slices.ContainsFunc(status.Findings(), func(f Finding) bool { return f.Title == "broker x has timed out" })
+	})
 }

@@ -58,6 +58,7 @@ type Sessions struct {
 
 	mu      sync.Mutex
 	brokers map[int32]session // of brokers that are not fenced; nil while the node does not lead
+	lost    []lostBroker
 }
 
 // session is what is known of one broker.
@@ -199,7 +200,7 @@ func (s *Sessions) Run(ctx context.Context) {
 func (s *Sessions) reset(brokers map[int32]session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.brokers = brokers
+	s.brokers, s.lost = brokers, nil
 }
 
 // look fences the brokers whose sessions have ended.
@@ -209,6 +210,9 @@ func (s *Sessions) look(ctx context.Context) error {
 	}
 	var silent []ops.FenceSilentBroker
 	_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
+		if err := s.forgetLost(tx); err != nil {
+			return err
+		}
 		silent, err = s.silent(tx)
 		return err
 	})
@@ -251,10 +255,17 @@ func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
 	if silence <= s.config.Timeout {
 		return nil
 	}
+	lost, err := s.describeLost(ctx, f.BrokerID)
+	if err != nil {
+		return err
+	}
 	if _, err := s.node.Propose(ctx, f); err != nil {
 		return fmt.Errorf("fence broker %d after its session timed out: %w", f.BrokerID, err)
 	}
 	s.config.Logger.Info("fenced a broker whose session timed out", "broker", f.BrokerID, "epoch", f.BrokerEpoch, "silence", silence)
 	s.metrics.expired.Inc()
+	if lost != nil {
+		s.noteLost(*lost)
+	}
 	return nil
 }

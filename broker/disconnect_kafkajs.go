@@ -33,8 +33,9 @@ func (c *connection) returnsNewcomer(request kmsg.Request) bool {
 var rejoinErrors = []*kerr.Error{kerr.NotCoordinator, kerr.RebalanceInProgress, kerr.IllegalGeneration, kerr.UnknownMemberID}
 
 // withholds reports whether a response is left out because the connection closes right after it, on the client's FindCoordinator.
+// request is nil for a bare SASL token.
 func (c *connection) withholds(request kmsg.Request, response kmsg.Response) bool {
-	if !isGroupRequest(request.Key()) || c.forwardedFor != nil || !c.software().mayBeKafkajs() {
+	if request == nil || !isGroupRequest(request.Key()) || c.forwardedFor != nil || !c.software().mayBeKafkajs() {
 		return false
 	}
 	c.mu.Lock()

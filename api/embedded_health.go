@@ -51,11 +51,16 @@ type healthReport struct {
 }
 
 // isSpared reports whether a process is free of what ails another, so that it can take that one's work.
-func (r *healthReport) isSpared(cause string) bool {
-	if r.Cause == CauseStaleState || r.Withdrawn {
+func (r *healthReport) isSpared(sick *ReportHealthRequest) bool {
+	switch {
+	case r.Cause == CauseStaleState || r.Withdrawn:
+		return false
+	case sick.Cause == CauseStaleState:
+		return true
+	case sick.Refused && !r.Unthrottled:
 		return false
 	}
-	return cause == CauseStaleState || (r.Cause != CauseObjectStore && r.Uploaded && time.Since(r.at) < uploadedTTL)
+	return r.Cause != CauseObjectStore && r.Uploaded && time.Since(r.at) < uploadedTTL
 }
 
 // add reports whether some process waits for the others to try a PUT.
@@ -153,7 +158,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 	}
 	response.Needed = len(substitutes) == 0
 	for _, other := range e.health.current() { // in no fixed order, so a node that cannot lead is not named every time
-		if !other.isSpared(r.Cause) {
+		if !other.isSpared(r) {
 			continue
 		}
 		if substitutes[other.BrokerID] {

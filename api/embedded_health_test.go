@@ -107,3 +107,12 @@ func TestAWithdrawnBrokerIsAStandby(t *testing.T) {
 		require.False(t, board.hasStandby(well))
 	})
 }
+
+func TestOnlyAnUnthrottledProcessSucceedsAThrottledOne(t *testing.T) {
+	other := &healthReport{ReportHealthRequest{Cause: CauseObjectStoreThrottled, Uploaded: true}, time.Now()}
+	require.True(t, other.isSpared(&ReportHealthRequest{Cause: CauseObjectStore}))
+	refused := &ReportHealthRequest{Cause: CauseObjectStore, Refused: true}
+	require.False(t, other.isSpared(refused))
+	other.Cause, other.Unthrottled = "", true
+	require.True(t, other.isSpared(refused))
+}

@@ -21,6 +21,8 @@ type ReportHealthRequest struct {
 	Starved   bool     `json:"starved" default:"false" doc:"Its large transfers have not got through for several seconds."`
 
 	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"It has just stored and read a large probe quickly."`
+	Refused       bool `json:"refused" default:"false" doc:"It has lost the object store because that throttles most of its requests."`
+	Unthrottled   bool `json:"unthrottled" default:"false" doc:"Several of its PUTs have just succeeded, and no request was throttled."`
 
 	Addresses []AddressReport `json:"addresses" default:"[]" doc:"What it knows of the advertised address of each listener."`
 }

@@ -181,6 +181,8 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	report := api.ReportHealthRequest{Name: w.Name, IsNode: w.Node != nil, Listeners: w.listeners, Uploaded: w.vouchesForStore(vitals)}
 	report.HandsOver = now.isDisabling() && (serves || leads) && !w.isCatchingUp(now)
 	report.Starved = vitals.Starved
+	report.Refused = vitals.Refused
+	report.Unthrottled = vitals.Unthrottled
 	report.UploadedLarge = vitals.UploadedLarge
 	if broker != nil {
 		report.BrokerID = broker.ID()

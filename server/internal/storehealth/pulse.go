@@ -39,8 +39,11 @@ const (
 // Vitals say how well this process reaches the object store.
 type Vitals struct {
 	// Lost is set once no PUT, or no GET, has succeeded for several seconds, or the large probe has failed, or only this process
-	// cannot read back what it puts. Throttling does not count.
+	// cannot read back what it puts.
 	Lost string
+	// Refused says that Lost is set only because the store has throttled most requests for several seconds. Unthrottled says that
+	// it has just accepted several PUTs, and throttled nothing.
+	Refused, Unthrottled bool
 	// Slow, Throttled and Silent are set while the store works, but not well. Like Lost, each is a line for operators.
 	Slow, Throttled, Silent string
 	// InDoubt says that a probe has failed or is overdue, and that nothing has succeeded since.
@@ -69,6 +72,7 @@ type Pulse struct {
 	put, get        track
 	uploadedAt      time.Time
 	uploadedLargeAt time.Time
+	streak          streak
 	silent          episode
 	misread         misreading
 	unreadableAt    time.Time
@@ -80,6 +84,7 @@ type track struct {
 	doubt      error     // of the last probe that failed since then
 	slow       episode
 	throttled  episode
+	refusal    refusal
 	large      largeTransfers
 }
 
@@ -157,6 +162,7 @@ func (p *Pulse) Vitals() Vitals {
 			v.Lost = problemOf(kind, t.doubt)
 		}
 	}
+	p.addThrottling(&v)
 	v.Uploaded = v.Uploaded && !v.InDoubt
 	if v.Lost != "" { // new connections do not work either
 		p.silent = episode{}
@@ -165,6 +171,16 @@ func (p *Pulse) Vitals() Vitals {
 		v.Silent = p.silent.current()
 	}
 	return v
+}
+
+// addThrottling needs mu.
+func (p *Pulse) addThrottling(v *Vitals) {
+	v.Unthrottled = v.Throttled == "" && p.streak.isUnthrottled()
+	v.InDoubt = v.InDoubt || p.put.refusal.holds() || p.get.refusal.holds()
+	if v.Lost == "" && v.Throttled != "" && (p.put.refusal.hasLasted() || p.get.refusal.hasLasted()) {
+		v.Lost = "most requests are throttled: " + v.Throttled
+		v.Refused = true
+	}
 }
 
 var errNoResponse = &objectstore.Error{Cause: objectstore.CauseTimeout, Err: fmt.Errorf("no response in %s", lostAfter)}
@@ -219,7 +235,13 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 			strings.ToUpper(string(kind)), took.Round(100*time.Millisecond))
 	})
 	p.noteSilence(ctx, took, err)
-	// A store that throttles is reachable, and would throttle another broker too if that got the load.
+	if err == nil || throttled || errors.Is(err, objectstore.ErrNotFound) {
+		t.refusal.add(throttled)
+	}
+	if throttled {
+		p.streak = streak{}
+	}
+	// A store that throttles is reachable: see refusal.
 	if err == nil || throttled {
 		t.doubtSince = time.Time{}
 		t.doubt = nil
@@ -231,6 +253,7 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 	}
 	if err == nil && kind == objectstore.RequestPut && took < slowAfter {
 		p.uploadedAt = time.Now()
+		p.streak.extend()
 	}
 }
 
@@ -279,7 +302,7 @@ func (p *Pulse) isWanted() bool {
 func (p *Pulse) hasDoubt() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.put.doubtSince.IsZero() || !p.get.doubtSince.IsZero()
+	return !p.put.doubtSince.IsZero() || !p.get.doubtSince.IsZero() || p.put.refusal.holds() || p.get.refusal.holds()
 }
 
 // probe reports whether it has stored its object. A cluster that may not write only reads, so none of its processes is
@@ -309,6 +332,7 @@ func (p *Pulse) try(ctx context.Context, kind objectstore.Request, request func(
 	switch {
 	case skipped:
 		t.doubtSince = time.Time{}
+		t.refusal = refusal{}
 	case t.doubtSince.IsZero():
 		t.doubtSince = began
 		t.doubt = nil

@@ -39,7 +39,7 @@ func TestVitals(t *testing.T) {
 		"GETs are denied":       {ofStore: failing(objectstore.RequestGet, objectstore.CauseDenied), want: found{lost: true}},
 		"no response":           {ofStore: delayed(time.Hour), want: found{lost: true, slow: true}},
 		"slow":                  {ofStore: delayed(3 * time.Second), want: found{slow: true}},
-		"throttled":             {ofStore: failing(objectstore.RequestPut, objectstore.CauseThrottled), want: found{throttled: true}},
+		"all throttled":         {ofStore: failing(objectstore.RequestPut, objectstore.CauseThrottled), want: found{lost: true, throttled: true}},
 		"one object is damaged": {ofOwnRequests: failing(objectstore.RequestGet, objectstore.CauseUnavailable)},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestVitals(t *testing.T) {
 			time.Sleep(time.Minute)
 			before := probes.Load()
 			time.Sleep(time.Minute)
-			require.Equal(t, Vitals{Uploaded: true}, p.Vitals(), name)
+			require.Equal(t, Vitals{Uploaded: true, Unthrottled: true}, p.Vitals(), name)
 			require.Equal(t, before, probes.Load(), "%s: a store that works is not probed", name)
 			_, err := memory.Stat(t.Context(), p.key)
 			require.ErrorIs(t, err, objectstore.ErrNotFound, name)

@@ -110,8 +110,8 @@ func (p *BrokerProblem) finding() Finding {
 		f.Cure = AddressCure
 	case CausePeer:
 		f.Title += " cannot forward the requests of groups"
-		f.Cure = "Open the path to that address, correct that broker's `broker.peer.addr`, or stop it. Members of its groups " +
-			"reconnect until they reach it."
+		f.Cure = "Open the path to that address, or stop the broker that cannot be reached and correct its `broker.peer.addr`. " +
+			"Members of its groups reconnect until they reach it."
 	case CauseUnreadable:
 		f.Title += " cannot read some records"
 		f.Cure = "Its log names the objects. Restore them from bucket versioning or a backup."

@@ -62,6 +62,7 @@ type connection struct {
 	usesLeader   bool // it has produced or fetched
 	sendsOffsets bool // from AddOffsetsToTxn to the end of that transaction
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
+	prompted     bool // see promptsMetadata
 	resynced     bool // its member has sent SyncGroup since then
 	redirects    producerRedirects
 	forwarder    forwarder

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -58,4 +59,18 @@ func TestASharedAddressStaysTheSameForKafkajsWhenOneBrokerIsLeft(t *testing.T) {
 	pool.brokers[0].Withdraw(t.Context())
 	until(t, "one is left", func() bool { return len(last.brokers.List(t.Context())) == 1 })
 	require.Equal(t, before, listed())
+}
+
+func TestADrainingBrokerMakesATransactionalKafkajsAskForMetadata(t *testing.T) {
+	t.Parallel()
+	pool := startPool(t, 2, func(_ int, c *Config) { c.AdvertisedAddr, c.DrainTime = "", time.Hour })
+	leaving, l := &countedBroker{Broker: pool.brokers[0]}, dialLine(t, pool.direct[0])
+	find := &kmsg.FindCoordinatorRequest{Version: kafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions}
+	coordinator := func() int32 { return l.ask(find).(*kmsg.FindCoordinatorResponse).NodeID }
+	until(t, "both are in service", func() bool { return len(l.brokers()) == 2 })
+	require.NotEqualValues(t, unlistedID, coordinator())
+	leaving.drainBegan.Store(new(time.Now()))
+	leaving.withdraw()
+	require.EqualValues(t, unlistedID, coordinator())
+	require.Equal(t, pool.brokers[1].ID(), coordinator())
 }

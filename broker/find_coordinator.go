@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
@@ -60,7 +61,23 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	response.Port = one.Port
 	response.ErrorCode = one.ErrorCode
 	response.ErrorMessage = one.ErrorMessage
+	if one.ErrorCode == 0 && b.promptsMetadata(c) {
+		response.NodeID = unlistedID
+	}
 	return response
+}
+
+// unlistedID is in no Metadata response.
+const unlistedID = math.MaxInt32
+
+// promptsMetadata reports whether a draining broker names the coordinator by an unknown ID, once, which makes kafkajs ask for
+// metadata. Its transactional producer asks a random broker of its list before each step, and fails if it draws gone ones too often.
+func (b *Broker) promptsMetadata(c *call) bool {
+	if c.conn.prompted || !b.draining() || b.behindBalancer(c) || !c.conn.software().isKafkajsTransaction(c.Request) {
+		return false
+	}
+	c.conn.prompted = true
+	return true
 }
 
 func (b *Broker) admitCoordinatorKey(c *call, keyType int8, key string) itemStatus {

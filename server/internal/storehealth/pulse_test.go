@@ -39,8 +39,11 @@ func TestVitals(t *testing.T) {
 		"GETs are denied":       {ofStore: failing(objectstore.RequestGet, objectstore.CauseDenied), want: found{lost: true}},
 		"no response":           {ofStore: delayed(time.Hour), want: found{lost: true, slow: true}},
 		"slow":                  {ofStore: delayed(3 * time.Second), want: found{slow: true}},
-		"all throttled":         {ofStore: failing(objectstore.RequestPut, objectstore.CauseThrottled), want: found{lost: true, throttled: true}},
 		"one object is damaged": {ofOwnRequests: failing(objectstore.RequestGet, objectstore.CauseUnavailable)},
+
+		"all PUTs are throttled": {
+			ofStore: failing(objectstore.RequestPut, objectstore.CauseThrottled), want: found{lost: true, throttled: true},
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			var healed atomic.Bool

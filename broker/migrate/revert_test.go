@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -63,7 +64,7 @@ func TestRevertOfACopyReturnsItsGroups(t *testing.T) {
 	m := copying(t)
 	m.source.join().Close()
 	m.here.join().Close()
-	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	m.revertOnceMembersHaveLeft()
 	m.awaitPhase("")
 	require.EqualValues(t, 2, m.source.committed())
 }
@@ -83,8 +84,13 @@ func TestRevertRejectsAnActiveShareGroup(t *testing.T) {
 	member := join("workers", "orders")
 	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "share group workers has members")
 	member.Close()
-	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	m.revertOnceMembersHaveLeft()
 	m.awaitPhase("")
+}
+
+// revertOnceMembersHaveLeft repeats the request, because a group is stored after the response to its last member's leaving.
+func (m *migration) revertOnceMembersHaveLeft() {
+	require.EventuallyWithT(m.t, func(t *assert.CollectT) { assert.NoError(t, m.revert(api.RevertMigrationRequest{})) }, patience, tick)
 }
 
 func TestRevertAsksBeforeLoss(t *testing.T) {

@@ -55,9 +55,11 @@ start the others first, or use --force.`,
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		request := &api.ClusterRemoveRequest{NodeID: args[0], Force: *force}
 		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-		if err == nil { // without it the removal may still work
+		if err == nil {
 			request.AwaitDrain = status.FeatureLevel >= ops.HealthLevel
 			warnOfRemoval(s.cmd, status, request.NodeID)
+		} else if ctx.Err() == nil { // the removal may still work
+			warn(s.cmd, "the node's broker was not checked, so its clients may get errors: "+explainNoAnswer(err).Error())
 		}
 		if err := confirmed(s.cmd, *yes,
 			fmt.Sprintf("Remove %s from the cluster? It can rejoin only with an empty data directory.", args[0])); err != nil {

@@ -20,6 +20,8 @@ const (
 	followFor = 4 * time.Second
 	// followRejoinFor outlasts the session of a coordinator that has failed. kafka-go waits 35 s for a JoinGroup.
 	followRejoinFor = 15 * time.Second
+	// followAfterDepartureFor outlasts a drain, in which brokers may name different coordinators for the groups that were freed.
+	followAfterDepartureFor = 15 * time.Second
 	// followPause lets a change reach the control plane and this broker.
 	followPause = 25 * time.Millisecond
 )
@@ -32,7 +34,16 @@ func (c *call) needsMovedGroupFollowed() bool {
 
 // followsGroup reports whether this broker forwards a request to its group's coordinator, whatever address that has.
 func (b *Broker) followsGroup(c *call, id string) bool {
-	return c.needsMovedGroupFollowed() && (b.isLeaving() || b.handedOver.has(id) || c.isFragileRejoin())
+	if !c.needsMovedGroupFollowed() {
+		return false
+	}
+	mayHaveMoved := b.isLeaving() || b.handedOver.has(id) || b.brokers.Membership().AnyLeftWithin(followAfterDepartureFor)
+	return mayHaveMoved || c.isFragileRejoin() || c.isKafkajsOffsetsOfTransaction()
+}
+
+// isKafkajsOffsetsOfTransaction matters because kafkajs does not retry that request. It looks for the coordinator each time.
+func (c *call) isKafkajsOffsetsOfTransaction() bool {
+	return c.Key() == int16(kmsg.TxnOffsetCommit) && c.GetVersion() == kafkajsTxnOffsetCommit && c.conn.software().mayBeKafkajs()
 }
 
 // isFragileRejoin recognizes a member of kafka-go that joins again. After any error it would join as a new member, and its group

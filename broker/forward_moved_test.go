@@ -133,6 +133,29 @@ func TestForwardedGroupIsFollowedToItsNextCoordinator(t *testing.T) {
 	require.NoError(t, l.beat(member))
 }
 
+// The last broker at a shared address no longer counts as being behind a load balancer, while its requests are still on their way.
+func TestLastBrokerFollowsTheGroupOfOneThatLeaves(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 2)
+	l := dialKafkaGo(t, p.direct[1])
+	member := l.joinAlone(p.groupAt(t, 0))
+	p.brokers[0].withdraw()
+	until(t, "one broker is left", func() bool { return !p.brokers[1].hasOtherBrokers(t.Context()) })
+	require.NoError(t, l.errorOf(commitOf(member, 1)), "the group is claimed without a FindCoordinator")
+}
+
+// A broker whose view is late may name the wrong coordinator.
+func TestOffsetsOfAKafkajsTransactionAreFollowedFromAnyBroker(t *testing.T) {
+	t.Parallel()
+	b := startCounted(t)
+	b.addTopics(t, 1, 1)
+	dialLine(t, b.addr).joinAlone("g")
+	added, _ := b.addBroker(t)
+	offsets := &kmsg.TxnOffsetCommitRequest{Version: kafkajsTxnOffsetCommit, TransactionalID: "x", Group: "g", ProducerID: 1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t0", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}}
+	require.Equal(t, kerr.InvalidProducerIDMapping, added.errorOf(offsets), "only the coordinator looks at the transaction")
+}
+
 // kafkajs counts failed requests until it rejoins, so the disconnections of several rollouts would add up to a crash.
 func TestKafkajsRejoinsBeforeItReturnsToTheBalancer(t *testing.T) {
 	t.Parallel()

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"sync"
@@ -77,16 +78,36 @@ func (b *Broker) checkPath(path *peerPath) {
 	}
 	path.checking = true
 	go func() {
-		conn, err := b.peerKey.Dial(b.ctx, path.addr, path.to.PeerKey, &forwardedClient{})
-		if err == nil {
-			conn.Close()
-		}
+		err := b.tryPath(b.ctx, &path.to, path.addr)
 		b.paths.mu.Lock()
 		defer b.paths.mu.Unlock()
 		path.checking = false
 		path.checkedAt = time.Now()
 		path.err = err
 	}()
+}
+
+// unreachableBehindBalancer dials the brokers that share an address with this one, and returns the IDs of those that fail.
+// Their groups would be served only on the connections that happen to lead to them.
+func (b *Broker) unreachableBehindBalancer(ctx context.Context) map[int32]bool {
+	unreachable := map[int32]bool{}
+	for _, to := range b.brokers.SharingAnAddress() {
+		if to.PeerAddr == "" {
+			continue
+		}
+		err := b.tryPath(ctx, &to, to.PeerAddr)
+		b.paths.note(&to, to.PeerAddr, err)
+		unreachable[to.ID] = err != nil
+	}
+	return unreachable
+}
+
+func (b *Broker) tryPath(ctx context.Context, to *cluster.Broker, addr string) error {
+	conn, err := b.peerKey.Dial(ctx, addr, to.PeerKey, &forwardedClient{})
+	if err == nil {
+		conn.Close()
+	}
+	return err
 }
 
 // UnreachablePeer describes a broker in service to which this one cannot forward the requests of groups; nil if there is none.

@@ -28,6 +28,8 @@ type pool struct {
 	addr    string
 	brokers []*Broker
 	direct  []string // the address of each
+	plane   *api.Embedded
+	objects objectstore.Store
 }
 
 // startPool returns once all brokers know each other. Their peer addresses are their own, unless adjust changes them.
@@ -41,7 +43,7 @@ func startPool(t *testing.T, size int, adjust ...func(i int, c *Config)) *pool {
 // startPoolOn is startPool for a node that is running.
 func startPoolOn(t *testing.T, plane *api.Embedded, objects objectstore.Store, size int, adjust ...func(i int, c *Config)) *pool {
 	balancer := listenLocally(t)
-	p := &pool{addr: balancer.Addr().String()}
+	p := &pool{addr: balancer.Addr().String(), plane: plane, objects: objects}
 	for i := range size {
 		l, config := listenLocally(t), DefaultConfig()
 		config.NodeID, config.Transient, config.Rack = fmt.Sprint("b", i), true, fmt.Sprint("z", i)

@@ -95,9 +95,10 @@ func (b *Broker) handOverGroups(ctx context.Context) error {
 		return nil
 	}
 	version, successorOf := b.brokers.Membership().Version, b.brokers.Successors(ctx)
+	unreachable := b.unreachableBehindBalancer(ctx)
 	return b.groups.HandOver(ctx, func(id string) (group.Successor, bool) {
 		to := successorOf(id)
-		if to == nil || b.brokers.Membership().Version != version {
+		if to == nil || unreachable[to.ID] || b.brokers.Membership().Version != version {
 			return group.Successor{}, false
 		}
 		b.handedOver.add(id) // before any request can find the group gone

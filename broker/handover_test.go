@@ -37,6 +37,32 @@ func TestAddedBrokerTakesAShareOfTheGroups(t *testing.T) {
 	require.InDelta(t, 10, moved, 7)
 }
 
+func TestNoGroupIsHandedToABrokerThatCannotBeReachedBehindOneAddress(t *testing.T) {
+	t.Parallel()
+	p := startPool(t, 1)
+	first := dialWith(t, p.direct[0], "librdkafka")
+	heartbeats := make([]*kmsg.HeartbeatRequest, 20)
+	for i := range heartbeats {
+		heartbeats[i] = first.joinAlone(fmt.Sprint("g", i))
+	}
+	config := p.brokers[0].config
+	config.NodeID = "unreachable"
+	closed := listenLocally(t)
+	config.PeerAddr = closed.Addr().String()
+	require.NoError(t, closed.Close())
+	added, err := New(p.plane, p.objects, config)
+	require.NoError(t, err)
+	t.Cleanup(func() { added.Close() })
+	go added.Serve(listenLocally(t))
+	until(t, "the broker is known", func() bool { return p.brokers[0].hasOtherBrokers(t.Context()) })
+
+	require.NoError(t, p.brokers[0].handOverGroups(t.Context()))
+	for _, r := range heartbeats {
+		require.NoError(t, first.beat(r))
+	}
+	require.ErrorContains(t, p.brokers[0].UnreachablePeer(), config.PeerAddr)
+}
+
 func TestDeadMembersOfAGroupThatWasHandedOverExpire(t *testing.T) {
 	t.Parallel()
 	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MinSessionTimeout = time.Second })

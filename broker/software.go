@@ -52,6 +52,7 @@ const (
 	kafkajsMetadata        = 6
 	kafkajsHeartbeat       = 3
 	kafkajsOffsetCommit    = 5
+	kafkajsTxnOffsetCommit = 1
 	kafkajsProduce         = 7
 	kafkajsFindCoordinator = 2
 	kafkajsFetch           = 11

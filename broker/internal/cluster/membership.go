@@ -18,6 +18,8 @@ type Membership struct {
 	// listeners are those of each broker in service. departures has the time at which a broker last left each address.
 	listeners  map[int32]map[string]Endpoint
 	departures map[Endpoint]time.Time
+	// lastDeparture is zero if no broker has left.
+	lastDeparture time.Time
 	// shared has the addresses that two brokers have had at once.
 	shared map[Endpoint]bool
 }
@@ -31,6 +33,11 @@ func (m Membership) LeftWithin(address Endpoint, within time.Duration) bool {
 	return known && time.Since(left) < within
 }
 
+// AnyLeftWithin is LeftWithin for any address.
+func (m Membership) AnyLeftWithin(within time.Duration) bool {
+	return time.Since(m.lastDeparture) < within
+}
+
 func (m *Membership) noteDepartures(inService map[int32]Broker) {
 	departures := map[Endpoint]time.Time{}
 	for address, left := range m.departures {
@@ -42,6 +49,7 @@ func (m *Membership) noteDepartures(inService map[int32]Broker) {
 		if _, stays := inService[id]; stays {
 			continue
 		}
+		m.lastDeparture = time.Now()
 		for _, address := range listeners {
 			departures[address] = time.Now()
 		}

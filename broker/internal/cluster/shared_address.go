@@ -26,6 +26,22 @@ func (r *Registry) SharedAddressSince(listener string) (since time.Time, shared 
 	return since, shared
 }
 
+// SharingAnAddress returns the other brokers in service that advertise one of this broker's addresses.
+func (r *Registry) SharingAnAddress() []Broker {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var sharing []Broker
+	for id, other := range r.others {
+		for listener, own := range r.self.Listeners {
+			if id != r.self.ID && other.Listeners[listener] == own {
+				sharing = append(sharing, other)
+				break
+			}
+		}
+	}
+	return sharing
+}
+
 // joinTimes returns when each of the brokers came into service. Those that are new to it have come now.
 func (m Membership) joinTimes(ids []int32) map[int32]time.Time {
 	times := make(map[int32]time.Time, len(ids))

@@ -41,8 +41,8 @@ type Vitals struct {
 	// Lost is set once no PUT, or no GET, has succeeded for several seconds, or the large probe has failed, or only this process
 	// cannot read back what it puts.
 	Lost string
-	// Refused says that Lost is set only because the store has throttled most requests for several seconds. Unthrottled says that
-	// it has just accepted several PUTs, and throttled nothing.
+	// Refused says that Lost is set only because the store has throttled most requests for several seconds, or leaves many
+	// without a response. Unthrottled says that it has just accepted several PUTs, and that no request was throttled or stalled.
 	Refused, Unthrottled bool
 	// Slow, Throttled and Silent are set while the store works, but not well. Like Lost, each is a line for operators.
 	Slow, Throttled, Silent string
@@ -66,6 +66,7 @@ type Pulse struct {
 	wanted      chan struct{}
 	largeWanted chan bool     // unbuffered, because a request must not outlive its reason
 	suspected   chan struct{} // a read-back is wanted
+	stalled     chan struct{} // a volley is wanted
 	uploads     chan string   // the keys to look up; unbuffered, so most are passed over
 
 	mu              sync.Mutex // guards these
@@ -76,6 +77,9 @@ type Pulse struct {
 	silent          episode
 	misread         misreading
 	unreadableAt    time.Time
+	clearedAt       time.Time // when a volley last ended without a loss
+	stalledAt       time.Time
+	swallowed       string // a line for operators while volleys fail
 }
 
 // track is the recent history of one kind of request.
@@ -126,7 +130,7 @@ func newPulse(objects objectstore.Store, mayWrite func() bool) *Pulse {
 	return &Pulse{
 		objects: objects, mayWrite: mayWrite, key: storeprobe.Prefix + rand.Text(),
 		wanted: make(chan struct{}, 1), largeWanted: make(chan bool),
-		suspected: make(chan struct{}, 1), uploads: make(chan string),
+		suspected: make(chan struct{}, 1), stalled: make(chan struct{}, 1), uploads: make(chan string),
 	}
 }
 
@@ -163,6 +167,7 @@ func (p *Pulse) Vitals() Vitals {
 		}
 	}
 	p.addThrottling(&v)
+	p.addSwallowing(&v)
 	v.Uploaded = v.Uploaded && !v.InDoubt
 	if v.Lost != "" { // new connections do not work either
 		p.silent = episode{}
@@ -235,6 +240,10 @@ func (p *Pulse) note(ctx context.Context, kind objectstore.Request, took time.Du
 			strings.ToUpper(string(kind)), took.Round(100*time.Millisecond))
 	})
 	p.noteSilence(ctx, took, err)
+	if storestall.Within(ctx, stalledFor) {
+		p.stalledAt = time.Now()
+		wake.One(p.stalled)
+	}
 	if err == nil || throttled || errors.Is(err, objectstore.ErrNotFound) {
 		t.refusal.add(throttled)
 	}
@@ -275,6 +284,7 @@ func (p *Pulse) run(ctx context.Context) {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { p.runLargeProbes(ctx) })
+	background.Go(func() { p.runVolleys(ctx) })
 	background.Go(func() { p.runReadBacks(ctx) })
 	background.Go(func() { p.lookUpUploads(ctx) })
 	for wake.Wait(ctx, p.wanted) == nil {
@@ -310,18 +320,18 @@ func (p *Pulse) hasDoubt() bool {
 func (p *Pulse) probe(ctx context.Context) (stored bool) {
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	reading.Go(func() {
-		p.try(ctx, objectstore.RequestGet, func(ctx context.Context) error {
-			err := objectstore.ReadRange(ctx, p.objects, p.key, 0, make([]byte, 1)) // as consumers read
-			if errors.Is(err, objectstore.ErrNotFound) {
-				return nil
-			}
-			return err
-		})
-	})
+	reading.Go(func() { p.try(ctx, objectstore.RequestGet, p.readProbe) })
 	return p.try(ctx, objectstore.RequestPut, func(ctx context.Context) error {
 		return p.objects.Put(ctx, p.key, bytes.NewReader(make([]byte, probeBytes)), probeBytes)
 	})
+}
+
+func (p *Pulse) readProbe(ctx context.Context) error {
+	err := objectstore.ReadRange(ctx, p.objects, p.key, 0, make([]byte, 1)) // as consumers read
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return nil
+	}
+	return err
 }
 
 func (p *Pulse) try(ctx context.Context, kind objectstore.Request, request func(context.Context) error) (succeeded bool) {

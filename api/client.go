@@ -91,9 +91,10 @@ type Client struct {
 	config     ClientConfig
 	http       *http.Client
 	route      *router
-	pin        *pin          // nil but for a Remote
-	rack       string        // of a Remote
-	coalescers []coalescer   // by endpoint
+	pin        *pin        // nil but for a Remote
+	rack       string      // of a Remote
+	coalescers []coalescer // by endpoint
+	paths      pathChecks
 	silence    time.Duration // tests lengthen it
 	// doubled calls ask more than one node at this moment.
 	doubled atomic.Int32
@@ -131,6 +132,8 @@ func clientOver(config ClientConfig, http *http.Client) *Client {
 	c := &Client{config: config, http: http, route: newRouter(config.Endpoints),
 		coalescers: make([]coalescer, len(config.Endpoints)), silence: defaultSilence}
 	c.Operations = Operations{c}
+	c.paths.running = map[int]*pathCheck{}
+	c.paths.last = map[int]pathState{}
 	return c
 }
 
@@ -143,6 +146,8 @@ type call struct {
 	query string
 	stale bool
 	body  []byte
+	// fenced says that the write may be repeated once its first attempt was cut off. See isFenced.
+	fenced bool
 }
 
 func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
@@ -161,7 +166,7 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 // call carries out one call, in as many attempts as it takes and is safe. What must not be sent twice would wait for a
 // frozen node, so a client that has not heard of any node finds one that answers first.
 func (c *Client) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (_ any, _ Info, err error) {
-	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale}
+	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale, fenced: isFenced(req)}
 	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}

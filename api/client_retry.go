@@ -93,6 +93,9 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 	for {
 		select {
 		case o := <-r.ended:
+			if r.unknown != nil && rejectsOffsets(o.answer) {
+				return nil, o.info, r.unknown
+			}
 			if o.err == nil {
 				return o.answer, o.info, nil
 			}
@@ -119,8 +122,12 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 func (r *retries) begin(ctx context.Context, endpoint int) {
 	r.asked[endpoint], r.last = time.Now(), endpoint
 	r.open++
+	ask := r.client.ask
+	if r.client.pin != nil && !r.repeatable() { // only the writes of a Remote are rejected when they are delayed
+		ask = r.client.attemptUnlessCutOff
+	}
 	go func() {
-		answer, info, err := r.client.ask(ctx, endpoint, r.call)
+		answer, info, err := ask(ctx, endpoint, r.call)
 		r.ended <- outcome{endpoint, answer, info, err}
 	}()
 }
@@ -208,7 +215,7 @@ func (r *retries) again(err error) bool {
 		return false
 	}
 	if e.Code == ops.OutcomeUnknown {
-		return r.repeatable()
+		return r.repeatable() || r.call.fenced && errors.Is(err, errCutOff)
 	}
 	return protocol.Errors[e.Code].Elsewhere
 }

@@ -78,6 +78,21 @@ func (r *router) heard() bool {
 	return len(r.nodes) == 1 || slices.ContainsFunc(r.nodes, func(id string) bool { return id != "" })
 }
 
+// nodeAt is the id of the node at the endpoint; empty until it has answered.
+func (r *router) nodeAt(endpoint int) string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.nodes[endpoint]
+}
+
+// avoidedLeader is the leader's endpoint, if that has failed to answer and has not answered since.
+func (r *router) avoidedLeader() (endpoint int, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	endpoint = slices.Index(r.nodes, r.leaderID)
+	return endpoint, r.leaderID != "" && endpoint >= 0 && r.failed[endpoint]
+}
+
 // lost takes in that the endpoint did not answer.
 func (r *router) lost(endpoint int) {
 	r.mu.Lock()

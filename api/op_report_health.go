@@ -13,7 +13,7 @@ type ReportHealthRequest struct {
 	IsNode    bool     `json:"is_node" default:"false"`
 	BrokerID  int32    `json:"broker_id" default:"0" doc:"The latest id of its broker; 0 if it has none."`
 	Listeners []string `json:"listeners" default:"[]" maxlen:"256" doc:"Names of its Kafka listeners."`
-	Cause     string   `json:"cause" default:"" doc:"Empty, stale_state, address, peer, unreadable, or one that begins with object_store."`
+	Cause     string   `json:"cause" default:"" doc:"Empty, stale_state, address, peer, leader_path, unreadable, or object_store*."`
 	Detail    string   `json:"detail" default:"" maxlen:"2048" doc:"One line about the cause, for operators."`
 	Withdrawn bool     `json:"withdrawn" default:"false" doc:"Its broker has left service because of the cause."`
 	Uploaded  bool     `json:"uploaded" default:"false" doc:"One of its PUTs has succeeded quickly in the last seconds."`
@@ -21,8 +21,8 @@ type ReportHealthRequest struct {
 	Starved   bool     `json:"starved" default:"false" doc:"Its large transfers have not got through for several seconds."`
 
 	UploadedLarge bool `json:"uploaded_large" default:"false" doc:"It has just stored and read a large probe quickly."`
-	Refused       bool `json:"refused" default:"false" doc:"It has lost the object store because that throttles most of its requests."`
-	Unthrottled   bool `json:"unthrottled" default:"false" doc:"Several of its PUTs have just succeeded, and no request was throttled."`
+	Refused       bool `json:"refused" default:"false" doc:"It has lost the object store because that throttles or ignores many requests."`
+	Unthrottled   bool `json:"unthrottled" default:"false" doc:"Several of its PUTs have just succeeded, and none was throttled or hung."`
 
 	Addresses []AddressReport `json:"addresses" default:"[]" doc:"What it knows of the advertised address of each listener."`
 }
@@ -58,6 +58,7 @@ const (
 	CauseAddress              = "address"
 	CauseUnreadable           = "unreadable"
 	CausePeer                 = "peer"
+	CauseLeaderPath           = "leader_path"
 )
 
 // AddressCure is the remedy for CauseAddress.
@@ -78,7 +79,7 @@ func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	const maxListeners = 64
 	causes := []string{
 		"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent, CauseAddress,
-		CauseUnreadable, CausePeer,
+		CauseUnreadable, CausePeer, CauseLeaderPath,
 	}
 	if !slices.Contains(causes, r.Cause) {
 		return ops.Errorf(ops.InvalidRequest, "cause: must be empty or one of %q", causes[1:])
@@ -112,6 +113,9 @@ func (p *BrokerProblem) finding() Finding {
 		f.Title += " cannot forward the requests of groups"
 		f.Cure = "Open the path to that address, or stop the broker that cannot be reached and correct its `broker.peer.addr`. " +
 			"Members of its groups reconnect until they reach it."
+	case CauseLeaderPath:
+		f.Title += " cannot reach the leader directly"
+		f.Cure = "Open the path from that broker to that address. Its clients are served meanwhile, with one more hop."
 	case CauseUnreadable:
 		f.Title += " cannot read some records"
 		f.Cure = "Its log names the objects. Restore them from bucket versioning or a backup."

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -49,6 +50,9 @@ func (r *Remote) write(ctx context.Context, v *verb, req ops.Request) (answer an
 			return nil, info, err
 		}
 	}
+	if report, ok := req.(*ReportHealthRequest); ok {
+		req = r.withLeaderPath(*report)
+	}
 	if answer, info, err = r.call(ctx, v, req, raftnode.ReadOptions{}); err != nil || info.Index == 0 {
 		return answer, info, err
 	}
@@ -74,6 +78,21 @@ func (r *Remote) heartbeat(ctx context.Context, beat ops.BrokerHeartbeatRequest)
 	}
 	beat.Usage = r.usageText()
 	return &beat, nil
+}
+
+// withLeaderPath adds to a report that the leader is cut off, unless the broker has a worse problem.
+func (r *Remote) withLeaderPath(report ReportHealthRequest) *ReportHealthRequest {
+	if endpoint := r.client.cutOffLeader(); endpoint != "" && report.Cause == "" {
+		report.Cause = CauseLeaderPath
+		report.Detail = "it gets no response from the leader at " + hostOf(endpoint) + ", and sends its calls through another node"
+	}
+	return &report
+}
+
+// hostOf leaves out any credentials in the URL.
+func hostOf(endpoint string) string {
+	u, _ := url.Parse(endpoint) // the configuration was validated
+	return u.Host
 }
 
 // logsChangedBy are those whose readers must see a write before the feed tells of it.

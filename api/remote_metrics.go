@@ -19,6 +19,14 @@ func newRemoteMetrics(registerer prometheus.Registerer, r *Remote) *remoteMetric
 			}
 			return 0
 		})
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_leader_cut_off",
+		Help: "1 while this broker reaches the leader only through another node."},
+		func() float64 {
+			if r.client.cutOffLeader() != "" {
+				return 1
+			}
+			return 0
+		})
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_subscriptions",
 		Help: "Partitions whose changes are streamed to this broker."},
 		func() float64 { return float64(r.logs.count()) })

@@ -311,6 +311,15 @@ groups:
           action: >-
             Consumers cannot read them. The node logs name the object: restore it from bucket versioning or a backup.
 
+      - alert: CpnodeLeaderCutOff
+        expr: cpnode_remote_leader_cut_off > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this broker reaches the leader only through another node"
+          action: >-
+            Its clients are served, with one more hop. "cpnode cluster status" names the leader's address: open the path to it.
+
       - alert: CpnodeCoordinatorUnreachable
         expr: sum by (job, instance) (increase(cpnode_kafka_forward_failures_total[5m])) > 0
         for: 10m

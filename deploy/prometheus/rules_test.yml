@@ -427,6 +427,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeCoordinatorUnreachable", alertstate="firing", instance="a", job="bad", severity="warning"}', value: 1}]}
 
+  - name: a broker cannot reach the leader directly; a moment is no matter
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_remote_leader_cut_off{job="bad", instance="a"}', values: '1x20'}
+      - {series: 'cpnode_remote_leader_cut_off{job="good", instance="a"}', values: '1x2 0x18'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 4m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 6m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeLeaderCutOff", alertstate="firing", instance="a", job="bad", severity="warning"}', value: 1}]}
+
   - name: consumers keep asking for a lost object; a burst is no matter
     interval: 1m
     input_series:

@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/cpnode/cpnode/ops"
 )
@@ -43,6 +44,20 @@ func (o Operation) Group(id string) Right { return Right{o, ops.ResourceGroup, i
 // TransactionalID is the right to do this with a transactional ID.
 func (o Operation) TransactionalID(id string) Right { return Right{o, ops.ResourceTransactionalID, id} }
 
+// Subject is the right to do this with a subject of the schema registry. The right on its topic will do too, or for a subject
+// that is not named after one, that on the cluster.
+func (o Operation) Subject(name string) Right { return Right{o, ops.ResourceSubject, name} }
+
+// enclosing returns the right on the topic or the cluster that a right on a subject is a part of.
+func (r Right) enclosing() Right {
+	for _, suffix := range []string{"-value", "-key"} {
+		if topic, found := strings.CutSuffix(r.Name, suffix); found && ops.CheckTopicName(topic) == nil {
+			return r.Operation.Topic(topic)
+		}
+	}
+	return r.Operation.Cluster()
+}
+
 // Cluster is the right to do this with the cluster.
 func (o Operation) Cluster() Right { return Right{o, ops.ResourceCluster, ops.ClusterName} }
 
@@ -50,6 +65,9 @@ func (o Operation) Cluster() Right { return Right{o, ops.ResourceCluster, ops.Cl
 func (r Right) String() string {
 	if r.ResourceType == ops.ResourceCluster {
 		return fmt.Sprintf("%s on CLUSTER", r.Operation)
+	}
+	if r.ResourceType == ops.ResourceSubject && r.enclosing().ResourceType == ops.ResourceTopic {
+		return fmt.Sprintf("%s or on %s %.256q", r.enclosing(), r.ResourceType, r.Name)
 	}
 	return fmt.Sprintf("%s on %s %.256q", r.Operation, r.ResourceType, r.Name)
 }

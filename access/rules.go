@@ -114,7 +114,17 @@ func (r *rules) of(id *Identity, resourceType string) iter.Seq[*grants] {
 }
 
 // grant decides as Kafka does: some ACL allows it, and none denies it.
-func (r *rules) grant(id *Identity, right Right) (allowed bool) {
+func (r *rules) grant(id *Identity, right Right) bool {
+	allowed, denied := r.match(id, right)
+	if right.ResourceType != ops.ResourceSubject || denied {
+		return allowed
+	}
+	enclosingAllowed, enclosingDenied := r.match(id, right.enclosing())
+	return enclosingAllowed || allowed && !enclosingDenied
+}
+
+// match applies the ACLs of one type of resource. What is denied is not allowed.
+func (r *rules) match(id *Identity, right Right) (allowed, denied bool) {
 	for of := range r.of(id, right.ResourceType) {
 		for _, list := range [...][]grant{of.named[right.Name], of.patterns} {
 			for i := range list {
@@ -122,13 +132,13 @@ func (r *rules) grant(id *Identity, right Right) (allowed bool) {
 					continue
 				}
 				if list[i].Permission == ops.Deny {
-					return false
+					return false, true
 				}
 				allowed = true
 			}
 		}
 	}
-	return allowed
+	return allowed, false
 }
 
 func (g *grant) applies(id *Identity, right Right) bool {

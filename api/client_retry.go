@@ -28,6 +28,7 @@ var repeatable = map[string]bool{
 	"broker-heartbeat":             true,
 	"cluster-join":                 true,
 	"cluster-upgrade":              true,
+	"record-schema-id":             true,
 	"report-health":                true,
 	"report-remote-offsets":        true,
 }

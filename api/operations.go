@@ -644,6 +644,12 @@ func (o Operations) PutUser(ctx context.Context, r *ops.PutUserRequest, opts ...
 	return do[ops.PutUserResponse](ctx, o.by, "put-user", r, opts)
 }
 
+// RecordSchemaID notes that the schema registry has given an id, and returns the highest one so far. The state keeps
+// that, so that no id is given again after records of the topic `_schemas` were deleted.
+func (o Operations) RecordSchemaID(ctx context.Context, r *ops.RecordSchemaIDRequest, opts ...Option) (*ops.RecordSchemaIDResponse, error) {
+	return do[ops.RecordSchemaIDResponse](ctx, o.by, "record-schema-id", r, opts)
+}
+
 // RegisterBroker registers a broker in the fenced state with a new `broker_epoch`. A retry from the same incarnation
 // returns the same epoch. A different incarnation gets `DUPLICATE_BROKER_REGISTRATION` unless the broker is fenced. The id
 // of a node's broker returns `INVALID_REQUEST`. `clean_shutdown: false` indicates that the broker may have lost data. It

@@ -39,7 +39,7 @@ var needs = []struct {
 		"register-broker", "register-node-broker", "broker-heartbeat", "report-health", "register-partitions", "alter-partition",
 		"commit-seal", "commit-prefix-in-remote-storage", "commit-copy", "copy-offsets", "update-migration",
 		"claim-groups", "put-group", "commit-offsets",
-		"alter-share-partitions", "claim-share-partitions", "put-share-partitions",
+		"alter-share-partitions", "claim-share-partitions", "put-share-partitions", "record-schema-id",
 		"init-producer", "add-to-transaction", "end-transaction", "expire-transactions", "expire-aborts",
 	}},
 	{forBrokers, true, []string{

@@ -61,7 +61,8 @@ func findACLs(ctx context.Context, accounts Accounts, f *kmsg.DeleteACLsRequestF
 	if err != nil {
 		return nil, planeErrorStatus(err)
 	}
-	return found.ACLs, itemStatus{}
+	// Kafka's protocol has no number for subjects, and Java's client fails on an ACL of an unknown type.
+	return slices.DeleteFunc(found.ACLs, func(a ops.ACL) bool { return a.ResourceType == ops.ResourceSubject }), itemStatus{}
 }
 
 // describeACLs lists ACLs by resource.

@@ -8,9 +8,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ACL allows or denies one principal one operation on resources. The words are Kafka's.
+// ACL allows or denies one principal one operation on resources. The words are Kafka's, but for SUBJECT.
 type ACL struct {
-	ResourceType string `json:"resource_type" oneof:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER"`
+	ResourceType string `json:"resource_type" oneof:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER,SUBJECT"`
 	ResourceName string `json:"resource_name" maxlen:"1024" doc:"* for all; the cluster resource is named kafka-cluster."`
 	PatternType  string `json:"pattern_type" default:"LITERAL" oneof:"LITERAL,PREFIXED"`
 	Principal    string `json:"principal" maxlen:"1024" doc:"User:NAME, or User:* for all."`
@@ -25,6 +25,7 @@ const (
 	ResourceGroup           = "GROUP"
 	ResourceCluster         = "CLUSTER"
 	ResourceTransactionalID = "TRANSACTIONAL_ID"
+	ResourceSubject         = "SUBJECT" // of the schema registry
 	ClusterName             = "kafka-cluster"
 	Wildcard                = "*"
 

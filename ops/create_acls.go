@@ -1,6 +1,10 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+)
 
 // CreateAclsRequest adds up to 250 ACLs atomically. One that exists is no error.
 type CreateAclsRequest struct {
@@ -17,7 +21,12 @@ type CreateAclsResponse struct {
 func (r *CreateAclsRequest) Validate(Limits) error { return checkACLs(r.ACLs) }
 
 // Begin logs one entry at most.
-func (r *CreateAclsRequest) Begin(Settings) Steps { return logWhole(r) }
+func (r *CreateAclsRequest) Begin(Settings) Steps {
+	if slices.ContainsFunc(r.ACLs, func(a ACL) bool { return a.ResourceType == ResourceSubject }) {
+		return gate(logWhole(r), SubjectACLsLevel, "acls: the resource type "+ResourceSubject)
+	}
+	return logWhole(r)
+}
 
 func (r *CreateAclsRequest) decide(tx *store.ReadTx, _ int64) (out change[*CreateAclsResponse], err error) {
 	all, err := tx.Access()

@@ -48,6 +48,7 @@ func sampleCommands() []Command {
 		&updateArchive{UpdateArchive{State: store.ArchiveOwned, Claim: 3, Inherits: true, Floor: 70, Other: "0f"}},
 		&updateHolds{UpdateHolds{NowMs: 1_700_000_000_000, Until: 1_700_172_800_000,
 			Release: store.Hold{From: 1, Until: 2}, ReleaseAll: true}},
+		&wholeCommand[RecordSchemaIDRequest, *RecordSchemaIDResponse, *RecordSchemaIDRequest]{RecordSchemaIDRequest{ID: 1_000_007}},
 		&doubtTiers{store.TierDoubt{Index: 70, CreatedMs: 1_700_000_000_000}},
 		&fenceFile{key: "wal/1", fence: true, fenceMs: 604_800_000},
 		&mergeBatches{digest: "000102030405060708090a0b0c0d0e0f", before: "\x00\x02", object: MergeBatchesRequest{ObjectKey: "merged/1", Format: 1, UploaderBrokerID: 4, FileSize: 300,

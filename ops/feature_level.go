@@ -137,6 +137,12 @@ const SharePinLevel = 9
 // HoldsLevel is the level from which on a backup can hold its objects.
 const HoldsLevel = 9
 
+// SchemaIDsLevel is the level from which on the state has the highest id of the schema registry.
+const SchemaIDsLevel = 9
+
+// SubjectACLsLevel is the level from which on an ACL can name subjects of the schema registry.
+const SubjectACLsLevel = 9
+
 // Supported is nil for a level of the state that this release can go on from; the
 // error says what to do about another.
 func Supported(level uint64) error {

@@ -122,6 +122,10 @@ func init() {
 	writeWhole[AlterQuotaRequest, AlterQuotaResponse]("alter-quota", "Set or remove the byte rates of a user or client id.").since(QuotasLevel).whenFull()
 	read[ListQuotasRequest, ListQuotasResponse]("list-quotas", "List client quotas.").since(QuotasLevel)
 
+	// The schema registry.
+	writeWhole[RecordSchemaIDRequest, RecordSchemaIDResponse](
+		"record-schema-id", "Record an id that the schema registry has given.").since(SchemaIDsLevel).whenFull()
+
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse]("list-topics", "List topics.")
 	read[FindTopicsRequest, FindTopicsResponse]("find-topics", "Look up topics by name or id.").since(FindTopicsLevel)

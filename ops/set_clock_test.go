@@ -97,7 +97,7 @@ func TestGoesByAge(t *testing.T) {
 	timeless := map[string]bool{"claim-groups": true, "put-group": true, "put-group-config": true, "commit-offsets": true, "delete-groups": true,
 		"init-producer": true, "add-to-transaction": true, "end-transaction": true, "abort-transaction": true, "expire-aborts": true, "compact-batches": true,
 		"move-batches": true, "index-files": true, "commit-copy": true, "copy-offsets": true, "update-migration": true,
-		"alter-share-partitions": true, "claim-share-partitions": true, "put-share-partitions": true,
+		"alter-share-partitions": true, "claim-share-partitions": true, "put-share-partitions": true, "record-schema-id": true,
 		"put-user": true, "delete-user": true, "create-token": true, "delete-token": true, "create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
 		"advance-cross-tier-log-start": true, "alter-partition": true, "begin-switch": true, "broker-heartbeat": true,
 		"commit-prefix-in-remote-storage": true, "commit-seal": true, "create-topics": true, "delete-files": true, "delete-records": true, "delete-topics": true,

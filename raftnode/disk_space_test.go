@@ -146,7 +146,7 @@ func TestWhatRunsWhenFull(t *testing.T) {
 		"abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
 		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
 		"move-batches": true, "index-files": false, "commit-copy": false, "copy-offsets": false, "update-migration": true,
-		"alter-share-partitions": true, "claim-share-partitions": true, "put-share-partitions": true,
+		"alter-share-partitions": true, "claim-share-partitions": true, "put-share-partitions": true, "record-schema-id": true,
 	}, runs)
 	for _, name := range []string{"checkpoint-digest", "raise-feature-level"} {
 		op, ok := ops.Lookup(name)

@@ -17,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry"
+	"github.com/cpnode/cpnode/registry/internal/records"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/test/certs"
 )
@@ -90,6 +91,61 @@ func TestEachRouteNeedsItsPermission(t *testing.T) {
 	onCluster[access.AlterConfigs].ok("PUT /config", `{"compatibility": "NONE"}`)
 	onTopic[access.AlterConfigs].ok("PUT /mode/orders-key", `{"mode": "IMPORT"}`)
 	onTopic[access.Write].refuses("POST /subjects/orders-key/versions", record("R").as(1<<31-1, 1), 40301)
+}
+
+func TestSubjectsAreGrantedByNameAndPrefix(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.addUser("admin")
+	shop := c.addUser("shop", access.Write.Subject("common/money.proto"), access.Write.Topic("orders"))
+	acl := func(permission, resourceType, prefix string) ops.ACL {
+		return ops.ACL{
+			ResourceType: resourceType, ResourceName: prefix, PatternType: ops.PatternPrefixed,
+			Principal: "User:shop", Host: "*", Operation: string(access.Write), Permission: permission,
+		}
+	}
+	_, err := c.node.Plane().CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{
+		acl(ops.Allow, ops.ResourceSubject, "shop"), acl(ops.Deny, ops.ResourceTopic, "shop-secret"), acl(ops.Deny, ops.ResourceSubject, "orders-k"),
+	}})
+	require.NoError(t, err)
+	for _, subject := range []string{"common%2Fmoney.proto", "shop-com.shop.Order", "shop-value", "orders-value"} {
+		shop.register(subject, record("R"))
+	}
+	for _, subject := range []string{"common%2Fother.proto", "shop-secret-value", "orders-key"} {
+		require.Contains(t, shop.refuses("POST /subjects/"+subject+"/versions", record("R"), 40301), "SUBJECT")
+	}
+	shop.refuses("DELETE /subjects/shop-value", nil, 40301)
+
+	admin := kadm.NewClient(c.kafka(kgo.SASL(plain.Auth{User: "admin", Pass: "admin"}.AsMechanism())))
+	everything := kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts().Deny().DenyHosts()
+	described, err := admin.DescribeACLs(t.Context(), everything)
+	require.NoError(t, err)
+	require.Len(t, described[0].Described, 2, "Kafka's protocol cannot name subjects")
+}
+
+func TestARecordNamesTheUserWhoseLimitItCountsAgainst(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	admin, shop := c.addUser("admin"), c.addUser("shop", access.All.Subject("*"))
+	admin.register("a", record("A"))
+	shop.register("s", record("S"))
+	shop.ok("PUT /config/s", `{"compatibility": "NONE"}`)
+	admin.ok("DELETE /subjects/s/versions/1", nil)
+
+	reader := c.kafka(kgo.SASL(plain.Auth{User: "admin", Pass: "admin"}.AsMechanism()), kgo.ConsumeTopics(registry.Topic))
+	var owners []string
+	for len(owners) < 4 {
+		fetches := reader.PollFetches(t.Context())
+		require.NoError(t, fetches.Err())
+		for _, r := range fetches.Records() {
+			decoded, err := records.Decode(r)
+			require.NoError(t, err)
+			if decoded.Marker == nil {
+				owners = append(owners, decoded.Owner)
+			}
+		}
+	}
+	require.Equal(t, []string{"", "User:shop", "User:shop", "User:shop"}, owners)
 }
 
 func TestAReadableSchemaIncludesItsReferences(t *testing.T) {

@@ -74,7 +74,10 @@ const (
 func (r *Registry) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		bounded, cancel := context.WithTimeout(ctx, followTimeout)
-		_, _ = r.journal.Sync(bounded) // a request that needs it reports the same error
+		// A request that needs either step reports the same error. The second is for ids that a migration or an earlier release wrote.
+		if view, err := r.journal.Sync(bounded); err == nil {
+			_ = r.journal.RecordIDs(bounded, view)
+		}
 		cancel()
 		sleep.For(ctx, followInterval)
 	}

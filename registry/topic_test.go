@@ -13,8 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
 )
 
 func TestBrokersRegisterAtOnce(t *testing.T) {
@@ -142,6 +145,47 @@ func TestCompactionFreesNoID(t *testing.T) {
 	fresh := c.addBroker()
 	fresh.returns("GET /subjects?deleted=true", nil, `["kept"]`)
 	require.Equal(t, 3, fresh.register("next", record("Next")))
+}
+
+func TestNoIDIsGivenAgainAfterItsRecordIsGone(t *testing.T) {
+	t.Parallel()
+	for name, lose := range map[string]func(*api.Embedded, store.TopicID) (any, error){
+		"deleted": func(plane *api.Embedded, topic store.TopicID) (any, error) {
+			return plane.DeleteTopics(t.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topic}})
+		},
+		"truncated": func(plane *api.Embedded, topic store.TopicID) (any, error) {
+			return plane.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: topic, Offset: -1}}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t)
+			c.register("a", record("A"))
+			c.register("b", record("B"))
+			topic, err := c.node.Plane().DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: registry.Topic})
+			require.NoError(t, err)
+			_, err = lose(c.node.Plane(), topic.TopicID)
+			require.NoError(t, err)
+			fresh := c.addBroker()
+			require.Equal(t, 3, fresh.register("c", record("C")))
+			require.Equal(t, 4, c.register("d", record("D")))
+			for _, broker := range []client{c.client, fresh} {
+				broker.returns("GET /subjects", nil, `["c", "d"]`)
+				broker.refuses("GET /schemas/ids/1", nil, 40403)
+			}
+		})
+	}
+}
+
+func TestMigratedIDsAreRecordedWithoutARegistration(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.createTopic(registry.Topic, "compact")
+	c.writeRecords(storedVersion("s", 1, 70, ""))
+	require.Eventually(t, func() bool {
+		recorded, err := c.node.Plane().RecordSchemaID(t.Context(), &ops.RecordSchemaIDRequest{})
+		return err == nil && recorded.HighestID == 70
+	}, 30*time.Second, 20*time.Millisecond)
 }
 
 func TestTheRegistryOutlivesChangesToItsTopic(t *testing.T) {

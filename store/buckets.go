@@ -58,9 +58,10 @@ const (
 	bucketShareMembers    bucket = 45 // group, member id -> its client id
 	bucketShareClients    bucket = 46 // client id -> how many members have it; metaKey -> their version
 
-	bucketHolds bucket = 47 // metaKey -> Holds
+	bucketHolds     bucket = 47 // metaKey -> Holds
+	bucketSchemaIDs bucket = 48 // metaKey -> the highest id of a schema
 
-	bucketCount = 48
+	bucketCount = 49
 )
 
 // bucketTable is the only place where bucket names are spelled.
@@ -132,10 +133,11 @@ var bucketTable = [bucketCount]struct {
 	bucketShareMembers:    {name: "share_members", logical: true, late: true},
 	bucketShareClients:    {name: "share_clients", logical: true, late: true},
 
-	bucketHolds: {name: "holds", logical: true, late: true},
+	bucketHolds:     {name: "holds", logical: true, late: true},
+	bucketSchemaIDs: {name: "schema_ids", logical: true, late: true},
 }
 
-// metaKey is the one key of bucketMeta, bucketAccess, bucketLineage and bucketHolds.
+// metaKey is the one key of the buckets that have a single row, such as bucketMeta.
 var metaKey = []byte("state")
 
 func (b bucket) String() string { return bucketTable[b].name }

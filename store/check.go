@@ -104,6 +104,7 @@ func (c *checker) run() {
 	c.checkTopics()
 	c.checkLineage()
 	c.checkHolds()
+	c.checkSchemaIDs()
 	c.checkLogs()
 	c.checkInline()
 	c.checkBatches()

@@ -45,6 +45,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
 		sampleHolds(t, tx)
+		require.NoError(t, tx.SetHighestSchemaID(1_000_007))
 		sampleTransactions(t, tx)
 		sampleCompaction(t, tx)
 		sampleUsage(t, tx, w.logs[0].key)

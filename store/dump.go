@@ -106,7 +106,8 @@ var dumpTable = [bucketCount]struct {
 	bucketShareMembers:    {-groupStateKeySize, groupMemberOfKey, shareMemberValues},
 	bucketShareClients:    {-1, shareClientOfKey, shareClientValues},
 
-	bucketHolds: {0, func([]byte) values { return values{} }, holdsValues},
+	bucketHolds:     {0, func([]byte) values { return values{} }, holdsValues},
+	bucketSchemaIDs: {0, func([]byte) values { return values{} }, schemaIDValues},
 }
 
 func dumpBlock(key, payload []byte, row func(Row) error) error {

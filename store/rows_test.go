@@ -67,6 +67,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
 		sampleHolds(t, tx)
+		require.NoError(t, tx.SetHighestSchemaID(1_000_007))
 		sampleTransactions(t, tx)
 		sampleCompaction(t, tx)
 		sampleUsage(t, tx, LogKey{a, 7})

@@ -15,9 +15,9 @@ import (
 
 // aclFlags are the words of which the acl commands make ACLs, or filters for them.
 type aclFlags struct {
-	allow, deny, topics, groups, transactionalIDs []string
-	cluster                                       bool
-	host                                          string
+	allow, deny, topics, groups, transactionalIDs, subjects []string
+	cluster                                                 bool
+	host                                                    string
 }
 
 func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
@@ -27,6 +27,7 @@ func addACLFlags(c *cobra.Command, client *clientFlags) *aclFlags {
 	c.Flags().StringSliceVar(&f.topics, "topic", nil, "topics: NAME, PREFIX* or *")
 	c.Flags().StringArrayVar(&f.groups, "group", nil, "consumer group: NAME, PREFIX* or *")
 	c.Flags().StringArrayVar(&f.transactionalIDs, "transactional-id", nil, "transactional `id`: NAME, PREFIX* or *")
+	c.Flags().StringArrayVar(&f.subjects, "subject", nil, "subject of the schema registry: NAME, PREFIX* or *")
 	c.Flags().BoolVar(&f.cluster, "cluster", false, "the cluster resource")
 	c.Flags().StringVar(&f.host, "host", "", "only for clients with this IP address or in this network")
 	client.completeFlag(c, "topic", liveTopicNames)
@@ -41,6 +42,7 @@ var operationsOn = map[string][]access.Operation{
 	ops.ResourceTopic:           topicOperations,
 	ops.ResourceGroup:           {access.All, access.Read, access.Describe, access.Delete, access.DescribeConfigs, access.AlterConfigs},
 	ops.ResourceTransactionalID: {access.All, access.Write, access.Describe},
+	ops.ResourceSubject:         {access.All, access.Write, access.Describe, access.Delete, access.AlterConfigs},
 	ops.ResourceCluster: {access.All, access.Create, access.Alter, access.Describe,
 		access.DescribeConfigs, access.AlterConfigs, access.ClusterAction, access.IdempotentWrite},
 }
@@ -80,6 +82,7 @@ func (f *aclFlags) resources() (all []ops.DescribeAclsRequest) {
 	add(ops.ResourceTopic, f.topics...)
 	add(ops.ResourceGroup, f.groups...)
 	add(ops.ResourceTransactionalID, f.transactionalIDs...)
+	add(ops.ResourceSubject, f.subjects...)
 	if f.cluster {
 		add(ops.ResourceCluster, ops.ClusterName)
 	}
@@ -119,7 +122,7 @@ func (f *aclFlags) checkNotWidened(flags *pflag.FlagSet) error {
 	widens := map[string]bool{
 		"topic": anyResource || slices.Contains(f.topics, ""), "cluster": anyResource,
 		"group": slices.Contains(f.groups, ""), "transactional-id": slices.Contains(f.transactionalIDs, ""),
-		"allow": anyOperation, "deny": anyOperation, "host": f.host == "",
+		"allow": anyOperation, "deny": anyOperation, "host": f.host == "", "subject": slices.Contains(f.subjects, ""),
 	}
 	for _, name := range slices.Sorted(maps.Keys(widens)) {
 		if widens[name] && flags.Changed(name) {
@@ -135,7 +138,7 @@ func (f *aclFlags) whole(user string) ([]ops.ACL, error) {
 	var acls []ops.ACL
 	for _, r := range filters {
 		if r.ResourceType == "" || r.Operation == "" {
-			return nil, usagef("specify --allow or --deny, and --topic, --group, --transactional-id or --cluster")
+			return nil, usagef("specify --allow or --deny, and --topic, --group, --transactional-id, --subject or --cluster")
 		}
 		r.Host = cmp.Or(r.Host, ops.Wildcard)
 		acls = append(acls, ops.ACL(r))

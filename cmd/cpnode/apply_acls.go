@@ -19,19 +19,20 @@ type declaredACL struct {
 	Topics           []string `yaml:"topics"`
 	Groups           []string `yaml:"groups"`
 	TransactionalIDs []string `yaml:"transactional_ids"`
+	Subjects         []string `yaml:"subjects"`
 	Cluster          bool     `yaml:"cluster"`
 	Host             string   `yaml:"host"`
 	acls             []ops.ACL
 }
 
 func (a *declaredACL) resolve() (err error) {
-	hasResource := a.Cluster || len(a.Topics)+len(a.Groups)+len(a.TransactionalIDs) > 0
+	hasResource := a.Cluster || len(a.Topics)+len(a.Groups)+len(a.TransactionalIDs)+len(a.Subjects) > 0
 	if a.User == "" || len(a.Allow)+len(a.Deny) == 0 || !hasResource {
-		return errors.New("needs user; allow or deny; and topics, groups, transactional_ids or cluster")
+		return errors.New("needs user; allow or deny; and topics, groups, transactional_ids, subjects or cluster")
 	}
 	words := aclFlags{
 		allow: a.Allow, deny: a.Deny, topics: a.Topics, groups: a.Groups,
-		transactionalIDs: a.TransactionalIDs, cluster: a.Cluster, host: a.Host,
+		transactionalIDs: a.TransactionalIDs, subjects: a.Subjects, cluster: a.Cluster, host: a.Host,
 	}
 	a.acls, err = words.whole(a.User)
 	for some := range slices.Chunk(a.acls, ops.ACLsPerRequest) {

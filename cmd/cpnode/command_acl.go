@@ -24,10 +24,12 @@ func aclAddCommand() *cobra.Command {
 		Short: "Add ACLs that allow or deny operations for a user",
 		Long: `Adds an ACL for each operation on each resource. USER is a user name, a certificate
 subject, or * for all users. A resource name that ends in * is a prefix; there are no
-other patterns. Deny takes precedence over allow. kafka-acls manages the same ACLs.`,
+other patterns. Deny takes precedence over allow. kafka-acls manages the same ACLs,
+except those of the schema registry's subjects.`,
 		Example: `  cpnode acl add shop --allow write --topic orders
   cpnode acl add billing --allow read --topic 'orders*' --group billing
   cpnode acl add billing --allow alter-configs --group billing
+  cpnode acl add shop --allow write --subject 'orders-com.shop.*'
   cpnode acl add prometheus --allow describe --cluster`,
 	}
 	f := addClientFlags(c)

@@ -37,7 +37,7 @@ What the file leaves out stays as it is, config keys included.
     - {user: shop, produce: 1MiB, consume: none}
   require_login: true
 
-An ACL also takes deny, transactional_ids, cluster and host, and a quota client_id.
+An ACL also takes deny, transactional_ids, subjects, cluster and host; a quota client_id.
 Password files are relative to the file. require_login is cpnode access on.
 Several files, or the .yaml and .yml files of a folder, count as one.
 

@@ -3,6 +3,7 @@ package schemas
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cpnode/cpnode/jepsen/report"
 )
@@ -19,7 +20,7 @@ const (
 	acknowledged = "acknowledged"
 	readBack     = "read back at another broker"
 	purged       = "deleted permanently"
-	lostInWindow = "lost within a restore's window"
+	lostInWindow = "lost within a restore's window, or with the topic"
 )
 
 // maxViolations keeps the report readable.
@@ -40,6 +41,8 @@ type ledger struct {
 	texts      map[int32]string // by id
 	counts     report.Counts
 	violations []string
+	// losing is set while the topic is deleted, when a version may be gone or replaced before it is read back.
+	losing atomic.Bool
 }
 
 func newLedger() *ledger { return &ledger{texts: map[int32]string{}, counts: report.Counts{}} }
@@ -55,6 +58,9 @@ func (l *ledger) acknowledge(v version, temporary bool) {
 
 // readBack notes what another broker returned for an acknowledged version; got is zero if it found nothing.
 func (l *ledger) readBack(want, got version) {
+	if l.losing.Load() {
+		return
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts[readBack]++

@@ -1,8 +1,8 @@
 // Package schemas is the workload of the schema registry.
 //
 // Clients register schemas at three brokers at once, read each back from another broker, and delete some for good, while
-// the topic _schemas is compacted. No id may ever have two schemas, not even across a restore. After each fault, every
-// broker must have every acknowledged schema, except those that a restore was allowed to lose.
+// the topic _schemas is compacted. No id may ever have two schemas, not even across a restore or the deletion of
+// that topic. After each fault, every broker must have every acknowledged schema, except those that these two were allowed to lose.
 package schemas
 
 import (
@@ -11,17 +11,24 @@ import (
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/runner"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )
 
 // Workload is this package's row of the runner's table.
 var Workload = runner.Workload{
 	Name: "schemas", Run: run,
-	Faults: []runner.Fault{runner.Own("calm", (*scenario).calm), runner.Own("restore", (*scenario).restore)},
+	Faults: []runner.Fault{
+		runner.Own("calm", (*scenario).calm),
+		runner.Own("restore", (*scenario).restore),
+		runner.Own("topic-deleted", (*scenario).deleteTopic),
+	},
 	Shared: nemesis.Names(),
 	Quick:  []string{"kill", "restore"},
 }
@@ -109,6 +116,23 @@ func (s *scenario) restore(ctx context.Context) {
 	s.Restore(ctx, s.openRegistries, cluster.Judged, pace)
 	// The restored node has started without peers. It needs them if a fault wipes it.
 	s.Nodes[0].Flags = slices.Concat(s.Nodes[0].Flags, []string{"--peers", localcluster.Peers(s.Nodes...)})
+	s.load = startLoad(ctx, s.registries, s.ledger)
+	s.calm(ctx)
+}
+
+// deleteTopic is an operator's mistake under load. It loses every schema, but must free no id.
+func (s *scenario) deleteTopic(ctx context.Context) {
+	s.ledger.losing.Store(true)
+	var topic *ops.DescribeTopicResponse
+	must.Retry(ctx, "the topic", func() {
+		topic = must.Get(s.Control.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: topicname.Schemas}))
+	})
+	must.Retry(ctx, "its deletion", func() {
+		must.Get(s.Control.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topic.TopicID}}))
+	})
+	s.load.stop() // what it was told until now may be of the old topic
+	s.ledger.mayLoseFrom(0)
+	s.ledger.losing.Store(false)
 	s.load = startLoad(ctx, s.registries, s.ledger)
 	s.calm(ctx)
 }

@@ -20,10 +20,11 @@ const (
 	retryAfter = 30 * time.Second
 )
 
-// schemaKey has either an id or a GUID.
+// schemaKey has either an id or a GUID. An id comes with the subject of its record, since each context of a registry has its own ids.
 type schemaKey struct {
-	id   int
-	guid string
+	id      int
+	guid    string
+	subject string
 }
 
 // entry is a schema, or the reason that there is none.

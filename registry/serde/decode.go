@@ -81,6 +81,10 @@ func (c *Client) Decode(ctx context.Context, r *kgo.Record, part Part) (*Decoded
 	if !ok {
 		return nil, ErrNoSchema
 	}
+	subject := r.Topic + "-" + string(part)
+	if f.key.guid == "" {
+		f.key.subject = subject
+	}
 	e := c.lookUp(ctx, f.key)
 	if e.err != nil {
 		return nil, fmt.Errorf("schema %s: %w", f.key, e.err)
@@ -89,7 +93,7 @@ func (c *Client) Decode(ctx context.Context, r *kgo.Record, part Part) (*Decoded
 	if err != nil {
 		return nil, fmt.Errorf("schema %s: %w", f.key, err)
 	}
-	return &Decoded{Schema: e.describe(r.Topic + "-" + string(part)), JSON: text}, nil
+	return &Decoded{Schema: e.describe(subject), JSON: text}, nil
 }
 
 func (k schemaKey) String() string {
@@ -162,7 +166,7 @@ func (c *Client) fetch(ctx context.Context, key schemaKey) (*entry, error) {
 
 func (c *Client) find(ctx context.Context, key schemaKey) (sr.SubjectSchema, error) {
 	if key.guid == "" {
-		schema, err := c.SchemaByID(ctx, key.id)
+		schema, err := c.SchemaByID(sr.WithParams(ctx, sr.Subject(key.subject)), key.id)
 		return sr.SubjectSchema{ID: key.id, Schema: schema}, err
 	}
 	found, err := c.SchemaByGUID(ctx, key.guid)

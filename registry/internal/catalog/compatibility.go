@@ -24,8 +24,8 @@ func (c *Catalog) CheckSubject(ctx context.Context, x *index.Index, candidate Ca
 	if err != nil {
 		return nil, err
 	}
-	level := EffectiveConfig(x, subject).Level
-	return c.compare(ctx, x, p, level, relevant(level, Live.Of(x, subject)))
+	config := EffectiveConfig(x, subject)
+	return c.compare(ctx, x, p, config.Level, relevant(config.Level, inSameGroup(config, candidate, Live.Of(x, subject))))
 }
 
 func relevant(level records.Level, live []*index.Version) []*index.Version {

@@ -42,6 +42,8 @@ type Candidate struct {
 	Type       string // empty for Avro
 	Text       string
 	References []records.Reference
+	// Metadata and RuleSet are nil unless the client sent some.
+	Metadata, RuleSet []byte
 	// Normalize disregards all order that has no meaning.
 	Normalize bool
 }

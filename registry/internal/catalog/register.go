@@ -29,7 +29,7 @@ func (c *Catalog) Lookup(ctx context.Context, x *index.Index, subject string, ca
 	if f == WithDeleted {
 		versions = append(OnlyDeleted.Of(x, subject), Live.Of(x, subject)...)
 	}
-	v, _, err := c.find(ctx, x, versions, candidate)
+	v, _, err := c.find(ctx, x, describedBy(x, subject, candidate, versions), candidate)
 	if v == nil && err == nil {
 		return nil, refusal.SchemaNotFound.Errorf("Schema not found")
 	}
@@ -56,7 +56,8 @@ func (c *Catalog) find(ctx context.Context, x *index.Index, among []*index.Versi
 func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registration) (*records.Schema, []records.Record, error) {
 	x := view.Index
 	live := Live.Of(x, r.Subject)
-	existing, p, err := c.find(ctx, x, slices.DeleteFunc(slices.Clone(live), r.excludes), r.Candidate)
+	eligible := describedBy(x, r.Subject, r.Candidate, slices.DeleteFunc(slices.Clone(live), r.excludes))
+	existing, p, err := c.find(ctx, x, eligible, r.Candidate)
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -68,6 +69,9 @@ func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registrat
 	}
 	s := &records.Schema{Subject: r.Subject, Type: p.Type, Text: p.stored, References: p.References, Canonical: true}
 	if s.Version, err = r.nextVersion(x); err != nil {
+		return nil, nil, err
+	}
+	if s.Metadata, err = r.newMetadata(x, live, s.Version); err != nil {
 		return nil, nil, err
 	}
 	if err := c.identify(ctx, view, r.ID, p, s); err != nil {
@@ -90,18 +94,21 @@ func (c *Catalog) admit(ctx context.Context, view *journal.View, r *Registration
 			return missingReference(reference)
 		}
 	}
+	config := EffectiveConfig(view.Index, r.Subject)
 	switch imports := EffectiveMode(view, r.Subject) == records.Import; {
+	case r.RuleSet != nil:
+		return refusal.Unsupported("rules (ruleSet)")
 	case imports && r.ID == 0:
 		return refusal.NotPermitted.Errorf("Subject %s is not in read-write mode: in IMPORT mode a schema needs an id", r.Subject)
 	case imports:
 		return nil
 	case r.ID != 0:
 		return refusal.NotPermitted.Errorf("Subject %s is not in import mode, so the registry chooses the id", r.Subject)
-	case len(live) > 0 && live[len(live)-1].RuleSet != nil: // the next version would silently lack them, encryption too
-		return refusal.Unsupported("rules, which the latest version of this subject has")
+	case hasRules(config, live): // the next version would silently lack them, encryption too
+		return refusal.Unsupported("rules, which the latest version or the configuration of this subject has")
 	}
-	level := EffectiveConfig(view.Index, r.Subject).Level
-	problems, err := c.compare(ctx, view.Index, p, level, relevant(level, live))
+	level := config.Level
+	problems, err := c.compare(ctx, view.Index, p, level, relevant(level, inSameGroup(config, r.Candidate, live)))
 	if err == nil && len(problems) > 0 {
 		return refusal.Incompatible.Errorf("Schema being registered is incompatible with an earlier schema for subject \"%s\" under %s: %s",
 			r.Subject, level, strings.Join(problems, "; "))
@@ -133,7 +140,9 @@ func (c *Catalog) identify(ctx context.Context, view *journal.View, chosen int32
 	if chosen == 0 {
 		candidates = append(view.Resembling(p.Text), view.Resembling(p.stored)...)
 		candidates = append(candidates, OnlyDeleted.Of(view.Index, s.Subject)...)
-		candidates = slices.DeleteFunc(candidates, func(v *index.Version) bool { return v.Metadata != nil || v.RuleSet != nil })
+		candidates = slices.DeleteFunc(candidates, func(v *index.Version) bool {
+			return !records.SameMetadata(v.Metadata, s.Metadata) || v.RuleSet != nil
+		})
 	}
 	switch same, err := c.lastSame(ctx, view.Index, candidates, p); {
 	case err != nil:

@@ -14,13 +14,13 @@ import (
 func EffectiveConfig(x *index.Index, subject string) records.Config {
 	own, _ := x.Config(subject)
 	global, _ := x.Config(records.Global)
-	return records.Config{Level: cmp.Or(own.Level, global.Level, records.Backward), Normalize: cmp.Or(own.Normalize, global.Normalize)}
+	return own.Over(global).Over(records.Config{Level: records.Backward})
 }
 
-// SetConfig returns the record that sets the fields of change that are not zero.
-func SetConfig(view *journal.View, subject string, change records.Config) ([]records.Record, error) {
+// SetConfig returns the record that applies a change to the subject's own configuration.
+func SetConfig(view *journal.View, subject string, change func(*records.Config)) ([]records.Record, error) {
 	own, _ := view.Config(subject)
-	own = records.Config{Level: cmp.Or(change.Level, own.Level), Normalize: cmp.Or(change.Normalize, own.Normalize)}
+	change(&own)
 	if own.Level == "" { // other registries need one in the record
 		own.Level = EffectiveConfig(view.Index, subject).Level
 	}

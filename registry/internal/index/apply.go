@@ -14,6 +14,7 @@ func (x *Index) Apply(all []Entry) {
 	for i := range all {
 		x.apply(&all[i])
 		x.noteLegacyKey(&all[i].Record)
+		x.usage.set(keyOf(&all[i].Record), Charge{all[i].Owner, all[i].Size()})
 	}
 }
 
@@ -33,6 +34,9 @@ func (x *Index) apply(r *Entry) {
 		x.put(r.version)
 	case r.usedID != 0:
 		x.marker.MaxID = max(x.marker.MaxID, r.usedID)
+		if r.inContextAs != "" {
+			x.contexts[contextUse{r.inContextAs, r.usedID}] = true
+		}
 	case r.Kind == records.KindSchema:
 		x.remove(r.Subject, r.Version)
 	case r.Config != nil:
@@ -83,6 +87,7 @@ func (x *Index) remove(subject string, version int32) {
 		return
 	}
 	x.unlink(x.subjects[subject][i])
+	x.usage.set(recordKey{records.KindSchema, target{subject, version}}, Charge{})
 	x.subjects[subject] = slices.Delete(x.subjects[subject], i, i+1)
 	if len(x.subjects[subject]) == 0 {
 		delete(x.subjects, subject)

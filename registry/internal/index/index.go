@@ -19,6 +19,8 @@ type Index struct {
 	configs   map[string]records.Config
 	modes     map[string]records.Mode
 	legacy    map[recordKey][]byte
+	contexts  map[contextUse]bool
+	usage     usage
 	marker    records.Marker
 	versions  int
 }
@@ -27,6 +29,12 @@ type Index struct {
 type target struct {
 	subject string
 	version int32
+}
+
+// contextUse is the id of a schema in another context, with a subject that has it there.
+type contextUse struct {
+	subject string
+	id      int32
 }
 
 // recordKey is a decoded key.
@@ -42,7 +50,7 @@ func New() *Index {
 	return &Index{
 		subjects: map[string][]*Version{}, byID: map[int32][]*Version{}, byGUID: map[string][]int32{}, bySketch: map[uint64][]int32{},
 		referrers: map[target][]*Version{}, configs: map[string]records.Config{}, modes: map[string]records.Mode{},
-		legacy: map[recordKey][]byte{},
+		legacy: map[recordKey][]byte{}, contexts: map[contextUse]bool{}, usage: newUsage(),
 	}
 }
 
@@ -77,6 +85,13 @@ func (x *Index) ByID(id int32) []*Version {
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	return x.byID[id]
+}
+
+// IsInContext reports whether an id that comes with a subject means a schema of another context, which the index lacks.
+func (x *Index) IsInContext(subject string, id int32) bool {
+	x.mu.RLock()
+	defer x.mu.RUnlock()
+	return x.contexts[contextUse{subject, id}] && !slices.ContainsFunc(x.byID[id], func(v *Version) bool { return v.Subject == subject })
 }
 
 // IDsOf returns the ids of the schemas with a GUID. The slice must not be changed.

@@ -22,6 +22,8 @@ type Entry struct {
 	records.Record
 	version *Version
 	usedID  int32
+	// inContextAs is the name of the subject within its context, if the id is of one.
+	inContextAs string
 }
 
 // Prepare does the hashing that a record needs, which takes no lock.
@@ -38,8 +40,15 @@ func Skipped(r records.Record) Entry {
 	if r.Schema == nil {
 		return Entry{}
 	}
-	return Entry{usedID: r.Schema.ID}
+	e := UsedID(r.Schema.ID)
+	if records.InContext(r.Subject) {
+		e.inContextAs = records.WithoutContext(r.Subject)
+	}
+	return e
 }
+
+// UsedID returns an entry that keeps the ids up to this one from being given.
+func UsedID(id int32) Entry { return Entry{usedID: id} }
 
 // Digests identify a parsed schema, however its text was formatted.
 type Digests struct {

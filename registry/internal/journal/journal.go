@@ -68,6 +68,9 @@ type Journal struct {
 	refused refusedGeneration
 	// awaited is the marker of the batch in flight, until it has been read back.
 	awaited atomic.Pointer[records.Marker]
+
+	// recorded is what the control plane was last told of an index's ids.
+	recorded atomic.Pointer[recordedIDs]
 }
 
 // refusedGeneration is the latest generation that a batch was refused for, in the history of index.
@@ -82,6 +85,7 @@ type follower struct {
 	topic    store.TopicID
 	epoch    int32
 	index    *index.Index
+	start    int64 // of the log
 	offset   int64
 	caughtUp time.Time // by the wall clock, which also counts while the machine sleeps
 }
@@ -153,7 +157,7 @@ func (j *Journal) catchUp(ctx context.Context, number int64) error {
 		*f = follower{topic: topic.TopicID, epoch: lineage.LeaderEpoch, index: index.New()}
 	}
 	if len(topic.Logs) > 0 {
-		f.offset = max(f.offset, topic.Logs[0].LogStartOffset)
+		f.skipTo(topic.Logs[0].LogStartOffset)
 		if err := j.readTo(ctx, topic.Logs[0].HighWatermark); err != nil {
 			return err
 		}
@@ -163,6 +167,20 @@ func (j *Journal) catchUp(ctx context.Context, number int64) error {
 		Index: f.index, ReadOnly: readOnly(topic, lineage), topic: f.topic, lineage: lineage, marker: f.index.Marker(), began: number,
 	})
 	return nil
+}
+
+// skipTo forgets the records that were deleted, so that this broker agrees with those that start later. It keeps the marker.
+func (f *follower) skipTo(start int64) {
+	if start <= f.start {
+		return
+	}
+	if f.offset > f.start {
+		marker := f.index.Marker()
+		f.index = index.New()
+		f.index.Apply([]index.Entry{index.Prepare(records.OfMarker(&marker))})
+	}
+	f.start = start
+	f.offset = start
 }
 
 var (

@@ -32,6 +32,9 @@ func (j *Journal) Update(ctx context.Context, plan Plan) error {
 	defer j.writing.Release(1)
 	for {
 		err = j.append(ctx, view, planned)
+		if err == nil {
+			return j.secureIDs(ctx, view, planned)
+		}
 		if !errors.Is(err, errConflict) {
 			return err
 		}
@@ -62,7 +65,10 @@ func (j *Journal) append(ctx context.Context, view *View, planned []records.Reco
 		}
 		return errConflict
 	}
-	if view.Marker().Generation != view.marker.Generation || view.began <= j.refused.syncs { // while it waited for its turn
+	if err := j.RecordIDs(ctx, view); err != nil {
+		return err
+	}
+	if view.Marker() != view.marker || view.began <= j.refused.syncs { // it has learned more since it planned
 		return errConflict
 	}
 	marker := view.nextMarker(planned)

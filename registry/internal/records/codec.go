@@ -32,10 +32,16 @@ type deleteSubjectValue struct {
 // canonicalHeader marks Schema.Canonical. Its name must change whenever package format prints a schema differently.
 const canonicalHeader = "cpnode.canonical.1"
 
+// ownerHeader has Record.Owner.
+const ownerHeader = "cpnode.owner"
+
 // Encode returns the key, the headers, and the value unless the record is a tombstone.
 func (r *Record) Encode() (encoded kmsg.Record, err error) {
 	if r.Schema != nil && r.Schema.Canonical {
 		encoded.Headers = []kmsg.Header{{Key: canonicalHeader, Value: []byte{}}}
+	}
+	if r.Owner != "" {
+		encoded.Headers = append(encoded.Headers, kmsg.Header{Key: ownerHeader, Value: []byte(r.Owner)})
 	}
 	encoded.Key = r.LegacyKey
 	if encoded.Key == nil {
@@ -92,6 +98,7 @@ func Decode(encoded *kgo.Record) (Record, error) {
 	case !slices.Contains([]Kind{KindSchema, KindConfig, KindMode, KindDeleteSubject, KindClearSubject, KindNoop}, r.Kind):
 		return r, fmt.Errorf("key: unknown keytype %.40q", r.Kind)
 	case r.Kind != KindNoop && InContext(r.Subject):
+		_ = r.decodeValue(encoded.Value) // only for the id of a schema, if it has one
 		return r, errors.New("key: the subject is in a context, which has ids of its own")
 	case len(encoded.Value) == 0 && (r.Kind == KindDeleteSubject || r.Kind == KindClearSubject):
 		return Record{Kind: KindNoop}, nil
@@ -101,6 +108,11 @@ func Decode(encoded *kgo.Record) (Record, error) {
 	if err := r.decodeValue(encoded.Value); err != nil {
 		return r, fmt.Errorf("value: %w", err)
 	}
+	for _, h := range encoded.Headers {
+		if h.Key == ownerHeader {
+			r.Owner = string(h.Value)
+		}
+	}
 	if r.Schema != nil {
 		r.Schema.Canonical = slices.ContainsFunc(encoded.Headers, func(h kgo.RecordHeader) bool { return h.Key == canonicalHeader })
 	}
@@ -109,6 +121,12 @@ func Decode(encoded *kgo.Record) (Record, error) {
 
 // InContext reports whether a subject has the prefix of a schema context, ":.name:".
 func InContext(subject string) bool { return strings.HasPrefix(subject, ":.") }
+
+// WithoutContext returns the name that a subject has within its context.
+func WithoutContext(subject string) string {
+	_, name, _ := strings.Cut(strings.TrimPrefix(subject, ":"), ":")
+	return name
+}
 
 func (r *Record) decodeValue(value []byte) (err error) {
 	switch r.Kind {
@@ -154,12 +172,8 @@ func (r *Record) checkSchema() error {
 	if s.Type == "AVRO" {
 		s.Type = ""
 	}
-	if IsEmpty(s.Metadata) {
-		s.Metadata = nil
-	}
-	if IsEmpty(s.RuleSet) {
-		s.RuleSet = nil
-	}
+	s.Metadata = OrNil(s.Metadata)
+	s.RuleSet = OrNil(s.RuleSet)
 	switch {
 	case s.Subject != r.Subject || s.Version != r.Version:
 		return errors.New("its subject or version is not that of the key")
@@ -179,6 +193,14 @@ func IsEmpty(value []byte) bool {
 	}
 	var v any
 	return json.Unmarshal(value, &v) == nil && isEmpty(v)
+}
+
+// OrNil returns nil in place of a value that IsEmpty.
+func OrNil(value []byte) []byte {
+	if IsEmpty(value) {
+		return nil
+	}
+	return value
 }
 
 func isEmpty(value any) bool {

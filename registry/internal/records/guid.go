@@ -30,7 +30,7 @@ func (s *Schema) hash() []byte {
 	for _, r := range s.References {
 		c = binary.BigEndian.AppendUint32(c.with(r.Name, r.Subject), uint32(r.Version))
 	}
-	if m := (*metadata)(nil); len(s.Metadata) > 0 && json.Unmarshal(s.Metadata, &m) == nil && m != nil {
+	if m := (*Metadata)(nil); len(s.Metadata) > 0 && json.Unmarshal(s.Metadata, &m) == nil && m != nil {
 		c = m.appendTo(append(c, present))
 	}
 	if r := (*ruleSet)(nil); len(s.RuleSet) > 0 && json.Unmarshal(s.RuleSet, &r) == nil && r != nil {
@@ -51,7 +51,7 @@ func (c content) with(texts ...string) content {
 }
 
 func (c content) withSet(set []string) content {
-	return c.with(slices.Compact(slices.Sorted(slices.Values(set)))...)
+	return c.with(sortedSet(set)...)
 }
 
 func (c content) withMap(m map[string]string) content {
@@ -61,13 +61,7 @@ func (c content) withMap(m map[string]string) content {
 	return c
 }
 
-type metadata struct {
-	Tags       map[string][]string `json:"tags"`
-	Properties map[string]string   `json:"properties"`
-	Sensitive  []string            `json:"sensitive"`
-}
-
-func (m *metadata) appendTo(c content) content {
+func (m *Metadata) appendTo(c content) content {
 	for _, path := range slices.Sorted(maps.Keys(m.Tags)) {
 		c = c.with(path).withSet(m.Tags[path])
 	}

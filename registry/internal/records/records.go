@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -31,6 +32,8 @@ type Record struct {
 	// LegacyKey is the encoded key if it is not spelled as Encode would: registries and their releases differ in the order
 	// of its fields, in magic, in escapes, and in whether a null subject is omitted.
 	LegacyKey []byte
+	// Owner is the principal whose limit the value counts against; empty for none. A header tells it.
+	Owner string
 
 	Schema *Schema
 	Config *Config
@@ -47,7 +50,7 @@ type Schema struct {
 	MD5        string      `json:"md5,omitempty"`        // Confluent's, if it has encrypted some of the metadata
 	Type       string      `json:"schemaType,omitempty"` // empty for Avro
 	References []Reference `json:"references,omitempty"`
-	// Metadata and RuleSet come from other registries. They are kept and served, since clients act on them.
+	// RuleSet comes only from other registries. It is kept and served, since clients act on it.
 	Metadata jsontext.Value `json:"metadata,omitempty"`
 	RuleSet  jsontext.Value `json:"ruleSet,omitempty"`
 	Text     string         `json:"schema"`
@@ -67,6 +70,36 @@ type Reference struct {
 type Config struct {
 	Normalize *bool `json:"normalize,omitempty"`
 	Level     Level `json:"compatibilityLevel,omitempty"`
+	// Alias is the subject that this one stands for. It is not inherited.
+	Alias string `json:"alias,omitempty"`
+	// Group is a property of the metadata. Only versions with the same value must be compatible.
+	Group string `json:"compatibilityGroup,omitempty"`
+	// The metadata of a new version is merged over DefaultMetadata, and OverrideMetadata over that.
+	DefaultMetadata  jsontext.Value `json:"defaultMetadata,omitempty"`
+	OverrideMetadata jsontext.Value `json:"overrideMetadata,omitempty"`
+	// The rule sets come only from other registries.
+	DefaultRuleSet  jsontext.Value `json:"defaultRuleSet,omitempty"`
+	OverrideRuleSet jsontext.Value `json:"overrideRuleSet,omitempty"`
+}
+
+// Over returns c with the fields of base in place of those that it lacks.
+func (c Config) Over(base Config) Config {
+	either := func(own, inherited jsontext.Value) jsontext.Value {
+		if IsEmpty(own) && !IsEmpty(inherited) {
+			return inherited
+		}
+		return OrNil(own)
+	}
+	return Config{
+		Normalize:        cmp.Or(c.Normalize, base.Normalize),
+		Level:            cmp.Or(c.Level, base.Level),
+		Alias:            c.Alias,
+		Group:            cmp.Or(c.Group, base.Group),
+		DefaultMetadata:  either(c.DefaultMetadata, base.DefaultMetadata),
+		OverrideMetadata: either(c.OverrideMetadata, base.OverrideMetadata),
+		DefaultRuleSet:   either(c.DefaultRuleSet, base.DefaultRuleSet),
+		OverrideRuleSet:  either(c.OverrideRuleSet, base.OverrideRuleSet),
+	}
 }
 
 // Level is a compatibility level.
@@ -134,6 +167,26 @@ const markerSubject = "__cpnode"
 
 // IsTombstone reports whether the record removes what has its key.
 func (r *Record) IsTombstone() bool { return r.value() == nil }
+
+// entryBytes is about what the index needs for a value beside its texts.
+const entryBytes = 512
+
+// Size is about the memory that a broker needs for the record's value; 0 if it keeps none.
+func (r *Record) Size() int64 {
+	size := entryBytes + len(r.Subject)
+	switch s, c := r.Schema, r.Config; {
+	case s != nil:
+		size += len(s.Text) + len(s.Metadata) + len(s.RuleSet)
+		for _, reference := range s.References {
+			size += entryBytes/4 + len(reference.Name) + len(reference.Subject)
+		}
+	case c != nil:
+		size += len(c.Alias) + len(c.Group) + len(c.DefaultMetadata) + len(c.OverrideMetadata)
+	case r.Mode == "":
+		return 0
+	}
+	return int64(size)
+}
 
 // OfSchema returns the record that stores a version.
 func OfSchema(s *Schema) Record {

@@ -63,7 +63,7 @@ func New(j *journal.Journal, guard *access.Guard, logger *slog.Logger, registere
 	return a
 }
 
-// handler returns the body of the response: a rawText, or a value for encoding/json.
+// handler returns the body of the response: a rawText, a versionList, or a value for encoding/json.
 type handler func(*request) (any, error)
 
 // rawText is a schema that is the whole body.
@@ -87,6 +87,7 @@ var routes = map[string]methods{
 
 	"/subjects":                                           {"GET": (*request).listSubjects},
 	"/subjects/{subject}":                                 {"POST": (*request).lookUp, "DELETE": (*request).deleteSubject},
+	"/subjects/{subject}/metadata":                        {"GET": (*request).getLatestWithMetadata},
 	"/subjects/{subject}/versions":                        {"GET": (*request).listVersions, "POST": (*request).register},
 	"/subjects/{subject}/versions/{version}":              {"GET": (*request).getVersion, "DELETE": (*request).deleteVersion},
 	"/subjects/{subject}/versions/{version}/schema":       {"GET": (*request).getVersionText},
@@ -105,10 +106,9 @@ var (
 )
 
 var unsupportedRoutes = map[string]string{
-	"/contexts/{context}":          "contexts",
-	"/exporters":                   "exporters",
-	"/dek-registry":                "rules, or the encryption keys for them",
-	"/subjects/{subject}/metadata": "metadata",
+	"/contexts/{context}": "contexts",
+	"/exporters":          "exporters",
+	"/dek-registry":       "rules, or the encryption keys for them",
 }
 
 func constant(body any) handler { return func(*request) (any, error) { return body, nil } }
@@ -202,9 +202,12 @@ func (a *API) write(w http.ResponseWriter, status int, body any) {
 	w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
-	if text, raw := body.(rawText); raw {
-		_, _ = io.WriteString(w, string(text)) // it fails if the client has left
-		return
+	switch body := body.(type) { // a write fails if the client has left
+	case rawText:
+		_, _ = io.WriteString(w, string(body))
+	case versionList:
+		_ = body.writeTo(w)
+	default:
+		_ = json.NewEncoder(w).Encode(body)
 	}
-	_ = json.NewEncoder(w).Encode(body) // likewise
 }

@@ -2,21 +2,18 @@ package rest
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/internal/index"
+	"github.com/cpnode/cpnode/registry/internal/records"
 )
 
-// rightOn returns the permission on the topic that a subject is named after, or else on the cluster.
+// rightOn returns the permission on a subject, or on the cluster for records.Global.
 func rightOn(subject string, operation access.Operation) access.Right {
-	for _, suffix := range []string{"-value", "-key"} {
-		if topic, found := strings.CutSuffix(subject, suffix); found && ops.CheckTopicName(topic) == nil {
-			return operation.Topic(topic)
-		}
+	if subject == records.Global {
+		return operation.Cluster()
 	}
-	return operation.Cluster()
+	return operation.Subject(subject)
 }
 
 // authorize checks an operation on the subject of the path.
@@ -58,7 +55,7 @@ func (q *request) mayRead(x *index.Index, versions ...*index.Version) bool {
 // readVersion returns what find finds in the subject of the path. Without permission on that subject, it is returned only if it
 // is a reference of something that the caller may read, and all else is denied alike.
 func (q *request) readVersion(find func(*index.Index) (*index.Version, error)) (*index.Index, *index.Version, error) {
-	view, err := q.journal.Sync(q.ctx)
+	view, err := q.sync()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -31,14 +31,13 @@ func (q *request) decodeSchema() (*schemaRequest, error) {
 	switch err := q.decodeBody(body); {
 	case err != nil:
 		return nil, err
-	case !records.IsEmpty(body.RuleSet):
-		return nil, refusal.Unsupported("rules (ruleSet)")
-	case !records.IsEmpty(body.Metadata):
-		return nil, refusal.Unsupported("metadata")
 	case !records.IsEmpty(body.AddedTags) || !records.IsEmpty(body.RemovedTags):
-		return nil, refusal.Unsupported("metadata (schemaTagsToAdd, schemaTagsToRemove)")
+		return nil, refusal.Unsupported("changing tags (schemaTagsToAdd, schemaTagsToRemove)")
 	case strings.TrimSpace(body.Text) == "":
 		return nil, refusal.InvalidSchema.Errorf("schema: is missing or empty")
+	}
+	if err := checkMetadata("metadata", body.Metadata); err != nil {
+		return nil, err
 	}
 	body.Type = strings.ToUpper(body.Type)
 	if body.Type == string(format.Avro) {
@@ -52,6 +51,19 @@ func (q *request) decodeSchema() (*schemaRequest, error) {
 		body.References[i].Subject = subject
 	}
 	return body, nil
+}
+
+// maxMetadataBytes leaves room for a tag on each of some thousand fields.
+const maxMetadataBytes = 256 << 10
+
+func checkMetadata(field string, value []byte) error {
+	if len(value) > maxMetadataBytes {
+		return refusal.SchemaTooLarge.Errorf("%s: has %d bytes, and the limit is %d", field, len(value), maxMetadataBytes)
+	}
+	if _, err := records.ParseMetadata(value); err != nil {
+		return refusal.BadRequest.Errorf("%s: must have properties with strings, and lists of strings in tags and sensitive", field)
+	}
+	return nil
 }
 
 // candidate refuses references that the caller may not read, since a schema gives access to its references.
@@ -69,7 +81,10 @@ func (q *request) candidate(x *index.Index, body *schemaRequest) (catalog.Candid
 	}
 	byDefault := catalog.EffectiveConfig(x, q.subject).Normalize
 	normalize := q.flag("normalize") || byDefault != nil && *byDefault
-	return catalog.Candidate{Type: body.Type, Text: body.Text, References: body.References, Normalize: normalize}, nil
+	return catalog.Candidate{
+		Type: body.Type, Text: body.Text, References: body.References, Normalize: normalize,
+		Metadata: records.OrNil(body.Metadata), RuleSet: records.OrNil(body.RuleSet),
+	}, nil
 }
 
 func (q *request) mayReadReference(x *index.Index, r records.Reference) bool {
@@ -92,7 +107,7 @@ func (q *request) register() (any, error) {
 		return nil, err
 	}
 	var registered *records.Schema
-	err = q.journal.Update(q.ctx, q.firstInTurn(func(view *journal.View) (planned []records.Record, _ error) {
+	err = q.update(q.firstInTurn(func(view *journal.View) (planned []records.Record, _ error) {
 		candidate, err := q.candidate(view.Index, body)
 		if err != nil {
 			return nil, err

@@ -40,6 +40,7 @@ type request struct {
 	caller  *access.Identity
 	subject string // records.Global if the path has none
 	memory  budget.Part
+	view    *journal.View // nil before sync
 }
 
 func (q *request) run(handle handler) (_ any, err error) {
@@ -54,7 +55,35 @@ func (q *request) run(handle handler) (_ any, err error) {
 			return nil, err
 		}
 	}
+	if q.subject != records.Global && followsAliases(q.http.Pattern) {
+		if err := q.followAlias(); err != nil {
+			return nil, err
+		}
+	}
 	return handle(q)
+}
+
+// followsAliases is false for the routes of settings, which make and remove an alias.
+func followsAliases(pattern string) bool { return strings.Contains(pattern, "/subjects/{subject}") }
+
+// followAlias precedes all checks of permissions, so that an alias gives access to nothing.
+func (q *request) followAlias() error {
+	view, err := q.sync()
+	if err != nil {
+		return err
+	}
+	if config, _ := view.Config(q.subject); config.Alias != "" {
+		q.subject, err = parseSubject(config.Alias)
+	}
+	return err
+}
+
+// sync returns a view with every change that was acknowledged before the request.
+func (q *request) sync() (_ *journal.View, err error) {
+	if q.view == nil {
+		q.view, err = q.journal.Sync(q.ctx)
+	}
+	return q.view, err
 }
 
 func parseSubject(name string) (string, error) {
@@ -169,12 +198,12 @@ func (q *request) read() (*journal.View, error) {
 	if err := q.authorize(access.Describe); err != nil {
 		return nil, err
 	}
-	return q.journal.Sync(q.ctx)
+	return q.sync()
 }
 
 // change carries out a deletion or a change of settings, and leaves an audit line.
 func (q *request) change(plan journal.Plan) error {
-	err := q.journal.Update(q.ctx, plan)
+	err := q.update(plan)
 	outcome := "OK"
 	if err != nil {
 		outcome = refusalFor(err).Message

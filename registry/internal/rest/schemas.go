@@ -3,6 +3,8 @@ package rest
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"io"
 	"math"
 	"slices"
 	"strconv"
@@ -61,19 +63,21 @@ func (q *request) text(x *index.Index, v *index.Version) (string, error) {
 // readSchema returns the versions of one schema. An id never changes its schema, so a hit needs no Sync.
 func (q *request) readSchema(name string, find func(*index.Index) []*index.Version) (*index.Index, []*index.Version, error) {
 	x := q.journal.Current().Index
-	if versions := find(x); q.mayRead(x, versions...) {
+	if versions := find(x); q.mayRead(x, versions...) && !q.meansContext(x, name) {
 		return x, versions, nil
 	}
 	return q.readCurrentSchema(name, find)
 }
 
 func (q *request) readCurrentSchema(name string, find func(*index.Index) []*index.Version) (*index.Index, []*index.Version, error) {
-	view, err := q.journal.Sync(q.ctx)
+	view, err := q.sync()
 	if err != nil {
 		return nil, nil, err
 	}
 	versions := find(view.Index)
 	switch {
+	case q.meansContext(view.Index, name):
+		return nil, nil, refusal.Unsupported("contexts, and schema " + name + " of this subject was in one at the old registry")
 	case len(versions) == 0:
 		return nil, nil, refusal.SchemaNotFound.Errorf("Schema %.40s not found", name)
 	case !q.mayRead(view.Index, versions...):
@@ -81,6 +85,20 @@ func (q *request) readCurrentSchema(name string, find func(*index.Index) []*inde
 			q.caller.Principal(), name)
 	}
 	return view.Index, versions, nil
+}
+
+// meansContext reports whether a client asks for the schema of another context. Each context counts its ids from 1, so a
+// deserializer names its subject too.
+func (q *request) meansContext(x *index.Index, name string) bool {
+	id, err := strconv.ParseInt(name, 10, 32)
+	subject := strings.TrimPrefix(q.query.Get("subject"), ":*:")
+	if config, _ := x.Config(subject); config.Alias != "" {
+		subject = config.Alias
+	}
+	if records.InContext(subject) && !strings.HasPrefix(subject, ":.:") {
+		return err == nil
+	}
+	return err == nil && x.IsInContext(subject, int32(id))
 }
 
 // byID returns the id of the path, and a function that finds its versions.
@@ -176,7 +194,7 @@ type contextID struct {
 }
 
 func (q *request) listIDsOfGUID() (any, error) {
-	view, err := q.journal.Sync(q.ctx)
+	view, err := q.sync()
 	if err != nil {
 		return nil, err
 	}
@@ -204,11 +222,29 @@ func (q *request) listSchemas() (any, error) {
 		found = append(found, versions...)
 	}
 	found, err = page(q, found, searchLimit)
-	responses := make([]*schemaResponse, len(found))
-	for i, v := range found {
-		responses[i] = describeVersion(&v.Schema)
+	return versionList(found), err
+}
+
+// versionList is a response that is encoded version by version, since it may have hundreds of megabytes.
+type versionList []*index.Version
+
+func (l versionList) writeTo(w io.Writer) error {
+	if _, err := io.WriteString(w, "["); err != nil {
+		return err
 	}
-	return responses, err
+	var separator string
+	for _, v := range l {
+		encoded, err := json.Marshal(describeVersion(&v.Schema))
+		if err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintf(w, "%s%s", separator, encoded); err != nil {
+			return err
+		}
+		separator = ","
+	}
+	_, err := io.WriteString(w, "]\n")
+	return err
 }
 
 // searchSubjects returns those with the parameter subjectPrefix that the caller may describe.
@@ -217,7 +253,7 @@ func (q *request) searchSubjects() (*index.Index, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	view, err := q.journal.Sync(q.ctx)
+	view, err := q.sync()
 	if err != nil {
 		return nil, nil, err
 	}

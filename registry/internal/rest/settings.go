@@ -13,38 +13,68 @@ import (
 	"github.com/cpnode/cpnode/registry/internal/refusal"
 )
 
-// configChange is the body of PUT /config, and of its response.
+// configChange is the body of PUT /config, and of its response. An absent field stays as it is, and an empty one is removed.
 type configChange struct {
-	Level     records.Level `json:"compatibility,omitempty"`
-	Normalize *bool         `json:"normalize,omitempty"`
+	Level            records.Level   `json:"compatibility,omitempty"`
+	Normalize        *bool           `json:"normalize,omitempty"`
+	Alias            *string         `json:"alias,omitempty"`
+	Group            *string         `json:"compatibilityGroup,omitempty"`
+	DefaultMetadata  json.RawMessage `json:"defaultMetadata,omitempty"`
+	OverrideMetadata json.RawMessage `json:"overrideMetadata,omitempty"`
+}
+
+func (c *configChange) applyTo(own *records.Config) {
+	own.Level = cmp.Or(c.Level, own.Level)
+	own.Normalize = cmp.Or(c.Normalize, own.Normalize)
+	own.Alias = *cmp.Or(c.Alias, &own.Alias)
+	own.Group = *cmp.Or(c.Group, &own.Group)
+	if isGiven(c.DefaultMetadata) {
+		own.DefaultMetadata = records.MergeMetadata(c.DefaultMetadata).Encode()
+	}
+	if isGiven(c.OverrideMetadata) {
+		own.OverrideMetadata = records.MergeMetadata(c.OverrideMetadata).Encode()
+	}
+}
+
+func isGiven(value json.RawMessage) bool { return len(value) > 0 && string(value) != "null" }
+
+func (c *configChange) hasMoreThanALevel() bool {
+	return c.Normalize != nil || c.Alias != nil || c.Group != nil || isGiven(c.DefaultMetadata) || isGiven(c.OverrideMetadata)
 }
 
 // configRequest also has the fields that are refused.
 type configRequest struct {
 	configChange
-	Alias            string          `json:"alias"`
-	Group            string          `json:"compatibilityGroup"`
-	Policy           string          `json:"compatibilityPolicy"`
-	DefaultMetadata  json.RawMessage `json:"defaultMetadata"`
-	OverrideMetadata json.RawMessage `json:"overrideMetadata"`
-	DefaultRuleSet   json.RawMessage `json:"defaultRuleSet"`
-	OverrideRuleSet  json.RawMessage `json:"overrideRuleSet"`
+	Policy          string          `json:"compatibilityPolicy"`
+	DefaultRuleSet  json.RawMessage `json:"defaultRuleSet"`
+	OverrideRuleSet json.RawMessage `json:"overrideRuleSet"`
 }
 
 func (r *configRequest) validate() error {
 	switch {
-	case r.Alias != "":
-		return refusal.Unsupported("aliases (alias)")
 	case r.Policy != "" && !strings.EqualFold(r.Policy, "STRICT"):
 		return refusal.Unsupported("another compatibilityPolicy than STRICT")
-	case r.Group != "" || !records.IsEmpty(r.DefaultMetadata) || !records.IsEmpty(r.OverrideMetadata):
-		return refusal.Unsupported("metadata (compatibilityGroup, defaultMetadata, overrideMetadata)")
 	case !records.IsEmpty(r.DefaultRuleSet) || !records.IsEmpty(r.OverrideRuleSet):
 		return refusal.Unsupported("rules (defaultRuleSet, overrideRuleSet)")
-	case !slices.Contains(records.Levels, r.Level) && (r.Level != "" || r.Normalize == nil):
+	case !slices.Contains(records.Levels, r.Level) && (r.Level != "" || !r.hasMoreThanALevel()):
 		return refusal.InvalidLevel.Errorf("Invalid compatibility level %.40q: compatibility must be one of %v", r.Level, records.Levels)
 	}
-	return nil
+	return cmp.Or(checkMetadata("defaultMetadata", r.DefaultMetadata), checkMetadata("overrideMetadata", r.OverrideMetadata))
+}
+
+// checkAlias needs the permission to delete the target, because whoever deletes the alias's subject deletes that one.
+func (q *request) checkAlias(alias *string) error {
+	if alias == nil || *alias == "" {
+		return nil
+	}
+	if q.subject == records.Global {
+		return refusal.BadRequest.Errorf("alias: only a subject can have one")
+	}
+	target, err := parseSubject(*alias)
+	if err != nil {
+		return err
+	}
+	return q.guard.Authorize(q.caller, rightOn(target, access.Delete))
 }
 
 // inherits reports whether a setting that the subject lacks is reported as the one that applies.
@@ -73,8 +103,11 @@ func (q *request) putConfig() (any, error) {
 	if err := body.validate(); err != nil {
 		return nil, err
 	}
+	if err := q.checkAlias(body.Alias); err != nil {
+		return nil, err
+	}
 	return body.configChange, q.change(func(view *journal.View) ([]records.Record, error) {
-		return catalog.SetConfig(view, q.subject, records.Config{Level: body.Level, Normalize: body.Normalize})
+		return catalog.SetConfig(view, q.subject, body.applyTo)
 	})
 }
 

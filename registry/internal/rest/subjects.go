@@ -9,6 +9,7 @@ import (
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/journal"
 	"github.com/cpnode/cpnode/registry/internal/records"
+	"github.com/cpnode/cpnode/registry/internal/refusal"
 )
 
 func (q *request) listVersions() (any, error) {
@@ -43,6 +44,21 @@ func (q *request) respondWith(x *index.Index, v *index.Version, err error) (*sch
 }
 
 func (q *request) getVersion() (any, error) { return q.respondWith(q.findVersion(q.filter())) }
+
+// getLatestWithMetadata takes the parameters key and value, in pairs.
+func (q *request) getLatestWithMetadata() (any, error) {
+	keys, values := q.query["key"], q.query["value"]
+	if len(keys) != len(values) {
+		return nil, refusal.BadRequest.Errorf("key, value: must be given equally often")
+	}
+	properties := map[string]string{}
+	for i, key := range keys {
+		properties[key] = values[i]
+	}
+	return q.respondWith(q.readVersion(func(x *index.Index) (*index.Version, error) {
+		return catalog.LatestWith(x, q.subject, properties, q.filter())
+	}))
+}
 
 func (q *request) getVersionText() (any, error) {
 	response, err := q.respondWith(q.findVersion(q.filter()))

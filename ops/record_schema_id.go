@@ -1,0 +1,29 @@
+package ops
+
+import "github.com/cpnode/cpnode/store"
+
+// RecordSchemaIDRequest notes that the schema registry has given an id, and returns the highest one so far. The state keeps
+// that, so that no id is given again after records of the topic `_schemas` were deleted.
+type RecordSchemaIDRequest struct {
+	ID int32 `json:"id" min:"0" doc:"An id that is not above the highest changes nothing."`
+}
+
+// RecordSchemaIDResponse has the state as the request leaves it.
+type RecordSchemaIDResponse struct {
+	HighestID int32 `json:"highest_id"`
+}
+
+// Validate has nothing to check.
+func (*RecordSchemaIDRequest) Validate(Limits) error { return nil }
+
+// Begin logs one entry at most.
+func (r *RecordSchemaIDRequest) Begin(Settings) Steps { return logWhole(r) }
+
+func (r *RecordSchemaIDRequest) decide(tx *store.ReadTx, _ int64) (out change[*RecordSchemaIDResponse], err error) {
+	highest, err := tx.HighestSchemaID()
+	out.answer = &RecordSchemaIDResponse{max(highest, r.ID)}
+	if r.ID > highest {
+		out.write = func(tx *store.WriteTx) error { return tx.SetHighestSchemaID(r.ID) }
+	}
+	return out, err
+}

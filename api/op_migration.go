@@ -112,6 +112,7 @@ type SwitchMigrationRequest struct {
 	QuietMs   int64    `json:"quiet_ms" default:"5000" min:"0" doc:"For how long no producer may have written to the source directly."`
 	TimeoutMs int64    `json:"timeout_ms" default:"60000" min:"1" doc:"After this time the switch is aborted."`
 	Force     bool     `json:"force" default:"false" doc:"Seal without the source. Records that are not copied are lost."`
+	Cancel    bool     `json:"cancel,omitzero" default:"false" doc:"Abort the switches that include the topics, unless they are sealed."`
 }
 
 // SwitchMigrationResponse means that the request is in the state.
@@ -159,6 +160,9 @@ func (*VerifyMigrationRequest) Validate(ops.Limits) error { return nil }
 
 // Validate requires a topic, and bounds the times.
 func (r *SwitchMigrationRequest) Validate(lim ops.Limits) error {
+	if r.Cancel && r.Force {
+		return ops.Errorf(ops.InvalidRequest, "cancel: cannot be combined with force")
+	}
 	if max(r.QuietMs, r.TimeoutMs) > maxSwitchMs {
 		return ops.Errorf(ops.InvalidRequest, "quiet_ms, timeout_ms: must be at most a day")
 	}

@@ -41,7 +41,7 @@ type CopiedPartition struct {
 	BaseOffset        int64 `json:"base_offset" min:"0" doc:"The high watermark; lower only for a first batch that spans the log start."`
 	SourceLeaderEpoch int32 `json:"source_leader_epoch" default:"-1" min:"-1" doc:"That of the last batch; -1 = unchanged."`
 	CaughtUp          bool  `json:"caught_up" default:"false" doc:"The rows, if any, reach the source's high watermark."`
-	DirectWrite       bool  `json:"direct_write" default:"false" doc:"A batch has a producer id that the source issued."`
+	DirectWrite       bool  `json:"direct_write" default:"false" doc:"A producer has sent a batch to the source itself."`
 
 	Rows           []CopiedRow         `json:"rows" default:"[]"`
 	Transactions   []CopiedTransaction `json:"transactions" default:"[]" doc:"In order of offset."`

@@ -90,7 +90,8 @@ func (s *schedule) refresh(ctx context.Context, now time.Time) error {
 
 func (s *schedule) follow(ctx context.Context, info *ops.TopicInfo, now time.Time) error {
 	p := policyOf(info.Config)
-	if p.off() || info.DeletedAt >= 0 {
+	// Kafka expires whole segments, so the source of a migration keeps records for longer, and groups may rely on that.
+	if p.off() || info.DeletedAt >= 0 || info.Migration.Active() {
 		return nil
 	}
 	t := s.topics[info.TopicID]

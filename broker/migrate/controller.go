@@ -58,6 +58,7 @@ type Controller struct {
 
 	starting sync.Mutex // a repeated start must find the copies of the first
 	fencing  sync.Mutex // orders this leader's requests that set or lift fences
+	sealing  sync.Mutex // a cancellation comes before all seals of a switch, or after them
 }
 
 var _ api.Migrator = (*Controller)(nil)

@@ -68,7 +68,7 @@ func (c *Controller) requestRevert(ctx context.Context, t *ops.TopicInfo, r *api
 	case m.Reverting && !r.Force:
 		return nil
 	case m.Control.SwitchID != "" || m.State == ops.StateSwitchPending && !m.Reverting:
-		return invalid("topic %s is being switched: wait for the outcome", t.TopicName)
+		return invalid("topic %s is being switched: wait for the outcome, or run cpnode migrate switch --cancel", t.TopicName)
 	case r.Force && !m.Unsealed():
 		return invalid("topic %s is switched, so its newest records are only here: revert it without --force", t.TopicName)
 	case !m.Unsealed() && !r.AcceptLoss && slices.ContainsFunc(logs[t.TopicName], hasExpired):

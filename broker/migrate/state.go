@@ -105,6 +105,22 @@ func (c *Controller) logsOf(ctx context.Context, topics ...*ops.TopicInfo) (map[
 	return logs, nil
 }
 
+// latestOffset is the timestamp that asks for the end of a log.
+const latestOffset = -1
+
+// offsetAt looks a timestamp up in a copy. It returns -1 if no record is that late.
+func (c *Controller) offsetAt(ctx context.Context, l *ops.LogInfo, timestamp int64, readCommitted bool) (int64, error) {
+	asked := []ops.ListOffset{{TopicID: l.TopicID, Partition: l.Partition, Timestamp: timestamp}}
+	listed, err := c.plane.ListOffsets(ctx, &ops.ListOffsetsRequest{Requests: asked, ReadCommitted: readCommitted}, api.Stale())
+	if err != nil {
+		return 0, err
+	}
+	if code := listed.Responses[0].Error; code != ops.None {
+		return 0, fmt.Errorf("cannot list the offsets of partition %d of topic %s: %s", l.Partition, l.TopicID, code)
+	}
+	return listed.Responses[0].Offset, nil
+}
+
 // update takes a step if the migration is still as t has it, and brings t up to date either way.
 func (c *Controller) update(ctx context.Context, t *ops.TopicInfo, r ops.UpdateMigrationRequest) error {
 	for {

@@ -13,12 +13,75 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Switch records the request. It rejects what would only fail after producers had begun to wait.
+// Switch records the request, or cancels one. It rejects what would only fail after producers had begun to wait.
 func (c *Controller) Switch(ctx context.Context, r *api.SwitchMigrationRequest) (*api.SwitchMigrationResponse, error) {
 	if err := c.enabled(); err != nil {
 		return nil, err
 	}
+	if r.Cancel {
+		return &api.SwitchMigrationResponse{}, retryConflicts(func() error { return c.cancelSwitch(ctx, r.Topics) })
+	}
 	return &api.SwitchMigrationResponse{}, retryConflicts(func() error { return c.requestSwitch(ctx, r) })
+}
+
+// cancelSwitch withdraws the requests that include one of the topics, from all of their topics.
+func (c *Controller) cancelSwitch(ctx context.Context, names []string) error {
+	c.sealing.Lock()
+	defer c.sealing.Unlock()
+	named, err := c.namedCopies(ctx, names)
+	if err != nil {
+		return err
+	}
+	if len(named) == 0 {
+		return invalid("the migration of %s is finished", enumerate(names, ", "))
+	}
+	requests := map[string]bool{}
+	for _, t := range named {
+		requests[t.Migration.Control.SwitchID] = true
+	}
+	delete(requests, "")
+	members, err := c.listTopics(ctx, func(t *ops.TopicInfo) bool { return isActive(t) && requests[t.Migration.Control.SwitchID] })
+	if err != nil {
+		return err
+	}
+	concerned := members
+	if len(members) == 0 { // otherwise a pattern may also name the topics of an earlier switch
+		concerned = named
+	}
+	if late := filter(concerned, hasLeftSource); len(late) > 0 {
+		return invalid("it is too late to cancel the switch of %s: cpnode migrate revert is the way back", enumerate(namesOf(late), ", "))
+	}
+	return c.withdraw(ctx, members, errCanceled)
+}
+
+var errCanceled = errors.New("the switch was canceled")
+
+func hasLeftSource(t *ops.TopicInfo) bool { return !isUnsealed(t) || t.Migration.Abandoned }
+
+// withdraw ends a request. Other jobs then set the flag, or abort and lift the fence.
+func (c *Controller) withdraw(ctx context.Context, members []*ops.TopicInfo, failure error) error {
+	return forEach(members, func(t *ops.TopicInfo) error {
+		return c.setControl(ctx, t, func(control *store.MigrationControl) {
+			control.SwitchID, control.QuietMs, control.TimeoutMs, control.Force = "", 0, 0, false
+			if isUnsealed(t) {
+				control.Failure = messageOf(failure, maxFailureBytes)
+			}
+		})
+	})
+}
+
+// unlessCanceled takes the step after which a switch cannot be canceled.
+func (c *Controller) unlessCanceled(ctx context.Context, topics []*ops.TopicInfo, seal func() error) error {
+	c.sealing.Lock()
+	defer c.sealing.Unlock()
+	requested, err := c.reread(ctx, topics, func(t *ops.TopicInfo) bool { return t.Migration.Control.SwitchID != "" })
+	switch {
+	case err != nil:
+		return err
+	case len(requested) < len(topics):
+		return waiting(errCanceled.Error())
+	}
+	return seal()
 }
 
 func (c *Controller) requestSwitch(ctx context.Context, r *api.SwitchMigrationRequest) error {
@@ -66,7 +129,7 @@ func checkSwitch(named []*ops.TopicInfo, force bool) error {
 		case m.StopCause != "" && m.StopCause != ops.StopFence:
 			return invalid("topic %s: the copy has stopped: %s; revert and start it again, or use --force", t.TopicName, m.StopMessage)
 		case !slices.Contains(replaceable, m.Control.SwitchID):
-			return invalid("topic %s is being switched together with other topics: wait for the outcome", t.TopicName)
+			return invalid("topic %s is being switched together with other topics: wait for the outcome, or use --cancel", t.TopicName)
 		}
 	}
 	return nil

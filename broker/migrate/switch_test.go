@@ -1,6 +1,7 @@
 package migrate_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -51,7 +52,10 @@ func TestAbortLeavesNoFence(t *testing.T) {
 	m := copying(t)
 	m.source.create("payments", 1)
 	require.NoError(t, m.start("payments"))
-	m.holdSwitch("orders", "payments")
+	m.source.beginTransaction("held")
+	require.NoError(t, m.requestSwitch(patience, "orders", "payments"))
+	m.beginEarly("orders", "payments")
+	m.source.awaitConfig(fence)
 	require.ErrorContains(t, m.requestSwitch(patience, "payments"), "together with other topics")
 	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "is being switched")
 
@@ -67,6 +71,78 @@ func TestAbortLeavesNoFence(t *testing.T) {
 	require.NoError(t, err)
 	m.awaitPhase("copying")
 	m.here.write("c")
+}
+
+// beginEarly begins a switch as if it had not seen what it waits for.
+func (m *migration) beginEarly(names ...string) {
+	found, err := m.FindTopics(m.ctx, &ops.FindTopicsRequest{TopicNames: names})
+	require.NoError(m.t, err)
+	for _, t := range found.Topics {
+		_, err := m.BeginSwitch(m.ctx, &ops.BeginSwitchRequest{TopicID: t.TopicID})
+		require.NoError(m.t, err)
+	}
+}
+
+func (m *migration) requestQuietSwitch(quiet time.Duration) {
+	r := &api.SwitchMigrationRequest{Topics: orders, QuietMs: quiet.Milliseconds(), TimeoutMs: time.Hour.Milliseconds()}
+	_, err := m.SwitchMigration(m.ctx, r)
+	require.NoError(m.t, err)
+}
+
+func (m *migration) cancelSwitch(topics ...string) error {
+	_, err := m.SwitchMigration(m.ctx, &api.SwitchMigrationRequest{Topics: topics, TimeoutMs: 1, Cancel: true})
+	return err
+}
+
+func TestSwitchWaitsOnlyForDirectPlainProducers(t *testing.T) {
+	m := copying(t)
+	write := func(s *side, end int64) int64 {
+		require.NoError(t, s.connect(kgo.DisableIdempotentWrite()).ProduceSync(m.ctx, kgo.StringRecord("plain")).FirstErr())
+		return m.await("it is copied", func(topic) bool { return m.describe().Logs[0].HighWatermark == end }).DirectWriteAt
+	}
+	before := write(m.here, 3)
+	require.Equal(t, before, write(m.here, 4), "a forwarded write is not direct")
+	write(m.source, 5)
+	require.Greater(t, m.status("orders").Topics[0].DirectWriteAt, before)
+	m.requestQuietSwitch(time.Hour)
+	m.await("the switch waits", func(s topic) bool { return strings.Contains(s.Waiting, "a producer has written to orders") })
+	require.Equal(t, original, m.source.config())
+}
+
+func TestProducersDoNotWaitForAnOpenTransaction(t *testing.T) {
+	m := copying(t)
+	end := m.source.beginTransaction("killed")
+	m.requestQuietSwitch(time.Millisecond)
+	waiting := m.await("the switch waits", func(s topic) bool { return strings.Contains(s.Waiting, "a transaction is open") })
+	require.Equal(t, ops.StateClassic, waiting.State)
+	m.here.write("c")
+
+	m.beginEarly("orders")
+	require.Contains(t, m.awaitPhase("copying").Failure, "so that producers can go on: a transaction is open in orders-0")
+	require.Equal(t, original, m.source.config())
+
+	m.requestQuietSwitch(time.Millisecond)
+	end(kgo.TryAbort)
+	m.awaitPhase("switched")
+}
+
+func TestSwitchIsCanceledBeforeTheSeal(t *testing.T) {
+	m := copying(t)
+	m.source.create("payments", 1)
+	require.NoError(t, m.start("payments"))
+	end := m.source.beginTransaction("held")
+	require.NoError(t, m.requestSwitch(patience, "orders", "payments"))
+	m.beginEarly("orders", "payments")
+	m.source.awaitConfig(fence)
+	for range 2 {
+		require.NoError(t, m.cancelSwitch("payments"))
+	}
+	require.Equal(t, "the switch was canceled", m.awaitPhase("copying").Failure)
+	require.Equal(t, original, m.source.config())
+
+	end(kgo.TryAbort)
+	m.switchOrders()
+	require.ErrorContains(t, m.cancelSwitch("orders"), "too late")
 }
 
 func TestNewLeaderContinuesTheSwitch(t *testing.T) {

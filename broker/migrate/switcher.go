@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +11,6 @@ import (
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 const (
@@ -18,6 +18,8 @@ const (
 	maxLag = 5 * time.Second
 	// settleTime is how long the source's ends must stay where they are: a write may have passed the size check before the fence.
 	settleTime = time.Second
+	// transactionPatience is how long producers wait for a transaction that began just before the fence.
+	transactionPatience = 5 * time.Second
 )
 
 // switcher carries out one requested switch. Its own fields only make it wait, so a new leader starts without them.
@@ -31,6 +33,8 @@ type switcher struct {
 
 	drained   map[ops.LogRef]position // while the copies are at the ends of a fenced source
 	drainedAt time.Time
+
+	heldSince time.Time // while an open transaction is all that the seal waits for
 }
 
 type position struct {
@@ -53,6 +57,9 @@ func (s *switcher) step(ctx context.Context, members []*ops.TopicInfo) error {
 	if i := slices.IndexFunc(topics, hasFailed); i >= 0 && !request.Force {
 		return s.end(ctx, members, fmt.Errorf("the copy of %s stopped: %s", topics[i].TopicName, topics[i].Migration.StopMessage))
 	}
+	if !s.heldSince.IsZero() && time.Since(s.heldSince) > transactionPatience && !request.Force && sparesProducers(topics) {
+		return s.end(ctx, members, fmt.Errorf("the switch was aborted, so that producers can go on: %w", s.obstacle))
+	}
 
 	ctx, cancel := context.WithDeadline(ctx, s.began.Add(timeout))
 	defer cancel()
@@ -63,7 +70,7 @@ func (s *switcher) step(ctx context.Context, members []*ops.TopicInfo) error {
 	case request.Force && !begun:
 		err = s.begin(ctx, topics)
 	case request.Force:
-		err = s.sealWithoutSource(ctx, topics...)
+		err = s.unlessCanceled(ctx, topics, func() error { return s.sealWithoutSource(ctx, topics...) })
 	case !begun:
 		err = s.beginWhenReady(ctx, topics, time.Duration(request.QuietMs)*time.Millisecond)
 	default:
@@ -72,14 +79,33 @@ func (s *switcher) step(ctx context.Context, members []*ops.TopicInfo) error {
 	if ctx.Err() == nil && err != nil {
 		s.obstacle = err
 	}
+	if errors.As(err, new(openTransaction)) {
+		s.heldSince = cmp.Or(s.heldSince, time.Now())
+	} else {
+		s.heldSince = time.Time{}
+	}
 	return err
+}
+
+// sparesProducers reports whether a switch keeps producers from waiting for a transaction, which may stay open for minutes if
+// its application was killed. Whoever switches one topic without a quiet time has chosen to fence its writers as they are.
+func sparesProducers(topics []*ops.TopicInfo) bool {
+	return len(topics) > 1 || topics[0].Migration.Control.QuietMs > 0
+}
+
+// openTransaction is the error of a switch that waits for one behind the fence.
+type openTransaction struct{ error }
+
+func (o openTransaction) Unwrap() error { return o.error }
+
+func awaitTransaction(topic string, partition int32) error {
+	return waitingf("a transaction is open in %s-%d at the source", topic, partition)
 }
 
 func hasFailed(t *ops.TopicInfo) bool {
 	return t.Migration.StopCause != "" && t.Migration.StopCause != ops.StopFence
 }
 
-// end withdraws the request. Other jobs then set the flag, or abort and lift the fence.
 func (s *switcher) end(ctx context.Context, members []*ops.TopicInfo, failure error) error {
 	names := enumerate(namesOf(members), ", ")
 	if failure == nil {
@@ -87,14 +113,7 @@ func (s *switcher) end(ctx context.Context, members []*ops.TopicInfo, failure er
 	} else {
 		s.logger.Warn("aborting a switch", "topics", names, "reason", failure)
 	}
-	err := forEach(members, func(t *ops.TopicInfo) error {
-		return s.setControl(ctx, t, func(control *store.MigrationControl) {
-			control.SwitchID, control.QuietMs, control.TimeoutMs, control.Force = "", 0, 0, false
-			if isUnsealed(t) {
-				control.Failure = messageOf(failure, maxFailureBytes)
-			}
-		})
-	})
+	err := s.withdraw(ctx, members, failure)
 	if err == nil {
 		*s = switcher{Controller: s.Controller} // the same topics may be requested again before this job is stopped
 	}
@@ -161,6 +180,29 @@ func (s *switcher) checkReady(ctx context.Context, topics []*ops.TopicInfo, quie
 			return waitingf("a producer has written to %s at the source within the last %s", name, quiet)
 		}
 	}
+	if !sparesProducers(topics) {
+		return nil
+	}
+	return s.checkStable(ctx, topics, logs)
+}
+
+// checkStable waits for the transactions that were open at the target. Later ones belong to producers that are at work.
+func (s *switcher) checkStable(ctx context.Context, topics []*ops.TopicInfo, logs map[string][]ops.LogInfo) error {
+	for _, t := range topics {
+		target := s.target.Topics[t.TopicName].Partitions
+		for _, l := range logs[t.TopicName] {
+			if l.Copy.OpenTransactions == 0 || int(l.Partition) >= len(target) {
+				continue
+			}
+			stable, err := s.offsetAt(ctx, &l, latestOffset, true)
+			if err != nil {
+				return err
+			}
+			if stable < target[l.Partition].End {
+				return awaitTransaction(t.TopicName, l.Partition)
+			}
+		}
+	}
 	return nil
 }
 
@@ -185,7 +227,9 @@ func (s *switcher) sealWhenDrained(ctx context.Context, topics []*ops.TopicInfo)
 	if !maps.Equal(before, s.drained) {
 		return settling
 	}
-	return s.seal(context.WithoutCancel(ctx), topics, logs) // the time-out must not separate the topics
+	return s.unlessCanceled(ctx, topics, func() error {
+		return s.seal(context.WithoutCancel(ctx), topics, logs) // the time-out must not separate the topics
+	})
 }
 
 // drain fences the source. It returns the copies' logs once they have all of its records.
@@ -223,7 +267,7 @@ func checkDrained(source *admin.Topic, logs []ops.LogInfo) error {
 			return waitingf("%s-%d ends at offset %d here, and at %d at the source", source.Name, i, l.HighWatermark, end)
 		}
 		if l.Copy.OpenTransactions > 0 {
-			return waitingf("a transaction is open in %s-%d at the source", source.Name, i)
+			return openTransaction{awaitTransaction(source.Name, l.Partition)}
 		}
 	}
 	return nil

@@ -137,7 +137,7 @@ func migrateStatusCommand() *cobra.Command {
 		Args:  cobra.ArbitraryArgs,
 		Short: "Show the state and lag of the copies, and the groups that have not moved",
 		Long: `Shows the migrations that are not finished. DIRECT WRITE is when a record was last copied
-that an idempotent producer had sent to the source itself. The source is read every 5 s.`,
+that a producer had sent to the source itself. The source is read every 5 s.`,
 		Example: "  cpnode migrate status",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {

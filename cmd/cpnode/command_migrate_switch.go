@@ -22,36 +22,86 @@ func migrateSwitchCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "switch TOPIC...",
 		Short: "Fence topics at the source, and store their writes here",
-		Long: `Waits until the copies have caught up and no producer writes to the source directly. Then
-it fences the topics there, copies the rest, and seals them together. Producers wait for a
-few seconds; those that were left at the source fail from then on. After --timeout the
-switch is aborted and the fence is lifted.`,
+		Long: `Waits until the copies have caught up, no producer writes to the source directly, and no
+transaction is open there. Then it fences the topics there, copies the rest, and seals them
+together. Producers wait for a few seconds; those that were left at the source fail from
+then on. After --timeout, or with --cancel, the switch is aborted and the fence is lifted.`,
 		Example: "  cpnode migrate switch orders 'billing.*'",
 	}
 	quiet := c.Flags().Duration("quiet", 5*time.Second, "for how long no producer may have written to the source directly")
 	timeout := c.Flags().Duration("timeout", time.Minute, "abort the switch after this long")
 	force := c.Flags().Bool("force", false, "seal without the source; records that are not copied are lost")
+	cancel := c.Flags().Bool("cancel", false, "abort the switch that includes these topics, unless it has sealed them")
 	yes := addYesFlag(c)
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		if *quiet < 0 || *timeout < time.Second {
 			return usagef("--quiet must not be negative, and --timeout must be at least 1s")
 		}
+		if *cancel && *force {
+			return usagef("--cancel cannot be combined with --force")
+		}
 		topics, err := matchCopies(ctx, s, args)
 		if err != nil {
 			return err
+		}
+		request := &api.SwitchMigrationRequest{
+			Topics: topics, QuietMs: quiet.Milliseconds(), TimeoutMs: timeout.Milliseconds(), Force: *force, Cancel: *cancel,
+		}
+		if *cancel {
+			return cancelSwitch(ctx, s, request)
 		}
 		question := "Switch " + firstNames(topics) + " without fencing the source, and lose the records that are not copied?"
 		if err := confirmed(s.cmd, *yes || !*force, question); err != nil {
 			return err
 		}
-		return switchCopies(ctx, s,
-			&api.SwitchMigrationRequest{Topics: topics, QuietMs: quiet.Milliseconds(), TimeoutMs: timeout.Milliseconds(), Force: *force})
+		return nameCancellation(ctx, switchCopies(ctx, s, request), "switch", args)
 	})
+}
+
+// nameCancellation has an interrupted command say how to stop what the cluster carries on with.
+func nameCancellation(ctx context.Context, err error, verb string, args []string) error {
+	if err == nil || ctx.Err() == nil {
+		return err
+	}
+	command := []string{program, "migrate", verb, "--cancel"}
+	for _, arg := range args {
+		if isPattern(arg) {
+			arg = "'" + arg + "'"
+		}
+		command = append(command, arg)
+	}
+	return errors.Join(unfinishedError{fmt.Errorf("to stop the %s, run `%s`", verb, strings.Join(command, " "))}, err)
+}
+
+func isPattern(arg string) bool { return strings.ContainsAny(arg, "*?[") }
+
+func cancelSwitch(ctx context.Context, s *session, request *api.SwitchMigrationRequest) error {
+	if _, err := s.SwitchMigration(ctx, request); err != nil {
+		return err
+	}
+	status, err := awaitMigration(ctx, s, request.Topics, pendingSwitch)
+	if err != nil {
+		return err
+	}
+	var canceled []string
+	for _, t := range status.Topics {
+		switch {
+		case t.Sealed():
+		case t.Fenced:
+			return switchFailure(status)
+		default:
+			canceled = append(canceled, t.TopicName)
+		}
+	}
+	if len(canceled) == 0 { // by a former leader
+		return fmt.Errorf("the topics were sealed meanwhile: `%s migrate revert` is the way back", program)
+	}
+	return s.print(status, func(p *printer) { p.linef("not switching %s: writes go to the source", namesCell(canceled)) })
 }
 
 // matchCopies replaces each pattern with the copies that it matches. Finished ones count, so that a command can be repeated.
 func matchCopies(ctx context.Context, s *session, patterns []string) (names []string, err error) {
-	if !strings.ContainsAny(strings.Join(patterns, ""), "*?[") {
+	if !slices.ContainsFunc(patterns, isPattern) {
 		return patterns, nil
 	}
 	all, err := listing.Topics(ctx, s.Client)

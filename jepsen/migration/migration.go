@@ -140,11 +140,12 @@ func (m *migration) awaitStatus(ctx context.Context, what string, reached func(*
 	})
 }
 
-// requestSwitch lets the group move, and leaves a transaction open, which holds the switch at the fence.
+// requestSwitch lets the group move, and leaves a transaction open, which holds the switch at the fence. Without a
+// quiet time, the switch waits neither for that nor for the forgotten writer before it sets the fence.
 func (m *migration) requestSwitch(ctx context.Context, timeout time.Duration) {
 	m.sourceMember.stop()
 	m.endTransaction = m.transact(ctx, []string{committedWriter, abortedWriter}[m.Random.IntN(2)])
-	request := &api.SwitchMigrationRequest{Topics: []string{m.topic}, QuietMs: 200, TimeoutMs: timeout.Milliseconds()}
+	request := &api.SwitchMigrationRequest{Topics: []string{m.topic}, TimeoutMs: timeout.Milliseconds()}
 	must.Retry(ctx, "switch", func() { must.Get(m.Control.SwitchMigration(ctx, request)) })
 }
 

@@ -138,8 +138,8 @@ func (c *chunk) add(b recordbatch.Batch) {
 	c.batches, c.bytes = append(c.batches, stored), c.bytes+len(stored)
 	p.next, p.epoch = b.BaseOffset()+int64(b.LastDelta())+1, max(-1, b.LeaderEpoch())
 	c.commit.SourceLeaderEpoch = p.epoch
+	c.noteProducer(b)
 	if b.ProducerID() >= 0 {
-		c.noteProducer(b)
 		c.noteTransaction(b)
 	}
 }
@@ -157,10 +157,10 @@ func withoutDeleted(b recordbatch.Batch, logStart int64) recordbatch.Batch {
 	return kept
 }
 
-// noteProducer keeps what makes the retry of a forwarded batch a duplicate after the seal.
+// noteProducer notes a batch that was not forwarded, and keeps what makes the retry of a forwarded one a duplicate after the seal.
 func (c *chunk) noteProducer(b recordbatch.Batch) {
 	switch {
-	case b.IsControl():
+	case b.IsControl(), b.IsMarkedForwarded():
 	case b.ProducerID() < ops.MinProducerID:
 		c.commit.DirectWrite = true
 	case b.ProducerEpoch() >= 0 && b.Sequence() >= 0:

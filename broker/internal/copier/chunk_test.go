@@ -42,9 +42,8 @@ func TestGapsAreFilled(t *testing.T) {
 	o := objectOf(time.Second, at(8), at(13), at(far, endsInGap), at(far + 5)[:70])
 	content, _ := o.build()
 	require.NoError(t, recordbatch.CheckRow(content, far+5-10))
-	require.Equal(t, []ops.CopiedPartition{
-		{BaseOffset: 10, SourceLeaderEpoch: 3, Rows: []ops.CopiedRow{{ByteSize: int64(len(content)), LastOffset: far + 4}}},
-	}, o.request.Partitions)
+	rows := []ops.CopiedRow{{ByteSize: int64(len(content)), LastOffset: far + 4}}
+	require.Equal(t, []ops.CopiedPartition{{BaseOffset: 10, SourceLeaderEpoch: 3, DirectWrite: true, Rows: rows}}, o.request.Partitions)
 }
 
 func TestDeletedRecordsAreNotStored(t *testing.T) {
@@ -109,4 +108,13 @@ func TestProducersOfBothSides(t *testing.T) {
 	require.Len(t, commit.ProducerStates, 5)
 	last := ops.ProducerState{ProducerID: ops.MinProducerID, BaseSequence: 28, LastSequence: 29, AssignedOffset: 28}
 	require.Equal(t, last, commit.ProducerStates[4])
+}
+
+func TestPlainBatchIsDirectUnlessItWasForwarded(t *testing.T) {
+	plain := recordbatch.Batch(at(10))
+	require.True(t, objectOf(time.Second, plain).chunks[0].commit.DirectWrite)
+	plain.MarkForwarded()
+	forwarded := objectOf(time.Second, plain).chunks[0]
+	require.Len(t, forwarded.batches, 1)
+	require.False(t, forwarded.commit.DirectWrite)
 }

@@ -107,6 +107,24 @@ func (b Batch) SetProducer(id int64, sequence int32) {
 	b.seal(b.attributes() & codecBits)
 }
 
+// forwardedEpoch marks a batch without a producer id. Kafka stores the producer epoch of such a batch, even if it changes the
+// codec, and neither it nor a consumer gives it a meaning.
+const forwardedEpoch = -2
+
+// MarkForwarded lets the copy of a batch without idempotence tell that it reached the source of a migration through a broker
+// of this cluster. Other batches tell by their producer id, and stay as they are.
+func (b Batch) MarkForwarded() {
+	if b.ProducerID() < 0 {
+		binary.BigEndian.PutUint16(b[atProducerEpoch:], uint16(forwardedEpoch&0xffff))
+		b.seal(b.attributes())
+	}
+}
+
+// IsMarkedForwarded reports whether MarkForwarded has changed the batch.
+func (b Batch) IsMarkedForwarded() bool {
+	return b.ProducerID() < 0 && b.ProducerEpoch() == forwardedEpoch
+}
+
 func appendHeader(out []byte, offsets, firstTimestamp, maxTimestamp int64) []byte {
 	out = append(out, make([]byte, HeaderBytes)...)
 	b := Batch(out[len(out)-HeaderBytes:])

@@ -99,6 +99,7 @@ func (p *Producer) admit(ctx context.Context, b *batch) bool {
 	case b.topic == nil || !forwards(&b.topic.Migration) || time.Now().After(b.Deadline):
 		f.sequences.failed(b)
 	case f.sequences.admit(b):
+		b.Records.MarkForwarded()
 		return true
 	}
 	f.complete(b, errorResult(kerr.NotEnoughReplicas))

@@ -23,13 +23,17 @@ type position struct {
 	// caughtUpAt is when the copy last was at the source's end, or else when it began; zero before that. recordedAt is
 	// the latest that the state was told.
 	caughtUpAt, recordedAt time.Time
+
+	atEnd     bool      // as of the latest response
+	atEndAt   time.Time // unlike caughtUpAt, it is not set when a copy begins
+	inBacklog bool      // in the fetch that is under way
 }
 
 func positionOf(l *ops.LogInfo) position {
 	p := position{next: l.HighWatermark, epoch: l.Copy.SourceLeaderEpoch, logStart: l.LogStartOffset}
 	if l.Copy.CaughtUpAt != 0 {
 		p.caughtUpAt = time.UnixMilli(l.Copy.CaughtUpAt)
-		p.recordedAt = p.caughtUpAt
+		p.recordedAt, p.atEndAt = p.caughtUpAt, p.caughtUpAt
 	}
 	return p
 }

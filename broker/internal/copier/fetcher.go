@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
@@ -13,7 +12,6 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/source"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/ops"
 )
 
 const (
@@ -33,7 +31,7 @@ const (
 type fetcher struct {
 	*Copier
 	leader int32
-	served ops.LogRef // the next fetch begins after it, so that no partition starves
+	turns  turns
 }
 
 func (f *fetcher) run(ctx context.Context) {
@@ -42,9 +40,8 @@ func (f *fetcher) run(ctx context.Context) {
 		if len(partitions) == 0 {
 			return
 		}
-		first := max(0, slices.IndexFunc(partitions, func(p *partition) bool { return p.log.Compare(f.served) > 0 }))
 		maxBytes := f.pacer.burst(max(fetchBytes/fetchers, minFetchBytes))
-		if err := cmp.Or(f.fetch(ctx, slices.Concat(partitions[first:], partitions[:first]), maxBytes), ctx.Err()); err != nil {
+		if err := cmp.Or(f.fetch(ctx, f.turns.order(partitions, time.Now()), maxBytes), ctx.Err()); err != nil {
 			f.warn(ctx, err)
 			drop(partitions...)
 		}
@@ -139,9 +136,7 @@ func (f *fetcher) take(ctx context.Context, p *partition, fetched *kmsg.FetchRes
 			bytes += c.bytes
 			f.send(ctx, c)
 		}
-	}
-	if bytes > 0 {
-		f.served = p.log
+		f.turns.note(p, bytes, fetched.HighWatermark, time.Now())
 	}
 	return bytes
 }

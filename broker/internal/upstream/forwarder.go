@@ -2,6 +2,7 @@
 //
 // A [Producer] forwards the record batches of one client connection (producer.go, link.go). sequences.go keeps idempotent
 // producers in order across brokers, and confirm.go acknowledges a batch only once every possible seal includes it.
+// silence.go keeps batches from waiting for a source that responds to nothing.
 // offsets.go asks the source where its logs end, so that consumers read their writes.
 package upstream
 
@@ -46,17 +47,19 @@ type Forwarder struct {
 	plane     Plane
 	sequences sequences
 	accepted  confirmations
+	silence   silence
 	pending   atomic.Int64 // batches without a result
 
 	forwarded, failed prometheus.Counter
 }
 
-// New returns a forwarder. It runs goroutines only while batches wait for a result.
+// New returns a forwarder. It runs goroutines only while batches wait for a result, or the source is silent.
 func New(plane Plane, config Config) *Forwarder {
 	metrics := promauto.With(config.Registerer)
 	return &Forwarder{
-		config: config,
-		plane:  plane,
+		config:  config,
+		plane:   plane,
+		silence: silence{source: config.Source},
 		forwarded: metrics.NewCounter(prometheus.CounterOpts{Name: "cpnode_migration_forwarded_bytes_total",
 			Help: "Bytes of record batches that were forwarded to the source of a migration, and acknowledged."}),
 		failed: metrics.NewCounter(prometheus.CounterOpts{Name: "cpnode_migration_forward_failures_total",

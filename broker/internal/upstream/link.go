@@ -26,6 +26,7 @@ var errNoSource = errors.New("migration.source.file is not set on this broker")
 // link is one client's connections to the source. It is not safe for concurrent use.
 type link struct {
 	source   *source.Source
+	silence  *silence
 	clientID string
 
 	client  *kgo.Client // nil before the first use
@@ -64,7 +65,12 @@ func (l *link) produce(ctx context.Context, round []*batch) (throttleMs int32, e
 	if err := l.connect(); err != nil {
 		return 0, err
 	}
-	lookupErr := l.findLeaders(ctx, round)
+	// With acks=0 no response is held up, and a batch that fails is lost.
+	patient := !slices.ContainsFunc(round, func(b *batch) bool { return !b.Unacknowledged })
+	var lookupErr error
+	if slices.ContainsFunc(round, l.lacksLeader) {
+		lookupErr = l.ask(ctx, anyBroker, patient, func(ctx context.Context) error { return l.findLeaders(ctx, round) })
+	}
 	requests := map[int32]*produceRequest{}
 	for _, b := range round {
 		if leader, known := l.leaders[b.Log]; known {
@@ -74,7 +80,9 @@ func (l *link) produce(ctx context.Context, round []*batch) (throttleMs int32, e
 	}
 	var sending errgroup.Group
 	for leader, r := range requests {
-		sending.Go(func() error { return r.send(ctx, l.client.Broker(int(leader))) })
+		sending.Go(func() error {
+			return l.ask(ctx, leader, patient, func(ctx context.Context) error { return r.send(ctx, l.client.Broker(int(leader))) })
+		})
 	}
 	err = sending.Wait()
 	for _, r := range requests {
@@ -88,21 +96,40 @@ func (l *link) produce(ctx context.Context, round []*batch) (throttleMs int32, e
 	return throttleMs, cmp.Or(lookupErr, err)
 }
 
+// ask sends a request to a broker. Unless it is patient, it gives up on one that is silent.
+func (l *link) ask(ctx context.Context, broker int32, patient bool, send func(context.Context) error) error {
+	switch {
+	case patient:
+		return send(ctx)
+	case l.silence.isSilent(broker):
+		return errSilent
+	}
+	ctx, stop := l.silence.watch(ctx, broker)
+	defer stop()
+	err := send(ctx)
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+func (l *link) lacksLeader(b *batch) bool {
+	_, known := l.leaders[b.Log]
+	return !known
+}
+
 // findLeaders looks up those that are not known. It finds none for another topic of the same name.
 func (l *link) findLeaders(ctx context.Context, round []*batch) error {
 	request, topics := kmsg.NewPtrMetadataRequest(), map[string]*ops.TopicInfo{}
 	for _, b := range round {
-		if _, known := l.leaders[b.Log]; !known && topics[b.Topic] == nil {
+		if l.lacksLeader(b) && topics[b.Topic] == nil {
 			topics[b.Topic] = b.topic
 			request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: new(b.Topic)})
 		}
 	}
-	if len(topics) == 0 {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	response, err := request.RequestWith(ctx, l.client)
+	response, err := lookUp(ctx, l.client, request)
 	if err != nil {
 		return err
 	}
@@ -112,6 +139,23 @@ func (l *link) findLeaders(ctx context.Context, round []*batch) error {
 		}
 	}
 	return err
+}
+
+// lookUp returns when ctx ends, which the client does not while it waits for the handshake of a new connection.
+func lookUp(ctx context.Context, client *kgo.Client, request *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+	var response *kmsg.MetadataResponse
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		response, err = request.RequestWith(ctx, client)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return response, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 func (l *link) noteLeaders(topic *ops.TopicInfo, clusterID *string, found *kmsg.MetadataResponseTopic) error {

@@ -33,7 +33,7 @@ type Producer struct {
 
 // NewProducer returns a producer that has its own connections to the source, with the client's id.
 func (f *Forwarder) NewProducer(clientID string) *Producer {
-	return &Producer{forwarder: f, link: link{source: f.config.Source, clientID: clientID}}
+	return &Producer{forwarder: f, link: link{source: f.config.Source, silence: &f.silence, clientID: clientID}}
 }
 
 // Add queues batches. Each is sent at most once, and its Done is called with the result. ctx is that of the broker.

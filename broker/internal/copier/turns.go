@@ -1,0 +1,61 @@
+package copier
+
+import (
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// tailTime is for how long a partition may be behind before it counts as backlog.
+const tailTime = 5 * time.Second
+
+// turns orders the partitions of a fetch. The source fills a response in that order, so one partition with a backlog takes
+// all that is left. Those at the tail of their logs go first: they need little, and consumers are waiting for it.
+type turns struct {
+	tail, backlog ops.LogRef // the last that got records; the next fetch begins after them
+	// backlogFirst follows a response without room for the backlog. Only the first batch may exceed the size of a fetch.
+	backlogFirst bool
+}
+
+func (p *position) atTail(now time.Time) bool { return p.atEnd || now.Sub(p.atEndAt) < tailTime }
+
+// order takes partitions in the order of their logs.
+func (t *turns) order(partitions []*partition, now time.Time) []*partition {
+	var tail, backlog []*partition
+	for _, p := range partitions {
+		p.inBacklog = !p.atTail(now)
+		if p.inBacklog {
+			backlog = append(backlog, p)
+		} else {
+			tail = append(tail, p)
+		}
+	}
+	tail, backlog = after(tail, t.tail), after(backlog, t.backlog)
+	first := t.backlogFirst
+	t.backlogFirst = !first && len(backlog) > 0 // until one of them is served
+	if first {
+		return append(backlog, tail...)
+	}
+	return append(tail, backlog...)
+}
+
+func after(partitions []*partition, last ops.LogRef) []*partition {
+	first := max(0, slices.IndexFunc(partitions, func(p *partition) bool { return p.log.Compare(last) > 0 }))
+	return slices.Concat(partitions[first:], partitions[:first])
+}
+
+// note takes what a response had for a partition.
+func (t *turns) note(p *partition, bytes int, highWatermark int64, now time.Time) {
+	p.atEnd = p.next >= highWatermark
+	if p.atEnd {
+		p.atEndAt = now
+	}
+	switch {
+	case bytes == 0:
+	case p.inBacklog:
+		t.backlog, t.backlogFirst = p.log, false
+	default:
+		t.tail = p.log
+	}
+}

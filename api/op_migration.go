@@ -5,7 +5,8 @@ import "github.com/cpnode/cpnode/ops"
 // PlanMigrationRequest reports what migrating some topics from the source cluster involves. It changes nothing. In all
 // steps of a migration a failure of the source is `INVALID_REQUEST`, and each may be repeated.
 type PlanMigrationRequest struct {
-	Patterns []string `json:"patterns" maxlen:"1024" doc:"Topic names, in which * stands for any characters and ? for one."`
+	Patterns  []string `json:"patterns" maxlen:"1024" doc:"Topic names, in which * stands for any characters and ? for one."`
+	NamesOnly bool     `json:"names_only,omitzero" default:"false" doc:"Only list the names of the topics that match."`
 }
 
 // PlanMigrationResponse describes the source.
@@ -82,6 +83,9 @@ type MigratingTopic struct {
 	DirectWriteAt int64              `json:"direct_write_at" doc:"Unix ms when a direct writer's batch was last copied; 0 = never."`
 	StrayWrites   bool               `json:"stray_writes" doc:"The source has records above the seal, which are never copied."`
 	Expired       bool               `json:"expired" doc:"Records above the seal were deleted here, so a revert cannot return them."`
+
+	Expiring       int64  `json:"expiring,omitzero" doc:"If the topic is named: about how many records retention deletes after finish."`
+	ExpiringUnread string `json:"expiring_unread,omitzero" doc:"Names the first groups that have not read all of those."`
 }
 
 // Sealed reports whether the copy has replaced its source.
@@ -103,6 +107,7 @@ type VerifyMigrationResponse struct {
 	Explained  int64  `json:"explained" doc:"Records that compaction has removed on one side."`
 	Difference string `json:"difference" doc:"Empty if there is none."`
 	NextOffset int64  `json:"next_offset" doc:"Where to continue; -1 = nowhere."`
+	Uncopied   int64  `json:"uncopied,omitzero" doc:"If nothing was compared: the offsets of the source beyond the end of the copy."`
 }
 
 // SwitchMigrationRequest has the leader fence topics at the source and seal their copies, together. It returns before that:
@@ -122,13 +127,18 @@ type SwitchMigrationResponse struct{}
 // the topic leaves MigrationStatus at the end.
 type RevertMigrationRequest struct {
 	Topic      string `json:"topic" maxlen:"1024"`
-	AcceptLoss bool   `json:"accept_loss" default:"false" doc:"Proceed although records above the seal were deleted here."`
+	AcceptLoss bool   `json:"accept_loss" default:"false" doc:"Proceed although records are lost or deleted, as dry_run describes."`
 	Force      bool   `json:"force" default:"false" doc:"Give an unsealed copy up without contacting the source."`
 	Cancel     bool   `json:"cancel" default:"false" doc:"End a revert that cannot complete, and keep the topic here."`
+	LiftFence  bool   `json:"lift_fence,omitzero" default:"false" doc:"Lift a fence that this cluster has no record of."`
+	DryRun     bool   `json:"dry_run,omitzero" default:"false" doc:"Only check, and describe what needs accept_loss or lift_fence."`
 }
 
-// RevertMigrationResponse means that the request is in the state.
-type RevertMigrationResponse struct{}
+// RevertMigrationResponse means that the request is in the state, unless it was a dry run.
+type RevertMigrationResponse struct {
+	Loss         string `json:"loss,omitzero" doc:"Of a dry run: what needs accept_loss."`
+	ForeignFence bool   `json:"foreign_fence,omitzero" doc:"Of a dry run: the revert needs lift_fence."`
+}
 
 // FinishMigrationRequest reads the group offsets of switched topics a last time, and forgets their source.
 type FinishMigrationRequest struct {
@@ -171,8 +181,8 @@ func (r *SwitchMigrationRequest) Validate(lim ops.Limits) error {
 
 // Validate rejects options that contradict each other.
 func (r *RevertMigrationRequest) Validate(ops.Limits) error {
-	if r.Cancel && (r.Force || r.AcceptLoss) {
-		return ops.Errorf(ops.InvalidRequest, "cancel: cannot be combined with force or accept_loss")
+	if r.Cancel && (r.Force || r.AcceptLoss || r.LiftFence || r.DryRun) {
+		return ops.Errorf(ops.InvalidRequest, "cancel: cannot be combined with force, accept_loss, lift_fence or dry_run")
 	}
 	return nil
 }

@@ -19,6 +19,31 @@ func (c *Controller) recordFence(ctx context.Context, t *ops.TopicInfo, config a
 	})
 }
 
+// ownsFence reports whether a fence at the source is this cluster's. Several clusters may copy one topic, such as staging and
+// production, and their fences look the same.
+func (c *Controller) ownsFence(t *ops.TopicInfo) bool {
+	switch m := &t.Migration; {
+	case m.Control.Fenced:
+		return true
+	case m.Abandoned: // a forced switch sets none
+		return false
+	case !m.Unsealed():
+		return true
+	default:
+		return m.Attempt > 0 && m.Control.FenceEpoch == c.plane.LeaderEpoch() && c.view.fenceMayBeLate()
+	}
+}
+
+// foreignFenceMessage advises nothing that would lift the fence of another cluster.
+func (c *Controller) foreignFenceMessage() string {
+	message := "the source has a fence that this cluster has no record of. If another cluster has switched the topic, " +
+		"the fence must stay: cpnode migrate revert --force deletes only this copy"
+	if c.plane.LeaderEpoch() > 0 {
+		message += ". If a restore has lost a switch of this cluster, repeat that switch"
+	}
+	return message
+}
+
 // needsFence and needsLift exclude each other.
 func needsFence(t *ops.TopicInfo) bool {
 	return t.Migration.Control.Fenced && !t.Migration.Reverting && !isClassic(t)
@@ -70,6 +95,7 @@ func (c *Controller) lift(ctx context.Context, topics []*ops.TopicInfo) error {
 		if err := cluster.Topics[t.TopicName].Err; err != nil && !errors.Is(err, errTopicGone) {
 			return err
 		}
+		c.view.noteLift()
 		c.logger.Info("lifted the fence", "topic", t.TopicName)
 		return c.setControl(ctx, t, func(control *store.MigrationControl) { control.Fenced = false })
 	})

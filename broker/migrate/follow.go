@@ -109,12 +109,11 @@ func (c *Controller) followFence(ctx context.Context, t *ops.TopicInfo, config a
 		return c.act(ctx, t, ops.MigrationResume)
 	case !config.Fenced():
 		return c.setControl(ctx, t, func(control *store.MigrationControl) { control.Original = config.OwnOfFence() })
-	case m.Attempt > 0 && m.Control.FenceEpoch == c.plane.LeaderEpoch():
+	case c.ownsFence(t):
 		c.logger.Warn("the source shows the fence of an aborted switch; lifting it again", "topic", t.TopicName)
 		return c.recordFence(ctx, t, config)
 	case m.StopCause == "":
-		return c.stop(ctx, t, ops.StopFence, "the source has a fence that this cluster has no record of, as after a restore: "+
-			"run cpnode migrate switch or revert")
+		return c.stop(ctx, t, ops.StopFence, c.foreignFenceMessage())
 	}
 	return nil
 }

@@ -16,6 +16,9 @@ const maxListed = 100_000
 
 // Plan only reads.
 func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*api.PlanMigrationResponse, error) {
+	if r.NamesOnly {
+		return c.planNames(ctx, r.Patterns)
+	}
 	s, err := c.selectTopics(ctx, r.Patterns)
 	if err != nil {
 		return nil, err

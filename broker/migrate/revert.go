@@ -20,7 +20,8 @@ func (c *Controller) Revert(ctx context.Context, r *api.RevertMigrationRequest) 
 	if err := c.enabled(); err != nil {
 		return nil, err
 	}
-	return &api.RevertMigrationResponse{}, retryConflicts(func() error {
+	response := &api.RevertMigrationResponse{}
+	return response, retryConflicts(func() error {
 		found, err := c.find(ctx, []string{r.Topic})
 		switch t := found[r.Topic]; {
 		case err != nil:
@@ -34,7 +35,7 @@ func (c *Controller) Revert(ctx context.Context, r *api.RevertMigrationRequest) 
 		case r.Cancel:
 			return c.cancelRevert(ctx, t)
 		default:
-			return c.requestRevert(ctx, t, r)
+			return c.requestRevert(ctx, t, r, response)
 		}
 	})
 }
@@ -60,51 +61,80 @@ func (c *Controller) checkReverted(ctx context.Context, name string) error {
 	return nil
 }
 
-func (c *Controller) requestRevert(ctx context.Context, t *ops.TopicInfo, r *api.RevertMigrationRequest) error {
-	logs, err := c.logsOf(ctx, t)
+// requestRevert fills the response of a dry run.
+func (c *Controller) requestRevert(
+	ctx context.Context, t *ops.TopicInfo, r *api.RevertMigrationRequest, dry *api.RevertMigrationResponse,
+) error {
+	var harm api.RevertMigrationResponse
+	var err error
 	switch m := &t.Migration; {
-	case err != nil:
-		return err
 	case m.Reverting && !r.Force:
 		return nil
 	case m.Control.SwitchID != "" || m.State == ops.StateSwitchPending && !m.Reverting:
 		return invalid("topic %s is being switched: wait for the outcome, or run cpnode migrate switch --cancel", t.TopicName)
 	case r.Force && !m.Unsealed():
 		return invalid("topic %s is switched, so its newest records are only here: revert it without --force", t.TopicName)
-	case !m.Unsealed() && !r.AcceptLoss && slices.ContainsFunc(logs[t.TopicName], hasExpired):
-		return invalid("topic %s: records written since the switch were deleted here; accept_loss reverts without them", t.TopicName)
 	case !r.Force:
-		if err := c.checkRevert(ctx, t); err != nil {
-			return err
-		}
+		harm, err = c.checkRevert(ctx, t)
 	}
-	err = c.setControl(ctx, t, func(control *store.MigrationControl) { control.Force, control.Failure = r.Force, "" })
+	switch {
+	case err != nil:
+		return err
+	case r.DryRun:
+		*dry = harm
+		return nil
+	case harm.Loss != "" && !r.AcceptLoss:
+		return invalid("topic %s: %s; accept_loss reverts all the same", t.TopicName, harm.Loss)
+	case harm.ForeignFence && !r.LiftFence:
+		return invalid("topic %s: the source has a fence that may be another cluster's; lift_fence lifts it", t.TopicName)
+	}
+	err = c.setControl(ctx, t, func(control *store.MigrationControl) {
+		control.Force, control.Failure = r.Force, ""
+		if harm.ForeignFence {
+			control.Fenced, control.FenceEpoch = true, c.plane.LeaderEpoch()
+		}
+	})
 	if err != nil {
 		return err
 	}
 	return c.act(ctx, t, ops.MigrationBeginRevert)
 }
 
-// checkRevert rejects what would only fail after writes had been stopped.
-func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) error {
-	cluster, err := c.sourceOf(ctx, t)
-	if err != nil || hasNothingToReturn(t, cluster.Err()) {
-		return err
+// checkRevert rejects what would only fail after writes had been stopped, and returns what needs the operator's consent.
+func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm api.RevertMigrationResponse, err error) {
+	logs, err := c.logsOf(ctx, t)
+	if err != nil {
+		return harm, err
+	}
+	cluster, err := c.sourceWithConfigs(ctx, t)
+	switch {
+	case hasNothingToReturn(t, err):
+		harm.Loss = lossOf(t, logs[t.TopicName], make([]admin.Partition, len(logs[t.TopicName])))
+		return harm, nil
+	case err != nil:
+		return harm, err
 	}
 	source := cluster.Topics[t.TopicName]
-	if t.Migration.Control.Fenced {
+	if t.Partitions > int64(len(source.Partitions)) {
+		return harm, invalid("topic %s has %d partitions here: add the missing ones at the source", t.TopicName, t.Partitions)
+	}
+	harm.ForeignFence = source.Config.Fenced() && !c.ownsFence(t)
+	if t.Migration.Control.Fenced || harm.ForeignFence {
 		if err := cluster.CheckFence(ctx); err != nil {
-			return err
+			return harm, err
 		}
 	}
-	switch {
-	case source.Err != nil:
-		return source.Err
-	case t.Partitions > int64(len(source.Partitions)):
-		return invalid("topic %s has %d partitions here: add the missing ones at the source", t.TopicName, t.Partitions)
+	cluster.ReadStarts(ctx)
+	cluster.ReadEnds(ctx)
+	if err := cluster.Err(); err != nil {
+		return harm, err
 	}
+	if err := checkDeletions(ctx, cluster, t, logs[t.TopicName]); err != nil {
+		return harm, err
+	}
+	harm.Loss = lossOf(t, logs[t.TopicName], source.Partitions)
 	_, err = c.idleGroups(ctx, t)
-	return err
+	return harm, err
 }
 
 // hasNothingToReturn reports whether t is an unsealed copy of a topic that no longer exists.
@@ -178,11 +208,17 @@ func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error
 	case err != nil:
 		return err
 	}
-	if config := cluster.Topics[t.TopicName].Config; config.Fenced() || t.Migration.Control.Fenced {
+	switch config := cluster.Topics[t.TopicName].Config; {
+	case t.Migration.Control.Fenced || config.Fenced() && c.ownsFence(t):
 		if err := c.recordFence(ctx, t, config); err != nil {
 			return err
 		}
 		return cmp.Or(c.lift(ctx, []*ops.TopicInfo{t}), error(waiting("appending records to the source")))
+	case config.Fenced() && !isUnsealed(t):
+		return waiting("the source has a fence that this cluster has no record of: cancel the revert, and repeat it")
+	}
+	if err := repeatDeletions(ctx, cluster, t, logs[t.TopicName]); err != nil {
+		return err
 	}
 	groups, err := c.idleGroups(ctx, t)
 	if err != nil {

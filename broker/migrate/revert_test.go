@@ -103,7 +103,49 @@ func TestRevertAsksBeforeLoss(t *testing.T) {
 	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{Force: true}), "is switched")
 	require.NoError(t, m.revert(api.RevertMigrationRequest{AcceptLoss: true}))
 	m.awaitPhase("")
-	m.source.requireRecords("0 a", "1 b", "2 d")
+	m.source.requireRecords("2 d")
+}
+
+func (s *side) deleteBelow(offset int64) {
+	deleted, err := s.DeleteRecords(s.t.Context(), kadm.OffsetsList{{Topic: "orders", At: offset}}.Offsets())
+	require.NoError(s.t, err)
+	require.NoError(s.t, deleted.Error())
+}
+
+func (m *migration) harmOfRevert() api.RevertMigrationResponse {
+	harm, err := m.RevertMigration(m.ctx, &api.RevertMigrationRequest{Topic: "orders", DryRun: true})
+	require.NoError(m.t, err)
+	return *harm
+}
+
+func TestRevertAsksBeforeItDeletesTheOnlyCopy(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	require.Zero(t, m.harmOfRevert())
+	m.source.deleteBelow(1)
+	require.Contains(t, m.harmOfRevert().Loss, "the source no longer has up to 1 of the records")
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "accept_loss")
+	require.Equal(t, fence, m.source.config())
+
+	m.here.deleteBelow(2)
+	require.Equal(t, "up to 1 of the source's records were deleted here, and are deleted there too", m.harmOfRevert().Loss)
+	m.source.requireRecords("1 b")
+}
+
+func TestRevertLeavesTheFenceOfAnotherCluster(t *testing.T) {
+	m := copying(t)
+	m.source.setConfig(fence)
+	problem := m.awaitPhase("stopped").Problem
+	require.Contains(t, problem, "the fence must stay")
+	require.NotContains(t, problem, "restore")
+	require.True(t, m.harmOfRevert().ForeignFence)
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{AcceptLoss: true}), "lift_fence")
+
+	// The fence may also come after the request.
+	_, err := m.UpdateMigration(m.ctx, &ops.UpdateMigrationRequest{TopicID: m.describe().TopicID, Action: ops.MigrationBeginRevert})
+	require.NoError(t, err)
+	m.awaitPhase("")
+	require.Equal(t, fence, m.source.config())
 }
 
 // blockRevert leaves a revert that has lifted the fence and returned the record c, and cannot return the next one.
@@ -142,7 +184,7 @@ func TestWritesDuringACanceledRevertAreReported(t *testing.T) {
 
 func TestLostSwitchIsReverted(t *testing.T) {
 	m := loseSwitch(t)
-	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	require.NoError(t, m.revert(api.RevertMigrationRequest{LiftFence: true}))
 	m.awaitPhase("")
 	require.Equal(t, original, m.source.config())
 }

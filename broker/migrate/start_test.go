@@ -87,7 +87,8 @@ func TestRecreatedTopicIsLeftAlone(t *testing.T) {
 	require.Empty(t, m.source.config())
 	m.here.requireRecords("0 a", "1 b")
 
-	require.NoError(t, m.revert(api.RevertMigrationRequest{}))
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "only copy")
+	require.NoError(t, m.revert(api.RevertMigrationRequest{AcceptLoss: true}))
 	m.awaitPhase("")
 }
 

@@ -32,7 +32,11 @@ func (c *Controller) Status(ctx context.Context, r *api.MigrationStatusRequest) 
 		return nil, err
 	}
 	slices.SortFunc(topics, func(a, b *ops.TopicInfo) int { return cmp.Compare(a.TopicName, b.TopicName) })
-	return c.statusOf(ctx, topics)
+	status, err := c.statusOf(ctx, topics)
+	if err != nil || len(r.Topics) == 0 {
+		return status, err
+	}
+	return status, c.describeExpiry(ctx, topics, status.Topics)
 }
 
 func (c *Controller) statusOf(ctx context.Context, topics []*ops.TopicInfo) (*api.MigrationStatusResponse, error) {

@@ -233,3 +233,21 @@ func TestRestoredSwitchContinuesButNotInADrill(t *testing.T) {
 	m.restore(point)
 	m.awaitPhase("switched")
 }
+
+func TestRetentionWaitsForFinish(t *testing.T) {
+	m := copying(t)
+	m.source.join().Close()
+	m.switchOrders()
+	require.Zero(t, m.status("orders").Topics[0].Expiring)
+	m.here.setConfig(map[string]string{"retention.ms": "0"})
+	enforce := func() int64 {
+		_, err := m.RunWorker(m.ctx, &api.RunWorkerRequest{Worker: "retention-enforcer"})
+		require.NoError(t, err)
+		return m.describe().Logs[0].LogStartOffset
+	}
+	require.Zero(t, enforce())
+	require.EqualValues(t, 2, m.await("the group is named", func(s topic) bool { return s.ExpiringUnread == "billing" }).Expiring)
+	m.archive()
+	require.NoError(t, m.finish())
+	require.EqualValues(t, 2, enforce())
+}

@@ -4,7 +4,9 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/broker/migrate/internal/verify"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // Verify compares one page of records.
@@ -34,6 +36,24 @@ func (c *Controller) Verify(ctx context.Context, r *api.VerifyMigrationRequest) 
 		return nil, err
 	}
 	config := verify.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}
-	result, err := verify.Partition(ctx, config, topics[0], &logs[r.Topic][r.Partition], r.Offset)
-	return new(api.VerifyMigrationResponse(result)), err
+	t, l := topics[0], &logs[r.Topic][r.Partition]
+	result, err := verify.Partition(ctx, config, t, l, r.Offset)
+	response := &api.VerifyMigrationResponse{
+		Equal: result.Equal, Explained: result.Explained, Difference: result.Difference, NextOffset: result.NextOffset,
+	}
+	if err == nil && result.Equal == 0 && result.NextOffset < 0 && (isUnsealed(t) || t.Migration.Abandoned) {
+		response.Uncopied, err = uncopied(ctx, cluster, cluster.Topics[r.Topic], l)
+	}
+	return response, err
+}
+
+// uncopied tells a copy that lacks its records from that of an empty partition.
+func uncopied(ctx context.Context, cluster *admin.Cluster, source *admin.Topic, l *ops.LogInfo) (int64, error) {
+	if int(l.Partition) >= len(source.Partitions) {
+		return 0, nil
+	}
+	cluster.ReadStarts(ctx)
+	cluster.ReadEnds(ctx)
+	p := source.Partitions[l.Partition]
+	return max(0, p.End-max(p.Start, copiedEnd(l))), cluster.Err()
 }

@@ -29,6 +29,7 @@ type view struct {
 	groups       []groupcopy.Group
 	outcomes     map[job]error // of the latest steps that did not succeed
 	fenceDoubtAt time.Time     // a request to set a fence that was sent before may still arrive
+	liftedAt     time.Time     // of the latest fence
 }
 
 // begin forgets an earlier term. The leaders in between may have sent fences.
@@ -101,4 +102,20 @@ func (v *view) fenceMayArrive() bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return time.Since(v.fenceDoubtAt) < 2*admin.RequestTimeout
+}
+
+func (v *view) noteLift() {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.liftedAt = time.Now()
+}
+
+// lateFenceTime is for how long after a lift, an election or a failed request a fence is put down to a late request.
+const lateFenceTime = time.Minute
+
+// fenceMayBeLate reports whether a fence that is seen now may be one that this cluster has asked for earlier.
+func (v *view) fenceMayBeLate() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return min(time.Since(v.fenceDoubtAt), time.Since(v.liftedAt)) < lateFenceTime
 }

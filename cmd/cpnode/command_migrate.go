@@ -175,7 +175,7 @@ func printMigrations(p *printer, status *api.MigrationStatusResponse) {
 func migrationNotes(status *api.MigrationStatusResponse) (lines []string) {
 	topics := map[string][]string{}
 	for _, t := range status.Topics {
-		for _, note := range []string{t.Problem, t.Failure, t.Waiting} {
+		for _, note := range []string{t.Problem, t.Failure, t.Waiting, expiryNote(&t)} {
 			if note != "" {
 				note = strings.TrimPrefix(note, "topic "+t.TopicName+": ")
 				topics[note] = append(topics[note], t.TopicName)

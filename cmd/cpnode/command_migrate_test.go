@@ -2,13 +2,17 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,6 +48,8 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitFailed, "", "migrate plan *" + here, "(?s)Unknown:.*ACLs.*Problems:.*permission alter_configs"},
 		{exitOK, "", "migrate start *" + here, `t-orders +1 +copying +\d+ B +0 `},
 		{exitOK, "", "migrate verify t-orders" + here, "2 records equal"},
+		{exitOK, "", "migrate verify t-*" + here, "t-orders: 2 records equal.*\n.*t-spare: 1 record equal"},
+		{exitOK, "", "migrate verify t-spare t-orders -o json" + here, `(?s)"topics": .*"topic": "t-orders",\s+"equal": 2`},
 		{exitFailed, "", "migrate switch t-orders" + here, "cannot alter its configs"},
 		{exitOK, "", "migrate status t-orders -o json" + here, `"switching": false`},
 		allow("write,alter_configs --topic t-*"),
@@ -51,9 +57,16 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitOK, "", "migrate plan *" + here, `acl add writer --allow write --topic 't-\*'`},
 		{exitFailed, "n\n", "migrate switch t-orders --force" + here, "nothing was changed"},
 		{exitFailed, "", "migrate switch x*" + here, "matches no copy"},
-		{exitOK, "", "migrate switch t-o*" + here, "switched t-orders"},
+		{exitOK, "", "migrate switch t-orders --cancel" + here, "not switching t-orders"},
+		{exitOK, "", "topic create t-other" + source.admin, "t-other"},
+		{exitOK, "", "migrate switch t-o*" + here, "(?s)have no copy, so they stay there: t-other;.*switched t-orders"},
+		{exitFailed, "", "migrate switch t-orders --cancel" + here, "too late"},
 		{exitOK, "", "migrate revert t-spare --cancel" + here, "stays here"},
-		{exitOK, "", "migrate revert t-spare" + here, "reverted t-spare"},
+		{exitOK, "", "migrate start t-other" + here, "copying"},
+		{exitOK, "", "migrate verify t-other" + here, "0 records equal"},
+		{exitFailed, "", "migrate revert t-other t-none" + here, "is not being migrated"},
+		{exitOK, "", "migrate revert t-other t-s*" + here, "reverted t-other.*\nreverted t-spare"},
+		{exitOK, "", "migrate revert t-s*" + here, "reverted t-spare"},
 		{exitOK, "", "migrate start t-spare --no-wait" + here, "copying"},
 		{exitOK, "y\n", "migrate revert t-spare --force" + here, "reverted t-spare"},
 		{exitOK, "", "migrate finish t-*" + here, "finished the migration of t-orders\n"},
@@ -98,18 +111,67 @@ func TestRejectedLoginIsRetried(t *testing.T) {
 	await("migrate verify t-orders", "2 records equal")
 }
 
-func TestVerifyFailsAtADifference(t *testing.T) {
-	responses := map[string]any{
-		"migration-status": api.MigrationStatusResponse{Topics: []api.MigratingTopic{{TopicName: "orders", Partitions: 1}}},
-		"verify-migration": api.VerifyMigrationResponse{Difference: "offset 3: the keys differ", NextOffset: -1},
-	}
+// leaderOf returns the flag for a node that has one copy, and one response to the other verbs.
+func leaderOf(t *testing.T, topic api.MigratingTopic, response any) string {
+	topic.TopicName, topic.Partitions = "orders", 1
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("X-Cpnode-Node", "n1")
-		assert.NoError(t, json.NewEncoder(w).Encode(responses[path.Base(r.URL.Path)]))
+		body := response
+		if path.Base(r.URL.Path) == "migration-status" {
+			body = api.MigrationStatusResponse{Topics: []api.MigratingTopic{topic}}
+		}
+		assert.NoError(t, json.NewEncoder(w).Encode(body))
 	}))
-	defer node.Close()
-	require.Contains(t, typing(t, exitFailed, "", "migrate verify orders --endpoints "+node.URL), "partition 0: offset 3: the keys differ")
+	t.Cleanup(node.Close)
+	return " --endpoints " + node.URL
+}
+
+func TestVerifyPassesOnlyAWholeCopy(t *testing.T) {
+	verify := func(topic api.MigratingTopic, page api.VerifyMigrationResponse, says string) step {
+		page.NextOffset = -1
+		return step{exitFailed, "", "migrate verify orders" + leaderOf(t, topic, page), says}
+	}
+	runSteps(t, []step{
+		verify(api.MigratingTopic{}, api.VerifyMigrationResponse{Difference: "offset 3: the keys differ"}, "partition 0: offset 3"),
+		verify(api.MigratingTopic{StopCause: ops.StopFormat}, api.VerifyMigrationResponse{Equal: 1}, "the copy has stopped"),
+		verify(api.MigratingTopic{StrayWrites: true, Problem: "above the seal"}, api.VerifyMigrationResponse{Equal: 1}, "above the seal"),
+		verify(api.MigratingTopic{}, api.VerifyMigrationResponse{Uncopied: 7}, "the copy is empty: 7 records"),
+	})
+}
+
+func TestMigrateAsksBeforeHarm(t *testing.T) {
+	expiring := leaderOf(t, api.MigratingTopic{Expiring: 9, ExpiringUnread: "weekly"}, struct{}{})
+	read := leaderOf(t, api.MigratingTopic{Expiring: 9}, struct{}{})
+	fenced := leaderOf(t, api.MigratingTopic{StopCause: ops.StopFence}, api.RevertMigrationResponse{ForeignFence: true})
+	lossy := leaderOf(t, api.MigratingTopic{}, api.RevertMigrationResponse{Loss: "only copy"})
+	runSteps(t, []step{
+		{exitFailed, "n\n", "migrate finish orders" + expiring, "(?s)about 9 records.*weekly.*nothing was changed"},
+		{exitOK, "", "migrate finish orders --yes" + expiring, "finished"},
+		{exitOK, "", "migrate finish orders" + read, "(?s)about 9 records.*finished"},
+		{exitFailed, "n\n", "migrate revert orders" + fenced, "(?s)Lift it.*nothing was changed"},
+		{exitFailed, "n\n", "migrate switch orders" + fenced, "(?s)Take it over.*nothing was changed"},
+		{exitFailed, "n\n", "migrate revert orders" + lossy, "(?s)orders: only copy.*nothing was changed"},
+	})
+}
+
+func TestInterruptedSwitchNamesItsCancellation(t *testing.T) {
+	here := leaderOf(t, api.MigratingTopic{Switching: true, State: ops.StateClassic}, struct{}{})
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	target, err := url.Parse(strings.Fields(here)[1])
+	require.NoError(t, err)
+	var requested atomic.Bool
+	front := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requested.Swap(path.Base(r.URL.Path) == "switch-migration") {
+			interrupt()
+		}
+		httputil.NewSingleHostReverseProxy(target).ServeHTTP(w, r)
+	}))
+	defer front.Close()
+	var out bytes.Buffer
+	require.Equal(t, exitInterrupted, run(ctx, []string{"migrate", "switch", "orders", "--endpoints", front.URL}, nil, &out, &out))
+	require.Contains(t, out.String(), "migrate switch --cancel orders`")
 }
 
 func TestCommandsSayWhyACopyIsBehind(t *testing.T) {

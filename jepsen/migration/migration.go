@@ -215,7 +215,8 @@ func (m *migration) requestRevert(ctx context.Context) {
 }
 
 func (m *migration) giveUp(ctx context.Context) {
-	must.Retry(ctx, "revert", func() { must.Get(m.Control.RevertMigration(ctx, &api.RevertMigrationRequest{Topic: m.topic})) })
+	request := &api.RevertMigrationRequest{Topic: m.topic, AcceptLoss: m.describe(ctx).Migration.StopCause == ops.StopTruncated}
+	must.Retry(ctx, "revert", func() { must.Get(m.Control.RevertMigration(ctx, request)) })
 }
 
 func (m *migration) awaitEnd(ctx context.Context) {

@@ -67,6 +67,35 @@ func listOffsets(s share, timestamp int64) kmsg.Request {
 	return request
 }
 
+// DeleteRecords raises the log starts of some partitions of a topic.
+func (c *Cluster) DeleteRecords(ctx context.Context, t *Topic, starts map[int32]int64) error {
+	if len(starts) == 0 {
+		return nil
+	}
+	topic := kmsg.DeleteRecordsRequestTopic{Topic: t.Name}
+	for partition, offset := range starts {
+		topic.Partitions = append(topic.Partitions, kmsg.DeleteRecordsRequestTopicPartition{Partition: partition, Offset: offset})
+	}
+	request := kmsg.NewPtrDeleteRecordsRequest()
+	request.Topics, request.TimeoutMillis = []kmsg.DeleteRecordsRequestTopic{topic}, int32(RequestTimeout.Milliseconds())
+	response, err := send[*kmsg.DeleteRecordsResponse](ctx, c.client, request)
+	if err != nil {
+		t.fail("delete its records", err)
+		return t.Err
+	}
+	responses := 0
+	for _, deleted := range response.Topics {
+		for _, p := range deleted.Partitions {
+			t.fail("delete its records", kerr.ErrorForCode(p.ErrorCode))
+			responses++
+		}
+	}
+	if responses < len(starts) {
+		t.fail("delete its records", errOmitted)
+	}
+	return t.Err
+}
+
 // FindRecord fetches once from an offset. It reports whether it found a record, and else where to continue. Transaction markers
 // do not count, nor do the records of the producer id own, unless that is -1.
 func (c *Cluster) FindRecord(ctx context.Context, t *Topic, partition int32, offset, own int64) (next int64, found bool, err error) {

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+)
+
+func migrateRevertCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "revert TOPIC",
+		Args:  topicsOrPatterns,
+		Short: "Give a topic back to the source",
+		Long: `Rejects writes, lifts the fence, and appends the records that were written here since the
+switch to the source. Their offsets may change, so the offsets of groups are translated.
+Then the topic is deleted here. Before a switch, this gives the copy up. It asks first if
+either side has deleted records that the other has, or if the fence may be another
+cluster's. It also takes several topics, and patterns. Stop their consumers first.
+Share groups are not moved: set their start offsets at the source.`,
+		Example: "  cpnode migrate revert orders 'billing.*'",
+	}
+	force := c.Flags().Bool("force", false, "give up a copy that is not switched, without contacting the source")
+	cancel := c.Flags().Bool("cancel", false, "end a revert that cannot complete, and keep the topic here")
+	yes := addYesFlag(c)
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		topics, err := matchCopies(ctx, s, args, unfinishedCopy, deletedCopy)
+		if err != nil {
+			return err
+		}
+		requests := make([]api.RevertMigrationRequest, len(topics))
+		for i, topic := range topics {
+			requests[i] = api.RevertMigrationRequest{Topic: topic, Force: *force, Cancel: *cancel}
+		}
+		if *cancel {
+			return cancelReverts(ctx, s, requests)
+		}
+		if err := confirmReverts(ctx, s, requests, *yes); err != nil {
+			return err
+		}
+		return nameCancellation(ctx, revertCopies(ctx, s, requests), "revert", args)
+	})
+}
+
+// cancelReverts goes on after a topic that fails, since the others reject writes until their turn.
+func cancelReverts(ctx context.Context, s *session, requests []api.RevertMigrationRequest) error {
+	var failures []error
+	for i := range requests {
+		_, err := s.RevertMigration(ctx, &requests[i])
+		failures = append(failures, err)
+	}
+	return s.report(&api.RevertMigrationResponse{}, errors.Join(failures...), func(p *printer) {
+		for _, r := range requests {
+			p.linef("topic %s stays here", r.Topic)
+		}
+	})
+}
+
+// confirmReverts checks all topics before one is changed. It asks only if there is harm, and has each request accept its own.
+func confirmReverts(ctx context.Context, s *session, requests []api.RevertMigrationRequest, yes bool) error {
+	var topics, lossy, fenced []string
+	for i := range requests {
+		r := &requests[i]
+		harm, err := s.RevertMigration(ctx, &api.RevertMigrationRequest{Topic: r.Topic, Force: r.Force, DryRun: true})
+		if err != nil {
+			return cmp.Or(interruptedBeforeChange(ctx), err)
+		}
+		r.AcceptLoss, r.LiftFence, topics = harm.Loss != "", harm.ForeignFence, append(topics, r.Topic)
+		if r.AcceptLoss {
+			warn(s.cmd, r.Topic+": "+harm.Loss)
+			lossy = append(lossy, r.Topic)
+		}
+		if r.LiftFence {
+			fenced = append(fenced, r.Topic)
+		}
+	}
+	var questions []string
+	if requests[0].Force {
+		questions = append(questions,
+			"Delete the copy of "+firstNames(topics)+" without lifting a fence or returning the offsets of groups?")
+	}
+	if len(lossy) > 0 {
+		questions = append(questions, "Revert "+firstNames(lossy)+" although records are lost or were deleted?")
+	}
+	if len(fenced) > 0 {
+		questions = append(questions, foreignFence(fenced)+" With --force it would stay. Lift it?")
+	}
+	return confirmed(s.cmd, yes || len(questions) == 0, strings.Join(questions, " "))
+}
+
+func revertCopies(ctx context.Context, s *session, requests []api.RevertMigrationRequest) error {
+	var topics []string
+	for i := range requests {
+		if _, err := s.RevertMigration(ctx, &requests[i]); err != nil {
+			if len(topics) > 0 {
+				warn(s.cmd, "the cluster carries on with the revert of "+firstNames(topics))
+			}
+			return err
+		}
+		topics = append(topics, requests[i].Topic)
+	}
+	status, err := awaitMigration(ctx, s, topics, pendingRevert)
+	if err != nil {
+		return err
+	}
+	var failures []error
+	for _, t := range status.Topics {
+		failures = append(failures, fmt.Errorf("topic %s: %s", t.TopicName, cmp.Or(t.Failure, "the revert was canceled")))
+	}
+	return s.report(&api.RevertMigrationResponse{}, errors.Join(failures...), func(p *printer) {
+		for _, topic := range topics {
+			p.linef("reverted %s: it is deleted here, so use the source", topic)
+		}
+	})
+}
+
+func pendingRevert(status *api.MigrationStatusResponse) string {
+	for _, t := range status.Topics {
+		if t.Reverting {
+			return t.TopicName + ": " + cmp.Or(t.Waiting, status.Problem, "appending records to the source")
+		}
+	}
+	return ""
+}

@@ -135,6 +135,10 @@ func TestRevertAsksBeforeItDeletesTheOnlyCopy(t *testing.T) {
 func TestRevertLeavesTheFenceOfAnotherCluster(t *testing.T) {
 	m := copying(t)
 	m.source.setConfig(fence)
+	_, err := m.UpdateMigration(m.ctx, &ops.UpdateMigrationRequest{
+		TopicID: m.describe().TopicID, Action: ops.MigrationStop, Cause: ops.StopFence, Message: "run cpnode migrate switch or revert",
+	})
+	require.NoError(t, err)
 	problem := m.awaitPhase("stopped").Problem
 	require.Contains(t, problem, "the fence must stay")
 	require.NotContains(t, problem, "restore")
@@ -142,7 +146,7 @@ func TestRevertLeavesTheFenceOfAnotherCluster(t *testing.T) {
 	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{AcceptLoss: true}), "lift_fence")
 
 	// The fence may also come after the request.
-	_, err := m.UpdateMigration(m.ctx, &ops.UpdateMigrationRequest{TopicID: m.describe().TopicID, Action: ops.MigrationBeginRevert})
+	_, err = m.UpdateMigration(m.ctx, &ops.UpdateMigrationRequest{TopicID: m.describe().TopicID, Action: ops.MigrationBeginRevert})
 	require.NoError(t, err)
 	m.awaitPhase("")
 	require.Equal(t, fence, m.source.config())

@@ -79,6 +79,9 @@ func (c *Controller) topicStatus(t *ops.TopicInfo, logs []ops.LogInfo, seen obse
 		return status
 	}
 	status.Problem = cmp.Or(m.StopMessage, status.Problem)
+	if m.StopCause == ops.StopFence { // release 0.4.0 has stored the advice to revert
+		status.Problem = c.foreignFenceMessage()
+	}
 	records, since := lagOf(logs, seen.partitions)
 	status.LagRecords = records
 	switch {

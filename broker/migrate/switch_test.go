@@ -251,3 +251,18 @@ func TestRetentionWaitsForFinish(t *testing.T) {
 	require.NoError(t, m.finish())
 	require.EqualValues(t, 2, enforce())
 }
+
+func TestVerifyCountsWhatAnEmptyCopyLacks(t *testing.T) {
+	m := copying(t)
+	stop := &ops.UpdateMigrationRequest{TopicID: m.describe().TopicID, Action: ops.MigrationStop, Cause: ops.StopGap}
+	_, err := m.UpdateMigration(m.ctx, stop)
+	require.NoError(t, err)
+	uncopied := func() int64 {
+		page, err := m.VerifyMigration(m.ctx, &api.VerifyMigrationRequest{Topic: "orders", Partition: 1})
+		require.NoError(t, err)
+		return page.Uncopied
+	}
+	require.Zero(t, uncopied())
+	require.NoError(t, m.source.kafka.ProduceSync(m.ctx, &kgo.Record{Partition: 1}).FirstErr())
+	require.EqualValues(t, 1, uncopied())
+}

@@ -140,6 +140,15 @@ func TestVerifyPassesOnlyAWholeCopy(t *testing.T) {
 	})
 }
 
+func TestVerifyFailsOnACopyThatStaysBehind(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the copy")
+	}
+	t.Parallel()
+	here := leaderOf(t, api.MigratingTopic{LagRecords: 5}, api.VerifyMigrationResponse{Equal: 1, NextOffset: -1})
+	require.Contains(t, typing(t, exitFailed, "", "migrate verify orders"+here), "the copy is behind: 5 records")
+}
+
 func TestMigrateAsksBeforeHarm(t *testing.T) {
 	expiring := leaderOf(t, api.MigratingTopic{Expiring: 9, ExpiringUnread: "weekly"}, struct{}{})
 	read := leaderOf(t, api.MigratingTopic{Expiring: 9}, struct{}{})

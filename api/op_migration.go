@@ -13,13 +13,27 @@ type PlanMigrationRequest struct {
 type PlanMigrationResponse struct {
 	SourceClusterID string           `json:"source_cluster_id"`
 	Topics          []PlannedTopic   `json:"topics"`
-	Groups          []MigratingGroup `json:"groups" doc:"Those that have offsets of the topics."`
+	Groups          []MigratingGroup `json:"groups" doc:"Those that read the topics, including share groups."`
 	Problems        []string         `json:"problems" doc:"What would make the migration fail."`
 	Unknown         []string         `json:"unknown" doc:"What could not be checked or listed."`
 	Users           []string         `json:"users" doc:"The source's SCRAM users, which are not copied."`
 	Quotas          []string         `json:"quotas" doc:"The source's quotas, which are not copied."`
 	ACLs            []ops.ACL        `json:"acls" doc:"The source's ACLs, which are not copied."`
-	ShareGroups     []string         `json:"share_groups" doc:"The source's share groups, which are not moved."`
+	ShareGroups     []string         `json:"share_groups" doc:"The share groups among groups."`
+
+	WorkerGroups    []WorkerGroup `json:"worker_groups,omitzero" doc:"Groups with members that read no topics, such as Connect's."`
+	ContextSubjects []string      `json:"context_subjects,omitzero" doc:"The subjects of _schemas that lie in contexts."`
+	RuleSubjects    []string      `json:"rule_subjects,omitzero" doc:"The subjects of _schemas whose latest version has rules."`
+	ByteRates       []ops.Quota   `json:"byte_rates,omitzero" doc:"Those of quotas that this cluster can have."`
+	OtherQuotas     []string      `json:"other_quotas,omitzero" doc:"The rest of quotas."`
+	Unlisted        []string      `json:"unlisted,omitzero" doc:"Which of users, quotas and ACLs are incomplete; unknown says why."`
+}
+
+// WorkerGroup is a group of the source that has no offsets, because its members divide other work among them.
+type WorkerGroup struct {
+	GroupID      string `json:"group_id"`
+	ProtocolType string `json:"protocol_type"`
+	Members      int64  `json:"members"`
 }
 
 // PlannedTopic is a topic at the source.
@@ -38,7 +52,7 @@ type MigratingGroup struct {
 	Members     int64    `json:"members" doc:"At the source."`
 	Moved       bool     `json:"moved" doc:"It commits its offsets here."`
 	Denied      bool     `json:"denied" doc:"The source does not let its offsets be read."`
-	Topics      []string `json:"topics" doc:"The topics of this response that it has offsets of."`
+	Topics      []string `json:"topics" doc:"The topics of this response that it has offsets of, or subscribes to."`
 	OtherTopics []string `json:"other_topics" doc:"The rest of its topics."`
 }
 
@@ -138,6 +152,7 @@ type RevertMigrationRequest struct {
 type RevertMigrationResponse struct {
 	Loss         string `json:"loss,omitzero" doc:"Of a dry run: what needs accept_loss."`
 	ForeignFence bool   `json:"foreign_fence,omitzero" doc:"Of a dry run: the revert needs lift_fence."`
+	Notes        string `json:"notes,omitzero" doc:"A line for each group of which offsets are left alone at the source."`
 }
 
 // FinishMigrationRequest reads the group offsets of switched topics a last time, and forgets their source.

@@ -225,6 +225,7 @@ func (o Operations) CompactBatches(ctx context.Context, r *ops.CompactBatchesReq
 // CopyOffsets stores groups' offsets of copies, with leader epoch -1. They do not expire during the migration, and
 // get-offsets lowers them to the seal. A group that has members or commits here, or was named with `move`, only gets the
 // offsets that it lacks.
+// See [ops.CopyOffsetsRequest].
 func (o Operations) CopyOffsets(ctx context.Context, r *ops.CopyOffsetsRequest, opts ...Option) (*ops.CopyOffsetsResponse, error) {
 	return do[ops.CopyOffsetsResponse](ctx, o.by, "copy-offsets", r, opts)
 }

@@ -23,8 +23,8 @@ func (b *Broker) consumerGroupHeartbeat(
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupDenied, ErrorMessage: c.denialMessage()}
 	case slices.ContainsFunc(r.SubscribedTopicNames, func(name string) bool { return !c.mayTopic(name) }):
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: topicDenied, ErrorMessage: c.denialMessage()}
-	case r.MemberEpoch == 0:
-		if code := b.joinWait(ctx, r.Group, true); code != 0 {
+	case r.MemberEpoch == 0, r.MemberEpoch > 0 && (len(r.SubscribedTopicNames) > 0 || hasRegex(r)):
+		if code := b.joinWait(ctx, consumerArrival(r), r.MemberEpoch == 0); code != 0 {
 			return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: code}
 		}
 	}

@@ -19,7 +19,7 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	if !c.mayGroup(r.Group) {
 		return &kmsg.JoinGroupResponse{ErrorCode: groupDenied, Generation: -1}
 	}
-	if code := b.joinWait(ctx, r.Group, r.MemberID == ""); code != 0 {
+	if code := b.joinWait(ctx, classicArrival(r), r.MemberID == ""); code != 0 {
 		return &kmsg.JoinGroupResponse{ErrorCode: code, Generation: -1, MemberID: r.MemberID}
 	}
 	c.detachJoin(r)

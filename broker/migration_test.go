@@ -234,7 +234,7 @@ func TestGroupMovesOnceItHasLeftTheSource(t *testing.T) {
 	require.NoError(t, commit(m.there, 2))
 	m.here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
 	require.NoError(t, heartbeat(m.here, 0))
-	require.NoError(t, heartbeat(m.here, -1))
+	m.awaitMembers(1)
 
 	require.NoError(t, commit(m.there, 3))
 	groups, err := m.broker.groupCopier.Copy(t.Context(), m.broker.copies.All())

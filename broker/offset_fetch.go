@@ -54,7 +54,7 @@ type groupOffsets struct {
 	named map[ops.LogRef]*kmsg.OffsetFetchResponseGroupTopicPartition
 	// committed is what the control plane has of those, or of all where the request names no topics.
 	committed []ops.GroupOffset
-	// pending has the partitions with offsets in open transactions, if the request requires stable offsets.
+	// pending has the partitions with offsets in open transactions or beyond a copy, if the request requires stable offsets.
 	pending []ops.LogRef
 	// missing has the names of the topics that do not exist, and withheld those that have offsets all the same.
 	missing, withheld []string
@@ -88,7 +88,9 @@ func (b *Broker) fetchOffsets(
 	}
 	ours := slices.DeleteFunc(allowed, func(g *groupOffsets) bool { return g.response.ErrorCode != 0 })
 	for _, g := range ours {
-		g.failed = b.resolveOffsets(ctx, c, g)
+		if g.failed = b.resolveOffsets(ctx, c, g); g.failed == nil {
+			g.failed = b.refreshOffsets(ctx, g, stable)
+		}
 	}
 	b.readOffsets(ctx, c, ours, stable)
 	for _, g := range ours {
@@ -132,7 +134,7 @@ func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) e
 			g.name(asked, info)
 		}
 	}
-	return b.refreshOffsets(ctx, g)
+	return nil
 }
 
 func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.TopicInfo) {

@@ -76,7 +76,7 @@ func (r *AlterSharePartitionsRequest) decideOne(tx *store.ReadTx, p *AlterShareP
 	if known, err := hasPartition(tx, k); err != nil || !known {
 		return change[Code]{answer: UnknownTopicOrPartition}, err
 	}
-	_, exists, err := tx.SharePartition(g.ID, k)
+	old, exists, err := tx.SharePartition(g.ID, k)
 	switch {
 	case err != nil || r.Action == ShareCreate && exists || r.Action == ShareDelete && !exists:
 		return change[Code]{answer: None}, err
@@ -84,7 +84,7 @@ func (r *AlterSharePartitionsRequest) decideOne(tx *store.ReadTx, p *AlterShareP
 		return change[Code]{None, func(tx *store.WriteTx) error { return tx.DropSharePartition(g.ID, k) }}, nil
 	}
 	return change[Code]{None, func(tx *store.WriteTx) error {
-		row := shareRow{store.SharePartition{HolderEpoch: tx.NextGroupEpoch(), StartOffset: -1}, g.ID, k}
+		row := shareRow{store.SharePartition{HolderEpoch: tx.NextGroupEpoch(), StartOffset: -1, Source: old.Source}, g.ID, k}
 		return row.put(tx, max(-1, p.StartOffset), nowMs)
 	}}, nil
 }

@@ -102,6 +102,7 @@ func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, 
 		return refuse(FencedStateEpoch, err)
 	}
 	row.PinnedID, row.PinnedEpoch = 0, 0
+	row.Following = false // a copied start offset must not replace what the holder stores
 	if c.pin {
 		row.PinnedID, row.PinnedEpoch = c.brokerID, c.brokerEpoch
 	}

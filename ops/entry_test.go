@@ -107,7 +107,9 @@ func sampleCommands() []Command {
 		&wholeCommand[IndexFilesRequest, *IndexFilesResponse, *IndexFilesRequest]{IndexFilesRequest{2000}},
 		&commitCopy{CommitCopyRequest{"copy/1", 4, 300, []CopiedPartition{{idA, 1, 10, 7, true, true, []CopiedRow{{0, 300, 19, 5000}},
 			[]CopiedTransaction{{CopiedBegin, 3, 10}}, []ProducerState{{MinProducerID, 1, 0, 4, 15, 5000}}}}}},
-		&someItems[CopiedGroup, GroupLocation, *CopiedGroup]{[]CopiedGroup{{"g", []CopiedOffset{{idA, 1, 12, "m"}}, true}}},
+		&someItems[CopiedGroup, GroupLocation, *CopiedGroup]{[]CopiedGroup{
+			{GroupID: "g", Offsets: []CopiedOffset{{idA, 1, 12, "m"}}, Move: true},
+		}},
 		&updateMigration{UpdateMigrationRequest{idA, MigrationControl, 3, StopGap, "why", []RevertProgress{{1, "a", "b"}},
 			store.MigrationControl{SwitchID: "s", QuietMs: 1, TimeoutMs: 2, Force: true, Failure: "f", Fenced: true,
 				Original: map[string]string{"compression.type": "lz4"}}}, 86_400_000, 500},

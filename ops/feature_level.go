@@ -134,6 +134,9 @@ const HealthLevel = 9
 // the groups of one type.
 const SharePinLevel = 9
 
+// GroupPartitionsLevel is the level from which on a migration moves groups by partition, and also share groups.
+const GroupPartitionsLevel = 9
+
 // HoldsLevel is the level from which on a backup can hold its objects.
 const HoldsLevel = 9
 

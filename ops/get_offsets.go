@@ -12,11 +12,16 @@ import (
 //
 // With `trashed` (feature level 8), `withheld` names the topics whose offsets are omitted but not gone: those of
 // `partitions` that are in the trash, and those of `topic_names` that are live or in the trash.
+//
+// With `migrated`, the response has `migrated` instead of offsets: on which side the group is with each of `partitions`, and
+// with each partition of `topic_ids`, as far as they are being migrated.
 type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
 	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running a5dc3e1 or older reject this field."`
 	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld. Requires feature level 8."`
 	Locate  bool              `json:"locate,omitzero" default:"false" doc:"Also return location. Requires feature level 8."`
+
+	Migrated bool `json:"migrated,omitzero" default:"false" doc:"Return migrated instead of offsets. Nodes of 0.4.0 reject this field."`
 }
 
 // GroupPartitions names partitions of one group. Neither partitions nor topic names mean each that it has committed.
@@ -24,6 +29,8 @@ type GroupPartitions struct {
 	GroupID    string   `json:"group_id" maxlen:"1024"`
 	Partitions []LogRef `json:"partitions" default:"[]"`
 	TopicNames []string `json:"topic_names,omitzero" default:"[]" doc:"With trashed: topics whose ids the caller could not find."`
+
+	TopicIDs []store.TopicID `json:"topic_ids,omitzero" default:"[]" doc:"With migrated: topics of which all partitions are asked for."`
 }
 
 // GetOffsetsResponse answers each group in the order of the request.
@@ -38,6 +45,8 @@ type GroupOffsets struct {
 	Pending  []LogRef      `json:"pending,omitzero" doc:"Only with pending."`
 	Withheld []string      `json:"withheld,omitzero" doc:"Only with trashed: the topics asked for that have offsets which are left out."`
 	Location string        `json:"location,omitzero" doc:"Only with locate: source until it moves in a migration, here once it is in use."`
+
+	Migrated MigratedOffsets `json:"migrated,omitzero" doc:"Only with migrated."`
 }
 
 // The values of GroupOffsets.Location. It is empty for a group that has neither members nor offsets.
@@ -69,6 +78,13 @@ func (r *GetOffsetsRequest) Validate(lim Limits) error {
 		if len(r.Groups[i].TopicNames) > 0 && !r.Trashed {
 			return invalid(names, "requires trashed")
 		}
+		ids := fmt.Sprintf("groups[%d].topic_ids", i)
+		if err := atMost(ids, len(r.Groups[i].TopicIDs), lim.Items); err != nil {
+			return err
+		}
+		if len(r.Groups[i].TopicIDs) > 0 && !r.Migrated {
+			return invalid(ids, "requires migrated")
+		}
 	}
 	return atMost("groups", len(r.Groups), lim.Items)
 }
@@ -85,11 +101,16 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	q := offsetsQuery{tx: tx, left: lim.AnswerRows}
 	answer := &GetOffsetsResponse{Groups: make([]GroupOffsets, len(r.Groups))}
 	for i := range r.Groups {
-		offsets, err := q.of(&r.Groups[i])
+		var err error
+		answer.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: []GroupOffset{}}
+		if r.Migrated {
+			answer.Groups[i].Migrated, err = q.migrated(&r.Groups[i])
+		} else {
+			answer.Groups[i].Offsets, err = q.of(&r.Groups[i])
+		}
 		if err != nil {
 			return nil, err
 		}
-		answer.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: offsets}
 		if r.Locate {
 			if answer.Groups[i].Location, err = q.location(r.Groups[i].GroupID); err != nil {
 				return nil, err

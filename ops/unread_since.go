@@ -20,6 +20,11 @@ func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupO
 			return err
 		}
 	}
+	if tx.Meta().FeatureLevel >= GroupPartitionsLevel && !row.Copied() && !row.Source.Tracked {
+		if row.Source, err = trackCommit(&tx.ReadTx, group, k, row.Offset); err != nil {
+			return err
+		}
+	}
 	return tx.PutGroupOffset(group, k, row)
 }
 

@@ -43,6 +43,7 @@ func groupOffsetValues(key, payload []byte) (values, error) {
 	if o.UnreadSince != 0 {
 		v["unread_since"] = o.UnreadSince
 	}
+	o.Source.addTo(v)
 	return v, err
 }
 

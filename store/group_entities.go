@@ -34,6 +34,8 @@ type GroupOffset struct {
 	// UnreadSince is a time before which the record at Offset was not appended; 0 if none is known. Merging
 	// forgets the times of single batches, so the commit notes it.
 	UnreadSince int64
+
+	Source SourceOffset
 }
 
 // groupOffsetKey names one partition of one group.

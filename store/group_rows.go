@@ -41,8 +41,11 @@ func appendGroupOffset(b []byte, o *GroupOffset) []byte {
 	b = binary.AppendVarint(b, o.CommittedAt)
 	b = binary.AppendVarint(b, o.GroupEpoch)
 	b = binary.AppendVarint(b, o.Sequence)
-	if o.UnreadSince != 0 { // a row without is what earlier releases wrote
+	if o.UnreadSince != 0 || o.Source.Tracked { // a row without is what earlier releases wrote
 		b = binary.AppendVarint(b, o.CommittedAt-o.UnreadSince)
+	}
+	if o.Source.Tracked {
+		b = appendSourceOffset(b, &o.Source)
 	}
 	return b
 }
@@ -52,6 +55,9 @@ func decodeGroupOffset(key, payload []byte) (GroupOffset, error) {
 	o := GroupOffset{Offset: r.int(), LeaderEpoch: int32(r.int()), Metadata: r.string(), CommittedAt: r.int(), GroupEpoch: r.int(), Sequence: r.int()}
 	if len(r.buf) > 0 {
 		o.UnreadSince = o.CommittedAt - r.int()
+	}
+	if len(r.buf) > 0 {
+		o.Source = readSourceOffset(&r)
 	}
 	return o, r.done(bucketGroupOffsets, key)
 }

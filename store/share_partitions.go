@@ -24,6 +24,9 @@ type SharePartition struct {
 	// they are 0, and are not encoded.
 	PinnedID    int32
 	PinnedEpoch int64
+	// Following says that StartOffset follows the source of a migration, which needs Source.Tracked.
+	Following bool
+	Source    SourceOffset
 }
 
 // ShareRun is consecutive offsets that are finished, or available after the same number of deliveries.
@@ -112,8 +115,11 @@ func (tx *ReadTx) SharePartitions(group uint64, from LogKey, fn func(LogKey, *Sh
 func (tx *WriteTx) PutSharePartition(group uint64, k LogKey, p SharePartition) error {
 	payload := appendInts(nil, p.HolderEpoch, p.Sequence, p.StartOffset, p.AdvancedAt, p.UnreadSince)
 	payload = append(binary.AppendUvarint(payload, uint64(len(p.Runs))), p.Runs...)
-	if p.PinnedEpoch != 0 {
+	if p.PinnedEpoch != 0 || p.Source.Tracked {
 		payload = appendInts(payload, int64(p.PinnedID), p.PinnedEpoch)
+	}
+	if p.Source.Tracked {
+		payload = appendBool(appendSourceOffset(payload, &p.Source), p.Following)
 	}
 	return tx.putOrDelete(bucketSharePartitions, appendGroupOffsetKey(nil, groupOffsetKey{group, k}), payload)
 }
@@ -130,7 +136,11 @@ func decodeSharePartition(key, payload []byte) (SharePartition, error) {
 	if len(r.buf) > 0 {
 		p.PinnedID = int32(r.int())
 		p.PinnedEpoch = r.int()
-		r.bad = r.bad || p.PinnedEpoch <= 0
+		r.bad = r.bad || p.PinnedEpoch < 0 || p.PinnedEpoch == 0 && len(r.buf) == 0
+	}
+	if len(r.buf) > 0 {
+		p.Source = readSourceOffset(&r)
+		p.Following = r.byte() == 1
 	}
 	r.bad = r.bad || len(key) != groupOffsetKeySize
 	return p, r.done(bucketSharePartitions, key)
@@ -151,6 +161,10 @@ func sharePartitionValues(key, payload []byte) (values, error) {
 		row["pinned_broker_id"] = p.PinnedID
 		row["pinned_broker_epoch"] = p.PinnedEpoch
 	}
+	if p.Following {
+		row["following"] = true
+	}
+	p.Source.addTo(row)
 	return row, err
 }
 

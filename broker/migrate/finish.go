@@ -2,10 +2,12 @@ package migrate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
@@ -61,18 +63,24 @@ func (c *Controller) copyLastOffsets(ctx context.Context, topics []*ops.TopicInf
 		return err
 	}
 	groups, err := c.copyGroups(ctx, topics)
+	if errors.Is(err, groupcopy.ErrHidden) {
+		return invalid("%v; --force keeps the offsets that are copied so far", groupcopy.ErrHidden)
+	}
 	if err != nil {
 		return fmt.Errorf("%w; if the source is gone, use --force", err)
 	}
 	var obstacles []string
 	for _, g := range groups {
 		switch name := safetext.Name(g.ID); {
+		case g.Coordinates() && len(g.Topics) == 0: // it has no offsets to lose, and may belong to topics that stay
 		case g.Members > 0:
 			obstacles = append(obstacles, "group "+name+" still has members")
 		case g.Unstable:
 			obstacles = append(obstacles, "group "+name+" has offsets in an open transaction")
 		case g.Denied:
-			obstacles = append(obstacles, "group "+name+" requires the permission describe")
+			obstacles = append(obstacles, "group "+name+" requires the permission read")
+		case g.OtherType:
+			obstacles = append(obstacles, "group "+name+" is of another type than the one here, which must be deleted")
 		}
 	}
 	if len(obstacles) > 0 {

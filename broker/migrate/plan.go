@@ -1,18 +1,26 @@
 package migrate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"regexp"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // maxListed bounds the users, quotas and ACLs of a plan.
 const maxListed = 100_000
+
+// planReadTimeout bounds each part of a plan that reads records.
+const planReadTimeout = 10 * time.Second
 
 // Plan only reads.
 func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*api.PlanMigrationResponse, error) {
@@ -37,9 +45,10 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 		plan.Topics = append(plan.Topics, plannedTopic(s.Topics[name], sizes))
 	}
 	c.planGroups(ctx, plan, s.names)
-	plan.ShareGroups = inventory(ctx, plan, "share groups", c.groups.ShareGroups)
+	planFormats(ctx, plan, s)
+	c.planSchemas(ctx, plan, s.Topics[schemasTopic])
 	plan.Users = inventory(ctx, plan, "users", s.Users)
-	plan.Quotas = inventory(ctx, plan, "quotas", s.Quotas)
+	planQuotas(plan, inventory(ctx, plan, "quotas", s.Quotas))
 	plan.ACLs = inventory(ctx, plan, "ACLs", s.ACLs)
 
 	problems, unknown, err := c.plane.CheckSources(ctx, s.ID)
@@ -69,22 +78,110 @@ func plannedTopic(t *admin.Topic, sizes map[string]int64) api.PlannedTopic {
 	return planned
 }
 
+func planFormats(ctx context.Context, plan *api.PlanMigrationResponse, s *selection) {
+	ctx, cancel := context.WithTimeout(ctx, planReadTimeout)
+	defer cancel()
+	old, err := s.OldFormats(ctx)
+	if err = cmp.Or(err, s.Err()); err != nil {
+		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the message formats of the source's records: %v", err))
+	}
+	if len(old) > 0 {
+		plan.Problems = append(plan.Problems, "records of message format 0 or 1 cannot be copied: delete them at the source, "+
+			"or let them expire, in "+enumerate(old, ", "))
+	}
+	configured := filter(s.names, func(name string) bool {
+		return writesOldFormat.MatchString(s.Topics[name].Config.Values["message.format.version"])
+	})
+	if len(configured) > 0 {
+		plan.Problems = append(plan.Problems, "the source may store new records in message format 0 or 1, which cannot be copied: "+
+			"raise message.format.version there, on "+enumerate(configured, ", "))
+	}
+}
+
+// writesOldFormat matches the values of message.format.version before 0.11.
+var writesOldFormat = regexp.MustCompile(`^0\.(8|9|10)\b`)
+
+func planQuotas(plan *api.PlanMigrationResponse, quotas []admin.Quota) {
+	for _, q := range quotas {
+		plan.Quotas = append(plan.Quotas, q.Line)
+		if q.Rates != (ops.Quota{}) {
+			plan.ByteRates = append(plan.ByteRates, q.Rates)
+		}
+		if q.Rest != "" {
+			plan.OtherQuotas = append(plan.OtherQuotas, q.Rest)
+		}
+	}
+}
+
 func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResponse, topics []string) {
+	groups, problems := c.readGroups(ctx, topics)
+	plan.Groups, plan.Problems = c.groupsOf(groups, topics), append(plan.Problems, problems...)
+	for _, g := range groups[:min(len(groups), maxListed)] {
+		switch {
+		case g.Coordinates():
+			plan.WorkerGroups = append(plan.WorkerGroups,
+				api.WorkerGroup{GroupID: g.ID, ProtocolType: g.Protocol, Members: int64(g.Members)})
+		case g.Share():
+			plan.ShareGroups = append(plan.ShareGroups, g.ID)
+		}
+	}
+	if len(plan.ShareGroups) > 0 && c.config.FeatureLevel() < ops.GroupPartitionsLevel {
+		plan.Problems = append(plan.Problems, fmt.Sprintf(
+			"copying the start offsets of share groups requires feature level %d; run cpnode cluster upgrade first",
+			ops.GroupPartitionsLevel))
+	}
+	if err := c.planNameClashes(ctx, plan, groups); err != nil {
+		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the types of this cluster's groups: %v", err))
+	}
+}
+
+// planNameClashes finds the groups whose offsets have no place here: a share group never becomes another, nor another one.
+func (c *Controller) planNameClashes(ctx context.Context, plan *api.PlanMigrationResponse, groups []groupcopy.Group) error {
+	atSource := map[string]bool{}
+	for _, g := range groups {
+		if len(g.Topics) > 0 {
+			atSource[g.ID] = g.Share()
+		}
+	}
+	var clashes []string
+	for request, more := (&ops.ListGroupsRequest{BrokerID: -1, Limit: 1000}), true; more; {
+		page, err := c.plane.ListGroups(ctx, request)
+		if err != nil {
+			return err
+		}
+		for _, g := range page.Groups {
+			if share, exists := atSource[g.GroupID]; exists && share != (g.Type == ops.ShareGroupType) {
+				clashes = append(clashes, safetext.Name(g.GroupID))
+			}
+			request.After = g.GroupID
+		}
+		more = page.More
+	}
+	if len(clashes) > 0 {
+		plan.Problems = append(plan.Problems, "these groups are share groups on one side only, so their offsets cannot be copied; "+
+			"delete them here: "+enumerate(clashes, ", "))
+	}
+	return nil
+}
+
+// readGroups also says why the list may lack groups, or their offsets. Those would begin anew here, and skip their backlogs.
+func (c *Controller) readGroups(ctx context.Context, topics []string) (groups []groupcopy.Group, problems []string) {
+	ctx, cancel := context.WithTimeout(ctx, groupsTimeout)
+	defer cancel()
 	groups, err := c.groups.Read(ctx, topics)
 	if err != nil {
-		plan.Problems = append(plan.Problems, fmt.Sprintf("cannot read the source's groups: %v", err))
+		problems = append(problems, fmt.Sprintf("cannot read the source's groups: %v", err))
 	}
-	plan.Groups = c.groupsOf(groups, topics)
 	var denied []string
-	for _, g := range plan.Groups {
+	for _, g := range groups {
 		if g.Denied {
-			denied = append(denied, safetext.Name(g.GroupID))
+			denied = append(denied, safetext.Name(g.ID))
 		}
 	}
 	if len(denied) > 0 {
-		plan.Problems = append(plan.Problems,
-			"copying offsets requires the permission describe at the source, on the groups "+enumerate(denied, ", "))
+		problems = append(problems, "copying offsets requires the permission read at the source, on the groups "+enumerate(denied, ", "))
 	}
+	return groups, problems
 }
 
 // inventory lists something that is not copied, and notes in the plan if the list is incomplete.
@@ -95,6 +192,7 @@ func inventory[T any](ctx context.Context, plan *api.PlanMigrationResponse, what
 	}
 	if err != nil {
 		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the source's %s: %v", what, err))
+		plan.Unlisted = append(plan.Unlisted, what)
 	}
 	return items
 }

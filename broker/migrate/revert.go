@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
-	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -61,9 +60,9 @@ func (c *Controller) checkReverted(ctx context.Context, name string) error {
 	return nil
 }
 
-// requestRevert fills the response of a dry run.
+// requestRevert fills the response, of which only the notes are not for a dry run alone.
 func (c *Controller) requestRevert(
-	ctx context.Context, t *ops.TopicInfo, r *api.RevertMigrationRequest, dry *api.RevertMigrationResponse,
+	ctx context.Context, t *ops.TopicInfo, r *api.RevertMigrationRequest, response *api.RevertMigrationResponse,
 ) error {
 	var harm api.RevertMigrationResponse
 	var err error
@@ -81,13 +80,14 @@ func (c *Controller) requestRevert(
 	case err != nil:
 		return err
 	case r.DryRun:
-		*dry = harm
+		*response = harm
 		return nil
 	case harm.Loss != "" && !r.AcceptLoss:
 		return invalid("topic %s: %s; accept_loss reverts all the same", t.TopicName, harm.Loss)
 	case harm.ForeignFence && !r.LiftFence:
 		return invalid("topic %s: the source has a fence that may be another cluster's; lift_fence lifts it", t.TopicName)
 	}
+	response.Notes = harm.Notes
 	err = c.setControl(ctx, t, func(control *store.MigrationControl) {
 		control.Force, control.Failure = r.Force, ""
 		if harm.ForeignFence {
@@ -133,7 +133,8 @@ func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm ap
 		return harm, err
 	}
 	harm.Loss = lossOf(t, logs[t.TopicName], source.Partitions)
-	_, err = c.idleGroups(ctx, t)
+	_, notes, err := c.idleGroups(ctx, t)
+	harm.Notes = strings.Join(notes[:min(len(notes), maxListed)], "\n")
 	return harm, err
 }
 
@@ -220,85 +221,10 @@ func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error
 	if err := repeatDeletions(ctx, cluster, t, logs[t.TopicName]); err != nil {
 		return err
 	}
-	groups, err := c.idleGroups(ctx, t)
+	groups, _, err := c.idleGroups(ctx, t)
 	if err != nil {
 		return err
 	}
+	defer c.logKept(t, groups)
 	return giveback.Run(ctx, giveback.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}, t, logs[t.TopicName], groups)
-}
-
-// idleGroups returns the topic's offsets of the groups that commit here. It fails if one has members on either side, or if a
-// sealed topic has any consumers at the source.
-func (c *Controller) idleGroups(ctx context.Context, t *ops.TopicInfo) (map[string][]ops.GroupOffset, error) {
-	moved, err := c.movedGroups(ctx, t)
-	if err != nil {
-		return nil, err
-	}
-	atSource, err := c.groups.Read(ctx, []string{t.TopicName})
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the source's groups: %w", err)
-	}
-	for _, g := range atSource {
-		if g.Members > 0 && (moved[g.ID] != nil || !isUnsealed(t)) {
-			return nil, invalid("group %s has members at the source: stop them first", safetext.Name(g.ID))
-		}
-	}
-	return moved, nil
-}
-
-func (c *Controller) movedGroups(ctx context.Context, t *ops.TopicInfo) (map[string][]ops.GroupOffset, error) {
-	moved := map[string][]ops.GroupOffset{}
-	for request := (&ops.ListGroupsRequest{BrokerID: -1, Limit: 1000}); ; {
-		page, err := c.plane.ListGroups(ctx, request)
-		if err != nil {
-			return nil, err
-		}
-		for _, g := range page.Groups {
-			if err := c.checkShareGroup(ctx, t, g); err != nil {
-				return nil, err
-			}
-			offsets, err := c.movedOffsets(ctx, t, g.GroupID)
-			switch {
-			case err != nil:
-				return nil, err
-			case len(offsets) > 0 && g.Members > 0:
-				return nil, invalid("group %s has members here: stop them first", safetext.Name(g.GroupID))
-			case len(offsets) > 0:
-				moved[g.GroupID] = offsets
-			}
-			request.After = g.GroupID
-		}
-		if !page.More {
-			return moved, nil
-		}
-	}
-}
-
-// checkShareGroup fails if g is a share group whose members would lose the topic. It has no committed offsets that show this.
-func (c *Controller) checkShareGroup(ctx context.Context, t *ops.TopicInfo, g ops.GroupInfo) error {
-	if g.Type != ops.ShareGroupType || g.Members == 0 {
-		return nil
-	}
-	for request := (&ops.ListSharePartitionsRequest{GroupID: g.GroupID, Limit: 1000}); ; {
-		page, err := c.plane.ListSharePartitions(ctx, request, api.Stale())
-		switch {
-		case err != nil:
-			return err
-		case slices.ContainsFunc(page.Partitions, func(p ops.ShareOffset) bool { return p.TopicID == t.TopicID }):
-			return invalid("share group %s has members here: stop them first, and set its start offsets at the source",
-				safetext.Name(g.GroupID))
-		case page.Next == "":
-			return nil
-		}
-		request.After = page.Next
-	}
-}
-
-func (c *Controller) movedOffsets(ctx context.Context, t *ops.TopicInfo, group string) ([]ops.GroupOffset, error) {
-	request := &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: group}}, Locate: true}
-	response, err := c.plane.GetOffsets(ctx, request, api.Stale())
-	if err != nil || response.Groups[0].Location != ops.LocationHere {
-		return nil, err
-	}
-	return filter(response.Groups[0].Offsets, func(o ops.GroupOffset) bool { return o.TopicID == t.TopicID }), nil
 }

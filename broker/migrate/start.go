@@ -120,8 +120,9 @@ func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	if len(s.problems) > 0 {
-		return nil, invalid("nothing was started: %s", enumerate(s.problems, "; "))
+	_, ofGroups := c.readGroups(ctx, s.names)
+	if problems := slices.Concat(s.problems, ofGroups); len(problems) > 0 {
+		return nil, invalid("nothing was started: %s", enumerate(problems, "; "))
 	}
 	if err := c.createCopies(ctx, s); err != nil {
 		return nil, err

@@ -18,21 +18,31 @@ func migratePlanCommand() *cobra.Command {
 		Use:   "plan PATTERN...",
 		Short: "Check what migrating some topics involves",
 		Long: `Lists the matching topics of the source, their groups, and what is not copied: users,
-quotas, ACLs, share groups and configs without an effect. It changes nothing, and exits
-with 1 if it finds a problem. In a pattern, * stands for any characters.`,
-		Example: "  cpnode migrate plan '*'",
+quotas, ACLs and configs without an effect. It changes nothing in either cluster, and
+exits with 1 if it finds a problem. In a pattern, * stands for any characters.`,
+		Example: "  cpnode migrate plan '*' --access-file access.yaml",
 	}
+	path := c.Flags().String("access-file", "", "write the source's users, ACLs and quotas to this new `file`, for cpnode apply")
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
 		plan, err := s.PlanMigration(ctx, &api.PlanMigrationRequest{Patterns: args})
-		err = s.report(plan, err, func(p *printer) { printMigrationPlan(p, plan) })
-		if err == nil && len(plan.Problems) > 0 {
+		if err := s.report(plan, err, func(p *printer) { printMigrationPlan(p, plan, *path == "") }); err != nil {
+			return err
+		}
+		if *path != "" {
+			note, err := writeAccessFile(*path, plan)
+			if err != nil {
+				return err
+			}
+			fmt.Fprintln(s.cmd.ErrOrStderr(), note)
+		}
+		if len(plan.Problems) > 0 {
 			return fmt.Errorf("the plan has %s", counted(len(plan.Problems), "problem"))
 		}
-		return err
+		return nil
 	})
 }
 
-func printMigrationPlan(p *printer, plan *api.PlanMigrationResponse) {
+func printMigrationPlan(p *printer, plan *api.PlanMigrationResponse, withAccess bool) {
 	p.linef("source cluster %s\n", plan.SourceClusterID)
 	for _, t := range plan.Topics {
 		p.row(t.TopicName, t.Partitions, known(t.Records), knownAs(t.Bytes, size(t.Bytes)), namesCell(t.SkippedConfigs))
@@ -40,13 +50,25 @@ func printMigrationPlan(p *printer, plan *api.PlanMigrationResponse) {
 	p.table("TOPIC", "PARTITIONS", "RECORDS", "SIZE", "CONFIGS NOT COPIED")
 	printMigratingGroups(p, plan.Groups)
 	if slices.ContainsFunc(plan.Groups, func(g api.MigratingGroup) bool { return len(g.OtherTopics) > 0 }) {
-		p.line("A group moves as a whole: start its other topics before you move its consumers.")
+		p.line("Some groups also read other topics: start those before you move their consumers.")
 	}
-	printSection(p, "Share groups are not moved; set their start offsets with `"+program+" group reset --share` before their members move:",
+	printSection(p, "Share groups continue here at their start offsets, so jobs that are finished above those run again:",
 		mapEach(plan.ShareGroups, safetext.Name))
-	printSection(p, "Users are not copied; create them with `"+program+" user add`:", mapEach(plan.Users, safetext.Name))
-	printSection(p, "Quotas are not copied; set them with kafka-configs:", plan.Quotas)
-	printSection(p, "ACLs are not copied; these commands add them:", aclCommands(plan.ACLs))
+	printSection(p, "Groups without offsets: include the topics that hold their state. Their members here wait for those at the source:",
+		mapEach(plan.WorkerGroups, func(g api.WorkerGroup) string {
+			return fmt.Sprintf("%s (%s, %s)", safetext.Name(g.GroupID), safetext.Name(g.ProtocolType), counted(int(g.Members), "member"))
+		}))
+	printSection(p, "Subjects in contexts, which the schema registry does not serve:", mapEach(plan.ContextSubjects, safetext.Name))
+	printSection(p, "Subjects whose latest version has rules, which the schema registry does not support:",
+		mapEach(plan.RuleSubjects, safetext.Name))
+	if withAccess {
+		printSection(p, "Users are not copied; create them with `"+program+" user add`:", mapEach(plan.Users, safetext.Name))
+		printSection(p, "Quotas are not copied; set them with kafka-configs:", plan.Quotas)
+		printSection(p, "ACLs are not copied; these commands add them:", aclCommands(plan.ACLs))
+		if len(plan.Users)+len(plan.Quotas)+len(plan.ACLs) > 0 {
+			p.linef("\n--access-file writes users, ACLs and quotas as a file for `%s apply`.", program)
+		}
+	}
 	printSection(p, "Unknown:", plan.Unknown)
 	printSection(p, "Problems:", plan.Problems)
 }
@@ -81,19 +103,29 @@ func isExpressible(acl ops.ACL) bool {
 	return err == nil && strings.HasPrefix(acl.Principal, "User:") && printable(text) == text && !looksPrefixed && !looksLikeList
 }
 
-func aclAddLine(acl ops.ACL, operations []string) string {
+// aclUser is how commands and files name the principal of an ACL.
+func aclUser(acl ops.ACL) string {
 	user := strings.TrimPrefix(acl.Principal, "User:")
 	if user == "" || strings.HasPrefix(user, "-") || strings.HasPrefix(user, "User:") {
-		user = acl.Principal
+		return acl.Principal
 	}
+	return user
+}
+
+// aclName is how they name its resource.
+func aclName(acl ops.ACL) string {
+	if acl.PatternType == ops.PatternPrefixed {
+		return acl.ResourceName + "*"
+	}
+	return acl.ResourceName
+}
+
+func aclAddLine(acl ops.ACL, operations []string) string {
+	user := aclUser(acl)
 	flag := func(word string) string { return "--" + strings.ReplaceAll(strings.ToLower(word), "_", "-") }
 	words := []string{program, "acl add", shellWord(user), flag(acl.Permission), strings.Join(operations, ","), flag(acl.ResourceType)}
-	switch {
-	case acl.ResourceType == ops.ResourceCluster:
-	case acl.PatternType == ops.PatternPrefixed:
-		words = append(words, shellWord(acl.ResourceName+"*"))
-	default:
-		words = append(words, shellWord(acl.ResourceName))
+	if acl.ResourceType != ops.ResourceCluster {
+		words = append(words, shellWord(aclName(acl)))
 	}
 	if acl.Host != ops.Wildcard {
 		words = append(words, "--host", shellWord(acl.Host))

@@ -22,7 +22,7 @@ switch to the source. Their offsets may change, so the offsets of groups are tra
 Then the topic is deleted here. Before a switch, this gives the copy up. It asks first if
 either side has deleted records that the other has, or if the fence may be another
 cluster's. It also takes several topics, and patterns. Stop their consumers first.
-Share groups are not moved: set their start offsets at the source.`,
+A group's offset that has changed at the source since it was copied is left alone.`,
 		Example: "  cpnode migrate revert orders 'billing.*'",
 	}
 	force := c.Flags().Bool("force", false, "give up a copy that is not switched, without contacting the source")
@@ -96,11 +96,15 @@ func confirmReverts(ctx context.Context, s *session, requests []api.RevertMigrat
 func revertCopies(ctx context.Context, s *session, requests []api.RevertMigrationRequest) error {
 	var topics []string
 	for i := range requests {
-		if _, err := s.RevertMigration(ctx, &requests[i]); err != nil {
+		response, err := s.RevertMigration(ctx, &requests[i])
+		if err != nil {
 			if len(topics) > 0 {
 				warn(s.cmd, "the cluster carries on with the revert of "+firstNames(topics))
 			}
 			return err
+		}
+		for note := range strings.Lines(response.Notes) {
+			warn(s.cmd, printable(strings.TrimSpace(note)))
 		}
 		topics = append(topics, requests[i].Topic)
 	}

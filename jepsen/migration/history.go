@@ -20,6 +20,8 @@ const (
 	SealedOpen     = "the copy was sealed with a transaction open"
 	EpochKept      = "a copied offset has a leader epoch"
 	Overwritten    = "the offsets of a moved group were overwritten"
+	NotContinued   = "a group does not continue at the offset of the source"
+	Rewound        = "a revert has rewound a group at the source"
 	NotStopped     = "the copy went on after a truncation"
 	FenceLeft      = "a fence is left behind"
 	SecretShown    = "the source's password is shown"

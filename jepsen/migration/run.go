@@ -33,6 +33,7 @@ var Workload = runner.Workload{
 		scenario("stalled-writes", func(m *migration, ctx context.Context) { m.writeLate(ctx, true) }),
 		scenario("aborted-switch", (*migration).abortSwitch),
 		scenario("restores", (*migration).restoreEachState),
+		scenario("rolled-back-group", (*migration).rollBack),
 		scenario("source-gaps", (*migration).copyGaps),
 		scenario("source-truncation", (*migration).truncateSource),
 	},

@@ -9,7 +9,7 @@ import (
 var migrationBugs = []mutation.Row{
 	{"migration: gap not filled", "broker/internal/copier/chunk.go",
 		"AppendGap(nil, b.BaseOffset()-p.next)", "AppendGap(nil, 0)", migrating("source-gaps", migration.SidesDiffer)},
-	{"migration: committed epoch kept", "ops/copy_offsets.go",
+	{"migration: committed epoch kept", "ops/copy_offsets_by_partition.go",
 		"LeaderEpoch: -1,", "LeaderEpoch: 3,", migrating("calm", migration.EpochKept)},
 	{"migration: time stamped again", "ops/commit_copy.go",
 		"Magic: 2,", "Magic: 2, TimestampType: store.TimestampTypeLogAppend,", migrating("calm", migration.SidesDiffer)},
@@ -25,8 +25,12 @@ var migrationBugs = []mutation.Row{
 		}},
 	{"migration: truncation ignored", "broker/internal/copier/fetcher.go",
 		"= p.leaderEpoch, p.epoch", "= p.leaderEpoch, -1", migrating("source-truncation", migration.NotStopped)},
-	{"migration: moved group overwritten", "ops/copy_offsets.go",
-		"exists && (place.here || current && !c.Move)", "exists && current && !c.Move", migrating("calm", migration.Overwritten)},
+	{"migration: moved group overwritten", "ops/copy_offsets_by_partition.go",
+		"	if follows {", "	if follows || !old.Copied() {", migrating("rolled-back-group", migration.Overwritten)},
+	{"migration: a group moves for good", "ops/copy_offsets_by_partition.go",
+		"return true, known", "return false, known", migrating("rolled-back-group", migration.NotContinued)},
+	{"migration: revert overwrites the source's offset", "broker/migrate/internal/giveback/groups.go",
+		"there == o.LastCopied ||", "there >= o.LastCopied ||", migrating("rolled-back-group", migration.Rewound)},
 }
 
 // migrating finds a bug with one fault of that workload.

@@ -12,12 +12,18 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// countMembers sets Members. Each group protocol has its own request, to which the groups of the others do not exist.
+// countMembers sets Members, and adds the topics that they subscribe to.
 func (r *reader) countMembers(ctx context.Context, groups []Group) error {
+	shares, others := byType(groups)
+	return cmp.Or(r.countConsumers(ctx, others), r.countShareMembers(ctx, shares))
+}
+
+// countConsumers asks in each group protocol, since to its request the groups of the others do not exist.
+func (r *reader) countConsumers(ctx context.Context, groups map[string]*Group) error {
 	if len(groups) == 0 {
 		return nil
 	}
-	count := memberCount{groups: indexGroups(groups)}
+	count := memberCount{groups: groups}
 	request := &kmsg.DescribeGroupsRequest{Groups: slices.Collect(maps.Keys(count.groups))}
 	err := eachResponse(ctx, r, request, func(coordinator int32, response *kmsg.DescribeGroupsResponse) error {
 		var empty []string
@@ -25,6 +31,11 @@ func (r *reader) countMembers(ctx context.Context, groups []Group) error {
 			count.add(g.Group, g.ErrorCode, len(g.Members))
 			if len(g.Members) == 0 {
 				empty = append(empty, g.Group)
+			} else if asked := groups[g.Group]; asked != nil {
+				asked.Protocol = g.ProtocolType
+				for _, m := range g.Members {
+					asked.addTopics(Subscription(g.ProtocolType, m.ProtocolMetadata)...)
+				}
 			}
 		}
 		if len(empty) == 0 {
@@ -33,6 +44,15 @@ func (r *reader) countMembers(ctx context.Context, groups []Group) error {
 		return count.ofNewerProtocols(ctx, r.client.Broker(int(coordinator)), empty)
 	})
 	return cmp.Or(err, count.err)
+}
+
+// Subscription returns the topics in the metadata of a classic group's member; none unless it is a consumer's.
+func Subscription(protocol string, metadata []byte) []string {
+	var consumer kmsg.ConsumerMemberMetadata
+	if protocol != ConsumerProtocol || consumer.ReadFrom(metadata) != nil {
+		return nil
+	}
+	return consumer.Topics
 }
 
 type memberCount struct {
@@ -50,18 +70,36 @@ func (c *memberCount) add(id string, code int16, members int) {
 	}
 }
 
-// ofNewerProtocols counts the members of consumer groups (KIP-848) and streams groups (KIP-1071).
-func (c *memberCount) ofNewerProtocols(ctx context.Context, coordinator kmsg.Requestor, ids []string) error {
+// addSubscription includes the assignment, which shows what a regular expression matches.
+func (c *memberCount) addSubscription(id string, m *kmsg.ConsumerGroupDescribeResponseGroupMember) {
+	if g := c.groups[id]; g != nil {
+		g.addTopics(m.SubscribedTopics...)
+		for _, t := range m.TargetAssignment.TopicPartitions {
+			g.addTopics(t.Topic)
+		}
+	}
+}
+
+// versionsOf returns the requests that a broker serves.
+func versionsOf(ctx context.Context, broker kmsg.Requestor) (*kversion.Versions, error) {
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "cpnode", "1"
-	listed, err := request.RequestWith(ctx, coordinator)
+	listed, err := request.RequestWith(ctx, broker)
+	if err != nil {
+		return nil, err
+	}
+	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil { // it lists no requests then, and the groups would seem empty
+		return nil, fmt.Errorf("ApiVersions: %w", err)
+	}
+	return kversion.FromApiVersionsResponse(listed), nil
+}
+
+// ofNewerProtocols counts the members of consumer groups (KIP-848) and streams groups (KIP-1071).
+func (c *memberCount) ofNewerProtocols(ctx context.Context, coordinator kmsg.Requestor, ids []string) error {
+	versions, err := versionsOf(ctx, coordinator)
 	if err != nil {
 		return err
 	}
-	if err := kerr.ErrorForCode(listed.ErrorCode); err != nil { // it lists no requests then, and the groups would seem empty
-		return fmt.Errorf("ApiVersions: %w", err)
-	}
-	versions := kversion.FromApiVersionsResponse(listed)
 	if versions.HasKey(kmsg.ConsumerGroupDescribe.Int16()) {
 		response, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: ids}).RequestWith(ctx, coordinator)
 		if err != nil {
@@ -69,6 +107,9 @@ func (c *memberCount) ofNewerProtocols(ctx context.Context, coordinator kmsg.Req
 		}
 		for _, g := range response.Groups {
 			c.add(g.Group, g.ErrorCode, len(g.Members))
+			for i := range g.Members {
+				c.addSubscription(g.Group, &g.Members[i])
+			}
 		}
 	}
 	if versions.HasKey(kmsg.StreamsGroupDescribe.Int16()) {

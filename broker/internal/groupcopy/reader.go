@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -26,6 +27,7 @@ const (
 type reader struct {
 	client    *kgo.Client
 	clusterID string
+	began     time.Time // before anything was read
 }
 
 func (c *Copier) connect(ctx context.Context) (*reader, error) {
@@ -40,7 +42,7 @@ func (c *Copier) connect(ctx context.Context) (*reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &reader{client, *cmp.Or(metadata.ClusterID, new(""))}, nil
+	return &reader{client, *cmp.Or(metadata.ClusterID, new("")), time.Now()}, nil
 }
 
 // copies has the ids of topics by their names.
@@ -65,18 +67,29 @@ func (r *reader) copiesAmong(topics []ops.TopicInfo) (copies, error) {
 
 func (r *reader) groupsOf(ctx context.Context, topics []string) (found []Group, err error) {
 	topics = slices.Sorted(slices.Values(topics))
-	ids, err := r.list(ctx, false)
-	all := make([]Group, len(ids))
-	for i, id := range ids {
-		all[i].ID = id
-	}
+	all, err := r.list(ctx)
 	for some := range slices.Chunk(all, groupsPerRequest) {
-		err = cmp.Or(err, r.fetchOffsets(ctx, some))
-		some = slices.DeleteFunc(some, func(g Group) bool { return !g.Denied && !g.reads(topics) })
-		err = cmp.Or(err, r.countMembers(ctx, some))
-		found = append(found, some...)
+		err = cmp.Or(err, r.countMembers(ctx, some), r.fetchOffsets(ctx, some))
+		found = append(found, slices.DeleteFunc(some, func(g Group) bool { return !g.Denied && !g.reads(topics) && !g.Coordinates() })...)
 	}
-	return found, err
+	return found, cmp.Or(err, r.checkSeesAll(ctx))
+}
+
+// checkSeesAll needs the permission describe on the cluster, with which alone Kafka lists every group.
+func (r *reader) checkSeesAll(ctx context.Context) error {
+	request := kmsg.NewPtrDescribeClusterRequest()
+	request.IncludeClusterAuthorizedOperations = true
+	response, err := request.RequestWith(ctx, r.client)
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot tell whether the source lists all groups: %w", err)
+	}
+	if response.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) == 0 {
+		return ErrHidden
+	}
+	return nil
 }
 
 // eachResponse sends a request to the brokers that it concerns, and returns the first error after all have responded.
@@ -86,34 +99,53 @@ func eachResponse[R kmsg.Response](ctx context.Context, r *reader, request kmsg.
 		if shard.Err == nil {
 			shard.Err = take(shard.Meta.NodeID, shard.Resp.(R))
 		}
-		if !errors.Is(shard.Err, kerr.GroupAuthorizationFailed) { // of FindCoordinator; see fetchOffsets
+		if !errors.Is(shard.Err, kerr.GroupAuthorizationFailed) { // of FindCoordinator; see fetchCommitted
 			err = cmp.Or(err, shard.Err)
 		}
 	}
 	return err
 }
 
-// list returns the ids of the share groups, or of all others, in order.
-func (r *reader) list(ctx context.Context, shares bool) ([]string, error) {
-	ids := map[string]bool{}
-	err := eachResponse(ctx, r, kmsg.NewPtrListGroupsRequest(), func(_ int32, response *kmsg.ListGroupsResponse) error {
+// list returns the groups with their protocol types, by id.
+func (r *reader) list(ctx context.Context) (groups []Group, err error) {
+	protocols := map[string]string{}
+	err = eachResponse(ctx, r, kmsg.NewPtrListGroupsRequest(), func(_ int32, response *kmsg.ListGroupsResponse) error {
 		for _, g := range response.Groups {
-			if (g.ProtocolType == ops.ShareGroupType) == shares && len(g.Group) <= maxGroupIDBytes && utf8.ValidString(g.Group) {
-				ids[g.Group] = true
+			if len(g.Group) <= maxGroupIDBytes && utf8.ValidString(g.Group) {
+				protocols[g.Group] = g.ProtocolType
 			}
 		}
 		return kerr.ErrorForCode(response.ErrorCode)
 	})
-	return slices.Sorted(maps.Keys(ids)), err
+	for _, id := range slices.Sorted(maps.Keys(protocols)) {
+		groups = append(groups, Group{ID: id, Protocol: protocols[id]})
+	}
+	return groups, err
 }
 
-// fetchOffsets reads the stable offsets. A group without a response was denied, unless there is an error.
+// byType indexes the share groups, and the others. They have different requests.
+func byType(groups []Group) (shares, others map[string]*Group) {
+	shares, others = indexGroups(groups), indexGroups(groups)
+	maps.DeleteFunc(shares, func(_ string, g *Group) bool { return !g.Share() })
+	maps.DeleteFunc(others, func(_ string, g *Group) bool { return g.Share() })
+	return shares, others
+}
+
 func (r *reader) fetchOffsets(ctx context.Context, groups []Group) error {
-	request, unanswered := kmsg.NewPtrOffsetFetchRequest(), indexGroups(groups)
+	shares, others := byType(groups)
+	return cmp.Or(r.fetchCommitted(ctx, others), r.fetchStarts(ctx, shares))
+}
+
+// fetchCommitted reads the stable offsets. A group without a response was denied, unless there is an error.
+func (r *reader) fetchCommitted(ctx context.Context, unanswered map[string]*Group) error {
+	if len(unanswered) == 0 {
+		return nil
+	}
+	request := kmsg.NewPtrOffsetFetchRequest()
 	request.RequireStable = true
-	for i := range groups {
+	for id := range unanswered {
 		asked := kmsg.NewOffsetFetchRequestGroup()
-		asked.Group = groups[i].ID
+		asked.Group = id
 		request.Groups = append(request.Groups, asked)
 	}
 	err := eachResponse(ctx, r, request, func(_ int32, response *kmsg.OffsetFetchResponse) (err error) {
@@ -145,10 +177,17 @@ func (g *Group) takeOffsets(response *kmsg.OffsetFetchResponseGroup) error {
 		if t.Topic == "" { // the client finds the names of ids by another request
 			err = fmt.Errorf("group %q: the source did not name topic %s", g.ID, store.TopicID(t.TopicID))
 		}
-		g.Topics = append(g.Topics, t.Topic)
+		g.addTopics(t.Topic)
 	}
-	slices.Sort(g.Topics)
 	return err
+}
+
+func (g *Group) addTopics(names ...string) {
+	for _, name := range names {
+		if i, found := slices.BinarySearch(g.Topics, name); !found {
+			g.Topics = slices.Insert(g.Topics, i, name)
+		}
+	}
 }
 
 // check returns the error of a group in a response, unless it only says that there is no such group of that type.

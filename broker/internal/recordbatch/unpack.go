@@ -1,6 +1,9 @@
 package recordbatch
 
-import "fmt"
+import (
+	"encoding/binary"
+	"fmt"
+)
 
 // maxUnpacked bounds the records of one batch, and with them the memory of an Unpacker.
 const maxUnpacked = 1 << 21
@@ -21,6 +24,19 @@ func (r *Record) Key() []byte {
 		return nil
 	}
 	return r.fields[r.keyFrom:r.keyTo]
+}
+
+// Value is nil only for a tombstone.
+func (r *Record) Value() []byte {
+	at := int(r.keyTo)
+	if r.keyFrom == 0 {
+		_, at = binary.Varint(r.fields)
+	}
+	length, n := binary.Varint(r.fields[at:])
+	if length < 0 {
+		return nil
+	}
+	return r.fields[at+n:][:length]
 }
 
 // Fields returns the key, the value and the headers, as they are encoded.

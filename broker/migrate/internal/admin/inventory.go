@@ -1,8 +1,10 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -70,26 +72,62 @@ func (c *Cluster) Users(ctx context.Context) (names []string, err error) {
 	return names, kerr.ErrorForCode(response.ErrorCode)
 }
 
-// Quotas returns a line for each entity, such as "user=shop producer_byte_rate=1024".
-func (c *Cluster) Quotas(ctx context.Context) (lines []string, err error) {
+// Quota is the quotas of one entity.
+type Quota struct {
+	Line  string    // all of them, such as "user=shop producer_byte_rate=1024"
+	Rates ops.Quota // those that cpnode has too; zero without any
+	Rest  string    // the others, as a line; empty without any
+}
+
+// Quotas returns them in the order of their lines.
+func (c *Cluster) Quotas(ctx context.Context) (quotas []Quota, err error) {
 	response, err := send[*kmsg.DescribeClientQuotasResponse](ctx, c.client, kmsg.NewPtrDescribeClientQuotasRequest())
 	if err != nil {
 		return nil, err
 	}
-	for _, entry := range response.Entries {
-		var words []string
-		for _, entity := range entry.Entity {
-			name := "<default>"
-			if entity.Name != nil {
-				name = *entity.Name
-			}
-			words = append(words, entity.Type+"="+name)
-		}
-		for _, quota := range entry.Values {
-			words = append(words, quota.Key+"="+strconv.FormatFloat(quota.Value, 'f', -1, 64))
-		}
-		lines = append(lines, strings.Join(words, " "))
+	for i := range response.Entries {
+		quotas = append(quotas, quotaOf(&response.Entries[i]))
 	}
-	slices.Sort(lines)
-	return lines, kerr.ErrorForCode(response.ErrorCode)
+	slices.SortFunc(quotas, func(a, b Quota) int { return strings.Compare(a.Line, b.Line) })
+	return quotas, kerr.ErrorForCode(response.ErrorCode)
+}
+
+func quotaOf(entry *kmsg.DescribeClientQuotasResponseEntry) (q Quota) {
+	entity, name, known := entityOf(entry.Entity)
+	rates := map[string]*int64{"producer_byte_rate": &q.Rates.ProducerByteRate, "consumer_byte_rate": &q.Rates.ConsumerByteRate}
+	q.Line = name
+	for _, quota := range entry.Values {
+		word := " " + quota.Key + "=" + strconv.FormatFloat(quota.Value, 'f', -1, 64)
+		q.Line += word
+		if rate := rates[quota.Key]; known && rate != nil && quota.Value >= 1 && quota.Value < math.MaxInt64 {
+			q.Rates.Entity, *rate = entity, int64(quota.Value)
+		} else {
+			q.Rest = cmp.Or(q.Rest, name) + word
+		}
+	}
+	return q
+}
+
+// entityOf reports whether cpnode has such entities.
+func entityOf(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (entity ops.QuotaEntity, name string, known bool) {
+	var words []string
+	known = true
+	for _, part := range parts {
+		value, shown := "", "<default>"
+		if part.Name != nil {
+			value, shown = *part.Name, *part.Name
+		}
+		words = append(words, part.Type+"="+shown)
+		switch {
+		case shown == "":
+			known = false
+		case part.Type == "user":
+			entity.User, entity.DefaultUser = value, part.Name == nil
+		case part.Type == "client-id":
+			entity.ClientID, entity.DefaultClientID = value, part.Name == nil
+		default:
+			known = false
+		}
+	}
+	return entity, strings.Join(words, " "), known
 }

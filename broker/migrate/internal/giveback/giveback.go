@@ -40,15 +40,14 @@ type Config struct {
 
 // Run gives a reverting topic back, which must have neither a fence nor, if it is sealed, an open transaction.
 // After an error it may be called again, with logs that were read since.
-func Run(ctx context.Context, config Config, t *ops.TopicInfo, logs []ops.LogInfo, groups map[string][]ops.GroupOffset) error {
-	commits, byPartition := commitsOf(t, groups)
+func Run(ctx context.Context, config Config, t *ops.TopicInfo, logs []ops.LogInfo, groups []Group) error {
 	if !t.Migration.Unsealed() {
-		if err := config.returnLogs(ctx, t, logs, byPartition); err != nil {
+		if err := config.returnLogs(ctx, t, logs, offsetsOf(groups)); err != nil {
 			return err
 		}
 	}
-	for _, request := range commits {
-		if err := config.commit(ctx, request); err != nil {
+	for i := range groups {
+		if err := config.returnGroup(ctx, t, &groups[i]); err != nil {
 			return err
 		}
 	}

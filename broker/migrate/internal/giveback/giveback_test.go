@@ -98,7 +98,7 @@ func (r *revert) act(action string) {
 }
 
 // run is one raft leader's attempt.
-func (r *revert) run(ctx context.Context, groups map[string][]ops.GroupOffset) error {
+func (r *revert) run(ctx context.Context, groups []giveback.Group) error {
 	topic, logs := r.here.Describe()
 	return giveback.Run(ctx, giveback.Config{Plane: r.here.Embedded, Objects: r.here.Objects, Source: r.source.AsSource()},
 		topic, logs, groups)
@@ -120,9 +120,9 @@ func (r *revert) crash() (deliver func()) {
 
 // complete runs with a group at each key of offsets, and expects it at the value.
 func (r *revert) complete(offsets map[int64]int64) {
-	groups := map[string][]ops.GroupOffset{}
+	var groups []giveback.Group
 	for offset := range offsets {
-		groups[fmt.Sprint(offset)] = []ops.GroupOffset{{Offset: offset, LeaderEpoch: 7, Metadata: "m"}}
+		groups = append(groups, giveback.Group{ID: fmt.Sprint(offset), Offsets: []ops.MigratedOffset{{Offset: offset, Metadata: "m"}}})
 	}
 	require.NoError(r.t, r.run(r.t.Context(), groups))
 	for offset, want := range offsets {

@@ -9,44 +9,118 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/records"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// commitsOf returns a request for each group, and the offsets in these requests by partition.
-func commitsOf(t *ops.TopicInfo, groups map[string][]ops.GroupOffset) ([]*kmsg.OffsetCommitRequest, map[int32][]*int64) {
-	var requests []*kmsg.OffsetCommitRequest
-	byPartition := map[int32][]*int64{}
-	for group, offsets := range groups {
-		partitions := make([]kmsg.OffsetCommitRequestTopicPartition, len(offsets))
-		for i, o := range offsets {
-			p := &partitions[i]
-			p.Default() // without a leader epoch: this cluster's means nothing there
-			p.Partition, p.Offset, p.Metadata = o.Partition, o.Offset, &o.Metadata
-			byPartition[o.Partition] = append(byPartition[o.Partition], &p.Offset)
-		}
-		request := kmsg.NewPtrOffsetCommitRequest()
-		request.Group = group
-		request.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: t.TopicName, TopicID: t.Migration.SourceTopicID, Partitions: partitions}}
-		requests = append(requests, request)
-	}
-	return requests, byPartition
+// Group is a group with the offsets of one topic that were set here.
+type Group struct {
+	ID      string
+	Share   bool
+	Offsets []ops.MigratedOffset // which Run translates
+	Kept    []Conflict           // after Run: what it has left alone
 }
 
-func (c Config) commit(ctx context.Context, request *kmsg.OffsetCommitRequest) error {
-	response, err := c.request(ctx, request)
-	if err == nil {
-		for _, t := range response.(*kmsg.OffsetCommitResponse).Topics {
-			for _, p := range t.Partitions {
-				err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
-			}
+// Conflict is a partition in which a group has got on at the source, too.
+type Conflict struct {
+	Partition      int32
+	AtSource, Here int64
+}
+
+// Conflicts returns the offsets of the source that must stay: somebody else has committed them since they were last copied.
+func (g *Group) Conflicts(atSource map[int32]int64) (conflicts []Conflict) {
+	for _, o := range g.Offsets {
+		there, exists := atSource[o.Partition]
+		switch {
+		case !exists || there == o.LastCopied || there == o.Offset:
+		case o.LastCopied == ops.NotRecorded && there < o.Offset: // all that can be done is not to rewind it
+		default:
+			conflicts = append(conflicts, Conflict{o.Partition, there, o.Offset})
 		}
 	}
+	return conflicts
+}
+
+// offsetsOf returns the offsets of all groups by partition.
+func offsetsOf(groups []Group) map[int32][]*int64 {
+	byPartition := map[int32][]*int64{}
+	for _, g := range groups {
+		for i, o := range g.Offsets {
+			byPartition[o.Partition] = append(byPartition[o.Partition], &g.Offsets[i].Offset)
+		}
+	}
+	return byPartition
+}
+
+// returnGroup reads the source's offsets just before it replaces them, since Kafka has no compare-and-set for them.
+func (c Config) returnGroup(ctx context.Context, t *ops.TopicInfo, g *Group) error {
+	reading, cancel := context.WithTimeout(ctx, records.RequestTimeout)
+	defer cancel()
+	atSource, err := groupcopy.New(c.Plane, c.Source).Offsets(reading, g.ID, g.Share, t.TopicName)
 	if err != nil {
-		return fmt.Errorf("group %s: cannot commit its offsets at the source: %w", safetext.Name(request.Group), err)
+		return fmt.Errorf("group %s: cannot read its offsets at the source: %w", safetext.Name(g.ID), err)
+	}
+	g.Kept = g.Conflicts(atSource)
+	kept := map[int32]bool{}
+	for _, conflict := range g.Kept {
+		kept[conflict.Partition] = true
+	}
+	offsets := slices.DeleteFunc(slices.Clone(g.Offsets), func(o ops.MigratedOffset) bool { return kept[o.Partition] })
+	switch {
+	case len(offsets) == 0:
+	case g.Share:
+		err = c.setStarts(ctx, t, g.ID, offsets)
+	default:
+		err = c.commit(ctx, t, g.ID, offsets)
+	}
+	if err != nil {
+		return fmt.Errorf("group %s: cannot commit its offsets at the source: %w", safetext.Name(g.ID), err)
 	}
 	return nil
+}
+
+func (c Config) commit(ctx context.Context, t *ops.TopicInfo, group string, offsets []ops.MigratedOffset) error {
+	topic := kmsg.OffsetCommitRequestTopic{Topic: t.TopicName, TopicID: t.Migration.SourceTopicID}
+	for _, o := range offsets {
+		p := kmsg.NewOffsetCommitRequestTopicPartition() // without a leader epoch: this cluster's means nothing there
+		p.Partition, p.Offset, p.Metadata = o.Partition, o.Offset, &o.Metadata
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	request := kmsg.NewPtrOffsetCommitRequest()
+	request.Group, request.Topics = group, []kmsg.OffsetCommitRequestTopic{topic}
+	response, err := c.request(ctx, request)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.(*kmsg.OffsetCommitResponse).Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+		}
+	}
+	return err
+}
+
+func (c Config) setStarts(ctx context.Context, t *ops.TopicInfo, group string, offsets []ops.MigratedOffset) error {
+	topic := kmsg.AlterShareGroupOffsetsRequestTopic{Topic: t.TopicName}
+	for _, o := range offsets {
+		topic.Partitions = append(topic.Partitions,
+			kmsg.AlterShareGroupOffsetsRequestTopicPartition{Partition: o.Partition, StartOffset: o.Offset})
+	}
+	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{topic}}
+	response, err := c.request(ctx, request)
+	if err != nil {
+		return err
+	}
+	altered := response.(*kmsg.AlterShareGroupOffsetsResponse)
+	err = kerr.ErrorForCode(altered.ErrorCode)
+	for _, t := range altered.Topics {
+		for _, p := range t.Partitions {
+			err = cmp.Or(err, kerr.ErrorForCode(p.ErrorCode))
+		}
+	}
+	return err
 }
 
 // translate replaces offsets of this cluster with the source's, by counting the records between the seal and each of them.

@@ -26,7 +26,7 @@ var migrationBugs = []mutation.Row{
 	{"migration: truncation ignored", "broker/internal/copier/fetcher.go",
 		"= p.leaderEpoch, p.epoch", "= p.leaderEpoch, -1", migrating("source-truncation", migration.NotStopped)},
 	{"migration: moved group overwritten", "ops/copy_offsets_by_partition.go",
-		"	if follows {", "	if follows || !old.Copied() {", migrating("rolled-back-group", migration.Overwritten)},
+		"	case !exists:\n		return copied", "	case !exists || !old.Copied():\n		return copied", migrating("rolled-back-group", migration.Overwritten)},
 	{"migration: a group moves for good", "ops/copy_offsets_by_partition.go",
 		"return true, known", "return false, known", migrating("rolled-back-group", migration.NotContinued)},
 	{"migration: revert overwrites the source's offset", "broker/migrate/internal/giveback/groups.go",

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,6 +62,7 @@ type Schema struct {
 type printer interface {
 	Canonical() string
 	Normalized() string
+	Identity(normalize bool) []byte
 	FieldNames() []string
 }
 
@@ -68,8 +70,8 @@ type printer interface {
 // The text of a Protobuf schema may also be a FileDescriptorProto in base64.
 func Parse(source *Source) (*Schema, error) { return parse(source, false) }
 
-// ParseStored is Parse for a schema that a registry has accepted already. It tolerates Avro defaults that do not fit
-// their fields, which other registries have let through.
+// ParseStored is Parse for a schema that a registry has accepted already. It tolerates what other registries have let
+// through, such as Avro defaults that do not fit their fields, and JSON Schema keywords that make no sense.
 func ParseStored(source *Source) (*Schema, error) { return parse(source, true) }
 
 func parse(source *Source, stored bool) (*Schema, error) {
@@ -83,10 +85,10 @@ func parse(source *Source, stored bool) (*Schema, error) {
 		s.avro, err = avro.Parse(source.Text, references, stored)
 		s.printer = s.avro
 	case Protobuf:
-		s.protobuf, err = protobuf.Parse(source.Text, references)
+		s.protobuf, err = protobuf.Parse(source.Text, references, stored)
 		s.printer = s.protobuf
 	case JSON:
-		s.json, err = jsonschema.Parse(source.Text, references)
+		s.json, err = jsonschema.Parse(source.Text, references, stored)
 		s.printer = s.json
 	default:
 		err = fmt.Errorf("unknown schema type %q: use AVRO, PROTOBUF or JSON", source.Type)
@@ -107,12 +109,18 @@ func (s *Source) format() Type {
 // Type returns the schema's format. It is never empty.
 func (s *Schema) Type() Type { return s.typ }
 
-// Canonical returns the text that a registry stores. With the type and the references it is the schema's identity.
+// Canonical returns the text that a registry stores.
 // It keeps docs, defaults and properties, and ignores white space and Protobuf's comments.
 func (s *Schema) Canonical() string { return s.printer.Canonical() }
 
 // Normalized is like Canonical, and also ignores every order that has no meaning, such as that of properties.
 func (s *Schema) Normalized() string { return s.printer.Normalized() }
+
+// Identity returns a digest that all spellings of a schema share, among them what Confluent's Java client prints for it.
+// With normalize it also ignores what Normalized does. It may differ between releases, so it must not be stored.
+func (s *Schema) Identity(normalize bool) [sha256.Size]byte {
+	return sha256.Sum256(s.printer.Identity(normalize))
+}
 
 // MayBe reports whether text may be another spelling of s. It only looks for some names of fields, which is much cheaper
 // than a parse, and tells most versions of a subject from a new one.

@@ -129,7 +129,7 @@ func TestErrorsHaveTheLine(t *testing.T) {
 		{format.Avro, "", "line 1: "},
 		{format.Avro, strings.Repeat("[", 100_000), "line 1: nested more than"},
 		{format.Protobuf, "syntax = \"proto3\";\nmessage M {\n  strng a = 1;\n}", "line 3: "},
-		{format.Protobuf, "syntax = \"proto3\";\nimport \"/etc/hostname\";", "line 2: import \"/etc/hostname\" is unknown"},
+		{format.Protobuf, "\nimport \"/no/such\"; message M { optional H h = 1; }", `line 2: unknown type H, and import "/no/such"`},
 		{format.Protobuf, strings.Repeat("message M {", 50_000), "line 1: nested more than"},
 		{format.Protobuf, strings.Repeat("message M {}", 50_000), "more than 10000 declarations"},
 		{format.Protobuf, "package " + strings.Repeat("a.", 1000), "more than 500 bytes"},

@@ -206,7 +206,7 @@ func TestDecodeIsBounded(t *testing.T) {
 		"sized block":     {format.Avro, `{"type": "array", "items": "null"}`, sizedBlock, "values"},
 		"empty records":   {format.Avro, doubling(50), nil, "values"},
 		"long symbol":     {format.Avro, longName, append(binary.AppendVarint(nil, 100_000), make([]byte, 100_001)...), "16 MiB"},
-		"declared length": {format.Avro, `"bytes"`, binary.AppendVarint(nil, 1<<40), "ends too early"},
+		"declared length": {format.Avro, `"string"`, binary.AppendVarint(nil, 1<<40), "ends too early"},
 		"endless record":  {format.Avro, `{"type": "record", "name": "R", "fields": [{"name": "r", "type": "R"}]}`, nil, "nested"},
 		"trailing bytes":  {format.Avro, `"int"`, []byte{0, 0}, "1 bytes follow"},
 		"empty messages":  {format.Protobuf, tree, bytes.Repeat([]byte{0x0a, 0}, 1<<20), "values"},

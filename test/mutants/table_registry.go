@@ -11,7 +11,7 @@ var registryMutations = []mutation.Row{
 		"claims*restoreGap", "min(claims, 1)*restoreGap", test("./registry/internal/journal", "TestRestoresGiveDisjointIDs")},
 	{"id of a compacted schema given again", "registry/internal/index/apply.go",
 		"max(x.marker.MaxID, r.Marker.MaxID)", "x.marker.MaxID", test("./registry", "TestCompactionFreesNoID")},
-	{"another registry's text registered twice", "registry/internal/catalog/parser.go",
+	{"another registry's text registered twice", "registry/internal/catalog/identity.go",
 		"p.Normalize || stored.Foreign", "p.Normalize", test("./registry", "TestRecordsOfOtherRegistries")},
 	{"every version of a referenced subject readable", "registry/internal/rest/permissions.go",
 		"err == nil && q.mayRead(view.Index, v) {", "err == nil {", test("./registry", "TestAReadableSchemaIncludesItsReferences")},

@@ -7,11 +7,12 @@ import (
 
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/records"
+	"github.com/cpnode/cpnode/registry/internal/refusal"
 )
 
 // Check returns why a schema is incompatible with one version, under the level of its subject.
 func (c *Catalog) Check(ctx context.Context, x *index.Index, candidate Candidate, v *index.Version) ([]string, error) {
-	p, err := c.parseCandidate(ctx, x, candidate)
+	p, err := c.parseValid(ctx, x, candidate)
 	if err != nil {
 		return nil, err
 	}
@@ -20,12 +21,21 @@ func (c *Catalog) Check(ctx context.Context, x *index.Index, candidate Candidate
 
 // CheckSubject returns why a schema is incompatible with the versions that a registration would compare it with.
 func (c *Catalog) CheckSubject(ctx context.Context, x *index.Index, candidate Candidate, subject string) ([]string, error) {
-	p, err := c.parseCandidate(ctx, x, candidate)
+	p, err := c.parseValid(ctx, x, candidate)
 	if err != nil {
 		return nil, err
 	}
 	config := EffectiveConfig(x, subject)
 	return c.compare(ctx, x, p, config.Level, relevant(config.Level, inSameGroup(config, candidate, Live.Of(x, subject))))
+}
+
+// parseValid is parseCandidate for a schema that is to be a new one.
+func (c *Catalog) parseValid(ctx context.Context, x *index.Index, candidate Candidate) (*parsed, error) {
+	p, err := c.parseCandidate(ctx, x, candidate)
+	if err != nil {
+		return nil, err
+	}
+	return p, p.invalid
 }
 
 func relevant(level records.Level, live []*index.Version) []*index.Version {
@@ -50,6 +60,9 @@ func (c *Catalog) compare(ctx context.Context, x *index.Index, p *parsed, level 
 
 func (c *Catalog) compareOne(ctx context.Context, x *index.Index, p *parsed, level records.Level, v *index.Version) ([]string, error) {
 	earlier, err := c.Parse(ctx, x, v)
+	if err != nil && ctx.Err() == nil {
+		return nil, refusal.InvalidSchema.Errorf("%v. Set the subject's compatibility to NONE to register without a comparison", err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -2,10 +2,8 @@ package catalog
 
 import (
 	"context"
-	"crypto/sha256"
 	"runtime"
 	"slices"
-	"strings"
 
 	"golang.org/x/sync/semaphore"
 
@@ -48,12 +46,14 @@ type Candidate struct {
 	Normalize bool
 }
 
-// parsed is a candidate that is valid. The versions of its references are numbers.
+// parsed is a candidate that could be read. The versions of its references are numbers.
 type parsed struct {
 	Candidate
 	schema  *format.Schema
 	digests *index.Digests
 	stored  string // the text to store
+	// invalid is why the schema cannot be a new one. Another registry may have stored it all the same.
+	invalid error
 }
 
 func (c *Catalog) parseCandidate(ctx context.Context, x *index.Index, candidate Candidate) (*parsed, error) {
@@ -70,27 +70,26 @@ func (c *Catalog) parseCandidate(ctx context.Context, x *index.Index, candidate 
 	if err != nil {
 		return nil, err
 	}
-	var invalid error
-	err = c.limited(ctx, func() {
-		p.schema, invalid = format.Parse(source)
-		if invalid == nil {
-			p.digests, p.stored = digestsOf(p.schema, p.Normalize)
-		}
-	})
-	if invalid != nil {
-		return nil, refusal.InvalidSchema.Errorf("Invalid schema: %v", invalid)
+	err = c.limited(ctx, func() { p.parse(source) })
+	if err == nil && p.schema == nil {
+		return nil, p.invalid
 	}
 	return p, err
 }
 
-// digestsOf also returns the normalized text, or else the canonical one.
-func digestsOf(schema *format.Schema, normalize bool) (*index.Digests, string) {
-	text, normalized := schema.Canonical(), schema.Normalized()
-	digests := &index.Digests{Canonical: sha256.Sum256([]byte(text)), Normalized: sha256.Sum256([]byte(normalized))}
-	if normalize {
-		text = normalized
+func (p *parsed) parse(source *format.Source) {
+	schema, err := format.Parse(source)
+	if err != nil {
+		p.invalid = refusal.InvalidSchema.Errorf("Invalid schema: %v", err)
+		schema, err = format.ParseStored(source)
 	}
-	return digests, text
+	if err != nil {
+		return
+	}
+	p.schema, p.digests, p.stored = schema, digestsOf(schema), schema.Canonical()
+	if p.Normalize {
+		p.stored = schema.Normalized()
+	}
 }
 
 // Resolve checks that references exist, and returns them with a number in place of Latest.
@@ -131,65 +130,6 @@ func (c *Catalog) Parse(ctx context.Context, x *index.Index, v *index.Version) (
 		err = refusal.InvalidSchema.Errorf("Version %d of subject '%s' cannot be parsed: %v", v.Version, v.Subject, invalid)
 	}
 	return schema, err
-}
-
-// digests parses a version the first time. One that does not parse has zero digests, which match nothing.
-func (c *Catalog) digests(ctx context.Context, x *index.Index, v *index.Version) (*index.Digests, error) {
-	if known := v.Digests.Load(); known != nil {
-		return known, nil
-	}
-	digests := new(index.Digests)
-	schema, err := c.Parse(ctx, x, v)
-	if err == nil {
-		err = c.limited(ctx, func() {
-			var canonical string
-			digests, canonical = digestsOf(schema, false)
-			digests.Foreign = canonical != v.Text
-		})
-	}
-	if err != nil && ctx.Err() != nil {
-		return nil, err
-	}
-	v.Digests.Store(digests)
-	return digests, nil
-}
-
-// same reports whether a stored version is the schema p.
-func (c *Catalog) same(ctx context.Context, x *index.Index, v *index.Version, p *parsed) (bool, error) {
-	if v.Type != p.Type || !sameReferences(v.References, p.References) {
-		return false, nil
-	}
-	if v.Text == p.Text || v.Text == p.stored {
-		return true, nil
-	}
-	if v.Canonical && !p.Normalize || v.Digests.Load() == nil && !p.schema.MayBe(v.Text) {
-		return false, nil
-	}
-	stored, err := c.digests(ctx, x, v)
-	if err != nil {
-		return false, err
-	}
-	if p.Normalize || stored.Foreign {
-		return stored.Normalized == p.digests.Normalized, nil
-	}
-	return stored.Canonical == p.digests.Canonical, nil
-}
-
-// sameReferences disregards their order.
-func sameReferences(a, b []records.Reference) bool {
-	byName := func(a, b records.Reference) int { return strings.Compare(a.Name, b.Name) }
-	return len(a) == len(b) && (len(a) == 0 ||
-		slices.Equal(slices.SortedFunc(slices.Values(a), byName), slices.SortedFunc(slices.Values(b), byName)))
-}
-
-// lastSame returns the last of versions that is the schema p, or nil.
-func (c *Catalog) lastSame(ctx context.Context, x *index.Index, versions []*index.Version, p *parsed) (*index.Version, error) {
-	for _, v := range slices.Backward(versions) {
-		if same, err := c.same(ctx, x, v, p); same || err != nil {
-			return v, err
-		}
-	}
-	return nil, nil
 }
 
 // sources collects a schema's references, each once. format.Parse rejects their cycles and enforces their limits.

@@ -36,19 +36,17 @@ func (c *Catalog) Lookup(ctx context.Context, x *index.Index, subject string, ca
 	return v, err
 }
 
-// find returns the last of versions that has a schema, or else the parsed schema. The very text of a version needs no parse,
+// find returns the version that has a schema, or else the parsed schema. The very text of a version needs no parse,
 // so it is found even if only the registry that stored it could parse it.
 func (c *Catalog) find(ctx context.Context, x *index.Index, among []*index.Version, candidate Candidate) (*index.Version, *parsed, error) {
-	for _, v := range slices.Backward(among) {
-		if v.Text == candidate.Text && v.Type == candidate.Type && sameReferences(v.References, candidate.References) {
-			return v, nil, nil
-		}
+	if v := withText(among, candidate.Type, candidate.Text, candidate.References); v != nil {
+		return v, nil, nil
 	}
 	p, err := c.parseCandidate(ctx, x, candidate)
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := c.lastSame(ctx, x, among, p)
+	v, err := c.closest(ctx, x, among, p)
 	return v, p, err
 }
 
@@ -63,6 +61,8 @@ func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registrat
 		return nil, nil, err
 	case existing != nil: // in any mode, so that producers go on working
 		return &existing.Schema, nil, nil
+	case p.invalid != nil && r.ID == 0: // an import takes what another registry has accepted
+		return nil, nil, p.invalid
 	}
 	if err := c.admit(ctx, view, r, p, live); err != nil {
 		return nil, nil, err
@@ -141,10 +141,10 @@ func (c *Catalog) identify(ctx context.Context, view *journal.View, chosen int32
 		candidates = append(view.Resembling(p.Text), view.Resembling(p.stored)...)
 		candidates = append(candidates, OnlyDeleted.Of(view.Index, s.Subject)...)
 		candidates = slices.DeleteFunc(candidates, func(v *index.Version) bool {
-			return !records.SameMetadata(v.Metadata, s.Metadata) || v.RuleSet != nil
+			return !records.SameMetadata(v.Metadata, s.Metadata) || v.RuleSet != nil || !sameReferences(v.References, p.References)
 		})
 	}
-	switch same, err := c.lastSame(ctx, view.Index, candidates, p); {
+	switch same, err := c.closest(ctx, view.Index, candidates, p); {
 	case err != nil:
 		return err
 	case same != nil:

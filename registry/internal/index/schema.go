@@ -3,6 +3,7 @@ package index
 import (
 	"math/bits"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 
 	"github.com/cpnode/cpnode/registry/internal/records"
@@ -52,7 +53,7 @@ func UsedID(id int32) Entry { return Entry{usedID: id} }
 
 // Digests identify a parsed schema, however its text was formatted.
 type Digests struct {
-	Canonical, Normalized [32]byte
+	Canonical, Meaning, Normalized [32]byte
 	// Foreign means that the stored text is not the canonical one: another registry wrote it, and may have reordered it.
 	Foreign bool
 }
@@ -60,11 +61,15 @@ type Digests struct {
 var wordSeed = rand.Uint64()
 
 // sketch hashes the words of a text, regardless of their order and of what separates them. Texts that differ only in
-// white space or the order of JSON members have the same sketch.
+// white space, the order of JSON members or the spelling of fractions have the same sketch.
 func sketch(text string) (sum uint64) {
 	const multiplier = 0x9e3779b97f4a7c15 // odd, with well-mixed bits
 	for i := 0; i < len(text); i++ {
 		if !inWord[text[i]] {
+			continue
+		}
+		if length := fractionAt(text[i:]); length > 0 {
+			i += length - 1
 			continue
 		}
 		word := wordSeed
@@ -75,6 +80,20 @@ func sketch(text string) (sum uint64) {
 		sum += high ^ low
 	}
 	return sum
+}
+
+// fractionAt returns the length of the number that begins text if that has a point or an exponent, or else 0.
+func fractionAt(text string) int {
+	if text[0] < '0' || text[0] > '9' {
+		return 0
+	}
+	const longest = 40 // so that a long run of digits and dashes is not read again for each of its words
+	text = text[:min(len(text), longest)]
+	number := text[:len(text)-len(strings.TrimLeft(text, "0123456789.eE+-"))]
+	if !strings.ContainsAny(number, ".eE") {
+		return 0
+	}
+	return len(number)
 }
 
 var inWord = func() (table [256]bool) {

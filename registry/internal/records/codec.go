@@ -29,7 +29,7 @@ type deleteSubjectValue struct {
 	Version int32  `json:"version"`
 }
 
-// canonicalHeader marks Schema.Canonical. Its name must change whenever package format prints a schema differently.
+// canonicalHeader marks Schema.Canonical.
 const canonicalHeader = "cpnode.canonical.1"
 
 // ownerHeader has Record.Owner.

@@ -55,7 +55,7 @@ type Schema struct {
 	RuleSet  jsontext.Value `json:"ruleSet,omitempty"`
 	Text     string         `json:"schema"`
 	Deleted  bool           `json:"deleted"`
-	// Canonical means that Text is as package format prints it, so that it can be compared without a parse. A header tells it.
+	// Canonical means that package format has printed Text, which keeps the order that its client chose. A header tells it.
 	Canonical bool `json:"-"`
 }
 

@@ -25,6 +25,13 @@ func (s *Schema) Decode(record []byte) ([]byte, error) {
 	if d.err == nil && len(d.in) > 0 {
 		d.err = fmt.Errorf("%d bytes follow the record", len(d.in))
 	}
+	if d.err != nil && s.root.kind == "bytes" { // Confluent's serializers write such a record without its length
+		d = decoder{}
+		d.bytes(s.root, record)
+	}
+	if d.err == nil && len(d.out) > limit.RecordBytes {
+		d.err = limit.ErrRecordBytes
+	}
 	if d.err != nil {
 		return nil, d.err
 	}

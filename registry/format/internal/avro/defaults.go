@@ -1,20 +1,22 @@
 package avro
 
 import (
-	"cmp"
+	"math"
+	"slices"
+	"strconv"
 
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
 
-// maxDefaultSteps bounds the library's check of all defaults. It searches symbols one by one, and expands the fields that
-// a default omits to their own defaults, which may double at each level.
+// maxDefaultSteps bounds the check of all defaults. It expands the fields that a default omits to their own defaults,
+// which may double at each level.
 const maxDefaultSteps = 2 * limit.Values
 
-// defaultsMeter estimates that work from above.
-type defaultsMeter struct {
+// defaultsChecker is as strict as Java's parser, for which any string is a default of an enum or a fixed.
+type defaultsChecker struct {
 	steps int
-	// open has the values that are being counted. A union may lead back to one by a branch that is not its type.
+	// open has the values that are being checked. One that leads back to itself has no end.
 	open map[typedValue]bool
 }
 
@@ -23,41 +25,96 @@ type typedValue struct {
 	value *document.Value
 }
 
-// checkDefaults rejects a schema whose defaults take too long to check. known are the types of its references.
-func checkDefaults(tree *document.Value, named, known map[string]*node) error {
-	m := defaultsMeter{open: map[typedValue]bool{}}
-	for name, n := range named {
+// checkDefaults rejects a default that does not fit its field.
+func checkDefaults(records []*node) error {
+	c := defaultsChecker{open: map[typedValue]bool{}}
+	for _, n := range records {
 		for _, f := range n.fields {
-			if known[name] == nil && !m.add(f.typ, f.defaultValue) {
-				return tree.Errorf("the defaults take too long to check: make them smaller")
+			fits := f.defaultValue == nil || c.defaultFits(f)
+			switch {
+			case c.steps > maxDefaultSteps:
+				return f.defaultValue.Errorf("the defaults take too long to check: make them smaller")
+			case !fits:
+				return f.defaultValue.Errorf("the default of field %q is not a value of its type, %s", f.name, f.typ.label())
 			}
 		}
 	}
 	return nil
 }
 
-// add counts v as a value of n, and reports whether the limit still holds.
-func (m *defaultsMeter) add(n *node, v *document.Value) bool {
+func (c *defaultsChecker) fits(n *node, v *document.Value) bool {
 	const comparisonsPerStep = 16
-	if v == nil || m.open[typedValue{n, v}] {
-		return true
+	if c.open[typedValue{n, v}] || c.steps > maxDefaultSteps {
+		return false
 	}
-	m.open[typedValue{n, v}] = true
-	defer delete(m.open, typedValue{n, v})
-	m.steps += 1 + (len(v.Text)+len(n.symbols)+len(n.fields)*len(v.Children))/comparisonsPerStep
-	ok := m.steps <= maxDefaultSteps && len(m.open) <= 2*limit.Nesting // a union is a level here, and none in a value
-	for _, branch := range n.branches {
-		ok = ok && m.add(branch, v)
-		if branch.kind == "map" && v.Kind == document.Object && len(v.Children) == 0 { // it fits, so no other is tried
-			break
+	if len(c.open) > 2*limit.Nesting { // a union is a level here, and none in a value
+		return false
+	}
+	c.steps += 1 + (len(v.Text)+len(n.fields)*len(v.Children))/comparisonsPerStep
+	c.open[typedValue{n, v}] = true
+	defer delete(c.open, typedValue{n, v})
+	switch n.kind {
+	case "union":
+		return slices.ContainsFunc(n.branches, func(branch *node) bool { return c.fits(branch, v) })
+	case "array":
+		return v.Kind == document.Array && c.elementsFit(n, v)
+	case "map":
+		return v.Kind == document.Object && c.elementsFit(n, v)
+	case "record":
+		return v.Kind == document.Object && c.fieldsFit(n, v)
+	}
+	return scalarFits(n.kind, v)
+}
+
+func (c *defaultsChecker) fieldsFit(n *node, v *document.Value) bool {
+	return !slices.ContainsFunc(n.fields, func(f field) bool {
+		c.steps++
+		if member := v.Member(f.name); member != nil {
+			return !c.fits(f.typ, member)
 		}
+		return f.defaultValue == nil || !c.defaultFits(f)
+	})
+}
+
+func (c *defaultsChecker) defaultFits(f field) bool {
+	_, isQuoted := quotedFloat(f)
+	return isQuoted || c.fits(f.typ, f.defaultValue)
+}
+
+// quotedFloat reads the default of a float that is a string, which is the only way to write NaN.
+func quotedFloat(f field) (float64, bool) {
+	if f.typ.kind != "float" && f.typ.kind != "double" || f.defaultValue.Kind != document.String {
+		return 0, false
 	}
-	for i := 0; ok && n.element != nil && i < len(v.Children); i++ {
-		ok = m.add(n.element, v.Children[i])
+	number, err := strconv.ParseFloat(f.defaultValue.Text, 64)
+	return number, err == nil
+}
+
+func (c *defaultsChecker) elementsFit(n *node, v *document.Value) bool {
+	return !slices.ContainsFunc(v.Children, func(child *document.Value) bool { return !c.fits(n.element, child) })
+}
+
+func scalarFits(kind string, v *document.Value) bool {
+	switch kind {
+	case "null":
+		return v.Kind == document.Null
+	case "boolean":
+		return v.Kind == document.Boolean
+	case "int":
+		return isInteger(v, 32)
+	case "long":
+		return isInteger(v, 64)
+	case "float", "double":
+		return v.Kind == document.Number
 	}
-	for i := 0; ok && v.Kind == document.Object && i < len(n.fields); i++ {
-		m.steps++
-		ok = m.add(n.fields[i].typ, cmp.Or(v.Member(n.fields[i].name), n.fields[i].defaultValue))
+	return v.Kind == document.String
+}
+
+// isInteger also takes a spelling such as 1.0.
+func isInteger(v *document.Value, bits int) bool {
+	if _, err := strconv.ParseInt(v.Text, 10, bits); err == nil {
+		return v.Kind == document.Number
 	}
-	return ok
+	f, err := strconv.ParseFloat(v.Text, 64)
+	return v.Kind == document.Number && err == nil && f == math.Trunc(f) && math.Abs(f) < math.Ldexp(1, bits-1)
 }

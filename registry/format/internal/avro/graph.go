@@ -2,21 +2,18 @@ package avro
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/cpnode/cpnode/registry/format/internal/document"
+	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
-
-// maxNameBytes bounds a full name. A namespace is inherited, so a long one would be copied for every type in it.
-const maxNameBytes = 1000
 
 var (
 	primitives = []string{"null", "boolean", "int", "long", "float", "double", "bytes", "string"}
-	// validName also takes letters outside ASCII, as Java does.
-	validName = regexp.MustCompile(`^[\pL_][\pL\p{Nd}_]*$`)
+	namedKinds = []string{"record", "error", "enum", "fixed"}
+	orders     = []string{"ascending", "descending", "ignore"}
 )
 
 // node is a type. A named type has one node, wherever it is used.
@@ -55,22 +52,25 @@ func (n *node) label() string {
 	return n.kind
 }
 
-func qualify(name, namespace string) string {
-	if namespace == "" || strings.Contains(name, ".") {
-		return strings.TrimPrefix(name, ".")
-	}
-	return namespace + "." + name
+// builder resolves the names of one schema, and so turns its JSON into a graph.
+type builder struct {
+	named    map[string]*node // with the types of references
+	declared map[string]*declaration
+	// lenient tolerates the faults that do not change how a record is read.
+	lenient bool
+	depth   int
+	// defined has all definitions of the schema, and repeated those that are not the first of their name.
+	defined, repeated []*node
+	// early means that a type was used before its definition.
+	early bool
 }
-
-func split(fullName string) (namespace, name string) {
-	dot := strings.LastIndexByte(fullName, '.')
-	return fullName[:max(dot, 0)], fullName[dot+1:]
-}
-
-// builder resolves the names of schemas, and so turns their JSON into a graph.
-type builder struct{ named map[string]*node }
 
 func (b *builder) build(v *document.Value, namespace string) (*node, error) {
+	b.depth++
+	defer func() { b.depth-- }()
+	if b.depth > limit.Nesting+1 { // only a chain of uses before definitions is deeper than its JSON
+		return nil, v.Errorf("%w", limit.ErrNesting)
+	}
 	switch v.Kind {
 	case document.String:
 		return b.resolve(v, v.Text, namespace)
@@ -89,7 +89,11 @@ func (b *builder) resolve(v *document.Value, name, namespace string) (*node, err
 	if n := cmp.Or(b.named[qualify(name, namespace)], b.named[name]); n != nil {
 		return n, nil
 	}
-	return nil, v.Errorf("unknown type %q: define it before its use, or add a reference", name)
+	if d := cmp.Or(b.declared[qualify(name, namespace)], b.declared[name]); d != nil {
+		b.early = true
+		return b.build(d.source, d.namespace)
+	}
+	return nil, v.Errorf("unknown type %q: define it, or add a reference", name)
 }
 
 func newNode(kind string, v *document.Value) *node {
@@ -137,7 +141,7 @@ func (b *builder) object(v *document.Value, namespace string) (*node, error) {
 	case "map":
 		n.element, err = b.member(v, "values", namespace)
 	case "record", "error", "enum", "fixed":
-		err = b.define(n, namespace)
+		return b.define(n, namespace)
 	default:
 		return b.resolve(v, kind, namespace)
 	}
@@ -152,40 +156,50 @@ func (b *builder) member(v *document.Value, name, namespace string) (*node, erro
 	return b.build(member, namespace)
 }
 
-func (b *builder) define(n *node, namespace string) error {
+// define returns the first definition of n's name. Each event of a union may bring its own copy of a type that they share.
+func (b *builder) define(n *node, namespace string) (*node, error) {
 	v := n.source
-	if own, ok := v.StringMember("namespace"); ok {
-		namespace = own
-	}
-	name, _ := v.StringMember("name")
-	n.fullName = qualify(name, namespace)
+	n.fullName = fullNameOf(v, namespace)
 	n.namespace, n.name = split(n.fullName)
-	if err := checkName(v, n.name); err != nil {
-		return err
+	if err := b.checkName(v, n.name); err != nil {
+		return nil, err
 	}
+	first := cmp.Or(b.named[n.fullName], n)
 	switch {
 	case len(n.fullName) > maxNameBytes:
-		return v.Errorf("a full name has more than %d bytes", maxNameBytes)
-	case b.named[n.fullName] != nil || slices.Contains(primitives, n.fullName):
-		return v.Errorf("type %q is defined already", n.fullName)
+		return nil, v.Errorf("a full name has more than %d bytes", maxNameBytes)
+	case slices.Contains(primitives, n.fullName):
+		return nil, v.Errorf("type %q is defined already", n.fullName)
+	case first != n && first.source == v: // an earlier use has built it
+		return first, nil
 	}
-	b.named[n.fullName] = n
-	n.aliases = texts(v.Member("aliases"))
+	b.named[n.fullName] = first
+	b.defined = append(b.defined, n)
+	if first != n {
+		b.repeated = append(b.repeated, n)
+	}
+	return first, b.body(n)
+}
+
+func (b *builder) body(n *node) error {
+	n.aliases = texts(n.source.Member("aliases"))
 	switch n.kind {
 	case "enum":
-		return n.readSymbols()
+		return b.symbols(n)
 	case "fixed":
-		n.size = integer(v, "size")
-		return nil
+		return n.readSize()
 	}
 	n.kind = "record"
 	return b.fields(n)
 }
 
-func checkName(v *document.Value, name string) error {
-	if !validName.MatchString(name) {
-		return cmp.Or(v.Member("name"), v).Errorf("name %q must be a letter or _, followed by letters, digits or _", name)
+func (n *node) readSize() error {
+	size := cmp.Or(n.source.Member("size"), n.source)
+	value, err := strconv.ParseUint(size.Text, 10, 31)
+	if err != nil {
+		return size.Errorf(`fixed %s needs "size", a number of bytes`, n.name)
 	}
+	n.size = int(value)
 	return nil
 }
 
@@ -200,17 +214,23 @@ func texts(array *document.Value) []string {
 	return list
 }
 
-func (n *node) readSymbols() error {
+func (b *builder) symbols(n *node) error {
 	symbols := n.source.Member("symbols")
 	if symbols == nil || symbols.Kind != document.Array {
 		return n.source.Errorf(`enum %s needs "symbols", an array`, n.name)
 	}
 	n.symbols, n.ordinals = texts(symbols), map[string]int{}
 	for i, symbol := range symbols.Children {
-		if err := checkName(symbol, symbol.Text); err != nil {
+		if err := b.checkName(symbol, symbol.Text); err != nil {
 			return err
 		}
+		if _, repeated := n.ordinals[symbol.Text]; repeated || symbol.Kind != document.String {
+			return symbol.Errorf("the symbols of enum %s must be different strings, and %q is not", n.name, symbol.Text)
+		}
 		n.ordinals[symbol.Text] = i
+	}
+	if symbol, ok := n.source.StringMember("default"); ok && !b.lenient && !slices.Contains(n.symbols, symbol) {
+		return n.source.Member("default").Errorf("the default %q is not a symbol of enum %s", symbol, n.name)
 	}
 	return nil
 }
@@ -223,7 +243,7 @@ func (b *builder) fields(n *node) error {
 	n.ordinals = map[string]int{}
 	for i, v := range fields.Children {
 		name, _ := v.StringMember("name")
-		if err := checkName(v, name); err != nil {
+		if err := b.checkName(v, name); err != nil {
 			return err
 		}
 		if _, repeated := n.ordinals[name]; repeated {
@@ -233,8 +253,11 @@ func (b *builder) fields(n *node) error {
 		if err != nil {
 			return err
 		}
-		n.ordinals[name] = i
+		if order, ok := v.StringMember("order"); ok && !b.lenient && !slices.Contains(orders, strings.ToLower(order)) {
+			return v.Errorf("the order of field %q must be ascending, descending or ignore", name)
+		}
 		aliases := texts(v.Member("aliases"))
+		n.ordinals[name] = i
 		n.fields = append(n.fields, field{name: name, typ: typ, aliases: aliases, defaultValue: v.Member("default"), source: v})
 	}
 	return nil

@@ -75,8 +75,10 @@ func parseTime(c clock, text string) (int64, error) {
 	return count, nil
 }
 
+// isDecimal is false for an invalid precision or scale: the specification says to use the underlying type then.
 func (n *node) isDecimal() bool {
-	return n.logical == "decimal" && n.scale >= 0 && n.scale <= maxDecimalScale && n.size <= maxDecimalBytes
+	valid := n.precision > 0 && n.scale >= 0 && n.scale <= n.precision
+	return n.logical == "decimal" && valid && n.scale <= maxDecimalScale && n.size <= maxDecimalBytes
 }
 
 func powerOfTen(exponent int) *big.Int {

@@ -8,10 +8,9 @@ import (
 
 // printer writes a graph as JSON, with the attributes of the specification in a fixed order.
 type printer struct {
-	defined      map[string]*node // the types that are written by name
-	sorted       bool
-	omitDefaults bool
-	out          []byte
+	defined map[string]*node // the types that are written by name
+	sorted  bool
+	out     []byte
 }
 
 func (p *printer) print(n *node) string {
@@ -100,7 +99,7 @@ func (p *printer) field(f field, namespace string) {
 	p.key("type")
 	p.node(f.typ, namespace)
 	p.attributes(f.source, "doc")
-	if f.defaultValue != nil && !p.omitDefaults {
+	if f.defaultValue != nil {
 		p.member(f.defaultValue)
 	}
 	if order, _ := f.source.StringMember("order"); order != "ascending" {

@@ -1,17 +1,14 @@
 // Package avro parses and compares Avro schemas, and converts records between Avro's binary encoding and JSON.
 //
-// twmb/avro decides whether a schema is valid. The rest works on a graph of its own, because the library reports
-// neither lines nor more than one incompatibility, and does not bound what a record may expand to.
+// It accepts what Java's parser accepts. Like the specification, that ignores a logical type that is invalid.
 package avro
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
-
-	library "github.com/twmb/avro"
 
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 )
@@ -24,68 +21,74 @@ type Schema struct {
 }
 
 // Parse parses a schema after its references, which are in the order of their dependencies.
-// If lenient is set, defaults need not fit their fields. Those of references never need to.
+// If lenient is set, defaults need not fit their fields, nor names the specification. Those of references never need to.
 func Parse(text string, references []document.Named, lenient bool) (*Schema, error) {
-	p := parser{builder: builder{named: map[string]*node{}}}
-	seen := map[string]bool{}
+	named := map[string]*node{}
+	seenNames, seenTexts := map[string]bool{}, map[string]bool{}
 	for _, reference := range references {
-		if seen[reference.Text] {
+		// Two events may refer to different versions of a type. Java's serializer then writes both with the first.
+		superseded := seenNames[reference.Name]
+		seenNames[reference.Name] = true
+		if seenTexts[reference.Text] {
 			continue
 		}
-		seen[reference.Text] = true
-		if _, err := p.parse(reference.Text, true); err != nil {
+		seenTexts[reference.Text] = true
+		b := builder{named: named, lenient: true}
+		_, err := b.parse(reference.Text)
+		if err == nil && !lenient && !superseded {
+			err = b.checkRepeated()
+		}
+		if err != nil {
 			return nil, fmt.Errorf("reference %q: %w", reference.Name, err)
 		}
 	}
-	s := &Schema{referenced: maps.Clone(p.named)}
+	s := &Schema{referenced: maps.Clone(named)}
+	b := builder{named: named, lenient: lenient}
 	var err error
-	s.root, err = p.parse(text, lenient)
-	return s, err
-}
-
-type parser struct {
-	builder
-	validator library.SchemaCache
-}
-
-func (p *parser) parse(text string, lenient bool) (*node, error) {
-	tree, err := document.Parse([]byte(text))
-	if err != nil {
-		return nil, err
+	s.root, err = b.parse(text)
+	if err != nil || lenient {
+		return s, err
 	}
-	known := maps.Clone(p.named)
-	root, err := p.build(tree, "")
-	if err != nil {
-		return nil, err
-	}
-	if !lenient {
-		if err := checkDefaults(tree, p.named, known); err != nil {
+	if b.early { // the canonical text defines a type at its first use, which may nest it deeper
+		if _, err := document.Parse([]byte(s.Canonical())); err != nil {
 			return nil, err
 		}
 	}
-	printer := printer{defined: known, omitDefaults: lenient}
-	if _, err := p.validator.Parse(printer.print(root), library.WithLaxNames(nil)); err != nil {
-		return nil, culprit(tree, err).Errorf("%s", strings.TrimPrefix(err.Error(), "avro: "))
-	}
-	return root, nil
+	return s, cmp.Or(b.checkRepeated(), checkDefaults(b.defined))
 }
 
-var quoted = regexp.MustCompile(`"([^"]+)"`)
+func (b *builder) parse(text string) (*node, error) {
+	tree, err := document.Parse([]byte(withoutComments(text)))
+	if err != nil {
+		return nil, err
+	}
+	b.declared = map[string]*declaration{}
+	b.declare(tree, "")
+	return b.build(tree, "")
+}
 
-// culprit returns the string of the schema that an error of the library quotes last, or else the whole schema.
-func culprit(tree *document.Value, err error) *document.Value {
-	for _, match := range slices.Backward(quoted.FindAllStringSubmatch(err.Error(), -1)) {
-		var found *document.Value
-		tree.Walk(func(v *document.Value) {
-			if v.Kind == document.String && v.Text == match[1] && (found == nil || found.Name != "name" && v.Name == "name") {
-				found = v
-			}
-		})
-		if found != nil {
-			return found
+func (b *builder) checkRepeated() error {
+	for _, n := range b.repeated {
+		if !sameEncoding(b.named[n.fullName], n) {
+			return n.source.Errorf("type %q is defined already, and differently: make the definitions equal, or rename one", n.fullName)
 		}
 	}
-	return tree
+	return nil
+}
+
+var stringOrComment = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"?|//[^\n]*|/\*.*?(?:\*/|$)`)
+
+// withoutComments keeps only the line breaks of comments, which Java's parser allows.
+func withoutComments(text string) string {
+	if !strings.Contains(text, "/*") && !strings.Contains(text, "//") {
+		return text
+	}
+	return stringOrComment.ReplaceAllStringFunc(text, func(match string) string {
+		if match[0] == '"' {
+			return match
+		}
+		return " " + strings.Repeat("\n", strings.Count(match, "\n"))
+	})
 }
 
 // Canonical returns the schema in the layout of Java's Schema.toString, which other registries store.

@@ -56,7 +56,7 @@ type parser struct {
 
 // Parse reads one JSON value. Of members with the same name, the last value counts. An error begins with the line.
 func Parse(text []byte) (*Value, error) {
-	p := parser{text: text, line: 1, decoder: jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true))}
+	p := newParser(text)
 	v, err := p.value(0)
 	if err != nil {
 		return nil, p.locate(err)
@@ -66,6 +66,20 @@ func Parse(text []byte) (*Value, error) {
 		return nil, atLine(p.lineAt(len(text)-len(rest)), errors.New("text follows the JSON value"))
 	}
 	return v, nil
+}
+
+// ParseFirst is Parse, but ignores what follows the value.
+func ParseFirst(text []byte) (*Value, error) {
+	p := newParser(text)
+	v, err := p.value(0)
+	if err != nil {
+		return nil, p.locate(err)
+	}
+	return v, nil
+}
+
+func newParser(text []byte) *parser {
+	return &parser{text: text, line: 1, decoder: jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true))}
 }
 
 // ParseRecord is Parse for a record, which is one line of somebody's input: its errors have no line of their own.

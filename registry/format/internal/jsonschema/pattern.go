@@ -19,6 +19,7 @@ const (
 // patterns is the compiler's engine of regular expressions. It is Go's, which never backtracks.
 type patterns struct {
 	meter        *meter
+	stored       bool // no pattern is an error
 	known        map[string]*pattern
 	bytes        int
 	instructions int
@@ -42,7 +43,7 @@ func (p *patterns) parse(text string) (library.Regexp, error) {
 		return nil, fmt.Errorf("the patterns of the schema have more than %d bytes", maxPatternBytes)
 	}
 	parsed := &pattern{text: text, meter: p.meter}
-	if err := p.compile(parsed); err != nil && !unsupported(err) {
+	if err := p.compile(parsed); err != nil && !unsupported(err) && !p.stored {
 		return nil, err
 	}
 	if p.known == nil {
@@ -78,14 +79,16 @@ func instructions(tree *syntax.Regexp) int {
 	return n * max(1, tree.Min, tree.Max)
 }
 
-// unsupported reports whether a pattern may be valid in ECMA 262, which the specification names, though it is not in Go.
+// unsupported reports whether a pattern may be valid in ECMA 262, which the specification names, or in Java,
+// though it is not in Go.
 func unsupported(err error) bool {
 	invalid, ok := errors.AsType[*syntax.Error](err)
 	if !ok {
 		return false
 	}
 	switch invalid.Code {
-	case syntax.ErrInvalidPerlOp, syntax.ErrInvalidEscape, syntax.ErrInvalidNamedCapture, syntax.ErrInvalidRepeatSize:
+	case syntax.ErrInvalidPerlOp, syntax.ErrInvalidEscape, syntax.ErrInvalidNamedCapture, syntax.ErrInvalidRepeatSize,
+		syntax.ErrInvalidRepeatOp, syntax.ErrInvalidCharRange:
 		return true
 	}
 	return false

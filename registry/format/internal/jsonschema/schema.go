@@ -36,19 +36,36 @@ type Schema struct {
 	meter meter
 }
 
-// Parse compiles a schema. Without $schema it is of draft 7.
-func Parse(text string, references []document.Named) (*Schema, error) {
+// Parse compiles a schema. Without $schema it is of draft 7. If stored is set, a keyword that makes no sense is ignored.
+func Parse(text string, references []document.Named, stored bool) (*Schema, error) {
+	parse := document.Parse
+	if stored { // Confluent's registry ignores a brace too many
+		parse = document.ParseFirst
+	}
+	tree, err := parse([]byte(text))
+	if err != nil {
+		return nil, err
+	}
+	s, err := compile(tree, references, nil)
+	if err != nil {
+		return compile(tree, references, newRepair(tree, references, stored))
+	}
+	return s, nil
+}
+
+// compile takes the documents as they are if repairs is nil.
+func compile(tree *document.Value, references []document.Named, repairs *repair) (*Schema, error) {
 	compiler := library.NewCompiler()
-	files := &loader{references: references, compiler: compiler, urls: map[string]bool{}}
-	tree, err := files.parse(text)
+	files := &loader{references: references, repairs: repairs, compiler: compiler, urls: map[string]bool{}}
+	root, err := files.admit(tree)
 	if err != nil {
 		return nil, err
 	}
 	s := &Schema{tree: tree}
 	compiler.DefaultDraft(library.Draft7)
 	compiler.UseLoader(files)
-	compiler.UseRegexpEngine((&patterns{meter: &s.meter}).parse)
-	if err := compiler.AddResource(rootURL, tree.Any()); err != nil {
+	compiler.UseRegexpEngine((&patterns{meter: &s.meter, stored: repairs != nil && repairs.stored}).parse)
+	if err := compiler.AddResource(rootURL, root); err != nil {
 		return nil, err
 	}
 	s.root, err = compiler.Compile(rootURL)
@@ -65,6 +82,11 @@ func (s *Schema) Canonical() string { return string(s.tree.Append(nil, false)) }
 // Normalized returns the canonical form with the members of all objects sorted.
 func (s *Schema) Normalized() string { return string(s.tree.Append(nil, true)) }
 
+// Identity is the canonical or the normalized form with one spelling for each number. Java's clients respell them.
+func (s *Schema) Identity(normalize bool) []byte {
+	return s.tree.Respelled(document.ExactNumber).Append(nil, normalize)
+}
+
 // FieldNames returns the properties at the top level.
 func (s *Schema) FieldNames() (names []string) {
 	if properties := s.tree.Member("properties"); properties != nil {
@@ -78,6 +100,7 @@ func (s *Schema) FieldNames() (names []string) {
 // loader gives the compiler the references, and nothing else.
 type loader struct {
 	references    []document.Named
+	repairs       *repair
 	compiler      *library.Compiler
 	subschemas    int
 	locationBytes int
@@ -100,11 +123,8 @@ func (l *loader) collectAnchors() {
 	l.compiler.AssertVocabs()
 }
 
-func (l *loader) parse(text string) (*document.Value, error) {
-	tree, err := document.Parse([]byte(text))
-	if err != nil {
-		return nil, err
-	}
+// admit applies the limits to a document, and returns it as the compiler takes it.
+func (l *loader) admit(tree *document.Value) (any, error) {
 	l.survey(tree, 0)
 	switch {
 	case l.subschemas > maxSubschemas:
@@ -113,8 +133,10 @@ func (l *loader) parse(text string) (*document.Value, error) {
 		return nil, fmt.Errorf("the schema and its references have more than %d different values of $id and $ref", maxURLs)
 	case l.locationBytes > maxLocationBytes:
 		return nil, fmt.Errorf("the paths to the schema's objects have more than %d bytes in all: shorten names and ids", maxLocationBytes)
+	case l.repairs != nil:
+		return l.repairs.document(tree.Any()), nil
 	}
-	return tree, nil
+	return tree.Any(), nil
 }
 
 // survey counts what is in v. location is the length of the names and ids that lead to it.
@@ -153,14 +175,17 @@ func (l *loader) Load(address string) (any, error) {
 			text, longest = reference.Text, len(name)
 		}
 	}
+	if longest == 0 && l.repairs != nil && l.repairs.stored {
+		return l.repairs.standIn(), nil
+	}
 	if longest == 0 {
 		return nil, errors.New("add a reference with that name; URLs are never fetched")
 	}
-	tree, err := l.parse(text)
+	tree, err := document.Parse([]byte(text))
 	if err != nil {
 		return nil, err
 	}
-	return tree.Any(), nil
+	return l.admit(tree)
 }
 
 // locate turns an error of the compiler into one line that begins with the place in the schema.

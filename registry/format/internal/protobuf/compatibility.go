@@ -51,6 +51,7 @@ func (c *comparison) messages(readers, writers protoreflect.MessageDescriptors) 
 		name, reader := string(writer.Name()), byName[writer.Name()]
 		switch {
 		case writer.IsMapEntry(): // compared with its field
+		case strings.HasSuffix(name, enumScope): // no text declares it
 		case reader == nil:
 			problems.Addf(name, "the reader lacks this message")
 		default:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bufbuild/protocompile"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	// These register the files google/type/*.proto.
@@ -44,13 +45,35 @@ var confluentFiles = map[string]string{
 	"confluent/types/decimal.proto": `syntax = "proto3"; import public "confluent/type/decimal.proto";`,
 }
 
+func isGoogles(path string) bool {
+	return strings.HasPrefix(path, "google/protobuf/") || strings.HasPrefix(path, "google/type/")
+}
+
+// builtInPathOf returns the file that may declare a type, whose full name follows a dot.
+func builtInPathOf(name string) string {
+	if typ, ok := strings.CutPrefix(name, ".confluent.type."); ok {
+		return "confluent/type/" + strings.ToLower(typ) + ".proto"
+	}
+	if name == ".confluent.Meta" {
+		return "confluent/meta.proto"
+	}
+	const mostDots = 4 // of ".google.protobuf.Field.Kind"
+	if !strings.HasPrefix(name, ".google.") || strings.Count(name, ".") > mostDots {
+		return ""
+	}
+	if d, err := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(name[1:])); err == nil {
+		return d.ParentFile().Path()
+	}
+	return ""
+}
+
 // builtIn returns a file that needs no reference. Google's well-known types take precedence over references, because
 // the JSON mapping depends on their exact fields.
 func builtIn(path string, references map[string]string) (protocompile.SearchResult, error) {
 	if text, ok := confluentFiles[path]; ok {
 		return load(path, text)
 	}
-	if strings.HasPrefix(path, "google/protobuf/") || strings.HasPrefix(path, "google/type/") {
+	if isGoogles(path) {
 		if file, err := protoregistry.GlobalFiles.FindFileByPath(path); err == nil {
 			return protocompile.SearchResult{Desc: file}, nil
 		}

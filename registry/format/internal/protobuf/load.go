@@ -34,8 +34,7 @@ var (
 
 // load prepares one file for the compiler.
 func load(path, text string) (protocompile.SearchResult, error) {
-	// No .proto text is valid base64: a statement needs a semicolon or braces.
-	if encoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text)); err == nil {
+	if encoded, ok := serialized(text); ok {
 		file, err := loadSerialized(path, encoded)
 		return protocompile.SearchResult{Proto: file}, err
 	}
@@ -48,6 +47,12 @@ func load(path, text string) (protocompile.SearchResult, error) {
 		}
 	}
 	return protocompile.SearchResult{Source: strings.NewReader(text)}, nil
+}
+
+// serialized decodes a descriptor. No .proto text is valid base64: a statement needs a semicolon or braces.
+func serialized(text string) ([]byte, bool) {
+	encoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(text))
+	return encoded, err == nil
 }
 
 func loadSerialized(path string, encoded []byte) (*descriptorpb.FileDescriptorProto, error) {
@@ -142,6 +147,7 @@ func loadExplicitMaps(path, text string) *descriptorpb.FileDescriptorProto {
 	}
 	var file *descriptorpb.FileDescriptorProto
 	eachMessage(result.FileDescriptorProto().MessageType, func(m *descriptorpb.DescriptorProto) {
+		m.NestedType = entriesLast(m.NestedType)
 		if at := slices.IndexFunc(m.GetOptions().GetUninterpretedOption(), isMapEntry); at >= 0 {
 			m.Options.UninterpretedOption = slices.Delete(m.Options.UninterpretedOption, at, at+1)
 			m.Options.MapEntry = new(true)
@@ -149,6 +155,19 @@ func loadExplicitMaps(path, text string) *descriptorpb.FileDescriptorProto {
 		}
 	})
 	return file
+}
+
+// entriesLast keeps the entries that "map<K, V>" declares from taking a position, as Java does.
+func entriesLast(nested []*messageProto) []*messageProto {
+	var messages, entries []*messageProto
+	for _, m := range nested {
+		if m.GetOptions().GetMapEntry() {
+			entries = append(entries, m)
+		} else {
+			messages = append(messages, m)
+		}
+	}
+	return append(messages, entries...)
 }
 
 func isMapEntry(option *descriptorpb.UninterpretedOption) bool {

@@ -3,6 +3,7 @@ package protobuf
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -55,7 +56,17 @@ func printFile(file protoreflect.FileDescriptor, how style) (text string, err er
 	var out strings.Builder
 	printer := protoprint.Printer{Compact: true, ForceFullyQualifiedNames: true}
 	err = printer.PrintProtoFile(ordered, &out)
-	return out.String(), err
+	return withoutPlusInExponents(out.String()), err
+}
+
+var stringOrExponent = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\de\+`)
+
+// withoutPlusInExponents writes 1e+30 as 1e30, since Confluent's Java client cannot read the former.
+func withoutPlusInExponents(text string) string {
+	if !strings.Contains(text, "e+") {
+		return text
+	}
+	return stringOrExponent.ReplaceAllStringFunc(text, func(match string) string { return strings.TrimSuffix(match, "+") })
 }
 
 // spellOutMaps turns the entries of m's maps into messages that the printer does not recognize, if one precedes another message.

@@ -24,10 +24,17 @@ type codec struct {
 	countsMaps bool
 }
 
-func newCodec(compiled protoreflect.FileDescriptor, countsMaps bool) (*codec, error) {
-	files := &protoregistry.Files{}
-	file, err := rebuild(compiled, files)
-	return &codec{file: file, types: dynamicpb.NewTypes(files), countsMaps: countsMaps}, err
+func newCodec(s *Schema) (*codec, error) {
+	c, files := &codec{file: s.file, countsMaps: s.countsMaps}, &protoregistry.Files{}
+	var err error
+	if s.loose { // its descriptors are the runtime's already
+		files = importsOf(s.file)
+		_ = files.RegisterFile(s.file) // Any cannot hold a type of a file that repeats another's
+	} else {
+		c.file, err = rebuild(s.file, files)
+	}
+	c.types = dynamicpb.NewTypes(files)
+	return c, err
 }
 
 func rebuild(compiled protoreflect.FileDescriptor, files *protoregistry.Files) (protoreflect.FileDescriptor, error) {

@@ -24,15 +24,33 @@ const rootPath = "default"
 
 // Schema is a parsed .proto file.
 type Schema struct {
-	file      linker.File
+	file      protoreflect.FileDescriptor
 	canonical string
 	// countsMaps means that the source declares the entries of maps as messages, so that they have positions.
 	countsMaps bool
-	codec      func() (*codec, error) // made for the first record
+	// loose means that the text does not compile, and file is a repaired descriptor.
+	loose bool
+	codec func() (*codec, error) // made for the first record
 }
 
-// Parse compiles .proto text, or a FileDescriptorProto in base64.
-func Parse(text string, references []document.Named) (*Schema, error) {
+// Parse reads .proto text, or a FileDescriptorProto in base64. If stored is set, even fields may share a number.
+func Parse(text string, references []document.Named, stored bool) (*Schema, error) {
+	s, notCompiled := parseStrictly(text, references)
+	var err error
+	if notCompiled != nil {
+		s, err = parseLoosely(text, references, stored)
+	}
+	if errors.Is(err, errEditions) {
+		return nil, notCompiled
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.codec = sync.OnceValues(func() (*codec, error) { return newCodec(s) })
+	return s, nil
+}
+
+func parseStrictly(text string, references []document.Named) (*Schema, error) {
 	texts := map[string]string{}
 	for _, reference := range references {
 		texts[reference.Name] = reference.Text // the schema's own references come last, and win
@@ -54,7 +72,6 @@ func Parse(text string, references []document.Named) (*Schema, error) {
 		}
 	}
 	s.file = file
-	s.codec = sync.OnceValues(func() (*codec, error) { return newCodec(file, countsMaps) })
 	return s, nil
 }
 
@@ -106,11 +123,28 @@ func (s *Schema) Canonical() string { return s.canonical }
 
 // Normalized returns the canonical text with sorted imports, fields and enum values.
 func (s *Schema) Normalized() string {
+	if s.loose {
+		return s.rewrite(&writer{normalize: true})
+	}
 	text, err := printFile(s.file, style{normalize: true})
 	if err != nil {
 		return s.canonical
 	}
 	return text
+}
+
+// Identity returns a text that two schemas share if Java's client prints them alike, or normalizes them alike.
+func (s *Schema) Identity(normalize bool) []byte {
+	return []byte(s.rewrite(&writer{normalize: normalize, identity: true}))
+}
+
+func (s *Schema) rewrite(w *writer) string {
+	var err error
+	w.source, err = readSource(rootPath, s.canonical)
+	if err != nil { // it has been read before
+		return s.canonical
+	}
+	return w.write()
 }
 
 // FieldNames returns the fields of the first message, except groups, whose names the text has in another case.
@@ -121,7 +155,8 @@ func (s *Schema) FieldNames() (names []string) {
 	fields := s.file.Messages().Get(0).Fields()
 	for i := range fields.Len() {
 		if f := fields.Get(i); f.Kind() != protoreflect.GroupKind {
-			names = append(names, string(f.Name()))
+			name, _, _ := strings.Cut(string(f.Name()), renamed)
+			names = append(names, name)
 		}
 	}
 	return names

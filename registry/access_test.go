@@ -105,7 +105,9 @@ func TestSubjectsAreGrantedByNameAndPrefix(t *testing.T) {
 		}
 	}
 	_, err := c.node.Plane().CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{
-		acl(ops.Allow, ops.ResourceSubject, "shop"), acl(ops.Deny, ops.ResourceTopic, "shop-secret"), acl(ops.Deny, ops.ResourceSubject, "orders-k"),
+		acl(ops.Allow, ops.ResourceSubject, "shop"),
+		acl(ops.Deny, ops.ResourceTopic, "shop-secret"),
+		acl(ops.Deny, ops.ResourceSubject, "orders-k"),
 	}})
 	require.NoError(t, err)
 	for _, subject := range []string{"common%2Fmoney.proto", "shop-com.shop.Order", "shop-value", "orders-value"} {

@@ -100,7 +100,8 @@ func TestMigratedConfigurationsApply(t *testing.T) {
 	require.Equal(t, 2, c.schema(register, next).Version, "it is not registered twice")
 
 	require.Contains(t, c.refuses("POST /subjects/ruled/versions", record("R"), 42205), "rules")
-	c.ok("POST /subjects/checked", `{"schema": "\"int\"", "ruleSet": {"domainRules": [{"name": "positive", "type": "CEL", "disabled": false}]}}`)
+	const sentBack = `{"domainRules": [{"name": "positive", "type": "CEL", "disabled": false}]}`
+	c.ok("POST /subjects/checked", `{"schema": "\"int\"", "ruleSet": `+sentBack+`}`)
 }
 
 func TestAnAliasStandsForItsSubject(t *testing.T) {

@@ -195,6 +195,7 @@ clients: build
 	$(if $(ADDR),,test/clients/avro-compatibility)
 	$(if $(ADDR),,test/clients/connect)
 	$(if $(ADDR),,test/clients/migration)
+	$(if $(ADDR),,test/clients/rehearsal)
 	$(if $(ADDR),,test/clients/schemas-migration)
 	$(if $(ADDR),,test/clients/sr-suite)
 	$(if $(ADDR),,test/clients/wordcount 60 3)

@@ -1,3 +1,7 @@
+import java.io.IOException;
+import java.io.StringReader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -5,6 +9,7 @@ import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.Serdes;
@@ -16,12 +21,15 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.state.Stores;
 
-/** Mover ADDR producer|classic|consumer|streams is an application of ../migration, until SIGTERM. */
+/** Mover ADDR producer|classic|consumer|share|streams [PROPERTIES] is an application that is migrated, until SIGTERM. */
 public class Mover {
     static final CountDownLatch stop = new CountDownLatch(1);
     static final Properties config = new Properties();
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws IOException {
+        if (args.length > 2) {
+            config.load(new StringReader(Files.readString(Path.of(args[2]))));
+        }
         config.put("bootstrap.servers", args[0]);
         var main = Thread.currentThread();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> {
@@ -36,6 +44,7 @@ public class Mover {
             switch (args[1]) {
                 case "producer" -> produce();
                 case "streams" -> stream();
+                case "share" -> share();
                 default -> consume(args[1]);
             }
         } catch (Exception e) {
@@ -58,6 +67,16 @@ public class Mover {
         config.putAll(Map.of("group.id", protocol, "group.protocol", protocol, "auto.offset.reset", "earliest"));
         try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of("orders"));
+            while (stop.getCount() > 0) {
+                consumer.poll(Duration.ofMillis(200)).forEach(r -> System.out.println("read " + r.value()));
+            }
+        }
+    }
+
+    static void share() {
+        config.put("group.id", "share");
+        try (var consumer = new KafkaShareConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
+            consumer.subscribe(List.of("jobs"));
             while (stop.getCount() > 0) {
                 consumer.poll(Duration.ofMillis(200)).forEach(r -> System.out.println("read " + r.value()));
             }

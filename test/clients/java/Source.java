@@ -1,6 +1,7 @@
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Stream;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -30,7 +31,7 @@ public class Source {
         if (name.equals("_schemas")) {
             return new NewTopic(name, 1, (short) 1).configs(Map.of("cleanup.policy", "compact"));
         }
-        return new NewTopic(name, 6, (short) 1);
+        return new NewTopic(name, Optional.of(6), Optional.empty());
     }
 
     static void allow(ResourceType type, String name, AclOperation... operations) {

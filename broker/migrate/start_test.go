@@ -144,11 +144,11 @@ func TestBrokerWithoutTheSourceFileIsReported(t *testing.T) {
 	require.Eventually(t, func() bool { return m.status().Problem == "" }, patience, tick)
 }
 
-func TestGroupThatReturnsToTheSourceIsReported(t *testing.T) {
+func TestGroupThatWorksOnBothSidesIsReported(t *testing.T) {
 	m := copying(t)
 	m.source.write("c")
 	m.source.join().Close()
-	m.here.join().Close()
+	defer m.here.join().Close()
 	member := m.source.join()
 	require.Eventually(t, func() bool { return strings.HasSuffix(m.status().Problem, "no longer copied: billing") }, patience, tick)
 	member.Close()

@@ -16,6 +16,7 @@ for user in "${users[@]}"; do
 		sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="$user" password="$SASL_PASSWORD";
 	END
 done
+echo commit.interval.ms=2000 >>"$work/as-streams" # ten transactions a second would take most of a small machine
 
 configure_kafka() { # NUMBER
 	cat <<-END

@@ -24,7 +24,7 @@ def main(addr: str, user: str, topic: str) -> None:
         "sasl.password": os.environ["SASL_PASSWORD"],
     })
     number = int(time.time() * 1000)
-    while not stop.wait(0.025):
+    while not stop.wait(0.1):
         number += 1
         producer.produce(topic, str(number), str(number), on_delivery=report)
         producer.poll(0)

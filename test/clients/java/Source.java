@@ -18,7 +18,7 @@ public class Source {
     static final List<AclBinding> acls = new ArrayList<>();
 
     public static void main(String[] args) throws Exception {
-        allow(ResourceType.TOPIC, "*", AclOperation.READ, AclOperation.WRITE, AclOperation.ALTER_CONFIGS);
+        allow(ResourceType.TOPIC, "*", AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER_CONFIGS);
         allow(ResourceType.GROUP, "*", AclOperation.READ);
         allow(ResourceType.CLUSTER, "kafka-cluster", AclOperation.DESCRIBE, AclOperation.DESCRIBE_CONFIGS);
         try (var admin = Admin.create(Map.of("bootstrap.servers", args[0]))) {

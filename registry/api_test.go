@@ -212,7 +212,7 @@ func TestUnsupportedOptionsAreNotIgnored(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)
 	c.refuses("POST /subjects/s/versions", `{"schema": "\"int\"", "schemaTagsToAdd": [{"tags": ["PII"]}]}`, 42205)
-	c.refuses("PUT /config", `{"compatibility": "FULL", "compatibilityPolicy": "LENIENT"}`, 42205)
+	c.refuses("PUT /config", `{"compatibility": "FULL", "compatibilityPolicy": "LOOSE"}`, 42205)
 	c.ok("PUT /config", `{"compatibility": "FULL", "compatibilityPolicy": "STRICT"}`)
 }
 

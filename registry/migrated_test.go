@@ -43,6 +43,8 @@ func TestARecordOfAContextIsNotReadWithAnotherSchema(t *testing.T) {
 		require.Contains(t, c.refuses("GET /schemas/ids/"+path, nil, 42205), "contexts")
 	}
 	require.Equal(t, 10, c.register("payments-value", record("Payment")), "no id of a context is given")
+	c.ok("PUT /config/payments-value", `{"compatibility": "NONE"}`)
+	require.Equal(t, 11, c.register("payments-value", schema{Text: `"int"`}), "not even if another subject has the schema")
 
 	reader, err := serde.New(serde.Config{URLs: []string{c.url}})
 	require.NoError(t, err)
@@ -76,6 +78,13 @@ func TestMetadataIsPartOfASchema(t *testing.T) {
 	require.Equal(t, 1, c.schema("GET /subjects/s/metadata?key=team&value=red", nil).Version)
 	require.Equal(t, 3, c.schema("GET /subjects/s/metadata?key=team&value=blue", nil).Version)
 	c.refuses("GET /subjects/s/metadata?key=team&value=green", nil, 40403)
+
+	require.NotContains(t, c.ok(register, withMetadata(`"double"`, `{}`)), "metadata", "empty metadata clears it")
+	onlyMetadata := c.schema(register, `{"metadata": `+blue+`}`)
+	require.Equal(t, 5, onlyMetadata.Version)
+	require.Equal(t, `"double"`, onlyMetadata.Text)
+	require.Equal(t, 4, c.schema("POST /subjects/s", schema{Text: `"double"`}).Version)
+	c.refuses("POST /subjects/new/versions", `{"metadata": `+blue+`}`, 42201)
 }
 
 func TestMetadataMayNumberItsVersion(t *testing.T) {
@@ -102,6 +111,21 @@ func TestMigratedConfigurationsApply(t *testing.T) {
 	require.Contains(t, c.refuses("POST /subjects/ruled/versions", record("R"), 42205), "rules")
 	const sentBack = `{"domainRules": [{"name": "positive", "type": "CEL", "disabled": false}]}`
 	c.ok("POST /subjects/checked", `{"schema": "\"int\"", "ruleSet": `+sentBack+`}`)
+}
+
+func TestALenientPolicyLetsPropertiesComeAndGo(t *testing.T) {
+	t.Parallel()
+	c := startMigrated(t, storedConfig(":.__GLOBAL:", `{"compatibilityLevel":"FULL","compatibilityPolicy":"LENIENT"}`))
+	c.returns("GET /config", nil, `{"compatibilityLevel": "FULL", "compatibilityPolicy": "LENIENT"}`)
+	object := func(properties string) schema {
+		return schema{Type: "JSON", Text: `{"type": "object", "properties": {` + properties + `}}`}
+	}
+	const register = "POST /subjects/s/versions"
+	c.ok(register, object(`"a": {"type": "string"}`))
+	c.ok(register, object(`"a": {"type": "string"}, "b": {"type": "string"}`))
+	c.refuses(register, object(`"a": {"type": "number"}`), 409)
+	c.ok("PUT /config/s", `{"compatibilityPolicy": "STRICT"}`)
+	c.refuses(register, object(`"b": {"type": "string"}`), 409)
 }
 
 func TestAnAliasStandsForItsSubject(t *testing.T) {

@@ -155,5 +155,13 @@ func (s *Schema) Incompatibilities(writer *Schema) []string {
 	case s.typ == Protobuf:
 		return s.protobuf.Incompatibilities(writer.protobuf)
 	}
-	return s.json.Incompatibilities(writer.json)
+	return s.json.Incompatibilities(writer.json, false)
+}
+
+// LenientIncompatibilities is Incompatibilities, except that a JSON Schema may add and remove properties in any content model.
+func (s *Schema) LenientIncompatibilities(writer *Schema) []string {
+	if s.typ == JSON && writer.typ == JSON {
+		return s.json.Incompatibilities(writer.json, true)
+	}
+	return s.Incompatibilities(writer)
 }

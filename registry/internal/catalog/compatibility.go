@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/records"
 	"github.com/cpnode/cpnode/registry/internal/refusal"
@@ -16,7 +17,7 @@ func (c *Catalog) Check(ctx context.Context, x *index.Index, candidate Candidate
 	if err != nil {
 		return nil, err
 	}
-	return c.compare(ctx, x, p, EffectiveConfig(x, v.Subject).Level, []*index.Version{v})
+	return c.compare(ctx, x, p, EffectiveConfig(x, v.Subject), []*index.Version{v})
 }
 
 // CheckSubject returns why a schema is incompatible with the versions that a registration would compare it with.
@@ -26,7 +27,7 @@ func (c *Catalog) CheckSubject(ctx context.Context, x *index.Index, candidate Ca
 		return nil, err
 	}
 	config := EffectiveConfig(x, subject)
-	return c.compare(ctx, x, p, config.Level, relevant(config.Level, inSameGroup(config, candidate, Live.Of(x, subject))))
+	return c.compare(ctx, x, p, config, relevant(config.Level, inSameGroup(config, candidate, Live.Of(x, subject))))
 }
 
 // parseValid is parseCandidate for a schema that is to be a new one.
@@ -46,19 +47,19 @@ func relevant(level records.Level, live []*index.Version) []*index.Version {
 }
 
 // compare returns the problems with the newest version that has any.
-func (c *Catalog) compare(ctx context.Context, x *index.Index, p *parsed, level records.Level, with []*index.Version) ([]string, error) {
-	if level == records.None {
+func (c *Catalog) compare(ctx context.Context, x *index.Index, p *parsed, config records.Config, with []*index.Version) ([]string, error) {
+	if config.Level == records.None {
 		return nil, nil
 	}
 	for _, v := range slices.Backward(with) {
-		if problems, err := c.compareOne(ctx, x, p, level, v); len(problems) > 0 || err != nil {
+		if problems, err := c.compareOne(ctx, x, p, config, v); len(problems) > 0 || err != nil {
 			return problems, err
 		}
 	}
 	return nil, nil
 }
 
-func (c *Catalog) compareOne(ctx context.Context, x *index.Index, p *parsed, level records.Level, v *index.Version) ([]string, error) {
+func (c *Catalog) compareOne(ctx context.Context, x *index.Index, p *parsed, config records.Config, v *index.Version) ([]string, error) {
 	earlier, err := c.Parse(ctx, x, v)
 	if err != nil && ctx.Err() == nil {
 		return nil, refusal.InvalidSchema.Errorf("%v. Set the subject's compatibility to NONE to register without a comparison", err)
@@ -72,12 +73,16 @@ func (c *Catalog) compareOne(ctx context.Context, x *index.Index, p *parsed, lev
 			problems = append(problems, fmt.Sprintf(direction, v.Version)+": "+reason)
 		}
 	}
+	incompatibilities := (*format.Schema).Incompatibilities
+	if config.Policy == records.Lenient {
+		incompatibilities = (*format.Schema).LenientIncompatibilities
+	}
 	err = c.limited(ctx, func() {
-		if level.ChecksBackward() {
-			note("the new schema cannot read data of version %d", p.schema.Incompatibilities(earlier))
+		if config.Level.ChecksBackward() {
+			note("the new schema cannot read data of version %d", incompatibilities(p.schema, earlier))
 		}
-		if level.ChecksForward() {
-			note("version %d cannot read data of the new schema", earlier.Incompatibilities(p.schema))
+		if config.Level.ChecksForward() {
+			note("version %d cannot read data of the new schema", incompatibilities(earlier, p.schema))
 		}
 	})
 	return problems, err

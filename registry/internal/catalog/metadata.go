@@ -14,10 +14,11 @@ import (
 const versionProperty = "confluent:version"
 
 // describedBy returns those of a subject's versions that have the candidate's metadata and rules. Clients that know nothing of
-// these send none, and find any version. The caller must own the slice.
+// these send none, and find any version, but first one without metadata. The caller must own the slice.
 func describedBy(x *index.Index, subject string, c Candidate, versions []*index.Version) []*index.Version {
 	if c.Metadata == nil && c.RuleSet == nil {
-		return versions
+		with := slices.DeleteFunc(slices.Clone(versions), func(v *index.Version) bool { return v.Metadata == nil })
+		return append(with, slices.DeleteFunc(versions, func(v *index.Version) bool { return v.Metadata != nil })...) // the last one wins
 	}
 	config := EffectiveConfig(x, subject)
 	asked := records.MergeMetadata(c.Metadata)
@@ -38,7 +39,7 @@ func describedBy(x *index.Index, subject string, c Candidate, versions []*index.
 // metadataOfNext returns that of a subject's next version. A candidate without any inherits the latest version's.
 func metadataOfNext(config records.Config, c Candidate, live []*index.Version) records.Metadata {
 	own := c.Metadata
-	if own == nil && len(live) > 0 {
+	if own == nil && !c.ClearsMetadata && len(live) > 0 {
 		own = live[len(live)-1].Metadata
 	}
 	return records.MergeMetadata(config.DefaultMetadata, own, config.OverrideMetadata)

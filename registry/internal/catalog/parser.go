@@ -42,6 +42,8 @@ type Candidate struct {
 	References []records.Reference
 	// Metadata and RuleSet are nil unless the client sent some.
 	Metadata, RuleSet []byte
+	// ClearsMetadata means that it sent empty metadata, so that a new version inherits none.
+	ClearsMetadata bool
 	// Normalize disregards all order that has no meaning.
 	Normalize bool
 }

@@ -54,6 +54,9 @@ func (c *Catalog) find(ctx context.Context, x *index.Index, among []*index.Versi
 func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registration) (*records.Schema, []records.Record, error) {
 	x := view.Index
 	live := Live.Of(x, r.Subject)
+	if err := r.defaultToLatest(live); err != nil {
+		return nil, nil, err
+	}
 	eligible := describedBy(x, r.Subject, r.Candidate, slices.DeleteFunc(slices.Clone(live), r.excludes))
 	existing, p, err := c.find(ctx, x, eligible, r.Candidate)
 	switch {
@@ -78,6 +81,19 @@ func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registrat
 		return nil, nil, err
 	}
 	return s, append([]records.Record{records.OfSchema(s)}, supersededBy(x, s)...), nil
+}
+
+// defaultToLatest gives a registration that has only metadata the schema of the latest version.
+func (r *Registration) defaultToLatest(live []*index.Version) error {
+	switch {
+	case r.Text != "":
+		return nil
+	case len(live) == 0:
+		return refusal.InvalidSchema.Errorf("schema: is missing, and the subject has no version to take it from")
+	}
+	latest := live[len(live)-1]
+	r.Type, r.Text, r.References = latest.Type, latest.Text, latest.References
+	return nil
 }
 
 func (r *Registration) excludes(v *index.Version) bool {
@@ -108,7 +124,7 @@ func (c *Catalog) admit(ctx context.Context, view *journal.View, r *Registration
 		return refusal.Unsupported("rules, which the latest version or the configuration of this subject has")
 	}
 	level := config.Level
-	problems, err := c.compare(ctx, view.Index, p, level, relevant(level, inSameGroup(config, r.Candidate, live)))
+	problems, err := c.compare(ctx, view.Index, p, config, relevant(level, inSameGroup(config, r.Candidate, live)))
 	if err == nil && len(problems) > 0 {
 		return refusal.Incompatible.Errorf("Schema being registered is incompatible with an earlier schema for subject \"%s\" under %s: %s",
 			r.Subject, level, strings.Join(problems, "; "))
@@ -143,6 +159,8 @@ func (c *Catalog) identify(ctx context.Context, view *journal.View, chosen int32
 		candidates = slices.DeleteFunc(candidates, func(v *index.Version) bool {
 			return !records.SameMetadata(v.Metadata, s.Metadata) || v.RuleSet != nil || !sameReferences(v.References, p.References)
 		})
+		// Old records of the subject have these ids too, and would be read with this schema.
+		candidates = slices.DeleteFunc(candidates, func(v *index.Version) bool { return view.IsInContext(s.Subject, v.ID) })
 	}
 	switch same, err := c.closest(ctx, view.Index, candidates, p); {
 	case err != nil:

@@ -14,7 +14,8 @@ import (
 func EffectiveConfig(x *index.Index, subject string) records.Config {
 	own, _ := x.Config(subject)
 	global, _ := x.Config(records.Global)
-	return own.Over(global).Over(records.Config{Level: records.Backward})
+	ofAll, _ := x.Config(records.AllContexts)
+	return own.Over(global).Over(ofAll).Over(records.Config{Level: records.Backward})
 }
 
 // SetConfig returns the record that applies a change to the subject's own configuration.

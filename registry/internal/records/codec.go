@@ -97,7 +97,7 @@ func Decode(encoded *kgo.Record) (Record, error) {
 	switch {
 	case !slices.Contains([]Kind{KindSchema, KindConfig, KindMode, KindDeleteSubject, KindClearSubject, KindNoop}, r.Kind):
 		return r, fmt.Errorf("key: unknown keytype %.40q", r.Kind)
-	case r.Kind != KindNoop && InContext(r.Subject):
+	case r.Kind != KindNoop && InContext(r.Subject) && (r.Kind != KindConfig || r.Subject != AllContexts):
 		_ = r.decodeValue(encoded.Value) // only for the id of a schema, if it has one
 		return r, errors.New("key: the subject is in a context, which has ids of its own")
 	case len(encoded.Value) == 0 && (r.Kind == KindDeleteSubject || r.Kind == KindClearSubject):

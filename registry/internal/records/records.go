@@ -23,6 +23,9 @@ const (
 // Global stands for the subject in a setting of the whole registry.
 const Global = ""
 
+// AllContexts stands for the subject in another registry's configuration that applies where Global has none.
+const AllContexts = ":.__GLOBAL:"
+
 // Record is a decoded record. Of its values, only the one of its kind is set, and none in a tombstone.
 type Record struct {
 	Kind    Kind
@@ -70,6 +73,8 @@ type Reference struct {
 type Config struct {
 	Normalize *bool `json:"normalize,omitempty"`
 	Level     Level `json:"compatibilityLevel,omitempty"`
+	// Policy is Strict or Lenient.
+	Policy string `json:"compatibilityPolicy,omitempty"`
 	// Alias is the subject that this one stands for. It is not inherited.
 	Alias string `json:"alias,omitempty"`
 	// Group is a property of the metadata. Only versions with the same value must be compatible.
@@ -93,6 +98,7 @@ func (c Config) Over(base Config) Config {
 	return Config{
 		Normalize:        cmp.Or(c.Normalize, base.Normalize),
 		Level:            cmp.Or(c.Level, base.Level),
+		Policy:           cmp.Or(c.Policy, base.Policy),
 		Alias:            c.Alias,
 		Group:            cmp.Or(c.Group, base.Group),
 		DefaultMetadata:  either(c.DefaultMetadata, base.DefaultMetadata),
@@ -101,6 +107,9 @@ func (c Config) Over(base Config) Config {
 		OverrideRuleSet:  either(c.OverrideRuleSet, base.OverrideRuleSet),
 	}
 }
+
+// The compatibility policies. They differ only for JSON Schema.
+const Strict, Lenient = "STRICT", "LENIENT"
 
 // Level is a compatibility level.
 type Level string

@@ -26,15 +26,26 @@ type schemaRequest struct {
 	RemovedTags json.RawMessage     `json:"schemaTagsToRemove"`
 }
 
+var errNoSchema = refusal.InvalidSchema.Errorf("schema: is missing or empty")
+
 func (q *request) decodeSchema() (*schemaRequest, error) {
+	body, err := q.decodeRegistration()
+	if err == nil && body.Text == "" {
+		return nil, errNoSchema
+	}
+	return body, err
+}
+
+// decodeRegistration also takes metadata without a schema.
+func (q *request) decodeRegistration() (*schemaRequest, error) {
 	body := new(schemaRequest)
 	switch err := q.decodeBody(body); {
 	case err != nil:
 		return nil, err
 	case !records.IsEmpty(body.AddedTags) || !records.IsEmpty(body.RemovedTags):
 		return nil, refusal.Unsupported("changing tags (schemaTagsToAdd, schemaTagsToRemove)")
-	case strings.TrimSpace(body.Text) == "":
-		return nil, refusal.InvalidSchema.Errorf("schema: is missing or empty")
+	case strings.TrimSpace(body.Text) == "" && (body.Text != "" || records.IsEmpty(body.Metadata)):
+		return nil, errNoSchema
 	}
 	if err := checkMetadata("metadata", body.Metadata); err != nil {
 		return nil, err
@@ -84,6 +95,7 @@ func (q *request) candidate(x *index.Index, body *schemaRequest) (catalog.Candid
 	return catalog.Candidate{
 		Type: body.Type, Text: body.Text, References: body.References, Normalize: normalize,
 		Metadata: records.OrNil(body.Metadata), RuleSet: records.OrNil(body.RuleSet),
+		ClearsMetadata: isGiven(body.Metadata) && records.IsEmpty(body.Metadata),
 	}, nil
 }
 
@@ -99,7 +111,7 @@ func (q *request) register() (any, error) {
 	if err := q.authorize(access.Write); err != nil {
 		return nil, err
 	}
-	body, err := q.decodeSchema()
+	body, err := q.decodeRegistration()
 	if err == nil && body.ID > maxImportedID {
 		err = q.guard.Authorize(q.caller, access.AlterConfigs.Cluster())
 	}

@@ -17,6 +17,7 @@ import (
 type configChange struct {
 	Level            records.Level   `json:"compatibility,omitempty"`
 	Normalize        *bool           `json:"normalize,omitempty"`
+	Policy           string          `json:"compatibilityPolicy,omitempty"`
 	Alias            *string         `json:"alias,omitempty"`
 	Group            *string         `json:"compatibilityGroup,omitempty"`
 	DefaultMetadata  json.RawMessage `json:"defaultMetadata,omitempty"`
@@ -26,6 +27,7 @@ type configChange struct {
 func (c *configChange) applyTo(own *records.Config) {
 	own.Level = cmp.Or(c.Level, own.Level)
 	own.Normalize = cmp.Or(c.Normalize, own.Normalize)
+	own.Policy = cmp.Or(c.Policy, own.Policy)
 	own.Alias = *cmp.Or(c.Alias, &own.Alias)
 	own.Group = *cmp.Or(c.Group, &own.Group)
 	if isGiven(c.DefaultMetadata) {
@@ -39,21 +41,21 @@ func (c *configChange) applyTo(own *records.Config) {
 func isGiven(value json.RawMessage) bool { return len(value) > 0 && string(value) != "null" }
 
 func (c *configChange) hasMoreThanALevel() bool {
-	return c.Normalize != nil || c.Alias != nil || c.Group != nil || isGiven(c.DefaultMetadata) || isGiven(c.OverrideMetadata)
+	hasMetadata := isGiven(c.DefaultMetadata) || isGiven(c.OverrideMetadata)
+	return hasMetadata || c.Normalize != nil || c.Policy != "" || c.Alias != nil || c.Group != nil
 }
 
 // configRequest also has the fields that are refused.
 type configRequest struct {
 	configChange
-	Policy          string          `json:"compatibilityPolicy"`
 	DefaultRuleSet  json.RawMessage `json:"defaultRuleSet"`
 	OverrideRuleSet json.RawMessage `json:"overrideRuleSet"`
 }
 
 func (r *configRequest) validate() error {
 	switch {
-	case r.Policy != "" && !strings.EqualFold(r.Policy, "STRICT"):
-		return refusal.Unsupported("another compatibilityPolicy than STRICT")
+	case !slices.Contains([]string{"", records.Strict, records.Lenient}, r.Policy):
+		return refusal.Unsupported("another compatibilityPolicy than STRICT or LENIENT")
 	case !records.IsEmpty(r.DefaultRuleSet) || !records.IsEmpty(r.OverrideRuleSet):
 		return refusal.Unsupported("rules (defaultRuleSet, overrideRuleSet)")
 	case !slices.Contains(records.Levels, r.Level) && (r.Level != "" || !r.hasMoreThanALevel()):
@@ -100,6 +102,7 @@ func (q *request) putConfig() (any, error) {
 		return nil, err
 	}
 	body.Level = records.Level(strings.ToUpper(string(body.Level)))
+	body.Policy = strings.ToUpper(body.Policy)
 	if err := body.validate(); err != nil {
 		return nil, err
 	}

@@ -17,15 +17,16 @@ var (
 
 // Incompatibilities returns why a value that is valid for writer may be invalid for s. It compares keyword by keyword,
 // and reports what it cannot prove. As in Confluent's registry, a new required property with a default is compatible,
-// oneOf is compared like anyOf, and format is ignored.
-func (s *Schema) Incompatibilities(writer *Schema) []string {
-	c := comparison{parts: map[*subschema][]*subschema{}}
+// oneOf is compared like anyOf, and format is ignored. With lenient, only the properties that both schemas declare are compared.
+func (s *Schema) Incompatibilities(writer *Schema, lenient bool) []string {
+	c := comparison{parts: map[*subschema][]*subschema{}, lenient: lenient}
 	return c.Report(c.compare(s.root, writer.root))
 }
 
 type comparison struct {
 	compare.Pairs[*subschema]
-	parts map[*subschema][]*subschema
+	parts   map[*subschema][]*subschema
+	lenient bool
 }
 
 // compare takes nil for a schema that is absent, and so allows anything.

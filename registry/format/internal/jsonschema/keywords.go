@@ -110,9 +110,13 @@ func (c *comparison) objects(reader, writer *subschema) compare.Problems {
 	names := append(c.propertyNames(reader), c.propertyNames(writer)...)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		problems.Add(name, c.property(reader, writer, name))
+		if !c.lenient || reader.Properties[name] != nil && writer.Properties[name] != nil {
+			problems.Add(name, c.property(reader, writer, name))
+		}
 	}
-	problems.Add("", c.otherProperties(reader, writer))
+	if !c.lenient {
+		problems.Add("", c.otherProperties(reader, writer))
+	}
 	problems.Add("", c.dependencies(reader, writer))
 	if len(c.compare(reader.PropertyNames, writer.PropertyNames)) > 0 {
 		problems.Addf("", stricter, "propertyNames")

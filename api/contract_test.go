@@ -60,7 +60,7 @@ func method(cp ControlPlane, operation string) reflect.Value {
 	for word := range strings.SplitSeq(operation, "-") {
 		name.WriteString(strings.ToUpper(word[:1]) + word[1:])
 	}
-	return reflect.ValueOf(cp).MethodByName(name.String())
+	return reflect.ValueOf(cp).MethodByName(strings.Replace(name.String(), "SchemaId", "SchemaID", 1))
 }
 
 func TestEveryMethodAnswersItsExample(t *testing.T) {

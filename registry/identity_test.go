@@ -3,10 +3,12 @@ package registry_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/registry"
 )
@@ -76,4 +78,63 @@ func TestAnInvalidSchemaOfAnotherRegistryIsFoundAndImported(t *testing.T) {
 
 	c.ok("PUT /mode/imported", `{"mode": "IMPORT"}`)
 	require.Equal(t, 20, c.register("imported", price(`"default":false`).as(20, 1)))
+}
+
+func proto(rest string) schema {
+	return schema{Type: "PROTOBUF", Text: `syntax = "proto3"; package shop; ` + rest}
+}
+
+func TestProtobufIsServedAsWrittenAndFoundInAnySpelling(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	short, full := proto(`message M { M next = 1; int32 n = 2; }`), proto(`message M { .shop.M next = 1; int32 n = 2; }`)
+	id := c.register("s", short)
+	require.Contains(t, c.schema("POST /subjects/s", full).Text, "\n  M next = 1;")
+	require.Equal(t, id, c.register("other", full))
+	c.refuses("POST /subjects/s", proto(`message M { int32 n = 2; M next = 1; }`), 40403)
+	c.register("canonical", proto(`message N { int32 n = 1; }`))
+
+	marked := map[string]bool{}
+	consumer := c.kafka(kgo.ConsumeTopics(registry.Topic))
+	for len(marked) < 3 {
+		fetches := consumer.PollFetches(t.Context())
+		require.NoError(t, fetches.Err())
+		for _, r := range fetches.Records() {
+			var key struct{ Keytype, Subject string }
+			if json.Unmarshal(r.Key, &key) == nil && key.Keytype == "SCHEMA" {
+				marked[key.Subject] = slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == "cpnode.canonical.1" })
+			}
+		}
+	}
+	require.Equal(t, map[string]bool{"s": false, "other": false, "canonical": true}, marked, "0.4.0 does not parse a marked text")
+}
+
+func TestProtobufOfAnEarlierReleaseKeepsItsID(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.createTopic(registry.Topic, "compact")
+	stored := proto(`import "google/protobuf/any.proto"; message M { .shop.M next = 1; }`)
+	stored.Text = strings.NewReplacer("; ", ";\n", "{ ", "{\n  ", "}", "}\n").Replace(stored.Text)
+	c.writeRecords(strings.Replace(storedAs("s", 1, 7, stored), `"id":7`, `"id":7,"schemaType":"PROTOBUF"`, 1))
+	for _, kind := range []string{"", "weak"} {
+		written := proto(`import ` + kind + ` "google/protobuf/any.proto"; message M { M next = 1; }`)
+		require.Equal(t, 7, c.register("s", written))
+		require.Equal(t, 7, c.register("other"+kind, written))
+	}
+	c.returns("GET /subjects/s/versions", nil, `[1]`)
+}
+
+func TestAWeakImportIsDisregarded(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	const weak = `import weak "google/protobuf/any.proto"; `
+	for subject, imports := range map[string][2]string{"With": {weak, ""}, "Without": {"", weak}} {
+		for _, query := range []string{"", "?normalize=true"} {
+			name := fmt.Sprint(subject, len(query))
+			message := "message " + name + " {}"
+			id := c.schema("POST /subjects/"+name+"/versions"+query, proto(imports[0]+message)).ID
+			require.Equal(t, id, c.schema("POST /subjects/"+name+query, proto(imports[1]+message)).ID)
+			require.Equal(t, id, c.register("other"+name, proto(imports[1]+message)))
+		}
+	}
 }

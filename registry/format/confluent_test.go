@@ -54,7 +54,7 @@ func TestAnswersAreConfluents(t *testing.T) {
 				return
 			}
 			require.NoError(t, err)
-			for _, text := range append(a.Prints, s.Canonical()) {
+			for _, text := range append(a.Prints, s.Canonical(), s.Stored(false)) {
 				printed, err := format.ParseStored(a.source(a.Type, text))
 				require.NoError(t, err, text)
 				assert.Equal(t, s.Identity(false), printed.Identity(false), text)
@@ -81,6 +81,8 @@ func FuzzParse(f *testing.F) {
 			}
 			s.Identity(true)
 			s.Serialized()
+			_, err = format.ParseStored(&format.Source{Type: typ, Text: s.Stored(false)})
+			require.NoError(t, err, s.Stored(false))
 			_, _ = s.Decode([]byte{8, 1}, []int{0})
 			_, err = format.ParseStored(&format.Source{Type: typ, Text: s.Normalized()})
 			require.NoError(t, err, s.Normalized())

@@ -109,12 +109,26 @@ func (s *Source) format() Type {
 // Type returns the schema's format. It is never empty.
 func (s *Schema) Type() Type { return s.typ }
 
-// Canonical returns the text that a registry stores.
+// Canonical returns the schema in one spelling.
 // It keeps docs, defaults and properties, and ignores white space and Protobuf's comments.
 func (s *Schema) Canonical() string { return s.printer.Canonical() }
 
 // Normalized is like Canonical, and also ignores every order that has no meaning, such as that of properties.
 func (s *Schema) Normalized() string { return s.printer.Normalized() }
+
+// Stored returns the text that a registry stores: Canonical, or Normalized with normalize. A Protobuf text that is not
+// normalized keeps its type names and options as they were written, since Confluent's registry tells those spellings apart.
+func (s *Schema) Stored(normalize bool) string {
+	if s.typ == Protobuf {
+		if text := s.protobuf.Stored(normalize); len(text) <= MaxBytes {
+			return text
+		}
+	}
+	if normalize {
+		return s.Normalized()
+	}
+	return s.Canonical()
+}
 
 // Identity returns a digest that all spellings of a schema share, among them what Confluent's Java client prints for it.
 // With normalize it also ignores what Normalized does. It may differ between releases, so it must not be stored.

@@ -27,7 +27,7 @@ const (
 
 // closest returns the last of the versions that are most like the schema p, or nil if none is that schema.
 func (c *Catalog) closest(ctx context.Context, x *index.Index, versions []*index.Version, p *parsed) (*index.Version, error) {
-	for _, text := range []string{p.Text, p.stored} {
+	for _, text := range []string{p.Text, p.stored, p.printed} {
 		if v := withText(versions, p.Type, text, p.References); v != nil {
 			return v, nil
 		}
@@ -92,7 +92,7 @@ func (c *Catalog) digests(ctx context.Context, x *index.Index, v *index.Version)
 	if err == nil {
 		err = c.limited(ctx, func() {
 			digests = digestsOf(schema)
-			digests.Foreign = !v.Canonical && schema.Canonical() != v.Text
+			digests.Foreign = !v.Canonical && schema.Canonical() != v.Text && schema.Stored(false) != v.Text
 		})
 	}
 	if err != nil && ctx.Err() != nil {

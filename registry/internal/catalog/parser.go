@@ -54,6 +54,7 @@ type parsed struct {
 	schema  *format.Schema
 	digests *index.Digests
 	stored  string // the text to store
+	printed string // the canonical or normalized text, which earlier releases stored
 	// invalid is why the schema cannot be a new one. Another registry may have stored it all the same.
 	invalid error
 }
@@ -88,9 +89,10 @@ func (p *parsed) parse(source *format.Source) {
 	if err != nil {
 		return
 	}
-	p.schema, p.digests, p.stored = schema, digestsOf(schema), schema.Canonical()
+	p.schema, p.digests = schema, digestsOf(schema)
+	p.stored, p.printed = schema.Stored(p.Normalize), schema.Canonical()
 	if p.Normalize {
-		p.stored = schema.Normalized()
+		p.printed = schema.Normalized()
 	}
 }
 

@@ -70,7 +70,8 @@ func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registrat
 	if err := c.admit(ctx, view, r, p, live); err != nil {
 		return nil, nil, err
 	}
-	s := &records.Schema{Subject: r.Subject, Type: p.Type, Text: p.stored, References: p.References, Canonical: true}
+	s := &records.Schema{Subject: r.Subject, Type: p.Type, Text: p.stored, References: p.References}
+	s.Canonical = p.stored == p.printed // 0.4.0 compares a text with this mark to its own print, and does not parse it
 	if s.Version, err = r.nextVersion(x); err != nil {
 		return nil, nil, err
 	}
@@ -154,7 +155,7 @@ func (r *Registration) nextVersion(x *index.Index) (int32, error) {
 func (c *Catalog) identify(ctx context.Context, view *journal.View, chosen int32, p *parsed, s *records.Schema) error {
 	candidates := view.ByID(chosen)
 	if chosen == 0 {
-		candidates = append(view.Resembling(p.Text), view.Resembling(p.stored)...)
+		candidates = append(view.Resembling(p.Type, p.Text), view.Resembling(p.Type, p.printed)...)
 		candidates = append(candidates, OnlyDeleted.Of(view.Index, s.Subject)...)
 		candidates = slices.DeleteFunc(candidates, func(v *index.Version) bool {
 			return !records.SameMetadata(v.Metadata, s.Metadata) || v.RuleSet != nil || !sameReferences(v.References, p.References)

@@ -101,9 +101,9 @@ func (x *Index) IDsOf(guid string) []int32 {
 	return x.byGUID[guid]
 }
 
-// Resembling returns one version for each id whose text has the same words as text.
-func (x *Index) Resembling(text string) (similar []*Version) {
-	words := sketch(text)
+// Resembling returns one version for each id whose text may be another spelling of text.
+func (x *Index) Resembling(typ, text string) (similar []*Version) {
+	words := sketchOf(typ, text)
 	x.mu.RLock()
 	defer x.mu.RUnlock()
 	for _, id := range x.bySketch[words] {

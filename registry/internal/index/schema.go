@@ -32,7 +32,7 @@ func Prepare(r records.Record) Entry {
 	if r.Schema == nil {
 		return Entry{Record: r}
 	}
-	v := &Version{Schema: *r.Schema, Digests: new(atomic.Pointer[Digests]), sketch: sketch(r.Schema.Text)}
+	v := &Version{Schema: *r.Schema, Digests: new(atomic.Pointer[Digests]), sketch: sketchOf(r.Schema.Type, r.Schema.Text)}
 	return Entry{Record: r, version: v}
 }
 
@@ -54,7 +54,7 @@ func UsedID(id int32) Entry { return Entry{usedID: id} }
 // Digests identify a parsed schema, however its text was formatted.
 type Digests struct {
 	Canonical, Meaning, Normalized [32]byte
-	// Foreign means that the stored text is not the canonical one: another registry wrote it, and may have reordered it.
+	// Foreign means that the stored text is none that cpnode prints: another registry wrote it, and may have reordered it.
 	Foreign bool
 }
 

@@ -138,7 +138,7 @@ func (w *writer) value(o option) string {
 			names = append(names, f.name)
 		}
 		values[f.name] = append(values[f.name], w.value(f))
-		listed[f.name] = len(values[f.name]) > 1 || f.listed && !w.identity
+		listed[f.name] = len(values[f.name]) > 1 || f.listed && !w.identity && !w.normalize // as Confluent normalizes a list of one
 	}
 	for i, name := range names {
 		if w.normalize && strings.HasPrefix(values[name][0], "{ key: ") { // the entries of a map

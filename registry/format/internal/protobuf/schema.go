@@ -25,6 +25,7 @@ const rootPath = "default"
 // Schema is a parsed .proto file.
 type Schema struct {
 	file      protoreflect.FileDescriptor
+	text      string // as it was given
 	canonical string
 	// countsMaps means that the source declares the entries of maps as messages, so that they have positions.
 	countsMaps bool
@@ -46,6 +47,7 @@ func Parse(text string, references []document.Named, stored bool) (*Schema, erro
 	if err != nil {
 		return nil, err
 	}
+	s.text = text
 	s.codec = sync.OnceValues(func() (*codec, error) { return newCodec(s) })
 	return s, nil
 }
@@ -135,7 +137,7 @@ func (s *Schema) Normalized() string {
 
 // Identity returns a text that two schemas share if Java's client prints them alike, or normalizes them alike.
 func (s *Schema) Identity(normalize bool) []byte {
-	return []byte(s.rewrite(&writer{normalize: normalize, identity: true}))
+	return []byte(s.rewrite(&writer{normalize: normalize, identity: true, omitted: s.weakImports()}))
 }
 
 func (s *Schema) rewrite(w *writer) string {

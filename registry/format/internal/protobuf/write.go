@@ -19,6 +19,8 @@ type writer struct {
 	normalize bool
 	// identity is for a text that is only compared. It drops the differences that a reprint by Java makes within options.
 	identity bool
+	// omitted has the paths of imports to leave out.
+	omitted []string
 
 	out   strings.Builder
 	depth int
@@ -78,7 +80,7 @@ func (w *writer) imports() {
 	for i, path := range w.file.Dependency {
 		if isPublic[int32(i)] {
 			public = append(public, "public "+quote(path))
-		} else {
+		} else if !slices.Contains(w.omitted, path) {
 			plain = append(plain, quote(path))
 		}
 	}

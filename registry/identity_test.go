@@ -93,10 +93,11 @@ func TestProtobufIsServedAsWrittenAndFoundInAnySpelling(t *testing.T) {
 	require.Equal(t, id, c.register("other", full))
 	c.refuses("POST /subjects/s", proto(`message M { int32 n = 2; M next = 1; }`), 40403)
 	c.register("canonical", proto(`message N { int32 n = 1; }`))
+	c.register("exponent", schema{Type: "PROTOBUF", Text: `syntax = "proto2"; message M { optional double d = 1 [default = 1e+30]; }`})
 
 	marked := map[string]bool{}
 	consumer := c.kafka(kgo.ConsumeTopics(registry.Topic))
-	for len(marked) < 3 {
+	for len(marked) < 4 {
 		fetches := consumer.PollFetches(t.Context())
 		require.NoError(t, fetches.Err())
 		for _, r := range fetches.Records() {
@@ -106,7 +107,8 @@ func TestProtobufIsServedAsWrittenAndFoundInAnySpelling(t *testing.T) {
 			}
 		}
 	}
-	require.Equal(t, map[string]bool{"s": false, "other": false, "canonical": true}, marked, "0.4.0 does not parse a marked text")
+	want := map[string]bool{"s": false, "other": false, "canonical": true, "exponent": false}
+	require.Equal(t, want, marked, "0.4.0 does not parse a marked text")
 }
 
 func TestProtobufOfAnEarlierReleaseKeepsItsID(t *testing.T) {

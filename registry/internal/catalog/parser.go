@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"regexp"
 	"runtime"
 	"slices"
 
@@ -94,6 +95,14 @@ func (p *parsed) parse(source *format.Source) {
 	if p.Normalize {
 		p.printed = schema.Normalized()
 	}
+}
+
+// plainExponent is a number such as 1e30, which 0.4.0 prints with a plus in Protobuf.
+var plainExponent = regexp.MustCompile(`\de\d`)
+
+// isCanonical reports whether 0.4.0 prints the text to store too. It compares a text with that mark without parsing it.
+func (p *parsed) isCanonical() bool {
+	return p.stored == p.printed && (p.schema.Type() != format.Protobuf || !plainExponent.MatchString(p.stored))
 }
 
 // Resolve checks that references exist, and returns them with a number in place of Latest.

@@ -70,8 +70,7 @@ func (c *Catalog) Register(ctx context.Context, view *journal.View, r *Registrat
 	if err := c.admit(ctx, view, r, p, live); err != nil {
 		return nil, nil, err
 	}
-	s := &records.Schema{Subject: r.Subject, Type: p.Type, Text: p.stored, References: p.References}
-	s.Canonical = p.stored == p.printed // 0.4.0 compares a text with this mark to its own print, and does not parse it
+	s := &records.Schema{Subject: r.Subject, Type: p.Type, Text: p.stored, References: p.References, Canonical: p.isCanonical()}
 	if s.Version, err = r.nextVersion(x); err != nil {
 		return nil, nil, err
 	}

@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	keyRetentionMs     = "retention.ms"
 	keyRetentionBytes  = "retention.bytes"
 	keyTimestampAfter  = "message.timestamp.after.max.ms"
 	keyTimestampBefore = "message.timestamp.before.max.ms"

@@ -55,14 +55,20 @@ func (c *Controller) retainedStart(ctx context.Context, config map[string]string
 		start += int64(float64(l.HighWatermark-start) * float64(l.ByteSize-limit) / float64(l.ByteSize))
 	}
 	now := c.config.Now().UnixMilli()
-	if ms, err := strconv.ParseInt(config["retention.ms"], 10, 64); err == nil && ms >= 0 && ms < now {
-		young, err := c.offsetAt(ctx, l, now-ms, false)
-		if young < 0 {
-			young = l.HighWatermark
-		}
+	if ms, err := strconv.ParseInt(config[keyRetentionMs], 10, 64); err == nil && ms >= 0 && ms < now {
+		young, err := c.firstOffsetSince(ctx, l, now-ms)
 		return max(start, young), err
 	}
 	return start, nil
+}
+
+// firstOffsetSince returns the end of the log if no record is that late.
+func (c *Controller) firstOffsetSince(ctx context.Context, l *ops.LogInfo, timestamp int64) (int64, error) {
+	offset, err := c.offsetAt(ctx, l, timestamp, false)
+	if offset < 0 {
+		offset = l.HighWatermark
+	}
+	return offset, err
 }
 
 // groupsBehind returns, by topic, the groups whose next record would be deleted.

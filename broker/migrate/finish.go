@@ -27,6 +27,9 @@ func (c *Controller) Finish(ctx context.Context, r *api.FinishMigrationRequest) 
 			if err := c.copyLastOffsets(ctx, followed); err != nil {
 				return err
 			}
+			if err := c.checkSealed(ctx, followed); err != nil {
+				return err
+			}
 		}
 		return forEach(topics, func(t *ops.TopicInfo) error { return c.act(ctx, t, ops.MigrationFinish) })
 	})

@@ -162,7 +162,7 @@ func findStray(
 	p := source.Partitions[partition]
 	from := max(returned.End, p.Start, checked)
 	if err != nil || returned.Foreign || from >= p.End {
-		return checked, returned.Foreign, err
+		return from, returned.Foreign, err
 	}
 	return cluster.FindRecord(ctx, source, partition, from, returned.ProducerID)
 }

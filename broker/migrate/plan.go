@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,8 +36,10 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 	if err := s.Ping(ctx); err != nil {
 		plan.Problems = append(plan.Problems, fmt.Sprintf("the leader cannot reach all of the source: %v", err))
 	}
-	planPermission(plan, s, kmsg.ACLOperationWrite, "forwarding and revert require the permission write")
-	planPermission(plan, s, kmsg.ACLOperationAlterConfigs, "the switch requires the permission alter_configs")
+	plan.Problems = slices.Concat(plan.Problems,
+		s.checkPermission(s.names, kmsg.ACLOperationWrite, needsWrite),
+		s.checkPermission(s.names, kmsg.ACLOperationAlterConfigs, "the switch requires the permission alter_configs"),
+		s.checkPermission(s.names, kmsg.ACLOperationDelete, "a revert after records were deleted here requires the permission delete"))
 
 	s.ReadStarts(ctx)
 	s.ReadEnds(ctx)
@@ -57,13 +60,6 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 	}
 	plan.Problems, plan.Unknown = append(plan.Problems, problems...), append(plan.Unknown, unknown...)
 	return plan, nil
-}
-
-func planPermission(plan *api.PlanMigrationResponse, s *selection, operation kmsg.ACLOperation, need string) {
-	denied := filter(s.names, func(name string) bool { return !s.Topics[name].Allows(operation) })
-	if len(denied) > 0 {
-		plan.Problems = append(plan.Problems, fmt.Sprintf("%s at the source, on %s", need, enumerate(denied, ", ")))
-	}
 }
 
 func plannedTopic(t *admin.Topic, sizes map[string]int64) api.PlannedTopic {

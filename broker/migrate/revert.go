@@ -109,7 +109,7 @@ func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm ap
 	cluster, err := c.sourceWithConfigs(ctx, t)
 	switch {
 	case hasNothingToReturn(t, err):
-		harm.Loss = lossOf(t, logs[t.TopicName], make([]admin.Partition, len(logs[t.TopicName])))
+		harm.Loss = strings.Join(lossOf(t, logs[t.TopicName], make([]admin.Partition, len(logs[t.TopicName]))), "; ")
 		return harm, nil
 	case err != nil:
 		return harm, err
@@ -132,7 +132,11 @@ func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm ap
 	if err := checkDeletions(ctx, cluster, t, logs[t.TopicName]); err != nil {
 		return harm, err
 	}
-	harm.Loss = lossOf(t, logs[t.TopicName], source.Partitions)
+	later, err := c.retentionLoss(ctx, t, logs[t.TopicName], source.Config)
+	if err != nil {
+		return harm, err
+	}
+	harm.Loss = strings.Join(append(lossOf(t, logs[t.TopicName], source.Partitions), later...), "; ")
 	_, notes, err := c.idleGroups(ctx, t)
 	harm.Notes = strings.Join(notes[:min(len(notes), maxListed)], "\n")
 	return harm, err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/ops"
@@ -13,7 +12,7 @@ import (
 // Each side deletes records on its own once a copy no longer follows its source. A revert keeps only the source.
 
 // lossOf describes the records that a revert gives up or deletes. It counts offsets, since it reads no record.
-func lossOf(t *ops.TopicInfo, logs []ops.LogInfo, source []admin.Partition) string {
+func lossOf(t *ops.TopicInfo, logs []ops.LogInfo, source []admin.Partition) []string {
 	var onlyHere, onlyThere int64
 	for i := range logs {
 		onlyHere += offsetsOnlyHere(t, &logs[i], source[i])
@@ -36,7 +35,7 @@ func lossOf(t *ops.TopicInfo, logs []ops.LogInfo, source []admin.Partition) stri
 	default:
 		losses = append(losses, fmt.Sprintf("up to %d of the source's records were deleted here, and are deleted there too", onlyThere))
 	}
-	return strings.Join(losses, "; ")
+	return losses
 }
 
 // offsetsOnlyHere counts the copied offsets that lie outside the source's log.

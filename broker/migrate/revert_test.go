@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -130,6 +131,32 @@ func TestRevertAsksBeforeItDeletesTheOnlyCopy(t *testing.T) {
 	m.here.deleteBelow(2)
 	require.Equal(t, "up to 1 of the source's records were deleted here, and are deleted there too", m.harmOfRevert().Loss)
 	m.source.requireRecords("1 b")
+}
+
+func TestRevertAsksBeforeTheSourceDeletesRecords(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	for _, age := range []time.Duration{3 * time.Hour, 2 * time.Hour, 0} {
+		require.NoError(t, m.here.kafka.ProduceSync(m.ctx, &kgo.Record{Partition: 1, Timestamp: time.Now().Add(-age)}).FirstErr())
+	}
+	setAtSource := func(key, value string) {
+		altered, err := m.source.AlterTopicConfigs(m.ctx, []kadm.AlterConfig{{Name: key, Value: &value}}, "orders")
+		require.NoError(t, err)
+		require.NoError(t, altered[0].Err)
+	}
+	m.here.setConfig(map[string]string{"retention.ms": "86400000"})
+	setAtSource("retention.ms", "3600000")
+	require.Contains(t, m.harmOfRevert().Loss, "retention.ms is 3600000 there and 86400000 here")
+
+	m.here.setConfig(map[string]string{"retention.ms": "3600000"})
+	require.Regexp(t, "^up to 2 of the records to return are older than the source's retention.ms of 3600000", m.harmOfRevert().Loss)
+	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "accept_loss")
+
+	setAtSource("retention.ms", "86400000")
+	require.Zero(t, m.harmOfRevert())
+	setAtSource("retention.ms", "3600000")
+	setAtSource("message.timestamp.type", "LogAppendTime")
+	require.Zero(t, m.harmOfRevert())
 }
 
 func TestRevertLeavesTheFenceOfAnotherCluster(t *testing.T) {

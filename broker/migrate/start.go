@@ -112,6 +112,17 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 	return nil
 }
 
+const needsWrite = "forwarding and revert require the permission write"
+
+// checkPermission returns one problem for all topics on which the source denies the operation, or none.
+func (s *selection) checkPermission(names []string, operation kmsg.ACLOperation, need string) []string {
+	denied := filter(names, func(name string) bool { return !s.Topics[name].Allows(operation) })
+	if len(denied) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s at the source, on %s", need, enumerate(denied, ", "))}
+}
+
 // Start creates the copies, with their groups' offsets. Brokers begin to copy when they see them.
 func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*api.StartMigrationResponse, error) {
 	c.starting.Lock()
@@ -121,7 +132,9 @@ func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*
 		return nil, err
 	}
 	_, ofGroups := c.readGroups(ctx, s.names)
-	if problems := slices.Concat(s.problems, ofGroups); len(problems) > 0 {
+	added := filter(s.names, func(name string) bool { return s.existing[name] == nil })
+	ofWrites := s.checkPermission(added, kmsg.ACLOperationWrite, needsWrite) // producers here would only time out
+	if problems := slices.Concat(s.problems, ofGroups, ofWrites); len(problems) > 0 {
 		return nil, invalid("nothing was started: %s", enumerate(problems, "; "))
 	}
 	if err := c.createCopies(ctx, s); err != nil {

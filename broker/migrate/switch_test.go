@@ -266,3 +266,37 @@ func TestVerifyCountsWhatAnEmptyCopyLacks(t *testing.T) {
 	require.NoError(t, m.source.kafka.ProduceSync(m.ctx, &kgo.Record{Partition: 1}).FirstErr())
 	require.EqualValues(t, 1, uncopied())
 }
+
+func TestFinishReadsTheSource(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	m.archive()
+	m.source.setConfig(original)
+	require.ErrorContains(t, m.finish(), "the source of orders is no longer fenced")
+	m.switchOrders()
+	require.Equal(t, fence, m.source.config())
+
+	m.source.setConfig(original)
+	m.source.write("stray")
+	m.source.setConfig(fence)
+	require.ErrorContains(t, m.finish(), "records above the seal of orders")
+	require.Len(t, m.status().Topics, 1)
+	_, err := m.FinishMigration(m.ctx, &api.FinishMigrationRequest{Topics: orders, Force: true})
+	require.NoError(t, err)
+	require.Empty(t, m.status().Topics)
+}
+
+func TestVerifyFailsOnRecordsOfAnAddedPartition(t *testing.T) {
+	m := copying(t)
+	stop := &ops.UpdateMigrationRequest{TopicID: m.describe().TopicID, Action: ops.MigrationStop, Cause: ops.StopGap}
+	_, err := m.UpdateMigration(m.ctx, stop) // so that the copy does not get the partition
+	require.NoError(t, err)
+	_, err = m.source.CreatePartitions(m.ctx, 1, "orders")
+	require.NoError(t, err)
+	_, err = m.VerifyMigration(m.ctx, &api.VerifyMigrationRequest{Topic: "orders"})
+	require.NoError(t, err)
+
+	require.NoError(t, m.source.connect().ProduceSync(m.ctx, &kgo.Record{Partition: 2}).FirstErr())
+	_, err = m.VerifyMigration(m.ctx, &api.VerifyMigrationRequest{Topic: "orders"})
+	require.ErrorContains(t, err, "records in partition 2, which the copy lacks")
+}

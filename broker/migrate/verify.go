@@ -35,6 +35,9 @@ func (c *Controller) Verify(ctx context.Context, r *api.VerifyMigrationRequest) 
 	if err := cluster.Err(); err != nil {
 		return nil, err
 	}
+	if err := checkAddedPartitions(ctx, cluster, topics[0]); err != nil {
+		return nil, err
+	}
 	config := verify.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}
 	t, l := topics[0], &logs[r.Topic][r.Partition]
 	result, err := verify.Partition(ctx, config, t, l, r.Offset)
@@ -45,6 +48,29 @@ func (c *Controller) Verify(ctx context.Context, r *api.VerifyMigrationRequest) 
 		response.Uncopied, err = uncopied(ctx, cluster, cluster.Topics[r.Topic], l)
 	}
 	return response, err
+}
+
+// checkAddedPartitions fails if the source has records in a partition that the copy lacks, since no page would compare them.
+func checkAddedPartitions(ctx context.Context, cluster *admin.Cluster, t *ops.TopicInfo) error {
+	source := cluster.Topics[t.TopicName]
+	if int64(len(source.Partitions)) <= t.Partitions {
+		return nil
+	}
+	cluster.ReadStarts(ctx)
+	cluster.ReadEnds(ctx)
+	if err := cluster.Err(); err != nil {
+		return err
+	}
+	outlook := "they are never copied"
+	if t.Migration.FollowsSource() {
+		outlook = "repeat the command once it is copied"
+	}
+	for i, p := range source.Partitions {
+		if int64(i) >= t.Partitions && p.End > p.Start {
+			return invalid("topic %s: the source has records in partition %d, which the copy lacks: %s", t.TopicName, i, outlook)
+		}
+	}
+	return nil
 }
 
 // uncopied tells a copy that lacks its records from that of an empty partition.

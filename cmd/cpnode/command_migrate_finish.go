@@ -15,6 +15,7 @@ func migrateFinishCommand() *cobra.Command {
 		Short: "Forget the source of switched topics",
 		Long: `Copies the offsets of the topics' groups a last time, which must have no members at the
 source. Afterwards the topics cannot be reverted. They stay fenced at the source.
+It fails if the source has lost its fence, or has records above the seal.
 Retention begins here: the command says first what that will delete, and asks if a group
 has not read it.`,
 		Example: "  cpnode migrate finish orders 'billing.*'",

@@ -20,8 +20,9 @@ func migrateRevertCommand() *cobra.Command {
 		Long: `Rejects writes, lifts the fence, and appends the records that were written here since the
 switch to the source. Their offsets may change, so the offsets of groups are translated.
 Then the topic is deleted here. Before a switch, this gives the copy up. It asks first if
-either side has deleted records that the other has, or if the fence may be another
-cluster's. It also takes several topics, and patterns. Stop their consumers first.
+either side has deleted records that the other has, if the source's retention or
+compaction would delete records, or if the fence may be another cluster's.
+It also takes several topics, and patterns. Stop their consumers first.
 A group's offset that has changed at the source since it was copied is left alone.`,
 		Example: "  cpnode migrate revert orders 'billing.*'",
 	}
@@ -85,7 +86,7 @@ func confirmReverts(ctx context.Context, s *session, requests []api.RevertMigrat
 			"Delete the copy of "+firstNames(topics)+" without lifting a fence or returning the offsets of groups?")
 	}
 	if len(lossy) > 0 {
-		questions = append(questions, "Revert "+firstNames(lossy)+" although records are lost or were deleted?")
+		questions = append(questions, "Revert "+firstNames(lossy)+" although records may be lost or were deleted?")
 	}
 	if len(fenced) > 0 {
 		questions = append(questions, foreignFence(fenced)+" With --force it would stay. Lift it?")

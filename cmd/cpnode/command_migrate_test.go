@@ -49,13 +49,17 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitFailed, "", "migrate plan *" + here, "(?s)Problems:.*may hide groups.*describe on the cluster"},
 		{exitFailed, "", "migrate start *" + here, "nothing was started: .*may hide groups"},
 		allow("describe --cluster"),
+		{exitFailed, "", "migrate start *" + here, "nothing was started: .*permission write at the source, on t-orders, t-spare"},
+		allow("write --topic t-*"),
 		{exitOK, "", "migrate start *" + here, `t-orders +1 +copying +\d+ B +0 `},
 		{exitOK, "", "migrate verify t-orders" + here, "2 records equal"},
 		{exitOK, "", "migrate verify t-*" + here, "t-orders: 2 records equal.*\n.*t-spare: 1 record equal"},
 		{exitOK, "", "migrate verify t-spare t-orders -o json" + here, `(?s)"topics": .*"topic": "t-orders",\s+"equal": 2`},
 		{exitFailed, "", "migrate switch t-orders" + here, "cannot alter its configs"},
 		{exitOK, "", "migrate status t-orders -o json" + here, `"switching": false`},
-		allow("write,alter_configs --topic t-*"),
+		allow("alter_configs --topic t-*"),
+		{exitFailed, "", "migrate plan *" + here, "(?s)Problems:.*permission delete.*has 1 problem"},
+		allow("delete --topic t-*"),
 		{exitOK, "", "migrate plan *" + here, `acl add writer --allow write --topic 't-\*'`},
 		{exitFailed, "n\n", "migrate switch t-orders --force" + here, "nothing was changed"},
 		{exitFailed, "", "migrate switch x*" + here, "matches no copy"},
@@ -143,6 +147,27 @@ func TestVerifyPassesOnlyAWholeCopy(t *testing.T) {
 		verify(api.MigratingTopic{StrayWrites: true, Problem: "above the seal"}, api.VerifyMigrationResponse{Equal: 1}, "above the seal"),
 		verify(api.MigratingTopic{}, api.VerifyMigrationResponse{Uncopied: 7}, "the copy is empty: 7 records"),
 	})
+}
+
+func TestVerifyRepeatsTheProblemOfACopy(t *testing.T) {
+	here := leaderOf(t, api.MigratingTopic{Problem: "no longer fenced"}, api.VerifyMigrationResponse{Equal: 1, NextOffset: -1})
+	runSteps(t, []step{{exitOK, "", "migrate verify orders" + here, "orders: no longer fenced"}})
+}
+
+func TestVerifyFailsOnAPartitionThatItHasMissed(t *testing.T) {
+	var pages atomic.Int64
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Cpnode-Node", "n1")
+		var body any = api.MigrationStatusResponse{Topics: []api.MigratingTopic{{TopicName: "orders", Partitions: 1 + pages.Load()}}}
+		if path.Base(r.URL.Path) == "verify-migration" {
+			pages.Add(1)
+			body = api.VerifyMigrationResponse{Equal: 1, NextOffset: -1}
+		}
+		assert.NoError(t, json.NewEncoder(w).Encode(body))
+	}))
+	defer node.Close()
+	runSteps(t, []step{{exitFailed, "", "migrate verify orders --endpoints " + node.URL, "got more partitions"}})
 }
 
 func TestVerifyFailsOnACopyThatStaysBehind(t *testing.T) {

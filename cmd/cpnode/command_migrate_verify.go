@@ -130,6 +130,10 @@ func verifyCopies(ctx context.Context, s *session, status *api.MigrationStatusRe
 // verifyCopy returns why a topic does not pass. The result is nil if the comparison could not be completed.
 func verifyCopy(ctx context.Context, s *session, status *api.MigrationStatusResponse, t *api.MigratingTopic) (*verification, error) {
 	result, uncopied, err := compareCopy(ctx, s, t)
+	if err != nil {
+		return nil, err
+	}
+	after, err := migrationsNamed(ctx, s, t.TopicName)
 	switch {
 	case err != nil:
 		return nil, err
@@ -145,6 +149,10 @@ func verifyCopy(ctx context.Context, s *session, status *api.MigrationStatusResp
 		err = fmt.Errorf("the copy is behind: %s of the source could not be compared", counted(t.LagRecords, "record"))
 	case result.Equal == 0 && uncopied > 0:
 		err = fmt.Errorf("the copy is empty: %s of the source could not be compared", counted(uncopied, "record"))
+	case after.Topics[0].Partitions > t.Partitions:
+		err = errors.New("the copy got more partitions during the comparison: repeat the command")
+	case t.Problem != "":
+		warn(s.cmd, t.TopicName+": "+t.Problem)
 	}
 	return result, err
 }

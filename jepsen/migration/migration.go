@@ -192,11 +192,13 @@ func (m *migration) settle(ctx context.Context) {
 }
 
 // finish reads the source's offsets a last time. They are old by now, and must not replace those of the group.
-func (m *migration) finish(ctx context.Context) {
+func (m *migration) finish(ctx context.Context) { m.finishWith(ctx, false) }
+
+func (m *migration) finishWith(ctx context.Context, force bool) {
 	m.settle(ctx)
 	before := m.committed(ctx, m.KafkaAddrs())
 	must.Retry(ctx, "finish", func() {
-		must.Get(m.Control.FinishMigration(ctx, &api.FinishMigrationRequest{Topics: []string{m.topic}}))
+		must.Get(m.Control.FinishMigration(ctx, &api.FinishMigrationRequest{Topics: []string{m.topic}, Force: force}))
 	})
 	m.committed(ctx, m.KafkaAddrs()).Each(func(o kadm.OffsetResponse) {
 		if o.At < before[m.topic][o.Partition].At {

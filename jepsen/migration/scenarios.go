@@ -105,7 +105,7 @@ func (m *migration) writeLate(ctx context.Context, passesFence bool) {
 	if passesFence {
 		m.awaitStatus(ctx, "the alert", func(t *api.MigratingTopic) bool { return t.StrayWrites })
 	}
-	m.finish(ctx)
+	m.finishWith(ctx, passesFence) // only force gives up records above the seal
 }
 
 // abortSwitch lets a switch time out under a new raft leader, before a second one succeeds.

@@ -61,7 +61,7 @@ func (c *Cluster) ACLs(ctx context.Context) (acls []ops.ACL, err error) {
 
 // Users returns the names of the SCRAM users.
 func (c *Cluster) Users(ctx context.Context) (names []string, err error) {
-	response, err := send[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c.client, kmsg.NewPtrDescribeUserSCRAMCredentialsRequest())
+	response, err := send[*kmsg.DescribeUserSCRAMCredentialsResponse](ctx, c.client, describeAllUsers())
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +70,12 @@ func (c *Cluster) Users(ctx context.Context) (names []string, err error) {
 	}
 	slices.Sort(names)
 	return names, kerr.ErrorForCode(response.ErrorCode)
+}
+
+// describeAllUsers has an empty list, which means the same as a null one. Kafka fails to build its rejection of a null list, and
+// then responds to nothing more on that connection.
+func describeAllUsers() *kmsg.DescribeUserSCRAMCredentialsRequest {
+	return &kmsg.DescribeUserSCRAMCredentialsRequest{Users: []kmsg.DescribeUserSCRAMCredentialsRequestUser{}}
 }
 
 // Quota is the quotas of one entity.

@@ -37,9 +37,8 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 		plan.Problems = append(plan.Problems, fmt.Sprintf("the leader cannot reach all of the source: %v", err))
 	}
 	plan.Problems = slices.Concat(plan.Problems,
-		s.checkPermission(s.names, kmsg.ACLOperationWrite, needsWrite),
-		s.checkPermission(s.names, kmsg.ACLOperationAlterConfigs, "the switch requires the permission alter_configs"),
-		s.checkPermission(s.names, kmsg.ACLOperationDelete, "a revert after records were deleted here requires the permission delete"))
+		s.checkPermission(s.names, kmsg.ACLOperationWrite, "forwarding and revert require the permission write"),
+		s.checkPermission(s.names, kmsg.ACLOperationAlterConfigs, "the switch requires the permission alter_configs"))
 
 	s.ReadStarts(ctx)
 	s.ReadEnds(ctx)

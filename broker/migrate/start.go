@@ -112,8 +112,6 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 	return nil
 }
 
-const needsWrite = "forwarding and revert require the permission write"
-
 // checkPermission returns one problem for all topics on which the source denies the operation, or none.
 func (s *selection) checkPermission(names []string, operation kmsg.ACLOperation, need string) []string {
 	denied := filter(names, func(name string) bool { return !s.Topics[name].Allows(operation) })
@@ -132,9 +130,7 @@ func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*
 		return nil, err
 	}
 	_, ofGroups := c.readGroups(ctx, s.names)
-	added := filter(s.names, func(name string) bool { return s.existing[name] == nil })
-	ofWrites := s.checkPermission(added, kmsg.ACLOperationWrite, needsWrite) // producers here would only time out
-	if problems := slices.Concat(s.problems, ofGroups, ofWrites); len(problems) > 0 {
+	if problems := slices.Concat(s.problems, ofGroups); len(problems) > 0 {
 		return nil, invalid("nothing was started: %s", enumerate(problems, "; "))
 	}
 	if err := c.createCopies(ctx, s); err != nil {

@@ -109,7 +109,10 @@ func (c Config) Over(base Config) Config {
 }
 
 // The compatibility policies. They differ only for JSON Schema.
-const Strict, Lenient = "STRICT", "LENIENT"
+const (
+	Strict  = "STRICT"
+	Lenient = "LENIENT"
+)
 
 // Level is a compatibility level.
 type Level string

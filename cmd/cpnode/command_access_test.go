@@ -51,7 +51,7 @@ func TestAccessFromTheCommandLine(t *testing.T) {
 		{exitFailed, "other\n", "user add shop" + ada, "exists, and was not changed"},
 		{exitFailed, "", "topic describe orders" + shop, `User:shop lacks the permission DESCRIBE on TOPIC "orders"`},
 		{exitUsage, "", "acl add shop --allow write --group g" + ada, "not a valid operation on a group"},
-		{exitUsage, "", "acl add shop --allow write" + ada, "--topic, --group, --transactional-id or --cluster"},
+		{exitUsage, "", "acl add shop --allow write" + ada, "--topic, --group, --transactional-id, --subject or --cluster"},
 		{exitOK, "", "acl add User:shop --allow Write,Create,delete,DescribeConfigs --topic ord*" + ada, "added: 4"},
 		{exitOK, "", "acl list --topic orders" + ada, `shop +topic ord\* +allow write`},
 		{exitOK, "", "topic describe orders" + shop, "orders"},

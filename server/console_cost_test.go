@@ -23,7 +23,7 @@ import (
 )
 
 // repeatingStore has the same content under every key that begins with "row-". It notes the bytes read by key, so that a
-// GET counts once even if a busy machine has it hedged.
+// GET counts once even if a busy machine has it hedged. A hedged GET may end after its request, and still counts for that one.
 type repeatingStore struct {
 	objectstore.Store
 	content []byte
@@ -35,19 +35,25 @@ func (r *repeatingStore) Get(ctx context.Context, key string) (io.ReadCloser, er
 	if !strings.HasPrefix(key, "row-") {
 		return r.Store.Get(ctx, key)
 	}
-	return &notedBody{bytes.NewReader(r.content), r, key}, nil
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	return &notedBody{bytes.NewReader(r.content), r, r.read, key}, nil
 }
 
 type notedBody struct {
 	*bytes.Reader
 	store *repeatingStore
+	read  map[string]int64
 	key   string
 }
 
 func (b *notedBody) Close() error {
 	b.store.mu.Lock()
 	defer b.store.mu.Unlock()
-	b.store.read[b.key] = b.Size() - int64(b.Len())
+	b.read[b.key] = max(b.read[b.key], b.Size()-int64(b.Len()))
 	return nil
 }
 
@@ -58,7 +64,7 @@ func (r *repeatingStore) take() (gets, size int64) {
 	for _, read := range r.read {
 		gets, size = gets+1, size+read
 	}
-	clear(r.read)
+	r.read = map[string]int64{}
 	return gets, size
 }
 

@@ -44,6 +44,7 @@ func addClientFlags(c *cobra.Command) *clientFlags {
 	f.addEndpoints(c, defaultEndpoint)
 	f.login.addDataDir(c)
 	f.profile.add(c)
+	markConnectionFlags(c, "data-dir", "profile")
 	c.ValidArgsFunction = f.completeArgument
 	return f
 }
@@ -56,6 +57,7 @@ func (f *clientFlags) addEndpoints(c *cobra.Command, endpoints ...string) {
 	c.Flags().StringSliceVar(&f.endpoints, "endpoints", endpoints, "URLs of any nodes of the cluster; env "+config.EndpointsEnv)
 	f.tls.add(c)
 	f.login.add(c)
+	markConnectionFlags(c, "endpoints", "ca-file", "cert-file", "key-file", "user", "password-file", "token-file")
 }
 
 // connect makes a client that tries for so long when no node answers.

@@ -46,6 +46,7 @@ func addKafkaFlags(c *cobra.Command) *kafkaFlags {
 	f := &kafkaFlags{clientFlags: addClientFlags(c)}
 	c.Flags().StringSliceVarP(&f.bootstrap, "bootstrap-server", "b", nil, "Kafka brokers, host:port; default: those that the nodes report")
 	c.Flags().StringVar(&f.properties, "command-config", "", "client.properties file with the TLS and SASL settings for Kafka")
+	markConnectionFlags(c, "command-config")
 	c.Flag("data-dir").Usage = "find the brokers through the node running in this data directory; this is no Kafka login"
 	c.Flag("token-file").Usage = "log in with the token in this file; Kafka takes only OAuth tokens; env " + config.TokenFileEnv
 	return f

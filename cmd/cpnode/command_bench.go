@@ -27,6 +27,7 @@ and measures produce and fetch latency, throughput and requests to the bucket.`,
 	b := suite.Benchmark{Default: suite.Plane}
 	b.AddFlags(c.Flags())
 	output := addOutputFlag(c)
+	showOnlyFlags(c, "suite", "quick", "work", "only", "nodes", "duration", "peer", "markdown", "output")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if b.Self, err = os.Executable(); err != nil {
 			return err

@@ -44,6 +44,8 @@ Its HTTP listener serves /healthz, /readyz and /metrics.`,
 	c.Flags().StringVar(&f.domain, "advertise-domain", "",
 		"advertise a listener on all interfaces as 10-1-2-3.DOMAIN instead of 10.1.2.3, for a wildcard certificate")
 	config.AddBrokerFlags(c.Flags())
+	showOnlyFlags(c, "config", "endpoints", "ca-file", "token-file", "name", "object.store.url", "kafka.listen.addr",
+		"kafka.advertised.addr", "broker.rack", "client.subnet.zone.map", "http-addr", "log-level")
 	c.SetFlagErrorFunc(brokerFlagError)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		loaded, controlPlane, err := f.load(cmd)

@@ -60,7 +60,7 @@ func configPrintCommand() *cobra.Command {
 			for _, v := range values {
 				p.row(v.Key, v.Value, v.Origin)
 			}
-			p.table("KEY", "VALUE", "HOST")
+			p.table("KEY", "VALUE", "SOURCE")
 		})
 	}
 	return c

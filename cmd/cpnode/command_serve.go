@@ -1,6 +1,7 @@
 package main
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"time"
@@ -18,11 +19,18 @@ func serveCommand() *cobra.Command {
 
 		SuggestFor: []string{"run", "start", "server"},
 		Short:      "Run a node of a cluster",
-		Long: `Runs a node until SIGTERM or Ctrl-C. The nodes of a cluster may be started in any
-order; on first start, the cluster forms once all of them can reach each other.`,
-		Example: `  P=a=127.0.0.1:7491,b=127.0.0.1:7492,c=127.0.0.1:7493
-  cpnode serve --node-id a --data-dir data-a --peers $P \
-    --http-addr 127.0.0.1:7481 --raft-addr 127.0.0.1:7491`,
+		Long: `Runs a node until SIGTERM or Ctrl-C. With a Kafka listener and an object store,
+the node is also a Kafka broker. cpnode init writes the configuration of three
+nodes, with TLS and zones. Start them in any order: the cluster forms once all
+of them can reach each other.
+
+Every key of the configuration file is also a flag and an environment variable.`,
+		Example: `  cpnode serve --config /etc/cpnode/cpnode.yaml
+
+  # A cluster of one node, with its records in a directory:
+  mkdir -p objects
+  cpnode serve --node-id a --kafka.listen.addr 127.0.0.1:9092 \
+    --object.store.url file://$PWD/objects`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			l, err := loadConfig(cmd, config.Default())
 			if err != nil {
@@ -33,6 +41,8 @@ order; on first start, the cluster forms once all of them can reach each other.`
 		},
 	}
 	config.AddFlags(c.Flags(), config.Default())
+	showOnlyFlags(c, "config", "node-id", "data-dir", "peers", "raft-addr", "http-addr", "object.store.url", "kafka.listen.addr",
+		"kafka.advertised.addr", "broker.rack", "client.subnet.zone.map", "schema.registry.addr", "archive.enable")
 	return c
 }
 
@@ -53,10 +63,18 @@ func devCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a single node for development",
+		Long: `Runs a Kafka broker, a schema registry and the web UI on this machine, until
+Ctrl-C. It needs no configuration, and creates topics when clients first use
+them. It logs only warnings and errors, unless --log-level or --log-format is
+given. It takes the same configuration as cpnode serve.`,
 		Example: `  cpnode dev               keeps its data in ./cpnode-data
-  cpnode dev --ephemeral   deletes it on exit`,
+  cpnode dev --ephemeral   deletes it on exit
+  cpnode dev --kafka.listen.addr 127.0.0.1:19092
+  cpnode dev --object.store.url s3://records/dev`,
 	}
 	config.AddFlags(c.Flags(), devConfig())
+	showOnlyFlags(c, "ephemeral", "config", "data-dir", "http-addr", "kafka.listen.addr", "kafka.advertised.addr",
+		"schema.registry.addr", "object.store.url", "num.partitions", "log-level")
 	c.Flags().Lookup("object.store.type").DefValue = objectstore.TypeDirectory // see devObjects
 	ephemeral := c.Flags().Bool("ephemeral", false, "keep the data in a temporary directory that is removed on exit")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -80,9 +98,17 @@ func devCommand() *cobra.Command {
 		l.SchemaRegistry.AnyPort = l.Origins["schema.registry.addr"] == "default"
 		l.PrivateObjects = l.ObjectStore.Type == objectstore.TypeDirectory && l.Origins["object.store.directory"] == "default"
 		devUploads(l)
+		devLogLevel(l)
 		return serve(cmd, l.Config, greetOnceStoreWorks(ctx), end)
 	}
 	return c
+}
+
+// devLogLevel keeps routine messages out of a terminal that dev shares with other commands, unless the log is asked for.
+func devLogLevel(l *config.Loaded) {
+	if l.Origins["log.level"] == "default" && l.Origins["log.format"] == "default" {
+		l.LogLevel = slog.LevelWarn
+	}
 }
 
 // devObjects keeps Kafka's records beside the state, unless an object store is named.

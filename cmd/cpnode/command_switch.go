@@ -20,7 +20,7 @@ func switchCommand() *cobra.Command {
 		switchBeginCommand(), switchStatusCommand(), switchOverrideCommand(), switchWatchCommand())
 	c.Long = `These commands are for brokers that embed cpnode as their control plane and keep
 classic topics on local disks. Topics of cpnode's own brokers are always diskless.
-To move topics from Apache Kafka, use MirrorMaker 2.`
+To move topics from Apache Kafka, use cpnode migrate.`
 	return c
 }
 

@@ -69,6 +69,7 @@ that it has printed. Requires the permission read on the topic, and on the group
 	raw := c.Flags().Bool("raw", false, "do not decode keys and values that have a schema")
 	decode := c.Flags().Bool("decode", false, "decode into a pipe too with the registry of --command-config")
 	registry, decoder := addRegistryFlag(c), &recordDecoder{}
+	showOnlyFlags(c, "offset", "print", "num", "exit", "group", "partitions", "read-committed", "raw", "output", "bootstrap-server")
 	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
 	completeFlagWith(c, "group", f.completion((*kafkaclient.Client).GroupIDs, 2))
 	completeWords(c, "offset", "start", "end")

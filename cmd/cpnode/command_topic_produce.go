@@ -63,6 +63,7 @@ the broker has auto.create.topics.enable, as cpnode dev does.`,
 	c.Flags().StringVarP(&o.Compression, "compression", "z", "none", "none, gzip, snappy, lz4 or zstd")
 	c.Flags().DurationVar(&o.Timeout, "timeout", time.Minute, "give up when no record is acknowledged for this long")
 	schemas := addEncodingFlags(c)
+	showOnlyFlags(c, "key", "key-separator", "header", "partition", "tombstone", "input-format", "schema", "bootstrap-server")
 	c.ValidArgsFunction = f.completion((*kafkaclient.Client).TopicNames, 1)
 	completeWords(c, "input-format", inputFormats...)
 	completeWords(c, "timestamp-unit", slices.Sorted(maps.Keys(kafkaclient.TimestampUnits))...)

@@ -91,13 +91,15 @@ func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func
 }
 
 func suggestCommands(out io.Writer, kafka, http string) {
+	endpoints := " --endpoints " + http
+	if http == defaultEndpoint {
+		endpoints = ""
+	}
 	fmt.Fprintf(out, "Ready. Try:\n")
 	if kafka != "" {
-		fmt.Fprintf(out,
-			"  echo hello | %s topic produce greetings --endpoints %s\n  %[1]s topic consume greetings --exit --endpoints %[2]s\n",
-			program, http)
+		fmt.Fprintf(out, "  echo hello | %s topic produce greetings%s\n  %[1]s topic consume greetings --exit%[2]s\n", program, endpoints)
+	} else {
+		fmt.Fprintf(out, "  %s topic create orders --partitions 3%s\n", program, endpoints)
 	}
-	fmt.Fprintf(out, "  %s topic create orders --partitions 3 --endpoints %s\n", program, http)
 	fmt.Fprintf(out, "  %s/ui in a browser\n", http)
-	fmt.Fprintf(out, "  curl %s/readyz; curl %[1]s/metrics; curl %[1]s/openapi.json\n", http)
 }

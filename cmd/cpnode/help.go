@@ -1,6 +1,9 @@
 package main
 
 import (
+	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -9,15 +12,125 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 )
 
-// helpColumns is how wide help is: a terminal that nobody has widened.
-const helpColumns = 80
+const (
+	// helpColumns is how wide help is: a terminal that nobody has widened.
+	helpColumns = 80
+	helpAllFlag = "help-all"
+	// advancedGroup holds the commands that the short help only names.
+	advancedGroup = "Advanced, for embedders and for inspecting files:"
+	// commonFlagsAnnotation is the flags that a command's short help shows, if it shows only some.
+	commonFlagsAnnotation = "common-flags"
+	// connectionAnnotation marks the flags that all client commands share. The short help sums them up in a sentence.
+	connectionAnnotation = "connection"
+)
 
-func init() { // cobra keeps such functions for the whole program
-	cobra.AddTemplateFunc("flagUsages", func(flags *pflag.FlagSet) string { return config.FlagHelp(flags, helpColumns) })
+// addHelp gives all commands a short --help, and a complete --help-all.
+func addHelp(root *cobra.Command) {
+	flags := root.PersistentFlags()
+	help := flags.BoolP("help", "h", false, "show the common flags")
+	flags.BoolFunc(helpAllFlag, "show every flag and command", func(text string) (err error) {
+		*help, err = strconv.ParseBool(text)
+		return err
+	})
+	root.SetUsageFunc(func(c *cobra.Command) error {
+		_, err := fmt.Fprint(c.OutOrStderr(), usage(c, flags.Changed(helpAllFlag)))
+		return err
+	})
 }
 
-// usageTemplate is cobra's, with flags in groups and within the columns.
-func usageTemplate(root *cobra.Command) string {
-	return strings.NewReplacer(".LocalFlags.FlagUsages", "flagUsages .LocalFlags",
-		".InheritedFlags.FlagUsages", "flagUsages .InheritedFlags").Replace(root.UsageTemplate())
+// showOnlyFlags chooses the flags of a command's short help.
+func showOnlyFlags(c *cobra.Command, names ...string) {
+	annotate(c, commonFlagsAnnotation, strings.Join(names, " "))
+}
+
+func markConnectionFlags(c *cobra.Command, names ...string) {
+	for _, name := range names {
+		c.Flag(name).Annotations = map[string][]string{connectionAnnotation: nil}
+	}
+}
+
+// usage is the help below a command's description, in cobra's layout.
+func usage(c *cobra.Command, complete bool) string {
+	sections := []string{"Usage:\n  " + c.UseLine()}
+	if c.HasAvailableSubCommands() {
+		sections[0] += "\n  " + c.CommandPath() + " [command]"
+	}
+	if len(c.Aliases) > 0 {
+		sections = append(sections, "Aliases:\n  "+c.NameAndAliases())
+	}
+	if c.HasExample() {
+		sections = append(sections, "Examples:\n"+c.Example)
+	}
+	sections = append(sections, commandSections(c, complete)...)
+	if complete {
+		sections = append(sections, "Flags:\n"+strings.TrimRight(config.FlagHelp(c.Flags(), helpColumns), " \n"))
+	} else {
+		sections = append(sections, shortFlagSections(c)...)
+	}
+	if c.HasAvailableSubCommands() {
+		sections = append(sections, fmt.Sprintf(`Use "%s [command] --help" for more information about a command.`, c.CommandPath()))
+	}
+	return strings.Join(sections, "\n\n") + "\n"
+}
+
+func commandSections(c *cobra.Command, complete bool) (sections []string) {
+	ungrouped := &cobra.Group{Title: "Available Commands:"}
+	if len(c.Groups()) > 0 {
+		ungrouped.Title = "Additional Commands:"
+	}
+	for _, group := range append(slices.Clone(c.Groups()), ungrouped) {
+		var names, lines []string
+		for _, sub := range c.Commands() {
+			if sub.GroupID == group.ID && (sub.IsAvailableCommand() || sub.Name() == "help") {
+				names = append(names, sub.Name())
+				lines = append(lines, fmt.Sprintf("  %-*s %s", sub.NamePadding(), sub.Name(), sub.Short))
+			}
+		}
+		onlyNames := group.ID == advancedGroup || group.Title == "Additional Commands:"
+		switch {
+		case len(names) == 0:
+		case onlyNames && !complete:
+			sections = append(sections, group.Title+"\n  "+strings.Join(names, ", "))
+		default:
+			sections = append(sections, group.Title+"\n"+strings.Join(lines, "\n"))
+		}
+	}
+	return sections
+}
+
+// shortFlagSections lists the common flags, and says where the others are.
+func shortFlagSections(c *cobra.Command) (sections []string) {
+	shown := pflag.NewFlagSet("", pflag.ContinueOnError)
+	connects, omitted := false, !c.HasParent()
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		_, isConnection := f.Annotations[connectionAnnotation]
+		switch {
+		case f.Hidden || f.Name == "help" || f.Name == helpAllFlag:
+		case isCommonFlag(c, f):
+			shown.AddFlag(config.Brief(f))
+		case isConnection && f.Name == "profile":
+			connects = true
+		default:
+			omitted = true
+		}
+	})
+	if shown.HasFlags() && !c.HasAvailableSubCommands() {
+		sections = append(sections, "Flags:\n"+strings.TrimRight(shown.FlagUsagesWrapped(helpColumns), " \n"))
+	}
+	if connects {
+		return append(sections, "It connects to "+defaultEndpoint+", or to --endpoints or --profile.\n"+
+			"--help-all lists every flag, including those for TLS and logins.")
+	}
+	if omitted {
+		return append(sections, "--help-all lists every flag and command.")
+	}
+	return sections
+}
+
+func isCommonFlag(c *cobra.Command, f *pflag.Flag) bool {
+	if chosen := c.Annotations[commonFlagsAnnotation]; chosen != "" {
+		return slices.Contains(strings.Fields(chosen), f.Name)
+	}
+	_, isConnection := f.Annotations[connectionAnnotation]
+	return f.Name == "object.store.url" || (!isConnection && !config.IsKeyFlag(f))
 }

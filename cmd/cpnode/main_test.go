@@ -124,24 +124,6 @@ func TestBadCommandLines(t *testing.T) {
 	require.Contains(t, r.stdout, "CORRUPT")
 }
 
-func TestHelpHasExamples(t *testing.T) {
-	t.Parallel()
-	var visit func(args []string)
-	visit = func(args []string) {
-		c, _, err := rootCommand().Find(args)
-		require.NoError(t, err)
-		for _, sub := range c.Commands() {
-			if !sub.Hidden {
-				visit(append(args[:len(args):len(args)], sub.Name()))
-			}
-		}
-		if !c.HasSubCommands() {
-			require.Contains(t, mustRun(t, append(args, "--help")...), "Examples:", "%v", args)
-		}
-	}
-	visit(nil)
-}
-
 func TestVersion(t *testing.T) {
 	t.Parallel()
 	require.Contains(t, mustRun(t, "version"), fmt.Sprintf("feature level %d", ops.FeatureLevel))

@@ -18,28 +18,26 @@ func rootCommand() *cobra.Command {
 		Short:   "A Kafka broker that stores records in object storage",
 		Long: `cpnode is a Kafka broker that stores records in S3, GCS or Azure Blob Storage.
 Kafka clients and tools connect to it unchanged. It is one binary that runs a
-cluster and manages it, with no ZooKeeper, no database and no partitions to move.`,
+cluster and manages it, with no ZooKeeper and no database.`,
 		Example: `  cpnode dev                                     run a broker on 127.0.0.1:9092
   echo hello | cpnode topic produce greetings    in a second terminal
   cpnode topic consume greetings --group me --exit
-  cpnode group describe me                       members, offsets and lag
-  cpnode config import server.properties         convert a Kafka configuration`,
+  cpnode group describe me                       members, offsets and lag`,
 		Args:          unknownCommand,
 		RunE:          func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 		SilenceErrors: true,
 		SilenceUsage:  true,
 	}
 	root.SetFlagErrorFunc(flagError)
-	root.SetUsageTemplate(usageTemplate(root))
+	addHelp(root)
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
 	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), schemaCommand(), txnCommand(), profileCommand())
-	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(),
-		devCommand(), demoCommand(), benchCommand(), configCommand())
-	addCommands(root, "Manage a cluster:", clusterCommand(), applyCommand(), costCommand(), migrateCommand(),
-		switchCommand(), filesCommand(), purgeCommand(), workerCommand(), backupCommand(), archiveCommand())
+	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(), devCommand(), demoCommand(), configCommand())
+	addCommands(root, "Manage a cluster:", clusterCommand(), applyCommand(), costCommand(), migrateCommand(), storeCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), quotaCommand(), accessCommand())
-	addCommands(root, "Inspect stored data:", checkCommand(), storeCommand(),
-		restoreCommand(), recoverCommand(), dumpCommand(), replayCommand(), compactCommand())
+	addCommands(root, "Back up and recover:", archiveCommand(), backupCommand(), restoreCommand(), recoverCommand())
+	addCommands(root, advancedGroup, benchCommand(), checkCommand(), compactCommand(), dumpCommand(),
+		filesCommand(), purgeCommand(), replayCommand(), switchCommand(), workerCommand())
 	addCommands(root, "", versionCommand(), manCommand())
 	return root
 }

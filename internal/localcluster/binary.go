@@ -50,8 +50,8 @@ func hasDrainKey(binary string) bool {
 	if has, known := drains.Load(key); known {
 		return has.(bool)
 	}
-	help, _ := exec.Command(binary, "serve", "--help").Output() // starting the node reports a broken binary
-	has := bytes.Contains(help, []byte("--broker.drain.ms"))
+	keys, _ := exec.Command(binary, "config", "example").Output() // starting the node reports a broken binary
+	has := bytes.Contains(keys, []byte("broker.drain.ms"))
 	drains.Store(key, has)
 	return has
 }

@@ -64,3 +64,18 @@ func wrap(b *strings.Builder, begin, indent, text string, columns int) {
 	}
 	b.WriteString(line + "\n")
 }
+
+// IsKeyFlag reports whether f is the flag of a key.
+func IsKeyFlag(f *pflag.Flag) bool {
+	_, isKey := f.Value.(*flagValue)
+	return isKey
+}
+
+// Brief returns f for the short help, where a key has only its first sentence.
+func Brief(f *pflag.Flag) *pflag.Flag {
+	brief := *f
+	if first, _, several := strings.Cut(f.Usage, ". "); several && IsKeyFlag(f) {
+		brief.Usage = first + "."
+	}
+	return &brief
+}

@@ -133,7 +133,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
           files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**",
-            "!${base-path}/internal/highwater/**", "!$test"]
+            "!${base-path}/internal/highwater/**", "!${base-path}/internal/topicadmin/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
           deny:
@@ -144,6 +144,13 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode/internal/storeprobe, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/highwater, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/internal/topicadmin, desc: it is not a leaf}
+        topicadmin:
+          files: ["${base-path}/internal/topicadmin/**", "!$test"]
+          list-mode: lax
+          allow: [github.com/cpnode/cpnode/api, github.com/cpnode/cpnode/internal, github.com/cpnode/cpnode/ops, github.com/cpnode/cpnode/store]
+          deny:
+            - {pkg: github.com/cpnode/cpnode, desc: it is a client of the api}
         highwater:
           files: ["${base-path}/internal/highwater/**", "!$test"]
           list-mode: lax
@@ -171,7 +178,7 @@ linters:
           deny:
             - {pkg: github.com/spf13, desc: flags and verbs stay in package main}
         kafkaclient:
-          files: ["${base-path}/cmd/cpnode/internal/kafkaclient/**", "!$test"]
+          files: ["${base-path}/internal/kafkaclient/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
           deny:

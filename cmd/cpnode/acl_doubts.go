@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -139,30 +140,7 @@ func (s *session) warnOfDeniedAdministrators(ctx context.Context, acls []ops.ACL
 	}
 }
 
-// warnOfLostDenials precedes the restoration of a topic under another name. ACLs go by name, so its records leave their denials.
+// warnOfLostDenials precedes the restoration of a topic under another name.
 func (s *session) warnOfLostDenials(ctx context.Context, oldName, newName string) {
-	all, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{})
-	if err != nil {
-		if ctx.Err() == nil {
-			warn(s.cmd, "denials of "+oldName+" may not apply to "+newName+"; the ACLs were not checked: "+explainNoAnswer(err).Error())
-		}
-		return
-	}
-	deniesNewName := func(like ops.ACL) bool {
-		return slices.ContainsFunc(all.ACLs, func(acl ops.ACL) bool {
-			covers := acl.Covers(newName)
-			acl.ResourceName, acl.PatternType = like.ResourceName, like.PatternType
-			return covers && acl == like
-		})
-	}
-	var principals []string
-	for _, acl := range all.ACLs {
-		if acl.Permission == ops.Deny && acl.ResourceType == ops.ResourceTopic && acl.Covers(oldName) && !deniesNewName(acl) {
-			principals = append(principals, acl.Principal)
-		}
-	}
-	if len(principals) > 0 {
-		warn(s.cmd, fmt.Sprintf("the denials of topic %s for %s do not apply to %s: add them with `%s acl add`",
-			oldName, strings.Join(slices.Compact(slices.Sorted(slices.Values(principals))), ", "), newName, program))
-	}
+	warnOfEach(s.cmd, topicadmin.LostDenialsWarnings(ctx, s.Client, oldName, newName, explainNoAnswer))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -92,12 +93,12 @@ func (p *applyPlan) pruneTopics(ctx context.Context, all []ops.TopicInfo) error 
 }
 
 func (p *applyPlan) pruneTopic(ctx context.Context, t ops.TopicInfo) error {
-	outlook, err := deletionOutlook(ctx, p.Client, t.TopicID, false)
+	outlook, err := topicadmin.DeletionOutlook(ctx, p.Client, t.TopicID, false)
 	if err != nil {
 		return err
 	}
 	p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error {
-		_, err := deleteTopic(ctx, p.Client, t.TopicID, false)
+		_, err := topicadmin.Delete(ctx, p.Client, t.TopicID, false)
 		return err
 	})
 	return nil

@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -31,9 +30,9 @@ func (t *declaredTopic) resolve() (string, error) {
 		}
 		t.partitions = int32(n)
 	}
-	t.Config = topicConfig(t.Config)
+	t.Config = topicadmin.ParseConfig(t.Config)
 	for key, value := range t.Config {
-		if value == "" && topicSetting(nil, key) != "" {
+		if value == "" && topicadmin.Setting(nil, key) != "" {
 			return "", fmt.Errorf("config: %s has no value; give it one, or remove the key to leave it unchanged", key)
 		}
 	}
@@ -52,7 +51,7 @@ func (p *applyPlan) planTopics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	trash := inTrash(all)
+	trash := topicadmin.InTrash(all)
 	for _, want := range p.want.Topics {
 		if err := p.planTopic(ctx, want, trash); err != nil {
 			return fmt.Errorf("topic %s: %w", want.Name, err)
@@ -68,7 +67,7 @@ func (p *applyPlan) planTopics(ctx context.Context) error {
 func (p *applyPlan) listTopics(ctx context.Context) ([]ops.TopicInfo, error) {
 	all, err := listing.Topics(ctx, p.Client)
 	if ops.HasCode(err, ops.Unauthorized) && !p.prunes("topics") && p.ifDeleted != ifDeletedRestore {
-		all, _, err = listing.VisibleTopics(ctx, p.Client)
+		all, _, err = topicadmin.ListVisible(ctx, p.Client)
 		if ops.HasCode(err, ops.Unauthorized) { // an earlier release cannot filter
 			return nil, nil
 		}
@@ -106,13 +105,13 @@ func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops
 	switch n := int64(want.partitions); {
 	case n > have.Partitions:
 		change.NumPartitions = want.partitions
-		warnOfMovedKeys(p.cmd, have)
+		warnOfEach(p.cmd, topicadmin.MovedKeysWarnings(have))
 		details = append(details, fmt.Sprintf("partitions %d -> %d", have.Partitions, n))
 	case n > 0 && n < have.Partitions:
 		return fmt.Errorf("has %d partitions, not %d, and none can be removed", have.Partitions, n)
 	}
 	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
-		from, to := topicSetting(have.Config, key), want.Config[key]
+		from, to := topicadmin.Setting(have.Config, key), want.Config[key]
 		fixed := ops.TopicConfigKeys()[key].Fixed
 		if _, set := have.Config[key]; from == to && (set || fixed) {
 			continue
@@ -126,11 +125,11 @@ func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops
 			detail = fmt.Sprintf("%s %s (default) -> %s", key, orDash(from), to)
 		}
 		details = append(details, detail)
-		if keepsLess(key, from, to) {
+		if topicadmin.KeepsLess(key, from, to) {
 			p.shortened = append(p.shortened, key+" of "+want.Name)
 		}
 	}
-	if err := checkSchemasTopic(have, change); err != nil {
+	if err := topicadmin.CheckSchemasTopic(have, change); err != nil {
 		return err
 	}
 	if len(details) > 0 {
@@ -140,28 +139,9 @@ func (p *applyPlan) planAlter(ctx context.Context, want declaredTopic, have *ops
 }
 
 func (p *applyPlan) addTopic(ctx context.Context, action string, topic ops.CreateTopic, details []string) {
-	warnIfInert(p.cmd, topic.Config)
+	warnOfEach(p.cmd, topicadmin.InertWarnings(topic.Config))
 	p.add(action, "topic", topic.TopicName, details, func() error {
-		_, err := createTopic(ctx, p.Client, topic)
+		_, err := topicadmin.Create(ctx, p.Client, topic)
 		return err
 	})
-}
-
-// keepsLess judges the rule and not today's records: a file is applied unattended, and to several clusters.
-func keepsLess(key, from, to string) bool {
-	switch key {
-	case "cleanup.policy":
-		return slices.ContainsFunc(strings.Split(to, ","), func(policy string) bool { return !strings.Contains(from, policy) })
-	case "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms":
-		return retentionLimit(to) < retentionLimit(from)
-	}
-	return false
-}
-
-func retentionLimit(value string) int64 {
-	n, err := strconv.ParseInt(value, 10, 64)
-	if err != nil || n < 0 {
-		return math.MaxInt64
-	}
-	return n
 }

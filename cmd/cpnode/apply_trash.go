@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -26,7 +27,7 @@ func (p *applyPlan) planDeletedTopic(ctx context.Context, want declaredTopic, tr
 		return false, fmt.Errorf("%d deleted topics have this name: choose one with `%s topic undelete`", len(named), program)
 	case p.ifDeleted == ifDeletedRestore:
 		p.add(actionRestore, "topic", want.Name, []string{"deleted at " + at(t.DeletedAt)}, func() error {
-			_, err := undeleteTopic(ctx, p.Client, t.TopicID, want.Name)
+			_, err := topicadmin.Undelete(ctx, p.Client, t.TopicID, want.Name)
 			return err
 		})
 		return true, p.planAlter(ctx, want, &t)
@@ -34,8 +35,9 @@ func (p *applyPlan) planDeletedTopic(ctx context.Context, want declaredTopic, tr
 		warn(p.cmd, fmt.Sprintf("topic %s is in the trash, so without --dry-run this needs --if-deleted restore or create", want.Name))
 		return false, nil
 	case p.prunes("topics"): // a file that was reverted; without --prune, only a person can have deleted the topic
-		return false, fmt.Errorf("%s: use --if-deleted restore to get them back, or --if-deleted create for an empty topic", trashState(t))
+		return false, fmt.Errorf("%s: use --if-deleted restore to get them back, or --if-deleted create for an empty topic",
+			topicadmin.TrashState(t))
 	}
-	warnOfEmptyTopic(p.cmd, t)
+	warnOfEach(p.cmd, []string{topicadmin.EmptyTopicWarning(t)})
 	return false, nil
 }

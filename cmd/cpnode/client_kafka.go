@@ -15,9 +15,9 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/internal/clientconfig"
 	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/internal/properties"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/survey"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -107,7 +108,7 @@ func printSpared(ctx context.Context, p *printer, client *api.Client) {
 	if err != nil {
 		return
 	}
-	if kept := len(inTrash(all.Topics)); kept > 0 {
+	if kept := len(topicadmin.InTrash(all.Topics)); kept > 0 {
 		p.linef("%s can still be restored (`%s purge status`); `%[2]s topic delete ID --now` deletes one permanently",
 			counted(kept, "deleted topic"), program)
 	}

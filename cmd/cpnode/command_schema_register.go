@@ -2,16 +2,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/schemafile"
+	"github.com/cpnode/cpnode/internal/schemaname"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
@@ -60,27 +61,16 @@ func (f *schemaFlags) read(ctx context.Context, s *schemaSession, path string) (
 
 func resolveReferences(ctx context.Context, client *serde.Client, flags []string) (references []sr.SchemaReference, _ error) {
 	for _, flag := range flags {
-		name, target, _ := strings.Cut(flag, "=")
-		if name == "" || target == "" {
-			return nil, usagef("--reference: %q is not NAME=SUBJECT or NAME=SUBJECT:VERSION", flag)
+		reference, err := schemaname.Resolve(ctx, client.Client, flag)
+		if errors.Is(err, schemaname.ErrReference) {
+			return nil, usagef("--reference: %w", err)
 		}
-		subject, version := splitVersion(target)
-		found, err := client.SchemaByVersion(ctx, subject, version)
 		if err != nil {
-			return nil, fmt.Errorf("--reference %s: %w", name, err)
+			return nil, fmt.Errorf("--reference %s: %w", reference.Name, err)
 		}
-		references = append(references, sr.SchemaReference{Name: name, Subject: subject, Version: found.Version})
+		references = append(references, reference)
 	}
 	return references, nil
-}
-
-// splitVersion reads SUBJECT[:VERSION]. A subject that ends like a version needs :latest after it.
-func splitVersion(text string) (subject string, version int) {
-	colon := strings.LastIndexByte(text, ':')
-	if version, err := strconv.Atoi(text[colon+1:]); colon > 0 && err == nil {
-		return text[:colon], version
-	}
-	return strings.TrimSuffix(text, ":latest"), serde.Latest
 }
 
 func schemaRegisterCommand() *cobra.Command {

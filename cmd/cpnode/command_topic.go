@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -49,7 +49,7 @@ replicas Kafka clients are told of.`,
 			return usagef("--replication-factor: must be > 0, or -1 for the cluster's default")
 		}
 		topic := ops.CreateTopic{
-			TopicName: args[0], NumPartitions: *partitions, Config: topicConfig(*settings), ReplicationFactor: max(*replicas, 0),
+			TopicName: args[0], NumPartitions: *partitions, Config: topicadmin.ParseConfig(*settings), ReplicationFactor: max(*replicas, 0),
 		}
 		if err := (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits()); err != nil {
 			return usageError{err}
@@ -65,12 +65,12 @@ replicas Kafka clients are told of.`,
 			}
 			topic.Config = nil
 		} else {
-			warnIfInTrash(ctx, s, topic.TopicName)
+			warnOfEach(s.cmd, topicadmin.NameInTrashWarnings(ctx, s.Client, topic.TopicName))
 		}
 		answer, err := createWithReplicas(ctx, s, topic, present != nil)
 		if err == nil {
 			warnIfUnmarked(ctx, s, topic.TopicID, config)
-			warnIfInert(s.cmd, config)
+			warnOfEach(s.cmd, topicadmin.InertWarnings(config))
 		}
 		return s.report(answer, err, func(p *printer) {
 			created := answer.Topics[0]
@@ -86,11 +86,11 @@ replicas Kafka clients are told of.`,
 // createWithReplicas creates the topic also where its replication factor cannot be kept, as the Kafka listener does.
 func createWithReplicas(ctx context.Context, s *session, topic ops.CreateTopic, exists bool) (*ops.CreateTopicsResponse, error) {
 	if topic.ReplicationFactor == 0 {
-		return createTopic(ctx, s.Client, topic)
+		return topicadmin.Create(ctx, s.Client, topic)
 	}
 	reason := "it applies to a new topic only"
 	if !exists {
-		answer, err := createTopic(ctx, s.Client, topic)
+		answer, err := topicadmin.Create(ctx, s.Client, topic)
 		if !ops.HasCode(err, ops.UnsupportedFeatureLevel) {
 			return answer, err
 		}
@@ -98,19 +98,7 @@ func createWithReplicas(ctx context.Context, s *session, topic ops.CreateTopic, 
 	}
 	warn(s.cmd, "--replication-factor is ignored: "+reason)
 	topic.ReplicationFactor = 0
-	return createTopic(ctx, s.Client, topic)
-}
-
-// createTopic fails where the control plane refuses the topic.
-func createTopic(ctx context.Context, client *api.Client, topic ops.CreateTopic) (*ops.CreateTopicsResponse, error) {
-	answer, err := client.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
-	if err != nil {
-		return nil, err
-	}
-	if a := answer.Topics[0]; a.Error != ops.None {
-		return nil, fmt.Errorf("topic %s: %s: %s", topic.TopicName, a.Error, a.Message)
-	}
-	return answer, nil
+	return topicadmin.Create(ctx, s.Client, topic)
 }
 
 // presentTopic gives topic its id: the one that was given, else that of the topic of this name, else a new one. It
@@ -134,9 +122,7 @@ func presentTopic(ctx context.Context, client *api.Client, topic *ops.CreateTopi
 		return known, nil
 	}
 	if given == "" {
-		id := &topic.TopicID
-		_, _ = rand.Read(id[:])                         // it never fails
-		id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // a random UUID, version 4
+		topic.TopicID = topicadmin.NewID()
 	}
 	return nil, nil
 }
@@ -146,7 +132,7 @@ func presentTopic(ctx context.Context, client *api.Client, topic *ops.CreateTopi
 func sameConfig(t *ops.DescribeTopicResponse, config map[string]string) error {
 	var differ, change []string
 	for _, key := range slices.Sorted(maps.Keys(config)) {
-		present := topicSetting(t.Config, key)
+		present := topicadmin.Setting(t.Config, key)
 		if present == config[key] {
 			continue
 		}
@@ -213,7 +199,7 @@ func printTopic(p *printer, t *ops.DescribeTopicResponse) {
 			p.line("  " + key + "=" + t.Config[key])
 		}
 	}
-	if keys := inertKeys(t.Config); len(keys) > 0 && t.Origin != store.OriginClassic.String() {
+	if keys := topicadmin.InertKeys(t.Config); len(keys) > 0 && t.Origin != store.OriginClassic.String() {
 		p.line("no effect: " + strings.Join(keys, ", "))
 	}
 	if status := compactionStatus(t); status != "" {

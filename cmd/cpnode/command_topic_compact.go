@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -46,27 +47,14 @@ func markForCompaction(ctx context.Context, s *session, t *ops.DescribeTopicResp
 			t.TopicName, program, t.TopicName)
 	}
 	if mayBeMarked(&t.TopicInfo) { // else the control plane says why not
-		if err := confirmed(s.cmd, yes, compactionEffect(t)+" Continue?"); err != nil {
+		if err := confirmed(s.cmd, yes, topicadmin.CompactionEffect(t)+" Continue?"); err != nil {
 			return nil, err
 		}
 	}
-	if _, err := createTopic(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Compact: true}); err != nil {
+	if _, err := topicadmin.Create(ctx, s.Client, ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, Compact: true}); err != nil {
 		return nil, err
 	}
 	return describeTopic(ctx, s.Client, t.TopicID.String())
-}
-
-func compactionEffect(t *ops.DescribeTopicResponse) string {
-	return fmt.Sprintf(
-		"Compaction permanently deletes all but the last record of each key in topic %s (%s), and records without a key are rejected.",
-		t.TopicName, size(byteSize(t)))
-}
-
-func byteSize(t *ops.DescribeTopicResponse) (bytes int64) {
-	for _, l := range t.Logs {
-		bytes += max(l.ByteSize, 0)
-	}
-	return bytes
 }
 
 // mayBeMarked reports whether a topic has the policy and lacks the mark, and its records are cpnode's to rewrite.
@@ -93,7 +81,7 @@ func compactionStatus(t *ops.DescribeTopicResponse) string {
 	if last != 0 {
 		when = "last compacted at " + at(last)
 	}
-	return fmt.Sprintf("%s; %s of %s dirty", when, size(dirty), size(byteSize(t)))
+	return fmt.Sprintf("%s; %s of %s dirty", when, size(dirty), size(topicadmin.ByteSize(t)))
 }
 
 // warnIfUnmarked tells somebody who has just asked for the policy that it has no effect.

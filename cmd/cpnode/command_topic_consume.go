@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 // positionHelp is for the help of the verbs that take one.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/survey"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -52,7 +52,7 @@ may describe, without sizes.`,
 	}
 	deleted := c.Flags().Bool("deleted", false, "only deleted topics that can be restored")
 	return clientCommand(c, func(ctx context.Context, s *session, _ []string) error {
-		all, partial, err := listing.VisibleTopics(ctx, s.Client)
+		all, partial, err := topicadmin.ListVisible(ctx, s.Client)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ may describe, without sizes.`,
 			fmt.Fprintln(s.cmd.ErrOrStderr(), "note: only topics that you may describe; others, and sizes, need describe on the cluster")
 		}
 		if *deleted {
-			all.Topics = inTrash(all.Topics)
+			all.Topics = topicadmin.InTrash(all.Topics)
 			return s.print(all, func(p *printer) { printDeletedTopics(p, all.Topics, "no deleted topics can be restored") })
 		}
 		var overview survey.Overview

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
 )
 
 var inputFormats = []string{kafkaclient.FormatLines, kafkaclient.FormatJSON, kafkaclient.FormatRaw}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -39,7 +40,7 @@ func topicDeleteRecordsCommand() *cobra.Command {
 			}
 			r.Requests = append(r.Requests, ops.DeleteRecords{TopicID: topic.TopicID, Partition: int32(partition), Offset: (*before)[text]})
 		}
-		warnIfSchemasTopic(s.cmd, topic.TopicName)
+		warnOfEach(s.cmd, topicadmin.SchemasWarnings(topic.TopicName))
 		if err := confirmed(s.cmd, *yes,
 			fmt.Sprintf("Delete the records of topic %s before these offsets? This cannot be undone.", topic.TopicName)); err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -97,7 +97,7 @@ var (
 
 func topicNamesWithout(unwanted func(ops.TopicInfo) bool) nameSource {
 	return func(ctx context.Context, client *api.Client, _ string) ([]string, error) {
-		all, _, err := listing.VisibleTopics(ctx, client, api.Stale())
+		all, _, err := topicadmin.ListVisible(ctx, client, api.Stale())
 		if err != nil {
 			return nil, err
 		}

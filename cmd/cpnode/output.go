@@ -7,13 +7,12 @@ import (
 	"os"
 	"strings"
 	"text/tabwriter"
-	"time"
 
-	"github.com/dustin/go-humanize/english"
 	"github.com/mattn/go-isatty"
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/words"
 )
 
 // outputFormat is the flag -o: text for people or JSON for scripts.
@@ -133,26 +132,13 @@ func isTerminal(w io.Writer) bool {
 	return ok && isatty.IsTerminal(f.Fd())
 }
 
-// counted is a number with its noun: 1 batch, 2 batches.
-func counted[N int | int64](n N, noun string) string {
-	return fmt.Sprint(n, " ", english.PluralWord(int(n), noun, ""))
-}
+func counted[N int | int64](n N, noun string) string { return words.Counted(n, noun) }
 
 // at shows a time of the wire, Unix milliseconds; - for none.
-func at(ms int64) string { return knownAs(ms, time.UnixMilli(ms).UTC().Format(time.RFC3339)) }
+func at(ms int64) string { return knownAs(ms, words.Time(ms)) }
 
 // size shows bytes for people.
-func size(bytes int64) string {
-	const unit = 1024
-	if bytes < unit {
-		return fmt.Sprintf("%d B", bytes)
-	}
-	value, prefix := float64(bytes)/unit, 0
-	for value >= unit {
-		value, prefix = value/unit, prefix+1
-	}
-	return fmt.Sprintf("%.1f %ciB", value, "KMGTPE"[prefix])
-}
+func size(bytes int64) string { return words.Size(bytes) }
 
 // duration shows seconds in their two largest units, rounded up: 45s, 2m1s, 3h20m, 9d4h.
 func duration(seconds int64) string {
@@ -180,4 +166,11 @@ func knownAs(n int64, shown any) string {
 		return "-"
 	}
 	return fmt.Sprint(shown)
+}
+
+// warnOfEach prints the warnings of a library. The commands that they suggest name the program as it was called.
+func warnOfEach(cmd *cobra.Command, warnings []string) {
+	for _, text := range warnings {
+		warn(cmd, strings.ReplaceAll(text, "`cpnode ", "`"+program+" "))
+	}
 }

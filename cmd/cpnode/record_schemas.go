@@ -8,7 +8,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/schemaname"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
@@ -173,7 +174,7 @@ func encoderFor(ctx context.Context, registry *serde.Client, subjectAndVersion, 
 	if subjectAndVersion == "" {
 		return nil, nil
 	}
-	subject, version := splitVersion(subjectAndVersion)
+	subject, version := schemaname.SplitVersion(subjectAndVersion)
 	encoder, err := registry.Encoder(ctx, subject, version, message)
 	if err != nil {
 		return nil, explainRegistry(err)

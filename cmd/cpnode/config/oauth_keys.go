@@ -1,6 +1,10 @@
 package config
 
-import "time"
+import (
+	"time"
+
+	"github.com/cpnode/cpnode/internal/quantity"
+)
 
 var oauthKeys = []Key{
 	{"sasl.oauthbearer.expected.issuer", false, func(c *Config) value { return text(&c.OAuth.Issuer, "") },
@@ -23,6 +27,6 @@ var oauthKeys = []Key{
 
 // seconds is a time that Kafka counts in seconds.
 func seconds(to *time.Duration, least, most int64) value {
-	parse := func(text string) (int64, error) { return parseTime(text, time.Second) }
+	parse := func(text string) (int64, error) { return quantity.Time(text, time.Second) }
 	return number(to, least, most, time.Second, unit{"int", " seconds, or the equivalent in s, m or h", parse})
 }

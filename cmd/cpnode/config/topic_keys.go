@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/quantity"
 )
 
 // Retention has Kafka's three keys for the retention time of new topics; 0 is unset, and -1 no limit.
@@ -25,13 +27,13 @@ var topicKeys = []Key{
 	{"log.retention.hours", false, func(c *Config) value { return retentionTime(&c.Retention.Hours, "hours", time.Hour) },
 		"Applies if log.retention.ms and log.retention.minutes are unset."},
 	{"log.retention.bytes", false, func(c *Config) value {
-		return limit(&c.Node.Settings.NewTopics.RetentionBytes, "bytes", parseBytes, 1<<62)
+		return limit(&c.Node.Settings.NewTopics.RetentionBytes, "bytes", quantity.Bytes, 1<<62)
 	},
 		"Default retention.bytes of each new topic, a size per partition, in the same way. Unset or -1 means no limit."},
 }
 
 func retentionTime(to *int64, kind string, unit time.Duration) value {
-	return limit(to, kind, func(text string) (int64, error) { return parseTime(text, unit) }, (1<<63-1)/unit.Milliseconds())
+	return limit(to, kind, func(text string) (int64, error) { return quantity.Time(text, unit) }, (1<<63-1)/unit.Milliseconds())
 }
 
 // limit is a positive quantity, or -1 for none. Empty text leaves it unset, which is stored as 0.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/quantity"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
@@ -69,11 +70,11 @@ func number[N integer](to *N, least, most int64, scale N, u unit) value {
 }
 
 func count[N integer](to *N, least, most int64) value {
-	return number(to, least, most, 1, unit{"int", "", parseWhole})
+	return number(to, least, most, 1, unit{"int", "", quantity.Whole})
 }
 
 func bytes[N integer](to *N, least, most int64) value {
-	return number(to, least, most, 1, unit{"bytes", " bytes, or the equivalent in KiB, MiB, GiB, kB, MB or GB", parseBytes})
+	return number(to, least, most, 1, unit{"bytes", " bytes, or the equivalent in KiB, MiB, GiB, kB, MB or GB", quantity.Bytes})
 }
 
 // millis is a time in whole milliseconds. The field counts milliseconds, unless
@@ -83,13 +84,13 @@ func millis[N ~int64](to *N, least, most int64) value {
 	if _, ok := any(to).(*time.Duration); ok {
 		scale = N(time.Millisecond)
 	}
-	parse := func(text string) (int64, error) { return parseTime(text, time.Millisecond) }
+	parse := func(text string) (int64, error) { return quantity.Time(text, time.Millisecond) }
 	return number(to, least, most, scale, unit{"ms", " milliseconds, or the equivalent in ms, s, m, h or d", parse})
 }
 
 // minutes is a time that Kafka counts in minutes.
 func minutes(to *time.Duration, least, most int64) value {
-	parse := func(text string) (int64, error) { return parseTime(text, time.Minute) }
+	parse := func(text string) (int64, error) { return quantity.Time(text, time.Minute) }
 	return number(to, least, most, time.Minute, unit{"min", " minutes, or the equivalent in m, h or d", parse})
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/cpnode/cpnode/internal/quantity"
 	"github.com/cpnode/cpnode/internal/spelling"
 )
 
@@ -86,7 +87,7 @@ func fieldsOf(t reflect.Type) map[string]reflect.Type {
 
 // ParseBytes reads 8388608, 8MiB, and 8MB, which is 8 million.
 func ParseBytes(text string) (int64, error) {
-	n, err := parseBytes(strings.TrimSpace(text))
+	n, err := quantity.Bytes(strings.TrimSpace(text))
 	if err != nil {
 		return 0, fmt.Errorf("%q is not a size such as 1048576, 1MiB or 5MB", text)
 	}

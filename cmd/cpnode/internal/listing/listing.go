@@ -5,42 +5,16 @@ import (
 	"context"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // PageRows is how many rows are requested at a time.
-const PageRows = 1000
+const PageRows = topicadmin.PageRows
 
 // Topics returns all topics, deleted ones included.
 func Topics(ctx context.Context, client *api.Client, opts ...api.Option) (*ops.ListTopicsResponse, error) {
-	return topics(ctx, client, false, opts)
-}
-
-// VisibleTopics is Topics, or for a user without a permission on the cluster those that the user may describe.
-func VisibleTopics(ctx context.Context, client *api.Client, opts ...api.Option) (_ *ops.ListTopicsResponse, partial bool, _ error) {
-	all, refusal := Topics(ctx, client, opts...)
-	if !ops.HasCode(refusal, ops.Unauthorized) {
-		return all, false, refusal
-	}
-	some, err := topics(ctx, client, true, opts)
-	if ops.HasCode(err, ops.InvalidRequest) { // an earlier release cannot filter
-		return nil, false, refusal
-	}
-	return some, true, err
-}
-
-func topics(ctx context.Context, client *api.Client, authorizedOnly bool, opts []api.Option) (*ops.ListTopicsResponse, error) {
-	all := &ops.ListTopicsResponse{}
-	for {
-		page, err := client.ListTopics(ctx, &ops.ListTopicsRequest{After: all.Next, AuthorizedOnly: authorizedOnly}, opts...)
-		if err != nil {
-			return nil, err
-		}
-		all.Topics, all.Next = append(all.Topics, page.Topics...), page.Next
-		if page.Next == "" {
-			return all, nil
-		}
-	}
+	return topicadmin.List(ctx, client, opts...)
 }
 
 // Files returns up to limit files after a key; a limit of 0 means all.

@@ -1,5 +1,5 @@
-// Package kafkaclient is the Kafka client of the command line: it connects, produces, consumes and manages consumer
-// groups. It uses the Kafka protocol alone, so it needs the permissions that Kafka's tools need.
+// Package kafkaclient is the Kafka client of the command line and the web UI: it connects, produces, consumes and
+// manages consumer groups. It uses the Kafka protocol alone, so it needs the permissions that Kafka's tools need.
 //
 // A [Config] comes from the command line's flags or from a client.properties file; [Connect] makes a [Client] of it.
 package kafkaclient
@@ -65,8 +65,14 @@ func Connect(ctx context.Context, c Config) (*Client, error) {
 	return client, err
 }
 
-func connect(ctx context.Context, c Config) (*Client, error) {
-	options := c.Options()
+// ConnectThrough is Connect for a broker in this process, which stands in for all brokers. dial settles who connects.
+func ConnectThrough(ctx context.Context, clientID string, dial func() (net.Conn, error)) (*Client, error) {
+	dialer := kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return dial() })
+	return connect(ctx, Config{Brokers: []string{"localhost"}, ClientID: clientID}, dialer)
+}
+
+func connect(ctx context.Context, c Config, more ...kgo.Opt) (*Client, error) {
+	options := append(c.Options(), more...)
 	kafka, err := kgo.NewClient(options...)
 	if err != nil {
 		return nil, err
@@ -175,15 +181,22 @@ func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
 	return all.Names(), err
 }
 
+// DeniedError says which permission the user lacks.
+type DeniedError struct{ text string }
+
+func (e *DeniedError) Error() string { return e.text }
+
+func denialf(format string, args ...any) error { return &DeniedError{fmt.Sprintf(format, args...)} }
+
 // denied names the permission that a refused request needs. Other errors stay as they are.
 func denied(err error, need, topic, group string) error {
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return fmt.Errorf("%s: requires the permission %s on topic %s", kerr.TopicAuthorizationFailed.Message, need, topic)
+		return denialf("%s: requires the permission %s on topic %s", kerr.TopicAuthorizationFailed.Message, need, topic)
 	case errors.Is(err, kerr.ClusterAuthorizationFailed) && topic != "": // of InitProducerId, which any writable topic allows
-		return fmt.Errorf("%s: requires the permission %s on topic %s", kerr.ClusterAuthorizationFailed.Message, need, topic)
+		return denialf("%s: requires the permission %s on topic %s", kerr.ClusterAuthorizationFailed.Message, need, topic)
 	case errors.Is(err, kerr.GroupAuthorizationFailed):
-		return fmt.Errorf("%s: requires the permission %s on group %s",
+		return denialf("%s: requires the permission %s on group %s",
 			kerr.GroupAuthorizationFailed.Message, need, safetext.Name(group))
 	}
 	return err

@@ -93,7 +93,7 @@ func (c *Client) GroupIDs(ctx context.Context) ([]string, error) {
 func (c *Client) Group(ctx context.Context, id string) (*Group, error) {
 	found, err := c.groups(ctx, id)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return nil, fmt.Errorf("%s: requires the permission describe on the topics of group %s",
+		return nil, denialf("%s: requires the permission describe on the topics of group %s",
 			kerr.TopicAuthorizationFailed.Message, safetext.Name(id))
 	}
 	if err != nil || len(found) == 0 {

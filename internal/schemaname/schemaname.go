@@ -1,0 +1,38 @@
+// Package schemaname reads how people name a version of a subject, and a schema's reference to one.
+package schemaname
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+)
+
+// latest stands for a subject's newest version in requests to a registry.
+const latest = -1
+
+// SplitVersion reads SUBJECT[:VERSION]. A subject that ends like a version needs :latest after it.
+func SplitVersion(text string) (subject string, version int) {
+	colon := strings.LastIndexByte(text, ':')
+	if version, err := strconv.Atoi(text[colon+1:]); colon > 0 && err == nil {
+		return text[:colon], version
+	}
+	return strings.TrimSuffix(text, ":latest"), latest
+}
+
+// ErrReference is the error of a text that is not in the form of a reference.
+var ErrReference = errors.New("is not NAME=SUBJECT or NAME=SUBJECT:VERSION")
+
+// Resolve reads a reference, NAME=SUBJECT[:VERSION], and asks the registry for its version.
+func Resolve(ctx context.Context, registry *sr.Client, text string) (sr.SchemaReference, error) {
+	name, target, _ := strings.Cut(text, "=")
+	if name == "" || target == "" {
+		return sr.SchemaReference{}, fmt.Errorf("%q %w", text, ErrReference)
+	}
+	subject, version := SplitVersion(target)
+	found, err := registry.SchemaByVersion(ctx, subject, version)
+	return sr.SchemaReference{Name: name, Subject: subject, Version: found.Version}, err
+}

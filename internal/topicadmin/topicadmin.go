@@ -1,0 +1,63 @@
+// Package topicadmin creates, alters, deletes and restores topics, and says beforehand what a change would destroy. The
+// command line and the web UI both use it, so they show the same warnings and make the same requests.
+package topicadmin
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Plane is the control plane, with the permissions of the user who makes a change.
+type Plane interface {
+	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...api.Option) (*ops.CreateTopicsResponse, error)
+	DeleteTopics(context.Context, *ops.DeleteTopicsRequest, ...api.Option) (*ops.DeleteTopicsResponse, error)
+	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)
+	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
+	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...api.Option) (*ops.TrashTopicsResponse, error)
+	UndeleteTopic(context.Context, *ops.UndeleteTopicRequest, ...api.Option) (*ops.UndeleteTopicResponse, error)
+}
+
+// NewID returns a random UUID of version 4.
+func NewID() (id store.TopicID) {
+	_, _ = rand.Read(id[:]) // it never fails
+	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80
+	return id
+}
+
+// Create fails where the control plane refuses the topic.
+func Create(ctx context.Context, plane Plane, topic ops.CreateTopic) (*ops.CreateTopicsResponse, error) {
+	answer, err := plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+	if err != nil {
+		return nil, err
+	}
+	if a := answer.Topics[0]; a.Error != ops.None {
+		return nil, fmt.Errorf("topic %s: %s: %s", topic.TopicName, a.Error, a.Message)
+	}
+	return answer, nil
+}
+
+// Alter removes the unset keys from a topic, so that a broker's own defaults apply again. A cluster below
+// ops.KafkaLevel refuses that, and an earlier release does not know the field: they store the defaults in topic.Config.
+func Alter(ctx context.Context, plane Plane, topic ops.CreateTopic, unset []string) (*ops.CreateTopicsResponse, error) {
+	removing, known := topic, ops.TopicConfigKeys()
+	removing.Config = maps.Clone(topic.Config)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(unset))) {
+		if !known[name].Fixed {
+			delete(removing.Config, name)
+			removing.Unset = append(removing.Unset, name)
+		}
+	}
+	answer, err := Create(ctx, plane, removing)
+	if len(removing.Unset) > 0 && ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest) {
+		return Create(ctx, plane, topic)
+	}
+	return answer, err
+}

@@ -1,0 +1,140 @@
+package topicadmin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// DeleteQuestion asks whether to delete a topic, and says what it holds.
+func DeleteQuestion(t *ops.DescribeTopicResponse) string {
+	holds := words.Size(ByteSize(t))
+	if t.DeletedAt >= 0 { // its logs do not tell their size
+		holds = "deleted at " + words.Time(t.DeletedAt)
+	}
+	return fmt.Sprintf("Delete topic %s (%s): %s, %s?", t.TopicName, t.TopicID, words.Counted(t.Partitions, "partition"), holds)
+}
+
+// Final is the outlook of a permanent deletion, or the end of it.
+const Final = "This cannot be undone."
+
+// DeletionOutlook says whether a deletion could be undone. The leader is asked, since its setting counts.
+func DeletionOutlook(ctx context.Context, plane Plane, id store.TopicID, now bool) (string, error) {
+	if now {
+		return Final, nil
+	}
+	answer, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{id}, DryRun: true})
+	switch {
+	case lacksTrash(err):
+		return fmt.Sprintf("The cluster is below feature level %d. %s", ops.UndeleteLevel, Final), nil
+	case err != nil:
+		return "", err
+	case answer.Topics[0].PurgeAt == 0:
+		return Final, nil
+	}
+	return "It can be restored until " + words.Time(answer.Topics[0].PurgeAt) + ".", nil
+}
+
+// Delete deletes for good where the cluster has no trash.
+func Delete(ctx context.Context, plane Plane, id store.TopicID, now bool) (*ops.TrashedTopic, error) {
+	ids := []store.TopicID{id}
+	trashed, err := plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids, Now: now})
+	if err == nil {
+		return &trashed.Topics[0], nil
+	}
+	if !lacksTrash(err) {
+		return nil, err
+	}
+	deleted, err := plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids})
+	if err != nil {
+		return nil, err
+	}
+	return &ops.TrashedTopic{TopicID: id, LogsDeleted: deleted.LogsDeleted}, nil
+}
+
+// lacksTrash says that an error is that of a cluster or a node from before ops.UndeleteLevel.
+func lacksTrash(err error) bool {
+	return ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.UnknownOperation)
+}
+
+// Undelete restores a topic from the trash under a name.
+func Undelete(ctx context.Context, plane Plane, id store.TopicID, name string) (*ops.UndeleteTopicResponse, error) {
+	answer, err := plane.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: id, TopicName: name})
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Error == ops.TopicAlreadyExists:
+		return nil, fmt.Errorf("another topic is named %s: delete that one first, or restore this one under another name with --name", name)
+	case answer.Error != ops.None:
+		return nil, fmt.Errorf("topic %s: %s: %s", name, answer.Error, answer.Message)
+	}
+	return answer, nil
+}
+
+// InTrash is those of the topics that can be brought back, oldest deletion first.
+func InTrash(topics []ops.TopicInfo) []ops.TopicInfo {
+	kept := slices.DeleteFunc(slices.Clone(topics), func(t ops.TopicInfo) bool { return t.PurgeAt == 0 })
+	slices.SortStableFunc(kept, func(a, b ops.TopicInfo) int { return cmp.Compare(a.DeletedAt, b.DeletedAt) })
+	return kept
+}
+
+// TrashState continues a sentence that begins with a deleted topic.
+func TrashState(t ops.TopicInfo) string {
+	return fmt.Sprintf("was deleted at %s, and its records are in the trash until %s", words.Time(t.DeletedAt), words.Time(t.PurgeAt))
+}
+
+// EmptyTopicWarning precedes the creation of a topic with the name of a deleted one.
+func EmptyTopicWarning(deleted ops.TopicInfo) string {
+	return fmt.Sprintf("topic %s %s; the new topic is empty. `cpnode topic undelete %s --name NAME` restores them",
+		deleted.TopicName, TrashState(deleted), deleted.TopicID)
+}
+
+// NameInTrashWarnings has the EmptyTopicWarning of a new topic, if it needs one. It has none if the topics cannot be
+// listed: a user who may create a topic need not be allowed to see any.
+func NameInTrashWarnings(ctx context.Context, plane Plane, name string) []string {
+	all, _, err := ListVisible(ctx, plane)
+	if err != nil {
+		return nil
+	}
+	named := InTrash(slices.DeleteFunc(all.Topics, func(t ops.TopicInfo) bool { return t.TopicName != name }))
+	if len(named) == 0 {
+		return nil
+	}
+	return []string{EmptyTopicWarning(named[len(named)-1])}
+}
+
+// LostDenialsWarnings precede the restoration of a topic under another name. ACLs go by name, so its records leave their
+// denials. explain words the error if the ACLs cannot be read.
+func LostDenialsWarnings(ctx context.Context, plane Plane, oldName, newName string, explain func(error) error) []string {
+	all, err := plane.DescribeAcls(ctx, &ops.DescribeAclsRequest{})
+	if ctx.Err() != nil {
+		return nil
+	}
+	if err != nil {
+		return []string{"denials of " + oldName + " may not apply to " + newName + "; the ACLs were not checked: " + explain(err).Error()}
+	}
+	deniesNewName := func(like ops.ACL) bool {
+		return slices.ContainsFunc(all.ACLs, func(acl ops.ACL) bool {
+			covers := acl.Covers(newName)
+			acl.ResourceName, acl.PatternType = like.ResourceName, like.PatternType
+			return covers && acl == like
+		})
+	}
+	var principals []string
+	for _, acl := range all.ACLs {
+		if acl.Permission == ops.Deny && acl.ResourceType == ops.ResourceTopic && acl.Covers(oldName) && !deniesNewName(acl) {
+			principals = append(principals, acl.Principal)
+		}
+	}
+	if len(principals) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the denials of topic %s for %s do not apply to %s: add them with `cpnode acl add`",
+		oldName, strings.Join(slices.Compact(slices.Sorted(slices.Values(principals))), ", "), newName)}
+}

@@ -64,6 +64,24 @@ func (c *Config) checkAdminFiles() error {
 	return nil
 }
 
+func (c *Config) validateInitialAccess() error {
+	if c.AccessInitiallyOn && c.AdminPasswordsDir == "" {
+		return errors.New("access.initially.on: requires admin.passwords.dir, or nobody could log in")
+	}
+	return nil
+}
+
+// checkFirstAdmin keeps a new cluster from reporting ready while it has no access control yet.
+func (s *Server) checkFirstAdmin() error {
+	if !s.config.AccessInitiallyOn {
+		return nil
+	}
+	if _, users, _ := s.plane.Guard().Summary(); users == 0 {
+		return errors.New("waiting for the leader to turn access control on, and to create a user of admin.passwords.dir")
+	}
+	return nil
+}
+
 // keepAdmins runs on the leader.
 func (s *Server) keepAdmins(ctx context.Context) {
 	reported := ""
@@ -84,6 +102,12 @@ func (s *Server) putAdmins(ctx context.Context) error {
 	present, err := s.plane.ListUsers(ctx, &ops.ListUsersRequest{})
 	if err != nil {
 		return err
+	}
+	// The first user ends the cluster's initial state, so no user may be created unless this has succeeded.
+	if s.config.AccessInitiallyOn && len(present.Users) == 0 {
+		if _, err := s.plane.SetAccess(ctx, &ops.SetAccessRequest{On: true}); err != nil {
+			return fmt.Errorf("access.initially.on: %w", err)
+		}
 	}
 	passwords, err := readAdmins(s.config.AdminPasswordsDir)
 	for _, name := range slices.Sorted(maps.Keys(passwords)) { // so that a repeated error has the same text

@@ -96,6 +96,9 @@ type Config struct {
 	RestoreClusterID string
 	// AdminPasswordsDir has a file for each administrator that the leader maintains: the user's name, holding the password.
 	AdminPasswordsDir string
+	// AccessInitiallyOn turns access control on in a cluster without users, before the leader creates those of
+	// AdminPasswordsDir. The node is not ready until there is a user.
+	AccessInitiallyOn bool
 
 	// TopicPurger, FileCleaner, OrphanScanner, Pruner, Merge, Gather and Compact configure the background workers.
 	TopicPurger   purger.TopicPurgerConfig

@@ -24,7 +24,8 @@ func (s *Server) startHTTP() error {
 	s.plane.ReportUsage(s.measureUsage(s.node))
 	s.startSurveyor()
 	server := api.NewServer(s.plane, config)
-	if s.config.ServesKafka() { // a rolling restart must not go on while the Kafka port still refuses clients
+	// A rolling restart must not go on while the Kafka port still refuses clients, nor a script before it can log in.
+	if s.config.ServesKafka() || s.config.AccessInitiallyOn {
 		server.ReadyWhen(s.Ready)
 	}
 	if l, err := ownersocket.Listen(s.config.Node.DataDir); err != nil { // some file systems have no sockets

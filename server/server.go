@@ -64,6 +64,9 @@ func (s *Server) Ready() error {
 	if err := s.mayServe(); err != nil {
 		return err
 	}
+	if err := s.checkFirstAdmin(); err != nil {
+		return err
+	}
 	if s.leaving.Load() { // a node whose removal was interrupted runs on without its broker
 		return errLeaving
 	}

@@ -12,6 +12,9 @@ var accessKeys = []Key{
 		"Users and certificate subjects that have all permissions, regardless of ACLs. Use the same value on all nodes."},
 	{"admin.passwords.dir", false, func(c *Config) value { return path(&c.AdminPasswordsDir) },
 		"Directory of password files, each named after its user. The leader keeps these users administrators with these passwords."},
+	{"access.initially.on", false, func(c *Config) value { return boolean(&c.AccessInitiallyOn) },
+		"Turn access control on if the cluster has no users yet, so that a new cluster requires a login from its start. " +
+			"Requires admin.passwords.dir."},
 	{"http.allowed.hosts", false, func(c *Config) value { return bind(&c.AllowedHosts, "list", "name,...", asWritten, unchecked) },
 		"Host names accepted by a loopback http.addr, for example behind a proxy; * allows any. IP addresses, localhost and " +
 			"this machine's name are always allowed."},

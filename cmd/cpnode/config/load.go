@@ -157,7 +157,11 @@ func (l *Loaded) loadFile(path string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	for _, s := range settings {
-		if err := l.setFromFile(s.key, s.text, fmt.Sprintf("%s:%d", path, s.line)); err != nil {
+		text, err := besideFile(s.key, s.text, path)
+		if err != nil {
+			return fmt.Errorf("config file: %w", err)
+		}
+		if err := l.setFromFile(s.key, text, fmt.Sprintf("%s:%d", path, s.line)); err != nil {
 			return err
 		}
 	}

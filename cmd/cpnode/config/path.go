@@ -28,3 +28,16 @@ func atHome(text string) (string, error) {
 	}
 	return filepath.Join(home, rest), nil
 }
+
+// configDir begins a path in a configuration file that is relative to that file. A plain relative path is relative to the
+// working directory.
+const configDir = "${config.dir}"
+
+// besideFile resolves configDir in the value that file has for k.
+func besideFile(k Key, text, file string) (string, error) {
+	rest, relative := strings.CutPrefix(text, configDir)
+	if !relative || k.Allowed() != pathAllowed || rest != "" && !os.IsPathSeparator(rest[0]) {
+		return text, nil
+	}
+	return filepath.Abs(filepath.Join(filepath.Dir(file), rest))
+}

@@ -66,4 +66,6 @@ const referenceRules = "\n## How to set a key\n\n" +
 	"Numbers are in the unit of their type unless they have a suffix: `250ms`, `5s`, `7d`, `8MiB`, `8MB`, " +
 	"`8_388_608`. A file may nest\n" +
 	"its keys at any dot, and `peers` may be a list. `cpnode config example` prints a file with every key.\n\n" +
+	"A relative path is relative to the working directory. In a file, a path may begin with `${config.dir}/`, which stands for the\n" +
+	"folder of that file.\n\n" +
 	"In a cluster that is not fully upgraded, [some keys have no effect](feature-levels.md). The following tables have all keys.\n"

@@ -114,7 +114,7 @@ func shortFlagSections(c *cobra.Command) (sections []string) {
 			omitted = true
 		}
 	})
-	if shown.HasFlags() && !c.HasAvailableSubCommands() {
+	if shown.HasFlags() && c.HasParent() {
 		sections = append(sections, "Flags:\n"+strings.TrimRight(shown.FlagUsagesWrapped(helpColumns), " \n"))
 	}
 	if connects {

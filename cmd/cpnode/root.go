@@ -32,7 +32,8 @@ cluster and manages it, with no ZooKeeper and no database.`,
 	addHelp(root)
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
 	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), schemaCommand(), txnCommand(), profileCommand())
-	addCommands(root, "Run a node or a broker:", serveCommand(), brokerCommand(), devCommand(), demoCommand(), configCommand())
+	addCommands(root, "Run a node or a broker:",
+		initCommand(), serveCommand(), brokerCommand(), devCommand(), demoCommand(), configCommand())
 	addCommands(root, "Manage a cluster:", clusterCommand(), applyCommand(), costCommand(), migrateCommand(), storeCommand())
 	addCommands(root, "Access control:", userCommand(), tokenCommand(), aclCommand(), quotaCommand(), accessCommand())
 	addCommands(root, "Back up and recover:", archiveCommand(), backupCommand(), restoreCommand(), recoverCommand())

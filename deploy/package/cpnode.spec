@@ -27,6 +27,7 @@ cp -a "%{tree}/." "%{buildroot}"
 %config(noreplace) /etc/cpnode/cpnode.yaml
 /usr/bin/cpnode
 /usr/lib/systemd/system/cpnode.service
+/usr/lib/systemd/system/cpnode-broker.service
 /usr/lib/sysusers.d/cpnode.conf
 /usr/share/bash-completion/completions/cpnode
 /usr/share/fish/vendor_completions.d/cpnode.fish

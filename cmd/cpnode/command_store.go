@@ -26,6 +26,9 @@ type storeChecked struct {
 	Requests []storeRequest `json:"requests"`
 	Problem  string         `json:"problem,omitempty"`
 	Warning  string         `json:"warning,omitempty"`
+	Load     *storeLoaded   `json:"load,omitempty"`
+
+	slow bool // the large object has timed out
 }
 
 type storeRequest struct {
@@ -39,49 +42,93 @@ func storeCheckCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check",
 		Short: "Put, get, list and delete a small object, and print the latencies",
-		Long: `Tries the requests that a node needs on the object store, which is configured as for serve.
-It also tries one object of 4 MiB, and needs no running cluster. If a request fails, or the bucket
-announces that it will expire the object, it says why and what to check, and exits 1.`,
-		Example: "  cpnode store check --config cpnode.yaml\n  cpnode store check --object.store.url s3://records/prod/",
+		Long: `Tries the requests that a node needs on the object store, which is configured as
+for serve. It needs no running cluster. If a request fails, or the bucket announces
+that it will expire objects, it says why and what to check, and exits 1.
+
+--load is an acceptance test of about two minutes. Three local nodes take 10 MB/s,
+compact, lose their disks and restore themselves, and every record is verified. It
+prints the latencies and the bill to expect. It works under a prefix of its own,
+so it is safe beside a running cluster, and deletes what it has written.`,
+		Example: `  cpnode store check --config cpnode.yaml
+  cpnode store check --object.store.url s3://records/prod --load`,
 	}
 	config.AddObjectStoreFlags(c.Flags())
 	output := addOutputFlag(c)
+	load := c.Flags().Bool("load", false, "also produce, consume, compact and restore through local nodes")
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
-		objects, err := openStore(cmd)
-		if objects == nil {
+		l, err := loadStoreConfig(cmd)
+		if err != nil {
 			return err
 		}
-		defer objects.Close() //nolint:errcheck // the results are in
+		if *load {
+			if err := checkSecretIsShared(l.ObjectSecretFile); err != nil {
+				return err
+			}
+		}
+		checked, err := checkStore(cmd.Context(), l)
 		if err != nil {
-			return errors.New("the object store cannot be opened: " + objectstore.Explain(err))
+			return err
 		}
-		results := storeprobe.Probe(cmd.Context(), objects)
-		hazards := objectstore.HazardsOf(objects)
-		problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
-		var slow string
-		if problem == "" {
-			problem, slow = checkLarge(cmd.Context(), objects)
+		if *load && checked.OK {
+			ctx, end := untilUnattended(cmd.Context())
+			defer end()
+			sayThrough(cmd, nil, end) // a closed pipe must not end the process before it has cleaned up
+			if err := checked.checkLoad(ctx, l.Config, advertisedLoad, cmd.ErrOrStderr()); err != nil {
+				return err
+			}
+			if left := checked.Load.Left; left != "" && (left != checked.Problem || ctx.Err() != nil) {
+				warn(cmd, left)
+			}
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
 		}
-		checked := storeChecked{OK: problem == "", Problem: problem, Warning: cmp.Or(slow, hazards.Versioning)}
-		for _, r := range results {
-			checked.Requests = append(checked.Requests,
-				storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
-		}
-		return verdict(checked.OK, output.print(cmd, checked, func(p *printer) {
-			for _, r := range results {
-				p.row(strings.ToUpper(string(r.Request)), r.Took.Round(10*time.Microsecond),
-					cmp.Or(string(objectstore.CauseOf(r.Err)), "ok"))
-			}
-			p.table("REQUEST", "LATENCY", "RESULT")
-			if checked.Warning != "" {
-				p.line("warning: " + checked.Warning)
-			}
-			if slow == "" {
-				p.line(cmp.Or(problem, "the object store works"))
-			}
-		}))
+		return verdict(checked.OK, output.print(cmd, checked, checked.print))
 	}
 	return c
+}
+
+// checkStore tries each request once.
+func checkStore(ctx context.Context, l *config.Loaded) (*storeChecked, error) {
+	objects, err := openLoadedStore(ctx, l)
+	if objects == nil {
+		return nil, err
+	}
+	defer objects.Close() //nolint:errcheck // the results are in
+	if err != nil {
+		return nil, errors.New("the object store cannot be opened: " + objectstore.Explain(err))
+	}
+	results := storeprobe.Probe(ctx, objects)
+	hazards := objectstore.HazardsOf(objects)
+	problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
+	var slow string
+	if problem == "" {
+		problem, slow = checkLarge(ctx, objects)
+	}
+	checked := &storeChecked{OK: problem == "", Problem: problem, Warning: cmp.Or(slow, hazards.Versioning), slow: slow != ""}
+	for _, r := range results {
+		checked.Requests = append(checked.Requests,
+			storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
+	}
+	return checked, nil
+}
+
+func (checked *storeChecked) print(p *printer) {
+	for _, r := range checked.Requests {
+		took := time.Duration(r.LatencyMs * float64(time.Millisecond))
+		p.row(strings.ToUpper(string(r.Request)), took.Round(10*time.Microsecond), cmp.Or(string(r.Cause), "ok"))
+	}
+	p.table("REQUEST", "LATENCY", "RESULT")
+	if checked.Load != nil {
+		checked.Load.print(p)
+	}
+	if checked.Warning != "" {
+		p.line("warning: " + checked.Warning)
+	}
+	if !checked.slow || checked.Load != nil {
+		p.line(cmp.Or(checked.Problem, "the object store works"))
+	}
 }
 
 // checkLarge finds a proxy that passes only small bodies. A time-out is only a warning, since the operator's own link may be narrow.

@@ -34,6 +34,8 @@ const (
 type Cluster struct {
 	Nodes []*Node
 	Flags []string // of serve, for every node
+	// Environ, unless nil, replaces this process's environment for the nodes and brokers.
+	Environ []string
 	// DrainTime is broker.drain.ms of the nodes and brokers. At zero, Stop does not wait for clients.
 	DrainTime time.Duration
 	// Network, if set, routes the traffic between the nodes. Close closes it.

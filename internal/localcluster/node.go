@@ -84,6 +84,9 @@ func (n *Node) Run(args ...string) error {
 	}
 	cmd := exec.Command(n.Binary, args...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, os.Environ()
+	if n.cluster.Environ != nil {
+		cmd.Env = slices.Clone(n.cluster.Environ)
+	}
 	if hasDrainKey(n.Binary) {
 		cmd.Env = append(cmd.Env, fmt.Sprint("CPNODE_BROKER_DRAIN_MS=", n.cluster.DrainTime.Milliseconds()))
 	}

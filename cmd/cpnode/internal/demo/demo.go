@@ -59,6 +59,8 @@ type runner struct {
 	cluster *cluster
 	objects string   // the directory of the object store, once they have one
 	brokers []string // the nodes' Kafka addresses, once they listen
+
+	storeFlags []string // give a node or a restore the object store
 }
 
 func (s *runner) logf(format string, args ...any) {

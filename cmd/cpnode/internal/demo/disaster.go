@@ -75,7 +75,9 @@ func (s *runner) restore(ctx context.Context) error {
 	args := []string{
 		"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr,
 	}
-	if out, err := exec.CommandContext(ctx, first.Binary, slices.Concat(args, s.storeFlags())...).CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(ctx, first.Binary, slices.Concat(args, s.storeFlags)...)
+	cmd.Env, cmd.SysProcAttr = s.cluster.Environ, localcluster.DiesWithUs()
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("restore: %w: %s", err, out)
 	}
 	s.logf("%s restore --from-bucket has recreated node %s; the others join it", s.Program, first.ID)

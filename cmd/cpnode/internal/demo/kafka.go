@@ -22,7 +22,8 @@ func (s *runner) throughKafka(ctx context.Context) error {
 	if err := os.Mkdir(s.objects, 0o700); err != nil {
 		return err
 	}
-	s.cluster.Flags = slices.Concat(s.cluster.Flags, s.storeFlags(), []string{"--auto.create.topics.enable"})
+	s.storeFlags = []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", s.objects}
+	s.cluster.Flags = slices.Concat(s.cluster.Flags, s.storeFlags, []string{"--auto.create.topics.enable"})
 	for _, n := range s.cluster.nodes {
 		addr, err := loopback.FreeAddr()
 		if err != nil {
@@ -49,10 +50,6 @@ func (s *runner) throughKafka(ctx context.Context) error {
 		s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
 		found.Topic, found.Partition, found.Offset, found.Value)
 	return nil
-}
-
-func (s *runner) storeFlags() []string {
-	return []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", s.objects}
 }
 
 func greet(ctx context.Context, broker string) error {

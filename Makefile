@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test tutorial-test guide-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test tutorial-test guide-test deploy-test clean"
 
 all: build lint test
 
@@ -250,13 +250,22 @@ bin/venv/bin/kubernetes-validate:
 package-test: build
 	deploy/test/package deb
 
-# Follows docs/deploy.md on three containers, and tries the .rpm and the image; docs/failure-testing.md says what it needs.
-deploy-test: build release manifests
+# Runs the commands of README's quick start and of the tutorial, on cpnode's default ports; needs kcat and curl.
+tutorial-test: build
+	test/manual/run
+
+# Follows the rest of the guide on containers with systemd; docs/failure-testing.md says what it needs.
+guide-test:
+	ARCHS=amd64 tools/release/build
 	go build -o bin/deploy-load ./deploy/test/load
+	go build -o bin/slow-bucket test/clients/slow_bucket.go
+	deploy/test/guide
+	deploy/test/migration
+
+# That, and the .rpm and the image.
+deploy-test: build manifests guide-test
 	deploy/test/package rpm
 	deploy/test/image
-	deploy/test/new-cluster
-	deploy/test/migration
 
 clean:
 	rm -rf bin dist

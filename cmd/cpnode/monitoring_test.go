@@ -178,7 +178,7 @@ var (
 func testNames(t *testing.T, exported families) {
 	pages, err := filepath.Glob("../../docs/*.md")
 	require.NoError(t, err)
-	for _, path := range append(pages, rulesFile, dashboardFile) {
+	for _, path := range append(pages, "../../docs/guide/monitoring.md", rulesFile, dashboardFile) {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		for _, name := range metricName.FindAllString(string(text), -1) {

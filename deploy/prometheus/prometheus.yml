@@ -8,7 +8,7 @@ rule_files:
 
 scrape_configs:
   - job_name: cpnode
-    # docs/deploy.md creates both files. Omit these three lines for a plaintext listener without authentication.
+    # docs/guide/monitoring.md creates the token. Omit these three lines for a plaintext listener without authentication.
     scheme: https
     tls_config: {ca_file: ca.pem}
     authorization: {credentials_file: prometheus.token}

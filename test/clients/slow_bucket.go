@@ -1,6 +1,6 @@
 //go:build ignore
 
-// slow_bucket SECRET-FILE serves a bucket with S3's latency until it is killed, and prints the flags that a node needs for it.
+// slow_bucket SECRET-FILE [ADDRESS] serves a bucket with S3's latency until it is killed, and prints the flags that a node needs for it.
 package main
 
 import (
@@ -12,7 +12,11 @@ import (
 )
 
 func main() {
-	bucket, err := s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()})
+	config := s3sim.Config{Latency: s3sim.S3Latency()}
+	if len(os.Args) > 2 {
+		config.Addr = os.Args[2]
+	}
+	bucket, err := s3sim.Start(config)
 	if err != nil {
 		log.Fatal(err)
 	}

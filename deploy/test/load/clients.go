@@ -59,7 +59,7 @@ func (c *clients) close() {
 }
 
 func password(user string) string {
-	return strings.TrimSpace(string(must(os.ReadFile(user + ".password"))))
+	return strings.TrimSpace(string(must(os.ReadFile("prod/clients/" + user + ".password"))))
 }
 
 func trusting(file string) *tls.Config {

@@ -1,7 +1,7 @@
 // Command load keeps a Kafka producer, a consumer group and an HTTP client at work on the hosts that its arguments name.
 // Any error that a client's own retries do not hide ends it. It answers each line of its input with one:
 //
-//	reconnect     new clients take over, with TLS by ca.pem and the passwords in USER.password
+//	reconnect     new clients take over, with the CA and the passwords that cpnode init wrote to prod/
 //	pauses WHEN   the longest time without success of each client, since the last such line
 //	verify        the clients stop, and every acknowledged write is looked for
 package main
@@ -31,7 +31,7 @@ func main() {
 		case "reconnect":
 			stop()
 			c.close()
-			c = connect(os.Args[1:], trusting("ca.pem"))
+			c = connect(os.Args[1:], trusting("prod/ca.pem"))
 			stop = w.start(c)
 			fmt.Println("the clients have started again, with TLS and users")
 		case "pauses":

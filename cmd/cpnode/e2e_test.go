@@ -26,9 +26,12 @@ func TestDemoHoldsWhatItTells(t *testing.T) {
 		t.Skip("-short: starts three processes and kills them for ten seconds")
 	}
 	out := mustRun(t, "demo", "--once")
+	require.Contains(t, out, "records, once and in order")
+	require.Contains(t, out, "records are back at their offsets, followed by 100 new ones")
+
+	out = mustRun(t, "demo", "--once", "--control-plane")
 	require.Regexp(t, `acknowledged = found: (\d+) = \d+ batches`, out)
 	require.Contains(t, out, "three clean nodes, one digest")
-	require.Contains(t, out, "greetings[0] at offset 0: hello")
 }
 
 func testCluster(t *testing.T) *cluster {

@@ -31,19 +31,6 @@ const (
 	retryFor = 30 * time.Second
 )
 
-// startCluster starts three nodes under dir and waits until all are ready.
-func startCluster(ctx context.Context, dir string) (*cluster, error) {
-	c, err := newCluster(dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := c.Start(ctx); err != nil {
-		c.Close()
-		return nil, err
-	}
-	return c, nil
-}
-
 // newCluster prepares three nodes under dir. The background purger is effectively off: the demo purges explicitly.
 func newCluster(dir string) (*cluster, error) {
 	self, err := os.Executable()

@@ -1,75 +1,167 @@
 package demo
 
 import (
+	"bytes"
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/internal/loopback"
-	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-// greetingsTopic is auto-created by the Kafka producer.
-const greetingsTopic = "greetings"
+const (
+	paymentsTopic = "payments"
+	// The producer sends so many records in each interval, which is 1 MB/s: enough to go through the bucket.
+	paymentsPerSend, sendInterval = 100, 100 * time.Millisecond
+)
 
-// throughKafka restarts the stopped nodes as Kafka brokers on a shared object directory, produces a record to one,
-// and consumes it from another.
-func (s *runner) throughKafka(ctx context.Context) error {
-	s.objects = filepath.Join(filepath.Dir(s.cluster.nodes[0].Dir), "objects")
-	if err := os.Mkdir(s.objects, 0o700); err != nil {
+// kafkaHints are the commands to try on the running brokers. See [runner.serveOn] for its arguments.
+const kafkaHints = `  %[1]s cluster status
+  %[1]s topic list
+  echo hello | %[1]s topic produce greetings
+  kcat -b %[3]s -t greetings -C -e
+`
+
+func payment(n int) []byte { return fmt.Appendf(nil, "payment %-1000d", n) }
+
+// kafkaDemo uses the cluster as an application does, through a Kafka client with default settings.
+type kafkaDemo struct {
+	*runner
+	sent         int
+	acknowledged atomic.Int64
+}
+
+func (s *runner) showKafka(ctx context.Context) error {
+	d := &kafkaDemo{runner: s}
+	if err := d.configureBrokers(); err != nil {
 		return err
 	}
-	s.storeFlags = []string{"--object.store.type", objectstore.TypeDirectory, "--object.store.directory", s.objects}
-	s.cluster.Flags = slices.Concat(s.cluster.Flags, s.storeFlags, []string{"--auto.create.topics.enable"})
-	for _, n := range s.cluster.nodes {
-		addr, err := loopback.FreeAddr()
-		if err != nil {
-			return err
-		}
-		n.Flags = append(n.Flags, "--kafka.listen.addr", addr)
-		s.brokers = append(s.brokers, addr)
-	}
-	if err := s.cluster.Start(ctx); err != nil {
+	return inOrder(ctx, d.start, d.loseLeader, d.loseAllDisks)
+}
+
+func (d *kafkaDemo) configureBrokers() error {
+	bucket := filepath.Join(filepath.Dir(d.cluster.nodes[0].Dir), "bucket")
+	if err := os.Mkdir(bucket, 0o700); err != nil {
 		return err
 	}
-	if err := s.createObjects(ctx); err != nil {
+	d.storeFlags = []string{"--object.store.type", "directory", "--object.store.directory", bucket}
+	d.cluster.Flags = slices.Concat(d.storeFlags, []string{"--auto.create.topics.enable"})
+	if err := d.cluster.OpenKafkaPorts(); err != nil {
 		return err
 	}
-	s.logf("the nodes are running again, now also as Kafka brokers")
-	if err := greet(ctx, s.brokers[0]); err != nil {
-		return err
-	}
-	found, err := firstGreeting(ctx, s.brokers[1])
-	if err != nil {
-		return err
-	}
-	s.logf("a Kafka client wrote a record to node %s; read from node %s: %s[%d] at offset %d: %s",
-		s.cluster.nodes[0].ID, s.cluster.nodes[1].ID,
-		found.Topic, found.Partition, found.Offset, found.Value)
+	d.brokers = d.cluster.KafkaAddrs()
+	d.logf("each is a Kafka broker, and a directory stands in for their bucket")
 	return nil
 }
 
-func greet(ctx context.Context, broker string) error {
-	c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(greetingsTopic))
+// loseLeader kills the leader while a producer writes, and then reads every record.
+func (d *kafkaDemo) loseLeader(ctx context.Context) error {
+	d.logf("a Kafka producer writes 1 MB/s to the topic %s", paymentsTopic)
+	loading, endLoad := context.WithCancel(ctx)
+	produced := make(chan error, 1)
+	go func() {
+		produced <- d.produce(ctx, func() bool { return sleep.For(loading, sendInterval) == nil })
+	}()
+	err := d.killLeader(ctx, func() string { return fmt.Sprintf("%d records", d.acknowledged.Load()) })
+	endLoad()
+	if err := errors.Join(err, <-produced); err != nil {
+		return err
+	}
+	if err := d.verify(ctx); err != nil {
+		return err
+	}
+	d.logf("the producer saw no error, and a consumer has read all its %d records, once and in order", d.sent)
+	return nil
+}
+
+// loseAllDisks deletes the three data directories, restores the cluster from the bucket, and reads every record again.
+func (d *kafkaDemo) loseAllDisks(ctx context.Context) error {
+	d.logf("waiting until the metadata is archived in the bucket, which happens every 5 s")
+	if err := d.awaitArchive(ctx); err != nil {
+		return err
+	}
+	for _, n := range d.cluster.nodes {
+		n.Kill()
+		if err := n.Wipe(); err != nil {
+			return err
+		}
+	}
+	d.logf("now all three nodes get kill -9, and their disks are deleted: only the bucket is left")
+	if err := d.restore(ctx); err != nil {
+		return err
+	}
+	before := d.sent
+	if err := d.produce(ctx, func() bool { return false }); err != nil {
+		return err
+	}
+	if err := d.verify(ctx); err != nil {
+		return err
+	}
+	d.logf("all %d records are back at their offsets, followed by %d new ones", before, d.sent-before)
+	return nil
+}
+
+// produce sends numbered records, and again for as long as more is true. It returns when all are acknowledged.
+func (d *kafkaDemo) produce(ctx context.Context, more func() bool) error {
+	c, err := kgo.NewClient(kgo.SeedBrokers(d.brokers...), kgo.AllowAutoTopicCreation(), kgo.DefaultProduceTopic(paymentsTopic),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	return c.ProduceSync(ctx, kgo.StringRecord("hello")).FirstErr()
+	var failure atomic.Pointer[error]
+	count := func(_ *kgo.Record, err error) {
+		if err != nil {
+			failure.CompareAndSwap(nil, &err)
+			return
+		}
+		d.acknowledged.Add(1)
+	}
+	for again := true; again; again = more() {
+		for range paymentsPerSend {
+			c.Produce(ctx, kgo.SliceRecord(payment(d.sent)), count)
+			d.sent++
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, retryFor)
+	defer cancel()
+	if err := c.Flush(ctx); err != nil {
+		return fmt.Errorf("producing to %s: %w", paymentsTopic, err)
+	}
+	if err := failure.Load(); err != nil {
+		return fmt.Errorf("producing to %s: %w", paymentsTopic, *err)
+	}
+	return nil
 }
 
-func firstGreeting(ctx context.Context, broker string) (*kgo.Record, error) {
-	c, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumeTopics(greetingsTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+// verify reads the topic, in which each record must be at the offset of its number.
+func (d *kafkaDemo) verify(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, retryFor)
+	defer cancel()
+	c, err := kgo.NewClient(kgo.SeedBrokers(d.brokers...),
+		kgo.ConsumeTopics(paymentsTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer c.Close()
-	found := c.PollRecords(ctx, 1)
-	if err := found.Err(); err != nil {
-		return nil, err
+	for n := 0; n < d.sent; {
+		fetches := c.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return fmt.Errorf("reading record %d of %s: %w", n, paymentsTopic, err)
+		}
+		for _, r := range fetches.Records() {
+			if r.Offset != int64(n) || !bytes.Equal(r.Value, payment(n)) {
+				return fmt.Errorf("record %d of %s is at offset %d and reads %.20q", n, paymentsTopic, r.Offset, r.Value)
+			}
+			n++
+		}
 	}
-	return found.Records()[0], nil
+	return nil
 }

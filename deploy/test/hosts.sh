@@ -42,6 +42,14 @@ host() {
 	on "$1" systemctl set-environment "${aws_role[@]}"
 }
 
+# agree_to_prompts makes a terminal at which somebody answers yes.
+agree_to_prompts() {
+	{ printf 'y\n%.0s' {1..50} && sleep infinity; } | script -qc "tty >$work/tty; sleep infinity" /dev/null >/dev/null &
+	disown
+	await test -s "$work/tty"
+	terminal=$(<"$work/tty")
+}
+
 three_hosts() {
 	exec 9>&2 # a block that fails ends the test while its output is redirected
 	trap '[ $? = 0 ] || { cat "$work/block"; tail -n 20 "$work/said"; show_logs; } >&9 2>&9' EXIT
@@ -50,6 +58,7 @@ three_hosts() {
 	for name in cpnode-{a,b,c}; do
 		host "$name"
 	done
+	agree_to_prompts
 	mkdir "$work/desk"
 	cd "$work/desk" || exit
 	ln -s "$repo/dist" .

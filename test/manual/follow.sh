@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Runs the commands of the manual as they are printed. It needs $repo, the checkout, and $work, a directory.
+# The commands read from $terminal, if that is set.
 
 # blocks PAGE prints a line for each block of commands: its heading, a tab, and its number under that heading.
 blocks() {
@@ -7,7 +8,7 @@ blocks() {
 		!inside && /^#+ / { heading = $0; sub(/^#+ /, "", heading); n = 0 }' "$repo/$1"
 }
 
-# follow PAGE HEADING [N] runs the first or Nth block under a heading, and leaves its output in $work/said. Every prompt gets a yes.
+# follow PAGE HEADING [N] runs the first or Nth block under a heading, and leaves its output in $work/said.
 follow() {
 	awk -v want="$2" -v nth="${3:-1}" '
 		/^```/ { inside = !inside; chosen = heading == want && $0 == "```sh" && ++n == nth; next }
@@ -15,9 +16,8 @@ follow() {
 		chosen' "$repo/$1" >"$work/block"
 	[ -s "$work/block" ] || { echo "FAILED: $1 has no block ${3:-1} under $2" >&2 && exit 1; }
 	printf '%s\t%s\t%s\n' "$1" "$2" "${3:-1}" | tee -a "$work/followed"
-	printf 'y\n%.0s' {1..9} >"$work/answers"
 	# shellcheck disable=SC1091
-	. "$work/block" <"$work/answers" >"$work/said" 2>&1
+	. "$work/block" <"${terminal:-/dev/null}" >"$work/said" 2>&1
 	cat "$work/said" >>"$work/transcript"
 }
 

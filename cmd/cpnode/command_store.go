@@ -46,7 +46,7 @@ func storeCheckCommand() *cobra.Command {
 for serve. It needs no running cluster. If a request fails, or the bucket announces
 that it will expire objects, it says why and what to check, and exits 1.
 
---load is an acceptance test of about two minutes. Three local nodes take 10 MB/s,
+--load is an acceptance test of a minute or two. Three local nodes take 10 MB/s,
 compact, lose their disks and restore themselves, and every record is verified. It
 prints the latencies and the bill to expect. It works under a prefix of its own,
 so it is safe beside a running cluster, and deletes what it has written.`,

@@ -41,7 +41,8 @@ type connection struct {
 	conn       net.Conn
 	listener   string // its name
 	zone       string // of the client, by its subnet or the listener
-	local      bool   // it came through Dial
+	local      bool   // it came through Dial or DialAs
+	delegated  bool   // it came through DialAs
 	login      login
 	allowance  memory.Allowance
 	responses  chan *pendingResponse

@@ -35,7 +35,7 @@ func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func(
 // exceeds the quota; here they are sent and paid for afterwards, since reading them again may cost a GET.
 func (b *Broker) fetchWithinQuota(c *call, isFirst bool, maxBytes *int32, fetch func() *read.Response) kmsg.Response {
 	q, limited := b.fetchQuotas.Find(c.quotaClient())
-	if !limited || c.conn.local {
+	if !limited || c.conn.isOwn() {
 		return fetch()
 	}
 	throttle := &c.conn.throttle

@@ -17,6 +17,7 @@ import (
 // Brokers that advertise the same address are behind a load balancer, so a client reaches any of them. Any can serve its
 // partitions and transactions, but a group has one coordinator. The others forward the group's requests to that one.
 // A broker also forwards the requests of a group that has left it in a planned change: see forward_moved.go.
+// And it forwards those of a client that came through DialAs, which can reach no other broker.
 
 // maxRoutes bounds the groups whose coordinators a connection remembers.
 const maxRoutes = 256
@@ -41,7 +42,7 @@ func (b *Broker) route(ctx context.Context, c *call, s *apiEntry) func() kmsg.Re
 		return s.handle(b, ctx, c)
 	case c.needsMovedGroupFollowed():
 		return readyResponse(b.followGroup(ctx, c, s))
-	case b.behindBalancer(c):
+	case b.behindBalancer(c) || c.conn.delegated:
 		return b.serveByCoordinator(ctx, c, s)
 	}
 	return s.handle(b, ctx, c)
@@ -109,7 +110,7 @@ func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View)
 	parts := map[int32][]string{}
 	for _, id := range ids {
 		to, found := routes[id]
-		if !found || to == self || !b.hasOwnAddress(c, view.All.ByID(to)) && !b.followsGroup(c, id) {
+		if !found || to == self || !c.conn.delegated && !b.hasOwnAddress(c, view.All.ByID(to)) && !b.followsGroup(c, id) {
 			to = here
 		}
 		parts[to] = append(parts[to], id)

@@ -1,13 +1,55 @@
 package broker
 
-import "net"
+import (
+	"maps"
+	"net"
+	"slices"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/ops"
+)
 
 // Dial opens a connection for a Kafka client in this process. It needs no login and has every permission. No quota
 // applies to it, it is never sent to another broker, and its records are never forwarded to the source of a migration.
-func (b *Broker) Dial() net.Conn {
+func (b *Broker) Dial() net.Conn { return b.dial(nil) }
+
+// DialAs opens a connection for a Kafka client in this process that acts for a user whom the caller has authenticated.
+// Permissions, quotas and migrations apply as to that user's own client. The connection can stand in for one to any
+// broker: the requests of groups are forwarded to their coordinators.
+func (b *Broker) DialAs(user access.Identity) net.Conn { return b.dial(&user) }
+
+func (b *Broker) dial(user *access.Identity) net.Conn {
 	client, server := net.Pipe()
 	c := newConnection(b, server)
-	c.listener, c.local = b.defaultListener(server), true
+	c.listener, c.local = b.commonestListener(), true
+	if user != nil {
+		c.delegated, c.login.guard = true, b.guard
+		c.login.user.Store(user)
+	}
 	b.open(c)
 	return client
 }
+
+// commonestListener is the listener that most brokers have. A client is told only of the brokers that have its listener,
+// and a cluster need not have one named PLAINTEXT.
+func (b *Broker) commonestListener() string {
+	brokers := map[string]int{}
+	for _, other := range b.brokers.List(b.ctx) {
+		for name, endpoint := range other.Listeners {
+			if endpoint != (cluster.Endpoint{}) {
+				brokers[name]++
+			}
+		}
+	}
+	commonest := ops.ProtocolPlaintext
+	for _, name := range slices.Sorted(maps.Keys(brokers)) {
+		if brokers[name] > brokers[commonest] {
+			commonest = name
+		}
+	}
+	return commonest
+}
+
+// isOwn reports whether the client is this process itself, acting for no user.
+func (c *connection) isOwn() bool { return c.local && !c.delegated }

@@ -56,7 +56,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		timeout = max(timeout, unacknowledgedTimeout)
 	}
 	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
-	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited && !c.conn.local {
+	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited && !c.conn.isOwn() {
 		// With acks=0 the mute alone holds the client back.
 		p.response.ThrottleMillis = c.conn.throttle.charge(q, c.size, b.metrics.produceThrottled)
 	}
@@ -160,7 +160,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		Forwarded:  !info.Migration.AcceptsWrites(),
 	}
 	batch.Unacknowledged = p.request.Acks == 0
-	if batch.Forwarded && p.call.conn.local {
+	if batch.Forwarded && p.call.conn.isOwn() {
 		return nil, rejectBatch(kerr.PolicyViolation, "the topic is being migrated")
 	}
 	if batch.Forwarded {

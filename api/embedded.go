@@ -170,6 +170,10 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 
 // do carries out a call of this process.
 func (e *Embedded) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
+	return e.doAs(ctx, &e.self, name, req, opts)
+}
+
+func (e *Embedded) doAs(ctx context.Context, by *access.Identity, name string, req ops.Request, opts []Option) (any, error) {
 	op, started := e.operations[name], time.Now()
 	e.metrics.inFlight.Inc()
 	defer e.metrics.inFlight.Dec()
@@ -177,7 +181,7 @@ func (e *Embedded) do(ctx context.Context, name string, req ops.Request, opts []
 	var answer any
 	var info Info
 	if err == nil {
-		answer, info, err = e.check(ctx, op, req, o.read)
+		answer, info, err = e.check(ctx, by, op, req, o.read)
 	}
 	op.done(started, protocol.CodeOf(err))
 	if o.info != nil {
@@ -189,17 +193,19 @@ func (e *Embedded) do(ctx context.Context, name string, req ops.Request, opts []
 
 // check holds a request that was built in Go to the rules that one from a client
 // is held to, and carries it out, here or on the leader.
-func (e *Embedded) check(ctx context.Context, op *operation, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+func (e *Embedded) check(
+	ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions,
+) (any, Info, error) {
 	if err := wire.Check(req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
 	if !e.elsewhere(op, read) {
-		answer, info, err := e.run(ctx, &e.self, op, req, read)
+		answer, info, err := e.run(ctx, by, op, req, read)
 		if !moved(op, read, err) {
 			return answer, info, e.answerTo(ctx, op, err)
 		}
 	}
-	answer, info, err := e.askLeader(ctx, &e.self, op, req)
+	answer, info, err := e.askLeader(ctx, by, op, req)
 	return answer, info, e.answerTo(ctx, op, err)
 }
 

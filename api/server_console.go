@@ -20,6 +20,9 @@ type Console struct {
 	Configs func(context.Context, *console.Subject) ([]console.Config, error)
 	// Schemas may be nil.
 	Schemas ConsoleSchemas
+	// Act previews or makes the change of a name. It must check permissions itself, or use plane, whose calls are the
+	// user's. It may be nil.
+	Act func(ctx context.Context, by *access.Identity, plane *Operations, name string, body []byte) (any, error)
 }
 
 const (
@@ -67,17 +70,21 @@ func consoleRoute[Req any](s *Server, n need, call func(context.Context, *access
 			return
 		}
 		response, err := call(r.Context(), by, request)
-		if err != nil {
-			if _, foreseen := protocol.ErrorFor(err); !foreseen {
-				s.embedded.logger.Error("a request of the web UI failed", "path", r.URL.Path, "error", err)
-			}
-			s.refuse(w, r, err)
-			return
-		}
-		// A client that does not read must not hold a page of records for long.
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(headerTimeout))
-		sendJSON(w, http.StatusOK, response)
+		s.sendToConsole(w, r, response, err)
 	}}
+}
+
+func (s *Server) sendToConsole(w http.ResponseWriter, r *http.Request, response any, err error) {
+	if err != nil {
+		if _, foreseen := protocol.ErrorFor(err); !foreseen {
+			s.embedded.logger.Error("a request of the web UI failed", "path", r.URL.Path, "error", err)
+		}
+		s.refuse(w, r, err)
+		return
+	}
+	// A client that does not read must not hold a page of records for long.
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(headerTimeout))
+	sendJSON(w, http.StatusOK, response)
 }
 
 // records needs what a Fetch needs. No permission on the cluster will do.

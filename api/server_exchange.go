@@ -89,6 +89,9 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 	if c.by, err = s.identify(r); err == nil { // before the body takes memory
 		c.read, err = protocol.ParseQuery(r.URL.RawQuery, c.op.write)
 	}
+	if err == nil && (c.op.write || c.op.audited) {
+		err = s.hosts.checkChange(r, c.by)
+	}
 	if err != nil {
 		refused, _ = protocol.ErrorFor(err)
 		return refused

@@ -65,5 +65,9 @@ func (s *GuardedServer) admit(r *http.Request) (*access.Identity, error) {
 	case !s.guard.Current():
 		return nil, errNoRules
 	}
-	return logInAt(s.guard, s.config.peerOf(r), r)
+	by, err := logInAt(s.guard, s.config.peerOf(r), r)
+	if err != nil {
+		return nil, err
+	}
+	return by, s.hosts.checkChange(r, by)
 }

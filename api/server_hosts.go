@@ -31,9 +31,22 @@ func hostName(hostport string) string {
 
 // allow also takes any name over TLS, where the certificate has vouched for it.
 func (h hosts) allow(r *http.Request) bool {
-	if r.TLS != nil || !access.OnLoopback(entranceOf(r).addr) {
-		return true
+	return r.TLS != nil || !access.OnLoopback(entranceOf(r).addr) || h.knows(r)
+}
+
+// checkChange is allow for a request that changes something, on any listener. One beyond loopback may admit clients
+// without a login, as that of a container whose port is published does, and a web page can point its name at that too.
+// Programs may call it by any name, and are told from browsers by the Origin that those send with every change. A user
+// may too, since a page of another name has no credentials.
+func (h hosts) checkChange(r *http.Request, by *access.Identity) error {
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+	if reads || r.TLS != nil || by.Kind != access.Anonymous || r.Header.Get("Origin") == "" || h.knows(r) {
+		return nil
 	}
+	return errHost(r)
+}
+
+func (h hosts) knows(r *http.Request) bool {
 	name := hostName(r.Host)
 	if h[name] || h["*"] {
 		return true

@@ -41,10 +41,13 @@ func (s *Server) addSchemaRoutes(routes map[string]route) {
 		})
 }
 
-// routeFor also finds the schema registry, which has routes and methods of its own.
+// routeFor also finds the schema registry, which has routes and methods of its own, and the actions of the web UI.
 func (s *Server) routeFor(r *http.Request) (route, bool) {
 	if s.config.SchemaRegistry != nil && strings.HasPrefix(r.URL.Path, SchemaRegistryPath+"/") {
 		return route{[]string{r.Method}, s.serveSchemaRegistry}, true
+	}
+	if s.isAction(r) {
+		return route{[]string{http.MethodPost}, s.serveAction}, true
 	}
 	rt, ok := s.routes[r.URL.Path]
 	return rt, ok
@@ -54,6 +57,9 @@ func (s *Server) serveSchemaRegistry(w http.ResponseWriter, r *http.Request) {
 	// A schema is a client's text, and this origin holds the web UI's session.
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	by, err := s.identify(r)
+	if err == nil {
+		err = s.hosts.checkChange(r, by)
+	}
 	if err != nil {
 		challenge(w, r, protocol.CodeOf(err))
 		s.config.SchemaRegistry.WriteError(w, err)

@@ -66,8 +66,11 @@ type Config struct {
 	SuperUsers string
 	// OAuth names the provider whose tokens the Kafka and HTTP listeners accept.
 	OAuth oauth.Config
-	// AllowedHosts lists, separated by commas, further Host headers that a loopback HTTP listener accepts.
+	// AllowedHosts lists, separated by commas, further Host headers that a loopback HTTP listener accepts. On other
+	// listeners without TLS they apply to the changes that a browser makes without a login.
 	AllowedHosts string
+	// UIReadOnly turns off the actions of the web UI. The HTTP API and the Kafka listeners are not affected.
+	UIReadOnly bool
 
 	// ObjectStore names the object store. With type NoObjectStore the node neither writes nor deletes objects.
 	ObjectStore objectstore.Config

@@ -23,26 +23,40 @@ const (
 	maxProblemBytes = 512
 )
 
-// console gives the web UI records, groups and configs. All come from this node's state, so they need no leader and no broker.
-func (s *Server) console() *api.Console {
-	return &api.Console{Records: browse.New(s.readState, s.guarded).Records, Group: s.describeGroup, Configs: s.effectiveConfigs}
-}
-
-// showSchemas gives the HTTP API this node's registry, and the web UI that one or the other that is configured.
-func (s *Server) showSchemas(config *api.ServerConfig) error {
-	if s.schemas != nil {
-		config.SchemaRegistry, config.Console.Schemas = s.schemas, schemaview.OfOwn(s.schemas.Handler)
-	}
-	client, err := s.config.SchemaRegistry.openUIClient()
-	if client == nil {
+// addConsole gives the web UI records, groups and configs. All come from this node's state, so they need no leader and no
+// broker. Its actions need both.
+func (s *Server) addConsole(config *api.ServerConfig) error {
+	schemas, err := s.openSchemaView()
+	if err != nil {
 		return err
 	}
-	s.onClose(func() error {
-		client.Close()
-		return nil
-	})
-	config.Console.Schemas = schemaview.OfOther(client, s.plane.Guard())
+	config.Console = &api.Console{
+		Records: browse.New(s.readState, s.guarded).Records, Group: s.describeGroup, Configs: s.effectiveConfigs,
+		Act: s.newActions(schemas).Act,
+	}
+	if schemas != nil {
+		config.Console.Schemas = schemas
+	}
+	if s.schemas != nil {
+		config.SchemaRegistry = s.schemas
+	}
 	return nil
+}
+
+// openSchemaView returns the other registry that is configured, or else this node's. It returns nil if there is neither.
+func (s *Server) openSchemaView() (*schemaview.View, error) {
+	client, err := s.config.SchemaRegistry.openUIClient()
+	switch {
+	case client != nil:
+		s.onClose(func() error {
+			client.Close()
+			return nil
+		})
+		return schemaview.OfOther(client, s.plane.Guard()), nil
+	case s.schemas != nil:
+		return schemaview.OfOwn(s.schemas.Handler), err
+	}
+	return nil, err
 }
 
 // effectiveConfigs has the defaults of this node's broker. It is empty for a topic that does not exist.

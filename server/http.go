@@ -17,8 +17,7 @@ const shutdownTimeout = 5 * time.Second
 // startHTTP serves the API on the HTTP listeners, and on the Unix socket in the data directory.
 func (s *Server) startHTTP() error {
 	config := s.httpConfig()
-	config.Console = s.console()
-	if err := s.showSchemas(&config); err != nil {
+	if err := s.addConsole(&config); err != nil {
 		return err
 	}
 	s.plane.ReportUsage(s.measureUsage(s.node))

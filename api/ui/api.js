@@ -4,6 +4,8 @@
 const tokenKey = 'cpnode.token';
 /** Longer than a node waits for its state before it says why it cannot answer. */
 const patienceMs = 7000;
+/** Longer than a node works on an action. */
+const actionPatienceMs = 40_000;
 const json = { 'Content-Type': 'application/json' };
 
 /** Why there is no answer. */
@@ -17,14 +19,15 @@ export class Refusal extends Error {
 
 /**
  * @param {string} method @param {string} path @param {Record<string, string>} [headers] @param {string} [body]
+ * @param {number} [patience] in ms
  * @returns {Promise<{text: string, headers: Headers}>}
  */
-export async function request(method, path, headers, body) {
+export async function request(method, path, headers, body, patience = patienceMs) {
   const token = sessionStorage.getItem(tokenKey);
   let answer, text;
   try {
     answer = await fetch(path, {
-      method, body, cache: 'no-store', signal: AbortSignal.timeout(patienceMs),
+      method, body, cache: 'no-store', signal: AbortSignal.timeout(patience),
       // Without X-Cpnode-Page, the node's 401 would open the browser's own dialog.
       headers: { 'X-Cpnode-Page': '1', ...(token && { Authorization: `Bearer ${token}` }), ...headers },
     });
@@ -34,7 +37,7 @@ export async function request(method, path, headers, body) {
   }
   // A refusal of the session before must not end the one that has begun meanwhile.
   const renewed = hasToken() && sessionStorage.getItem(tokenKey) !== token;
-  if (answer.status === 401 && renewed) return request(method, path, headers, body);
+  if (answer.status === 401 && renewed) return request(method, path, headers, body, patience);
   if (!answer.ok) throw refusalOf(answer.status, text);
   return { text, headers: answer.headers };
 }
@@ -66,6 +69,10 @@ export async function read(verb, body = {}) {
  * @param {'records' | 'group' | 'cluster' | 'history' | 'configs' | 'subjects' | 'subject'} route @param {object} [body] @returns {Promise<any>}
  */
 export const ask = async (route, body = {}) => JSON.parse((await request('POST', `ui/api/${route}`, json, JSON.stringify(body))).text);
+
+/** Previews or makes a change. @param {string} name @param {object} [body] @returns {Promise<any>} */
+export const act = async (name, body = {}) => JSON.parse(
+  (await request('POST', `ui/api/actions/${name}`, json, JSON.stringify(body), actionPatienceMs)).text);
 
 /** @returns {Promise<string>} */
 export const whoAmI = async () => JSON.parse((await request('GET', 'session')).text).user;

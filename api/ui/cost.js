@@ -4,8 +4,8 @@
 import { read } from './api.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
-import { about, dash, flow, money, size } from './format.js';
-import { button, empty, labelled, name, prose, section, share, table, to } from './parts.js';
+import { about, count, dash, flow, money, size } from './format.js';
+import { button, empty, labelled, link, name, prose, section, share, table, to } from './parts.js';
 
 const pricesKey = 'cpnode.prices';
 
@@ -70,12 +70,22 @@ export const topicCosts = e => (e.topics.length === 0 ? empty('No topics yet.') 
   ['Zones', t => cost(e, t.bill.zone_cents), 'num.wide'], ['Cost', t => h('b', cost(e, t.bill.cents)), 'num'],
 ], t => to('topic', { name: t.topic_name })));
 
-/** Shown only while there are any. */
+/** Shown only while there are any. Clients with the same remedy share a table, so each remedy is given once. */
 export function crossZoneSection() {
   const e = estimate.value;
-  return !!e?.clients.length && section('Clients that cross zones', 'Whole cluster, last 5 to 10 min', table(e.clients, [
-    ['Client ID', c => name(c.client_id)], ['Zone', c => (c.zone ? name(c.zone) : h('i', 'unknown'))],
-    ['Produces', c => flow(c.produce_bytes_per_second), 'num.wide'], ['Fetches', c => flow(c.fetch_bytes_per_second), 'num.wide'],
-    ['In 30 days', c => cost(e, c.cents), 'num.wide'], ['Cure', c => prose(c.cure), 'wraps'],
-  ]));
+  if (!e?.clients.length) return false;
+  return section('Clients that cross zones', 'Whole cluster, last 5 to 10 min', [...new Set(e.clients.map(c => c.cure))].map(cure => h('div.remedy',
+    table(e.clients.filter(c => c.cure === cure), [
+      ['Client ID', c => name(c.client_id)], ['Zone', c => (c.zone ? name(c.zone) : h('i', 'unknown'))],
+      ['Produces', c => flow(c.produce_bytes_per_second), 'num.wide'], ['Fetches', c => flow(c.fetch_bytes_per_second), 'num.wide'],
+      ['In 30 days', c => cost(e, c.cents), 'num'],
+    ]),
+    h('p.note.legend', 'Remedy for each of these clients: ', prose(cure)))));
+}
+
+/** The overview only points to the page that has the remedies. */
+export function crossZoneNote() {
+  const clients = estimate.value?.clients.length;
+  return !!clients && section('Traffic between zones', false,
+    empty(`${count(clients, 'client')} may cause traffic between zones. `, link(to('bucket'), 'See what it costs, and how to avoid it.')));
 }

@@ -1,11 +1,13 @@
 // @ts-check
 // Consumer groups, by how far they are behind.
 /** @import {Group, GroupLag, Membership, Overview, View} from './types.js' */
+import { actionButton } from './action.js';
 import { ask, read } from './api.js';
 import { configFeed, configTable } from './configs.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
 import { about, count, dash, exact, perSecond, span } from './format.js';
+import { deleteGroup, resetGroup } from './forms.js';
 import { thisNode } from './health.js';
 import { historyFeed, historySection } from './history.js';
 import { empty, facts, from, heading, link, name, search, section, table, tag, to } from './parts.js';
@@ -56,9 +58,9 @@ export const groupsSection = survey => section('Consumer group lag',
 export function groupsView(query) {
   const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match }, 'groups');
   const draw = () => [
-    heading('Groups', explained), search('Find a group', match),
+    heading('Groups'), search('Find a group', match),
     section('All groups', aside(survey, o => `${o.groups.length} of ${count(o.group_count, 'group')}`),
-      surveyed(survey, o => groupTable(o, match ? 'No matching groups.' : noGroups, true))),
+      surveyed(survey, o => groupTable(o, match ? 'No matching groups.' : noGroups, true)), h('p.note.legend', explained)),
   ];
   return { title: 'Groups', feeds: [survey], draw };
 }
@@ -127,7 +129,8 @@ function partitions(id, { summary: [g], partitions: rows, next: [next], now_ms }
     [offset, p => exact(p.offset), 'num.wide', p => p.offset], ['End offset', p => exact(p.high_watermark), 'num.wide', p => p.high_watermark],
     [moved, p => (p.committed_at < 0 ? 'never' : `${span(now_ms - p.committed_at)} ago`), 'num.wide', p => p.committed_at],
   ], { href: p => to('topic', { name: p.topic_name, partition: String(p.partition), start: 'offset', offset: String(Math.max(0, p.offset)) }) }),
-  next && h('p.more', link(to('group', { id, topic: next.topic_id, from: String(next.partition) }), 'Next partitions')));
+  next && h('p.more', link(to('group', { id, topic: next.topic_id, from: String(next.partition) }), 'Next partitions')),
+  h('p.note.legend', m?.type === 'share' ? shareExplained : explained));
 }
 
 /** @type {Parameters<typeof historySection>[1]} */
@@ -148,14 +151,14 @@ export function groupView(query) {
     const whole = l.next.length === 0 && !query.has('topic');
     return [
       h('div', l.summary.map(g => summary(whole ? { ...g, ...totals(l) } : g, l.now_ms, membership.value))),
-      historySection(history, charts),
-      h('div', from(membership, m => memberSection(m, whole ? l : undefined))), partitions(id, l, membership.value),
+      partitions(id, l, membership.value), historySection(history, charts),
+      h('div', from(membership, m => memberSection(m, whole ? l : undefined))),
       ['consumer', 'share'].includes(membership.value?.type ?? '') && section('Configuration', `Defaults are those of ${thisNode()}`, from(configs, configTable)),
     ];
   };
   const draw = () => [
-    heading(name(id), membership.value?.type === 'share' ? shareExplained : explained),
+    heading(name(id), false, [actionButton('reset', 'Reset offsets'), actionButton('delete', 'Delete')]),
     from(lag, l => (l.error === 'NONE' ? body(l) : empty('Group not found.'))),
   ];
-  return { title: `Group ${id}`, feeds: [lag, membership, history, configs], draw };
+  return { title: `Group ${id}`, feeds: [lag, membership, history, configs], draw, forms: { reset: () => resetGroup(id), delete: () => deleteGroup(id) } };
 }

@@ -57,10 +57,10 @@ function margin(s) {
   return s.members.length === 1 ? 'A single node has no fault tolerance.' : 'The cluster can tolerate no further failure.';
 }
 
-/** @param {Finding} f @param {boolean} titled */
-function finding(f, titled) {
-  if (f.severity === 'healthy') return h('p.finding.note', `${capital(f.title)}: ${f.cause}. `, prose(f.cure));
-  return h('div.finding', titled && h('h2', capital(f.title)), facts([['Cause', f.cause], ['Remedy', prose(f.cure)]]));
+/** @param {Finding} f @param {boolean} titled @param {boolean} [repeated] whether an earlier finding has the same remedy */
+function finding(f, titled, repeated) {
+  if (f.severity === 'healthy') return h('p.finding.note', `${capital(f.title)}: ${f.cause}. `, !repeated && prose(f.cure));
+  return h('div.finding', titled && h('h2', capital(f.title)), facts([['Cause', f.cause], ['Remedy', repeated ? 'The same as above.' : prose(f.cure)]]));
 }
 
 function lostContact() {
@@ -74,7 +74,7 @@ export function verdictPanel() {
   const sign = set(h('svg.sign', set(h('path'), { d: signs[v.tone] })), { viewBox: '0 0 24 24', 'aria-hidden': 'true' });
   return h(`section.verdict.${v.tone}`, sign,
     h('div', h('h1', v.words), h('p', now ? [margin(now.status), !now.status.complete && otherNodes(' See also ')] : lostContact())),
-    now?.findings.map(f => finding(f, capital(f.title) !== v.words)));
+    now?.findings.map((f, i, all) => finding(f, capital(f.title) !== v.words, all.findIndex(other => other.cure === f.cure) < i)));
 }
 
 /** Says that the numbers are old, if they are. @param {boolean} home where the verdict says the worst of it */

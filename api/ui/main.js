@@ -1,11 +1,13 @@
 // @ts-check
 // Shows the view that the address names, and keeps its feeds fresh while the tab is seen.
-/** @import {Status, View} from './types.js' */
+/** @import {Form, Status, View} from './types.js' */
 import { accessFeeds, accessView } from './access.js';
+import { closeDialog, offer, openDialog } from './action.js';
 import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
 import { brokersTile, brokersView } from './brokers.js';
 import { bucketTiles, bucketView } from './bucket.js';
-import { crossZoneSection, estimate } from './cost.js';
+import { crossZoneNote, estimate } from './cost.js';
+import { deletedView } from './deleted.js';
 import { h, patch, set } from './dom.js';
 import { Feed } from './feed.js';
 import { span } from './format.js';
@@ -28,7 +30,7 @@ import { waitingSection, waitingView } from './waiting.js';
 function homeView() {
   const survey = surveyFeed({ limit: 5 });
   const glance = () => h('section', h('h2.unseen', 'Brokers and bucket'), from(cluster, c => h('div.cards', brokersTile(c), bucketTiles(c, survey.value))));
-  const parts = [verdictPanel, glance, trafficSection, heldBackSection, crossZoneSection, waitingSection, groupsSection, topicsSection, nodesSection];
+  const parts = [verdictPanel, trafficSection, groupsSection, topicsSection, glance, waitingSection, heldBackSection, crossZoneNote, nodesSection];
   // All parts need the same right, so its lack is said once.
   const draw = () => (health.error?.status === 403 ? verdictPanel() : parts.map(part => h('div', part(survey))));
   return { title: 'Overview', feeds: [survey, cluster, clusterHistory, estimate], draw };
@@ -39,7 +41,7 @@ const views = new Map([
   ['brokers', ['brokers', brokersView]], ['node', ['brokers', nodeView]], ['traffic', ['brokers', trafficView]],
   ['bucket', ['bucket', bucketView]], ['waiting', ['waiting', waitingView]], ['migration', ['migration', migrationView]],
   ['groups', ['groups', groupsView]], ['group', ['groups', groupView]], ['access', ['access', accessView]],
-  ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]],
+  ['topics', ['topics', topicsView]], ['topic', ['topics', topicView]], ['deleted', ['topics', deletedView]],
   ['schemas', ['schemas', schemasView]], ['subject', ['schemas', subjectView]],
 ]);
 const tabs = Object.entries({
@@ -50,6 +52,8 @@ const tabs = Object.entries({
 const [header, main, footer] = ['header', 'main', 'footer'].map(part => /** @type {HTMLElement} */ (document.querySelector(part)));
 const user = new Feed(whoAmI, () => 10_000);
 let shown = locate(), loggingIn = false, paused = false;
+/** What the last action did. It stays while the address that followed the action is shown. */
+let outcome = { said: '', at: '' };
 
 function locate() {
   const [path, query] = location.hash.slice(1).split('?');
@@ -87,15 +91,18 @@ function draw() {
   document.title = [paused ? 'Paused' : v?.tone !== 'healthy' && v?.words, shown.title, 'cpnode'].filter(Boolean).join(' · ');
   main.classList.toggle('old', silent());
   patch(header, bar());
-  patch(main, [h('div', paused ? h('p.caveat', 'Paused: the page does not update until you resume.') : caveat(shown.home)), shown.draw()]);
-  patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level}${archived(s)} · seen from ${thisNode()}`);
+  patch(main, [
+    h('div', paused ? h('p.caveat', 'Paused: the page does not update until you resume.') : caveat(shown.home)),
+    set(h('div', outcome.said && h('p.done', outcome.said)), { role: 'status' }), shown.draw(),
+  ]);
+  patch(footer, s?.cluster_id && `Cluster ${s.cluster_id} · term ${s.term} · feature level ${s.feature_level}${archived(s)} · seen from ${thisNode()}${offer.value?.read_only ? ' · read-only' : ''}`);
 }
 
 function refresh() {
   if (document.hidden || loggingIn || paused) return;
   const once = cluster.value || cluster.error ? [] : [cluster]; // the tabs depend on it
   // Who is asking comes first, so that a stranger is refused once and not by every feed.
-  for (const feed of user.value || user.error ? [user, health, metrics, ...once, ...shown.feeds] : [user]) {
+  for (const feed of user.value || user.error ? [user, offer, health, metrics, ...once, ...shown.feeds] : [user]) {
     if (!feed.due) continue;
     feed.refresh().then(() => {
       if (feed.error?.status === 401) showLogin();
@@ -108,12 +115,14 @@ function refresh() {
 function showLogin() {
   if (loggingIn) return;
   loggingIn = true;
+  outcome.said = '';
+  closeDialog();
   document.title = 'Log in · cpnode';
   patch(header, brand());
   patch(footer, false);
   main.classList.remove('old');
   askForLogin(main, hasToken() ? 'Your session has expired.' : '', () => {
-    for (const feed of [user, health, metrics, cluster, clusterHistory, ...accessFeeds]) feed.reset();
+    for (const feed of [user, offer, health, metrics, cluster, clusterHistory, ...accessFeeds]) feed.reset();
     loggingIn = false;
     arrive();
   });
@@ -131,12 +140,34 @@ function show() {
 /** Shows another view from its top, as a new page would be. */
 function arrive() {
   if (loggingIn) return;
+  closeDialog();
+  if (location.hash !== outcome.at) outcome.said = '';
   main.replaceChildren();
   show();
   main.focus({ preventScroll: true });
   scrollTo(0, 0);
 }
 
+/** @param {Form} form */
+function openAction(form) {
+  openDialog(form, said => {
+    outcome = { said, at: form.next?.() ?? location.hash };
+    if (outcome.at !== location.hash) {
+      location.hash = outcome.at;
+      return;
+    }
+    shown.changed?.();
+    for (const feed of shown.feeds) feed.hurry();
+    paused = false;
+    draw();
+    refresh();
+  });
+}
+
+main.addEventListener('click', ({ target }) => {
+  const form = target instanceof HTMLButtonElement && shown.forms?.[target.dataset.form ?? '']?.(target.value);
+  if (form) openAction(form);
+});
 header.addEventListener('click', ({ target }) => {
   if (!(target instanceof HTMLButtonElement)) return;
   if (target.name === 'logout') logOut().then(() => location.reload());

@@ -26,8 +26,8 @@ export const empty = (...children) => h('p.card.empty', children);
 /** @param {Child} title @param {Child} aside @param {Child[]} body */
 export const section = (title, aside, ...body) => h('section', h('div.head', h('h2', title), h('p', aside)), body);
 
-/** @param {Child} title @param {Child} [below] */
-export const heading = (title, below) => h('div.heading', h('h1', title), h('p', below));
+/** @param {Child} title @param {Child} [below] @param {Child} [actions] */
+export const heading = (title, below, actions) => h('div.heading', h('h1', title), h('div.actions', actions), h('p', below));
 
 /** @param {[string, Child][]} pairs */
 export const facts = pairs => h('dl', pairs.map(([label, value]) => h('div', h('dt', label), h('dd', value))));

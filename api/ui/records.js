@@ -54,6 +54,11 @@ export class RecordsPanel {
     };
   }
 
+  /** Shows a record that was just produced. */
+  reload() {
+    this.listing = new Listing(this.#search(), this.listing.following);
+  }
+
   /** Begins anew with what the form says. @param {HTMLFormElement} form @param {boolean} following */
   #restart(form, following) {
     const chosen = Object.fromEntries(Array.from(new FormData(form), ([name, value]) => [name, String(value)]));
@@ -112,7 +117,7 @@ export class RecordsPanel {
   /** @param {number} partitions */
   #form(partitions) {
     const { following } = this.listing;
-    return h('form.controls',
+    return h('form.controls.choose',
       labelled('Partition', this.#partitionField(partitions)), labelled('Start at', select('start', Object.entries(starts), this.#start)), this.#startField(),
       h('div.grow', labelled('Filter', set(h('input'), {
         type: 'search', name: 'filter', value: this.#get('filter'), placeholder: 'Text in key, value or header', maxlength: 256, autocapitalize: 'off', spellcheck: 'false',

@@ -3,11 +3,13 @@
 /** @import {Child} from './dom.js' */
 /** @import {Line} from './diff.js' */
 /** @import {SchemaSubject, SchemaSubjects, SchemaVersion, View} from './types.js' */
+import { actionButton } from './action.js';
 import { ask } from './api.js';
 import { diff } from './diff.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
 import { count, dash, exact } from './format.js';
+import { registerSchema } from './forms.js';
 import { denied, empty, facts, from, heading, link, name, prose, search, section, table, to } from './parts.js';
 import { indent } from './payload.js';
 
@@ -40,10 +42,10 @@ export function schemasView(query) {
     ], s => to('subject', { name: s.subject }));
   };
   const draw = () => [
-    heading('Schemas', 'Each subject with its latest version.'), search('Find a subject', match),
+    heading('Schemas', 'Each subject with its latest version.', actionButton('register', 'Register schema')), search('Find a subject', match),
     section('All subjects', feed.value && `${feed.value.subjects.length} of ${count(feed.value.total, 'subject')}`, from(feed, rows)),
   ];
-  return { title: 'Schemas', feeds: [feed], draw };
+  return { title: 'Schemas', feeds: [feed], draw, forms: { register: () => registerSchema(schemaTypes) } };
 }
 
 /** References come first, since a version may differ in nothing else. @param {SchemaVersion} v */
@@ -96,5 +98,6 @@ export function subjectView(query) {
   }, () => pauseMs);
   const topic = subject.match(/^([\w.-]+)-(key|value)$/)?.[1];
   const body = () => (feed.error?.status === 403 && topic ? denied(feed.error, `--allow describe --topic ${topic}`) : from(feed, drawSubject));
-  return { title: subject, feeds: [feed], draw: () => [heading(name(subject), 'A subject of the schema registry.'), body()] };
+  const draw = () => [heading(name(subject), 'A subject of the schema registry.', feed.value && actionButton('register', 'New version')), body()];
+  return { title: subject, feeds: [feed], draw, forms: { register: () => registerSchema(schemaTypes, feed.value?.shown) } };
 }

@@ -3,11 +3,13 @@
 /** @import {Config, Described, Log, Overview, Topic, View} from './types.js' */
 /** @import {Child} from './dom.js' */
 /** @import {Column} from './sorting.js' */
+import { actionButton } from './action.js';
 import { read } from './api.js';
 import { configFeed, configTable } from './configs.js';
 import { h, set } from './dom.js';
 import { Feed } from './feed.js';
 import { about, count, dash, dateAndTime, exact, flow, perSecond, size, span, withUnit } from './format.js';
+import { alterTopic, createTopic, deleteTopic, produce } from './forms.js';
 import { groupTable } from './groups.js';
 import { thisNode } from './health.js';
 import { historyFeed, historySection } from './history.js';
@@ -45,11 +47,13 @@ export const topicsSection = survey => section('Largest topics',
 export function topicsView(query) {
   const match = query.get('match') ?? '', survey = surveyFeed({ limit: listRows, match }, 'topics');
   const draw = () => [
-    heading('Topics', 'Sizes and rates are cluster-wide and cover diskless storage only.'), search('Find a topic', match),
+    heading('Topics', 'Sizes and rates are cluster-wide and cover diskless storage only.',
+      [link(to('deleted'), 'Deleted topics'), actionButton('create', 'Create topic')]),
+    search('Find a topic', match),
     section('All topics', aside(survey, o => `${o.topics.length} of ${totals(o)}`),
       surveyed(survey, o => topicTable(o, match ? 'No matching topics.' : noTopics, true))),
   ];
-  return { title: 'Topics', feeds: [survey], draw };
+  return { title: 'Topics', feeds: [survey], draw, forms: { create: createTopic } };
 }
 
 /** @param {Described} t */
@@ -62,10 +66,10 @@ function retention({ config }) {
 /** The state counts offsets, of which compaction leaves some without a record. @param {Described} t @param {Overview | undefined} o */
 function summary(t, o) {
   const logs = t.logs.filter(l => l.error === 'NONE'), written = o?.topics?.[0]?.records_written;
-  return h('section.card.figures', facts([
+  return h('section.card.figures.brief', facts([
     ['Size', size(logs.reduce((sum, l) => sum + l.byte_size, 0))],
     [t.compacted_since ? 'Offsets' : 'Records', about(logs.reduce((sum, l) => sum + l.high_watermark - l.log_start_offset, 0))],
-    ['Records produced/s', o && written !== undefined ? perSecond(written, o.window_ms) : dash], ['Partitions', exact(t.partitions)], ['Retention', retention(t)],
+    ['Records/s', o && written !== undefined ? perSecond(written, o.window_ms) : dash], ['Partitions', exact(t.partitions)], ['Retention', retention(t)],
   ]));
 }
 
@@ -119,7 +123,7 @@ function settings(t, configs) {
 /** @type {Parameters<typeof historySection>[1]} */
 const charts = [['Records in', 'records_in', n => `${about(n)}/s`], ['Bytes in, estimated', 'bytes_in', flow], ['Size', 'size', size]];
 
-const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', config: 'Configuration' };
+const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', charts: 'Charts', config: 'Configuration' };
 
 /** @param {string} topic @param {string} current */
 const tabBar = (topic, current) => set(h('nav.tabs', Object.entries(tabs).map(([tab, label]) => set(
@@ -136,14 +140,19 @@ export function topicView(query) {
   const body = t => {
     const now = survey.value?.now_ms ?? Date.now();
     if (tab === 'partitions') return [compaction(t, now), partitions(t, Number(query.get('from')) || 0, now)];
+    if (tab === 'charts') return historySection(history, charts);
     if (tab !== 'groups') return tab === 'config' ? settings(t, configs) : records.draw(t.partitions);
     return section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group consumes this topic.', true)));
   };
-  const past = () => h('div', history.error?.status !== 403 && historySection(history, charts));
-  const draw = () => [heading(name(topic)), described.error?.status === 403 ? denied(described.error, `--allow read --topic ${topic}`)
-    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), past(), tabBar(topic, tab), body(t)] : empty('Topic not found.')))];
+  const actions = () => described.value?.error === 'NONE' && [
+    actionButton('produce', 'Produce'), actionButton('alter', 'Edit'), actionButton('delete', 'Delete'),
+  ];
+  const draw = () => [heading(name(topic), false, actions()), described.error?.status === 403 ? denied(described.error, `--allow read --topic ${topic}`)
+    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), tabBar(topic, tab), body(t)] : empty('Topic not found.')))];
+  const nextRecord = produce(topic); // it keeps what was typed, for a record like the last one
   return {
-    title: `Topic ${topic}`, draw, handle: event => records.handle(event),
-    get feeds() { return [described, survey, history, ...(tab === 'records' ? [records.listing.feed] : []), ...(tab === 'config' ? [configs] : [])]; },
+    title: `Topic ${topic}`, draw, handle: event => records.handle(event), changed: () => records.reload(),
+    forms: { produce: () => nextRecord, alter: () => alterTopic(/** @type {Described} */ (described.value)), delete: () => deleteTopic(topic) },
+    get feeds() { return [described, survey, ...{ records: [records.listing.feed], charts: [history], config: [configs] }[tab] ?? []]; },
   };
 }

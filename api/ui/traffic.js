@@ -45,7 +45,7 @@ const writeTime = () => from(metrics, ({ now }) => tile('traffic', 'Produce late
   latency(now.mean(...writes(now))), howWritesGo(now), past('produce_seconds', latency)));
 
 /** @param {Feed<Overview>} survey */
-export const trafficSection = survey => section('Current traffic', 'Headline figures cover the last 10 s, charts the last hour',
+export const trafficSection = survey => section('Current traffic', 'Figures cover the last 10 s',
   h('div.cards', surveyed(survey, written), fetched(survey.value), writeTime()));
 
 /** Shown only while there are any. */
@@ -101,7 +101,6 @@ export function trafficView() {
   const draw = () => [
     heading('Traffic', ['Each node measures its own clients. ', otherNodes('See also ')]),
     trafficSection(survey),
-    heldBackSection(),
     from(metrics, ({ now }) => [
       section('Produce latency breakdown', `${thisNode()} only`, times(now, 'Step', steps)),
       servesKafka(now) && section('Kafka requests', `${thisNode()} only; Fetch includes the wait for records`,

@@ -32,6 +32,7 @@
  *   byte_size: number, dirty_bytes?: number, compacted_at?: number}} Log
  * @typedef {{error: string, topic_id: string, origin: string, partitions: number, config: Record<string, string>,
  *   topic_name: string, compacted_since?: number, inherited?: string[], logs: Log[]}} Described
+ * @typedef {{topic_id: string, topic_name: string, partitions: number, deleted_at: number, purge_at?: number}} ListedTopic
  *
  * @typedef {{name: string, role: string, credentials: {mechanism: string}[], tokens: {token_id: string, expires_at: number}[]}} User
  * @typedef {{resource_type: string, resource_name: string, pattern_type: string, principal: string, host: string, operation: string,
@@ -81,9 +82,25 @@
  */
 
 /**
+ * Package server/internal/action says what these mean.
+ * @typedef {{read_only: boolean, unavailable: Record<string, string | undefined>}} Offer
+ * @typedef {{question: string, warnings?: string[], destructive: boolean, table?: string[][], outdated: boolean,
+ *   confirmation: object}} Preview
+ */
+
+/**
+ * The dialog of an action. input() reads its fields, and may throw an Error for the user. Without fields it opens with the
+ * preview. verb labels the button that makes the change, and next() is the address to show afterwards. explain() adds
+ * a note to a cell of the preview.
+ * @typedef {{action: string, title: import('./dom.js').Child, verb: string, fields?: import('./dom.js').Child,
+ *   previewed?: boolean, input: () => object, next?: () => string, explain?: (row: string[], cell: string) => string}} Form
+ */
+
+/**
  * What one address of the page shows. Its feeds are asked while it is shown, and it is drawn again after each event that it handles.
+ * Its forms are those that its action buttons open, and changed() is called once one of them has made its change.
  * @typedef {{title: string, feeds: import('./feed.js').Feed<unknown>[], draw: () => import('./dom.js').Child,
- *   handle?: (event: Event) => unknown}} View
+ *   handle?: (event: Event) => unknown, forms?: Record<string, (subject: string) => Form>, changed?: () => void}} View
  */
 
 export {};

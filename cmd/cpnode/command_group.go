@@ -213,8 +213,7 @@ func deleteGroups(ctx context.Context, s *kafkaSession, ids []string, yes bool) 
 			return err
 		}
 	}
-	if err := confirmed(s.cmd, yes, fmt.Sprintf("Delete %s (%s) with all committed offsets? This cannot be undone.",
-		counted(len(ids), "group"), strings.Join(ids, ", "))); err != nil {
+	if err := confirmed(s.cmd, yes, kafkaclient.DeleteQuestion(ids...)); err != nil {
 		return err
 	}
 	done := deletedGroups{[]string{}}

@@ -86,10 +86,7 @@ func resetGroup(ctx context.Context, s *kafkaSession, o kafkaclient.ResetOptions
 	if err := showReset(s, plan, !dryRun && !yes); err != nil {
 		return err
 	}
-	what, outcome := fmt.Sprintf("group %s in %s", plan.Group, counted(len(plan.Partitions), "partition")), "dry run: nothing was changed"
-	if plan.NewGroup {
-		what = "new " + what
-	}
+	what, outcome := plan.Scope(), "dry run: nothing was changed"
 	if !dryRun {
 		if err := confirmed(s.cmd, yes, "Reset the offsets of "+what+"?"); err != nil {
 			return err

@@ -4,15 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/schemafile"
-	"github.com/cpnode/cpnode/internal/schemaname"
+	"github.com/cpnode/cpnode/internal/schemaadmin"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
@@ -61,8 +59,8 @@ func (f *schemaFlags) read(ctx context.Context, s *schemaSession, path string) (
 
 func resolveReferences(ctx context.Context, client *serde.Client, flags []string) (references []sr.SchemaReference, _ error) {
 	for _, flag := range flags {
-		reference, err := schemaname.Resolve(ctx, client.Client, flag)
-		if errors.Is(err, schemaname.ErrReference) {
+		reference, err := schemaadmin.Resolve(ctx, client.Client, flag)
+		if errors.Is(err, schemaadmin.ErrReference) {
 			return nil, usagef("--reference: %w", err)
 		}
 		if err != nil {
@@ -121,9 +119,8 @@ If it is not compatible, it lists the fields that break it, and exits 1.
 		if err != nil {
 			return err
 		}
-		verdict := sr.CheckCompatibilityResult{Messages: []string{}}
-		path := "/compatibility/subjects/" + url.PathEscape(args[0]) + "/versions"
-		if err := s.Do(sr.WithParams(ctx, sr.Verbose), http.MethodPost, path, schema, &verdict); err != nil {
+		verdict, err := schemaadmin.Check(ctx, s.Client.Client, args[0], schema)
+		if err != nil {
 			return err
 		}
 		err = s.print(verdict, func(p *printer) {

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/kafkaclient"
-	"github.com/cpnode/cpnode/internal/schemaname"
+	"github.com/cpnode/cpnode/internal/schemaadmin"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
@@ -174,7 +174,7 @@ func encoderFor(ctx context.Context, registry *serde.Client, subjectAndVersion, 
 	if subjectAndVersion == "" {
 		return nil, nil
 	}
-	subject, version := schemaname.SplitVersion(subjectAndVersion)
+	subject, version := schemaadmin.SplitVersion(subjectAndVersion)
 	encoder, err := registry.Encoder(ctx, subject, version, message)
 	if err != nil {
 		return nil, explainRegistry(err)

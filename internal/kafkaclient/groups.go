@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/words"
 )
 
 // Unknown is an offset or a lag that cannot be told.
@@ -385,6 +386,12 @@ func (g *Group) Inactive() error {
 
 func errActive(group string) error {
 	return fmt.Errorf("group %s was not changed: stop its consumers first, it has members", safetext.Name(group))
+}
+
+// DeleteQuestion precedes the deletion of groups.
+func DeleteQuestion(ids ...string) string {
+	return fmt.Sprintf("Delete %s (%s) with all committed offsets? This cannot be undone.",
+		words.Counted(len(ids), "group"), strings.Join(ids, ", "))
 }
 
 // DeleteGroup deletes a group without members, and its offsets.

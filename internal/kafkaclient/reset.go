@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/words"
 )
 
 // ResetOptions say which offsets of a group move, and where to. Each stays within its partition.
@@ -33,6 +34,15 @@ type Reset struct {
 	Partitions []OffsetChange `json:"partitions"`
 
 	share bool
+}
+
+// Scope names what the reset changes, for a sentence.
+func (r *Reset) Scope() string {
+	scope := fmt.Sprintf("group %s in %s", r.Group, words.Counted(len(r.Partitions), "partition"))
+	if r.NewGroup {
+		return "new " + scope
+	}
+	return scope
 }
 
 // OffsetChange is that of one partition.

@@ -93,6 +93,8 @@ func (s *stage) act(ctx context.Context, cue, argument string) any {
 	case "migration":
 		n := s.migration.start(ctx, s.binary, s.dir)
 		return node{n.ID, n.URL(), n.Dir, n.Binary}
+	case "read-only": // it ends with the migration
+		return s.migration.startNode(ctx, s.binary, s.dir, "viewer", "--ui.read.only").URL()
 	case "end-migration":
 		s.migration.close()
 	case "stall":

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { cue, page, picture, sees, tell, timeRecords } from './tools.js';
+import { sendFromOtherSites } from './foreign.js';
+import { cue, desk, page, phone, picture, pictureForReadme, sees, tell, timeRecords } from './tools.js';
 
 const nodes = await cue('start');
 const oddName = '<b>export</b> & "ü"?#1';
@@ -44,7 +45,7 @@ function asShop(command, input) {
 
 const sortBy = title => page.getByRole('button', { name: title, exact: true }).click();
 /** Waits until a chart has a recorded value that is not zero. */
-const charted = title => sees('.tile:has(.chart)', new RegExp(`^${title}.*GMT\\+5:30peak`));
+const charted = title => sees('.tile:has(.chart)', new RegExp(`^${title}.* agopeak.*GMT\\+5:30`));
 
 async function logIn(user, secret = password) {
   await page.getByLabel('User').fill(user);
@@ -88,6 +89,22 @@ async function search(text) {
 
 const offsets = async () => (await page.locator('.record .offset').allTextContents()).map(text => Number(text.replaceAll(',', '')));
 
+const press = label => page.getByRole('button', { name: label, exact: true }).first().click();
+const dialog = page.locator('dialog');
+const fill = (label, text) => dialog.getByRole('textbox', { name: label, exact: true }).fill(text);
+const confirm = label => dialog.getByRole('button', { name: label, exact: true }).click();
+const open = hash => page.goto(`${here.url}/ui#${hash}`);
+const refund = (...more) => JSON.stringify({ type: 'record', name: 'Refund', fields: [{ name: 'order', type: 'long' }, ...more] });
+
+/** Presses a dialog's button as ada, who lacks a permission, and again once she has it. */
+async function onceAllowed(label, grant, name) {
+  await confirm(label);
+  await sees('dialog [role=alert]', /Access denied.*permission/);
+  if (name) await picture(name);
+  cpnode(`acl add ada ${grant}`);
+  await confirm(label);
+}
+
 await tell({
   async 'a long partition opens'() {
     longLog = await cue('long-log');
@@ -104,8 +121,23 @@ await tell({
     cpnode('migrate switch customers --quiet 0s', '', target);
     await sees('.figures', /Topics switched1 of 2.*Records to copy0/);
     await picture('migration');
+    await page.goto(`${target.url}/ui#topic?name=invoices`);
+    await press('Produce');
+    await fill('Value', 'by way of the source');
+    await confirm('Produce record');
+    await sees('.done', 'The record was written');
+    await press('Delete');
+    await confirm('Preview');
+    await sees('dialog [role=alert]', /migrat/);
+    await confirm('Cancel');
     await go('Access');
     await sees('.caveat', 'Access control is off');
+  },
+
+  async 'a read-only node offers no action'() {
+    await page.goto(`${await cue('read-only')}/ui#topics`);
+    await sees('footer', 'read-only');
+    assert.equal(await page.locator('[name=act]').count(), 0);
     await page.goto('about:blank');
     await cue('end-migration');
   },
@@ -117,6 +149,23 @@ await tell({
     await sees('.empty', 'No topics yet');
     await sees('.tile', 'No recent writes');
     await picture('empty');
+  },
+
+  async 'other sites change nothing, although the node asks for no login'() {
+    cpnode('topic create kept');
+    const { topic_id } = JSON.parse(cpnode('topic describe kept -o json'));
+    const inputs = {
+      'create-topic': { name: 'foreign', partitions: 1 }, 'alter-topic': { name: 'kept', partitions: 2 }, 'delete-topic': { name: 'kept' },
+      'undelete-topic': { id: topic_id }, produce: { topic: 'kept', value: 'foreign' }, 'delete-group': { group_id: 'foreign' },
+      'reset-group': { group_id: 'foreign', topic: 'kept', to: 'end' }, 'register-schema': { subject: 'foreign', text: '"string"' },
+    };
+    await sendFromOtherSites(here.url, [
+      ...Object.entries(inputs).map(([action, input]) => [`/ui/api/actions/${action}`, { input }]),
+      ['/v1/delete-topics', { topic_ids: [topic_id] }],
+    ]);
+    assert.deepEqual(JSON.parse(cpnode('topic list -o json')).topics.map(t => t.topic_name), ['kept']);
+    assert.deepEqual(JSON.parse(cpnode('topic describe kept -o json')).logs.map(l => l.high_watermark), [0]);
+    cpnode('topic delete kept --now --yes');
   },
 
   async 'once access is on, the page asks for a user, who needs a right'() {
@@ -173,8 +222,11 @@ await tell({
     await sees('tr', 'shipping');
     await tab('Partitions');
     await sees('th', 'End offset');
-    await charted('Records in');
     await picture('topic');
+    await tab('Charts');
+    await charted('Records in');
+    assert.equal(await page.locator('.chart').last().locator('rect:first-child:not(.none)').count(), 1, 'a chart begins with its first value');
+    await picture('topic-charts');
     await tab('Consumers');
     await page.getByRole('link', { name: 'shipping' }).first().click();
     await sees('.head', /consumer protocol.*uniform assignor.*epoch/);
@@ -189,6 +241,10 @@ await tell({
     cpnode('acl add ada --allow read --topic *');
     await tab('Records');
     await sees('.foot', /^50 records, [\d,]+ older ones left/);
+    await page.setViewportSize(phone);
+    const second = await page.locator('.record').nth(1).boundingBox();
+    assert(second.y + second.height < 660, `two records must fit below a phone's own bars, but end at ${second.y + second.height}`);
+    await page.setViewportSize(desk);
     await record('till').locator('.line').click();
     await sees('.record .time', /\d\.\d{3} GMT\+5:30$/);
     await picture('records');
@@ -220,6 +276,13 @@ await tell({
     await sees('.foot', new RegExp(`^${before + 50} records`));
     const all = await offsets();
     assert(all.every((offset, i) => i === 0 || offset < all[i - 1]) && all[before] === all[before - 1] - 1, String(all));
+  },
+
+  async 'the overview shows a busy cluster'() {
+    await go('Overview');
+    await page.locator('.chart rect:nth-child(8)').first().waitFor({ timeout: 300_000 });
+    await sees('tr', 'clicks');
+    await pictureForReadme();
   },
 
   async 'records are text, whatever they hold'() {
@@ -342,7 +405,8 @@ await tell({
     await page.getByText('Use list prices').click();
     await sees('.figures', /Monthly cost\$\d/);
     await sees('tr', /clicks.*\$\d/);
-    await sees('tr', /unknown.*Add its subnet to client.subnet.zone.map/);
+    await sees('.remedy', /unknown.*Add its subnet to client.subnet.zone.map/);
+    assert.equal(await page.getByText('Add its subnet').count(), 1);
     await picture('bucket');
     for (const price of await page.locator('.prices input').all()) await price.fill('0');
     await sees('.figures', 'Monthly cost$0.00');
@@ -383,6 +447,125 @@ await tell({
     await page.reload(); // the charts are the node's
     for (const title of ['Bytes in', 'Bytes out', 'Produce latency']) await charted(title);
     await picture('busy');
+    const titles = await page.locator('main h2').allTextContents();
+    assert(titles.indexOf('Consumer group lag') < titles.indexOf('Traffic between zones'), String(titles));
+  },
+
+  async 'a topic is created with the keyboard, and altered'() {
+    cpnode('acl add ada --allow read --topic *');
+    await go('Topics');
+    await sees('button', 'Create topic');
+    for (const key of ['Tab', 'Tab', 'Enter']) await page.keyboard.press(key);
+    for (const text of ['refunds', '2', 'retention.ms=7d']) {
+      await page.keyboard.type(text);
+      await page.keyboard.press('Tab');
+    }
+    await picture('action-create');
+    await onceAllowed('Create topic', '--allow create --topic refunds', 'action-denied');
+    await sees('.done', 'Topic refunds was created with 2 partitions.');
+    await sees('.figures', /Partitions2Retention7 days/);
+    asShop('topic produce refunds --input-format json', JSON.stringify({ value: 'old', partition: 0, timestamp: Date.now() - 2 * 86_400_000 }));
+
+    await press('Edit');
+    await fill('Configuration', 'retention.ms');
+    await confirm('Preview');
+    await sees('dialog [role=alert]', 'is not key=value');
+    await fill('Configuration', 'retention.ms=1d\nmin.insync.replicas=2');
+    await dialog.getByRole('button', { name: 'Preview' }).dblclick();
+    await sees('.question', 'retention permanently deletes about 1 record');
+    await sees('dialog .caveat', 'min.insync.replicas=2 has no effect');
+    await picture('action-alter');
+    await page.keyboard.press('Enter'); // the focus is on Back
+    await fill('Configuration', 'retention.ms=30d');
+    await confirm('Preview');
+    await sees('.changes', 'retention.ms6048000007 days259200000030 days');
+    cpnode('topic alter refunds --config retention.ms=8d');
+    await confirm('Change topic');
+    await sees('dialog .caveat', 'Nothing was changed');
+    await onceAllowed('Change topic', '--allow alter,alter_configs --topic refunds');
+    await sees('.figures', 'Retention30 days');
+    assert.equal(await page.locator(':focus').textContent(), 'Edit');
+  },
+
+  async 'a record is produced, and another with a schema that was just registered'() {
+    await press('Produce');
+    await fill('Key', oddName);
+    await fill('Value', '<img src=x>');
+    await dialog.getByRole('spinbutton').fill('1');
+    await onceAllowed('Produce record', '--allow write --topic refunds');
+    await sees('.done', 'partition 1 of refunds, at offset 0');
+    await sees('.record', '<img src=x>');
+
+    await go('Schemas');
+    await press('Register schema');
+    await fill('Subject', 'orders-value');
+    await fill('Schema', refund());
+    await confirm('Preview');
+    await confirm('Register schema');
+    await sees('dialog [role=alert]', 'Access denied');
+    await confirm('Back');
+    await fill('Subject', 'refunds-value');
+    await confirm('Preview');
+    await confirm('Register schema');
+    await sees('h2', 'Version 1');
+    await press('New version');
+    await fill('Schema', refund({ name: 'reason', type: 'string' }));
+    await confirm('Preview');
+    await sees('dialog [role=alert]', /not compatible with refunds-value.*reason/s);
+    await picture('action-schema');
+    await page.keyboard.press('Escape');
+
+    await open('topic?name=refunds');
+    await press('Produce');
+    await fill('Value', '{"order": 9007199254740993}');
+    await fill('Value schema', 'refunds-value');
+    await dialog.getByText('Headers and more options').click();
+    await fill('Headers', 'source=web');
+    await picture('action-produce');
+    await confirm('Produce record');
+    await sees('.record', '{"order":9007199254740993}');
+    await picture('action-done');
+  },
+
+  async 'a group is reset and deleted, unless it has members'() {
+    cpnode('acl add ada --allow describe --group *');
+    await open('group?id=billing');
+    await press('Delete');
+    await sees('dialog [role=alert]', 'stop its consumers first');
+    await confirm('Cancel');
+
+    await cue('abandon', '<i>audit</i>');
+    await open(`group?id=${encodeURIComponent('<i>audit</i>')}`);
+    await press('Reset offsets');
+    await dialog.getByLabel('Move to').selectOption('An offset');
+    await fill('Offset', '7');
+    await picture('action-reset');
+    await confirm('Preview');
+    await sees('.question', 'group <i>audit</i> in 6 partitions?');
+    await picture('action-reset-preview');
+    await onceAllowed('Reset offsets', '--allow read --group <i>audit</i>');
+    await sees('.done', 'were reset');
+    await sees('tbody tr:nth-child(6) td:nth-child(6)', /^7$/);
+    await press('Delete');
+    await sees('.question', 'This cannot be undone.');
+    await onceAllowed('Delete group', '--allow delete --group <i>audit</i>');
+    await sees('.done', 'Group <i>audit</i> was deleted.');
+  },
+
+  async 'a topic is deleted and restored'() {
+    await open('topic?name=refunds');
+    await press('Delete');
+    await onceAllowed('Preview', '--allow delete --topic refunds');
+    await sees('.question', /Delete topic refunds .*2 partitions.*can be restored until/);
+    await picture('action-delete');
+    await confirm('Delete topic');
+    await sees('tr', 'refunds');
+    await picture('deleted');
+    await press('Restore');
+    await onceAllowed('Restore topic', '--allow alter --cluster');
+    await sees('.record', '{"order":9007199254740993}');
+    cpnode('topic delete refunds --now --yes');
+    await go('Overview');
   },
 
   async 'a name is text, whatever it looks like'() {

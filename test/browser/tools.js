@@ -16,9 +16,9 @@ export async function cue(...words) {
   return JSON.parse(value);
 }
 
-// The browser resolves no name, so it reaches nothing but the nodes.
-const browser = await chromium.launch({ executablePath, args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
-const desk = { width: 1280, height: 800 }, phone = { width: 390, height: 844 };
+// The browser reaches nothing but loopback. other.test is the site of a stranger, who can also point it at a node.
+export const browser = await chromium.launch({ executablePath, args: ['--host-resolver-rules=MAP other.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'] });
+export const desk = { width: 1280, height: 800 }, phone = { width: 390, height: 844 };
 export const page = await browser.newPage({ viewport: desk, timezoneId: 'Asia/Kolkata' }); // its offset has no daylight saving time
 page.setDefaultTimeout(60_000);
 
@@ -37,14 +37,17 @@ export async function picture(name) {
     const file = `${name}-${viewport.width}${colorScheme === 'dark' ? '-dark' : ''}.png`;
     await page.setViewportSize(viewport);
     await page.emulateMedia({ colorScheme });
-    await page.screenshot({ path: join(pictures, file), fullPage: true, caret: 'initial' });
+    await page.screenshot({ path: join(pictures, file), fullPage: !await page.locator('dialog').count(), caret: 'initial' });
     const found = await page.evaluate(async () => [
-      ...[...document.querySelectorAll('html, .card')].filter(e => e.scrollWidth > e.clientWidth).map(e => `too wide: ${e.textContent}`),
+      ...[...document.querySelectorAll('html, .card, dialog')].filter(e => e.scrollWidth > e.clientWidth).map(e => `too wide: ${e.textContent}`),
       ...(await axe.run({ preload: false })).violations.map(v => `${v.help}: ${v.nodes[0].html}`),
     ]);
     faults.push(...found.map(fault => `${file}: ${fault}`));
   }
 }
+
+/** Takes the picture that docs/web-ui.png is a copy of. */
+export const pictureForReadme = () => page.screenshot({ path: join(pictures, 'readme.png'), fullPage: true, clip: { x: 0, y: 0, width: desk.width, height: 990 } });
 
 /** Says how long a text takes to appear among the records: in a new browser, and then by a link. The node keeps no cache for them. */
 export async function timeRecords(url, text) {
@@ -62,10 +65,11 @@ export async function timeRecords(url, text) {
   return `${linked.toFixed(0)} ms by a link (the request: ${request.toFixed(0)} ms), and in ${cold.toFixed(0)} ms in a new browser`;
 }
 
-/** Runs the chapters in their order, up to the first that fails. */
+/** Runs the chapters in their order, up to the first that fails. CHAPTERS selects some by their titles. */
 export async function tell(chapters) {
   try {
     for (const [title, chapter] of Object.entries(chapters)) {
+      if (!new RegExp(process.env.CHAPTERS ?? '').test(title)) continue;
       await chapter();
       console.error(`ok  ${(performance.now() / 1000).toFixed(0).padStart(3)} s  ${title}`);
     }

@@ -17,7 +17,7 @@ var accessKeys = []Key{
 			"Requires admin.passwords.dir."},
 	{"http.allowed.hosts", false, func(c *Config) value { return bind(&c.AllowedHosts, "list", "name,...", asWritten, unchecked) },
 		"Host names accepted by a loopback http.addr, for example behind a proxy; * allows any. IP addresses, localhost and " +
-			"this machine's name are always allowed."},
+			"this machine's name are always allowed. On other addresses it applies to changes from a browser without a login or TLS."},
 }
 
 // principals are written as in Kafka, with semicolons between them: the subjects of certificates have commas.

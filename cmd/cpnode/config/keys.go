@@ -108,6 +108,8 @@ var nodeKeys = []Key{
 			"TLS. It does not protect against attackers who can modify traffic."},
 	{"dead.node.cleanup.ms", false, func(c *Config) value { return millis(&c.Node.DeadNodeCleanup, 0, year) },
 		"How long a voter may be unreachable before the leader removes it, as long as there are more than three; 0 disables removal."},
+	{"ui.read.only", false, func(c *Config) value { return boolean(&c.UIReadOnly) },
+		"Turn off the actions of the web UI, so that it only shows the cluster. The HTTP API and the Kafka listeners are not affected."},
 	{"ui.schema.registry.url", false, func(c *Config) value { return text(&c.SchemaRegistry.UIURL, "") },
 		"URL of a schema registry that the web UI uses instead of this node's."},
 	{"ui.schema.registry.client.file", false, func(c *Config) value { return path(&c.SchemaRegistry.UIClientFile) },

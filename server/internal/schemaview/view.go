@@ -34,6 +34,7 @@ type View struct {
 	clientFor func(*access.Identity) *serde.Client
 	mayList   func(*access.Identity) error
 	decoding  *semaphore.Weighted
+	own       bool
 }
 
 var _ api.ConsoleSchemas = (*View)(nil)
@@ -43,7 +44,7 @@ var _ api.ConsoleSchemas = (*View)(nil)
 func OfOwn(handler func(*access.Identity) http.Handler) *View {
 	return &View{
 		clientFor: func(by *access.Identity) *serde.Client { return serde.ForHandler(handler(by)) },
-		mayList:   func(*access.Identity) error { return nil }, decoding: semaphore.NewWeighted(atOnce),
+		mayList:   func(*access.Identity) error { return nil }, decoding: semaphore.NewWeighted(atOnce), own: true,
 	}
 }
 
@@ -54,6 +55,14 @@ func OfOther(client *serde.Client, guard *access.Guard) *View {
 		mayList:   func(by *access.Identity) error { return guard.Authorize(by, access.Describe.Cluster()) },
 		decoding:  semaphore.NewWeighted(atOnce),
 	}
+}
+
+// IsOwn reports whether the registry is that of this process, and so checks the permissions of cpnode's users.
+func (v *View) IsOwn() bool { return v.own }
+
+// ClientFor returns a client for a user who may see the registry's subjects. The caller does not close it.
+func (v *View) ClientFor(by *access.Identity) (*serde.Client, error) {
+	return v.clientFor(by), v.mayList(by)
 }
 
 // Subjects implements api.ConsoleSchemas.

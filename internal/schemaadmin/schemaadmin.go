@@ -1,10 +1,13 @@
-// Package schemaname reads how people name a version of a subject, and a schema's reference to one.
-package schemaname
+// Package schemaadmin has what the command line and the web UI share to register and use schemas: how people name a
+// version or a reference, and the check of compatibility.
+package schemaadmin
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -35,4 +38,12 @@ func Resolve(ctx context.Context, registry *sr.Client, text string) (sr.SchemaRe
 	subject, version := SplitVersion(target)
 	found, err := registry.SchemaByVersion(ctx, subject, version)
 	return sr.SchemaReference{Name: name, Subject: subject, Version: found.Version}, err
+}
+
+// Check asks whether a schema could be the next version of a subject, and for the reasons if it could not.
+func Check(ctx context.Context, registry *sr.Client, subject string, schema sr.Schema) (sr.CheckCompatibilityResult, error) {
+	verdict := sr.CheckCompatibilityResult{Messages: []string{}}
+	path := "/compatibility/subjects/" + url.PathEscape(subject) + "/versions"
+	err := registry.Do(sr.WithParams(ctx, sr.Verbose), http.MethodPost, path, schema, &verdict)
+	return verdict, err
 }

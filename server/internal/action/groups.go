@@ -1,0 +1,118 @@
+package action
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+)
+
+// maxResetPartitions bounds the table of a preview.
+const maxResetPartitions = 10_000
+
+type groupReset struct {
+	Group string `json:"group_id"`
+	// Topic is empty for all topics in which the group has committed. Partitions are empty for all of that topic.
+	Topic      string  `json:"topic"`
+	Partitions []int32 `json:"partitions"`
+	// Either To is a position as the command line takes it, or ShiftBy is a number of records.
+	To      string `json:"to"`
+	ShiftBy string `json:"shift_by"`
+}
+
+func (in *groupReset) options() (o kafkaclient.ResetOptions, err error) {
+	o.Group = in.Group
+	if in.Topic != "" {
+		o.Topics = map[string][]int32{in.Topic: in.Partitions}
+	}
+	switch {
+	case in.Topic == "" && len(in.Partitions) > 0:
+		return o, errors.New("partitions: require a topic")
+	case (in.To == "") == (in.ShiftBy == ""):
+		return o, errors.New("give either a position or a number of records to shift by")
+	case in.To != "":
+		o.To, err = kafkaclient.ParsePosition(in.To, time.Now())
+		return o, err
+	}
+	o.ShiftBy, err = strconv.ParseInt(in.ShiftBy, 10, 64)
+	if err != nil || o.ShiftBy == 0 {
+		return o, fmt.Errorf("shift: %q is not a whole number other than 0", in.ShiftBy)
+	}
+	return o, nil
+}
+
+func resetGroup(ctx context.Context, s *session, in *groupReset) (*plan, error) {
+	o, err := in.options()
+	if err != nil {
+		return nil, err
+	}
+	kafka, err := s.kafka(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var warnings []string
+	o.Warn = func(text string) { warnings = append(warnings, text) }
+	reset, err := kafka.PlanReset(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	if len(reset.Partitions) > maxResetPartitions {
+		return nil, fmt.Errorf("the reset covers more than %d partitions: name a topic, or use `cpnode group reset`", maxResetPartitions)
+	}
+	p := previewReset(reset)
+	p.Warnings = warnings
+	p.apply = func(ctx context.Context) (string, error) {
+		for i, offset := range p.offsets {
+			reset.Partitions[i].NewOffset = offset
+		}
+		return "The offsets of " + reset.Scope() + " were reset.", kafka.ApplyReset(ctx, reset)
+	}
+	return p, nil
+}
+
+func previewReset(reset *kafkaclient.Reset) *plan {
+	p := &plan{facts: []any{reset.NewGroup}}
+	p.Question, p.Destructive = "Reset the offsets of "+reset.Scope()+"?", !reset.NewGroup
+	p.Table = [][]string{{"Topic", "Partition", "Committed", "New", "Change", "New lag"}}
+	for _, c := range reset.Partitions {
+		committed, change := "", ""
+		if c.Offset != kafkaclient.Unknown {
+			committed, change = fmt.Sprint(c.Offset), fmt.Sprintf("%+d", c.NewOffset-c.Offset)
+		}
+		row := []string{c.Topic, fmt.Sprint(c.Partition), committed, fmt.Sprint(c.NewOffset), change, fmt.Sprint(c.LagRecords)}
+		p.Table = append(p.Table, row)
+		p.facts = append(p.facts, c.Topic, c.Partition, c.Offset)
+		p.offsets = append(p.offsets, c.NewOffset)
+	}
+	return p
+}
+
+type groupDeletion struct {
+	Group string `json:"group_id"`
+}
+
+func deleteGroup(ctx context.Context, s *session, in *groupDeletion) (*plan, error) {
+	kafka, err := s.kafka(ctx)
+	if err != nil {
+		return nil, err
+	}
+	g, err := kafka.Group(ctx, in.Group)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.Inactive(); err != nil {
+		return nil, err
+	}
+	p := &plan{}
+	p.Question, p.Destructive = kafkaclient.DeleteQuestion(g.ID), true
+	for _, at := range g.Partitions { // a commit since the preview shows that the group is in use after all
+		p.facts = append(p.facts, at.Topic, at.Partition, at.Offset)
+	}
+	p.apply = func(ctx context.Context) (string, error) {
+		return "Group " + g.ID + " was deleted.", kafka.DeleteGroup(ctx, g.ID)
+	}
+	return p, nil
+}

@@ -1,0 +1,104 @@
+package action
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/schemaadmin"
+)
+
+// deliveryTimeout is within the timeout of a request, so that the client's own account of a failure is shown.
+const deliveryTimeout = 15 * time.Second
+
+type record struct {
+	Topic string `json:"topic"`
+	// Partition is nil to choose by the key.
+	Partition *int32 `json:"partition"`
+	// Key and Value are nil for null.
+	Key     *string     `json:"key"`
+	Value   *string     `json:"value"`
+	Headers [][2]string `json:"headers"`
+	// KeySchema and ValueSchema encode the text of their field, which is then JSON.
+	KeySchema   schemaChoice `json:"key_schema"`
+	ValueSchema schemaChoice `json:"value_schema"`
+}
+
+type schemaChoice struct {
+	// Subject is SUBJECT[:VERSION], or empty for no schema.
+	Subject string `json:"subject"`
+	// Message is that of a Protobuf schema, or empty for its first.
+	Message string `json:"message"`
+}
+
+func produce(ctx context.Context, s *session, in *record) (*plan, error) {
+	o, err := s.produceOptions(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	var value string
+	if in.Value != nil {
+		value = *in.Value
+	}
+	return &plan{apply: func(ctx context.Context) (string, error) {
+		kafka, err := s.kafka(ctx)
+		if err != nil {
+			return "", err
+		}
+		written, err := kafka.Produce(ctx, strings.NewReader(value), o)
+		if err != nil || written.Records == 0 {
+			return "", cmp.Or(err, errors.New("the record was not sent"))
+		}
+		at := written.Partitions[0]
+		return fmt.Sprintf("The record was written to partition %d of %s, at offset %d.", at.Partition, in.Topic, at.FirstOffset), nil
+	}}, nil
+}
+
+func (s *session) produceOptions(ctx context.Context, in *record) (o kafkaclient.ProduceOptions, err error) {
+	o = kafkaclient.ProduceOptions{Topic: in.Topic, Partition: in.Partition, Timeout: deliveryTimeout}
+	o.Format, o.Tombstones = kafkaclient.FormatRaw, in.Value == nil
+	o.Warn = func(string) {} // its warnings are about the lines of a file
+	if in.Key != nil {
+		o.Key = []byte(*in.Key)
+	}
+	for _, h := range in.Headers {
+		o.Headers = append(o.Headers, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
+	}
+	o.EncodeKey, err = s.encoder(ctx, in.KeySchema)
+	if err != nil {
+		return o, fmt.Errorf("key schema: %w", err)
+	}
+	o.EncodeValue, err = s.encoder(ctx, in.ValueSchema)
+	if err != nil {
+		return o, fmt.Errorf("value schema: %w", err)
+	}
+	return o, nil
+}
+
+// encoder returns nil without a subject.
+func (s *session) encoder(ctx context.Context, choice schemaChoice) (kafkaclient.Encode, error) {
+	switch {
+	case choice.Subject == "" && choice.Message != "":
+		return nil, errors.New("a Protobuf message requires a subject")
+	case choice.Subject == "":
+		return nil, nil
+	case s.config.Schemas == nil:
+		return nil, errors.New(noRegistry)
+	}
+	registry, err := s.config.Schemas.ClientFor(s.user)
+	if err != nil {
+		return nil, err
+	}
+	subject, version := schemaadmin.SplitVersion(choice.Subject)
+	encoder, err := registry.Encoder(ctx, subject, version, choice.Message)
+	if err != nil {
+		return nil, err
+	}
+	return encoder.Encode, nil
+}

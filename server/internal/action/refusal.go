@@ -1,0 +1,44 @@
+package action
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// maxMessageBytes has room for the fields that make a schema incompatible.
+const maxMessageBytes = 4000
+
+// withoutFlags rewords the errors that the shared code writes for the command line.
+var withoutFlags = strings.NewReplacer(
+	"line 1: ", "",
+	": use --topic with --to", ": name a topic",
+	", or try another --compression", "",
+	" with --name", "",
+	"--unset: ", "",
+	"--config, --unset: ", "",
+)
+
+// refusal gives an error the code that the page goes by.
+func refusal(err error) error {
+	if own, ok := errors.AsType[*ops.Error](err); ok {
+		return own
+	}
+	code := ops.InvalidRequest
+	if isDenial(err) {
+		code = ops.Unauthorized
+	}
+	return ops.Errorf(code, "%.*s", maxMessageBytes, withoutFlags.Replace(err.Error()))
+}
+
+func isDenial(err error) bool {
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return response.StatusCode == http.StatusForbidden
+	}
+	return errors.As(err, new(*kafkaclient.DeniedError))
+}

@@ -1,0 +1,203 @@
+// Package action makes the changes that a user asks for in the web UI.
+//
+// It checks no permission and writes no state itself. It runs the command line's code as that user: topics go through the
+// control plane's operations, records and groups through the node's broker, and schemas through the registry's REST API.
+// So an action has the guards, quotas and audit lines of its command.
+//
+// A request is first prepared, which yields a plan. A plan that has a question or a warning is applied only if the request
+// carries the [Confirmation] of an equal plan. The node keeps nothing between the two requests.
+package action
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server/internal/schemaview"
+)
+
+const (
+	// timeout bounds a request. A record that is in flight gets 10 s more, and the page waits longer than both.
+	timeout = 20 * time.Second
+	// atOnce is how many requests run at a time.
+	atOnce = 8
+	// listName asks which actions this node offers.
+	listName = "list"
+)
+
+// Config says what a node can do for its web UI.
+type Config struct {
+	ReadOnly bool
+	// Dial connects to the node's broker as a user. It is nil on a node without a Kafka listener.
+	Dial func(*access.Identity) (net.Conn, error)
+	// Schemas is nil on a node that knows no registry.
+	Schemas *schemaview.View
+	// CatchUp returns once the node's own state shows a change that was just made.
+	CatchUp func(context.Context)
+}
+
+// Runner is safe for concurrent use.
+type Runner struct {
+	config  Config
+	running *semaphore.Weighted
+}
+
+// NewRunner returns the Runner of a node.
+func NewRunner(c Config) *Runner { return &Runner{c, semaphore.NewWeighted(atOnce)} }
+
+// preparer works out what an input would change, and changes nothing.
+type preparer func(ctx context.Context, s *session, input []byte) (*plan, error)
+
+// kind is one action.
+type kind struct {
+	prepare preparer
+	// unavailable says why a node cannot do it, or is empty. It is nil if every node can.
+	unavailable func(*Config) string
+}
+
+var kinds = map[string]kind{
+	"create-topic":    {decoded(createTopic), nil},
+	"alter-topic":     {decoded(alterTopic), nil},
+	"delete-topic":    {decoded(deleteTopic), nil},
+	"undelete-topic":  {decoded(undeleteTopic), nil},
+	"produce":         {decoded(produce), withoutBroker},
+	"reset-group":     {decoded(resetGroup), withoutBroker},
+	"delete-group":    {decoded(deleteGroup), withoutBroker},
+	"register-schema": {decoded(registerSchema), withoutOwnRegistry},
+}
+
+func decoded[Input any](prepare func(context.Context, *session, *Input) (*plan, error)) preparer {
+	return func(ctx context.Context, s *session, text []byte) (*plan, error) {
+		input := new(Input)
+		if err := decode(text, input); err != nil {
+			return nil, fmt.Errorf("input: %w", err)
+		}
+		return prepare(ctx, s, input)
+	}
+}
+
+func decode(text []byte, into any) error {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()
+	return d.Decode(into)
+}
+
+func (k kind) whyUnavailable(c *Config) string {
+	if k.unavailable == nil {
+		return ""
+	}
+	return k.unavailable(c)
+}
+
+// offer is the response to listName.
+type offer struct {
+	ReadOnly bool `json:"read_only"`
+	// Unavailable has the reason for each action that this node cannot do.
+	Unavailable map[string]string `json:"unavailable"`
+}
+
+func (r *Runner) offer() offer {
+	o := offer{r.config.ReadOnly, map[string]string{}}
+	for name, k := range kinds {
+		if why := k.whyUnavailable(&r.config); why != "" {
+			o.Unavailable[name] = why
+		}
+	}
+	return o
+}
+
+// Act is api.Console.Act.
+func (r *Runner) Act(ctx context.Context, by *access.Identity, plane *api.Operations, name string, body []byte) (any, error) {
+	k, known := kinds[name]
+	switch {
+	case name == listName:
+		return r.offer(), nil
+	case !known:
+		return nil, ops.Errorf(ops.UnknownOperation, "no such action %.100q", name)
+	case r.config.ReadOnly:
+		return nil, ops.Errorf(ops.Unauthorized, "the web UI of this node changes nothing, because `ui.read.only` is set")
+	}
+	if why := k.whyUnavailable(&r.config); why != "" {
+		return nil, ops.Errorf(ops.InvalidRequest, "%s", why)
+	}
+	var request Request
+	if err := decode(body, &request); err != nil {
+		return nil, ops.Errorf(ops.InvalidRequest, "body: %v", err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if r.running.Acquire(ctx, 1) != nil {
+		return nil, ops.Errorf(ops.Overloaded, "this node is busy with other actions, and nothing was changed")
+	}
+	defer r.running.Release(1)
+	s := &session{config: &r.config, user: by, plane: plane}
+	defer s.close()
+	return s.run(ctx, k, &request)
+}
+
+// session is one request of a user.
+type session struct {
+	config *Config
+	user   *access.Identity
+	plane  *api.Operations
+	client *kafkaclient.Client // nil before the first call of kafka
+}
+
+func (s *session) run(ctx context.Context, k kind, request *Request) (*Response, error) {
+	p, err := k.prepare(ctx, s, request.Input)
+	if err != nil && ctx.Err() != nil {
+		return nil, ops.Errorf(ops.Overloaded, "the cluster did not respond within %s, and nothing was changed: %v", timeout, err)
+	}
+	if err != nil {
+		return nil, refusal(err)
+	}
+	if confirmed := p.adopt(request); !confirmed {
+		return p.ask(request), nil
+	}
+	done, err := p.apply(ctx)
+	if err != nil && ctx.Err() != nil {
+		return nil, ops.Errorf(ops.OutcomeUnknown,
+			"the cluster did not respond within %s, so the change may or may not have been made", timeout)
+	}
+	if err != nil {
+		return nil, refusal(err)
+	}
+	s.config.CatchUp(ctx)
+	return &Response{Done: done}, nil
+}
+
+func withoutBroker(c *Config) string {
+	if c.Dial != nil {
+		return ""
+	}
+	return "this node has no Kafka listener, so it cannot produce records or change groups: " +
+		"open the web UI of a node with `kafka.listen.addr`, or use the command line"
+}
+
+// kafka returns a Kafka client that has the user's permissions and quotas.
+func (s *session) kafka(ctx context.Context) (_ *kafkaclient.Client, err error) {
+	if s.user.Kind == access.Owner {
+		return nil, errors.New("the socket in the data directory is no Kafka login")
+	}
+	s.client, err = kafkaclient.ConnectThrough(ctx, "cpnode-ui", func() (net.Conn, error) { return s.config.Dial(s.user) })
+	if err != nil {
+		return nil, fmt.Errorf("the broker of this node is not available: %w", err)
+	}
+	return s.client, nil
+}
+
+func (s *session) close() {
+	if s.client != nil {
+		s.client.Close()
+	}
+}

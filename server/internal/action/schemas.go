@@ -1,0 +1,87 @@
+package action
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/cpnode/cpnode/internal/schemaadmin"
+	"github.com/cpnode/cpnode/registry/serde"
+)
+
+const noRegistry = "this node has no schema registry: set `schema.registry.addr`"
+
+// withoutOwnRegistry also rules out another registry. That knows only the node's login, so every user would have its permissions.
+func withoutOwnRegistry(c *Config) string {
+	switch {
+	case c.Schemas == nil:
+		return noRegistry
+	case !c.Schemas.IsOwn():
+		return "the registry of `ui.schema.registry.url` does not know your login, so the web UI only reads it: " +
+			"use `cpnode schema register --registry URL`"
+	}
+	return ""
+}
+
+type newSchema struct {
+	Subject string        `json:"subject"`
+	Type    sr.SchemaType `json:"type"`
+	Text    string        `json:"text"`
+	// References are each NAME=SUBJECT[:VERSION].
+	References []string `json:"references"`
+}
+
+func registerSchema(ctx context.Context, s *session, in *newSchema) (*plan, error) {
+	if in.Subject == "" {
+		return nil, errors.New("subject: is required")
+	}
+	registry, err := s.config.Schemas.ClientFor(s.user)
+	if err != nil {
+		return nil, err
+	}
+	schema := sr.Schema{Schema: in.Text, Type: in.Type}
+	for _, text := range in.References {
+		reference, err := schemaadmin.Resolve(ctx, registry.Client, text)
+		if err != nil {
+			return nil, fmt.Errorf("references: %w", err)
+		}
+		schema.References = append(schema.References, reference)
+	}
+	if found, err := registry.LookupSchema(ctx, in.Subject, schema); err == nil {
+		return nil, fmt.Errorf("subject %s already has this schema, as version %d with the ID %d", in.Subject, found.Version, found.ID)
+	}
+	versions, err := compatibleVersions(ctx, registry, in.Subject, schema)
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{facts: []any{versions, schema.References}}
+	p.Question = fmt.Sprintf("Create subject %s with this schema?", in.Subject)
+	if len(versions) > 0 {
+		p.Question = fmt.Sprintf("The schema is compatible with %s. Register it after version %d?", in.Subject, slices.Max(versions))
+	}
+	p.apply = func(ctx context.Context) (string, error) {
+		id, err := registry.RegisterSchema(ctx, in.Subject, schema, -1, -1)
+		return fmt.Sprintf("The schema was registered in %s with the ID %d.", in.Subject, id), err
+	}
+	return p, nil
+}
+
+// compatibleVersions returns the versions of a subject, which may be none, or why the schema cannot be the next one.
+func compatibleVersions(ctx context.Context, registry *serde.Client, subject string, schema sr.Schema) ([]int, error) {
+	verdict, err := schemaadmin.Check(ctx, registry.Client, subject, schema)
+	if err != nil {
+		return nil, err
+	}
+	if !verdict.Is {
+		return nil, fmt.Errorf("the schema is not compatible with %s:\n%s", subject, strings.Join(verdict.Messages, "\n"))
+	}
+	versions, err := registry.SubjectVersions(ctx, subject)
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.ErrorCode == sr.ErrSubjectNotFound.Code {
+		return nil, nil
+	}
+	return versions, err
+}

@@ -1,0 +1,176 @@
+package action
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/topicadmin"
+	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+type newTopic struct {
+	Name       string            `json:"name"`
+	Partitions int32             `json:"partitions"`
+	Config     map[string]string `json:"config"`
+}
+
+// createTopic gives the topic a new ID, so the control plane rejects a name that is in use and changes no existing topic.
+func createTopic(ctx context.Context, s *session, in *newTopic) (*plan, error) {
+	if in.Partitions < 1 {
+		return nil, errors.New("partitions: must be at least 1")
+	}
+	topic := ops.CreateTopic{
+		TopicID: topicadmin.NewID(), TopicName: in.Name, NumPartitions: in.Partitions, Config: topicadmin.ParseConfig(in.Config),
+	}
+	if err := validate(topic); err != nil {
+		return nil, err
+	}
+	p := &plan{}
+	p.Warnings = append(topicadmin.NameInTrashWarnings(ctx, s.plane, in.Name), topicadmin.InertWarnings(topic.Config)...)
+	p.facts = []any{p.Warnings}
+	p.apply = func(ctx context.Context) (string, error) {
+		_, err := topicadmin.Create(ctx, s.plane, topic)
+		return fmt.Sprintf("Topic %s was created with %s.", in.Name, words.Counted(int(in.Partitions), "partition")), err
+	}
+	return p, nil
+}
+
+// validate rejects a bad config before the user is asked anything.
+func validate(topic ops.CreateTopic) error {
+	return (&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}).Validate(ops.DefaultLimits())
+}
+
+func (s *session) describeTopic(ctx context.Context, r *ops.DescribeTopicRequest) (*ops.DescribeTopicResponse, error) {
+	t, err := s.plane.DescribeTopic(ctx, r)
+	if err == nil && t.Error != ops.None {
+		return nil, fmt.Errorf("topic %s does not exist", cmp.Or(r.TopicName, r.TopicID.String()))
+	}
+	return t, err
+}
+
+type topicChange struct {
+	Name string `json:"name"`
+	// Partitions is the new total, or 0 to leave it.
+	Partitions int32             `json:"partitions"`
+	Config     map[string]string `json:"config"`
+	Unset      []string          `json:"unset"`
+}
+
+func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error) {
+	config, err := topicadmin.AlteredConfig(in.Config, in.Unset)
+	if err != nil {
+		return nil, err
+	}
+	t, err := s.describeTopic(ctx, &ops.DescribeTopicRequest{TopicName: in.Name})
+	if err != nil {
+		return nil, err
+	}
+	topicadmin.RestoreDefaults(&t.TopicInfo, config, in.Unset)
+	change := ops.CreateTopic{TopicID: t.TopicID, TopicName: t.TopicName, NumPartitions: in.Partitions, Config: config}
+	if err := checkChange(t, change); err != nil {
+		return nil, err
+	}
+	lost, retentionLoss, err := topicadmin.RetentionLoss(ctx, s.plane, t, config)
+	if err != nil {
+		return nil, err
+	}
+	compactionLoss := topicadmin.CompactionLoss(t, config)
+	p := &plan{Preview: Preview{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}}
+	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" Change topic "+t.TopicName+"?"), " ")
+	p.Destructive = lost > 0 || compactionLoss != ""
+	// Records age while the user reads the question, so only another order of magnitude asks again.
+	p.facts = []any{t.TopicID, t.Config, p.Table, p.Warnings, lost > 0, len(fmt.Sprint(lost)), compactionLoss != ""}
+	p.apply = func(ctx context.Context) (string, error) {
+		_, err := topicadmin.Alter(ctx, s.plane, change, in.Unset)
+		return "Topic " + t.TopicName + " was changed.", err
+	}
+	return p, nil
+}
+
+func checkChange(t *ops.DescribeTopicResponse, change ops.CreateTopic) error {
+	switch partitions := int(change.NumPartitions); {
+	case partitions != 0 && partitions < len(t.Logs):
+		return fmt.Errorf("topic %s has %s, and none can be removed", t.TopicName, words.Counted(len(t.Logs), "partition"))
+	case partitions <= len(t.Logs) && len(change.Config) == 0:
+		return errors.New("there is nothing to change: set or remove a config key, or add partitions")
+	}
+	return cmp.Or(validate(change), topicadmin.CheckSchemasTopic(&t.TopicInfo, change))
+}
+
+func changeTable(t *ops.DescribeTopicResponse, change ops.CreateTopic) [][]string {
+	table := [][]string{{"Setting", "Now", "New"}}
+	if int(change.NumPartitions) > len(t.Logs) {
+		table = append(table, []string{"partitions", fmt.Sprint(len(t.Logs)), fmt.Sprint(change.NumPartitions)})
+	}
+	for _, key := range slices.Sorted(maps.Keys(change.Config)) {
+		table = append(table, []string{key, topicadmin.Setting(t.Config, key), change.Config[key]})
+	}
+	return table
+}
+
+func changeWarnings(t *ops.DescribeTopicResponse, change ops.CreateTopic, unset []string) (warnings []string) {
+	if int(change.NumPartitions) > len(t.Logs) && topicadmin.ByteSize(t) > 0 {
+		warnings = topicadmin.MovedKeysWarnings(&t.TopicInfo)
+	}
+	if t.Origin != store.OriginClassic.String() {
+		warnings = append(warnings, topicadmin.InertWarnings(change.Config, unset...)...)
+	}
+	return warnings
+}
+
+type topicDeletion struct {
+	Name      string `json:"name"`
+	Permanent bool   `json:"permanent"`
+}
+
+func deleteTopic(ctx context.Context, s *session, in *topicDeletion) (*plan, error) {
+	t, err := s.describeTopic(ctx, &ops.DescribeTopicRequest{TopicName: in.Name})
+	if err != nil {
+		return nil, err
+	}
+	outlook, err := topicadmin.DeletionOutlook(ctx, s.plane, t.TopicID, in.Permanent)
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{facts: []any{t.TopicID, t.Partitions, topicadmin.ByteSize(t) > 0, strings.HasSuffix(outlook, topicadmin.Final)}}
+	p.Question, p.Warnings, p.Destructive = topicadmin.DeleteQuestion(t)+" "+outlook, topicadmin.SchemasWarnings(t.TopicName), true
+	p.apply = func(ctx context.Context) (string, error) {
+		deleted, err := topicadmin.Delete(ctx, s.plane, t.TopicID, in.Permanent)
+		if err != nil || deleted.PurgeAt == 0 {
+			return "Topic " + t.TopicName + " was deleted permanently.", err
+		}
+		return fmt.Sprintf("Topic %s was deleted. It can be restored until %s.", t.TopicName, words.Time(deleted.PurgeAt)), nil
+	}
+	return p, nil
+}
+
+type topicRestoration struct {
+	// ID tells apart the deleted topics of one name.
+	ID store.TopicID `json:"id"`
+	// Name is empty for the name that the topic had.
+	Name string `json:"name"`
+}
+
+func undeleteTopic(ctx context.Context, s *session, in *topicRestoration) (*plan, error) {
+	t, err := s.describeTopic(ctx, &ops.DescribeTopicRequest{TopicID: in.ID})
+	if err != nil {
+		return nil, err
+	}
+	name, p := cmp.Or(in.Name, t.TopicName), &plan{}
+	if name != t.TopicName {
+		p.Warnings = topicadmin.LostDenialsWarnings(ctx, s.plane, t.TopicName, name, refusal)
+	}
+	p.facts = []any{p.Warnings}
+	p.apply = func(ctx context.Context) (string, error) {
+		_, err := topicadmin.Undelete(ctx, s.plane, t.TopicID, name)
+		return fmt.Sprintf("Topic %s was restored with %s.", name, words.Counted(t.Partitions, "partition")), err
+	}
+	return p, nil
+}

@@ -174,10 +174,9 @@ func (p *partitionCopy) nextOffset(old store.GroupOffset, exists bool, l *store.
 }
 
 // trackCommit returns what the row of a commit keeps of the source: nothing, unless its topic is being migrated.
-func trackCommit(tx *store.ReadTx, group uint64, k store.LogKey, offset int64) (none store.SourceOffset, err error) {
-	l, _, err := tx.LiveLog(k)
-	if _, isCopy := l.Copy(); err != nil || !isCopy {
-		return none, err
+func trackCommit(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, offset int64) (none store.SourceOffset, err error) {
+	if _, isCopy := l.Copy(); !isCopy {
+		return none, nil
 	}
 	t, _, err := tx.Topic(k.Topic)
 	if err != nil || t.Migration == nil {

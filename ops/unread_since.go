@@ -14,25 +14,31 @@ func noteAppendedFrom(tx *store.ReadTx, l *store.Log, first, into *store.Batch) 
 }
 
 // putOffset writes a committed offset with the time since which it is unread.
-func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupOffset) (err error) {
-	if tx.Meta().FeatureLevel >= LagLevel {
-		if row.UnreadSince, err = unreadSince(&tx.ReadTx, group, k, &row); err != nil {
+func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupOffset) error {
+	level := tx.Meta().FeatureLevel
+	if level < LagLevel {
+		return tx.PutGroupOffset(group, k, row)
+	}
+	l, live, err := tx.LiveLog(k)
+	if err != nil {
+		return err
+	}
+	row.UnreadSince = 0
+	if live {
+		if row.UnreadSince, err = unreadSince(&tx.ReadTx, group, k, &l, &row); err != nil {
 			return err
 		}
 	}
-	if tx.Meta().FeatureLevel >= GroupPartitionsLevel && !row.Copied() && !row.Source.Tracked {
-		if row.Source, err = trackCommit(&tx.ReadTx, group, k, row.Offset); err != nil {
+	if level >= GroupPartitionsLevel && !row.Copied() && !row.Source.Tracked {
+		if row.Source, err = trackCommit(&tx.ReadTx, group, k, &l, row.Offset); err != nil {
 			return err
 		}
 	}
 	return tx.PutGroupOffset(group, k, row)
 }
 
-func unreadSince(tx *store.ReadTx, group uint64, k store.LogKey, row *store.GroupOffset) (int64, error) {
-	if _, ok, err := tx.LiveLog(k); err != nil || !ok {
-		return 0, err
-	}
-	since, err := appendedSince(tx, k, row.Offset, row.CommittedAt)
+func unreadSince(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, row *store.GroupOffset) (int64, error) {
+	since, err := appendedSinceIn(tx, l, row.Offset, row.CommittedAt)
 	if err != nil || since == row.CommittedAt {
 		return since, err
 	}
@@ -49,12 +55,17 @@ func appendedSince(tx *store.ReadTx, k store.LogKey, offset, nowMs int64) (int64
 	if err != nil || !ok {
 		return 0, err
 	}
+	return appendedSinceIn(tx, &l, offset, nowMs)
+}
+
+// appendedSinceIn is appendedSince for a live log that was read already.
+func appendedSinceIn(tx *store.ReadTx, l *store.Log, offset, nowMs int64) (int64, error) {
 	if offset >= l.HighWatermark {
 		return nowMs, nil
 	}
-	batches := tx.Batches(&l, max(0, offset))
+	batches := tx.Batches(l, max(0, offset))
 	if !batches.Next() || batches.Batch().BaseOffset > offset {
 		return 0, batches.Err()
 	}
-	return tx.AppendedFrom(&l, batches.Batch())
+	return tx.AppendedFrom(l, batches.Batch())
 }

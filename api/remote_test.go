@@ -56,7 +56,7 @@ type atLevel struct {
 
 func (n *atLevel) FeatureLevel() uint64 { return n.level.Load() }
 
-// earlierRelease answers as a5dc3e1 does to a route or a query parameter that it does not know.
+// earlierRelease answers as 0.2.0 does to a route or a query parameter that it does not know.
 func earlierRelease(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set(protocol.HeaderNode, "old")
 	refusal := ops.Errorf(ops.InvalidRequest, "a write accepts no query parameters")

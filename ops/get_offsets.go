@@ -17,7 +17,7 @@ import (
 // with each partition of `topic_ids`, as far as they are being migrated.
 type GetOffsetsRequest struct {
 	Groups  []GroupPartitions `json:"groups"`
-	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running a5dc3e1 or older reject this field."`
+	Pending bool              `json:"pending,omitzero" default:"false" doc:"Also name the partitions for which an open transaction holds an offset. Nodes running 0.2.0 or older reject this field."`
 	Trashed bool              `json:"trashed,omitzero" default:"false" doc:"Also return withheld. Requires feature level 8."`
 	Locate  bool              `json:"locate,omitzero" default:"false" doc:"Also return location. Requires feature level 8."`
 

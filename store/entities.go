@@ -42,7 +42,7 @@ type Topic struct {
 	Registrations int64 // registration rows; 0 when Deleted
 	PurgeAt       int64 // from when on the purge may take it out of the trash; 0 when it is not there
 	// CompactedSince is when the topic was marked for compaction; 0 without the mark. cleanup.policy alone does not say
-	// that, since a5dc3e1 accepted compact and promised to keep every record.
+	// that, since 0.2.0 accepted compact and promised to keep every record.
 	CompactedSince int64
 	// Defaults are the broker's defaults that the topic was created with, and Inherited, in order, those of their keys
 	// that it has not set itself. Config has the values that apply. Neither is changed in place.

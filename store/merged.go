@@ -118,7 +118,7 @@ func appendMerged(b []byte, lists *mergedLists) []byte {
 	if lists == nil {
 		return append(b, 0)
 	}
-	n := MergeLevels // all that a5dc3e1 knows
+	n := MergeLevels // all that 0.2.0 knows
 	if lists[levelClean-1].id != 0 || lists[levelPass-1].id != 0 {
 		n = topLevel
 	}

@@ -137,6 +137,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		Share:                 config.ShareGroups,
 		Permissions:           b.permissions(),
 		Placement:             b.brokers,
+		Migrations:            groupMigrations{b},
 		Logger:                config.Logger,
 		Registerer:            config.Registerer,
 	})

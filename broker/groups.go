@@ -49,6 +49,9 @@ func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupReques
 	if r.Version >= namesProtocol && (r.ProtocolType == nil || r.Protocol == nil) {
 		return &kmsg.SyncGroupResponse{ErrorCode: kerr.InconsistentGroupProtocol.Code}
 	}
+	if code := b.syncWait(ctx, r); code != 0 {
+		return &kmsg.SyncGroupResponse{ErrorCode: code}
+	}
 	return b.groups.Sync(ctx, r)
 }
 

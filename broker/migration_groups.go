@@ -90,10 +90,48 @@ func (b *Broker) commitWait(ctx context.Context, commit *group.Commit) int16 {
 	return b.awaitMove(ctx, a)
 }
 
+// syncWait is joinWait for the assignment of a classic group. Its leader reads the metadata after it has joined, and may find a
+// copy that has appeared since.
+func (b *Broker) syncWait(ctx context.Context, r *kmsg.SyncGroupRequest) int16 {
+	if !b.followsCopies() || r.ProtocolType != nil && *r.ProtocolType != groupcopy.ConsumerProtocol {
+		return 0
+	}
+	a := arrival{group: r.Group, protocol: groupcopy.ConsumerProtocol}
+	for _, member := range r.GroupAssignment {
+		a.topics = append(a.topics, groupcopy.Assignment(member.MemberAssignment)...)
+	}
+	if len(a.topics) == 0 {
+		return 0
+	}
+	code := b.awaitMove(ctx, a)
+	if code == kerr.CoordinatorLoadInProgress.Code { // clients do not expect that here; they join again, and wait there
+		return kerr.RebalanceInProgress.Code
+	}
+	return code
+}
+
+// groupMigrations has members wait that were here before a copy of one of their topics appeared.
+type groupMigrations struct{ broker *Broker }
+
+// MayAssign implements group.Migrations.
+func (m groupMigrations) MayAssign(ctx context.Context, id string, share bool, topics []string) bool {
+	b := m.broker
+	if !b.movesGroups() {
+		return true
+	}
+	a := arrival{group: id, protocol: groupcopy.ConsumerProtocol, topics: topics}
+	if share {
+		a.protocol = ops.ShareGroupType
+	}
+	return b.tryMove(ctx, a) == nil
+}
+
+func (b *Broker) movesGroups() bool { return b.featureLevel() >= ops.MigrationLevel && b.usesSource() }
+
 // awaitMove moves a group here before its first join or commit, and returns an error code while it cannot. If members
 // worked on both sides, both would process every record.
 func (b *Broker) awaitMove(ctx context.Context, a arrival) int16 {
-	if b.featureLevel() < ops.MigrationLevel || !b.usesSource() || !group.ValidID(a.group) { // the coordinator rejects such an id
+	if !b.movesGroups() || !group.ValidID(a.group) { // the coordinator rejects such an id
 		return 0
 	}
 	if !b.brokers.InService() { // after COORDINATOR_LOAD_IN_PROGRESS, a client would not look for another broker
@@ -101,15 +139,22 @@ func (b *Broker) awaitMove(ctx context.Context, a arrival) int16 {
 	}
 	a.topics = slices.Compact(slices.Sorted(slices.Values(a.topics)))
 	_, err, _ := b.groupMoves.Do(fmt.Sprintf("%q %q %q %v", a.group, a.protocol, a.topics, a.commits), func() (any, error) {
-		ctx, cancel := context.WithTimeout(ctx, groupCopyTimeout)
-		defer cancel()
-		return nil, b.admit(ctx, a)
+		return nil, b.tryMove(ctx, a)
 	})
 	if err != nil {
-		b.logger.Warn("migration: a consumer group waits to move here", "group", a.group, "reason", err)
 		return kerr.CoordinatorLoadInProgress.Code
 	}
 	return 0
+}
+
+func (b *Broker) tryMove(ctx context.Context, a arrival) error {
+	ctx, cancel := context.WithTimeout(ctx, groupCopyTimeout)
+	defer cancel()
+	err := b.admit(ctx, a)
+	if err != nil {
+		b.logger.Warn("migration: a consumer group waits to move here", "group", a.group, "reason", err)
+	}
+	return err
 }
 
 func (b *Broker) admit(ctx context.Context, a arrival) error {
@@ -174,10 +219,22 @@ func (b *Broker) movePartitions(ctx context.Context, a arrival) error {
 			return err
 		}
 	}
-	if place.atSource > 0 || mustWait(err) {
+	if place.atSource > 0 || mustWait(err) || place.here == 0 && b.anyNew(copies) {
 		return err
 	}
 	return nil
+}
+
+// newCopyTime is how long start may take to copy the groups' offsets after it has created a copy.
+const newCopyTime = 30 * time.Second
+
+// anyNew reports whether a group may lack offsets here only because they are not copied yet. A consumer that was waiting for the
+// topic arrives at just that time, and would skip its backlog if it went on without the source.
+func (b *Broker) anyNew(copies []ops.TopicInfo) bool {
+	return slices.ContainsFunc(copies, func(t ops.TopicInfo) bool {
+		age, known := b.copies.StateAge(t.TopicID)
+		return t.Migration.FollowsSource() && t.Migration.Attempt == 0 && age < newCopyTime && (known || !b.missesCopies())
+	})
 }
 
 var errNoSourceFile = errors.New("migration.source.file is not set on this broker")

@@ -3,6 +3,7 @@ package broker
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/internal/read"
@@ -39,11 +40,31 @@ func (b *Broker) refreshOffsets(ctx context.Context, g *groupOffsets, stable boo
 	return nil
 }
 
+// awaitCopies has a consumer that uses assign wait for the topics that have no copy yet, if its group has offsets of them at the
+// source. It asks only once: told that there are none, it would reset its position as soon as the copy appears.
+func (b *Broker) awaitCopies(ctx context.Context, g *groupOffsets, version int16) {
+	if len(g.missing) == 0 || b.source == nil || !b.movesGroups() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, groupCopyTimeout)
+	defer cancel()
+	atSource, _ := b.groupCopier.CommittedTopics(ctx, g.request.Group) // a group that is unrelated must not depend on the source
+	missing := slices.Sorted(slices.Values(g.missing))
+	for i, name := range g.names {
+		_, isMissing := slices.BinarySearch(missing, name)
+		if _, committed := slices.BinarySearch(atSource, name); isMissing && committed {
+			b.logger.Warn("migration: a consumer waits for a topic of which it has offsets at the source; run cpnode migrate start",
+				"group", g.request.Group, "topic", name)
+			withholdOffsets(&g.response.Topics[i], version)
+		}
+	}
+}
+
 func (b *Broker) refreshPartitions(ctx context.Context, g *groupOffsets, before groupPlace) (groupPlace, error) {
 	switch err := b.groupCopier.Take(ctx, groupcopy.Refresh, g.request.Group, g.copies); {
 	case err == nil:
 		return b.locateGroup(ctx, arrival{group: g.request.Group, commits: g.copied}, nil)
-	case before.atSource > 0 || errors.Is(err, groupcopy.ErrUnstable):
+	case before.atSource > 0 || errors.Is(err, groupcopy.ErrUnstable), before.here == 0 && b.anyNew(g.copies):
 		return before, err
 	}
 	return before, nil // the copy stays readable without its source

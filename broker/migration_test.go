@@ -30,6 +30,10 @@ type migrating struct {
 var copyID = store.TopicID{0xc0}
 
 func startMigrating(t *testing.T, options ...func(*raftnode.Config)) *migrating {
+	return startWithoutCopy(t, options...).createCopy()
+}
+
+func startWithoutCopy(t *testing.T, options ...func(*raftnode.Config)) *migrating {
 	t.Parallel()
 	m := &migrating{t: t, nodes: startNodes(t, 1, options...)}
 	m.source = startCounted(t, func(node *raftnode.Config, c *Config) {
@@ -37,6 +41,11 @@ func startMigrating(t *testing.T, options ...func(*raftnode.Config)) *migrating 
 	})
 	m.source.addTopics(t, 1, 1)
 	m.there = dialLine(t, m.source.addr)
+	return m
+}
+
+func (m *migrating) createCopy() *migrating {
+	t := m.t
 	cluster := m.there.ask(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).ClusterID
 	_, err := m.nodes.leader().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
 		{TopicID: copyID, TopicName: "t0", NumPartitions: 1, SourceClusterID: *cluster, SourceTopicID: store.TopicID{1}},

@@ -98,6 +98,7 @@ func (b *Broker) fetchOffsets(
 			g.failed = b.fillOffsets(ctx, c, g)
 			g.hidePending()
 			b.hideWithheld(g, c.GetVersion())
+			b.awaitCopies(ctx, g, c.GetVersion())
 		}
 		if g.failed != nil { // without an offset a consumer would reset its position, so it must retry
 			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
@@ -260,10 +261,6 @@ const knowsUnstableOffsets = 7
 // hideWithheld has a consumer wait for a topic in the trash. Without an offset it would reset its position, and skip
 // records after an undelete. With the offset it would skip those of a new topic of that name.
 func (b *Broker) hideWithheld(g *groupOffsets, version int16) {
-	code := kerr.UnstableOffsetCommit.Code
-	if version < knowsUnstableOffsets {
-		code = kerr.UnknownTopicOrPartition.Code
-	}
 	slices.Sort(g.withheld)
 	for i, name := range g.names {
 		if _, withheld := slices.BinarySearch(g.withheld, name); !withheld {
@@ -271,11 +268,20 @@ func (b *Broker) hideWithheld(g *groupOffsets, version int16) {
 		}
 		b.logger.Warn("kafka: a consumer waits for its offsets of a topic in the trash; undelete it, create it anew, or delete it for good",
 			"group", g.request.Group, "topic", name)
-		for j := range g.response.Topics[i].Partitions {
-			p := &g.response.Topics[i].Partitions[j]
-			*p = fetchedOffset(p.Partition, nil)
-			p.ErrorCode = code
-		}
+		withholdOffsets(&g.response.Topics[i], version)
+	}
+}
+
+// withholdOffsets gives each partition an error after which a consumer asks again.
+func withholdOffsets(topic *kmsg.OffsetFetchResponseGroupTopic, version int16) {
+	code := kerr.UnstableOffsetCommit.Code
+	if version < knowsUnstableOffsets {
+		code = kerr.UnknownTopicOrPartition.Code
+	}
+	for i := range topic.Partitions {
+		p := &topic.Partitions[i]
+		*p = fetchedOffset(p.Partition, nil)
+		p.ErrorCode = code
 	}
 }
 

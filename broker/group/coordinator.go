@@ -53,6 +53,8 @@ type Config struct {
 	Permissions Permissions
 	// Placement may be nil: only groups whose row names this broker are then served.
 	Placement Placement
+	// Migrations may be nil: a topic that is being migrated is then assigned like any other.
+	Migrations Migrations
 
 	// Clock measures timeouts; nil is the real clock.
 	Clock clockwork.Clock

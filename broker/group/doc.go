@@ -24,6 +24,7 @@
 //	consumer.go            the group and its members; consumer_heartbeat.go: their one request
 //	reconcile.go           a member gives up partitions, and only then gets others
 //	target.go              when the target is computed; target_job.go: how; follow.go: what else changes it
+//	migrating.go           a topic that is being migrated stays out of the target until the group has moved
 //	changes.go             what is stored, in order; member_row.go: in which bytes
 //	mixed.go, convert.go   classic members in such a group, and the change of a group's type
 //

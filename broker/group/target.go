@@ -80,6 +80,9 @@ func (c *consumerGroup) computeTarget() {
 			"partitions", job.partitions, "limit", maxTermPartitions)
 		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(noRoomRetryInterval)
 	}
+	if job.withheld {
+		c.retryWithheld()
+	}
 	c.beginTarget()
 }
 
@@ -99,7 +102,8 @@ func (c *consumerGroup) hasRoom(partitions int) bool {
 }
 
 func (c *consumerGroup) newJob() *targetJob {
-	j := &targetJob{epoch: c.epoch, before: c.targeting, share: c.newShareJob(), members: make([]jobMember, 0, len(c.members))}
+	j := &targetJob{group: c.group.id, epoch: c.epoch, before: c.targeting, share: c.newShareJob()}
+	j.members = make([]jobMember, 0, len(c.members))
 	for _, m := range c.members {
 		j.members = append(j.members, jobMember{member: m, row: m.memberRow, pattern: c.patterns[m.Regex], target: m.target})
 	}
@@ -136,6 +140,7 @@ func (c *consumerGroup) install(j *targetJob) {
 
 // targetJob computes one target from a copy of the group.
 type targetJob struct {
+	group   string
 	epoch   int32
 	before  targeting
 	members []jobMember
@@ -143,8 +148,9 @@ type targetJob struct {
 
 	assignor   string
 	topics     uint64
-	partitions int // of all members' targets
-	unassigned int // partitions that did not fit into their members' rows
+	partitions int  // of all members' targets
+	unassigned int  // partitions that did not fit into their members' rows
+	withheld   bool // a topic that is being migrated was left out
 }
 
 type jobMember struct {

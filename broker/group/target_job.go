@@ -42,6 +42,7 @@ func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 		}
 		g.Members = append(g.Members, known[key])
 	}
+	j.withhold(ctx, c.config.Migrations, subscriptions)
 	topics := j.index(g, subscriptions)
 	if j.unchanged() {
 		return nil

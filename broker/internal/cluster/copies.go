@@ -119,6 +119,16 @@ func (c *Copies) AwaitSwitch(ctx context.Context, topic *ops.TopicInfo) *ops.Top
 	return topic
 }
 
+// StateAge returns for how long a copy has been seen in its present state; zero and false if the watch has not brought it.
+func (c *Copies) StateAge(id store.TopicID) (time.Duration, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if t, known := c.byID[id]; known {
+		return time.Since(t.since), true
+	}
+	return 0, false
+}
+
 // Any reports whether a migration is under way.
 func (c *Copies) Any() bool {
 	c.mu.RLock()

@@ -55,6 +55,9 @@ type Group struct {
 // ConsumerProtocol is the protocol type of consumers, with either group protocol.
 const ConsumerProtocol = "consumer"
 
+// StreamsProtocol is the protocol type of streams groups (KIP-1071).
+const StreamsProtocol = "streams"
+
 // Share reports whether it is a share group, whose offsets are start offsets.
 func (g *Group) Share() bool { return g.Protocol == ops.ShareGroupType }
 
@@ -64,7 +67,7 @@ func (g *Group) Coordinates() bool { return g.Members > 0 && !ReadsTopics(g.Prot
 
 // ReadsTopics reports whether the members of a protocol type are assigned partitions.
 func ReadsTopics(protocol string) bool {
-	return slices.Contains([]string{"", ConsumerProtocol, ops.ShareGroupType, "streams"}, protocol)
+	return slices.Contains([]string{"", ConsumerProtocol, ops.ShareGroupType, StreamsProtocol}, protocol)
 }
 
 // Offsets returns the group's offsets of a topic by partition.
@@ -116,6 +119,17 @@ func (c *Copier) Offsets(ctx context.Context, id string, share bool, topic strin
 	}
 	err = r.fetchOffsets(ctx, groups)
 	return groups[0].Offsets(topic), cmp.Or(err, groups[0].obstacle([]string{topic}))
+}
+
+// CommittedTopics returns, in order, the topics of which a consumer group has offsets at the source.
+func (c *Copier) CommittedTopics(ctx context.Context, id string) ([]string, error) {
+	r, err := c.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	groups := []Group{{ID: id}}
+	err = r.fetchOffsets(ctx, groups)
+	return groups[0].Topics, err
 }
 
 // Copy is Read, and also stores the offsets. One coordinator that is away does not hold back the groups of the others.

@@ -55,6 +55,18 @@ func Subscription(protocol string, metadata []byte) []string {
 	return consumer.Topics
 }
 
+// Assignment returns the topics in the assignment of a classic group's member; none unless it reads as a consumer's.
+func Assignment(encoded []byte) (topics []string) {
+	var consumer kmsg.ConsumerMemberAssignment
+	if consumer.ReadFrom(encoded) != nil {
+		return nil
+	}
+	for _, t := range consumer.Topics {
+		topics = append(topics, t.Topic)
+	}
+	return topics
+}
+
 type memberCount struct {
 	groups map[string]*Group
 	err    error // the first of a group

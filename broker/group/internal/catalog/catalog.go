@@ -28,6 +28,8 @@ type Plane interface {
 type Entry struct {
 	*partition.Topic
 	Partitions int32
+	// Migrating is set for a copy of another cluster's topic. It may stay set after the migration.
+	Migrating bool
 }
 
 // Catalog may be used from any goroutine.
@@ -100,7 +102,7 @@ func entryOf(t *ops.TopicInfo) Entry {
 	if t.DeletedAt >= 0 {
 		return Entry{}
 	}
-	return Entry{&partition.Topic{ID: t.TopicID, Name: t.TopicName}, int32(t.Partitions)}
+	return Entry{&partition.Topic{ID: t.TopicID, Name: t.TopicName}, int32(t.Partitions), t.Migration.Active()}
 }
 
 func (t *table) put(id store.TopicID, e Entry) {

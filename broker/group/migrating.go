@@ -1,0 +1,80 @@
+package group
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/broker/group/internal/catalog"
+	"github.com/cpnode/cpnode/broker/group/internal/partition"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Migrations decides when a group may begin to read topics that are being migrated from another cluster. Checking a member when
+// it joins is not enough: such a topic can appear afterwards, and the coordinator would assign it without any request.
+type Migrations interface {
+	// MayAssign reports whether a consumer group or share group may get partitions of these topics, of which it has none yet.
+	// It is asked again until it agrees. It may block until ctx ends.
+	MayAssign(ctx context.Context, group string, share bool, topics []string) bool
+}
+
+const (
+	// withheldRetryInterval is how often Migrations is asked again.
+	withheldRetryInterval = time.Second
+	// migrationsTimeout bounds how long one target waits for Migrations, however many subscriptions the group has.
+	migrationsTimeout = 10 * time.Second
+)
+
+// withhold removes from each subscription the migrating topics that the group may not read yet. Its other topics go on.
+func (j *targetJob) withhold(ctx context.Context, migrations Migrations, subscriptions [][]catalog.Entry) {
+	hasMigrating := func(entries []catalog.Entry) bool {
+		return slices.ContainsFunc(entries, func(e catalog.Entry) bool { return e.Migrating })
+	}
+	if migrations == nil || !slices.ContainsFunc(subscriptions, hasMigrating) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, migrationsTimeout)
+	defer cancel()
+	admitted := j.heldTopics()
+	waits := func(e catalog.Entry) bool { return e.Migrating && !admitted[e.ID] }
+	for i, entries := range subscriptions {
+		var names []string
+		for _, e := range entries {
+			if waits(e) {
+				names = append(names, e.Name)
+			}
+		}
+		switch {
+		case len(names) == 0:
+		case migrations.MayAssign(ctx, j.group, j.share != nil, sortedNames(names)):
+			for _, e := range entries {
+				admitted[e.ID] = true
+			}
+		default:
+			subscriptions[i], j.withheld = slices.DeleteFunc(entries, waits), true
+		}
+	}
+}
+
+// heldTopics returns those that were admitted before. The stored assignments carry that over to the next coordinator.
+func (j *targetJob) heldTopics() map[store.TopicID]bool {
+	held := map[store.TopicID]bool{}
+	for i := range j.members {
+		m := &j.members[i]
+		for _, partitions := range []partition.Set{m.row.Assigned, m.row.Revoking, m.target} {
+			for t := range partitions.Topics() {
+				held[t.ID] = true
+			}
+		}
+	}
+	return held
+}
+
+// retryWithheld has the target computed again, since no event tells that a group has left the other cluster.
+func (c *consumerGroup) retryWithheld() {
+	t := &c.targeting
+	if retry := c.group.term.now().Add(withheldRetryInterval); !t.wanted && retry.After(t.notBefore) {
+		t.notBefore = retry
+	}
+	t.wanted = true
+}

@@ -27,6 +27,7 @@ type PlanMigrationResponse struct {
 	ByteRates       []ops.Quota   `json:"byte_rates,omitzero" doc:"Those of quotas that this cluster can have."`
 	OtherQuotas     []string      `json:"other_quotas,omitzero" doc:"The rest of quotas."`
 	Unlisted        []string      `json:"unlisted,omitzero" doc:"Which of users, quotas and ACLs are incomplete; unknown says why."`
+	OmittedTopics   []string      `json:"omitted_topics,omitzero" doc:"Those of Streams or Connect that seem to belong with topics."`
 }
 
 // WorkerGroup is a group of the source that has no offsets, because its members divide other work among them.
@@ -63,7 +64,8 @@ type StartMigrationRequest struct {
 
 // StartMigrationResponse names the topics that match, including those that were started before.
 type StartMigrationResponse struct {
-	Topics []string `json:"topics"`
+	Topics   []string `json:"topics"`
+	Warnings []string `json:"warnings,omitzero" doc:"What does not hinder the copying, but will hinder a later step."`
 }
 
 // MigrationStatusRequest describes the migrations that are not finished.

@@ -31,6 +31,11 @@ func (c *Controller) Finish(ctx context.Context, r *api.FinishMigrationRequest) 
 				return err
 			}
 		}
+		if !r.Force {
+			if err := c.checkForced(ctx, filter(topics, isForced)); err != nil {
+				return err
+			}
+		}
 		return forEach(topics, func(t *ops.TopicInfo) error { return c.act(ctx, t, ops.MigrationFinish) })
 	})
 }

@@ -36,13 +36,17 @@ func (c *Controller) checkSealed(ctx context.Context, topics []*ops.TopicInfo) e
 	}
 	switch {
 	case len(stray) > 0:
-		return invalid("the source has records above the seal of %s, which are never copied: cpnode migrate revert keeps the records "+
-			"of both sides, and --force finishes without the source's", enumerate(stray, ", "))
+		return strayError(stray)
 	case len(unfenced) > 0:
 		return invalid("the source of %s is no longer fenced, so producers can write there: cpnode migrate switch fences it again, "+
 			"and --force finishes without a fence", enumerate(unfenced, ", "))
 	}
 	return nil
+}
+
+func strayError(topics []string) error {
+	return invalid("the source has records above the seal of %s, which are never copied: cpnode migrate revert keeps the records "+
+		"of both sides, and --force finishes without the source's", enumerate(topics, ", "))
 }
 
 // searchAboveSeal reads up to the ends that cluster has, where a periodic look fetches only once. It shares what it finds with the

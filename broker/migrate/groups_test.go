@@ -95,14 +95,7 @@ func TestShareGroupGoesThereAndBack(t *testing.T) {
 
 func TestPlanNamesGroupsAndSubjectsThatNeedCare(t *testing.T) {
 	m := newMigration(t)
-	join := kmsg.NewPtrJoinGroupRequest()
-	join.Group, join.ProtocolType, join.Protocols = "workers", "connect", []kmsg.JoinGroupRequestProtocol{{Name: "sessioned"}}
-	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 60_000, 60_000
-	for range 2 { // the first response has the member's id
-		response, err := join.RequestWith(m.ctx, m.source.kafka)
-		require.NoError(t, err)
-		join.MemberID = response.MemberID
-	}
+	m.source.joinAs("workers", "connect")
 	m.source.setStart(0)
 	m.here.create("trial", 1)
 	require.NoError(t, m.here.CommitAllOffsets(m.ctx, "jobs", kadm.OffsetsList{{Topic: "trial", LeaderEpoch: -1}}.Offsets()))
@@ -138,4 +131,52 @@ func TestPlanNamesGroupsAndSubjectsThatNeedCare(t *testing.T) {
 	require.Len(t, plan.Problems, 1)
 	require.Contains(t, plan.Problems[0], "delete them here: jobs")
 	require.Empty(t, plan.Unknown)
+}
+
+func TestPlanAndStartNameOmittedInternalTopics(t *testing.T) {
+	m := newMigration(t)
+	for _, name := range []string{
+		"billing-sums-changelog", "billing-by-key-repartition", "billing-reports", "other-sums-changelog",
+		"dc-configs", "dc-offsets", "dc-status", "order-status",
+	} {
+		m.source.create(name, 1)
+	}
+	m.source.commit(0, 1)
+	omitted := func(patterns ...string) []string {
+		plan, err := m.PlanMigration(m.ctx, &api.PlanMigrationRequest{Patterns: patterns})
+		require.NoError(t, err)
+		require.Empty(t, plan.Problems)
+		return plan.OmittedTopics
+	}
+	require.Equal(t, []string{"billing-by-key-repartition", "billing-sums-changelog"}, omitted("orders"))
+	require.Equal(t, []string{"dc-offsets", "dc-status"}, omitted("dc-configs", "order-status"))
+	require.Empty(t, omitted("orders", "billing-*"))
+
+	started, err := m.StartMigration(m.ctx, &api.StartMigrationRequest{Patterns: []string{"orders", "*-repartition"}})
+	require.NoError(t, err)
+	require.Len(t, started.Warnings, 1)
+	require.Contains(t, started.Warnings[0], "loses its state: billing-sums-changelog")
+	require.NoError(t, m.source.CommitAllOffsets(m.ctx, "connect-sink", kadm.OffsetsList{{Topic: "orders", LeaderEpoch: -1}}.Offsets()))
+	require.Equal(t, []string{"billing-sums-changelog", "dc-configs", "dc-offsets", "dc-status"}, omitted("orders"))
+}
+
+func TestPlanRejectsAStreamsGroup(t *testing.T) {
+	m := newMigration(t)
+	m.source.commit(0, 1)
+	m.source.joinAs("billing", "streams")
+	plan, err := m.PlanMigration(m.ctx, &api.PlanMigrationRequest{Patterns: orders})
+	require.NoError(t, err)
+	require.Len(t, plan.Problems, 1)
+	require.Contains(t, plan.Problems[0], "group.protocol=classic before they move: billing")
+}
+
+func (s *side) joinAs(group, protocol string) {
+	join := kmsg.NewPtrJoinGroupRequest()
+	join.Group, join.ProtocolType, join.Protocols = group, protocol, []kmsg.JoinGroupRequestProtocol{{Name: "sessioned"}}
+	join.SessionTimeoutMillis, join.RebalanceTimeoutMillis = 60_000, 60_000
+	for range 2 { // the first response has the member's id
+		response, err := join.RequestWith(s.t.Context(), s.kafka)
+		require.NoError(s.t, err)
+		join.MemberID = response.MemberID
+	}
 }

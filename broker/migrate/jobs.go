@@ -34,6 +34,7 @@ const (
 	jobFollow = "follow"
 	jobGroups = "groups"
 	jobReach  = "reach"
+	jobForced = "forced" // apart from jobFollow, whose failures are problems
 	jobSwitch = "switch"
 	jobAbort  = "abort"
 	jobLift   = "lift" // apart from jobAbort, which must not wait for the source
@@ -64,6 +65,8 @@ func (j job) covers(t *ops.TopicInfo) bool {
 		return t.Migration.HasSource()
 	case jobReach:
 		return t.Migration.FollowsSource()
+	case jobForced:
+		return isActive(t) && isForced(t)
 	}
 	return jobOf(t) == j
 }
@@ -74,7 +77,7 @@ func (c *Controller) wantedJobs() map[job]bool {
 		return wanted
 	}
 	for _, t := range c.copies.All() {
-		for _, j := range []job{jobOf(&t), {kind: jobFollow}, {kind: jobGroups}, {kind: jobReach}} {
+		for _, j := range []job{jobOf(&t), {kind: jobFollow}, {kind: jobGroups}, {kind: jobReach}, {kind: jobForced}} {
 			if j.kind != "" && j.covers(&t) {
 				wanted[j] = true
 			}
@@ -130,6 +133,11 @@ func (c *Controller) stepOf(j job) (step, time.Duration) {
 		return c.followGroups, followInterval
 	case jobReach:
 		return c.checkReach, followInterval
+	case jobForced:
+		return func(ctx context.Context, topics []*ops.TopicInfo) error {
+			c.watchForced(ctx, topics)
+			return nil
+		}, followInterval
 	case jobSwitch:
 		return (&switcher{Controller: c}).step, pollInterval
 	case jobAbort:

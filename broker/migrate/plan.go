@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
@@ -36,9 +34,7 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 	if err := s.Ping(ctx); err != nil {
 		plan.Problems = append(plan.Problems, fmt.Sprintf("the leader cannot reach all of the source: %v", err))
 	}
-	plan.Problems = slices.Concat(plan.Problems,
-		s.checkPermission(s.names, kmsg.ACLOperationWrite, "forwarding and revert require the permission write"),
-		s.checkPermission(s.names, kmsg.ACLOperationAlterConfigs, "the switch requires the permission alter_configs"))
+	plan.Problems = append(plan.Problems, s.checkLaterPermissions()...)
 
 	s.ReadStarts(ctx)
 	s.ReadEnds(ctx)
@@ -46,7 +42,7 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 	for _, name := range s.names {
 		plan.Topics = append(plan.Topics, plannedTopic(s.Topics[name], sizes))
 	}
-	c.planGroups(ctx, plan, s.names)
+	c.planGroups(ctx, plan, s)
 	planFormats(ctx, plan, s)
 	c.planSchemas(ctx, plan, s.Topics[schemasTopic])
 	plan.Users = inventory(ctx, plan, "users", s.Users)
@@ -108,9 +104,10 @@ func planQuotas(plan *api.PlanMigrationResponse, quotas []admin.Quota) {
 	}
 }
 
-func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResponse, topics []string) {
-	groups, problems := c.readGroups(ctx, topics)
-	plan.Groups, plan.Problems = c.groupsOf(groups, topics), append(plan.Problems, problems...)
+func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResponse, s *selection) {
+	groups, problems := c.readGroups(ctx, s.names)
+	plan.Groups = c.groupsOf(groups, s.names)
+	plan.Problems = slices.Concat(plan.Problems, problems, checkStreamsGroups(groups))
 	for _, g := range groups[:min(len(groups), maxListed)] {
 		switch {
 		case g.Coordinates():
@@ -128,6 +125,26 @@ func (c *Controller) planGroups(ctx context.Context, plan *api.PlanMigrationResp
 	if err := c.planNameClashes(ctx, plan, groups); err != nil {
 		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the types of this cluster's groups: %v", err))
 	}
+	omitted, err := c.omittedTopics(ctx, s, groups)
+	if err != nil {
+		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the internal topics that the patterns omit: %v", err))
+	}
+	plan.OmittedTopics = omitted
+}
+
+// checkStreamsGroups returns one problem for all groups whose applications would fail here at once, or none.
+func checkStreamsGroups(groups []groupcopy.Group) []string {
+	var names []string
+	for _, g := range groups {
+		if g.Protocol == groupcopy.StreamsProtocol && len(g.Topics) > 0 {
+			names = append(names, safetext.Name(g.ID))
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []string{"group.protocol=streams is not supported here; restart these applications with group.protocol=classic " +
+		"before they move: " + enumerate(names, ", ")}
 }
 
 // planNameClashes finds the groups whose offsets have no place here: a share group never becomes another, nor another one.

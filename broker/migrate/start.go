@@ -21,6 +21,7 @@ import (
 type selection struct {
 	*admin.Cluster
 	names    []string                  // sorted
+	all      map[string]*admin.Topic   // every topic of the source
 	existing map[string]*ops.TopicInfo // the topics of those names in this cluster
 	problems []string                  // why they cannot be copied
 }
@@ -47,7 +48,7 @@ func (c *Controller) selectTopics(ctx context.Context, patterns []string) (*sele
 	if len(names) > c.limits().Items {
 		return nil, invalid("patterns: match %d topics; name at most %d at a time", len(names), c.limits().Items)
 	}
-	s := &selection{Cluster: all.Only(names), names: names}
+	s := &selection{Cluster: all.Only(names), names: names, all: all.Topics}
 	s.existing, err = c.find(ctx, names)
 	if err != nil {
 		return nil, err
@@ -121,6 +122,13 @@ func (s *selection) checkPermission(names []string, operation kmsg.ACLOperation,
 	return []string{fmt.Sprintf("%s at the source, on %s", need, enumerate(denied, ", "))}
 }
 
+// checkLaterPermissions returns the problems with those that copying does not need.
+func (s *selection) checkLaterPermissions() []string {
+	return slices.Concat(
+		s.checkPermission(s.names, kmsg.ACLOperationWrite, "forwarding and revert require the permission write"),
+		s.checkPermission(s.names, kmsg.ACLOperationAlterConfigs, "the switch requires the permission alter_configs"))
+}
+
 // Start creates the copies, with their groups' offsets. Brokers begin to copy when they see them.
 func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*api.StartMigrationResponse, error) {
 	c.starting.Lock()
@@ -129,9 +137,18 @@ func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	_, ofGroups := c.readGroups(ctx, s.names)
+	groups, ofGroups := c.readGroups(ctx, s.names)
 	if problems := slices.Concat(s.problems, ofGroups); len(problems) > 0 {
 		return nil, invalid("nothing was started: %s", enumerate(problems, "; "))
+	}
+	omitted, err := c.omittedTopics(ctx, s, groups)
+	if err != nil {
+		return nil, err
+	}
+	warnings := slices.Concat(s.checkLaterPermissions(), checkStreamsGroups(groups))
+	if len(omitted) > 0 {
+		warnings = append(warnings, "these internal topics of Streams or Connect have no copy; start them before their application "+
+			"moves, or it loses its state: "+enumerate(omitted, ", "))
 	}
 	if err := c.createCopies(ctx, s); err != nil {
 		return nil, err
@@ -140,7 +157,7 @@ func (c *Controller) Start(ctx context.Context, r *api.StartMigrationRequest) (*
 		return nil, fmt.Errorf("the copies were created, but repeat the command: %w", err)
 	}
 	c.logger.Info("copying", "topics", enumerate(s.names, ", "), "source", s.ID)
-	return &api.StartMigrationResponse{Topics: s.names}, nil
+	return &api.StartMigrationResponse{Topics: s.names, Warnings: warnings}, nil
 }
 
 // resumableCauses can pass without damage to the copy: a wrong file is corrected, or a sound replica takes over.

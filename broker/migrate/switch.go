@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
@@ -97,6 +98,7 @@ func (c *Controller) requestSwitch(ctx context.Context, r *api.SwitchMigrationRe
 		if err := c.prepareSource(ctx, named); err != nil {
 			return err
 		}
+		c.renewGroups(ctx)
 	}
 	id := switchID(topics)
 	return forEach(topics, func(t *ops.TopicInfo) error {
@@ -105,6 +107,18 @@ func (c *Controller) requestSwitch(ctx context.Context, r *api.SwitchMigrationRe
 			control.QuietMs, control.TimeoutMs, control.Force = r.QuietMs, r.TimeoutMs, r.Force
 		})
 	})
+}
+
+// renewGroupsTimeout keeps a source with very many groups from delaying a switch.
+const renewGroupsTimeout = 2 * time.Second
+
+// renewGroups lets the status after a switch name the groups that are left at the source, and not those that have just moved.
+func (c *Controller) renewGroups(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, renewGroupsTimeout)
+	defer cancel()
+	if topics, err := c.listTopics(ctx, func(t *ops.TopicInfo) bool { return isActive(t) && hasSource(t) }); err == nil {
+		_ = c.followGroups(ctx, topics) // its job reports a failure that lasts
+	}
 }
 
 // switchID depends on the topics alone. So a repeated request joins the first, and a leader can tell whether all topics have it.

@@ -300,3 +300,23 @@ func TestVerifyFailsOnRecordsOfAnAddedPartition(t *testing.T) {
 	_, err = m.VerifyMigration(m.ctx, &api.VerifyMigrationRequest{Topic: "orders"})
 	require.ErrorContains(t, err, "records in partition 2, which the copy lacks")
 }
+
+func TestSourceIsWatchedAfterAForcedSwitch(t *testing.T) {
+	m := copying(t)
+	_, err := m.SwitchMigration(m.ctx, &api.SwitchMigrationRequest{Topics: orders, TimeoutMs: patience.Milliseconds(), Force: true})
+	require.NoError(t, err)
+	require.Empty(t, m.awaitPhase("switched").Problem, "it sets no fence, so none is missing")
+	m.source.write("stray")
+	m.await("the record is seen", func(s topic) bool { return s.StrayWrites })
+	m.archive()
+	require.ErrorContains(t, m.finish(), "records above the seal of orders")
+	_, err = m.FinishMigration(m.ctx, &api.FinishMigrationRequest{Topics: orders, Force: true})
+	require.NoError(t, err)
+}
+
+func TestSwitchCountsTheMembersAtTheSourceAgain(t *testing.T) {
+	m := copying(t)
+	m.source.join()
+	require.NoError(t, m.requestSwitch(patience, "orders"))
+	require.Equal(t, []api.MigratingGroup{{GroupID: "billing", Members: 1, Topics: orders}}, m.status().Groups)
+}

@@ -48,6 +48,7 @@ copy are forwarded there. In a pattern, * stands for any characters.`,
 		if err != nil {
 			return err
 		}
+		warnOfEach(s.cmd, started.Warnings)
 		progress := copyProgress{}
 		status, err := awaitMigration(ctx, s, started.Topics, func(status *api.MigrationStatusResponse) string {
 			if *noWait {
@@ -168,7 +169,7 @@ func printMigrations(p *printer, status *api.MigrationStatusResponse) {
 	p.tableOr("no topics are being migrated; begin with `"+program+" migrate plan PATTERN`",
 		"TOPIC", "PARTITIONS", "STATE", "SIZE", "LAG", "BEHIND", "DIRECT WRITE")
 	printMigratingGroups(p, status.Groups)
-	printSection(p, "Notes:", migrationNotes(status))
+	printSection(p, "Notes:", append(migrationNotes(status), starvedGroupNotes(status)...))
 }
 
 // migrationNotes has one line for all topics with the same note, as those of one switch have.

@@ -52,6 +52,8 @@ func printMigrationPlan(p *printer, plan *api.PlanMigrationResponse, withAccess 
 	if slices.ContainsFunc(plan.Groups, func(g api.MigratingGroup) bool { return len(g.OtherTopics) > 0 }) {
 		p.line("Some groups also read other topics: start those before you move their consumers.")
 	}
+	printSection(p, "Internal topics of Streams or Connect that the patterns omit; an application that moves without them loses its state:",
+		plan.OmittedTopics)
 	printSection(p, "Share groups continue here at their start offsets, so jobs that are finished above those run again:",
 		mapEach(plan.ShareGroups, safetext.Name))
 	printSection(p, "Groups without offsets: include the topics that hold their state. Their members here wait for those at the source:",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +22,8 @@ func migrateSwitchCommand() *cobra.Command {
 		Long: `Waits until the copies have caught up, no producer writes to the source directly, and no
 transaction is open there. Then it fences the topics there, copies the rest, and seals them
 together. Producers wait for a few seconds; those that were left at the source fail from
-then on. After --timeout, or with --cancel, the switch is aborted and the fence is lifted.`,
+then on. After --timeout, or with --cancel, the switch is aborted and the fence is lifted.
+Consumers that were left at the source get no more records: the command names their groups.`,
 		Example: "  cpnode migrate switch orders 'billing.*'",
 	}
 	quiet := c.Flags().Duration("quiet", 5*time.Second, "for how long no producer may have written to the source directly")
@@ -63,6 +65,8 @@ func confirmSwitch(ctx context.Context, s *session, request *api.SwitchMigration
 	if err != nil {
 		return cmp.Or(interruptedBeforeChange(ctx), err)
 	}
+	// This is no question: nothing is lost, and a script that runs in a terminal would stop at one.
+	warnOfEach(s.cmd, groupsBeforeSwitch(status))
 	var fenced []string
 	for _, t := range status.Topics {
 		if t.StopCause == ops.StopFence {
@@ -126,7 +130,9 @@ func switchCopies(ctx context.Context, s *session, request *api.SwitchMigrationR
 	if err := switchFailure(status); err != nil {
 		return err
 	}
-	return s.print(status, func(p *printer) { p.linef("switched %s: writes are now stored here", namesCell(request.Topics)) })
+	err = s.print(status, func(p *printer) { p.linef("switched %s: writes are now stored here", namesCell(request.Topics)) })
+	warnOfEach(s.cmd, slices.Concat(starvedGroupNotes(status), deniedGroupNotes(status)))
+	return err
 }
 
 func pendingSwitch(status *api.MigrationStatusResponse) string {

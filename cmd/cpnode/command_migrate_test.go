@@ -49,7 +49,7 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitFailed, "", "migrate plan *" + here, "(?s)Problems:.*may hide groups.*describe on the cluster"},
 		{exitFailed, "", "migrate start *" + here, "nothing was started: .*may hide groups"},
 		allow("describe --cluster"),
-		{exitOK, "", "migrate start *" + here, `t-orders +1 +copying +\d+ B +0 `},
+		{exitOK, "", "migrate start *" + here, `(?s)permission write.*permission alter_configs.*t-orders +1 +copying +\d+ B +0 `},
 		{exitOK, "", "migrate verify t-orders" + here, "2 records equal"},
 		{exitOK, "", "migrate verify t-*" + here, "t-orders: 2 records equal.*\n.*t-spare: 1 record equal"},
 		{exitOK, "", "migrate verify t-spare t-orders -o json" + here, `(?s)"topics": .*"topic": "t-orders",\s+"equal": 2`},
@@ -117,14 +117,14 @@ func TestRejectedLoginIsRetried(t *testing.T) {
 }
 
 // leaderOf returns the flag for a node that has one copy, and one response to the other verbs.
-func leaderOf(t *testing.T, topic api.MigratingTopic, response any) string {
+func leaderOf(t *testing.T, topic api.MigratingTopic, response any, groups ...api.MigratingGroup) string {
 	topic.TopicName, topic.Partitions = "orders", 1
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		w.Header().Set("X-Cpnode-Node", "n1")
 		body := response
 		if path.Base(r.URL.Path) == "migration-status" {
-			body = api.MigrationStatusResponse{Topics: []api.MigratingTopic{topic}}
+			body = api.MigrationStatusResponse{Topics: []api.MigratingTopic{topic}, Groups: groups}
 		}
 		assert.NoError(t, json.NewEncoder(w).Encode(body))
 	}))
@@ -237,4 +237,18 @@ func TestACLCommands(t *testing.T) {
 		acl("User:shop", "ALLOW", "READ", "LITERAL", "GROUP", "g*", "*"),
 		acl("User:shop", "ALLOW", "READ", "LITERAL", "GROUP", "two\nlines", "*"),
 	}))
+}
+
+func TestSwitchNamesTheGroupsThatAreLeftAtTheSource(t *testing.T) {
+	orders := []string{"orders"}
+	groups := []api.MigratingGroup{
+		{GroupID: "idle", Topics: orders}, {GroupID: "left", Members: 1, Topics: orders}, {GroupID: "hr", Denied: true},
+	}
+	before := leaderOf(t, api.MigratingTopic{State: ops.StateClassic}, struct{}{}, groups...)
+	after := leaderOf(t, api.MigratingTopic{State: ops.StatePrefixInRemoteStorage}, struct{}{}, groups...)
+	runSteps(t, []step{
+		{exitFailed, "", "migrate switch orders" + before, "(?s)no records after the switch.*: left; stop.*: hr; give.*not switched"},
+		{exitOK, "", "migrate switch orders" + after, "(?s)switched orders.*no more records.*: left; stop.*: hr; give.*permission read"},
+		{exitOK, "", "migrate status" + after, "(?s)Notes:.*no more records.*: left; stop"},
+	})
 }

@@ -22,9 +22,9 @@ func (b *Broker) DialAs(user access.Identity) net.Conn { return b.dial(&user) }
 func (b *Broker) dial(user *access.Identity) net.Conn {
 	client, server := net.Pipe()
 	c := newConnection(b, server)
-	c.listener, c.local = b.commonestListener(), true
-	if user != nil {
-		c.delegated, c.login.guard = true, b.guard
+	c.listener, c.local, c.delegated = b.commonestListener(), true, user != nil
+	if c.delegated && b.guard != nil { // a broker without a guard knows no users
+		c.login.guard = b.guard
 		c.login.user.Store(user)
 	}
 	b.open(c)

@@ -147,7 +147,7 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 			cause += fmt.Sprintf("; changes of the last %s cannot be restored from the object store", lag.Round(time.Second))
 		}
 		found = append(found, Finding{Degraded, "", "the archive is not up to date", cause,
-			"Check the object store and the leader's log. An owner deletes no objects until its archive has caught up."})
+			"Check the object store and the leader's log. No objects are deleted until the archive has caught up."})
 	}
 	if a.KeepsEarlierObjects {
 		found = append(found, Finding{Healthy, "", "objects of an earlier cluster are not deleted",

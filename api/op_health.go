@@ -157,8 +157,8 @@ func (m *MemberStatus) finding() Finding {
 		cause += ": " + m.Problem
 	}
 	return Finding{Degraded, m.NodeID, "node " + m.NodeID + " is unreachable", cause,
-		"Start it, or restore network connectivity. If it is permanently lost, run `cpnode cluster remove " +
-			m.NodeID + "` and add a new node."}
+		"Start it, or restore network connectivity. If its disk is lost or corrupt, start it with an empty data directory. " +
+			"If it is permanently lost, run `cpnode cluster remove " + m.NodeID + "` and add a new node."}
 }
 
 // withoutLeader is what one node can say that has no answer from a leader.

@@ -146,19 +146,26 @@ type noLeaderStatus struct {
 	Nodes    []nodeStatus `json:"nodes"`
 }
 
+// notReadyForLogins is in the response of a node that has no users to check a login against, for example because its disk is empty.
+const notReadyForLogins = "cannot verify these credentials"
+
 // statusOfEach shows what each endpoint knows. It fails when none answers.
 func (f *clientFlags) statusOfEach(cmd *cobra.Command, reason error) error {
 	var out noLeaderStatus
-	answered := false
+	answered, unready := false, false
 	for _, endpoint := range f.endpoints {
 		n := nodeStatus{Endpoint: safetext.WithoutCredentials(endpoint)}
 		status, err := f.ownStatus(cmd.Context(), endpoint)
 		if err != nil {
 			n.Error = safetext.WithoutCredentials(explainNoAnswer(err).Error())
+			unready = unready || strings.Contains(n.Error, notReadyForLogins)
 		} else {
 			n.Status, answered = status, true
 		}
 		out.Nodes = append(out.Nodes, n)
+	}
+	if !answered && unready {
+		return out.failure(fmt.Sprintf("no node is ready; on a node's machine, `%s cluster status --data-dir DIR` says why", program))
 	}
 	if !answered {
 		return out.silence(reason)
@@ -171,7 +178,11 @@ func (s *noLeaderStatus) silence(reason error) error {
 	if len(s.Nodes) < 2 {
 		return reason
 	}
-	problems := []error{fmt.Errorf("none of the %d endpoints is reachable", len(s.Nodes))}
+	return s.failure(fmt.Sprintf("none of the %d endpoints is reachable", len(s.Nodes)))
+}
+
+func (s *noLeaderStatus) failure(summary string) error {
+	problems := []error{errors.New(summary)}
 	for _, n := range s.Nodes {
 		problems = append(problems, fmt.Errorf("  %s: %s", n.Endpoint, n.Error))
 	}

@@ -99,7 +99,7 @@ still be restored are kept; cpnode topic delete --now deletes one permanently.`,
 }
 
 func purgedText(t *ops.PurgeDeletedLogsResponse) string {
-	return fmt.Sprintf("%s deleted, %s purged", counted(t.BatchesDeleted, "batch"), counted(t.LogsPurged, "log"))
+	return fmt.Sprintf("%s deleted, %s purged", counted(t.BatchesDeleted, "batch"), counted(t.LogsPurged, "partition"))
 }
 
 // printSpared says why a purge has left deleted topics. The purge is done, so no error of this counts.

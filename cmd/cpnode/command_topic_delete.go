@@ -58,7 +58,7 @@ func topicToDelete(ctx context.Context, client *api.Client, nameOrID string, now
 }
 
 func printDeleted(p *printer, t *ops.DescribeTopicResponse, purgeAt int64) {
-	done := fmt.Sprintf("topic %s deleted (%s)", t.TopicName, counted(len(t.Logs), "log"))
+	done := fmt.Sprintf("topic %s deleted (%s)", t.TopicName, counted(len(t.Logs), "partition"))
 	if purgeAt == 0 {
 		p.linef("%s, permanently; `%s purge run` removes its data", done, program)
 		return

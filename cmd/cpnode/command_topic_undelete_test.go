@@ -58,7 +58,7 @@ func TestUndeleteWhatAKafkaClientDeleted(t *testing.T) {
 
 	_, err = admin.DeleteTopic(t.Context(), "orders")
 	require.NoError(t, err)
-	require.Contains(t, mustRun(t, "purge", "run", e), "0 logs purged, 0 files marked\n1 deleted topic can still be restored")
+	require.Contains(t, mustRun(t, "purge", "run", e), "0 partitions purged, 0 files marked\n1 deleted topic can still be restored")
 	for _, worker := range []string{"topic-purger", "file-cleaner", "offset-expirer", "producer-expirer"} {
 		mustRun(t, "worker", "run", worker, e)
 	}
@@ -128,7 +128,7 @@ func TestDeletionOfARegisteredTopicIsFinal(t *testing.T) {
 	require.NoError(t, err)
 	mustRun(t, "topic", "create", "orders", e)
 	require.Contains(t, refusal(t, "topic", "delete", "orders", e), "? This cannot be undone. [y/N]")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "(1 log), permanently")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "-y", e), "(1 partition), permanently")
 }
 
 // The proxy stands for a node of a release that does not know the operation.

@@ -150,13 +150,13 @@ func clientVerbs(t *testing.T, endpoints, topicID string) {
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr,
 		"Delete topic orders ("+topicID+"): 3 partitions, 1.0 KiB? This cannot be undone. [y/N] cpnode: aborted; nothing was changed")
-	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "--yes", endpoints), "topic orders deleted (3 logs)")
+	require.Contains(t, mustRun(t, "topic", "delete", "orders", "--now", "--yes", endpoints), "topic orders deleted (3 partitions)")
 	r = cpnode(t, "topic", "delete", "orders", "--yes", endpoints)
 	require.Equal(t, exitFailed, r.code)
 	require.Contains(t, r.stderr, "topic orders: UNKNOWN_TOPIC_OR_PARTITION")
 
 	require.Regexp(t, `orders +`+topicID+` +3 `, mustRun(t, "purge", "status", endpoints))
-	require.Equal(t, "1 batch deleted, 3 logs purged, 1 file marked\n", mustRun(t, "purge", "run", endpoints))
+	require.Equal(t, "1 batch deleted, 3 partitions purged, 1 file marked\n", mustRun(t, "purge", "run", endpoints))
 	require.Equal(t, "no deleted topics are awaiting purge\nobjects to be deleted: 1, 1.0 KiB\n", mustRun(t, "purge", "status", endpoints))
 	var status purgeStatus
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "purge", "status", "-o=json", endpoints)), &status))

@@ -161,6 +161,18 @@ func TestStatusNamesEveryEndpointThatDoesNotAnswer(t *testing.T) {
 		refusal(t, "cluster", "status", "--endpoints", a.URL+","+b.URL))
 }
 
+func TestStatusSaysWhereToAskANodeThatKnowsNoUsers(t *testing.T) {
+	t.Parallel()
+	empty := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("X-Cpnode-Node", "a")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		fmt.Fprint(w, `{"error": {"code": "NO_LEADER", "message": "this node is not ready and cannot verify these credentials"}}`)
+	}))
+	defer empty.Close()
+	require.Contains(t, refusal(t, "cluster", "status", "--endpoints", empty.URL), "no node is ready; on a node's machine")
+}
+
 func TestGuessedVerbsLeadToTheRightOne(t *testing.T) {
 	t.Parallel()
 	for _, guess := range []string{"status", "members", "health"} {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -178,6 +179,9 @@ func (c *Controller) revert(ctx context.Context, topics []*ops.TopicInfo) error 
 			return err
 		}
 	}
+	if err := c.leaveSchemaIDsToSource(ctx, t); err != nil {
+		return err
+	}
 	c.logger.Info("reverted; moving the topic to the trash", "topic", t.TopicName)
 	return c.act(ctx, t, ops.MigrationEndRevert)
 }
@@ -231,4 +235,21 @@ func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error
 	}
 	defer c.logKept(t, groups)
 	return giveback.Run(ctx, giveback.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}, t, logs[t.TopicName], groups)
+}
+
+// schemaIDGap is how many further ids the source's registry is assumed to give at most.
+const schemaIDGap = 1_000_000
+
+// leaveSchemaIDsToSource keeps this cluster's registry from giving the ids with which the source's registry goes on.
+func (c *Controller) leaveSchemaIDsToSource(ctx context.Context, t *ops.TopicInfo) error {
+	if t.TopicName != schemasTopic || c.config.FeatureLevel() < ops.SchemaIDsLevel {
+		return nil
+	}
+	recorded, err := c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{})
+	if err != nil {
+		return err
+	}
+	next := min(int64(recorded.HighestID)+schemaIDGap, math.MaxInt32)
+	_, err = c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: int32(next)})
+	return err
 }

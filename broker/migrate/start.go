@@ -97,6 +97,9 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 		return fmt.Errorf("topic %s is the copy of another topic of that name: revert it first", name)
 	case existing != nil && (isActive(existing) || isCopy(existing) && source.Config.Fenced()):
 		return nil // the command is repeated
+	case existing != nil && name == schemasTopic:
+		return fmt.Errorf("topic %s already exists in this cluster, and its schemas may have the same ids as others at the source: "+
+			"stop the producers that have registered here, and delete it along with the records that they have written", name)
 	case existing != nil:
 		return fmt.Errorf("topic %s already exists in this cluster: delete it, or leave it out", name)
 	case len(source.Partitions) > c.limits().Partitions:

@@ -44,6 +44,8 @@ type View struct {
 	*index.Index
 	// ReadOnly is why the topic accepts no records, or nil.
 	ReadOnly error
+	// Copying says that the topic follows that of another registry, which may have newer records.
+	Copying bool
 
 	topic   store.TopicID // zero if there is none
 	lineage store.Lineage
@@ -66,6 +68,8 @@ type Journal struct {
 
 	writing *semaphore.Weighted // guards the following
 	refused refusedGeneration
+	// sawTrashedCopy is when a migrated topic was last found in the trash.
+	sawTrashedCopy time.Time
 	// awaited is the marker of the batch in flight, until it has been read back.
 	awaited atomic.Pointer[records.Marker]
 
@@ -165,6 +169,7 @@ func (j *Journal) catchUp(ctx context.Context, number int64) error {
 	f.caughtUp = time.Now().Round(0)
 	j.view.Store(&View{
 		Index: f.index, ReadOnly: readOnly(topic, lineage), topic: f.topic, lineage: lineage, marker: f.index.Marker(), began: number,
+		Copying: topic.Migration.FollowsSource(),
 	})
 	return nil
 }

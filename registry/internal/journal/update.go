@@ -60,6 +60,9 @@ func (j *Journal) plan(ctx context.Context, plan Plan) (*View, []records.Record,
 // append returns errConflict if the caller must plan again.
 func (j *Journal) append(ctx context.Context, view *View, planned []records.Record) error {
 	if view.topic.IsZero() {
+		if err := j.checkNoTrashedCopy(ctx); err != nil {
+			return err
+		}
 		if err := j.client.createTopic(ctx); err != nil {
 			return fmt.Errorf("cannot create the topic %s: %w", Topic, err)
 		}

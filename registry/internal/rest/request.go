@@ -9,13 +9,16 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/budget"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/registry/internal/catalog"
+	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/journal"
 	"github.com/cpnode/cpnode/registry/internal/records"
 	"github.com/cpnode/cpnode/registry/internal/refusal"
@@ -84,6 +87,24 @@ func (q *request) sync() (_ *journal.View, err error) {
 		q.view, err = q.journal.Sync(q.ctx)
 	}
 	return q.view, err
+}
+
+// A copy is normally less than half a second behind its source.
+const copyPatience, copyPollInterval = 3 * time.Second, 100 * time.Millisecond
+
+// syncUntil is sync, but gives a copy of another registry's topic some time to bring what is missing. A consumer can get a record
+// from the source before its schema has been copied, and would fail on "not found".
+func (q *request) syncUntil(found func(*index.Index) bool) (*journal.View, error) {
+	view, err := q.sync()
+	began := time.Now()
+	for err == nil && view.Copying && !found(view.Index) && time.Since(began) < copyPatience {
+		if err := sleep.For(q.ctx, copyPollInterval); err != nil {
+			return nil, err
+		}
+		q.view = nil
+		view, err = q.sync()
+	}
+	return view, err
 }
 
 func parseSubject(name string) (string, error) {

@@ -70,7 +70,7 @@ func (q *request) readSchema(name string, find func(*index.Index) []*index.Versi
 }
 
 func (q *request) readCurrentSchema(name string, find func(*index.Index) []*index.Version) (*index.Index, []*index.Version, error) {
-	view, err := q.sync()
+	view, err := q.syncUntil(func(x *index.Index) bool { return len(find(x)) > 0 })
 	if err != nil {
 		return nil, nil, err
 	}

@@ -114,7 +114,7 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 		}
 	}
 	if len(clusters) == 0 {
-		waiting = append(waiting, m.checkMayForm(ctx)...)
+		waiting = append(m.checkMayForm(ctx), waiting...) // first, because the peers usually wait for the same reason
 	}
 	switch {
 	case len(clusters) > 1:

@@ -186,7 +186,11 @@ func describeTopic(ctx context.Context, client *api.Client, nameOrID string) (*o
 }
 
 func printTopic(p *printer, t *ops.DescribeTopicResponse) {
-	p.linef("topic %s  %s  %s", t.TopicName, t.TopicID, t.Origin)
+	origin := t.Origin
+	if origin == store.OriginCopy.String() && !t.Migration.Active() {
+		origin = "migrated"
+	}
+	p.linef("topic %s  %s  %s", t.TopicName, t.TopicID, origin)
 	if t.PurgeAt != 0 {
 		p.line("deleted at " + at(t.DeletedAt) + ", can be restored until " + at(t.PurgeAt))
 	} else if t.DeletedAt >= 0 {

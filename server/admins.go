@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -22,13 +23,13 @@ import (
 const adminsInterval = 5 * time.Second
 
 // readAdmins returns the password of each user whose file is valid, also beside an error. It skips hidden entries, which a
-// mounted Secret has.
+// mounted Secret has, and backups.
 func readAdmins(dir string) (map[string]string, error) {
 	entries, err := os.ReadDir(dir)
 	passwords := map[string]string{}
 	for _, entry := range entries {
 		name := entry.Name()
-		if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "~") {
+		if strings.HasPrefix(name, ".") || isBackup(dir, name) {
 			continue
 		}
 		password, invalid := readAdmin(dir, name)
@@ -38,6 +39,19 @@ func readAdmins(dir string) (map[string]string, error) {
 		err = errors.Join(err, invalid)
 	}
 	return passwords, err
+}
+
+// backupSuffix is what editors, package managers and people append to the name of a file's previous or next version.
+var backupSuffix = regexp.MustCompile(`[._-](?i:bak|backup|copy|new|old|orig|prev|save|tmp|dpkg-\w+|rpm(?:new|save)|\d{4}-?\d\d-?\d\d)$`)
+
+// isBackup keeps a retired password from becoming that of a new administrator, such as admin.bak.
+func isBackup(dir, name string) bool {
+	if strings.HasSuffix(name, "~") {
+		return true
+	}
+	original := backupSuffix.ReplaceAllString(name, "")
+	_, err := os.Stat(filepath.Join(dir, original))
+	return original != name && err == nil
 }
 
 func readAdmin(dir, name string) (password string, _ error) {

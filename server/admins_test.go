@@ -3,6 +3,7 @@ package server_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -46,4 +47,27 @@ func TestAccessIsInitiallyOnButCanBeTurnedOff(t *testing.T) {
 
 	addAdmin("bob")
 	await(startReady(t, c), false, 2)
+}
+
+func TestBackupOfAPasswordFileIsNoAdministrator(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.AdminPasswordsDir = t.TempDir()
+	for _, name := range []string{"ada", "ada.bak", "ada.old", "ada-2026-12-30", "grace.new"} {
+		require.NoError(t, os.WriteFile(filepath.Join(c.AdminPasswordsDir, name), []byte("a long password"), 0o600))
+	}
+	s := startReady(t, c)
+	var names []string
+	require.Eventually(t, func() bool {
+		listed, err := s.Plane().ListUsers(t.Context(), &ops.ListUsersRequest{})
+		if err != nil {
+			return false
+		}
+		names = nil
+		for _, user := range listed.Users {
+			names = append(names, user.Name)
+		}
+		return slices.Contains(names, "grace.new") // the last one to be created
+	}, time.Minute, 10*time.Millisecond)
+	require.Equal(t, []string{"ada", "grace.new"}, names)
 }

@@ -136,5 +136,9 @@ func (c *Config) tlsWarnings() (warnings []string) {
 		warnings = append(warnings, "raft.tls.mode: with "+c.Node.RaftTLSMode+
 			" the Raft listener still accepts plaintext connections: move to the next mode once all nodes use this one")
 	}
+	if keys, err := keyfiles.Files(c.Node.RaftTLS).Read(); err == nil && !keys.SignedByOwnAuthority() {
+		warnings = append(warnings, "raft.tls.cert.file: is not signed by a CA in raft.tls.ca.file, so nodes with the same file "+
+			"will reject this one after a restart: put both the old and the new CA into that file on all nodes")
+	}
 	return warnings
 }

@@ -107,6 +107,16 @@ func PoolOf(certs []*x509.Certificate) *x509.CertPool {
 	return pool
 }
 
+// SignedByOwnAuthority is false only if there are both a certificate and authorities, and none of those has signed it.
+func (t *TLS) SignedByOwnAuthority() bool {
+	if len(t.Chain) == 0 || t.Pool == nil {
+		return true
+	}
+	anyUse := []x509.ExtKeyUsage{x509.ExtKeyUsageAny}
+	_, err := t.Chain[0].Verify(x509.VerifyOptions{Roots: t.Pool, Intermediates: PoolOf(t.Chain[1:]), KeyUsages: anyUse})
+	return err == nil
+}
+
 // Ends is when the certificate ends, or one that came with it; zero where there is none.
 func (t *TLS) Ends() (ends time.Time) {
 	for _, cert := range t.Chain {

@@ -88,14 +88,25 @@ func (s *Security) checkOwn(keys *keyfiles.TLS) error {
 	if err := s.config.CheckAuthorities(); err != nil {
 		return err
 	}
-	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		if err := s.verify(keys.Chain, keys.Pool, usage); err != nil { // the others may have other authorities
-			s.logger.Warn("nodes with the same raft.tls.ca.file will reject this node's certificate: it must be signed by one "+
-				"of those CAs and valid for server and client authentication", "error", err)
-			break
-		}
+	err := s.verifyOwn(keys)
+	if err != nil && s.trustsItself {
+		// All nodes usually get the same files. If each took them, no two could connect after the next restart.
+		return fmt.Errorf("%s is not valid for the CAs in %s; to replace a CA, first put both into that file on all nodes: %w",
+			s.config.TLS.CertFile, s.config.TLS.CAFile, err)
 	}
+	if err != nil { // the others may have other authorities
+		s.logger.Warn("nodes with the same raft.tls.ca.file will reject this node's certificate: it must be signed by one "+
+			"of those CAs and valid for server and client authentication", "error", err)
+	}
+	s.trustsItself = err == nil
 	return nil
+}
+
+func (s *Security) verifyOwn(keys *keyfiles.TLS) error {
+	if err := s.verify(keys.Chain, keys.Pool, x509.ExtKeyUsageServerAuth); err != nil {
+		return err
+	}
+	return s.verify(keys.Chain, keys.Pool, x509.ExtKeyUsageClientAuth)
 }
 
 // CheckAuthorities refuses files by which the certificate of a client would pass for a node's.

@@ -53,6 +53,9 @@ type Security struct {
 	logger *slog.Logger
 	keys   *keyfiles.Watched[*keyfiles.TLS] // nil without TLS
 	secret *keyfiles.Watched[[]byte]        // nil without one
+
+	// trustsItself says that the certificate in use is valid for the CAs in use. Only checkOwn uses it, under the lock of keys.
+	trustsItself bool
 }
 
 // minSecret is a length that nobody guesses.

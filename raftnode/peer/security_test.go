@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/test/certs"
 )
 
@@ -207,4 +208,25 @@ func TestSecretFileWithByteOrderMark(t *testing.T) {
 
 	_, err = NewSecurity(TLSFiles{}, certs.SecretFile(t, "\ufeff\r\n"), slog.New(slog.DiscardHandler))
 	require.ErrorContains(t, err, "is empty")
+}
+
+func TestCertificateOfAnUnknownAuthorityDoesNotReplaceAGoodOne(t *testing.T) {
+	t.Parallel()
+	old, next := certs.New(t).Issue(t.TempDir()), certs.New(t).Issue(t.TempDir())
+	var log bytes.Buffer
+	s, err := NewSecurity(TLSFiles(old), "", slog.New(slog.NewTextHandler(&log, nil)))
+	require.NoError(t, err)
+	before := s.keys.Current()
+
+	require.NoError(t, os.WriteFile(old.CertFile, certs.Read(t, next.CertFile), 0o600))
+	require.NoError(t, os.WriteFile(old.KeyFile, certs.Read(t, next.KeyFile), 0o600))
+	require.Same(t, before, s.keys.Current())
+	require.Contains(t, log.String(), "first put both into that file")
+	onDisk, err := keyfiles.Files(old).Read()
+	require.NoError(t, err)
+	require.False(t, onDisk.SignedByOwnAuthority())
+	require.True(t, before.SignedByOwnAuthority())
+
+	require.NoError(t, os.WriteFile(old.CAFile, certs.Read(t, old.CAFile, next.CAFile), 0o600))
+	require.False(t, before.Chain[0].Equal(s.keys.Current().Chain[0]))
 }

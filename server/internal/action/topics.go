@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -139,7 +140,8 @@ func deleteTopic(ctx context.Context, s *session, in *topicDeletion) (*plan, err
 	if err != nil {
 		return nil, err
 	}
-	p := &plan{facts: []any{t.TopicID, t.Partitions, topicadmin.ByteSize(t) > 0, strings.HasSuffix(outlook, topicadmin.Final)}}
+	magnitude := bits.Len64(uint64(topicadmin.ByteSize(t))) // a topic in use grows all the time, but seldom doubles
+	p := &plan{facts: []any{t.TopicID, t.Partitions, magnitude, strings.HasSuffix(outlook, topicadmin.Final)}}
 	p.Question, p.Warnings, p.Destructive = topicadmin.DeleteQuestion(t)+" "+outlook, topicadmin.SchemasWarnings(t.TopicName), true
 	p.apply = func(ctx context.Context) (string, error) {
 		deleted, err := topicadmin.Delete(ctx, s.plane, t.TopicID, in.Permanent)

@@ -148,6 +148,7 @@ type RevertMigrationRequest struct {
 	Cancel     bool   `json:"cancel" default:"false" doc:"End a revert that cannot complete, and keep the topic here."`
 	LiftFence  bool   `json:"lift_fence,omitzero" default:"false" doc:"Lift a fence that this cluster has no record of."`
 	DryRun     bool   `json:"dry_run,omitzero" default:"false" doc:"Only check, and describe what needs accept_loss or lift_fence."`
+	GroupID    string `json:"group_id,omitzero" default:"" maxlen:"1024" doc:"Only give this group's offsets back, at once, and keep the copy."`
 }
 
 // RevertMigrationResponse means that the request is in the state, unless it was a dry run.
@@ -155,6 +156,8 @@ type RevertMigrationResponse struct {
 	Loss         string `json:"loss,omitzero" doc:"Of a dry run: what needs accept_loss."`
 	ForeignFence bool   `json:"foreign_fence,omitzero" doc:"Of a dry run: the revert needs lift_fence."`
 	Notes        string `json:"notes,omitzero" doc:"A line for each group of which offsets are left alone at the source."`
+
+	GroupOffsets int64 `json:"group_offsets,omitzero" doc:"With group_id: the partitions whose offsets go back."`
 }
 
 // FinishMigrationRequest reads the group offsets of switched topics a last time, and forgets their source.
@@ -198,6 +201,9 @@ func (r *SwitchMigrationRequest) Validate(lim ops.Limits) error {
 
 // Validate rejects options that contradict each other.
 func (r *RevertMigrationRequest) Validate(ops.Limits) error {
+	if r.GroupID != "" && (r.Force || r.AcceptLoss || r.LiftFence || r.Cancel) {
+		return ops.Errorf(ops.InvalidRequest, "group_id: cannot be combined with force, accept_loss, lift_fence or cancel")
+	}
 	if r.Cancel && (r.Force || r.AcceptLoss || r.LiftFence || r.DryRun) {
 		return ops.Errorf(ops.InvalidRequest, "cancel: cannot be combined with force, accept_loss, lift_fence or dry_run")
 	}

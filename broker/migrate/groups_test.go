@@ -50,6 +50,33 @@ func TestRevertOfACopyLeavesAGroupThatWentBack(t *testing.T) {
 	require.Zero(t, m.source.committed())
 }
 
+func TestOneGroupGoesBackAndComesAgain(t *testing.T) {
+	m := copying(t)
+	request := api.RevertMigrationRequest{Topic: "orders", GroupID: "billing", DryRun: true}
+	returned := func() int64 {
+		response, err := m.RevertMigration(m.ctx, &request)
+		require.NoError(t, err)
+		return response.GroupOffsets
+	}
+	require.Zero(t, returned())
+	m.source.commit(0, 0)
+	m.here.commit(0, 1)
+	require.EqualValues(t, 1, returned())
+	require.Zero(t, m.source.committed(), "a dry run")
+
+	request.DryRun = false
+	require.EqualValues(t, 1, returned())
+	require.EqualValues(t, 1, m.source.committed())
+	m.awaitPhase("copying")
+	m.source.commit(0, 2)
+	require.Eventually(t, func() bool { return m.here.committed() == 2 }, patience, tick, "its offsets follow the source again")
+
+	m.switchOrders()
+	m.here.write("c")
+	m.here.commit(0, 3)
+	require.ErrorContains(t, m.revert(request), "revert that topic first")
+}
+
 func (s *side) setStart(offset int64) {
 	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "jobs", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
 		{Topic: "orders", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}},

@@ -26,7 +26,7 @@ func (c *Controller) Revert(ctx context.Context, r *api.RevertMigrationRequest) 
 		switch t := found[r.Topic]; {
 		case err != nil:
 			return err
-		case t == nil && !r.Cancel:
+		case t == nil && !r.Cancel && r.GroupID == "":
 			return c.checkReverted(ctx, r.Topic)
 		case t == nil || !isCopy(t):
 			return notMigrating(r.Topic)
@@ -34,6 +34,8 @@ func (c *Controller) Revert(ctx context.Context, r *api.RevertMigrationRequest) 
 			return invalid("the migration of topic %s is finished", r.Topic)
 		case r.Cancel:
 			return c.cancelRevert(ctx, t)
+		case r.GroupID != "":
+			return c.revertGroup(ctx, t, r, response)
 		default:
 			return c.requestRevert(ctx, t, r, response)
 		}

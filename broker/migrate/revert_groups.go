@@ -50,6 +50,62 @@ func (c *Controller) idleGroups(ctx context.Context, t *ops.TopicInfo) (idle []g
 	return idle, notes, nil
 }
 
+// revertGroup commits at the source what one group has committed here. That is never done without a request: a group that is only
+// tried here, or runs on a staging cluster, would make the real one skip records.
+func (c *Controller) revertGroup(
+	ctx context.Context, t *ops.TopicInfo, r *api.RevertMigrationRequest, response *api.RevertMigrationResponse,
+) error {
+	g, err := c.movedGroup(ctx, t, r.GroupID)
+	if err != nil || len(g.Offsets) == 0 {
+		return err
+	}
+	name := safetext.Name(g.ID)
+	if !t.Migration.FollowsSource() {
+		return invalid("group %s reads topic %s, which no longer follows the source: revert that topic first", name, t.TopicName)
+	}
+	there, err := c.groupAtSource(ctx, t, g.ID)
+	if err != nil {
+		return err
+	}
+	obstacle, err := c.obstacleToReturn(ctx, &g, &there)
+	if err != nil {
+		return err
+	}
+	if obstacle != "" {
+		return invalid("the offsets of group %s cannot go back: %s", name, obstacle)
+	}
+	g.Kept = g.Conflicts(there.Offsets(t.TopicName))
+	if !r.DryRun { // before the seal, an offset means the same on both sides
+		if err := (giveback.Config{Plane: c.plane, Source: c.source}).ReturnGroup(ctx, t, &g); err != nil {
+			return err
+		}
+	}
+	response.GroupOffsets = int64(len(g.Offsets) - len(g.Kept))
+	if len(g.Kept) > 0 {
+		response.Notes = keptNote(t, g.ID, g.Kept)
+	}
+	return nil
+}
+
+// groupAtSource is zero if the source has no such group that reads the topic.
+func (c *Controller) groupAtSource(ctx context.Context, t *ops.TopicInfo, id string) (none groupcopy.Group, err error) {
+	cluster, err := c.sourceOf(ctx, t)
+	if err != nil {
+		return none, err
+	}
+	if err := cluster.Err(); err != nil {
+		return none, err
+	}
+	groups, err := c.groups.Read(ctx, []string{t.TopicName})
+	if err != nil {
+		return none, fmt.Errorf("cannot read the source's groups: %w", err)
+	}
+	if i := slices.IndexFunc(groups, func(g groupcopy.Group) bool { return g.ID == id }); i >= 0 {
+		return groups[i], nil
+	}
+	return none, nil
+}
+
 // obstacleToReturn says why the source takes none of a group's offsets; it is empty if it does.
 func (c *Controller) obstacleToReturn(ctx context.Context, g *giveback.Group, there *groupcopy.Group) (string, error) {
 	switch {

@@ -26,7 +26,8 @@ const (
 
 func migrateCommand() *cobra.Command {
 	c := family("migrate", "Move topics from Apache Kafka, at the same offsets", migratePlanCommand(), migrateStartCommand(),
-		migrateStatusCommand(), migrateVerifyCommand(), migrateSwitchCommand(), migrateRevertCommand(), migrateFinishCommand())
+		migrateStatusCommand(), migrateVerifyCommand(), migrateSwitchCommand(), migrateRevertCommand(), migrateRevertGroupCommand(),
+		migrateFinishCommand())
 	c.Long = `Moves topics and consumer groups from a running Kafka cluster, the source. Set
 migration.source.file on every node and broker. Then run plan and start, restart the
 applications with the new bootstrap address, and run switch and finish.`

@@ -27,8 +27,8 @@ func starvedGroupNotes(status *api.MigrationStatusResponse) []string {
 	if len(groups) == 0 {
 		return nil
 	}
-	return []string{"these groups still have members at the source, which get no more records, and their members here wait for them: " +
-		firstNames(groups) + "; " + moveMembersCure}
+	return []string{"these groups still have members at the source, which get no more records of the switched topics, " +
+		"and their members here wait for them: " + firstNames(groups) + "; " + moveMembersCure}
 }
 
 // groupsAtSource returns those that have members there, and read a topic that is sealed, or one that is not.

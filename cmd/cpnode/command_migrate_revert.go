@@ -113,6 +113,7 @@ func revertCopies(ctx context.Context, s *session, requests []api.RevertMigratio
 	if err != nil {
 		return err
 	}
+	warnOfGroupsLeftHere(ctx, s, topics)
 	var failures []error
 	for _, t := range status.Topics {
 		failures = append(failures, fmt.Errorf("topic %s: %s", t.TopicName, cmp.Or(t.Failure, "the revert was canceled")))

@@ -77,6 +77,12 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitOK, "", "migrate finish t-*" + here, "finished the migration of t-orders\n"},
 		{exitFailed, "", "migrate status t-orders" + here, "is not being migrated"},
 		{exitOK, "", "migrate start t-spare" + here, "copying"},
+		{exitFailed, "", "migrate revert-group g-back" + here, "has no offsets to give back"},
+		allow("read --group g-back"),
+		{exitOK, "", "group reset g-back --topic t-spare --to end --yes" + here, "reset the offsets"},
+		{exitFailed, "n\n", "migrate revert-group g-back" + here, "(?s)in t-spare\\?.*nothing was changed"},
+		{exitOK, "y\n", "migrate revert-group g-back" + here, "continues at the source, in 1 partition"},
+		{exitOK, "", "group describe g-back" + source.admin, `t-spare +0 +1 +1 +0 `},
 		{exitOK, "y\n", "migrate switch t-spare --force" + here, "switched t-spare"},
 		{exitOK, "", "migrate finish t-spare --force" + here, "finished"},
 	})

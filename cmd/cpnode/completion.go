@@ -26,7 +26,7 @@ var firstArguments = map[string]nameSource{
 	"topic delete-records": liveTopicNames, "topic undelete": trashedTopicNames, "topic compact": unmarkedTopicNames,
 	"switch begin": liveTopicNames, "switch status": liveTopicNames, "switch override": liveTopicNames,
 	"migrate status": migratingTopicNames, "migrate verify": migratingTopicNames, "migrate switch": migratingTopicNames,
-	"migrate revert": migratingTopicNames, "migrate finish": migratingTopicNames,
+	"migrate revert": migratingTopicNames, "migrate finish": migratingTopicNames, "migrate revert-group": groupNames,
 	"txn describe": transactionalIDs, "txn abort": transactionalIDs,
 	"cluster remove": nodeNames, "cluster transfer": nodeNames,
 	"user password": userNames, "user role": userNames, "user delete": userNames,

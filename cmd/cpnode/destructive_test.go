@@ -51,6 +51,7 @@ var destructiveCases = map[string]destructiveCase{
 	"group reset":          {"billing --to end", "--to start", "billing --to end --topic ''", true, false},
 	"migrate finish":       {"orders", "--force=false --force", "orders ''", false, false},
 	"migrate revert":       {"orders", "--cancel --cancel=false", "''", false, false},
+	"migrate revert-group": {"billing", twoProfiles, "''", false, false},
 	"migrate switch":       {"orders --force", "--quiet 1m --quiet 0s", "''", true, false},
 	"profile delete":       {"prod", "", "''", false, true},
 	"profile set":          {"prod --user ada", "--command-config a --command-config b", "'' --user ada", false, true},

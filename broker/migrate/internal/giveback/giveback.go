@@ -47,7 +47,7 @@ func Run(ctx context.Context, config Config, t *ops.TopicInfo, logs []ops.LogInf
 		}
 	}
 	for i := range groups {
-		if err := config.returnGroup(ctx, t, &groups[i]); err != nil {
+		if err := config.ReturnGroup(ctx, t, &groups[i]); err != nil {
 			return err
 		}
 	}

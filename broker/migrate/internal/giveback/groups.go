@@ -54,8 +54,8 @@ func offsetsOf(groups []Group) map[int32][]*int64 {
 	return byPartition
 }
 
-// returnGroup reads the source's offsets just before it replaces them, since Kafka has no compare-and-set for them.
-func (c Config) returnGroup(ctx context.Context, t *ops.TopicInfo, g *Group) error {
+// ReturnGroup reads the source's offsets just before it replaces them, since Kafka has no compare-and-set for them.
+func (c Config) ReturnGroup(ctx context.Context, t *ops.TopicInfo, g *Group) error {
 	reading, cancel := context.WithTimeout(ctx, records.RequestTimeout)
 	defer cancel()
 	atSource, err := groupcopy.New(c.Plane, c.Source).Offsets(reading, g.ID, g.Share, t.TopicName)

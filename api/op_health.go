@@ -123,7 +123,8 @@ var remedies = []remedy{
 	{"wait for space", "has a full disk", "Free or add space on its disk; it then catches up automatically."},
 	{"lead: state", "has no usable state", "It fetches the state from another node automatically. Check its disk and its log."},
 	{"owns its object store prefix", "is empty, but its bucket has a cluster",
-		"If that cluster has lost its disks, restore it with `cpnode restore --from-bucket`. For a new cluster, use another prefix."},
+		"If that cluster still runs, list its current nodes in `peers`. " +
+			"Only if it has lost its disks, restore it with `cpnode restore --from-bucket`. For a new cluster, use another prefix."},
 	{"object store", "is waiting for its object store",
 		"Follow the message above. `cpnode store check` and `cpnode archive status` examine the store."},
 	{"not part of a cluster yet", "is not part of a cluster yet",

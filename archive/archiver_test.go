@@ -57,7 +57,7 @@ func TestChangesAreArchivedWithinTheIntervalAndIdlenessPutsNothing(t *testing.T)
 		c.Archive.Interval, c.Node.CheckpointInterval = 10*time.Millisecond, time.Millisecond
 	})
 	n.mustWrite()
-	written := n.meta()
+	written := n.lastWrite // the state's index may be that of a later checkpoint, which is not archived by itself
 	eventually(t, func() bool { return uint64(n.status().ArchivedIndex) >= written.AppliedIndex }, "archived without being asked")
 	n.mustRun("file-cleaner")
 

@@ -36,8 +36,9 @@ func mayForm(ctx context.Context, objects objectstore.Store) error {
 		return fmt.Errorf("a new cluster forms only once the object store shows that its prefix has no owner: %w", err)
 	}
 	if len(owners) > 0 {
-		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: to restore that cluster, "+
-			"set restore.cluster.id to its ID, or stop this node, empty its data directory and run cpnode restore --from-bucket; "+
+		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: "+
+			"if that cluster still runs, list its current nodes in peers; if it has lost its disks, stop this node, empty its data "+
+			"directory and run cpnode restore --from-bucket, or set restore.cluster.id to its ID; "+
 			"or set another object.store.prefix for a new one",
 			owners[len(owners)-1].ClusterID)
 	}

@@ -72,7 +72,10 @@ start the others first, or use --force.`,
 		if err != nil && status != nil && hasBrokerInService(status, request.NodeID) {
 			warn(s.cmd, "if the removal had begun, the node's broker has stopped: see "+program+" cluster status")
 		}
-		return s.report(answer, err, func(p *printer) { p.line(args[0] + " was removed; its process can be stopped") })
+		return s.report(answer, err, func(p *printer) {
+			p.line(args[0] + " was removed; its process can be stopped")
+			p.line("Update peers on the other nodes, and the endpoints of brokers: `" + program + " init remove` does that in its folders.")
+		})
 	})
 }
 

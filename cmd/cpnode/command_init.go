@@ -29,7 +29,7 @@ configured as for serve. It contacts no host, and overwrites nothing.`,
     --node cpnode-c,us-east-1c,10.0.32.0/20`,
 		SuggestFor: []string{"setup", "deploy"},
 	}
-	addCommands(c, "", initAddCommand(), initClientCommand(), initRenewCommand(), initReplaceCACommand())
+	addCommands(c, "", initAddCommand(), initRemoveCommand(), initClientCommand(), initRenewCommand(), initReplaceCACommand())
 	given, output := addHostFlags(c), addOutputFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
 	showOnlyFlags(c, "node", "broker", "output",
@@ -79,6 +79,26 @@ A zone that the cluster has already needs no subnets. No other file changes.`,
 			return usageError{err}
 		}
 		return printInit(cmd, output, args[0], result, "", func(p *printer) { printJoin(p, args[0], hosts) })
+	}
+	return c
+}
+
+func initRemoveCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "remove DIR HOST",
+		Short: "Drop a host that has left the cluster from the folders",
+		Long: `Run this after cpnode cluster remove. It sets the host's folder aside, and has the
+other folders list the nodes that remain. A node needs that list to rejoin after
+it has lost its disk, and a broker to find the nodes.`,
+		Example: "  cpnode init remove prod cpnode-c",
+	}
+	output := addOutputFlag(c)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		result, err := deployment.Remove(args[0], args[1])
+		if err != nil {
+			return usageError{err}
+		}
+		return printInit(cmd, output, args[0], result, "", func(p *printer) { printNewNodeList(p, args[0], result) })
 	}
 	return c
 }

@@ -136,3 +136,35 @@ func TestInitWarnsOfWhatCostsMoreOrToleratesLess(t *testing.T) {
 		require.Contains(t, r.stderr, says)
 	}
 }
+
+func TestInitRemoveListsTheNodesThatRemain(t *testing.T) {
+	inEmptyFolder(t)
+	mustRun(t, initLine("prod", threeNodes...)...)
+	first := "prod/hosts/a/cpnode.yaml"
+	require.NoError(t, os.WriteFile(first, []byte(filesBelow(t, "prod")[first]+"schema.registry.tls.addr: a:8081\n"), 0o600))
+	mustRun(t, "init", "add", "prod", "--broker", "x,z1")
+	mustRun(t, "init", "add", "prod", "--node", "d,z3")
+	require.Contains(t, mustRun(t, "init", "remove", "prod", "c"), "scp prod/hosts/x/broker.env")
+
+	files := filesBelow(t, "prod")
+	for _, node := range []string{"a", "b", "d"} {
+		require.Contains(t, files["prod/hosts/"+node+"/cpnode.yaml"], "\npeers: a=a:7490,b=b:7490,d=d:7490\nraft.addr:")
+	}
+	require.Contains(t, files["prod/hosts/x/broker.env"], "=https://a:7443,https://b:7443,https://d:7443\n")
+	require.Contains(t, files["prod/hosts/d/cpnode.yaml"], "schema.registry.tls.addr: d:8081\n")
+	require.NoDirExists(t, "prod/hosts/c")
+	require.Contains(t, cpnode(t, "init", "remove", "prod", "c").stderr, "has no host c")
+}
+
+func TestInitAddsNoNodeWithARetiredPassword(t *testing.T) {
+	inEmptyFolder(t)
+	mustRun(t, initLine("prod", threeNodes...)...)
+	change := func(path string) { require.NoError(t, os.WriteFile(path, []byte("the new password\r\n"), 0o600)) }
+	change("prod/clients/admin.password")
+	require.Contains(t, cpnode(t, "init", "add", "prod", "--node", "d,z1").stderr, "have different passwords")
+	require.NoDirExists(t, "prod/hosts/d")
+	for _, node := range []string{"a", "b", "c"} {
+		change("prod/hosts/" + node + "/admins/admin")
+	}
+	mustRun(t, "init", "add", "prod", "--node", "d,z1")
+}

@@ -68,6 +68,22 @@ func printCopy(p *printer, dir string, hosts []deployment.Host, names ...string)
 	}
 }
 
+// printNewNodeList says what follows `cpnode init remove`.
+func printNewNodeList(p *printer, dir string, r *deployment.Result) {
+	if !r.Hosts[0].Local() {
+		p.linef("\nCopy the changed files. Nodes need no restart; restart brokers one at a time:")
+		for _, h := range r.Hosts {
+			name := "cpnode.yaml"
+			if h.Broker {
+				name = "broker.env"
+			}
+			p.linef("  scp %s %s", shellWord(filepath.Join(deployment.HostDir(dir, h), name)), remoteFolder(h))
+		}
+	}
+	p.linef("\nGive Kafka clients the bootstrap servers %s, and update your profile:", strings.Join(r.BootstrapServers, ","))
+	p.linef("  %s profile set NAME --endpoints %s", program, strings.Join(r.Endpoints, ","))
+}
+
 func remoteFolder(h deployment.Host) string {
 	if strings.Contains(h.Name, ":") {
 		return "'root@[" + h.Name + "]:/etc/cpnode/'"

@@ -9,7 +9,10 @@ lack=$(lacking)
 # The variables stand in for the role of a machine on AWS.
 aws_role=(AWS_ENDPOINT_URL=http://192.0.2.1:9000 AWS_REGION=us-east-1 AWS_ACCESS_KEY_ID=key AWS_SECRET_ACCESS_KEY=secret)
 
-ssh() { on "${1#root@}" env "${aws_role[@]}" sh -c "${*:2}"; }
+ssh() {
+	[ "$1" != -t ] || shift
+	on "${1#root@}" env "${aws_role[@]}" sh -c "${*:2}"
+}
 kcat() { timeout 60 kcat "$@"; }
 
 # scp [-r] FILE... HOST:TARGET, where TARGET is a directory that ends in a slash, or a file.

@@ -5,7 +5,7 @@
 //	hosts/HOST/      what goes to /etc/cpnode of that host
 //
 // The hosts' folders are the only record of the cluster, so what an operator changes in them applies to the hosts that [Add]
-// writes later. Nothing here contacts a cluster. Only [Renew], [ReplaceCA] and [RetireCA] replace files.
+// writes later. Nothing here contacts a cluster. Only [Remove], [Renew], [ReplaceCA] and [RetireCA] replace files.
 package deployment
 
 import (
@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -116,6 +117,9 @@ func Add(dir string, hosts []Host) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkPasswords(dir, t); err != nil {
+		return nil, err
+	}
 	known := len(t.subnets)
 	w, err := writerLike(dir, t.nodes()[0])
 	if err != nil {
@@ -147,13 +151,14 @@ type hostWriter struct {
 	topology *topology
 	ca       *authority
 	settings []Setting
+	model    Host // whose settings these are; zero in a new cluster
 	files    tree // that the settings name
 	admins   tree // passwords, by user
 }
 
 // writerLike takes what is shared from the folder of a node.
 func writerLike(dir string, node Host) (w *hostWriter, err error) {
-	w = &hostWriter{files: tree{}, admins: tree{}}
+	w = &hostWriter{model: node, files: tree{}, admins: tree{}}
 	if w.ca, err = readAuthority(dir); err != nil {
 		return nil, err
 	}
@@ -186,6 +191,18 @@ func (w *hostWriter) addFolders(files tree, hosts []Host) (*Result, error) {
 	return result, nil
 }
 
+// settingsFor gives a host its own name in the addresses at which the model listens.
+func (w *hostWriter) settingsFor(h Host) []Setting {
+	settings := slices.Clone(w.settings)
+	for i, s := range settings {
+		host, port, err := net.SplitHostPort(s.text())
+		if err == nil && host != "" && host == w.model.Name && strings.HasSuffix(s.Key, ".addr") {
+			settings[i].Value = h.addr(port)
+		}
+	}
+	return settings
+}
+
 func (w *hostWriter) folder(h Host) (files tree, err error) {
 	files = tree{}
 	files.include("", w.files)
@@ -193,7 +210,7 @@ func (w *hostWriter) folder(h Host) (files tree, err error) {
 	if files[certFile], files[keyFile], err = w.ca.issue(identityOf(h)); err != nil {
 		return nil, err
 	}
-	if files[configFile], err = configText(h, w.topology, w.settings); err != nil {
+	if files[configFile], err = configText(h, w.topology, w.settingsFor(h)); err != nil {
 		return nil, err
 	}
 	if !h.Broker {

@@ -77,6 +77,19 @@ func TestOneGroupGoesBackAndComesAgain(t *testing.T) {
 	require.ErrorContains(t, m.revert(request), "revert that topic first")
 }
 
+func TestOffsetsThatTheSourceHasExpiredGoBack(t *testing.T) {
+	m := copying(t)
+	m.source.commit(0, 1)
+	member := m.here.connect(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+	require.Len(t, member.PollRecords(m.ctx, 1).Records(), 1)
+	member.Close()
+	_, err := m.source.DeleteGroup(m.ctx, "billing")
+	require.NoError(t, err)
+
+	require.NoError(t, m.revert(api.RevertMigrationRequest{Topic: "orders", GroupID: "billing"}))
+	require.EqualValues(t, 1, m.source.committed())
+}
+
 func (s *side) setStart(offset int64) {
 	request := &kmsg.AlterShareGroupOffsetsRequest{GroupID: "jobs", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
 		{Topic: "orders", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: offset}}},

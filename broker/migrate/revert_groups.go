@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// idleGroups returns the topic's offsets that were set here, and a note for each group of which some will not be returned. It
+// idleGroups returns the topic's offsets that must go back, and a note for each group of which some will not be returned. It
 // fails if a group that has moved has members here, or if a sealed topic has any consumers at the source.
 func (c *Controller) idleGroups(ctx context.Context, t *ops.TopicInfo) (idle []giveback.Group, notes []string, err error) {
 	moved, err := c.movedGroups(ctx, t)
@@ -33,6 +33,10 @@ func (c *Controller) idleGroups(ctx context.Context, t *ops.TopicInfo) (idle []g
 	}
 	for _, g := range moved {
 		there := atSource[g.ID]
+		g.Offsets = offsetsToReturn(&g, there.Offsets(t.TopicName))
+		if len(g.Offsets) == 0 {
+			continue
+		}
 		obstacle, err := c.obstacleToReturn(ctx, &g, &there)
 		if err != nil {
 			return nil, nil, err
@@ -66,6 +70,10 @@ func (c *Controller) revertGroup(
 	there, err := c.groupAtSource(ctx, t, g.ID)
 	if err != nil {
 		return err
+	}
+	g.Offsets = offsetsToReturn(&g, there.Offsets(t.TopicName))
+	if len(g.Offsets) == 0 {
+		return nil
 	}
 	obstacle, err := c.obstacleToReturn(ctx, &g, &there)
 	if err != nil {
@@ -177,6 +185,15 @@ func (c *Controller) movedGroup(ctx context.Context, t *ops.TopicInfo, id string
 		}
 		return none, invalid("%s %s has members here: stop them first", kind, safetext.Name(id))
 	}
-	changed := filter(found.Offsets, func(o ops.MigratedOffset) bool { return o.Changed && o.Offset >= 0 })
-	return giveback.Group{ID: id, Share: found.Share, Offsets: changed}, nil
+	moved := filter(found.Offsets, func(o ops.MigratedOffset) bool { return (o.Changed || !o.Follows) && o.Offset >= 0 })
+	return giveback.Group{ID: id, Share: found.Share, Offsets: moved}, nil
+}
+
+// offsetsToReturn are those that were set here, and those that the source has lost: it expires the offsets of a group that has
+// moved away, also in a quiet partition that the group never commits here.
+func offsetsToReturn(g *giveback.Group, atSource map[int32]int64) []ops.MigratedOffset {
+	return filter(g.Offsets, func(o ops.MigratedOffset) bool {
+		_, exists := atSource[o.Partition]
+		return o.Changed || !exists
+	})
 }

@@ -128,5 +128,6 @@ func (m *members) mayJoin(r *nodeReport) error {
 			return nil
 		}
 	}
-	return invalid("node_id: node %s was started with the peers %q, none of which is a member of this cluster", r.NodeID, peerList(r.Peers))
+	return invalid("node_id: node %s was started with the peers %q, none of which is a member of this cluster; "+
+		"restart it with peers that name the current nodes", r.NodeID, peerList(r.Peers))
 }

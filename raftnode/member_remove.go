@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/hashicorp/raft"
 
@@ -25,7 +26,7 @@ func (m *members) remove(ctx context.Context, id string, force bool) error {
 	}
 	self := false
 	err := m.changeAlone(ctx, func(ctx context.Context) error {
-		targets, err := m.removable(id, force)
+		targets, err := m.removable(ctx, id, force)
 		for i := len(targets) - 1; i >= 0 && err == nil; i-- {
 			if self = targets[i].ID == m.id(); !self {
 				err = m.applyChange(ctx, removeServer(targets[i].ID, ""))
@@ -40,7 +41,7 @@ func (m *members) remove(ctx context.Context, id string, force bool) error {
 }
 
 // removable is the directories under a name, the older first. At most one has a vote.
-func (m *members) removable(id string, force bool) ([]raft.Server, error) {
+func (m *members) removable(ctx context.Context, id string, force bool) ([]raft.Server, error) {
 	servers := m.servers()
 	targets := called(servers, id)
 	if len(targets) == 0 {
@@ -50,11 +51,25 @@ func (m *members) removable(id string, force bool) ([]raft.Server, error) {
 		if len(voters(servers)) == 1 {
 			return nil, invalid("node_id: %s is the only voter", id)
 		}
-		if !force && !m.outvotes(servers, voter.ID) {
+		if !force && (!m.outvotes(servers, voter.ID) || !m.quorumAnswersWithout(ctx, servers, voter.ID)) {
 			return nil, invalid("node_id: without %s, the reachable voters are not a quorum; start the others first, or force it", id)
 		}
 	}
 	return targets, nil
+}
+
+// quorumAnswersWithout asks the other voters now. The polls take seconds to notice one that has died, and a removal in that time
+// would leave a configuration that can elect no leader.
+func (m *members) quorumAnswersWithout(ctx context.Context, servers []raft.Server, id raft.ServerID) bool {
+	left := slices.DeleteFunc(voters(servers), func(s raft.Server) bool { return s.ID == id })
+	answers := inParallel(left, func(s raft.Server) bool {
+		if s.ID == m.id() {
+			return true
+		}
+		_, err := m.answersAt(ctx, s.ID)
+		return err == nil
+	})
+	return count(answers, func(answered bool) bool { return answered }) > len(left)/2
 }
 
 // removeSelf hands over, and asks the next leader to remove this node.

@@ -17,7 +17,7 @@ func (n *Node) Retire(ctx context.Context, id string, force bool) (ready bool, e
 	if n.members.leadership.leading() == nil {
 		return false, ErrNotLeader
 	}
-	targets, err := n.members.removable(id, force)
+	targets, err := n.members.removable(ctx, id, force)
 	if err != nil {
 		return false, err
 	}

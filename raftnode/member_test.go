@@ -342,6 +342,16 @@ func TestLeaderThatANodeWasNotToldOf(t *testing.T) {
 	c.voters("n2", "n3", "n4", "n1")
 }
 
+func TestRemoveNoticesAVoterThatHasJustDied(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, func(config *Config) { config.pollInterval = time.Hour }) // so the polls notice nothing
+	leader, followers := c.nodes[c.leader()], c.followers()
+	c.heard()
+	c.stop(followers[0])
+	require.ErrorContains(t, leader.Remove(t.Context(), c.configs[followers[1]].NodeID, false), "not a quorum")
+	require.Len(t, voters(leader.servers()), 3)
+}
+
 // A node is removed with both of its directories while one replaces the other.
 func TestRemoveWhileBeingReplaced(t *testing.T) {
 	t.Parallel()

@@ -49,7 +49,9 @@ func Remove(dir, name string) (*Result, error) {
 	}
 	// The folder of a local host has its data directory, and that is not ours to delete. A hidden folder is no host.
 	hidden := "." + filepath.Base(removed) + ".removed-" + time.Now().UTC().Format("20060102T150405")
-	return t.rewritten(), os.Rename(removed, filepath.Join(filepath.Dir(removed), hidden))
+	result := t.rewritten()
+	result.Warnings = t.warnings()
+	return result, os.Rename(removed, filepath.Join(filepath.Dir(removed), hidden))
 }
 
 // listNodes changes one line of a host's file, and so keeps what the operator has added.

@@ -80,6 +80,7 @@ func confirmReverts(ctx context.Context, s *session, requests []api.RevertMigrat
 			fenced = append(fenced, r.Topic)
 		}
 	}
+	warnOfGroupsThatCannotLeave(ctx, s, topics)
 	var questions []string
 	if requests[0].Force {
 		questions = append(questions,

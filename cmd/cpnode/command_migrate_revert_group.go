@@ -3,15 +3,12 @@ package main
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/safetext"
-	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/store"
 )
 
 func migrateRevertGroupCommand() *cobra.Command {
@@ -33,7 +30,7 @@ copied. An offset that has changed at the source since it was copied is left alo
 		}
 		question := fmt.Sprintf("Replace the offsets of group %s at the source with those here, in %s? "+
 			"It will not read there what it has read here.", safetext.Name(group), firstNames(topics))
-		if err := checkNoFinishedTopics(ctx, s, group); err != nil {
+		if err := checkGroupCanLeave(ctx, s, group); err != nil {
 			return err
 		}
 		if err := confirmed(s.cmd, *yes, question); err != nil {
@@ -75,34 +72,6 @@ func topicsToReturn(ctx context.Context, s *session, group string) (topics []str
 		return nil, fmt.Errorf("group %s has no offsets to give back in the topics that are being copied", safetext.Name(group))
 	}
 	return topics, nil
-}
-
-// checkNoFinishedTopics keeps a group here that reads a topic whose migration is finished: the source gets no new records of that.
-func checkNoFinishedTopics(ctx context.Context, s *session, group string) error {
-	committed, err := s.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: group}}})
-	if err != nil {
-		return err
-	}
-	ids := map[store.TopicID]bool{}
-	for _, o := range committed.Groups[0].Offsets {
-		ids[o.TopicID] = true
-	}
-	found, err := s.FindTopics(ctx, &ops.FindTopicsRequest{TopicIDs: slices.Collect(maps.Keys(ids))})
-	if err != nil {
-		return err
-	}
-	var finished []string
-	for _, t := range found.Topics {
-		if t.Origin == store.OriginCopy.String() && !t.Migration.Active() {
-			finished = append(finished, t.TopicName)
-		}
-	}
-	if len(finished) == 0 {
-		return nil
-	}
-	slices.Sort(finished)
-	return fmt.Errorf("group %s cannot go back, because it also reads %s, whose migration is finished; if it no longer does, "+
-		"remove those offsets with kafka-consumer-groups.sh --delete-offsets", safetext.Name(group), firstNames(finished))
 }
 
 // warnOfGroupsLeftHere names the groups of reverted topics that have also moved here with topics that stay.

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// An application that returns to the source gets no new records of the topics that stay here, and no error either.
+
+// checkGroupCanLeave rejects a group that reads a topic whose migration is finished. A topic that was created here may have been
+// only a trial, so that is a warning.
+func checkGroupCanLeave(ctx context.Context, s *session, group string) error {
+	finished, native, err := stayingTopics(ctx, s, group)
+	if err != nil {
+		return err
+	}
+	if len(finished) > 0 {
+		return fmt.Errorf("group %s cannot go back, because it also reads %s, whose migration is finished; if it no longer does, "+
+			"delete its offsets of that with Kafka's tools", safetext.Name(group), firstNames(finished))
+	}
+	warnOfStayingTopics(s, group, native)
+	return nil
+}
+
+// warnOfGroupsThatCannotLeave precedes the revert of topics.
+func warnOfGroupsThatCannotLeave(ctx context.Context, s *session, topics []string) {
+	status, err := s.MigrationStatus(ctx, &api.MigrationStatusRequest{Topics: topics})
+	if err != nil {
+		return // the revert reports that itself
+	}
+	for _, g := range status.Groups {
+		finished, native, err := stayingTopics(ctx, s, g.GroupID)
+		if err != nil {
+			warn(s.cmd, "cannot tell whether groups also read topics that stay here: "+printable(err.Error()))
+			return
+		}
+		if g.Moved {
+			warnOfStayingTopics(s, g.GroupID, slices.Concat(finished, native))
+		}
+	}
+}
+
+func warnOfStayingTopics(s *session, group string, topics []string) {
+	if len(topics) > 0 {
+		warn(s.cmd, fmt.Sprintf("group %s also reads %s, whose new records it will not get at the source",
+			safetext.Name(group), firstNames(topics)))
+	}
+}
+
+// stayingTopics returns the group's topics that have no way back: those whose migration is finished, and those created here.
+func stayingTopics(ctx context.Context, s *session, group string) (finished, native []string, _ error) {
+	ids, err := topicsOfGroup(ctx, s, group)
+	if err != nil {
+		return nil, nil, err
+	}
+	found, err := s.FindTopics(ctx, &ops.FindTopicsRequest{TopicIDs: ids})
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range found.Topics {
+		switch {
+		case t.Migration.Active():
+		case t.Origin == store.OriginCopy.String():
+			finished = append(finished, t.TopicName)
+		default:
+			native = append(native, t.TopicName)
+		}
+	}
+	slices.Sort(finished)
+	slices.Sort(native)
+	return finished, native, nil
+}
+
+// topicsOfGroup returns those in which a consumer group has committed, or a share group has a start offset.
+func topicsOfGroup(ctx context.Context, s *session, group string) ([]store.TopicID, error) {
+	committed, err := s.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: group}}})
+	if err != nil {
+		return nil, err
+	}
+	ids := map[store.TopicID]bool{}
+	for _, o := range committed.Groups[0].Offsets {
+		ids[o.TopicID] = true
+	}
+	request := &ops.ListSharePartitionsRequest{GroupID: group, Limit: 1000}
+	for {
+		page, err := s.ListSharePartitions(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range page.Partitions {
+			ids[p.TopicID] = true
+		}
+		if page.Next == "" {
+			return slices.Collect(maps.Keys(ids)), nil
+		}
+		request.After = page.Next
+	}
+}

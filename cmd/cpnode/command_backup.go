@@ -31,7 +31,7 @@ A backup has no objects, and merging soon deletes those that it refers to. The c
 says until when the backup is complete. --keep pauses the deletion of objects for that
 long, so the store keeps up to four times what is written meanwhile.`,
 		Example: `  cpnode backup state.cpnode
-  cpnode backup backups/$(date +%F).cpnode --keep 2d --endpoints http://10.0.0.2:7480`,
+  cpnode backup state-$(date +%F).cpnode --keep 2d --endpoints http://10.0.0.2:7480`,
 	}
 	yes := c.Flags().BoolP("yes", "y", false, "overwrite FILE without confirmation if it exists")
 	stale := c.Flags().Bool("stale", false, "back up the node's local state, which may be stale; works without a leader")

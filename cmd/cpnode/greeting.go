@@ -91,10 +91,7 @@ func printGreeting(out io.Writer, c config.Config, s *server.Server) (ready func
 }
 
 func suggestCommands(out io.Writer, kafka, http string) {
-	endpoints := " --endpoints " + http
-	if http == defaultEndpoint {
-		endpoints = ""
-	}
+	endpoints := " --endpoints " + http // also the default, since the current profile may name a production cluster
 	fmt.Fprintf(out, "Ready. Try:\n")
 	if kafka != "" {
 		fmt.Fprintf(out, "  echo hello | %s topic produce greetings%s\n  %[1]s topic consume greetings --exit%[2]s\n", program, endpoints)

@@ -148,7 +148,7 @@ type RevertMigrationRequest struct {
 	Cancel     bool   `json:"cancel" default:"false" doc:"End a revert that cannot complete, and keep the topic here."`
 	LiftFence  bool   `json:"lift_fence,omitzero" default:"false" doc:"Lift a fence that this cluster has no record of."`
 	DryRun     bool   `json:"dry_run,omitzero" default:"false" doc:"Only check, and describe what needs accept_loss or lift_fence."`
-	GroupID    string `json:"group_id,omitzero" default:"" maxlen:"1024" doc:"Only give this group's offsets back, at once, and keep the copy."`
+	GroupID    string `json:"group_id,omitzero" default:"" maxlen:"1024" doc:"Only give this group's offsets back, and keep the copy."`
 }
 
 // RevertMigrationResponse means that the request is in the state, unless it was a dry run.

@@ -85,7 +85,8 @@ func warnOfGroupsLeftHere(ctx context.Context, s *session, reverted []string) {
 	for _, g := range status.Groups {
 		if g.Moved && slices.ContainsFunc(g.OtherTopics, wasReverted) {
 			warn(s.cmd, fmt.Sprintf("group %s has also read %s here, and would read that again at the source: "+
-				"run `%s migrate revert-group` for it, or revert those topics too", safetext.Name(g.GroupID), firstNames(g.Topics), program))
+				"run `%s migrate revert-group` for it, or revert those topics too",
+				safetext.Name(g.GroupID), firstNames(g.Topics), program))
 		}
 	}
 }

@@ -57,8 +57,12 @@ func TestChangesAreArchivedWithinTheIntervalAndIdlenessPutsNothing(t *testing.T)
 		c.Archive.Interval, c.Node.CheckpointInterval = 10*time.Millisecond, time.Millisecond
 	})
 	n.mustWrite()
-	written := n.lastWrite // the state's index may be that of a later checkpoint, which is not archived by itself
-	eventually(t, func() bool { return uint64(n.status().ArchivedIndex) >= written.AppliedIndex }, "archived without being asked")
+	// The state's index may be that of a later checkpoint, which is not archived by itself. Its digest is that of the write.
+	written := n.meta().Digest.String()
+	eventually(t, func() bool {
+		reached, err := replay(t, archive.Source{Objects: objects})
+		return err == nil && reached.Digest == written && uint64(n.status().ArchivedIndex) >= uint64(reached.Index)
+	}, "archived without being asked")
 	n.mustRun("file-cleaner")
 
 	puts, looks := objects.putCount(""), make(chan struct{}, 1)

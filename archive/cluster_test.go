@@ -132,8 +132,6 @@ type node struct {
 	config  server.Config
 	objects *view
 	files   int
-
-	lastWrite api.Info
 }
 
 // configOf archives only when a test asks, and has a window of zero.
@@ -200,7 +198,7 @@ func (n *node) write() (key string, err error) {
 	_, err = n.Plane().CommitFile(n.t.Context(), &ops.CommitFileRequest{
 		ObjectKey: key, Format: 1, UploaderBrokerID: 1, FileSize: 6,
 		Batches: []ops.CommitBatch{ops.PlainBatch(orders, 0, 1).At(0, 6).Stamped(time.Now().UnixMilli())},
-	}, api.Observe(&n.lastWrite))
+	})
 	return key, err
 }
 

@@ -148,6 +148,14 @@ func TestEarlyAssignWaitsForItsOffsets(t *testing.T) {
 	m.here.requireGroupOffset(true, 2)
 }
 
+func TestEarlyAssignWaitsForASourceThatIsDown(t *testing.T) {
+	m := startWithoutCopy(t)
+	require.NoError(t, m.source.Close())
+	m.startBroker()
+	_, err := m.here.groupOffset(true)
+	require.Equal(t, kerr.UnstableOffsetCommit, err, "the source may have an offset")
+}
+
 func TestNewCopyIsNotReadWithoutTheSourcesOffsets(t *testing.T) {
 	m := startMigrating(t)
 	require.NoError(t, m.there.commitWithoutMember(2))

@@ -41,22 +41,32 @@ func (b *Broker) refreshOffsets(ctx context.Context, g *groupOffsets, stable boo
 }
 
 // awaitCopies has a consumer that uses assign wait for the topics that have no copy yet, if its group has offsets of them at the
-// source. It asks only once: told that there are none, it would reset its position as soon as the copy appears.
+// source, or if the source does not respond. Such a consumer asks only once: told that there are no offsets, it would reset its
+// position as soon as the copy appears. A consumer whose topics all exist never depends on the source here.
 func (b *Broker) awaitCopies(ctx context.Context, g *groupOffsets, version int16) {
 	if len(g.missing) == 0 || b.source == nil || !b.movesGroups() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, groupCopyTimeout)
 	defer cancel()
-	atSource, _ := b.groupCopier.CommittedTopics(ctx, g.request.Group) // a group that is unrelated must not depend on the source
+	atSource, err := b.groupCopier.CommittedTopics(ctx, g.request.Group)
 	missing := slices.Sorted(slices.Values(g.missing))
 	for i, name := range g.names {
 		_, isMissing := slices.BinarySearch(missing, name)
-		if _, committed := slices.BinarySearch(atSource, name); isMissing && committed {
+		_, committed := slices.BinarySearch(atSource, name)
+		switch {
+		case !isMissing:
+			continue
+		case committed:
 			b.logger.Warn("migration: a consumer waits for a topic of which it has offsets at the source; run cpnode migrate start",
 				"group", g.request.Group, "topic", name)
-			withholdOffsets(&g.response.Topics[i], version)
+		case err != nil:
+			b.logger.Warn("migration: a consumer waits for a topic that does not exist here, and its offsets at the source cannot be read",
+				"group", g.request.Group, "topic", name, "error", err)
+		default:
+			continue
 		}
+		withholdOffsets(&g.response.Topics[i], version)
 	}
 }
 

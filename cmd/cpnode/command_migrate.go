@@ -170,7 +170,7 @@ func printMigrations(p *printer, status *api.MigrationStatusResponse) {
 	p.tableOr("no topics are being migrated; begin with `"+program+" migrate plan PATTERN`",
 		"TOPIC", "PARTITIONS", "STATE", "SIZE", "LAG", "BEHIND", "DIRECT WRITE")
 	printMigratingGroups(p, status.Groups)
-	printSection(p, "Notes:", append(migrationNotes(status), starvedGroupNotes(status)...))
+	printSection(p, "Notes:", slices.Concat(migrationNotes(status), splitGroupNotes(status), starvedGroupNotes(status)))
 }
 
 // migrationNotes has one line for all topics with the same note, as those of one switch have.

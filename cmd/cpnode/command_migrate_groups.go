@@ -31,6 +31,19 @@ func starvedGroupNotes(status *api.MigrationStatusResponse) []string {
 		"and their members here wait for them: " + firstNames(groups) + "; " + moveMembersCure}
 }
 
+// splitGroupNotes names the groups that were started at the source again after they had moved here. Kafka does not know the
+// members here, so nothing keeps the two sides from processing the same records.
+func splitGroupNotes(status *api.MigrationStatusResponse) []string {
+	moved := *status
+	moved.Groups = slices.DeleteFunc(slices.Clone(status.Groups), func(g api.MigratingGroup) bool { return !g.Moved })
+	groups := groupsAtSource(&moved, false)
+	if len(groups) == 0 {
+		return nil
+	}
+	return []string{"these groups commit here and also have members at the source, so they process records twice: " +
+		firstNames(groups) + "; " + moveMembersCure + ", or stop all members and run `" + program + " migrate revert-group`"}
+}
+
 // groupsAtSource returns those that have members there, and read a topic that is sealed, or one that is not.
 func groupsAtSource(status *api.MigrationStatusResponse, sealed bool) (names []string) {
 	topics := map[string]bool{}

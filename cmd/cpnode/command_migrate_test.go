@@ -94,6 +94,34 @@ func TestMigrateVerbs(t *testing.T) {
 	})
 }
 
+func TestRevertNamesTheTopicsThatAGroupLeavesBehind(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the controller's intervals")
+	}
+	t.Parallel()
+	source := startGuardedNode(t)
+	source.topic(t, "t-orders", "a\nb\n")
+	file := secretFile(t, "bootstrap.servers="+source.kafka+"\nsecurity.protocol=SASL_PLAINTEXT\n"+
+		"sasl.mechanism=SCRAM-SHA-512\nsasl.username=admin\nsasl.password=open sesame\n")
+	node := startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", "127.0.0.1:0", "--migration.source.file", file)
+	here := " --endpoints " + node.URL()
+	runSteps(t, []step{
+		{exitOK, "", "migrate start t-orders" + here, "copying"},
+		{exitOK, "", "topic create born-here" + here, "born-here"},
+		{exitOK, "", "group reset g-both --topic t-orders --topic born-here --to end --yes" + here, "reset the offsets"},
+		{exitOK, "", "migrate revert t-orders" + here, "(?s)group g-both also reads born-here.*reverted t-orders"},
+	})
+}
+
+func TestStatusNamesTheGroupsThatRunOnBothSides(t *testing.T) {
+	orders := []string{"orders"}
+	here := leaderOf(t, api.MigratingTopic{State: ops.StateClassic}, struct{}{},
+		api.MigratingGroup{GroupID: "both", Members: 1, Moved: true, Topics: orders},
+		api.MigratingGroup{GroupID: "moved", Moved: true, Topics: orders},
+		api.MigratingGroup{GroupID: "stayed", Members: 1, Topics: orders})
+	runSteps(t, []step{{exitOK, "", "migrate status" + here, "(?s)Notes:.*process records twice: both; stop.*revert-group"}})
+}
+
 func TestRejectedLoginIsRetried(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for the controller's intervals")

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -31,18 +30,47 @@ func checkGroupCanLeave(ctx context.Context, s *session, group string) error {
 
 // warnOfGroupsThatCannotLeave precedes the revert of topics.
 func warnOfGroupsThatCannotLeave(ctx context.Context, s *session, topics []string) {
-	status, err := s.MigrationStatus(ctx, &api.MigrationStatusRequest{Topics: topics})
+	err := eachMovedGroup(ctx, s, topics, func(group string) error {
+		finished, native, err := stayingTopics(ctx, s, group)
+		warnOfStayingTopics(s, group, slices.Concat(finished, native))
+		return err
+	})
 	if err != nil {
-		return // the revert reports that itself
+		warn(s.cmd, "cannot tell whether groups also read topics that stay here: "+printable(err.Error()))
 	}
-	for _, g := range status.Groups {
-		finished, native, err := stayingTopics(ctx, s, g.GroupID)
+}
+
+// eachMovedGroup visits the groups that have read one of the topics here. The migration's status cannot tell: it lists only the
+// groups that the source has.
+func eachMovedGroup(ctx context.Context, s *session, topics []string, visit func(group string) error) error {
+	found, err := s.FindTopics(ctx, &ops.FindTopicsRequest{TopicNames: topics})
+	if err != nil || len(found.Topics) == 0 {
+		return err
+	}
+	var ids []store.TopicID
+	for _, t := range found.Topics {
+		ids = append(ids, t.TopicID)
+	}
+	hasMoved := func(o ops.MigratedOffset) bool { return !o.Follows }
+	list := &ops.ListGroupsRequest{BrokerID: -1, Limit: 1000}
+	for {
+		page, err := s.ListGroups(ctx, list)
 		if err != nil {
-			warn(s.cmd, "cannot tell whether groups also read topics that stay here: "+printable(err.Error()))
-			return
+			return err
 		}
-		if g.Moved {
-			warnOfStayingTopics(s, g.GroupID, slices.Concat(finished, native))
+		for _, g := range page.Groups {
+			list.After = g.GroupID
+			request := &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: g.GroupID, TopicIDs: ids}}, Migrated: true}
+			offsets, err := s.GetOffsets(ctx, request)
+			if err == nil && slices.ContainsFunc(offsets.Groups[0].Migrated.Offsets, hasMoved) {
+				err = visit(g.GroupID)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		if !page.More {
+			return nil
 		}
 	}
 }

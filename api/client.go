@@ -34,8 +34,8 @@ type ClientConfig struct {
 	// 10 s that a node waits for an outcome. What is safe to repeat is asked of another
 	// node as well after a second.
 	AttemptTimeout time.Duration
-	// RetryFor is how long after its begin a call may begin another attempt. The
-	// call's context bounds all of it.
+	// RetryFor is how long after it has begun a call may start another attempt. Unless it is 0, a call that has reached
+	// no node still tries each endpoint once. The call's context bounds all of it.
 	RetryFor time.Duration
 	// MaxAnswerBytes bounds an answer's body.
 	MaxAnswerBytes int64

@@ -118,6 +118,18 @@ func TestFirstWriteFindsANodeThatAnswers(t *testing.T) {
 	require.NoError(t, err)
 }
 
+func TestUnreachableNodeDoesNotUseUpTheRetries(t *testing.T) {
+	t.Parallel()
+	config := DefaultClientConfig()
+	config.Endpoints = []string{"http://" + freeAddr(t), "http://" + freeAddr(t), single(t, nil).url}
+	config.RetryFor = time.Nanosecond
+	c, err := NewClient(config)
+	require.NoError(t, err)
+	defer c.Close()
+	_, err = c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
+	require.NoError(t, err)
+}
+
 func TestProxyThatIsAwayHasSentNothing(t *testing.T) {
 	t.Parallel()
 	proxy, err := url.Parse(deadEndpoint(t))

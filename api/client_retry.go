@@ -102,7 +102,10 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 			}
 			r.note(&o)
 			again := !r.refused.all(o.endpoint, endpoints, o.err) && r.again(o.err)
-			if again && ctx.Err() == nil && r.inTime(retryBackoff.Ceiling(retry)) {
+			// A node that never took the request may have used up the time, as a frozen one does in the TLS handshake.
+			// Nothing was sent yet, so each of the other nodes is still asked once.
+			untried := unreached(o.err) && r.unknown == nil && retry < endpoints-1 && r.client.config.RetryFor > 0
+			if again && ctx.Err() == nil && (untried || r.inTime(retryBackoff.Ceiling(retry))) {
 				next.Reset(retryBackoff.Delay(retry))
 				retry++
 			} else if !again || r.open == 0 {

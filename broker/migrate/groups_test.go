@@ -2,6 +2,7 @@ package migrate_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -219,4 +220,30 @@ func (s *side) joinAs(group, protocol string) {
 		require.NoError(s.t, err)
 		join.MemberID = response.MemberID
 	}
+}
+
+func TestSchemaIDsAreNotGivenOnBothSides(t *testing.T) {
+	m := copying(t)
+	m.source.joinAs("schema-registry", "sr")
+	warnings := func(topic string) string {
+		started, err := m.StartMigration(m.ctx, &api.StartMigrationRequest{Patterns: []string{topic}})
+		require.NoError(t, err)
+		return strings.Join(started.Warnings, "\n")
+	}
+	require.Contains(t, warnings("orders"), "reads only a topic named _schemas")
+	m.source.create("_schemas", 1)
+	require.Contains(t, warnings("orders"), "migrate the topic _schemas before")
+	require.Empty(t, warnings("_schemas"))
+	require.Empty(t, warnings("orders"))
+
+	force := &api.SwitchMigrationRequest{Topics: []string{"_schemas"}, TimeoutMs: patience.Milliseconds(), Force: true}
+	_, err := m.SwitchMigration(m.ctx, force)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return m.status("_schemas").Topics[0].Phase == "switched" }, patience, tick)
+	recorded, err := m.RecordSchemaID(m.ctx, &ops.RecordSchemaIDRequest{})
+	require.NoError(t, err)
+	require.GreaterOrEqual(t, recorded.HighestID, int32(1_000_000), "the source may have given ids that were not copied")
+
+	_, err = m.RevertMigration(m.ctx, &api.RevertMigrationRequest{Topic: "_schemas"})
+	require.ErrorContains(t, err, "a schema registry is running at the source, in group schema-registry")
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -120,6 +119,9 @@ func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm ap
 	source := cluster.Topics[t.TopicName]
 	if t.Partitions > int64(len(source.Partitions)) {
 		return harm, invalid("topic %s has %d partitions here: add the missing ones at the source", t.TopicName, t.Partitions)
+	}
+	if err := c.checkRegistryIsStopped(ctx, t); err != nil {
+		return harm, err
 	}
 	harm.ForeignFence = source.Config.Fenced() && !c.ownsFence(t)
 	if t.Migration.Control.Fenced || harm.ForeignFence {
@@ -237,21 +239,4 @@ func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error
 	}
 	defer c.logKept(t, groups)
 	return giveback.Run(ctx, giveback.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}, t, logs[t.TopicName], groups)
-}
-
-// schemaIDGap is how many further ids the source's registry is assumed to give at most.
-const schemaIDGap = 1_000_000
-
-// leaveSchemaIDsToSource keeps this cluster's registry from giving the ids with which the source's registry goes on.
-func (c *Controller) leaveSchemaIDsToSource(ctx context.Context, t *ops.TopicInfo) error {
-	if t.TopicName != schemasTopic || c.config.FeatureLevel() < ops.SchemaIDsLevel {
-		return nil
-	}
-	recorded, err := c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{})
-	if err != nil {
-		return err
-	}
-	next := min(int64(recorded.HighestID)+schemaIDGap, math.MaxInt32)
-	_, err = c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: int32(next)})
-	return err
 }

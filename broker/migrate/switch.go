@@ -206,7 +206,12 @@ func (c *Controller) seal(ctx context.Context, topics []*ops.TopicInfo, logs map
 
 // sealWithoutSource aborts the open transactions of pending copies, and seals them at their ends. That also moves their groups.
 func (c *Controller) sealWithoutSource(ctx context.Context, topics ...*ops.TopicInfo) error {
-	err := forEach(topics, func(t *ops.TopicInfo) error { return c.act(ctx, t, ops.MigrationAbandonSource) })
+	err := forEach(topics, func(t *ops.TopicInfo) error {
+		if err := c.leaveSchemaIDsToSource(ctx, t); err != nil {
+			return err
+		}
+		return c.act(ctx, t, ops.MigrationAbandonSource)
+	})
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,85 @@
+package migrate
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Each schema registry continues after the highest id in its own copy of the schemas topic. If the two sides gave one id to different
+// schemas, records would be decoded with the wrong schema, and no client would see an error.
+
+const (
+	// schemaIDGap is how many further ids the source's registry is assumed to give at most.
+	schemaIDGap = 1_000_000
+	// registryProtocol is the protocol type of the group in which Confluent's registry and Karapace elect their leader.
+	registryProtocol = "sr"
+)
+
+// leaveSchemaIDsToSource keeps this cluster's registry from giving the ids that the source's registry gives next, or has given in
+// records that were not copied.
+func (c *Controller) leaveSchemaIDsToSource(ctx context.Context, t *ops.TopicInfo) error {
+	if t.TopicName != schemasTopic || c.config.FeatureLevel() < ops.SchemaIDsLevel {
+		return nil
+	}
+	recorded, err := c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{})
+	if err != nil {
+		return err
+	}
+	next := min(int64(recorded.HighestID)+schemaIDGap, math.MaxInt32)
+	_, err = c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: int32(next)})
+	return err
+}
+
+// checkRegistryIsStopped rejects the revert of switched schemas while the source's registry runs. The fence must be lifted before the
+// schemas can be appended, and in between that registry would give out ids that are already taken here.
+func (c *Controller) checkRegistryIsStopped(ctx context.Context, t *ops.TopicInfo) error {
+	if t.TopicName != schemasTopic || isUnsealed(t) {
+		return nil
+	}
+	groups, err := c.groups.Read(ctx, []string{t.TopicName})
+	if err != nil {
+		return fmt.Errorf("cannot read the source's groups: %w", err)
+	}
+	if registries := runningRegistries(groups); len(registries) > 0 {
+		return invalid("a schema registry is running at the source, in group %s, and could give ids again that were given here: "+
+			"stop it until the revert is complete", enumerate(registries, ", "))
+	}
+	return nil
+}
+
+// checkRegistryMoves returns a warning if the source runs a registry whose schemas are not coming here. A producer that is pointed at
+// this cluster's registry would then get ids that mean other schemas in the copied records.
+func (c *Controller) checkRegistryMoves(ctx context.Context, s *selection, groups []groupcopy.Group) ([]string, error) {
+	registries := runningRegistries(groups)
+	if len(registries) == 0 || s.has(schemasTopic) {
+		return nil, nil
+	}
+	here, err := c.find(ctx, []string{schemasTopic})
+	if err != nil {
+		return nil, err
+	}
+	if t := here[schemasTopic]; t != nil && isCopy(t) {
+		return nil, nil
+	}
+	cure := "migrate the topic " + schemasTopic + " before any client uses this cluster's registry"
+	if s.all[schemasTopic] == nil {
+		cure = "this cluster's registry reads only a topic named " + schemasTopic + ", which the source does not show; " +
+			"keep the clients on the old registry, or import its schemas first"
+	}
+	return []string{fmt.Sprintf("the source runs a schema registry, in group %s: %s", enumerate(registries, ", "), cure)}, nil
+}
+
+// runningRegistries returns the names of the groups in which registries have members.
+func runningRegistries(groups []groupcopy.Group) (names []string) {
+	for _, g := range groups {
+		if g.Protocol == registryProtocol && g.Members > 0 {
+			names = append(names, safetext.Name(g.ID))
+		}
+	}
+	return names
+}

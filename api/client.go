@@ -64,7 +64,7 @@ func (c *ClientConfig) Validate() error {
 	}
 	for _, endpoint := range c.Endpoints {
 		u, err := url.Parse(endpoint)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
+		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
 			return configerr.Errorf("Endpoints", "%q is not http://host:port", endpoint)
 		}
 	}
@@ -118,9 +118,12 @@ func NewClient(config ClientConfig) (*Client, error) {
 	c := clientOver(config, config.HTTP)
 	if c.http == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
-		transport.MaxIdleConns, transport.MaxIdleConnsPerHost = 0, maxIdleConns
+		transport.MaxIdleConns = 0
+		transport.MaxIdleConnsPerHost = maxIdleConns
 		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
-		transport.DialTLSContext, transport.TLSClientConfig = c.dialTLS, config.TLS.Clone() // the latter for the way through a proxy
+		// the latter for the way through a proxy
+		transport.DialTLSContext = c.dialTLS
+		transport.TLSClientConfig = config.TLS.Clone()
 		c.http = &http.Client{
 			Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		}

@@ -131,7 +131,7 @@ func infoOf(h http.Header) Info {
 // unreached says that no connection was made, to the node or to the proxy on the way.
 func unreached(err error) bool {
 	var dial *net.OpError
-	return refusedTLS(err) || errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect")
+	return refusedTLS(err) || (errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect"))
 }
 
 // unansweredError is the error of an attempt without an answer. A node may have carried it out, unless no connection

@@ -76,7 +76,7 @@ func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, er
 func (g *coalescer) enter(ctx context.Context, body []byte) *queuedCommit {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.requests < maxCommitRequests || len(g.waiting) == 0 && g.commits.Load() <= coalesceAbove || time.Since(g.refused) < coalescePause {
+	if g.requests < maxCommitRequests || (len(g.waiting) == 0 && g.commits.Load() <= coalesceAbove) || time.Since(g.refused) < coalescePause {
 		g.requests++
 		return nil
 	}
@@ -102,7 +102,7 @@ func (c *Client) finishRequest(endpoint int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.requests--
-	for len(g.waiting) > 0 && g.requests < maxCommitRequests || len(g.waiting) >= maxFilesAtOnce { // a full request waits for nothing
+	for (len(g.waiting) > 0 && g.requests < maxCommitRequests) || len(g.waiting) >= maxFilesAtOnce { // a full request waits for nothing
 		queued := slices.Clone(g.waiting[:min(len(g.waiting), maxFilesAtOnce)])
 		g.waiting = slices.Delete(g.waiting, 0, len(queued))
 		g.requests++

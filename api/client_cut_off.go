@@ -43,7 +43,7 @@ func (c *Client) attemptUnlessCutOff(ctx context.Context, endpoint int, cl *call
 	// The caller's next write must not be overtaken by this one. Unless this one is fenced, it therefore waits until the
 	// leader has either proposed it, or would reject it as delayed. A node that does not lead could still forward it later.
 	patience := c.silence
-	isLost := func(path pathState) bool { return path == leaderCutOff || path == nodeCutOff && cl.fenced }
+	isLost := func(path pathState) bool { return path == leaderCutOff || (path == nodeCutOff && cl.fenced) }
 	if !cl.fenced {
 		patience += maxTransit
 	}

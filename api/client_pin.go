@@ -61,7 +61,9 @@ var (
 
 // check returns an error for the answer of a node that is not of the cluster. Such a node has done nothing.
 func (p *pin) check(resp *http.Response, endpoint int) error {
-	own, theirs, host := p.clusterID(), resp.Header.Get(protocol.HeaderCluster), resp.Request.URL.Host
+	own := p.clusterID()
+	theirs := resp.Header.Get(protocol.HeaderCluster)
+	host := resp.Request.URL.Host
 	switch {
 	case own == "" || resp.Header.Get(protocol.HeaderNode) == "":
 		return nil

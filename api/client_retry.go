@@ -87,9 +87,11 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 	defer cancel()
 	defer r.settle()
 	endpoints := len(r.client.config.Endpoints)
-	r.asked, r.ended = make([]time.Time, endpoints), make(chan outcome, endpoints)
+	r.asked = make([]time.Time, endpoints)
+	r.ended = make(chan outcome, endpoints)
 	r.begin(ctx, r.client.route.first(r.call.stale))
-	next, retry := time.NewTimer(r.client.silence), 0
+	next := time.NewTimer(r.client.silence)
+	retry := 0
 	defer next.Stop()
 	for {
 		select {
@@ -124,7 +126,8 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 
 // begin asks an endpoint that is not being asked.
 func (r *retries) begin(ctx context.Context, endpoint int) {
-	r.asked[endpoint], r.last = time.Now(), endpoint
+	r.last = endpoint
+	r.asked[endpoint] = time.Now()
 	r.open++
 	ask := r.client.ask
 	if r.client.pin != nil && !r.repeatable() { // only the writes of a Remote are rejected when they are delayed
@@ -138,14 +141,16 @@ func (r *retries) begin(ctx context.Context, endpoint int) {
 
 // note takes in how an attempt failed.
 func (r *retries) note(o *outcome) {
-	r.asked[o.endpoint], r.failed = time.Time{}, o.err
+	r.failed = o.err
+	r.asked[o.endpoint] = time.Time{}
 	r.open--
 	if errors.Is(o.err, &ops.Error{Code: ops.OutcomeUnknown}) {
 		r.unknown = o.err
 	}
 	switch {
 	case !unreached(o.err):
-		r.answered, r.answeredBy = o.err, o.endpoint
+		r.answered = o.err
+		r.answeredBy = o.endpoint
 	case o.endpoint == r.answeredBy:
 		r.answered = nil
 	}
@@ -219,7 +224,7 @@ func (r *retries) again(err error) bool {
 		return false
 	}
 	if e.Code == ops.OutcomeUnknown {
-		return r.repeatable() || r.call.fenced && errors.Is(err, errCutOff)
+		return r.repeatable() || (r.call.fenced && errors.Is(err, errCutOff))
 	}
 	return protocol.Errors[e.Code].Elsewhere
 }

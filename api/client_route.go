@@ -62,7 +62,8 @@ func (r *router) after(last int, stale bool, asked []time.Time) (endpoint int, o
 	for i := range r.nodes {
 		candidate := (last + 1 + i) % len(r.nodes)
 		if asked[candidate].IsZero() && (!ok || r.lostAt[candidate].Before(r.lostAt[endpoint])) {
-			endpoint, ok = candidate, true
+			endpoint = candidate
+			ok = true
 		}
 	}
 	if ok && !stale && r.next == last {

@@ -49,7 +49,7 @@ func nameRefusal(host string, err error) error {
 	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%s: %w: %w", host, ErrNodeCertificate, failed.Err)
 	}
-	if header, ok := errors.AsType[tls.RecordHeaderError](err); ok && header.Conn != nil || errors.Is(err, http.ErrSchemeMismatch) {
+	if header, ok := errors.AsType[tls.RecordHeaderError](err); (ok && header.Conn != nil) || errors.Is(err, http.ErrSchemeMismatch) {
 		return fmt.Errorf("%w: %s does not use TLS, use http:// or the node's https.addr", ErrScheme, host)
 	}
 	for op, ok := errors.AsType[*net.OpError](err); ok; op, ok = errors.AsType[*net.OpError](op.Err) {
@@ -87,8 +87,10 @@ func (c *Client) currentTLS() *tls.Config {
 
 func handshake(ctx context.Context, raw net.Conn, addr string, given *tls.Config) (*tls.Conn, error) {
 	host, _, _ := net.SplitHostPort(addr) // it was dialed
-	config, asked := given.Clone(), false
-	config.ServerName, config.NextProtos = cmp.Or(given.ServerName, host), []string{"http/1.1"}
+	config := given.Clone()
+	asked := false
+	config.ServerName = cmp.Or(given.ServerName, host)
+	config.NextProtos = []string{"http/1.1"}
 	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		asked = true
 		return certificateFor(request, given)
@@ -144,6 +146,7 @@ func (r *refusals) all(endpoint, endpoints int, err error) bool {
 	if r.by == nil {
 		r.by = map[int]bool{}
 	}
-	r.by[endpoint], r.last = true, err
+	r.by[endpoint] = true
+	r.last = err
 	return len(r.by) == endpoints
 }

@@ -174,7 +174,8 @@ func (e *Embedded) do(ctx context.Context, name string, req ops.Request, opts []
 }
 
 func (e *Embedded) doAs(ctx context.Context, by *access.Identity, name string, req ops.Request, opts []Option) (any, error) {
-	op, started := e.operations[name], time.Now()
+	op := e.operations[name]
+	started := time.Now()
 	e.metrics.inFlight.Inc()
 	defer e.metrics.inFlight.Dec()
 	o, err := optionsOf(op.verb, opts)

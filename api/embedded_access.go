@@ -36,7 +36,7 @@ func (e *Embedded) authorize(ctx context.Context, by *access.Identity, op *opera
 	}
 	var topics []topicRight
 	// Of a client without a user the least right is noted that would do, where a look at the state does not matter.
-	if !e.meets(by, op.need) || by.Kind == access.Anonymous && op.audited {
+	if !e.meets(by, op.need) || (by.Kind == access.Anonymous && op.audited) {
 		topics = topicRights(req)
 	}
 	if len(topics) == 0 {
@@ -135,7 +135,8 @@ type accessChange interface{ Change() *ops.AccessChange }
 func runAccessChange(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	if user, ok := req.(*ops.PutUserRequest); ok { // nothing below the log can draw a secret
 		keyed := *user
-		keyed.DecoyKey, req = rand.Text(), &keyed
+		req = &keyed
+		keyed.DecoyKey = rand.Text()
 	}
 	answer, info, err := runWrite(ctx, e, req, read)
 	if err == nil {

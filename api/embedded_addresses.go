@@ -84,7 +84,8 @@ func (b *addressBoard) add(r *ReportHealthRequest) (dial, missed []string) {
 func (b *addressBoard) sweep() {
 	if b.referrals == nil {
 		b.referrals = map[brokerListener]period{}
-		b.suspected, b.dialable = map[string]period{}, map[string]period{}
+		b.suspected = map[string]period{}
+		b.dialable = map[string]period{}
 	}
 	if time.Since(b.sweptAt) > evidenceTTL {
 		b.sweptAt = time.Now()

@@ -88,7 +88,8 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 		answer.Storage, err = tx.ObjectBytes()
 		return err
 	})
-	answer.MergeLagMs, answer.HeldBack = e.sessions.MergeLagMs(), e.sessions.HeldBack()
+	answer.MergeLagMs = e.sessions.MergeLagMs()
+	answer.HeldBack = e.sessions.HeldBack()
 	answer.BrokerProblems = e.health.problems()
 	answer.TimedOutBrokers = e.timedOutBrokers()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
@@ -141,13 +142,18 @@ func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
 		m := MemberStatus{NodeID: p.ID, RaftAddr: p.Addr, Leader: p.ID == s.LeaderID,
 			LastContactMs: -1, LastIndex: -1, CommitIndex: -1, AppliedIndex: -1, FeatureLevel: -1, DiskFreeBytes: -1}
 		if p.ID == s.NodeID {
-			m.Reachable, m.LastContactMs, m.FeatureLevel = true, 0, ops.FeatureLevel
-			m.LastIndex, m.CommitIndex, m.AppliedIndex = int64(s.LastIndex), int64(s.CommitIndex), int64(s.AppliedIndex)
+			m.Reachable = true
+			m.LastContactMs = 0
+			m.FeatureLevel = ops.FeatureLevel
+			m.LastIndex = int64(s.LastIndex)
+			m.CommitIndex = int64(s.CommitIndex)
+			m.AppliedIndex = int64(s.AppliedIndex)
 			if err := e.node.Ready(); err != nil {
 				m.Problem = err.Error()
 			}
 			if node, ok := e.node.(*raftnode.Node); ok && markerOf(node.StoreReport()) != "" {
-				m.Instance, m.StoreMarker = node.Instance(), markerOf(node.StoreReport())
+				m.Instance = node.Instance()
+				m.StoreMarker = markerOf(node.StoreReport())
 			}
 		}
 		answer.Members = append(answer.Members, m)
@@ -209,7 +215,8 @@ func runWorker(ctx context.Context, e *Embedded, r *RunWorkerRequest) (*RunWorke
 	if !slices.ContainsFunc(totals, func(t WorkerTotal) bool { return t.Value != 0 }) {
 		return nil, err
 	}
-	answer.Error, answer.Message = ops.Internal, err.Error()
+	answer.Message = err.Error()
+	answer.Error = ops.Internal
 	if e, ok := errors.AsType[*ops.Error](err); ok {
 		answer.Error = e.Code
 	}

@@ -52,7 +52,8 @@ func (f *feed) subscribe(r *brokerFrame) {
 
 // next is what has changed since the frame before; the first one waits for a state that has minIndex.
 func (f *feed) next(ctx context.Context, minIndex uint64) (frame feedFrame, err error) {
-	node, first := f.embedded.node, f.events == nil
+	node := f.embedded.node
+	first := f.events == nil
 	f.addLogs(&frame)
 	facts := feedFacts{
 		node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage(), f.embedded.QuotaVersion(),
@@ -60,7 +61,8 @@ func (f *feed) next(ctx context.Context, minIndex uint64) (frame feedFrame, err 
 	}
 	facts.Lineage.Floor = 0
 	if first || facts != f.facts { // the floor moves often, and means nothing to a broker
-		f.facts, frame.Facts = facts, jsonText(facts)
+		f.facts = facts
+		frame.Facts = jsonText(facts)
 	}
 	if !first && !f.more && node.AccessVersion() == f.version && node.Events() == f.events.Seq() {
 		return frame, nil
@@ -77,12 +79,16 @@ func jsonText(v any) string {
 }
 
 func (f *feed) addLogs(frame *feedFrame) {
-	f.changes, f.frames = f.embedded.logChanges(f.changes), f.frames+1
-	frame.LogsIndex, frame.AllLogs, frame.Logs, f.added = int64(f.changes.Index), f.changes.Reset, f.added, nil
+	f.changes = f.embedded.logChanges(f.changes)
+	f.frames = f.frames + 1
+	frame.LogsIndex = int64(f.changes.Index)
+	frame.AllLogs = f.changes.Reset
+	frame.Logs = f.added
+	f.added = nil
 	for _, k := range f.changes.Logs {
 		log := ops.LogRef{TopicID: k.Topic, Partition: k.Partition}
 		named, subscribed := f.logs[log]
-		if f.logs == nil || subscribed && named != f.frames {
+		if f.logs == nil || (subscribed && named != f.frames) {
 			frame.Logs = append(frame.Logs, log)
 		}
 		if subscribed {
@@ -93,11 +99,13 @@ func (f *feed) addLogs(frame *feedFrame) {
 
 func (f *feed) addAccess(tx *store.ReadTx, frame *feedFrame, first bool) error {
 	row, err := tx.Access()
-	if err != nil || !first && row.Version == f.version {
+	if err != nil || (!first && row.Version == f.version) {
 		return err
 	}
 	snapshot, err := f.embedded.guard.Snapshot(tx)
-	f.version, frame.Access, frame.AccessIndex = row.Version, jsonText(snapshot), int64(tx.Meta().AppliedIndex)
+	f.version = row.Version
+	frame.Access = jsonText(snapshot)
+	frame.AccessIndex = int64(tx.Meta().AppliedIndex)
 	return err
 }
 
@@ -108,7 +116,9 @@ func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 		if err != nil {
 			return err
 		}
-		f.events, frame.Reset, frame.Events = ops.WatchFrom(tx.Meta().AppliedIndex), true, []ops.WatchEvent{brokers}
+		f.events = ops.WatchFrom(tx.Meta().AppliedIndex)
+		frame.Reset = true
+		frame.Events = []ops.WatchEvent{brokers}
 	}
 	var events []ops.WatchEvent
 	events, f.more, err = f.events.Read(tx)
@@ -177,9 +187,11 @@ func (s *fedStrangers) addTo(n *note) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, fed := range s.byFeed {
-		n.Strangers, n.More = slices.Concat(n.Strangers, fed.Strangers), n.More || fed.More
+		n.Strangers = slices.Concat(n.Strangers, fed.Strangers)
+		n.More = n.More || fed.More
 	}
 	if n.Strangers = sumStrangers(n.Strangers); len(n.Strangers) > access.MaxStrangers {
-		n.Strangers, n.More = n.Strangers[:access.MaxStrangers], true
+		n.Strangers = n.Strangers[:access.MaxStrangers]
+		n.More = true
 	}
 }

@@ -35,7 +35,8 @@ func (e *Embedded) WatchLogs(ctx context.Context) iter.Seq[LogChanges] {
 		var changes raftnode.LogChanges
 		var logs []ops.LogRef
 		for {
-			changes, logs = e.logChanges(changes), logs[:0]
+			changes = e.logChanges(changes)
+			logs = logs[:0]
 			for _, k := range changes.Logs {
 				logs = append(logs, ops.LogRef{TopicID: k.Topic, Partition: k.Partition})
 			}

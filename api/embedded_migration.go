@@ -78,7 +78,7 @@ func (e *Embedded) CheckSources(ctx context.Context, clusterID string) (problems
 	}
 	check := func(process string, usage *console.Usage) {
 		switch {
-		case usage == nil || usage.Source != nil && *usage.Source == console.Source{}:
+		case usage == nil || (usage.Source != nil && *usage.Source == console.Source{}):
 			unknown = append(unknown, "whether "+process+" reaches the source: it has not reported yet")
 		case usage.Source == nil:
 			problems = append(problems, process+" has no migration.source.file")

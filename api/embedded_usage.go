@@ -33,14 +33,16 @@ func (e *Embedded) usageNote() usageNote {
 	if usage := e.usage.Load(); usage != nil {
 		n.Usage = new((*usage)())
 	}
-	reports, room := e.sessions.Usage(), maxUsageBytes
+	reports := e.sessions.Usage()
+	room := maxUsageBytes
 	for _, id := range slices.Sorted(maps.Keys(reports)) {
 		usage := new(console.Usage)
 		if json.Unmarshal([]byte(reports[id]), usage) != nil {
 			continue
 		}
 		if len(reports[id]) > maxUsageBytes/len(reports) && usage.Flows != nil { // in a large cluster the totals matter more
-			usage.Flows.Topics, usage.Flows.Clients = nil, nil
+			usage.Flows.Topics = nil
+			usage.Flows.Clients = nil
 		}
 		text, _ := json.Marshal(usage) // strings and numbers
 		if room -= max(len(text), leastUsageBytes); room >= 0 {
@@ -52,11 +54,14 @@ func (e *Embedded) usageNote() usageNote {
 
 // describeCluster needs no leader. The usage of what does not answer is left out.
 func (e *Embedded) describeCluster(ctx context.Context) (*console.Cluster, error) {
-	c, ofNodes, ofBrokers := &console.Cluster{Brokers: []console.Broker{}}, map[string]*console.Usage{}, map[int32]*console.Usage{}
+	c := &console.Cluster{Brokers: []console.Broker{}}
+	ofNodes := map[string]*console.Usage{}
+	ofBrokers := map[int32]*console.Usage{}
 	for id, text := range e.node.Notes(ctx) {
 		var n usageNote
 		_ = json.Unmarshal(text, &n) // a node that is silent has no usage
-		c.Nodes, ofNodes[id] = append(c.Nodes, console.Node{ID: id, Zone: n.Zone, Usage: n.Usage}), n.Usage
+		c.Nodes = append(c.Nodes, console.Node{ID: id, Zone: n.Zone, Usage: n.Usage})
+		ofNodes[id] = n.Usage
 		maps.Copy(ofBrokers, n.Brokers)
 	}
 	slices.SortFunc(c.Nodes, func(a, b console.Node) int { return cmp.Compare(a.ID, b.ID) })

@@ -82,6 +82,7 @@ func failed(f wire.Format, dst []byte, e *ops.Error) wireAnswer {
 // compress replaces the body of a response where that pays.
 func (e *Embedded) compress(a *wireAnswer) {
 	if body, ok := e.compressor.Compress(a.body); ok {
-		a.body, a.compressed = body, true
+		a.body = body
+		a.compressed = true
 	}
 }

@@ -50,12 +50,14 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 		len(frame) < forwardCallHead+int(frame[3]) {
 		return "", c, errForwardFrame
 	}
-	c.in, c.out = wire.Format(frame[1]), wire.Format(frame[2])
+	c.in = wire.Format(frame[1])
+	c.out = wire.Format(frame[2])
 	if c.in > wire.MsgpackRaw || c.out > wire.MsgpackRaw {
 		return "", c, errForwardFrame
 	}
 	name := frame[forwardCallHead:][:frame[3]]
-	c.by, c.body = &access.Identity{Port: access.PortHTTP}, frame[forwardCallHead+len(name):]
+	c.by = &access.Identity{Port: access.PortHTTP}
+	c.body = frame[forwardCallHead+len(name):]
 	c.acceptsCompressed = frame[0] == forwardAcceptsCompressed
 	if frame[0] >= forwardWithCaller {
 		c.body, err = parseCaller(c.body, c.by)
@@ -84,7 +86,9 @@ func parseCaller(frame []byte, by *access.Identity) (rest []byte, err error) {
 	if len(frame) < fixed || access.Kind(frame[0]) > access.Node {
 		return nil, errForwardFrame
 	}
-	by.Kind, by.Created, by.PasswordSet = access.Kind(frame[0]), binary.BigEndian.Uint64(frame[1:]), binary.BigEndian.Uint64(frame[9:])
+	by.Kind = access.Kind(frame[0])
+	by.Created = binary.BigEndian.Uint64(frame[1:])
+	by.PasswordSet = binary.BigEndian.Uint64(frame[9:])
 	rest = frame[fixed:]
 	var texts [3][]byte
 	for i := range texts {
@@ -92,9 +96,11 @@ func parseCaller(frame []byte, by *access.Identity) (rest []byte, err error) {
 		if n <= 0 || length > uint64(len(rest)-n) {
 			return nil, errForwardFrame
 		}
-		texts[i], rest = rest[n:][:length], rest[n:][length:]
+		texts[i] = rest[n:][:length]
+		rest = rest[n:][length:]
 	}
-	by.Name, by.TokenHash = string(texts[0]), string(texts[2])
+	by.Name = string(texts[0])
+	by.TokenHash = string(texts[2])
 	by.Host, _ = netip.AddrFromSlice(texts[1]) // the owner and the node have none
 	return rest, nil
 }
@@ -111,7 +117,7 @@ func appendAnswer(a wireAnswer) []byte {
 
 func parseAnswer(frame []byte) (a wireAnswer, err error) {
 	rest := len(frame) - forwardAnswerTrail
-	if rest < 0 || frame[len(frame)-1] != forwardVersion && frame[len(frame)-1] != forwardCompressedAnswer {
+	if rest < 0 || (frame[len(frame)-1] != forwardVersion && frame[len(frame)-1] != forwardCompressedAnswer) {
 		return a, errForwardFrame
 	}
 	trail := frame[rest:]
@@ -119,8 +125,10 @@ func parseAnswer(frame []byte) (a wireAnswer, err error) {
 	if rest < 0 {
 		return a, errForwardFrame
 	}
-	a.body, a.code = frame[:rest], ops.Code(frame[rest:len(frame)-forwardAnswerTrail])
-	a.info.Index, a.info.AppliedIndex = binary.BigEndian.Uint64(trail), binary.BigEndian.Uint64(trail[8:])
+	a.code = ops.Code(frame[rest : len(frame)-forwardAnswerTrail])
+	a.body = frame[:rest]
+	a.info.Index = binary.BigEndian.Uint64(trail)
+	a.info.AppliedIndex = binary.BigEndian.Uint64(trail[8:])
 	if frame[len(frame)-1] == forwardCompressedAnswer {
 		a.body, err = compression.DecompressFrame(a.body)
 	}

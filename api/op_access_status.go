@@ -54,7 +54,8 @@ func accessStatus(
 		if json.Unmarshal(text, &n) != nil {
 			answer.Silent = append(answer.Silent, node)
 		}
-		answer.Anonymous, answer.More = append(answer.Anonymous, n.Strangers...), answer.More || n.More
+		answer.Anonymous = append(answer.Anonymous, n.Strangers...)
+		answer.More = answer.More || n.More
 	}
 	slices.Sort(answer.Silent)
 	answer.Anonymous = sumStrangers(answer.Anonymous)

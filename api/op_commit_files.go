@@ -55,7 +55,8 @@ func commitFiles(ctx context.Context, e *Embedded, r *CommitFilesRequest) (*Comm
 
 // commitOne counts as a commit-file of the same caller: a node that has lost the lead may go by old rights.
 func (e *Embedded) commitOne(ctx context.Context, r *ops.CommitFileRequest) (file CommittedFile) {
-	op, started := e.operations[commitFileName], time.Now()
+	op := e.operations[commitFileName]
+	started := time.Now()
 	defer e.recoverPanic(op, func(fault *ops.Error) { file = CommittedFile{Error: fault.Code, Message: fault.Message} })
 	answer, info, err := e.run(ctx, callerOf(ctx), op, r, raftnode.ReadOptions{})
 	if moved(op, raftnode.ReadOptions{}, err) {

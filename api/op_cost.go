@@ -53,7 +53,8 @@ func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
 		if err != nil || !(price >= 0 && price <= maxPrice) {
 			return nil, ops.Errorf(ops.InvalidRequest, "%s: %q is not a number from 0 to 1000000, such as 0.023", field.name, field.text)
 		}
-		*field.to, given = price, &p
+		*field.to = price
+		given = &p
 	}
 	return given, nil
 }

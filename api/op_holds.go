@@ -69,7 +69,9 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	if w := e.workers.Load(); w != nil {
 		hooks = w.Deletion
 	}
-	now, lineage, response := e.nowMs(), e.lineage(), &HoldObjectsResponse{}
+	now := e.nowMs()
+	lineage := e.lineage()
+	response := &HoldObjectsResponse{}
 	if hooks.Grace != nil && !deletedByAnother(lineage) {
 		response.CompleteUntil = now + hooks.Grace().Milliseconds()
 	}
@@ -79,7 +81,8 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	if err := checkHold(r.KeepMs, hooks.LongestHold, lineage); err != nil {
 		return nil, err
 	}
-	response.HeldFrom, response.HeldUntil = now, now+r.KeepMs
+	response.HeldFrom = now
+	response.HeldUntil = now + r.KeepMs
 	response.CompleteUntil = max(response.CompleteUntil, response.HeldUntil)
 	updated, err := e.updateHolds(ctx, ops.UpdateHolds{NowMs: now, Until: response.HeldUntil})
 	if updated.Full {
@@ -98,7 +101,8 @@ func deletedByAnother(l store.Lineage) bool {
 // That cluster's later backups refer to objects that this state does not know. A state that cannot be read gives 0, but
 // then it fences no orphan either.
 func (e *Embedded) inheritedHoldUntil(ctx context.Context) (until int64) {
-	lineage, now := e.lineage(), e.nowMs()
+	lineage := e.lineage()
+	now := e.nowMs()
 	if lineage.LeaderEpoch == 0 { // never restored
 		return 0
 	}

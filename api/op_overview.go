@@ -153,7 +153,8 @@ func getGroupLag(
 			return err
 		}
 		answer.Error = ops.None
-		from, rows := store.LogKey{Topic: r.FromTopicID, Partition: r.FromPartition}, int(r.Limit)
+		from := store.LogKey{Topic: r.FromTopicID, Partition: r.FromPartition}
+		rows := int(r.Limit)
 		next, err := e.surveyor.Lags(tx, r.GroupID, &g, from, &rows, answer.NowMs, func(p survey.PartitionLag) {
 			answer.Partitions = append(answer.Partitions, p)
 		})

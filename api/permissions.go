@@ -66,11 +66,13 @@ var needs = []struct {
 // setNeeds completes the verbs. One that nobody has thought about is for administrators.
 func setNeeds(all map[string]*verb) {
 	for _, v := range all {
-		v.need, v.audited = forAdministrators, v.write
+		v.need = forAdministrators
+		v.audited = v.write
 	}
 	for _, line := range needs {
 		for _, name := range line.verbs {
-			all[name].need, all[name].audited = line.need, line.audited
+			all[name].need = line.need
+			all[name].audited = line.audited
 		}
 	}
 }

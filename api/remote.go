@@ -72,9 +72,11 @@ const remoteRetryFor = 5 * time.Second
 func NewRemote(client *Client, config RemoteConfig) *Remote {
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	own := client.config
-	own.Format, own.RetryFor = wire.MsgpackRaw, min(own.RetryFor, remoteRetryFor)
+	own.Format = wire.MsgpackRaw
+	own.RetryFor = min(own.RetryFor, remoteRetryFor)
 	r := &Remote{client: clientOver(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
-	r.Operations, r.client.pin = Operations{r}, &pin{clocks: map[int]nodeClock{}}
+	r.Operations = Operations{r}
+	r.client.pin = &pin{clocks: map[int]nodeClock{}}
 	r.client.rack = config.Rack
 	r.mirror = access.NewMirror(access.Config{Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth})
 	r.facts.Store(&feedFacts{Settings: ops.DefaultSettings()})
@@ -150,7 +152,8 @@ func (r *Remote) raiseFloor(index uint64) {
 func (r *Remote) await(ctx context.Context, holds func() bool) error {
 	for {
 		r.mu.Lock()
-		done, changed := holds(), r.changed.Next()
+		done := holds()
+		changed := r.changed.Next()
 		r.mu.Unlock()
 		if done {
 			return nil

@@ -195,13 +195,15 @@ func (r *Remote) askBarriers() {
 	for bs := &r.barriers; ; {
 		bs.mu.Lock()
 		b := bs.next
-		bs.next, bs.asking = nil, b != nil
+		bs.next = nil
+		bs.asking = b != nil
 		bs.mu.Unlock()
 		if b == nil {
 			return
 		}
 		_, info, err := r.call(r.ctx, verbs["get-log-info"], &ops.GetLogInfoRequest{}, raftnode.ReadOptions{})
-		b.index, b.err = info.AppliedIndex, err
+		b.index = info.AppliedIndex
+		b.err = err
 		close(b.done)
 	}
 }

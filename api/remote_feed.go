@@ -84,7 +84,10 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 	}
 	r.metrics.feeds.Inc()
 	r.config.Logger.Info("following the control plane", "node", resp.Header.Get(protocol.HeaderNode), "cluster", o.ClusterID)
-	r.change(func() { r.problem, r.fed = nil, true })
+	r.change(func() {
+		r.problem = nil
+		r.fed = true
+	})
 	defer r.change(func() { r.fed = false })
 	for _, help := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitCheaperNode(ctx, o) }} {
 		helpers.Go(func() {

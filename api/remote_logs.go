@@ -61,7 +61,10 @@ type remoteLogs struct {
 	pending       chan struct{} // there may be unsent ones
 }
 
-func (l *remoteLogs) init() { l.unsent, l.pending = map[ops.LogRef]struct{}{}, make(chan struct{}, 1) }
+func (l *remoteLogs) init() {
+	l.unsent = map[ops.LogRef]struct{}{}
+	l.pending = make(chan struct{}, 1)
+}
 
 // touch needs mu.
 func (l *remoteLogs) touch(log ops.LogRef) {

@@ -132,7 +132,9 @@ func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query st
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
-	req.URL.RawQuery, req.Close = query, body != nil // or a refusal would wait for the end of the body
+	// or a refusal would wait for the end of the body
+	req.URL.RawQuery = query
+	req.Close = body != nil
 	c.addCredentials(req)
 	c.pin.mark(req)
 	resp, err := c.roundTrip(req)

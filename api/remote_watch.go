@@ -59,7 +59,9 @@ func (w *remoteWatchers) add(events []ops.WatchEvent, reset bool) {
 			}
 		}
 		event.Kind = ops.WatchChange
-		w.events, w.index, w.next = append(w.events, event), event.Index, w.next+1
+		w.events = append(w.events, event)
+		w.index = event.Index
+		w.next = w.next + 1
 	}
 	w.events = w.events[max(len(w.events)-keptEvents, 0):]
 	if reset {

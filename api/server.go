@@ -73,7 +73,8 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 		heartbeat: protocol.WatchHeartbeat, maxBehind: maxBehind,
 	}
 	closing, end := context.WithCancel(context.Background())
-	s.closing, s.clock = closing, newNodeClock()
+	s.closing = closing
+	s.clock = newNodeClock()
 	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
 	s.routes = s.makeRoutes()
 	s.http = newHTTPServer(s, e.guard)

@@ -54,7 +54,7 @@ func (s *Server) logIn(r *http.Request) (*access.Identity, error) {
 func logInAt(guard *access.Guard, peer access.Peer, r *http.Request) (*access.Identity, error) {
 	// Where there never was a user, credentials are meant for a proxy on the way. Those of OAuth need no user.
 	isOAuth := guard.AcceptsOAuth() && oauth.IsJWT(bearer(r))
-	if !hasCredentials(r) || !isOAuth && guard.Version() == 0 && !guard.Asks(peer) {
+	if !hasCredentials(r) || (!isOAuth && guard.Version() == 0 && !guard.Asks(peer)) {
 		return guard.Unnamed(peer)
 	}
 	if name, password, ok := r.BasicAuth(); ok {

@@ -89,7 +89,8 @@ var errNoRules = ops.Errorf(ops.NoLeader, "this broker has no control plane, and
 // admitObserver refuses a client that may not see reasons and metrics. Before its first contact a broker has nothing of
 // its cluster's to show, like a node with an empty state.
 func (s *BrokerServer) admitObserver(r *http.Request) error {
-	peer, guard := s.config.peerOf(r), s.remote.Guard()
+	peer := s.config.peerOf(r)
+	guard := s.remote.Guard()
 	if s.remote.ClusterID() == "" && !peer.Asked {
 		return nil
 	}

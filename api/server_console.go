@@ -63,7 +63,8 @@ func consoleRoute[Req any](s *Server, n need, call func(context.Context, *access
 		if by == nil {
 			return
 		}
-		request, decoder := new(Req), json.NewDecoder(http.MaxBytesReader(w, r.Body, maxConsoleBody))
+		request := new(Req)
+		decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxConsoleBody))
 		decoder.DisallowUnknownFields()
 		if err := decoder.Decode(request); err != nil {
 			s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "body: %v", err))
@@ -92,7 +93,8 @@ func (s *Server) records(ctx context.Context, by *access.Identity, r *console.Re
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
-	guard, right := s.embedded.guard, access.Read.Topic(r.Topic)
+	guard := s.embedded.guard
+	right := access.Read.Topic(r.Topic)
 	version := guard.Version()
 	if err := guard.Authorize(by, right); err != nil {
 		return nil, err

@@ -38,7 +38,8 @@ func (b *buffers) release() {
 
 // operation answers a request for one operation.
 func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation) {
-	started, m := time.Now(), s.embedded.metrics
+	started := time.Now()
+	m := s.embedded.metrics
 	m.inFlight.Inc()
 	defer m.inFlight.Dec()
 	b := bufferPool.Get().(*buffers)
@@ -142,7 +143,8 @@ const retryAfter = "1"
 
 // send writes an answer with its status.
 func send(w http.ResponseWriter, f wire.Format, a wireAnswer) {
-	h, status := w.Header(), http.StatusOK
+	h := w.Header()
+	status := http.StatusOK
 	if a.code != "" {
 		status = protocol.Status(a.code)
 	}

@@ -73,7 +73,8 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, by *access.Id
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
-	e, control := s.embedded, http.NewResponseController(w)
+	e := s.embedded
+	control := http.NewResponseController(w)
 	stream := feedStream{server: s, feed: e.newFeed(), requests: make(chan *brokerFrame),
 		out:     deadlineWriter{w, control, protocol.WatchStall},
 		allowed: func() bool { return e.meets(by, forBrokers) && e.meets(by, forAdministrators) }}
@@ -136,7 +137,8 @@ func (s *feedStream) read(ctx context.Context, body io.Reader) {
 func (s *feedStream) run(ctx context.Context, first *feedFrame) error {
 	beats := time.NewTicker(feedBeat)
 	defer beats.Stop()
-	beat, err := false, s.send(first)
+	beat := false
+	err := s.send(first)
 	for err == nil {
 		moved := s.server.embedded.node.Moved()
 		var frame feedFrame

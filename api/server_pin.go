@@ -33,10 +33,11 @@ func (s *Server) checkCluster(w http.ResponseWriter, r *http.Request) error {
 	if !strings.Contains(r.URL.RawQuery, prefix) {
 		return nil
 	}
-	own, foreign := s.embedded.clusterID(), false
+	own := s.embedded.clusterID()
+	foreign := false
 	r.URL.RawQuery = strings.Join(slices.DeleteFunc(strings.Split(r.URL.RawQuery, "&"), func(param string) bool {
 		id, ok := strings.CutPrefix(param, prefix)
-		foreign = foreign || ok && (id != own || own == "")
+		foreign = foreign || (ok && (id != own || own == ""))
 		return ok
 	}), "&")
 	w.Header().Set(protocol.HeaderCluster, cmp.Or(own, noCluster))

@@ -31,7 +31,8 @@ func (s *Server) session(w http.ResponseWriter, r *http.Request) {
 	answer := session{User: by.Principal()}
 	if r.Method == http.MethodPost {
 		token, ends := s.embedded.guard.OpenSession(by)
-		answer.Token, answer.ExpiresAt = token, ends.UnixMilli()
+		answer.Token = token
+		answer.ExpiresAt = ends.UnixMilli()
 	}
 	sendJSON(w, http.StatusOK, answer)
 }

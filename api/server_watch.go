@@ -29,7 +29,8 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	if by == nil {
 		return
 	}
-	started, m := time.Now(), s.embedded.watches
+	started := time.Now()
+	m := s.embedded.watches
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
@@ -112,9 +113,11 @@ func watchFrom(r *http.Request) (from uint64, err error) {
 			return 0, ops.Errorf(ops.InvalidRequest, "%q: a watch accepts one %s", name, protocol.ParamFromIndex)
 		}
 	}
-	name, text := protocol.ParamFromIndex, values.Get(protocol.ParamFromIndex)
+	text := values.Get(protocol.ParamFromIndex)
+	name := protocol.ParamFromIndex
 	if last := r.Header.Get(protocol.HeaderLastEventID); last != "" {
-		name, text = protocol.HeaderLastEventID, last
+		name = protocol.HeaderLastEventID
+		text = last
 	}
 	if text == "" && !values.Has(protocol.ParamFromIndex) {
 		return 0, nil

@@ -166,7 +166,8 @@ const maxMatchedACLs = 100_000
 // deleteACLs deletes the ACLs that the filters match.
 func (b *Broker) deleteACLs(ctx context.Context, c *call, r *kmsg.DeleteACLsRequest) *kmsg.DeleteACLsResponse {
 	accounts, v := b.accounts(c)
-	response, found := kmsg.NewPtrDeleteACLsResponse(), make([][]ops.ACL, len(r.Filters))
+	response := kmsg.NewPtrDeleteACLsResponse()
+	found := make([][]ops.ACL, len(r.Filters))
 	var all []ops.ACL
 	for i := range r.Filters {
 		if len(all) > maxMatchedACLs {
@@ -184,7 +185,8 @@ func (b *Broker) deleteACLs(ctx context.Context, c *call, r *kmsg.DeleteACLsRequ
 	for i := range found {
 		for _, acl := range found[i] {
 			a := toKafkaACL(acl)
-			a.ErrorCode, a.ErrorMessage = written[acl].code, written[acl].message
+			a.ErrorCode = written[acl].code
+			a.ErrorMessage = written[acl].message
 			response.Results[i].MatchingACLs = append(response.Results[i].MatchingACLs, a)
 		}
 	}

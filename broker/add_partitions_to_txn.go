@@ -17,9 +17,11 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 	response := kmsg.NewPtrAddPartitionsToTxnResponse()
 	response.Topics = make([]kmsg.AddPartitionsToTxnResponseTopic, len(r.Topics))
 	add := &ops.AddToTransactionRequest{TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch}
-	rejection, seen := b.admitTransaction(c, r.TransactionalID), seenLogs{}
+	rejection := b.admitTransaction(c, r.TransactionalID)
+	seen := seenLogs{}
 	var results []*int16 // of the partitions in add
-	code, each := rejection, []ops.Code(nil)
+	code := rejection
+	var each []ops.Code
 	for i, asked := range r.Topics {
 		partitions := make([]kmsg.AddPartitionsToTxnResponseTopicPartition, 0, len(asked.Partitions))
 		for _, p := range asked.Partitions {
@@ -29,10 +31,12 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 				log, result.ErrorCode = b.transactionPartition(ctx, c, asked.Topic, store.TopicID{}, p)
 			}
 			if result.ErrorCode != 0 {
-				partitions, code = append(partitions, result), kerr.OperationNotAttempted.Code
+				partitions = append(partitions, result)
+				code = kerr.OperationNotAttempted.Code
 			} else if seen.first(log) {
 				partitions = append(partitions, result)
-				add.Partitions, results = append(add.Partitions, log), append(results, &partitions[len(partitions)-1].ErrorCode)
+				add.Partitions = append(add.Partitions, log)
+				results = append(results, &partitions[len(partitions)-1].ErrorCode)
 			}
 		}
 		response.Topics[i] = kmsg.AddPartitionsToTxnResponseTopic{Topic: asked.Topic, Partitions: partitions}
@@ -41,7 +45,8 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 		code, each = b.addToTransaction(ctx, c, add)
 	}
 	if slices.Contains(each, ops.CoordinatorLoadInProgress) { // a topic is being migrated, and the producer retries all
-		code, each = kerr.CoordinatorLoadInProgress.Code, nil
+		code = kerr.CoordinatorLoadInProgress.Code
+		each = nil
 	}
 	for i, result := range results {
 		*result = code

@@ -56,7 +56,8 @@ func (b *Broker) alterConfigs(ctx context.Context, c *call, r *kmsg.AlterConfigs
 
 func (b *Broker) changeConfigs(ctx context.Context, c *call, changes []configChange, validateOnly bool) []itemStatus {
 	defer b.awaitWrites(ctx, c)
-	statuses, twice := make([]itemStatus, len(changes)), repeated(changes, func(c *configChange) configResource { return c.configResource })
+	twice := repeated(changes, func(c *configChange) configResource { return c.configResource })
+	statuses := make([]itemStatus, len(changes))
 	for i := range changes {
 		change := &changes[i]
 		if twice[change.configResource] {
@@ -165,7 +166,7 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 			if (sets || deleted[key]) && cmp.Or(value, topicKeys[key].Default) != b.config.topicValue(present, key) {
 				return nil, nil, errorStatus(kerr.InvalidConfig, key+" of an existing topic cannot be changed")
 			}
-		case !has || sets || !deleted[key] && !change.replaces:
+		case !has || sets || (!deleted[key] && !change.replaces):
 		case b.featureLevel() >= ops.KafkaLevel:
 			unset = append(unset, key)
 		default:
@@ -178,7 +179,8 @@ func (b *Broker) changedConfig(present map[string]string, change *configChange) 
 // changedList appends the words that a list lacks, or subtracts words from it.
 func changedList(list, given string, appends bool) string {
 	split := func(s string) []string { return strings.Fields(strings.ReplaceAll(s, ",", " ")) }
-	words, named := split(list), split(given)
+	words := split(list)
+	named := split(given)
 	if appends {
 		return strings.Join(distinct(append(words, named...), itself), ",")
 	}

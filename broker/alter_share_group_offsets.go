@@ -24,21 +24,26 @@ func (b *Broker) alterShareGroupOffsets(
 	var answers []*int16
 	for i, asked := range r.Topics {
 		topic := &response.Topics[i]
-		topic.Topic, topic.Partitions = asked.Topic, make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(asked.Partitions))
+		topic.Topic = asked.Topic
+		topic.Partitions = make([]kmsg.AlterShareGroupOffsetsResponseTopicPartition, len(asked.Partitions))
 		for j, to := range asked.Partitions {
 			p := &topic.Partitions[j]
 			info, code := b.offsetPartition(ctx, c, asked.Topic, store.TopicID{}, to.Partition)
-			p.Partition, p.ErrorCode = to.Partition, code
+			p.Partition = to.Partition
+			p.ErrorCode = code
 			switch {
 			case code == kerr.CoordinatorLoadInProgress.Code: // clients retry only after an error of the whole request
 				return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: code}
 			case info == nil:
 			case to.StartOffset < -1:
-				p.ErrorCode, p.ErrorMessage = kerr.InvalidRequest.Code, message("StartOffset must be an offset, or -1 for none")
+				p.ErrorCode = kerr.InvalidRequest.Code
+				p.ErrorMessage = message("StartOffset must be an offset, or -1 for none")
 			default:
 				topic.TopicID = info.TopicID
 				start := ops.AlterSharePartition{TopicID: info.TopicID, Partition: to.Partition, StartOffset: to.StartOffset}
-				starts, names, answers = append(starts, start), append(names, asked.Topic), append(answers, &p.ErrorCode)
+				starts = append(starts, start)
+				names = append(names, asked.Topic)
+				answers = append(answers, &p.ErrorCode)
 			}
 		}
 	}

@@ -99,7 +99,7 @@ func (a *recordLimits) checkRecords(b recordbatch.Batch, now time.Time) (checked
 		return checkedBatch{}, rejectBatch(kerr.InvalidRecord, "%v", err)
 	case a.appendTime && b.HasAppendTime():
 		return checkedBatch{}, rejectBatch(kerr.InvalidTimestamp, "a producer must not set the timestamp type LogAppendTime")
-	case len(found.Outside) > 0 || a.needsKeys && len(found.Keyless()) > 0:
+	case len(found.Outside) > 0 || (a.needsKeys && len(found.Keyless()) > 0):
 		return checkedBatch{}, a.rejectRecords(&found, earliest, latest)
 	}
 	b.SetCreateTime(found.Max)
@@ -136,7 +136,8 @@ func (a *recordLimits) rejectRecords(found *recordbatch.Findings, earliest, late
 }
 
 func (a *recordLimits) timestampBounds(now time.Time) (earliest, latest int64) {
-	earliest, latest = math.MinInt64, math.MaxInt64
+	earliest = math.MinInt64
+	latest = math.MaxInt64
 	if !a.appendTime && a.behind < forever {
 		earliest = now.Add(-a.behind).UnixMilli()
 	}

@@ -13,7 +13,8 @@ type partitionBatch[Q, R any] struct {
 }
 
 func (p *partitionBatch[Q, R]) add(item Q, result *R) {
-	p.items, p.results = append(p.items, item), append(p.results, result)
+	p.items = append(p.items, item)
+	p.results = append(p.results, result)
 }
 
 // run calls do with batches of at most size items. After an error the remaining results go to fail.
@@ -30,7 +31,8 @@ func distinct[T any, K comparable](items []T, key func(*T) K) []T {
 	if len(items) < 2 {
 		return items
 	}
-	seen, kept := map[K]struct{}{}, items[:0]
+	seen := map[K]struct{}{}
+	kept := items[:0]
 	for i := range items {
 		k := key(&items[i])
 		if _, again := seen[k]; !again {

@@ -105,7 +105,8 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		listeners: map[net.Listener]struct{}{}, connections: map[*connection]struct{}{},
 		produceQuotas: quota.NewLimiter(), fetchQuotas: quota.NewLimiter(),
 	}
-	b.meter, b.peerKey = traffic.NewMeter(clockwork.NewRealClock(), config.Registerer), peerlink.NewKey()
+	b.meter = traffic.NewMeter(clockwork.NewRealClock(), config.Registerer)
+	b.peerKey = peerlink.NewKey()
 	b.byTopic = traffic.NewTopics(clockwork.NewRealClock(), config.Registerer)
 	b.zones, _ = config.clientZones() // validated
 	b.plane, b.planeHas = adaptPlane(plane, b.logger)
@@ -303,7 +304,9 @@ func Refuse(conn net.Conn) {
 func (b *Broker) newConnectionAt(conn net.Conn, listener net.Addr, as ops.Listener) *connection {
 	c := newConnection(b, conn)
 	c.listener = cmp.Or(as.Name, b.defaultListener(conn))
-	c.login.guard, c.login.listener, c.login.requiresSASL = b.guard, listener, as.RequiresSASL()
+	c.login.guard = b.guard
+	c.login.listener = listener
+	c.login.requiresSASL = as.RequiresSASL()
 	c.zone = b.zones.of(conn.RemoteAddr().String(), c.listener)
 	return c
 }

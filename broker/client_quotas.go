@@ -108,9 +108,11 @@ func quotaChange(r *kmsg.AlterClientQuotasRequestEntry) (change *ops.AlterQuotaR
 // quotaEntity parses an entity, in which a null name means the default. It returns the zero entity with an error.
 func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e ops.QuotaEntity, _ itemStatus) {
 	for _, part := range parts {
-		name, isDefault := &e.User, &e.DefaultUser
+		name := &e.User
+		isDefault := &e.DefaultUser
 		if part.Type == entityClientID {
-			name, isDefault = &e.ClientID, &e.DefaultClientID
+			name = &e.ClientID
+			isDefault = &e.DefaultClientID
 		}
 		switch {
 		case part.Type != entityUser && part.Type != entityClientID:
@@ -121,7 +123,8 @@ func quotaEntity(parts []kmsg.AlterClientQuotasRequestEntryEntity) (e ops.QuotaE
 		case part.Name != nil && *part.Name == "":
 			return ops.QuotaEntity{}, errorStatus(kerr.InvalidRequest, "the name of a "+part.Type+" must not be empty")
 		}
-		*name, *isDefault = text(part.Name), part.Name == nil
+		*name = text(part.Name)
+		*isDefault = part.Name == nil
 	}
 	return e, itemStatus{}
 }

@@ -102,7 +102,8 @@ func (b *Broker) checkConfig(config map[string]string) itemStatus {
 // checkLags validates the compaction lags that a change leaves a topic with, as the control plane will. Invalid lags that an
 // earlier release accepted do not block other changes.
 func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) itemStatus {
-	lags, changed := map[string]string{}, false
+	lags := map[string]string{}
+	changed := false
 	for _, key := range []string{"min.compaction.lag.ms", "max.compaction.lag.ms"} {
 		if value := cmp.Or(change.Config[key], present[key]); value != "" && !slices.Contains(change.Unset, key) {
 			lags[key] = value

@@ -218,7 +218,8 @@ func (c *connection) read(ctx context.Context) error {
 			lease.Release()
 			return err
 		}
-		a.lease, c.hasRequest = lease, true
+		a.lease = lease
+		c.hasRequest = true
 		c.responses <- a // the writer always drains the queue, even after an error
 		if c.login.failed {
 			return errAuthentication
@@ -247,10 +248,13 @@ func (c *connection) handle(ctx context.Context, frame []byte, lease *memory.Lea
 	if c.login.bare {
 		return c.login.bareStep(ctx, frame)
 	}
-	header, received := kbin.Reader{Src: frame}, time.Now()
-	key, version, id := header.Int16(), header.Int16(), header.Int32()
+	header := kbin.Reader{Src: frame}
+	received := time.Now()
+	key := header.Int16()
+	version := header.Int16()
+	id := header.Int32()
 	entry, ok := c.broker.apis[key]
-	if !ok || c.forwardedFor != nil && !crossesLinks(key) {
+	if !ok || (c.forwardedFor != nil && !crossesLinks(key)) {
 		return nil, protocolErrorf("unsupported API key %d (%s)", key, kmsg.NameForKey(key))
 	}
 	user, err := c.login.admit(kmsg.Key(key), &entry)

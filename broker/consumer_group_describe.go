@@ -16,7 +16,9 @@ func (b *Broker) consumerGroupDescribe(
 	response := kmsg.NewPtrConsumerGroupDescribeResponse()
 	refuse := func(id string, code int16, why *string) {
 		g := kmsg.NewConsumerGroupDescribeResponseGroup()
-		g.Group, g.ErrorCode, g.ErrorMessage = id, code, why
+		g.Group = id
+		g.ErrorCode = code
+		g.ErrorMessage = why
 		response.Groups = append(response.Groups, g)
 	}
 	for _, g := range b.groups.DescribeConsumers(ctx, allowed) {
@@ -37,7 +39,8 @@ func (b *Broker) consumerGroupDescribe(
 
 // seesMember reports whether the client may describe the topics of a member, and reserves the memory to send it.
 func (c *call) seesMember(ctx context.Context, m *kmsg.ConsumerGroupDescribeResponseGroupMember) bool {
-	topics, bytes := slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions), len(m.ClientID)
+	topics := slices.Concat(m.Assignment.TopicPartitions, m.TargetAssignment.TopicPartitions)
+	bytes := len(m.ClientID)
 	for _, t := range topics {
 		bytes += 8 * len(t.Partitions)
 		if !c.seesTopic(t.Topic) {

@@ -14,7 +14,8 @@ import (
 // createPartitions adds partitions to topics.
 func (b *Broker) createPartitions(ctx context.Context, c *call, r *kmsg.CreatePartitionsRequest) *kmsg.CreatePartitionsResponse {
 	defer b.awaitWrites(ctx, c)
-	response, name := kmsg.NewPtrCreatePartitionsResponse(), func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
+	response := kmsg.NewPtrCreatePartitionsResponse()
+	name := func(t *kmsg.CreatePartitionsRequestTopic) string { return t.Topic }
 	twice := repeated(r.Topics, name)
 	for _, asked := range distinct(r.Topics, name) {
 		v := errorStatus(kerr.InvalidRequest, "duplicate topic in the request")

@@ -23,10 +23,13 @@ const maxCreatedPartitions = 100_000
 // createTopics creates topics. validate_only makes the same checks.
 func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopicsRequest) *kmsg.CreateTopicsResponse {
 	defer b.awaitWrites(ctx, c)
-	response, name := kmsg.NewPtrCreateTopicsResponse(), func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
-	twice, view := repeated(r.Topics, name), b.viewOf(ctx, c)
+	response := kmsg.NewPtrCreateTopicsResponse()
+	name := func(t *kmsg.CreateTopicsRequestTopic) string { return t.Topic }
+	twice := repeated(r.Topics, name)
+	view := b.viewOf(ctx, c)
 	for _, asked := range distinct(r.Topics, name) {
-		topic, v := ops.CreateTopic{}, errorStatus(kerr.InvalidRequest, "duplicate topic in the request")
+		topic := ops.CreateTopic{}
+		v := errorStatus(kerr.InvalidRequest, "duplicate topic in the request")
 		if !twice[asked.Topic] {
 			topic, v = b.checkNewTopic(ctx, c, &asked)
 		}
@@ -38,7 +41,9 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 			c.audit(v.code, "topic %q, %d partitions", asked.Topic, max(topic.NumPartitions, asked.NumPartitions))
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
-		t.Topic, t.ErrorCode, t.ErrorMessage = asked.Topic, v.code, v.message
+		t.Topic = asked.Topic
+		t.ErrorCode = v.code
+		t.ErrorMessage = v.message
 		if v.code == 0 {
 			replicas := int16(view.ReplicationFactor(topic.ReplicationFactor))
 			b.describeCreated(ctx, c, &t, &topic, replicas, r.Version >= firstCreatedConfigs && len(response.Topics) < maxDescribed)
@@ -61,7 +66,8 @@ func (b *Broker) checkNewTopic(ctx context.Context, c *call, r *kmsg.CreateTopic
 	case known != nil:
 		return t, errorStatus(kerr.TopicAlreadyExists, "the topic already exists")
 	}
-	t.TopicName, t.Config = r.Topic, map[string]string{}
+	t.TopicName = r.Topic
+	t.Config = map[string]string{}
 	for _, config := range r.Configs {
 		if config.Value == nil {
 			return t, errorStatus(kerr.InvalidConfig, config.Name+": the value is null")
@@ -145,7 +151,8 @@ func (b *Broker) describeCreated(
 		t.ConfigErrorCode = topicDenied
 		return
 	}
-	t.NumPartitions, t.ReplicationFactor = topic.NumPartitions, max(replicas, 1)
+	t.NumPartitions = topic.NumPartitions
+	t.ReplicationFactor = max(replicas, 1)
 	if !configs {
 		t.ConfigErrorCode = kerr.PolicyViolation.Code
 		return
@@ -161,7 +168,8 @@ func (b *Broker) configOfNew(own map[string]string) *ops.TopicInfo {
 	defaults := b.topicDefaults()
 	info := &ops.TopicInfo{Config: ops.WithDefaults(own, defaults)}
 	if inherited := ops.InheritedKeys(own, defaults); len(inherited) > 0 && b.featureLevel() >= ops.InheritedConfigLevel {
-		info.Defaults, info.Inherited = defaults, inherited
+		info.Defaults = defaults
+		info.Inherited = inherited
 	}
 	return info
 }

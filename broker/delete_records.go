@@ -19,12 +19,16 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 	response.Topics = make([]kmsg.DeleteRecordsResponseTopic, len(r.Topics))
 	var batch partitionBatch[ops.DeleteRecords, deletedRecords]
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
-		topic.Topic, topic.Partitions = asked.Topic, make([]deletedRecords, len(asked.Partitions))
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.Partitions = make([]deletedRecords, len(asked.Partitions))
 		for j, from := range asked.Partitions {
 			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, from.Partition)
 			p := &topic.Partitions[j]
-			p.Partition, p.LowWatermark, p.ErrorCode = from.Partition, -1, code
+			p.Partition = from.Partition
+			p.LowWatermark = -1
+			p.ErrorCode = code
 			switch {
 			case info == nil:
 			case info.Config["cleanup.policy"] == "compact": // as in Kafka: such a topic keeps the last record of each key
@@ -42,7 +46,8 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 			return err
 		}
 		for i, d := range deleted.Responses {
-			results[i].LowWatermark, results[i].ErrorCode = d.LogStartOffset, errcode.Of(d.Error)
+			results[i].ErrorCode = errcode.Of(d.Error)
+			results[i].LowWatermark = d.LogStartOffset
 		}
 		return nil
 	}, func(p *deletedRecords, err error) { p.ErrorCode = planeErrorCode(err) })

@@ -27,11 +27,14 @@ func (b *Broker) deleteShareGroupOffsets(
 		topic := kmsg.DeleteShareGroupOffsetsResponseTopic{Topic: asked.Topic}
 		switch of := stored[asked.Topic]; {
 		case !c.mayTopic(asked.Topic):
-			topic.ErrorCode, topic.ErrorMessage = topicDenied, c.denialMessage()
+			topic.ErrorCode = topicDenied
+			topic.ErrorMessage = c.denialMessage()
 		case len(of) == 0:
-			topic.ErrorCode, topic.ErrorMessage = kerr.UnknownTopicOrPartition.Code, message("the group has no offsets of this topic")
+			topic.ErrorCode = kerr.UnknownTopicOrPartition.Code
+			topic.ErrorMessage = message("the group has no offsets of this topic")
 		default:
-			topic.TopicID, partitions = of[0].TopicID, append(partitions, of...)
+			topic.TopicID = of[0].TopicID
+			partitions = append(partitions, of...)
 		}
 		response.Topics = append(response.Topics, topic)
 	}

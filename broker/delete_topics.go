@@ -63,12 +63,17 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 	case hidden(known.TopicName):
 		t.ErrorCode = topicDenied
 	case !c.mayTopic(known.TopicName):
-		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, topicDenied, c.denialMessage()
+		t.Topic = &known.TopicName
+		t.ErrorCode = topicDenied
+		t.ErrorMessage = c.denialMessage()
 	case !known.Migration.AcceptsWrites():
 		status := rejectMigrating()
-		t.Topic, t.ErrorCode, t.ErrorMessage = &known.TopicName, status.code, status.message
+		t.Topic = &known.TopicName
+		t.ErrorCode = status.code
+		t.ErrorMessage = status.message
 	default:
-		t.Topic, t.TopicID = &known.TopicName, known.TopicID
+		t.Topic = &known.TopicName
+		t.TopicID = known.TopicID
 		var done api.Info
 		if err := b.discard(ctx, known.TopicID, &done); err != nil {
 			t.ErrorCode = planeErrorCode(err)

@@ -18,18 +18,21 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 	switch {
 	case r.Version == 0 || r.EndpointType == brokerEndpoints:
 	case r.EndpointType == controllerEndpoints:
-		response.ErrorCode, response.ErrorMessage = kerr.MismatchedEndpointType.Code, new("this endpoint is a broker; there are no "+
+		response.ErrorCode = kerr.MismatchedEndpointType.Code
+		response.ErrorMessage = new("this endpoint is a broker; there are no " +
 			"controller endpoints for the Kafka protocol")
 		return response
 	default:
-		response.ErrorCode, response.ErrorMessage = kerr.UnsupportedEndpointType.Code, new("unknown endpoint type")
+		response.ErrorCode = kerr.UnsupportedEndpointType.Code
+		response.ErrorMessage = new("unknown endpoint type")
 		return response
 	}
 	if r.IncludeClusterAuthorizedOperations {
 		response.ClusterAuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
 	}
 	brokers := b.viewOf(ctx, c).Listed
-	response.ClusterID, response.ControllerID = b.config.ClusterID, controller(brokers)
+	response.ClusterID = b.config.ClusterID
+	response.ControllerID = controller(brokers)
 	for i := range brokers {
 		m := kmsg.DescribeClusterResponseBroker{
 			NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone(),

@@ -97,13 +97,15 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 func (c *Config) topicEntries(topic *ops.TopicInfo) []configEntry {
 	entries := make([]configEntry, len(topicKeyNames))
 	for i, name := range topicKeyNames {
-		fallback, source := cmp.Or(topic.Defaults[name], c.topicDefault(name)), kmsg.ConfigSourceDefaultConfig
+		fallback := cmp.Or(topic.Defaults[name], c.topicDefault(name))
+		source := kmsg.ConfigSourceDefaultConfig
 		if fallback != topicKeys[name].Default {
 			source = kmsg.ConfigSourceStaticBrokerConfig
 		}
 		e := configEntry{Name: name, Value: &fallback, Source: source, ConfigType: configTypes[topicKeys[name].Kind]}
 		if value, set := topic.Config[name]; set && !slices.Contains(topic.Inherited, name) {
-			e.Value, e.Source = &value, kmsg.ConfigSourceDynamicTopicConfig
+			e.Value = &value
+			e.Source = kmsg.ConfigSourceDynamicTopicConfig
 			e.ConfigSynonyms = []configSynonym{{Name: name, Value: e.Value, Source: e.Source}}
 		}
 		if synonym, ok := brokerKeys[name]; ok {
@@ -116,10 +118,12 @@ func (c *Config) topicEntries(topic *ops.TopicInfo) []configEntry {
 
 // brokerEntries are the settings of this broker that Kafka has a name for. Clients cannot change them.
 func (c *Config) brokerEntries(id int32, newTopics map[string]string) []configEntry {
-	entries, defaults := c.brokerValues(id, newTopics), new(DefaultConfig()).brokerValues(-1, nil)
+	entries := c.brokerValues(id, newTopics)
+	defaults := new(DefaultConfig()).brokerValues(-1, nil)
 	for i := range entries {
 		e := &entries[i]
-		e.ReadOnly, e.Source = true, kmsg.ConfigSourceStaticBrokerConfig
+		e.ReadOnly = true
+		e.Source = kmsg.ConfigSourceStaticBrokerConfig
 		if *e.Value == *defaults[i].Value {
 			e.Source = kmsg.ConfigSourceDefaultConfig
 		}

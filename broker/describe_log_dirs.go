@@ -16,7 +16,8 @@ const logDir = "object-store"
 
 // describeLogDirs says how large partitions are.
 func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeLogDirsRequest) *kmsg.DescribeLogDirsResponse {
-	response, dir := kmsg.NewPtrDescribeLogDirsResponse(), kmsg.NewDescribeLogDirsResponseDir()
+	response := kmsg.NewPtrDescribeLogDirsResponse()
+	dir := kmsg.NewDescribeLogDirsResponseDir()
 	if !c.mayCluster() {
 		response.ErrorCode = clusterDenied
 		return response
@@ -27,7 +28,8 @@ func (b *Broker) describeLogDirs(ctx context.Context, c *call, r *kmsg.DescribeL
 		dir.Topics, err = b.logSizes(ctx, logs, names)
 	}
 	if err != nil {
-		dir.ErrorCode, dir.Topics = planeErrorCode(err), nil
+		dir.ErrorCode = planeErrorCode(err)
+		dir.Topics = nil
 	}
 	response.Dirs = append(response.Dirs, dir)
 	return response

@@ -19,8 +19,10 @@ func (b *Broker) describeProducers(ctx context.Context, c *call, r *kmsg.Describ
 	var batch partitionBatch[ops.LogRef, partitionProducers]
 	seen := seenLogs{}
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
-		topic.Topic, topic.Partitions = asked.Topic, make([]partitionProducers, 0, len(asked.Partitions))
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.Partitions = make([]partitionProducers, 0, len(asked.Partitions))
 		for _, p := range asked.Partitions {
 			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, p)
 			if info == nil {
@@ -58,7 +60,8 @@ func (b *Broker) readProducers(ctx context.Context, c *call, logs []ops.LogRef, 
 
 // activeProducers is the last batch of each producer.
 func activeProducers(state *ops.ProducerStates) (all []kmsg.DescribeProducersResponseTopicPartitionActiveProducer) {
-	entries, open := state.Entries, make(map[int64]int64, len(state.Transactions))
+	entries := state.Entries
+	open := make(map[int64]int64, len(state.Transactions))
 	for _, t := range state.Transactions {
 		open[t.ProducerID] = t.FirstOffset
 	}
@@ -71,7 +74,8 @@ func activeProducers(state *ops.ProducerStates) (all []kmsg.DescribeProducersRes
 		p.ProducerEpoch = int32(e.ProducerEpoch)
 		p.LastSequence = e.LastSequence
 		p.LastTimestamp = e.BatchMaxTimestamp
-		p.CoordinatorEpoch, p.CurrentTxnStartOffset = -1, -1
+		p.CoordinatorEpoch = -1
+		p.CurrentTxnStartOffset = -1
 		if first, ok := open[e.ProducerID]; ok {
 			p.CurrentTxnStartOffset = first
 		}

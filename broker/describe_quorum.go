@@ -25,7 +25,8 @@ const quorumTopic = "__cluster_metadata"
 func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQuorumRequest) *kmsg.DescribeQuorumResponse {
 	response := kmsg.NewPtrDescribeQuorumResponse()
 	if !c.mayCluster() {
-		response.ErrorCode, response.ErrorMessage = clusterDenied, c.denialMessage()
+		response.ErrorCode = clusterDenied
+		response.ErrorMessage = c.denialMessage()
 		return response
 	}
 	if len(r.Topics) != 1 || r.Topics[0].Topic != quorumTopic ||
@@ -41,7 +42,8 @@ func (b *Broker) describeQuorum(ctx context.Context, c *call, r *kmsg.DescribeQu
 		return response
 	}
 	status, v := b.quorumStatus(ctx)
-	response.ErrorCode, response.ErrorMessage = v.code, v.message
+	response.ErrorCode = v.code
+	response.ErrorMessage = v.message
 	if status != nil {
 		b.addQuorum(response, status, time.Now().UnixMilli())
 	}
@@ -93,7 +95,8 @@ func (b *Broker) addQuorum(response *kmsg.DescribeQuorumResponse, status *api.Cl
 func quorumReplica(m *api.MemberStatus, highWatermark, nowMs int64) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
 	replica := kmsg.DescribeQuorumResponseTopicPartitionReplicaState{LogEndOffset: -1, LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1}
 	if m.LastIndex >= 0 && m.LastContactMs >= 0 {
-		replica.LogEndOffset, replica.LastFetchTimestamp = m.LastIndex+1, nowMs-m.LastContactMs
+		replica.LogEndOffset = m.LastIndex + 1
+		replica.LastFetchTimestamp = nowMs - m.LastContactMs
 	}
 	if replica.LogEndOffset >= highWatermark {
 		replica.LastCaughtUpTimestamp = replica.LastFetchTimestamp

@@ -27,7 +27,8 @@ func (b *Broker) describeShareGroupOffsets(
 		rows, v := b.shareOffsets(ctx, c, asked.GroupID)
 		switch {
 		case v.code != 0:
-			g.ErrorCode, g.ErrorMessage = v.code, v.message
+			g.ErrorCode = v.code
+			g.ErrorMessage = v.message
 		case asked.Topics == nil:
 			g.Topics = b.allShareOffsets(c, rows)
 		default:

@@ -25,7 +25,8 @@ func (b *Broker) describeTopicPartitions(
 	if !hasValidCursor(r) {
 		for _, asked := range r.Topics {
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			t.Topic, t.ErrorCode = &asked.Topic, kerr.InvalidRequest.Code
+			t.Topic = &asked.Topic
+			t.ErrorCode = kerr.InvalidRequest.Code
 			response.Topics = append(response.Topics, t)
 		}
 		return response
@@ -48,7 +49,7 @@ func (b *Broker) describeTopicPartitions(
 	slices.SortFunc(r.Topics, func(x, y kmsg.DescribeTopicPartitionsRequestTopic) int { return cmp.Compare(x.Topic, y.Topic) })
 	for i := range r.Topics {
 		name := r.Topics[i].Topic
-		if name < begin.Topic || i > 0 && name == r.Topics[i-1].Topic {
+		if name < begin.Topic || (i > 0 && name == r.Topics[i-1].Topic) {
 			continue
 		}
 		if page.endsBefore(name, 0) {
@@ -57,7 +58,8 @@ func (b *Broker) describeTopicPartitions(
 		info, err := b.topic(ctx, c, name, store.TopicID{}, 0)
 		if err != nil || info == nil {
 			t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-			t.Topic, t.ErrorCode = &name, kerr.UnknownTopicOrPartition.Code
+			t.Topic = &name
+			t.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			if errors.Is(err, kerr.TopicAuthorizationFailed) {
 				t.ErrorCode = topicDenied
 			} else if err != nil {
@@ -103,7 +105,9 @@ func (d *describedPage) endsBefore(topic string, partition int32) bool {
 func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartitionsRequestCursor) bool {
 	known := topicMetadata(d.view, d.epoch, info)
 	t := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	t.Topic, t.TopicID, t.IsInternal = known.Topic, known.TopicID, known.IsInternal
+	t.Topic = known.Topic
+	t.TopicID = known.TopicID
+	t.IsInternal = known.IsInternal
 	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)
 	for i := range known.Partitions {
 		from := &known.Partitions[i]
@@ -121,7 +125,9 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 		p.LeaderEpoch = from.LeaderEpoch
 		p.Replicas = from.Replicas
 		p.ISR = from.ISR
-		p.EligibleLeaderReplicas, p.LastKnownELR = []int32{}, []int32{} // the Java client rejects null
+		// the Java client rejects null
+		p.EligibleLeaderReplicas = []int32{}
+		p.LastKnownELR = []int32{}
 		t.Partitions = append(t.Partitions, p)
 	}
 	if len(t.Partitions) > 0 || d.response.NextCursor == nil {

@@ -16,12 +16,14 @@ type transactionState = kmsg.DescribeTransactionsResponseTransactionState
 func (b *Broker) describeTransactions(
 	ctx context.Context, c *call, r *kmsg.DescribeTransactionsRequest,
 ) *kmsg.DescribeTransactionsResponse {
-	response, ids := kmsg.NewPtrDescribeTransactionsResponse(), distinct(r.TransactionalIDs, itself)
+	response := kmsg.NewPtrDescribeTransactionsResponse()
+	ids := distinct(r.TransactionalIDs, itself)
 	response.TransactionStates = make([]transactionState, len(ids))
 	var batch partitionBatch[string, transactionState]
 	for i, id := range ids {
 		state := &response.TransactionStates[i]
-		state.TransactionalID, state.ErrorCode = id, b.admitTransaction(c, id)
+		state.TransactionalID = id
+		state.ErrorCode = b.admitTransaction(c, id)
 		if state.ErrorCode == 0 {
 			batch.add(id, state)
 		}
@@ -43,8 +45,11 @@ func (c *call) describeTransaction(state *transactionState, from *ops.DescribedT
 		return
 	}
 	t := &from.Transaction
-	state.State, state.TimeoutMillis, state.StartTimestamp = t.State, t.TimeoutMs, t.StartedAt
-	state.ProducerID, state.ProducerEpoch = t.ProducerID, t.ProducerEpoch
+	state.State = t.State
+	state.TimeoutMillis = t.TimeoutMs
+	state.StartTimestamp = t.StartedAt
+	state.ProducerID = t.ProducerID
+	state.ProducerEpoch = t.ProducerEpoch
 	for _, p := range from.Partitions {
 		if !c.seesTopic(p.TopicName) {
 			continue

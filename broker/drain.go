@@ -196,7 +196,7 @@ func (b *Broker) keepsTransactions(c *call) bool {
 func (b *Broker) hasOtherBrokers(ctx context.Context) bool {
 	self, _ := b.brokers.Self()
 	all := b.brokers.List(ctx)
-	return len(all) > 1 || len(all) == 1 && all[0].ID != self
+	return len(all) > 1 || (len(all) == 1 && all[0].ID != self)
 }
 
 // shouldRedirect reports whether a batch is rejected so that its producer goes to another broker. A draining broker
@@ -204,7 +204,8 @@ func (b *Broker) hasOtherBrokers(ctx context.Context) bool {
 // moveByDisconnect. If that has not worked after half of the drain time, it returns an error, because the producer then at least
 // knows what was stored.
 func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
-	b, conn := p.broker, p.call.conn
+	b := p.broker
+	conn := p.call.conn
 	switch {
 	case p.request.Acks == 0 || conn.local:
 		return false

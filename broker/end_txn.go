@@ -29,7 +29,8 @@ func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *km
 	switch ended.Error {
 	case ops.None:
 		c.conn.transactions.forget(r.ProducerID)
-		response.ProducerID, response.ProducerEpoch = ended.ProducerID, ended.ProducerEpoch
+		response.ProducerID = ended.ProducerID
+		response.ProducerEpoch = ended.ProducerEpoch
 	case ops.CoordinatorLoadInProgress: // only a live client retries
 		c.conn.transactions.learn(r.ProducerID, r.ProducerEpoch, ended.Number)
 	}

@@ -91,7 +91,8 @@ func (f fetchClient) Relocation(ctx context.Context) func(*ops.TopicInfo, int32)
 	if _, settled := f.call.conn.fetchMembership.advance(f.broker.brokers.Membership()); !settled {
 		return nil
 	}
-	relocation, view := f.broker.relocationFor(ctx, f.call), f.broker.viewOf(ctx, f.call)
+	relocation := f.broker.relocationFor(ctx, f.call)
+	view := f.broker.viewOf(ctx, f.call)
 	return func(topic *ops.TopicInfo, partition int32) bool {
 		moves := relocation.moves(topic, partition)
 		// Also if the leader stays: older Java clients ignore a preferred replica until an error makes them ask for metadata.

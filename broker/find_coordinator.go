@@ -26,7 +26,8 @@ type coordinator = kmsg.FindCoordinatorResponseCoordinator
 // given to a broker that is in service. Any other is stored by the broker that is named here, once a client joins it or
 // commits to it: looking for a coordinator needs only the permission to describe.
 func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoordinatorRequest) *kmsg.FindCoordinatorResponse {
-	response, keys := kmsg.NewPtrFindCoordinatorResponse(), r.CoordinatorKeys
+	response := kmsg.NewPtrFindCoordinatorResponse()
+	keys := r.CoordinatorKeys
 	if r.Version < 4 {
 		keys = []string{r.CoordinatorKey}
 	}
@@ -35,7 +36,8 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	for i, key := range keys {
 		all[i] = coordinator{Key: key, NodeID: -1, Port: -1}
 		v := b.admitCoordinatorKey(c, r.CoordinatorType, key)
-		all[i].ErrorCode, all[i].ErrorMessage = v.code, v.message
+		all[i].ErrorCode = v.code
+		all[i].ErrorMessage = v.message
 		if v.code == 0 {
 			allowed = append(allowed, &all[i])
 		}
@@ -48,7 +50,9 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 	}
 	for _, found := range allowed {
 		if at := view.Listing(view.All.ByID(found.NodeID)); at != nil {
-			found.NodeID, found.Host, found.Port = at.ID, at.Host, at.Port
+			found.NodeID = at.ID
+			found.Host = at.Host
+			found.Port = at.Port
 		}
 	}
 	if r.Version >= 4 {
@@ -189,6 +193,7 @@ func (b *Broker) claimGroups(ctx context.Context, view *cluster.View, groups []*
 	}
 	why := err.Error()
 	for _, g := range groups[done:] {
-		g.ErrorCode, g.ErrorMessage = kerr.CoordinatorNotAvailable.Code, &why
+		g.ErrorCode = kerr.CoordinatorNotAvailable.Code
+		g.ErrorMessage = &why
 	}
 }

@@ -84,7 +84,7 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 		return true
 	}
 	// kafkajs may send another heartbeat before it rejoins, and must not be disconnected on the FindCoordinator that follows.
-	c.conn.resynced = c.conn.resynced || c.conn.dismissed && c.Key() == int16(kmsg.SyncGroup)
+	c.conn.resynced = c.conn.resynced || (c.conn.dismissed && c.Key() == int16(kmsg.SyncGroup))
 	hasRejoined := c.conn.resynced && c.Key() == int16(kmsg.Heartbeat)
 	return b.drainElapsed(balancerNoticesAfter) && (hasRejoined || !c.conn.awaitsHeartbeat.Load())
 }
@@ -110,7 +110,7 @@ func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View)
 	parts := map[int32][]string{}
 	for _, id := range ids {
 		to, found := routes[id]
-		if !found || to == self || !c.conn.delegated && !b.hasOwnAddress(c, view.All.ByID(to)) && !b.followsGroup(c, id) {
+		if !found || to == self || (!c.conn.delegated && !b.hasOwnAddress(c, view.All.ByID(to)) && !b.followsGroup(c, id)) {
 			to = here
 		}
 		parts[to] = append(parts[to], id)
@@ -121,9 +121,11 @@ func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View)
 // findRoutes returns the coordinators of those groups that have one. As FindCoordinator, it may give a group a coordinator,
 // so it asks for the same permission.
 func (b *Broker) findRoutes(ctx context.Context, c *call, view *cluster.View, ids []string) map[string]int32 {
-	f, version := &c.conn.forwarder, b.brokers.Membership().Version
+	f := &c.conn.forwarder
+	version := b.brokers.Membership().Version
 	if f.stale.Swap(false) || f.version != version || f.routes == nil {
-		f.routes, f.version = map[string]int32{}, version
+		f.routes = map[string]int32{}
+		f.version = version
 	}
 	routes := f.routes
 	var unknown []*coordinator

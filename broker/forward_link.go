@@ -114,7 +114,7 @@ func (l *link) awaitResponse(key kmsg.Key, mayRespond func() bool) error {
 	for began := time.Now(); ; {
 		l.conn.SetReadDeadline(time.Now().Add(coordinatorPoll))
 		_, err := l.in.Peek(1)
-		if !errors.Is(err, os.ErrDeadlineExceeded) || !mayRespond() || !rebalances && time.Since(began) > forwardTimeout {
+		if !errors.Is(err, os.ErrDeadlineExceeded) || !mayRespond() || (!rebalances && time.Since(began) > forwardTimeout) {
 			return err
 		}
 	}
@@ -157,7 +157,8 @@ func beginsLink(in *bufio.Reader) bool {
 
 // acceptLink goes on with a connection as that of the client whom the other broker names.
 func (c *connection) acceptLink(ctx context.Context) error {
-	b, client := c.broker, &forwardedClient{}
+	b := c.broker
+	client := &forwardedClient{}
 	conn, err := b.peerKey.Accept(ctx, c.conn, b.brokers.HasPeerKey, client)
 	if err != nil {
 		return protocolErrorf("rejected a link from another broker: %v", err)

@@ -33,11 +33,12 @@ func (b *Broker) listGroupsOfAddress(ctx context.Context, c *call, r *kmsg.ListG
 	for i := range view.All {
 		if to := &view.All[i]; r.Version >= listsStates && to.ID != self && view.SameAddress(self, to.ID) && peers.Err() == nil {
 			groups, err := b.listGroupsAt(peers, c, to)
-			theirs, responded[to.ID] = append(theirs, groups...), err == nil
+			theirs = append(theirs, groups...)
+			responded[to.ID] = err == nil
 		}
 	}
 	response := b.groups.List(ctx, r, func(id int32, epoch int64) bool {
-		return responded[id] || b.brokers.Alive(id, epoch) && !view.SameAddress(self, id)
+		return responded[id] || (b.brokers.Alive(id, epoch) && !view.SameAddress(self, id))
 	})
 	if response.ErrorCode == 0 {
 		response.Groups = append(response.Groups, theirs...)

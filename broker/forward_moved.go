@@ -68,7 +68,7 @@ func (b *Broker) followGroup(ctx context.Context, c *call, s *apiEntry) kmsg.Res
 	var began time.Time
 	for {
 		response := b.serveOnce(ctx, c, s, id)
-		mayMove := b.followsGroup(c, id) || b.behindBalancer(c) && b.brokers.InService()
+		mayMove := b.followsGroup(c, id) || (b.behindBalancer(c) && b.brokers.InService())
 		if response == nil || !mayMove || forwarder.unreachable || !saysNotCoordinator(response) {
 			return response
 		}

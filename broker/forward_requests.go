@@ -88,7 +88,8 @@ func withGroups(request kmsg.Request, ids []string) kmsg.Request {
 		part.GroupIDs = ids
 		return &part
 	case *kmsg.OffsetFetchRequest:
-		part, sorted := *r, slices.Sorted(slices.Values(ids))
+		part := *r
+		sorted := slices.Sorted(slices.Values(ids))
 		part.Groups = slices.DeleteFunc(slices.Clone(r.Groups), func(g kmsg.OffsetFetchRequestGroup) bool {
 			_, found := slices.BinarySearch(sorted, g.Group)
 			return !found

@@ -33,12 +33,13 @@ const (
 // disconnected.
 func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memory.Lease, error) {
 	var head [frameSizeBytes + 2]byte
-	size, key := head[:frameSizeBytes], head[frameSizeBytes:]
+	size := head[:frameSizeBytes]
+	key := head[frameSizeBytes:]
 	if _, err := io.ReadFull(in, size); err != nil {
 		return nil, nil, err
 	}
 	n := int64(int32(binary.BigEndian.Uint32(size)))
-	if n < 0 || n < requestHeaderBytes && !c.login.bare || n > int64(c.broker.config.MaxRequestBytes) {
+	if n < 0 || (n < requestHeaderBytes && !c.login.bare) || n > int64(c.broker.config.MaxRequestBytes) {
 		return nil, nil, protocolErrorf("%s", describeInvalidSize(size, n, c.broker.config.MaxRequestBytes))
 	}
 	if c.login.isRequired() {
@@ -66,7 +67,7 @@ func (c *connection) frame(ctx context.Context, in *bufio.Reader) ([]byte, *memo
 func (c *connection) readRest(ctx context.Context, in *bufio.Reader, frame []byte, size int64, lease *memory.Lease) ([]byte, error) {
 	for leased := int64(0); leased < size; {
 		next := size
-		if size <= firstStep || size > maxAdvance && leased < chunkBytes || !lease.GrowIfIdle(size-leased) {
+		if size <= firstStep || (size > maxAdvance && leased < chunkBytes) || !lease.GrowIfIdle(size-leased) {
 			next = min(size, max(2*leased, firstStep))
 			if err := lease.Grow(ctx, next-leased); err != nil {
 				return nil, err
@@ -76,7 +77,8 @@ func (c *connection) readRest(ctx context.Context, in *bufio.Reader, frame []byt
 		if err := c.fill(larger[copy(larger, frame):], in, lease); err != nil {
 			return nil, err
 		}
-		frame, leased = larger, next
+		frame = larger
+		leased = next
 	}
 	return frame, nil
 }

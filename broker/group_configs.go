@@ -94,7 +94,8 @@ func (c *Config) groupConfigEntries(config map[string]string) (entries []configE
 	for i := range entries {
 		e := &entries[i]
 		if value, set := config[e.Name]; set {
-			e.Value, e.Source = &value, kmsg.ConfigSourceGroupConfig
+			e.Value = &value
+			e.Source = kmsg.ConfigSourceGroupConfig
 			e.ConfigSynonyms = slices.Insert(e.ConfigSynonyms, 0, configSynonym{Name: e.Name, Value: e.Value, Source: e.Source})
 		}
 	}
@@ -104,7 +105,8 @@ func (c *Config) groupConfigEntries(config map[string]string) (entries []configE
 
 // checkGroupConfig returns what is wrong with a group's config, in words for its administrator.
 func (b *Broker) checkGroupConfig(config map[string]string) error {
-	consumer, share := map[string]string{}, map[string]string{}
+	consumer := map[string]string{}
+	share := map[string]string{}
 	for key, value := range config {
 		switch {
 		case strings.HasPrefix(key, "errors.deadletterqueue."):
@@ -183,7 +185,8 @@ func (b *Broker) configuredGroups(ctx context.Context, c *call) (ids []string, e
 		}
 		c.reserve(ctx, len(page.Groups), 0)
 		for _, g := range page.Groups {
-			ids, request.After = append(ids, g.GroupID), g.GroupID
+			ids = append(ids, g.GroupID)
+			request.After = g.GroupID
 		}
 		more = page.More
 	}

@@ -85,7 +85,8 @@ func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGr
 	}
 	for _, id := range denied {
 		g := kmsg.NewDescribeGroupsResponseGroup()
-		g.Group, g.ErrorCode = id, groupDenied
+		g.Group = id
+		g.ErrorCode = groupDenied
 		response.Groups = append(response.Groups, g)
 	}
 	return response

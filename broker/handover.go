@@ -25,7 +25,7 @@ func (b *Broker) balanceGroups(ctx context.Context) {
 	var checked time.Time
 	for sleep.For(ctx, time.Second) == nil {
 		changed := b.brokers.Membership().Since
-		if time.Since(changed) < handOverAfter || checked.After(changed) && time.Since(checked) < handOverInterval {
+		if time.Since(changed) < handOverAfter || (checked.After(changed) && time.Since(checked) < handOverInterval) {
 			continue
 		}
 		checked = time.Now()
@@ -78,7 +78,7 @@ func (s *adoptSchedule) noteChange(at time.Time) {
 // startSearch reports whether a search is due, and takes it as done.
 func (s *adoptSchedule) startSearch(now time.Time) bool {
 	unchanged := now.Sub(s.changed)
-	if s.due.IsZero() && now.Sub(s.searched) < min(unchanged/2, adoptInterval) || now.Before(s.due) {
+	if (s.due.IsZero() && now.Sub(s.searched) < min(unchanged/2, adoptInterval)) || now.Before(s.due) {
 		return false
 	}
 	s.searched = now
@@ -94,7 +94,8 @@ func (b *Broker) handOverGroups(ctx context.Context) error {
 	if !b.hasOtherBrokers(ctx) {
 		return nil
 	}
-	version, successorOf := b.brokers.Membership().Version, b.brokers.Successors(ctx)
+	version := b.brokers.Membership().Version
+	successorOf := b.brokers.Successors(ctx)
 	unreachable := b.unreachableBehindBalancer(ctx)
 	return b.groups.HandOver(ctx, func(id string) (group.Successor, bool) {
 		to := successorOf(id)

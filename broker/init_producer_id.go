@@ -22,16 +22,21 @@ func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProduc
 	}
 	response := kmsg.NewPtrInitProducerIDResponse()
 	if !c.maySomeTopic() && !c.mayCluster() {
-		response.ErrorCode, response.ProducerID, response.ProducerEpoch = clusterDenied, -1, -1
+		response.ErrorCode = clusterDenied
+		response.ProducerID = -1
+		response.ProducerEpoch = -1
 		return response
 	}
 	if (r.ProducerID == -1) != (r.ProducerEpoch == -1) {
-		response.ErrorCode, response.ProducerID, response.ProducerEpoch = kerr.InvalidRequest.Code, -1, -1
+		response.ErrorCode = kerr.InvalidRequest.Code
+		response.ProducerID = -1
+		response.ProducerEpoch = -1
 		return response
 	}
 	var id [8]byte
 	_, _ = rand.Read(id[:]) // it never fails
-	response.ProducerID, response.ProducerEpoch = ops.MinProducerID+int64(binary.BigEndian.Uint64(id[:])>>2), 0
+	response.ProducerID = ops.MinProducerID + int64(binary.BigEndian.Uint64(id[:])>>2)
+	response.ProducerEpoch = 0
 	return response
 }
 

@@ -25,10 +25,13 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	pending := offsetLookups{broker: b}
 	var lookups []*read.Lookup
 	var answers []*kmsg.ListOffsetsResponseTopicPartition
-	repeated, epoch := repeatedPartitions(r), b.leaderEpoch()
+	repeated := repeatedPartitions(r)
+	epoch := b.leaderEpoch()
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
-		topic.Topic, topic.Partitions = asked.Topic, make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.Partitions = make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
 		info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, 0)
 		if info != nil && len(asked.Partitions) > 0 { // partitions may have been added just now
 			last := slices.MaxFunc(asked.Partitions, func(x, y kmsg.ListOffsetsRequestTopicPartition) int {
@@ -41,7 +44,10 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 		for j, p := range asked.Partitions {
 			answer := &topic.Partitions[j]
 			*answer = kmsg.NewListOffsetsResponseTopicPartition()
-			answer.Partition, answer.Offset, answer.Timestamp, answer.LeaderEpoch = p.Partition, -1, -1, -1
+			answer.Partition = p.Partition
+			answer.Offset = -1
+			answer.Timestamp = -1
+			answer.LeaderEpoch = -1
 			switch since, known := specialTimestamps[p.Timestamp]; {
 			case code == topicDenied:
 				answer.ErrorCode = code
@@ -64,7 +70,9 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	pending.resolve(ctx, r.IsolationLevel)
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
-		answers[i].Offset, answers[i].Timestamp, answers[i].ErrorCode = l.Offset, l.Timestamp, l.Code
+		answers[i].Offset = l.Offset
+		answers[i].Timestamp = l.Timestamp
+		answers[i].ErrorCode = l.Code
 		if l.Offset >= 0 {
 			answers[i].LeaderEpoch = l.LeaderEpoch
 		}

@@ -46,7 +46,8 @@ func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTran
 			return err
 		})
 		if err != nil {
-			response.ErrorCode, response.TransactionStates = b.transactionFailure(c, err), nil
+			response.ErrorCode = b.transactionFailure(c, err)
+			response.TransactionStates = nil
 		}
 	}
 	return response

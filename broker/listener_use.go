@@ -51,7 +51,7 @@ func (u *listenerUse) dropOldReferrals() {
 
 // noteUse counts only the requests that go to a partition's leader. Any other may have come to a bootstrap address.
 func (c *connection) noteUse(key kmsg.Key) {
-	if c.usesLeader || c.local || key != kmsg.Produce && key != kmsg.Fetch && key != kmsg.ShareFetch {
+	if c.usesLeader || c.local || (key != kmsg.Produce && key != kmsg.Fetch && key != kmsg.ShareFetch) {
 		return
 	}
 	c.usesLeader = true
@@ -73,7 +73,8 @@ func (b *Broker) noteReferrals(c *call, r *kmsg.MetadataRequest, response *kmsg.
 		}
 	}
 	delete(leaders, -1)
-	use, now := b.useOf(c.conn.listener), time.Now()
+	use := b.useOf(c.conn.listener)
+	now := time.Now()
 	use.mu.Lock()
 	defer use.mu.Unlock()
 	use.dropOldReferrals()

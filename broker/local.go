@@ -22,7 +22,9 @@ func (b *Broker) DialAs(user access.Identity) net.Conn { return b.dial(&user) }
 func (b *Broker) dial(user *access.Identity) net.Conn {
 	client, server := net.Pipe()
 	c := newConnection(b, server)
-	c.listener, c.local, c.delegated = b.commonestListener(), true, user != nil
+	c.listener = b.commonestListener()
+	c.local = true
+	c.delegated = user != nil
 	if c.delegated && b.guard != nil { // a broker without a guard knows no users
 		c.login.guard = b.guard
 		c.login.user.Store(user)

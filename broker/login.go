@@ -58,7 +58,8 @@ func (c *connection) identifyPeer(ctx context.Context) error {
 	}
 	c.login.peer = c.broker.config.Policy.Peer(access.PortKafka, c.login.listener, c.conn.RemoteAddr().String(), state)
 	if c.login.requiresSASL { // as in Kafka, a certificate does not stand in for the login
-		c.login.peer.Asked, c.login.peer.Subject = true, ""
+		c.login.peer.Asked = true
+		c.login.peer.Subject = ""
 	}
 	return nil
 }
@@ -122,33 +123,40 @@ func (c *connection) loginFrame(in *bufio.Reader, size int64) ([]byte, error) {
 
 // saslHandshake begins a login, or the re-authentication of a session that has a lifetime.
 func (b *Broker) saslHandshake(_ context.Context, c *call, r *kmsg.SASLHandshakeRequest) *kmsg.SASLHandshakeResponse {
-	response, l := kmsg.NewPtrSASLHandshakeResponse(), &c.conn.login
+	response := kmsg.NewPtrSASLHandshakeResponse()
+	l := &c.conn.login
 	var err error
 	switch {
 	case c.user != nil && l.exchange == nil && l.session.mayRenew(r):
 		l.exchange, err = l.guard.Reauthenticate(l.peer, r.Mechanism, c.user)
 	case l.guard == nil || c.user != nil || l.begun.Swap(true):
-		response.ErrorCode, l.failed = kerr.IllegalSaslState.Code, true
+		response.ErrorCode = kerr.IllegalSaslState.Code
+		l.failed = true
 		return response
 	default:
 		l.session = saslSession{mechanism: r.Mechanism, longest: b.config.MaxReauth}
 		l.exchange, err = l.guard.SASL(l.peer, r.Mechanism)
 	}
 	if err != nil {
-		response.ErrorCode, l.failed = kerr.UnsupportedSaslMechanism.Code, true
+		response.ErrorCode = kerr.UnsupportedSaslMechanism.Code
+		l.failed = true
 	}
-	l.bare, response.SupportedMechanisms = r.Version == 0, l.guard.Mechanisms(l.peer)
+	response.SupportedMechanisms = l.guard.Mechanisms(l.peer)
+	l.bare = r.Version == 0
 	return response
 }
 
 // saslAuthenticate takes one message of a login.
 func (b *Broker) saslAuthenticate(ctx context.Context, c *call, r *kmsg.SASLAuthenticateRequest) *kmsg.SASLAuthenticateResponse {
-	response, l := kmsg.NewPtrSASLAuthenticateResponse(), &c.conn.login
+	response := kmsg.NewPtrSASLAuthenticateResponse()
+	l := &c.conn.login
 	var err error
 	if l.exchange == nil {
-		response.ErrorCode, response.ErrorMessage = kerr.IllegalSaslState.Code, new("authentication must start with SaslHandshake")
+		response.ErrorCode = kerr.IllegalSaslState.Code
+		response.ErrorMessage = new("authentication must start with SaslHandshake")
 	} else if response.SASLAuthBytes, err = l.step(ctx, r.SASLAuthBytes); err != nil {
-		response.ErrorCode, response.ErrorMessage = kerr.SaslAuthenticationFailed.Code, new(err.Error())
+		response.ErrorCode = kerr.SaslAuthenticationFailed.Code
+		response.ErrorMessage = new(err.Error())
 	} else if l.exchange == nil {
 		response.SessionLifetimeMillis = l.session.lifetimeMillis()
 	}
@@ -166,7 +174,8 @@ func (l *login) step(ctx context.Context, message []byte) ([]byte, error) {
 	reply, user, err := l.exchange(ctx, message)
 	l.undecided = errors.Is(err, access.ErrUndecided) // clients would treat an authentication error as fatal
 	if user != nil {
-		l.exchange, l.bare = nil, false
+		l.exchange = nil
+		l.bare = false
 		l.session.begin(user)
 		l.user.Store(user)
 	}

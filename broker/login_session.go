@@ -21,7 +21,8 @@ type saslSession struct {
 // begin starts a session for a user who has logged in, and takes the expiry out of the identity. The session is checked
 // only when a request arrives: one in flight, here or at a coordinator, must not fail with an authorization error.
 func (s *saslSession) begin(user *access.Identity) {
-	now, lifetime := time.Now(), s.longest
+	now := time.Now()
+	lifetime := s.longest
 	if user.ExpiresAt != 0 {
 		left := max(time.UnixMilli(user.ExpiresAt).Sub(now), time.Millisecond)
 		if lifetime == 0 || left < lifetime {

@@ -18,7 +18,8 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	response := kmsg.NewPtrMetadataResponse()
 	view := b.viewOf(ctx, c)
 	brokers := view.Listed
-	response.ClusterID, response.ControllerID = &b.config.ClusterID, controller(brokers)
+	response.ClusterID = &b.config.ClusterID
+	response.ControllerID = controller(brokers)
 	if len(brokers) == 0 { // librdkafka would forget all addresses, and not come back after a restart of the whole cluster
 		brokers = cluster.NewView(b.brokers.Own(), c.conn.listener, c.clientID, c.conn.zone).Listed
 	}
@@ -26,7 +27,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 		m := kmsg.MetadataResponseBroker{NodeID: brokers[i].ID, Host: brokers[i].Host, Port: brokers[i].Port, Rack: brokers[i].Zone()}
 		response.Brokers = append(response.Brokers, m)
 	}
-	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
+	if r.Topics == nil || (r.Version == 0 && len(r.Topics) == 0) {
 		for _, info := range b.seenTopics(ctx, c) {
 			c.reserve(ctx, int(info.Partitions), 0)
 			response.Topics = append(response.Topics, topicMetadata(view, b.leaderEpoch(), &info))
@@ -124,24 +125,30 @@ func (b *Broker) autoCreate(ctx context.Context, c *call, name string) (*ops.Top
 
 func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
-	t.ErrorCode, t.Topic, t.TopicID = code, r.Topic, r.TopicID
+	t.ErrorCode = code
+	t.Topic = r.Topic
+	t.TopicID = r.TopicID
 	return t
 }
 
 // topicMetadata is a topic with its partitions. Every broker serves every partition, so all replicas are in sync.
 func topicMetadata(view *cluster.View, leaderEpoch int32, info *ops.TopicInfo) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
-	t.Topic, t.TopicID = new(info.TopicName), info.TopicID
+	t.Topic = new(info.TopicName)
+	t.TopicID = info.TopicID
 	// As in Kafka, the name decides: clients leave a copy of these topics out of lists and expressions.
 	t.IsInternal = info.TopicName == "__consumer_offsets" || info.TopicName == "__transaction_state"
 	t.Partitions = make([]kmsg.MetadataResponseTopicPartition, info.Partitions)
 	for i := range t.Partitions {
 		p := kmsg.NewMetadataResponseTopicPartition()
-		p.Partition, p.LeaderEpoch = int32(i), leaderEpoch
+		p.Partition = int32(i)
+		p.LeaderEpoch = leaderEpoch
 		if leader := view.Leader(info, p.Partition); leader == nil {
-			p.Leader, p.ErrorCode = -1, kerr.LeaderNotAvailable.Code
+			p.Leader = -1
+			p.ErrorCode = kerr.LeaderNotAvailable.Code
 		} else {
-			p.Leader, p.Replicas = leader.ID, view.Replicas(info, p.Partition, leader)
+			p.Replicas = view.Replicas(info, p.Partition, leader)
+			p.Leader = leader.ID
 			p.ISR = p.Replicas
 		}
 		t.Partitions[i] = p

@@ -24,11 +24,13 @@ func newMetrics(r prometheus.Registerer, apis apiTable) *metrics {
 	}
 	throttled := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_throttle_seconds_total",
 		Help: "Throttle time imposed on clients that exceeded their quota, by request: Produce or Fetch."}, []string{"request"})
-	m.produceThrottled, m.fetchThrottled = throttled.WithLabelValues("Produce"), throttled.WithLabelValues("Fetch")
+	m.produceThrottled = throttled.WithLabelValues("Produce")
+	m.fetchThrottled = throttled.WithLabelValues("Fetch")
 	redirects := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "cpnode_kafka_redirects_total",
 		Help: "Partitions that a client was sent to another broker for after brokers joined or left, by request: Produce or Fetch."},
 		[]string{"request"})
-	m.produceRedirects, m.fetchRedirects = redirects.WithLabelValues("Produce"), redirects.WithLabelValues("Fetch")
+	m.produceRedirects = redirects.WithLabelValues("Produce")
+	m.fetchRedirects = redirects.WithLabelValues("Fetch")
 	m.forwarded = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forwarded_requests_total",
 		Help: "Group requests forwarded to a coordinator that has the same address, or has taken the group from this broker."})
 	m.forwardFailures = prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_kafka_forward_failures_total",

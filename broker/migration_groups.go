@@ -37,7 +37,7 @@ type arrival struct {
 
 // joinWait returns the error code for a member that cannot join its group yet, or 0.
 func (b *Broker) joinWait(ctx context.Context, member arrival, isNew bool) int16 {
-	if b.followsCopies() || isNew && b.missesCopies() {
+	if b.followsCopies() || (isNew && b.missesCopies()) {
 		return b.awaitMove(ctx, member)
 	}
 	return 0
@@ -73,7 +73,7 @@ func (b *Broker) shareWait(ctx context.Context, r *kmsg.ShareGroupHeartbeatReque
 
 // commitWait is joinWait for a commit. One of no member may be the first sign of its group.
 func (b *Broker) commitWait(ctx context.Context, commit *group.Commit) int16 {
-	if commit.Generation >= 0 || !b.followsCopies() && !b.missesCopies() {
+	if commit.Generation >= 0 || (!b.followsCopies() && !b.missesCopies()) {
 		return 0
 	}
 	a := arrival{group: commit.Group, protocol: groupcopy.ConsumerProtocol}
@@ -93,7 +93,7 @@ func (b *Broker) commitWait(ctx context.Context, commit *group.Commit) int16 {
 // syncWait is joinWait for the assignment of a classic group. Its leader reads the metadata after it has joined, and may find a
 // copy that has appeared since.
 func (b *Broker) syncWait(ctx context.Context, r *kmsg.SyncGroupRequest) int16 {
-	if !b.followsCopies() || r.ProtocolType != nil && *r.ProtocolType != groupcopy.ConsumerProtocol {
+	if !b.followsCopies() || (r.ProtocolType != nil && *r.ProtocolType != groupcopy.ConsumerProtocol) {
 		return 0
 	}
 	a := arrival{group: r.Group, protocol: groupcopy.ConsumerProtocol}
@@ -181,7 +181,7 @@ func (b *Broker) admitPeer(ctx context.Context, a arrival) error {
 		return err
 	}
 	err = b.groupCopier.AwaitPeers(ctx, a.group, a.protocol, copies)
-	if errors.Is(err, groupcopy.ErrHasMembers) || here.Groups[0].ProtocolType != a.protocol && anyUnsealed(copies) {
+	if errors.Is(err, groupcopy.ErrHasMembers) || (here.Groups[0].ProtocolType != a.protocol && anyUnsealed(copies)) {
 		return err
 	}
 	return nil // it has worked here before, or the switch is over: it must not depend on the source any more
@@ -219,7 +219,7 @@ func (b *Broker) movePartitions(ctx context.Context, a arrival) error {
 			return err
 		}
 	}
-	if place.atSource > 0 || mustWait(err) || place.here == 0 && b.anyNew(copies) {
+	if place.atSource > 0 || mustWait(err) || (place.here == 0 && b.anyNew(copies)) {
 		return err
 	}
 	return nil
@@ -323,7 +323,8 @@ func (b *Broker) moveGroup(ctx context.Context, group string) error {
 	if err != nil || found.Groups[0].Location == ops.LocationHere {
 		return err
 	}
-	atSource, copies := found.Groups[0].Location == ops.LocationSource, b.copiesWithSource()
+	atSource := found.Groups[0].Location == ops.LocationSource
+	copies := b.copiesWithSource()
 	switch {
 	case b.source == nil && atSource:
 		return errNoSourceFile

@@ -29,7 +29,7 @@ func (b *Broker) refreshOffsets(ctx context.Context, g *groupOffsets, stable boo
 		return err
 	}
 	// A partition that has moved may have gone back, unless members work here or its topic is switched.
-	if place.here < len(g.copied) || place.members == 0 && anyUnsealed(g.copies) {
+	if place.here < len(g.copied) || (place.members == 0 && anyUnsealed(g.copies)) {
 		if place, err = b.refreshPartitions(ctx, g, place); err != nil {
 			return err
 		}
@@ -91,7 +91,8 @@ func (b *Broker) unreached(ctx context.Context, g *groupOffsets, beyond []ops.Mi
 	for i := range g.copies {
 		topics[g.copies[i].TopicID] = &g.copies[i]
 	}
-	lookups, ends := offsetLookups{broker: b}, make([]*read.Lookup, len(beyond))
+	lookups := offsetLookups{broker: b}
+	ends := make([]*read.Lookup, len(beyond))
 	for i, o := range beyond {
 		ends[i] = lookups.add(topics[o.TopicID], o.Partition, upstream.Latest)
 	}

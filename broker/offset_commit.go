@@ -25,11 +25,14 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	var answers []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
-		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.TopicID = asked.TopicID
 		topic.Partitions = make([]kmsg.OffsetCommitResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
-			from, p := &asked.Partitions[j], &topic.Partitions[j]
+			from := &asked.Partitions[j]
+			p := &topic.Partitions[j]
 			p.Partition = from.Partition
 			if !allowed {
 				p.ErrorCode = groupDenied
@@ -42,7 +45,8 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 			p.ErrorCode = code
 			if info != nil {
 				offset.TopicID = info.TopicID
-				commit.Offsets, answers = append(commit.Offsets, offset), append(answers, &p.ErrorCode)
+				commit.Offsets = append(commit.Offsets, offset)
+				answers = append(answers, &p.ErrorCode)
 			}
 		}
 	}

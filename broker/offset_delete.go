@@ -23,7 +23,8 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 	var answers []*int16
 	response.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
 		topic.Topic = asked.Topic
 		topic.Partitions = make([]kmsg.OffsetDeleteResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {

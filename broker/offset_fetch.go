@@ -15,7 +15,8 @@ import (
 
 // offsetFetch returns the committed offsets of groups. Only their coordinator serves it, with a linearizable read.
 func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
-	response, stable := kmsg.NewPtrOffsetFetchResponse(), r.RequireStable && b.supportsTransactions()
+	response := kmsg.NewPtrOffsetFetchResponse()
+	stable := r.RequireStable && b.supportsTransactions()
 	if r.Version >= 8 {
 		response.Groups = b.fetchOffsets(ctx, c,
 			distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), stable)
@@ -78,7 +79,8 @@ func (b *Broker) fetchOffsets(
 			responses[i].ErrorCode = groupDenied
 			continue
 		}
-		allowed, requests = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]}), append(requests, &groups[i])
+		allowed = append(allowed, &groupOffsets{request: &groups[i], response: &responses[i]})
+		requests = append(requests, &groups[i])
 	}
 	for i, code := range b.groups.CheckFetches(ctx, requests) {
 		if code == kerr.CoordinatorNotAvailable.Code { // librdkafka would never ask again, and read nothing
@@ -102,7 +104,8 @@ func (b *Broker) fetchOffsets(
 		}
 		if g.failed != nil { // without an offset a consumer would reset its position, so it must retry
 			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
-			g.response.ErrorCode, g.response.Topics = kerr.CoordinatorLoadInProgress.Code, nil
+			g.response.ErrorCode = kerr.CoordinatorLoadInProgress.Code
+			g.response.Topics = nil
 		}
 	}
 	return responses
@@ -112,7 +115,8 @@ func (b *Broker) fetchOffsets(
 func (b *Broker) resolveOffsets(ctx context.Context, c *call, g *groupOffsets) error {
 	g.named = map[ops.LogRef]*kmsg.OffsetFetchResponseGroupTopicPartition{}
 	for i := range g.request.Topics {
-		asked, last := &g.request.Topics[i], int32(0)
+		asked := &g.request.Topics[i]
+		last := int32(0)
 		for _, p := range asked.Partitions {
 			last = max(last, p)
 		}
@@ -157,7 +161,8 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 
 // readOffsets reads the offsets of many groups in few calls.
 func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffsets, stable bool) {
-	limits, trashed := b.planeLimits(), b.featureLevel() >= ops.GroupLifetimeLevel
+	limits := b.planeLimits()
+	trashed := b.featureLevel() >= ops.GroupLifetimeLevel
 	var batch partitionBatch[ops.GroupPartitions, groupOffsets]
 	var wide []*groupOffsets // their offsets exceed one response of the control plane
 	name := func(g *groupOffsets, logs []ops.LogRef) {
@@ -299,9 +304,14 @@ func withoutOffsets(r *kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.Offse
 // fetchedOffset returns the result for one partition. o is nil if the group has not committed it.
 func fetchedOffset(partition int32, o *ops.GroupOffset) kmsg.OffsetFetchResponseGroupTopicPartition {
 	p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-	p.Partition, p.Offset, p.LeaderEpoch, p.Metadata = partition, -1, -1, new("")
+	p.Partition = partition
+	p.Offset = -1
+	p.LeaderEpoch = -1
+	p.Metadata = new("")
 	if o != nil {
-		p.Offset, p.LeaderEpoch, p.Metadata = o.Offset, o.LeaderEpoch, &o.Metadata
+		p.Offset = o.Offset
+		p.LeaderEpoch = o.LeaderEpoch
+		p.Metadata = &o.Metadata
 	}
 	return p
 }

@@ -23,10 +23,13 @@ func (b *Broker) offsetForLeaderEpoch(
 	var lookups []read.EpochLookup
 	var results []*epochEnd
 	// The current epoch of an unsealed copy ends where its source does.
-	pending, sourceEnds := offsetLookups{broker: b}, map[ops.LogRef]*read.Lookup{}
+	pending := offsetLookups{broker: b}
+	sourceEnds := map[ops.LogRef]*read.Lookup{}
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
-		topic.Topic, topic.Partitions = asked.Topic, make([]epochEnd, len(asked.Partitions))
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.Partitions = make([]epochEnd, len(asked.Partitions))
 		for j, from := range asked.Partitions {
 			info, code := b.partition(ctx, c, asked.Topic, store.TopicID{}, from.Partition)
 			topic.Partitions[j] = epochEnd{Partition: from.Partition, ErrorCode: code, LeaderEpoch: -1, EndOffset: -1}
@@ -44,9 +47,12 @@ func (b *Broker) offsetForLeaderEpoch(
 	pending.resolve(ctx, 0)
 	for i, l := range lookups {
 		if end := sourceEnds[l.Log]; end != nil && l.Code == 0 && l.Asked == b.leaderEpoch() {
-			l.Code, l.End = end.Code, max(l.End, end.Offset)
+			l.Code = end.Code
+			l.End = max(l.End, end.Offset)
 		}
-		results[i].ErrorCode, results[i].LeaderEpoch, results[i].EndOffset = l.Code, l.Epoch, l.End
+		results[i].ErrorCode = l.Code
+		results[i].LeaderEpoch = l.Epoch
+		results[i].EndOffset = l.End
 	}
 	return response
 }

@@ -50,7 +50,8 @@ type planeAdapter struct {
 // adaptPlane is the one place where a broker asks what its control plane can do. It logs what is missing, because a
 // wrapper that embeds the interface ControlPlane hides all other methods without an error from the compiler.
 func adaptPlane(plane ControlPlane, logger *slog.Logger) (fullPlane, planeFeatures) {
-	a, check := &planeAdapter{ControlPlane: plane}, &planeCheck{plane: plane}
+	a := &planeAdapter{ControlPlane: plane}
+	check := &planeCheck{plane: plane}
 	var has planeFeatures
 	a.guarded, _ = optional[Guarded](check, "authentication and authorization (broker.Guarded)")
 	a.Accounts, has.accounts = optional[Accounts](check, "managing users and ACLs (broker.Accounts)")

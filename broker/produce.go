@@ -64,8 +64,10 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	c.conn.redirects.update(ctx, b, c)
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &p.response.Topics[i]
-		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
+		asked := &r.Topics[i]
+		topic := &p.response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.TopicID = asked.TopicID
 		topic.Partitions = make([]kmsg.ProduceResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
 			result := &topic.Partitions[j]
@@ -117,7 +119,8 @@ func hasTransactionalBatch(r *kmsg.ProduceRequest) bool {
 // validate checks the batch of one partition. If it belongs to another broker, result names that one.
 func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition,
 	result *kmsg.ProduceResponseTopicPartition) (*write.Batch, *batchError) {
-	b, now := p.broker, time.Now()
+	b := p.broker
+	now := time.Now()
 	switch {
 	case p.rejection != nil:
 		return nil, p.rejection
@@ -185,7 +188,8 @@ func (p *produceCall) inTransaction(batch *write.Batch) (*write.Batch, *batchErr
 	case batch.Records.ProducerEpoch() < 0:
 		return nil, rejectBatch(kerr.InvalidProducerEpoch, "a transactional record batch requires a producer epoch")
 	}
-	batch.TransactionalID, batch.AddsPartition = *p.request.TransactionID, p.request.Version >= produceAddsPartition
+	batch.TransactionalID = *p.request.TransactionID
+	batch.AddsPartition = p.request.Version >= produceAddsPartition
 	return batch, nil
 }
 
@@ -216,7 +220,8 @@ func (p *produceCall) bindToTransaction(ctx context.Context) {
 		if batch.TransactionalID == "" {
 			continue
 		}
-		batch.ChecksNumber, batch.TransactionNumber = true, noTransaction
+		batch.ChecksNumber = true
+		batch.TransactionNumber = noTransaction
 		if open.partitions[batch.Log] {
 			batch.TransactionNumber = open.numberFor(batch.Records.ProducerID(), batch.Records.ProducerEpoch())
 		}
@@ -258,12 +263,14 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 }
 
 func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
-	result.ErrorCode, result.BaseOffset = problem.code, -1
+	result.ErrorCode = problem.code
+	result.BaseOffset = -1
 	if problem.reason == "" || p.explained == maxExplained {
 		return
 	}
 	p.explained++
-	result.ErrorMessage, result.ErrorRecords = &problem.reason, problem.records
+	result.ErrorMessage = &problem.reason
+	result.ErrorRecords = problem.records
 	p.warn("kafka: rejected a record batch", topic.Topic, topic.TopicID, result)
 }
 

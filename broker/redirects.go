@@ -37,7 +37,8 @@ type membershipCursor struct {
 // settled change once.
 func (m *membershipCursor) advance(now cluster.Membership) (changed, settled bool) {
 	if !m.used {
-		m.used, m.version = true, now.Version
+		m.used = true
+		m.version = now.Version
 	}
 	changed = m.version != now.Version
 	settled = changed && time.Since(now.Since) >= redirectAfter
@@ -99,8 +100,9 @@ var noSuccessor = batchSequence{producerID: -1}
 // update is called once for each request.
 func (r *producerRedirects) update(ctx context.Context, b *Broker, c *call) {
 	switch changed, settled := r.cursor.advance(b.brokers.Membership()); {
-	case settled || !changed && r.isDueAgain(b, c):
-		r.relocation, r.renewed = b.relocationFor(ctx, c), time.Now()
+	case settled || (!changed && r.isDueAgain(b, c)):
+		r.relocation = b.relocationFor(ctx, c)
+		r.renewed = time.Now()
 		if r.successors == nil {
 			r.successors = map[ops.LogRef]batchSequence{}
 		}
@@ -115,7 +117,7 @@ func (r *producerRedirects) isDueAgain(b *Broker, c *call) bool {
 	if !c.conn.software().isFranzGo() || time.Since(r.renewed) < redirectAgainAfter {
 		return false
 	}
-	return b.draining() || len(r.successors) > 0 && time.Since(b.brokers.Membership().Since) < redirectAgainFor
+	return b.draining() || (len(r.successors) > 0 && time.Since(b.brokers.Membership().Since) < redirectAgainFor)
 }
 
 // rejects reports whether a batch is to be sent to another broker. So are the batches in flight behind it, which would
@@ -156,6 +158,7 @@ func (p *produceCall) nameLeader(ctx context.Context, topic *ops.TopicInfo, resu
 		}
 	}
 	if leader := p.leaders.Of(topic, result.Partition); leader != nil {
-		result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = leader.ID, p.broker.leaderEpoch()
+		result.CurrentLeader.LeaderID = leader.ID
+		result.CurrentLeader.LeaderEpoch = p.broker.leaderEpoch()
 	}
 }

@@ -68,7 +68,8 @@ func (b *Broker) alterPartitionReassignments(
 	response := kmsg.NewPtrAlterPartitionAssignmentsResponse()
 	response.AllowReplicationFactorChange = r.AllowReplicationFactorChange
 	if !c.mayCluster() {
-		response.ErrorCode, response.ErrorMessage = clusterDenied, c.denialMessage()
+		response.ErrorCode = clusterDenied
+		response.ErrorMessage = c.denialMessage()
 	}
 	view := b.viewOf(ctx, c)
 	for _, asked := range r.Topics {
@@ -82,7 +83,8 @@ func (b *Broker) alterPartitionReassignments(
 				p.ErrorCode = kerr.NoReassignmentInProgress.Code
 			} else if p.ErrorCode == 0 {
 				v := b.checkReassignment(ctx, c, view, asked.Topic, from.Replicas)
-				p.ErrorCode, p.ErrorMessage = v.code, v.message
+				p.ErrorCode = v.code
+				p.ErrorMessage = v.message
 			}
 			topic.Partitions = append(topic.Partitions, p)
 		}

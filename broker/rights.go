@@ -77,7 +77,7 @@ func (c *call) lists(right func(name string) access.Right) {
 
 // mayCreate is for a topic that is made because a client asks for its metadata.
 func (c *call) mayCreate(topic string) bool {
-	return !c.anonymous() && c.allows(access.Create.Cluster()) || c.may(access.Create.Topic(topic))
+	return (!c.anonymous() && c.allows(access.Create.Cluster())) || c.may(access.Create.Topic(topic))
 }
 
 func (c *call) maySomeTopic() bool {
@@ -105,11 +105,14 @@ func (c *call) authorizeConfig(kind kmsg.ConfigResourceType, name string) itemSt
 	var code int16
 	switch kind {
 	case kmsg.ConfigResourceTypeTopic:
-		allowed, code = c.mayTopic(name), topicDenied
+		allowed = c.mayTopic(name)
+		code = topicDenied
 	case kmsg.ConfigResourceTypeGroupConfig:
-		allowed, code = c.mayGroup(name), groupDenied
+		allowed = c.mayGroup(name)
+		code = groupDenied
 	default:
-		allowed, code = c.mayCluster(), clusterDenied
+		allowed = c.mayCluster()
+		code = clusterDenied
 	}
 	if allowed {
 		return itemStatus{}
@@ -163,7 +166,8 @@ func (c *call) audit(code int16, format string, args ...any) {
 	if c.guard == nil || code == topicDenied || code == groupDenied || code == clusterDenied {
 		return
 	}
-	outcome, verb := "OK", kmsg.NameForKey(c.Key())
+	outcome := "OK"
+	verb := kmsg.NameForKey(c.Key())
 	if code != 0 {
 		outcome = kerr.TypedErrorForCode(code).Message
 	}

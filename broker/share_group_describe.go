@@ -14,7 +14,9 @@ func (b *Broker) shareGroupDescribe(ctx context.Context, c *call, r *kmsg.ShareG
 	response := kmsg.NewPtrShareGroupDescribeResponse()
 	refuse := func(id string, code int16, why *string) {
 		g := kmsg.NewShareGroupDescribeResponseGroup()
-		g.GroupID, g.ErrorCode, g.ErrorMessage = id, code, why
+		g.GroupID = id
+		g.ErrorCode = code
+		g.ErrorMessage = why
 		response.Groups = append(response.Groups, g)
 	}
 	for _, g := range b.groups.DescribeShares(ctx, allowed) {

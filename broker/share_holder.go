@@ -36,7 +36,8 @@ func (b *Broker) newHolder() *share.Holder {
 
 // shareStartOffsets has the results that ListOffsets has without read_committed.
 func (b *Broker) shareStartOffsets(ctx context.Context, topics []*ops.TopicInfo, partitions []int32, timestamp int64) []*read.Lookup {
-	pending, lookups := offsetLookups{broker: b}, make([]*read.Lookup, len(topics))
+	pending := offsetLookups{broker: b}
+	lookups := make([]*read.Lookup, len(topics))
 	for i, topic := range topics {
 		lookups[i] = pending.add(topic, partitions[i], timestamp)
 	}

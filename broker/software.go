@@ -37,7 +37,7 @@ func (s software) isRelocatable() bool {
 
 // relocatesProducer is isRelocatable for an idempotent producer. One of sarama keeps its leaders until it gets an error.
 func (s software) relocatesProducer(produceVersion int16) bool {
-	return s.isRelocatable() || s.isSarama() && produceVersion >= saramaKeepsOrder
+	return s.isRelocatable() || (s.isSarama() && produceVersion >= saramaKeepsOrder)
 }
 
 // isKnownProducer reports whether a producer is known to go on after NOT_LEADER_OR_FOLLOWER from a broker that leaves.
@@ -107,19 +107,19 @@ func (c *connection) recognize(key kmsg.Key, version int16) {
 // which loses some records and duplicates others. @platformatic/kafka repeats a failed fetch as a whole, and ends its consumer
 // unless one broker leads all its partitions. It names itself on its first connection only.
 func (s software) needsOneLeader(metadataVersion int16) bool {
-	return s.mayBeKafkajs() && metadataVersion == kafkajsMetadata ||
-		s.name == "platformatic-kafka" || !s.negotiated && metadataVersion == platformaticMetadata
+	return (s.mayBeKafkajs() && metadataVersion == kafkajsMetadata) ||
+		s.name == "platformatic-kafka" || (!s.negotiated && metadataVersion == platformaticMetadata)
 }
 
 // takesFetchRedirect reports whether a consumer is known to go on after NOT_LEADER_OR_FOLLOWER from a broker that leaves.
 func (s software) takesFetchRedirect(fetchVersion int16) bool {
-	return s.isRelocatable() || s.isSarama() || s.isKafkaGo() || !s.negotiated && fetchVersion == kafkajsFetch
+	return s.isRelocatable() || s.isSarama() || s.isKafkaGo() || (!s.negotiated && fetchVersion == kafkajsFetch)
 }
 
 // movesAtHeartbeat recognizes the group members that rejoin without an error in the application if a heartbeat gets
 // NOT_COORDINATOR, but not if their coordinator disappears. A Reader of kafka-go then drops the record that it cannot commit.
 func (s software) movesAtHeartbeat(heartbeatVersion int16) bool {
-	return s.isKafkaGo() || s.isSarama() || s.mayBeKafkajs() && heartbeatVersion == kafkajsHeartbeat
+	return s.isKafkaGo() || s.isSarama() || (s.mayBeKafkajs() && heartbeatVersion == kafkajsHeartbeat)
 }
 
 // restartsOnUnavailableCoordinator recognizes kafkajs. If a commit gets COORDINATOR_NOT_AVAILABLE, its consumer crashes and

@@ -39,7 +39,8 @@ func (b *Broker) followQuotas(ctx context.Context) {
 }
 
 func (b *Broker) setQuotas(all []ops.Quota) {
-	produce, fetch := map[ops.QuotaEntity]int64{}, map[ops.QuotaEntity]int64{}
+	produce := map[ops.QuotaEntity]int64{}
+	fetch := map[ops.QuotaEntity]int64{}
 	for _, q := range all {
 		produce[q.Entity], fetch[q.Entity] = q.ProducerByteRate, q.ConsumerByteRate
 	}

@@ -36,7 +36,8 @@ func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Clien
 	if c.conn.local {
 		return traffic.Client{ID: c.clientID, Zone: b.config.Rack}
 	}
-	view, own := b.recentViewOf(ctx, c), b.config.Rack
+	view := b.recentViewOf(ctx, c)
+	own := b.config.Rack
 	client := traffic.Client{ID: c.clientID, Zone: view.Zone}
 	if rack != "" && !cluster.NamesZone(c.clientID) && (client.Zone == "" || view.HasZone(rack)) {
 		client.Zone = rack

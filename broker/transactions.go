@@ -40,7 +40,7 @@ func (b *Broker) supportsTransactions() bool {
 // refusesTransactions reports whether transactions are known to be unsupported. A broker that is not in service
 // cannot tell, because its node may lag; and clients treat the refusal as fatal.
 func (b *Broker) refusesTransactions() bool {
-	return !b.planeHas.transactions || !b.supportsTransactions() && b.brokers.InService()
+	return !b.planeHas.transactions || (!b.supportsTransactions() && b.brokers.InService())
 }
 
 // admitTransaction is 0 if the request for a transactional ID may go to the control plane.

@@ -39,12 +39,16 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 	var results []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.TxnOffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
-		asked, topic := &r.Topics[i], &response.Topics[i]
-		topic.Topic, topic.TopicID = asked.Topic, asked.TopicID
+		asked := &r.Topics[i]
+		topic := &response.Topics[i]
+		topic.Topic = asked.Topic
+		topic.TopicID = asked.TopicID
 		topic.Partitions = make([]kmsg.TxnOffsetCommitResponseTopicPartition, len(asked.Partitions))
 		for j := range asked.Partitions {
-			from, p := &asked.Partitions[j], &topic.Partitions[j]
-			p.Partition, p.ErrorCode = from.Partition, rejection
+			from := &asked.Partitions[j]
+			p := &topic.Partitions[j]
+			p.Partition = from.Partition
+			p.ErrorCode = rejection
 			if rejection != 0 {
 				continue
 			}
@@ -58,7 +62,8 @@ func (b *Broker) txnOffsetCommit(ctx context.Context, c *call, r *kmsg.TxnOffset
 					LeaderEpoch: from.LeaderEpoch,
 					Metadata:    text(from.Metadata),
 				}
-				commit.Offsets, results = append(commit.Offsets, offset), append(results, &p.ErrorCode)
+				commit.Offsets = append(commit.Offsets, offset)
+				results = append(results, &p.ErrorCode)
 			}
 		}
 	}
@@ -109,7 +114,8 @@ func (b *Broker) bindOffsets(ctx context.Context, c *call, t *group.Transaction)
 		b.logTransactionFailure(c, err)
 		return false
 	}
-	t.ChecksNumber, t.Number = true, open.numberFor(t.ProducerID, t.ProducerEpoch)
+	t.Number = open.numberFor(t.ProducerID, t.ProducerEpoch)
+	t.ChecksNumber = true
 	return true
 }
 

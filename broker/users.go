@@ -43,7 +43,8 @@ func (b *Broker) describeUsers(
 ) *kmsg.DescribeUserSCRAMCredentialsResponse {
 	all, whole := b.credentials(ctx, c)
 	response := &kmsg.DescribeUserSCRAMCredentialsResponse{ErrorCode: whole.code, ErrorMessage: whole.message}
-	names, asked := maps.Keys(all), map[string]int{}
+	names := maps.Keys(all)
+	asked := map[string]int{}
 	for _, u := range r.Users {
 		asked[u.Name]++
 	}
@@ -51,7 +52,8 @@ func (b *Broker) describeUsers(
 		names = maps.Keys(asked)
 	}
 	for _, name := range slices.Sorted(names) {
-		result, v := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}, whole
+		result := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: name}
+		v := whole
 		switch {
 		case v.code != 0:
 		case asked[name] > 1:
@@ -61,7 +63,8 @@ func (b *Broker) describeUsers(
 		default:
 			result.CredentialInfos = all[name]
 		}
-		result.ErrorCode, result.ErrorMessage = v.code, v.message
+		result.ErrorCode = v.code
+		result.ErrorMessage = v.message
 		response.Results = append(response.Results, result)
 	}
 	return response
@@ -72,7 +75,8 @@ func (b *Broker) alterUsers(
 	ctx context.Context, c *call, r *kmsg.AlterUserSCRAMCredentialsRequest,
 ) *kmsg.AlterUserSCRAMCredentialsResponse {
 	accounts, rejection := b.accounts(c)
-	response, changes := kmsg.NewPtrAlterUserSCRAMCredentialsResponse(), changesOf(r)
+	response := kmsg.NewPtrAlterUserSCRAMCredentialsResponse()
+	changes := changesOf(r)
 	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		u := changes[name]
 		v := cmp.Or(rejection, u.wrong, validationStatus(&u.request, kerr.UnacceptableCredential))
@@ -111,7 +115,8 @@ func changesOf(r *kmsg.AlterUserSCRAMCredentialsRequest) userChanges {
 		if len(s.SaltedPassword) != len(credential.StoredKey) {
 			u.wrong = errorStatus(kerr.UnacceptableCredential, "the salted password must be as long as a hash of "+mechanism)
 		}
-		u.set, u.request.Credentials = append(u.set, mechanism), append(u.request.Credentials, credential)
+		u.set = append(u.set, mechanism)
+		u.request.Credentials = append(u.request.Credentials, credential)
 	}
 	return changes
 }
@@ -121,7 +126,9 @@ func (all userChanges) of(name string, number int8) (u *userChange, mechanism st
 	if all[name] == nil {
 		all[name] = &userChange{request: ops.PutUserRequest{Name: name}}
 	}
-	switch u, mechanism = all[name], scramMechanisms.name(number); {
+	u = all[name]
+	mechanism = scramMechanisms.name(number)
+	switch {
 	case mechanism == unknownName:
 		u.wrong = errorStatus(kerr.UnsupportedSaslMechanism, "the mechanism must be SCRAM-SHA-256 or SCRAM-SHA-512")
 	case slices.Contains(u.set, mechanism) || slices.Contains(u.request.DropMechanisms, mechanism):

@@ -56,7 +56,9 @@ func parseListenerZones(text string) (map[string]string, error) {
 	zones := map[string]string{}
 	for _, item := range splitList(text) {
 		name, zone, _ := strings.Cut(strings.Replace(item, "=", ":", 1), ":")
-		switch name, zone = strings.ToUpper(strings.TrimSpace(name)), strings.TrimSpace(zone); {
+		name = strings.ToUpper(strings.TrimSpace(name))
+		zone = strings.TrimSpace(zone)
+		switch {
 		case name == "" || !isZoneName(zone):
 			return nil, fmt.Errorf("%q is not NAME:ZONE, such as ZONE_A:us-east-1a; separate entries with commas", item)
 		case zones[name] != "":

@@ -81,6 +81,7 @@ func (c *changes) reset(index uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next++
-	c.first, c.index = c.next, index
+	c.first = c.next
+	c.index = index
 	c.grown.Wake()
 }

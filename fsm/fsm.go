@@ -192,7 +192,7 @@ func (f *FSM) carryOut(entries []*raft.Log, answers []any) error {
 func (f *FSM) insist(answers []any) error {
 	for waited := false; ; waited = true {
 		err := f.attempt(func() error {
-			if err := f.bring(answers); err != nil || f.owner.Held != nil && !f.held.full() {
+			if err := f.bring(answers); err != nil || (f.owner.Held != nil && !f.held.full()) {
 				return err
 			}
 			return f.commit()
@@ -287,7 +287,9 @@ func (f *FSM) bring(answers []any) (err error) {
 		if f.owner.Cluster != nil {
 			h.tx.SetClusterID(f.owner.Cluster())
 		}
-		h.checkpoints, h.done, h.level = h.checkpoints[:0], 0, h.tx.Meta().FeatureLevel
+		h.level = h.tx.Meta().FeatureLevel
+		h.done = 0
+		h.checkpoints = h.checkpoints[:0]
 	}
 	for ; h.done < len(h.entries); h.done++ {
 		r, err := applyOne(h.tx, h.entries[h.done])
@@ -338,7 +340,7 @@ func (f *FSM) commit() error {
 	if newLineage {
 		f.lineage.Store(new(lineage))
 	}
-	if f.access.Swap(access.Version) != access.Version || newLineage && lineage.Archive == store.ArchiveEnded || tx.Meta().FeatureLevel != h.level {
+	if f.access.Swap(access.Version) != access.Version || (newLineage && lineage.Archive == store.ArchiveEnded) || tx.Meta().FeatureLevel != h.level {
 		if err := f.store.WriteAll(); err != nil && !store.NoSpace(err) {
 			return err
 		}

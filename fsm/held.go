@@ -55,5 +55,7 @@ func (h *held) rollback() {
 // forget lets go of entries that are committed.
 func (h *held) forget() {
 	clear(h.entries)
-	h.entries, h.done, h.bytes = h.entries[:0], 0, 0
+	h.entries = h.entries[:0]
+	h.done = 0
+	h.bytes = 0
 }

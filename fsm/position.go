@@ -69,9 +69,11 @@ func (f *FSM) pass(entries []*raft.Log) {
 	defer f.passing.Unlock()
 	for _, entry := range entries {
 		if entry.Type == raft.LogConfiguration {
-			f.passed.Configuration, f.passed.ConfigurationIndex = raft.DecodeConfiguration(entry.Data), entry.Index
+			f.passed.Configuration = raft.DecodeConfiguration(entry.Data)
+			f.passed.ConfigurationIndex = entry.Index
 		}
-		f.passed.Index, f.passed.Term = entry.Index, entry.Term
+		f.passed.Index = entry.Index
+		f.passed.Term = entry.Term
 	}
 }
 

@@ -34,7 +34,7 @@ func (r *AbortTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[
 	switch {
 	case err != nil || !ok:
 		return aborted{answer: &AbortTransactionResponse{TransactionalIDNotFound}}, err
-	case !t.Open() || r.ProducerID != noProducer && !named:
+	case !t.Open() || (r.ProducerID != noProducer && !named):
 		return aborted{answer: &AbortTransactionResponse{InvalidTxnState}}, nil
 	}
 	next, err := raised(tx, r.TransactionalID, t, store.TransactionRevoked, nowMs)

@@ -54,7 +54,8 @@ func (r *AddToTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[
 	}
 	groups, err := r.newGroups(tx)
 	next := opened(t, nowMs)
-	next.Partitions, next.Groups = next.Partitions+int64(len(logs)), next.Groups+int64(len(groups))
+	next.Partitions = next.Partitions + int64(len(logs))
+	next.Groups = next.Groups + int64(len(groups))
 	answer := &AddToTransactionResponse{Error: None, Number: t.Number}
 	switch {
 	case next.Partitions > MaxTransactionPartitions:

@@ -78,7 +78,7 @@ func (r *AlterSharePartitionsRequest) decideOne(tx *store.ReadTx, p *AlterShareP
 	}
 	old, exists, err := tx.SharePartition(g.ID, k)
 	switch {
-	case err != nil || r.Action == ShareCreate && exists || r.Action == ShareDelete && !exists:
+	case err != nil || (r.Action == ShareCreate && exists) || (r.Action == ShareDelete && !exists):
 		return change[Code]{answer: None}, err
 	case r.Action == ShareDelete:
 		return change[Code]{None, func(tx *store.WriteTx) error { return tx.DropSharePartition(g.ID, k) }}, nil

@@ -58,15 +58,24 @@ func (r *UpdateArchive) applyTo(l store.Lineage, nowMs int64) store.Lineage {
 	switch {
 	case l.Archive == store.ArchiveEnded:
 	case r.State == store.ArchiveEnded:
-		l.Archive, l.Other = r.State, r.Other
+		l.Archive = r.State
+		l.Other = r.Other
 	case r.State == store.ArchiveOwned && r.Claim > l.Claim:
-		l.Archive, l.Claim, l.ClaimedAt, l.Floor, l.Inherits, l.Other = r.State, r.Claim, nowMs, 0, l.Inherits || r.Inherits, ""
+		l.Archive = r.State
+		l.Claim = r.Claim
+		l.ClaimedAt = nowMs
+		l.Floor = 0
+		l.Inherits = l.Inherits || r.Inherits
+		l.Other = ""
 	case r.State == store.ArchiveOwned && r.Claim == l.Claim && l.Archive == store.ArchiveOwned:
-		l.Floor, l.Inherits = max(l.Floor, r.Floor), l.Inherits || r.Inherits
+		l.Floor = max(l.Floor, r.Floor)
+		l.Inherits = l.Inherits || r.Inherits
 	case r.State == store.ArchiveAbandoned && l.Archive == store.ArchiveOwned:
-		l.Archive, l.Floor = r.State, 0
+		l.Archive = r.State
+		l.Floor = 0
 	case (r.State == store.ArchiveNone || r.State == store.ArchiveReadOnly) && l.Archive == store.ArchiveRestored:
-		l.Archive, l.Other = r.State, r.Other
+		l.Archive = r.State
+		l.Other = r.Other
 	}
 	return l
 }

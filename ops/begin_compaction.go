@@ -92,7 +92,9 @@ func (s *beginSteps) decide(tx *store.ReadTx, r *BeginCompaction, nowMs int64, r
 		return claim, false, err
 	}
 	pass := l.Compaction().Pass
-	claim.Seen, claim.Running, claim.Renews = pass.Number, pass.Running, r.Pass != 0
+	claim.Seen = pass.Number
+	claim.Running = pass.Running
+	claim.Renews = r.Pass != 0
 	switch {
 	case claim.Renews:
 		return claim, pass.Running && pass.Number == r.Pass, nil
@@ -106,7 +108,10 @@ func (s *beginSteps) decide(tx *store.ReadTx, r *BeginCompaction, nowMs int64, r
 		return claim, false, nil
 	}
 	due, err := rules.next(tx, &l)
-	claim.DueSince, claim.End, claim.ExpiredBelow, *read = due.since, due.end, due.expiredBelow, *read+due.rowsRead
+	*read = *read + due.rowsRead
+	claim.ExpiredBelow = due.expiredBelow
+	claim.End = due.end
+	claim.DueSince = due.since
 	return claim, due.since <= nowMs, err
 }
 

@@ -147,7 +147,8 @@ func (s *walkSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	case c.changes:
 		return s.command, nil
 	}
-	s.command, s.outcome = nil, walked{answer: c.answer, epoch: c.epoch}
+	s.command = nil
+	s.outcome = walked{answer: c.answer, epoch: c.epoch}
 	if !s.follow {
 		return nil, nil
 	}
@@ -166,7 +167,8 @@ func (s *walkSteps) advance(tx *store.ReadTx) (Command, error) {
 func (s *walkSteps) Took(result any) bool {
 	w := result.(walked)
 	if w.settled {
-		s.command, s.outcome = nil, w
+		s.command = nil
+		s.outcome = w
 	}
 	return s.command == nil && !w.more
 }

@@ -85,9 +85,12 @@ func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (change[*ClaimedGroup
 	}
 	answer := &ClaimedGroup{c.GroupID, None, c.BrokerID, c.BrokerEpoch, 0}
 	return change[*ClaimedGroup]{answer, func(tx *store.WriteTx) error {
-		g.Epoch, g.BrokerID, g.BrokerEpoch = tx.NextGroupEpoch(), c.BrokerID, c.BrokerEpoch
+		g.Epoch = tx.NextGroupEpoch()
+		g.BrokerID = c.BrokerID
+		g.BrokerEpoch = c.BrokerEpoch
 		if !known {
-			g.ID, g.EmptySince = uint64(g.Epoch), nowMs
+			g.ID = uint64(g.Epoch)
+			g.EmptySince = nowMs
 		}
 		answer.GroupEpoch = g.Epoch
 		return tx.PutGroup(c.GroupID, g)

@@ -101,10 +101,12 @@ func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, 
 	if err != nil || pin.Excludes(c.brokerID) {
 		return refuse(FencedStateEpoch, err)
 	}
-	row.PinnedID, row.PinnedEpoch = 0, 0
+	row.PinnedID = 0
+	row.PinnedEpoch = 0
 	row.Following = false // a copied start offset must not replace what the holder stores
 	if c.pin {
-		row.PinnedID, row.PinnedEpoch = c.brokerID, c.brokerEpoch
+		row.PinnedID = c.brokerID
+		row.PinnedEpoch = c.brokerEpoch
 	}
 	start := row.StartOffset
 	if start < 0 {
@@ -116,8 +118,10 @@ func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, 
 	lineage, err := tx.Lineage()
 	answer := &ClaimedSharePartition{Error: None, LeaderEpoch: lineage.LeaderEpoch, StartOffset: start}
 	return change[*ClaimedSharePartition]{answer, func(tx *store.WriteTx) error {
-		row.HolderEpoch, row.Sequence = tx.NextGroupEpoch(), 0
-		answer.HolderEpoch, answer.Runs = row.HolderEpoch, row.runs()
+		row.HolderEpoch = tx.NextGroupEpoch()
+		row.Sequence = 0
+		answer.Runs = row.runs()
+		answer.HolderEpoch = row.HolderEpoch
 		return row.put(tx, start, nowMs)
 	}}, err
 }

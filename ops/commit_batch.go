@@ -24,7 +24,8 @@ func PlainBatch(topic store.TopicID, partition int32, records int64) CommitBatch
 
 // At is the batch with its place in the object: first byte and size.
 func (b CommitBatch) At(byteOffset, byteSize int64) CommitBatch {
-	b.ByteOffset, b.ByteSize = byteOffset, byteSize
+	b.ByteOffset = byteOffset
+	b.ByteSize = byteSize
 	return b
 }
 
@@ -37,7 +38,9 @@ func (b CommitBatch) Stamped(maxTimestamp int64) CommitBatch {
 // From is the batch as an idempotent producer sent it: its records are numbered from
 // baseSequence on.
 func (b CommitBatch) From(producerID int64, epoch int16, baseSequence int32) CommitBatch {
-	b.ProducerID, b.ProducerEpoch, b.BaseSequence = producerID, epoch, baseSequence
+	b.ProducerID = producerID
+	b.ProducerEpoch = epoch
+	b.BaseSequence = baseSequence
 	b.LastSequence = b.lastSequence()
 	return b
 }

@@ -73,13 +73,15 @@ const maxCopiedOffset = math.MaxInt64 / 2
 
 // Validate refuses what would make the request wrong as a whole.
 func (r *CommitCopyRequest) Validate(lim Limits) error {
-	rows, states := 0, 0
+	rows := 0
+	states := 0
 	for i := range r.Partitions {
 		p := &r.Partitions[i]
 		if field, problem := p.problem(r.FileSize); problem != "" {
 			return invalid(fmt.Sprintf("partitions[%d].%s", i, field), "%s", problem)
 		}
-		rows, states = rows+len(p.Rows), states+len(p.Transactions)+len(p.ProducerStates)
+		rows = rows + len(p.Rows)
+		states = states + len(p.Transactions) + len(p.ProducerStates)
 	}
 	if rows > 0 || r.ObjectKey != "" {
 		if err := checkNewObjectKey(r.ObjectKey, lim); err != nil {

@@ -99,7 +99,8 @@ func (r *CommitFileRequest) Validate(lim Limits) error {
 func (r *CommitFileRequest) Begin(s Settings) Steps {
 	c := commitFile{request: *r, coalesce: s.Coalesce, replayRetentionMs: s.ReplayRetentionMs, inlineBytes: s.InlineBytes}
 	if !r.inline() { // the entry is one that earlier releases read
-		c.request.Bytes, c.inlineBytes = nil, 0
+		c.request.Bytes = nil
+		c.inlineBytes = 0
 	}
 	if r.inline() && r.FileSize > smallCommitBytes {
 		c.inlineBytes -= c.inlineBytes / reservedPart

@@ -125,8 +125,10 @@ func (c *commitFile) withoutRecords() any {
 	hidden := *c
 	size := len(c.request.Bytes)
 	if content, refusal := c.request.content(); refusal == nil {
-		size, hidden.request.Compression = len(content), ""
+		size = len(content)
+		hidden.request.Compression = ""
 	}
-	hidden.request.Bytes, hidden.logged = make(Bytes, size), nil
+	hidden.request.Bytes = make(Bytes, size)
+	hidden.logged = nil
 	return &hidden
 }

@@ -90,7 +90,9 @@ func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
 				if a.Error != "" && a.Error != None {
 					continue
 				}
-				a.GroupID, a.Error, a.Errors = part.GroupID, part.Error, append(a.Errors, part.Errors...)
+				a.GroupID = part.GroupID
+				a.Error = part.Error
+				a.Errors = append(a.Errors, part.Errors...)
 				if a.Error != None { // of the whole, also where the group was taken after the first part
 					a.Errors = nil
 				}
@@ -130,19 +132,25 @@ func (r *CommitOffsetsRequest) newField() string {
 // offsetParts parts commits that are too large for an entry. The result also says which commit
 // each part is of.
 func offsetParts(commits []OffsetCommit, rows int64) (parts []OffsetCommit, of []int) {
-	parts, of = make([]OffsetCommit, 0, len(commits)), make([]int, 0, len(commits))
+	parts = make([]OffsetCommit, 0, len(commits))
+	of = make([]int, 0, len(commits))
 	for i := range commits {
-		part, begin, weight := commits[i], 0, int64(0)
+		part := commits[i]
+		begin := 0
+		weight := int64(0)
 		for n := range commits[i].Offsets {
 			if n > begin && weight >= rows {
 				part.Offsets = commits[i].Offsets[begin:n]
-				parts, of = append(parts, part), append(of, i)
-				begin, weight = n, 0
+				parts = append(parts, part)
+				of = append(of, i)
+				begin = n
+				weight = 0
 			}
 			weight += commits[i].Offsets[n].weight()
 		}
 		part.Offsets = commits[i].Offsets[begin:]
-		parts, of = append(parts, part), append(of, i)
+		parts = append(parts, part)
+		of = append(of, i)
 	}
 	return parts, of
 }

@@ -53,14 +53,18 @@ var commitPlans = sync.Pool{New: func() any {
 
 func newCommitPlan(cmd *commitFile, nowMs int64) *commitPlan {
 	p := commitPlans.Get().(*commitPlan)
-	p.cmd, p.nowMs = cmd, nowMs
+	p.cmd = cmd
+	p.nowMs = nowMs
 	return p
 }
 
 func (p *commitPlan) release() {
 	clear(p.partOf)
 	clear(p.producerOf)
-	p.cmd, p.parts, p.producers, p.rows = nil, p.parts[:0], p.producers[:0], p.rows[:0]
+	p.cmd = nil
+	p.parts = p.parts[:0]
+	p.producers = p.producers[:0]
+	p.rows = p.rows[:0]
 	p.kept = store.Replay{Partitions: p.kept.Partitions[:0], Outcomes: p.kept.Outcomes[:0], Duplicates: p.kept.Duplicates[:0]}
 	commitPlans.Put(p)
 }
@@ -89,7 +93,9 @@ func (p *commitPlan) decide(tx *store.WriteTx, i int, answer *CommittedBatch) er
 	if err != nil {
 		return err
 	}
-	part, outcome, duplicate := &p.parts[at], outcomeUnknownPartition, (*store.ProducerEntry)(nil)
+	part := &p.parts[at]
+	outcome := outcomeUnknownPartition
+	var duplicate *store.ProducerEntry
 	var member membership
 	if part.closed {
 		outcome = outcomeInvalid
@@ -176,7 +182,7 @@ func (p *commitPlan) checkBatch(tx *store.WriteTx, part *commitPart, b *CommitBa
 	case pr.known && b.ProducerEpoch < s.Epoch:
 		return outcomeInvalidEpoch, nil, nil
 	case fresh:
-		if b.BaseSequence != 0 && (pr.known && !part.restoredSince(s) || !b.BeginsProducer) {
+		if b.BaseSequence != 0 && ((pr.known && !part.restoredSince(s)) || !b.BeginsProducer) {
 			return outcomeOutOfOrder, nil, nil
 		}
 	default:
@@ -195,7 +201,8 @@ func (p *commitPlan) checkBatch(tx *store.WriteTx, part *commitPart, b *CommitBa
 	}
 	s.Remember(store.ProducerEntry{BaseSequence: b.BaseSequence, LastSequence: b.LastSequence, AssignedOffset: part.next, BatchMaxTimestamp: p.rememberedTime(tx, b)})
 	s.UpdatedAt = p.nowMs
-	pr.known, pr.dirty = true, true
+	pr.known = true
+	pr.dirty = true
 	return outcomeAccepted, nil, nil
 }
 
@@ -317,7 +324,8 @@ func (p *commitPlan) write(tx *store.WriteTx, content []byte) error {
 	if err != nil {
 		return err
 	}
-	p.kept.Digest, p.kept.ClockMs = digest, p.nowMs
+	p.kept.Digest = digest
+	p.kept.ClockMs = p.nowMs
 	req := &p.cmd.request
 	f := store.File{
 		ID: id, ObjectKey: req.ObjectKey, Format: req.Format, Reason: store.FileReasonProduce,

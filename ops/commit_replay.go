@@ -73,7 +73,8 @@ func (c *commitFile) restore(kept *store.Replay) *CommitFileResponse {
 	parts := make(map[store.LogKey]*store.ReplayPartition, len(kept.Partitions))
 	duplicates := kept.Duplicates
 	for i := range c.request.Batches {
-		b, a := &c.request.Batches[i], &answer.Batches[i]
+		b := &c.request.Batches[i]
+		a := &answer.Batches[i]
 		outcome := outcomeAccepted
 		if len(kept.Outcomes) > 0 {
 			outcome = kept.Outcomes[i]
@@ -90,12 +91,17 @@ func (c *commitFile) restore(kept *store.Replay) *CommitFileResponse {
 		}
 		switch outcome {
 		case outcomeAccepted:
-			a.AssignedBaseOffset, a.LogAppendTime, a.LogStartOffset = part.FirstOffset, kept.ClockMs, part.LogStartOffset
+			a.AssignedBaseOffset = part.FirstOffset
+			a.LogAppendTime = kept.ClockMs
+			a.LogStartOffset = part.LogStartOffset
 			part.FirstOffset += b.LastOffset - b.BaseOffset + 1
 		case outcomeDuplicate:
 			d := duplicates[0]
 			duplicates = duplicates[1:]
-			a.Duplicate, a.AssignedBaseOffset, a.LogAppendTime, a.LogStartOffset = true, d.AssignedOffset, d.TimestampMs, part.LogStartOffset
+			a.Duplicate = true
+			a.AssignedBaseOffset = d.AssignedOffset
+			a.LogAppendTime = d.TimestampMs
+			a.LogStartOffset = part.LogStartOffset
 		}
 	}
 	return answer

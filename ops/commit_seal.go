@@ -100,7 +100,9 @@ func (r *CommitSeal) check(p *partition) Code {
 // nobody would own the offsets from the seal on.
 func (r *CommitSeal) write(tx *store.WriteTx, p *partition, nowMs int64) error {
 	reg := p.reg
-	reg.ClassicToDisklessStartOffset, reg.DisklessLeaderEpoch, reg.SealedBy = r.DisklessStartOffset, r.LeaderEpoch, r.BrokerID
+	reg.ClassicToDisklessStartOffset = r.DisklessStartOffset
+	reg.DisklessLeaderEpoch = r.LeaderEpoch
+	reg.SealedBy = r.BrokerID
 	if err := p.put(tx, reg, false); err != nil {
 		return err
 	}

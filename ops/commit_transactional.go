@@ -19,9 +19,10 @@ func admit(tx *store.ReadTx, l *store.Log, b *CommitBatch) (m membership, outcom
 		return m, outcomeAccepted, nil
 	}
 	p, added, err := tx.TransactionLog(b.ProducerID, l.ID)
-	m.added, m.written = added, added && p.FirstOffset != store.Absent
+	m.added = added
+	m.written = added && p.FirstOffset != store.Absent
 	switch {
-	case err != nil || b.TransactionalID == "" && m.written:
+	case err != nil || (b.TransactionalID == "" && m.written):
 		return m, outcomeInvalidTxnState, err
 	case b.TransactionalID == "":
 		return m, outcomeAccepted, nil

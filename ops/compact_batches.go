@@ -119,10 +119,11 @@ func (c *compactBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int6
 		return change[byte]{answer: mergeNoPartition}, err
 	}
 	position, err := passPosition(tx, &l)
-	pass, empty := l.Compaction().Pass, b.EndOffset == b.BaseOffset
+	pass := l.Compaction().Pass
+	empty := b.EndOffset == b.BaseOffset
 	switch {
 	case err != nil || !pass.Running || pass.Number != b.Pass || b.BaseOffset != position,
-		!empty && (b.EndOffset <= l.LogStartOffset || b.ByteOffset != inPlace && f.State == store.FileDeleting):
+		!empty && (b.EndOffset <= l.LogStartOffset || (b.ByteOffset != inPlace && f.State == store.FileDeleting)):
 		return change[byte]{answer: mergeGone}, err
 	case !empty && b.EndOffset > pass.End, b.Last && b.EndOffset < l.CleanEnd():
 		return change[byte]{answer: mergeInvalid}, nil
@@ -153,7 +154,9 @@ func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r s
 	for r.Whole < b.Replaced && c.Next() {
 		row := *c.Batch()
 		if r.Stays {
-			r.Whole, r.Part, r.Into = 1, 0, row
+			r.Whole = 1
+			r.Part = 0
+			r.Into = row
 			inline, err := tx.IsInline(&row)
 			return r, !inline && row.LastOffset == b.EndOffset-1 && row.ByteSize == b.ReplacedBytes, err
 		}
@@ -169,7 +172,9 @@ func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r s
 		if row.LastOffset >= b.EndOffset {
 			return r, r.Part > 0 && r.Part < row.ByteSize && row.ByteOffset <= math.MaxInt64-r.Part, nil
 		}
-		if r.Whole, r.Part = r.Whole+1, r.Part-row.ByteSize; row.LastOffset == b.EndOffset-1 {
+		r.Whole = r.Whole + 1
+		r.Part = r.Part - row.ByteSize
+		if row.LastOffset == b.EndOffset-1 {
 			return r, r.Part == 0, nil
 		}
 	}
@@ -205,12 +210,16 @@ func (b *CompactBatch) advance(l *store.Log, nowMs int64) {
 	if b.UnreadOffset != store.Absent {
 		p.Unread = min(p.Unread, b.UnreadOffset)
 	}
-	p.RenewedAt, p.TombstonesEnd = nowMs, max(p.TombstonesEnd, b.TombstonesEnd)
+	p.RenewedAt = nowMs
+	p.TombstonesEnd = max(p.TombstonesEnd, b.TombstonesEnd)
 	state.AbortsFrom = max(state.AbortsFrom, min(b.EndOffset, p.Unread))
 	if b.Last {
 		l.EndPass()
 		state.Horizons = nextHorizons(state.Horizons, p.ExpiredBelow, min(p.TombstonesEnd, p.Unread), nowMs)
-		state.CompactedAt, state.DirtySince, state.Unread, *p = nowMs, 0, p.Unread, store.CompactionPass{Number: p.Number}
+		state.CompactedAt = nowMs
+		state.DirtySince = 0
+		state.Unread = p.Unread
+		*p = store.CompactionPass{Number: p.Number}
 	}
 	l.SetCompaction(state)
 }
@@ -231,7 +240,8 @@ func nextHorizons(old []store.Horizon, expiredBelow, end, nowMs int64) (next []s
 		return next
 	}
 	// The tombstones of a horizon that is dropped expire with the next one. Choose where that delays them least.
-	drop, delay := 1, func(i int) int64 { return next[i+1].At - next[i-1].At }
+	drop := 1
+	delay := func(i int) int64 { return next[i+1].At - next[i-1].At }
 	for i := 2; i < len(next)-1; i++ {
 		if delay(i) < delay(drop) {
 			drop = i

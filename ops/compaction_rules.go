@@ -36,7 +36,9 @@ func configNumber(config map[string]string, key string) int64 {
 // CheckCompactionLags says why a topic cannot have a config, which must be its whole one; nil if it can. It applies from
 // CompactionLevel on, where a lag changes.
 func CheckCompactionLags(config map[string]string) *Error {
-	if least, most := configNumber(config, keyMinLag), configNumber(config, keyMaxLag); least > most {
+	least := configNumber(config, keyMinLag)
+	most := configNumber(config, keyMaxLag)
+	if least > most {
 		return Errorf(InvalidConfig, "%s (%d) must not be greater than %s (%d)", keyMinLag, least, keyMaxLag, most)
 	}
 	return nil
@@ -132,7 +134,8 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 	p := duePass{since: never, end: l.CleanEnd(), rowsRead: 1}
 	for _, h := range state.Horizons {
 		if at := after(h.At, r.tombstoneMs); at <= r.nowMs && r.mayExpire(h, l) {
-			p.since, p.expiredBelow = min(p.since, at), h.Below
+			p.since = min(p.since, at)
+			p.expiredBelow = h.Below
 		}
 	}
 	c := tx.DirtyBatches(l)
@@ -140,11 +143,13 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 		// Dirty rows go along only if they are due themselves: their tombstones would make the next pass due, whatever the ratio.
 		dirty := r.nextOfDirty(&c, l)
 		if p.rowsRead += dirty.rowsRead; dirty.since <= r.nowMs {
-			p.since, p.end = min(p.since, dirty.since), dirty.end
+			p.since = min(p.since, dirty.since)
+			p.end = dirty.end
 		}
 	}
 	if p.since > r.nowMs && state.Unread < p.end { // the object store may only have been unavailable
-		p.since, p.retry = after(state.CompactedAt, retryUnreadMs), true
+		p.since = after(state.CompactedAt, retryUnreadMs)
+		p.retry = true
 	}
 	if p.since <= r.nowMs {
 		p.since = min(max(p.since, r.markedAt, state.CompactedAt), r.nowMs)
@@ -159,19 +164,23 @@ func (r *compactionRules) mayExpire(h store.Horizon, l *store.Log) bool {
 
 // nextOfDirty goes on from the first dirty row, at which c stands.
 func (r *compactionRules) nextOfDirty(c *store.BatchCursor, l *store.Log) duePass {
-	state, dirty := l.Compaction(), l.DirtyBytes()
+	state := l.Compaction()
+	dirty := l.DirtyBytes()
 	oldest := min(cmp.Or(state.DirtySince, never), c.Batch().LogAppendTimestamp)
-	waited, overdue := after(oldest, r.waitMs), after(oldest, r.maxLagMs)
+	waited := after(oldest, r.waitMs)
+	overdue := after(oldest, r.maxLagMs)
 	if overdue > r.nowMs && !(r.reachesRatio(dirty, state.CleanBytes) && (waited <= r.nowMs || dirty >= r.segmentBytes)) {
 		return duePass{since: never}
 	}
 	d := r.measure(c, l)
 	p := duePass{since: never, rowsRead: d.rows}
 	if d.oldEnd > 0 {
-		p.since, p.end = min(overdue, max(waited, d.ratioAt)), d.oldEnd
+		p.since = min(overdue, max(waited, d.ratioAt))
+		p.end = d.oldEnd
 	}
 	if d.segmentAt != never {
-		p.since, p.end = min(p.since, d.segmentAt), d.end
+		p.since = min(p.since, d.segmentAt)
+		p.end = d.end
 	}
 	return p
 }
@@ -190,7 +199,9 @@ type cleanable struct {
 
 // measure goes on from the first dirty row, at which c stands.
 func (r *compactionRules) measure(c *store.BatchCursor, l *store.Log) cleanable {
-	d, clean, bytes := cleanable{ratioAt: never, segmentAt: never}, l.Compaction().CleanBytes, int64(0)
+	d := cleanable{ratioAt: never, segmentAt: never}
+	clean := l.Compaction().CleanBytes
+	bytes := int64(0)
 	at := int64(0) // since when a pass may take the row, and those before it
 	for more := true; more; more = c.Next() {
 		b := c.Batch()
@@ -205,7 +216,9 @@ func (r *compactionRules) measure(c *store.BatchCursor, l *store.Log) cleanable 
 		if d.oldEnd == d.end && after(b.LogAppendTimestamp, r.waitMs/2) <= r.nowMs {
 			d.oldEnd = b.LastOffset + 1
 		}
-		d.rows, d.end, bytes = d.rows+1, b.LastOffset+1, bytes+b.ByteSize
+		d.rows = d.rows + 1
+		d.end = b.LastOffset + 1
+		bytes = bytes + b.ByteSize
 		full := d.rows >= r.maxRows || bytes/2 >= max(passBytes/2, clean)
 		if full || r.reachesRatio(bytes, clean) {
 			if d.ratioAt = min(d.ratioAt, at); bytes >= r.segmentBytes {

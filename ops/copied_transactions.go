@@ -68,7 +68,8 @@ func skipTo(tx *store.WriteTx, l *store.Log, offset int64) error {
 		return err
 	}
 	c, _ := l.Copy()
-	c.SourceLeaderEpoch, c.CaughtUpAt = -1, 0
+	c.SourceLeaderEpoch = -1
+	c.CaughtUpAt = 0
 	l.SetCopy(c)
 	l.HighWatermark = offset
 	return each(producers, func(id int64) error {

@@ -150,7 +150,7 @@ func (c *CopiedGroup) changedOffsets(tx *store.ReadTx, group uint64, place group
 		}
 		old, exists, err := tx.GroupOffset(group, k)
 		current := old.Offset == o.Offset && old.Metadata == o.Metadata && nowMs-old.CommittedAt < copiedOffsetRefreshMs
-		if err != nil || exists && (place.here || current && !c.Move) {
+		if err != nil || (exists && (place.here || (current && !c.Move))) {
 			return err
 		}
 		row := store.GroupOffset{Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata, CommittedAt: nowMs, GroupEpoch: epoch}

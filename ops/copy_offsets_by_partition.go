@@ -43,7 +43,7 @@ func (p *partitionCopy) ofOtherType() change[GroupLocation] {
 }
 
 func (p *partitionCopy) location() GroupLocation {
-	return GroupLocation{GroupID: p.GroupID, Moved: p.Move || p.followed == 0 && (p.moved > 0 || p.group.Members > 0)}
+	return GroupLocation{GroupID: p.GroupID, Moved: p.Move || (p.followed == 0 && (p.moved > 0 || p.group.Members > 0))}
 }
 
 func (p *partitionCopy) count(follows bool) {
@@ -116,7 +116,8 @@ func (p *partitionCopy) decideOffsets() (result change[GroupLocation], err error
 		old, exists, err := p.tx.GroupOffset(p.group.ID, k)
 		row := p.nextOffset(old, exists, l, o)
 		if row.GroupEpoch == store.EpochFollowing && p.moves(k) {
-			row.GroupEpoch, row.CommittedAt = store.EpochMoved, p.nowMs
+			row.GroupEpoch = store.EpochMoved
+			row.CommittedAt = p.nowMs
 		}
 		p.count(row.GroupEpoch == store.EpochFollowing)
 		if !exists || row != old {
@@ -137,7 +138,8 @@ func (p *partitionCopy) movedOffsets() (rows []keyedOffset, err error) {
 	err = p.tx.GroupOffsets(p.group.ID, store.LogKey{}, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
 		if o.GroupEpoch == store.EpochFollowing && p.moves(k) {
 			row := *o
-			row.GroupEpoch, row.CommittedAt = store.EpochMoved, p.nowMs
+			row.GroupEpoch = store.EpochMoved
+			row.CommittedAt = p.nowMs
 			rows = append(rows, keyedOffset{k, row})
 		}
 		left--

@@ -59,11 +59,16 @@ func (p *partitionCopy) putShares(tx *store.WriteTx, rows []shareRow) error {
 	g := p.group
 	if !g.Share {
 		// The new epoch fences a coordinator that has loaded the group while it had no type.
-		g.Epoch, g.BrokerID, g.BrokerEpoch = tx.NextGroupEpoch(), noBroker, -1
+		g.Epoch = tx.NextGroupEpoch()
+		g.BrokerID = noBroker
+		g.BrokerEpoch = -1
 		if g.ID == 0 {
 			g.ID = uint64(g.Epoch)
 		}
-		g.Share, g.ProtocolType, g.Sequence, g.EmptySince = true, ShareGroupType, 1, p.nowMs
+		g.Share = true
+		g.ProtocolType = ShareGroupType
+		g.Sequence = 1
+		g.EmptySince = p.nowMs
 		if err := tx.PutGroup(p.GroupID, g); err != nil {
 			return err
 		}
@@ -72,7 +77,8 @@ func (p *partitionCopy) putShares(tx *store.WriteTx, rows []shareRow) error {
 		start := row.StartOffset
 		row.group = g.ID
 		if row.HolderEpoch == 0 {
-			row.HolderEpoch, row.StartOffset = tx.NextGroupEpoch(), -1
+			row.HolderEpoch = tx.NextGroupEpoch()
+			row.StartOffset = -1
 		}
 		return row.put(tx, start, p.nowMs)
 	})

@@ -69,7 +69,7 @@ func (r *CreateTopicsResponse) WithoutMessage() any {
 // Validate bounds the request and checks the config.
 func (r *CreateTopicsRequest) Validate(lim Limits) error {
 	for i := range r.Topics {
-		if t := &r.Topics[i]; !t.isCopy() && !t.SourceTopicID.IsZero() || t.isCopy() && t.FirstPartition != 0 {
+		if t := &r.Topics[i]; (!t.isCopy() && !t.SourceTopicID.IsZero()) || (t.isCopy() && t.FirstPartition != 0) {
 			return invalid(fmt.Sprintf("topics[%d]", i), "a copy needs source_cluster_id, and first_partition 0")
 		}
 		if err := checkConfig(fmt.Sprintf("topics[%d].config", i), r.Topics[i].Config); err != nil {
@@ -193,13 +193,17 @@ func (c *createTopic) refuse(reason *Error) change[CreatedTopic] {
 
 // configure gives t its config and, if its policy gains compact or the request says so, the mark of compaction.
 func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs int64) (changed bool, refused *Error) {
-	given, unset, inherited := c.topic.Config, c.topic.Unset, t.Inherited
+	given := c.topic.Config
+	unset := c.topic.Unset
+	inherited := t.Inherited
 	switch {
 	case known && len(t.Defaults) > 0:
 		given, unset = inherit(t, &c.topic, c.defaults)
 	case !known && level >= InheritedConfigLevel && takesDefaults(given, c.defaults):
-		t.Defaults, t.Inherited = c.defaults, InheritedKeys(given, c.defaults)
-		given, unset = WithDefaults(given, c.defaults), nil
+		t.Inherited = InheritedKeys(given, c.defaults)
+		t.Defaults = c.defaults
+		given = WithDefaults(given, c.defaults)
+		unset = nil
 	case !known:
 		given = WithDefaults(given, c.defaults)
 	}
@@ -219,7 +223,8 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	switch {
 	case t.CompactedSince != 0:
 	case reason == "" && (c.topic.Compact || !wasCompact):
-		t.CompactedSince, changed = max(nowMs, 1), true
+		t.CompactedSince = max(nowMs, 1)
+		changed = true
 	case c.topic.Compact:
 		return false, Errorf(InvalidRequest, "the topic cannot be compacted: %s", reason)
 	}

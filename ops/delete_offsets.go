@@ -97,7 +97,7 @@ func (c *deleteOffsets) decide(tx *store.ReadTx, p *LogRef, _ int64) (change[Cod
 		return change[Code]{}, err
 	}
 	o, ok, err := tx.GroupOffset(g.ID, k)
-	if err != nil || !ok && len(pending.rows) == 0 {
+	if err != nil || (!ok && len(pending.rows) == 0) {
 		return change[Code]{answer: None}, err
 	}
 	if c.committedBefore != 0 && (len(pending.rows) > 0 || !c.expired(&g, &o)) {

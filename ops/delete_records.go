@@ -66,14 +66,16 @@ func (s *deleteRecordsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 			n := min(int64(len(s.items)), s.rows)
 			return &deleteRecords{items: s.items[:n], rows: s.rows}, nil
 		}
-		s.answers, s.items = append(s.answers, d.answer), s.items[1:]
+		s.answers = append(s.answers, d.answer)
+		s.items = s.items[1:]
 	}
 	return nil, nil
 }
 
 func (s *deleteRecordsSteps) Took(result any) bool {
 	r := result.(recordsDeleted)
-	s.answers, s.items = append(s.answers, r.answers...), s.items[len(r.answers):]
+	s.items = s.items[len(r.answers):]
+	s.answers = append(s.answers, r.answers...)
 	if r.unfinished {
 		s.items[0].Offset = r.target
 	}
@@ -119,7 +121,8 @@ func (c *deleteRecords) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 			return nil, err
 		}
 		if !finished {
-			result.unfinished, result.target = true, d.target
+			result.unfinished = true
+			result.target = d.target
 			break
 		}
 		left -= 1 + taken
@@ -146,9 +149,11 @@ func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, e
 	if err != nil || !ok {
 		return d, err
 	}
-	allowed, highest := acceptsWrites, l.HighWatermark
+	allowed := acceptsWrites
+	highest := l.HighWatermark
 	if r.FollowsSource { // retention there may have overtaken the copy
-		allowed, highest = followsSource, maxCopiedOffset
+		allowed = followsSource
+		highest = maxCopiedOffset
 	}
 	if ok, err := allowed(tx, d.key, &l); err != nil || !ok {
 		d.answer.Error = InvalidRequest
@@ -161,7 +166,8 @@ func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, e
 		d.answer.Error = OffsetOutOfRange
 		return d, nil
 	}
-	d.answer.Error, d.answer.LogStartOffset = None, max(l.LogStartOffset, d.target)
+	d.answer.Error = None
+	d.answer.LogStartOffset = max(l.LogStartOffset, d.target)
 	remote := l.RemoteLogStartOffset
 	followStart(tx, &l, d.target)
 	d.moves = d.target > l.LogStartOffset || l.RemoteLogStartOffset != remote

@@ -86,8 +86,11 @@ func (p *partition) describe(tx *store.ReadTx, live []int32) (DescribedPartition
 	}
 	r := &p.reg
 	d.TopicName, d.State, d.Replicas, d.ISR = p.topic.Name, p.state(), r.Replicas, orEmpty(r.ISR)
-	d.Leader, d.LeaderEpoch, d.PartitionEpoch = r.Leader, r.LeaderEpoch, r.PartitionEpoch
-	d.ClassicToDisklessStartOffset, d.ClassicPrefixInRemoteStorage = r.ClassicToDisklessStartOffset, r.ClassicPrefixInRemoteStorage
+	d.Leader = r.Leader
+	d.LeaderEpoch = r.LeaderEpoch
+	d.PartitionEpoch = r.PartitionEpoch
+	d.ClassicToDisklessStartOffset = r.ClassicToDisklessStartOffset
+	d.ClassicPrefixInRemoteStorage = r.ClassicPrefixInRemoteStorage
 	d.DisklessLeaderEpoch = r.DisklessLeaderEpoch
 	d.AdvertisedReplicas = p.advertised(live)
 	producers, err := p.sealProducers(tx)

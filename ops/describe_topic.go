@@ -48,7 +48,8 @@ func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err err
 		believe(tx, l)
 		info := logInfo(LogRef{k.Topic, k.Partition}, l, !l.Deleted)
 		if t.CompactedSince != 0 && !l.Deleted {
-			info.CompactedAt, info.DirtyBytes = l.Compaction().CompactedAt, l.DirtyBytes()
+			info.CompactedAt = l.Compaction().CompactedAt
+			info.DirtyBytes = l.DirtyBytes()
 		}
 		answer.Logs = append(answer.Logs, info)
 		return true, nil

@@ -39,7 +39,8 @@ func (r *ElectLeaderRequest) Begin(Settings) Steps { return logWhole(r) }
 
 func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (change[*ElectLeaderResponse], error) {
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
-	reg, code := p.reg, p.problem
+	reg := p.reg
+	code := p.problem
 	switch {
 	case err != nil || code != None:
 	case r.Election == ElectionUnclean:
@@ -81,14 +82,16 @@ func (p *partition) electUnclean(tx *store.ReadTx, r *store.Registration) (Code,
 		return EligibleLeadersNotAvailable, err
 	}
 	if p.state().Diskless() {
-		r.ISR, r.Leader = live, live[0]
+		r.ISR = live
+		r.Leader = live[0]
 		return None, nil
 	}
 	// Of the ISR, one may live that the walk of its broker has not come by yet.
 	if err := elect(tx, r); err != nil || r.Leader != store.NoLeader {
 		return None, err
 	}
-	r.ISR, r.Leader = live[:1], live[0]
+	r.ISR = live[:1]
+	r.Leader = live[0]
 	r.TwoLineages = knowsTiers(tx)
 	return None, nil
 }

@@ -47,7 +47,7 @@ func (r *EndTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (ended, er
 	case code != None:
 	case t.Open() && r.Number != t.Number:
 		return ended{answer: &EndTransactionResponse{CoordinatorLoadInProgress, noProducer, noProducer, t.Number}}, nil
-	case t.Open() || r.BumpEpoch && !r.Commit: // an abort of version 2 also fences batches that are still on their way
+	case t.Open() || (r.BumpEpoch && !r.Commit): // an abort of version 2 also fences batches that are still on their way
 		return r.end(tx, t, nowMs)
 	case t.Number == 0 || t.State != r.result():
 		code = InvalidTxnState
@@ -70,7 +70,7 @@ func (r *EndTransactionRequest) repeatedAcrossEpochs(t *store.Transaction) Code 
 	switch {
 	case t.State == store.TransactionRevoked && r.BumpEpoch && !r.Commit: // only version 2 learns the epoch from the response
 		return None
-	case t.Number > 0 || t.State != store.TransactionCommitted && t.State != store.TransactionAborted:
+	case t.Number > 0 || (t.State != store.TransactionCommitted && t.State != store.TransactionAborted):
 		return ProducerFenced
 	case t.State != r.result():
 		return InvalidTxnState

@@ -119,7 +119,8 @@ func (s *retentionSteps) Again() Command {
 }
 
 func (s *retentionSteps) Answer() any {
-	k, t := s.command.log, s.total
+	k := s.command.log
+	t := s.total
 	if code := t.problem(); code != None {
 		return EnforcedRetention{k.Topic, k.Partition, code, -1, -1, -1}
 	}
@@ -181,7 +182,7 @@ func (c *retainLog) find(tx *store.ReadTx) (l store.Log, ok, leaves bool, err er
 		return l, true, true, err
 	}
 	prefix, err := hasClassicPrefix(tx, c.log, &l)
-	return l, true, prefix || knowsTiers(tx) && olderElsewhere(&l), err
+	return l, true, prefix || (knowsTiers(tx) && olderElsewhere(&l)), err
 }
 
 // expired says whether the oldest batch of the log goes.
@@ -218,5 +219,5 @@ func (c *retainLog) dropsAll(retained int64, b *store.Batch, compacted bool) boo
 
 // drops says whether a batch goes: retained is the size from it on.
 func (c *retainLog) drops(retained, timestamp int64) bool {
-	return c.bytes >= 0 && retained > c.bytes || c.ms >= 0 && timestamp < c.asOfMs-c.ms
+	return (c.bytes >= 0 && retained > c.bytes) || (c.ms >= 0 && timestamp < c.asOfMs-c.ms)
 }

@@ -135,7 +135,8 @@ func (r *logReader) entry(fields bool) (e Entry, err error) {
 // and the state's, and moves the state's when the entry changed something: one
 // that was refused, or that came after another like it, leaves no trace.
 func Apply(tx *store.WriteTx, e Entry) (any, error) {
-	nowMs, before := max(e.NowMs, tx.Meta().LastClockMs), tx.Changes()
+	nowMs := max(e.NowMs, tx.Meta().LastClockMs)
+	before := tx.Changes()
 	result, err := e.Command.Apply(tx, nowMs)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e.Command.Op(), err)

@@ -143,7 +143,8 @@ func (f *expiredSearch) group(id string, g *store.Group) (bool, error) {
 	if pending, err := hasPending(f.tx, g.ID); err != nil || pending {
 		return true, err
 	}
-	found, some := expiredGroup{ID: id}, begun
+	found := expiredGroup{ID: id}
+	some := begun
 	err := offsetsOrShares(f.tx, g, from, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
 		some = true
 		if !f.visit(offsetPlace{k, id}) {
@@ -156,7 +157,7 @@ func (f *expiredSearch) group(id string, g *store.Group) (bool, error) {
 		}
 		return err == nil, err
 	})
-	if len(found.Partitions) > 0 || !some && groupExpired(g, f.steps.emptyBefore) {
+	if len(found.Partitions) > 0 || (!some && groupExpired(g, f.steps.emptyBefore)) {
 		f.groups = append(f.groups, found)
 		f.room--
 	}
@@ -181,7 +182,7 @@ func offsetExpired(tx *store.ReadTx, topics *liveTopics, g *store.Group, k store
 	if o.Copied() && topics.migration.Active() { // its group may be at work at the source
 		return false, err
 	}
-	return err == nil && (!known || groupExpired(g, emptyBefore) && o.CommittedAt < emptyBefore), err
+	return err == nil && (!known || (groupExpired(g, emptyBefore) && o.CommittedAt < emptyBefore)), err
 }
 
 // dropOffsets is the logged command.

@@ -129,7 +129,8 @@ func (c *dropReplays) finds(tx *store.ReadTx, nowMs int64) (found bool, err erro
 func behindFuture(tx *store.ReadTx, nowMs int64) (uint64, error) {
 	future := func(from uint64) (id uint64, ahead bool, err error) {
 		err = tx.ReplaysFrom(from, func(fileID uint64, clockMs int64) bool {
-			id, ahead = fileID, clockMs > nowMs
+			id = fileID
+			ahead = clockMs > nowMs
 			return false
 		})
 		return id, ahead, err

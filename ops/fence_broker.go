@@ -64,6 +64,7 @@ func (c *fenceBroker) decide(tx *store.ReadTx) (brokerChange, error) {
 	if err != nil || code != None || b.Fenced {
 		return brokerChange{answer: code, epoch: -1}, err
 	}
-	b.Fenced, b.Walk = true, walkOf(&b, store.WalkFence)
+	b.Walk = walkOf(&b, store.WalkFence)
+	b.Fenced = true
 	return brokerChange{answer: None, changes: true, becomes: b}, nil
 }

@@ -130,7 +130,9 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 		a.Error = UnknownTopicOrPartition
 		return err
 	}
-	a.LogStartOffset, a.HighWatermark, a.LeaderEpochs = l.LogStartOffset, l.HighWatermark, l.LeaderEpochs()
+	a.LeaderEpochs = l.LeaderEpochs()
+	a.HighWatermark = l.HighWatermark
+	a.LogStartOffset = l.LogStartOffset
 	if f.lastStable {
 		a.LastStableOffset = l.LastStableOffset()
 	}
@@ -180,7 +182,7 @@ func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches, end int6
 			break
 		}
 		inline, err := f.tx.IsInline(b)
-		if err != nil || inline && f.inlineLeft <= 0 {
+		if err != nil || (inline && f.inlineLeft <= 0) {
 			return err
 		}
 		partitionLeft -= b.ByteSize
@@ -230,7 +232,8 @@ func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 		if err != nil {
 			return FoundBatch{}, err
 		}
-		f.topicID, f.topicName = r.TopicID, t.Name
+		f.topicID = r.TopicID
+		f.topicName = t.Name
 	}
 	file, err := f.file(b)
 	found := FoundBatch{
@@ -239,7 +242,8 @@ func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 		LogAppendTimestamp: b.LogAppendTimestamp, BatchMaxTimestamp: b.BatchMaxTimestamp, TimestampType: b.TimestampType,
 	}
 	if f.objects {
-		found.ObjectSize, found.Merged = file.Size, file.Reason == store.FileReasonMerge
+		found.ObjectSize = file.Size
+		found.Merged = file.Reason == store.FileReasonMerge
 	}
 	return found, err
 }

@@ -43,9 +43,10 @@ func (r *FindBatchesInFileRequest) Query(tx *store.ReadTx, _ Limits) (any, error
 	return answer, tx.BatchesInFile(uint64(r.FileID), func(k store.LogKey, l *store.Log, b *store.Batch) (err error) {
 		if k.Topic != id || topic.Logs == 0 {
 			topic, _, err = tx.Topic(k.Topic)
-			id, retention = k.Topic, RetentionOf(&topic)
+			retention = RetentionOf(&topic)
+			id = k.Topic
 		}
-		if err != nil || topic.Deleted && !topic.InTrash() {
+		if err != nil || (topic.Deleted && !topic.InTrash()) {
 			return err
 		}
 		found := BatchInFile{

@@ -136,14 +136,16 @@ func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	if err := listMergers(tx, answer, r.Shards == 0); err != nil || tx.Meta().FeatureLevel < MergesLevel {
 		return answer, err
 	}
-	logs, shards := tx.Meta().Totals.LiveLogs, int64(max(r.Shards, 1))
+	logs := tx.Meta().Totals.LiveLogs
+	shards := int64(max(r.Shards, 1))
 	s := mergeScan{request: r, tx: tx, answer: answer, maxRows: lim.AnswerRows, at: at, files: map[uint64]*scannedFile{},
 		from: logs * int64(r.Shard) / shards, to: logs * int64(r.Shard+1) / shards}
 	if r.Shard+1 >= r.Shards {
 		s.to = math.MaxInt64 // logs may have gone since the last page
 	}
 	if r.ByPosition {
-		s.from, s.to = 0, math.MaxInt64
+		s.from = 0
+		s.to = math.MaxInt64
 	}
 	if err := s.topics(); !errors.Is(err, errScanEnded) {
 		return answer, err
@@ -193,7 +195,8 @@ func (s *mergeScan) topics() error {
 
 // logs goes through the rest of the present topic.
 func (s *mergeScan) logs(t *store.Topic) error {
-	s.partitions, s.retention = max(t.Logs, t.Registrations), RetentionOf(t)
+	s.retention = RetentionOf(t)
+	s.partitions = max(t.Logs, t.Registrations)
 	return s.tx.LogsOfTopic(s.at.key.Topic, s.at.key.Partition, s.log)
 }
 
@@ -235,7 +238,9 @@ func (s *mergeScan) log(k store.LogKey, l *store.Log) (bool, error) {
 			Count: count, LogBatches: l.Batches(), LogBytes: l.ByteSize, Batches: s.batches[first:last:last]}
 		if meta := s.tx.Meta(); meta.FeatureLevel >= MergeRangesLevel {
 			life := s.retention.Lifetime(l, meta.LastClockMs)
-			p.TopicPartitions, p.LifetimeMs, p.Compacted = s.partitions, life.Ms, life.Compacted
+			p.TopicPartitions = s.partitions
+			p.LifetimeMs = life.Ms
+			p.Compacted = life.Compacted
 		}
 		s.answer.Partitions = append(s.answer.Partitions, p)
 	}
@@ -243,7 +248,8 @@ func (s *mergeScan) log(k store.LogKey, l *store.Log) (bool, error) {
 }
 
 func (s *mergeScan) listBatches(l *store.Log) error {
-	r, c := s.request, s.tx.LevelBatches(l, int(s.request.Level))
+	c := s.tx.LevelBatches(l, int(s.request.Level))
+	r := s.request
 	var listed, bytes int64
 	for read := 0; read < s.maxRows && c.Next(); read++ {
 		s.read++
@@ -259,7 +265,9 @@ func (s *mergeScan) listBatches(l *store.Log) error {
 			continue
 		}
 		s.list(b, f)
-		if listed, bytes = listed+1, bytes+b.ByteSize; listed == r.MaxBatchesPerPartition || beyond(bytes, r.MaxBytesPerPartition) {
+		listed = listed + 1
+		bytes = bytes + b.ByteSize
+		if listed == r.MaxBatchesPerPartition || beyond(bytes, r.MaxBytesPerPartition) {
 			break
 		}
 	}
@@ -286,7 +294,7 @@ func (s *mergeScan) file(b *store.Batch) (*scannedFile, error) {
 
 // holdsRecords reports whether an object is known to hold Kafka record batches.
 func holdsRecords(key, prefix string) bool {
-	return prefix != "" && strings.HasPrefix(key, prefix) || IsBrokerKey(key)
+	return (prefix != "" && strings.HasPrefix(key, prefix)) || IsBrokerKey(key)
 }
 
 func (s *mergeScan) list(b *store.Batch, f *scannedFile) {

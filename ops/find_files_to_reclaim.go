@@ -71,7 +71,8 @@ func (r *FindFilesToReclaimRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 	if err != nil {
 		return nil, err
 	}
-	answer, read := &FindFilesToReclaimResponse{Files: []FileToReclaim{}}, 0
+	answer := &FindFilesToReclaimResponse{Files: []FileToReclaim{}}
+	read := 0
 	if answer.Storage, err = tx.ObjectBytes(); err != nil {
 		return nil, err
 	}
@@ -83,7 +84,8 @@ func (r *FindFilesToReclaimRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 			answer.Next = PositionAfter(&FileToReclaim{FileID: int64(last.ID), DeadSince: last.Since})
 			return false, nil
 		}
-		last, read = d, read+1
+		last = d
+		read = read + 1
 		return true, r.list(tx, d, answer)
 	})
 }

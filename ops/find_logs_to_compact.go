@@ -78,7 +78,8 @@ func (s *compactionScan) advance(to store.LogKey) bool {
 		s.answer.Next = logPosition{key: s.at}.String()
 		return false
 	}
-	s.at, s.read = to, s.read+1
+	s.at = to
+	s.read = s.read + 1
 	return true
 }
 

@@ -80,7 +80,9 @@ func (l *liveTopics) read(tx *store.ReadTx, id store.TopicID) (known, lives bool
 		if err != nil {
 			return false, false, err
 		}
-		l.latest, l.known, l.lives = id, ok, ok && !t.Deleted
+		l.latest = id
+		l.known = ok
+		l.lives = ok && !t.Deleted
 		l.migration = migrationOf(&t)
 	}
 	return l.known, l.lives, nil

@@ -34,7 +34,7 @@ func GrowthOf(cmd Command, read Reader) (growth Growth, err error) {
 
 func createsGroup(tx *store.ReadTx, claims []ClaimGroup) (bool, error) {
 	for _, c := range claims {
-		if _, known, err := tx.Group(c.GroupID); err != nil || !known && !c.IfExists {
+		if _, known, err := tx.Group(c.GroupID); err != nil || (!known && !c.IfExists) {
 			return !known, err
 		}
 	}

@@ -154,7 +154,9 @@ func (r *InitLog) write(tx *store.WriteTx, l *store.Log, exists bool, nowMs int6
 		return r.writeProducers(tx, nowMs)
 	}
 	believe(&tx.ReadTx, l)
-	l.LogStartOffset, l.HighWatermark, l.DisklessStartOffset = r.LogStartOffset, r.DisklessStartOffset, r.DisklessStartOffset
+	l.LogStartOffset = r.LogStartOffset
+	l.HighWatermark = r.DisklessStartOffset
+	l.DisklessStartOffset = r.DisklessStartOffset
 	followStart(&tx.ReadTx, l, r.LogStartOffset)
 	if err := tx.PutLog(r.key(), *l); err != nil {
 		return err
@@ -173,7 +175,7 @@ func (r *InitLog) writeProducers(tx *store.WriteTx, nowMs int64) error {
 	}
 	return each(r.ProducerStates, func(s ProducerState) error {
 		p, known, err := tx.Producer(l.ID, s.ProducerID)
-		if err != nil || known && s.ProducerEpoch < p.Epoch {
+		if err != nil || (known && s.ProducerEpoch < p.Epoch) {
 			return err
 		}
 		if !known || s.ProducerEpoch > p.Epoch {

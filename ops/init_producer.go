@@ -54,6 +54,7 @@ func (r *InitProducerRequest) decide(tx *store.ReadTx, nowMs int64) (change[*Ini
 	default:
 		return initialized{answer: &InitProducerResponse{ProducerFenced, noProducer, noProducer}}, nil
 	}
-	next.Previous, next.TimeoutMs = named, r.TimeoutMs
+	next.Previous = named
+	next.TimeoutMs = r.TimeoutMs
 	return initialized{&InitProducerResponse{None, next.Producer.ID, next.Producer.Epoch}, ending{id: r.TransactionalID, from: t, to: next, nowMs: nowMs}.write}, err
 }

@@ -82,7 +82,7 @@ func (c *fenceFile) decide(tx *store.ReadTx, nowMs int64) (change[*IsSafeToDelet
 		return unchanged, err
 	}
 	until, fenced, err := tx.Fence(c.key)
-	if err != nil || fenced && until >= deadline(nowMs, c.fenceMs) {
+	if err != nil || (fenced && until >= deadline(nowMs, c.fenceMs)) {
 		return unchanged, err
 	}
 	return change[*IsSafeToDeleteFileResponse]{unchanged.answer, func(tx *store.WriteTx) error {

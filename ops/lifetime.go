@@ -22,7 +22,8 @@ type Retention struct {
 func RetentionOf(t *store.Topic) Retention {
 	r := Retention{ms: -1, bytes: -1, compacted: isCompacted(t)}
 	if HasCleanupPolicy(t.Config, "delete") {
-		r.ms, r.bytes = configNumber(t.Config, "retention.ms"), configNumber(t.Config, "retention.bytes")
+		r.ms = configNumber(t.Config, "retention.ms")
+		r.bytes = configNumber(t.Config, "retention.bytes")
 	}
 	return r
 }

@@ -60,10 +60,12 @@ func (r *ListFilesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, rows, looked := &ListFilesResponse{Files: []FileInfo{}}, listRows(r.Limit, lim), 0
+	answer := &ListFilesResponse{Files: []FileInfo{}}
+	rows := listRows(r.Limit, lim)
+	looked := 0
 	last := after
 	err = tx.Files(after, func(f *store.File) bool {
-		wanted := r.State == "" && f.State.HasObject() || r.State == f.State.String()
+		wanted := (r.State == "" && f.State.HasObject()) || r.State == f.State.String()
 		switch {
 		case wanted && len(answer.Files) == rows:
 			answer.Next = strconv.FormatInt(answer.Files[rows-1].FileID, 10)

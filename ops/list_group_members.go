@@ -36,7 +36,8 @@ func (r *ListGroupMembersRequest) Query(tx *store.ReadTx, _ Limits) (any, error)
 	size := 0
 	err = tx.GroupMembers(g.ID, r.After+"\x00", func(id string, state []byte) bool {
 		if answer.More = len(answer.Members) == memberPageRows || size >= memberPageBytes; !answer.More {
-			answer.Members, size = append(answer.Members, GroupMember{MemberID: id, State: slices.Clone(state)}), size+len(state)
+			answer.Members = append(answer.Members, GroupMember{MemberID: id, State: slices.Clone(state)})
+			size = size + len(state)
 		}
 		return !answer.More
 	})

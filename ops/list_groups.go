@@ -34,12 +34,13 @@ func (r *ListGroupsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err := needsLevel(tx, SharePinLevel, "type", r.Type != ""); err != nil {
 		return nil, err
 	}
-	answer, rows := &ListGroupsResponse{Groups: []GroupInfo{}}, listRows(r.Limit, lim)
+	answer := &ListGroupsResponse{Groups: []GroupInfo{}}
+	rows := listRows(r.Limit, lim)
 	err := tx.Groups(r.After, func(id string, g *store.Group) (bool, error) {
-		if id == r.After && id != "" || r.BrokerID != noBroker && g.BrokerID != r.BrokerID {
+		if (id == r.After && id != "") || (r.BrokerID != noBroker && g.BrokerID != r.BrokerID) {
 			return true, nil
 		}
-		if r.Type == ConsumerGroupType && !g.Consumer || r.Type == ShareGroupType && !g.Share {
+		if (r.Type == ConsumerGroupType && !g.Consumer) || (r.Type == ShareGroupType && !g.Share) {
 			return true, nil
 		}
 		if n := len(answer.Groups); n >= rows && answer.Groups[n-1].GroupID != "" {

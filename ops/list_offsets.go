@@ -79,13 +79,15 @@ func (r *ListOffset) find(tx *store.ReadTx, committed bool) (ListedOffset, error
 	case asked == timestampLatestTiered: // nothing is tiered as far as this state knows
 	case asked == timestampMax:
 		if b, ok, err = tx.MaxTimestampBatch(&l); ok {
-			a.Timestamp, a.Offset = b.Timestamp(), b.LastOffset
+			a.Timestamp = b.Timestamp()
+			a.Offset = b.LastOffset
 		}
 	case asked < 0:
 		a.Error = UnsupportedVersion
 	default:
 		if b, ok, err = tx.FirstBatchAtOrAfter(&l, asked); ok {
-			a.Timestamp, a.Offset = b.Timestamp(), max(b.BaseOffset, l.LogStartOffset)
+			a.Timestamp = b.Timestamp()
+			a.Offset = max(b.BaseOffset, l.LogStartOffset)
 		}
 	}
 	if committed && a.Error == None {
@@ -94,7 +96,8 @@ func (r *ListOffset) find(tx *store.ReadTx, committed bool) (ListedOffset, error
 		case r.Timestamp == timestampLatest:
 			a.Offset = a.LastStableOffset
 		case ok && b.ID != 0 && max(b.BaseOffset, l.LogStartOffset) >= a.LastStableOffset:
-			a.Timestamp, a.Offset = -1, -1
+			a.Timestamp = -1
+			a.Offset = -1
 		}
 	}
 	a.LeaderEpoch = l.LeaderEpochs().At(a.Offset)

@@ -35,7 +35,8 @@ func (r *ListShareClientsRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	answer, rows := &ListShareClientsResponse{ClientIDs: []string{}, Version: version}, listRows(r.Limit, lim)
+	answer := &ListShareClientsResponse{ClientIDs: []string{}, Version: version}
+	rows := listRows(r.Limit, lim)
 	return answer, tx.ShareClients(r.From, func(id string) bool {
 		if len(answer.ClientIDs) == rows {
 			answer.Next = id

@@ -93,7 +93,8 @@ func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	answer, rows := &ListTopicsResponse{Topics: []TopicInfo{}}, listRows(r.Limit, lim)
+	answer := &ListTopicsResponse{Topics: []TopicInfo{}}
+	rows := listRows(r.Limit, lim)
 	err = tx.Topics(after, func(id store.TopicID, t *store.Topic) (bool, error) {
 		if len(answer.Topics) == rows {
 			answer.Next = answer.Topics[rows-1].TopicID.String()
@@ -110,7 +111,8 @@ func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
 		CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited, ReplicationFactor: t.ReplicationFactor}
 	info.Migration = migrationOf(t)
 	if t.Deleted {
-		info.DeletedAt, info.PurgeAt = t.DeletedAt, t.PurgeAt
+		info.DeletedAt = t.DeletedAt
+		info.PurgeAt = t.PurgeAt
 	}
 	return info
 }

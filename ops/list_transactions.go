@@ -83,7 +83,8 @@ func (r *ListTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 	if err != nil {
 		return nil, err
 	}
-	answer, rows := &ListTransactionsResponse{Transactions: []TransactionInfo{}}, listRows(r.Limit, lim)
+	answer := &ListTransactionsResponse{Transactions: []TransactionInfo{}}
+	rows := listRows(r.Limit, lim)
 	list := func(id string, t *store.Transaction) bool {
 		switch {
 		case len(answer.Transactions) < rows:

@@ -51,7 +51,9 @@ func (q *offsetsQuery) migrated(asked *GroupPartitions) (found MigratedOffsets, 
 			return errTooManyOffsets
 		}
 		l, _, err := q.tx.LiveLog(k)
-		o.TopicID, o.Partition, o.Beyond = k.Topic, k.Partition, copyOf(&l).Seal == store.Absent && o.Offset > l.HighWatermark
+		o.Beyond = copyOf(&l).Seal == store.Absent && o.Offset > l.HighWatermark
+		o.Partition = k.Partition
+		o.TopicID = k.Topic
 		found.Offsets = append(found.Offsets, o)
 		return err
 	})

@@ -29,7 +29,8 @@ func (c *mergeBatches) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 }
 
 func (c *mergeBatches) decide(tx *store.ReadTx, file *swapFile, i int, nowMs int64) (change[byte], error) {
-	f, b := mergeFile{file, c.object.Gathers}, &c.object.Batches[i]
+	f := mergeFile{file, c.object.Gathers}
+	b := &c.object.Batches[i]
 	m, err := f.find(tx, b)
 	if err != nil || m.outcome != mergeDone {
 		return change[byte]{answer: m.outcome}, err
@@ -55,7 +56,8 @@ type merge struct {
 // merge writes what was found for b.
 func (f *mergeFile) merge(tx *store.WriteTx, m *merge, b *MergeBatch, nowMs int64) error {
 	if b.ByteOffset != inPlace {
-		m.into.FileID, m.into.ByteOffset = f.id(tx), b.ByteOffset
+		m.into.FileID = f.id(tx)
+		m.into.ByteOffset = b.ByteOffset
 		if err := f.noteCopy(&tx.ReadTx, m.key, &m.log, copied{m.into.BaseOffset, m.into.LastOffset, b.ByteSize}, nowMs); err != nil {
 			return err
 		}
@@ -96,10 +98,11 @@ func (f *mergeFile) joinLast(tx *store.WriteTx, m *merge) (bool, error) {
 func (f *mergeFile) find(tx *store.ReadTx, b *MergeBatch) (merge, error) {
 	m := merge{outcome: mergeNoPartition, key: store.LogKey{Topic: b.TopicID, Partition: b.Partition}}
 	l, ok, err := tx.Log(m.key)
-	if err != nil || !ok || l.Deleted && !f.gathers { // a topic in the trash must not keep bytes in the state
+	if err != nil || !ok || (l.Deleted && !f.gathers) { // a topic in the trash must not keep bytes in the state
 		return m, err
 	}
-	m.log, m.outcome = l, mergeGone
+	m.log = l
+	m.outcome = mergeGone
 	if f.exists && f.State == store.FileDeleting && b.ByteOffset != inPlace {
 		return m, nil // its batches went meanwhile, and so may its object
 	}
@@ -110,7 +113,7 @@ func (f *mergeFile) find(tx *store.ReadTx, b *MergeBatch) (merge, error) {
 		c := tx.LevelBatches(&l, m.level)
 		if c.Next() && c.Batch().ID == uint64(b.FirstBatchID) {
 			// Inline batches are looked for among those that were never merged.
-			if inline, err := tx.IsInline(c.Batch()); err != nil || inline && b.ByteOffset == inPlace {
+			if inline, err := tx.IsInline(c.Batch()); err != nil || (inline && b.ByteOffset == inPlace) {
 				m.outcome = mergeInvalid
 				return m, err
 			}
@@ -130,7 +133,8 @@ func (f *mergeFile) find(tx *store.ReadTx, b *MergeBatch) (merge, error) {
 // join makes one batch of the b.Replaced ones from c's present one on. None of them may lie in
 // the very object that they are to be merged into.
 func (f *mergeFile) join(m *merge, c *store.BatchCursor, b *MergeBatch) error {
-	m.outcome, m.into = mergeDone, *c.Batch()
+	m.into = *c.Batch()
+	m.outcome = mergeDone
 	if b.ByteOffset != inPlace {
 		m.into = restated(c.Batch())
 	}
@@ -139,7 +143,7 @@ func (f *mergeFile) join(m *merge, c *store.BatchCursor, b *MergeBatch) error {
 			return c.Err()
 		}
 		next := c.Batch()
-		if next.Magic != m.into.Magic || next.FileID == f.ID && b.ByteOffset != inPlace {
+		if next.Magic != m.into.Magic || (next.FileID == f.ID && b.ByteOffset != inPlace) {
 			m.outcome = mergeInvalid
 			return nil
 		}

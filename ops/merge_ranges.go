@@ -62,13 +62,16 @@ func objectsAreWide(tx *store.ReadTx, ranges int) (bool, error) {
 	if ranges <= maxRangesOfObject {
 		return false, nil
 	}
-	files, touched, newest := 0, 0, tx.Meta().LastFileID/sampleStep*sampleStep
+	files := 0
+	touched := 0
+	newest := tx.Meta().LastFileID / sampleStep * sampleStep
 	for id := newest; id > 0 && newest-id < sampleIDs && files < sampleFiles; id-- {
 		n, err := rangesOfFile(tx, id, ranges)
 		if err != nil {
 			return false, err
 		}
-		files, touched = files+min(n, 1), touched+n
+		files = files + min(n, 1)
+		touched = touched + n
 	}
 	return touched > maxRangesOfObject*files, nil
 }

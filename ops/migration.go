@@ -151,7 +151,8 @@ func findMigrating(tx *store.ReadTx, id store.TopicID) (*migratingTopic, error) 
 
 // changed is the topic's row with the next version of its migration.
 func (t *migratingTopic) changed() *store.Topic {
-	row, m := t.row, t.Migration
+	row := t.row
+	m := t.Migration
 	m.Version++
 	row.Migration = &m
 	return &row

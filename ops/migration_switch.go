@@ -7,7 +7,7 @@ import "github.com/cpnode/cpnode/store"
 func (t *migratingTopic) beginSwitch() (change[*BeginSwitchResponse], error) {
 	begun := change[*BeginSwitchResponse]{answer: &BeginSwitchResponse{Error: None}}
 	switch {
-	case t.Reverting || t.Abandoned && t.Stage == store.StageClassic:
+	case t.Reverting || (t.Abandoned && t.Stage == store.StageClassic):
 		return notBegun(InvalidRequest, "the topic is being given back to its source")
 	case t.Stage == store.StageClassic:
 		t.Stage = store.StageSwitchPending
@@ -36,7 +36,8 @@ func (t *migratingTopic) abortSwitch(tx *store.WriteTx) error {
 	if err != nil {
 		return err
 	}
-	t.Stage, t.SealedLogs = store.StageClassic, 0
+	t.Stage = store.StageClassic
+	t.SealedLogs = 0
 	if err := t.put(tx); err != nil {
 		return err
 	}
@@ -57,7 +58,7 @@ func (t *migratingTopic) commitSeal(tx *store.ReadTx, r *CommitSeal) (change[Com
 	case r.LeaderEpoch > t.Attempt:
 		result.answer.Error = NotController
 	case seal != store.Absent && seal == r.DisklessStartOffset:
-	case t.Stage != store.StageSwitchPending || t.Reverting || t.StopCause != "" && !t.Abandoned:
+	case t.Stage != store.StageSwitchPending || t.Reverting || (t.StopCause != "" && !t.Abandoned):
 		result.answer.Error = InvalidRequest
 	case r.DisklessStartOffset != l.HighWatermark || l.HasOpenTransactions():
 		result.answer.Error = InvalidRequest
@@ -76,7 +77,9 @@ func (t *migratingTopic) seal(tx *store.WriteTx, l keyedLog) error {
 		t.row.Migration = &t.Migration // the version stays, since nobody is shown the count
 		return tx.PutTopic(t.id, t.row)
 	}
-	t.Stage, t.SealedLogs, t.SealedAtIndex = store.StagePrefixWaitingForUpload, 0, tx.EntryIndex()
+	t.Stage = store.StagePrefixWaitingForUpload
+	t.SealedLogs = 0
+	t.SealedAtIndex = tx.EntryIndex()
 	return t.put(tx)
 }
 

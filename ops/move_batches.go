@@ -109,12 +109,12 @@ func (c *moveBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) 
 		return change[byte]{answer: mergeGone}, err
 	}
 	m.log = l
-	if row.FileID == f.ID || b.ErasedBelow > l.LogStartOffset || b.ByteSize != row.ByteSize && !m.erases() ||
+	if row.FileID == f.ID || b.ErasedBelow > l.LogStartOffset || (b.ByteSize != row.ByteSize && !m.erases()) ||
 		b.ByteSize-row.ByteSize > math.MaxInt64-l.ByteSize {
 		return change[byte]{answer: mergeInvalid}, nil
 	}
 	rising, reached, err := m.rising(tx)
-	if err != nil || !reached && len(rising) == 0 {
+	if err != nil || (!reached && len(rising) == 0) {
 		return change[byte]{answer: mergeGone}, err
 	}
 	outcome := mergeGone // but it has come nearer
@@ -155,7 +155,8 @@ func (m *move) rising(tx *store.ReadTx) (rows []store.Batch, reached bool, err e
 		if inline, err := tx.IsInline(&row); err != nil || inline {
 			return rows, false, err
 		}
-		rows, reached = append(rows, row), row.LastOffset == m.LastOffset
+		rows = append(rows, row)
+		reached = row.LastOffset == m.LastOffset
 	}
 	return rows, reached, c.Err()
 }
@@ -175,7 +176,9 @@ func (m *move) write(tx *store.WriteTx, f *swapFile) error {
 		return err
 	}
 	into := row
-	into.FileID, into.ByteOffset, into.ByteSize = f.id(tx), m.ByteOffset, m.ByteSize
+	into.FileID = f.id(tx)
+	into.ByteOffset = m.ByteOffset
+	into.ByteSize = m.ByteSize
 	if err := noteAppendedFrom(&tx.ReadTx, &m.log, &row, &into); err != nil {
 		return err
 	}

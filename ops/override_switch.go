@@ -125,7 +125,7 @@ func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*Ov
 	if ok {
 		kept, err = keeperOf(tx, key, &l, store.TierDoubt{})
 	}
-	if err != nil || !kept.blocked && !reg.TwoLineages {
+	if err != nil || (!kept.blocked && !reg.TwoLineages) {
 		return change[*OverrideSwitchResponse]{answer: answer}, err
 	}
 	return change[*OverrideSwitchResponse]{answer, func(tx *store.WriteTx) error {
@@ -192,7 +192,8 @@ func (r *OverrideSwitchRequest) loses(old int64) []OffsetRange {
 // altered is a registration as asked for, and whether that changes anything. Arming
 // again does: its new leader epoch has brokers begin again.
 func (r *OverrideSwitchRequest) altered(reg store.Registration) (store.Registration, bool) {
-	asked, old := r.SealOffset, reg.ClassicToDisklessStartOffset
+	asked := r.SealOffset
+	old := reg.ClassicToDisklessStartOffset
 	if asked == old {
 		return reg, asked == store.SwitchPending
 	}

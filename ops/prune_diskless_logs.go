@@ -90,7 +90,8 @@ func (s *pruneSteps) Again() Command {
 }
 
 func (s *pruneSteps) Answer() any {
-	k, t := s.command.log, s.total
+	k := s.command.log
+	t := s.total
 	if code := t.problem(); code != None {
 		return PrunedLog{k.Topic, k.Partition, code, -1, -1, -1, false, false}
 	}
@@ -134,7 +135,7 @@ func (c *pruneLog) decide(tx *store.ReadTx, kept func(*store.Log) (keeper, error
 	c = c.stable(&l)
 	first, has, err := firstBatch(tx, &l)
 	d.log = l
-	d.changes = has && c.covers(&first) || c.moveStart(tx, &l, &first, has)
+	d.changes = (has && c.covers(&first)) || c.moveStart(tx, &l, &first, has)
 	return d, err
 }
 
@@ -180,7 +181,7 @@ func (c *pruneLog) covers(b *store.Batch) bool { return b.LastOffset <= c.highes
 func (c *pruneLog) moveStart(tx *store.ReadTx, l *store.Log, first *store.Batch, has bool) bool {
 	start := c.start(tx, l, first, has)
 	moves := start > l.LogStartOffset
-	begins := l.RemoteLogStartOffset == store.Absent && (moves || knowsTiers(tx) && c.highestRemote >= 0)
+	begins := l.RemoteLogStartOffset == store.Absent && (moves || (knowsTiers(tx) && c.highestRemote >= 0))
 	if begins {
 		l.RemoteLogStartOffset = l.LogStartOffset
 	}

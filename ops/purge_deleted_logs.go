@@ -59,7 +59,8 @@ func (s *purgeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	}
 	work, err := s.command.findWork(tx)
 	if err == nil && !work && s.command.empty {
-		s.command.empty, s.command.after = false, beforeAllLogs
+		s.command.empty = false
+		s.command.after = beforeAllLogs
 		work, err = s.command.findWork(tx)
 	}
 	if err != nil {
@@ -86,7 +87,8 @@ func logsToPurge(tx *store.ReadTx) (some bool, err error) {
 
 // begin ends the window at the last of as many logs as batches may go.
 func (s *purgeSteps) begin(tx *store.ReadTx) error {
-	s.begun, s.command.end = true, beforeAllLogs
+	s.begun = true
+	s.command.end = beforeAllLogs
 	seen := int64(0)
 	return tx.DeletedLogs(nil, func(d store.DeletedLog) bool {
 		s.command.end = d
@@ -153,7 +155,7 @@ func (c *purgeLogs) findWork(tx *store.ReadTx) (found bool, err error) {
 		if l, _, logErr = tx.Log(d.Key); logErr != nil || !c.inWindow(d) {
 			return false
 		}
-		found = l.Batches() == 0 || !c.empty && c.left > 0
+		found = l.Batches() == 0 || (!c.empty && c.left > 0)
 		if found || !c.empty {
 			return false
 		}

@@ -97,7 +97,7 @@ func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (change[*PutGrou
 	}
 	state, err := tx.GroupState(g.ID)
 	becomes := r.row(g, nowMs)
-	if err != nil || becomes == g && bytes.Equal(state, r.State) {
+	if err != nil || (becomes == g && bytes.Equal(state, r.State)) {
 		return change[*PutGroupResponse]{answer: answer}, err
 	}
 	return change[*PutGroupResponse]{answer, func(tx *store.WriteTx) error { return r.write(tx, becomes) }}, nil
@@ -106,7 +106,7 @@ func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (change[*PutGrou
 // overtaken reports whether the group was written since the coordinator made this request. A write of members
 // changes only some rows, so it must follow exactly the state that the coordinator knows.
 func (r *PutGroupRequest) overtaken(g *store.Group) bool {
-	return r.Follows != g.Sequence || r.Sequence == 0 && r.Generation < g.Generation && g.GenerationEpoch == g.Epoch
+	return r.Follows != g.Sequence || (r.Sequence == 0 && r.Generation < g.Generation && g.GenerationEpoch == g.Epoch)
 }
 
 // checkType lets only a group that nothing has used become a share group, which it then stays.
@@ -134,8 +134,12 @@ func (r *PutGroupRequest) row(g store.Group, nowMs int64) store.Group {
 	case g.Members > 0:
 		g.EmptySince = nowMs
 	}
-	g.Generation, g.GenerationEpoch, g.ProtocolType, g.Members = r.Generation, g.Epoch, r.ProtocolType, r.Members
-	g.Consumer, g.Share = r.Type == ConsumerGroupType, r.Type == ShareGroupType
+	g.Generation = r.Generation
+	g.GenerationEpoch = g.Epoch
+	g.ProtocolType = r.ProtocolType
+	g.Members = r.Members
+	g.Consumer = r.Type == ConsumerGroupType
+	g.Share = r.Type == ShareGroupType
 	return g
 }
 

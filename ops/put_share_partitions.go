@@ -72,7 +72,8 @@ func (p *sharePut) decide(tx *store.ReadTx, nowMs int64) (change[SharePartitionR
 	lineage, err := tx.Lineage()
 	decided := change[SharePartitionResult]{answer: SharePartitionResult{p.check(&row, lineage.LeaderEpoch)}}
 	if decided.answer.Error == None && p.Sequence != row.Sequence {
-		row.Sequence, row.Runs = p.Sequence, p.Runs
+		row.Sequence = p.Sequence
+		row.Runs = p.Runs
 		decided.write = func(tx *store.WriteTx) error { return row.put(tx, p.StartOffset, nowMs) }
 	}
 	return decided, err

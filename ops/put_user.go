@@ -117,7 +117,8 @@ func (c *Credential) check(field string) error {
 
 func (r *PutUserRequest) withoutSecrets() any {
 	hidden := *r
-	hidden.Credentials, hidden.DecoyKey = nil, ""
+	hidden.Credentials = nil
+	hidden.DecoyKey = ""
 	for _, c := range r.Credentials {
 		hidden.Credentials = append(hidden.Credentials, Credential{Mechanism: c.Mechanism, Iterations: c.Iterations})
 	}
@@ -176,10 +177,12 @@ func (r *PutUserRequest) change(u *store.User, version uint64) {
 		u.Admin = r.Role == RoleAdmin
 	}
 	for _, mechanism := range r.DropMechanisms {
-		u.Credentials, u.PasswordSet = slices.DeleteFunc(u.Credentials, ofMechanism(mechanism)), version
+		u.Credentials = slices.DeleteFunc(u.Credentials, ofMechanism(mechanism))
+		u.PasswordSet = version
 	}
 	for _, c := range r.Credentials { // the newest is the last
-		u.Credentials, u.PasswordSet = slices.DeleteFunc(u.Credentials, ofMechanism(c.Mechanism)), version
+		u.Credentials = slices.DeleteFunc(u.Credentials, ofMechanism(c.Mechanism))
+		u.PasswordSet = version
 		u.Credentials = append(u.Credentials, store.Credential{
 			Mechanism: c.Mechanism, Iterations: c.Iterations, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
 		})

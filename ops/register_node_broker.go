@@ -81,10 +81,12 @@ const firstNodeBroker = 1_000_001
 // nodeBroker is the broker of a node, or without a row the number that it gets: one above
 // all that were ever registered but the transient ones, or where a program took the last there is, the first free one.
 func nodeBroker(tx *store.ReadTx, nodeID string) (id int32, b store.Broker, err error) {
-	above, free := int64(firstNodeBroker), int32(firstNodeBroker)
+	above := int64(firstNodeBroker)
+	free := int32(firstNodeBroker)
 	err = tx.Brokers(func(other int32, row *store.Broker) bool {
 		if row.NodeID == nodeID && !row.Transient {
-			id, b = other, *row
+			b = *row
+			id = other
 			return false
 		}
 		if other == free {

@@ -20,9 +20,11 @@ func (r *RegisterNodeBrokerRequest) decideTransient(tx *store.ReadTx) (change[*R
 		switch {
 		case !b.Transient || b.NodeID != r.NodeID:
 		case b.IncarnationID == r.IncarnationID:
-			answer.BrokerID, answer.BrokerEpoch = id, b.Epoch
+			answer.BrokerID = id
+			answer.BrokerEpoch = b.Epoch
 		case r.Restarted && slices.Equal(b.Endpoints, r.Endpoints) && b.TLSEndpoint == r.TLSEndpoint:
-			replacedID, replaced = id, *b
+			replaced = *b
+			replacedID = id
 		}
 		return answer.BrokerID == 0
 	})

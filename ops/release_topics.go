@@ -79,7 +79,8 @@ func (s *releaseSteps) Took(result any) bool {
 
 func (s *releaseSteps) Answer() any {
 	if s.more {
-		s.answer.MoreRemain, s.answer.CapReached = true, true
+		s.answer.MoreRemain = true
+		s.answer.CapReached = true
 	}
 	return &s.answer
 }

@@ -41,7 +41,8 @@ func (p *SharePartition) row(tx *store.ReadTx) (r shareRow, ok bool, err error) 
 	if err != nil || !ok {
 		return r, false, err
 	}
-	r.group, r.log = g.ID, store.LogKey{Topic: p.TopicID, Partition: p.Partition}
+	r.group = g.ID
+	r.log = store.LogKey{Topic: p.TopicID, Partition: p.Partition}
 	if ok, err = hasPartition(tx, r.log); err != nil || !ok {
 		return r, false, err
 	}
@@ -77,7 +78,9 @@ func (r shareRow) put(tx *store.WriteTx, start, nowMs int64) error {
 		if err != nil {
 			return err
 		}
-		r.StartOffset, r.AdvancedAt, r.UnreadSince = start, nowMs, min(max(since, r.UnreadSince), nowMs)
+		r.StartOffset = start
+		r.AdvancedAt = nowMs
+		r.UnreadSince = min(max(since, r.UnreadSince), nowMs)
 	}
 	return tx.PutSharePartition(r.group, r.log, r.SharePartition)
 }
@@ -100,7 +103,8 @@ func packRuns(start int64, runs []ShareRun) (packed store.ShareRuns, ok bool) {
 		if r.FirstOffset < next || r.LastOffset < r.FirstOffset || r.LastOffset == math.MaxInt64 || r.DeliveryCount < 0 {
 			return nil, false
 		}
-		packed, next = packed.Append(next, store.ShareRun(r)), r.LastOffset+1
+		packed = packed.Append(next, store.ShareRun(r))
+		next = r.LastOffset + 1
 	}
 	return packed, true
 }

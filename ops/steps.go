@@ -92,7 +92,8 @@ func (s *inTurn[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 
 func (s *inTurn[R, A]) finish() {
 	s.answers = append(s.answers, s.present.Answer().(A))
-	s.items, s.present = s.items[1:], nil
+	s.items = s.items[1:]
+	s.present = nil
 }
 
 func (s *inTurn[R, A]) Took(result any) bool {
@@ -141,7 +142,8 @@ func (s *together[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 
 // fitting is how many items the next entry takes.
 func (s *together[R, A]) fitting() int {
-	n, weight := 0, int64(0)
+	n := 0
+	weight := int64(0)
 	for n < len(s.items) && (n == 0 || weight < s.budget) {
 		weight += s.weigh(&s.items[n])
 		n++
@@ -164,7 +166,8 @@ func (s *together[R, A]) read(tx *store.ReadTx, items []R, nowMs int64) (answers
 
 func (s *together[R, A]) Took(result any) bool {
 	answers := result.([]A)
-	s.answers, s.items = append(s.answers, answers...), s.items[len(answers):]
+	s.answers = append(s.answers, answers...)
+	s.items = s.items[len(answers):]
 	return len(s.items) == 0
 }
 

@@ -153,7 +153,10 @@ func (s swap) keep(tx *store.WriteTx, f *swapFile, outcomes string, nowMs int64)
 	if f.added == 0 {
 		return nil
 	}
-	s.object.ID, s.object.Reason, s.object.CommittedAt, s.object.BatchCount = f.ID, store.FileReasonMerge, nowMs, f.added
+	s.object.ID = f.ID
+	s.object.Reason = store.FileReasonMerge
+	s.object.CommittedAt = nowMs
+	s.object.BatchCount = f.added
 	if err := tx.CreateFile(s.object, kept); err != nil {
 		return err
 	}
@@ -221,7 +224,8 @@ func (s *swapSteps[B]) part() swapCommand {
 func (s *swapSteps[B]) Again() Command { return s.part() }
 
 func (s *swapSteps[B]) Took(result any) bool {
-	r, done := result.(swapResult), &s.progress.before
+	r := result.(swapResult)
+	done := &s.progress.before
 	*done += r.outcomes[:min(len(r.outcomes), len(s.batches)-len(*done))]
 	s.replayed = s.replayed || r.replayed
 	return len(*done) == len(s.batches)

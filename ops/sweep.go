@@ -24,7 +24,8 @@ func (s *sweep[T]) full() bool { return int64(len(s.found)) >= min(max(s.rows, 1
 
 // visit reports whether the walk may look at a position.
 func (s *sweep[T]) visit(position string) bool {
-	s.next, s.stopped = position, s.full() || s.look <= 0
+	s.stopped = s.full() || s.look <= 0
+	s.next = position
 	s.look--
 	return !s.stopped
 }
@@ -38,7 +39,8 @@ func (s *sweep[T]) take(row T) bool {
 }
 
 func (s *sweep[T]) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	s.found, s.stopped = nil, false
+	s.found = nil
+	s.stopped = false
 	if err := s.walk(tx, s); err != nil || len(s.found) == 0 {
 		return nil, err
 	}
@@ -47,7 +49,8 @@ func (s *sweep[T]) Next(tx *store.ReadTx, _ int64) (Command, error) {
 
 func (s *sweep[T]) Took(result any) bool {
 	removed := result.(int64)
-	s.removed, s.left = s.removed+removed, s.left-removed
+	s.removed = s.removed + removed
+	s.left = s.left - removed
 	return !s.stopped || s.left <= 0 || s.look <= 0
 }
 

@@ -83,7 +83,7 @@ func keeperOf(tx *store.ReadTx, key store.LogKey, l *store.Log, noted store.Tier
 	r, registered, err := tx.Registration(key)
 	if registered {
 		k.early = stateOf(&t, &r).ClassicPrefixOnlyOnLocalDisks()
-		k.blocked = k.blocked || sealedByOperator(&r) && l.RemoteCleaned == 0
+		k.blocked = k.blocked || (sealedByOperator(&r) && l.RemoteCleaned == 0)
 	}
 	return k, err
 }

@@ -128,7 +128,8 @@ func truth(fallback string) TopicConfigKey {
 
 // whole is a key with an integer of at least least, and at most most where that is not 0.
 func whole(kind ConfigKind, fallback string, least, most int64) TopicConfigKey {
-	bits, rule := 64, "must be an integer >= "+strconv.FormatInt(least, 10)
+	bits := 64
+	rule := "must be an integer >= " + strconv.FormatInt(least, 10)
 	if kind == IntConfig {
 		bits = 32
 	}

@@ -59,24 +59,30 @@ func InheritedKeys(config, defaults map[string]string) (keys []string) {
 // A key that is unset goes back to the default that the topic was created with, or to the present one if that keeps
 // more. So neither an upgrade nor a changed default shortens the retention of a topic.
 func inherit(t *store.Topic, change *CreateTopic, present map[string]string) (set map[string]string, unset []string) {
-	defaults, inherited := map[string]string{}, []string(nil)
-	set, unset = map[string]string{}, slices.Clone(change.Unset)
+	defaults := map[string]string{}
+	var inherited []string
+	set = map[string]string{}
+	unset = slices.Clone(change.Unset)
 	maps.Copy(set, change.Config)
 	for _, key := range slices.Sorted(maps.Keys(t.Defaults)) {
 		_, sets := set[key]
-		value, inherits := t.Defaults[key], !sets && slices.Contains(t.Inherited, key)
+		inherits := !sets && slices.Contains(t.Inherited, key)
+		value := t.Defaults[key]
 		if !inherits && slices.Contains(unset, key) {
 			if present[key] == "" { // no limit
 				continue
 			}
-			value, inherits = largerLimit(value, present[key]), true
+			value = largerLimit(value, present[key])
+			inherits = true
 		}
 		if defaults[key] = value; inherits {
-			set[key], inherited = value, append(inherited, key)
+			inherited = append(inherited, key)
+			set[key] = value
 			unset = slices.DeleteFunc(unset, func(k string) bool { return k == key })
 		}
 	}
-	t.Defaults, t.Inherited = defaults, inherited
+	t.Defaults = defaults
+	t.Inherited = inherited
 	return set, unset
 }
 

@@ -145,7 +145,7 @@ func commitPending(tx *store.WriteTx, k store.PendingKey, nowMs int64) error {
 	if kept, err := topicKept(&tx.ReadTx, k.Log.Topic); err != nil || !kept {
 		return err
 	}
-	if present, ok, err := tx.GroupOffset(k.Group, k.Log); err != nil || ok && committedLater(&present, &pending) {
+	if present, ok, err := tx.GroupOffset(k.Group, k.Log); err != nil || (ok && committedLater(&present, &pending)) {
 		return err
 	}
 	pending.CommittedAt = nowMs

@@ -46,7 +46,8 @@ func transactionOf(tx *store.ReadTx, id string, producer store.ProducerEpoch) (s
 // opened returns the row with a transaction open, before something is added to it.
 func opened(t store.Transaction, nowMs int64) store.Transaction {
 	if !t.Open() {
-		t.State, t.StartedAt = store.TransactionOpen, nowMs
+		t.State = store.TransactionOpen
+		t.StartedAt = nowMs
 	}
 	t.UpdatedAt = nowMs
 	return t
@@ -63,7 +64,8 @@ const lastProducerEpoch = math.MaxInt16 - 1
 // raised is closed with the next epoch.
 func raised(tx *store.ReadTx, id string, t store.Transaction, state store.TransactionState, nowMs int64) (next store.Transaction, err error) {
 	next = closed(t, state, nowMs)
-	next.Number, next.Previous = 0, t.Producer
+	next.Number = 0
+	next.Previous = t.Producer
 	if next.Producer.Epoch++; next.Producer.Epoch > lastProducerEpoch {
 		next.Producer, err = newProducer(tx, id, t.Producer.ID, nowMs)
 	}

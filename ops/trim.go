@@ -67,7 +67,8 @@ func (s *trimming) Took(result any) bool {
 }
 
 func (s *trimming) add(t trimmed) {
-	t.batches, t.bytes = t.batches+s.total.batches, t.bytes+s.total.bytes
+	t.batches = t.batches + s.total.batches
+	t.bytes = t.bytes + s.total.bytes
 	s.total = t
 }
 
@@ -84,13 +85,15 @@ type cutOff struct {
 // RequestClock takes the proposer's clock.
 func (c *cutOff) RequestClock(ms int64) {
 	if !c.requested {
-		c.request, c.requested = ms, true
+		c.request = ms
+		c.requested = true
 	}
 }
 
 func (c *cutOff) asOf(nowMs int64) int64 {
 	if !c.fixed {
-		c.ms, c.fixed = nowMs, true
+		c.ms = nowMs
+		c.fixed = true
 	}
 	return c.ms
 }

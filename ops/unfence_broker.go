@@ -53,6 +53,7 @@ func (c *unfenceBroker) decide(tx *store.ReadTx) (brokerChange, error) {
 	case b.Walk.Kind == store.WalkWipe:
 		return brokerChange{notYet: true}, nil
 	}
-	b.Fenced, b.Walk = false, walkOf(&b, store.WalkUnfence)
+	b.Walk = walkOf(&b, store.WalkUnfence)
+	b.Fenced = false
 	return brokerChange{answer: None, changes: true, becomes: b}, nil
 }

@@ -122,7 +122,8 @@ func (c *updateMigration) decide(tx *store.ReadTx, nowMs int64) (migrationChange
 	if t == nil {
 		return migrationChange{answer: &UpdateMigrationResponse{Error: UnknownTopicID, Message: "no such topic is being migrated"}}, err
 	}
-	step, action := &migrationStep{t, c, tx, nowMs}, migrationActions[c.request.Action]
+	step := &migrationStep{t, c, tx, nowMs}
+	action := migrationActions[c.request.Action]
 	switch {
 	case action == nil:
 		return step.respond(InvalidRequest, "the action is unknown")
@@ -163,10 +164,11 @@ func (s *migrationStep) stop() (migrationChange, error) {
 	switch cause := s.request.Cause; {
 	case s.Sealed() && cause != StopSourceChanged:
 		return s.respond(InvalidRequest, "the copy is sealed")
-	case s.StopCause == cause || s.StopCause != "" && cause != StopSourceChanged:
+	case s.StopCause == cause || (s.StopCause != "" && cause != StopSourceChanged):
 		return s.respond(None, "")
 	}
-	s.StopCause, s.StopMessage = s.request.Cause, s.request.Message
+	s.StopCause = s.request.Cause
+	s.StopMessage = s.request.Message
 	return s.save(), nil
 }
 
@@ -174,7 +176,8 @@ func (s *migrationStep) resume() (migrationChange, error) {
 	if s.StopCause == "" {
 		return s.respond(None, "")
 	}
-	s.StopCause, s.StopMessage = "", ""
+	s.StopCause = ""
+	s.StopMessage = ""
 	return s.save(), nil
 }
 
@@ -211,7 +214,8 @@ func (s *migrationStep) beginRevert() (migrationChange, error) {
 		return s.respond(None, "")
 	}
 	lineage, err := s.tx.Lineage()
-	s.Reverting, s.RevertEpoch = true, lineage.LeaderEpoch
+	s.Reverting = true
+	s.RevertEpoch = lineage.LeaderEpoch
 	return s.save(), err
 }
 

@@ -129,10 +129,13 @@ func (c *WatchCursor) Lost(tx *store.ReadTx) bool { return c.index < tx.Meta().E
 func (c *WatchCursor) Read(tx *store.ReadTx) (events []WatchEvent, more bool, err error) {
 	meta := tx.Meta()
 	if !c.ready {
-		c.began, c.ready = meta.LastEventSeq, true
+		c.began = meta.LastEventSeq
+		c.ready = true
 	}
 	if c.Lost(tx) {
-		c.reset, c.index, c.seq = &resetScan{}, meta.AppliedIndex, meta.LastEventSeq
+		c.reset = &resetScan{}
+		c.index = meta.AppliedIndex
+		c.seq = meta.LastEventSeq
 		events = append(events, WatchEvent{Kind: WatchReset, Index: int64(meta.EventsFrom)})
 	}
 	changes, more, err := c.changes(tx)
@@ -147,14 +150,16 @@ func (c *WatchCursor) Read(tx *store.ReadTx) (events []WatchEvent, more bool, er
 	}
 	if !more {
 		events = append(events, WatchEvent{Kind: WatchResetEnd, Index: int64(meta.AppliedIndex)})
-		c.index, c.reset = meta.AppliedIndex, nil
+		c.index = meta.AppliedIndex
+		c.reset = nil
 	}
 	return events, more, err
 }
 
 // changes reads events after the cursor, and whether some are left.
 func (c *WatchCursor) changes(tx *store.ReadTx) (events []WatchEvent, more bool, err error) {
-	kind, rows := WatchChange, 0
+	kind := WatchChange
+	rows := 0
 	if c.reset != nil {
 		kind = WatchRows
 	}
@@ -165,7 +170,8 @@ func (c *WatchCursor) changes(tx *store.ReadTx) (events []WatchEvent, more bool,
 		event := watchEvent(kind, e)
 		rows += event.rows()
 		events = append(events, event)
-		c.index, c.seq = e.Index, e.Seq
+		c.index = e.Index
+		c.seq = e.Seq
 		return true
 	})
 	if !more {

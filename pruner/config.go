@@ -74,7 +74,8 @@ func DefaultConfig() Config {
 
 // Within is the config with requests that a control plane with these limits takes.
 func (c Config) Within(l ops.Limits) Config {
-	c.PartitionsPerRequest, c.ReportsPerRequest = min(c.PartitionsPerRequest, l.Items), min(c.ReportsPerRequest, l.Items)
+	c.PartitionsPerRequest = min(c.PartitionsPerRequest, l.Items)
+	c.ReportsPerRequest = min(c.ReportsPerRequest, l.Items)
 	c.TopicsPerPage = min(c.TopicsPerPage, l.ListedMaximum)
 	return c
 }

@@ -39,7 +39,7 @@ func (r *RemoteOffsets) Report(offsets []ops.PruneLog) (err error) {
 		ref := ops.LogRef{TopicID: o.TopicID, Partition: o.Partition}
 		known, ok := r.highest[ref]
 		switch {
-		case o.HighestRemoteOffset < 0 || ok && o.HighestRemoteOffset <= known:
+		case o.HighestRemoteOffset < 0 || (ok && o.HighestRemoteOffset <= known):
 		case !ok && len(r.highest) >= r.limit:
 			err = ErrTooManyPartitions
 		default:

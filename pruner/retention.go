@@ -120,7 +120,8 @@ func (e *RetentionEnforcer) publish(s *schedule) {
 func (e *RetentionEnforcer) RunOnce(ctx context.Context) (RetentionTotals, error) {
 	var totals RetentionTotals
 	err := e.worker.Once(ctx, func(ctx context.Context) error {
-		s, now := newSchedule(e.plane, e.config.TopicsPerPage, 0, e.worker.Random), e.worker.Clock.Now()
+		s := newSchedule(e.plane, e.config.TopicsPerPage, 0, e.worker.Random)
+		now := e.worker.Clock.Now()
 		if err := s.refresh(ctx, now); err != nil {
 			return err
 		}

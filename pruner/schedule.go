@@ -99,7 +99,8 @@ func (s *schedule) follow(ctx context.Context, info *ops.TopicInfo, now time.Tim
 		t = &topic{id: info.TopicID, partitions: -1, known: map[int32]bool{}, elsewhere: map[int32]bool{}}
 		s.topics[info.TopicID] = t
 	}
-	t.policy, t.generation = p, s.generation
+	t.policy = p
+	t.generation = s.generation
 	if t.partitions == info.Partitions {
 		return nil
 	}

@@ -104,7 +104,8 @@ func (a *TransactionAborter) findDue(ctx context.Context) (due []ops.AbortTransa
 				due = append(due, abort)
 			}
 		}
-		r.After, more = page.Next, page.Next != ""
+		r.After = page.Next
+		more = page.Next != ""
 	}
 	a.firstSeen = seen
 	return due, nil
@@ -113,7 +114,7 @@ func (a *TransactionAborter) findDue(ctx context.Context) (due []ops.AbortTransa
 // timedOut goes by the transaction's start if clocks can be trusted, and in any case by how long it has been seen.
 func (a *TransactionAborter) timedOut(t *ops.TransactionInfo, firstSeen time.Time) bool {
 	timeout := time.Duration(t.TimeoutMs) * time.Millisecond
-	return a.monotonic().Sub(firstSeen) >= timeout || a.worker.Clock.Since(time.UnixMilli(t.StartedAt)) >= timeout && a.worker.KnowsAge(timeout)
+	return a.monotonic().Sub(firstSeen) >= timeout || (a.worker.Clock.Since(time.UnixMilli(t.StartedAt)) >= timeout && a.worker.KnowsAge(timeout))
 }
 
 func (a *TransactionAborter) abort(ctx context.Context, r *ops.AbortTransactionRequest, aborted *atomic.Int64) error {
@@ -132,14 +133,16 @@ func (a *TransactionAborter) abort(ctx context.Context, r *ops.AbortTransactionR
 func NewTransactionExpirer(plane TransactionControlPlane, config Config, deps worker.Deps) *Expirer {
 	return newExpirer("transaction-expirer", "transactions", config.ExpireProducersInterval, deps, func(now time.Time) expire {
 		ids := ops.ExpireTransactionsRequest{IdleBefore: now.Add(-config.TransactionalIDExpiration).UnixMilli(), MaxRows: config.ExpireMaxRows}
-		aborts, idsLeft := ops.ExpireAbortsRequest{MaxRows: config.ExpireMaxRows}, config.TransactionalIDExpiration > 0
+		aborts := ops.ExpireAbortsRequest{MaxRows: config.ExpireMaxRows}
+		idsLeft := config.TransactionalIDExpiration > 0
 		return func(ctx context.Context) (int64, bool, error) {
 			if idsLeft {
 				answer, err := plane.ExpireTransactions(ctx, &ids)
 				if err != nil {
 					return 0, false, err
 				}
-				ids.After, idsLeft = answer.Next, answer.Next != ""
+				ids.After = answer.Next
+				idsLeft = answer.Next != ""
 				return answer.Removed, true, nil
 			}
 			answer, err := plane.ExpireAborts(ctx, &aborts)

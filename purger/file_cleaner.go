@@ -164,7 +164,8 @@ func (c *FileCleaner) record(t CleanTotals, err error, took time.Duration) {
 // clean does rounds until the cap is reached or nothing is left. With a cap, a round that tried
 // fewer files than it might is the last.
 func (c *FileCleaner) clean(ctx context.Context) (CleanTotals, error) {
-	total, capped := CleanTotals{oldestLeft: none}, c.config.MaxFilesPerCycle > 0
+	total := CleanTotals{oldestLeft: none}
+	capped := c.config.MaxFilesPerCycle > 0
 	for left := c.config.MaxFilesPerCycle; ; {
 		limit := c.config.RoundFiles
 		if capped {
@@ -172,7 +173,7 @@ func (c *FileCleaner) clean(ctx context.Context) (CleanTotals, error) {
 		}
 		full, err := c.round(ctx, limit, &total)
 		left -= limit
-		if err != nil || !total.CapReached || capped && (left == 0 || !full) {
+		if err != nil || !total.CapReached || (capped && (left == 0 || !full)) {
 			return total, err
 		}
 		total.CapReached = false
@@ -192,7 +193,8 @@ func (c *FileCleaner) round(ctx context.Context, limit int64, total *CleanTotals
 	if c.setBackSince(listedAt) {
 		return false, nil // what was asked for may be younger than it seemed
 	}
-	total.oldestLeft, total.CapReached = d.passedMark, d.more
+	total.oldestLeft = d.passedMark
+	total.CapReached = d.more
 	if d.more {
 		total.leaves(d.next)
 	}
@@ -251,7 +253,8 @@ func (c *FileCleaner) deleteObjects(ctx context.Context, batch []ops.FileToDelet
 	for i, f := range batch {
 		keys[i] = f.ObjectKey
 	}
-	bytes, failed := int64(0), 0
+	bytes := int64(0)
+	failed := 0
 	for i, keyErr := range c.objects.Delete(bounded, keys) {
 		if keyErr == nil {
 			confirmed = append(confirmed, keys[i])

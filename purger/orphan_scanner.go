@@ -148,7 +148,8 @@ func (c *scanCycle) count(o Finding) {
 	c.totals.Orphans++
 	c.totals.OrphanBytes += o.Size
 	if o.Err != nil {
-		c.failed, c.firstFailure = c.failed+1, cmp.Or(c.firstFailure, o.Err)
+		c.failed = c.failed + 1
+		c.firstFailure = cmp.Or(c.firstFailure, o.Err)
 	}
 }
 
@@ -162,9 +163,12 @@ func (c *scanCycle) logDeletions() {
 }
 
 func (s *OrphanScanner) record(t ScanTotals, after string) {
-	s.pass, s.after = t, after
+	s.pass = t
+	s.after = after
 	if !t.MoreRemain {
-		s.lastPass, s.pass, s.after = t, ScanTotals{}, ""
+		s.lastPass = t
+		s.pass = ScanTotals{}
+		s.after = ""
 	}
 	s.orphans.Set(float64(max(t.Orphans, s.lastPass.Orphans)))
 	s.bytes.Set(float64(max(t.OrphanBytes, s.lastPass.OrphanBytes)))

@@ -258,11 +258,13 @@ func (f *finder) deleteOrphans(ctx context.Context, orphans []*Finding) {
 	var keys []string
 	for _, o := range orphans {
 		if o.Kind == Orphan && o.Err == nil {
-			fenced, keys = append(fenced, o), append(keys, o.ObjectKey)
+			fenced = append(fenced, o)
+			keys = append(keys, o.ObjectKey)
 		}
 	}
 	for i, err := range f.objects.Delete(ctx, keys) {
-		fenced[i].Deleted, fenced[i].Err = err == nil, err
+		fenced[i].Deleted = err == nil
+		fenced[i].Err = err
 	}
 }
 

@@ -82,7 +82,7 @@ func (f *finder) otherOwner(ctx context.Context, key string) (clusterID string, 
 	}
 	id := key[at[0] : at[1]-1]
 	// Our id further down is that of a copy, or of a node with another prefix, whose keys no file has in this form.
-	if id == f.clusterID && at[0] == 0 || id != f.clusterID && slices.Contains(f.FormerClusters, id) {
+	if (id == f.clusterID && at[0] == 0) || (id != f.clusterID && slices.Contains(f.FormerClusters, id)) {
 		return "", nil
 	}
 	return id, nil

@@ -77,7 +77,8 @@ const deleting = "deleting"
 
 func (d *due) cut(limit int64) {
 	if d.more = int64(len(d.files)) > limit; d.more {
-		d.next, d.files = d.files[limit].MarkedForDeletionAt, d.files[:limit]
+		d.next = d.files[limit].MarkedForDeletionAt
+		d.files = d.files[:limit]
 	}
 }
 
@@ -88,13 +89,15 @@ func (q *queue) tried(d due, files int, failed int64) {
 	untried := d.more || files < len(d.files)
 	switch {
 	case !untried:
-		q.passedOver, q.after = 0, ""
+		q.passedOver = 0
+		q.after = ""
 	case q.after != "" && files > 0:
 		q.after = strconv.FormatInt(d.ids[files-1], 10)
 	case q.after == "":
 		q.passedOver += failed
 		if q.passedOver > q.most {
-			q.passedOver, q.after = 0, firstID
+			q.passedOver = 0
+			q.after = firstID
 		}
 	}
 }

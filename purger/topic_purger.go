@@ -122,7 +122,7 @@ func (p *TopicPurger) purge(ctx context.Context) (total ops.PurgeDeletedLogsResp
 		total.FilesMarked += part.FilesMarked
 		total.MoreRemain = part.MoreRemain
 		left -= max(part.BatchesDeleted, part.LogsPurged)
-		if !saturated(*part) || capped && left <= 0 {
+		if !saturated(*part) || (capped && left <= 0) {
 			total.CapReached = part.CapReached && capped
 			return total, nil
 		}

@@ -91,7 +91,8 @@ func (n *Node) serveState(raw net.Conn, from peer.Party) {
 	case state.Index() < request.Index && (!whole || state.Index() < applied):
 		said.Error = fmt.Sprintf("its state is at entry %d, %d is needed", state.Index(), request.Index)
 	default:
-		said.Index, said.Size = max(state.Index(), request.Index), state.Size()
+		said.Index = max(state.Index(), request.Index)
+		said.Size = state.Size()
 	}
 	if state != nil {
 		defer state.Release()

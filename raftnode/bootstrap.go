@@ -185,7 +185,8 @@ func (m *members) beginLog(id *datadir.Identity) error {
 // joined says that the log exists.
 func (m *members) joined(id datadir.Identity) error {
 	err := m.note(func(now *datadir.Identity) {
-		id.Corrupt, id.Joined = now.Corrupt, true
+		id.Corrupt = now.Corrupt
+		id.Joined = true
 		*now = id
 	})
 	if err != nil {

@@ -46,7 +46,8 @@ func (m *members) adoptCluster(cluster peer.ClusterID, doubt *store.TierDoubt) e
 		return err
 	}
 	id := *m.identity.Load()
-	id.Cluster, id.Doubt = cluster, doubt
+	id.Cluster = cluster
+	id.Doubt = doubt
 	return m.joined(id)
 }
 
@@ -102,7 +103,8 @@ func (m *members) lost(replies []reply) []string {
 			servers[s.ID] = servers[s.ID] || s.Voter
 		}
 	}
-	all, gone := 0, 0
+	all := 0
+	gone := 0
 	for id, voter := range servers {
 		if !voter {
 			continue

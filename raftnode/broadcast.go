@@ -17,7 +17,8 @@ func (n *Node) AwaitEverywhere(ctx context.Context) (behind []string) {
 	own, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	n.members.askNow(ctx, askTimeout, func(since time.Time) (settled bool) {
-		behind, settled = nil, true
+		behind = nil
+		settled = true
 		for _, s := range n.servers() {
 			p := n.members.polls.of(s.ID)
 			if s.ID != n.id() && (p.report == nil || p.report.AppliedIndex < index) {

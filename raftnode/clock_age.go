@@ -84,7 +84,8 @@ func (k *clocks) watch() {
 			times = append(times, c.steady)
 		}
 	}
-	steady, majority := time.Duration(0), len(all)/2+1
+	steady := time.Duration(0)
+	majority := len(all)/2 + 1
 	if len(times) >= majority {
 		slices.SortFunc(times, func(a, b time.Duration) int { return cmp.Compare(b, a) })
 		steady = times[majority-1]

@@ -53,7 +53,8 @@ func (k *clocks) ofVoters() []clockOf {
 		} else if p := k.members.polls.of(s.ID); p.report != nil {
 			passed := time.Since(p.at)
 			moved := time.Duration(wall-p.clock)*time.Millisecond - passed
-			c.offset, c.known = p.offset-moved, passed <= clockAge
+			c.offset = p.offset - moved
+			c.known = passed <= clockAge
 			c.steady = p.report.steady() + passed
 		}
 		all = append(all, c)

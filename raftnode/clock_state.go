@@ -56,7 +56,7 @@ func (k *clocks) noteClock() {
 		clock, steady, _ := k.wall.Read()
 		id := k.identity.Load()
 		known := time.Duration(clock-id.SettledMs) * time.Millisecond
-		if steady < k.config.ClockSettle || !id.Joined || id.SettledMs > 0 && known.Abs() < settledAge {
+		if steady < k.config.ClockSettle || !id.Joined || (id.SettledMs > 0 && known.Abs() < settledAge) {
 			continue
 		}
 		if err := k.note(func(id *datadir.Identity) { id.SettledMs = clock }); err != nil {
@@ -86,7 +86,8 @@ func (k *clocks) logAgeProblem(said ageProblem) ageProblem {
 
 // aheadOfMajority says whether the state's clock is too far ahead of a majority's.
 func (k *clocks) aheadOfMajority() bool {
-	ahead, all := k.stateAhead(), k.ofVoters()
+	ahead := k.stateAhead()
+	all := k.ofVoters()
 	behind := count(all, func(c clockOf) bool { return c.known && ahead-c.offset > k.config.ClockMaxSkew })
 	return behind > len(all)/2
 }

@@ -89,7 +89,8 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 		m.Role = "voter"
 	}
 	if s.ID == n.id() {
-		m.Leader, m.LastContact = true, 0
+		m.Leader = true
+		m.LastContact = 0
 		m.fill(n.report(n.self()))
 		if reason := n.health.unreachableUnfit(); reason != nil {
 			m.Problem = cmp.Or(m.Problem, reason.why)
@@ -98,7 +99,8 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 	}
 	p := n.members.polls.of(s.ID)
 	if p.report != nil {
-		m.LastContact, m.ClockOffset = time.Since(p.at), p.offset
+		m.LastContact = time.Since(p.at)
+		m.ClockOffset = p.offset
 		m.fill(p.report)
 	}
 	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.silentAfter() {
@@ -109,9 +111,15 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 }
 
 func (m *MemberStatus) fill(r *nodeReport) {
-	m.HTTPAddr, m.HTTPSAddr, m.Problem, m.FeatureLevel, m.DiskFreeBytes = r.HTTPAddr, r.HTTPSAddr, r.Problem, r.FeatureLevel, r.DiskFree
+	m.HTTPAddr = r.HTTPAddr
+	m.HTTPSAddr = r.HTTPSAddr
+	m.Problem = r.Problem
+	m.FeatureLevel = r.FeatureLevel
+	m.DiskFreeBytes = r.DiskFree
 	m.Store = r.Store
-	m.LastIndex, m.CommitIndex, m.AppliedIndex = r.LastIndex, r.CommitIndex, r.AppliedIndex
+	m.LastIndex = r.LastIndex
+	m.CommitIndex = r.CommitIndex
+	m.AppliedIndex = r.AppliedIndex
 	if m.Problem == "" && r.Unfit != "" {
 		m.Problem = "not fit to lead: " + string(r.Unfit)
 	}

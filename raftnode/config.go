@@ -313,7 +313,8 @@ func (c *Config) Security() peer.SecurityConfig {
 func (c *Config) validateSecurity() error {
 	moving := c.RaftTLSMode == peer.TLSAccept || c.RaftTLSMode == peer.TLSDial
 	exposed := c.RaftSecretFile == "" && !c.Insecure && !hostport.Loopback(c.RaftAddr) // where plain connections are taken
-	t, given := c.RaftTLS, c.RaftTLS != TLSFiles{}
+	t := c.RaftTLS
+	given := c.RaftTLS != TLSFiles{}
 	switch {
 	case given && (t.CertFile == "" || t.KeyFile == "" || t.CAFile == ""):
 		return configerr.Errorf(raftTLS, "certificate, key and CA must be set together")
@@ -345,10 +346,15 @@ const minStateBytes = 64 << 20
 func (c *Config) RaftConfig() *raft.Config {
 	r := raft.DefaultConfig()
 	r.LocalID = raft.ServerID(c.NodeID)
-	r.HeartbeatTimeout, r.ElectionTimeout, r.LeaderLeaseTimeout = c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout
+	r.HeartbeatTimeout = c.HeartbeatTimeout
+	r.ElectionTimeout = c.ElectionTimeout
+	r.LeaderLeaseTimeout = c.LeaderLeaseTimeout
 	r.CommitTimeout = c.CommitTimeout
-	r.MaxAppendEntries, r.BatchApplyCh = c.MaxAppendEntries, true
-	r.TrailingLogs, r.SnapshotThreshold, r.SnapshotInterval = c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval
+	r.MaxAppendEntries = c.MaxAppendEntries
+	r.BatchApplyCh = true
+	r.TrailingLogs = c.TrailingLogs
+	r.SnapshotThreshold = c.SnapshotThreshold
+	r.SnapshotInterval = c.SnapshotInterval
 	r.NoLegacyTelemetry = true
 	// A snapshot is a record of the state file, which is there already.
 	r.NoSnapshotRestoreOnStart = true

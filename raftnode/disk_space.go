@@ -47,7 +47,9 @@ const (
 
 func (h *health) openSpace() {
 	s := &h.space
-	s.minFree, s.free, s.room = h.config.DiskMinFree, h.config.Surroundings.FreeBytes, h.store.Room
+	s.minFree = h.config.DiskMinFree
+	s.free = h.config.Surroundings.FreeBytes
+	s.room = h.store.Room
 	if s.free == nil {
 		s.free = func() int64 { return diskFree(h.config.DataDir) }
 	}
@@ -149,7 +151,8 @@ func (h *health) shortage() error {
 	if low := h.space.low(); low != "" {
 		return ops.Errorf(ops.StorageFull, "%s", low)
 	}
-	all, full := voters(h.servers()), ""
+	all := voters(h.servers())
+	full := ""
 	left := len(all)
 	for _, s := range all {
 		if p := h.members.polls.of(s.ID); p.report != nil && p.report.Unfit == unfitSpace {

@@ -68,7 +68,8 @@ func (n *Node) eraseFreePages() error {
 		case err == nil && next == 0:
 			return n.fsm.Sync()
 		case err == nil:
-			page, attempts = next, 0
+			page = next
+			attempts = 0
 		case errors.Is(err, store.ErrSync):
 			return n.fail(err)
 		case !errors.Is(err, store.ErrPagesInUse) || attempts == eraseAttempts:

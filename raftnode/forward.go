@@ -87,7 +87,9 @@ func (f *forwarding) forward(ctx context.Context, payload []byte) ([]byte, error
 		if !errors.Is(err, ErrNotLeader) || asked == maxLeaders {
 			return answer, err
 		}
-		refused, refusal = to, err // and has done nothing
+		// and has done nothing
+		refused = to
+		refusal = err
 	}
 }
 
@@ -216,7 +218,8 @@ func (f *forwarding) answerForwarded(conn net.Conn, payload []byte) error {
 // startKeepAlives says that this node is at work until stop returns, and calls gone if that cannot be sent. Most requests
 // are answered before it needs a goroutine.
 func startKeepAlives(conn io.Writer, gone func()) (stop func() error) {
-	answered, ended := make(chan struct{}), make(chan error, 1)
+	answered := make(chan struct{})
+	ended := make(chan error, 1)
 	first := time.AfterFunc(workSign, func() {
 		for signs := time.Tick(workSign); ; {
 			if _, err := conn.Write([]byte{stillAtWork}); err != nil {

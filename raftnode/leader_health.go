@@ -67,7 +67,8 @@ func (h *health) watch() {
 func (h *health) checkLeader(w *watcher, now time.Time) {
 	leads := h.raft.State() == raft.Leader
 	if leads != w.led {
-		w.led, w.tried = leads, time.Time{}
+		w.led = leads
+		w.tried = time.Time{}
 		h.log.ForgetSlow()
 		h.progress.forget()
 		h.applying.forget()
@@ -155,7 +156,8 @@ func (h *health) fitVoter(since time.Time, reason unfitKind) (best raft.Server, 
 			continue
 		}
 		if i < len(clocks) && h.clocks.agrees(clocks, clocks[i].offset) && p.report.LastIndex >= end {
-			best, end = s, p.report.LastIndex
+			best = s
+			end = p.report.LastIndex
 		}
 	}
 	return best, all

@@ -19,7 +19,8 @@ type progress struct {
 // raft has refused every entry. One goroutine calls it.
 func (p *progress) stuck(now time.Time, mark uint64, waiting bool) time.Duration {
 	if !waiting || mark != p.mark || p.since.IsZero() {
-		p.mark, p.since = mark, now
+		p.mark = mark
+		p.since = now
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -32,9 +33,11 @@ func (p *progress) outcome(now time.Time, taken bool) {
 	defer p.mu.Unlock()
 	switch {
 	case taken:
-		p.refused, p.latest = time.Time{}, time.Time{}
+		p.refused = time.Time{}
+		p.latest = time.Time{}
 	case p.refused.IsZero():
-		p.refused, p.latest = now, now
+		p.refused = now
+		p.latest = now
 	default:
 		p.latest = now
 	}

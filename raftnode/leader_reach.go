@@ -47,7 +47,8 @@ func (m *members) probeLeader() {
 			failing = elected{}
 			m.cutOff.Store(nil)
 		case leader != failing:
-			failing, since = leader, began
+			failing = leader
+			since = began
 			m.cutOff.Store(nil)
 		case time.Since(since) >= cutOffAfter:
 			m.cutOff.Store(&cutOff{leader.term, reached})

@@ -106,7 +106,7 @@ func (m *members) successor(ctx context.Context, id string) (raft.Server, error)
 		if best.ID == "" {
 			return all && time.Since(since) >= catchUpWait
 		}
-		return all || fit && time.Since(since) >= successorWait
+		return all || (fit && time.Since(since) >= successorWait)
 	})
 	if best.ID == "" {
 		return best, ops.Errorf(ops.NoLeader, "no other voter is reachable and caught up")
@@ -131,8 +131,10 @@ func (m *members) best(since time.Time, last uint64) (best raft.Server, fit, all
 			continue
 		}
 		isFit := p.report.Unfit == "" && p.report.Problem == "" && p.report.Store.Problem == ""
-		if isFit && !fit || isFit == fit && p.report.LastIndex >= end {
-			best, fit, end = s, isFit, p.report.LastIndex
+		if (isFit && !fit) || (isFit == fit && p.report.LastIndex >= end) {
+			best = s
+			fit = isFit
+			end = p.report.LastIndex
 		}
 	}
 	return best, fit, all

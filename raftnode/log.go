@@ -96,7 +96,9 @@ func (n *Node) checkLog() error {
 		return err
 	}
 	const advice = "empty the data directory and restart the node: it rejoins as a learner"
-	switch applied, end := n.fsm.Applied(), max(last, at.Index, at.Received); {
+	applied := n.fsm.Applied()
+	end := max(last, at.Index, at.Received)
+	switch {
 	case end < applied:
 		return fmt.Errorf("%w: it ends at %d, the state at %d; %s", ErrLogLost, end, applied, advice)
 	case first > at.Index+1:

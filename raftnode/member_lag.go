@@ -14,7 +14,8 @@ type replicationLag struct {
 func (k *replicationLag) heard(has, committed uint64, now time.Time) {
 	k.has = has
 	if k.since.IsZero() || has >= k.goal {
-		k.goal, k.since = committed, now
+		k.goal = committed
+		k.since = now
 	}
 }
 

@@ -50,7 +50,8 @@ const silentPolls = 3
 func (p *polls) begin(servers []raft.Server) map[raft.ServerID]*poll {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	ask, keep := map[raft.ServerID]*poll{}, map[raft.ServerID]*poll{}
+	ask := map[raft.ServerID]*poll{}
+	keep := map[raft.ServerID]*poll{}
 	for _, s := range servers {
 		line := p.all[s.ID]
 		if line == nil {
@@ -156,11 +157,16 @@ func (m *members) pollOne(ctx context.Context, id raft.ServerID, line *poll) {
 		p.asked = began
 		p.absence.heard(m.logger, peer.NameOf(id), err, now)
 		if err != nil {
-			p.problem, p.caughtUp = err.Error(), 0
+			p.problem = err.Error()
+			p.caughtUp = 0
 			p.hangUp()
 			return
 		}
-		p.report, p.at, p.addr, p.commit, p.problem = r, now, p.conn.Addr, commit, ""
+		p.report = r
+		p.at = now
+		p.addr = p.conn.Addr
+		p.commit = commit
+		p.problem = ""
 		middle := m.config.Now().Add(-now.Sub(sent) / 2)
 		p.offset = time.UnixMilli(r.ClockMs).Sub(middle)
 		p.clock = m.clock()

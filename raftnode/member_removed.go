@@ -59,9 +59,10 @@ func (m *members) wasRemoved(ctx context.Context) bool {
 		said, err := ask()
 		return reply{nodeReport: said.Report, err: err}
 	})
-	removed, refused := false, ""
+	removed := false
+	refused := ""
 	for _, r := range replies {
-		removed = removed || r.err == nil && r.Caller == standsRemoved
+		removed = removed || (r.err == nil && r.Caller == standsRemoved)
 		if errors.Is(r.err, peer.ErrRefused) {
 			refused = r.err.Error()
 		}

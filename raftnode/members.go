@@ -36,7 +36,8 @@ func (m *members) tolerated(servers []raft.Server) int {
 // outvotes says whether the voters that take entries are a majority once id is gone.
 func (m *members) outvotes(servers []raft.Server, id raft.ServerID) bool {
 	left := slices.DeleteFunc(voters(servers), func(s raft.Server) bool { return s.ID == id })
-	rest, take := len(left), count(left, m.takesEntries)
+	take := count(left, m.takesEntries)
+	rest := len(left)
 	return take > rest/2
 }
 

@@ -137,7 +137,8 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 }
 
 func (c stateCollector) transactions(tx *store.ReadTx) ([]prometheus.Metric, error) {
-	meta, age := tx.Meta(), int64(0)
+	meta := tx.Meta()
+	age := int64(0)
 	err := tx.OpenTransactions(func(_ string, t *store.Transaction) bool {
 		age = max(0, c.node.config.Now().UnixMilli()-t.StartedAt) / 1000
 		return false

@@ -209,7 +209,9 @@ func (n *Node) openRaft() (err error) {
 	}, n.moves)
 	notices := make(chan bool, 1)
 	config := n.config.RaftConfig()
-	config.LocalID, config.Logger, config.NotifyCh = n.id(), logger, notices
+	config.LocalID = n.id()
+	config.Logger = logger
+	config.NotifyCh = notices
 	n.cachedLog.Store = n.log
 	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &n.cachedLog, n.log, n.snapshots, n.transport)
 	if err != nil {

@@ -73,7 +73,8 @@ func (n *Node) settings() ops.Settings {
 // run carries w out. While nobody can tell how old things are, nothing is deleted for its
 // age, and what may have ended holds.
 func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
-	settings, frequent := p.node.settings(), p.frequent
+	settings := p.node.settings()
+	frequent := p.frequent
 	p.aged = ops.GoesByAge(w)
 	if !p.aged {
 		return p.execute(w, settings, frequent)

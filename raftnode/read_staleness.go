@@ -61,7 +61,8 @@ func (f *freshness) committed() uint64 {
 // settle looks whether the state has reached the pending report.
 func (f *freshness) settle() {
 	if f.pending.commit != 0 && f.applied(f.pending.commit) {
-		f.at, f.pending = f.pending.at, report{}
+		f.at = f.pending.at
+		f.pending = report{}
 	}
 }
 

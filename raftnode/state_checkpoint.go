@@ -167,7 +167,8 @@ type digestComparison struct {
 // compareDigests compares the node's digest with what the voters said, who may not all have
 // answered.
 func compareDigests(all []raft.Server, said map[raft.ServerID]store.Digest, mine store.Digest) digestComparison {
-	votes, best := map[store.Digest]int{}, 0
+	votes := map[store.Digest]int{}
+	best := 0
 	answered := 0
 	for _, s := range all {
 		digest, ok := said[s.ID]

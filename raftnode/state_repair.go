@@ -140,7 +140,10 @@ func (r *repair) stateArrived() error {
 	if m == nil {
 		return nil
 	}
-	if err := r.note(func(id *datadir.Identity) { id.Corrupt, id.Replacing = "", nil }); err != nil {
+	if err := r.note(func(id *datadir.Identity) {
+		id.Corrupt = ""
+		id.Replacing = nil
+	}); err != nil {
 		return err
 	}
 	if r.missing.CompareAndSwap(m, nil) {
@@ -161,7 +164,8 @@ const (
 func (r *repair) refetch() {
 	for m := r.missing.Load(); m != nil; m = r.missing.Load() {
 		var problems []string
-		others, full := r.others(r.servers()), false
+		others := r.others(r.servers())
+		full := false
 		for _, s := range others {
 			err := r.fetchState(s.ID, m)
 			if err == nil || r.missing.Load() == nil {
@@ -177,7 +181,8 @@ func (r *repair) refetch() {
 			r.rebuild(m)
 			return
 		}
-		why, free := strings.Join(problems, "; "), diskFree(r.config.DataDir)
+		why := strings.Join(problems, "; ")
+		free := diskFree(r.config.DataDir)
 		m.why.Store(&why)
 		r.quiet.Say(why, func() { r.logger.Warn("cannot fetch the state yet", "why", why) })
 		if r.pause(full, free) != nil {

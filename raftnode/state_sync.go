@@ -17,7 +17,8 @@ const (
 func (c *Config) stateOptions() store.Options {
 	o := store.Options{Child: c.Child, MaxBytes: c.StateMaxBytes, BootID: c.Surroundings.BootID, Watch: c.Surroundings.State}
 	if c.StateSync == StateSyncInterval {
-		o.Sync, o.Buffer = store.SyncInterval, true
+		o.Sync = store.SyncInterval
+		o.Buffer = true
 	}
 	return o
 }

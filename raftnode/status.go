@@ -67,7 +67,9 @@ func (n *Node) Ready() error {
 	if err := n.serving(); err != nil {
 		return err
 	}
-	switch self, waiting := n.identity.Load(), n.members.waiting.Load(); {
+	self := n.identity.Load()
+	waiting := n.members.waiting.Load()
+	switch {
 	case self.Removed:
 		return errRemoved
 	case !self.Joined && waiting != nil:
@@ -100,7 +102,9 @@ func (n *Node) Ready() error {
 	case n.raft.CommitIndex() == 0:
 		return errors.New("the leader has not reported yet")
 	}
-	if commit, applied := max(n.raft.CommitIndex(), n.health.fresh.committed()), n.fsm.Applied(); n.lastSeen(commit) > applied+readyLag {
+	commit := max(n.raft.CommitIndex(), n.health.fresh.committed())
+	applied := n.fsm.Applied()
+	if n.lastSeen(commit) > applied+readyLag {
 		return fmt.Errorf("the state is at %d of %d committed entries", applied, commit)
 	}
 	return nil

@@ -39,7 +39,8 @@ func (n *Node) Upgrade(ctx context.Context, level uint64) (from, to uint64, err 
 			return err
 		}
 		raised := r.Answer.(ops.FeatureLevelRaised)
-		from, to = raised.From, raised.To
+		from = raised.From
+		to = raised.To
 		return nil
 	})
 	return from, to, err
@@ -83,7 +84,8 @@ func (m *members) supports(id raft.ServerID, since time.Time) (level uint64, sai
 
 // silence says what is to be done about a member that does not answer.
 func (m *members) silence(id raft.ServerID) string {
-	name, p := peer.NameOf(id), m.polls.of(id)
+	name := peer.NameOf(id)
+	p := m.polls.of(id)
 	for _, s := range m.servers() {
 		if s.ID != id && peer.NameOf(s.ID) == name {
 			return name + " is being replaced by another data directory; try again once cpnode cluster status shows one " + name

@@ -126,7 +126,7 @@ func (n *Node) awaitFresh(ctx context.Context, o ReadOptions) (time.Duration, er
 	}
 	for {
 		stale := n.Staleness()
-		if o.MaxStaleness == 0 || stale != Unknown && stale <= o.MaxStaleness {
+		if o.MaxStaleness == 0 || (stale != Unknown && stale <= o.MaxStaleness) {
 			return stale, nil
 		}
 		if err := sleep.For(ctx, staleRetry); err != nil {

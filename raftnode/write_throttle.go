@@ -34,7 +34,9 @@ func (p *writeThrottle) pause(now time.Time, latest uint64) time.Duration {
 func (p *writeThrottle) answered(number uint64, began, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.number, p.took, p.ended = number, now.Sub(began), now
+	p.number = number
+	p.took = now.Sub(began)
+	p.ended = now
 }
 
 // throttle holds back an entry of a drain.

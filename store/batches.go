@@ -88,7 +88,8 @@ func (bc *BatchCursor) open() {
 	}
 	payload, err := bc.cursor.Payload()
 	if err != nil {
-		bc.err, bc.cursor = err, nil
+		bc.err = err
+		bc.cursor = nil
 		return
 	}
 	bc.block = newBlockReader(bc.cursor.Key, payload)

@@ -58,7 +58,8 @@ func (r *blockReader) next() bool {
 		return false
 	}
 	b := &r.batch
-	spans, span := r.buf[0] == 0, int64(0)
+	spans := r.buf[0] == 0
+	span := int64(0)
 	if spans {
 		r.byte()
 		span = r.int()
@@ -70,7 +71,8 @@ func (r *blockReader) next() bool {
 	b.FileID += uint64(r.int())
 	b.ByteOffset = r.int()
 	b.ByteSize = r.int()
-	b.Magic, b.TimestampType = int8(r.byte()), int8(r.byte())
+	b.Magic = int8(r.byte())
+	b.TimestampType = int8(r.byte())
 	b.LogAppendTimestamp += r.int()
 	b.BatchMaxTimestamp = b.LogAppendTimestamp + r.int()
 	if b.AppendedFrom = 0; spans {
@@ -139,7 +141,8 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	tx.meta.LastBatchID++
 	b.ID = tx.meta.LastBatchID
-	b.BaseOffset, b.LastOffset = l.HighWatermark, l.HighWatermark+offsets-1
+	b.BaseOffset = l.HighWatermark
+	b.LastOffset = l.HighWatermark + offsets - 1
 	t, err := tx.tailOf(l)
 	if err != nil {
 		return err
@@ -153,7 +156,8 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	if !t.dirty {
 		tx.cache.dirtyTails = append(tx.cache.dirtyTails, t)
 	}
-	t.last, t.dirty = b, true
+	t.last = b
+	t.dirty = true
 	tx.meta.Digest.add(batchHash(l.ID, &b))
 	tx.meta.Totals.Batches++
 

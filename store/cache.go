@@ -42,8 +42,10 @@ func (c *cache) lend(tx *WriteTx) {
 	tx.usageState.staged = c.usageState.within(fewRows)
 	totals := &tx.meta.Totals
 	c.transactions.total = &totals.Transactions
-	c.producers.total, c.brokers.total = &totals.ProducerStates, &totals.Brokers
-	c.groups.total, c.groupOffsets.total = &totals.Groups, &totals.GroupOffsets
+	c.producers.total = &totals.ProducerStates
+	c.brokers.total = &totals.Brokers
+	c.groups.total = &totals.Groups
+	c.groupOffsets.total = &totals.GroupOffsets
 	c.keepTails(manyRows)
 }
 

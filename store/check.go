@@ -174,8 +174,10 @@ func (c *checker) checkMeta() bool {
 	if d := c.meta.Doubt; d.Index > c.meta.AppliedIndex {
 		c.problem("the state is at index %d, and was restored at %d", c.meta.AppliedIndex, d.Index)
 	}
-	c.report.AppliedIndex, c.report.AppliedTerm = c.meta.AppliedIndex, c.meta.AppliedTerm
-	c.report.LastClockMs, c.report.Totals = c.meta.LastClockMs, c.meta.Totals
+	c.report.AppliedIndex = c.meta.AppliedIndex
+	c.report.AppliedTerm = c.meta.AppliedTerm
+	c.report.LastClockMs = c.meta.LastClockMs
+	c.report.Totals = c.meta.Totals
 	return true
 }
 

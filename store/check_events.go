@@ -11,7 +11,7 @@ func (c *checker) checkEvents() {
 	last := Event{Index: c.meta.EventsFrom}
 	seen := epochHistory{checker: c, brokers: map[int32]int64{}, registrations: map[TopicID]map[int32]epochs{}}
 	scanDecoded(c, bucketEvents, eventKeySize, decodeEvent, func(_ []byte, e Event) {
-		if e.Index <= last.Index || last.Seq > 0 && e.Seq != last.Seq+1 {
+		if e.Index <= last.Index || (last.Seq > 0 && e.Seq != last.Seq+1) {
 			c.problem("event %d at entry %d follows event %d at entry %d", e.Seq, e.Index, last.Seq, last.Index)
 		}
 		for i := range e.Changes {
@@ -55,7 +55,8 @@ func (h *epochHistory) follow(change *RowChange, index uint64) {
 			partitions = map[int32]epochs{}
 			h.registrations[change.Topic] = partitions
 		}
-		now, before := epochsOf(change.Registration), partitions[change.Partition]
+		now := epochsOf(change.Registration)
+		before := partitions[change.Partition]
 		if now.below(before) {
 			h.checker.problem("registration %s-%d: its epochs go back from %v to %v at entry %d", change.Topic, change.Partition, before, now, index)
 		}

@@ -1,7 +1,9 @@
 package store
 
 func (c *checker) checkGroups() {
-	epochs, groups, shareGroups := map[int64]bool{}, map[uint64]bool{}, map[uint64]bool{}
+	epochs := map[int64]bool{}
+	groups := map[uint64]bool{}
+	shareGroups := map[uint64]bool{}
 	c.groups = groups
 	c.scan(bucketGroups, 0, func(key, payload []byte) error {
 		if len(key) == 0 || key[0] != groupKeyMark {
@@ -32,7 +34,7 @@ func (c *checker) checkGroups() {
 	scanDecoded(c, bucketGroupOffsets, groupOffsetKeySize, decodeGroupOffset, func(key []byte, o GroupOffset) {
 		c.totals.GroupOffsets++
 		k := decodeGroupOffsetKey(key)
-		if !groups[k.group] || !o.Copied() && (uint64(o.GroupEpoch) > c.meta.LastEpoch || o.GroupEpoch < int64(k.group)) {
+		if !groups[k.group] || (!o.Copied() && (uint64(o.GroupEpoch) > c.meta.LastEpoch || o.GroupEpoch < int64(k.group))) {
 			c.problem("offset of group %d in %s-%d: there is no such group, or its epoch %d was never the group's", k.group, k.log.Topic, k.log.Partition, o.GroupEpoch)
 		}
 	})

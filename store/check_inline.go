@@ -18,7 +18,8 @@ func (c *checker) checkInline() {
 	})
 	c.scan(bucketInlineBytes, chunkKeySize, func(key, payload []byte) error {
 		id, number := decodeChunkKey(key)
-		f, cut := c.inline[id], smallChunks
+		f := c.inline[id]
+		cut := smallChunks
 		if number >= firstLargeChunk {
 			cut = largeChunks
 		}

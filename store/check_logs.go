@@ -43,7 +43,7 @@ func (c *checker) checkLogs() {
 		c.checkLeaderEpochs(k, &l)
 	})
 	for _, id := range slices.SortedFunc(maps.Keys(c.topics), TopicID.Compare) {
-		if t := c.topics[id]; t.counted != t.Logs || t.Deleted && t.Logs == 0 {
+		if t := c.topics[id]; t.counted != t.Logs || (t.Deleted && t.Logs == 0) {
 			c.problem("topic %s: counts %d logs, has %d", id, t.Logs, t.counted)
 		}
 	}
@@ -97,7 +97,7 @@ func (c *checker) checkBatches() {
 		}
 		n := 0
 		for ; r.next(); n++ {
-			if n == 0 && (base > r.batch.BaseOffset || !first && base != r.batch.BaseOffset) {
+			if n == 0 && (base > r.batch.BaseOffset || (!first && base != r.batch.BaseOffset)) {
 				return corrupt(bucketBatches, key, "the key is not the block's first offset")
 			}
 			if n > 0 && l.row%blockRows == 0 {
@@ -135,7 +135,8 @@ func (c *checker) checkBatch(l *logCheck, b *Batch) {
 	c.totals.Batches++
 	c.refs[b.FileID]++
 	l.bytes += b.ByteSize
-	l.next, l.lastID = b.LastOffset+1, b.ID
+	l.next = b.LastOffset + 1
+	l.lastID = b.ID
 	for level, size := range groupSizes {
 		c.checkTime(l, level, size, b)
 	}
@@ -174,7 +175,7 @@ func (c *checker) compareGroup(l *logCheck, level int, group uint64, stored time
 	if l.FirstRow == group*groupSizes[level] {
 		stored.base = max(stored.base, counted.base)
 	}
-	if whole && stored == counted || !whole && stored.max >= counted.max && stored.base <= counted.base {
+	if (whole && stored == counted) || (!whole && stored.max >= counted.max && stored.base <= counted.base) {
 		return
 	}
 	c.problem("log %s-%d, group %d of level %d: stored %+v, counted %+v", l.key.Topic, l.key.Partition, group, level, stored, counted)
@@ -204,7 +205,9 @@ func (c *checker) differs(l *logCheck, what string, stored, counted any) {
 
 // checkLists compares what the lists of a log add up to with its row, and how they join.
 func (c *checker) checkLists(l *logCheck) {
-	bytes, follows, oldest := int64(0), l.HighWatermark, (*logCheck)(nil)
+	bytes := int64(0)
+	follows := l.HighWatermark
+	var oldest *logCheck
 	cleanBytes := int64(0)
 	for _, list := range append([]*logCheck{l}, l.merged...) {
 		if bytes += list.bytes; list.clean {
@@ -216,7 +219,8 @@ func (c *checker) checkLists(l *logCheck) {
 		if list != l && list.next != follows {
 			c.differs(l, "offset behind merged batches", list.next, follows)
 		}
-		follows, oldest = list.first.BaseOffset, list
+		follows = list.first.BaseOffset
+		oldest = list
 	}
 	if bytes != l.ByteSize {
 		c.differs(l, "byte_size", l.ByteSize, bytes)

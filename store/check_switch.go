@@ -6,7 +6,8 @@ import (
 )
 
 func (c *checker) checkBrokers() {
-	epochs, nodes := map[int64]int32{}, map[string]int32{}
+	epochs := map[int64]int32{}
+	nodes := map[string]int32{}
 	scanDecoded(c, bucketBrokers, brokerKeySize, decodeBroker, func(key []byte, b Broker) {
 		c.totals.Brokers++
 		id := decodeBrokerKey(key)
@@ -81,7 +82,7 @@ func (c *checker) checkMembers(k LogKey, r *Registration) {
 // checkSeal compares a seal with the log that it made.
 func (c *checker) checkSeal(k LogKey, r *Registration) {
 	sealed := r.ClassicToDisklessStartOffset >= 0
-	if r.ClassicToDisklessStartOffset < SwitchPending || r.ClassicPrefixInRemoteStorage && !sealed || sealed != (r.DisklessLeaderEpoch >= 0) {
+	if r.ClassicToDisklessStartOffset < SwitchPending || (r.ClassicPrefixInRemoteStorage && !sealed) || sealed != (r.DisklessLeaderEpoch >= 0) {
 		c.problem("registration %s-%d: seal %d with flag %t and diskless leader epoch %d", k.Topic, k.Partition,
 			r.ClassicToDisklessStartOffset, r.ClassicPrefixInRemoteStorage, r.DisklessLeaderEpoch)
 	}

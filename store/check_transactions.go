@@ -61,7 +61,8 @@ func (c *checker) checkTransactions() {
 
 // checkTransactionalIDs returns the open transactions by producer id.
 func (c *checker) checkTransactionalIDs() map[int64]*openCheck {
-	open, producers := map[int64]*openCheck{}, map[int64]bool{}
+	open := map[int64]*openCheck{}
+	producers := map[int64]bool{}
 	scanDecoded(c, bucketTransactions, 0, decodeTransaction, func(key []byte, t Transaction) {
 		c.totals.Transactions++
 		if producers[t.Producer.ID] || t.Producer.ID < 0 || t.Producer.Epoch < 0 {

@@ -41,7 +41,8 @@ func (c *checker) recountFile(tx *ReadTx, id uint64, u *Usage) error {
 	}
 	var batches, live int64
 	err = tx.BatchesInFile(id, func(_ LogKey, _ *Log, b *Batch) error {
-		batches, live = batches+1, live+b.ByteSize
+		batches = batches + 1
+		live = live + b.ByteSize
 		return nil
 	})
 	if err == nil && u.counted && (batches != f.BatchCount || live != u.Live || u.Size != f.Size) {

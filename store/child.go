@@ -105,7 +105,8 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 	var stdout bytes.Buffer
 	var stderr headBuffer
 	cmd := exec.CommandContext(limited, command, append([]string{childArg, task}, args...)...)
-	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
 	cmd.WaitDelay = time.Second
 	err := cmd.Run()
 	switch {

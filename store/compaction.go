@@ -152,7 +152,8 @@ func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
 		return err
 	}
 	for n := levelClean; n >= 0 && (r.Whole > 0 || r.Part > 0); n-- {
-		only, t := l.level(n), Trim{}
+		only := l.level(n)
+		t := Trim{}
 		if only.Batches() == 0 {
 			continue
 		}
@@ -163,7 +164,8 @@ func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
 			if err := tx.cutFirst(&only, r.Into.LastOffset+1, r.Part, nowMs); err != nil {
 				return err
 			}
-			t.Bytes, r.Part = t.Bytes+r.Part, 0
+			t.Bytes = t.Bytes + r.Part
+			r.Part = 0
 		}
 		l.setLevel(n, &only)
 		if l.ByteSize -= t.Bytes; n == levelClean {
@@ -188,9 +190,12 @@ func (tx *WriteTx) cutFirst(l *Log, offset, size, nowMs int64) error {
 	if !r.next() {
 		return corrupt(bucketBatches, r.key, "block does not decode")
 	}
-	b, fileID := &r.batch, r.batch.FileID
+	b := &r.batch
+	fileID := r.batch.FileID
 	tx.meta.Digest.sub(batchHash(l.ID, b))
-	b.BaseOffset, b.ByteOffset, b.ByteSize = offset, b.ByteOffset+size, b.ByteSize-size
+	b.BaseOffset = offset
+	b.ByteOffset = b.ByteOffset + size
+	b.ByteSize = b.ByteSize - size
 	tx.meta.Digest.add(batchHash(l.ID, b))
 	tx.putRaw(bucketBatches, r.key, tx.remainder(&r, len(payload)))
 	if err := r.err(); err != nil {
@@ -201,7 +206,8 @@ func (tx *WriteTx) cutFirst(l *Log, offset, size, nowMs int64) error {
 
 // EndPass makes what the running pass has written the clean list. It must have taken all of the old one: CleanEnd is 0.
 func (l *Log) EndPass() {
-	clean, written := l.level(levelClean), l.level(levelPass)
+	clean := l.level(levelClean)
+	written := l.level(levelPass)
 	l.setLevel(levelClean, &written)
 	l.setLevel(levelPass, &clean)
 }
@@ -233,8 +239,15 @@ func readCompaction(r *rowReader) *Compaction {
 		c.Horizons = append(c.Horizons, Horizon{r.int(), r.int()})
 	}
 	p := &c.Pass
-	if p.Number, p.Running = r.int(), r.byte() == 1; p.Running {
-		p.RenewedAt, p.DueSince, p.End, p.ExpiredBelow, p.TombstonesEnd, p.Unread = r.int(), r.int(), r.int(), r.int(), r.int(), AllRead-r.int()
+	p.Number = r.int()
+	p.Running = r.byte() == 1
+	if p.Running {
+		p.RenewedAt = r.int()
+		p.DueSince = r.int()
+		p.End = r.int()
+		p.ExpiredBelow = r.int()
+		p.TombstonesEnd = r.int()
+		p.Unread = AllRead - r.int()
 	}
 	return c
 }

@@ -27,7 +27,8 @@ func (d *Digest) UnmarshalText(text []byte) error {
 	if n, err := hex.Decode(b[:], text); err != nil || n != len(b) {
 		return fmt.Errorf("%q is not a digest", text)
 	}
-	d.hi, d.lo = binary.BigEndian.Uint64(b[:]), binary.BigEndian.Uint64(b[8:])
+	d.hi = binary.BigEndian.Uint64(b[:])
+	d.lo = binary.BigEndian.Uint64(b[8:])
 	return nil
 }
 

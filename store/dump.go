@@ -32,7 +32,7 @@ func Dump(path string, head func(Meta) error, row func(Row) error) error {
 func dumpBucket(tx *ReadTx, b bucket, row func(Row) error) error {
 	d := dumpTable[b]
 	return tx.scan(b, nil, func(key, payload []byte) (bool, error) {
-		if d.keySize > 0 && len(key) != d.keySize || len(key) < -d.keySize {
+		if (d.keySize > 0 && len(key) != d.keySize) || len(key) < -d.keySize {
 			return false, corrupt(b, key, "wrong length of key")
 		}
 		if b == bucketBatches {

@@ -17,7 +17,9 @@ func accessValues(key, payload []byte) (values, error) {
 
 func userValues(key, payload []byte) (values, error) {
 	u, err := decodeUser(key, payload)
-	credentials, tokens, secrets := []values{}, []values{}, []values{}
+	credentials := []values{}
+	tokens := []values{}
+	secrets := []values{}
 	for _, c := range u.Credentials {
 		credentials = append(credentials, values{"mechanism": c.Mechanism, "iterations": c.Iterations})
 		secrets = append(secrets, values{"mechanism": c.Mechanism, "salt": c.Salt, "stored_key": c.StoredKey, "server_key": c.ServerKey})

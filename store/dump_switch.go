@@ -73,7 +73,8 @@ func eventValues(key, payload []byte) (values, error) {
 		change := values{"bucket": of.bucket.String(), "key": of.key(key), "value": nil}
 		changes = append(changes, change)
 		if kind == KindRegistration {
-			change["origin"], row = Origin(row[0]).String(), row[1:]
+			change["origin"] = Origin(row[0]).String()
+			row = row[1:]
 		}
 		if len(row) == 0 {
 			return nil

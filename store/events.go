@@ -85,7 +85,8 @@ func (tx *WriteTx) changed(ref rowRef) { tx.changedRows = append(tx.changedRows,
 func (tx *WriteTx) SetApplied(index, term uint64) error {
 	refs := tx.changedRows
 	tx.changedRows = refs[:0]
-	tx.meta.AppliedIndex, tx.meta.AppliedTerm = index, term
+	tx.meta.AppliedIndex = index
+	tx.meta.AppliedTerm = term
 	if len(refs) == 0 || tx.meta.FeatureLevel < EventLevel {
 		return nil
 	}
@@ -211,13 +212,16 @@ func readEvent(key, payload []byte, e *Event, fn func(kind Kind, key, row []byte
 		return corrupt(bucketEvents, key, "wrong length of key")
 	}
 	r := rowReader{buf: payload}
-	e.Index, e.Seq = decodeID(key), r.uint()
+	e.Index = decodeID(key)
+	e.Seq = r.uint()
 	for range r.count() {
-		kind, rowKey, row := Kind(r.byte()), r.bytes(r.uint()), r.bytes(r.uint())
+		kind := Kind(r.byte())
+		rowKey := r.bytes(r.uint())
+		row := r.bytes(r.uint())
 		if r.bad {
 			break
 		}
-		if kind < KindTopic || kind > KindRegistration || len(rowKey) != eventKeySizes[kind] || kind != KindTopic && len(row) == 0 {
+		if kind < KindTopic || kind > KindRegistration || len(rowKey) != eventKeySizes[kind] || (kind != KindTopic && len(row) == 0) {
 			return corrupt(bucketEvents, key, "a change that does not decode")
 		}
 		if err := fn(kind, rowKey, row); err != nil {
@@ -240,11 +244,15 @@ func decodeChange(kind Kind, key, row []byte) (c RowChange, err error) {
 			*c.TopicRow, err = decodeTopic(key, row)
 		}
 	case KindBroker:
-		c.BrokerID, c.Broker = decodeBrokerKey(key), new(Broker)
+		c.BrokerID = decodeBrokerKey(key)
+		c.Broker = new(Broker)
 		*c.Broker, err = decodeBroker(key, row)
 	case KindRegistration:
 		k := decodeLogKey(key)
-		c.Topic, c.Partition, c.Origin, c.Registration = k.Topic, k.Partition, Origin(row[0]), new(Registration)
+		c.Topic = k.Topic
+		c.Partition = k.Partition
+		c.Origin = Origin(row[0])
+		c.Registration = new(Registration)
 		*c.Registration, err = decodeRegistration(key, row[1:])
 	}
 	return c, err

@@ -94,7 +94,7 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 	if err != nil {
 		return err
 	}
-	if !ok || f.State != FileUploaded && batches > 0 {
+	if !ok || (f.State != FileUploaded && batches > 0) {
 		return corrupt(bucketFiles, appendID(nil, id), "file to extend is missing or has no batch")
 	}
 	f.BatchCount += batches
@@ -142,7 +142,8 @@ func (tx *WriteTx) markFile(f *File, nowMs int64) error {
 	if lineage.Archive == ArchiveOwned {
 		f.MarkedAtIndex = tx.EntryIndex()
 	}
-	f.State, f.MarkedForDeletionAt = FileDeleting, nowMs
+	f.State = FileDeleting
+	f.MarkedForDeletionAt = nowMs
 	tx.meta.Totals.FilesUploaded--
 	tx.meta.Totals.FilesDeleting++
 	tx.putRaw(bucketDeletingFiles, appendDeletingKey(tx.arena.Buf(deletingKeySize), nowMs, f.ID), nil)
@@ -173,9 +174,11 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 	if err := tx.delete(bucketFileKeys, []byte(f.ObjectKey)); err != nil {
 		return err
 	}
-	index, total := bucketDeletingFiles, &tx.meta.Totals.FilesDeleting
+	index := bucketDeletingFiles
+	total := &tx.meta.Totals.FilesDeleting
 	if f.State == FileGathered {
-		index, total = bucketGatheredFiles, &tx.meta.Totals.FilesGathered
+		index = bucketGatheredFiles
+		total = &tx.meta.Totals.FilesGathered
 	}
 	if err := tx.delete(index, appendDeletingKey(tx.arena.Buf(deletingKeySize), f.MarkedForDeletionAt, f.ID)); err != nil {
 		return err

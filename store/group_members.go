@@ -63,7 +63,8 @@ func (tx *WriteTx) PutGroupConfig(id string, config map[string]string) error {
 }
 
 func decodeGroupConfig(key, payload []byte) (map[string]string, error) {
-	r, config := rowReader{buf: payload}, map[string]string{}
+	r := rowReader{buf: payload}
+	config := map[string]string{}
 	for range r.count() {
 		k := r.string()
 		config[k] = r.string()

@@ -28,7 +28,8 @@ func decodeGroup(key, payload []byte) (Group, error) {
 		Members: int32(r.int()), EmptySince: r.int(), GenerationEpoch: r.int(),
 	}
 	if len(r.buf) > 0 {
-		g.Sequence, g.Consumer = r.int(), r.byte() == 1
+		g.Sequence = r.int()
+		g.Consumer = r.byte() == 1
 	}
 	g.Share = len(r.buf) > 0 && r.byte() == 1
 	return g, r.done(bucketGroups, key)

@@ -47,7 +47,7 @@ func (tx *WriteTx) PutGroupState(group uint64, state []byte) error {
 func (tx *WriteTx) putOrDelete(b bucket, key, payload []byte) error {
 	old, ok, err := tx.get(b, key)
 	switch {
-	case err != nil || ok == (len(payload) > 0) && bytes.Equal(old, payload):
+	case err != nil || (ok == (len(payload) > 0) && bytes.Equal(old, payload)):
 		return err
 	case len(payload) == 0:
 		tx.changes++

@@ -32,16 +32,19 @@ func (tx *WriteTx) IndexFiles(rows int64) error {
 }
 
 func (tx *WriteTx) locateBatches(w *indexWalk, rows int64) error {
-	found, from := map[uint64][]Place{}, w.next
+	found := map[uint64][]Place{}
+	from := w.next
 	w.located = true
 	err := tx.logs.scan(&tx.ReadTx, appendLogKey(nil, from.Log), 0, func(key []byte, l *Log) (bool, error) {
 		if w.next.Log = decodeLogKey(key); w.next.Log != from.Log {
-			w.next.Offset, rows = 0, rows-1
+			w.next.Offset = 0
+			rows = rows - 1
 		}
 		c := tx.Batches(l, w.next.Offset)
 		for ; rows > 0 && c.Next(); rows-- {
 			b := c.Batch()
-			found[b.FileID], w.next.Offset = append(found[b.FileID], Place{w.next.Log, b.LastOffset}), b.LastOffset+1
+			w.next.Offset = b.LastOffset + 1
+			found[b.FileID] = append(found[b.FileID], Place{w.next.Log, b.LastOffset})
 		}
 		w.located = rows > 0
 		return w.located, c.Err()
@@ -71,11 +74,13 @@ func (tx *WriteTx) locate(id uint64, places []Place) error {
 func (tx *WriteTx) countFiles(w *indexWalk, rows int64) error {
 	var files []File
 	err := tx.Files(w.file, func(f *File) bool {
-		files, rows = append(files, *f), rows-1-f.BatchCount
+		files = append(files, *f)
+		rows = rows - 1 - f.BatchCount
 		return rows > 0
 	})
 	for i := 0; i < len(files) && err == nil; i++ {
-		w.file, err = files[i].ID, tx.countFile(&files[i])
+		err = tx.countFile(&files[i])
+		w.file = files[i].ID
 	}
 	if rows > 0 {
 		*w = indexWalk{}

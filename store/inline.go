@@ -51,7 +51,8 @@ func decodeChunkKey(key []byte) (fileID uint64, number int64) {
 // CreateInlineFile is CreateFile for a file whose content the state keeps. logs are those that have
 // batches in it.
 func (tx *WriteTx) CreateInlineFile(f File, p Replay, content []byte, logs []LogKey) {
-	f.State, f.Size = FileInline, int64(len(content))
+	f.State = FileInline
+	f.Size = int64(len(content))
 	if f.BatchCount == 0 {
 		tx.markGathered(&f, f.CommittedAt)
 	} else {
@@ -118,7 +119,8 @@ func (tx *WriteTx) dropInline(f *File) error {
 }
 
 func (tx *WriteTx) markGathered(f *File, nowMs int64) {
-	f.State, f.MarkedForDeletionAt = FileGathered, nowMs
+	f.State = FileGathered
+	f.MarkedForDeletionAt = nowMs
 	tx.meta.Totals.FilesGathered++
 	tx.putRaw(bucketGatheredFiles, appendDeletingKey(tx.arena.Buf(deletingKeySize), nowMs, f.ID), nil)
 }
@@ -150,7 +152,8 @@ func (tx *ReadTx) AppendInline(dst []byte, b *Batch) ([]byte, error) {
 		if n <= 0 {
 			return nil, corrupt(bucketInlineBytes, key, "bytes of a batch are missing")
 		}
-		dst, at = append(dst, chunk[from:from+n]...), at+n
+		dst = append(dst, chunk[from:from+n]...)
+		at = at + n
 	}
 	return dst, nil
 }

@@ -120,7 +120,8 @@ func readLeaderEpochs(r *rowReader) *LeaderEpochs {
 
 // checkLeaderEpochs accepts a log that lacks the lineage's epoch: a killed recovery leaves some, and is run again.
 func (c *checker) checkLeaderEpochs(k LogKey, l *Log) {
-	h, before := l.LeaderEpochs(), EpochStart{StartOffset: -1}
+	h := l.LeaderEpochs()
+	before := EpochStart{StartOffset: -1}
 	if len(h) > MaxLeaderEpochs {
 		c.problem("log %s-%d: has %d leader epochs, more than %d", k.Topic, k.Partition, len(h), MaxLeaderEpochs)
 	}

@@ -64,7 +64,8 @@ func (tx *WriteTx) ChangedLogs() []LogKey { return tx.changedLogs }
 
 // queueForPurge soft-deletes a log, whose row the caller puts, and has it wait from nowMs on.
 func (tx *WriteTx) queueForPurge(k LogKey, l *Log, nowMs int64) {
-	l.Deleted, l.DeletedAt = true, nowMs
+	l.Deleted = true
+	l.DeletedAt = nowMs
 	tx.putRaw(bucketDeletedLogs, appendDeletedLogKey(tx.arena.Buf(deletedLogKeySize), nowMs, k), nil)
 }
 

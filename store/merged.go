@@ -42,7 +42,9 @@ func (l *Log) level(n int) Log {
 // setLevel takes in what has become of a level. Copies of the log keep what they have.
 func (l *Log) setLevel(n int, only *Log) {
 	if n == 0 {
-		l.FirstRow, l.NextRow, l.open = only.FirstRow, only.NextRow, only.open
+		l.FirstRow = only.FirstRow
+		l.NextRow = only.NextRow
+		l.open = only.open
 		return
 	}
 	var lists mergedLists
@@ -76,7 +78,8 @@ func (tx *ReadTx) LevelBatches(l *Log, n int) BatchCursor {
 // are released as by TrimBatches, except the one that into is in. It updates l, which the caller puts.
 // Where into begins with the LastMerged of the next level, it replaces that one too.
 func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs int64) error {
-	from, to := l.level(level), l.level(level+1)
+	from := l.level(level)
+	to := l.level(level + 1)
 	if to.ID == 0 {
 		tx.meta.LastLogID++
 		to.ID = tx.meta.LastLogID
@@ -150,7 +153,9 @@ func readMerged(r *rowReader) *mergedLists {
 		if m.id = r.uint(); m.id == 0 {
 			continue
 		}
-		m.first, m.next, m.end = r.uint(), r.uint(), r.int()
+		m.first = r.uint()
+		m.next = r.uint()
+		m.end = r.int()
 		for g := range m.open {
 			m.open[g] = readTimeGroup(r)
 		}

@@ -24,7 +24,8 @@ func (tx *WriteTx) takeBackLast(l *Log) error {
 	if err != nil {
 		return err
 	}
-	r, kept := newBlockReader(bytes.Clone(c.Key), payload), 0
+	r := newBlockReader(bytes.Clone(c.Key), payload)
+	kept := 0
 	for r.next() && len(r.buf) > 0 {
 		kept = len(payload) - len(r.buf)
 	}

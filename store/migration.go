@@ -41,7 +41,7 @@ func (m *Migration) Sealed() bool { return m.Stage >= StagePrefixWaitingForUploa
 
 // AcceptsWrites reports whether clients may change the topic and its records.
 func (t *Topic) AcceptsWrites() bool {
-	return t.Migration == nil || t.Migration.Sealed() && !t.Migration.Reverting
+	return t.Migration == nil || (t.Migration.Sealed() && !t.Migration.Reverting)
 }
 
 // FollowsSource reports whether the source still decides the topic's records, log starts and configs.
@@ -101,11 +101,16 @@ func appendMigration(b []byte, m *Migration) []byte {
 func readMigration(r *rowReader) *Migration {
 	m := &Migration{SourceClusterID: r.string()}
 	copy(m.SourceTopicID[:], r.bytes(topicKeySize))
-	m.Stage, m.Attempt, m.SealedLogs = Stage(r.int()), int32(r.int()), r.int()
+	m.Stage = Stage(r.int())
+	m.Attempt = int32(r.int())
+	m.SealedLogs = r.int()
 	m.SealedAtIndex = r.uint()
-	m.StopCause, m.StopMessage = r.string(), r.string()
-	m.Abandoned, m.Reverting = r.byte() == 1, r.byte() == 1
-	m.RevertEpoch, m.Version = int32(r.int()), r.int()
+	m.StopCause = r.string()
+	m.StopMessage = r.string()
+	m.Abandoned = r.byte() == 1
+	m.Reverting = r.byte() == 1
+	m.RevertEpoch = int32(r.int())
+	m.Version = r.int()
 	m.Control = MigrationControl{
 		SwitchID: r.string(), QuietMs: r.int(), TimeoutMs: r.int(), Force: r.byte() == 1, Failure: r.string(),
 		Fenced: r.byte() == 1, Original: r.config(), FenceEpoch: int32(r.int()),

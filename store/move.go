@@ -35,9 +35,11 @@ func (tx *WriteTx) MoveBatch(l *Log, into Batch, nowMs int64) error {
 	for r.next() {
 		b := r.batch
 		if b.ID == into.ID {
-			old, b = b, into
+			old = b
+			b = into
 		}
-		block, prev = appendBlockBatch(block, &prev, &b), b
+		block = appendBlockBatch(block, &prev, &b)
+		prev = b
 	}
 	if r.bad || old.ID == 0 {
 		return corrupt(bucketBatches, r.key, "block does not decode, or lacks the batch to move")

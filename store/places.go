@@ -47,7 +47,8 @@ func readPlaces(places []Place, key, payload []byte) ([]Place, error) {
 		if head&1 == 1 {
 			copy(p.Log.Topic[:], r.bytes(topicKeySize))
 		}
-		p.Log.Partition, p.Offset = int32(head>>1), int64(r.uint())
+		p.Log.Partition = int32(head >> 1)
+		p.Offset = int64(r.uint())
 		places = append(places, p)
 	}
 	return places, r.done(bucketFilePlaces, key)
@@ -65,7 +66,8 @@ func (tx *WriteTx) addPlaces(id uint64, u *Usage, places []Place) error {
 			return err
 		}
 		if len(last) < smallChunk {
-			chunk, u.chunks = bytes.Clone(last), u.chunks-1
+			chunk = bytes.Clone(last)
+			u.chunks = u.chunks - 1
 		}
 	}
 	tx.putRaw(bucketFilePlaces, placesKey(id, u.chunks), appendPlaces(chunk, places))

@@ -117,7 +117,8 @@ func (tx *WriteTx) dropRegistrations(id TopicID, origin Origin) error {
 	var keys []LogKey
 	var rows []Registration
 	err := tx.RegistrationsOfTopic(id, func(k LogKey, r *Registration) (bool, error) {
-		keys, rows = append(keys, k), append(rows, *r)
+		rows = append(rows, *r)
+		keys = append(keys, k)
 		return true, nil
 	})
 	for i := range keys {

@@ -23,7 +23,8 @@ type rowReader struct {
 func (r *rowReader) uint() uint64 {
 	v, n := binary.Uvarint(r.buf)
 	if n <= 0 {
-		r.bad, r.buf = true, nil
+		r.bad = true
+		r.buf = nil
 		return 0
 	}
 	r.buf = r.buf[n:]
@@ -48,7 +49,8 @@ func (r *rowReader) byte() byte {
 // bytes is a view into the row of n bytes.
 func (r *rowReader) bytes(n uint64) []byte {
 	if n > uint64(len(r.buf)) {
-		r.bad, r.buf = true, nil
+		r.bad = true
+		r.buf = nil
 		return nil
 	}
 	v := r.buf[:n]
@@ -62,7 +64,8 @@ func (r *rowReader) string() string { return string(r.bytes(r.uint())) }
 func (r *rowReader) count() int {
 	n := r.uint()
 	if n > uint64(len(r.buf)) {
-		r.bad, r.buf = true, nil
+		r.bad = true
+		r.buf = nil
 		return 0
 	}
 	return int(n)
@@ -387,8 +390,13 @@ func decodeMeta(payload []byte) (Meta, error) {
 		*v = r.int()
 	}
 	if len(r.buf) > 0 {
-		m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory = r.uint(), r.uint(), r.uint(), r.uint()
-		t.Brokers, t.Registrations, t.Leaderless = int64(r.uint()), int64(r.uint()), int64(r.uint())
+		m.LastEpoch = r.uint()
+		m.LastEventSeq = r.uint()
+		m.EventsFrom = r.uint()
+		m.EventHistory = r.uint()
+		t.Brokers = int64(r.uint())
+		t.Registrations = int64(r.uint())
+		t.Leaderless = int64(r.uint())
 		for i := range t.ByStage {
 			t.ByStage[i] = int64(r.uint())
 		}
@@ -397,13 +405,19 @@ func decodeMeta(payload []byte) (Meta, error) {
 		m.Doubt = TierDoubt{Index: r.uint(), CreatedMs: r.int()}
 	}
 	if len(r.buf) > 0 {
-		t.Groups, t.GroupOffsets = int64(r.uint()), int64(r.uint())
+		t.Groups = int64(r.uint())
+		t.GroupOffsets = int64(r.uint())
 	}
 	if len(r.buf) > 0 {
-		t.FilesInline, t.FilesGathered, t.InlineBytes = r.int(), r.int(), r.int()
+		t.FilesInline = r.int()
+		t.FilesGathered = r.int()
+		t.InlineBytes = r.int()
 	}
 	if len(r.buf) > 0 {
-		t.Transactions, t.OpenTransactions, t.Aborts, m.Ended = r.int(), r.int(), r.int(), Ended{r.int(), r.int(), r.int()}
+		t.Transactions = r.int()
+		t.OpenTransactions = r.int()
+		t.Aborts = r.int()
+		m.Ended = Ended{r.int(), r.int(), r.int()}
 	}
 	return m, r.done(bucketMeta, metaKey)
 }

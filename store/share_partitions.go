@@ -57,12 +57,14 @@ func (s ShareRuns) From(start int64) iter.Seq[ShareRun] {
 
 // Valid reports whether all runs decode from that start offset.
 func (s ShareRuns) Valid(start int64) bool {
-	return len(s) == 0 || start >= 0 && s.decode(start, func(ShareRun) bool { return true })
+	return len(s) == 0 || (start >= 0 && s.decode(start, func(ShareRun) bool { return true }))
 }
 
 func (s ShareRuns) decode(next int64, yield func(ShareRun) bool) (complete bool) {
 	for r := (rowReader{buf: s}); len(r.buf) > 0; {
-		skipped, length, state := r.uint(), r.uint(), r.uint()
+		skipped := r.uint()
+		length := r.uint()
+		state := r.uint()
 		if room := uint64(math.MaxInt64 - next); r.bad || skipped >= room || length >= room-skipped || state>>1 > math.MaxInt16 {
 			return false
 		}
@@ -136,7 +138,7 @@ func decodeSharePartition(key, payload []byte) (SharePartition, error) {
 	if len(r.buf) > 0 {
 		p.PinnedID = int32(r.int())
 		p.PinnedEpoch = r.int()
-		r.bad = r.bad || p.PinnedEpoch < 0 || p.PinnedEpoch == 0 && len(r.buf) == 0
+		r.bad = r.bad || p.PinnedEpoch < 0 || (p.PinnedEpoch == 0 && len(r.buf) == 0)
 	}
 	if len(r.buf) > 0 {
 		p.Source = readSourceOffset(&r)

@@ -33,7 +33,8 @@ func decodeBroker(key, payload []byte) (Broker, error) {
 	for range r.count() {
 		v.Endpoints = append(v.Endpoints, r.string())
 	}
-	v.Fenced, v.Walk.Kind = r.byte() == 1, WalkKind(r.byte())
+	v.Fenced = r.byte() == 1
+	v.Walk.Kind = WalkKind(r.byte())
 	if v.Walk.Kind > WalkUnfence {
 		return Broker{}, corrupt(bucketBrokers, key, "unknown kind of walk")
 	}

@@ -57,7 +57,8 @@ func (s *staged[K, V]) within(most int) *staged[K, V] {
 // touch notes that the row in a slot was changed.
 func (s *staged[K, V]) touch(k K, row *slot[V]) {
 	if !row.dirty {
-		row.dirty, s.changed = true, append(s.changed, change[K, V]{k, row})
+		s.changed = append(s.changed, change[K, V]{k, row})
+		row.dirty = true
 	}
 }
 
@@ -115,7 +116,8 @@ func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 		return nil, err
 	}
 	s := t.newSlot()
-	s.exists, s.stored = ok, ok
+	s.exists = ok
+	s.stored = ok
 	if ok {
 		if s.value, err = t.decode(key, payload); err != nil {
 			return nil, err
@@ -155,7 +157,8 @@ func (t *table[K, V]) write(tx *WriteTx, k K, v V) error {
 		*t.total++
 	}
 	tx.changes++
-	s.value, s.exists = v, true
+	s.value = v
+	s.exists = true
 	t.touch(k, s)
 	return nil
 }
@@ -197,5 +200,6 @@ func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
 	} else if s.stored {
 		tx.deleteRaw(t.bucket, key)
 	}
-	s.dirty, s.stored = false, s.exists
+	s.dirty = false
+	s.stored = s.exists
 }

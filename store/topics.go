@@ -66,7 +66,8 @@ func (tx *WriteTx) SoftDeleteTopic(id TopicID, nowMs int64) (int64, error) {
 
 // retire frees the name of a live topic, and counts it and its logs as deleted. The caller writes their rows.
 func (tx *WriteTx) retire(id TopicID, t *Topic, nowMs int64) error {
-	t.Deleted, t.DeletedAt = true, nowMs
+	t.Deleted = true
+	t.DeletedAt = nowMs
 	tx.meta.Totals.Topics--
 	tx.meta.Totals.LiveLogs -= t.Logs
 	tx.meta.Totals.DeletedLogs += t.Logs

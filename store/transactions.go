@@ -62,7 +62,9 @@ type Ended struct{ Committed, Aborted, TimedOut int64 }
 // CountEnded adds to Meta.Ended.
 func (tx *WriteTx) CountEnded(e Ended) {
 	all := &tx.meta.Ended
-	all.Committed, all.Aborted, all.TimedOut = all.Committed+e.Committed, all.Aborted+e.Aborted, all.TimedOut+e.TimedOut
+	all.Committed = all.Committed + e.Committed
+	all.Aborted = all.Aborted + e.Aborted
+	all.TimedOut = all.TimedOut + e.TimedOut
 }
 
 // Transaction returns the row of a transactional id, which must not be empty.

@@ -39,7 +39,10 @@ func (tx *WriteTx) TrashTopic(id TopicID, t Topic, nowMs, purgeAt int64) error {
 	}
 	t.PurgeAt = purgeAt
 	tx.putRaw(bucketTrash, appendTrashKey(nil, purgeAt, id), nil)
-	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) { l.Deleted, l.DeletedAt = true, nowMs })
+	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) {
+		l.Deleted = true
+		l.DeletedAt = nowMs
+	})
 }
 
 // UndeleteTopic makes a topic in the trash live again, under a name that must be free. t is its row.
@@ -48,12 +51,18 @@ func (tx *WriteTx) UndeleteTopic(id TopicID, t Topic, name string) error {
 		return err
 	}
 	tx.putRaw(bucketTopicNames, []byte(name), id[:])
-	t.Name, t.Deleted, t.DeletedAt, t.PurgeAt = name, false, 0, 0
+	t.Name = name
+	t.Deleted = false
+	t.DeletedAt = 0
+	t.PurgeAt = 0
 	tx.meta.Totals.Topics++
 	tx.meta.Totals.LiveLogs += t.Logs
 	tx.meta.Totals.DeletedLogs -= t.Logs
 	tx.changed(topicRef(id))
-	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) { l.Deleted, l.DeletedAt = false, 0 })
+	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) {
+		l.Deleted = false
+		l.DeletedAt = 0
+	})
 }
 
 // ReleaseTopic hands a topic in the trash over to the purge, which is final. t is its row. Its logs
@@ -71,7 +80,8 @@ func (tx *WriteTx) rewriteTopic(id TopicID, t Topic, change func(LogKey, *Log)) 
 	var keys []LogKey
 	var logs []Log
 	err := tx.LogsOfTopic(id, -1, func(k LogKey, l *Log) (bool, error) {
-		keys, logs = append(keys, k), append(logs, *l)
+		logs = append(logs, *l)
+		keys = append(keys, k)
 		return true, nil
 	})
 	if err != nil {

@@ -110,7 +110,9 @@ func (s *usageState) add(u *Usage, sign int64) {
 	case u.deleting:
 		s.bytes.Deleting += sign * (live + dead)
 	default:
-		s.bytes.Live, s.bytes.Dead, s.files = s.bytes.Live+sign*live, s.bytes.Dead+sign*dead, s.files+sign
+		s.bytes.Live = s.bytes.Live + sign*live
+		s.bytes.Dead = s.bytes.Dead + sign*dead
+		s.files = s.files + sign
 	}
 }
 
@@ -161,7 +163,8 @@ type NewBatches struct {
 
 // Add notes bytes that end at an offset of a log.
 func (n *NewBatches) Add(log LogKey, lastOffset, bytes int64) {
-	n.Places, n.Bytes = append(n.Places, Place{log, lastOffset}), n.Bytes+bytes
+	n.Places = append(n.Places, Place{log, lastOffset})
+	n.Bytes = n.Bytes + bytes
 }
 
 // TrackFile gives a file that CreateFile has just written its Usage.
@@ -189,7 +192,8 @@ func (tx *WriteTx) addBatches(id uint64, old, u Usage, n *NewBatches) error {
 	if err := tx.addPlaces(id, &u, n.Places); err != nil {
 		return err
 	}
-	u.Live, u.unfilled = u.Live+n.Bytes, u.unfilled-n.Bytes
+	u.Live = u.Live + n.Bytes
+	u.unfilled = u.unfilled - n.Bytes
 	if n.DeadSince != 0 {
 		u.diedAt = min(cmp.Or(u.diedAt, n.DeadSince), n.DeadSince)
 	}
@@ -211,7 +215,9 @@ func (tx *WriteTx) noteDead(id uint64, bytes int64, last bool, nowMs int64) erro
 		return err
 	}
 	u := old
-	u.Live, u.diedAt, u.deleting = u.Live-bytes, cmp.Or(u.diedAt, max(nowMs, 1)), last
+	u.Live = u.Live - bytes
+	u.diedAt = cmp.Or(u.diedAt, max(nowMs, 1))
+	u.deleting = last
 	if last {
 		tx.dropPlaces(id, &u)
 	}
@@ -232,7 +238,9 @@ func (tx *WriteTx) forgetUsage(id uint64) error {
 
 // putUsage keeps the totals and the index in step.
 func (tx *WriteTx) putUsage(id uint64, old, u *Usage) error {
-	if before, now := old.indexed(id), u.indexed(id); before != now {
+	before := old.indexed(id)
+	now := u.indexed(id)
+	if before != now {
 		if before.ID != 0 {
 			tx.deleteRaw(bucketDeadFiles, before.key())
 		}

@@ -22,7 +22,9 @@ func decodeUsageState(key, payload []byte) (usageState, error) {
 	r := rowReader{buf: payload}
 	s := usageState{bytes: ObjectBytes{Live: r.int(), Dead: r.int(), Deleting: r.int()}, files: r.int()}
 	w := &s.walk
-	w.next.Log.Partition, w.next.Offset, w.file = int32(r.int()), r.int(), uint64(r.int())
+	w.next.Log.Partition = int32(r.int())
+	w.next.Offset = r.int()
+	w.file = uint64(r.int())
 	copy(w.next.Log.Topic[:], r.bytes(topicKeySize))
 	w.located = r.byte() == 1
 	return s, r.done(bucketFileUsage, key)

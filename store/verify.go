@@ -67,7 +67,10 @@ func verifyState(f *os.File, metas boltfile.MetaPages) (v verified, err error) {
 	if m.Digest != c.digest {
 		return verified{Problem: fmt.Sprintf("digest: stored %s, computed %s", m.Digest, c.digest)}, nil
 	}
-	v.Index, v.Term, v.Digest, v.Schema = m.AppliedIndex, m.AppliedTerm, m.Digest, uint64(m.SchemaVersion)
+	v.Index = m.AppliedIndex
+	v.Term = m.AppliedTerm
+	v.Digest = m.Digest
+	v.Schema = uint64(m.SchemaVersion)
 	return v, nil
 }
 

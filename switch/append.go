@@ -56,7 +56,8 @@ func (g *Gate) AppendConsolidated(ref ops.LogRef, batches []Batch) error {
 			if marked[i].BaseOffset < p.reg.Seal() {
 				return fmt.Errorf("%w: a diskless batch begins at %d, the seal is %d", ErrNotAboveSeal, marked[i].BaseOffset, p.reg.Seal())
 			}
-			marked[i].Kind, marked[i].LeaderEpoch = Consolidated, p.reg.consolidationEpoch()
+			marked[i].Kind = Consolidated
+			marked[i].LeaderEpoch = p.reg.consolidationEpoch()
 		}
 		if err := p.log.AppendBatches(marked); err != nil {
 			return err

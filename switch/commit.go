@@ -98,7 +98,9 @@ func commitTogether[T any](g *Gate, all []*partition, kind commitKind, due func(
 		for i, p := range asking {
 			g.answered(p, kind, codeOf(codes, i), err)
 		}
-		asking, items, states = nil, nil, 0
+		asking = nil
+		items = nil
+		states = 0
 	}
 	for _, p := range all {
 		item, ok := due(p)
@@ -109,7 +111,9 @@ func commitTogether[T any](g *Gate, all []*partition, kind commitKind, due func(
 		if len(items) == partitionsPerCall || states+n > statesPerCall {
 			ask()
 		}
-		asking, items, states = append(asking, p), append(items, item), states+n
+		asking = append(asking, p)
+		items = append(items, item)
+		states = states + n
 	}
 	ask()
 }
@@ -125,7 +129,7 @@ func codeOf(codes []ops.Code, i int) ops.Code {
 // this one's in another epoch, which a registration will say. All else is tried again.
 func (g *Gate) answered(p *partition, kind commitKind, code ops.Code, err error) {
 	a := &p.commits[kind]
-	if err == nil && (code == ops.FencedLeaderEpoch || code == ops.None && kind != commitISR) {
+	if err == nil && (code == ops.FencedLeaderEpoch || (code == ops.None && kind != commitISR)) {
 		a.over = true
 	}
 	if errors.Is(err, &ops.Error{Code: ops.RequestTooLarge}) {
@@ -224,7 +228,7 @@ func (g *Gate) flagDue(p *partition) (item ops.CommitPrefix, due bool) {
 	highest := g.deps.Remote.HighestOffset(p.ref)
 	due = g.leading(p, func() bool {
 		start := p.log.LogStartOffset()
-		if !p.reg.State.ClassicPrefixWaitingForUpload() || highest < p.reg.Seal()-1 && start < p.reg.Seal() ||
+		if !p.reg.State.ClassicPrefixWaitingForUpload() || (highest < p.reg.Seal()-1 && start < p.reg.Seal()) ||
 			!p.commits[commitFlag].due(p.reg.LeaderEpoch, g.clock.Now()) {
 			return false
 		}

@@ -47,7 +47,8 @@ func (g *Gate) deletePass() {
 // deletePrefix deletes the local segments of the prefix that this broker knows to be in
 // remote storage. again: others are left, which are not known to be there yet.
 func (g *Gate) deletePrefix(p *partition) (again bool, err error) {
-	highest, copying := g.deps.Remote.HighestOffset(p.ref), g.deps.Remote.Copying(p.ref)
+	highest := g.deps.Remote.HighestOffset(p.ref)
+	copying := g.deps.Remote.Copying(p.ref)
 	at(g.hooks.deleting)
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -31,7 +31,10 @@ type follower struct {
 func (p *progress) reset(end int64, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.began, p.start, p.followers, p.proposed = now, end, map[int32]follower{}, nil
+	p.began = now
+	p.start = end
+	p.followers = map[int32]follower{}
+	p.proposed = nil
 }
 
 // settle says that no proposed ISR can become the ISR any more, but by a new registration.
@@ -56,7 +59,9 @@ func (p *progress) fetched(replica int32, brokerEpoch, offset, end int64, now ti
 	case known && offset >= f.end:
 		f.caughtUpAt = f.fetchedAt
 	}
-	f.offset, f.end, f.fetchedAt = offset, end, now
+	f.offset = offset
+	f.end = end
+	f.fetchedAt = now
 	p.followers[replica] = f
 }
 

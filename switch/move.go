@@ -39,7 +39,8 @@ func (g *Gate) CancelMove(ref ops.LogRef) (future LocalLog, err error) {
 		if p.future == nil {
 			return ErrNoMove
 		}
-		future, p.future = p.future, nil
+		future = p.future
+		p.future = nil
 		return nil
 	})
 	return future, err
@@ -59,7 +60,8 @@ func (g *Gate) MoveStep(ref ops.LogRef, maxBytes int) (state MoveState, replaced
 	if err != nil || copied {
 		return MoveCopying, nil, err
 	}
-	highest, copying := g.deps.Remote.HighestOffset(ref), g.deps.Remote.Copying(ref)
+	highest := g.deps.Remote.HighestOffset(ref)
+	copying := g.deps.Remote.Copying(ref)
 	at(g.hooks.promoting)
 	err = g.alone(ref, func(p *partition) (err error) {
 		state, replaced, err = p.promote(highest, copying)
@@ -73,7 +75,8 @@ func (p *partition) copyToFuture(maxBytes int) (copied bool, err error) {
 	if p.future == nil {
 		return false, ErrNoMove
 	}
-	from, limit := p.future.EndOffset(), p.log.EndOffset()
+	from := p.future.EndOffset()
+	limit := p.log.EndOffset()
 	if start := p.log.LocalLogStartOffset(); from < start {
 		base, err := firstOffset(p.log)
 		if err != nil {
@@ -138,7 +141,8 @@ func (p *partition) promote(highest int64, copying bool) (MoveState, LocalLog, e
 		return MoveWaiting, nil, err
 	}
 	replaced := p.log
-	p.log, p.future = p.future, nil
+	p.log = p.future
+	p.future = nil
 	return MovePromoted, replaced, nil
 }
 

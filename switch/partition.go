@@ -63,8 +63,11 @@ func (p *partition) usable() error {
 func (p *partition) remove() (log, future LocalLog) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	log, future = p.log, p.future
-	p.log, p.future, p.reg = nil, nil, nil
+	log = p.log
+	future = p.future
+	p.log = nil
+	p.future = nil
+	p.reg = nil
 	return log, future
 }
 
@@ -76,8 +79,10 @@ func (p *partition) status(me int32) Status {
 		s.State = p.reg.State
 	}
 	if p.log != nil {
-		s.LogStart, s.LocalLogStart = p.log.LogStartOffset(), p.log.LocalLogStartOffset()
-		s.HighWatermark, s.End = p.log.HighWatermark(), p.log.EndOffset()
+		s.LogStart = p.log.LogStartOffset()
+		s.LocalLogStart = p.log.LocalLogStartOffset()
+		s.HighWatermark = p.log.HighWatermark()
+		s.End = p.log.EndOffset()
 	}
 	return s
 }
@@ -87,7 +92,8 @@ func (p *partition) measure() {
 	if p.reg == nil || p.log == nil {
 		return
 	}
-	state, bytes := p.reg.State, int64(0)
+	state := p.reg.State
+	bytes := int64(0)
 	if p.reg.Sealed() {
 		for _, s := range p.log.Segments() {
 			if s.Base < p.reg.Seal() {

@@ -120,7 +120,7 @@ func (g *Gate) readParked(ctx context.Context, p *partition, r *ReadRequest) (Re
 func (g *Gate) readOnce(ctx context.Context, p *partition, r *ReadRequest) (ReadResult, error) {
 	remoteEnd := g.deps.Remote.HighestOffset(r.Ref) + 1
 	result, reg, err := g.readLocal(p, r, remoteEnd)
-	if errors.Is(err, errPrefixElsewhere) || r.Replica == Consumer && errors.Is(err, ErrNotLocal) {
+	if errors.Is(err, errPrefixElsewhere) || (r.Replica == Consumer && errors.Is(err, ErrNotLocal)) {
 		if result.Tier, err = reg.elsewhere(r, remoteEnd); err != nil && g.deletions.add(r.Ref) {
 			g.logger.Info("read rejected: only the remote copy of the prefix is authoritative, and this broker's metadata "+
 				"does not list it yet; the local remainder of the prefix is due for deletion",
@@ -172,7 +172,8 @@ func (g *Gate) readRemote(ctx context.Context, r *ReadRequest, reg *Registration
 			}
 		}
 	}
-	result.Tier, result.Batches = TierRemote, batches
+	result.Tier = TierRemote
+	result.Batches = batches
 	return result, nil
 }
 
@@ -249,10 +250,12 @@ func (p *partition) locateDiskless(r *ReadRequest, remoteEnd int64, result ReadR
 	case r.Offset < result.LogStart:
 		return ReadResult{}, 0, outOfRange(r.Offset, result.LogStart, max(remoteEnd, p.log.EndOffset()))
 	case p.log != nil && p.reg.ConsolidationActive() && p.log.LocalLogStartOffset() <= r.Offset && r.Offset < p.log.EndOffset():
-		result.Tier, result.HighWatermark = TierLocal, p.log.EndOffset()
+		result.Tier = TierLocal
+		result.HighWatermark = p.log.EndOffset()
 		return result, p.log.EndOffset(), nil
 	case r.Offset < remoteEnd:
-		result.Tier, result.HighWatermark = TierRemote, remoteEnd
+		result.Tier = TierRemote
+		result.HighWatermark = remoteEnd
 		return result, 0, nil
 	}
 	result.Tier = TierDiskless
@@ -263,10 +266,11 @@ func (p *partition) locateDiskless(r *ReadRequest, remoteEnd int64, result ReadR
 // from remote storage what they hold no more.
 func (g *Gate) locateClassic(p *partition, r *ReadRequest, remoteEnd int64, result ReadResult) (ReadResult, int64, error) {
 	me := g.config.BrokerID
-	if p.log == nil || !p.leads(me) && !p.reg.inSync(me) {
+	if p.log == nil || (!p.leads(me) && !p.reg.inSync(me)) {
 		return ReadResult{}, 0, ErrNotLeaderOrFollower
 	}
-	start, end := p.log.LocalLogStartOffset(), p.log.EndOffset()
+	start := p.log.LocalLogStartOffset()
+	end := p.log.EndOffset()
 	result.HighWatermark = p.highWatermark()
 	switch {
 	case r.Offset < result.LogStart || r.Offset > end:
@@ -290,8 +294,9 @@ func (g *Gate) locateForFollower(p *partition, r *ReadRequest, result ReadResult
 	case r.LeaderEpoch != p.reg.LeaderEpoch:
 		return ReadResult{}, 0, ErrFencedLeaderEpoch
 	}
-	end, atSeal := p.log.EndOffset(), p.reg.Sealed() && r.Offset == p.reg.Seal()
-	if atSeal || p.reg.Sealed() && end > p.reg.Seal() {
+	end := p.log.EndOffset()
+	atSeal := p.reg.Sealed() && r.Offset == p.reg.Seal()
+	if atSeal || (p.reg.Sealed() && end > p.reg.Seal()) {
 		end = p.reg.Seal()
 	}
 	if r.Offset < result.LogStart || r.Offset > end {
@@ -301,7 +306,8 @@ func (g *Gate) locateForFollower(p *partition, r *ReadRequest, result ReadResult
 	if err := g.advance(p); err != nil {
 		return ReadResult{}, 0, err
 	}
-	result.Tier, result.HighWatermark = TierLocal, p.highWatermark()
+	result.Tier = TierLocal
+	result.HighWatermark = p.highWatermark()
 	if atSeal {
 		result.HighWatermark = end
 	}

@@ -36,7 +36,7 @@ func (r *Registration) ConsolidationActive() bool {
 
 // ownedByDiskless says whether an offset is one that diskless storage gave out.
 func (r *Registration) ownedByDiskless(offset int64) bool {
-	return r.State == ops.StateBornDiskless || r.Sealed() && offset >= r.Seal()
+	return r.State == ops.StateBornDiskless || (r.Sealed() && offset >= r.Seal())
 }
 
 // consolidationEpoch is the leader epoch of all consolidated records. No classic one has it,

@@ -26,7 +26,8 @@ func (g *Gate) SetLogStart(ref ops.LogRef, offset int64) error {
 // lists in remote storage, and that lie wholly below offset. From then on they are read there.
 // While nothing is copied to remote storage, all stay.
 func (g *Gate) DropTiered(ref ops.LogRef, offset int64) error {
-	highest, copying := g.deps.Remote.HighestOffset(ref), g.deps.Remote.Copying(ref)
+	highest := g.deps.Remote.HighestOffset(ref)
+	copying := g.deps.Remote.Copying(ref)
 	return g.alone(ref, func(p *partition) error {
 		if !p.reg.State.Diskless() || p.keepsPrefix(copying) {
 			return nil // the local copies of a prefix may be the only ones

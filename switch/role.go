@@ -172,12 +172,12 @@ func (p *partition) prepare(reg *Registration, me int32) error {
 		return err
 	}
 	if reg.Sealed() {
-		if err := p.cutAtSeal(reg, leads || reg.State.ClassicPrefixWaitingForUpload() && reg.inSync(me)); err != nil {
+		if err := p.cutAtSeal(reg, leads || (reg.State.ClassicPrefixWaitingForUpload() && reg.inSync(me))); err != nil {
 			return err
 		}
 	}
 	// Only closed segments are tiered: without the first, the tail of an idle topic never is.
-	if leads && reg.State.ClassicPrefixOnlyOnLocalDisks() || reg.wouldConsolidateBehindPrefix(p.log) {
+	if (leads && reg.State.ClassicPrefixOnlyOnLocalDisks()) || reg.wouldConsolidateBehindPrefix(p.log) {
 		return p.log.Roll()
 	}
 	return nil
@@ -272,12 +272,13 @@ func (r *Registration) cannotLead(end int64) string {
 // the fetch at the seal that brings it there. The caller holds mu.
 func (p *partition) leavesClassic(me int32) bool {
 	r := p.reg
-	return r.State == ops.StateBornDiskless || r.Sealed() && p.log.EndOffset() >= r.Seal() && (r.State == ops.StatePrefixInRemoteStorage || r.inSync(me))
+	return r.State == ops.StateBornDiskless || (r.Sealed() && p.log.EndOffset() >= r.Seal() && (r.State == ops.StatePrefixInRemoteStorage || r.inSync(me)))
 }
 
 // fetching says what is to be fetched in the present role. The caller holds mu.
 func (p *partition) fetching(me int32) *fetching {
-	r, leads := p.reg, p.reg.Leader == me
+	r := p.reg
+	leads := p.reg.Leader == me
 	short := p.log.EndOffset() < r.Seal()
 	online := p.offline == ""
 	return &fetching{

@@ -86,12 +86,15 @@ func rough(n float64) int64 {
 
 // Estimate prices the cluster, and lists up to limit topics. Without prices it takes the list prices, if the store has any.
 func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
-	r, prices := c.measure(), *cmp.Or(given, new(ListPrices()))
+	r := c.measure()
+	prices := *cmp.Or(given, new(ListPrices()))
 	e := Estimate{Ready: c.Overview.SurveyedAt >= 0, Priced: given != nil || r.billed, MeasuredMs: r.measuredMs, Silent: r.silent}
 	if !e.Priced {
 		prices = Prices{}
 	}
-	stored, dead, month := float64(c.Overview.MonthBytes), float64(c.DeadBytes), Month.Seconds()
+	stored := float64(c.Overview.MonthBytes)
+	dead := float64(c.DeadBytes)
+	month := Month.Seconds()
 	e.Items = []Item{
 		{Storage, "Records", rough(stored), cents(prices.OfStorage(stored))},
 		{Storage, "Dead bytes not yet deleted", rough(dead), cents(prices.OfStorage(dead))},
@@ -102,20 +105,25 @@ func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
 		{Zones, "Clients of unknown zone", rough(r.total.unknown * month), cents(prices.OfZones(r.total.unknown))},
 	}
 	all := dollars{prices.OfStorage(stored + dead), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
-	e.Bill, e.Topics, e.Clients = all.bill(), c.topics(r, prices, all.requests, limit), r.busiestClients(prices)
+	e.Bill = all.bill()
+	e.Topics = c.topics(r, prices, all.requests, limit)
+	e.Clients = r.busiestClients(prices)
 	return e
 }
 
 // topics charges each topic its own storage and traffic between zones. Objects are shared, so requests are divided by the
 // bytes written. Brokers name only their busiest topics: the others divide the remaining traffic by what they write.
 func (c *Cluster) topics(r *rates, prices Prices, requests float64, limit int) []Topic {
-	rest, restWritten := r.total, float64(c.Overview.BytesPerSecond)
+	rest := r.total
+	restWritten := float64(c.Overview.BytesPerSecond)
 	for _, t := range c.Overview.Topics {
 		if own, named := r.topics[t.TopicID]; named {
-			rest, restWritten = rest.plus(own, -1), restWritten-float64(t.BytesPerSecond)
+			rest = rest.plus(own, -1)
+			restWritten = restWritten - float64(t.BytesPerSecond)
 		}
 	}
-	exact, all := map[string]float64{}, []Topic{}
+	exact := map[string]float64{}
+	all := []Topic{}
 	for _, t := range c.Overview.Topics {
 		own, named := r.topics[t.TopicID]
 		if !named {

@@ -69,7 +69,8 @@ func (s *Surveyor) AverageRates(o *Overview, period time.Duration) {
 
 // sizeAfter takes the present records to be spread evenly over the topic's age. A compacted topic is taken to have all its keys.
 func (t *TopicSize) sizeAfter(ms, ageMs float64) float64 {
-	size, keptMs := float64(t.Bytes), math.Inf(1)
+	size := float64(t.Bytes)
+	keptMs := math.Inf(1)
 	if t.retention.compacted {
 		return size
 	}

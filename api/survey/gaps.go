@@ -156,7 +156,9 @@ func (g *gaps) finishRead(read *gap, nowMs int64) {
 	if read.end <= known.end {
 		known.readAt = nowMs
 	}
-	known.end, known.closed, known.wanted = max(known.end, read.end), read.closed, false
+	known.end = max(known.end, read.end)
+	known.closed = read.closed
+	known.wanted = false
 }
 
 // readGaps reads the suspected gaps, one at a time.
@@ -183,7 +185,9 @@ func (g *gap) read(ctx context.Context, records RecordReader) {
 		}
 		for _, r := range page.Records {
 			if r.Kind != console.KindCommit && r.Kind != console.KindAbort && r.Kind != console.KindAborted {
-				g.end, g.closed = max(g.end, r.Offset), r.Kind != console.KindUnstable // which may yet be aborted
+				// which may yet be aborted
+				g.end = max(g.end, r.Offset)
+				g.closed = r.Kind != console.KindUnstable
 				return
 			}
 		}

@@ -41,13 +41,17 @@ func (g *GroupLag) add(p PartitionLag) {
 	g.read += min(max(0, p.Offset), p.HighWatermark) // a client may commit any number
 	g.CommittedAt = max(g.CommittedAt, p.CommittedAt)
 	if p.LagMs > g.LagMs {
-		g.LagMs, g.WorstTopic, g.WorstPartition = p.LagMs, p.TopicName, p.Partition
+		g.LagMs = p.LagMs
+		g.WorstTopic = p.TopicName
+		g.WorstPartition = p.Partition
 	}
 	if n := len(g.topics); n == 0 || g.topics[n-1] != p.TopicName {
-		g.topics, g.lags = append(g.topics, p.TopicName), append(g.lags, topicLag{})
+		g.topics = append(g.topics, p.TopicName)
+		g.lags = append(g.lags, topicLag{})
 	}
 	lag := &g.lags[len(g.lags)-1]
-	lag.records, lag.ms = lag.records+p.LagRecords, max(lag.ms, p.LagMs)
+	lag.records = lag.records + p.LagRecords
+	lag.ms = max(lag.ms, p.LagMs)
 }
 
 func (w *walk) groups() error {
@@ -58,14 +62,15 @@ func (w *walk) groups() error {
 	err := w.inSteps(func(tx *store.ReadTx) error {
 		return tx.Groups(from, func(id string, g *store.Group) (_ bool, err error) {
 			if next == nil || sum.GroupID != id {
-				sum, next = GroupLag{GroupID: id, Members: g.Members, EmptySince: g.EmptySince, RecordsRead: unknown, CommittedAt: unknown},
-					&store.LogKey{}
+				sum = GroupLag{GroupID: id, Members: g.Members, EmptySince: g.EmptySince, RecordsRead: unknown, CommittedAt: unknown}
+				next = &store.LogKey{}
 			}
 			from = id
 			if next, err = w.lags(tx, id, g, *next, &w.left, w.now(), sum.add); err != nil || next != nil {
 				return false, err
 			}
-			all.Groups, from = append(all.Groups, sum), id+"\x00"
+			all.Groups = append(all.Groups, sum)
+			from = id + "\x00"
 			w.left -= int(g.Members) // each was decoded for its assignment
 			return w.spend(), nil
 		})

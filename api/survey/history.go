@@ -85,7 +85,8 @@ func (h *history) add(o *Overview, cluster point, steps int) {
 		}
 		return float32(n) * 1000 / float32(o.WindowMs)
 	}
-	topics, groups := make([]namedPoint, len(o.Topics)), make([]namedPoint, len(o.Groups))
+	topics := make([]namedPoint, len(o.Topics))
+	groups := make([]namedPoint, len(o.Groups))
 	for i, t := range o.Topics {
 		records := perSecond(t.RecordsWritten)
 		bytes := min(records, 0)
@@ -100,9 +101,12 @@ func (h *history) add(o *Overview, cluster point, steps int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.cluster == nil {
-		h.cluster, h.topics, h.groups = newSeries(), seriesByName{}, seriesByName{}
+		h.cluster = newSeries()
+		h.topics = seriesByName{}
+		h.groups = seriesByName{}
 	}
-	h.endMs, steps = o.SurveyedAt, min(steps, historyPoints)
+	h.endMs = o.SurveyedAt
+	steps = min(steps, historyPoints)
 	h.cluster.push(cluster, steps)
 	h.topics.push(topics, steps)
 	h.groups.push(groups, steps)
@@ -138,12 +142,18 @@ func (s *Surveyor) History(r *console.Subject) *console.History {
 	h := &s.history
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	found, names, full := h.cluster, clusterSeries, false
+	found := h.cluster
+	names := clusterSeries
+	full := false
 	switch {
 	case r.Topic != "":
-		found, names, full = h.topics[r.Topic], topicSeries, len(h.topics) == maxHistories
+		found = h.topics[r.Topic]
+		names = topicSeries
+		full = len(h.topics) == maxHistories
 	case r.GroupID != nil:
-		found, names, full = h.groups[*r.GroupID], groupSeries, len(h.groups) == maxHistories
+		found = h.groups[*r.GroupID]
+		names = groupSeries
+		full = len(h.groups) == maxHistories
 	}
 	response := &console.History{EndMs: h.endMs, StepMs: historyStep.Milliseconds(), Series: map[string][]float32{}}
 	if found == nil {

@@ -102,7 +102,8 @@ func successor(id store.TopicID) (store.TopicID, bool) {
 // topicFrom returns the first topic, from an id on, in which the group has a commit or an assignment.
 func (q *lagQuery) topicFrom(from store.TopicID) (topic store.TopicID, ok bool, err error) {
 	first := func(k store.LogKey) (bool, error) {
-		topic, ok = k.Topic, true
+		topic = k.Topic
+		ok = true
 		return false, nil
 	}
 	start := store.LogKey{Topic: from}
@@ -170,7 +171,8 @@ func (q *lagQuery) sharePartition(t *store.Topic, k store.LogKey, l *store.Log) 
 	}
 	p := PartitionLag{TopicName: t.Name, Partition: k.Partition, Offset: unknown, HighWatermark: l.HighWatermark, CommittedAt: unknown}
 	if ok && row.StartOffset >= 0 {
-		p.Offset, p.CommittedAt = max(row.StartOffset, l.LogStartOffset), row.AdvancedAt
+		p.Offset = max(row.StartOffset, l.LogStartOffset)
+		p.CommittedAt = row.AdvancedAt
 	}
 	if lag := row.Lag(l); ok && lag > 0 {
 		if err := q.measure(&p, t, k, l, &store.GroupOffset{CommittedAt: row.AdvancedAt, UnreadSince: row.UnreadSince}); err != nil {
@@ -210,7 +212,8 @@ func (q *lagQuery) measure(p *PartitionLag, t *store.Topic, k store.LogKey, l *s
 		earliest = t.CreatedAt
 	}
 	earliest = min(max(earliest, o.UnreadSince), latest, q.nowMs)
-	p.LagMs, p.Estimated = q.nowMs-earliest, earliest < latest && earliest < q.nowMs
+	p.LagMs = q.nowMs - earliest
+	p.Estimated = earliest < latest && earliest < q.nowMs
 	if err != nil || p.LagMs < standstillMs {
 		return err
 	}

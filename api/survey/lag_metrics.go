@@ -60,7 +60,8 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	var ageMs int64
 	if c.exports() {
 		last, _ := c.surveyor.scraped() // after a failed walk the time lag goes on growing
-		pairs, ageMs = last.lagPairs(), max(0, c.surveyor.clock.Now().UnixMilli()-last.all.SurveyedAt)
+		pairs = last.lagPairs()
+		ageMs = max(0, c.surveyor.clock.Now().UnixMilli()-last.all.SurveyedAt)
 	}
 	gauge(lagOmitted, float64(max(0, len(pairs)-c.limit)))
 	counted := map[*GroupLag]bool{}
@@ -90,7 +91,8 @@ func (s *Survey) lagPairs() (pairs []lagPair) {
 		seen := make(map[string]bool, len(g.topics))
 		for j, topic := range g.topics {
 			if !seen[topic] { // between the transactions of a walk a topic may be replaced by another of its name
-				seen[topic], pairs = true, append(pairs, lagPair{g, topic, g.lags[j]})
+				pairs = append(pairs, lagPair{g, topic, g.lags[j]})
+				seen[topic] = true
 			}
 		}
 	}

@@ -63,7 +63,8 @@ func newRecorder(ctx context.Context, s *Surveyor) *recorder {
 
 // tick adds the steps that are over. If a walk fails or must wait, the next one covers its steps.
 func (r *recorder) tick(t Traffic) {
-	s, now := r.surveyor, r.surveyor.clock.Now()
+	now := r.surveyor.clock.Now()
+	s := r.surveyor
 	r.fetched += t.FetchedBytesPerSecond
 	r.ticks++
 	steps := int((now.Sub(r.recorded) + trafficInterval/2) / historyStep)
@@ -80,9 +81,12 @@ func (r *recorder) tick(t Traffic) {
 	}
 	o := &w.found.all
 	s.history.add(o, point{o.bytesInWithin(time.Duration(steps) * historyStep), float32(r.fetched / float64(r.ticks)), latency}, steps)
-	r.before, r.recorded = &Survey{marks: w.found.marks}, r.recorded.Add(time.Duration(steps)*historyStep)
+	r.recorded = r.recorded.Add(time.Duration(steps) * historyStep)
+	r.before = &Survey{marks: w.found.marks}
 	r.rested = now.Add(recorderRest * s.clock.Since(now))
-	r.began, r.fetched, r.ticks = t, 0, 0
+	r.began = t
+	r.fetched = 0
+	r.ticks = 0
 }
 
 // bytesInWithin is the mean rate of the last slots of BytesWritten.

@@ -51,7 +51,8 @@ func (s *Survey) Select(limit int, match, topic string) Overview {
 	o.Groups = first(o.Groups, limit, func(g *GroupLag) bool {
 		return strings.Contains(g.GroupID, match) && (topic == "" || slices.Contains(g.topics, topic))
 	})
-	o.BytesWritten, o.Waiting = slices.Clone(o.BytesWritten), slices.Clone(o.Waiting)
+	o.BytesWritten = slices.Clone(o.BytesWritten)
+	o.Waiting = slices.Clone(o.Waiting)
 	for i, b := range o.Waiting {
 		o.Waiting[i].Items = slices.Clone(b.Items[:min(limit, len(b.Items))])
 	}

@@ -102,7 +102,8 @@ func (s *Surveyor) start() <-chan struct{} {
 	if s.walking || s.asked.Before(s.rested) {
 		return nil
 	}
-	s.walking, s.err = true, nil
+	s.walking = true
+	s.err = nil
 	done := make(chan struct{})
 	go s.run(&walk{read: s.readIfWanted, clock: s.clock, schedule: s.schedule, lags: s.Lags, rows: MaxRows, before: s.last}, done)
 	return done
@@ -114,9 +115,12 @@ func (s *Surveyor) run(w *walk, done chan<- struct{}) {
 	err := w.run()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.walking, s.err, s.rested = false, err, s.clock.Now().Add(leastRest)
+	s.rested = s.clock.Now().Add(leastRest)
+	s.err = err
+	s.walking = false
 	if err == nil {
-		s.last, s.rested = w.found, s.clock.Now().Add(max(leastRest, restFactor*s.clock.Since(began)))
+		s.rested = s.clock.Now().Add(max(leastRest, restFactor*s.clock.Since(began)))
+		s.last = w.found
 	}
 }
 
@@ -133,5 +137,7 @@ func (s *Surveyor) readIfWanted(fn func(*store.ReadTx) error) error {
 func (s *Surveyor) forget() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last, s.err, s.rested = noSurvey(), nil, time.Time{}
+	s.last = noSurvey()
+	s.err = nil
+	s.rested = time.Time{}
 }

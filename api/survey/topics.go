@@ -60,7 +60,8 @@ func (w *walk) topics() error {
 
 func (w *walk) logs(tx *store.ReadTx, t *store.Topic, sum *topicSum) error {
 	return tx.LogsOfTopic(sum.TopicID, sum.nextLog-1, func(k store.LogKey, l *store.Log) (bool, error) {
-		sum.nextLog, sum.purgeFrom = k.Partition+1, l.DeletedAt
+		sum.nextLog = k.Partition + 1
+		sum.purgeFrom = l.DeletedAt
 		sum.Bytes += l.ByteSize
 		sum.Records += l.HighWatermark - max(l.LogStartOffset, l.DisklessStartOffset)
 		sum.written += l.HighWatermark - l.DisklessStartOffset
@@ -86,7 +87,9 @@ func (w *walk) registrations(tx *store.ReadTx, t *store.Topic, sum *topicSum) er
 }
 
 func (w *walk) addTopic(t *store.Topic, sum *topicSum) {
-	sum.TopicName, sum.Partitions, sum.retention = t.Name, max(t.Logs, t.Registrations), retentionOf(t)
+	sum.retention = retentionOf(t)
+	sum.Partitions = max(t.Logs, t.Registrations)
+	sum.TopicName = t.Name
 	w.addWaiting(t, sum)
 	if t.Deleted {
 		return

@@ -63,7 +63,8 @@ func (o *Overview) since(m *mark) {
 	for i := range o.Groups {
 		g := &o.Groups[i]
 		if was, ok := m.groups[g.GroupID]; ok && was.commits == g.commits {
-			g.RecordsRead, g.Trend = max(0, g.read-was.read), trend(g.lagChange(was, o.WindowMs), o.WindowMs)
+			g.Trend = trend(g.lagChange(was, o.WindowMs), o.WindowMs)
+			g.RecordsRead = max(0, g.read-was.read)
 			o.RecordsRead += g.RecordsRead
 		}
 	}
@@ -72,7 +73,8 @@ func (o *Overview) since(m *mark) {
 // lagChange is by how many milliseconds a group has fallen behind. An estimated lag jumps when
 // batches are merged, so then it goes by the share of the new records that the group has read.
 func (g *GroupLag) lagChange(was groupMark, withinMs int64) int64 {
-	read, more := g.read-was.read, g.LagRecords-was.lagRecords
+	read := g.read - was.read
+	more := g.LagRecords - was.lagRecords
 	switch {
 	case !g.Estimated:
 		return g.LagMs - was.lagMs

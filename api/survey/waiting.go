@@ -102,7 +102,9 @@ func (item *WaitingItem) addUnpruned(tx *store.ReadTx, t *store.Topic, k store.L
 	if since := oldest.Batch().LogAppendTimestamp; item.Partitions == 0 || since < item.Since {
 		item.Since = since
 	}
-	item.Name, item.DueAt, item.Late = t.Name, unknown, item.Late || blocked
+	item.Name = t.Name
+	item.DueAt = unknown
+	item.Late = item.Late || blocked
 	item.Partitions++
 	item.Bytes += l.ByteSize
 	return nil

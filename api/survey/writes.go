@@ -21,7 +21,8 @@ func (w *walk) writes() error {
 	if err := w.read(func(tx *store.ReadTx) error { last = tx.Meta().LastFileID; return nil }); err != nil {
 		return err
 	}
-	bytes, newest := make([]int64, slots), w.now()/slotMs-1
+	bytes := make([]int64, slots)
+	newest := w.now()/slotMs - 1
 	var reached int64 // how many slots back
 	for floor := last - min(last, maxFiles); last > floor && reached < slots; {
 		after := last - min(last, uint64(w.rows))

@@ -54,7 +54,9 @@ func StartCluster(t testing.TB, brokers int, options ...func(*broker.Config)) *C
 }
 
 func serverConfigs(t testing.TB, n int) []server.Config {
-	dir, objects, peers := t.TempDir(), objectstore.NewMemory(nil), make([]raftnode.Peer, n)
+	dir := t.TempDir()
+	objects := objectstore.NewMemory(nil)
+	peers := make([]raftnode.Peer, n)
 	for i := range peers {
 		peers[i] = raftnode.Peer{ID: fmt.Sprintf("test%d", i+1), Addr: "127.0.0.1:0"}
 		if n > 1 { // the nodes must know each other's addresses before they start
@@ -67,12 +69,19 @@ func serverConfigs(t testing.TB, n int) []server.Config {
 	configs := make([]server.Config, n)
 	for i, self := range peers {
 		c := server.DefaultConfig()
-		c.Node.NodeID, c.Node.RaftAddr, c.Node.DataDir = self.ID, self.Addr, filepath.Join(dir, self.ID)
+		c.Node.DataDir = filepath.Join(dir, self.ID)
+		c.Node.RaftAddr = self.Addr
+		c.Node.NodeID = self.ID
 		if n > 1 {
 			c.Node.Peers = peers
 		}
-		c.HTTPAddr, c.KafkaAddr, c.Objects, c.Logger = "", "127.0.0.1:0", objects, slog.New(slog.DiscardHandler)
-		c.Kafka.CommitInterval, c.Kafka.AutoCreateTopics, c.Kafka.InitialRebalanceDelay = time.Millisecond, true, 0
+		c.HTTPAddr = ""
+		c.KafkaAddr = "127.0.0.1:0"
+		c.Objects = objects
+		c.Logger = slog.New(slog.DiscardHandler)
+		c.Kafka.CommitInterval = time.Millisecond
+		c.Kafka.AutoCreateTopics = true
+		c.Kafka.InitialRebalanceDelay = 0
 		configs[i] = c
 	}
 	return configs

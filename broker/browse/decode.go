@@ -33,7 +33,8 @@ type part struct {
 func (s *scan) decodeRows(ctx context.Context, one *stream, rows []*row) {
 	for _, r := range rows {
 		if errors.Is(r.err, errStore) || errors.Is(r.err, errNoStore) { // unlike damage, it may pass, so nothing is skipped
-			s.page.Limited, s.page.Problem = true, r.err.Error()
+			s.page.Limited = true
+			s.page.Problem = r.err.Error()
 			return
 		}
 		parts := partsOf(r, one.unread)
@@ -56,7 +57,9 @@ func (s *scan) decodeRows(ctx context.Context, one *stream, rows []*row) {
 
 // partsOf covers the offsets that a row and a range have in common.
 func partsOf(r *row, in console.Range) (parts []part) {
-	next, end, err := max(r.BaseOffset, in.From), min(r.LastOffset+1, in.To), r.err
+	next := max(r.BaseOffset, in.From)
+	end := min(r.LastOffset+1, in.To)
+	err := r.err
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
 		err = errMissing
@@ -82,18 +85,21 @@ func (s *scan) decode(one *stream, p part) {
 	if p.batch != nil {
 		records, p.err = s.matches(one, p, room)
 	}
-	first, last := max(p.first, one.unread.From), min(p.last, one.unread.To-1)
+	first := max(p.first, one.unread.From)
+	last := min(p.last, one.unread.To-1)
 	switch {
 	case p.err != nil:
 		records = []console.Record{{Partition: one.log.Partition, Offset: first, LastOffset: last, Timestamp: p.row.timestamp(),
 			Kind: console.KindUnreadable, Problem: p.err.Error()}}
 	case len(records) == room: // the batch may have more
-		first, last = records[0].Offset, records[room-1].Offset
+		first = records[0].Offset
+		last = records[room-1].Offset
 	}
 	if one.backward {
 		slices.Reverse(records)
 	}
-	one.found, one.unread = append(one.found, records...), one.without(one.unread, first, last)
+	one.unread = one.without(one.unread, first, last)
+	one.found = append(one.found, records...)
 }
 
 // matches returns the first or the last matching records of a batch, by offset.
@@ -107,11 +113,12 @@ func (s *scan) matches(one *stream, p part, room int) (records []console.Record,
 			if p.row.TimestampType == 1 {
 				r.Timestamp = p.row.LogAppendTimestamp
 			}
-			return s.request.Since > 0 && r.Timestamp < s.request.Since || fn(r)
+			return (s.request.Since > 0 && r.Timestamp < s.request.Since) || fn(r)
 		})
 	}
 	if one.backward && int(p.batch.Count()) > room { // a first pass finds where the last ones begin, and copies nothing
-		latest, n := make([]int64, room), 0
+		latest := make([]int64, room)
+		n := 0
 		err = each(func(r *recordbatch.Preview) bool {
 			latest[n%room], n = r.Offset, n+1
 			return true

@@ -56,7 +56,9 @@ func (s *scan) run(ctx context.Context) (*console.RecordsPage, error) {
 		if next == nil {
 			break
 		}
-		s.page.Records, next.reached, next.found = append(s.page.Records, next.found[0]), next.found[0].Timestamp, next.found[1:]
+		s.page.Records = append(s.page.Records, next.found[0])
+		next.reached = next.found[0].Timestamp
+		next.found = next.found[1:]
 	}
 	s.summarize()
 	return &s.page, nil
@@ -87,7 +89,7 @@ func (s *scan) readAheadOf(ctx context.Context, first *stream) (bool, error) {
 	if err != nil || len(due) == 0 {
 		return false, err
 	}
-	if s.spent() || time.Since(s.began) > s.left.time && s.left.rows < s.budget.rows {
+	if s.spent() || (time.Since(s.began) > s.left.time && s.left.rows < s.budget.rows) {
 		s.page.Limited = true
 		return true, nil
 	}
@@ -134,7 +136,8 @@ func (s *scan) peek(one *stream) error {
 	}
 	r, err := s.find(one, one.unread)
 	if r != nil {
-		one.next, one.peeked = r.timestamp(), true
+		one.next = r.timestamp()
+		one.peeked = true
 	} else {
 		one.unread = one.without(one.unread, one.unread.From, one.unread.To-1)
 	}
@@ -152,8 +155,10 @@ func (s *scan) find(one *stream, in console.Range) (r *row, err error) {
 // plan takes the next rows of one among so many partitions from the budget: enough for its share of the page, and more
 // with each round, since a filter or compaction may leave little of them.
 func (s *scan) plan(one *stream, partitions int) (rows []*row, err error) {
-	offsets, bytes := int64((s.wanted()+partitions-1)/partitions), int64(roundBytes/partitions)
-	one.peeked, one.leastRows = false, min(max(2*one.leastRows, 1), roundRows)
+	offsets := int64((s.wanted() + partitions - 1) / partitions)
+	bytes := int64(roundBytes / partitions)
+	one.peeked = false
+	one.leastRows = min(max(2*one.leastRows, 1), roundRows)
 	for in := one.unread; !isEmpty(in) && bytes > 0 && len(rows) < roundRows && (offsets > 0 || len(rows) < one.leastRows); {
 		r, err := s.find(one, in)
 		if err != nil || r == nil || !s.afford(r) {
@@ -175,13 +180,15 @@ func (s *scan) afford(r *row) bool {
 	case r.ByteSize > s.left.read:
 		return false
 	case r.inline():
-		r.content, s.left.read = []byte(r.Bytes), s.left.read-r.ByteSize
+		r.content = []byte(r.Bytes)
+		s.left.read = s.left.read - r.ByteSize
 	case s.objects == nil:
 		r.err = errNoStore
 	case s.left.gets == 0:
 		return false
 	default:
-		s.left.gets, s.left.read = s.left.gets-1, s.left.read-r.ByteSize
+		s.left.gets = s.left.gets - 1
+		s.left.read = s.left.read - r.ByteSize
 	}
 	s.left.rows--
 	return true
@@ -206,7 +213,8 @@ func (s *scan) load(ctx context.Context, rows []*row) {
 }
 
 func (s *scan) summarize() {
-	s.page.Rest, s.page.Newer = []console.Range{}, []console.Range{}
+	s.page.Rest = []console.Range{}
+	s.page.Newer = []console.Range{}
 	for _, one := range s.streams {
 		rest := one.rest()
 		if !isEmpty(rest) {

@@ -44,7 +44,8 @@ func (c *Coordinator) visit(ctx context.Context, ids []string, inspect func(g *g
 					return
 				}
 				inspect(g, func(s adminResult) {
-					s.epoch, s.exists = g.epoch, g.exists()
+					s.exists = g.exists()
+					s.epoch = g.epoch
 					replies[i] <- s
 				})
 			})
@@ -63,7 +64,8 @@ func (c *Coordinator) markDeleted(ctx context.Context, ids []string, all []admin
 	var unknown []string
 	for i := range all {
 		if all[i].code == kerr.NotCoordinator.Code && c.current() != nil {
-			at, unknown = append(at, i), append(unknown, ids[i])
+			at = append(at, i)
+			unknown = append(unknown, ids[i])
 		}
 	}
 	// After an error the client looks for the coordinator, and asks again.
@@ -155,7 +157,8 @@ func (c *Coordinator) Describe(ctx context.Context, r *kmsg.DescribeGroupsReques
 // assignments only once they are stored.
 func (g *group) describe() kmsg.DescribeGroupsResponseGroup {
 	d := kmsg.NewDescribeGroupsResponseGroup()
-	d.State, d.ProtocolType = string(g.phase), g.protocolType
+	d.State = string(g.phase)
+	d.ProtocolType = g.protocolType
 	if g.phase == stable {
 		d.Protocol = g.protocol
 	}

@@ -35,7 +35,8 @@ func (g *group) record(c *change, then func(code int16)) {
 	if then != nil {
 		c.then = append(c.then, then)
 	}
-	g.writes.changes, g.writes.bytes = append(g.writes.changes, c), g.writes.bytes+c.bytes
+	g.writes.changes = append(g.writes.changes, c)
+	g.writes.bytes = g.writes.bytes + c.bytes
 	g.startStoring()
 }
 
@@ -60,7 +61,9 @@ func (m *consumerMember) whenStored(then func(code int16)) {
 
 func (c *change) complete(code int16) {
 	waiting := c.then
-	c.then, c.row, c.stored = nil, nil, code == 0
+	c.then = nil
+	c.row = nil
+	c.stored = code == 0
 	for _, then := range waiting {
 		then(code)
 	}
@@ -68,7 +71,9 @@ func (c *change) complete(code int16) {
 
 // takeChanges returns as many of the first changes as one entry holds.
 func (g *group) takeChanges() *groupWrite {
-	s, bytes, n := &g.writes, 0, 0
+	s := &g.writes
+	bytes := 0
+	n := 0
 	most := max(1, min(ops.MaxMemberStates, g.term.limits.Items)/2) // a change may have two rows
 	for n < min(len(s.changes), most) && (n == 0 || bytes+s.changes[n].bytes <= g.term.maxStateBytes()) {
 		bytes += s.changes[n].bytes
@@ -76,11 +81,16 @@ func (g *group) takeChanges() *groupWrite {
 	}
 	taken := &groupWrite{changes: slices.Clone(s.changes[:n]), request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch}}
 	clear(s.changes[:n])
-	s.changes, s.bytes = s.changes[n:], s.bytes-bytes
-	r, last := taken.request, taken.changes[n-1]
+	s.changes = s.changes[n:]
+	s.bytes = s.bytes - bytes
+	r := taken.request
+	last := taken.changes[n-1]
 	r.MembersOnly = last.staged
 	if !last.staged {
-		r.Type, r.ProtocolType, r.Generation, r.Members = g.consumer.kind(), g.protocolType, g.consumer.epoch, last.members
+		r.Type = g.consumer.kind()
+		r.ProtocolType = g.protocolType
+		r.Generation = g.consumer.epoch
+		r.Members = last.members
 	}
 	return taken
 }
@@ -94,10 +104,12 @@ func memberStates(changes []*change, share bool) (states []ops.GroupMember) {
 			if share {
 				member.ClientID = ops.ShareClientID(c.row.Client.ID)
 			}
-			done[c.row.ID], states = true, append(states, member)
+			done[c.row.ID] = true
+			states = append(states, member)
 		}
 		if !done[c.removed] {
-			done[c.removed], states = true, append(states, ops.GroupMember{MemberID: c.removed})
+			states = append(states, ops.GroupMember{MemberID: c.removed})
+			done[c.removed] = true
 		}
 	}
 	return states

@@ -31,7 +31,8 @@ func (q *commitQueue) push(p *commitPart) {
 	b := q.backlogs[p.group.id]
 	if b == nil {
 		b = &backlog{}
-		q.backlogs[p.group.id], q.turns = b, append(q.turns, b)
+		q.turns = append(q.turns, b)
+		q.backlogs[p.group.id] = b
 	}
 	b.parts, b.bytes, q.bytes = append(b.parts, p), b.bytes+p.bytes, q.bytes+p.bytes
 }
@@ -48,8 +49,10 @@ func (q *commitQueue) peek() *commitPart {
 func (q *commitQueue) pop() *commitPart {
 	b := q.turns[0]
 	p := b.parts[0]
-	q.turns[0], b.parts[0] = nil, nil
-	q.turns, b.parts = q.turns[1:], b.parts[1:]
+	q.turns[0] = nil
+	b.parts[0] = nil
+	q.turns = q.turns[1:]
+	b.parts = b.parts[1:]
 	b.bytes, q.bytes = b.bytes-p.bytes, q.bytes-p.bytes
 	if len(b.parts) > 0 {
 		q.turns = append(q.turns, b)

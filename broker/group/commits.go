@@ -175,7 +175,8 @@ func (g *group) commit(w *commit) {
 			p = g.newPart(w)
 			parts = append(parts, p)
 		}
-		p.indexes, p.request.Offsets = append(p.indexes, i), append(p.request.Offsets, o)
+		p.indexes = append(p.indexes, i)
+		p.request.Offsets = append(p.request.Offsets, o)
 		p.bytes += 64 + len(o.Metadata)
 	}
 	for _, p := range parts {
@@ -185,7 +186,8 @@ func (g *group) commit(w *commit) {
 		w.finish(0)
 		return
 	}
-	last, now := g.lastCommit(w.Member), t.now()
+	last := g.lastCommit(w.Member)
+	now := t.now()
 	if now.Sub(*last) < frequentCommitInterval || w.Transaction != nil {
 		t.commits.skipLinger()
 	}
@@ -206,11 +208,12 @@ func (g *group) lastCommit(member string) *time.Time {
 // checkOffset normalizes an offset for the control plane, or rejects it. It will share a request with the commits of other
 // groups, and must not fail them.
 func checkOffset(o *ops.CommittedOffset, negative bool) int16 {
-	o.Metadata, o.LeaderEpoch = validText(o.Metadata), max(o.LeaderEpoch, -1)
+	o.Metadata = validText(o.Metadata)
+	o.LeaderEpoch = max(o.LeaderEpoch, -1)
 	switch {
 	case len(o.Metadata) > maxMetadata:
 		return kerr.OffsetMetadataTooLarge.Code
-	case o.Offset < 0 && !negative || o.Partition < 0:
+	case (o.Offset < 0 && !negative) || o.Partition < 0:
 		return kerr.InvalidRequest.Code
 	}
 	return 0
@@ -230,7 +233,8 @@ func (g *group) newPart(w *commit) *commitPart {
 		p.request.ProducerID = in.ProducerID
 		p.request.ProducerEpoch = in.ProducerEpoch
 		p.request.AddsGroup = in.AddsGroup
-		p.request.ChecksNumber, p.request.TransactionNumber = in.ChecksNumber, in.Number
+		p.request.ChecksNumber = in.ChecksNumber
+		p.request.TransactionNumber = in.Number
 		p.bytes += 64 + len(in.ID)
 	}
 	w.left++
@@ -304,8 +308,11 @@ func (t *term) commitAll() {
 func (t *term) nextCommits() []*commitPart {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c, size, offsets := &t.commits, 0, 0
-	c.inFlight, c.sent = nil, t.now()
+	c := &t.commits
+	size := 0
+	offsets := 0
+	c.inFlight = nil
+	c.sent = t.now()
 	select {
 	case <-c.sendNow: // this request serves the pending signal
 	default:
@@ -314,7 +321,7 @@ func (t *term) nextCommits() []*commitPart {
 	for p := c.peek(); p != nil; p = c.peek() {
 		full := size+p.bytes > min(maxSentBytes, t.limits.RequestBytes/2) ||
 			offsets+len(p.indexes) > t.limits.AnswerRows || len(c.inFlight) >= t.limits.Items
-		if len(c.inFlight) > 0 && full || p.after != nil && sending[p.group.id] {
+		if (len(c.inFlight) > 0 && full) || (p.after != nil && sending[p.group.id]) {
 			break
 		}
 		c.pop()
@@ -324,8 +331,10 @@ func (t *term) nextCommits() []*commitPart {
 		case p.group.dropped:
 			p.commit.finish(kerr.NotCoordinator.Code)
 		default:
-			c.inFlight, sending[p.group.id] = append(c.inFlight, p), true
-			size, offsets = size+p.bytes, offsets+len(p.indexes)
+			c.inFlight = append(c.inFlight, p)
+			sending[p.group.id] = true
+			size = size + p.bytes
+			offsets = offsets + len(p.indexes)
 		}
 	}
 	if c.peek() != nil {

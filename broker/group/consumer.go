@@ -68,8 +68,13 @@ func (g *group) useConsumerType(epoch int32) *consumerGroup {
 		patterns:  map[string]*pattern{},
 		targeting: targeting{epoch: epoch},
 	}
-	g.consumer, g.phase, g.protocolType, g.protocol = c, empty, consumerProtocol, ""
-	g.joinDeadline, g.syncDeadline, g.silenceDue = time.Time{}, time.Time{}, time.Time{}
+	g.consumer = c
+	g.phase = empty
+	g.protocolType = consumerProtocol
+	g.protocol = ""
+	g.joinDeadline = time.Time{}
+	g.syncDeadline = time.Time{}
+	g.silenceDue = time.Time{}
 	g.term.follow(c)
 	return c
 }
@@ -101,7 +106,8 @@ func (c *consumerGroup) setProfile(m *consumerMember, to profile, compiled *patt
 
 // indexMember adds a member's profile to the group's indexes and totals.
 func (c *consumerGroup) indexMember(m *consumerMember, compiled *pattern) {
-	c.members[m.ID], c.group.phase = m, stable
+	c.group.phase = stable
+	c.members[m.ID] = m
 	if m.Instance != "" {
 		c.static[m.Instance] = m
 	}
@@ -169,7 +175,8 @@ func (c *consumerGroup) bumpEpoch() {
 
 // renewSession restarts a member's session timeout.
 func (c *consumerGroup) renewSession(m *consumerMember) {
-	m.silentSince, m.LeaderEpoch = time.Time{}, c.group.term.clusterEpoch()
+	m.silentSince = time.Time{}
+	m.LeaderEpoch = c.group.term.clusterEpoch()
 	if m.Silent > 0 { // otherwise the next coordinator would shorten its session
 		m.Silent = 0
 		c.save(m, "")
@@ -237,7 +244,7 @@ func (c *consumerGroup) state() phase {
 	}
 	for _, m := range c.members {
 		// A classic member takes a new epoch only with a change of its partitions.
-		behind := m.Epoch < c.epoch && m.Classic == nil || m.targeted && !m.reached && !m.Assigned.Equal(m.target)
+		behind := (m.Epoch < c.epoch && m.Classic == nil) || (m.targeted && !m.reached && !m.Assigned.Equal(m.target))
 		if len(m.Revoking) > 0 || behind {
 			return reconciling
 		}

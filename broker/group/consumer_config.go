@@ -99,7 +99,8 @@ func (c *ConsumerConfig) Check(config map[string]string) error {
 			return fmt.Errorf("unknown group config %.100q; the keys are %v, and share.* for share groups",
 				key, slices.Sorted(maps.Keys(t.Keys())))
 		}
-		low, high := c.Min.Keys()[key].Milliseconds(), c.Max.Keys()[key].Milliseconds()
+		low := c.Min.Keys()[key].Milliseconds()
+		high := c.Max.Keys()[key].Milliseconds()
 		ms, err := strconv.ParseInt(config[key], 10, 32)
 		if err != nil || ms < low || ms > high {
 			return fmt.Errorf("%s: %.100q must be %d to %d (group.consumer.min.%s and group.consumer.max.%[5]s)",

@@ -27,7 +27,9 @@ func (c *Coordinator) describeOfType(ctx context.Context, ids []string, kind str
 		}
 	}) {
 		d := kmsg.NewConsumerGroupDescribeResponseGroup()
-		switch d.Group, d.ErrorCode = ids[i], s.code; {
+		d.Group = ids[i]
+		d.ErrorCode = s.code
+		switch {
 		case ids[i] == "":
 			d.ErrorCode = kerr.InvalidGroupID.Code
 		case s.code == 0:
@@ -42,7 +44,10 @@ func (c *Coordinator) describeOfType(ctx context.Context, ids []string, kind str
 
 // describe copies the group, and returns what fills in a response outside the lock.
 func (c *consumerGroup) describe() func(*kmsg.ConsumerGroupDescribeResponseGroup) {
-	state, epoch, targeted, members := c.shownState(), c.epoch, c.targeting.epoch, make([]consumerMember, 0, len(c.members))
+	state := c.shownState()
+	epoch := c.epoch
+	targeted := c.targeting.epoch
+	members := make([]consumerMember, 0, len(c.members))
 	for _, m := range c.sorted() {
 		members = append(members, *m)
 	}
@@ -52,7 +57,10 @@ func (c *consumerGroup) describe() func(*kmsg.ConsumerGroupDescribeResponseGroup
 			d.Members = append(d.Members, members[i].describe())
 			votes[members[i].Assignor]++
 		}
-		d.State, d.Epoch, d.AssignmentEpoch, d.AssignorName = string(state), epoch, targeted, assignor.Preferred(votes)
+		d.AssignorName = assignor.Preferred(votes)
+		d.AssignmentEpoch = targeted
+		d.Epoch = epoch
+		d.State = string(state)
 	}
 }
 
@@ -92,9 +100,11 @@ func describedSet(s partition.Set) (a kmsg.Assignment) {
 
 // CheckFetches is CoordinatesEach for the groups of an OffsetFetch. One that names a member must have its epoch.
 func (c *Coordinator) CheckFetches(ctx context.Context, groups []*kmsg.OffsetFetchRequestGroup) []int16 {
-	ids, byID := make([]string, len(groups)), make(map[string]*kmsg.OffsetFetchRequestGroup, len(groups))
+	ids := make([]string, len(groups))
+	byID := make(map[string]*kmsg.OffsetFetchRequestGroup, len(groups))
 	for i, r := range groups {
-		ids[i], byID[r.Group] = r.Group, r
+		ids[i] = r.Group
+		byID[r.Group] = r
 	}
 	codes := make([]int16, len(groups))
 	check := func(g *group, respond func(adminResult)) { respond(adminResult{code: g.checkFetch(byID[g.id])}) }
@@ -106,7 +116,7 @@ func (c *Coordinator) CheckFetches(ctx context.Context, groups []*kmsg.OffsetFet
 
 func (g *group) checkFetch(r *kmsg.OffsetFetchRequestGroup) int16 {
 	// A share group has no offsets, and as in Kafka no error: tools ask for the offsets of all groups that are listed.
-	if g.consumer == nil || g.isShare() || text(r.MemberID) == "" && r.MemberEpoch < 0 {
+	if g.consumer == nil || g.isShare() || (text(r.MemberID) == "" && r.MemberEpoch < 0) {
 		return 0
 	}
 	switch m := g.consumer.members[text(r.MemberID)]; {

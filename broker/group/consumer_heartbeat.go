@@ -104,7 +104,8 @@ func respondWhenStored(response *consumerResponse, reply chan<- heartbeatResult)
 
 // find returns the member that a request comes from, or whose place it takes; nil for a new one.
 func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerResponse) {
-	m, static := c.members[b.MemberID], c.static[text(b.InstanceID)]
+	static := c.static[text(b.InstanceID)]
+	m := c.members[b.MemberID]
 	switch joins := b.MemberEpoch == joinEpoch; {
 	case joins && (static == nil || static == m):
 		return m, nil
@@ -117,7 +118,7 @@ func (c *consumerGroup) find(b *heartbeatRequest) (*consumerMember, *consumerRes
 			"group.instance.id %q belongs to member %s, which has not left", static.Instance, static.ID)
 	case static != nil && static != m && !c.predatesRestore(static):
 		return nil, heartbeatError(kerr.FencedInstanceID.Code, "group.instance.id %q now belongs to member %s", static.Instance, static.ID)
-	case m == nil || m.Classic != nil || b.InstanceID != nil && static != m:
+	case m == nil || m.Classic != nil || (b.InstanceID != nil && static != m):
 		return nil, heartbeatError(kerr.UnknownMemberID.Code, "%s is not a member of the group", b.MemberID)
 	case b.MemberEpoch > 0 && !m.accepts(b):
 		return nil, heartbeatError(kerr.FencedMemberEpoch.Code,
@@ -187,14 +188,19 @@ func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, 
 
 // admit returns nil if a member's new profile is within the limits. present is zero for a new member.
 func (g *group) admit(wanted *profile, present *memberRow, members int, compiled *pattern) *consumerResponse {
-	size, limit := wanted.size(), g.term.maxProfileBytes()
+	size := wanted.size()
+	limit := g.term.maxProfileBytes()
 	more := size - present.profile.size()
 	if compiled != nil && (g.consumer == nil || g.consumer.patterns[wanted.Regex] == nil) {
 		more += compiled.Bytes()
 	}
-	most, kind, cure := g.term.config.Consumer.MaxMembers, ops.ConsumerGroupType, "subscribe by a regular expression"
+	most := g.term.config.Consumer.MaxMembers
+	kind := ops.ConsumerGroupType
+	cure := "subscribe by a regular expression"
 	if g.isShare() {
-		most, kind, cure = g.term.config.Share.MaxMembers, ops.ShareGroupType, "subscribe to fewer topics"
+		most = g.term.config.Share.MaxMembers
+		kind = ops.ShareGroupType
+		cure = "subscribe to fewer topics"
 	}
 	switch {
 	case size > limit:
@@ -230,7 +236,9 @@ func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *patt
 		m.revokeDeadline = time.Time{} // a classic predecessor may have been told to join
 	}
 	if !wanted.sameSubscription(&was) {
-		m.target, m.targeted, m.reached = nil, false, false
+		m.target = nil
+		m.targeted = false
+		m.reached = false
 		c.bumpEpoch()
 	} else if wanted.Viewer != was.Viewer {
 		c.retarget()
@@ -240,12 +248,13 @@ func (c *consumerGroup) update(m *consumerMember, wanted profile, compiled *patt
 
 func (c *consumerGroup) response(m *consumerMember) *consumerResponse {
 	interval := c.group.timing.HeartbeatInterval
-	if !m.reached && len(m.Revoking) == 0 || c.targeting.epoch < c.epoch {
+	if (!m.reached && len(m.Revoking) == 0) || c.targeting.epoch < c.epoch {
 		interval = min(interval, fastHeartbeatInterval)
 	}
 	response := &consumerResponse{MemberID: new(m.ID), MemberEpoch: m.Epoch, HeartbeatIntervalMillis: int32(interval.Milliseconds())}
 	if !m.informed {
-		m.informed, response.Assignment = true, &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
+		m.informed = true
+		response.Assignment = &kmsg.ConsumerGroupHeartbeatResponseAssignment{}
 		for t, partitions := range m.Assigned.Topics() {
 			response.Assignment.Topics = append(response.Assignment.Topics,
 				kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic{TopicID: t.ID, Partitions: partitions.Numbers()})

@@ -32,7 +32,8 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 				g.log().Error("kafka: cannot decode a stored member of a consumer group; removing it",
 					"member", stored.MemberID, "error", err)
 			}
-			row.ID, request.After = stored.MemberID, stored.MemberID
+			row.ID = stored.MemberID
+			request.After = stored.MemberID
 			members = append(members, loadedMember{row, patterns[row.Regex], err != nil})
 		}
 		if !page.More {
@@ -44,7 +45,8 @@ func (t *term) readMembers(g *group) (members []loadedMember, err error) {
 // resume continues with the same members, epochs and partitions. No member gets a response before a write has succeeded:
 // this broker may have had the group before, and a write from that time could still arrive.
 func (c *consumerGroup) resume(members []loadedMember) {
-	g, fence := c.group, &change{}
+	g := c.group
+	fence := &change{}
 	g.persisted = true
 	if len(members) == 0 {
 		return

@@ -117,7 +117,8 @@ func (b *heartbeatRequest) profile(p profile) profile {
 	if b.SubscribedTopicNames != nil {
 		p.Topics = b.SubscribedTopicNames
 	}
-	p.Client, p.Viewer = b.client, Viewer{}
+	p.Client = b.client
+	p.Viewer = Viewer{}
 	if p.Regex != "" || b.keepsViewer {
 		p.Viewer = b.viewer
 	}

@@ -90,7 +90,8 @@ func (v *conversion) readMembers() error {
 		if err != nil {
 			return fmt.Errorf("member %s: %w", m.id, err)
 		}
-		subscriptions, v.rows = append(subscriptions, s), append(v.rows, row)
+		subscriptions = append(subscriptions, s)
+		v.rows = append(v.rows, row)
 	}
 	// A cooperative member may still use what the last rebalance took from it.
 	for i, s := range subscriptions {
@@ -111,7 +112,7 @@ func (v *conversion) readMember(m *member) (s subscription, row memberRow, err e
 	var given kmsg.ConsumerMemberAssignment
 	s, ok := v.term.readSubscription(m.protocols)
 	switch {
-	case !ok || len(m.assignment) > 0 && given.ReadFrom(m.assignment) != nil:
+	case !ok || (len(m.assignment) > 0 && given.ReadFrom(m.assignment) != nil):
 		return s, row, errUnreadable
 	case len(given.UserData) > 0:
 		return s, row, errUserData
@@ -186,7 +187,10 @@ func (g *group) toClassicType() {
 		c.unindexMember(m)
 	}
 	delete(g.term.consumers, g)
-	g.consumer, g.generation, g.lastIssued, g.reserved = nil, c.epoch, c.epoch, c.epoch
+	g.consumer = nil
+	g.generation = c.epoch
+	g.lastIssued = c.epoch
+	g.reserved = c.epoch
 	if len(members) == 0 {
 		return // the first generation stores it
 	}

@@ -169,7 +169,8 @@ func (c *Coordinator) Serve(brokerID int32, brokerEpoch int64) {
 		written:         c.writes,
 	}
 	t.ctx, t.stop = context.WithCancel(context.Background())
-	t.commits.sequence, t.commits.sendNow = c.sequence, make(chan struct{}, 1)
+	t.commits.sequence = c.sequence
+	t.commits.sendNow = make(chan struct{}, 1)
 	t.running.Go(t.runTimers)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -220,7 +221,8 @@ func (c *Coordinator) leave() {
 	t.end()
 	t.stop() // after end, so that cancelled calls find no request to fail with another error
 	t.running.Wait()
-	c.sequence, c.writes = t.commits.sequence, t.written
+	c.sequence = t.commits.sequence
+	c.writes = t.written
 }
 
 func (t *term) end() {
@@ -277,7 +279,8 @@ func (t *term) withGroup(id string, to intent, do func(g *group, code int16)) {
 	case len(g.parked) >= maxParked:
 		do(nil, kerr.CoordinatorNotAvailable.Code)
 	default:
-		g.parked, g.createIfMissing = append(g.parked, do), g.createIfMissing || to == createsGroup
+		g.parked = append(g.parked, do)
+		g.createIfMissing = g.createIfMissing || to == createsGroup
 	}
 }
 

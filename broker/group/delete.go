@@ -20,7 +20,8 @@ func (c *Coordinator) Delete(ctx context.Context, r *kmsg.DeleteGroupsRequest) *
 	var results []*adminResult
 	for i := range all {
 		if all[i].code == 0 {
-			groups, results = append(groups, ops.DeleteGroup{GroupID: r.Groups[i], GroupEpoch: all[i].epoch}), append(results, &all[i])
+			groups = append(groups, ops.DeleteGroup{GroupID: r.Groups[i], GroupEpoch: all[i].epoch})
+			results = append(results, &all[i])
 		}
 	}
 	done, err := split.Each(groups, c.limits.Items, func(first int, batch []ops.DeleteGroup) error {
@@ -179,5 +180,5 @@ func (g *group) named() func(topic string) bool {
 			topics[topic] = true
 		}
 	}
-	return func(topic string) bool { return topics[topic] || g.consumer != nil && g.consumer.topics[topic] > 0 }
+	return func(topic string) bool { return topics[topic] || (g.consumer != nil && g.consumer.topics[topic] > 0) }
 }

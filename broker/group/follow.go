@@ -87,7 +87,8 @@ func (c *consumerGroup) matchChanged() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for len(c.unmatched) > 0 {
-		names, patterns := c.unmatched, slices.Collect(maps.Values(c.patterns))
+		patterns := slices.Collect(maps.Values(c.patterns))
+		names := c.unmatched
 		c.unmatched = nil
 		t.mu.Unlock()
 		matches, _ := matchesAny(t.ctx, patterns, names...) // it fails only when the term has ended
@@ -139,7 +140,8 @@ func (t *term) setConfigs(ids []string, configs []ops.GroupConfig) {
 	for _, id := range ids {
 		var config map[string]string
 		if len(configs) > 0 && configs[0].GroupID == id {
-			config, configs = configs[0].Config, configs[1:]
+			config = configs[0].Config
+			configs = configs[1:]
 		}
 		if g := t.groups[id]; g != nil {
 			g.configure(config)

@@ -129,7 +129,8 @@ func (g *group) exists() bool {
 
 // configure gives a group its config, which may be nil.
 func (g *group) configure(config map[string]string) {
-	g.config, g.timing = config, g.term.config.Consumer.Timing(config)
+	g.timing = g.term.config.Consumer.Timing(config)
+	g.config = config
 	if g.isShare() {
 		g.timing = g.term.config.Share.limits(config).Timing
 	}
@@ -244,7 +245,8 @@ func (g *group) supports(protocolType string, protocols []protocol) bool {
 // selectProtocol chooses among the protocols that all members support. The one that most members prefer wins. The oldest
 // member breaks ties.
 func (g *group) selectProtocol() string {
-	votes, best := map[string]int{}, ""
+	votes := map[string]int{}
+	best := ""
 	members := g.sorted()
 	for _, m := range members {
 		votes[m.preferredProtocol(g)]++
@@ -291,6 +293,7 @@ func (g *group) rebalanceTimeout() (longest time.Duration) {
 
 // renewSession restarts a member's session timeout.
 func (g *group) renewSession(m *member) {
-	m.deadline, m.silentSince = g.term.now().Add(m.session), time.Time{}
+	m.deadline = g.term.now().Add(m.session)
+	m.silentSince = time.Time{}
 	g.scheduleCheck(m.deadline)
 }

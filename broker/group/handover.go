@@ -79,7 +79,7 @@ func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspende
 	defer t.mu.Unlock()
 	for _, claim := range claims {
 		g := t.groups[claim.GroupID]
-		if t.ended || g != nil && (g.epoch != claim.Replaces || !g.canMove()) {
+		if t.ended || (g != nil && (g.epoch != claim.Replaces || !g.canMove())) {
 			continue
 		}
 		if g != nil {
@@ -87,7 +87,8 @@ func (t *term) suspend(claims []ops.ClaimGroup) (kept []ops.ClaimGroup, suspende
 		}
 		g = newGroup(t, claim.GroupID)
 		t.groups[g.id] = g
-		kept, suspended = append(kept, claim), append(suspended, g)
+		kept = append(kept, claim)
+		suspended = append(suspended, g)
 	}
 	return kept, suspended
 }
@@ -133,7 +134,8 @@ func (t *term) notMoved(claims []ops.ClaimGroup, results []ops.ClaimedGroup) (le
 func (t *term) fenceClaims(claims []ops.ClaimGroup) {
 	request := &ops.ClaimGroupsRequest{Groups: slices.Clone(claims)}
 	for i := range request.Groups {
-		request.Groups[i].BrokerID, request.Groups[i].BrokerEpoch = t.brokerID, t.brokerEpoch
+		request.Groups[i].BrokerID = t.brokerID
+		request.Groups[i].BrokerEpoch = t.brokerEpoch
 	}
 	for began, retry := t.now(), 0; len(claims) > 0; {
 		if _, err := t.plane.ClaimGroups(t.ctx, request); err == nil || t.now().Sub(began) > retryTimeout || !t.backOff(&retry) {

@@ -75,7 +75,8 @@ func Inspect(read ops.Reader, id string) (*Summary, error) {
 // addConsumers cannot tell Assigning from Reconciling, because the target is not stored.
 func (s *Summary) addConsumers(members []ops.GroupMember) error {
 	s.Type = ops.ConsumerGroupType
-	votes, settled := map[string]int{}, true
+	votes := map[string]int{}
+	settled := true
 	for _, stored := range members {
 		m, err := decodeRow(stored.MemberID, stored.State)
 		if err != nil {
@@ -87,7 +88,9 @@ func (s *Summary) addConsumers(members []ops.GroupMember) error {
 		}
 		votes[m.Assignor]++
 		settled = settled && len(m.Revoking) == 0 && (m.Epoch == s.Epoch || m.Classic != nil)
-		s.Members, s.State, s.Assignor = append(s.Members, each), string(stable), assignor.Preferred(votes)
+		s.Members = append(s.Members, each)
+		s.State = string(stable)
+		s.Assignor = assignor.Preferred(votes)
 	}
 	if !settled {
 		s.State = string(reconciling)
@@ -99,7 +102,8 @@ func (s *Summary) addSharers(members []ops.GroupMember) error {
 	err := s.addConsumers(members)
 	s.Type = ops.ShareGroupType
 	if len(members) > 0 {
-		s.State, s.Assignor = string(stable), assignor.SimpleName
+		s.State = string(stable)
+		s.Assignor = assignor.SimpleName
 	}
 	return err
 }
@@ -109,7 +113,8 @@ func (s *Summary) addClassic(state []byte) error {
 	if err != nil {
 		return err
 	}
-	s.State, s.Assignor = string(stable), g.Protocol
+	s.State = string(stable)
+	s.Assignor = g.Protocol
 	if g.Rebalancing {
 		s.State = string(preparing)
 	}

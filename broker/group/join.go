@@ -92,7 +92,8 @@ func (j *joinRequest) reject(code int16) { j.reply <- joinError(j.MemberID, code
 
 func joinError(member string, code int16) *kmsg.JoinGroupResponse {
 	r := kmsg.NewPtrJoinGroupResponse()
-	r.MemberID, r.ErrorCode = member, code
+	r.MemberID = member
+	r.ErrorCode = code
 	return r
 }
 
@@ -170,7 +171,8 @@ func (g *group) fits(j *joinRequest) bool {
 	size, outline := j.size()
 	if m != nil {
 		was, wasOutline := m.size()
-		size, outline = size-was, outline-wasOutline
+		size = size - was
+		outline = outline - wasOutline
 	}
 	if g.bytes+size > maxGroupBytes || g.outlineBytes+outline > g.term.maxStateBytes() {
 		g.log().Warn("kafka: rejected a member: its consumer group would be too large", "member", j.MemberID, "client", j.client.ID,
@@ -190,7 +192,7 @@ func (g *group) fits(j *joinRequest) bool {
 // have joined count, so dead members keep nobody out.
 func (g *group) hasMemberSlot(m *member) bool {
 	if g.phase == preparing {
-		return m != nil && m.join != nil || g.joined < g.term.config.MaxMembers
+		return (m != nil && m.join != nil) || g.joined < g.term.config.MaxMembers
 	}
 	return m != nil || len(g.members) < g.term.config.MaxMembers
 }
@@ -202,7 +204,8 @@ func (g *group) issueMemberID(j *joinRequest) {
 		j.reject(kerr.CoordinatorNotAvailable.Code)
 		return
 	}
-	id, until := newID(j), g.term.now().Add(millis(j.SessionTimeoutMillis))
+	id := newID(j)
+	until := g.term.now().Add(millis(j.SessionTimeoutMillis))
 	g.pending[id] = until
 	g.scheduleCheck(until)
 	j.reply <- joinError(id, kerr.MemberIDRequired.Code)
@@ -234,7 +237,7 @@ func (g *group) rejoin(j *joinRequest) {
 		return
 	}
 	m := g.members[j.MemberID]
-	if m.matches(j.protocols) && (g.phase == completing || g.phase == stable && m.id != g.leader) {
+	if m.matches(j.protocols) && (g.phase == completing || (g.phase == stable && m.id != g.leader)) {
 		g.renewSession(m)
 		j.reply <- g.joinResponse(m)
 		return
@@ -306,7 +309,8 @@ func (g *group) respondToStatic(m *member, j *joinRequest, previousLeader string
 	if j.Version >= 9 {
 		a.SkipAssignment = g.leader == m.id
 	} else { // without SkipAssignment it would assign, so it is not told that it leads
-		a.LeaderID, a.Members = previousLeader, nil
+		a.LeaderID = previousLeader
+		a.Members = nil
 	}
 	g.respondToJoin(m, a)
 }
@@ -330,7 +334,11 @@ func (g *group) respondToJoin(m *member, a *kmsg.JoinGroupResponse) {
 // joinResponse tells a member of the new generation. Only the leader gets the list of members.
 func (g *group) joinResponse(m *member) *kmsg.JoinGroupResponse {
 	a := kmsg.NewPtrJoinGroupResponse()
-	a.Generation, a.ProtocolType, a.Protocol, a.LeaderID, a.MemberID = g.generation, new(g.protocolType), new(g.protocol), g.leader, m.id
+	a.Generation = g.generation
+	a.ProtocolType = new(g.protocolType)
+	a.Protocol = new(g.protocol)
+	a.LeaderID = g.leader
+	a.MemberID = m.id
 	if m.id != g.leader {
 		return a
 	}

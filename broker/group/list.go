@@ -18,7 +18,8 @@ import (
 func (c *Coordinator) List(
 	ctx context.Context, r *kmsg.ListGroupsRequest, alive func(brokerID int32, brokerEpoch int64) bool,
 ) *kmsg.ListGroupsResponse {
-	a, t := kmsg.NewPtrListGroupsResponse(), c.current()
+	a := kmsg.NewPtrListGroupsResponse()
+	t := c.current()
 	if t == nil {
 		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
 		return a
@@ -36,7 +37,8 @@ func (c *Coordinator) List(
 	})
 	if err != nil {
 		c.config.Logger.Warn("kafka: cannot list consumer groups", "error", err)
-		a.ErrorCode, a.Groups = kerr.CoordinatorNotAvailable.Code, nil
+		a.ErrorCode = kerr.CoordinatorNotAvailable.Code
+		a.Groups = nil
 	}
 	return a
 }
@@ -53,7 +55,8 @@ func allows(filter []string, value string) bool {
 func (t *term) list(
 	ctx context.Context, to []kmsg.ListGroupsResponseGroup, page []ops.GroupInfo, states []phase, types []string,
 ) ([]kmsg.ListGroupsResponseGroup, error) {
-	phases, unsure := make([]phase, len(page)), []string(nil)
+	phases := make([]phase, len(page))
+	var unsure []string
 	t.mu.Lock()
 	for i := range page {
 		row := &page[i]
@@ -62,7 +65,8 @@ func (t *term) list(
 		case g != nil && g.consumer != nil:
 			phases[i], row.Type, row.ProtocolType = g.consumer.shownState(), g.consumer.kind(), g.protocolType
 		case g != nil && g.loaded:
-			phases[i], row.Type = g.phase, ""
+			phases[i] = g.phase
+			row.Type = ""
 		case row.Members > 0:
 			phases[i] = stable
 		default:
@@ -79,7 +83,7 @@ func (t *term) list(
 	}
 	for i, row := range page {
 		kind := cmp.Or(row.Type, classicType)
-		if exists, asked := have[row.GroupID]; asked && !exists || !slices.Contains(states, phases[i]) || !slices.Contains(types, kind) {
+		if exists, asked := have[row.GroupID]; (asked && !exists) || !slices.Contains(states, phases[i]) || !slices.Contains(types, kind) {
 			continue
 		}
 		to = append(to, kmsg.ListGroupsResponseGroup{

@@ -44,7 +44,7 @@ func (t *term) loadAll() {
 			switch {
 			case row.Error == ops.GroupIDNotFound && t.config.Placement != nil:
 				unstored = append(unstored, batch[i])
-			case row.Sequence == 0 || row.Type != "" && row.Members == 0:
+			case row.Sequence == 0 || (row.Type != "" && row.Members == 0):
 				t.loaded(batch[i], row, nil)
 			default:
 				reading.Go(func() error { t.loadMembers(batch[i], row); return nil })
@@ -112,11 +112,13 @@ func (t *term) notLoaded(groups []*group, err error) {
 // resume continues a group from its stored state, if its row names this broker as the coordinator.
 func (g *group) resume(d *ops.DescribedGroup, members []loadedMember) {
 	if d.Error != ops.None || d.BrokerID != g.term.brokerID || d.BrokerEpoch != g.term.brokerEpoch ||
-		d.Type != "" && g.term.catalog == nil || d.Type == ops.ShareGroupType && g.term.sharePlane == nil {
+		(d.Type != "" && g.term.catalog == nil) || (d.Type == ops.ShareGroupType && g.term.sharePlane == nil) {
 		g.drop(kerr.NotCoordinator.Code)
 		return
 	}
-	g.loaded, g.epoch, g.used = true, d.GroupEpoch, g.term.now()
+	g.used = g.term.now()
+	g.epoch = d.GroupEpoch
+	g.loaded = true
 	g.writes.sequence = d.Sequence
 	g.configure(d.Config)
 	switch d.Type {
@@ -143,7 +145,9 @@ func (g *group) serveParked() {
 }
 
 func (g *group) resumeClassic(d *ops.DescribedGroup) {
-	g.protocolType, g.generation, g.lastIssued = d.ProtocolType, max(d.Generation, 0), max(d.Generation, 0)
+	g.protocolType = d.ProtocolType
+	g.generation = max(d.Generation, 0)
+	g.lastIssued = max(d.Generation, 0)
 	if g.persisted = len(d.State) > 0; g.persisted {
 		s, err := decodeState(d.State)
 		if err != nil {

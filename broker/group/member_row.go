@@ -58,11 +58,12 @@ func sameNames(a, b []string) bool {
 }
 
 func (p *profile) equal(other *profile) bool {
-	a, b := p.Classic, other.Classic
+	a := p.Classic
+	b := other.Classic
 	return p.ID == other.ID && p.Instance == other.Instance && p.Rack == other.Rack &&
 		p.Client == other.Client && p.Rebalance == other.Rebalance &&
 		p.Viewer == other.Viewer && p.sameSubscription(other) &&
-		(a == b || a != nil && b != nil && a.Session == b.Session && a.Version == b.Version && slices.Equal(a.Protocols, b.Protocols))
+		(a == b || (a != nil && b != nil && a.Session == b.Session && a.Version == b.Version && slices.Equal(a.Protocols, b.Protocols)))
 }
 
 // size bounds the bytes of a row without partitions, with its key.
@@ -142,7 +143,9 @@ func (r *memberRow) encode() []byte {
 		s.SilentAtMs = r.SilentAtMs
 	}
 	if c := r.Classic; c != nil {
-		s.SessionMs, s.Protocols, s.SubscriptionVersion = int32(c.Session.Milliseconds()), c.Protocols, c.Version
+		s.SessionMs = int32(c.Session.Milliseconds())
+		s.Protocols = c.Protocols
+		s.SubscriptionVersion = c.Version
 	}
 	return encodeStored(s)
 }
@@ -168,7 +171,8 @@ func decodeRow(id string, data []byte) (memberRow, error) {
 			Viewer:    Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost},
 		},
 	}
-	r.Silent, r.SilentAtMs = millis(s.SilentMs), s.SilentAtMs
+	r.Silent = millis(s.SilentMs)
+	r.SilentAtMs = s.SilentAtMs
 	r.LeaderEpoch = s.LeaderEpoch
 	if len(s.Protocols) > 0 {
 		r.Classic = &classicProfile{millis(s.SessionMs), s.Protocols, s.SubscriptionVersion}

@@ -50,7 +50,8 @@ func (c *Coordinator) LeaveGroup(ctx context.Context, r *kmsg.LeaveGroupRequest)
 }
 
 func (g *group) leave(r *kmsg.LeaveGroupRequest) *kmsg.LeaveGroupResponse {
-	leaving, a := r.Members, kmsg.NewPtrLeaveGroupResponse()
+	leaving := r.Members
+	a := kmsg.NewPtrLeaveGroupResponse()
 	if r.Version < 3 {
 		leaving = []kmsg.LeaveGroupRequestMember{{MemberID: r.MemberID}}
 	}

@@ -51,7 +51,8 @@ func (j *targetJob) withhold(ctx context.Context, migrations Migrations, subscri
 				admitted[e.ID] = true
 			}
 		default:
-			subscriptions[i], j.withheld = slices.DeleteFunc(entries, waits), true
+			subscriptions[i] = slices.DeleteFunc(entries, waits)
+			j.withheld = true
 		}
 	}
 }

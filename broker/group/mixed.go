@@ -111,7 +111,10 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joinRequest, s *
 		c.save(m, present.ID)
 	}
 	a := kmsg.NewPtrJoinGroupResponse()
-	a.Generation, a.ProtocolType, a.Protocol, a.MemberID = m.Epoch, new(consumerProtocol), new(s.protocols[0]), m.ID
+	a.Generation = m.Epoch
+	a.ProtocolType = new(consumerProtocol)
+	a.Protocol = new(s.protocols[0])
+	a.MemberID = m.ID
 	m.whenStored(func(code int16) {
 		if code != 0 {
 			a = joinError(j.MemberID, code)
@@ -122,11 +125,12 @@ func (c *consumerGroup) joinAs(m *consumerMember, id string, j *joinRequest, s *
 
 // classicMember is the counterpart of group.check for a group of the consumer type.
 func (c *consumerGroup) classicMember(id string, instance *string) (*consumerMember, int16) {
-	m, static := c.members[id], c.static[text(instance)]
+	static := c.static[text(instance)]
+	m := c.members[id]
 	switch {
 	case static != nil && static != m && !c.predatesRestore(static):
 		return nil, kerr.FencedInstanceID.Code
-	case m == nil || m.Classic == nil || text(instance) != "" && static != m:
+	case m == nil || m.Classic == nil || (text(instance) != "" && static != m):
 		return nil, kerr.UnknownMemberID.Code
 	}
 	return m, 0

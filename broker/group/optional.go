@@ -30,7 +30,8 @@ func optionalPartsOf(plane Plane) *optionalParts {
 		clusterEpoch: func() int32 { return 0 },
 	}
 	if p, ok := plane.(versionedPlane); ok {
-		parts.limits, parts.featureLevel = cmp.Or(p.Settings().Limits, parts.limits), p.FeatureLevel
+		parts.limits = cmp.Or(p.Settings().Limits, parts.limits)
+		parts.featureLevel = p.FeatureLevel
 	}
 	if p, ok := plane.(interface{ LeaderEpoch() int32 }); ok {
 		parts.clusterEpoch = p.LeaderEpoch

@@ -15,10 +15,12 @@ func (g *group) rebalance(reason string) {
 	}
 	now := g.term.now()
 	g.initial = g.phase == empty
-	g.phase, g.syncDeadline = preparing, time.Time{}
+	g.phase = preparing
+	g.syncDeadline = time.Time{}
 	if g.initial {
 		delay := g.term.config.InitialRebalanceDelay
-		g.newcomer, g.initialUntil = false, now.Add(max(g.rebalanceTimeout(), delay))
+		g.initialUntil = now.Add(max(g.rebalanceTimeout(), delay))
+		g.newcomer = false
 		if delay == 0 {
 			g.endJoin()
 			return
@@ -111,7 +113,11 @@ func (g *group) electLeader() bool {
 
 func (g *group) becomeEmpty() {
 	g.lastIssued++
-	g.phase, g.initial, g.generation, g.protocol, g.leader = empty, false, g.lastIssued, "", ""
+	g.phase = empty
+	g.initial = false
+	g.generation = g.lastIssued
+	g.protocol = ""
+	g.leader = ""
 	g.log().Info("kafka: a consumer group is empty", "generation", g.generation)
 	g.store(nil)
 }
@@ -152,7 +158,9 @@ func (g *group) beginGeneration() {
 	g.log().Info("kafka: a consumer group has a new generation",
 		"generation", g.generation, "members", len(g.members), "protocol", g.protocol, "leader", g.leader)
 	for _, m := range g.members {
-		m.isNew, m.synced, m.epoch = false, false, 0
+		m.isNew = false
+		m.synced = false
+		m.epoch = 0
 		g.renewSession(m)
 		if g.protocol == kafkajsAssignor && m.session > kafkajsSyncTimeout {
 			m.deadline = g.term.now().Add(kafkajsSyncTimeout)

@@ -36,12 +36,14 @@ func (c *consumerGroup) reconcile(m *consumerMember, r ownershipReport) (changed
 		c.release(m)
 		changed = true
 	}
-	if !m.targeted || m.reached && m.Epoch == c.targeting.epoch {
+	if !m.targeted || (m.reached && m.Epoch == c.targeting.epoch) {
 		return changed
 	}
 	kept, surplus, lacking := partition.Diff(m.Assigned, m.target)
 	if len(surplus) > 0 {
-		m.Assigned, m.Revoking, changed = kept, surplus, true
+		m.Assigned = kept
+		m.Revoking = surplus
+		changed = true
 		if !r.complete || !r.released(surplus) {
 			c.awaitRelease(m)
 			return true
@@ -49,7 +51,9 @@ func (c *consumerGroup) reconcile(m *consumerMember, r ownershipReport) (changed
 		c.release(m)
 	}
 	if m.Epoch != c.targeting.epoch {
-		m.PreviousEpoch, m.Epoch, changed = m.Epoch, c.targeting.epoch, true
+		m.PreviousEpoch = m.Epoch
+		m.Epoch = c.targeting.epoch
+		changed = true
 	}
 	return c.grant(m, lacking) || changed
 }
@@ -63,7 +67,8 @@ func (c *consumerGroup) awaitRelease(m *consumerMember) {
 
 func (c *consumerGroup) release(m *consumerMember) {
 	c.free(m.Revoking)
-	m.Revoking, m.revokeDeadline = nil, time.Time{}
+	m.Revoking = nil
+	m.revokeDeadline = time.Time{}
 }
 
 // dropUnsubscribed is for a member that restarts, perhaps with another subscription. It owns nothing yet, and would read its
@@ -77,7 +82,7 @@ func (c *consumerGroup) dropUnsubscribed(m *consumerMember, before *profile) {
 	for topic, partitions := range m.Assigned.Topics() {
 		_, named := slices.BinarySearch(m.Topics, topic.Name)
 		_, wasNamed := slices.BinarySearch(before.Topics, topic.Name)
-		if named || !wasNamed && m.Regex != "" && m.Regex == before.Regex {
+		if named || (!wasNamed && m.Regex != "" && m.Regex == before.Regex) {
 			kept = append(kept, partitions...)
 		} else {
 			c.free(partitions)
@@ -91,7 +96,8 @@ func (c *consumerGroup) grant(m *consumerMember, lacking partition.Set) bool {
 	var granted partition.Set
 	for _, p := range lacking {
 		if c.owners[p.Log()] == nil {
-			p.Since, c.owners[p.Log()] = m.Epoch, m
+			c.owners[p.Log()] = m
+			p.Since = m.Epoch
 			granted = append(granted, p)
 		}
 	}
@@ -138,7 +144,7 @@ func (c *consumerGroup) mayCommit(m *consumerMember, epoch int32, log ops.LogRef
 	if epoch == m.Epoch && (owner == m || owner == nil) {
 		return true
 	}
-	if epoch > m.Epoch || epoch < m.Epoch && owner != m {
+	if epoch > m.Epoch || (epoch < m.Epoch && owner != m) {
 		return false
 	}
 	held, ok := owner.Assigned.Find(log)

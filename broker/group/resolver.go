@@ -18,7 +18,9 @@ type resolver struct {
 
 // confirm asks the control plane about each held partition that the catalog lacks: its watch may lag.
 func (r *resolver) confirm(ctx context.Context, members []jobMember) error {
-	held, names := map[store.TopicID]int32{}, []string(nil) // how many partitions each topic must have
+	// how many partitions each topic must have
+	held := map[store.TopicID]int32{}
+	var names []string
 	for i := range members {
 		for t, partitions := range members[i].row.Assigned.Topics() {
 			if held[t.ID] == 0 {

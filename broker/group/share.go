@@ -29,7 +29,8 @@ func (g *group) isShare() bool { return g.consumer != nil && g.consumer.share }
 // useShareType makes a group without members a share group, for good.
 func (g *group) useShareType(epoch int32) *consumerGroup {
 	c := g.useConsumerType(epoch)
-	c.share, g.protocolType = true, ops.ShareGroupType
+	c.share = true
+	g.protocolType = ops.ShareGroupType
 	g.configure(g.config)
 	return c
 }
@@ -140,13 +141,16 @@ func newShareHeartbeatRequest(
 
 // takeTarget is reconcile for a member of a share group.
 func (c *consumerGroup) takeTarget(m *consumerMember) (changed bool) {
-	if !m.targeted || m.reached && m.Epoch == c.targeting.epoch {
+	if !m.targeted || (m.reached && m.Epoch == c.targeting.epoch) {
 		return false
 	}
 	changed = !m.Assigned.Equal(m.target)
-	m.Assigned, m.reached = m.target, true
+	m.Assigned = m.target
+	m.reached = true
 	if m.Epoch != c.targeting.epoch {
-		m.PreviousEpoch, m.Epoch, changed = m.Epoch, c.targeting.epoch, true
+		m.PreviousEpoch = m.Epoch
+		m.Epoch = c.targeting.epoch
+		changed = true
 	}
 	return changed
 }

@@ -15,9 +15,14 @@ func (c *Coordinator) DescribeShares(ctx context.Context, ids []string) []kmsg.S
 	groups := make([]kmsg.ShareGroupDescribeResponseGroup, len(ids))
 	for i, d := range c.describeOfType(ctx, ids, ops.ShareGroupType) {
 		g := kmsg.NewShareGroupDescribeResponseGroup()
-		g.GroupID, g.ErrorCode, g.ErrorMessage = d.Group, d.ErrorCode, d.ErrorMessage
+		g.GroupID = d.Group
+		g.ErrorCode = d.ErrorCode
+		g.ErrorMessage = d.ErrorMessage
 		if d.ErrorCode == 0 {
-			g.GroupState, g.GroupEpoch, g.AssignmentEpoch, g.Assignor = d.State, d.Epoch, d.AssignmentEpoch, assignor.SimpleName
+			g.GroupState = d.State
+			g.GroupEpoch = d.Epoch
+			g.AssignmentEpoch = d.AssignmentEpoch
+			g.Assignor = assignor.SimpleName
 		}
 		for j := range d.Members {
 			g.Members = append(g.Members, asShareMember(&d.Members[j]))
@@ -49,7 +54,8 @@ func (c *Coordinator) ShareOffsets(ctx context.Context, id string) (all []ops.Sh
 		if err != nil {
 			return nil, err
 		}
-		all, request.After = append(all, page.Partitions...), page.Next
+		all = append(all, page.Partitions...)
+		request.After = page.Next
 		if page.Next == "" {
 			return all, nil
 		}

@@ -104,7 +104,9 @@ func (c *ShareConfig) limits(config map[string]string) ShareLimits {
 	if len(config) == 0 {
 		return c.Default
 	}
-	values, low, high := c.Default.Keys(), c.Min.Keys(), c.Max.Keys()
+	values := c.Default.Keys()
+	low := c.Min.Keys()
+	high := c.Max.Keys()
 	for key := range values {
 		if n, err := strconv.ParseInt(config[key], 10, 32); err == nil {
 			values[key] = min(max(n, low[key]), high[key])
@@ -134,7 +136,9 @@ func ShareChoices() map[string]string {
 
 // Check returns what is wrong with the share. keys of a group's config, in words for its administrator.
 func (c *ShareConfig) Check(config map[string]string) error {
-	values, low, high := c.Default.Keys(), c.Min.Keys(), c.Max.Keys()
+	values := c.Default.Keys()
+	low := c.Min.Keys()
+	high := c.Max.Keys()
 	for _, key := range slices.Sorted(maps.Keys(config)) {
 		_, isNumber := values[key]
 		if !isNumber && ShareChoices()[key] == "" {

@@ -42,7 +42,8 @@ func (j *shareJob) createRows(ctx context.Context, c *Coordinator, topics []cata
 	if err != nil {
 		return err
 	}
-	exists, begun := map[ops.LogRef]bool{}, map[store.TopicID]bool{}
+	exists := map[ops.LogRef]bool{}
+	begun := map[store.TopicID]bool{}
 	for _, r := range rows {
 		exists[ops.LogRef{TopicID: r.TopicID, Partition: r.Partition}] = true
 		begun[r.TopicID] = begun[r.TopicID] || r.StartOffset >= 0

@@ -139,7 +139,8 @@ func (t *term) storeSilences(ctx context.Context) {
 func (c *consumerGroup) saveSilentMembers(now time.Time) {
 	for _, m := range c.members {
 		if c.hasMissedHeartbeat(m, now) {
-			m.Silent, m.SilentAtMs = c.silence(m, now), now.UnixMilli()
+			m.Silent = c.silence(m, now)
+			m.SilentAtMs = now.UnixMilli()
 			c.save(m, "")
 		}
 	}
@@ -155,7 +156,8 @@ func (g *group) storeSilence(now time.Time) {
 	if (silent || g.silenceStored) && (g.phase == stable || g.phase == preparing) {
 		g.store(nil)
 	}
-	g.silenceStored, g.silenceDue = silent, time.Time{}
+	g.silenceStored = silent
+	g.silenceDue = time.Time{}
 	if silent {
 		g.silenceDue = now.Add(silenceInterval)
 	}
@@ -169,7 +171,8 @@ func (c *consumerGroup) awaitMembers() {
 	now := c.group.term.now()
 	c.silenceDue = now.Add(c.group.timing.HeartbeatInterval + silenceInterval) // a healthy member has sent a heartbeat by then
 	for _, m := range c.members {
-		m.Silent, m.SilentAtMs = silenceOnLoad(m.Silent, m.SilentAtMs, c.sessionOf(m), now), now.UnixMilli()
+		m.Silent = silenceOnLoad(m.Silent, m.SilentAtMs, c.sessionOf(m), now)
+		m.SilentAtMs = now.UnixMilli()
 		m.silentSince = now.Add(-m.Silent)
 		c.startSession(m)
 	}
@@ -185,7 +188,8 @@ func (c *consumerGroup) storeSilence(now time.Time) {
 		}
 		c.silenceDue = now.Add(memberSilenceInterval)
 		if !busy {
-			m.Silent, m.SilentAtMs = now.Sub(m.silentSince), now.UnixMilli()
+			m.Silent = now.Sub(m.silentSince)
+			m.SilentAtMs = now.UnixMilli()
 			c.save(m, "")
 		}
 	}

@@ -103,7 +103,7 @@ func (g *group) state() *storedGroup {
 		Reserved:    g.lastIssued + reservedGenerations,
 		Protocol:    g.protocol,
 		Leader:      g.leader,
-		Rebalancing: g.phase == preparing || g.phase == completing && !g.assigned,
+		Rebalancing: g.phase == preparing || (g.phase == completing && !g.assigned),
 		LeaderEpoch: g.leaderEpoch(),
 	}
 	for _, m := range g.sorted() {
@@ -130,7 +130,10 @@ func (g *group) state() *storedGroup {
 // restore resumes from a stored state. Each member gets its session timeout, less the time for which earlier coordinators have
 // not heard from it.
 func (g *group) restore(s *storedGroup) {
-	g.generation, g.lastIssued, g.protocol, g.leader = s.Generation, max(s.Generation, s.Reserved), s.Protocol, s.Leader
+	g.generation = s.Generation
+	g.lastIssued = max(s.Generation, s.Reserved)
+	g.protocol = s.Protocol
+	g.leader = s.Leader
 	g.storedLeaderEpoch = s.LeaderEpoch
 	for i, each := range s.Members {
 		g.term.members++

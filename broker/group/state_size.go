@@ -45,10 +45,13 @@ func (c *Coordinator) pack(s *storedGroup) (state []byte, whole bool) {
 // and rebalances.
 func (s *storedGroup) outline() *storedGroup {
 	o := *s
-	o.Outline, o.Rebalancing, o.Members = true, true, slices.Clone(s.Members)
+	o.Outline = true
+	o.Rebalancing = true
+	o.Members = slices.Clone(s.Members)
 	for i := range o.Members {
 		m := &o.Members[i]
-		m.Assignment, m.Protocols = nil, slices.Clone(m.Protocols)
+		m.Assignment = nil
+		m.Protocols = slices.Clone(m.Protocols)
 		for j := range m.Protocols {
 			m.Protocols[j].Metadata = nil
 		}

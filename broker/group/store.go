@@ -73,7 +73,8 @@ func (s *groupWrite) complete(code int16) {
 
 // storeAll performs the group's pending writes, one at a time.
 func (t *term) storeAll(g *group) {
-	began, retry := t.now(), 0
+	began := t.now()
+	retry := 0
 	mayRetry := func() bool { return t.now().Sub(began) < retryTimeout }
 	for s := t.nextWrite(g); s != nil; s = t.nextWrite(g) {
 		t.prepare(g, s)
@@ -83,7 +84,8 @@ func (t *term) storeAll(g *group) {
 			reply, err = t.plane.PutGroup(t.ctx, s.request)
 		}
 		if t.finishWrite(g, s, reply, err, mayRetry()) {
-			began, retry = t.now(), 0
+			began = t.now()
+			retry = 0
 		} else {
 			t.backOff(&retry)
 		}
@@ -112,7 +114,8 @@ func (t *term) nextWrite(g *group) (s *groupWrite) {
 	w := &g.writes
 	if g.dropped {
 		left := groupWrite{then: w.then, changes: w.changes}
-		w.then, w.changes = nil, nil
+		w.then = nil
+		w.changes = nil
 		left.complete(kerr.NotCoordinator.Code)
 	} else if g.consumer != nil && len(w.changes) == 0 && g.consumer.mayBeClassic() {
 		g.toClassicType()
@@ -136,7 +139,8 @@ func (t *term) nextWrite(g *group) (s *groupWrite) {
 	}
 	if s.state == nil || w.sequence != 0 {
 		t.written = max(t.written, w.sequence) + 1
-		s.request.Sequence, s.request.Follows = t.written, w.sequence
+		s.request.Sequence = t.written
+		s.request.Follows = w.sequence
 	}
 	return s
 }
@@ -155,7 +159,8 @@ func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse,
 		code = clientErrorCode(err)
 		if s.request.Sequence != 0 {
 			g.drop(code) // the next request loads it again from the stored state
-			s.changes, g.writes.changes = append(s.changes, g.writes.changes...), nil
+			s.changes = append(s.changes, g.writes.changes...)
+			g.writes.changes = nil
 			break
 		}
 		if kind == unknownOutcome {
@@ -173,7 +178,8 @@ func (t *term) finishWrite(g *group, s *groupWrite, reply *ops.PutGroupResponse,
 		g.drop(code)
 	default:
 		g.writes.outline = s.state != nil && !s.whole
-		g.persisted, g.writes.sequence = true, s.request.Sequence
+		g.persisted = true
+		g.writes.sequence = s.request.Sequence
 		if s.state != nil {
 			g.reserved = max(g.reserved, s.state.Reserved)
 		}

@@ -37,18 +37,23 @@ func (c *consumerGroup) retarget() {
 
 // beginTarget starts the computation if it is due, outside the lock.
 func (c *consumerGroup) beginTarget() {
-	t, now := &c.targeting, c.group.term.now()
+	now := c.group.term.now()
+	t := &c.targeting
 	switch {
 	case !t.wanted || t.running:
 		return
 	case len(c.members) == 0:
-		t.wanted, t.epoch, t.partitions = false, c.epoch, 0
+		t.wanted = false
+		t.epoch = c.epoch
+		t.partitions = 0
 		return
 	case now.Before(t.notBefore):
 		c.group.scheduleCheck(t.notBefore)
 		return
 	}
-	t.wanted, t.running, t.notBefore = false, true, now.Add(c.group.timing.AssignmentInterval)
+	t.wanted = false
+	t.running = true
+	t.notBefore = now.Add(c.group.timing.AssignmentInterval)
 	c.group.term.running.Go(c.computeTarget)
 }
 
@@ -70,7 +75,8 @@ func (c *consumerGroup) computeTarget() {
 		return
 	case err != nil:
 		c.group.log().Warn("kafka: cannot compute the assignment of a group; retrying", "error", err)
-		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(time.Second)
+		c.targeting.wanted = true
+		c.targeting.notBefore = t.now().Add(time.Second)
 	case job.unchanged():
 	case c.hasRoom(job.partitions):
 		c.install(job)
@@ -78,7 +84,8 @@ func (c *consumerGroup) computeTarget() {
 		c.group.log().Warn("kafka: a "+c.kind()+" group waits for its assignment: the groups on this broker hold too many partitions; "+
 			"add brokers or narrow subscriptions",
 			"partitions", job.partitions, "limit", maxTermPartitions)
-		c.targeting.wanted, c.targeting.notBefore = true, t.now().Add(noRoomRetryInterval)
+		c.targeting.wanted = true
+		c.targeting.notBefore = t.now().Add(noRoomRetryInterval)
 	}
 	if job.withheld {
 		c.retryWithheld()
@@ -123,7 +130,9 @@ func (c *consumerGroup) install(j *targetJob) {
 	for i := range j.members {
 		each := &j.members[i]
 		if m := each.member; c.members[m.ID] == m && m.sameSubscription(&each.row.profile) {
-			m.target, m.targeted, m.reached = each.target, true, false
+			m.target = each.target
+			m.targeted = true
+			m.reached = false
 		}
 	}
 	if j.unassigned > 0 {
@@ -135,7 +144,9 @@ func (c *consumerGroup) install(j *targetJob) {
 		c.group.log().Info("kafka: a "+c.kind()+" group has a new target assignment",
 			"epoch", j.epoch, "members", len(j.members), "assignor", j.assignor)
 	}
-	c.targeting.epoch, c.targeting.topics, c.targeting.partitions = j.epoch, j.topics, j.partitions
+	c.targeting.epoch = j.epoch
+	c.targeting.topics = j.topics
+	c.targeting.partitions = j.partitions
 }
 
 // targetJob computes one target from a copy of the group.

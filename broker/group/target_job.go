@@ -20,7 +20,8 @@ import (
 func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 	// Static members first, as the range assignor needs them. Any fixed order serves the other.
 	slices.SortFunc(j.members, func(a, b jobMember) int {
-		x, y := &a.row, &b.row
+		x := &a.row
+		y := &b.row
 		return cmp.Or(cmp.Compare(min(len(y.Instance), 1), min(len(x.Instance), 1)),
 			cmp.Compare(x.Instance, y.Instance), cmp.Compare(x.ID, y.ID))
 	})
@@ -29,7 +30,8 @@ func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 		return err
 	}
 	var subscriptions [][]catalog.Entry
-	g, known := &assignor.Group{}, map[subscriptionKey]int{}
+	g := &assignor.Group{}
+	known := map[subscriptionKey]int{}
 	for i := range j.members {
 		m := &j.members[i]
 		key := keyOf(&m.row.profile)
@@ -38,7 +40,8 @@ func (j *targetJob) run(ctx context.Context, c *Coordinator) error {
 			if err != nil {
 				return err
 			}
-			known[key], subscriptions = len(subscriptions), append(subscriptions, entries)
+			known[key] = len(subscriptions)
+			subscriptions = append(subscriptions, entries)
 		}
 		g.Members = append(g.Members, known[key])
 	}
@@ -81,7 +84,8 @@ func (j *targetJob) index(g *assignor.Group, subscriptions [][]catalog.Entry) []
 	topics := slices.SortedFunc(maps.Values(byID), func(a, b catalog.Entry) int { return bytes.Compare(a.ID[:], b.ID[:]) })
 	hashes := make([]uint64, len(subscriptions))
 	for s, entries := range subscriptions {
-		indexes, identity := make([]int, len(entries)), []byte(nil)
+		indexes := make([]int, len(entries))
+		var identity []byte
 		for i, e := range entries {
 			indexes[i], _ = indexOf(topics, e.ID)
 		}
@@ -90,7 +94,8 @@ func (j *targetJob) index(g *assignor.Group, subscriptions [][]catalog.Entry) []
 		for _, i := range indexes {
 			identity = binary.BigEndian.AppendUint32(append(identity, topics[i].ID[:]...), uint32(topics[i].Partitions))
 		}
-		g.Subscriptions, hashes[s] = append(g.Subscriptions, indexes), xxh3.Hash(identity)
+		g.Subscriptions = append(g.Subscriptions, indexes)
+		hashes[s] = xxh3.Hash(identity)
 	}
 	var all []byte
 	for _, s := range g.Members {

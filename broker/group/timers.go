@@ -21,7 +21,8 @@ func (a timerHeap) Len() int           { return len(a) }
 func (a timerHeap) Less(i, j int) bool { return a[i].timer.at.Before(a[j].timer.at) }
 func (a timerHeap) Swap(i, j int) {
 	a[i], a[j] = a[j], a[i]
-	a[i].timer.index, a[j].timer.index = i, j
+	a[i].timer.index = i
+	a[j].timer.index = j
 }
 
 // Push implements heap.Interface.
@@ -84,7 +85,8 @@ func (t *term) expireDue() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for len(t.timers) > 0 {
-		g, now := t.timers[0], t.now()
+		now := t.now()
+		g := t.timers[0]
 		if g.timer.at.After(now) {
 			return g.timer.at.Sub(now)
 		}

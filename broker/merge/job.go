@@ -44,7 +44,9 @@ type selection struct {
 
 // addJobs cuts a listing into jobs, and reports whether it came to the end.
 func (c *cycle) addJobs(ctx context.Context, p *pipeline, r ops.FindBatchesToMergeRequest, s selection) (complete bool, err error) {
-	m, next, late := c.merger, &job{keys: map[int64]string{}}, false
+	m := c.merger
+	next := &job{keys: map[int64]string{}}
+	late := false
 	err = m.pages(ctx, r, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
 		keys := make(map[int64]string, len(page.Files))
 		for _, f := range page.Files {
@@ -73,7 +75,8 @@ func (j *job) hasRoom(r *run, window int64) bool {
 }
 
 func (j *job) add(r run, keys map[int64]string) {
-	j.runs, j.rows = append(j.runs, r), j.rows+len(r.rows)
+	j.runs = append(j.runs, r)
+	j.rows = j.rows + len(r.rows)
 	if r.inPlace {
 		return
 	}
@@ -94,14 +97,18 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers
 		for k := range rows {
 			rows[k].BatchToMerge = &p.Batches[k]
 		}
-		life, shard := rewrite.ClassOf(ops.Lifetime{Ms: p.LifetimeMs, Compacted: p.Compacted}), int32(0)
+		life := rewrite.ClassOf(ops.Lifetime{Ms: p.LifetimeMs, Compacted: p.Compacted})
+		shard := int32(0)
 		if brokers.ranges > 0 {
 			shard = rangeOf(p, int32(len(brokers.nodes))).index
 		}
 		for len(rows) > 0 {
 			r := firstRun(rows)
-			r.log, r.life, r.shard = ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}, life, shard
-			r.inPlace, rows = expiresTooSoon(p) || !r.worthCopying(level), rows[len(r.rows):]
+			r.log = ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}
+			r.life = life
+			r.shard = shard
+			r.inPlace = expiresTooSoon(p) || !r.worthCopying(level)
+			rows = rows[len(r.rows):]
 			if full := len(rows) > 0 || len(r.rows) == ops.MaxReplaced || r.bytes >= rewrite.RowBytes; full || !s.fullRuns {
 				runs = append(runs, r)
 			}
@@ -112,9 +119,11 @@ func (s *selection) runs(partitions []ops.PartitionToMerge, level int32, brokers
 
 // firstRun takes as many rows as one may replace, and at least one.
 func firstRun(rows []rewrite.Row) run {
-	n, bytes := 1, rows[0].ByteSize
+	n := 1
+	bytes := rows[0].ByteSize
 	for n < min(len(rows), ops.MaxReplaced) && rows[n].Magic == rows[0].Magic && bytes+rows[n].ByteSize <= rewrite.RowBytes {
-		n, bytes = n+1, bytes+rows[n].ByteSize
+		bytes = bytes + rows[n].ByteSize
+		n = n + 1
 	}
 	return run{rows: rows[:n], bytes: bytes}
 }
@@ -139,7 +148,8 @@ func (r *run) splitAtDamage() (runs []run) {
 		if n < 0 {
 			n = len(rows)
 		}
-		part.rows, rows = rows[:max(n, 1)], rows[max(n, 1):]
+		part.rows = rows[:max(n, 1)]
+		rows = rows[max(n, 1):]
 		for _, one := range part.rows {
 			part.bytes += one.ByteSize
 		}

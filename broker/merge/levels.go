@@ -37,7 +37,8 @@ type levelSummary struct {
 func (c *cycle) mergeUpper(ctx context.Context) (again bool, err error) {
 	m := c.merger
 	shard, shards, ok := c.ring.shard(c.turn())
-	deadline, before := m.worker.Clock.Now().Add(upperBudget), c.swapped
+	deadline := m.worker.Clock.Now().Add(upperBudget)
+	before := c.swapped
 	for level := int32(1); ok && level <= 2; level++ {
 		r := ops.FindBatchesToMergeRequest{
 			Level: level, Shard: shard, Shards: shards, ByPosition: c.ring.ranges > 0, MaxTimestamp: c.maxCommitMs,
@@ -75,7 +76,8 @@ func (c *cycle) planLevel(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 	if depth := summary.sweepDepth(c.merger.sizes.window, sharing); r.Level == 1 && depth > 0 {
 		cut, err := c.findCut(ctx, r, depth)
 		if err != nil || cut > 0 {
-			r.MaxTimestamp, r.MaxBatchesPerPartition = cut, drainRows
+			r.MaxTimestamp = cut
+			r.MaxBatchesPerPartition = drainRows
 			return r, &selection{}, err
 		}
 	}
@@ -93,7 +95,8 @@ func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 	// Two rows, since a marker says nothing about the size of the others.
 	r.MaxBatchesPerPartition = 2
 	if r.Level == 2 {
-		r.MinCount, r.MaxBatchesPerPartition = drainRows/2, 1
+		r.MinCount = drainRows / 2
+		r.MaxBatchesPerPartition = 1
 	}
 	err = c.merger.partitions(ctx, r, func(p *ops.PartitionToMerge) {
 		if size := p.Batches[0].ByteSize; size < largeRow && !expiresTooSoon(p) {
@@ -101,7 +104,8 @@ func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 			s.rows[min(p.Count, drainRows)] += p.Count
 		}
 		if p.Count >= drainRows/2 && worthDraining(r.Level, p) {
-			s.longest, s.draining = max(s.longest, p.Count), s.draining+1
+			s.longest = max(s.longest, p.Count)
+			s.draining = s.draining + 1
 		}
 	})
 	return s, err
@@ -142,7 +146,8 @@ func (s *levelSummary) mostHave(depth int64) bool {
 // findCut is the time up to which a typical partition has depth rows, or 0 if those are too young.
 // All partitions are cut at that one time, so that each object is read in one sweep only.
 func (c *cycle) findCut(ctx context.Context, r ops.FindBatchesToMergeRequest, depth int64) (int64, error) {
-	r.MinCount, r.MaxBatchesPerPartition = depth, depth
+	r.MinCount = depth
+	r.MaxBatchesPerPartition = depth
 	var times []int64
 	sampled := 0
 	err := c.merger.pages(ctx, r, func(page *ops.FindBatchesToMergeResponse) (bool, error) {

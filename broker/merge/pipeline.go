@@ -76,8 +76,11 @@ func (p *pipeline) add(j *job) error {
 	if err := cmp.Or(p.recordError(nil), err); err != nil {
 		return err
 	}
-	objects, put := m.layOut(j, p.cycle.maxItems), make(chan struct{})
-	p.fromEnd, p.lastBytes, p.lastPut = !p.fromEnd, bytes, put
+	objects := m.layOut(j, p.cycle.maxItems)
+	put := make(chan struct{})
+	p.fromEnd = !p.fromEnd
+	p.lastBytes = bytes
+	p.lastPut = put
 	go func() {
 		defer close(put)
 		_ = p.recordError(m.putAll(p.ctx, objects)) // the next add, or finish, returns it
@@ -181,7 +184,8 @@ func (m *Merger) discardAll(ctx context.Context, objects []*object) {
 // recordSwap counts the result of a swap, and reports whether any row is in the object now. Damage counts only if its row
 // still existed: an object is also missing when another broker has merged it.
 func (c *cycle) recordSwap(o *object, response *ops.MergeBatchesResponse) (used bool) {
-	m, t := c.merger, Totals{}
+	m := c.merger
+	t := Totals{}
 	for i, b := range o.request.Batches {
 		if response.Batches[i].Error != ops.None {
 			t.Refused++
@@ -189,7 +193,10 @@ func (c *cycle) recordSwap(o *object, response *ops.MergeBatchesResponse) (used 
 		}
 		c.swapped++
 		if b.ByteOffset != rewrite.None {
-			t.Merged, t.Replaced, t.Objects, t.Bytes = t.Merged+1, t.Replaced+b.Replaced, 1, o.request.FileSize
+			t.Merged = t.Merged + 1
+			t.Replaced = t.Replaced + b.Replaced
+			t.Objects = 1
+			t.Bytes = o.request.FileSize
 		} else if damage := o.damage[i]; damage != nil {
 			t.Damaged++
 			m.logLimiter.Say("damage", func() {

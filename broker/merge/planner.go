@@ -108,13 +108,16 @@ func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[partiti
 	busy := map[partitionRange]int64{} // the oldest commit of partitions that have enough rows for a sweep
 	err = c.merger.pages(ctx, heads, func(page *ops.FindBatchesToMergeResponse) (bool, error) {
 		if oldest == nil {
-			oldest, c.partitions = map[partitionRange]int64{}, 0
-			c.ring, c.maxItems = newRing(page.NodeIDs, self, page.Ranges), int(page.MaxItems)
+			oldest = map[partitionRange]int64{}
+			c.partitions = 0
+			c.ring = newRing(page.NodeIDs, self, page.Ranges)
+			c.maxItems = int(page.MaxItems)
 			c.canReclaim = page.Ranges > 0 // the same feature level brought both
 		}
 		for i := range page.Partitions {
 			p := &page.Partitions[i]
-			s, file := rangeOf(p, max(c.ring.ranges, 1)), p.Batches[0].FileID
+			s := rangeOf(p, max(c.ring.ranges, 1))
+			file := p.Batches[0].FileID
 			oldest[s] = min(cmp.Or(oldest[s], file), file)
 			at := p.Batches[0].LogAppendTimestamp
 			if p.Count >= sweepFiles && s != allPartitions {
@@ -135,7 +138,9 @@ func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[partiti
 func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, partitions int) (b backlog, err error) {
 	depth := min(max(backlogRows*int(s.of)/max(partitions, 1), 2*sweepFiles), backlogFiles)
 	r := s.narrow(ops.FindBatchesToMergeRequest{MaxTimestamp: upTo, MaxBatchesPerPartition: int64(depth)})
-	files, known := map[int64]sourceFile{}, int64(math.MaxInt64) // of later files, not all rows are listed
+	// of later files, not all rows are listed
+	files := map[int64]sourceFile{}
+	known := int64(math.MaxInt64)
 	err = m.partitions(ctx, r, func(p *ops.PartitionToMerge) {
 		for i := range p.Batches {
 			row := &p.Batches[i]
@@ -145,7 +150,8 @@ func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, pa
 			}
 		}
 		if len(p.Batches) == depth {
-			known, b.truncated = min(known, p.Batches[depth-1].FileID), true
+			known = min(known, p.Batches[depth-1].FileID)
+			b.truncated = true
 		}
 	})
 	committed := int64(0)
@@ -165,7 +171,8 @@ const maxFileSize = 1 << 40
 // listFiles is listRange for all partitions. It reads only the rows of the files.
 func (m *Merger) listFiles(ctx context.Context, oldest, upTo int64, maxItems int) (b backlog, err error) {
 	r := ops.ListFilesRequest{After: strconv.FormatInt(oldest-1, 10), Limit: int64(min(maxItems, 500)), State: store.FileUploaded.String()}
-	prefix, committed := m.prefix(), int64(0)
+	prefix := m.prefix()
+	committed := int64(0)
 	for seen := 0; seen < backlogFiles; seen += int(r.Limit) {
 		page, err := m.planner.ListFiles(ctx, &r, m.readOptions()...)
 		if err != nil {

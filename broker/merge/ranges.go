@@ -18,7 +18,9 @@ var allPartitions = partitionRange{0, 1}
 // narrow limits a listing to the range. A control plane that has reported no ranges is never asked for one.
 func (s partitionRange) narrow(r ops.FindBatchesToMergeRequest) ops.FindBatchesToMergeRequest {
 	if s.of > 1 {
-		r.Shard, r.Shards, r.ByPosition = s.index, s.of, true
+		r.Shard = s.index
+		r.Shards = s.of
+		r.ByPosition = true
 	}
 	return r
 }
@@ -39,14 +41,17 @@ func (r ring) ownRange() (partitionRange, ring) {
 		return allPartitions, r
 	}
 	s := partitionRange{int32(r.self * int(r.ranges) / len(r.nodes)), r.ranges}
-	from, to := r.firstOwner(s), r.firstOwner(partitionRange{s.index + 1, s.of})
+	from := r.firstOwner(s)
+	to := r.firstOwner(partitionRange{s.index + 1, s.of})
 	return s, ring{nodes: r.nodes[from:to], self: r.self - from}
 }
 
 // updateRangeLag lets every broker report the lag of all ranges, given the oldest unmerged commit of the busy ones. The rows
 // of a quiet range were not due before this broker saw it become busy.
 func (c *cycle) updateRangeLag(oldest map[partitionRange]int64) {
-	m, since, due := c.merger, map[partitionRange]int64{}, int64(0)
+	m := c.merger
+	since := map[partitionRange]int64{}
+	due := int64(0)
 	for s, committed := range oldest {
 		since[s] = cmp.Or(m.busySince[s], m.worker.Clock.Now().UnixMilli())
 		at := max(committed+m.config.MinAge.Milliseconds(), since[s])
@@ -66,7 +71,8 @@ type stall struct {
 // takeOverRange merges a range at level 0 in which none of its brokers, nor any other that is ahead in line, has made progress.
 // It reports whether it has merged anything.
 func (c *cycle) takeOverRange(ctx context.Context, oldest map[partitionRange]int64) (merged bool, err error) {
-	m, stalls := c.merger, map[partitionRange]stall{}
+	m := c.merger
+	stalls := map[partitionRange]stall{}
 	now := m.worker.Clock.Now()
 	for s, file := range oldest {
 		last := m.stalls[s]

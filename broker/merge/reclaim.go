@@ -117,9 +117,11 @@ func (r *reclaim) indexOldFiles(ctx context.Context) error {
 
 // scanClass goes through the objects of one class, page by page.
 func (r *reclaim) scanClass(ctx context.Context, request ops.FindFilesToReclaimRequest) error {
-	class, after := store.DeadClass(request.Class), &r.after[request.Class]
+	class := store.DeadClass(request.Class)
+	after := &r.after[request.Class]
 	for {
-		request.After, request.DeadBefore = *after, max(r.settledBefore(class), r.erasedBefore())
+		request.After = *after
+		request.DeadBefore = max(r.settledBefore(class), r.erasedBefore())
 		if request.DeadBefore <= 0 {
 			*after = ""
 			return nil
@@ -188,7 +190,7 @@ func (r *reclaim) planFile(ctx context.Context, f *ops.FileToReclaim) error {
 	r.storage.Dead -= min(max(f.Size-f.LiveBytes, 0), maxFileSize) * int64(len(r.ring.nodes))
 	for i := range response.Batches {
 		b := &response.Batches[i]
-		if b.ExpiresAt != 0 && b.ExpiresAt < p.expiryBefore || b.Unmerged && !b.Trashed && p.awaitsMerging {
+		if (b.ExpiresAt != 0 && b.ExpiresAt < p.expiryBefore) || (b.Unmerged && !b.Trashed && p.awaitsMerging) {
 			r.deferred[f.FileID] = deferral{until: time.UnixMilli(r.horizon()).Add(expiryGrace)}
 			continue
 		}

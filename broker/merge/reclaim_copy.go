@@ -57,7 +57,8 @@ func (r *reclaim) add(ctx context.Context, f *ops.FileToReclaim, b *ops.BatchInF
 
 // runPlannedJob reads the planned rows, writes them into new objects, and commits these.
 func (r *reclaim) runPlannedJob(ctx context.Context) error {
-	m, j := r.merger, r.next
+	m := r.merger
+	j := r.next
 	r.next = (moveJob{})
 	if len(j.runs) == 0 {
 		return nil
@@ -98,10 +99,12 @@ func (r *reclaim) layOut(rows []movedRow) (objects []*object) {
 		}
 		size := int64(len(content))
 		if o == nil || one.life != life || len(o.moves) == r.maxItems || o.request.FileSize+size > m.config.MaxObjectBytes {
-			o, life = &object{request: ops.MergeBatchesRequest{ObjectKey: m.swapper.NextKey()}}, one.life
+			o = &object{request: ops.MergeBatchesRequest{ObjectKey: m.swapper.NextKey()}}
+			life = one.life
 			objects = append(objects, o)
 		}
-		one.MoveBatch.ByteOffset, one.MoveBatch.ByteSize = o.request.FileSize, size
+		one.MoveBatch.ByteOffset = o.request.FileSize
+		one.MoveBatch.ByteSize = size
 		o.moves = append(o.moves, one.MoveBatch)
 		o.append(content)
 	}
@@ -144,7 +147,8 @@ func (r *reclaim) commit(ctx context.Context, o *object) error {
 	var t Totals
 	for _, b := range response.Batches {
 		if b.Error == ops.None {
-			t.Moved, t.MovedBytes = t.Moved+1, request.FileSize
+			t.Moved = t.Moved + 1
+			t.MovedBytes = request.FileSize
 		}
 	}
 	if t.Moved == 0 {

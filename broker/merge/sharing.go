@@ -50,7 +50,8 @@ func (r ring) ahead(slot int64) (nodes []string) {
 // shard is this broker's range of partitions in the turn-th interval of the epoch, if it has one.
 func (r ring) shard(turn int64) (shard, shards int32, ok bool) {
 	n := int64(len(r.nodes))
-	shard, shards = int32((int64(r.self)+turn/shardTurns)%n), int32(n)
+	shard = int32((int64(r.self) + turn/shardTurns) % n)
+	shards = int32(n)
 	if r.ranges == 0 {
 		shards = min(shards, maxShards)
 	}
@@ -67,7 +68,8 @@ type takeover struct {
 // due reports whether this broker should merge from a file on, although others are ahead in line.
 func (t *takeover) due(now time.Time, file int64, ahead []string, each time.Duration) bool {
 	if file != t.file {
-		t.file, t.since = file, now
+		t.file = file
+		t.since = now
 	}
 	for node, at := range t.skipped {
 		if now.Sub(at) >= skipStalledFor {

@@ -42,7 +42,7 @@ func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 	if m.prepared != nil {
 		first = first[:countBefore(first, m.prepared.firstFile)]
 	}
-	if len(later) == 0 && m.prepared == nil && !b.truncated && !m.worthSweep(first) || len(first) == 0 {
+	if (len(later) == 0 && m.prepared == nil && !b.truncated && !m.worthSweep(first)) || len(first) == 0 {
 		return untilNextInterval, nil
 	}
 	ahead := c.owners.ahead(m.slotOf(first[0]))
@@ -56,7 +56,7 @@ func (c *cycle) sweep(ctx context.Context, b *backlog) (time.Duration, error) {
 }
 
 func (c *cycle) sweepAlone(ctx context.Context, b *backlog) (time.Duration, error) {
-	if len(b.files) == 0 || !b.truncated && c.merger.prepared == nil && !c.merger.worthSweep(b.files) {
+	if len(b.files) == 0 || (!b.truncated && c.merger.prepared == nil && !c.merger.worthSweep(b.files)) {
 		return untilNextInterval, nil
 	}
 	files := b.files
@@ -120,7 +120,8 @@ func (m *Merger) nextWindow(files []sourceFile) int {
 		if n > 0 && (bytes >= even || bytes+f.size > m.sizes.window || rows+f.rows > rewrite.JobRows || n == windowFiles) {
 			return n
 		}
-		bytes, rows = bytes+f.size, rows+f.rows
+		bytes = bytes + f.size
+		rows = rows + f.rows
 	}
 	return len(files)
 }
@@ -137,7 +138,8 @@ func (m *Merger) bySlot(files []sourceFile, upTo int64) (slots [][]sourceFile) {
 		for n < len(files) && m.slotOf(files[n]) == m.slotOf(files[0]) {
 			n++
 		}
-		slots, files = append(slots, files[:n]), files[n:]
+		slots = append(slots, files[:n])
+		files = files[n:]
 	}
 	return slots
 }

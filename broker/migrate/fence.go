@@ -15,7 +15,8 @@ func (c *Controller) recordFence(ctx context.Context, t *ops.TopicInfo, config a
 		if !control.Fenced && !config.Fenced() {
 			control.Original = config.OwnOfFence()
 		}
-		control.Fenced, control.FenceEpoch = true, c.plane.LeaderEpoch()
+		control.Fenced = true
+		control.FenceEpoch = c.plane.LeaderEpoch()
 	})
 }
 

@@ -52,7 +52,8 @@ func strayError(topics []string) error {
 // searchAboveSeal reads up to the ends that cluster has, where a periodic look fetches only once. It shares what it finds with the
 // view, by which status reports and switch restores a fence.
 func (c *Controller) searchAboveSeal(ctx context.Context, t *ops.TopicInfo, cluster *admin.Cluster) observation {
-	source, seen := cluster.Topics[t.TopicName], c.view.observation(t.TopicID)
+	seen := c.view.observation(t.TopicID)
+	source := cluster.Topics[t.TopicName]
 	if source.Err != nil {
 		return observation{err: source.Err}
 	}
@@ -61,7 +62,8 @@ func (c *Controller) searchAboveSeal(ctx context.Context, t *ops.TopicInfo, clus
 		seen.err = c.watchSealed(ctx, t, cluster, &seen)
 		advanced = seen.err == nil && !seen.stray && !maps.Equal(before, seen.checked)
 	}
-	seen.at, seen.partitions = time.Now(), source.Partitions
+	seen.at = time.Now()
+	seen.partitions = source.Partitions
 	c.view.setObservation(t.TopicID, seen)
 	for i, p := range source.Partitions {
 		if seen.checked[i] < p.End { // such as records that are not replicated yet

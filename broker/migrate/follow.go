@@ -27,7 +27,9 @@ var (
 
 // checkIdentity returns one of those errors, or nil.
 func checkIdentity(t *ops.TopicInfo, cluster *admin.Cluster) error {
-	switch m, source := &t.Migration, cluster.Topics[t.TopicName]; {
+	m := &t.Migration
+	source := cluster.Topics[t.TopicName]
+	switch {
 	case cluster.ID != m.SourceClusterID:
 		return fmt.Errorf("%w: %s instead of %s", errOtherCluster, cluster.ID, m.SourceClusterID)
 	case source.Missing():
@@ -67,7 +69,8 @@ func (c *Controller) follow(ctx context.Context, topics []*ops.TopicInfo) error 
 	cluster.ReadEnds(ctx)
 	c.view.forgetOld()
 	return forEach(topics, func(t *ops.TopicInfo) error {
-		source, seen := cluster.Topics[t.TopicName], c.view.observation(t.TopicID)
+		seen := c.view.observation(t.TopicID)
+		source := cluster.Topics[t.TopicName]
 		var err error
 		switch {
 		case sourceChanged(source.Err) && sourceChanged(seen.err): // once could be a broker with old metadata
@@ -81,7 +84,9 @@ func (c *Controller) follow(ctx context.Context, topics []*ops.TopicInfo) error 
 		if errors.Is(err, errConflict) { // the next round has the new state
 			err = nil
 		}
-		seen.at, seen.partitions, seen.err = time.Now(), source.Partitions, cmp.Or(source.Err, err)
+		seen.at = time.Now()
+		seen.partitions = source.Partitions
+		seen.err = cmp.Or(source.Err, err)
 		c.view.setObservation(t.TopicID, seen)
 		return nil
 	})
@@ -127,7 +132,8 @@ func (c *Controller) watchSealed(ctx context.Context, t *ops.TopicInfo, cluster 
 	if err != nil {
 		return err
 	}
-	source, own := cluster.Topics[t.TopicName], logs[t.TopicName]
+	source := cluster.Topics[t.TopicName]
+	own := logs[t.TopicName]
 	checked := map[int]int64{}
 	maps.Copy(checked, seen.checked)
 	seen.checked = checked

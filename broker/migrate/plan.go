@@ -53,7 +53,8 @@ func (c *Controller) Plan(ctx context.Context, r *api.PlanMigrationRequest) (*ap
 	if err != nil {
 		return nil, err
 	}
-	plan.Problems, plan.Unknown = append(plan.Problems, problems...), append(plan.Unknown, unknown...)
+	plan.Problems = append(plan.Problems, problems...)
+	plan.Unknown = append(plan.Unknown, unknown...)
 	return plan, nil
 }
 
@@ -200,7 +201,8 @@ func (c *Controller) readGroups(ctx context.Context, topics []string) (groups []
 func inventory[T any](ctx context.Context, plan *api.PlanMigrationResponse, what string, list func(context.Context) ([]T, error)) []T {
 	items, err := list(ctx)
 	if err == nil && len(items) > maxListed {
-		items, err = items[:maxListed], fmt.Errorf("only %d of %d are listed", maxListed, len(items))
+		err = fmt.Errorf("only %d of %d are listed", maxListed, len(items))
+		items = items[:maxListed]
 	}
 	if err != nil {
 		plan.Unknown = append(plan.Unknown, fmt.Sprintf("the source's %s: %v", what, err))

@@ -91,7 +91,7 @@ func (s *subjects) apply(rawKey, rawValue []byte) {
 			Encoding  []json.RawMessage `json:"encodingRules"`
 		} `json:"ruleSet"`
 	}
-	if json.Unmarshal(rawKey, &key) != nil || rawValue != nil && json.Unmarshal(rawValue, &value) != nil {
+	if json.Unmarshal(rawKey, &key) != nil || (rawValue != nil && json.Unmarshal(rawValue, &value) != nil) {
 		return
 	}
 	versions := s.versions[key.Subject]

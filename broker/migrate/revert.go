@@ -71,7 +71,7 @@ func (c *Controller) requestRevert(
 	switch m := &t.Migration; {
 	case m.Reverting && !r.Force:
 		return nil
-	case m.Control.SwitchID != "" || m.State == ops.StateSwitchPending && !m.Reverting:
+	case m.Control.SwitchID != "" || (m.State == ops.StateSwitchPending && !m.Reverting):
 		return invalid("topic %s is being switched: wait for the outcome, or run cpnode migrate switch --cancel", t.TopicName)
 	case r.Force && !m.Unsealed():
 		return invalid("topic %s is switched, so its newest records are only here: revert it without --force", t.TopicName)
@@ -91,9 +91,11 @@ func (c *Controller) requestRevert(
 	}
 	response.Notes = harm.Notes
 	err = c.setControl(ctx, t, func(control *store.MigrationControl) {
-		control.Force, control.Failure = r.Force, ""
+		control.Force = r.Force
+		control.Failure = ""
 		if harm.ForeignFence {
-			control.Fenced, control.FenceEpoch = true, c.plane.LeaderEpoch()
+			control.Fenced = true
+			control.FenceEpoch = c.plane.LeaderEpoch()
 		}
 	})
 	if err != nil {
@@ -222,7 +224,7 @@ func (c *Controller) returnToSource(ctx context.Context, t *ops.TopicInfo) error
 		return err
 	}
 	switch config := cluster.Topics[t.TopicName].Config; {
-	case t.Migration.Control.Fenced || config.Fenced() && c.ownsFence(t):
+	case t.Migration.Control.Fenced || (config.Fenced() && c.ownsFence(t)):
 		if err := c.recordFence(ctx, t, config); err != nil {
 			return err
 		}

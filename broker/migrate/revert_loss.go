@@ -43,7 +43,8 @@ func offsetsOnlyHere(t *ops.TopicInfo, l *ops.LogInfo, source admin.Partition) i
 	if t.Migration.FollowsSource() { // it is about to delete them too
 		return 0
 	}
-	start, end := l.LogStartOffset, copiedEnd(l)
+	end := copiedEnd(l)
+	start := l.LogStartOffset
 	shared := min(end, source.End) - max(start, source.Start)
 	return max(0, end-start) - max(0, shared)
 }

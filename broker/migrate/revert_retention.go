@@ -45,7 +45,7 @@ func stricterConfigs(here, there map[string]string) (stricter []string) {
 	lower := func(key string) bool { return limitOf(there, key) < limitOf(here, key) }
 
 	var keys []string
-	if onlyThere("compact") || onlyThere("delete") && limited {
+	if onlyThere("compact") || (onlyThere("delete") && limited) {
 		keys = append(keys, "cleanup.policy")
 	}
 	if onBoth("delete") {

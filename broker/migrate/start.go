@@ -73,7 +73,8 @@ func match(topics map[string]*admin.Topic, patterns []string) ([]string, error) 
 		found := false
 		for name, t := range topics {
 			if ok, _ := path.Match(pattern, name); ok && !t.Internal { // a malformed pattern matches nothing
-				matched[name], found = true, true
+				matched[name] = true
+				found = true
 			}
 		}
 		if !found {
@@ -85,7 +86,8 @@ func match(topics map[string]*admin.Topic, patterns []string) ([]string, error) 
 }
 
 func (c *Controller) checkCopyable(s *selection, name string) error {
-	source, existing := s.Topics[name], s.existing[name]
+	source := s.Topics[name]
+	existing := s.existing[name]
 	switch {
 	case source.Err != nil:
 		return source.Err
@@ -95,7 +97,7 @@ func (c *Controller) checkCopyable(s *selection, name string) error {
 		return fmt.Errorf("topic %s is being reverted: wait for the outcome", name)
 	case existing != nil && isActive(existing) && checkIdentity(existing, s.Cluster) != nil:
 		return fmt.Errorf("topic %s is the copy of another topic of that name: revert it first", name)
-	case existing != nil && (isActive(existing) || isCopy(existing) && source.Config.Fenced()):
+	case existing != nil && (isActive(existing) || (isCopy(existing) && source.Config.Fenced())):
 		return nil // the command is repeated
 	case existing != nil && name == schemasTopic:
 		return fmt.Errorf("topic %s already exists in this cluster, and its schemas may have the same ids as others at the source: "+

@@ -124,7 +124,8 @@ func (c *Controller) offsetAt(ctx context.Context, l *ops.LogInfo, timestamp int
 // update takes a step if the migration is still as t has it, and brings t up to date either way.
 func (c *Controller) update(ctx context.Context, t *ops.TopicInfo, r ops.UpdateMigrationRequest) error {
 	for {
-		r.TopicID, r.Version = t.TopicID, t.Migration.Version
+		r.TopicID = t.TopicID
+		r.Version = t.Migration.Version
 		response, err := c.plane.UpdateMigration(ctx, &r)
 		if err != nil {
 			return err
@@ -152,7 +153,8 @@ func (c *Controller) setControl(ctx context.Context, t *ops.TopicInfo, change fu
 
 func sameControl(a, b store.MigrationControl) bool {
 	if len(a.Original)+len(b.Original) == 0 {
-		a.Original, b.Original = nil, nil
+		a.Original = nil
+		b.Original = nil
 	}
 	return reflect.DeepEqual(a, b)
 }

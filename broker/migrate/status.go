@@ -154,7 +154,7 @@ func (c *Controller) groupsOf(groups []groupcopy.Group, topics []string) (found 
 				group.OtherTopics = append(group.OtherTopics, name)
 			}
 		}
-		if len(group.Topics) > 0 || g.Denied && len(topics) > 0 {
+		if len(group.Topics) > 0 || (g.Denied && len(topics) > 0) {
 			found = append(found, group)
 		}
 	}

@@ -63,7 +63,10 @@ func hasLeftSource(t *ops.TopicInfo) bool { return !isUnsealed(t) || t.Migration
 func (c *Controller) withdraw(ctx context.Context, members []*ops.TopicInfo, failure error) error {
 	return forEach(members, func(t *ops.TopicInfo) error {
 		return c.setControl(ctx, t, func(control *store.MigrationControl) {
-			control.SwitchID, control.QuietMs, control.TimeoutMs, control.Force = "", 0, 0, false
+			control.SwitchID = ""
+			control.QuietMs = 0
+			control.TimeoutMs = 0
+			control.Force = false
 			if isUnsealed(t) {
 				control.Failure = messageOf(failure, maxFailureBytes)
 			}
@@ -103,8 +106,11 @@ func (c *Controller) requestSwitch(ctx context.Context, r *api.SwitchMigrationRe
 	id := switchID(topics)
 	return forEach(topics, func(t *ops.TopicInfo) error {
 		return c.setControl(ctx, t, func(control *store.MigrationControl) {
-			control.SwitchID, control.Failure = id, ""
-			control.QuietMs, control.TimeoutMs, control.Force = r.QuietMs, r.TimeoutMs, r.Force
+			control.SwitchID = id
+			control.Failure = ""
+			control.QuietMs = r.QuietMs
+			control.TimeoutMs = r.TimeoutMs
+			control.Force = r.Force
 		})
 	})
 }

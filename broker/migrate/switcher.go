@@ -165,7 +165,8 @@ func (s *switcher) checkReady(ctx context.Context, topics []*ops.TopicInfo, quie
 		if err := cluster.Err(); err != nil {
 			return err
 		}
-		s.target, s.targetAt = cluster, time.Now()
+		s.target = cluster
+		s.targetAt = time.Now()
 	}
 	logs, err := s.logsOf(ctx, topics...)
 	if err != nil {
@@ -218,7 +219,8 @@ func (s *switcher) sealWhenDrained(ctx context.Context, topics []*ops.TopicInfo)
 	if err != nil {
 		return err
 	}
-	s.drained, s.drainedAt = map[ops.LogRef]position{}, time.Now()
+	s.drained = map[ops.LogRef]position{}
+	s.drainedAt = time.Now()
 	for _, t := range topics {
 		for _, l := range logs[t.TopicName] {
 			s.drained[ops.LogRef{TopicID: t.TopicID, Partition: l.Partition}] = position{t.Migration.Attempt, l.HighWatermark}

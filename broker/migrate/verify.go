@@ -39,7 +39,8 @@ func (c *Controller) Verify(ctx context.Context, r *api.VerifyMigrationRequest) 
 		return nil, err
 	}
 	config := verify.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}
-	t, l := topics[0], &logs[r.Topic][r.Partition]
+	t := topics[0]
+	l := &logs[r.Topic][r.Partition]
 	result, err := verify.Partition(ctx, config, t, l, r.Offset)
 	response := &api.VerifyMigrationResponse{
 		Equal: result.Equal, Explained: result.Explained, Difference: result.Difference, NextOffset: result.NextOffset,

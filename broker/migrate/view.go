@@ -36,7 +36,9 @@ type view struct {
 func (v *view) begin() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.observations, v.groups, v.fenceDoubtAt = nil, nil, time.Now()
+	v.observations = nil
+	v.groups = nil
+	v.fenceDoubtAt = time.Now()
 }
 
 func (v *view) observation(id store.TopicID) observation {

@@ -24,7 +24,7 @@ var migrationBugs = []mutation.Row{
 			overlay.Change{File: "ops/migration.go", Old: "l.OpenTransactions(),", New: "0,"}, migrating("calm", migration.SealedOpen),
 		}},
 	{"migration: truncation ignored", "broker/internal/copier/fetcher.go",
-		"= p.leaderEpoch, p.epoch", "= p.leaderEpoch, -1", migrating("source-truncation", migration.NotStopped)},
+		"asked.LastFetchedEpoch = p.epoch", "asked.LastFetchedEpoch = -1", migrating("source-truncation", migration.NotStopped)},
 	{"migration: moved group overwritten", "ops/copy_offsets_by_partition.go",
 		"	case !exists:\n		return copied", "	case !exists || !old.Copied():\n		return copied",
 		migrating("rolled-back-group", migration.Overwritten)},

@@ -53,7 +53,8 @@ func Check(ctx context.Context, child store.Child, dir string) (r Report, err er
 
 // checkLocked is Check of a directory that the caller has locked.
 func checkLocked(ctx context.Context, child store.Child, dir string, id *Identity) (r Report, err error) {
-	r.NodeID, r.ClusterID = id.NodeID, id.ClusterText()
+	r.ClusterID = id.ClusterText()
+	r.NodeID = id.NodeID
 	if r.State, err = child.Check(ctx, filepath.Join(dir, StateFile)); err != nil {
 		return r, err
 	}
@@ -113,7 +114,8 @@ func (r *Report) findSnapshot(dir string) error {
 	if err != nil {
 		r.Problem = err.Error()
 	}
-	r.SnapshotIndex, r.received = at.Index, at.Received
+	r.SnapshotIndex = at.Index
+	r.received = at.Received
 	return nil
 }
 

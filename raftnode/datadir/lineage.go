@@ -90,7 +90,8 @@ func fenceNodeBrokers(tx *store.WriteTx) error {
 	var rows []store.Broker
 	err := tx.Brokers(func(id int32, b *store.Broker) bool {
 		if b.NodeID != "" && !b.Fenced {
-			ids, rows = append(ids, id), append(rows, *b)
+			rows = append(rows, *b)
+			ids = append(ids, id)
 		}
 		return true
 	})
@@ -114,13 +115,15 @@ func emptyGroups(tx *store.WriteTx, from string) (next *string, err error) {
 			next = &id
 			return false, nil
 		}
-		ids, rows = append(ids, id), append(rows, *g)
+		rows = append(rows, *g)
+		ids = append(ids, id)
 		return true, nil
 	})
 	now := max(time.Now().UnixMilli(), tx.Meta().LastClockMs)
 	for i := 0; i < len(ids) && err == nil; i++ {
 		if g := rows[i]; g.Members > 0 {
-			g.Members, g.EmptySince = 0, now
+			g.Members = 0
+			g.EmptySince = now
 			err = errors.Join(tx.PutGroupState(g.ID, nil), dropMembers(tx, g.ID), tx.PutGroup(ids[i], g))
 		}
 	}
@@ -150,7 +153,8 @@ func makeReadOnly(s *store.Store, owner string) error {
 		if err != nil {
 			return err
 		}
-		lineage.Archive, lineage.Other = store.ArchiveReadOnly, owner
+		lineage.Archive = store.ArchiveReadOnly
+		lineage.Other = owner
 		return tx.SetLineage(lineage)
 	})
 }

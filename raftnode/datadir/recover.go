@@ -97,7 +97,8 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 	if err != nil {
 		return r, fmt.Errorf("the node has left its cluster and is not recovered yet; run it again, with peers: %w", err)
 	}
-	r.NewInstance, r.NewClusterID = next.Instance.String(), next.Cluster.String()
+	r.NewInstance = next.Instance.String()
+	r.NewClusterID = next.Cluster.String()
 	return r, nil
 }
 
@@ -147,19 +148,24 @@ func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 	servers := at.Configuration.Servers
-	r.LastIndex, r.LastTerm, r.ahead = at.Index, at.Term, r.AppliedIndex > at.Index
+	r.LastIndex = at.Index
+	r.LastTerm = at.Term
+	r.ahead = r.AppliedIndex > at.Index
 	err = log.Each(at.Index+1, func(entry *raft.Log) error {
 		if entry.Type == raft.LogConfiguration {
 			servers = raft.DecodeConfiguration(entry.Data).Servers
 		}
-		r.LastIndex, r.LastTerm = entry.Index, entry.Term
+		r.LastIndex = entry.Index
+		r.LastTerm = entry.Term
 		if entry.Index == r.AppliedIndex && entry.Term == appliedTerm {
 			r.ahead = false
 		}
 		return nil
 	})
 	if r.ahead {
-		r.LastIndex, r.LastTerm, servers = r.AppliedIndex, appliedTerm, at.Configuration.Servers
+		r.LastIndex = r.AppliedIndex
+		r.LastTerm = appliedTerm
+		servers = at.Configuration.Servers
 	}
 	return servers, err
 }
@@ -167,7 +173,8 @@ func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64
 // recovered is what the node goes on as, and with whom.
 func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identity, []raft.Server, error) {
 	next := *id
-	next.Members, next.Removed = nil, false
+	next.Members = nil
+	next.Removed = false
 	rand.Read(next.Instance[:]) // never fails
 	h := sha256.Sum256([]byte(id.Cluster.String() + "\n" + next.Instance.String() + "\n"))
 	copy(next.Cluster[:], h[:])
@@ -227,7 +234,8 @@ func rewriteMembers(
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
 	config := raft.DefaultConfig()
-	config.LocalID, config.Logger = servers[0].ID, hclog.NewNullLogger()
+	config.LocalID = servers[0].ID
+	config.Logger = hclog.NewNullLogger()
 	if err := r.goOn(config, machine, log, snapshots, raft.Configuration{Servers: servers}); err != nil {
 		return nil, err
 	}

@@ -183,7 +183,8 @@ func (s *Snapshots) Receive() (*store.Receiver, error) {
 	defer s.mu.Unlock()
 	if r := s.received; r != nil {
 		r.receiver.Abort()
-		s.received, s.given = nil, r.meta.ID
+		s.received = nil
+		s.given = r.meta.ID
 	}
 	return s.Store.Receive()
 }
@@ -226,7 +227,8 @@ func (s *snapshotSink) Close() error {
 	}
 	s.to.mu.Lock()
 	defer s.to.mu.Unlock()
-	s.to.received, s.to.given = s, ""
+	s.to.received = s
+	s.to.given = ""
 	return nil
 }
 

@@ -19,7 +19,7 @@ const addressLines = 1024
 func (b *addressBook) heard(id raft.ServerID, addr string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if _, known := b.said[id]; b.said == nil || !known && len(b.said) >= addressLines {
+	if _, known := b.said[id]; b.said == nil || (!known && len(b.said) >= addressLines) {
 		b.said = map[raft.ServerID]string{}
 	}
 	b.said[id] = addr

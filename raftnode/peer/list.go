@@ -16,7 +16,8 @@ type Peer struct {
 // CheckList says what is wrong with the peers that the node self was given: each of them is there
 // once, and it is one of them. No peers are no error.
 func CheckList(peers []Peer, self string) error {
-	ids, addrs := map[string]bool{}, map[string]bool{}
+	ids := map[string]bool{}
+	addrs := map[string]bool{}
 	for _, p := range peers {
 		if !ValidNodeID(p.ID) {
 			return fmt.Errorf("%q is not a valid node ID", p.ID)

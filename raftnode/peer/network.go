@@ -259,7 +259,8 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 	secret := nw.options.Security.sharedSecret(conn)
 	mine := &Hello{Party: nw.options.Self(), Want: want}
 	if secret != nil {
-		mine.Nonce, mine.TrimsSecret = newNonce(), true
+		mine.Nonce = newNonce()
+		mine.TrimsSecret = true
 	}
 	helloFrame, err := writeGreeting(conn, []byte{byte(kind), networkVersion}, mine)
 	if err != nil {

@@ -67,7 +67,8 @@ func (p *pipeline) notice(leader Leader, news uint64) {
 	p.sending <- struct{}{}
 	defer func() { <-p.sending }()
 	// The term is read last: if it is still that of the messages, no other leader has decided this commit index.
-	m, commit := p.sent, leader.CommitIndex()
+	m := p.sent
+	commit := leader.CommitIndex()
 	if leader.CurrentTerm() != m.Term || m.LeaderCommitIndex >= news || p.ended.Load() {
 		return
 	}
@@ -82,7 +83,9 @@ func (p *pipeline) notice(leader Leader, news uint64) {
 func (p *pipeline) send(m *raft.AppendEntriesRequest) (raft.AppendFuture, error) {
 	next := *m
 	if n := len(m.Entries); n > 0 {
-		next.Entries, next.PrevLogEntry, next.PrevLogTerm = nil, m.Entries[n-1].Index, m.Entries[n-1].Term
+		next.PrevLogTerm = m.Entries[n-1].Term
+		next.PrevLogEntry = m.Entries[n-1].Index
+		next.Entries = nil
 	}
 	future, err := p.AppendPipeline.AppendEntries(m, new(raft.AppendEntriesResponse))
 	if err == nil {

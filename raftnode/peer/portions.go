@@ -31,12 +31,14 @@ func portion(entries []*raft.Log) []*raft.Log {
 // inPortions sends the entries of a request, until a portion is not taken. The request then has
 // those that were: raft goes on behind the last entry in it, and meets there what was wrong.
 func inPortions(request *raft.AppendEntriesRequest, send func(*raft.AppendEntriesRequest) (taken bool, err error)) error {
-	all, began := request.Entries, time.Now()
+	all := request.Entries
+	began := time.Now()
 	for done := 0; ; {
 		part := *request
 		part.Entries = portion(all[done:])
 		if done > 0 {
-			part.PrevLogEntry, part.PrevLogTerm = all[done-1].Index, all[done-1].Term
+			part.PrevLogEntry = all[done-1].Index
+			part.PrevLogTerm = all[done-1].Term
 		}
 		taken, err := send(&part)
 		if done == 0 && (err != nil || !taken) {
@@ -60,7 +62,7 @@ func (t *Transport) AppendEntries(
 	return inPortions(request, func(part *raft.AppendEntriesRequest) (bool, error) {
 		var said raft.AppendEntriesResponse
 		err := t.NetworkTransport.AppendEntries(id, target, part, &said)
-		if first || err == nil && said.Success {
+		if first || (err == nil && said.Success) {
 			*response = said
 		}
 		first = false

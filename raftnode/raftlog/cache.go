@@ -51,9 +51,11 @@ func (c *Cache) StoreLogs(entries []*raft.Log) error {
 	defer c.mu.Unlock()
 	for _, entry := range entries {
 		if n := len(c.newest); n > 0 && entry.Index != c.newest[n-1].Index+1 {
-			c.newest, c.bytes = nil, 0
+			c.newest = nil
+			c.bytes = 0
 		}
-		c.newest, c.bytes = append(c.newest, *entry), c.bytes+len(entry.Data)
+		c.newest = append(c.newest, *entry)
+		c.bytes = c.bytes + len(entry.Data)
 	}
 	for len(c.newest) > cachedEntries || c.bytes > cachedBytes {
 		c.bytes -= len(c.newest[0].Data)
@@ -65,7 +67,8 @@ func (c *Cache) StoreLogs(entries []*raft.Log) error {
 // DeleteRange implements raft.LogStore.
 func (c *Cache) DeleteRange(first, last uint64) error {
 	c.mu.Lock()
-	c.newest, c.bytes = nil, 0
+	c.newest = nil
+	c.bytes = 0
 	c.mu.Unlock()
 	return c.Store.DeleteRange(first, last)
 }

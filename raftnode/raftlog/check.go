@@ -57,7 +57,8 @@ func Check(path string) (Report, error) {
 	}
 	err = c.checkContents(path)
 	if errors.Is(err, ErrDamaged) || errors.Is(err, wal.ErrDamaged) || errors.Is(err, ErrLost) {
-		r.Problem, err = err.Error(), nil
+		r.Problem = err.Error()
+		err = nil
 	}
 	r.Digest = hex.EncodeToString(c.hash.Sum(nil))
 	return r, err
@@ -120,7 +121,8 @@ func (c *logChecker) checkBuckets(path string) error {
 		for err := range tx.Check() {
 			c.problem("page structure: %v", err)
 		}
-		entries, promises := tx.Bucket([]byte(logBucket)), tx.Bucket([]byte(promiseBucket))
+		entries := tx.Bucket([]byte(logBucket))
+		promises := tx.Bucket([]byte(promiseBucket))
 		if entries == nil || promises == nil {
 			c.problem("a bucket is missing")
 			return nil

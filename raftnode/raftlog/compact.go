@@ -69,7 +69,8 @@ func copyFile(from, path string) (err error) {
 	}
 	defer func() { err = errors.Join(err, source.Close()) }()
 	o := boltOptions(false)
-	o.NoSync, o.NoGrowSync = true, true
+	o.NoSync = true
+	o.NoGrowSync = true
 	to, err := bbolt.Open(path, 0o600, o)
 	if err != nil {
 		return err

@@ -69,7 +69,8 @@ func (s *Store) openEntries(kind string, o wal.Options) error {
 		return err
 	}
 	if saved == nil && (last > 0 || kind == BoltDB) {
-		s.entries, s.kind = boltEntries{s.bolt}, BoltDB
+		s.entries = boltEntries{s.bolt}
+		s.kind = BoltDB
 		return nil
 	}
 	log, err := wal.Open(walDir(s.path), list, o)
@@ -79,7 +80,8 @@ func (s *Store) openEntries(kind string, o wal.Options) error {
 	case errors.Is(err, wal.ErrListLost):
 		err = fmt.Errorf("%w: %w; empty the data directory and restart the node: it rejoins as a learner", ErrLost, err)
 	}
-	s.entries, s.kind = log, WAL
+	s.entries = log
+	s.kind = WAL
 	return err
 }
 

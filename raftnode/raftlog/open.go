@@ -69,7 +69,8 @@ func Open(path string, o Options) (*Store, error) {
 		return nil, fmt.Errorf("open raft log: %w", err)
 	}
 	s := newStore(o, bolt)
-	s.path, s.bolt = path, bolt
+	s.path = path
+	s.bolt = bolt
 	if err := s.loadTerms(); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", path, err), bolt.Close())
 	}
@@ -86,7 +87,8 @@ func Read(path string) (*Store, error) {
 		return nil, err
 	}
 	s := newStore(Options{}, bolt)
-	s.path, s.bolt = path, bolt
+	s.path = path
+	s.bolt = bolt
 	if err := s.openEntries(BoltDB, wal.Options{ReadOnly: true}); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}

@@ -88,7 +88,8 @@ func (s *Store) KeepTerm(term uint64) error {
 	if s.options.BeforeTerm != nil {
 		s.options.BeforeTerm(s.term.Load())
 	}
-	key, sealed := keyCurrentTerm, binary.BigEndian.AppendUint64(nil, s.term.Load())
+	key := keyCurrentTerm
+	sealed := binary.BigEndian.AppendUint64(nil, s.term.Load())
 	err := s.insist(s.Set(key, sealed), func() error { return s.Set(key, sealed) })
 	if lacksSpace(err) {
 		runtime.Goexit() // the node stops, and raft would panic

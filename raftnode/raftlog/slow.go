@@ -60,5 +60,5 @@ func (p *slowness) run(now time.Time) (run, hangs time.Duration) {
 func (p *slowness) wasSlowWithin(now time.Time, within time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return now.Sub(p.slowAt) < within || !p.began.IsZero() && p.isSlow(now.Sub(p.began))
+	return now.Sub(p.slowAt) < within || (!p.began.IsZero() && p.isSlow(now.Sub(p.began)))
 }

@@ -89,7 +89,8 @@ func (s *Store) Size() (size Size, err error) {
 		return size, err
 	}
 	pages := s.bolt.Stats()
-	size.File, size.Free = info.Size(), int64((pages.FreePageN+pages.PendingPageN)*os.Getpagesize())
+	size.File = info.Size()
+	size.Free = int64((pages.FreePageN + pages.PendingPageN) * os.Getpagesize())
 	size.Segments, err = wal.Bytes(walDir(s.path))
 	return size, err
 }

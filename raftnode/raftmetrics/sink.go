@@ -58,7 +58,9 @@ func newSink() *sink {
 	for _, l := range table {
 		t := &target{line: l}
 		if first := byName[l.name]; first != nil {
-			t.counter, t.gauge, t.histogram = first.counter, first.gauge, first.histogram
+			t.counter = first.counter
+			t.gauge = first.gauge
+			t.histogram = first.histogram
 		} else {
 			s.vectors = append(s.vectors, t.open())
 			byName[l.name] = t
@@ -71,7 +73,8 @@ func newSink() *sink {
 
 // open makes the metric of the line.
 func (t *target) open() prometheus.Collector {
-	name, labels := prefix+t.name, t.labels()
+	labels := t.labels()
+	name := prefix + t.name
 	switch t.kind {
 	case counter:
 		t.counter = prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: t.help}, labels)

@@ -65,7 +65,8 @@ func (s *Store) Upload(ctx context.Context, p ops.LogRef, from *segmentlog.Segme
 // copyBatches copies a segment, and returns its index.
 func copyBatches(ctx context.Context, w io.Writer, from *segmentlog.SegmentFile) ([][2]int64, error) {
 	r := segmentlog.NewReader(fmt.Sprintf("segment %d", from.Base), from, 0)
-	index, next := [][2]int64{}, from.Base
+	index := [][2]int64{}
+	next := from.Base
 	var frame []byte
 	for {
 		position := r.Position()

@@ -66,7 +66,8 @@ func (l *Log) append(batches []switchover.Batch) error {
 
 // follow checks that batches continue the log, and returns the epochs that it then has.
 func (l *Log) follow(batches []switchover.Batch) (epochs, error) {
-	grown, next := l.epochs, l.active().next
+	next := l.active().next
+	grown := l.epochs
 	for _, b := range batches {
 		err := checkBatch(b)
 		if err == nil && b.BaseOffset != next {

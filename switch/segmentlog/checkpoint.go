@@ -119,7 +119,10 @@ func (l *Log) checkpoint() checkpoint {
 
 // restore takes the offsets over from a checkpoint.
 func (l *Log) restore(c checkpoint) {
-	l.logStart, l.localStart, l.flushed, l.highWatermark = c.LogStart, c.LocalLogStart, c.Flushed, c.HighWatermark
+	l.logStart = c.LogStart
+	l.localStart = c.LocalLogStart
+	l.flushed = c.Flushed
+	l.highWatermark = c.HighWatermark
 	for _, e := range c.Epochs {
 		l.epochs = append(l.epochs, switchover.EpochStart{Epoch: int32(e[0]), Start: e[1]})
 	}

@@ -99,7 +99,8 @@ func (l *Log) raiseLogStart(offset int64) {
 	if offset <= l.logStart {
 		return
 	}
-	l.logStart, l.localStart = offset, max(l.localStart, offset)
+	l.logStart = offset
+	l.localStart = max(l.localStart, offset)
 	l.epochs = l.epochs.within(offset, l.active().next)
 	l.generation++
 }

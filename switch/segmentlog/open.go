@@ -169,10 +169,14 @@ func (l *Log) recover() error {
 
 // readActive builds the index of the active segment and learns the epochs of its batches.
 func (l *Log) readActive(s *segment) error {
-	name, length := l.path(segmentName(s.base)), s.size
+	name := l.path(segmentName(s.base))
+	length := s.size
 	r := NewReader(name, io.NewSectionReader(s.file, 0, length), 0)
 	r.next = s.base
-	s.next, s.size, s.index, s.indexed = s.base, 0, nil, true
+	s.next = s.base
+	s.size = 0
+	s.index = nil
+	s.indexed = true
 	for {
 		b, err := r.Next()
 		if err != nil {
@@ -189,7 +193,9 @@ func (l *Log) readActive(s *segment) error {
 // cutTorn ends the active segment where reading it ended with err, if nothing that was
 // flushed lies behind. What is cut cannot come back with a later crash: it is synced.
 func (l *Log) cutTorn(s *segment, length int64, err error) error {
-	name, clean, lost := l.path(segmentName(s.base)), errors.Is(err, io.EOF), s.next < l.flushed
+	name := l.path(segmentName(s.base))
+	clean := errors.Is(err, io.EOF)
+	lost := s.next < l.flushed
 	switch {
 	case clean && lost:
 		return corrupt(name, s.size, fmt.Sprintf("the file ends before offset %d, which was flushed", l.flushed))

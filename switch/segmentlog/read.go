@@ -79,7 +79,8 @@ func (l *Log) index(p place) {
 	l.state.Lock()
 	defer l.state.Unlock()
 	if l.generation == p.generation {
-		p.seg.index, p.seg.indexed = index, true
+		p.seg.index = index
+		p.seg.indexed = true
 	}
 }
 

@@ -68,7 +68,8 @@ func (s *segment) floor(offset int64) int64 {
 
 // cut forgets the batches from position on, the first of which begins at next.
 func (s *segment) cut(next, position int64) {
-	s.next, s.size = next, position
+	s.next = next
+	s.size = position
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].position >= position })
 	s.index = s.index[:i:i]
 }

@@ -37,7 +37,8 @@ func (l *Log) boundary(offset int64) (place, error) {
 	p := l.placeIn(s, s.floor(offset))
 	l.state.RUnlock()
 	from, base, err := p.seek(offset)
-	p.from, p.end = from, base
+	p.from = from
+	p.end = base
 	return p, err
 }
 
@@ -70,7 +71,8 @@ func (l *Log) publishEnd(p place) []*segment {
 	l.segments = l.segments[:keep:keep]
 	p.seg.cut(p.end, p.from)
 	l.epochs = l.epochs.before(p.end)
-	l.logStart, l.localStart = min(l.logStart, p.end), min(l.localStart, p.end)
+	l.logStart = min(l.logStart, p.end)
+	l.localStart = min(l.localStart, p.end)
 	l.highWatermark = min(l.highWatermark, p.end)
 	l.generation++
 	return gone
@@ -122,7 +124,9 @@ func (l *Log) empty(offset, logStart int64, starts epochs) error {
 	gone := slices.Concat(l.doomed, l.segments)
 	l.doomed = nil
 	l.segments = []*segment{{base: offset, next: offset, indexed: true}}
-	l.logStart, l.localStart, l.highWatermark = logStart, offset, offset
+	l.logStart = logStart
+	l.localStart = offset
+	l.highWatermark = offset
 	l.epochs = starts.within(logStart, offset)
 	l.generation++
 	l.state.Unlock()

@@ -36,6 +36,6 @@ var inlineMutations = []mutation.Row{
 		"\tw.awaitCommits(s, stop)\n", "",
 		test("./broker/internal/write", "TestWideProducersPutABoundedBacklogBeforeOthers")},
 	{"busy producer takes the rate of quiet ones", "broker/internal/write/fairness.go",
-		" || b.quiet && !path.quietRate.high", "",
+		"return !path.rate.high || (b.quiet && !path.quietRate.high)", "return !path.rate.high",
 		test("./broker/internal/write", "TestQuietProducersStayInlineBesideABusyOne")},
 }

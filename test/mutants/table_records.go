@@ -38,5 +38,7 @@ var recordMutations = []mutation.Row{
 	{"another cluster's objects taken for orphans", "purger/orphans.go",
 		`case owner != "":`, `case owner == "none":`, test("./cmd/cpnode", "TestObjectsOfOtherClustersAreNoOrphans")},
 	{"retention moves over a classic prefix", "ops/enforce_retention.go",
-		"return l, true, prefix || knowsTiers(tx)", "return l, true, prefix && false || knowsTiers(tx)", test("./ops", "TestGoldenTraces")},
+		"return l, true, prefix || (knowsTiers(tx) && olderElsewhere(&l)), err",
+		"return l, true, (prefix && false) || (knowsTiers(tx) && olderElsewhere(&l)), err",
+		test("./ops", "TestGoldenTraces")},
 }

@@ -15,7 +15,7 @@ var shareMutations = []mutation.Row{
 	{"aborted records acquired", "broker/internal/read/feed_batch.go",
 		"b.empty() || c.isAborted(b)", "b.empty()", test("./broker", "TestShareGroupsAndTransactions")},
 	{"compacted offsets acquired", "broker/internal/read/feed_batch.go",
-		"copied, holesOf(copied)", "copied, nil", test("./broker", "TestCompactedOffsetsTakeNoRoomInTheWindow")},
+		"batch.holes = holesOf(copied)", "batch.holes = nil", test("./broker", "TestCompactedOffsetsTakeNoRoomInTheWindow")},
 	{"last attempt shares its response", "broker/internal/share/acquire.go",
 		"if q.retries != noLimit { // no other", "if q.retries < 0 { // no other",
 		test("./broker", "TestLastAttemptDoesNotWaitBehindABusyPartition")},

@@ -15,7 +15,7 @@ var transactionReadMutations = []mutation.Row{
 	{"txn reads: a partition at its last stable offset stays active", "broker/internal/read/session.go",
 		"case p.fetchOffset >= p.end():", "case p.fetchOffset >= p.highWatermark:", test(readPath, "TestPartitionAtTheLastStableOffsetCostsNoLook")},
 	{"txn reads: a session keeps its partitions parked under a new isolation level", "broker/internal/read/fetch.go",
-		"f.accessVersion, f.isolation = version, level\n\t\tf.session.each(f.session.activate)", "f.accessVersion, f.isolation = version, level",
+		"f.isolation = level\n\t\tf.session.each(f.session.activate)", "f.isolation = level",
 		test(readPath, "TestIsolationLevelChangesWithinASession")},
 	{"txn reads: a look-up finds an open transaction's record", "broker/internal/read/lookup.go",
 		"if s.Offset >= s.limit {", "if false {", test(readPath, "TestLookupWithReadCommitted")},

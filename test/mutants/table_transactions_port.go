@@ -13,7 +13,7 @@ var transactionPortMutations = []mutation.Row{
 	{"txn port: a batch is bound although its partition was not added", "broker/produce.go",
 		"if open.partitions[batch.Log] {", "if true {", test("./broker", "TestAWaitingBatchStaysOut")},
 	{"txn port: offsets are not bound to their transaction", "broker/txn_offset_commit.go",
-		"t.ChecksNumber, t.Number = true,", "t.ChecksNumber, t.Number = false,", test("./broker", "TestWaitingOffsetsStayOut")},
+		"t.ChecksNumber = true", "t.ChecksNumber = false", test("./broker", "TestWaitingOffsetsStayOut")},
 	{"txn port: require_stable is ignored", "broker/offset_fetch.go",
 		"Pending: stable,", "Pending: false,", test("./broker", "TestOffsetsArePendingUntilTheEnd")},
 	{"txn port: Produce needs no permission on the transactional ID", "broker/produce.go",

@@ -1,7 +1,9 @@
-// Command linerules checks the two rules for lines of Go code that `make lint` adds to golangci-lint:
+// Command linerules checks the rules for lines of Go code that `make lint` adds to golangci-lint:
 //
 //   - A line has at most 140 columns. A tab counts as four.
 //   - The header of an if statement assigns only what its condition tests.
+//   - A statement assigns the results of one expression. A swap and the clauses of a for loop are exempt.
+//   - An expression that mixes && and || has parentheses.
 //
 // Older files still break them. backlog.txt has the number of findings in each such file, which must not grow.
 // `make lint-backlog` writes the present numbers, after a cleanup or a move of files. The backlog is why golangci-lint's

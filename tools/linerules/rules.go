@@ -30,9 +30,21 @@ func checkFile(path string) ([]finding, error) {
 	}
 	var findings []finding
 	inRawString := map[int]bool{} // these lines cannot be wrapped
+	inLoopHeader := map[ast.Stmt]bool{} // a for clause has room for only one statement
 	for node := range ast.Preorder(file) {
 		first := positions.Position(node.Pos()).Line
 		switch node := node.(type) {
+		case *ast.ForStmt:
+			inLoopHeader[node.Init] = true
+			inLoopHeader[node.Post] = true
+		case *ast.AssignStmt:
+			if len(node.Rhs) > 1 && !inLoopHeader[node] && !isSwap(node) {
+				findings = append(findings, finding{first, "the statement assigns several expressions; give each its own line"})
+			}
+		case *ast.BinaryExpr:
+			if node.Op == token.LOR && (isConjunction(node.X) || isConjunction(node.Y)) {
+				findings = append(findings, finding{first, "the expression mixes && and ||; add parentheses, or name a part of it"})
+			}
 		case *ast.IfStmt:
 			if !testsItsHeader(node) {
 				findings = append(findings, finding{first, "the condition does not test what the if header does; move that to its own line"})
@@ -50,6 +62,18 @@ func checkFile(path string) ([]finding, error) {
 		}
 	}
 	return findings, nil
+}
+
+// isSwap accepts `a, b = b, a`, which separate statements could not say without a temporary variable.
+func isSwap(s *ast.AssignStmt) bool {
+	return len(s.Rhs) == 2 &&
+		types.ExprString(s.Lhs[0]) == types.ExprString(s.Rhs[1]) &&
+		types.ExprString(s.Lhs[1]) == types.ExprString(s.Rhs[0])
+}
+
+func isConjunction(e ast.Expr) bool {
+	binary, ok := e.(*ast.BinaryExpr)
+	return ok && binary.Op == token.LAND
 }
 
 // testsItsHeader accepts `if v, ok := m[k]; ok`: of the results of one expression, the condition needs to test only one.

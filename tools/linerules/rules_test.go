@@ -27,13 +27,20 @@ func TestRules(t *testing.T) {
 		{"no header", "if a {}", 0},
 		{"one of two results", "if v, ok := m[k]; ok {}", 0},
 		{"a field of the result", "if r := g(); r.ok {}", 0},
-		{"two values, both tested", "if a, b := g(), h(); a < b {}", 0},
-		{"two values, one tested", "if a, b := g(), h(); a {}", 1},
+		{"two values, both tested", "if a, b := g(), h(); a < b {}", 1},
+		{"two values, one tested", "if a, b := g(), h(); a {}", 2},
 		{"another field", "if e.state = to; e.size > 0 {}", 1},
 		{"a tested counter", "if n++; n > 3 {}", 0},
 		{"an untested counter", "if n++; done {}", 1},
 		{"a call", "if g(); done {}", 1},
 		{"else if", "if a {} else if b = g(); c {}", 1},
+		{"two results", "a, b := g()", 0},
+		{"two expressions", "a, b = g(), 1", 1},
+		{"a swap", "s[i], s[j] = s[j], s[i]", 0},
+		{"half a swap", "a, b = b, nil", 1},
+		{"a for clause", "for i, j := 0, n; i < j; i, j = i+1, j-1 {}", 0},
+		{"mixed operators", "_ = a || b && c", 1},
+		{"mixed operators with parentheses", "_ = (a && b) || (c && (d || e))", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "p.go")

@@ -40,7 +40,7 @@ func BodyFormat(h http.Header) (wire.Format, *ops.Error) {
 	mediaType, params, err := mime.ParseMediaType(contentType)
 	f, ok := FormatOf(mediaType)
 	charset, given := params["charset"]
-	if err != nil || !ok || given && !strings.EqualFold(charset, "utf-8") {
+	if err != nil || !ok || (given && !strings.EqualFold(charset, "utf-8")) {
 		return wire.JSON, ops.Errorf(ops.UnsupportedMediaType, "Content-Type: %q is neither %s nor %s",
 			contentType, MediaTypes[wire.JSON], MediaTypes[wire.Msgpack])
 	}
@@ -66,10 +66,12 @@ func AnswerFormat(h http.Header, body wire.Format) (wire.Format, *ops.Error) {
 			return f, nil
 		}
 	}
-	best, quality := body, 0.0
+	best := body
+	quality := 0.0
 	for part := range strings.SplitSeq(strings.Join(accept, ","), ",") {
 		if f, q := accepted(part, body); q > quality {
-			best, quality = f, q
+			best = f
+			quality = q
 		}
 	}
 	if quality == 0 {
@@ -87,7 +89,8 @@ func accepted(part string, body wire.Format) (wire.Format, float64) {
 	}
 	f, ok := FormatOf(mediaType)
 	if mediaType == "*/*" || mediaType == "application/*" {
-		f, ok = body, true
+		f = body
+		ok = true
 	}
 	quality := 1.0
 	if q, given := params["q"]; given {

@@ -62,14 +62,19 @@ type object = map[string]any
 func ref(kind, name string) object { return object{"$ref": "#/components/" + kind + "/" + name} }
 
 func (o *Operation) describe(components *wire.Components, recorded Example) object {
-	request, response := components.Request(o.Request), components.Answer(o.Answer)
-	kind, headers, options := "read", []string{protocol.HeaderAppliedIndex, protocol.HeaderStaleness},
-		[]string{protocol.ParamConsistency, protocol.ParamMaxStaleness, protocol.ParamMinIndex}
+	request := components.Request(o.Request)
+	response := components.Answer(o.Answer)
+	kind := "read"
+	headers := []string{protocol.HeaderAppliedIndex, protocol.HeaderStaleness}
+	options := []string{protocol.ParamConsistency, protocol.ParamMaxStaleness, protocol.ParamMinIndex}
 	if o.Write {
-		kind, headers, options = "write", []string{protocol.HeaderIndex}, nil
+		kind = "write"
+		headers = []string{protocol.HeaderIndex}
+		options = nil
 	}
 	if o.Admin {
-		kind, options = "cluster", options[:min(1, len(options))]
+		kind = "cluster"
+		options = options[:min(1, len(options))]
 	}
 	responses := object{"200": object{"description": "Executed; individual items may still report errors.",
 		"headers": headerRefs(headers...), "content": content(response, recorded.Response)}}

@@ -22,7 +22,8 @@ type Page struct {
 func (p *Page) methods(components *wire.Components) object {
 	all := object{"get": p.describe(components)}
 	for method, summary := range p.Also {
-		name, described := strings.ToLower(method), p.describe(components)
+		name := strings.ToLower(method)
+		described := p.describe(components)
 		described["operationId"], described["summary"] = name+"-"+path.Base(p.Path), summary
 		all[name] = described
 	}
@@ -30,9 +31,11 @@ func (p *Page) methods(components *wire.Components) object {
 }
 
 func (p *Page) describe(components *wire.Components) object {
-	body, description := object{}, "Success."
+	body := object{}
+	description := "Success."
 	if p.Item != nil {
-		body["schema"], description = components.Answer(p.Item), "A stream of events; the schema is that of the data of each."
+		body["schema"] = components.Answer(p.Item)
+		description = "A stream of events; the schema is that of the data of each."
 	}
 	answer := object{"description": description, "content": object{p.MediaType: body}}
 	responses := object{"200": answer}

@@ -28,7 +28,8 @@ type watchedCopy struct {
 func (c *Copies) Apply(e *ops.WatchEvent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before, updated := len(c.byID), false
+	before := len(c.byID)
+	updated := false
 	if e.Kind == ops.WatchReset || c.byID == nil {
 		c.byID = map[store.TopicID]watchedCopy{}
 	}

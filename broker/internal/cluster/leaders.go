@@ -18,7 +18,8 @@ type Leaders []Broker
 // zones of equal size, a broker's range in this order lies inside its zonal range. So clients without a zone add no partition
 // to any broker.
 func interleaved(all []Broker) Leaders {
-	size, rank := map[string]int{}, make(map[int32]int, len(all))
+	size := map[string]int{}
+	rank := make(map[int32]int, len(all))
 	for i := range all {
 		rank[all[i].ID] = size[all[i].Rack]
 		size[all[i].Rack]++
@@ -59,10 +60,12 @@ func (l Leaders) ByID(id int32) *Broker {
 
 // rendezvous picks a broker by rendezvous hashing, so a broker that joins or leaves moves only its own share.
 func (l Leaders) rendezvous(of uint64) int32 {
-	leader, best := int32(-1), uint64(0)
+	leader := int32(-1)
+	best := uint64(0)
 	for i := range l {
 		if score := placement.Mix(of ^ placement.Mix(uint64(l[i].ID))); leader < 0 || score > best {
-			leader, best = l[i].ID, score
+			leader = l[i].ID
+			best = score
 		}
 	}
 	return leader

@@ -75,7 +75,8 @@ func (l *Lookup) Current(ctx context.Context, c *Topics, name string, id store.T
 	if l.known == nil {
 		l.known = map[topicRef]*ops.TopicInfo{}
 	}
-	l.known[ref], l.index = t, max(l.index, read.AppliedIndex)
+	l.index = max(l.index, read.AppliedIndex)
+	l.known[ref] = t
 	return t, nil
 }
 

@@ -83,7 +83,9 @@ func (r *Registry) HasPeerKey(key string) bool {
 func (r *Registry) noteMembership() {
 	now := r.Membership()
 	if ids := slices.Sorted(maps.Keys(r.others)); !slices.Equal(ids, now.ids) {
-		now.Version, now.Since, now.ids = now.Version+1, time.Now(), ids
+		now.Version = now.Version + 1
+		now.Since = time.Now()
+		now.ids = ids
 		now.joined = now.joinTimes(ids)
 	}
 	keys := map[string]time.Time{}

@@ -33,7 +33,8 @@ func (l *Lookup) preload(ctx context.Context, c *Topics) {
 	listed := map[topicRef]bool{}
 	request.EachTopic(func(name string, id store.TopicID) {
 		if ref := refOf(name, id); !listed[ref] && isValidTopicRef(name, id) && c.cached(name, id, 0) == nil {
-			listed[ref], missing = true, append(missing, ref)
+			missing = append(missing, ref)
+			listed[ref] = true
 		}
 	})
 	if len(missing) < 2 {

@@ -96,7 +96,8 @@ const forever = 100 * 365 * 24 * time.Hour
 // extendSession keeps this broker in service until the given time.
 func (r *Registry) extendSession(self Broker, until time.Time) {
 	r.mu.Lock()
-	r.self, r.sessionEnd = self, until
+	r.self = self
+	r.sessionEnd = until
 	r.sessionTimer.Reset(time.Until(until))
 	r.mu.Unlock()
 	r.notify()
@@ -111,7 +112,8 @@ func (r *Registry) notify() {
 	r.notifying.Lock()
 	defer r.notifying.Unlock()
 	r.mu.Lock()
-	self, inService := r.self, r.serving()
+	inService := r.serving()
+	self := r.self
 	r.mu.Unlock()
 	if inService == r.notifiedInService && (!inService || self.Epoch == r.notifiedEpoch) {
 		return
@@ -160,7 +162,8 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 		}
 	}
 	if e.Kind == ops.WatchResetEnd {
-		r.others, r.rebuilding = to, nil
+		r.others = to
+		r.rebuilding = nil
 	}
 	if len(e.Brokers) > 0 || e.Kind == ops.WatchResetEnd {
 		r.noteMembership()
@@ -174,7 +177,7 @@ func (r *Registry) markKnown(timedOut bool) {
 	select {
 	case <-r.known:
 	default:
-		if timedOut || r.started && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch) {
+		if timedOut || (r.started && (r.self.Epoch < 0 || r.others[r.self.ID].Epoch == r.self.Epoch)) {
 			close(r.known)
 		}
 	}

@@ -69,7 +69,8 @@ func (s *ShareClients) refresh(ctx context.Context) {
 		for _, id := range page.ClientIDs {
 			set.ids[id] = true
 		}
-		set.version, request.From = min(set.version, page.Version), page.Next
+		set.version = min(set.version, page.Version)
+		request.From = page.Next
 		if page.Next == "" {
 			s.known.Store(set)
 			return

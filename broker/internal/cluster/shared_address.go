@@ -20,7 +20,8 @@ func (r *Registry) SharedAddressSince(listener string) (since time.Time, shared 
 	for _, times := range byAddress {
 		slices.SortFunc(times, time.Time.Compare)
 		if len(times) > 1 && (!shared || times[1].Before(since)) {
-			since, shared = times[1], true
+			since = times[1]
+			shared = true
 		}
 	}
 	return since, shared

@@ -48,7 +48,7 @@ func NewTopics(plane TopicPlane, lazy bool, finder TopicFinder) *Topics {
 func (c *Topics) Apply(e *ops.WatchEvent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if e.Kind == ops.WatchReset || e.Kind == ops.WatchResetEnd && c.lazy { // a topic loaded during the reset may have missed changes
+	if e.Kind == ops.WatchReset || (e.Kind == ops.WatchResetEnd && c.lazy) { // a topic loaded during the reset may have missed changes
 		clear(c.byName)
 		clear(c.byID)
 	}
@@ -75,7 +75,8 @@ func (c *Topics) Await(ctx context.Context, change api.Info) {
 	defer cancel()
 	for {
 		c.mu.RLock()
-		there, moved := c.index >= int64(change.Index), c.moved.Next()
+		moved := c.moved.Next()
+		there := c.index >= int64(change.Index)
 		c.mu.RUnlock()
 		if there || wake.Wait(ctx, moved) != nil {
 			return

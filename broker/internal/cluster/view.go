@@ -108,7 +108,8 @@ func (v *View) Listing(b *Broker) *Broker {
 
 // SameAddress reports whether both brokers are in service, and the client cannot choose between them.
 func (v *View) SameAddress(id, other int32) bool {
-	a, b := v.All.ByID(id), v.All.ByID(other)
+	a := v.All.ByID(id)
+	b := v.All.ByID(other)
 	return a != nil && b != nil && a.Endpoint == b.Endpoint
 }
 

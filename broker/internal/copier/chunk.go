@@ -33,7 +33,8 @@ func positionOf(l *ops.LogInfo) position {
 	p := position{next: l.HighWatermark, epoch: l.Copy.SourceLeaderEpoch, logStart: l.LogStartOffset}
 	if l.Copy.CaughtUpAt != 0 {
 		p.caughtUpAt = time.UnixMilli(l.Copy.CaughtUpAt)
-		p.recordedAt, p.atEndAt = p.caughtUpAt, p.caughtUpAt
+		p.recordedAt = p.caughtUpAt
+		p.atEndAt = p.caughtUpAt
 	}
 	return p
 }
@@ -136,11 +137,14 @@ func (c *chunk) add(b recordbatch.Batch) {
 	p := c.partition
 	c.commit.BaseOffset = min(c.commit.BaseOffset, b.BaseOffset()) // the log start may lie inside the first batch
 	for gap := recordbatch.AppendGap(nil, b.BaseOffset()-p.next); len(gap) > 0; gap = gap[recordbatch.HeaderBytes:] {
-		c.batches, c.bytes = append(c.batches, gap[:recordbatch.HeaderBytes]), c.bytes+recordbatch.HeaderBytes
+		c.batches = append(c.batches, gap[:recordbatch.HeaderBytes])
+		c.bytes = c.bytes + recordbatch.HeaderBytes
 	}
 	stored := withoutDeleted(b, p.next)
-	c.batches, c.bytes = append(c.batches, stored), c.bytes+len(stored)
-	p.next, p.epoch = b.BaseOffset()+int64(b.LastDelta())+1, max(-1, b.LeaderEpoch())
+	c.batches = append(c.batches, stored)
+	c.bytes = c.bytes + len(stored)
+	p.next = b.BaseOffset() + int64(b.LastDelta()) + 1
+	p.epoch = max(-1, b.LeaderEpoch())
 	c.commit.SourceLeaderEpoch = p.epoch
 	c.noteProducer(b)
 	if b.ProducerID() >= 0 {
@@ -182,7 +186,7 @@ func (c *chunk) noteTransaction(b recordbatch.Batch) {
 	if b.IsControl() {
 		kind = markerKind(b)
 	}
-	if !b.OfTransaction() || b.Count() == 0 || kind == "" || kind == ops.CopiedBegin && c.open[b.ProducerID()] {
+	if !b.OfTransaction() || b.Count() == 0 || kind == "" || (kind == ops.CopiedBegin && c.open[b.ProducerID()]) {
 		return
 	}
 	if c.open == nil {
@@ -212,14 +216,16 @@ func markerKind(b recordbatch.Batch) string {
 func (c *chunk) complete(fetched *kmsg.FetchResponseTopicPartition, now time.Time) bool {
 	p := c.partition
 	if start := min(fetched.LogStartOffset, p.next); start > p.logStart {
-		c.logStart, p.logStart = start, start
+		c.logStart = start
+		p.logStart = start
 	}
 	if p.next >= fetched.HighWatermark && c.stop == nil {
 		p.caughtUpAt = now
 		// Whoever takes over an idle partition must not think that it has lagged.
 		const minIdleMs = 1000
 		if c.bytes > 0 || now.Sub(p.recordedAt).Milliseconds() > max(p.deleteRetentionMs()/4, minIdleMs) {
-			c.commit.CaughtUp, p.recordedAt = true, now
+			c.commit.CaughtUp = true
+			p.recordedAt = now
 		}
 	}
 	return c.commits() || c.logStart > 0 || c.stop != nil

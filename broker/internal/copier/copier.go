@@ -179,7 +179,9 @@ func (c *Copier) resume(ctx context.Context, wanted share) error {
 		}
 		var ready []*partition
 		for i := range state.Responses {
-			switch l, p := &state.Responses[i], found[logs[i]]; {
+			l := &state.Responses[i]
+			p := found[logs[i]]
+			switch {
 			case l.Error != ops.None || l.Copy.Seal != store.Absent:
 			case p.leaderEpoch < l.Copy.SourceLeaderEpoch: // a former leader's log would look truncated
 				problem = p.explain(errors.New("the source names a leader of an earlier epoch"))
@@ -199,7 +201,8 @@ func (p *partition) explain(err error) error {
 
 // findLeaders leaves out a topic that has another id. The raft leader stops its copy.
 func (c *Copier) findLeaders(ctx context.Context, wanted share) (found map[ops.LogRef]*partition, problem error) {
-	request, topics := kmsg.NewPtrMetadataRequest(), map[string]*ops.TopicInfo{}
+	request := kmsg.NewPtrMetadataRequest()
+	topics := map[string]*ops.TopicInfo{}
 	for _, t := range wanted {
 		if topics[t.TopicName] == nil {
 			topics[t.TopicName] = t

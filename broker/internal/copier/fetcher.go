@@ -75,15 +75,20 @@ func indexPartitions(partitions []*partition) source.ByPartition[*partition] {
 
 func fetchRequest(partitions []*partition, maxBytes int) *kmsg.FetchRequest {
 	request := kmsg.NewPtrFetchRequest()
-	request.MinBytes, request.MaxBytes, request.MaxWaitMillis = 1, int32(maxBytes), int32(fetchWait.Milliseconds())
+	request.MinBytes = 1
+	request.MaxBytes = int32(maxBytes)
+	request.MaxWaitMillis = int32(fetchWait.Milliseconds())
 	for i, p := range partitions {
 		if i == 0 || partitions[i-1].log.TopicID != p.log.TopicID {
 			t := p.topic.Load()
 			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: t.TopicName, TopicID: t.Migration.SourceTopicID})
 		}
 		asked := kmsg.NewFetchRequestTopicPartition()
-		asked.Partition, asked.FetchOffset, asked.PartitionMaxBytes = p.log.Partition, p.next, int32(maxBytes)
-		asked.CurrentLeaderEpoch, asked.LastFetchedEpoch = p.leaderEpoch, p.epoch
+		asked.Partition = p.log.Partition
+		asked.FetchOffset = p.next
+		asked.PartitionMaxBytes = int32(maxBytes)
+		asked.CurrentLeaderEpoch = p.leaderEpoch
+		asked.LastFetchedEpoch = p.epoch
 		topic := &request.Topics[len(request.Topics)-1]
 		topic.Partitions = append(topic.Partitions, asked)
 	}
@@ -101,7 +106,9 @@ func (f *fetcher) fetch(ctx context.Context, partitions []*partition, maxBytes i
 		return kerr.ErrorForCode(response.ErrorCode)
 	}
 	var outOfRange []*partition
-	asked, bytes, behind := indexPartitions(partitions), 0, false
+	asked := indexPartitions(partitions)
+	bytes := 0
+	behind := false
 	for _, t := range response.Topics {
 		for i := range t.Partitions {
 			fetched := &t.Partitions[i]
@@ -203,7 +210,8 @@ func (f *fetcher) listOffsets(ctx context.Context, partitions []*partition, time
 	if err != nil {
 		return nil, err
 	}
-	asked, offsets := indexPartitions(partitions), map[*partition]int64{}
+	asked := indexPartitions(partitions)
+	offsets := map[*partition]int64{}
 	for _, t := range response.Topics {
 		for _, listed := range t.Partitions {
 			if listed.ErrorCode == 0 && listed.Offset >= 0 {

@@ -32,20 +32,26 @@ func newObject() *object {
 
 // add joins the chunks of a partition, so that they share a row.
 func (o *object) add(next *chunk) {
-	o.bytes, o.items = o.bytes+next.bytes, o.items+next.items()
+	o.items = o.items + next.items()
+	o.bytes = o.bytes + next.bytes
 	c := o.byPartition[next.partition]
 	if c == nil {
-		o.byPartition[next.partition], o.chunks = next, append(o.chunks, next)
+		o.chunks = append(o.chunks, next)
+		o.byPartition[next.partition] = next
 		return
 	}
 	o.items--
 	c.partition.pending.Add(-1)
-	c.batches, c.bytes = append(c.batches, next.batches...), c.bytes+next.bytes
-	c.logStart, c.stop = max(c.logStart, next.logStart), cmp.Or(c.stop, next.stop)
+	c.batches = append(c.batches, next.batches...)
+	c.bytes = c.bytes + next.bytes
+	c.logStart = max(c.logStart, next.logStart)
+	c.stop = cmp.Or(c.stop, next.stop)
 
-	to, from := &c.commit, &next.commit
+	to := &c.commit
+	from := &next.commit
 	to.SourceLeaderEpoch = max(to.SourceLeaderEpoch, from.SourceLeaderEpoch)
-	to.CaughtUp, to.DirectWrite = to.CaughtUp || from.CaughtUp, to.DirectWrite || from.DirectWrite
+	to.CaughtUp = to.CaughtUp || from.CaughtUp
+	to.DirectWrite = to.DirectWrite || from.DirectWrite
 	to.Transactions = append(to.Transactions, from.Transactions...)
 	to.ProducerStates = append(to.ProducerStates, from.ProducerStates...)
 }
@@ -53,10 +59,12 @@ func (o *object) add(next *chunk) {
 // build returns the object's content, and fills its request but for the key.
 func (o *object) build() (content []byte, atTail bool) {
 	slices.SortStableFunc(o.chunks, func(a, b *chunk) int { return a.partition.log.Compare(b.partition.log) })
-	content, atTail = make([]byte, 0, o.bytes), true
+	content = make([]byte, 0, o.bytes)
+	atTail = true
 	for _, c := range o.chunks {
 		if c.commits() {
-			content, atTail = c.appendRows(content), atTail && c.commit.CaughtUp
+			content = c.appendRows(content)
+			atTail = atTail && c.commit.CaughtUp
 			c.commit.ProducerStates = latestStates(c.commit.ProducerStates)
 			o.request.Partitions = append(o.request.Partitions, c.commit)
 		}
@@ -74,7 +82,8 @@ func (c *chunk) appendRows(content []byte) []byte {
 	for _, b := range c.batches {
 		if row == nil || row.ByteSize >= rowBytes {
 			c.commit.Rows = append(c.commit.Rows, ops.CopiedRow{ByteOffset: int64(len(content))})
-			row, latest = &c.commit.Rows[len(c.commit.Rows)-1], recordbatch.NoTimestamp
+			row = &c.commit.Rows[len(c.commit.Rows)-1]
+			latest = recordbatch.NoTimestamp
 		}
 		next += int64(b.LastDelta()) + 1
 		row.LastOffset = next - 1

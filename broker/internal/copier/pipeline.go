@@ -40,7 +40,8 @@ func (c *Copier) startPipeline(ctx context.Context) {
 // fill returns the next object when it is full, or a commit interval after the one before; nil when ctx ends.
 func (c *Copier) fill(ctx context.Context) *object {
 	const linger = 5 * time.Millisecond // for the rest of a response
-	o, earliest := newObject(), time.Now().Add(c.config.CommitInterval)
+	o := newObject()
+	earliest := time.Now().Add(c.config.CommitInterval)
 	var due <-chan time.Time
 	for o.bytes < objectBytes && o.items < c.maxItems() {
 		select {

@@ -31,7 +31,8 @@ func (t *turns) order(partitions []*partition, now time.Time) []*partition {
 			tail = append(tail, p)
 		}
 	}
-	tail, backlog = after(tail, t.tail), after(backlog, t.backlog)
+	tail = after(tail, t.tail)
+	backlog = after(backlog, t.backlog)
 	first := t.backlogFirst
 	t.backlogFirst = !first && len(backlog) > 0 // until one of them is served
 	if first {
@@ -54,7 +55,8 @@ func (t *turns) note(p *partition, bytes int, highWatermark int64, now time.Time
 	switch {
 	case bytes == 0:
 	case p.inBacklog:
-		t.backlog, t.backlogFirst = p.log, false
+		t.backlog = p.log
+		t.backlogFirst = false
 	default:
 		t.tail = p.log
 	}

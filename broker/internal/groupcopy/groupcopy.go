@@ -251,7 +251,8 @@ func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies co
 			parts = append(parts, g.parts(copies, moving, byPartition)...)
 		}
 	}
-	byID, followed := indexGroups(groups), map[string]bool{}
+	byID := indexGroups(groups)
+	followed := map[string]bool{}
 	for len(parts) > 0 {
 		n := 0
 		for size := 0; n < len(parts) && size < offsetsPerRequest; n++ {
@@ -267,7 +268,9 @@ func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies co
 		for i, location := range stored.Groups {
 			g := byID[parts[i].GroupID]
 			followed[g.ID] = followed[g.ID] || !location.Moved
-			g.Moved, g.OtherType, g.behind = !followed[g.ID], location.OtherType, g.behind || location.Behind
+			g.Moved = !followed[g.ID]
+			g.OtherType = location.OtherType
+			g.behind = g.behind || location.Behind
 		}
 		parts = parts[n:]
 	}
@@ -279,7 +282,8 @@ func (g *Group) parts(copies copies, moving []store.TopicID, byPartition bool) (
 	for offsets, last := g.offsetsIn(copies), false; !last; {
 		n := min(len(offsets), offsetsPerRequest)
 		part := ops.CopiedGroup{GroupID: g.ID, Offsets: offsets[:n], ByPartition: byPartition, Share: g.Share()}
-		offsets, last = offsets[n:], n == len(offsets)
+		last = n == len(offsets)
+		offsets = offsets[n:]
 		part.Move = len(moving) > 0 && (last || g.Share())
 		if part.Move && byPartition && len(moving) <= MaxNamedTopics {
 			part.TopicIDs = moving

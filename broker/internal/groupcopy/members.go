@@ -75,7 +75,8 @@ type memberCount struct {
 func (c *memberCount) add(id string, code int16, members int) {
 	if g := c.groups[id]; g != nil {
 		if code == kerr.TopicAuthorizationFailed.Code { // a member is assigned a topic that is hidden from this user
-			code, members = 0, 1
+			code = 0
+			members = 1
 		}
 		g.Members += members
 		c.err = cmp.Or(c.err, g.check(code))
@@ -95,7 +96,8 @@ func (c *memberCount) addSubscription(id string, m *kmsg.ConsumerGroupDescribeRe
 // versionsOf returns the requests that a broker serves.
 func versionsOf(ctx context.Context, broker kmsg.Requestor) (*kversion.Versions, error) {
 	request := kmsg.NewPtrApiVersionsRequest()
-	request.ClientSoftwareName, request.ClientSoftwareVersion = "cpnode", "1"
+	request.ClientSoftwareName = "cpnode"
+	request.ClientSoftwareVersion = "1"
 	listed, err := request.RequestWith(ctx, broker)
 	if err != nil {
 		return nil, err

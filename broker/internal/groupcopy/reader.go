@@ -125,7 +125,8 @@ func (r *reader) list(ctx context.Context) (groups []Group, err error) {
 
 // byType indexes the share groups, and the others. They have different requests.
 func byType(groups []Group) (shares, others map[string]*Group) {
-	shares, others = indexGroups(groups), indexGroups(groups)
+	shares = indexGroups(groups)
+	others = indexGroups(groups)
 	maps.DeleteFunc(shares, func(_ string, g *Group) bool { return !g.Share() })
 	maps.DeleteFunc(others, func(_ string, g *Group) bool { return g.Share() })
 	return shares, others

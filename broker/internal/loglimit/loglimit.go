@@ -21,13 +21,15 @@ type handler struct {
 // follows suppressed ones has their number. Events, such as rebalances, get more room than warnings; debug lines
 // are not limited.
 func Wrap(logger *slog.Logger) *slog.Logger {
-	warnings, events := &lograte.Lines{Burst: 10, For: 10 * time.Second}, &lograte.Lines{Burst: 200, For: time.Second}
+	warnings := &lograte.Lines{Burst: 10, For: 10 * time.Second}
+	events := &lograte.Lines{Burst: 200, For: time.Second}
 	return slog.New(&handler{logger.Handler(), warnings, events})
 }
 
 // Handle implements slog.Handler.
 func (h *handler) Handle(ctx context.Context, r slog.Record) error {
-	ok, suppressed := true, 0
+	ok := true
+	suppressed := 0
 	if r.Level >= slog.LevelWarn {
 		ok, suppressed = h.warnings.Allow(r.Message)
 	} else if r.Level >= slog.LevelInfo {

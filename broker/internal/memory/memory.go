@@ -149,7 +149,8 @@ func (l *Lease) Grow(ctx context.Context, bytes int64) error {
 		l.allowed += bytes
 		return nil
 	}
-	p, c := l.pool, l.class(bytes)
+	c := l.class(bytes)
+	p := l.pool
 	l.pooled += bytes
 	p.mu.Lock()
 	if (len(p.queues[c]) == 0 || p.overdrawn[c] == l) && p.grant(l, c, bytes) {
@@ -179,7 +180,8 @@ func (l *Lease) Grow(ctx context.Context, bytes int64) error {
 
 // GrowIfIdle adds bytes speculatively, without waiting. It succeeds only while the pool stays at most half full.
 func (l *Lease) GrowIfIdle(bytes int64) bool {
-	p, c := l.pool, l.class(bytes)
+	c := l.class(bytes)
+	p := l.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.total()+bytes > p.limit/2 || len(p.queues[c]) > 0 || !p.fits(c, bytes) {
@@ -208,6 +210,7 @@ func (l *Lease) Release() {
 			p.overdrawn[c] = nil
 		}
 	}
-	l.pooled, l.held = 0, [classes]int64{}
+	l.pooled = 0
+	l.held = [classes]int64{}
 	p.wake()
 }

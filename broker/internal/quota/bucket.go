@@ -14,16 +14,21 @@ type bucket struct {
 func (b *bucket) charge(cost time.Duration, now time.Time) time.Duration {
 	switch age := now.Sub(b.halfBegan); {
 	case age >= window:
-		b.halfBegan, b.previous, b.current = now, 0, 0
+		b.halfBegan = now
+		b.previous = 0
+		b.current = 0
 	case age >= window/2:
-		b.halfBegan, b.previous, b.current = b.halfBegan.Add(window/2), b.current, 0
+		b.halfBegan = b.halfBegan.Add(window / 2)
+		b.previous = b.current
+		b.current = 0
 	}
 	debt := max(b.paidUntil.Sub(now), -burst)
 	if recent := b.previous + b.current; debt > recent { // the rest is from bytes that have left the window
 		debt = recent - burst
 	}
 	debt = min(debt+cost, maxDebt)
-	b.paidUntil, b.current = now.Add(debt), min(b.current+cost, maxDebt)
+	b.paidUntil = now.Add(debt)
+	b.current = min(b.current+cost, maxDebt)
 	return max(debt, 0)
 }
 

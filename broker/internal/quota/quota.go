@@ -155,12 +155,13 @@ func (q Quota) Retired() <-chan struct{} { return q.key.rule.retired }
 
 // Charge counts bytes, and returns how long the client must pause to be within its quota again.
 func (q Quota) Charge(bytes int, now time.Time) time.Duration {
-	l, r := q.limiter, q.key.rule
+	l := q.limiter
+	r := q.key.rule
 	cost := time.Duration(min(float64(bytes)/float64(r.rate), maxDebt.Seconds()) * float64(time.Second))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	own, tracked := l.buckets[q.key]
-	if !q.perClient || !tracked && len(l.buckets) >= maxBuckets {
+	if !q.perClient || (!tracked && len(l.buckets) >= maxBuckets) {
 		return r.shared.charge(cost, now)
 	}
 	pause := own.charge(cost, now)

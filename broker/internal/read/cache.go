@@ -101,8 +101,11 @@ type cache struct {
 func newCache(ctx context.Context, limit int64, l *loader, m *metrics) *cache {
 	c := &cache{ctx: ctx, limit: limit, capacity: max(limit, minCapacity), loader: l, metrics: m,
 		objects: map[string][]*extent{}, suspects: map[string]time.Time{}}
-	c.tail.share, c.tail.maxLoads = c.capacity-replayShare(c.capacity), tailLoads
-	c.replay.share, c.replay.maxLoads, c.replay.useLRU = replayShare(c.capacity), replayLoads, true
+	c.tail.share = c.capacity - replayShare(c.capacity)
+	c.tail.maxLoads = tailLoads
+	c.replay.share = replayShare(c.capacity)
+	c.replay.maxLoads = replayLoads
+	c.replay.useLRU = true
 	return c
 }
 
@@ -166,9 +169,10 @@ func (c *cache) pin(s *span, mustWait bool, notify chan<- struct{}) *extent {
 func (c *cache) create(s *span, mustWait bool) *extent {
 	e := &extent{key: s.key, from: s.from, to: s.to, pool: &c.replay, optional: s.optional}
 	if s.live {
-		e.pool, e.urgent = &c.tail, s.to-s.from <= urgentBytes
+		e.pool = &c.tail
+		e.urgent = s.to-s.from <= urgentBytes
 	}
-	if !mustWait && (e.pool.lists[waiting].Len() > 0 && !e.urgent || !c.fits(e)) {
+	if !mustWait && ((e.pool.lists[waiting].Len() > 0 && !e.urgent) || !c.fits(e)) {
 		return nil
 	}
 	c.move(e, waiting)
@@ -179,7 +183,7 @@ func (c *cache) create(s *span, mustWait bool) *extent {
 // fits always admits one extent to a pool, so that a row larger than the cache can be read.
 func (c *cache) fits(e *extent) bool {
 	held := e.pool.inUse()
-	return held == 0 || held+e.size() <= c.allowance(e, e.pool.share) && c.tail.inUse()+c.replay.inUse()+e.size() <= c.capacity
+	return held == 0 || (held+e.size() <= c.allowance(e, e.pool.share) && c.tail.inUse()+c.replay.inUse()+e.size() <= c.capacity)
 }
 
 // allowance is the part of its pool's memory or connections up to which an extent is admitted.
@@ -223,7 +227,7 @@ func (c *cache) retain(extents []*extent) (kept []*extent) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, e := range slices.Backward(extents) {
-		if e.pool == &c.tail && e.state >= loading || e.state == done && e.err == nil && c.isUnderPressure(e.pool, extents) {
+		if (e.pool == &c.tail && e.state >= loading) || (e.state == done && e.err == nil && c.isUnderPressure(e.pool, extents)) {
 			c.release(e)
 		} else {
 			kept = append(kept, e)
@@ -237,7 +241,7 @@ func (c *cache) retain(extents []*extent) (kept []*extent) {
 // or if another consumer's read heads the queue and does not fit.
 func (c *cache) isUnderPressure(pool *cachePool, own []*extent) bool {
 	next := pool.first(waiting)
-	return pool.inUse() > replayShare(c.limit)/8*7 || next != nil && !c.fits(next) && !slices.Contains(own, next)
+	return pool.inUse() > replayShare(c.limit)/8*7 || (next != nil && !c.fits(next) && !slices.Contains(own, next))
 }
 
 // advance grants memory, connections and the link to the waiting extents: first in, first out, and the tail first.
@@ -295,7 +299,8 @@ func (c *cache) read(e *extent, download *downlink.Download) {
 		c.unindex(e)
 		c.markSuspect(e.key)
 	}
-	e.err, e.failedAt = err, time.Now()
+	e.err = err
+	e.failedAt = time.Now()
 	c.finish(e, content)
 }
 
@@ -325,7 +330,7 @@ func (c *cache) finish(e *extent, content []byte) {
 func (c *cache) evict() {
 	for c.tail.bytes+c.replay.bytes > c.limit && c.tail.idle+c.replay.idle > 0 {
 		pool := &c.replay
-		if pool.idle == 0 || c.tail.idle > 0 && c.tail.bytes > c.tail.share {
+		if pool.idle == 0 || (c.tail.idle > 0 && c.tail.bytes > c.tail.share) {
 			pool = &c.tail
 		}
 		oldest := pool.lists[done].Front()
@@ -358,7 +363,8 @@ func (c *cache) move(e *extent, to state) {
 	if e.element != nil {
 		e.pool.lists[e.state].Remove(e.element)
 	}
-	e.state, e.element = to, nil
+	e.state = to
+	e.element = nil
 	switch {
 	case to == loading || to == dropped:
 	case e.urgent && to != done:
@@ -387,7 +393,8 @@ func (c *cache) index(e *extent) {
 	}
 	all := c.objects[e.key]
 	at := sort.Search(len(all), func(i int) bool { return all[i].from > e.from })
-	c.objects[e.key], e.indexed = slices.Concat(all[:at], []*extent{e}, all[at:]), true
+	c.objects[e.key] = slices.Concat(all[:at], []*extent{e}, all[at:])
+	e.indexed = true
 }
 
 // forget hides e from later reads. Existing pins stay valid.
@@ -431,6 +438,7 @@ func (c *cache) poll(spans []*span) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, s := range spans {
-		s.done, s.queued = s.extent.state == done, s.extent.state == waiting
+		s.done = s.extent.state == done
+		s.queued = s.extent.state == waiting
 	}
 }

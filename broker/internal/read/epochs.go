@@ -60,8 +60,11 @@ func (r *Reader) EpochEnds(ctx context.Context, lookups []EpochLookup) {
 	r.query(ctx, cursors, rowLimits{rows: 1})
 	known := r.config.LeaderEpoch()
 	for i, c := range cursors {
-		l, current := &lookups[i], c.currentEpoch(known)
-		l.Epoch, l.End, l.Code = -1, -1, c.code
+		l := &lookups[i]
+		current := c.currentEpoch(known)
+		l.Epoch = -1
+		l.End = -1
+		l.Code = c.code
 		if !c.found() {
 			continue
 		}
@@ -87,10 +90,13 @@ func (p *partition) checkEpochs(known int32) {
 	}
 	switch epoch, end := p.epochEnd(p.lastFetchedEpoch, current); {
 	case epoch < 0 || p.offset < p.logStart:
-		p.code, p.rows = kerr.OffsetOutOfRange.Code, nil
+		p.code = kerr.OffsetOutOfRange.Code
+		p.rows = nil
 	case epoch == current && p.awaitsCopy():
 	case epoch < p.lastFetchedEpoch || end < p.fetchOffset:
-		p.code, p.rows, p.diverging = 0, nil, &kmsg.FetchResponseTopicPartitionDivergingEpoch{Epoch: epoch, EndOffset: end}
+		p.code = 0
+		p.rows = nil
+		p.diverging = &kmsg.FetchResponseTopicPartitionDivergingEpoch{Epoch: epoch, EndOffset: end}
 	}
 }
 

@@ -63,12 +63,15 @@ func (f *Feed) Close() {
 func (f *Feed) Seek(to Position) {
 	p := f.partitions[to.Log]
 	if p == nil {
-		p, to.Report = new(partition), true
+		p = new(partition)
+		to.Report = true
 		p.inbox, f.partitions[to.Log] = &f.consumer.session.inbox, p
 		f.consumer.reader.notifier.subscribe(p, to.Log)
 	}
-	p.offset, p.maxBytes, f.limits[to.Log] = to.Offset, to.MaxBytes, to.Limit
-	if to.Report || to.MaxBytes > 0 && (p.code != 0 || p.offset < p.end()) {
+	p.offset = to.Offset
+	p.maxBytes = to.MaxBytes
+	f.limits[to.Log] = to.Limit
+	if to.Report || (to.MaxBytes > 0 && (p.code != 0 || p.offset < p.end())) {
 		f.consumer.session.activate(p)
 	}
 }
@@ -115,7 +118,8 @@ func (f *Feed) Read(ctx context.Context, committed bool, maxBytes int64) []Porti
 // finish lets the read-ahead grow with bytes. A consumer's grows with each fetch, but a feed has a Read for each partition that
 // joins, and would read far ahead before it knows most of them.
 func (f *Feed) finish(taken int64) {
-	ahead, behind := &f.consumer.ahead, f.isBehind()
+	behind := f.isBehind()
+	ahead := &f.consumer.ahead
 	f.taken += taken
 	if !behind {
 		f.taken = 0
@@ -179,7 +183,8 @@ func (f *Feed) lookUp(ctx context.Context, committed bool) (cursors, companions 
 func (f *Feed) findRows(ctx context.Context, reading []*cursor) (companions []*cursor) {
 	// A step is due when less than this part of the read-ahead is left.
 	const lowWater = 8
-	reader, ahead := f.consumer.reader, f.consumer.ahead.ahead
+	reader := f.consumer.reader
+	ahead := f.consumer.ahead.ahead
 	reader.find(ctx, reading, ahead/lowWater*int64(len(reading))/int64(max(len(f.partitions), 1)))
 	if !slices.ContainsFunc(reading, f.needsGet) {
 		return nil
@@ -216,7 +221,8 @@ func (f *Feed) companionsOf(reading []*cursor) (companions []*cursor) {
 
 // load starts the reads, and waits until some partition has a result.
 func (f *Feed) load(ctx context.Context, cursors, companions []*cursor, maxBytes int64) {
-	ahead, active := &f.consumer.ahead, f.consumer.session.active
+	ahead := &f.consumer.ahead
+	active := f.consumer.session.active
 	var starved []*cursor
 	var wanted int64
 	for _, p := range active {
@@ -228,7 +234,7 @@ func (f *Feed) load(ctx context.Context, cursors, companions []*cursor, maxBytes
 	if len(companions) > 0 { // which may be far behind, and must not hold up the others
 		starved = append(starved, cursors...)
 	}
-	for try := 0; try == 0 || try == 1 && f.consumer.reader.relocate(ctx, cursors); try++ {
+	for try := 0; try == 0 || (try == 1 && f.consumer.reader.relocate(ctx, cursors)); try++ {
 		if len(cursors) > 0 {
 			ahead.plan(slices.Concat(cursors, companions), starved, min(wanted, maxBytes))
 		}
@@ -252,16 +258,21 @@ func (p *partition) hasResult() bool {
 func (f *Feed) take(maxBytes int64) (portions []Portion, taken int64) {
 	session := &f.consumer.session
 	session.active = slices.DeleteFunc(session.active, func(p *partition) bool {
-		defer func() { p.rows, p.aborted = nil, nil }()
-		if !p.hasResult() || len(p.rows) > 0 && taken >= max(maxBytes, 1) {
+		defer func() {
+			p.rows = nil
+			p.aborted = nil
+		}()
+		if !p.hasResult() || (len(p.rows) > 0 && taken >= max(maxBytes, 1)) {
 			if p.waiting.IsZero() {
 				p.waiting = time.Now()
 			}
 			return false
 		}
 		portion, bytes := f.takeFrom(p, min(int64(p.maxBytes), maxBytes-taken))
-		portions, taken = append(portions, portion), taken+bytes
-		p.active, p.waiting = false, time.Time{}
+		portions = append(portions, portion)
+		taken = taken + bytes
+		p.active = false
+		p.waiting = time.Time{}
 		return true
 	})
 	return portions, taken
@@ -274,14 +285,15 @@ func (f *Feed) takeFrom(p *partition, maxBytes int64) (portion Portion, bytes in
 		content, err := r.content()
 		if len(content) > 0 {
 			err = r.eachBatch(content, p.offset, func(b placedBatch) bool {
-				if b.offset >= end || bytes > 0 && bytes+int64(len(b.Batch)) > maxBytes {
+				if b.offset >= end || (bytes > 0 && bytes+int64(len(b.Batch)) > maxBytes) {
 					return false
 				}
 				if b.offset > p.offset { // no batch covers these offsets
 					portion.Batches = append(portion.Batches, FeedBatch{First: p.offset, Next: b.offset})
 				}
 				portion.Batches = append(portion.Batches, p.deliverable(b))
-				p.offset, bytes = b.next(), bytes+int64(len(b.Batch))
+				p.offset = b.next()
+				bytes = bytes + int64(len(b.Batch))
 				return true
 			})
 		}
@@ -301,7 +313,10 @@ func (f *Feed) takeFrom(p *partition, maxBytes int64) (portion Portion, bytes in
 	if bytes > 0 || p.code != 0 {
 		p.maxBytes = 0
 	}
-	portion.Log, portion.Code, portion.LogStart, portion.LogEnd = p.log, p.code, p.logStart, p.end()
+	portion.LogEnd = p.end()
+	portion.LogStart = p.logStart
+	portion.Code = p.code
+	portion.Log = p.log
 	return portion, bytes
 }
 

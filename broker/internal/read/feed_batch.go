@@ -49,7 +49,8 @@ func (c *cursor) deliverable(b placedBatch) FeedBatch {
 	if b.appendTime >= 0 {
 		copied.Stamp(b.appendTime)
 	}
-	batch.Bytes, batch.holes = copied, holesOf(copied)
+	batch.Bytes = copied
+	batch.holes = holesOf(copied)
 	return batch
 }
 
@@ -59,12 +60,15 @@ func holesOf(b recordbatch.Batch) (holes []hole) {
 	if b.Count() > b.LastDelta() {
 		return nil
 	}
-	next, end, inOrder := b.BaseOffset(), b.BaseOffset()+int64(b.LastDelta())+1, true
+	next := b.BaseOffset()
+	end := b.BaseOffset() + int64(b.LastDelta()) + 1
+	inOrder := true
 	err := b.EachRecord(func(offset, _ int64) bool {
 		if offset > next {
 			holes = append(holes, hole{next, offset})
 		}
-		inOrder, next = offset >= next && offset < end, offset+1
+		inOrder = offset >= next && offset < end
+		next = offset + 1
 		return inOrder
 	})
 	switch {

@@ -71,8 +71,10 @@ type Consumer struct {
 func (r *Reader) NewConsumer(gone <-chan struct{}) *Consumer {
 	c := &Consumer{reader: r, gone: gone, timer: time.NewTimer(maxPark)}
 	c.timer.Stop()
-	c.session.reader, c.session.inbox.wake = r, make(chan struct{}, 1)
-	c.ahead.reader, c.ahead.ready = r, make(chan struct{}, 1)
+	c.session.reader = r
+	c.session.inbox.wake = make(chan struct{}, 1)
+	c.ahead.reader = r
+	c.ahead.ready = make(chan struct{}, 1)
 	return c
 }
 
@@ -145,9 +147,11 @@ func (f *fetch) count() {
 
 // await returns when the control plane has enough records, or max.wait is over. It reads no object.
 func (f *fetch) await() {
-	version, level := f.client.AccessVersion(), isolationOf(f.request.IsolationLevel)
+	version := f.client.AccessVersion()
+	level := isolationOf(f.request.IsolationLevel)
 	if version != f.accessVersion || level != f.isolation {
-		f.accessVersion, f.isolation = version, level
+		f.accessVersion = version
+		f.isolation = level
 		f.session.each(f.session.activate)
 	}
 	f.session.changed()
@@ -210,14 +214,16 @@ func (f *fetch) lookUpRows(partitions []*partition) {
 	held := f.rows
 	f.epoch = f.reader.config.LeaderEpoch()
 	for _, p := range partitions {
-		f.available, f.rows = f.available-p.available(), f.rows-int64(len(p.rows))
+		f.available = f.available - p.available()
+		f.rows = f.rows - int64(len(p.rows))
 		if info, code := f.resolve(p); info == nil {
 			p.fail(code)
 		} else {
 			f.reader.notifier.subscribe(p, ops.LogRef{TopicID: info.TopicID, Partition: p.index})
 			p.skipGap(f.epoch)
 			p.unsealed = info.Migration.Unsealed()
-			p.isolation, cursors = f.isolation, append(cursors, &p.cursor)
+			p.isolation = f.isolation
+			cursors = append(cursors, &p.cursor)
 		}
 	}
 	f.reader.find(f.ctx, cursors, f.ahead.ahead)
@@ -228,25 +234,29 @@ func (f *fetch) lookUpRows(partitions []*partition) {
 			f.client.Gone(p.topic.info.TopicID)
 		}
 		if p.code == 0 && f.began.Before(p.retry) {
-			p.code, p.rows, f.failing = kerr.KafkaStorageError.Code, nil, true
+			p.code = kerr.KafkaStorageError.Code
+			p.rows = nil
+			f.failing = true
 			continue
 		}
 		available := p.available()
-		f.available, f.rows = f.available+available, f.rows+int64(len(p.rows))
+		f.available = f.available + available
+		f.rows = f.rows + int64(len(p.rows))
 		f.satisfied = f.satisfied || p.code != 0 || p.diverging != nil || p.hasMore() || available > int64(p.maxBytes)
 		// A client that does not advance past an empty batch gets it again only after max.wait, so it does not spin.
-		f.satisfied = f.satisfied || p.endsInGap(p.offset) && !p.gap.sent
-		left = left || len(p.rows) == 0 && p.offset < p.end()
+		f.satisfied = f.satisfied || (p.endsInGap(p.offset) && !p.gap.sent)
+		left = left || (len(p.rows) == 0 && p.offset < p.end())
 	}
 	f.reader.rows.Add(f.rows - held)
-	f.satisfied = f.satisfied || left && f.rows > 0
+	f.satisfied = f.satisfied || (left && f.rows > 0)
 }
 
 // resolve resolves a topic at most twice per lookup, however many of its requested partitions do not exist.
 func (f *fetch) resolve(p *partition) (*ops.TopicInfo, int16) {
 	t := p.topic
 	if t.resolvedAt != f.lookups {
-		t.resolvedAt, t.refreshed = f.lookups, false
+		t.resolvedAt = f.lookups
+		t.refreshed = false
 		t.info, t.code = f.client.Resolve(f.ctx, t.name, t.id, 0)
 	}
 	if t.info != nil && int64(p.index) >= t.info.Partitions && !t.refreshed { // it may have been added just now
@@ -269,7 +279,8 @@ func (f *fetch) read() {
 		if len(p.rows) == 0 {
 			continue
 		}
-		cursors, wanted = append(cursors, &p.cursor), wanted+min(p.available(), int64(p.maxBytes))
+		wanted = wanted + min(p.available(), int64(p.maxBytes))
+		cursors = append(cursors, &p.cursor)
 		if !p.waiting.IsZero() && f.began.Sub(p.waiting) >= starveAfter {
 			starved = append(starved, &p.cursor)
 		}
@@ -300,7 +311,8 @@ func (f *fetch) awaitReads(responseBytes int64, cursors []*cursor) {
 			inline += int64(len(c.rows[0].Bytes))
 		}
 	}
-	over, lingering := f.began.Add(min(f.maxWait(), maxReadWait)), false
+	over := f.began.Add(min(f.maxWait(), maxReadWait))
+	lingering := false
 	until := time.Now().Add(storeWait)
 	defer f.timer.Stop()
 	defer f.reader.cache.poll(f.ahead.pinned)
@@ -334,12 +346,13 @@ func progress(spans []*span, responseBytes int64) (ready int64, sendable, pendin
 	var planned int64
 	for _, s := range spans {
 		if s.done {
-			ready, sendable = ready+s.wanted, sendable || s.head
+			ready = ready + s.wanted
+			sendable = sendable || s.head
 		}
-		pending = pending || !s.done && planned < responseBytes
+		pending = pending || (!s.done && planned < responseBytes)
 		planned += s.wanted
 	}
-	return ready, sendable, pending || !sendable && ready < planned
+	return ready, sendable, pending || (!sendable && ready < planned)
 }
 
 // relocate looks up again the rows whose first read failed in a way that a second plan can fix, and reports whether there were
@@ -367,7 +380,7 @@ func (f *fetch) fill() (sent int64, behind bool) {
 	limit := min(f.maxBytes, f.reader.ResponseRoom())
 	f.lookups++
 	for _, p := range f.session.active {
-		if len(p.rows) == 0 && !p.endsInGap(p.offset) || p.preferred != nil {
+		if (len(p.rows) == 0 && !p.endsInGap(p.offset)) || p.preferred != nil {
 			continue
 		}
 		if !f.mayRead(p.topic) {
@@ -375,7 +388,8 @@ func (f *fetch) fill() (sent int64, behind bool) {
 			continue
 		}
 		next := f.fillPartition(p, min(limit-sent, int64(p.maxBytes)), sent == 0)
-		sent, behind = sent+int64(p.size), behind || p.code == 0 && next < p.end()
+		behind = behind || (p.code == 0 && next < p.end())
+		sent = sent + int64(p.size)
 	}
 	return sent, behind
 }
@@ -385,7 +399,8 @@ func (f *fetch) mayRead(t *topic) bool {
 	if t.resolvedAt != f.lookups {
 		t.resolvedAt = f.lookups
 		if t.info != nil && !f.client.MayRead(t.info.TopicName) {
-			t.info, t.code = nil, kerr.TopicAuthorizationFailed.Code
+			t.info = nil
+			t.code = kerr.TopicAuthorizationFailed.Code
 		}
 	}
 	return t.info != nil
@@ -394,7 +409,7 @@ func (f *fetch) mayRead(t *topic) bool {
 // fillPartition stops at the first row that is not in memory, so that no record is skipped. It returns the next offset.
 func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64) {
 	next = p.offset
-	fits := func(bytes int) bool { return int64(p.size+bytes) <= limit || first && p.size == 0 }
+	fits := func(bytes int) bool { return int64(p.size+bytes) <= limit || (first && p.size == 0) }
 	for _, r := range p.rows {
 		if !fits(1) {
 			break
@@ -418,7 +433,8 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 		}
 		// Records before the failure are sent first. The client gets the error with its next fetch.
 		if err != nil && p.size == 0 {
-			p.code, p.retry = f.reader.reportReadError(r, err), time.Now().Add(retryAfter)
+			p.code = f.reader.reportReadError(r, err)
+			p.retry = time.Now().Add(retryAfter)
 		}
 		if next <= r.LastOffset {
 			break
@@ -434,7 +450,10 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 	return next
 }
 
-func (p *partition) add(b placedBatch) { p.batches, p.size = append(p.batches, b), p.size+len(b.Batch) }
+func (p *partition) add(b placedBatch) {
+	p.batches = append(p.batches, b)
+	p.size = p.size + len(b.Batch)
+}
 
 // reportReadError logs a row that cannot be read, and returns a retriable error code for the client.
 func (r *Reader) reportReadError(row row, err error) int16 {
@@ -491,7 +510,8 @@ func (f *fetch) redirectToRack() {
 			continue
 		}
 		if p.preferred = replicaOf(p.topic.info, p.index); p.preferred != nil {
-			p.rows, f.satisfied = nil, true
+			p.rows = nil
+			f.satisfied = true
 		}
 	}
 }

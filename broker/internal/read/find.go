@@ -47,7 +47,11 @@ type row struct {
 }
 
 func (c *cursor) fail(code int16) {
-	c.code, c.highWatermark, c.logStart, c.rows, c.transactions = code, -1, -1, nil, transactions{lastStable: -1}
+	c.code = code
+	c.highWatermark = -1
+	c.logStart = -1
+	c.rows = nil
+	c.transactions = transactions{lastStable: -1}
 }
 
 // awaitsCopy reports whether the offset is valid, but not copied yet.
@@ -125,7 +129,8 @@ func (r *Reader) query(ctx context.Context, cursors []*cursor, d rowLimits, opti
 		request := &ops.FindBatchesRequest{Requests: make([]ops.FindBatches, len(some)), MaxBatchesPerPartition: int64(d.rows),
 			Inline: r.config.Inline(), Objects: r.watched && len(options) > 0}
 		if level := some[0].isolation; level != noIsolation && r.config.Transactions() {
-			request.LastStable, request.ReadCommitted = true, level == readCommitted
+			request.LastStable = true
+			request.ReadCommitted = level == readCommitted
 		}
 		if found < d.total {
 			request.FetchMaxBytes = math.MaxInt32
@@ -155,12 +160,15 @@ func (r *Reader) findBatches(ctx context.Context, request *ops.FindBatchesReques
 }
 
 func (c *cursor) set(found *ops.FoundBatches, withTransactions bool) {
-	c.code, c.highWatermark, c.logStart = errcode.Of(found.Error), found.HighWatermark, found.LogStartOffset
+	c.code = errcode.Of(found.Error)
+	c.highWatermark = found.HighWatermark
+	c.logStart = found.LogStartOffset
 	if found.Error == ops.OffsetOutOfRange && c.awaitsCopy() {
 		c.code = 0
 	}
 	c.transactions = transactionsOf(found, withTransactions)
-	c.epochs, c.rows = found.LeaderEpochs, make([]row, len(found.Batches))
+	c.epochs = found.LeaderEpochs
+	c.rows = make([]row, len(found.Batches))
 	for i := range c.rows {
 		c.rows[i].FoundBatch = &found.Batches[i]
 	}

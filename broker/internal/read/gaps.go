@@ -37,7 +37,8 @@ func (p *partition) noteGap(b placedBatch, from int64, epoch int32) {
 		p.gap = &gap{log: p.log, epoch: epoch, from: min(b.offset, from)}
 	}
 	b.Batch = slices.Clone(b.Batch)
-	p.gap.last, p.gap.sent = b, false
+	p.gap.last = b
+	p.gap.sent = false
 }
 
 // skipGap puts the cursor at the fetch offset, or after the gap that contains it.

@@ -51,7 +51,7 @@ func (l *loader) load(ctx context.Context, key string, from, size int64) ([]byte
 			return nil, err
 		}
 		// Objects do not grow, so one that is short twice stays short.
-		final := errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) && try > 0
+		final := errors.Is(err, objectstore.ErrNotFound) || (errors.Is(err, objectstore.ErrShort) && try > 0)
 		if err == nil || final || try == tries-1 || getBackoff.Wait(ctx, try) != nil {
 			return content, err
 		}

@@ -69,7 +69,8 @@ func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel 
 	}
 	for _, s := range searches {
 		if s.Offset >= s.limit {
-			s.Offset, s.Timestamp = -1, -1
+			s.Offset = -1
+			s.Timestamp = -1
 		}
 	}
 }
@@ -85,7 +86,8 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 	response, err := r.plane.ListOffsets(ctx, request)
 	var probes []*probe
 	for i, l := range lookups {
-		l.Offset, l.Timestamp = -1, -1
+		l.Offset = -1
+		l.Timestamp = -1
 		if err != nil {
 			l.Code = kerr.NotLeaderForPartition.Code
 			continue
@@ -96,8 +98,10 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 		if request.ReadCommitted {
 			s.limit = listed.LastStableOffset
 		}
-		if l.Code = errcode.Of(listed.Error); l.Code != 0 || l.Time < 0 && l.Time != MaxTimestamp {
-			l.Offset, l.Timestamp, l.LeaderEpoch = listed.Offset, listed.Timestamp, listed.LeaderEpoch
+		if l.Code = errcode.Of(listed.Error); l.Code != 0 || (l.Time < 0 && l.Time != MaxTimestamp) {
+			l.Offset = listed.Offset
+			l.Timestamp = listed.Timestamp
+			l.LeaderEpoch = listed.LeaderEpoch
 			continue
 		}
 		searches = append(searches, s)
@@ -110,9 +114,11 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 }
 
 func (s *search) end(code int16) {
-	s.finished, s.Code = true, code
+	s.finished = true
+	s.Code = code
 	if code != 0 {
-		s.Offset, s.Timestamp = -1, -1
+		s.Offset = -1
+		s.Timestamp = -1
 	}
 }
 
@@ -134,7 +140,7 @@ func (r *Reader) advance(ctx context.Context, searches []*search, ahead *readAhe
 			all = append(all, &s.cursor)
 		}
 	}
-	for try := 0; try == 0 || try == 1 && r.relocate(ctx, all); try++ {
+	for try := 0; try == 0 || (try == 1 && r.relocate(ctx, all)); try++ {
 		ahead.plan(all, nil, math.MaxInt32)
 		for r.cache.poll(ahead.pinned); mustAwaitSpan(ahead.pinned); r.cache.poll(ahead.pinned) {
 			if wake.Wait(ctx, ahead.ready) != nil {
@@ -194,7 +200,9 @@ func (r *Reader) step(s *search) {
 		return
 	}
 	// The row's only match may lie below the log start, or compaction may have removed it. The search then continues after it.
-	s.finished, s.offset, s.rows = s.Offset >= 0, row.LastOffset+1, nil
+	s.finished = s.Offset >= 0
+	s.offset = row.LastOffset + 1
+	s.rows = nil
 	if s.Time == MaxTimestamp {
 		s.checkCandidate(row)
 	}
@@ -218,7 +226,8 @@ func (r row) timestamp() int64 {
 func (s *search) mayMatch(row row) bool { return s.claims(row) || s.needsRecords(row) }
 
 func (s *search) scan(row row, content []byte) (err error) {
-	from, misstamped := max(row.BaseOffset, s.logStart), false
+	from := max(row.BaseOffset, s.logStart)
+	misstamped := false
 	damage := row.eachBatch(content, from, func(b placedBatch) bool {
 		// Some clients leave the largest timestamp out of the header, and earlier releases stored that.
 		if largest := b.MaxTimestamp(); largest > 0 && (largest < s.Time || !s.beats(b.offset, largest)) {
@@ -226,7 +235,8 @@ func (s *search) scan(row row, content []byte) (err error) {
 		}
 		stored := b.BaseOffset()
 		err = b.EachRecord(func(offset, timestamp int64) bool {
-			offset, misstamped = offset+b.offset-stored, misstamped || timestamp > max(b.MaxTimestamp(), 0)
+			misstamped = misstamped || timestamp > max(b.MaxTimestamp(), 0)
+			offset = offset + b.offset - stored
 			return offset < from || s.offer(offset, timestamp)
 		})
 		return err == nil && (s.Offset < 0 || s.Time == MaxTimestamp)
@@ -242,8 +252,10 @@ func (s *search) scan(row row, content []byte) (err error) {
 
 // offer keeps a record if it is a better result, and reports whether a later one could be better still.
 func (s *search) offer(offset, timestamp int64) (more bool) {
-	if s.Time == MaxTimestamp && s.beats(offset, timestamp) || s.Time >= 0 && timestamp >= s.Time {
-		s.Offset, s.Timestamp, s.LeaderEpoch = offset, timestamp, s.epochs.At(offset)
+	if (s.Time == MaxTimestamp && s.beats(offset, timestamp)) || (s.Time >= 0 && timestamp >= s.Time) {
+		s.LeaderEpoch = s.epochs.At(offset)
+		s.Timestamp = timestamp
+		s.Offset = offset
 	}
 	return s.Offset < 0 || s.Time == MaxTimestamp
 }

@@ -67,7 +67,8 @@ func (r *Reader) skipRows(ctx context.Context, searches []*search) {
 			s.passed++
 		}
 		found := *c.rows[0].FoundBatch // copied, so that the other rows can be freed
-		s.cursor, s.rows = *c, []row{{FoundBatch: &found}}
+		s.cursor = *c
+		s.rows = []row{{FoundBatch: &found}}
 	}
 }
 
@@ -78,7 +79,8 @@ func (r *Reader) skipRows(ctx context.Context, searches []*search) {
 func (r *Reader) skipAhead(ctx context.Context, searches []*search) {
 	var probes []*probe
 	for _, s := range searches {
-		s.passed, s.rows = 0, nil
+		s.passed = 0
+		s.rows = nil
 		if s.offset < s.listed {
 			s.offset = s.listed
 		} else if s.offset < s.highWatermark {
@@ -133,7 +135,9 @@ func (p *probe) narrow() {
 	p.low = max(p.low, p.logStart)
 	switch {
 	case p.highWatermark >= 0 && p.highWatermark < p.high:
-		s.listed, p.high, p.offset = min(s.listed, p.highWatermark), p.highWatermark, p.highWatermark-1
+		s.listed = min(s.listed, p.highWatermark)
+		p.high = p.highWatermark
+		p.offset = p.highWatermark - 1
 		return
 	case len(p.rows) == 0 && p.offset < p.logStart: // the probe was below the log start, to which low was raised
 	case len(p.rows) == 0:

@@ -95,7 +95,8 @@ func (n *notifier) notify(changes api.LogChanges) {
 func deliver(subscribers []*partition) {
 	for _, p := range subscribers {
 		if !p.woken {
-			p.woken, p.inbox.woken = true, append(p.inbox.woken, p)
+			p.inbox.woken = append(p.inbox.woken, p)
+			p.woken = true
 			wake.One(p.inbox.wake)
 		}
 	}
@@ -112,7 +113,9 @@ func (n *notifier) subscribe(p *partition, log ops.LogRef) {
 	if len(n.subscribers) == 0 {
 		wake.One(n.wanted)
 	}
-	p.log, p.subscribed, p.slot = log, true, len(n.subscribers[log])
+	p.log = log
+	p.subscribed = true
+	p.slot = len(n.subscribers[log])
 	n.subscribers[log] = append(n.subscribers[log], p)
 	if n.tails != nil && p.slot == 0 {
 		n.tails.setHasConsumers(log, true)
@@ -128,7 +131,8 @@ func (n *notifier) unsubscribe(p *partition) {
 	all := n.subscribers[p.log]
 	last := len(all) - 1
 	all[p.slot], all[last].slot = all[last], p.slot
-	all[last], p.subscribed = nil, false
+	all[last] = nil
+	p.subscribed = false
 	n.subscribers[p.log] = all[:last]
 	if last == 0 {
 		delete(n.subscribers, p.log)

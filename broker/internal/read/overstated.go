@@ -22,19 +22,20 @@ type candidates struct {
 // checkCandidate ends the search after a row if that had the timestamp that it claimed.
 func (s *search) checkCandidate(r row) {
 	s.tried = append(s.tried, r.LastOffset)
-	s.finished = s.Offset >= 0 && s.Timestamp >= s.claimed || len(s.tried) == maxCandidates
+	s.finished = (s.Offset >= 0 && s.Timestamp >= s.claimed) || len(s.tried) == maxCandidates
 	s.pending = !s.finished
 }
 
 // beats reports whether a record has a larger timestamp than the best so far, or the same one earlier.
 func (s *search) beats(offset, timestamp int64) bool {
-	return s.Offset < 0 || timestamp > s.Timestamp || timestamp == s.Timestamp && offset < s.Offset
+	return s.Offset < 0 || timestamp > s.Timestamp || (timestamp == s.Timestamp && offset < s.Offset)
 }
 
 // nextCandidate moves a search to the unread row with the largest timestamp, or ends it if no row can beat its record. It
 // scans the rows of this node's state, and reads no object.
 func (r *Reader) nextCandidate(ctx context.Context, s *search) {
-	c, found := &cursor{log: s.log, offset: s.logStart}, false
+	c := &cursor{log: s.log, offset: s.logStart}
+	found := false
 	for more := true; more; {
 		if ctx.Err() != nil {
 			return
@@ -51,11 +52,14 @@ func (r *Reader) nextCandidate(ctx context.Context, s *search) {
 		for _, row := range c.rows {
 			from := max(row.BaseOffset, c.logStart)
 			if (!found || row.timestamp() > s.claimed) && s.beats(from, row.timestamp()) && !slices.Contains(s.tried, row.LastOffset) {
-				found, s.offset, s.claimed = true, from, row.timestamp()
+				found = true
+				s.offset = from
+				s.claimed = row.timestamp()
 			}
 			c.offset = row.LastOffset + 1
 		}
 		more = c.hasMore()
 	}
-	s.pending, s.finished = false, !found
+	s.pending = false
+	s.finished = !found
 }

@@ -100,7 +100,8 @@ func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span
 	var hit, miss *span
 	var missed []*span
 	for _, r := range rows {
-		from, to := r.ByteOffset, r.ByteOffset+r.ByteSize
+		from := r.ByteOffset
+		to := r.ByteOffset + r.ByteSize
 		if e := covering(extents, from, to); e != nil {
 			if hit == nil || hit.cached != e {
 				hit = &span{key: key, from: e.from, to: e.to, live: live, cached: e}
@@ -109,7 +110,7 @@ func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span
 			hit.add(r)
 			continue
 		}
-		if miss == nil || suspect || !produced && !miss.reaches(from, to) || narrow && to-miss.from > turnBytes {
+		if miss == nil || suspect || (!produced && !miss.reaches(from, to)) || (narrow && to-miss.from > turnBytes) {
 			miss = &span{key: key, from: from, to: to, live: live}
 			missed = append(missed, miss)
 		}
@@ -118,7 +119,7 @@ func (c *cache) appendSpans(spans []*span, key string, rows []placedRow) []*span
 	}
 	for _, s := range missed {
 		size := s.to - s.from
-		if !suspect && (!narrow || size < smallGap && len(extents) >= manyParts) {
+		if !suspect && (!narrow || (size < smallGap && len(extents) >= manyParts)) {
 			s.widen(first.ObjectSize, produced, len(extents) > 0)
 		}
 		s.optional = !narrow && s.to-s.from > min(size, turnBytes)
@@ -130,7 +131,10 @@ func (s *span) add(r placedRow) {
 	if s.unsent == 0 || r.rank < s.rank {
 		s.rank = r.rank
 	}
-	r.span, s.wanted, s.head, s.unsent = s, s.wanted+r.wanted, s.head || r.head, s.unsent+1
+	r.span = s
+	s.wanted = s.wanted + r.wanted
+	s.head = s.head || r.head
+	s.unsent = s.unsent + 1
 }
 
 // reaches reports whether extending the span to a later row is cheaper than a separate GET.
@@ -143,9 +147,11 @@ func (s *span) reaches(from, to int64) bool {
 func (s *span) widen(objectSize int64, produced, shared bool) {
 	switch size := s.to - s.from; {
 	case produced && (s.live || shared || objectSize <= smallObject || size >= objectSize/2):
-		s.from, s.to = 0, max(s.to, objectSize)
+		s.from = 0
+		s.to = max(s.to, objectSize)
 	case !produced && shared && size < smallGap:
-		s.from, s.to = s.from/smallObject*smallObject, max(s.to, min((s.to/smallObject+1)*smallObject, objectSize))
+		s.from = s.from / smallObject * smallObject
+		s.to = max(s.to, min((s.to/smallObject+1)*smallObject, objectSize))
 	}
 }
 

@@ -48,7 +48,8 @@ func (a *readAhead) fairShare(bytes int64) int64 {
 // budget first, however new their rows are.
 func (a *readAhead) plan(cursors, starved []*cursor, responseBytes int64) {
 	cache := a.reader.cache
-	spans, earlier := cache.spansOf(cursors), a.takePins()
+	spans := cache.spansOf(cursors)
+	earlier := a.takePins()
 	a.setReplaying(slices.ContainsFunc(spans, func(s *span) bool { return !s.live }))
 	window := max(min(responseBytes, a.fairShare(cache.capacity)), min(responseBytes+a.ahead, a.fairShare(cache.limit)), 1)
 	replay := budget{window, max(spansPerPlan/int(max(a.reader.replays.Load(), 1)), minSpans)}
@@ -97,20 +98,21 @@ type shortage struct {
 // pin pins a span unless the budget is spent. When memory is short, one head span queues for it, so consumers advance in
 // arrival order. After that only head spans are pinned: a waiting consumer must not hold memory that it cannot send.
 func (p *planner) pin(s *span, b *budget) {
-	if s == nil || s.extent != nil || b.bytes <= 0 || b.spans <= 0 && s.cached == nil {
+	if s == nil || s.extent != nil || b.bytes <= 0 || (b.spans <= 0 && s.cached == nil) {
 		return
 	}
 	shortfall := &p.replay
 	if s.live {
 		shortfall = &p.tail
 	}
-	if shortfall.full && !s.head || shortfall.queued && s.cached == nil {
+	if (shortfall.full && !s.head) || (shortfall.queued && s.cached == nil) {
 		return
 	}
 	if s.extent = p.reader.cache.pin(s, false, p.ready); s.extent == nil {
 		shortfall.full = true
 		if s.head && !shortfall.queued {
-			shortfall.queued, s.extent = true, p.reader.cache.pin(s, true, p.ready)
+			shortfall.queued = true
+			s.extent = p.reader.cache.pin(s, true, p.ready)
 		}
 	}
 	if s.extent == nil {
@@ -131,7 +133,8 @@ func (a *readAhead) takePins() []*extent {
 	for _, s := range a.pinned {
 		all = append(all, s.extent)
 	}
-	a.held, a.pinned = nil, nil
+	a.held = nil
+	a.pinned = nil
 	return all
 }
 
@@ -150,7 +153,8 @@ func (a *readAhead) finishFetch(sent int64, behind bool) {
 		}
 	}
 	a.reader.cache.unpin(used...)
-	a.pinned, a.held = nil, a.reader.cache.retain(unused)
+	a.held = a.reader.cache.retain(unused)
+	a.pinned = nil
 	a.ahead = min(growth*max(a.ahead, sent), a.fairShare(a.reader.cache.limit))
 	if !behind {
 		a.ahead = 0

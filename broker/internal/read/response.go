@@ -59,7 +59,9 @@ func (r *Response) Release() {
 		chunks.Put(c)
 	}
 	r.reader.responseBytes.Add(-r.records)
-	r.chunks, r.size, r.records = nil, 0, 0
+	r.chunks = nil
+	r.size = 0
+	r.records = 0
 }
 
 // NewResponse returns an empty response, which counts that many bytes of records until it is released.
@@ -80,7 +82,8 @@ func (r *Response) Append(b []byte) {
 			r.chunks = append(r.chunks, chunks.Get().(*chunk))
 		}
 		n := copy(r.chunks[len(r.chunks)-1][r.size%chunkBytes:], b)
-		r.size, b = r.size+n, b[n:]
+		r.size = r.size + n
+		b = b[n:]
 	}
 }
 
@@ -131,7 +134,8 @@ func byTopic(partitions []*partition) (topics [][]*partition) {
 	for _, p := range partitions {
 		at, ok := places[p.topic]
 		if !ok {
-			at, topics = len(topics), append(topics, nil)
+			at = len(topics)
+			topics = append(topics, nil)
 			places[p.topic] = at
 		}
 		topics[at] = append(topics[at], p)
@@ -156,7 +160,9 @@ func (e *encoder) topic(partitions []*partition) {
 }
 
 func (e *encoder) partition(p *partition) {
-	p.sentHighWatermark, p.sentLastStable, p.sentLogStart = p.highWatermark, p.lastStable, p.logStart
+	p.sentHighWatermark = p.highWatermark
+	p.sentLastStable = p.lastStable
+	p.sentLogStart = p.logStart
 	if p.code != 0 {
 		p.sentHighWatermark = -1 // so that the client is told when the error is over
 	}

@@ -56,7 +56,8 @@ func countRecords(content []byte) (records int64, whole bool) {
 		if !ok || b.LastDelta() < 0 {
 			return records, false
 		}
-		records, content = records+int64(b.LastDelta())+1, rest
+		records = records + int64(b.LastDelta()) + 1
+		content = rest
 	}
 	return records, true
 }
@@ -89,6 +90,7 @@ func validPrefix(content []byte) (size int, records int64) {
 		if !ok || b.LastDelta() < 0 || !isValidBatch(b) {
 			return size, records
 		}
-		size, records = size+len(b), records+int64(b.LastDelta())+1
+		records = records + int64(b.LastDelta()) + 1
+		size = size + len(b)
 	}
 }

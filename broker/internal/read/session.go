@@ -101,7 +101,8 @@ func (s *session) update(r *kmsg.FetchRequest) (full []*partition, problem *kerr
 		full = s.replace(r)
 		if s.charge() && r.SessionEpoch == newSession && len(full) > 0 {
 			s.setID(1 + rand.Int32N(math.MaxInt32))
-			s.epoch, s.topicIDs = 1, r.Version >= firstTopicIDs
+			s.epoch = 1
+			s.topicIDs = r.Version >= firstTopicIDs
 		}
 		return full, nil
 	}
@@ -132,7 +133,8 @@ func (s *session) replace(r *kmsg.FetchRequest) (full []*partition) {
 	s.requests++
 	s.put(r.Topics, func(p *partition) {
 		if p.request != s.requests {
-			p.request, full = s.requests, append(full, p)
+			full = append(full, p)
+			p.request = s.requests
 		}
 		if r.MaxWaitMillis <= 0 || r.MinBytes <= 0 { // such a fetch does not wait, so it would miss a pending wake-up
 			s.activate(p)
@@ -158,7 +160,9 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 			p := t.partitions[asked.Partition]
 			if p == nil {
 				p = &partition{topic: t, index: asked.Partition, sentHighWatermark: -1}
-				p.inbox, t.partitions[p.index], s.bytes = &s.inbox, p, s.bytes+entryBytes
+				s.bytes = s.bytes + entryBytes
+				t.partitions[p.index] = p
+				p.inbox = &s.inbox
 				s.activate(p)
 			}
 			if p.fetchOffset != asked.FetchOffset || p.clientEpoch != asked.CurrentLeaderEpoch ||
@@ -166,8 +170,10 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 				p.retry = time.Time{}
 				s.activate(p)
 			}
-			p.fetchOffset, p.maxBytes = asked.FetchOffset, int(max(asked.PartitionMaxBytes, 0))
-			p.clientEpoch, p.lastFetchedEpoch = asked.CurrentLeaderEpoch, asked.LastFetchedEpoch
+			p.fetchOffset = asked.FetchOffset
+			p.maxBytes = int(max(asked.PartitionMaxBytes, 0))
+			p.clientEpoch = asked.CurrentLeaderEpoch
+			p.lastFetchedEpoch = asked.LastFetchedEpoch
 			named(p)
 		}
 	}
@@ -180,7 +186,8 @@ func (s *session) topic(key topicKey) *topic {
 			s.topics = map[topicKey]*topic{}
 		}
 		t = &topic{topicKey: key, partitions: map[int32]*partition{}}
-		s.topics[key], s.bytes = t, s.bytes+entryBytes+int64(len(key.name))
+		s.bytes = s.bytes + entryBytes + int64(len(key.name))
+		s.topics[key] = t
 	}
 	return t
 }
@@ -200,7 +207,8 @@ func (s *session) forget(topics []kmsg.FetchRequestForgottenTopic) {
 // remove leaves it to the caller to take p out of active.
 func (s *session) remove(p *partition) {
 	s.reader.notifier.unsubscribe(p)
-	p.removed, s.bytes = true, s.bytes-entryBytes
+	p.removed = true
+	s.bytes = s.bytes - entryBytes
 	delete(p.topic.partitions, p.index)
 	if len(p.topic.partitions) == 0 {
 		delete(s.topics, p.topic.topicKey)
@@ -218,7 +226,8 @@ func (s *session) each(fn func(*partition)) {
 
 func (s *session) activate(p *partition) {
 	if !p.active {
-		p.active, s.active = true, append(s.active, p)
+		s.active = append(s.active, p)
+		p.active = true
 	}
 }
 
@@ -235,22 +244,29 @@ func (s *session) changed() []*partition {
 // stay active even if they got everything: a client that does not advance its offset must get the records again.
 func (s *session) rotate() {
 	var served []*partition
-	now, kept := time.Now(), s.active[:0]
+	now := time.Now()
+	kept := s.active[:0]
 	for _, p := range s.active {
 		switch {
 		case p.size > 0 || p.code != 0 || p.diverging != nil || p.preferred != nil:
-			p.waiting, served = time.Time{}, append(served, p)
+			served = append(served, p)
+			p.waiting = time.Time{}
 		case p.awaitsCopy(): // a seal below it would not wake it
 			kept = append(kept, p)
 		case p.fetchOffset >= p.end():
-			p.waiting, p.active = time.Time{}, false
+			p.waiting = time.Time{}
+			p.active = false
 		default:
 			if p.waiting.IsZero() {
 				p.waiting = now
 			}
 			kept = append(kept, p)
 		}
-		p.rows, p.aborted, p.batches, p.size, p.preferred = nil, nil, nil, 0, nil
+		p.rows = nil
+		p.aborted = nil
+		p.batches = nil
+		p.size = 0
+		p.preferred = nil
 	}
 	clear(s.active[len(kept):])
 	s.active = append(kept, served...)
@@ -283,7 +299,8 @@ func (s *session) setID(id int32) {
 func (s *session) clear() {
 	s.each(s.remove)
 	s.reader.notifier.take(&s.inbox)
-	s.topics, s.active = nil, nil
+	s.topics = nil
+	s.active = nil
 	s.setID(0)
 	s.charge()
 }

@@ -64,13 +64,16 @@ func (t *tail) forget(next int64) {
 	for _, c := range t.segments {
 		c.tail = nil
 	}
-	t.segments, t.next = nil, next
+	t.segments = nil
+	t.next = next
 }
 
 // extend applies the result of a lookup that began at from, and returns the segment that it adds, if any.
 func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *tailSegment {
-	t.head, t.appliedIndex = *found, seen
-	t.head.Batches, t.head.Aborted = nil, nil
+	t.head = *found
+	t.appliedIndex = seen
+	t.head.Batches = nil
+	t.head.Aborted = nil
 	switch {
 	case found.Error == ops.OffsetOutOfRange:
 		t.head.Error = ops.None
@@ -89,14 +92,16 @@ func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *tailSeg
 	for i := range c.rows {
 		c.bytes += rowOverhead + int64(len(c.rows[i].Bytes))
 	}
-	t.segments, t.next = append(t.segments, c), min(c.rows[len(c.rows)-1].LastOffset+1, t.end())
+	t.next = min(c.rows[len(c.rows)-1].LastOffset+1, t.end())
+	t.segments = append(t.segments, c)
 	return c
 }
 
 // answer returns what find-batches would, from a state that has minIndex. ok is false if the tail lacks the data. whole is
 // false if the log has more rows within the limits.
 func (t *tail) answer(request *ops.FindBatches, maxRows int, minIndex uint64) (found ops.FoundBatches, whole, ok bool) {
-	found, offset := t.head, request.StartingOffset
+	found = t.head
+	offset := request.StartingOffset
 	if t.appliedIndex < minIndex || found.Error != ops.None || offset < found.LogStartOffset || offset > found.HighWatermark {
 		return found, false, false
 	}
@@ -123,7 +128,8 @@ func (t *tail) collect(found *ops.FoundBatches, offset int64, maxRows int, bytes
 			case r.LastOffset >= t.next && t.next < t.end(): // the aborted transactions of its remainder are unknown
 				return false
 			default:
-				found.Batches, bytes = append(found.Batches, *r), bytes-r.ByteSize
+				found.Batches = append(found.Batches, *r)
+				bytes = bytes - r.ByteSize
 				if len(found.Batches) >= maxRows || bytes <= 0 {
 					return true
 				}

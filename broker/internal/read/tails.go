@@ -68,7 +68,8 @@ type tailLookup struct {
 // startTails starts following logs. The tails learn of a change before the notifier wakes consumers for it.
 func (r *Reader) startTails(ctx context.Context, follower LogFollower) {
 	ts := &tails{plane: r.plane, maxItems: r.config.Limits.Items, logs: map[ops.LogRef]*followedLog{}}
-	r.tails, r.notifier.tails = ts, ts
+	r.tails = ts
+	r.notifier.tails = ts
 	ts.subscription = follower.FollowLogs(func(changes api.LogChanges) { r.notifier.notify(api.LogChanges{Logs: ts.markChanged(changes)}) })
 	for i := range ts.queues {
 		ts.queues[i].wake = make(chan struct{}, 1)
@@ -104,7 +105,8 @@ func (ts *tails) markChanged(changes api.LogChanges) (changedLogs []ops.LogRef) 
 	defer ts.mu.Unlock()
 	mark := func(f *followedLog) {
 		if f != nil && f.changed < changes.Index {
-			f.changed, changedLogs = changes.Index, append(changedLogs, f.log)
+			f.changed = changes.Index
+			changedLogs = append(changedLogs, f.log)
 		}
 	}
 	if changes.Reset {
@@ -257,7 +259,9 @@ func (ts *tails) answerWaiters(r *ops.FindBatchesRequest, found []ops.FoundBatch
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
 	for _, w := range waiters {
-		t, request, ok := w.tail, &r.Requests[w.at], false
+		t := w.tail
+		request := &r.Requests[w.at]
+		ok := false
 		if found[w.at], _, ok = t.answer(request, int(r.MaxBatchesPerPartition), w.minIndex); ok {
 			continue
 		}
@@ -292,11 +296,13 @@ func (ts *tails) runLookups(ctx context.Context, q *lookupQueue) {
 func (ts *tails) startLookup(q *lookupQueue) (f *tailLookup, outdated []*tail, requests []ops.FindBatches, minIndex uint64) {
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
-	f, q.queued = q.queued, nil
+	f = q.queued
+	q.queued = nil
 	for _, t := range f.tails {
 		if t.requestedIndex = t.followed.changed; !t.isCurrent(t.requestedIndex) {
 			log := t.followed.log
-			outdated, minIndex = append(outdated, t), max(minIndex, t.requestedIndex)
+			outdated = append(outdated, t)
+			minIndex = max(minIndex, t.requestedIndex)
 			requests = append(requests, ops.FindBatches{
 				TopicID: log.TopicID, Partition: log.Partition, StartingOffset: t.next, MaxPartitionFetchBytes: math.MaxInt32,
 			})
@@ -324,7 +330,8 @@ func (ts *tails) extendTails(ctx context.Context, outdated []*tail, requests []o
 	defer ts.mu.Unlock()
 	for i, t := range outdated {
 		if c := t.extend(requests[i].StartingOffset, &response.Responses[i], max(info.AppliedIndex, minIndex)); c != nil {
-			ts.segments, ts.bytes = append(ts.segments, c), ts.bytes+c.bytes
+			ts.segments = append(ts.segments, c)
+			ts.bytes = ts.bytes + c.bytes
 		}
 	}
 	ts.trim(time.Now())

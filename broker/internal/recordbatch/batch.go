@@ -61,7 +61,7 @@ const minLength = 14
 
 // OfNoFormat reports whether b begins with a length or a magic that none of Kafka's formats has.
 func OfNoFormat(b []byte) bool {
-	return len(b) >= lengthEnd && Batch(b).int32At(atLength) < minLength || len(b) > atMagic && b[atMagic] > 2
+	return (len(b) >= lengthEnd && Batch(b).int32At(atLength) < minLength) || (len(b) > atMagic && b[atMagic] > 2)
 }
 
 func (b Batch) int16At(at int) int16 { return int16(binary.BigEndian.Uint16(b[at:])) }

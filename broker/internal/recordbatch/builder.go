@@ -30,11 +30,15 @@ func (w *Builder) Size() int { return len(w.records) }
 // Begin starts a batch at an offset, with the codec and the timestamp type of another.
 func (w *Builder) Begin(baseOffset int64, like Batch) {
 	w.Reset()
-	w.attributes, w.base = like.attributes()&(codecBits|logAppendTimeBit), baseOffset
+	w.attributes = like.attributes() & (codecBits | logAppendTimeBit)
+	w.base = baseOffset
 }
 
 // Reset drops the records.
-func (w *Builder) Reset() { w.count, w.records = 0, w.records[:0] }
+func (w *Builder) Reset() {
+	w.count = 0
+	w.records = w.records[:0]
+}
 
 // Takes reports whether a record of a batch can follow those that the builder has, within a size of the finished batch.
 func (w *Builder) Takes(from Batch, r *Record, maxBytes int) bool {
@@ -46,12 +50,15 @@ func (w *Builder) Takes(from Batch, r *Record, maxBytes int) bool {
 // Add appends a record. The first after Begin must be less than MaxOffsets beyond the base offset; for later ones, Takes must be true.
 func (w *Builder) Add(r *Record) {
 	if w.count == 0 {
-		w.firstTime, w.maxTimestamp = r.Timestamp, NoTimestamp
+		w.firstTime = r.Timestamp
+		w.maxTimestamp = NoTimestamp
 	}
 	var room [maxRecordStart]byte
 	start := binary.AppendVarint(binary.AppendVarint(room[:1], r.Timestamp-w.firstTime), r.Offset-w.base)
 	w.records = append(append(binary.AppendVarint(w.records, int64(len(start)+len(r.fields))), start...), r.fields...)
-	w.count, w.last, w.maxTimestamp = w.count+1, r.Offset, max(w.maxTimestamp, r.Timestamp)
+	w.count = w.count + 1
+	w.last = r.Offset
+	w.maxTimestamp = max(w.maxTimestamp, r.Timestamp)
 }
 
 // Finish appends the batch, which ends at its last record, if there is one.

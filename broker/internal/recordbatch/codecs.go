@@ -65,7 +65,8 @@ func (d *decoder) open(codec int16, in []byte, window uint64) (err error) {
 	case codecSnappy:
 		d.blocks = snappyBlocksOf(in)
 	case codecGzip:
-		d.stream, err = &d.gzip, d.gzip.Reset(&d.source)
+		err = d.gzip.Reset(&d.source)
+		d.stream = &d.gzip
 	case codecLz4:
 		if d.lz4 == nil {
 			d.lz4 = lz4.NewReader(nil)
@@ -80,7 +81,8 @@ func (d *decoder) open(codec int16, in []byte, window uint64) (err error) {
 			}
 		}
 		// The limit keeps a later frame from taking more than the first one announced.
-		d.stream, err = d.zstd, d.zstd.ResetWithOptions(&d.source, zstd.WithDecoderMaxWindow(max(window, ordinaryWindow)))
+		err = d.zstd.ResetWithOptions(&d.source, zstd.WithDecoderMaxWindow(max(window, ordinaryWindow)))
+		d.stream = d.zstd
 	}
 	return err
 }
@@ -88,7 +90,8 @@ func (d *decoder) open(codec int16, in []byte, window uint64) (err error) {
 // close lets go of the batch, which an idle decoder would otherwise keep in memory.
 func (d *decoder) close() {
 	d.source.Reset(nil)
-	d.stream, d.blocks = nil, snappyBlocks{}
+	d.stream = nil
+	d.blocks = snappyBlocks{}
 }
 
 // next returns more decompressed bytes, which are valid until the next call. The last ones may come with io.EOF.
@@ -139,13 +142,15 @@ func (s *snappyBlocks) next() (block []byte, err error) {
 	case len(s.rest) == 0:
 		return nil, io.EOF
 	case !s.framed:
-		block, s.rest = s.rest, nil
+		block = s.rest
+		s.rest = nil
 		return block, nil
 	case len(s.rest) < 4 || int64(binary.BigEndian.Uint32(s.rest)) > int64(len(s.rest)-4):
 		return nil, io.ErrUnexpectedEOF
 	}
 	end := 4 + int(binary.BigEndian.Uint32(s.rest))
-	block, s.rest = s.rest[4:end], s.rest[end:]
+	block = s.rest[4:end]
+	s.rest = s.rest[end:]
 	return block, nil
 }
 

@@ -121,13 +121,16 @@ type xerialWriter struct {
 
 func (w *xerialWriter) Reset(out io.Writer) {
 	const versions = "\x00\x00\x00\x01\x00\x00\x00\x01"
-	w.out, w.framed, w.block = out, append(w.framed[:0], xerialMagic+versions...), w.block[:0]
+	w.out = out
+	w.framed = append(w.framed[:0], xerialMagic+versions...)
+	w.block = w.block[:0]
 }
 
 func (w *xerialWriter) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), xerialBlockBytes-len(w.block))
-		w.block, rest = append(w.block, rest[:n]...), rest[n:]
+		w.block = append(w.block, rest[:n]...)
+		rest = rest[n:]
 		if len(w.block) == xerialBlockBytes {
 			if err := w.flush(); err != nil {
 				return 0, err
@@ -145,6 +148,7 @@ func (w *xerialWriter) flush() error {
 		w.framed = append(binary.BigEndian.AppendUint32(w.framed, uint32(len(w.scratch))), w.scratch...)
 	}
 	_, err := w.out.Write(w.framed)
-	w.framed, w.block = w.framed[:0], w.block[:0]
+	w.framed = w.framed[:0]
+	w.block = w.block[:0]
 	return err
 }

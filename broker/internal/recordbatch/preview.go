@@ -85,7 +85,8 @@ func (p *Previewer) Each(b Batch, baseOffset, from, to int64, fn func(*Preview) 
 				continue
 			}
 			p.readFields(r, start.end)
-			p.record.Offset, p.record.Timestamp = offset, b.int64At(atFirstTimestamp)+start.timestampDelta
+			p.record.Offset = offset
+			p.record.Timestamp = b.int64At(atFirstTimestamp) + start.timestampDelta
 			if b.HasAppendTime() {
 				p.record.Timestamp = b.MaxTimestamp()
 			}
@@ -99,11 +100,13 @@ func (p *Previewer) Each(b Batch, baseOffset, from, to int64, fn func(*Preview) 
 }
 
 func (p *Previewer) readFields(r *reader, end int64) {
-	p.kept, p.found = p.kept[:0], len(p.text) == 0
+	p.kept = p.kept[:0]
+	p.found = len(p.text) == 0
 	record := &p.record
 	record.Key = p.readField(r, end, p.keep)
 	record.Value = p.readField(r, end, p.keep)
-	record.Headers, record.HeaderCount = record.Headers[:0], r.number(varint)
+	record.Headers = record.Headers[:0]
+	record.HeaderCount = r.number(varint)
 	full := len(p.kept) + p.keep
 	for i := int64(0); i < record.HeaderCount && r.err == nil; i++ {
 		shown := i < maxPreviewHeaders && len(p.kept) < full
@@ -122,7 +125,8 @@ func (p *Previewer) readFields(r *reader, end int64) {
 }
 
 func (p *Previewer) readField(r *reader, end int64, keep int) Head {
-	size, at := r.number(varint), len(p.kept)
+	size := r.number(varint)
+	at := len(p.kept)
 	if size < -1 || max(size, 0) > end-r.position() {
 		r.malformed(wrongLength)
 	}
@@ -133,7 +137,8 @@ func (p *Previewer) readField(r *reader, end int64, keep int) Head {
 			break
 		}
 		part := r.chunk[r.at:][:min(left, int64(len(r.chunk)-r.at), searchStep)]
-		r.at, left = r.at+len(part), left-int64(len(part))
+		r.at = r.at + len(part)
+		left = left - int64(len(part))
 		p.kept = append(p.kept, part[:min(len(part), at+keep-len(p.kept))]...)
 		p.search(part)
 	}

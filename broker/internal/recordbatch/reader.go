@@ -41,7 +41,8 @@ func (r *reader) fail(err error) {
 	if r.err == nil {
 		r.err = err
 	}
-	r.at, r.decoder = len(r.chunk), nil
+	r.at = len(r.chunk)
+	r.decoder = nil
 }
 
 func (r *reader) malformed(reason string) {
@@ -54,7 +55,9 @@ func (r *reader) malformed(reason string) {
 func (r *reader) more() bool {
 	for r.at == len(r.chunk) && r.decoder != nil {
 		chunk, err := r.decoder.next()
-		r.chunk, r.at, r.before = chunk, 0, r.position()
+		r.before = r.position()
+		r.at = 0
+		r.chunk = chunk
 		switch {
 		case r.before+int64(len(chunk)) > MaxRecordsBytes:
 			r.fail(fmt.Errorf("%w: they decompress to more than %d bytes", ErrTooLarge, MaxRecordsBytes))
@@ -84,7 +87,8 @@ func (r *reader) skipChunks(n int64) {
 			return
 		}
 		step := min(n, int64(len(r.chunk)-r.at))
-		r.at, n = r.at+int(step), n-step
+		r.at = r.at + int(step)
+		n = n - step
 	}
 }
 

@@ -75,7 +75,9 @@ func (r *reader) skipField(end, leastLength int64) (length int64) {
 func (r *reader) commonRecord() (s recordStart, keyless, ok bool) {
 	const length, timestampDelta, offsetDelta, keyLength, valueLength = 0, 1, 2, 3, 4
 	var numbers [valueLength + 1]int64
-	in, at, end := r.chunk, r.at, 0
+	in := r.chunk
+	at := r.at
+	end := 0
 	for i := range numbers {
 		if at+4 > len(in) {
 			return s, false, false
@@ -94,7 +96,9 @@ func (r *reader) commonRecord() (s recordStart, keyless, ok bool) {
 		n := unzigzag(u)
 		switch numbers[i] = n; {
 		case i == length:
-			end, at = at+int(n), at+1 // the attributes follow
+			// the attributes follow
+			end = at + int(n)
+			at = at + 1
 		case i >= keyLength:
 			at += int(max(n, 0))
 		}
@@ -111,7 +115,9 @@ func (r *reader) commonRecord() (s recordStart, keyless, ok bool) {
 // neither wait nor read another batch.
 func (b Batch) EachRecord(fn func(offset, timestamp int64) bool) error {
 	return b.read(func(r *reader) error {
-		base, first, appendTime := b.BaseOffset(), b.int64At(atFirstTimestamp), b.HasAppendTime()
+		base := b.BaseOffset()
+		first := b.int64At(atFirstTimestamp)
+		appendTime := b.HasAppendTime()
 		for range b.Count() {
 			record := r.startRecord()
 			if r.err == nil {

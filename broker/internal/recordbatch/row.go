@@ -26,7 +26,8 @@ func CheckRow(content []byte, records int64) error {
 		case b.LastDelta() < 0:
 			return fmt.Errorf("%w: negative offset delta in the record batch at byte %d of the row", ErrDamaged, at)
 		}
-		covered, rest = covered+int64(b.LastDelta())+1, next
+		covered = covered + int64(b.LastDelta()) + 1
+		rest = next
 	}
 	if covered != records {
 		return fmt.Errorf("%w: the record batches cover %d offsets, the row has %d", ErrDamaged, covered, records)

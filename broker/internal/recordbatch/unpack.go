@@ -61,7 +61,9 @@ func (u *Unpacker) Unpack(b Batch, baseOffset int64) ([]Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, first, before := reader{chunk: content}, b.int64At(atFirstTimestamp), int64(-1)
+	r := reader{chunk: content}
+	first := b.int64At(atFirstTimestamp)
+	before := int64(-1)
 	u.records = u.records[:0]
 	for range b.Count() {
 		start := r.startRecord()
@@ -83,12 +85,14 @@ func (u *Unpacker) Unpack(b Batch, baseOffset int64) ([]Record, error) {
 			fields:    content[at:r.at],
 		}
 		if keyLength >= 0 {
-			record.keyFrom, record.keyTo = int32(keyTo)-int32(keyLength), int32(keyTo)
+			record.keyFrom = int32(keyTo) - int32(keyLength)
+			record.keyTo = int32(keyTo)
 		}
 		if b.HasAppendTime() {
 			record.Timestamp = b.MaxTimestamp()
 		}
-		u.records, before = append(u.records, record), start.offsetDelta
+		u.records = append(u.records, record)
+		before = start.offsetDelta
 	}
 	if r.more() {
 		r.malformed(trailingBytes)

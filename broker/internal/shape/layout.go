@@ -61,7 +61,7 @@ func (p prober) record(v reflect.Value) *layout {
 	}
 	l := &layout{kind: record}
 	for i := range v.NumField() {
-		if _, root := v.Addr().Interface().(kmsg.Request); root && i == 0 || v.Type().Field(i).Name == "UnknownTags" {
+		if _, root := v.Addr().Interface().(kmsg.Request); (root && i == 0) || v.Type().Field(i).Name == "UnknownTags" {
 			continue // the first field of a request is its version
 		}
 		if field := p.field(v.Field(i)); field != nil {
@@ -82,7 +82,7 @@ func (p prober) field(v reflect.Value) *layout {
 		return l
 	}
 	changed, grown := p.effect(change)
-	if !changed || grows >= 0 && grown != grows {
+	if !changed || (grows >= 0 && grown != grows) {
 		return nil
 	}
 	switch l.kind {

@@ -50,7 +50,8 @@ func (s *acknowledgements) add(log ops.LogRef, batches ...acknowledgementBatch) 
 	a := s.byLog[log]
 	if a == nil {
 		a = &acknowledgement{log: log}
-		s.all, s.byLog[log] = append(s.all, a), a
+		s.all = append(s.all, a)
+		s.byLog[log] = a
 	}
 	a.batches = append(a.batches, batches...)
 }
@@ -72,7 +73,8 @@ func (c *Connection) Acknowledge(ctx context.Context, client Client, r *kmsg.Sha
 		c.holder.validate(ctx, client, &acks, r.Version >= firstRenew && r.IsRenewAck)
 		response.AcquisitionLockTimeoutMillis, problem = c.holder.applyRequest(r, &acks)
 	}
-	response.ErrorCode, response.ErrorMessage = problem.code, problem.message
+	response.ErrorCode = problem.code
+	response.ErrorMessage = problem.message
 	return func() kmsg.Response {
 		if problem.code == 0 {
 			acks.await(c.gone)
@@ -135,7 +137,8 @@ func checkBatches(batches []acknowledgementBatch, mayRenew bool) requestError {
 
 // acknowledge applies the acknowledgements of each partition together, or not at all.
 func (m *member) acknowledge(acks *acknowledgements) {
-	writer, stores := &m.group.holder.writer, false
+	writer := &m.group.holder.writer
+	stores := false
 	for _, a := range acks.all {
 		if a.code != 0 || len(a.batches) == 0 {
 			continue
@@ -179,14 +182,17 @@ func (p *partition) checkLocks(m *member, batches []acknowledgementBatch) reques
 
 // acknowledge returns the write after which the response may be sent.
 func (p *partition) acknowledge(batches []acknowledgementBatch) *write {
-	expires, renewsOnly, changes := time.Now().Add(p.group.settings.LockDuration), true, false
+	expires := time.Now().Add(p.group.settings.LockDuration)
+	renewsOnly := true
+	changes := false
 	eachRange(batches, func(first, next int64, kind int8) {
 		runs := p.window.between(first, next)
 		for i := range runs {
 			p.acknowledgeRun(&runs[i], kind, expires)
 		}
 		if kind != renew {
-			renewsOnly, changes = false, changes || len(runs) > 0
+			renewsOnly = false
+			changes = changes || len(runs) > 0
 		}
 	})
 	if renewsOnly {
@@ -203,12 +209,14 @@ func (p *partition) acknowledge(batches []acknowledgementBatch) *write {
 // eachRange calls fn with the offsets from first up to next that have one type.
 func eachRange(batches []acknowledgementBatch, fn func(first, next int64, kind int8)) {
 	for _, b := range batches {
-		first, kind := b.FirstOffset, b.AcknowledgeTypes[0]
+		first := b.FirstOffset
+		kind := b.AcknowledgeTypes[0]
 		for i, other := range b.AcknowledgeTypes {
 			if other != kind {
 				offset := b.FirstOffset + int64(i)
 				fn(first, offset, kind)
-				first, kind = offset, other
+				first = offset
+				kind = other
 			}
 		}
 		fn(first, b.LastOffset+1, kind)
@@ -216,7 +224,8 @@ func eachRange(batches []acknowledgementBatch, fn func(first, next int64, kind i
 }
 
 func (p *partition) acknowledgeRun(r *run, kind int8, expires time.Time) {
-	metrics, records := p.group.holder.metrics, float64(r.next-r.first)
+	metrics := p.group.holder.metrics
+	records := float64(r.next - r.first)
 	switch kind {
 	case renew:
 		r.expires = expires
@@ -254,7 +263,8 @@ func (s *acknowledgements) response() (topics []kmsg.ShareAcknowledgeResponseTop
 		topic := kmsg.ShareAcknowledgeResponseTopic{TopicID: some[0].log.TopicID}
 		for _, a := range some {
 			result := kmsg.ShareAcknowledgeResponseTopicPartition{Partition: a.log.Partition, ErrorCode: a.code, ErrorMessage: a.message}
-			result.CurrentLeader.LeaderID, result.CurrentLeader.LeaderEpoch = noLeader, noLeader
+			result.CurrentLeader.LeaderID = noLeader
+			result.CurrentLeader.LeaderEpoch = noLeader
 			topic.Partitions = append(topic.Partitions, result)
 		}
 		topics = append(topics, topic)

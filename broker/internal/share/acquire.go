@@ -94,7 +94,8 @@ func (q *acquirer) take(r run) (next int64, more bool) {
 	if r.next == noLimit {
 		q.room -= records
 	}
-	q.lock.count, q.lock.portion = r.count+1, r.portion
+	q.lock.count = r.count + 1
+	q.lock.portion = r.portion
 	q.window.set(r.first, r.first+records, q.lock)
 	q.add(batch, r.first, records)
 	return r.first + records, true
@@ -102,8 +103,9 @@ func (q *acquirer) take(r run) (next int64, more bool) {
 
 // limit is how many records of a run and a batch may be acquired.
 func (q *acquirer) limit(r *run, batch *read.FeedBatch) int64 {
-	a, isNew := q.allowance, r.next == noLimit
-	if batch != q.batch && (a.records <= 0 || isNew && q.room <= 0 || a.used && int64(len(batch.Bytes)) > a.bytes) {
+	a := q.allowance
+	isNew := r.next == noLimit
+	if batch != q.batch && (a.records <= 0 || (isNew && q.room <= 0) || (a.used && int64(len(batch.Bytes)) > a.bytes)) {
 		return 0
 	}
 	limit := q.retryLimit(r)
@@ -119,7 +121,8 @@ func (q *acquirer) limit(r *run, batch *read.FeedBatch) int64 {
 }
 
 func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {
-	a, last := q.allowance, len(q.ranges)-1
+	a := q.allowance
+	last := len(q.ranges) - 1
 	joins := last >= 0 && q.ranges[last].LastOffset+1 == first && q.ranges[last].DeliveryCount == q.lock.count
 	if joins && (batch == q.batch || a.exact || first-q.ranges[last].FirstOffset < a.rangeSize) {
 		q.ranges[last].LastOffset += records
@@ -129,8 +132,11 @@ func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {
 		})
 	}
 	if batch != q.batch {
-		q.batch, q.batches, q.bytes = batch, append(q.batches, batch.Bytes), q.bytes+len(batch.Bytes)
-		a.bytes, a.used = a.bytes-int64(len(batch.Bytes)), true
+		q.batch = batch
+		q.batches = append(q.batches, batch.Bytes)
+		q.bytes = q.bytes + len(batch.Bytes)
+		a.bytes = a.bytes - int64(len(batch.Bytes))
+		a.used = true
 	}
 	if q.retries != noLimit {
 		q.retries -= records
@@ -142,7 +148,8 @@ func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {
 func (q *acquirer) notePortion() {
 	for _, r := range q.ranges {
 		if r.DeliveryCount == 1 {
-			q.lock.count, q.lock.portion = 1, int32(r.LastOffset+1-r.FirstOffset)
+			q.lock.count = 1
+			q.lock.portion = int32(r.LastOffset + 1 - r.FirstOffset)
 			q.window.set(r.FirstOffset, r.LastOffset+1, q.lock)
 		}
 	}

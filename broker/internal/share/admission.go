@@ -28,7 +28,7 @@ func (h *Holder) learnMembersIfCrowded(ctx context.Context, opens, addsPartition
 		return
 	}
 	h.mu.Lock()
-	crowded := opens && h.sessions >= h.config.MaxSessions || h.sessionEntries+maxSessionEntries > maxEntries
+	crowded := (opens && h.sessions >= h.config.MaxSessions) || h.sessionEntries+maxSessionEntries > maxEntries
 	h.mu.Unlock()
 	if crowded {
 		h.members(ctx)

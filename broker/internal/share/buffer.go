@@ -71,7 +71,8 @@ func (b *buffer) prune(w *window) {
 
 func (b *buffer) clear() {
 	*b.total -= b.bytes
-	b.batches, b.bytes = nil, 0
+	b.batches = nil
+	b.bytes = 0
 }
 
 // firstMissing returns the lowest available offsets that are not buffered.

@@ -30,7 +30,8 @@ func (h *Holder) leadership(brokers []cluster.Broker) func(*ops.TopicInfo, int32
 
 // prepare finds the partitions of a fetch, and begins to claim those that are not held.
 func (g *shareGroup) prepare(sources []*source) {
-	h, now := g.holder, time.Now()
+	h := g.holder
+	now := time.Now()
 	var claims []*candidate
 	for _, s := range sources {
 		p := g.partitions[s.log]
@@ -38,7 +39,7 @@ func (g *shareGroup) prepare(sources []*source) {
 			s.code = notLeader
 		}
 		// With pins, only the row says whether this broker is the holder of a partition that another one leads.
-		if s.code == 0 && s.ledElsewhere && (!h.pins() || p != nil && p.held && !p.pinned) {
+		if s.code == 0 && s.ledElsewhere && (!h.pins() || (p != nil && p.held && !p.pinned)) {
 			s.code = notLeader
 		}
 		if s.code == notLeader && s.topic != nil && p != nil {
@@ -55,10 +56,11 @@ func (g *shareGroup) prepare(sources []*source) {
 		if retries {
 			p.code = 0
 		}
-		if isNew || retries && !p.held {
+		if isNew || (retries && !p.held) {
 			claims = append(claims, &candidate{partition: p, topic: s.topic, start: unknownOffset})
 		}
-		p.used, s.partition = now, p
+		s.partition = p
+		p.used = now
 	}
 	if len(claims) > 0 {
 		self := h.self
@@ -171,7 +173,8 @@ func (h *Holder) lookUpStarts(ctx context.Context, candidates []*candidate, time
 	if len(candidates) == 0 {
 		return
 	}
-	topics, partitions := make([]*ops.TopicInfo, len(candidates)), make([]int32, len(candidates))
+	topics := make([]*ops.TopicInfo, len(candidates))
+	partitions := make([]int32, len(candidates))
 	for i, c := range candidates {
 		topics[i], partitions[i] = c.topic, c.partition.log.Partition
 	}
@@ -238,7 +241,9 @@ func (c *candidate) finish() {
 	case c.code != 0:
 		p.fail(c.code)
 	default:
-		p.held, p.holderEpoch, p.leaderEpoch = true, c.row.HolderEpoch, c.row.LeaderEpoch
+		p.held = true
+		p.holderEpoch = c.row.HolderEpoch
+		p.leaderEpoch = c.row.LeaderEpoch
 		p.window = newWindow(c.row.StartOffset, c.row.Runs)
 		if c.displaced {
 			p.displace()

@@ -54,7 +54,8 @@ func (p *partition) seek() {
 	if !p.held || p.code != 0 {
 		return
 	}
-	missing, share := p.buffer.firstMissing(&p.window), p.bufferLimit()
+	missing := p.buffer.firstMissing(&p.window)
+	share := p.bufferLimit()
 	to := read.Position{Log: p.log, Offset: missing.first, Limit: missing.next, Report: p.logEnd == unknownOffset}
 	if to.Limit != noLimit { // scattered redeliveries are read together
 		to.Limit = p.window.end
@@ -65,7 +66,7 @@ func (p *partition) seek() {
 	}
 	before := p.position
 	if before.Log == to.Log && before.Report == to.Report && (to.MaxBytes == 0) == (before.MaxBytes == 0) &&
-		(to.MaxBytes == 0 || before.Offset == to.Offset && before.Limit >= to.Limit) {
+		(to.MaxBytes == 0 || (before.Offset == to.Offset && before.Limit >= to.Limit)) {
 		return
 	}
 	p.position = to

@@ -102,7 +102,8 @@ func (f *fetch) check() requestError {
 
 // begin makes the fetch the latest request of its session.
 func (f *fetch) begin() (problem requestError) {
-	h, r := f.connection.holder, f.request
+	h := f.connection.holder
+	r := f.request
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if r.ShareSessionEpoch == initialEpoch {
@@ -135,13 +136,15 @@ func (f *fetch) listSources() {
 	f.byLog = make(map[ops.LogRef]*source, len(entries))
 	for i := range entries {
 		s := &source{entry: entries[(i+int(f.request.ShareSessionEpoch))%len(entries)]}
-		f.sources, f.byLog[s.log] = append(f.sources, s), s
+		f.sources = append(f.sources, s)
+		f.byLog[s.log] = s
 	}
 }
 
 // collect waits until the fetch has records or an error, or its time is over.
 func (f *fetch) collect(ctx context.Context) {
-	h, began := f.connection.holder, time.Now()
+	h := f.connection.holder
+	began := time.Now()
 	f.resolve(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -190,7 +193,8 @@ func (f *fetch) resolve(ctx context.Context) {
 // enqueue claims what is missing, takes what is there, and returns how long to wait for more. An error that the client knows
 // ends the wait early, but not at once, since it would ask again at once.
 func (f *fetch) enqueue() (wait time.Duration) {
-	g, wait := f.member.group, f.maxWait()
+	wait = f.maxWait()
+	g := f.member.group
 	f.element = g.waiting.PushBack(f)
 	g.prepare(f.sources)
 	for _, s := range f.sources {
@@ -239,7 +243,7 @@ func (f *fetch) sleep(ctx context.Context, wait time.Duration) bool {
 
 // try acquires records if there are enough, and then finishes the fetch. It needs the holder's lock, on any goroutine.
 func (f *fetch) try() {
-	if f.ended || !f.overdue && !f.hasMinBytes() {
+	if f.ended || (!f.overdue && !f.hasMinBytes()) {
 		return
 	}
 	r := f.request
@@ -255,13 +259,15 @@ func (f *fetch) try() {
 		case !p.hasRecords():
 			loading = loading || p.isLoading()
 		case !f.client.MayRead(s.topic.TopicName): // it may have been revoked while the fetch waited
-			s.partition, s.code, f.overdue = nil, kerr.TopicAuthorizationFailed.Code, true
+			s.partition = nil
+			s.code = kerr.TopicAuthorizationFailed.Code
+			f.overdue = true
 		default:
 			s.acquisition = p.acquire(f.member, &left)
 			p.seek()
 		}
 	}
-	if left.used || f.overdue && !loading {
+	if left.used || (f.overdue && !loading) {
 		f.finish()
 	}
 }

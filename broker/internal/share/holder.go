@@ -181,7 +181,8 @@ func (g *shareGroup) configure(settings group.ShareSettings, asOf time.Time) {
 		return
 	}
 	before := g.settings
-	g.settings, g.settingsAsOf = settings, asOf
+	g.settings = settings
+	g.settingsAsOf = asOf
 	if before == settings {
 		return
 	}

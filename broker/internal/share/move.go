@@ -60,7 +60,7 @@ func (p *partition) leaveMove() {
 // isPaused reports whether the partition gives out no records, because it is about to move.
 func (p *partition) isPaused() bool {
 	h := p.group.holder
-	return h.leaving || h.paused || p.move != nil && p.move.paused
+	return h.leaving || h.paused || (p.move != nil && p.move.paused)
 }
 
 // isBusy reports whether the partition has a lock, or a change that is not stored.

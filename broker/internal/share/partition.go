@@ -71,7 +71,9 @@ func (p *partition) forget() {
 		return
 	}
 	g := p.group
-	p.forgotten, p.held, p.window = true, false, window{}
+	p.forgotten = true
+	p.held = false
+	p.window = window{}
 	delete(g.partitions, p.log)
 	g.holder.partitions--
 	p.leaveMove()
@@ -94,7 +96,8 @@ func (p *partition) forget() {
 
 // fail tells the waiting fetches of an error.
 func (p *partition) fail(code int16) {
-	p.code, p.retryAt = code, time.Now().Add(retryAfter)
+	p.code = code
+	p.retryAt = time.Now().Add(retryAfter)
 	for f := range p.waitingFetches() {
 		f.finish()
 	}
@@ -128,7 +131,7 @@ func (p *partition) isLoading() bool {
 		return false
 	}
 	offset, ok := p.nextOffset()
-	return !p.held || p.logEnd == unknownOffset || ok && offset < p.logEnd
+	return !p.held || p.logEnd == unknownOffset || (ok && offset < p.logEnd)
 }
 
 // offer gives records to the fetches that have waited longest. It is called after any change that may allow that.
@@ -161,7 +164,8 @@ func (p *partition) skipUndeliverable() {
 		}
 		next = min(next, r.next)
 		p.window.set(r.first, next, delivery{state: skipped})
-		r, skippedAny = p.window.nextAvailable(next), true
+		r = p.window.nextAvailable(next)
+		skippedAny = true
 	}
 	if skippedAny {
 		p.changed()

@@ -105,7 +105,8 @@ func byTopic[P any](partitions []P, logOf func(P) ops.LogRef) (topics [][]P) {
 		id := logOf(p).TopicID
 		at, ok := places[id]
 		if !ok {
-			at, topics = len(topics), append(topics, nil)
+			at = len(topics)
+			topics = append(topics, nil)
 			places[id] = at
 		}
 		topics[at] = append(topics[at], p)

@@ -62,7 +62,8 @@ func (h *Holder) members(ctx context.Context) *members {
 	}
 	h.roster.mu.Lock()
 	defer h.roster.mu.Unlock()
-	known, began := h.roster.known.Load(), time.Now()
+	known := h.roster.known.Load()
+	began := time.Now()
 	if began.Before(known.expires) {
 		return known
 	}
@@ -86,7 +87,7 @@ func (h *Holder) readGroups(ctx context.Context, before map[string]*groupMembers
 		if known != nil {
 			groups[row.GroupID] = known
 		}
-		if ctx.Err() != nil || known != nil && known.row == row && time.Since(known.readAt) < maxMembersAge {
+		if ctx.Err() != nil || (known != nil && known.row == row && time.Since(known.readAt) < maxMembersAge) {
 			continue
 		}
 		listed, err := h.config.Members(ctx, row.GroupID)

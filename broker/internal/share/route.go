@@ -30,7 +30,8 @@ type Peer struct {
 // client id, the user, the address and the subscription. If members have the client's address, only their groups count.
 func (h *Holder) GroupsOf(ctx context.Context, peer Peer) map[string][]string {
 	candidates := h.members(ctx).byClientID[peer.Client.ID]
-	here, elsewhere := map[string][]string{}, map[string][]string{}
+	here := map[string][]string{}
+	elsewhere := map[string][]string{}
 	for _, e := range candidates {
 		switch {
 		case e.User != group.Viewer{} && e.User != peer.User:

@@ -117,7 +117,9 @@ func (c *Connection) open(groupID, memberID string, peer Peer) (*member, request
 	default:
 		m.detach()
 	}
-	m.connection, m.epoch, m.byLog = c, initialEpoch+1, map[ops.LogRef]*entry{}
+	m.byLog = map[ops.LogRef]*entry{}
+	m.epoch = initialEpoch + 1
+	m.connection = c
 	m.peer = peer
 	c.members[m] = struct{}{}
 	return m, requestError{}
@@ -153,7 +155,8 @@ func (m *member) interrupt() {
 
 // update adds and removes the partitions of a session. A session that would be too large, or finds no room, ends.
 func (m *member) update(r *kmsg.ShareFetchRequest) requestError {
-	h, before := m.group.holder, len(m.entries)
+	h := m.group.holder
+	before := len(m.entries)
 	for i := range r.Topics {
 		for j := range r.Topics[i].Partitions {
 			log := ops.LogRef{TopicID: r.Topics[i].TopicID, Partition: r.Topics[i].Partitions[j].Partition}
@@ -185,7 +188,9 @@ func (m *member) detach() {
 	m.interrupt()
 	delete(m.connection.members, m)
 	m.group.holder.sessionEntries -= len(m.entries)
-	m.connection, m.entries, m.byLog = nil, nil, nil
+	m.connection = nil
+	m.entries = nil
+	m.byLog = nil
 }
 
 // end ends the session, and releases the member's records.

@@ -71,7 +71,8 @@ func newWindow(start int64, stored []ops.ShareRun) window {
 // extend gives the offsets from the end up to next a state.
 func (w *window) extend(next int64, d delivery) {
 	if next > w.end {
-		w.runs, w.end = append(w.runs, run{w.end, next, d}), next
+		w.runs = append(w.runs, run{w.end, next, d})
+		w.end = next
 	}
 }
 
@@ -87,7 +88,8 @@ func (w *window) split(offset int64) int {
 		return i
 	}
 	w.runs = slices.Insert(w.runs, i, w.runs[i])
-	w.runs[i].next, w.runs[i+1].first = offset, offset
+	w.runs[i].next = offset
+	w.runs[i+1].first = offset
 	return i + 1
 }
 

@@ -96,7 +96,8 @@ func (w *writer) take() ([]*partition, *ops.PutSharePartitionsRequest) {
 	w.holder.mu.Lock()
 	defer w.holder.mu.Unlock()
 	var partitions []*partition
-	request, runs := new(ops.PutSharePartitionsRequest), 0
+	request := new(ops.PutSharePartitionsRequest)
+	runs := 0
 	for len(w.queue) > 0 && len(partitions) < min(maxWriteRows, w.holder.config.Limits.Items) && runs < maxWriteRuns {
 		p := w.queue[0]
 		w.queue[0], w.queue = nil, w.queue[1:]
@@ -104,13 +105,16 @@ func (w *writer) take() ([]*partition, *ops.PutSharePartitionsRequest) {
 			continue
 		}
 		p.window.advance(released, storing)
-		p.inFlight, p.unstored = p.unstored, nil
+		p.inFlight = p.unstored
+		p.unstored = nil
 		p.sequence++
 		row := ops.PutSharePartition{
 			SharePartition: p.key(), HolderEpoch: p.holderEpoch, LeaderEpoch: p.leaderEpoch, Sequence: p.sequence,
 			StartOffset: p.window.start, Runs: p.window.stored(),
 		}
-		partitions, request.Partitions, runs = append(partitions, p), append(request.Partitions, row), runs+len(row.Runs)
+		partitions = append(partitions, p)
+		request.Partitions = append(request.Partitions, row)
+		runs = runs + len(row.Runs)
 	}
 	if len(w.queue) > 0 {
 		wake.One(w.wake)

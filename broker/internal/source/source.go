@@ -94,7 +94,8 @@ func (s *Source) refresh() error {
 	options, err := s.read()
 	switch {
 	case err == nil:
-		s.options, s.err = options, nil
+		s.options = options
+		s.err = nil
 		s.version++
 		s.closeClient()
 		s.logger.Info("loaded migration.source.file", "path", s.path)
@@ -108,7 +109,8 @@ func (s *Source) refresh() error {
 
 // read stamps each file before it reads it, so that no change goes unnoticed.
 func (s *Source) read() ([]kgo.Opt, error) {
-	s.stamp, s.stores = stampOf(s.path), nil
+	s.stamp = stampOf(s.path)
+	s.stores = nil
 	file, err := properties.ReadFile(s.path)
 	if err != nil {
 		return nil, err

@@ -114,7 +114,8 @@ func (m *Meter) add(c Client, topic store.TopicID, flow console.Flow, clientByte
 	case CrossZone:
 		flow.CrossZone = int64(clientBytes)
 	case UnknownZone:
-		flow.UnknownZone, c.Zone = int64(clientBytes), ""
+		flow.UnknownZone = int64(clientBytes)
+		c.Zone = ""
 	}
 	t := m.rotate()
 	t.total.Add(flow)
@@ -138,7 +139,8 @@ func (m *Meter) add(c Client, topic store.TopicID, flow console.Flow, clientByte
 }
 
 func (m *Meter) newRow(c Client) *clientRow {
-	id, zone := label(c.ID, maxClientID), label(c.Zone, maxZone)
+	id := label(c.ID, maxClientID)
+	zone := label(c.Zone, maxZone)
 	return &clientRow{ClientFlow: console.ClientFlow{ClientID: id, Zone: zone},
 		produced: m.series.WithLabelValues(id, zone, "Produce"), fetched: m.series.WithLabelValues(id, zone, "Fetch")}
 }
@@ -169,7 +171,8 @@ func (m *Meter) Report() *console.Flows {
 	defer m.mu.Unlock()
 	m.rotate()
 	report := &console.Flows{Ms: m.clock.Since(m.previous.began).Milliseconds()}
-	topics, clients := map[store.TopicID]console.TopicFlow{}, map[Client]console.ClientFlow{}
+	topics := map[store.TopicID]console.TopicFlow{}
+	clients := map[Client]console.ClientFlow{}
 	for _, t := range []*tables{m.previous, m.current} {
 		report.Total.Add(t.total)
 		for id, flow := range t.topics {
@@ -179,7 +182,8 @@ func (m *Meter) Report() *console.Flows {
 		}
 		for c, row := range t.clients {
 			sum := row.ClientFlow
-			sum.Produced, sum.Fetched = sum.Produced+clients[c].Produced, sum.Fetched+clients[c].Fetched
+			sum.Produced = sum.Produced + clients[c].Produced
+			sum.Fetched = sum.Fetched + clients[c].Fetched
 			clients[c] = sum
 		}
 	}

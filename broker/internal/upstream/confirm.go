@@ -40,7 +40,8 @@ func (f *Forwarder) confirm(ctx context.Context, batches []*batch) {
 func (c *confirmations) take(waiting []*batch) []*batch {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	waiting, c.arrived = append(waiting, c.arrived...), nil
+	waiting = append(waiting, c.arrived...)
+	c.arrived = nil
 	c.running = len(waiting) > 0
 	return waiting
 }
@@ -52,7 +53,8 @@ func (f *Forwarder) confirmAll(ctx context.Context) {
 		undecided = slices.DeleteFunc(batches, func(b *batch) bool {
 			result, decided := state.decide(b)
 			if err != nil || !decided {
-				result, decided = errorResult(kerr.RequestTimedOut), ctx.Err() != nil || time.Now().After(b.Deadline)
+				result = errorResult(kerr.RequestTimedOut)
+				decided = ctx.Err() != nil || time.Now().After(b.Deadline)
 			}
 			if decided {
 				f.complete(b, result)
@@ -103,7 +105,8 @@ func (f *Forwarder) readMigrations(ctx context.Context, logs []ops.LogRef) (map[
 	var ids []store.TopicID
 	for _, l := range logs {
 		if _, seen := migrations[l.TopicID]; !seen {
-			migrations[l.TopicID], ids = ops.Migration{}, append(ids, l.TopicID)
+			ids = append(ids, l.TopicID)
+			migrations[l.TopicID] = ops.Migration{}
 		}
 	}
 	for some := range slices.Chunk(ids, f.config.MaxItems) {
@@ -131,7 +134,8 @@ func (s copyState) decide(b *batch) (result write.Result, decided bool) {
 	if !read || l.Error != ops.None {
 		return result, false
 	}
-	copied, sealed := l.HighWatermark, l.Copy.Seal != store.Absent
+	copied := l.HighWatermark
+	sealed := l.Copy.Seal != store.Absent
 	if sealed {
 		copied = l.Copy.Seal
 	}

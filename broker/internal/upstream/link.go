@@ -47,11 +47,12 @@ func (l *link) connect() error {
 		return errNoSource
 	}
 	options, version, err := l.source.Options()
-	if err != nil || l.client != nil && version == l.version {
+	if err != nil || (l.client != nil && version == l.version) {
 		return err
 	}
 	l.close()
-	l.version, l.leaders = version, map[ops.LogRef]int32{}
+	l.version = version
+	l.leaders = map[ops.LogRef]int32{}
 	options = append(options, kgo.ClientID(l.clientID), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.DisableClientMetrics())
 	l.client, err = kgo.NewClient(options...)
 	return err
@@ -120,7 +121,8 @@ func (l *link) lacksLeader(b *batch) bool {
 
 // findLeaders looks up those that are not known. It finds none for another topic of the same name.
 func (l *link) findLeaders(ctx context.Context, round []*batch) error {
-	request, topics := kmsg.NewPtrMetadataRequest(), map[string]*ops.TopicInfo{}
+	request := kmsg.NewPtrMetadataRequest()
+	topics := map[string]*ops.TopicInfo{}
 	for _, b := range round {
 		if l.lacksLeader(b) && topics[b.Topic] == nil {
 			topics[b.Topic] = b.topic
@@ -207,7 +209,8 @@ func (r *produceRequest) send(ctx context.Context, leader *kgo.Broker) error {
 
 func (r *produceRequest) encode(timeout time.Duration) *kmsg.ProduceRequest {
 	request := kmsg.NewPtrProduceRequest()
-	request.Acks, request.TimeoutMillis = -1, int32(max(1, timeout.Milliseconds()))
+	request.Acks = -1
+	request.TimeoutMillis = int32(max(1, timeout.Milliseconds()))
 	slices.SortFunc(r.batches, func(a, b *batch) int { return a.Log.Compare(b.Log) })
 	for i, b := range r.batches {
 		if i == 0 || r.batches[i-1].Log.TopicID != b.Log.TopicID {

@@ -59,7 +59,11 @@ func (f *Forwarder) Offsets(ctx context.Context, lookups []Lookup, isolation int
 }
 
 // fail sets an error after which every client retries.
-func (l Lookup) fail() { l.Code, l.Offset, l.Timestamp = kerr.NotLeaderForPartition.Code, -1, -1 }
+func (l Lookup) fail() {
+	l.Code = kerr.NotLeaderForPartition.Code
+	l.Offset = -1
+	l.Timestamp = -1
+}
 
 func (f *Forwarder) listOffsets(ctx context.Context, lookups []Lookup, isolation int8) error {
 	if f.config.Source == nil {
@@ -93,7 +97,8 @@ func listOffsetsRequest(lookups []Lookup, isolation int8) *kmsg.ListOffsetsReque
 			request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: l.Topic})
 		}
 		p := kmsg.NewListOffsetsRequestTopicPartition()
-		p.Partition, p.Timestamp = l.Log.Partition, l.Time
+		p.Partition = l.Log.Partition
+		p.Timestamp = l.Time
 		topic := &request.Topics[len(request.Topics)-1]
 		topic.Partitions = append(topic.Partitions, p)
 	}
@@ -110,7 +115,9 @@ func takeOffsets(response *kmsg.ListOffsetsResponse, asked source.ByPartition[Lo
 			case p.ErrorCode != 0:
 				err = kerr.ErrorForCode(p.ErrorCode)
 			default:
-				l.Code, l.Offset, l.Timestamp = 0, p.Offset, p.Timestamp
+				l.Code = 0
+				l.Offset = p.Offset
+				l.Timestamp = p.Timestamp
 			}
 		}
 	}

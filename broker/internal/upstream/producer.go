@@ -55,7 +55,8 @@ func (p *Producer) Add(ctx context.Context, batches []*write.Batch) {
 func (p *Producer) TakeThrottle() (ms int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	ms, p.throttleMs = p.throttleMs, 0
+	ms = p.throttleMs
+	p.throttleMs = 0
 	return ms
 }
 
@@ -78,13 +79,15 @@ func (p *Producer) run(ctx context.Context) {
 func (p *Producer) nextRound() (round []*batch) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	taken, bytes := map[ops.LogRef]bool{}, 0
+	taken := map[ops.LogRef]bool{}
+	bytes := 0
 	p.queue = slices.DeleteFunc(p.queue, func(b *batch) bool {
 		if taken[b.Log] || bytes >= maxRoundBytes {
 			return false
 		}
 		taken[b.Log] = true
-		round, bytes = append(round, b), bytes+len(b.Records)
+		round = append(round, b)
+		bytes = bytes + len(b.Records)
 		return true
 	})
 	p.running = len(round) > 0

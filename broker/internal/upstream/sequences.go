@@ -69,13 +69,15 @@ func (s *sequences) update(b *batch, fn func(p *producerState, sequence int32)) 
 func (s *sequences) admit(b *batch) bool {
 	admitted := true
 	s.update(b, func(p *producerState, sequence int32) {
-		follows := sequence == 0 || p.next != noSequence && !ahead(sequence, p.next)
+		follows := sequence == 0 || (p.next != noSequence && !ahead(sequence, p.next))
 		switch {
 		case p.followsFailure(b):
 			admitted = false
 		case !follows && sequence != p.refused:
 			admitted = false
-			p.refused, p.failed, p.failedAt = sequence, sequence, time.Now()
+			p.refused = sequence
+			p.failed = sequence
+			p.failedAt = time.Now()
 		}
 	})
 	return admitted
@@ -88,7 +90,8 @@ func (p *producerState) followsFailure(b *batch) bool {
 func (s *sequences) failed(b *batch) {
 	s.update(b, func(p *producerState, sequence int32) {
 		if !p.followsFailure(b) {
-			p.failed, p.failedAt = sequence, time.Now()
+			p.failed = sequence
+			p.failedAt = time.Now()
 		}
 	})
 }

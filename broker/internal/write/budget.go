@@ -40,10 +40,13 @@ func (b *budget) delay(bytes int, now time.Time) time.Duration {
 
 func (b *budget) spend(s *Sender, bytes int, now time.Time) (delay time.Duration) {
 	if second := 1 + int64(now.Sub(b.began)/time.Second); second != b.second {
-		b.second, b.senders, b.previousSenders = second, 0, b.senders
+		b.previousSenders = b.senders
+		b.senders = 0
+		b.second = second
 	}
 	if s.counted != b.second {
-		s.counted, b.senders = b.second, b.senders+1
+		s.counted = b.second
+		b.senders = b.senders + 1
 	}
 	b.paidUntil = now.Add(b.debt(now) + b.cost(bytes))
 	b.demand.add(bytes, b.debt(now) > 0, now)

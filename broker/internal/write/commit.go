@@ -94,7 +94,8 @@ func (c *committer) commit(f file, placed []placedBatch) (left []placedBatch, re
 // dropAbandoned fails the batches that must not be committed, and returns the rest. A batch is abandoned if its session or
 // deadline is over, if its producer has given up, or if an earlier batch of its producer was not committed.
 func (c *committer) dropAbandoned(placed []placedBatch) []placedBatch {
-	now, kept := time.Now(), placed[:0:0]
+	now := time.Now()
+	kept := placed[:0:0]
 	for _, b := range placed {
 		switch {
 		case b.session.Err() != nil:
@@ -129,7 +130,9 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 // send retries a commit until its outcome is known. That is safe because the control plane responds to an identical commit
 // with the first result. An error means that nothing was committed, or that the outcome is still unknown.
 func (c *committer) send(ctx context.Context, request *ops.CommitFileRequest) (*ops.CommitFileResponse, error) {
-	unknown, inline, retryWindow := false, request.Bytes != nil, maxRetryWindow
+	unknown := false
+	inline := request.Bytes != nil
+	retryWindow := maxRetryWindow
 	if inline {
 		retryWindow = c.writer.inline.retryWindow
 	}
@@ -176,13 +179,16 @@ func commitBatch(b *placedBatch, appendTime int64) ops.CommitBatch {
 	r := b.Records
 	batch := ops.PlainBatch(b.Log.TopicID, b.Log.Partition, int64(r.Count())).At(b.at, int64(len(r))).Stamped(r.MaxTimestamp())
 	if b.AppendTime {
-		batch.TimestampType, batch.BatchMaxTimestamp = store.TimestampTypeLogAppend, appendTime
+		batch.TimestampType = store.TimestampTypeLogAppend
+		batch.BatchMaxTimestamp = appendTime
 	}
 	if r.ProducerID() >= 0 {
 		batch = batch.From(r.ProducerID(), r.ProducerEpoch(), r.Sequence())
 	}
-	batch.TransactionalID, batch.AddsPartition = b.TransactionalID, b.AddsPartition
-	batch.ChecksNumber, batch.TransactionNumber = b.ChecksNumber, b.TransactionNumber
+	batch.TransactionalID = b.TransactionalID
+	batch.AddsPartition = b.AddsPartition
+	batch.ChecksNumber = b.ChecksNumber
+	batch.TransactionNumber = b.TransactionNumber
 	return batch
 }
 
@@ -218,7 +224,8 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 // one when they have completed. On that retry a real gap is reported, and a producer that the state does not know starts at
 // this sequence.
 func (c *committer) isFirstOutOfOrder(b *Batch) bool {
-	at, now := sequenceKey{producer(b), b.Records.Sequence()}, time.Now()
+	at := sequenceKey{producer(b), b.Records.Sequence()}
+	now := time.Now()
 	if refusedAt, again := c.outOfOrder[at]; again && now.Sub(refusedAt) < outOfOrderTTL {
 		return false
 	}

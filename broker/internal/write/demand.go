@@ -23,7 +23,9 @@ type demand struct {
 const demandTTL = (rateSeconds + 1) * time.Second
 
 func (d *demand) add(bytes int, exhausted bool, now time.Time) {
-	d.bytes, d.exhausted, d.lastSpent = d.bytes+int64(bytes), d.exhausted || exhausted, now
+	d.bytes = d.bytes + int64(bytes)
+	d.exhausted = d.exhausted || exhausted
+	d.lastSpent = now
 }
 
 // announceDemand makes a broker that was idle ask for its share at once. Until the response it uses its configured budget.
@@ -45,12 +47,15 @@ func (w *Writer) Demanding() <-chan struct{} { return w.budget.demand.started }
 func (w *Writer) Demand() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now, d := time.Now(), &w.budget.demand
+	now := time.Now()
+	d := &w.budget.demand
 	wanted := int64(float64(d.bytes) / max(now.Sub(d.reported), burst).Seconds())
 	if d.exhausted {
 		wanted = 2 * w.budget.perSecond
 	}
-	d.reported, d.bytes, d.exhausted = now, 0, false
+	d.reported = now
+	d.bytes = 0
+	d.exhausted = false
 	if now.Sub(d.lastSpent) > demandTTL || !w.inline.hasLevel(ops.InlineBudgetLevel) {
 		d.perSecond = 0
 		return 0

@@ -82,7 +82,9 @@ func (w *Writer) dropIfEvicted(o *object) {
 func (w *Writer) dropEvictedFromOpen() {
 	o := w.open
 	batches := o.batches
-	o.batches, o.bytes, o.weight = nil, 0, 0
+	o.batches = nil
+	o.bytes = 0
+	o.weight = 0
 	for _, b := range batches {
 		if !b.evicted {
 			o.add(b)

@@ -51,5 +51,5 @@ func (path *inlinePath) countSmall(b *Batch, now time.Time) {
 
 // hasRateFor reports whether the rate of small batches lets one go inline.
 func (path *inlinePath) hasRateFor(b *Batch) bool {
-	return !path.rate.high || b.quiet && !path.quietRate.high
+	return !path.rate.high || (b.quiet && !path.quietRate.high)
 }

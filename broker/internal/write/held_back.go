@@ -52,7 +52,8 @@ func (t *heldBackTable) add(clientID, topic string, bytes int, now time.Time) {
 	row.counter.Add(float64(bytes))
 	row.rate.add(bytes, now)
 	before := row.bytes
-	row.bytes, row.last = before+int64(bytes), now
+	row.bytes = before + int64(bytes)
+	row.last = now
 	if before < loggedBytes && row.bytes >= loggedBytes {
 		t.logger.Info("kafka: a producer is held back by its requests in flight, so its records go through the log and cross zones",
 			"client_id", k.client, "topic", k.topic, "bytes", row.bytes,

@@ -133,7 +133,8 @@ func (w *Writer) inlineFile(q *inlineQueue, o *object, body []byte) file {
 		return f
 	}
 	if compressed, ok := q.compressor.Compress(body); ok {
-		f.bytes, f.compression = compressed, compression.Name
+		f.bytes = compressed
+		f.compression = compression.Name
 	}
 	return f
 }

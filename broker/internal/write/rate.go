@@ -24,7 +24,7 @@ func (r *rate) add(bytes int, now time.Time) {
 	r.bytes[r.second%rateSeconds] += int64(bytes)
 	r.sum += int64(bytes)
 	perSecond := r.sum / rateSeconds
-	r.high = perSecond > r.limit || r.high && perSecond >= r.limit/2
+	r.high = perSecond > r.limit || (r.high && perSecond >= r.limit/2)
 }
 
 // peak is the bytes a second of the busiest two seconds.
@@ -43,7 +43,8 @@ func (r *rate) remove(part *rate, now time.Time) {
 	part.add(0, now)
 	r.add(0, now)
 	for i, bytes := range part.bytes {
-		r.bytes[i], r.sum = r.bytes[i]-bytes, r.sum-bytes
+		r.sum = r.sum - bytes
+		r.bytes[i] = r.bytes[i] - bytes
 	}
 	*part = rate{}
 	r.add(0, now)

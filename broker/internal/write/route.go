@@ -71,7 +71,8 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 		return
 	case len(p.inObjects) == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
 		if w.addInline(q, b) {
-			p.inline, p.queue = p.inline+1, q
+			p.inline = p.inline + 1
+			p.queue = q
 			if b.forceInline && b.Latency != ops.LatencyLow {
 				w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 			}

@@ -162,8 +162,13 @@ func (w *Writer) maybeStartTrial(s *Sender, r requestSummary, ended *round, now 
 // startTrial marks a producer as held back. Its earlier bytes are removed from the rate of small batches, where they would
 // keep the small writes of other producers from going inline.
 func (w *Writer) startTrial(s *Sender, bucketRate float64, now time.Time) {
-	s.heldBack, s.onTrial, s.bursts, s.bucketRate, s.backlogSince = true, true, false, bucketRate, time.Time{}
-	s.requiredBytes, s.requiredBy = int(speedUp*bucketRate*trialTime.Seconds()), now.Add(trialTime)
+	s.heldBack = true
+	s.onTrial = true
+	s.bursts = false
+	s.bucketRate = bucketRate
+	s.backlogSince = time.Time{}
+	s.requiredBytes = int(speedUp * bucketRate * trialTime.Seconds())
+	s.requiredBy = now.Add(trialTime)
 	w.inline.rate.remove(&s.small, now)
 }
 
@@ -173,7 +178,8 @@ func (w *Writer) recordCommitted(placed []placedBatch) {
 	defer w.mu.Unlock()
 	now := time.Now()
 	for _, b := range placed {
-		b.sender.lastResponse, b.sender.lastCommitted = now, max(b.sender.lastCommitted, b.serial)
+		b.sender.lastResponse = now
+		b.sender.lastCommitted = max(b.sender.lastCommitted, b.serial)
 		b.sender.inObjects.add(len(b.Records), now)
 	}
 }
@@ -185,14 +191,17 @@ func (s *Sender) advance(r requestSummary, now time.Time) (ended round) {
 		s.noteBacklog(&ended, now)
 	}
 	if r.batches >= s.width || now.Sub(s.widest) >= widthTTL {
-		s.width, s.widest = r.batches, now
+		s.width = r.batches
+		s.widest = now
 	}
 	if r.large {
 		s.largeBatchUntil = now.Add(largeBatchTTL)
 	}
 	s.lastRequest = now
 	s.round.requests++
-	s.round.bytes, s.round.largest, s.round.last = s.round.bytes+r.bytes, max(s.round.largest, r.bytes), r.bytes
+	s.round.last = r.bytes
+	s.round.largest = max(s.round.largest, r.bytes)
+	s.round.bytes = s.round.bytes + r.bytes
 	s.round.lastBatches = r.batches
 	return ended
 }
@@ -213,8 +222,10 @@ func (s *Sender) checkSpeedup(bytes int, now time.Time) {
 	case late:
 		s.heldBack = false
 	case bytes >= s.requiredBytes:
-		s.onTrial, s.pause = false, 0
-		s.requiredBytes, s.requiredBy = int(s.bucketRate*recheckInterval.Seconds()), now.Add(recheckInterval)
+		s.onTrial = false
+		s.pause = 0
+		s.requiredBytes = int(s.bucketRate * recheckInterval.Seconds())
+		s.requiredBy = now.Add(recheckInterval)
 	default:
 		s.requiredBytes -= bytes
 	}
@@ -223,5 +234,6 @@ func (s *Sender) checkSpeedup(bytes int, now time.Time) {
 // returnToBucket sends the producer back to the object store, and backs off before its next trial.
 func (s *Sender) returnToBucket(now time.Time) {
 	s.pause = min(max(2*s.pause, minTrialPause), maxTrialPause)
-	s.heldBack, s.notBefore = false, now.Add(s.pause)
+	s.notBefore = now.Add(s.pause)
+	s.heldBack = false
 }

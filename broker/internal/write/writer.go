@@ -87,7 +87,9 @@ func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
 }
 
 func (o *object) add(b *Batch) {
-	o.batches, o.bytes, o.weight = append(o.batches, b), o.bytes+len(b.Records), o.weight+b.weight()
+	o.weight = o.weight + b.weight()
+	o.bytes = o.bytes + len(b.Records)
+	o.batches = append(o.batches, b)
 }
 
 // New returns a writer that is ready for batches.
@@ -141,7 +143,8 @@ func (w *Writer) Resume() {
 func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	now, heldBack := time.Now(), false
+	now := time.Now()
+	heldBack := false
 	s.small.began, s.inObjects.began = w.inline.rate.began, w.inline.rate.began
 	r, bytes := w.summarizeRequest(batches)
 	if w.budget.configured > 0 && (r.bytes > 0 || r.large) {
@@ -164,7 +167,10 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		}
 		w.lastSerial++
 		s.lastSent = w.lastSerial
-		b.serial, b.session, b.sender, b.tiny = w.lastSerial, w.session, s, bytes <= tinyRequest
+		b.serial = w.lastSerial
+		b.session = w.session
+		b.sender = s
+		b.tiny = bytes <= tinyRequest
 		b.request = request
 		b.added = now
 		b.inOutage = inOutage
@@ -195,10 +201,11 @@ func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int
 		if b.Latency != ops.LatencyInline {
 			continue
 		}
-		r.large = r.large || cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1
+		r.large = r.large || (cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1)
 		r.transactional = r.transactional || b.TransactionalID != ""
 		if w.inline.canForceInline(b) {
-			r.bytes, r.batches = r.bytes+len(b.Records), r.batches+1
+			r.bytes = r.bytes + len(b.Records)
+			r.batches = r.batches + 1
 		}
 	}
 	return r, bytes
@@ -275,7 +282,9 @@ const idleLingerDivisor = 50
 func (w *Writer) closeObject() {
 	o := w.open
 	w.lastClosed = time.Now()
-	w.open, o.previousDone, w.lastDone = nil, w.lastDone, o.done
+	w.open = nil
+	o.previousDone = w.lastDone
+	w.lastDone = o.done
 	w.inFlight++
 	write := w.prepareWrite(o)
 	go func() {

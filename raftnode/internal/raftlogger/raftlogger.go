@@ -42,7 +42,8 @@ var slogLevels = map[hclog.Level]slog.Level{
 
 // Accept implements hclog.SinkAdapter.
 func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
-	ctx, to := context.Background(), slogLevels[level]
+	ctx := context.Background()
+	to := slogLevels[level]
 	if to > slog.LevelInfo {
 		first := false
 		if !ofMembers[msg] {

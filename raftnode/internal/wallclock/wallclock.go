@@ -26,7 +26,8 @@ const referenceAge = time.Minute
 // New returns a Clock that takes the time from read. A change of more than tolerance counts as a jump.
 func New(read func() time.Time, tolerance time.Duration) *Clock {
 	c := &Clock{read: read, tolerance: tolerance, began: time.Now()}
-	c.at, c.wallMs = c.began, read().UnixMilli()
+	c.at = c.began
+	c.wallMs = read().UnixMilli()
 	return c
 }
 
@@ -50,10 +51,12 @@ func (c *Clock) Read() (ms int64, steady, jump time.Duration) {
 	passed := at.Sub(c.at)
 	moved := time.Duration(ms-c.wallMs)*time.Millisecond - passed
 	if moved.Abs() > c.tolerance {
-		c.began, c.jump = at, moved
+		c.began = at
+		c.jump = moved
 	}
 	if moved.Abs() > c.tolerance || passed > referenceAge {
-		c.at, c.wallMs = at, ms
+		c.at = at
+		c.wallMs = ms
 	}
 	return ms, at.Sub(c.began), c.jump
 }

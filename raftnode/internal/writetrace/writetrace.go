@@ -65,7 +65,8 @@ func (t *Trace) Applied(last uint64, began time.Time) {
 func (t *Trace) Breakdown(index uint64, began time.Time) (queue, disk, majority, state time.Duration, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	stored, applied := t.stored.of(index), t.passed.of(index)
+	stored := t.stored.of(index)
+	applied := t.passed.of(index)
 	if stored.last == 0 || applied.last == 0 || stored.began.Before(began) {
 		return 0, 0, 0, 0, false
 	}

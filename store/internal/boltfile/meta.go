@@ -96,7 +96,8 @@ func (m MetaPages) Standalone() (_ []byte, problem string) {
 	}
 	at := newest.TxID % 2
 	pages := make([]byte, 2*newest.PageSize)
-	here, other := pages[int64(at)*newest.PageSize:], pages[int64(1-at)*newest.PageSize:]
+	here := pages[int64(at)*newest.PageSize:]
+	other := pages[int64(1-at)*newest.PageSize:]
 	copy(here, m[at][:])
 	copy(other, m[at][:])
 	e := binary.NativeEndian

@@ -180,7 +180,8 @@ func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
 	bad := func(format string, args ...any) string {
 		return fmt.Sprintf("page %d: ", ref.id) + fmt.Sprintf(format, args...)
 	}
-	flags, count := binary.NativeEndian.Uint16(page[8:]), int(binary.NativeEndian.Uint16(page[10:]))
+	flags := binary.NativeEndian.Uint16(page[8:])
+	count := int(binary.NativeEndian.Uint16(page[10:]))
 	leaf := flags == boltLeafPage
 	end := boltHeaderSize + count*boltElementSize // of what was read so far
 	switch {
@@ -204,7 +205,8 @@ func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
 		case ref.min != nil && bytes.Compare(el.key, ref.min) < 0, ref.max != nil && bytes.Compare(el.key, ref.max) >= 0:
 			return bad("key of element %d belongs to another page", i)
 		}
-		all[i], end = el, end+size
+		all[i] = el
+		end = end + size
 	}
 	if !ref.inline && len(page) != int(w.pagesFor(end)*w.meta.PageSize) {
 		return bad("takes more pages than it fills")
@@ -228,18 +230,25 @@ func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
 
 // decodeElement reads the element at off, whose data must begin at data.
 func decodeElement(page []byte, off, data int, leaf bool) (el pageElement, size int, ok bool) {
-	e, b := binary.NativeEndian, page[off:off+boltElementSize]
+	e := binary.NativeEndian
+	b := page[off : off+boltElementSize]
 	var pos, keySize, valueSize uint32
 	if leaf {
-		el.flags, pos, keySize, valueSize = e.Uint32(b), e.Uint32(b[4:]), e.Uint32(b[8:]), e.Uint32(b[12:])
+		el.flags = e.Uint32(b)
+		pos = e.Uint32(b[4:])
+		keySize = e.Uint32(b[8:])
+		valueSize = e.Uint32(b[12:])
 	} else {
-		pos, keySize, el.child = e.Uint32(b), e.Uint32(b[4:]), e.Uint64(b[8:])
+		pos = e.Uint32(b)
+		keySize = e.Uint32(b[4:])
+		el.child = e.Uint64(b[8:])
 	}
 	size = int(keySize) + int(valueSize)
 	if off+int(pos) != data || size > len(page)-data {
 		return el, 0, false
 	}
-	el.key, el.value = page[data:data+int(keySize)], page[data+int(keySize):data+size]
+	el.key = page[data : data+int(keySize)]
+	el.value = page[data+int(keySize) : data+size]
 	return el, size, true
 }
 

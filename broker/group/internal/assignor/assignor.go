@@ -35,7 +35,8 @@ func Range(g *Group) {
 	for _, p := range g.pools() {
 		for _, topic := range p.topics {
 			rest := g.Owners[topic]
-			each, extra := len(rest)/len(p.members), len(rest)%len(p.members)
+			each := len(rest) / len(p.members)
+			extra := len(rest) % len(p.members)
 			for i := 0; len(rest) > 0; i++ {
 				run := each
 				if i < extra {

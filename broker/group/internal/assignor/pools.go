@@ -40,7 +40,8 @@ func (g *Group) pools() (all []*pool) {
 				p.members = append(p.members, members[binary.BigEndian.Uint32(s)]...)
 			}
 			slices.Sort(p.members)
-			byKey[string(key)], all = p, append(all, p)
+			byKey[string(key)] = p
+			all = append(all, p)
 		}
 		p.topics = append(p.topics, topic)
 	}

@@ -14,7 +14,8 @@ type Place struct {
 // Repeat follows Uniform, and gives one partition to each member that has none although its topics have some. before has a
 // partition that each member had, if any. The member keeps it unless another would have two sharers fewer.
 func Repeat(g *Group, before map[int]Place) map[int]Place {
-	repeated, sharers := map[int]Place{}, map[Place]int{}
+	repeated := map[int]Place{}
+	sharers := map[Place]int{}
 	idle := g.idle()
 	for _, m := range idle {
 		if p, had := before[m]; had && g.subscribes(m, p) {
@@ -28,13 +29,14 @@ func Repeat(g *Group, before map[int]Place) map[int]Place {
 		for _, m := range idle {
 			present, has := repeated[m]
 			to, found := g.leastShared(m, sharers)
-			if !found || has && sharers[present] < sharers[to]+2 {
+			if !found || (has && sharers[present] < sharers[to]+2) {
 				continue
 			}
 			if has {
 				sharers[present]--
 			}
-			repeated[m], moved = to, true
+			repeated[m] = to
+			moved = true
 			sharers[to]++
 		}
 	}
@@ -69,7 +71,8 @@ func (g *Group) leastShared(member int, sharers map[Place]int) (least Place, fou
 	for _, topic := range g.Subscriptions[g.Members[member]] {
 		for n := range g.Owners[topic] {
 			if p := (Place{topic, int32(n)}); !found || sharers[p] < sharers[least] {
-				least, found = p, true
+				least = p
+				found = true
 			}
 		}
 	}

@@ -86,12 +86,15 @@ func (u *uniform) add(owner *int32) int32 {
 
 func (u *uniform) give(to *share, n int32) {
 	p := &u.partitions[n]
-	*p.owner, p.previous, to.last = to.member, to.last, n
+	*p.owner = to.member
+	p.previous = to.last
+	to.last = n
 	u.counts[to.member]++
 }
 
 func (u *uniform) take(from *share) (n int32) {
-	n, from.last = from.last, u.partitions[from.last].previous
+	n = from.last
+	from.last = u.partitions[from.last].previous
 	u.counts[from.member]--
 	return n
 }
@@ -128,7 +131,8 @@ func (u *uniform) level(shares []share) (moved bool) {
 	u.most.order()
 	u.rankLeast(shares)
 	for len(u.most) > 0 {
-		from, to := &shares[u.most.first()], &shares[u.least.first()]
+		from := &shares[u.most.first()]
+		to := &shares[u.least.first()]
 		if u.counts[from.member] < u.counts[to.member]+2 {
 			break
 		}

@@ -69,7 +69,8 @@ func (c *Catalog) Apply(e *ops.WatchEvent) {
 	case c.table == nil:
 		return
 	case e.Kind == ops.WatchReset || e.Kind == ops.WatchResetEnd:
-		c.table, c.unknown = nil, true
+		c.table = nil
+		c.unknown = true
 	default:
 		for _, id := range e.DeletedTopics {
 			c.apply(&ops.TopicInfo{TopicID: id, TopicName: c.table.names[id]})
@@ -126,7 +127,9 @@ func (c *Catalog) Changes() (names []string, unknown bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.changed, "")
-	names, unknown, c.unknown = slices.Collect(maps.Keys(c.changed)), c.unknown, false
+	names = slices.Collect(maps.Keys(c.changed))
+	unknown = c.unknown
+	c.unknown = false
 	clear(c.changed)
 	return names, unknown
 }
@@ -156,7 +159,7 @@ func (c *Catalog) All(ctx context.Context) (all []Entry, err error) {
 
 // Current is a linearizable read of one topic, by name or else by id.
 func (c *Catalog) Current(ctx context.Context, name string, id store.TopicID) (Entry, error) {
-	if name != "" && ops.CheckTopicName(name) != nil || name == "" && id.IsZero() {
+	if (name != "" && ops.CheckTopicName(name) != nil) || (name == "" && id.IsZero()) {
 		return Entry{}, nil
 	}
 	found, err := c.plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicName: name, TopicID: id})

@@ -66,11 +66,15 @@ func Diff(a, b Set) (both, onlyA, onlyB Set) {
 	for len(a) > 0 && len(b) > 0 {
 		switch order := Compare(a[0], b[0]); {
 		case order < 0:
-			onlyA, a = append(onlyA, a[0]), a[1:]
+			onlyA = append(onlyA, a[0])
+			a = a[1:]
 		case order > 0:
-			onlyB, b = append(onlyB, b[0]), b[1:]
+			onlyB = append(onlyB, b[0])
+			b = b[1:]
 		default:
-			both, a, b = append(both, a[0]), a[1:], b[1:]
+			both = append(both, a[0])
+			a = a[1:]
+			b = b[1:]
 		}
 	}
 	return both, append(onlyA, a...), append(onlyB, b...)
@@ -83,7 +87,8 @@ func Union(a, b Set) Set {
 		if Compare(a[0], b[0]) > 0 {
 			a, b = b, a
 		}
-		all, a = append(all, a[0]), a[1:]
+		all = append(all, a[0])
+		a = a[1:]
 	}
 	return append(append(all, a...), b...)
 }

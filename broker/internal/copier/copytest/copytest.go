@@ -65,7 +65,9 @@ func Log(topic store.TopicID) (object []byte, commit *ops.CommitCopyRequest) {
 		row := ops.CopiedRow{ByteOffset: int64(len(object)), MaxTimestamp: recordbatch.NoTimestamp}
 		for _, b := range batches {
 			encoded := batchtest.Of(0, b.fill)
-			object, row.LastOffset, row.MaxTimestamp = append(object, encoded...), b.last, max(row.MaxTimestamp, encoded.MaxTimestamp())
+			row.MaxTimestamp = max(row.MaxTimestamp, encoded.MaxTimestamp())
+			row.LastOffset = b.last
+			object = append(object, encoded...)
 		}
 		row.ByteSize = int64(len(object)) - row.ByteOffset
 		p.Rows = append(p.Rows, row)
@@ -81,18 +83,26 @@ func (b batch) timeOf(offset int64) int64 {
 }
 
 func (b batch) fill(header *kmsg.RecordBatch) {
-	header.FirstOffset, header.LastOffsetDelta, header.NumRecords = b.first, int32(b.last-b.first), int32(len(b.records))
-	header.PartitionLeaderEpoch, header.Attributes, header.ProducerID = 5, b.attributes, b.producer
-	header.FirstTimestamp, header.MaxTimestamp = b.timeOf(b.first), b.timeOf(b.last) // an empty batch keeps the latter
+	header.FirstOffset = b.first
+	header.LastOffsetDelta = int32(b.last - b.first)
+	header.NumRecords = int32(len(b.records))
+	header.PartitionLeaderEpoch = 5
+	header.Attributes = b.attributes
+	header.ProducerID = b.producer
+	// an empty batch keeps the latter
+	header.FirstTimestamp = b.timeOf(b.first)
+	header.MaxTimestamp = b.timeOf(b.last)
 	if b.attributes&deleteHorizon != 0 {
 		header.FirstTimestamp = 1 << 41
 	}
 	for _, offset := range b.records {
 		header.MaxTimestamp = b.timeOf(offset)
 		r := kmsg.Record{OffsetDelta: int32(offset - b.first), TimestampDelta64: b.timeOf(offset) - header.FirstTimestamp}
-		r.Key, r.Value = fmt.Append(nil, "k", offset%10), fmt.Append(nil, "v", offset)
+		r.Key = fmt.Append(nil, "k", offset%10)
+		r.Value = fmt.Append(nil, "v", offset)
 		if b.attributes&marker == marker {
-			r.Key, r.Value = make([]byte, 4), make([]byte, 6)
+			r.Key = make([]byte, 4)
+			r.Value = make([]byte, 6)
 			if b.producer == committer {
 				r.Key[3] = 1
 			}

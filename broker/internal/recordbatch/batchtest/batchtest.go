@@ -25,6 +25,7 @@ func Of(records int, change func(*kmsg.RecordBatch)) recordbatch.Batch {
 	}
 	const afterLength, afterChecksum = 12, 21
 	sent := b.AppendTo(nil)
-	b.Length, b.CRC = int32(len(sent)-afterLength), int32(crc32.Checksum(sent[afterChecksum:], crc32.MakeTable(crc32.Castagnoli)))
+	b.CRC = int32(crc32.Checksum(sent[afterChecksum:], crc32.MakeTable(crc32.Castagnoli)))
+	b.Length = int32(len(sent) - afterLength)
 	return b.AppendTo(nil)
 }

@@ -139,7 +139,8 @@ func (c *Compactor) cycle(ctx context.Context, deadline time.Time) (totals Total
 			n := c.groupSize(due)
 			var began bool
 			began, err = c.compact(ctx, due[:n], &totals)
-			worked, due = worked || began, due[n:]
+			worked = worked || began
+			due = due[n:]
 		}
 		return err
 	})
@@ -171,7 +172,9 @@ func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err er
 			}
 		}
 		slices.SortStableFunc(due, func(a, b ops.LogToCompact) int { return cmp.Compare(a.DueSince, b.DueSince) })
-		due, dirty, r.After = due[:min(len(due), maxDue)], dirty+page.DirtyBytes, page.Next
+		due = due[:min(len(due), maxDue)]
+		dirty = dirty + page.DirtyBytes
+		r.After = page.Next
 	}
 	c.dueSince.Store(since)
 	c.metrics.dirty.Set(float64(dirty))
@@ -183,7 +186,9 @@ func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err er
 func (c *Compactor) groupSize(due []ops.LogToCompact) int {
 	var bytes, rows int64
 	for n, l := range due {
-		if bytes, rows = bytes+l.ByteSize, rows+l.Batches; n > 0 &&
+		bytes = bytes + l.ByteSize
+		rows = rows + l.Batches
+		if n > 0 &&
 			(n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > rewrite.JobRows) {
 			return n
 		}

@@ -59,7 +59,10 @@ func newOutput(c *Compactor, totals *Totals, memory []byte) output {
 }
 
 func (o *output) begin(p *pass) {
-	o.pass, o.position, o.started, o.latestTime = p, p.Position, false, 0
+	o.pass = p
+	o.position = p.Position
+	o.started = false
+	o.latestTime = 0
 }
 
 // advance checks that offsets follow each other. Retention may have removed the first rows since the pass began.
@@ -67,7 +70,8 @@ func (o *output) advance(from, to int64) error {
 	if o.started && from != o.position {
 		return fmt.Errorf("%w: retention has overtaken it", errPassLost)
 	}
-	o.started, o.position = true, to
+	o.started = true
+	o.position = to
 	return nil
 }
 
@@ -87,9 +91,12 @@ func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) 
 		o.epoch = epoch
 	}
 	if r != o.lastRow {
-		o.piece.Replaced, o.lastRow = o.piece.Replaced+1, r
+		o.piece.Replaced = o.piece.Replaced + 1
+		o.lastRow = r
 	}
-	o.piece.EndOffset, o.piece.ReplacedBytes, o.removed = f.end, o.piece.ReplacedBytes+int64(len(f.Batch)), o.removed+int64(f.removed)
+	o.piece.EndOffset = f.end
+	o.piece.ReplacedBytes = o.piece.ReplacedBytes + int64(len(f.Batch))
+	o.removed = o.removed + int64(f.removed)
 	o.recordTimes(r, f)
 	if f.verbatim {
 		o.copyBatch(f)
@@ -117,10 +124,13 @@ func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error 
 		if err := o.ensureRoom(ctx, max(o.sizes.row, len(f.Batch))); err != nil {
 			return err
 		}
-		o.rowFrom, o.rowRecords = len(o.body), 0
+		o.rowFrom = len(o.body)
+		o.rowRecords = 0
 	}
 	o.piece = ops.CompactBatch{BaseOffset: f.base, ByteOffset: int64(len(o.body)), Extends: extends}
-	o.covered, o.lastRow, o.times = f.base, nil, noTimes
+	o.covered = f.base
+	o.lastRow = nil
+	o.times = noTimes
 	return nil
 }
 
@@ -153,7 +163,8 @@ func (o *output) recordTimes(r *sourceRow, f *filtered) {
 			o.rowTime = r.LogAppendTimestamp
 		}
 	}
-	o.rowRecords, o.latestTime = o.rowRecords+f.count, max(o.latestTime, f.maxTime)
+	o.rowRecords = o.rowRecords + f.count
+	o.latestTime = max(o.latestTime, f.maxTime)
 	o.times.records = max(o.times.records, f.maxTime)
 	if f.maxTime == recordbatch.NoTimestamp {
 		o.times.untimed = max(o.times.untimed, r.LogAppendTimestamp)
@@ -161,7 +172,8 @@ func (o *output) recordTimes(r *sourceRow, f *filtered) {
 }
 
 func (o *output) copyBatch(f *filtered) {
-	o.body, o.covered = append(o.body, f.Batch...), f.end
+	o.body = append(o.body, f.Batch...)
+	o.covered = f.end
 	if f.changed {
 		recordbatch.Batch(o.body[len(o.body)-len(f.Batch):]).MakePlain()
 	}
@@ -185,7 +197,8 @@ func (o *output) coverUpTo(offset int64) (err error) {
 	if o.body, err = o.builder.Finish(o.body); err != nil {
 		return fmt.Errorf("compressing compacted records: %w", err)
 	}
-	o.body, o.covered = recordbatch.AppendGap(o.body, offset-o.covered), offset
+	o.body = recordbatch.AppendGap(o.body, offset-o.covered)
+	o.covered = offset
 	return nil
 }
 
@@ -196,7 +209,8 @@ func (o *output) closePiece() error {
 	if err := o.coverUpTo(o.piece.EndOffset); err != nil {
 		return err
 	}
-	o.piece.ByteSize, o.piece.MaxTimestamp = int64(len(o.body))-o.piece.ByteOffset, o.times.max()
+	o.piece.MaxTimestamp = o.times.max()
+	o.piece.ByteSize = int64(len(o.body)) - o.piece.ByteOffset
 	o.submit(o.piece)
 	return nil
 }
@@ -204,13 +218,18 @@ func (o *output) closePiece() error {
 // submit adds a piece to the swap, with the state of the pass, from which another worker can resume it.
 func (o *output) submit(b ops.CompactBatch) {
 	p := o.pass
-	b.TopicID, b.Partition, b.Pass, b.TombstonesEnd, b.UnreadOffset =
-		p.TopicID, p.Partition, p.Pass, min(p.tombstonesEnd, b.EndOffset), p.unread
+	b.TopicID = p.TopicID
+	b.Partition = p.Partition
+	b.Pass = p.Pass
+	b.TombstonesEnd = min(p.tombstonesEnd, b.EndOffset)
+	b.UnreadOffset = p.unread
 	if p.unread == store.AllRead {
 		b.UnreadOffset = store.Absent
 	}
-	o.request.Batches, o.items = append(o.request.Batches, b), append(o.items, swapItem{p, o.removed})
-	o.piece, o.removed = ops.CompactBatch{}, 0
+	o.request.Batches = append(o.request.Batches, b)
+	o.items = append(o.items, swapItem{p, o.removed})
+	o.piece = ops.CompactBatch{}
+	o.removed = 0
 }
 
 // submitWithoutBytes submits a piece that has no bytes in the object.
@@ -250,5 +269,6 @@ func (o *output) abandon() {
 		o.body = o.body[:o.piece.ByteOffset]
 	}
 	o.builder.Reset()
-	o.piece, o.removed = ops.CompactBatch{}, 0
+	o.piece = ops.CompactBatch{}
+	o.removed = 0
 }

@@ -130,9 +130,10 @@ func (p *pass) hashed(records []recordbatch.Record) iter.Seq2[*recordbatch.Recor
 
 func (p *pass) skipIndexing(r offsetRange) {
 	p.unread = min(p.unread, r.from)
-	if n := len(p.unindexed); n == maxUnindexed || n > 0 && p.unindexed[n-1].to == r.from {
+	if n := len(p.unindexed); n == maxUnindexed || (n > 0 && p.unindexed[n-1].to == r.from) {
 		last := &p.unindexed[n-1]
-		last.from, last.to = min(last.from, r.from), max(last.to, r.to)
+		last.from = min(last.from, r.from)
+		last.to = max(last.to, r.to)
 		return
 	}
 	p.unindexed = append(p.unindexed, r)
@@ -151,7 +152,8 @@ func (p *pass) filterRow(ctx context.Context, w *window, r *sourceRow, from int6
 			return err
 		}
 		if stays = stays && !f.changed; stays {
-			f.records, f.verbatim = nil, true
+			f.records = nil
+			f.verbatim = true
 			unchanged = append(unchanged, f)
 			continue
 		}
@@ -212,7 +214,8 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 	case b.IsControl() && b.end > w.logStart && (b.base >= p.unread || b.end == p.HighWatermark):
 		return whole, nil
 	case b.IsControl() || b.end <= w.logStart || w.isAborted(b):
-		f.changed, f.removed = true, int(max(b.Count(), 0))
+		f.changed = true
+		f.removed = int(max(b.Count(), 0))
 		return f, nil
 	}
 	records, err := p.unpacker.Unpack(b.Batch, b.base)
@@ -228,7 +231,8 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 			f.records, f.size, f.maxTime = append(f.records, *r), f.size+r.Size(), max(f.maxTime, r.Timestamp)
 		}
 	}
-	f.count, f.removed = len(f.records), len(records)-len(f.records)
+	f.count = len(f.records)
+	f.removed = len(records) - len(f.records)
 	f.changed = f.removed > 0 || b.OfTransaction()
 	if f.count > 0 {
 		f.firstTime = f.records[0].Timestamp

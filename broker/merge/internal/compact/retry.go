@@ -46,7 +46,8 @@ func (c *Compactor) forgetRetries() {
 
 // readRow returns why the record batch at l.RetryOffset cannot be read, or nil if it can or has been deleted.
 func (c *Compactor) readRow(ctx context.Context, l ops.LogToCompact) error {
-	s, at := source{Compactor: c}, offsetRange{l.RetryOffset, l.RetryOffset + 1}
+	s := source{Compactor: c}
+	at := offsetRange{l.RetryOffset, l.RetryOffset + 1}
 	w, err := s.list(ctx, &pass{CompactionPass: ops.CompactionPass{TopicID: l.TopicID, Partition: l.Partition}}, at, 1, true)
 	if errors.Is(err, errPassLost) {
 		return nil

@@ -95,7 +95,10 @@ func (s *source) preload(ctx context.Context, passes []*pass) (loaded []*pass, e
 		case err != nil || w.end() < p.EndOffset || w.bytes > room:
 			others = append(others, p)
 		default:
-			p.loaded, loaded, windows, room = w, append(loaded, p), append(windows, w), room-w.bytes
+			room = room - w.bytes
+			windows = append(windows, w)
+			loaded = append(loaded, p)
+			p.loaded = w
 		}
 	}
 	if err := s.read(ctx, windows, s.memory); err != nil {
@@ -103,7 +106,8 @@ func (s *source) preload(ctx context.Context, passes []*pass) (loaded []*pass, e
 	}
 	for _, p := range loaded {
 		if p.loaded.missesObject() { // scan finds out why
-			p.loaded, others = nil, append(others, p)
+			others = append(others, p)
+			p.loaded = nil
 		}
 	}
 	return append(slices.DeleteFunc(loaded, func(p *pass) bool { return p.loaded == nil }), others...), nil
@@ -185,7 +189,8 @@ func (s *source) stream(ctx context.Context, p *pass, left offsetRange, fromLead
 				defer close(r.done)
 				r.err = s.read(ctx, []*window{w}, memory)
 			}()
-			left.from, queue = w.end(), append(queue, r)
+			left.from = w.end()
+			queue = append(queue, r)
 		}
 		next := queue[0]
 		queue = queue[1:]
@@ -234,10 +239,12 @@ func (s *source) windowOf(found *ops.FoundBatches, to, bytes int64) *window {
 	for _, a := range found.Aborted {
 		w.aborted[a.ProducerID] = append(w.aborted[a.ProducerID], a)
 	}
-	prefix, foreign := s.prefix(), map[string]bool{"": false} // markers have no key
+	// markers have no key
+	prefix := s.prefix()
+	foreign := map[string]bool{"": false}
 	for i := range found.Batches {
 		b := &found.Batches[i]
-		if b.BaseOffset >= to || i > 0 && b.ByteSize > bytes-w.bytes {
+		if b.BaseOffset >= to || (i > 0 && b.ByteSize > bytes-w.bytes) {
 			break
 		}
 		r := &sourceRow{base: b.BaseOffset, end: b.LastOffset + 1, key: b.ObjectKey, inline: len(b.Bytes) > 0}
@@ -264,7 +271,8 @@ func (s *source) windowOf(found *ops.FoundBatches, to, bytes int64) *window {
 // read gives the rows of the windows their content or their damage. They must fit into memory.
 func (s *source) read(ctx context.Context, windows []*window, memory []byte) error {
 	var rows []*rewrite.Row
-	ids, keys := map[string]int64{}, map[int64]string{}
+	ids := map[string]int64{}
+	keys := map[int64]string{}
 	for _, w := range windows {
 		for _, r := range w.rows {
 			if r.inline || r.Damage != nil {
@@ -277,7 +285,8 @@ func (s *source) read(ctx context.Context, windows []*window, memory []byte) err
 		}
 	}
 	// The throughput of one GET is limited, so a window is read with several.
-	gets, at := s.transfer.NewGets(ctx), int64(0)
+	gets := s.transfer.NewGets(ctx)
+	at := int64(0)
 	extents := rewrite.PlanExtents(rows, keys, int64(len(memory)), int64(s.sizes.row))
 	for i := 0; i < len(extents) && gets.Start(&extents[i], memory[at:at+extents[i].Size()]); i++ {
 		at += extents[i].Size()

@@ -41,7 +41,10 @@ func newUploads(c *Compactor, totals *Totals, memory []byte) uploads {
 }
 
 func (u *uploads) next() {
-	u.body, u.inMainBuffer, u.request, u.items = u.startBuffer, false, &ops.CompactBatchesRequest{UploaderBrokerID: rewrite.None}, nil
+	u.body = u.startBuffer
+	u.inMainBuffer = false
+	u.request = &ops.CompactBatchesRequest{UploaderBrokerID: rewrite.None}
+	u.items = nil
 }
 
 // switchBuffer moves the object to mainBuffer. It waits for the previous upload, which frees that memory and keeps the swaps
@@ -51,7 +54,8 @@ func (u *uploads) switchBuffer() error {
 		return nil
 	}
 	err := u.await()
-	u.body, u.inMainBuffer = append(u.mainBuffer, u.body...), true
+	u.body = append(u.mainBuffer, u.body...)
+	u.inMainBuffer = true
 	return err
 }
 
@@ -72,7 +76,9 @@ func (u *uploads) ensureRoom(ctx context.Context, bytes int) error {
 func (u *uploads) send(ctx context.Context) error {
 	err := u.switchBuffer()
 	if err == nil && len(u.request.Batches) > 0 {
-		u.request.ObjectKey, u.request.FileSize, u.inFlight = u.swapper.NextKey(), int64(len(u.body)), make(chan uploaded, 1)
+		u.request.ObjectKey = u.swapper.NextKey()
+		u.request.FileSize = int64(len(u.body))
+		u.inFlight = make(chan uploaded, 1)
 		go func(r *ops.CompactBatchesRequest, body []byte, items []swapItem, done chan<- uploaded) {
 			totals, err := u.upload(ctx, r, body, items)
 			done <- uploaded{totals, err}
@@ -88,8 +94,12 @@ func (u *uploads) await() error {
 	}
 	result := <-u.inFlight
 	u.inFlight = nil
-	t, more := u.totals, result.totals
-	t.Passes, t.Removed, t.Objects, t.Bytes = t.Passes+more.Passes, t.Removed+more.Removed, t.Objects+more.Objects, t.Bytes+more.Bytes
+	t := u.totals
+	more := result.totals
+	t.Passes = t.Passes + more.Passes
+	t.Removed = t.Removed + more.Removed
+	t.Objects = t.Objects + more.Objects
+	t.Bytes = t.Bytes + more.Bytes
 	return result.err
 }
 
@@ -130,7 +140,8 @@ func (c *Compactor) upload(ctx context.Context, r *ops.CompactBatchesRequest, bo
 			t.Passes++
 		}
 		if b.ByteOffset != rewrite.None && b.ByteSize > 0 {
-			t.Objects, t.Bytes = 1, r.FileSize
+			t.Objects = 1
+			t.Bytes = r.FileSize
 		}
 	}
 	c.metrics.add(t)

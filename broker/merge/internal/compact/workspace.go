@@ -30,7 +30,8 @@ type workspace struct {
 }
 
 func (c *Compactor) newWorkspace(begunAt uint64, totals *Totals) (w *workspace, err error) {
-	table, windows := int(c.config.MemoryBytes), windowsAtOnce*int(c.sizes.window)
+	table := int(c.config.MemoryBytes)
+	windows := windowsAtOnce * int(c.sizes.window)
 	w = &workspace{Compactor: c, totals: totals, scratch: scratch{Compactor: c}}
 	if w.memory, err = rewrite.Allocate(table + windows + c.sizes.object + 2*c.sizes.row); err != nil {
 		return nil, fmt.Errorf("allocating memory for compaction: %w", err)

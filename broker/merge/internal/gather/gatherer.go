@@ -147,7 +147,7 @@ func (g *Gatherer) gather(ctx context.Context, all bool, t *Totals) error {
 				last = tx.Meta().LastFileID
 			}
 			oldest, err := tx.OldestInline()
-			if err != nil || oldest.ID == 0 || oldest.ID > last || !all && !g.isDue(&oldest, tx.Meta().Totals.InlineBytes) {
+			if err != nil || oldest.ID == 0 || oldest.ID > last || (!all && !g.isDue(&oldest, tx.Meta().Totals.InlineBytes)) {
 				return err
 			}
 			round, err = g.readRound(tx)
@@ -186,7 +186,8 @@ func (g *Gatherer) readRound(tx *store.ReadTx) (round []*gatheredObject, err err
 func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 	now := g.worker.Clock.Now()
 	if oldest.ID != g.oldest {
-		g.oldest, g.oldestSeenAt = oldest.ID, now
+		g.oldest = oldest.ID
+		g.oldestSeenAt = now
 	}
 	age := max(now.Sub(time.UnixMilli(oldest.CommittedAt)), now.Sub(g.oldestSeenAt))
 	enough := g.config.Bytes
@@ -201,7 +202,8 @@ func (g *Gatherer) isDue(oldest *store.File, held int64) bool {
 
 // putAndSwap puts the objects of a round concurrently, and commits them in order. It reports whether any batch was accepted.
 func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *Totals) (moved bool, err error) {
-	keys, puts := make([]string, len(round)), make([]chan error, len(round))
+	keys := make([]string, len(round))
+	puts := make([]chan error, len(round))
 	for i, next := range round {
 		keys[i], puts[i] = g.swapper.NextKey(), make(chan error, 1)
 		go func() { puts[i] <- g.put(ctx, keys[i], next.body) }()
@@ -253,11 +255,13 @@ func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesRe
 			replaced += b.Replaced
 		}
 	}
-	t.Replaced, t.Refused = t.Replaced+replaced, t.Refused+refused
+	t.Replaced = t.Replaced + replaced
+	t.Refused = t.Refused + refused
 	g.replaced.Add(float64(replaced))
 	g.refused.Add(float64(refused))
 	if replaced > 0 {
-		t.Objects, t.Bytes = t.Objects+1, t.Bytes+int64(len(next.body))
+		t.Objects = t.Objects + 1
+		t.Bytes = t.Bytes + int64(len(next.body))
 		g.written.Inc()
 		g.bytes.Add(float64(len(next.body)))
 	}
@@ -267,7 +271,8 @@ func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesRe
 // expire removes the gathered files whose commits can no longer be retried. It reads the state first, because even a write
 // that changes nothing costs a quorum round.
 func (g *Gatherer) expire(ctx context.Context, t *Totals) error {
-	found, kept := false, time.Duration(g.plane.Settings().ForgottenKeyRetentionMs)*time.Millisecond
+	found := false
+	kept := time.Duration(g.plane.Settings().ForgottenKeyRetentionMs) * time.Millisecond
 	err := g.state(ctx, func(tx *store.ReadTx) error {
 		return tx.GatheredFiles(g.worker.Clock.Now().Add(-kept).UnixMilli(), func(*store.File) bool {
 			found = true

@@ -40,7 +40,8 @@ type roundProgress struct {
 // fill reads the rows and bytes that follow those taken, sorted by partition, into an object like g for each lifetime.
 func (g *gatheredObject) fill(tx *store.ReadTx, before *roundProgress) (objects []*gatheredObject, err error) {
 	upTo := map[store.LogKey]uint64{} // as taken.logs
-	size, files := int64(0), 0
+	size := int64(0)
+	files := 0
 	err = tx.InlineFiles(func(f *store.File, logs []store.LogKey) bool {
 		if f.ID <= before.file {
 			return true
@@ -48,7 +49,9 @@ func (g *gatheredObject) fill(tx *store.ReadTx, before *roundProgress) (objects 
 		for _, k := range logs {
 			upTo[k] = f.ID
 		}
-		size, files, before.file = size+f.Size, files+1, f.ID
+		size = size + f.Size
+		files = files + 1
+		before.file = f.ID
 		return size < g.maxBytes && files < maxFilesPerObject && len(upTo) < g.maxBatches
 	})
 	if err != nil {
@@ -84,7 +87,8 @@ func (g *gatheredObject) addLog(tx *store.ReadTx, k store.LogKey, after, upTo ui
 	}
 	c := tx.LevelBatches(&l, 0)
 	for len(g.batches) < g.maxBatches && c.Next() && c.Batch().FileID <= upTo {
-		b, at := c.Batch(), int64(rewrite.None)
+		b := c.Batch()
+		at := int64(rewrite.None)
 		if b.FileID <= after {
 			continue
 		}
@@ -136,7 +140,7 @@ func (g *gatheredObject) kindOf(tx *store.ReadTx, b *store.Batch, failure error)
 		return validRecords, nil
 	}
 	key, err := tx.ObjectKey(b.FileID)
-	if err != nil || key != "" && !rewrite.HoldsRecords(key, g.prefix) { // markers have no key
+	if err != nil || (key != "" && !rewrite.HoldsRecords(key, g.prefix)) { // markers have no key
 		return foreignBytes, err
 	}
 	g.damaged++
@@ -152,7 +156,8 @@ func (g *gatheredObject) addToRequest(k store.LogKey, b *store.Batch, at int64) 
 		last := &g.batches[n-1]
 		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != rewrite.None &&
 			last.ByteOffset+last.ByteSize == at && last.Replaced < ops.MaxReplaced {
-			last.Replaced, last.ByteSize = last.Replaced+1, last.ByteSize+b.ByteSize
+			last.Replaced = last.Replaced + 1
+			last.ByteSize = last.ByteSize + b.ByteSize
 			return
 		}
 	}

@@ -56,7 +56,8 @@ func New(memory []byte, scratch Scratch) *Index {
 func (x *Index) Reset(records int64) {
 	slots := view[entry](x.memory)
 	x.table = newTable(slots[:min(int64(len(slots)), 2*min(records, math.MaxInt32)+2)])
-	x.runs, x.last = nil, nil
+	x.runs = nil
+	x.last = nil
 }
 
 // Key is the hash of a record's key, for one Index.
@@ -122,7 +123,8 @@ func (x *Index) sortLastOffsets(ctx context.Context) (runs []run, err error) {
 	if err != nil {
 		return nil, err
 	}
-	offsets, before := view[int64](x.memory[:half])[:0], entry{}
+	offsets := view[int64](x.memory[:half])[:0]
+	before := entry{}
 	for {
 		e, ok, err := keys.next(ctx)
 		if err != nil {
@@ -136,13 +138,14 @@ func (x *Index) sortLastOffsets(ctx context.Context) (runs []run, err error) {
 			offsets = append(offsets, before.end-1)
 		}
 		before = e
-		if len(offsets) == cap(offsets) || !ok && len(offsets) > 0 {
+		if len(offsets) == cap(offsets) || (!ok && len(offsets) > 0) {
 			slices.Sort(offsets)
 			r, err := writeRun(ctx, x.scratch, offsets)
 			if err != nil {
 				return nil, err
 			}
-			runs, offsets = append(runs, r), offsets[:0]
+			runs = append(runs, r)
+			offsets = offsets[:0]
 		}
 		if !ok {
 			return runs, nil

@@ -74,7 +74,8 @@ type merged[T item] struct {
 
 // merge divides memory among runs, none of which is empty. A run whose share is less than a block gets one from the heap.
 func merge[T item](ctx context.Context, scratch Scratch, runs []run, memory []byte, less func(a, b *T) bool) (*merged[T], error) {
-	m, items := &merged[T]{scratch: scratch, less: less}, view[T](memory)
+	items := view[T](memory)
+	m := &merged[T]{scratch: scratch, less: less}
 	for i, r := range runs {
 		share := len(items) / len(runs)
 		buffer := items[i*share : (i+1)*share]
@@ -109,7 +110,8 @@ func (m *merged[T]) next(ctx context.Context) (least T, ok bool, err error) {
 		return least, false, nil
 	}
 	r := m.heap[0]
-	least, r.ready = r.ready[0], r.ready[1:]
+	least = r.ready[0]
+	r.ready = r.ready[1:]
 	switch {
 	case len(r.ready) > 0:
 	case r.read < r.items:

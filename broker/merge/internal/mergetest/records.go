@@ -138,8 +138,10 @@ var Compressors = []kgo.CompressionCodec{
 
 // EncodeBatch encodes and compresses a record batch with franz-go.
 func EncodeBatch(t testing.TB, header kmsg.RecordBatch, records []Record) []byte {
-	header.Magic, header.NumRecords, header.LastOffsetDelta, header.FirstTimestamp =
-		2, int32(len(records)), int32(len(records)-1), records[0].Time
+	header.Magic = 2
+	header.NumRecords = int32(len(records))
+	header.LastOffsetDelta = int32(len(records) - 1)
+	header.FirstTimestamp = records[0].Time
 	header.MaxTimestamp = recordbatch.NoTimestamp
 	for i, r := range records {
 		encoded := kmsg.Record{
@@ -149,7 +151,8 @@ func EncodeBatch(t testing.TB, header kmsg.RecordBatch, records []Record) []byte
 			encoded.Headers = []kmsg.Header{{Key: "h", Value: []byte(r.Header)}}
 		}
 		encoded.Length = int32(len(encoded.AppendTo(nil)) - 1)
-		header.Records, header.MaxTimestamp = encoded.AppendTo(header.Records), max(header.MaxTimestamp, r.Time)
+		header.Records = encoded.AppendTo(header.Records)
+		header.MaxTimestamp = max(header.MaxTimestamp, r.Time)
 	}
 	if codec := header.Attributes & 7; codec != 0 {
 		compressor, err := kgo.DefaultCompressor(Compressors[codec])
@@ -168,20 +171,29 @@ func Seal(b []byte) []byte {
 
 // Send commits one batch, and returns its records as consumers will see them. Those without a time get the clock's.
 func (w *World) Send(s SendOptions, records ...Record) []Record {
-	now, base := w.Clock.Now().UnixMilli(), w.Log(s.Partition).HighWatermark
+	now := w.Clock.Now().UnixMilli()
+	base := w.Log(s.Partition).HighWatermark
 	for i := range records {
 		r := &records[i]
-		r.Offset, r.Time, r.Codec, r.AppendTime = base+int64(i), cmp.Or(r.Time, now), s.Codec, s.AppendTime
+		r.Offset = base + int64(i)
+		r.Time = cmp.Or(r.Time, now)
+		r.Codec = s.Codec
+		r.AppendTime = s.AppendTime
 		if s.AppendTime {
 			r.Time = now
 		}
 	}
-	header, batch := kmsg.RecordBatch{Attributes: int16(s.Codec), ProducerID: -1}, ops.PlainBatch(Topic, s.Partition, int64(len(records)))
+	batch := ops.PlainBatch(Topic, s.Partition, int64(len(records)))
+	header := kmsg.RecordBatch{Attributes: int16(s.Codec), ProducerID: -1}
 	if s.Transaction != "" {
 		p := w.producer(s.Transaction)
-		header.Attributes, header.ProducerID, header.ProducerEpoch = header.Attributes|0x10, p.ProducerID, p.ProducerEpoch
+		header.Attributes = header.Attributes | 0x10
+		header.ProducerID = p.ProducerID
+		header.ProducerEpoch = p.ProducerEpoch
 		batch = batch.From(p.ProducerID, p.ProducerEpoch, p.sequence)
-		batch.TransactionalID, batch.AddsPartition, p.sequence = s.Transaction, true, p.sequence+int32(len(records))
+		batch.TransactionalID = s.Transaction
+		batch.AddsPartition = true
+		p.sequence = p.sequence + int32(len(records))
 	}
 	if s.AppendTime {
 		batch.TimestampType = store.TimestampTypeLogAppend
@@ -217,7 +229,8 @@ func (w *World) EndTransaction(id string, commit bool) {
 	answer := w.Do(&ops.EndTransactionRequest{TransactionalID: id, ProducerID: p.ProducerID,
 		ProducerEpoch: p.ProducerEpoch, Commit: commit, BumpEpoch: true}).(*ops.EndTransactionResponse)
 	require.Equal(w.T, ops.None, answer.Error)
-	p.ProducerEpoch, p.sequence = answer.ProducerEpoch, 0
+	p.ProducerEpoch = answer.ProducerEpoch
+	p.sequence = 0
 }
 
 // Log returns the row of a partition.
@@ -253,7 +266,8 @@ func (w *World) Stored(
 				b.Stamp(row.LogAppendTimestamp)
 			}
 			if offset += int64(b.LastDelta()) + 1; offset > from {
-				batches, response.RecordBatches = append(batches, b), append(response.RecordBatches, b...)
+				batches = append(batches, b)
+				response.RecordBatches = append(response.RecordBatches, b...)
 			}
 		}
 	}

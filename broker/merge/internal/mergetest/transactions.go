@@ -26,8 +26,12 @@ func (w *World) Transact(size int, inline bool) {
 	r := w.File(SourceKey(w.Commits), size, 0, all...)
 	for i := range r.Batches {
 		b := &r.Batches[i]
-		b.TransactionalID, b.AddsPartition, b.ProducerID, b.ProducerEpoch, b.BaseSequence, b.LastSequence =
-			"a", true, w.transactor.ProducerID, w.transactor.ProducerEpoch, 0, 0
+		b.TransactionalID = "a"
+		b.AddsPartition = true
+		b.ProducerID = w.transactor.ProducerID
+		b.ProducerEpoch = w.transactor.ProducerEpoch
+		b.BaseSequence = 0
+		b.LastSequence = 0
 	}
 	if !inline {
 		w.PutObject(r.ObjectKey, r.Bytes)
@@ -38,7 +42,8 @@ func (w *World) Transact(size int, inline bool) {
 		ProducerID: w.transactor.ProducerID, ProducerEpoch: w.transactor.ProducerEpoch,
 		Commit: true, BumpEpoch: true}).(*ops.EndTransactionResponse)
 	require.Equal(w.T, ops.None, ended.Error)
-	w.transactor.ProducerID, w.transactor.ProducerEpoch = ended.ProducerID, ended.ProducerEpoch
+	w.transactor.ProducerID = ended.ProducerID
+	w.transactor.ProducerEpoch = ended.ProducerEpoch
 }
 
 // VerifyPairs reads a partition from its objects: each record is there once, with a marker behind it.

@@ -65,7 +65,8 @@ func NewCopy(t testing.TB, config map[string]string) *World {
 }
 
 func newWorld(t testing.TB, level uint64, topic ops.CreateTopic) *World {
-	topic.TopicID, topic.TopicName = Topic, "t"
+	topic.TopicID = Topic
+	topic.TopicName = "t"
 	path := filepath.Join(t.TempDir(), "state.db")
 	s, err := store.Open(path, store.Options{Sync: store.SyncNever})
 	require.NoError(t, err)
@@ -212,7 +213,8 @@ func (w *World) File(key string, size int, timestampType int8, partitions ...int
 		b := RecordBatch(w.Written[p], size)
 		batch := ops.PlainBatch(Topic, int32(p), 1).At(int64(len(body)), int64(len(b))).Stamped(w.Clock.Now().UnixMilli())
 		batch.TimestampType = timestampType
-		batches, body = append(batches, batch), append(body, b...)
+		batches = append(batches, batch)
+		body = append(body, b...)
 		w.Written[p]++
 	}
 	return &ops.CommitFileRequest{ObjectKey: key, Format: 1, FileSize: int64(len(body)), Batches: batches, Bytes: body}

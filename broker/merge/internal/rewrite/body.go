@@ -41,10 +41,12 @@ func (b *Body) ReadAt(into []byte, at int64) (n int, err error) {
 func (b *Body) release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.parts, b.starts = nil, nil
+	b.parts = nil
+	b.starts = nil
 }
 
 // Append adds content, which is not copied, at the offset where the body ends.
 func (b *Body) Append(at int64, content []byte) {
-	b.starts, b.parts = append(b.starts, at), append(b.parts, content)
+	b.starts = append(b.starts, at)
+	b.parts = append(b.parts, content)
 }

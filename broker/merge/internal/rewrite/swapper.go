@@ -41,7 +41,7 @@ func (s *Swapper) NextKey() string {
 
 // HoldsRecords reports whether an object is known to hold Kafka record batches.
 func HoldsRecords(key, prefix string) bool {
-	return prefix != "" && strings.HasPrefix(key, prefix) || ops.IsBrokerKey(key)
+	return (prefix != "" && strings.HasPrefix(key, prefix)) || ops.IsBrokerKey(key)
 }
 
 const (

@@ -60,16 +60,20 @@ func PlanExtents(rows []*Row, keys map[int64]string, capacity, maxBytes int64) [
 // coalesce gives rows that overlap an extent each, since stamping changes their bytes.
 func coalesce(rows []*Row, keys map[int64]string, gap, maxBytes int64) (extents []Extent, bytes int64) {
 	for len(rows) > 0 {
-		e, n := Extent{key: keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}, 1
+		e := Extent{key: keys[rows[0].FileID], from: rows[0].ByteOffset, to: rows[0].ByteOffset + rows[0].ByteSize}
+		n := 1
 		for ; n < len(rows) && rows[n].FileID == rows[0].FileID; n++ {
-			from, to := rows[n].ByteOffset, rows[n].ByteOffset+rows[n].ByteSize
+			from := rows[n].ByteOffset
+			to := rows[n].ByteOffset + rows[n].ByteSize
 			if e.from < 0 || e.to < 0 || from < e.to || to < 0 || from-e.to > gap || to-e.from > maxBytes {
 				break
 			}
 			e.to = to
 		}
-		e.rows, rows = rows[:n], rows[n:]
-		extents, bytes = append(extents, e), bytes+e.Size()
+		e.rows = rows[:n]
+		rows = rows[n:]
+		bytes = bytes + e.Size()
+		extents = append(extents, e)
 	}
 	return extents, bytes
 }
@@ -141,7 +145,8 @@ func (r *Transfer) read(ctx context.Context, e *Extent, into []byte) error {
 		r.recordSuccess(id)
 	case errors.Is(err, objectstore.ErrNotFound) || impossible || r.recordFailure(id):
 		for _, one := range e.rows {
-			one.Content, one.Damage = nil, err
+			one.Content = nil
+			one.Damage = err
 		}
 	default:
 		return err
@@ -240,8 +245,10 @@ func (r *Transfer) readTruncated(ctx context.Context, e *Extent, into []byte) er
 // check validates each row against the bytes that were read, and returns ErrDamaged if any fails.
 func (e *Extent) check(content []byte) (first error) {
 	for _, one := range e.rows {
-		one.Content, one.Damage = nil, objectstore.ErrShort
-		from, to := one.ByteOffset-e.from, one.ByteOffset-e.from+one.ByteSize
+		one.Content = nil
+		one.Damage = objectstore.ErrShort
+		from := one.ByteOffset - e.from
+		to := one.ByteOffset - e.from + one.ByteSize
 		if to <= int64(len(content)) {
 			one.Content = content[from:to:to]
 			one.Damage = recordbatch.CheckRow(one.Content, one.Offsets)
@@ -270,7 +277,8 @@ func (r *Transfer) recordFailure(key string) bool {
 	}
 	f, known := r.failing[key]
 	if !known || r.reads > f.reads {
-		f.jobs, f.reads = f.jobs+1, r.reads
+		f.jobs = f.jobs + 1
+		f.reads = r.reads
 	}
 	f.total++
 	r.failing[key] = f

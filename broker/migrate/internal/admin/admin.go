@@ -156,7 +156,8 @@ func (c *Cluster) Err() (err error) {
 	first := ""
 	for name, t := range c.Topics {
 		if t.Err != nil && (err == nil || name < first) {
-			first, err = name, t.Err
+			first = name
+			err = t.Err
 		}
 	}
 	return err

@@ -129,7 +129,8 @@ const maxAlteredTopics = 2000
 
 func (c *Cluster) alter(ctx context.Context, template *kmsg.IncrementalAlterConfigsRequest, values func(string) map[string]string) {
 	for topics := range slices.Chunk(c.usableTopics(), maxAlteredTopics) {
-		request, outcomes := *template, map[string]error{}
+		request := *template
+		outcomes := map[string]error{}
 		for _, t := range topics {
 			request.Resources = append(request.Resources, fenceChange(t.Name, values(t.Name)))
 			outcomes[t.Name] = errOmitted
@@ -151,7 +152,8 @@ func fenceChange(topic string, values map[string]string) kmsg.IncrementalAlterCo
 	for key := range Fence {
 		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Op: kmsg.IncrementalAlterConfigOpDelete}
 		if value, ok := values[key]; ok {
-			change.Op, change.Value = kmsg.IncrementalAlterConfigOpSet, &value
+			change.Op = kmsg.IncrementalAlterConfigOpSet
+			change.Value = &value
 		}
 		resource.Configs = append(resource.Configs, change)
 	}

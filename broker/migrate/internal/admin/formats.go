@@ -59,7 +59,9 @@ func (f *formatSearch) request(s share) kmsg.Request {
 		for _, i := range partitions {
 			if f.unread[t][i] {
 				wanted := kmsg.NewFetchRequestTopicPartition()
-				wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = i, t.Partitions[i].Start, peekBytes
+				wanted.Partition = i
+				wanted.FetchOffset = t.Partitions[i].Start
+				wanted.PartitionMaxBytes = peekBytes
 				topic.Partitions = append(topic.Partitions, wanted)
 			}
 		}
@@ -71,7 +73,8 @@ func (f *formatSearch) request(s share) kmsg.Request {
 }
 
 func (f *formatSearch) take(s share, response *kmsg.FetchResponse) {
-	byName, byID := map[string]*Topic{}, map[[16]byte]*Topic{}
+	byName := map[string]*Topic{}
+	byID := map[[16]byte]*Topic{}
 	for t := range s {
 		byName[t.Name], byID[t.ID] = t, t
 	}

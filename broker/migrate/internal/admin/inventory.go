@@ -106,7 +106,8 @@ func quotaOf(entry *kmsg.DescribeClientQuotasResponseEntry) (q Quota) {
 		word := " " + quota.Key + "=" + strconv.FormatFloat(quota.Value, 'f', -1, 64)
 		q.Line += word
 		if rate := rates[quota.Key]; known && rate != nil && quota.Value >= 1 && quota.Value < math.MaxInt64 {
-			q.Rates.Entity, *rate = entity, int64(quota.Value)
+			q.Rates.Entity = entity
+			*rate = int64(quota.Value)
 		} else {
 			q.Rest = cmp.Or(q.Rest, name) + word
 		}
@@ -119,18 +120,22 @@ func entityOf(parts []kmsg.DescribeClientQuotasResponseEntryEntity) (entity ops.
 	var words []string
 	known = true
 	for _, part := range parts {
-		value, shown := "", "<default>"
+		value := ""
+		shown := "<default>"
 		if part.Name != nil {
-			value, shown = *part.Name, *part.Name
+			value = *part.Name
+			shown = *part.Name
 		}
 		words = append(words, part.Type+"="+shown)
 		switch {
 		case shown == "":
 			known = false
 		case part.Type == "user":
-			entity.User, entity.DefaultUser = value, part.Name == nil
+			entity.User = value
+			entity.DefaultUser = part.Name == nil
 		case part.Type == "client-id":
-			entity.ClientID, entity.DefaultClientID = value, part.Name == nil
+			entity.ClientID = value
+			entity.DefaultClientID = part.Name == nil
 		default:
 			known = false
 		}

@@ -77,7 +77,8 @@ func (c *Cluster) DeleteRecords(ctx context.Context, t *Topic, starts map[int32]
 		topic.Partitions = append(topic.Partitions, kmsg.DeleteRecordsRequestTopicPartition{Partition: partition, Offset: offset})
 	}
 	request := kmsg.NewPtrDeleteRecordsRequest()
-	request.Topics, request.TimeoutMillis = []kmsg.DeleteRecordsRequestTopic{topic}, int32(RequestTimeout.Milliseconds())
+	request.Topics = []kmsg.DeleteRecordsRequestTopic{topic}
+	request.TimeoutMillis = int32(RequestTimeout.Milliseconds())
 	response, err := send[*kmsg.DeleteRecordsResponse](ctx, c.client, request)
 	if err != nil {
 		t.fail("delete its records", err)
@@ -100,7 +101,9 @@ func (c *Cluster) DeleteRecords(ctx context.Context, t *Topic, starts map[int32]
 // do not count, nor do the records of the producer id own, unless that is -1.
 func (c *Cluster) FindRecord(ctx context.Context, t *Topic, partition int32, offset, own int64) (next int64, found bool, err error) {
 	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = partition, offset, peekBytes
+	wanted.Partition = partition
+	wanted.FetchOffset = offset
+	wanted.PartitionMaxBytes = peekBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: t.Name, TopicID: t.ID, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	response, err := send[*kmsg.FetchResponse](ctx, c.client.Broker(int(t.Partitions[partition].leader)), request)

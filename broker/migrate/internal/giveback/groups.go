@@ -85,11 +85,14 @@ func (c Config) commit(ctx context.Context, t *ops.TopicInfo, group string, offs
 	topic := kmsg.OffsetCommitRequestTopic{Topic: t.TopicName, TopicID: t.Migration.SourceTopicID}
 	for _, o := range offsets {
 		p := kmsg.NewOffsetCommitRequestTopicPartition() // without a leader epoch: this cluster's means nothing there
-		p.Partition, p.Offset, p.Metadata = o.Partition, o.Offset, &o.Metadata
+		p.Partition = o.Partition
+		p.Offset = o.Offset
+		p.Metadata = &o.Metadata
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	request := kmsg.NewPtrOffsetCommitRequest()
-	request.Group, request.Topics = group, []kmsg.OffsetCommitRequestTopic{topic}
+	request.Group = group
+	request.Topics = []kmsg.OffsetCommitRequestTopic{topic}
 	response, err := c.request(ctx, request)
 	if err != nil {
 		return err
@@ -130,7 +133,8 @@ func (c Config) setStarts(ctx context.Context, t *ops.TopicInfo, group string, o
 func (p *partition) translate(ctx context.Context, offsets []*int64) error {
 	slices.SortFunc(offsets, func(a, b *int64) int { return cmp.Compare(*a, *b) })
 	cursor := records.NewCursor(p.here, p.Next)
-	counted, translated := p.log.Copy.Seal, p.SourceFirst
+	counted := p.log.Copy.Seal
+	translated := p.SourceFirst
 	for _, offset := range offsets {
 		switch {
 		case *offset <= p.log.Copy.Seal:
@@ -145,7 +149,8 @@ func (p *partition) translate(ctx context.Context, offsets []*int64) error {
 			if err != nil {
 				return err
 			}
-			counted, *offset = *offset, translated
+			counted = *offset
+			*offset = translated
 		}
 		if p.Foreign >= 0 {
 			*offset = min(*offset, p.Foreign)

@@ -38,13 +38,16 @@ func (p *progress) acknowledge(b recordbatch.Batch, offset int64) {
 		p.SourceFirst = offset
 	}
 	count := b.LastDelta() + 1 // which outlasts compaction
-	p.Next, p.Pending = p.Pending, 0
-	p.SourceNext, p.Sequence = offset+int64(count), (p.Sequence+count)&math.MaxInt32
+	p.Next = p.Pending
+	p.Pending = 0
+	p.SourceNext = offset + int64(count)
+	p.Sequence = (p.Sequence + count) & math.MaxInt32
 }
 
 // newProducer takes an id that Kafka never issues. No batch may be in flight.
 func (p *progress) newProducer() {
-	p.ProducerID, p.Sequence = ops.MinProducerID+rand.Int64N(math.MaxInt64-ops.MinProducerID), 0
+	p.ProducerID = ops.MinProducerID + rand.Int64N(math.MaxInt64-ops.MinProducerID)
+	p.Sequence = 0
 }
 
 // Returned is what a revert has appended to a partition of the source.
@@ -148,7 +151,8 @@ func (p *partition) appendAll(ctx context.Context) error {
 				return err
 			}
 		case p.Pending > 0: // its records were removed here, and its sequence must not stand for others
-			p.Next, p.Pending = p.Pending, 0
+			p.Next = p.Pending
+			p.Pending = 0
 			p.newProducer()
 		case p.log.Copy.RevertProgress == "": // there was nothing to append
 			return nil
@@ -170,7 +174,8 @@ func (p *partition) build(ctx context.Context, cursor *records.Cursor) (b record
 		renumbered := r.Record
 		renumbered.Offset = count
 		p.builder.Add(&renumbered)
-		count, end = count+1, r.Offset+1
+		count = count + 1
+		end = r.Offset + 1
 		return true
 	})
 	if err != nil {

@@ -108,10 +108,12 @@ func (c *Cursor) read(ctx context.Context, from int64) error {
 
 func (c *Cursor) unpack() (err error) {
 	b := c.page.batches[0]
-	c.page.batches, c.unread = c.page.batches[1:], lastOffset(b)+1
+	c.page.batches = c.page.batches[1:]
+	c.unread = lastOffset(b) + 1
 	c.current = Record{Batch: b, Kind: c.kindOf(b)}
 	if b.Count() <= 0 {
-		c.current.Kind, c.records = Gap, []recordbatch.Record{{Offset: lastOffset(b)}}
+		c.current.Kind = Gap
+		c.records = []recordbatch.Record{{Offset: lastOffset(b)}}
 		return nil
 	}
 	if c.records, err = c.unpacker.Unpack(b, b.BaseOffset()); err != nil {

@@ -54,7 +54,8 @@ func (r *Remote) End(ctx context.Context) (int64, error) { return r.listOffset(c
 
 func (r *Remote) listOffset(ctx context.Context, timestamp int64) (offset int64, err error) {
 	wanted := kmsg.NewListOffsetsRequestTopicPartition()
-	wanted.Partition, wanted.Timestamp = r.partition, timestamp
+	wanted.Partition = r.partition
+	wanted.Timestamp = timestamp
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: r.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{wanted}}}
 	err = r.ask(ctx, request, func(response kmsg.Response) error {
@@ -86,7 +87,7 @@ func (r *Remote) Append(ctx context.Context, b recordbatch.Batch) (offset int64,
 
 func (r *Remote) read(ctx context.Context, from int64, committed bool) (page, error) {
 	p, err := r.fetch(ctx, from, committed)
-	outside := errors.Is(err, kerr.OffsetOutOfRange) || err == nil && from >= p.end
+	outside := errors.Is(err, kerr.OffsetOutOfRange) || (err == nil && from >= p.end)
 	if !outside {
 		return p, err
 	}
@@ -100,7 +101,9 @@ func (r *Remote) read(ctx context.Context, from int64, committed bool) (page, er
 
 func (r *Remote) fetch(ctx context.Context, from int64, committed bool) (page, error) {
 	wanted := kmsg.NewFetchRequestTopicPartition()
-	wanted.Partition, wanted.FetchOffset, wanted.PartitionMaxBytes = r.partition, from, pageBytes
+	wanted.Partition = r.partition
+	wanted.FetchOffset = from
+	wanted.PartitionMaxBytes = pageBytes
 	request := kmsg.NewPtrFetchRequest()
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: r.topic, TopicID: r.id, Partitions: []kmsg.FetchRequestTopicPartition{wanted}}}
 	if committed {
@@ -129,14 +132,15 @@ func pageOf(fetched *kmsg.FetchResponseTopicPartition, from int64) (page, error)
 	slices.SortFunc(p.aborted, func(a, b store.Abort) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
 	for content := fetched.RecordBatches; ; {
 		b, rest, whole := recordbatch.Cut(content)
-		unreadable := recordbatch.OtherFormat(content) || whole && !b.Intact()
+		unreadable := recordbatch.OtherFormat(content) || (whole && !b.Intact())
 		switch {
 		case unreadable && len(p.batches) == 0:
 			return page{}, fmt.Errorf("the source's record batch at offset %d has a wrong checksum, or message format 0 or 1", from)
 		case unreadable || !whole:
 			return p, nil
 		case lastOffset(b) >= from:
-			p.batches, from = append(p.batches, b), lastOffset(b)+1
+			from = lastOffset(b) + 1
+			p.batches = append(p.batches, b)
 		}
 		content = rest
 	}

@@ -38,9 +38,15 @@ type Side struct {
 // Start completes the topic's name, id and partitions. The advertised address may be empty.
 func Start(t *testing.T, topic ops.CreateTopic, advertised string) *Side {
 	c := server.DefaultConfig()
-	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr = "a", t.TempDir(), "127.0.0.1:0"
-	c.HTTPAddr, c.KafkaAddr, c.Objects, c.Logger = "", "127.0.0.1:0", objectstore.NewMemory(nil), slog.New(slog.DiscardHandler)
-	c.Kafka.CommitInterval, c.Kafka.AdvertisedAddr = time.Millisecond, advertised
+	c.Node.NodeID = "a"
+	c.Node.DataDir = t.TempDir()
+	c.Node.RaftAddr = "127.0.0.1:0"
+	c.HTTPAddr = ""
+	c.KafkaAddr = "127.0.0.1:0"
+	c.Objects = objectstore.NewMemory(nil)
+	c.Logger = slog.New(slog.DiscardHandler)
+	c.Kafka.CommitInterval = time.Millisecond
+	c.Kafka.AdvertisedAddr = advertised
 	node, err := server.Start(t.Context(), c)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, node.Close()) })
@@ -53,7 +59,9 @@ func Start(t *testing.T, topic ops.CreateTopic, advertised string) *Side {
 
 // Configure creates or changes the topic.
 func (s *Side) Configure(topic ops.CreateTopic) {
-	topic.TopicID, topic.TopicName, topic.NumPartitions = TopicID, Topic, 1
+	topic.TopicID = TopicID
+	topic.TopicName = Topic
+	topic.NumPartitions = 1
 	_, err := s.CreateTopics(s.t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
 	require.NoError(s.t, err)
 }
@@ -94,7 +102,8 @@ var recordTime = time.UnixMilli(time.Now().UnixMilli())
 // Write writes a record for each word. For commit, abort and open it has the value txn, in a transaction with that outcome.
 func (s *Side) Write(words string) {
 	for value := range strings.FieldsSeq(words) {
-		client, ends := s.Kafka, value == "commit" || value == "abort"
+		client := s.Kafka
+		ends := value == "commit" || value == "abort"
 		if ends || value == "open" {
 			client = s.Connect(kgo.TransactionalID("t"))
 			require.NoError(s.t, client.BeginTransaction())

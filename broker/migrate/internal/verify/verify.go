@@ -145,8 +145,8 @@ func (c *comparison) compare(here, there *records.Record) string {
 }
 
 func (c *comparison) agree(here, there records.Kind) bool {
-	anyOutcome := here == records.Unstable || there == records.Unstable || c.forced && here == records.Aborted
-	return here == there || anyOutcome && isData(here) && isData(there)
+	anyOutcome := here == records.Unstable || there == records.Unstable || (c.forced && here == records.Aborted)
+	return here == there || (anyOutcome && isData(here) && isData(there))
 }
 
 func isData(k records.Kind) bool { return k != records.Gap && k != records.Marker }

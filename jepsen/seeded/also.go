@@ -46,7 +46,7 @@ func withoutReadersFilter(by tool) mutation.Catcher {
 
 // withoutStableListing lets find-batches list rows beyond the last stable offset. Brokers end a response there by themselves.
 func withoutStableListing(by tool) mutation.Catcher {
-	return also{overlay.Change{File: "ops/find_batches.go", Old: "end = a.LastStableOffset", New: "end = l.HighWatermark"}, by}
+	return also{overlay.Change{File: "ops/batches_find.go", Old: "end = a.LastStableOffset", New: "end = l.HighWatermark"}, by}
 }
 
 // withoutFirstSequenceCheck lets a producer begin in a partition with any sequence, as Apache Kafka does.

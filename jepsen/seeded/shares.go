@@ -8,9 +8,9 @@ import (
 var shareBugs = []mutation.Row{
 	{"shares: answer before the write", "broker/internal/share/acknowledge.go",
 		"		if a.write == nil {\n", "		if a.write == nil || gone != nil {\n", shares("held-write", verify.DeliveredAgain)},
-	{"shares: holder epoch ignored", "ops/put_share_partitions.go",
+	{"shares: holder epoch ignored", "ops/shares_put_partitions.go",
 		"case p.HolderEpoch != row.HolderEpoch:", "case p.HolderEpoch < 0:", shares("reset", verify.FencedWrite)},
-	{"shares: late write applied", "ops/put_share_partitions.go",
+	{"shares: late write applied", "ops/shares_put_partitions.go",
 		"p.Sequence != row.Sequence+1 || p.StartOffset < max(0, row.StartOffset) ||", "p.StartOffset < 0 ||",
 		shares("late-writes", verify.RowWentBack)},
 	{"shares: start passes an unfinished record", "broker/internal/share/window.go",

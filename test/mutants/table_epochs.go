@@ -37,7 +37,7 @@ var epochMutations = []mutation.Row{
 		"return strings.Compare(x.Key, y.Key)", "return 0", test("./archive", "TestStoreThatListsUnsorted")},
 	{"archive: damage is not replaced", "archive/scrub.go",
 		"r.err = w.repair(ctx, s)", "r.err = nil", test("./archive", "TestUpToDateMeansRestorableAfterDamage")},
-	{"archive: unclaimed cluster deletes", "ops/archive.go",
+	{"archive: unclaimed cluster deletes", "ops/cluster_archive.go",
 		"return !l.Unclaimed()", "return true", test("./archive", "TestRestoredFileTakesWrites")},
 	{"archive: deletion beside verify is a finding", "cmd/cpnode/restore/verify.go",
 		"inWindow || err != nil {", "inWindow || err == nil {", test("./archive", "TestVerifyBesideDeletionFindsNothing")},

@@ -92,7 +92,7 @@ var gateMutations = []mutation.Row{
 		test("./switch", "TestFlagNeedsTheWholePrefixInRemoteStorage")},
 	{"gate: fenced epoch asks again", "switch/commit.go",
 		"code == ops.FencedLeaderEpoch || ", "", test("./switch", "TestFencedEpochEndsTheAttempt")},
-	{"gate: the local prefix is read after the flag, on three brokers", "ops/partition_state.go",
+	{"gate: the local prefix is read after the flag, on three brokers", "ops/partitions_state.go",
 		"return p.State == StatePrefixInRemoteStorage && offset < p.ClassicToDisklessStartOffset",
 		"return p.State == StateBornDiskless && offset < 0", test("./jepsen/switching", "TestSwitch$")},
 }

@@ -14,10 +14,10 @@ var mergeMutations = []mutation.Row{
 		"if s != c.ownRange {", "if s.of == 0 {", test("./broker/merge", "TestARangeWhoseBrokersNeverMergeIsRescued")},
 	{"merge ranges: short retention is not spared", "broker/merge/job.go",
 		"expiresTooSoon(p) || !r.worthCopying(level)", "!r.worthCopying(level)", test("./broker/merge", "TestMergingCopiesOnlyWhereItPays")},
-	{"merge ranges: wide objects are read for each range", "ops/merge_ranges.go",
+	{"merge ranges: wide objects are read for each range", "ops/batches_merge_ranges.go",
 		"	if wide {", "	if wide && err != nil {", test("./broker/merge", "TestWideObjectsAreStillReadOnce")},
 	{"reclaim: deleted records are copied along", "broker/merge/reclaim_copy.go",
 		"r.ErasedBelow <= r.BaseOffset {", "r.ErasedBelow >= 0 {", test("./broker/merge", "TestNoDeadByteOutstaysTheBound")},
-	{"reclaim: a merged copy forgets its deleted records", "ops/swap.go",
+	{"reclaim: a merged copy forgets its deleted records", "ops/batches_replace.go",
 		"	if since != 0 {", "	if since < 0 {", test("./broker/merge", "TestNoDeadByteOutstaysTheBound")},
 }

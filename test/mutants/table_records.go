@@ -37,7 +37,7 @@ var recordMutations = []mutation.Row{
 		"atLeast.KeepAtLeast = true", "atLeast.KeepAtLeast = false", test("./pruner", "TestRetentionBytesIsTheLeastThatStays")},
 	{"another cluster's objects taken for orphans", "purger/orphans.go",
 		`case owner != "":`, `case owner == "none":`, test("./cmd/cpnode", "TestObjectsOfOtherClustersAreNoOrphans")},
-	{"retention moves over a classic prefix", "ops/enforce_retention.go",
+	{"retention moves over a classic prefix", "ops/logs_enforce_retention.go",
 		"return l, true, prefix || (knowsTiers(tx) && olderElsewhere(&l)), err",
 		"return l, true, (prefix && false) || (knowsTiers(tx) && olderElsewhere(&l)), err",
 		test("./ops", "TestGoldenTraces")},

@@ -16,6 +16,6 @@ var remoteMutations = []mutation.Row{
 		"if f != nil && f.changed < changes.Index {", "if f != nil && f.changed < changes.Index && f.changed == 1 {", test("./broker", "TestRemoteLeavesAFrozenNode")},
 	{"transient broker: its consumers each look for themselves", "broker/internal/read/find.go",
 		"if r.tails != nil && len(options) > 0 &&", "if r.tails != nil && len(options) > 9 &&", test("./broker", "TestRemoteIdleConsumersCostNoCalls")},
-	{"transient broker: evicts its namesake", "ops/register_transient_broker.go",
+	{"transient broker: evicts its namesake", "ops/brokers_register_transient.go",
 		"case r.Restarted && slices", "case slices", test("./ops", "TestRegisterTransientBroker")},
 }

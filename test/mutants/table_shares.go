@@ -25,7 +25,7 @@ var shareMutations = []mutation.Row{
 	{"metadata ignores pins", "broker/internal/share/route.go",
 		"r.Holders[key.Partition] = pin.BrokerID", "_ = pin",
 		test("./broker", "TestRunningJobsKeepTheirLocksWhenLeadersChange")},
-	{"pinned partition claimed by another broker", "ops/claim_share_partitions.go",
+	{"pinned partition claimed by another broker", "ops/shares_claim_partitions.go",
 		"err != nil || pin.Excludes(c.brokerID)", "err != nil || pin.BrokerID < 0",
 		test("./ops", "TestPinKeepsOtherBrokersOutWhileItsHolderIsInService")},
 	{"drain ignores running jobs", "broker/drain.go",

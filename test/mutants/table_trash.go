@@ -4,10 +4,10 @@ import "github.com/cpnode/cpnode/test/mutation"
 
 // trashMutations are those of topics that can be brought back.
 var trashMutations = []mutation.Row{
-	{"topic purged before its time", "ops/release_topics.go",
+	{"topic purged before its time", "ops/topics_release.go",
 		"if purgeAt > asOfMs {", "if purgeAt > asOfMs+1 {", test("./ops", "TestPurgeWaitsForThePurgeTime")},
-	{"topic brought back over another of its name", "ops/undelete_topic.go",
+	{"topic brought back over another of its name", "ops/topics_undelete.go",
 		"return checkNewTopic(tx, c.id, name)", "return nil, nil", test("./ops", "TestUndeleteUnderAnotherName")},
-	{"topic purged by a clock in doubt", "ops/ages.go",
+	{"topic purged by a clock in doubt", "ops/write_ages.go",
 		"return finalPurge{r}", "return r", test("./ops", "TestTrashStaysWhileAgesAreUnknown")},
 }

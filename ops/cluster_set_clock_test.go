@@ -105,7 +105,7 @@ func TestGoesByAge(t *testing.T) {
 		"trash-topics": true, "undelete-topic": true, "register-broker": true, "register-node-broker": true, "register-partitions": true, "repair-diskless-log": true, "unfence-broker": true}
 	for _, op := range ops.All() {
 		if op.IsWrite() {
-			require.NotEqual(t, byAge[op.Name], timeless[op.Name], "%s: does what it removes or refuses depend on how old something is? See ages.go", op.Name)
+			require.NotEqual(t, byAge[op.Name], timeless[op.Name], "%s: does what it removes or refuses depend on how old something is? See write_ages.go", op.Name)
 			require.Equal(t, byAge[op.Name], ops.GoesByAge(op.NewRequest().(ops.Write)), op.Name)
 		}
 	}

@@ -16,55 +16,62 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-const formRetry = 200 * time.Millisecond
+// formRetryInterval is the pause between attempts to form or join a cluster.
+const formRetryInterval = 200 * time.Millisecond
 
-// joinOrBootstrap makes this node part of its cluster, unless it is.
+// joinOrBootstrap makes this node a member of its cluster, and blocks until it is one. node.json records the progress,
+// so that the node resumes after a crash:
+//   - No members and not joined: the directory is new. The node polls its peers until it can form a cluster with them or
+//     join theirs.
+//   - Members, but not joined: the founding members are decided, and the log still has to be bootstrapped.
+//   - Joined: the log exists, and there is nothing to do.
 func (m *members) joinOrBootstrap() error {
 	id := *m.identity.Load()
 	switch {
 	case id.Joined:
-		m.warnOfPeers()
+		m.warnIfPeersDiffer()
 		return nil
 	case len(id.Members) > 0:
-		return m.become(id)
+		return m.bootstrap(id)
 	default:
-		return m.form(m.ctx)
+		return m.formCluster(m.ctx)
 	}
 }
 
-// form waits until this node is part of a cluster.
+// formCluster polls the configured peers until this node has formed a cluster with them, or has joined theirs.
 //
-// It decides on the members when, in one round, all peers have answered with empty
-// directories and with the same list. All who decide come to the same members,
-// since an instance never changes. Once one has, the others adopt what its raft
-// configuration says: see adopt and requestRejoin. A directory that is emptied between its
-// answers to two peers has them form two clusters; at most one of these has a majority.
-func (m *members) form(ctx context.Context) error {
+// The node decides on the founding members when, in one round, all peers have reported an empty directory and the same
+// peer list. All nodes that decide arrive at the same members, because a directory's instance ID never changes. Once one
+// node has decided, the others can also join through its raft configuration: see joinExisting and requestRejoin.
+//
+// If a directory is emptied between its responses to two peers, those form two different clusters. At most one of them
+// has a quorum.
+func (m *members) formCluster(ctx context.Context) error {
 	for {
 		replies := m.askPeers(ctx)
-		done, waiting, err := m.formRound(ctx, replies)
+		done, waiting, err := m.tryFormCluster(ctx, replies)
 		if done || err != nil {
 			return err
 		}
 		slices.Sort(waiting)
 		reason := strings.Join(waiting, "; ")
-		m.waiting.Store(&reason)
-		m.quiet.Say(reason, func() { m.logger.Info("waiting to join a cluster", "for", reason) })
-		if err := sleep.For(ctx, formRetry); err != nil {
+		m.waitReason.Store(&reason)
+		m.logLimiter.Say(reason, func() { m.logger.Info("waiting to join a cluster", "for", reason) })
+		if err := sleep.For(ctx, formRetryInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// reply is what one of the peers said, or why it did not.
-type reply struct {
+// peerReply is a peer's report, or the error that prevented it.
+type peerReply struct {
 	peer Peer
 	*nodeReport
 	err error
 }
 
-// silence says why a peer gave no answer, and what is to be done when nothing listens.
-func (r *reply) silence() string {
+// describeError returns why the peer did not respond, with advice if the connection could not be made.
+func (r *peerReply) describeError() string {
 	var dial *net.OpError
 	if errors.As(r.err, &dial) && dial.Op == "dial" {
 		return fmt.Sprintf("%s: is unreachable at %s (%v): start it there, or correct the peers", r.peer.ID, r.peer.Addr, dial.Err)
@@ -72,17 +79,17 @@ func (r *reply) silence() string {
 	return fmt.Sprintf("%s: %v", r.peer.ID, r.err)
 }
 
-// askPeers asks every other peer for its report.
-func (m *members) askPeers(ctx context.Context) []reply {
+// askPeers requests the reports of all other configured peers in parallel.
+func (m *members) askPeers(ctx context.Context) []peerReply {
 	others := slices.DeleteFunc(slices.Clone(m.config.Peers), func(p Peer) bool { return p.ID == m.config.NodeID })
-	return inParallel(others, func(p Peer) reply {
-		said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
-		return reply{p, said.Report, err}
+	return inParallel(others, func(p Peer) peerReply {
+		response, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
+		return peerReply{p, response.Report, err}
 	})
 }
 
-// SurveyPeers asks the other configured peers once. allEmpty says that each has responded, belongs to no cluster, and was
-// started with the same peers. withState is the ID of one that belongs to a cluster, if any does.
+// SurveyPeers queries the other configured peers once. allEmpty reports whether each of them responded, belongs to no
+// cluster, and was started with the same peers. withState is the ID of a peer that belongs to a cluster, if any does.
 func (n *Node) SurveyPeers(ctx context.Context) (allEmpty bool, withState string) {
 	allEmpty = true
 	for _, r := range n.members.askPeers(ctx) {
@@ -94,14 +101,15 @@ func (n *Node) SurveyPeers(ctx context.Context) (allEmpty bool, withState string
 	return allEmpty, ""
 }
 
-// formRound says whether this node is part of a cluster now, or why it waits.
-func (m *members) formRound(ctx context.Context, replies []reply) (done bool, waiting []string, err error) {
+// tryFormCluster evaluates one round of replies. It forms a new cluster if all peers are empty and agree, and tries to
+// join if some belong to one cluster. If done is false, waiting lists the reasons.
+func (m *members) tryFormCluster(ctx context.Context, replies []peerReply) (done bool, waiting []string, err error) {
 	clusters := map[peer.ClusterID][]string{}
 	members := []datadir.Member{{Peer: Peer{ID: m.config.NodeID, Addr: m.advertised}, Instance: m.identity.Load().Instance}}
 	for _, r := range replies {
 		switch {
 		case r.err != nil:
-			waiting = append(waiting, r.silence())
+			waiting = append(waiting, r.describeError())
 		case r.Cluster != peer.ClusterID{}:
 			clusters[r.Cluster] = append(clusters[r.Cluster], r.peer.ID)
 		case !samePeers(r.Peers, m.config.Peers):
@@ -118,19 +126,20 @@ func (m *members) formRound(ctx context.Context, replies []reply) (done bool, wa
 	}
 	switch {
 	case len(clusters) > 1:
-		return false, foreign(clusters), nil
+		return false, describeClusters(clusters), nil
 	case len(clusters) == 1:
-		return m.adopt(ctx, replies, waiting)
+		return m.joinExisting(ctx, replies, waiting)
 	case len(waiting) > 0:
 		return false, waiting, nil
 	}
 	id := *m.identity.Load()
 	id.Form(members)
-	return true, nil, m.become(id)
+	return true, nil, m.bootstrap(id)
 }
 
-// checkMayForm returns this node's own reason to wait, if any. Its peers wait too: once one of them has formed a
-// cluster, this node joins it without asking.
+// checkMayForm calls Config.MayForm, and returns its error as a reason to wait. The result is also published in this
+// node's report, so that the peers wait too. That is necessary because once a peer has formed a cluster, this node joins
+// it without calling MayForm.
 func (m *members) checkMayForm(ctx context.Context) []string {
 	if m.config.MayForm == nil {
 		return nil
@@ -143,7 +152,8 @@ func (m *members) checkMayForm(ctx context.Context) []string {
 	return nil
 }
 
-func foreign(clusters map[peer.ClusterID][]string) (waiting []string) {
+// describeClusters returns one line for each cluster that some of the peers belong to.
+func describeClusters(clusters map[peer.ClusterID][]string) (waiting []string) {
 	for cluster, names := range clusters {
 		slices.Sort(names)
 		waiting = append(waiting,
@@ -152,39 +162,41 @@ func foreign(clusters map[peer.ClusterID][]string) (waiting []string) {
 	return waiting
 }
 
-// become makes the node a member of a cluster that it forms: first the identity
-// says so, then the log begins with the members' configuration, the same on all of
-// them, and then, once the identity says that the log exists, others may talk to
-// it.
-func (m *members) become(id datadir.Identity) error {
-	m.noting.Lock()
+// bootstrap makes this node a founding member of the cluster that id describes.
+func (m *members) bootstrap(id datadir.Identity) error {
+	// The three steps are ordered so that a crash between any two is safe. First, node.json fixes the members, so that a
+	// restart cannot decide on different ones. Second, the log gets its first entry: their configuration, which is
+	// identical on all founders. Only then is the new identity published, and other nodes admitted.
+	m.identityMu.Lock()
 	err := id.Save(m.config.DataDir)
-	m.noting.Unlock()
+	m.identityMu.Unlock()
 	if err != nil {
 		return err
 	}
-	if err := m.beginLog(&id); err != nil {
+	if err := m.bootstrapLog(&id); err != nil {
 		return err
 	}
-	return m.joined(id)
+	return m.markJoined(id)
 }
 
-func (m *members) beginLog(id *datadir.Identity) error {
+// bootstrapLog writes the first log entry, a configuration in which all founders are voters. It is idempotent.
+func (m *members) bootstrapLog(id *datadir.Identity) error {
 	var servers []raft.Server
 	for _, founder := range id.Members {
 		servers = append(servers,
 			raft.Server{Suffrage: raft.Voter, ID: peer.ServerID(founder.ID, founder.Instance), Address: raft.ServerAddress(founder.Addr)})
 	}
 	err := m.raft.BootstrapCluster(raft.Configuration{Servers: servers}).Error()
-	if errors.Is(err, raft.ErrCantBootstrap) { // begun before a crash
+	if errors.Is(err, raft.ErrCantBootstrap) { // already written before a crash
 		return nil
 	}
 	return err
 }
 
-// joined says that the log exists.
-func (m *members) joined(id datadir.Identity) error {
-	err := m.note(func(now *datadir.Identity) {
+// markJoined saves and publishes id with Joined set, which records that the log exists. From then on, checkLog treats an
+// empty log as lost. A Corrupt mark that was set in the meantime is kept.
+func (m *members) markJoined(id datadir.Identity) error {
+	err := m.updateIdentity(func(now *datadir.Identity) {
 		id.Corrupt = now.Corrupt
 		id.Joined = true
 		*now = id
@@ -192,22 +204,24 @@ func (m *members) joined(id datadir.Identity) error {
 	if err != nil {
 		return err
 	}
-	m.waiting.Store(nil)
+	m.waitReason.Store(nil)
 	m.logger.Info("joined the cluster", "cluster", id.Cluster.String())
 	return nil
 }
 
-// warnOfPeers says when this node was started with other peers than the members.
-func (m *members) warnOfPeers() {
-	if members := peersOf(m.servers()); len(m.config.Peers) > 0 && len(members) > 0 && !samePeers(m.config.Peers, members) {
+// warnIfPeersDiffer logs a warning if Config.Peers differs from the actual members.
+func (m *members) warnIfPeersDiffer() {
+	members := peersOf(m.servers())
+	if len(m.config.Peers) > 0 && len(members) > 0 && !samePeers(m.config.Peers, members) {
 		m.logger.Warn("the configured peers differ from the cluster membership; they are only used for discovery",
 			"configured", peerList(m.config.Peers), "members", peerList(members))
 	}
 }
 
+// samePeers reports whether a and b have the same IDs and addresses, in any order.
 func samePeers(a, b []Peer) bool { return peerList(a) == peerList(b) }
 
-// peerList is the peers as the command line takes them, by id.
+// peerList formats peers as the command line takes them, sorted by ID.
 func peerList(peers []Peer) string {
 	return peer.FormatList(slices.SortedFunc(slices.Values(peers), func(a, b Peer) int { return strings.Compare(a.ID, b.ID) }))
 }

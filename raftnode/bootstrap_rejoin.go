@@ -12,14 +12,17 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// adopt is for a node with an empty directory whose peers have formed a cluster.
-// It takes part when a peer's configuration holds this very directory, as a voter
-// that missed the forming or as a learner; asks to be taken back when it holds
-// another one under this name; else waits to be added. The silent ones are peers
-// that gave no answer, and why.
-func (m *members) adopt(ctx context.Context, replies []reply, silent []string) (done bool, waiting []string, err error) {
+// joinExisting handles a node with an empty directory whose peers already belong to a cluster. There are three cases:
+//   - A peer's configuration contains this very directory, as a founder that missed the forming or as a learner. The
+//     node joins.
+//   - The configuration contains another directory under this node's name. The node has lost its data, and requests to
+//     be added again.
+//   - The name is unknown. The node waits for an operator to add it.
+//
+// otherReasons describes the peers that did not respond, and is appended to the reasons to wait.
+func (m *members) joinExisting(ctx context.Context, replies []peerReply, otherReasons []string) (done bool, waiting []string, err error) {
 	replaced := false
-	var formed []reply
+	var formed []peerReply
 	for _, r := range replies {
 		if r.err != nil || r.Cluster == (peer.ClusterID{}) {
 			continue
@@ -34,25 +37,27 @@ func (m *members) adopt(ctx context.Context, replies []reply, silent []string) (
 	}
 	if !replaced {
 		return false, []string{fmt.Sprintf("%s: %s is not a member yet: run cpnode cluster join %s=%s",
-			names(formed), m.config.NodeID, m.config.NodeID, m.advertised)}, nil
+			peerNames(formed), m.config.NodeID, m.config.NodeID, m.advertised)}, nil
 	}
-	return false, slices.Concat(m.lost(replies), m.requestRejoin(ctx, formed), silent), nil
+	return false, slices.Concat(m.describeLostQuorum(replies), m.requestRejoin(ctx, formed), otherReasons), nil
 }
 
-// adoptCluster makes the node part of a cluster that others formed. Its log begins
-// empty: that it once existed is told by a term, which raft itself only moves on.
+// adoptCluster makes this node a member of a cluster that others formed.
 func (m *members) adoptCluster(cluster peer.ClusterID, doubt *store.TierDoubt) error {
+	// The log stays empty until the leader replicates to it. Storing term 1 lets checkLog distinguish it from a log that
+	// was lost. raft itself only ever raises the term.
 	if err := m.log.KeepTerm(1); err != nil {
 		return err
 	}
 	id := *m.identity.Load()
 	id.Cluster = cluster
 	id.Doubt = doubt
-	return m.joined(id)
+	return m.markJoined(id)
 }
 
-// latestDoubt is the latest note that the members of a cluster have.
-func latestDoubt(cluster peer.ClusterID, replies []reply) (latest *store.TierDoubt) {
+// latestDoubt returns the most recent rollback note (datadir.Identity.Doubt) that the cluster's members reported, or
+// nil. A joining node copies it, because it may become the leader before the note is in the state.
+func latestDoubt(cluster peer.ClusterID, replies []peerReply) (latest *store.TierDoubt) {
 	for _, r := range replies {
 		if r.err == nil && r.Cluster == cluster && r.Doubt != nil && (latest == nil || r.Doubt.Index > latest.Index) {
 			latest = r.Doubt
@@ -61,9 +66,10 @@ func latestDoubt(cluster peer.ClusterID, replies []reply) (latest *store.TierDou
 	return latest
 }
 
-// requestRejoin asks the leader to take this node back in place of the directory that it
-// had before. It need not be one of the peers that this node was started with.
-func (m *members) requestRejoin(ctx context.Context, formed []reply) (waiting []string) {
+// requestRejoin asks the cluster to add this node in place of its former directory, and returns the responses as reasons
+// to wait. Only the leader can do that, so the request goes to every peer in formed, and to the leaders that they name,
+// which need not be among the configured peers.
+func (m *members) requestRejoin(ctx context.Context, formed []peerReply) (waiting []string) {
 	var all []Peer
 	for _, r := range formed {
 		all = append(all, r.peer)
@@ -75,13 +81,13 @@ func (m *members) requestRejoin(ctx context.Context, formed []reply) (waiting []
 		}
 	}
 	for _, p := range all {
-		said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReadmit})
+		response, err := m.askAddr(ctx, p, controlRequest{Verb: verbReadmit})
 		switch {
 		case err != nil:
 			waiting = append(waiting, fmt.Sprintf("%s: %v", p.ID, err))
-		case said.Error != nil:
+		case response.Error != nil:
 			waiting = append(waiting,
-				fmt.Sprintf("%s: %s has lost its data and requests to rejoin: %s", p.ID, m.config.NodeID, said.Error.Message))
+				fmt.Sprintf("%s: %s has lost its data and requests to rejoin: %s", p.ID, m.config.NodeID, response.Error.Message))
 		default:
 			waiting = append(waiting, fmt.Sprintf("%s: is re-adding %s", p.ID, m.config.NodeID))
 		}
@@ -89,9 +95,10 @@ func (m *members) requestRejoin(ctx context.Context, formed []reply) (waiting []
 	return waiting
 }
 
-// lost says how many voters have lost their data, when the others are too few to
-// elect a leader who could take them back.
-func (m *members) lost(replies []reply) []string {
+// describeLostQuorum returns a message for the operator if so many voters have lost their data that the rest cannot
+// elect a leader to add them again. Otherwise it returns nil. A voter has lost its data if a node of its name responds
+// with a different instance ID.
+func (m *members) describeLostQuorum(replies []peerReply) []string {
 	present := map[string]peer.InstanceID{m.config.NodeID: m.identity.Load().Instance}
 	servers := map[raft.ServerID]bool{}
 	for _, r := range replies {
@@ -110,7 +117,7 @@ func (m *members) lost(replies []reply) []string {
 			continue
 		}
 		all++
-		if instance, answers := present[peer.NameOf(id)]; answers && instance.String() != peer.InstanceOf(id) {
+		if instance, responded := present[peer.NameOf(id)]; responded && instance.String() != peer.InstanceOf(id) {
 			gone++
 		}
 	}
@@ -120,7 +127,8 @@ func (m *members) lost(replies []reply) []string {
 	return []string{fmt.Sprintf("%d of %d voters have lost their data: see cpnode recover", gone, all)}
 }
 
-func names(replies []reply) string {
+// peerNames returns the sorted IDs of the peers, separated by commas.
+func peerNames(replies []peerReply) string {
 	var all []string
 	for _, r := range replies {
 		all = append(all, r.peer.ID)

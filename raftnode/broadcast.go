@@ -10,20 +10,21 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// AwaitEverywhere waits, on the leader, until readers on every member see all that this node has answered. It returns
-// the members that do not answer, or are still behind after two seconds.
+// AwaitEverywhere waits until reads on every member see all writes that this node has acknowledged. It must be called on
+// the leader. It returns the names of the members that do not respond, or are still behind after two seconds.
 func (n *Node) AwaitEverywhere(ctx context.Context) (behind []string) {
 	index := n.fsm.Answered()
-	own, cancel := context.WithTimeout(ctx, askTimeout)
+	own, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	n.members.askNow(ctx, askTimeout, func(since time.Time) (settled bool) {
+	n.members.pollUntil(ctx, pollTimeout, func(since time.Time) (settled bool) {
 		behind = nil
 		settled = true
 		for _, s := range n.servers() {
 			p := n.members.polls.of(s.ID)
 			if s.ID != n.id() && (p.report == nil || p.report.AppliedIndex < index) {
 				behind = append(behind, peer.NameOf(s.ID))
-				settled = settled && p.asked.After(since) && p.problem != ""
+				// A member whose poll has just failed is reported, but not waited for.
+				settled = settled && p.attemptedAt.After(since) && p.problem != ""
 			}
 		}
 		return settled
@@ -34,28 +35,30 @@ func (n *Node) AwaitEverywhere(ctx context.Context) (behind []string) {
 	return behind
 }
 
-// HandleNotes sets what this node answers to Notes: JSON of under 200 KiB.
-func (n *Node) HandleNotes(note func() json.RawMessage) { n.note.Store(&note) }
+// HandleNotes sets the function that supplies this node's response to Notes. It must return JSON of under 200 KiB.
+func (n *Node) HandleNotes(note func() json.RawMessage) { n.noteHandler.Store(&note) }
 
+// ownNote returns the result of the HandleNotes function, or nil if none is set.
 func (n *Node) ownNote() json.RawMessage {
-	if note := n.note.Load(); note != nil {
+	if note := n.noteHandler.Load(); note != nil {
 		return (*note)()
 	}
 	return nil
 }
 
-// Notes gathers what each member knows that is not in the state, by its name; nil of one that does not answer.
+// Notes collects the result of each member's HandleNotes function, by node name. It serves for information that is not
+// in the replicated state. The value is nil for a member that does not respond.
 func (n *Node) Notes(ctx context.Context) map[string]json.RawMessage {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 	notes := map[string]json.RawMessage{n.config.NodeID: n.ownNote()}
-	others := n.others(n.servers())
-	answers := inParallel(others, func(s raft.Server) json.RawMessage {
-		said, _ := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbNote}) // without an answer there is no note
-		return said.Note
+	others := n.otherServers(n.servers())
+	responses := inParallel(others, func(s raft.Server) json.RawMessage {
+		response, _ := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbNote}) // a member that does not respond has no note
+		return response.Note
 	})
 	for i, s := range others {
-		notes[peer.NameOf(s.ID)] = answers[i]
+		notes[peer.NameOf(s.ID)] = responses[i]
 	}
 	return notes
 }

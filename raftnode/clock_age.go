@@ -8,97 +8,108 @@ import (
 	"time"
 )
 
-// longestGrace bounds how long a grace is waited for by the monotonic clock: a node that is
-// started again now and then must come to delete something.
-const longestGrace = time.Hour
+// This file guards deletion by age against wrong clocks. Retention and purging compare stored timestamps with the wall
+// clock, so a clock that jumps forward makes recent data look expired, and a deletion cannot be undone. Such deletions
+// therefore pause until the wall clocks have advanced in step with the monotonic clocks for long enough.
 
-// unknownAge is why nobody can tell how old something in the state is, and for how long that
-// is expected to last.
-type unknownAge struct {
-	kind ageProblem
-	why  string
-	wait time.Duration
+// maxGraceWait caps how long clocks must have been stable before a grace period is trusted. Stability is counted from
+// the start of the process, so without a cap a node that restarts regularly would never delete anything.
+const maxGraceWait = time.Hour
+
+// ageUncertainty describes why the ages of things in the state cannot be trusted. The zero value means that they can.
+type ageUncertainty struct {
+	kind   ageProblem
+	reason string        // for operators
+	wait   time.Duration // how long the uncertainty is expected to last
 }
 
+// ageProblem is the kind of an ageUncertainty. Its values appear in log lines.
 type ageProblem string
 
 const (
-	agesKnown  ageProblem = ""
-	clockNew   ageProblem = "the node has just started"
-	clockSet   ageProblem = "the clock jumped"
-	stateAhead ageProblem = "the cluster clock is ahead"
+	agesReliable      ageProblem = ""
+	clockUnsettled    ageProblem = "the node has just started"
+	clockJumped       ageProblem = "the clock jumped"
+	clusterClockAhead ageProblem = "the cluster clock is ahead"
 )
 
-// ages says whether this node can tell how old things in the state are. What deletes by time
-// waits until then: a clock may have been wrong when they were written, or be wrong now.
-func (k *clocks) ages() unknownAge {
-	if ahead := k.stateAhead(); ahead > k.config.ClockMaxSkew {
-		return unknownAge{
-			stateAhead, fmt.Sprintf("the cluster clock is %s ahead of this node's clock", rounded(ahead)), ahead - k.config.ClockMaxSkew,
-		}
+// checkAges returns why this node cannot trust the ages of things in the state, or the zero value if it can. A clock may
+// have been wrong when they were written, or may be wrong now. Deletion by age must wait until the result is
+// agesReliable.
+func (k *clocks) checkAges() ageUncertainty {
+	// The cluster clock, which stamps new rows, never goes back by itself. If it is ahead, either an earlier leader's
+	// clock was wrong or this node's is.
+	if ahead := k.clusterClockLead(); ahead > k.config.ClockMaxSkew {
+		reason := fmt.Sprintf("the cluster clock is %s ahead of this node's clock", rounded(ahead))
+		return ageUncertainty{clusterClockAhead, reason, ahead - k.config.ClockMaxSkew}
 	}
-	return k.marks(0)
+	return k.checkClockStable(0)
 }
 
-// marks is like ages, for times that are compared with this node's clock alone. It makes sure
-// that something which must be span old is never taken for older than it truly is, unless span
-// exceeds longestGrace.
-func (k *clocks) marks(span time.Duration) unknownAge {
+// checkClockStable is like checkAges, for timestamps that are compared only with this node's clock, and not with the
+// cluster clock. span is the age that something must have reached.
+func (k *clocks) checkClockStable(span time.Duration) ageUncertainty {
 	if k.config.ClockSettle == 0 {
-		return unknownAge{}
+		return ageUncertainty{}
 	}
-	_, steady, jump := k.wall.Read()
-	need := max(k.config.ClockSettle, min(span, longestGrace))
-	wait := need - k.steady(steady)
+	_, steady, jump := k.wallClock.Read()
+	// Invariant: something that appears to be span old really is, as long as span does not exceed maxGraceWait. If the
+	// clock has not jumped for at least span, a timestamp written after the last jump gives the true age, and one
+	// written before it is at least span old anyway.
+	need := max(k.config.ClockSettle, min(span, maxGraceWait))
+	wait := need - k.stableFor(steady)
 	switch {
 	case wait <= 0:
-		return unknownAge{}
+		return ageUncertainty{}
 	case jump != 0 && steady < need:
-		return unknownAge{clockSet, fmt.Sprintf("this node's clock jumped by %s, %s ago", rounded(jump), rounded(steady)), wait}
+		return ageUncertainty{clockJumped, fmt.Sprintf("this node's clock jumped by %s, %s ago", rounded(jump), rounded(steady)), wait}
 	default:
-		return unknownAge{clockNew, "node clocks are not yet confirmed stable", wait}
+		return ageUncertainty{clockUnsettled, "node clocks are not yet confirmed stable", wait}
 	}
 }
 
-// steady is for how long this node's clock, and on the leader also those of a majority that
-// agree with it, have gone like the monotonic ones.
-func (k *clocks) steady(own time.Duration) time.Duration {
-	since := k.steadySince.Load()
-	if k.leadership.leads.Load() == nil || since == nil {
+// stableFor returns how long the relevant clocks have run without a jump. own is that time for this node's clock. On the
+// leader, the result is also limited by the clocks of a quorum.
+func (k *clocks) stableFor(own time.Duration) time.Duration {
+	since := k.quorumStableSince.Load()
+	if k.leadership.current.Load() == nil || since == nil {
 		return own
 	}
 	return min(own, time.Since(*since))
 }
 
-// watch notes since when the clocks of a majority are steady, as the leader knows them:
-// commits ask too often to look at all of them each time.
-func (k *clocks) watch() {
-	_, own, _ := k.wall.Read()
-	all := k.ofVoters()
+// updateStableSince recomputes since when a quorum of the voters has had clocks that are stable and agree with this
+// node's. The leader calls it periodically, because examining every voter for each write would cost too much.
+func (k *clocks) updateStableSince() {
+	_, own, _ := k.wallClock.Read()
+	all := k.voterClocks()
 	var times []time.Duration
 	for _, c := range all {
 		switch {
 		case c.id == k.id():
 			times = append(times, own)
 		case c.known && c.offset.Abs() <= k.config.ClockMaxSkew:
-			times = append(times, c.steady)
+			times = append(times, c.stableFor)
 		}
 	}
+	// With the durations sorted in descending order, the one at position majority is the longest that a whole quorum has
+	// reached. Without a quorum of agreeing clocks, the count restarts at zero.
 	steady := time.Duration(0)
 	majority := len(all)/2 + 1
 	if len(times) >= majority {
 		slices.SortFunc(times, func(a, b time.Duration) int { return cmp.Compare(b, a) })
 		steady = times[majority-1]
 	}
-	k.steadySince.Store(new(time.Now().Add(-steady)))
+	k.quorumStableSince.Store(new(time.Now().Add(-steady)))
 }
 
-// stateAhead is the state's clock less this node's, as far as it is above 0.
-func (k *clocks) stateAhead() time.Duration {
-	return max(0, time.Duration(k.fsm.ClockMs()-k.clock())*time.Millisecond)
+// clusterClockLead returns how far the cluster clock, which is stored in the state, is ahead of this node's clock. It
+// returns 0 if it is not ahead.
+func (k *clocks) clusterClockLead() time.Duration {
+	return max(0, time.Duration(k.fsm.ClockMs()-k.nowMs())*time.Millisecond)
 }
 
-// rounded is for people.
+// rounded rounds d for messages: to milliseconds below one second, and otherwise to seconds.
 func rounded(d time.Duration) time.Duration {
 	if d.Abs() < time.Second {
 		return d.Round(time.Millisecond)
@@ -106,40 +117,40 @@ func rounded(d time.Duration) time.Duration {
 	return d.Round(time.Second)
 }
 
-// KnowsAge says whether something that is as old as span by this node's clock truly is that
-// old. Whoever deletes by time asks it first: a clock may be or have been wrong, see
-// Config.ClockSettle.
+// KnowsAge reports whether something that is span old by this node's clock can be trusted to be that old. Code that
+// deletes by age must call it first, because a clock may be wrong or have been wrong: see Config.ClockSettle.
 func (n *Node) KnowsAge(span time.Duration) bool {
-	return span <= 0 || n.clocks.marks(span).kind == agesKnown
+	return span <= 0 || n.clocks.checkClockStable(span).kind == agesReliable
 }
 
-// onItsWay is how long a request that asks for all up to now may take to come here.
-const onItsWay = 2 * time.Second
+// requestTransitTime is how far in the past a cutoff may lie and still mean "now". It allows for the time that the
+// request took to arrive.
+const requestTransitTime = 2 * time.Second
 
-// MarkedBefore is the limit to use where somebody asks for files that were marked before ms,
-// to delete their objects. While this node cannot tell whether marks are truly that old, it is
-// the beginning of time, so that no file is found. A request for all files up to now is never
+// MarkedBefore returns the cutoff to use for a request that lists the files marked for deletion before ms, in order to
+// delete their objects. Normally that is ms. While this node cannot trust that the marks are really that old, it is
+// math.MinInt64, so that no file matches. A request for all files up to now has no grace period to protect, and is never
 // limited.
 func (n *Node) MarkedBefore(ms int64) int64 {
-	grace := time.Duration(min(n.clock()-ms, longestGrace.Milliseconds())) * time.Millisecond
-	if grace <= onItsWay || n.KnowsAge(grace) {
+	grace := time.Duration(min(n.nowMs()-ms, maxGraceWait.Milliseconds())) * time.Millisecond
+	if grace <= requestTransitTime || n.KnowsAge(grace) {
 		return ms
 	}
 	return math.MinInt64
 }
 
-// ClockStatus is what a node's clock and the state's are worth.
+// ClockStatus describes how far this node's clock and the cluster clock can be trusted.
 type ClockStatus struct {
-	// StateAhead is the state's clock less this node's, 0 where it is not ahead. New records
-	// get the time of the one that is ahead.
+	// StateAhead is how far the cluster clock is ahead of this node's clock, or 0. New records get the later of the two
+	// times.
 	StateAhead time.Duration
-	// Waits is how long what deletes by time is expected to wait, 0 while it does not, and
-	// WaitsFor why.
+	// Waits is how much longer deletion by age is expected to be paused, or 0 if it is not. WaitsFor is the reason.
 	Waits    time.Duration
 	WaitsFor string
 }
 
+// status returns the current ClockStatus.
 func (k *clocks) status() ClockStatus {
-	u := k.ages()
-	return ClockStatus{k.stateAhead(), u.wait, u.why}
+	u := k.checkAges()
+	return ClockStatus{k.clusterClockLead(), u.wait, u.reason}
 }

@@ -15,66 +15,67 @@ import (
 )
 
 const (
-	// clockAge is how old what this node knows of another's clock may be when it
-	// stamps an entry.
-	clockAge = 5 * time.Second
-	// clockAsk and clockLook are how often a new leader asks for clocks, and looks
-	// at the answers.
-	clockAsk  = 200 * time.Millisecond
-	clockLook = 5 * time.Millisecond
+	// maxClockSampleAge is how long a measurement of another node's clock remains usable.
+	maxClockSampleAge = 5 * time.Second
+	// clockPollInterval is how often a new leader polls the members for their clocks, and clockCheckInterval is how
+	// often it evaluates the responses.
+	clockPollInterval  = 200 * time.Millisecond
+	clockCheckInterval = 5 * time.Millisecond
 )
 
-// clocks is what this node knows of its clock, of the voters' and of the state's.
+// clocks compares three kinds of clocks: this node's wall clock, the other voters' wall clocks, and the cluster clock in
+// the state, which follows the timestamps of the log entries.
 type clocks struct {
 	*core
-	leadership  *leadership
-	members     *members
-	steadySince atomic.Pointer[time.Time] // that the clocks of a majority have not been set, as a leader knows it
+	leadership        *leadership
+	members           *members
+	quorumStableSince atomic.Pointer[time.Time] // since when a quorum's clocks have not jumped; only meaningful on the leader
 }
 
-// clockOf is a voter's clock less this node's, as far as it is known.
-type clockOf struct {
-	id     raft.ServerID
-	offset time.Duration
-	known  bool
-	steady time.Duration // for how long it has gone like the monotonic one
+// voterClock is what this node knows about one voter's clock.
+type voterClock struct {
+	id        raft.ServerID
+	offset    time.Duration // the voter's clock minus this node's
+	known     bool          // false if there is no recent measurement
+	stableFor time.Duration // how long the clock has run without a jump
 }
 
-// ofVoters is a line for each voter. What was measured is corrected by what this
-// node's own clock was moved by since then, which also shows when the machine was
-// suspended.
-func (k *clocks) ofVoters() []clockOf {
-	var all []clockOf
-	wall := k.clock()
+// voterClocks returns one element for each voter, including this node, in the order of raft's configuration.
+func (k *clocks) voterClocks() []voterClock {
+	var all []voterClock
+	wall := k.nowMs()
 	for _, s := range voters(k.servers()) {
-		c := clockOf{id: s.ID}
+		c := voterClock{id: s.ID}
 		if s.ID == k.id() {
 			c.known = true
 		} else if p := k.members.polls.of(s.ID); p.report != nil {
-			passed := time.Since(p.at)
-			moved := time.Duration(wall-p.clock)*time.Millisecond - passed
+			// The offset was measured at the last poll. If this node's wall clock has since moved relative to its
+			// monotonic clock, because it was set or the machine was suspended, the offset is corrected by that amount.
+			// A jump is thus noticed at once, and not only at the next poll.
+			passed := time.Since(p.respondedAt)
+			moved := time.Duration(wall-p.wallMs)*time.Millisecond - passed
 			c.offset = p.offset - moved
-			c.known = passed <= clockAge
-			c.steady = p.report.steady() + passed
+			c.known = passed <= maxClockSampleAge
+			c.stableFor = p.report.stableFor() + passed
 		}
 		all = append(all, c)
 	}
 	return all
 }
 
-// agrees says whether a majority of the voters' clocks is near a clock with this
-// offset.
-func (k *clocks) agrees(all []clockOf, offset time.Duration) bool {
-	near := count(all, func(c clockOf) bool { return c.known && (c.offset-offset).Abs() <= k.config.ClockMaxSkew })
+// quorumAgrees reports whether a quorum of the voters' clocks is within ClockMaxSkew of a clock that has the given
+// offset from this node's. Offset 0 tests this node's own clock.
+func (k *clocks) quorumAgrees(all []voterClock, offset time.Duration) bool {
+	near := count(all, func(c voterClock) bool { return c.known && (c.offset-offset).Abs() <= k.config.ClockMaxSkew })
 	return near > len(all)/2
 }
 
-// problem says why this node must stamp no entry: retention, for one, believes
-// the clock of the leader. off tells a clock that is off from one that cannot be
-// compared.
-func (k *clocks) problem() (why string, off bool) {
-	all := k.ofVoters()
-	if k.agrees(all, 0) {
+// skewProblem returns why this node must not timestamp log entries, or "" if it may. Retention, among other things,
+// trusts the leader's timestamps. skewed is true if the clock is known to disagree with a quorum, and false if too few
+// clocks are known to tell.
+func (k *clocks) skewProblem() (reason string, skewed bool) {
+	all := k.voterClocks()
+	if k.quorumAgrees(all, 0) {
 		return "", false
 	}
 	far := ""
@@ -83,43 +84,43 @@ func (k *clocks) problem() (why string, off bool) {
 			far += fmt.Sprintf(", %s differs by %s", peer.NameOf(c.id), c.offset.Round(time.Millisecond))
 		}
 	}
-	if count(all, func(c clockOf) bool { return c.known }) <= len(all)/2 {
+	if count(all, func(c voterClock) bool { return c.known }) <= len(all)/2 {
 		return "this node does not know the clocks of a quorum", false
 	}
 	return fmt.Sprintf("this node's clock is more than %s from the clocks of a quorum%s", k.config.ClockMaxSkew, far), true
 }
 
-// refuses is the answer to a write while the clock must not be used.
-func (k *clocks) refuses() error {
-	if why, _ := k.problem(); why != "" {
-		return ops.Errorf(ops.NoLeader, "%s", why)
+// checkSkew returns a NO_LEADER error if this node's clock must not be used for a write.
+func (k *clocks) checkSkew() error {
+	if reason, _ := k.skewProblem(); reason != "" {
+		return ops.Errorf(ops.NoLeader, "%s", reason)
 	}
 	return nil
 }
 
-// awaitMajority asks the members for their clocks until a majority's are near: a new
-// leader stamps nothing before.
-func (k *clocks) awaitMajority(ctx context.Context) error {
-	var asked time.Time
+// awaitQuorumAgreement polls the members until the clocks of a quorum agree with this node's, or ctx is done. A new
+// leader accepts no writes before that.
+func (k *clocks) awaitQuorumAgreement(ctx context.Context) error {
+	var polledAt time.Time
 	for {
-		if why, _ := k.problem(); why == "" {
+		if reason, _ := k.skewProblem(); reason == "" {
 			return nil
 		}
-		if time.Since(asked) >= clockAsk {
-			asked = time.Now()
-			k.members.poll(ctx)
+		if time.Since(polledAt) >= clockPollInterval {
+			polledAt = time.Now()
+			k.members.startPolls(ctx)
 		}
-		if err := sleep.For(ctx, clockLook); err != nil {
+		if err := sleep.For(ctx, clockCheckInterval); err != nil {
 			return err
 		}
 	}
 }
 
-// skew is this node's clock less the median of the voters', in seconds, as the
-// leader knows them.
+// skew returns this node's clock minus the median of the voters' clocks, in seconds. Only the leader knows the other
+// clocks.
 func (k *clocks) skew() float64 {
 	var known []time.Duration
-	for _, c := range k.ofVoters() {
+	for _, c := range k.voterClocks() {
 		if c.known {
 			known = append(known, c.offset)
 		}

@@ -120,15 +120,15 @@ func TestNoMajorityOfClocks(t *testing.T) {
 func TestAgrees(t *testing.T) {
 	t.Parallel()
 	own := clocks{core: &core{config: Config{ClockMaxSkew: 10 * time.Second}}}
-	at := func(s ...float64) (all []clockOf) {
+	at := func(s ...float64) (all []voterClock) {
 		for _, s := range s {
-			all = append(all, clockOf{offset: time.Duration(s * float64(time.Second)), known: s < 1e6})
+			all = append(all, voterClock{offset: time.Duration(s * float64(time.Second)), known: s < 1e6})
 		}
 		return all
 	}
 	const unknown = 1e7
 	for _, c := range []struct {
-		clocks []clockOf
+		clocks []voterClock
 		offset time.Duration
 		want   bool
 	}{
@@ -143,6 +143,6 @@ func TestAgrees(t *testing.T) {
 		{at(0, unknown, 3600), 0, false},
 		{at(0, 1, 3600, 3600), 0, false},
 	} {
-		require.Equal(t, c.want, own.agrees(c.clocks, c.offset), "%v", c)
+		require.Equal(t, c.want, own.quorumAgrees(c.clocks, c.offset), "%v", c)
 	}
 }

@@ -9,96 +9,102 @@ import (
 	"github.com/cpnode/cpnode/raftnode/datadir"
 )
 
-// clockRetry is the pause between attempts to set the state's clock back.
-const clockRetry = time.Second
+// clockResetRetry is the pause between attempts to reset the cluster clock.
+const clockResetRetry = time.Second
 
-// keepClock looks after the state's clock while this node leads. It says when what deletes by
-// time waits, and sets back a clock that has stayed ahead of a majority's: one that was
-// stamped while theirs were wrong.
-func (n *Node) keepClock(ctx context.Context) {
-	var said ageProblem
-	var since time.Time // that the state's clock has been ahead of a majority's
-	for sleep.For(ctx, watchInterval) == nil {
-		n.clocks.watch()
-		said = n.clocks.logAgeProblem(said)
+// maintainClusterClock runs while this node is the leader. It tracks how long the clocks have been stable, and logs when
+// deletion by age pauses and resumes. It also resets a cluster clock that stays ahead of the clocks of a quorum, which
+// happens after entries were stamped while those were wrong.
+func (n *Node) maintainClusterClock(ctx context.Context) {
+	var logged ageProblem
+	var since time.Time // since when the cluster clock has been ahead; zero if it is not
+	for sleep.For(ctx, healthCheckInterval) == nil {
+		n.clocks.updateStableSince()
+		logged = n.clocks.logAgeProblem(logged)
 		switch {
-		case !n.clocks.aheadOfMajority():
+		case !n.clocks.isAheadOfQuorum():
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()
-		case time.Since(since) >= n.clocks.patience():
-			n.setClockBack(ctx)
-			since = since.Add(clockRetry)
+		case time.Since(since) >= n.clocks.resetDelay():
+			n.resetClusterClock(ctx)
+			since = since.Add(clockResetRetry) // delays the next attempt, should this one have failed
 		}
 	}
 }
 
-// patience is how long the state's clock must have been ahead for it to be set back. A node
-// that starts with a clock behind the one that had settled before is as likely to be wrong
-// itself, and to be set right soon: what was stamped by then would look old.
-func (k *clocks) patience() time.Duration {
-	clock, _, jump := k.wall.Read()
+// resetDelay returns how long the cluster clock must have been ahead before it is reset.
+func (k *clocks) resetDelay() time.Duration {
+	clock, _, jump := k.wallClock.Read()
+	// If the clock is now behind the time that it showed, while stable, before the restart, it is just as likely to be
+	// wrong as the cluster clock, and to be corrected soon. Anything stamped in between would then look old and expire
+	// early. So the delay is longer, unless the clock was seen being set back.
 	if jump >= 0 && clock < k.identity.Load().SettledMs {
-		return max(k.config.clockPatience, k.config.ClockSettle)
+		return max(k.config.clockResetDelay, k.config.ClockSettle)
 	}
-	return k.config.clockPatience
+	return k.config.clockResetDelay
 }
 
-// settledAge is how old what a node remembers of its clock becomes.
-const settledAge = 10 * time.Minute
+// settledClockRefresh is how outdated the time in node.json may become before it is rewritten.
+const settledClockRefresh = 10 * time.Minute
 
-// noteClock remembers what the clock says once it has settled, also for the next start.
-func (k *clocks) noteClock() {
+// persistSettledClock periodically saves the time to node.json while the clock is stable, so that resetDelay can
+// recognize a clock that is behind after a restart. It runs until the node stops.
+func (k *clocks) persistSettledClock() {
 	if k.config.ClockSettle == 0 {
 		return
 	}
 	for sleep.For(k.ctx, min(k.config.ClockSettle, time.Minute)) == nil {
-		clock, steady, _ := k.wall.Read()
+		clock, steady, _ := k.wallClock.Read()
 		id := k.identity.Load()
-		known := time.Duration(clock-id.SettledMs) * time.Millisecond
-		if steady < k.config.ClockSettle || !id.Joined || (id.SettledMs > 0 && known.Abs() < settledAge) {
+		sinceSaved := time.Duration(clock-id.SettledMs) * time.Millisecond
+		savedRecently := id.SettledMs > 0 && sinceSaved.Abs() < settledClockRefresh
+		if steady < k.config.ClockSettle || !id.Joined || savedRecently {
 			continue
 		}
-		if err := k.note(func(id *datadir.Identity) { id.SettledMs = clock }); err != nil {
-			k.quiet.Say("note clock", func() { k.logger.Warn("cannot persist the clock", "error", err) })
+		if err := k.updateIdentity(func(id *datadir.Identity) { id.SettledMs = clock }); err != nil {
+			k.logLimiter.Say("note clock", func() { k.logger.Warn("cannot persist the clock", "error", err) })
 		}
 	}
 }
 
-// logAgeProblem logs each reason to wait once, and its end.
-func (k *clocks) logAgeProblem(said ageProblem) ageProblem {
-	u := k.ages()
+// logAgeProblem logs when deletion by age pauses, resumes, or stays paused for a different reason. logged is the result
+// of the previous call.
+func (k *clocks) logAgeProblem(logged ageProblem) ageProblem {
+	u := k.checkAges()
 	switch {
-	case u.kind == said:
-	case u.kind == agesKnown:
-		k.logger.Info("time-based retention resumed", "waited_for", said)
-	case u.kind == clockNew:
+	case u.kind == logged:
+	case u.kind == agesReliable:
+		k.logger.Info("time-based retention resumed", "waited_for", logged)
+	case u.kind == clockUnsettled:
 		k.logger.Info("time-based retention is paused until node clocks are confirmed stable", "for", rounded(u.wait))
-	case u.kind == stateAhead && k.fsm.FeatureLevel() < ops.ClockLevel:
+	case u.kind == clusterClockAhead && k.fsm.FeatureLevel() < ops.ClockLevel:
 		k.logger.Warn("new records get future timestamps, and time-based retention is paused: see Clocks in docs/operating.md",
-			"why", u.why, "for", rounded(u.wait),
+			"why", u.reason, "for", rounded(u.wait),
 			"cure", "cpnode cluster upgrade, once all nodes run a version with feature level 3")
 	default:
-		k.logger.Warn("time-based retention is paused: see Clocks in docs/operating.md", "why", u.why, "for", rounded(u.wait))
+		k.logger.Warn("time-based retention is paused: see Clocks in docs/operating.md", "why", u.reason, "for", rounded(u.wait))
 	}
 	return u.kind
 }
 
-// aheadOfMajority says whether the state's clock is too far ahead of a majority's.
-func (k *clocks) aheadOfMajority() bool {
-	ahead := k.stateAhead()
-	all := k.ofVoters()
-	behind := count(all, func(c clockOf) bool { return c.known && ahead-c.offset > k.config.ClockMaxSkew })
+// isAheadOfQuorum reports whether the cluster clock is more than ClockMaxSkew ahead of the clocks of a quorum.
+func (k *clocks) isAheadOfQuorum() bool {
+	ahead := k.clusterClockLead()
+	all := k.voterClocks()
+	behind := count(all, func(c voterClock) bool { return c.known && ahead-c.offset > k.config.ClockMaxSkew })
 	return behind > len(all)/2
 }
 
-func (n *Node) setClockBack(ctx context.Context) {
+// resetClusterClock proposes to set the cluster clock back to this node's time, and logs the outcome. It does nothing if
+// the cluster's feature level does not support that.
+func (n *Node) resetClusterClock(ctx context.Context) {
 	if n.fsm.FeatureLevel() < ops.ClockLevel {
 		return
 	}
-	result, err := n.Propose(ctx, &ops.SetClock{ClockMs: n.clock()})
+	result, err := n.Propose(ctx, &ops.SetClock{ClockMs: n.nowMs()})
 	if err != nil {
-		n.quiet.Say("set clock", func() { n.logger.Warn("cannot reset the cluster clock", "error", err) })
+		n.logLimiter.Say("set clock", func() { n.logger.Warn("cannot reset the cluster clock", "error", err) })
 		return
 	}
 	if c := result.Answer.(ops.ClockSet); c.From != c.To {

@@ -82,7 +82,7 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 	clock, log, registry := &wrongClock{}, &lines{}, prometheus.NewRegistry()
 	n := single(t, func(c *Config) {
 		c.Now, c.Registerer, c.Logger = clock.now, registry, slog.New(slog.NewTextHandler(log, nil))
-		c.ClockSettle, c.clockPatience = time.Hour, 300*time.Millisecond
+		c.ClockSettle, c.clockResetDelay = time.Hour, 300*time.Millisecond
 	})
 	atLevel(t, n, ops.ClockLevel)
 	commitAt(t, n, "before")
@@ -100,7 +100,7 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 	require.Contains(t, status.Clock.WaitsFor, "the cluster clock is 240h0m0s ahead of this node's")
 	eventually(t, func() bool { return log.has("the cluster clock is 240h0m0s ahead") }, "logged")
 
-	eventually(t, func() bool { return n.clocks.stateAhead() < time.Minute }, "the state's clock is set back")
+	eventually(t, func() bool { return n.clocks.clusterClockLead() < time.Minute }, "the state's clock is set back")
 	eventually(t, func() bool { return log.has("the cluster clock was moved back") }, "logged after the entry is applied")
 	require.InDelta(t, time.Now().UnixMilli(), commitAt(t, n, "after").LogAppendTime, 60_000)
 	require.Zero(t, deleted(t, n))
@@ -110,7 +110,7 @@ func TestClockThatWasAheadDeletesNothingNew(t *testing.T) {
 // up with the state's clock.
 func TestStateAheadBelowItsFeatureLevel(t *testing.T) {
 	clock := &wrongClock{}
-	n := single(t, func(c *Config) { c.Now, c.clockPatience = clock.now, 0 })
+	n := single(t, func(c *Config) { c.Now, c.clockResetDelay = clock.now, 0 })
 	atLevel(t, n, ops.ClockLevel-1)
 	clock.set(tenDays)
 	commitAt(t, n, "ahead")
@@ -181,7 +181,8 @@ func TestAgesNeedAMajority(t *testing.T) {
 			clocks[i].set(time.Hour)
 		}
 	}
-	eventually(t, func() bool { return leader.leadership.leading() == nil || !leader.KnowsAge(time.Millisecond) }, "a majority's were set")
+	eventually(t, func() bool { return leader.leadership.activeTerm() == nil || !leader.KnowsAge(time.Millisecond) },
+		"a majority's were set")
 }
 
 // A node that starts with a clock behind the one that had settled waits longer before it sets
@@ -189,7 +190,7 @@ func TestAgesNeedAMajority(t *testing.T) {
 func TestClockBehindTheOneThatHadSettled(t *testing.T) {
 	clock := &wrongClock{}
 	n := single(t, func(c *Config) {
-		c.Now, c.ClockSettle, c.clockPatience = clock.now, 10*time.Millisecond, time.Millisecond
+		c.Now, c.ClockSettle, c.clockResetDelay = clock.now, 10*time.Millisecond, time.Millisecond
 	})
 	eventually(t, func() bool { return n.identity.Load().SettledMs > 0 }, "noted")
 	require.NoError(t, n.Close())
@@ -197,7 +198,7 @@ func TestClockBehindTheOneThatHadSettled(t *testing.T) {
 	c := n.config
 	c.ClockSettle = time.Hour
 	n = openNode(t, c)
-	require.Equal(t, time.Hour, n.clocks.patience())
+	require.Equal(t, time.Hour, n.clocks.resetDelay())
 	clock.set(-2 * tenDays)
-	require.Equal(t, time.Millisecond, n.clocks.patience(), "somebody sets it")
+	require.Equal(t, time.Millisecond, n.clocks.resetDelay(), "somebody sets it")
 }

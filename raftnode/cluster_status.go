@@ -12,55 +12,55 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// MemberStatus is one node of the cluster as the leader knows it. Of one that has
-// not answered since it leads, only ID, Instance, Addr and Role are known.
+// MemberStatus describes one member as the leader sees it. If the member has not responded since this leader took
+// office, only ID, Instance, Addr and Role are known.
 type MemberStatus struct {
 	ID        string
-	Instance  string // 32 hexadecimal digits: its data directory
-	Addr      string // of its raft port, empty until it is written down
-	HTTPAddr  string // where clients reach it, empty when it does not say
-	HTTPSAddr string // the same over TLS
+	Instance  string // ID of its data directory, in 32 hexadecimal digits
+	Addr      string // raft address; empty until the configuration has it
+	HTTPAddr  string // address for clients; empty if it advertises none
+	HTTPSAddr string // the same for TLS
 	Role      string // "voter" or "learner"
 	Leader    bool
-	// Reachable says whether it answered lately; LastContact is the time since it
-	// did, Unknown when it never has.
+	// Reachable reports whether the member has responded recently. LastContact is the time since its last response, or
+	// Unknown if there was none.
 	Reachable   bool
 	LastContact time.Duration
-	// LastIndex, CommitIndex and AppliedIndex are as it last answered.
+	// LastIndex, CommitIndex and AppliedIndex are from its last response.
 	LastIndex, CommitIndex, AppliedIndex uint64
-	ClockOffset                          time.Duration // its clock less the leader's
-	FeatureLevel                         uint64        // that it supports
+	ClockOffset                          time.Duration // its clock minus the leader's
+	FeatureLevel                         uint64        // the highest that it supports
 	DiskFreeBytes                        int64         // -1 when unknown
-	Problem                              string        // why it does not answer, has stopped, does not keep up or is not fit to lead
-	Store                                StoreReport   // as it last answered
+	Problem                              string        // why it is unreachable, stopped, lagging or not eligible to lead
+	Store                                StoreReport   // from its last response
 }
 
-// ClusterStatus is the cluster as its leader knows it.
+// ClusterStatus describes the cluster as its leader sees it.
 type ClusterStatus struct {
 	ClusterID, LeaderID string
 	Term                uint64
-	ConfigurationIndex  uint64 // of the log entry that holds the members
-	FeatureLevel        uint64 // of the state
-	// FailuresTolerated is how many more voters may fail now without the cluster
-	// losing its majority. One whose log does not keep up counts as failed.
+	ConfigurationIndex  uint64 // index of the log entry with the committed configuration
+	FeatureLevel        uint64 // the level that is in effect
+	// FailuresTolerated is how many more voters can fail before the cluster loses its quorum. A voter whose log is
+	// lagging counts as failed.
 	FailuresTolerated int
 	Clock             ClockStatus // as the leader sees it
 	Members           []MemberStatus
 }
 
-// Cluster is what the leader knows of the members. Error: ErrNotLeader.
+// Cluster returns the status of the cluster and its members. On any node but the leader it returns ErrNotLeader.
 func (n *Node) Cluster(ctx context.Context) (ClusterStatus, error) {
-	leads := n.leadership.leading()
-	if leads == nil {
+	term := n.leadership.activeTerm()
+	if term == nil {
 		return ClusterStatus{}, ErrNotLeader
 	}
 	_, index := n.fsm.Members()
 	servers := n.servers()
-	n.members.askAbsentAgain(ctx, servers)
+	n.members.repollUnreachable(ctx, servers)
 	s := ClusterStatus{
-		ClusterID: n.identity.Load().Cluster.String(), LeaderID: n.config.NodeID, Term: leads.term,
+		ClusterID: n.identity.Load().Cluster.String(), LeaderID: n.config.NodeID, Term: term.term,
 		ConfigurationIndex: index, FeatureLevel: n.fsm.FeatureLevel(),
-		FailuresTolerated: n.members.tolerated(servers), Clock: n.clocks.status(),
+		FailuresTolerated: n.members.failuresTolerated(servers), Clock: n.clocks.status(),
 	}
 	for _, server := range servers {
 		s.Members = append(s.Members, n.memberStatus(server))
@@ -68,23 +68,25 @@ func (n *Node) Cluster(ctx context.Context) (ClusterStatus, error) {
 	return s, nil
 }
 
-// askAbsentTimeout is what a member that does not respond adds to the time of a status.
-const askAbsentTimeout = 200 * time.Millisecond
+// repollTimeout bounds the delay that an unreachable member adds to Cluster.
+const repollTimeout = 200 * time.Millisecond
 
-// askAbsentAgain keeps a member that has started since the last poll from being shown as down.
-func (m *members) askAbsentAgain(ctx context.Context, servers []raft.Server) {
+// repollUnreachable polls again if the last poll of any member failed, so that a member that has started since then is
+// not shown as down.
+func (m *members) repollUnreachable(ctx context.Context, servers []raft.Server) {
 	absent := slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return m.polls.of(s.ID).problem == "" })
 	if len(absent) == 0 {
 		return
 	}
-	m.askNow(ctx, askAbsentTimeout, func(since time.Time) bool {
-		return !slices.ContainsFunc(absent, func(s raft.Server) bool { return !m.polls.of(s.ID).asked.After(since) })
+	m.pollUntil(ctx, repollTimeout, func(since time.Time) bool {
+		return !slices.ContainsFunc(absent, func(s raft.Server) bool { return !m.polls.of(s.ID).attemptedAt.After(since) })
 	})
 }
 
+// memberStatus returns the status of s: from a fresh report for this node, and from the last poll for any other.
 func (n *Node) memberStatus(s raft.Server) MemberStatus {
 	m := MemberStatus{ID: peer.NameOf(s.ID), Instance: peer.InstanceOf(s.ID), Addr: peer.AddrOf(s),
-		Role: "learner", Reachable: n.members.reachable(s.ID), LastContact: Unknown, DiskFreeBytes: -1}
+		Role: "learner", Reachable: n.members.isReachable(s.ID), LastContact: Unknown, DiskFreeBytes: -1}
 	if s.Suffrage == raft.Voter {
 		m.Role = "voter"
 	}
@@ -92,24 +94,26 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 		m.Leader = true
 		m.LastContact = 0
 		m.fill(n.report(n.self()))
-		if reason := n.health.unreachableUnfit(); reason != nil {
-			m.Problem = cmp.Or(m.Problem, reason.why)
+		if reason := n.health.checkReachability(); reason != nil {
+			m.Problem = cmp.Or(m.Problem, reason.message)
 		}
 		return m
 	}
 	p := n.members.polls.of(s.ID)
 	if p.report != nil {
-		m.LastContact = time.Since(p.at)
+		m.LastContact = time.Since(p.respondedAt)
 		m.ClockOffset = p.offset
 		m.fill(p.report)
 	}
-	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.silentAfter() {
+	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.unreachableAfter() {
 		m.Problem = fmt.Sprintf("does not keep up: its log lacks what was committed %s ago", lag.Round(time.Second))
 	}
+	// Only the most fundamental problem is shown.
 	m.Problem = cmp.Or(n.members.portProblem(&p), p.problem, m.Problem, n.health.forwardProblem(&p))
 	return m
 }
 
+// fill copies the fields that a member reports about itself.
 func (m *MemberStatus) fill(r *nodeReport) {
 	m.HTTPAddr = r.HTTPAddr
 	m.HTTPSAddr = r.HTTPSAddr

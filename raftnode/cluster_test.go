@@ -65,7 +65,7 @@ func (w *writers) leader() *Node {
 	w.nodes.RLock()
 	defer w.nodes.RUnlock()
 	for _, n := range w.c.nodes {
-		if n != nil && n.leadership.leading() != nil {
+		if n != nil && n.leadership.activeTerm() != nil {
 			return n
 		}
 	}

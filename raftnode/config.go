@@ -19,134 +19,136 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Peer is one node of the cluster.
+// Peer is the ID and raft address of one node of the cluster.
 type Peer = peer.Peer
 
-// TLSFiles names PEM files. They are read again when they change.
+// TLSFiles names the PEM files of the raft port. They are reloaded when they change.
 type TLSFiles = peer.TLSFiles
 
-// Config says how to run a node. Start from DefaultConfig.
+// Config configures a node. Start from DefaultConfig.
 type Config struct {
-	// NodeID names the node within its cluster for ever; 1 to 64 bytes of
-	// letters, digits, '.', '_', '-'.
+	// NodeID is the permanent name of the node within its cluster: 1 to 64 letters, digits, '.', '_' or '-'.
 	NodeID string
-	// DataDir holds everything the node keeps; it is made when missing.
+	// DataDir holds all files of the node. It is created if it does not exist.
 	DataDir string
 	// RaftAddr is the host:port to listen on. Port 0 picks a free one.
 	RaftAddr string
-	// RaftAdvertise is where others reach this node; empty: the address of this
-	// node in Peers, or else the one it listens on.
+	// RaftAdvertise is the address at which other nodes reach this node. If it is empty, this node's address in Peers is
+	// used, or else the one that it listens on.
 	RaftAdvertise string
-	// HTTPAdvertise is where clients reach this node, for others to know; it may be
+	// HTTPAdvertise is the address at which clients reach this node. It is only reported to other nodes, and may be
 	// empty.
 	HTTPAdvertise string
-	// HTTPSAdvertise is the same over TLS.
+	// HTTPSAdvertise is like HTTPAdvertise, for TLS.
 	HTTPSAdvertise string
-	// Peers lists every node of the cluster, this one included. Nodes that are to form
-	// a cluster need the same list. Later it only says where to look for the others.
-	// Without peers at its first start, the node is a cluster of its own.
+	// Peers lists every node of the cluster, including this one. Nodes that are to form a cluster need the same list.
+	// Once the cluster exists, the list is only used to find the other nodes. A node that has no peers at its first
+	// start is a cluster of its own.
 	Peers []Peer
 
-	// RaftTLS and RaftSecretFile are how nodes recognise each other: by certificates,
-	// or by a secret that all of them share. Both are set only on the way to TLS.
+	// RaftTLS and RaftSecretFile select how nodes authenticate each other: by certificates, or by a shared secret. Both
+	// are set only during a migration to TLS.
 	RaftTLS        TLSFiles
 	RaftSecretFile string
-	// RaftTLSMode is the step of that way: peer.TLSAccept, peer.TLSDial, or peer.TLSRequire, for which empty stands.
+	// RaftTLSMode is the step of that migration: peer.TLSAccept, peer.TLSDial or peer.TLSRequire. Empty means
+	// peer.TLSRequire.
 	RaftTLSMode string
-	// RaftTLSNames are common or DNS names, one of which each node's certificate bears. Without any, every
-	// certificate of the authority is a node's.
+	// RaftTLSNames lists common names or DNS names, one of which every node's certificate must have. If it is empty, any
+	// certificate signed by the CA is accepted as a node's.
 	RaftTLSNames []string
-	// ClientCAFile holds the authorities of clients, if any. Where they are the nodes' too, RaftTLSNames must be given.
+	// ClientCAFile holds the CAs of client certificates, if any. If they also sign the nodes' certificates, RaftTLSNames
+	// is required.
 	ClientCAFile string
-	// Insecure permits a RaftAddr beyond loopback that takes connections with neither certificate nor secret.
+	// Insecure allows RaftAddr to be a non-loopback address although connections need neither a certificate nor a
+	// secret.
 	Insecure bool
 
-	// DeadNodeCleanup is how long a voter may be silent before the leader removes it.
-	// Three voters always stay. 0: none is removed.
+	// DeadNodeCleanup is how long a voter may be unreachable before the leader removes it. At least three voters always
+	// remain. 0 disables the removal.
 	DeadNodeCleanup time.Duration
 
-	// Settings go into log entries and bound requests.
+	// Settings holds the values that the leader writes into log entries, and the limits on requests.
 	Settings ops.Settings
-	// MaxProposals and MaxProposalBytes bound the log entries that wait for their
-	// outcome. Beyond them a write is refused with OVERLOADED.
+	// MaxProposals and MaxProposalBytes bound the number and total size of the log entries that await their result.
+	// Beyond them, a write is rejected with OVERLOADED.
 	MaxProposals     int
 	MaxProposalBytes int64
-	// OutcomeTimeout bounds the wait for one entry's outcome.
+	// OutcomeTimeout bounds the wait for the result of one log entry.
 	OutcomeTimeout time.Duration
-	// ReadTimeout bounds the wait until a read may be answered.
+	// ReadTimeout bounds how long a read waits for its consistency level.
 	ReadTimeout time.Duration
 
-	// HeartbeatTimeout, ElectionTimeout, LeaderLeaseTimeout and CommitTimeout
-	// are raft's.
+	// HeartbeatTimeout, ElectionTimeout, LeaderLeaseTimeout and CommitTimeout are passed to the fields of raft.Config
+	// with the same names.
 	HeartbeatTimeout   time.Duration
 	ElectionTimeout    time.Duration
 	LeaderLeaseTimeout time.Duration
 	CommitTimeout      time.Duration
-	// MaxAppendEntries bounds the entries of one message, of one write to the
-	// log, and of one transaction on the state.
+	// MaxAppendEntries bounds the number of entries in one AppendEntries RPC, one write to the log, and one transaction
+	// on the state.
 	MaxAppendEntries int
-	// TrailingLogs is how many entries stay in the log behind a snapshot. A node that
-	// was away for a moment, or is busy installing a snapshot, then needs no other.
+	// TrailingLogs is how many entries remain in the log after a snapshot. A follower that was briefly down, or is busy
+	// installing a snapshot, can then catch up from the log.
 	TrailingLogs uint64
-	// SnapshotThreshold is after how many entries the next snapshot is taken. The node
-	// looks for that every one to two SnapshotIntervals.
+	// SnapshotThreshold is the number of new entries after which a snapshot is taken. The node checks it every one to
+	// two SnapshotIntervals.
 	SnapshotThreshold uint64
 	SnapshotInterval  time.Duration
 
-	// RaftLogStore is where a new directory keeps the entries of raft's log:
-	// LogStoreBoltDB or LogStoreWAL. Existing entries stay where they are.
+	// RaftLogStore selects where a new data directory keeps the entries of the raft log: LogStoreBoltDB or LogStoreWAL.
+	// Existing entries stay where they are.
 	RaftLogStore string
 
-	// LeaderSlowDisk is how long a leader stays whose writes to the raft log are slow, or
-	// who commits nothing though entries wait. Then it makes way for another. 0: for ever.
+	// LeaderSlowDisk is how long a leader may have slow writes to the raft log, or commit nothing although entries are
+	// pending, before it gives up leadership. 0 disables these checks.
 	LeaderSlowDisk time.Duration
-	// SlowWrite is how long a write takes that the log tells of, with where its time went. 0: none.
+	// SlowWrite is the duration from which a write is logged, with a breakdown of its time. 0 disables that.
 	SlowWrite time.Duration
-	// CheckpointInterval is how often the nodes compare digests of their states, unless
-	// nothing has changed. 0: never.
+	// CheckpointInterval is how often the nodes compare digests of their states, if the state has changed. 0 disables
+	// the comparison.
 	CheckpointInterval time.Duration
-	// ClockMaxSkew is how far a leader's clock may be from a majority's.
+	// ClockMaxSkew is how far the leader's clock may differ from the clocks of a quorum.
 	ClockMaxSkew time.Duration
-	// ClockSettle is how long the clocks of a majority must run evenly before anything is
-	// deleted for its age. It counts from the start of a node, and again whenever a clock is
-	// set. 0: there is no wait.
+	// ClockSettle is how long the clocks of a quorum must run without a jump before anything is deleted because of its
+	// age. It is counted from the start of a node, and again from each jump. 0 disables the wait.
 	ClockSettle time.Duration
-	// DiskMinFree is how many bytes must be free in the data directory's file system.
-	// With less, the node refuses what clients write. 0: it does not look.
+	// DiskMinFree is how many bytes must be free in the data directory's file system. With less, the node rejects client
+	// writes. 0 disables the check.
 	DiskMinFree int64
 
-	// StateSync says when the state file is synced. "always": with every transaction.
-	// "interval": after StateSyncInterval or StateSyncMaxTransactions, whichever comes
-	// first, and with every snapshot. If the machine crashes in between, the log brings
-	// back what the state has lost.
+	// StateSync selects when the state file is synced. With "always", every transaction is synced. With "interval", the
+	// file is synced after StateSyncInterval or StateSyncMaxTransactions, whichever comes first, and for every snapshot.
+	// If the machine crashes between two syncs, the lost changes are replayed from the log.
 	StateSync                string
 	StateSyncInterval        time.Duration
 	StateSyncMaxTransactions int
-	// LogMaxBytes is the size beyond which the log keeps fewer entries than TrailingLogs; 0 is no bound.
+	// LogMaxBytes is the size beyond which the log keeps fewer entries than TrailingLogs. 0 means no limit.
 	LogMaxBytes int64
-	// EraseInterval is how often the node removes old log entries, whatever TrailingLogs says, and overwrites the free pages
-	// of its state. Both can hold inline records. Backups then have zeros for free pages. 0 turns all this off.
+	// EraseInterval is how often the node removes old log entries, regardless of TrailingLogs, and overwrites the free
+	// pages of its state. Both can contain inline records. Backups then have zeros in place of free pages. 0 disables
+	// all of this.
 	EraseInterval time.Duration
-	// StateMaxBytes bounds the state file, and is at least 64 MiB. 0 stands for 64 GiB with
-	// StateSync "interval", else for no bound. A quarter of it, at most 256 MiB, is reserved
-	// for operations that free space. Entries that do not fit wait.
+	// StateMaxBytes bounds the size of the state file, and is at least 64 MiB. 0 means 64 GiB if StateSync is
+	// "interval", and otherwise no limit. A quarter of it, at most 256 MiB, is reserved for operations that free space.
+	// Committed entries that do not fit wait until there is space.
 	StateMaxBytes int
-	// Child checks a state file that a crash of the machine may have torn, in a process
-	// of its own. The zero value starts this executable again, so its main must call
-	// store.ChildMain first. Without that, such a file is refused.
+	// Child starts the separate process that checks a state file which a machine crash may have left partly written. The
+	// zero value starts this executable again, so its main function must call store.ChildMain first. Otherwise such a
+	// file is rejected.
 	Child store.Child
 
-	// Logger takes the node's and raft's lines; nil drops them.
+	// Logger receives the log lines of the node and of raft. If it is nil, they are discarded.
 	Logger *slog.Logger
-	// Registerer takes the metrics; nil keeps none. Nodes that share a process
-	// need one each, or labels (prometheus.WrapRegistererWith).
+	// Registerer receives the node's metrics, unless it is nil. Nodes that share a process need one each, or distinct
+	// labels (prometheus.WrapRegistererWith).
 	Registerer prometheus.Registerer
 	// MayForm, if set, is called before empty nodes form a new cluster. While it returns an error they wait, and Ready
 	// reports that error. Joining an existing cluster does not call it.
 	MayForm func(context.Context) error
-	// AwaitOwner keeps a restored node from being ready until an archiver has looked for the owner of its object store.
+	// AwaitOwner keeps a restored node from being ready until an archiver has determined which cluster owns its object
+	// store prefix.
 	AwaitOwner bool
-	// Now is the wall clock that stamps entries.
+	// Now is the wall clock from which log entries get their timestamps.
 	Now func() time.Time
 
 	// Surroundings replace the network and the disk, for tests and simulators.
@@ -156,53 +158,54 @@ type Config struct {
 	beforeAppend func()
 	// beforeTerm is called before each term is stored, for tests.
 	beforeTerm func(term uint64)
-	// confirm overrides how leadership is confirmed, for tests that compare.
+	// confirm replaces confirmWithQuorum, for tests that compare it with other ways to confirm leadership.
 	confirm confirmFunc
-	// clockPatience is how long the state's clock may be ahead before it is set back.
-	clockPatience time.Duration
-	// pollInterval is how often a leader asks the members how they are, and a node
-	// without a leader whether it still is one.
+	// clockResetDelay is how long the cluster clock may be ahead of the quorum's clocks before the leader resets it.
+	clockResetDelay time.Duration
+	// pollInterval is how often the leader polls the members for their reports, and how often a node without a leader
+	// checks whether it has been removed.
 	pollInterval time.Duration
-	// leaderWait is how long a request waits for the next leader.
+	// leaderWait is how long a request waits for a leader to be elected.
 	leaderWait time.Duration
-	// featureLevel is what this node supports: that of its release, but for tests.
+	// featureLevel is the highest feature level that this node supports. Only tests lower it.
 	featureLevel uint64
 }
 
-// Surroundings are what a node meets outside of its process. What is nil is real.
+// Surroundings lets tests and simulators replace or intercept the network and the disk. A nil field selects the real
+// implementation.
 type Surroundings struct {
-	// Listen and Dial make the connections between nodes, in place of TCP. Dial ends
-	// with its context. A read whose deadline has passed still returns what has arrived,
-	// or the end of the connection. Only without either does it say that it is late.
+	// Listen and Dial replace TCP for the connections between nodes. Dial must return when its context is done. A Read
+	// whose deadline has passed must still return data that has already arrived, or the end of the connection, and
+	// report a timeout only if there is neither.
 	Listen func(addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)
-	// Log keeps raft's entries and promises in place of the files of RaftLogStore. It
-	// is called once, by Open, and its result closed with the node.
+	// Log returns the storage for raft's entries, term and vote, in place of the files of RaftLogStore. Open calls it
+	// once, and the result is closed with the node.
 	Log func() (LogDisk, error)
 	// LogWrite is called before entries or a term are written to the log. The write waits until it returns.
 	LogWrite func()
-	// State sees each change to the files of the state before it is made, and refuses
-	// it with an error: see store.Options.Watch.
+	// State is called before each change to the state's files, and can reject it by returning an error: see
+	// store.Options.Watch.
 	State func(store.Change) error
-	// Apply is called before committed entries reach the state, with when the leader took the
-	// last of them. They wait until it returns, while raft goes on.
+	// Apply is called before committed entries are applied, with the time at which the leader appended the last of them.
+	// The entries wait until it returns, while raft continues.
 	Apply func(taken time.Time)
-	// FreeBytes is what is free in the data directory's file system, negative when
-	// it is not known.
+	// FreeBytes returns the free space in the data directory's file system, or a negative number if it is unknown.
 	FreeBytes func() int64
-	// BootID tells the boots of the machine apart.
+	// BootID returns a value that changes with each boot of the machine.
 	BootID func() string
 }
 
-// defaultRaftAddr is that of an embedded node. The daemon has another port (server.DefaultRaftAddr):
-// both were released, and clusters have them in their lists of members.
+// defaultRaftAddr is the default of an embedded node. The daemon uses another port (server.DefaultRaftAddr). Neither can
+// change, because both were released and existing clusters have them in their raft configuration.
 const defaultRaftAddr = "127.0.0.1:7400"
 
-// DefaultConfig is everything but NodeID, DataDir and the addresses. Its timers
-// let the others notice a dead leader within a second and have a new one within
-// two, also on machines where a disk write now and then takes 200 ms. 50 transactions
-// between syncs keep the state file below twice its content where each changes most pages,
-// and cost no more than 200 do (BenchmarkSyncPoints of package store).
+// DefaultConfig returns defaults for everything except NodeID, DataDir and the addresses of other nodes.
+//
+// With these timeouts, followers notice a dead leader within one second and elect a new one within two, even on machines
+// where a disk write occasionally takes 200 ms. Syncing every 50 transactions keeps the state file below twice the size
+// of its content when each transaction changes most pages, and costs no more than syncing every 200 (BenchmarkSyncPoints
+// in package store).
 func DefaultConfig() Config {
 	return Config{
 		RaftAddr: defaultRaftAddr, RaftTLSMode: peer.TLSRequire,
@@ -216,12 +219,12 @@ func DefaultConfig() Config {
 		TrailingLogs:     32_768, SnapshotThreshold: 32_768, SnapshotInterval: 30 * time.Second, LogMaxBytes: 512 << 20,
 		RaftLogStore: LogStoreWAL,
 		StateSync:    StateSyncInterval, StateSyncInterval: time.Second, StateSyncMaxTransactions: 50,
-		Now: time.Now, clockPatience: 30 * time.Second, pollInterval: time.Second,
+		Now: time.Now, clockResetDelay: 30 * time.Second, pollInterval: time.Second,
 		leaderWait: 500 * time.Millisecond, featureLevel: ops.FeatureLevel,
 	}
 }
 
-// Fields that messages name beside the wrong one.
+// These are the names of fields that validation errors mention in addition to the invalid field.
 const (
 	raftAddr       configerr.Name = "RaftAddr"
 	raftAdvertise  configerr.Name = "RaftAdvertise"
@@ -230,7 +233,7 @@ const (
 	raftSecretFile configerr.Name = "RaftSecretFile"
 )
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field, or nil.
 func (c *Config) Validate() error {
 	switch {
 	case !peer.ValidNodeID(c.NodeID):
@@ -282,6 +285,7 @@ func (c *Config) Validate() error {
 	return nil
 }
 
+// validatePeers checks Peers and RaftAdvertise, and that they give this node one address that others can dial.
 func (c *Config) validatePeers() error {
 	if c.RaftAdvertise != "" {
 		if err := peer.ValidAddr(c.RaftAdvertise, false); err != nil {
@@ -303,34 +307,36 @@ func (c *Config) validatePeers() error {
 	return nil
 }
 
-// Security is what the raft port goes by.
+// Security returns the authentication settings of the raft port.
 func (c *Config) Security() peer.SecurityConfig {
 	return peer.SecurityConfig{
 		TLS: c.RaftTLS, Mode: c.RaftTLSMode, Names: c.RaftTLSNames, ClientCAFile: c.ClientCAFile, SecretFile: c.RaftSecretFile,
 	}
 }
 
+// validateSecurity checks that the authentication settings are consistent, and that the raft port is not open to the
+// network without authentication unless Insecure is set. It also checks DeadNodeCleanup.
 func (c *Config) validateSecurity() error {
-	moving := c.RaftTLSMode == peer.TLSAccept || c.RaftTLSMode == peer.TLSDial
-	exposed := c.RaftSecretFile == "" && !c.Insecure && !hostport.Loopback(c.RaftAddr) // where plain connections are taken
+	migrating := c.RaftTLSMode == peer.TLSAccept || c.RaftTLSMode == peer.TLSDial
+	exposed := c.RaftSecretFile == "" && !c.Insecure && !hostport.Loopback(c.RaftAddr) // plaintext would be unauthenticated
 	t := c.RaftTLS
-	given := c.RaftTLS != TLSFiles{}
+	hasTLS := c.RaftTLS != TLSFiles{}
 	switch {
-	case given && (t.CertFile == "" || t.KeyFile == "" || t.CAFile == ""):
+	case hasTLS && (t.CertFile == "" || t.KeyFile == "" || t.CAFile == ""):
 		return configerr.Errorf(raftTLS, "certificate, key and CA must be set together")
-	case !moving && c.RaftTLSMode != "" && c.RaftTLSMode != peer.TLSRequire:
+	case !migrating && c.RaftTLSMode != "" && c.RaftTLSMode != peer.TLSRequire:
 		return configerr.Errorf(raftTLSMode, "%q must be %q, %q or %q", c.RaftTLSMode, peer.TLSAccept, peer.TLSDial, peer.TLSRequire)
-	case !given && (moving || len(c.RaftTLSNames) > 0):
+	case !hasTLS && (migrating || len(c.RaftTLSNames) > 0):
 		return configerr.Errorf(raftTLS, "certificate, key and CA are required with %s or %s", raftTLSMode, configerr.Name("RaftTLSNames"))
 	case slices.Contains(c.RaftTLSNames, ""):
 		return configerr.Errorf("RaftTLSNames", "names must not be empty")
-	case moving && exposed:
+	case migrating && exposed:
 		return configerr.Errorf(raftTLSMode, "%s also accepts plaintext connections, and %s is not a loopback address; keep "+
 			"%s or %s until it is %s", c.RaftTLSMode, c.RaftAddr, raftSecretFile, configerr.Name("Insecure"), peer.TLSRequire)
-	case given && !moving && c.RaftSecretFile != "":
+	case hasTLS && !migrating && c.RaftSecretFile != "":
 		return configerr.Errorf(raftSecretFile, "cannot be combined with %s; set one of them, or %s while a running cluster "+
 			"migrates to TLS", raftTLS, raftTLSMode)
-	case !given && exposed:
+	case !hasTLS && exposed:
 		return configerr.Errorf(raftAddr, "%s is not a loopback address, and anyone who can reach it could change the "+
 			"cluster; set %s or %s, or %s on a trusted network", c.RaftAddr, raftTLS, raftSecretFile, configerr.Name("Insecure"))
 	case c.DeadNodeCleanup < 0:
@@ -339,10 +345,11 @@ func (c *Config) validateSecurity() error {
 	return nil
 }
 
+// minStateBytes is the lowest valid StateMaxBytes.
 const minStateBytes = 64 << 20
 
-// RaftConfig is the raft configuration that the node runs with, without logger and
-// with the node's name for its server id.
+// RaftConfig returns the raft configuration that the node runs with, except that it has no logger and its LocalID is the
+// plain NodeID.
 func (c *Config) RaftConfig() *raft.Config {
 	r := raft.DefaultConfig()
 	r.LocalID = raft.ServerID(c.NodeID)
@@ -356,7 +363,7 @@ func (c *Config) RaftConfig() *raft.Config {
 	r.SnapshotThreshold = c.SnapshotThreshold
 	r.SnapshotInterval = c.SnapshotInterval
 	r.NoLegacyTelemetry = true
-	// A snapshot is a record of the state file, which is there already.
+	// A snapshot is only a sync record of the state file, so at startup the state already contains it.
 	r.NoSnapshotRestoreOnStart = true
 	return r
 }

@@ -14,9 +14,8 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// A connection of peer.KindControl carries requests and answers in turn, each a frame
-// of JSON. A node that is no member yet may ask for reports and to be taken back;
-// all else is for members.
+// controlRequest is a request on a connection of peer.KindControl. Requests and responses alternate, each as one frame
+// of JSON. A node that is not a member yet may send verbReport and verbReadmit. The other verbs are for members only.
 type controlRequest struct {
 	Verb  string `json:"verb"`
 	ID    string `json:"id,omitempty"`
@@ -25,14 +24,15 @@ type controlRequest struct {
 
 // Verbs of control requests.
 const (
-	verbReport  = "report"  // how the node is
-	verbReadmit = "readmit" // take the caller back under its new instance
+	verbReport  = "report"  // return the node's nodeReport
+	verbReadmit = "readmit" // add the caller again, under its new instance ID
 	verbRemove  = "remove"  // remove the node named by ID
-	verbRetire  = "retire"  // get ready to be removed: see Node.Retire
-	verbNote    = "note"    // what the node's owner has to say: see Node.Notes
+	verbRetire  = "retire"  // prepare for removal: see Node.Retire
+	verbNote    = "note"    // return the node's note: see Node.Notes
 )
 
-type controlAnswer struct {
+// controlResponse is the response to a controlRequest. Which field is set depends on the verb.
+type controlResponse struct {
 	Error  *ops.Error      `json:"error,omitempty"`
 	Report *nodeReport     `json:"report,omitempty"`
 	Note   json.RawMessage `json:"note,omitempty"`
@@ -41,12 +41,12 @@ type controlAnswer struct {
 }
 
 const (
-	controlLimit   = 256 << 10 // bytes of a frame
+	controlLimit   = 256 << 10 // maximum size of a frame, in bytes
 	controlTimeout = time.Second
-	changeTimeout  = 10 * time.Second // of a verb that changes the membership
+	changeTimeout  = 10 * time.Second // bounds a membership change
 )
 
-// serveControl answers control requests until the connection ends.
+// serveControl handles control requests until the connection is closed.
 func (n *Node) serveControl(conn net.Conn, from peer.Party) {
 	for {
 		frame, err := peer.ReadFrame(conn, controlLimit)
@@ -54,70 +54,77 @@ func (n *Node) serveControl(conn net.Conn, from peer.Party) {
 			return
 		}
 		var request controlRequest
-		said := controlAnswer{}
+		response := controlResponse{}
 		if err := json.Unmarshal(frame, &request); err != nil {
-			said.Error = ops.Errorf(ops.InvalidRequest, "control request: %v", err)
+			response.Error = ops.Errorf(ops.InvalidRequest, "control request: %v", err)
 		} else {
-			said = n.answerControl(&request, from)
+			response = n.handleControl(&request, from)
 		}
-		if conn.SetWriteDeadline(time.Now().Add(controlTimeout)) != nil || writeJSON(conn, said) != nil {
+		if conn.SetWriteDeadline(time.Now().Add(controlTimeout)) != nil || writeJSON(conn, response) != nil {
 			return
 		}
 	}
 }
 
-func (n *Node) answerControl(request *controlRequest, from peer.Party) controlAnswer {
+// handleControl authorizes and executes one control request.
+func (n *Node) handleControl(request *controlRequest, from peer.Party) controlResponse {
 	ctx, cancel := context.WithTimeout(n.ctx, changeTimeout)
 	defer cancel()
 	switch request.Verb {
 	case verbReport:
-		n.members.polls.noteCall(from.ServerID())
-		return controlAnswer{Report: n.report(from)}
+		n.members.polls.recordCall(from.ServerID())
+		return controlResponse{Report: n.report(from)}
 	case verbReadmit:
-		return controlAnswer{Error: errorObject(n.members.readmit(ctx, from))}
+		return controlResponse{Error: toOpsError(n.members.readmit(ctx, from))}
 	case verbRemove, verbRetire, verbNote:
 		if n.members.isNonMember(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
-			return controlAnswer{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
+			return controlResponse{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
 		}
-		return n.answerMember(ctx, request)
+		return n.handleMemberControl(ctx, request)
 	default:
-		return controlAnswer{Error: ops.Errorf(ops.UnknownOperation, "unknown control verb %q", request.Verb)}
+		return controlResponse{Error: ops.Errorf(ops.UnknownOperation, "unknown control verb %q", request.Verb)}
 	}
 }
 
-// answerMember handles the verbs that only members may send.
-func (n *Node) answerMember(ctx context.Context, request *controlRequest) controlAnswer {
+// handleMemberControl executes the verbs that only members may send.
+func (n *Node) handleMemberControl(ctx context.Context, request *controlRequest) controlResponse {
 	switch request.Verb {
 	case verbNote:
-		return controlAnswer{Note: n.ownNote()}
+		return controlResponse{Note: n.ownNote()}
 	case verbRetire:
-		return controlAnswer{Retiring: !n.retireSelf()}
+		return controlResponse{Retiring: !n.retireSelf()}
 	}
-	return controlAnswer{Error: errorObject(n.Remove(ctx, request.ID, request.Force))}
+	return controlResponse{Error: toOpsError(n.Remove(ctx, request.ID, request.Force))}
 }
 
-// errorObject is what an error of a change looks like to another node.
-func errorObject(err error) *ops.Error {
+// toOpsError converts err to the form that is sent to another node. An error without a code becomes OUTCOME_UNKNOWN,
+// because the change may have taken effect.
+func toOpsError(err error) *ops.Error {
 	if object, ok := errors.AsType[*ops.Error](err); ok || err == nil {
 		return object
 	}
 	return ops.Errorf(ops.OutcomeUnknown, "%v", err)
 }
 
-// askControl sends one request and waits for its answer until ctx ends. That to verbReport has a report.
-func askControl(ctx context.Context, conn net.Conn, request controlRequest) (said controlAnswer, err error) {
+// askControl sends one request on conn, and waits for the response until ctx is done. If it returns no error for
+// verbReport, the response's Report is not nil.
+func askControl(ctx context.Context, conn net.Conn, request controlRequest) (response controlResponse, err error) {
+	// A deadline in the past interrupts a blocked read or write.
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	if err := writeJSON(conn, request); err != nil {
-		return said, err
+		return response, err
 	}
-	if err = readJSON(conn, controlLimit, &said); err == nil && request.Verb == verbReport && said.Report == nil {
-		err = errNoReport
+	if err := readJSON(conn, controlLimit, &response); err != nil {
+		return response, err
 	}
-	return said, err
+	if request.Verb == verbReport && response.Report == nil {
+		return response, errNoReport
+	}
+	return response, nil
 }
 
-// writeJSON writes one frame.
+// writeJSON writes v as one frame of JSON.
 func writeJSON(conn net.Conn, v any) error {
 	data, err := json.Marshal(v)
 	if err != nil {
@@ -126,7 +133,7 @@ func writeJSON(conn net.Conn, v any) error {
 	return peer.WriteFrame(conn, data)
 }
 
-// readJSON reads one frame of at most limit bytes.
+// readJSON reads one frame of at most limit bytes, and decodes it as JSON.
 func readJSON(conn net.Conn, limit int, into any) error {
 	frame, err := peer.ReadFrame(conn, limit)
 	if err != nil {
@@ -135,26 +142,28 @@ func readJSON(conn net.Conn, limit int, into any) error {
 	return json.Unmarshal(frame, into)
 }
 
-// askAddr asks whoever answers at addr, who must be the node called name.
-func (m *members) askAddr(ctx context.Context, p Peer, request controlRequest) (controlAnswer, error) {
+// askAddr sends a control request to p.Addr over a new connection. The node there must be named p.ID, but may have any
+// instance ID.
+func (m *members) askAddr(ctx context.Context, p Peer, request controlRequest) (controlResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 	conn, other, err := m.network.Dial(ctx, p.Addr, peer.KindControl, "")
 	if err != nil {
-		return controlAnswer{}, err
+		return controlResponse{}, err
 	}
 	defer conn.Close()
 	if other.NodeID != p.ID {
-		return controlAnswer{}, fmt.Errorf("%s is node %s, not %s", p.Addr, other.NodeID, p.ID)
+		return controlResponse{}, fmt.Errorf("%s is node %s, not %s", p.Addr, other.NodeID, p.ID)
 	}
 	return askControl(ctx, conn, request)
 }
 
-// askMember asks a member, wherever it is.
-func (m *members) askMember(ctx context.Context, id raft.ServerID, request controlRequest) (controlAnswer, error) {
+// askMember sends a control request to the member with exactly this server ID, over a new connection to any of its known
+// addresses.
+func (m *members) askMember(ctx context.Context, id raft.ServerID, request controlRequest) (controlResponse, error) {
 	conn, err := m.dialMember(ctx, id, peer.KindControl)
 	if err != nil {
-		return controlAnswer{}, err
+		return controlResponse{}, err
 	}
 	defer conn.Close()
 	return askControl(ctx, conn, request)

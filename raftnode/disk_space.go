@@ -10,41 +10,42 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// space knows whether this node has room for what clients want to write. What is
-// left when it has not is for entries that are under way, and for those that free
-// space.
-type space struct {
-	minFree int64        // of the file system, in bytes; 0: not watched
-	margin  int64        // of the state file below its bound; 0: it has none
-	free    func() int64 // of the file system, negative when unknown
-	room    func() int64 // of the state file
+// diskSpace tracks whether this node has room for client writes. A shortage is declared while a reserve is still free.
+// The reserve is for entries that are already in flight, and for operations that free space.
+//
+// The first four fields are constant after openSpace. Only the health monitor uses measuredAt. The rest is atomic.
+type diskSpace struct {
+	minFree int64        // reserve in the file system, in bytes; 0 disables the check
+	margin  int64        // reserve below the state file's size limit; 0 if there is no limit
+	free    func() int64 // returns the free bytes in the file system, negative if unknown
+	room    func() int64 // returns by how many bytes the state can still grow
 
-	looked time.Time
-	bytes  atomic.Int64 // what free said last
-	disk   atomic.Bool  // the file system is low
-	file   atomic.Bool  // the state file is
-	// What waits in place until there is space: writes to the log, entries to be
-	// applied.
-	log, apply atomic.Bool
+	measuredAt time.Time
+	freeBytes  atomic.Int64 // the last result of free
+	diskLow    atomic.Bool  // the file system is below its reserve
+	fileLow    atomic.Bool  // the state file is within margin of its limit
+	// logBlocked and applyBlocked are set while a write to the log, or the application of committed entries, is being
+	// retried for lack of space.
+	logBlocked, applyBlocked atomic.Bool
 	// groupGrowth is by how many bytes this leader has let consumer groups grow during the present shortage.
 	groupGrowth atomic.Int64
 }
 
 const (
-	spaceInterval = 500 * time.Millisecond
-	starvedRetry  = 200 * time.Millisecond
-	// spaceSlack divides what must be free beyond the bound to end a shortage: a
-	// node at the bound does not take and refuse in turn.
-	spaceSlack = 4
-	// stateMargin divides StateMaxBytes into the part that is kept for entries
-	// under way and for those that free space: a delete rewrites the rows of all
-	// logs that it marks.
-	stateMargin  = 4
-	stateReserve = 256 << 20 // the most that is kept
+	spaceInterval = 500 * time.Millisecond // between measurements of the file system
+	noSpaceRetry  = 200 * time.Millisecond // between attempts of a write that found no space
+	// A shortage ends only when 1/hysteresisDivisor more than the reserve is free, so that a node at the threshold does
+	// not alternate between accepting and rejecting writes.
+	hysteresisDivisor = 4
+	// 1/stateReserveDivisor of StateMaxBytes is reserved for entries in flight and for operations that free space. Those
+	// need room too: a deletion rewrites the rows of all logs that it marks.
+	stateReserveDivisor = 4
+	maxStateReserve     = 256 << 20 // upper bound of that reserve
 	// maxGroupGrowth lets members of existing groups come and go during a shortage. It is an eighth of the smallest margin.
 	maxGroupGrowth = 2 << 20
 )
 
+// openSpace configures the disk space checks and takes the first measurement.
 func (h *health) openSpace() {
 	s := &h.space
 	s.minFree = h.config.DiskMinFree
@@ -53,76 +54,77 @@ func (h *health) openSpace() {
 	if s.free == nil {
 		s.free = func() int64 { return diskFree(h.config.DataDir) }
 	}
-	s.margin = min(int64(h.config.StateMaxBytes)/stateMargin, stateReserve)
+	s.margin = min(int64(h.config.StateMaxBytes)/stateReserveDivisor, maxStateReserve)
 	s.measure()
 }
 
-// look measures when it is time to.
-func (s *space) look(now time.Time) {
-	if now.Sub(s.looked) >= spaceInterval {
-		s.looked = now
+// measureIfDue measures if spaceInterval has passed since the last time.
+func (s *diskSpace) measureIfDue(now time.Time) {
+	if now.Sub(s.measuredAt) >= spaceInterval {
+		s.measuredAt = now
 		s.measure()
 	}
 }
 
-func (s *space) measure() {
+// measure updates the shortage flags of the file system and of the state file.
+func (s *diskSpace) measure() {
 	free := s.free()
-	s.bytes.Store(free)
-	s.disk.Store(free >= 0 && short(free, s.minFree, s.disk.Load()))
+	s.freeBytes.Store(free)
+	s.diskLow.Store(free >= 0 && isShort(free, s.minFree, s.diskLow.Load()))
 	s.measureFile()
 }
 
-// measureFile is quick. Without it before each write a burst of them could pass the
-// margin within one interval.
-func (s *space) measureFile() {
+// measureFile updates the shortage flag of the state file. It is cheap, and is called before each write, because a burst
+// of writes could use up the whole margin within one spaceInterval.
+func (s *diskSpace) measureFile() {
 	if s.margin > 0 {
-		s.file.Store(short(s.room(), s.margin, s.file.Load()))
+		s.fileLow.Store(isShort(s.room(), s.margin, s.fileLow.Load()))
 	}
 }
 
-// short says whether less is left than there must be; was is what it said before.
-func short(left, bound int64, was bool) bool {
-	if was {
-		bound += bound / spaceSlack
+// isShort reports whether left is below bound. During a shortage (wasShort), the bound is raised: see hysteresisDivisor.
+func isShort(left, bound int64, wasShort bool) bool {
+	if wasShort {
+		bound += bound / hysteresisDivisor
 	}
 	return left < bound
 }
 
-// low says what is short, empty when nothing is.
-func (s *space) low() string {
+// shortageReason describes this node's shortage of space, or returns "" if there is none.
+func (s *diskSpace) shortageReason() string {
 	switch {
-	case s.disk.Load():
+	case s.diskLow.Load():
 		return fmt.Sprintf("%d bytes are free in the data directory, %d are required before clients can write again",
-			s.bytes.Load(), s.minFree+s.minFree/spaceSlack)
-	case s.file.Load():
+			s.freeBytes.Load(), s.minFree+s.minFree/hysteresisDivisor)
+	case s.fileLow.Load():
 		return "the state file is near its size limit"
-	case s.waits():
+	case s.isBlocked():
 		return "entries wait for space on this node's disk"
 	default:
 		return ""
 	}
 }
 
-// waits says whether this node is held up for want of space.
-func (s *space) waits() bool { return s.log.Load() || s.apply.Load() }
+// isBlocked reports whether the log or the state machine is waiting for space.
+func (s *diskSpace) isBlocked() bool { return s.logBlocked.Load() || s.applyBlocked.Load() }
 
-// retryOnNoSpace returns a function for writers that cannot continue without space. Called with an error,
-// it waits a moment and says whether to try again: always, until the node stops. Called with
-// nil, it notes that there is space again.
-func (h *health) retryOnNoSpace(what string, waits *atomic.Bool) func(error) (again bool) {
+// retryOnNoSpace returns the callback for a writer that cannot continue without space. Called with an error, the
+// callback sets blocked, pauses, and reports whether to retry, which is true until the node stops. Called with nil, it
+// clears blocked. It logs each change.
+func (h *health) retryOnNoSpace(what string, blocked *atomic.Bool) func(error) (again bool) {
 	return func(err error) bool {
-		if waits.Swap(err != nil) != (err != nil) {
+		if blocked.Swap(err != nil) != (err != nil) {
 			h.logger.Warn("waits for space on the disk", "what", what, "waits", err != nil, "error", err)
 		}
 		if err == nil {
 			return true
 		}
-		return sleep.For(h.ctx, starvedRetry) == nil
+		return sleep.For(h.ctx, noSpaceRetry) == nil
 	}
 }
 
-// refusesSpace is the answer to a command that may take space which is not there.
-func (h *health) refusesSpace(op *ops.Operation, cmd ops.Command, read ops.Reader) error {
+// checkSpace returns STORAGE_FULL if space is short and cmd must not use the reserve.
+func (h *health) checkSpace(op *ops.Operation, cmd ops.Command, read ops.Reader) error {
 	shortage := h.shortage()
 	if shortage == nil {
 		h.space.groupGrowth.Store(0)
@@ -131,6 +133,9 @@ func (h *health) refusesSpace(op *ops.Operation, cmd ops.Command, read ops.Reade
 	if !op.RunsWhenFull {
 		return shortage
 	}
+	// Some operations run during a shortage, so that operators can free space and consumers can continue. But clients
+	// must not be able to exhaust the reserve with them, or the entries that free space could no longer be applied. So
+	// new groups are rejected, and existing ones share a budget of maxGroupGrowth.
 	growth, err := ops.GrowthOf(cmd, read)
 	if err != nil {
 		return err
@@ -138,17 +143,18 @@ func (h *health) refusesSpace(op *ops.Operation, cmd ops.Command, read ops.Reade
 	if growth.NewGroup {
 		return shortage
 	}
-	if total := h.space.groupGrowth.Add(growth.Bytes); growth.Bytes > 0 && total > maxGroupGrowth {
+	total := h.space.groupGrowth.Add(growth.Bytes)
+	if growth.Bytes > 0 && total > maxGroupGrowth {
 		h.space.groupGrowth.Add(-growth.Bytes)
 		return shortage
 	}
 	return nil
 }
 
-// shortage is an error if space is short here, or on so many voters that the others are no majority.
+// shortage returns STORAGE_FULL if space is short on this node, or on so many voters that the rest is not a quorum.
 func (h *health) shortage() error {
 	h.space.measureFile()
-	if low := h.space.low(); low != "" {
+	if low := h.space.shortageReason(); low != "" {
 		return ops.Errorf(ops.StorageFull, "%s", low)
 	}
 	all := voters(h.servers())

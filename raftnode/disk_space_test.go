@@ -30,7 +30,7 @@ func TestWritesAreRefusedWithoutSpace(t *testing.T) {
 	n := single(t, func(c *Config) { c.DiskMinFree, c.Surroundings.FreeBytes = 100, free.Load })
 	mustCommit(t, n, "a", 0)
 	free.Store(99)
-	eventually(t, func() bool { return n.health.space.low() != "" }, "low")
+	eventually(t, func() bool { return n.health.space.shortageReason() != "" }, "low")
 	last := n.raft.LastIndex()
 	_, err := commit(t.Context(), n, "b", 0)
 	requireCode(t, err, ops.StorageFull)
@@ -52,9 +52,9 @@ func TestWritesAreRefusedWithoutSpace(t *testing.T) {
 
 	free.Store(124) // not enough to end it
 	eventually(t, func() bool {
-		return strings.HasPrefix(n.health.space.low(), "124 bytes are free in the data directory, 125 are required")
+		return strings.HasPrefix(n.health.space.shortageReason(), "124 bytes are free in the data directory, 125 are required")
 	}, "says what is enough")
-	require.Never(t, func() bool { return n.health.space.low() == "" }, 3*spaceInterval, 10*time.Millisecond)
+	require.Never(t, func() bool { return n.health.space.shortageReason() == "" }, 3*spaceInterval, 10*time.Millisecond)
 	free.Store(125)
 	eventually(t, func() bool { return create(t, n, 1, 1) == nil }, "clears by itself")
 }
@@ -66,11 +66,11 @@ func TestCommitIsRepeatedWithoutSpace(t *testing.T) {
 	n := single(t, nil)
 	for i := range 20 {
 		mustCommit(t, n, fmt.Sprint(i), 0)
-		n.health.space.disk.Store(true)
+		n.health.space.diskLow.Store(true)
 		r, err := commit(t.Context(), n, fmt.Sprint(i), 0)
 		require.NoError(t, err)
 		require.True(t, r.Answer.(*ops.CommitFileResponse).Replayed)
-		n.health.space.disk.Store(false)
+		n.health.space.diskLow.Store(false)
 	}
 }
 

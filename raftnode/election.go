@@ -6,12 +6,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// maskCandidateID lets a candidate have this node's vote that is a voter by its own
-// configuration and not, or not yet, by the one here: a majority may have made it one
-// while this node lagged. Raft (Ongaro's thesis, 4.1) has voters look at the candidate's
-// term and log alone, or the only node with all that was committed might never lead;
-// hashicorp/raft refuses it by its id. The id serves nothing else in these messages, so
-// this node's own stands in for it.
+// maskCandidateID rewrites an incoming vote request so that this node can vote for a candidate that is not a voter in
+// this node's configuration. A quorum may have promoted the candidate while this node was lagging.
+//
+// In Raft (Ongaro's thesis, section 4.1), a voter considers only the candidate's term and log. Otherwise the only node
+// that has all committed entries might never be elected. hashicorp/raft, however, rejects such a candidate by its ID.
+// The ID has no other use in these messages, so it is replaced by this node's own.
 func (n *Node) maskCandidateID(rpc *raft.RPC) {
 	var from *raft.RPCHeader
 	switch m := rpc.Command.(type) {

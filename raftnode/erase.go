@@ -13,19 +13,21 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Inline records leave the state when they are flushed, but their bytes stay in the log and in free pages. With
-// Config.EraseInterval each node removes those by age, whether or not the records have been deleted since.
+// Inline records leave the state when they are flushed to the object store, but their bytes remain in the raft log and
+// in free pages of the state file. If Config.EraseInterval is set, each node erases those bytes by age, whether or not
+// the records have been deleted since.
 
 const (
 	// firstErasure bounds the wait for the first round, so that a node that is often restarted still erases.
 	firstErasure = time.Minute
-	// erasePause lies between two steps over the state file, so that flushes get their turn.
+	// erasePause is the pause between two steps over the state file, which lets flushes of the state run.
 	erasePause = 100 * time.Millisecond
-	// eraseAttempts bounds the attempts of one step. It outlasts the time for which a snapshot pins pages.
+	// eraseAttempts bounds the attempts of one step. Together they last longer than a snapshot can pin pages.
 	eraseAttempts = 300
 )
 
-// eraseRegularly runs as long as the node does.
+// eraseRegularly runs one round of erasure every EraseInterval, until the node stops. A round overwrites the free pages
+// of the state, truncates the log, and removes an old damaged state file.
 func (n *Node) eraseRegularly() {
 	interval := n.config.EraseInterval
 	if interval <= 0 {
@@ -38,7 +40,7 @@ func (n *Node) eraseRegularly() {
 	var erased uint64 // the applied index before the last complete pass over the state file
 	previous := n.fsm.Applied()
 	for wait := min(interval, firstErasure); sleep.For(n.ctx, wait) == nil; wait = interval {
-		if n.missing.Load() != nil {
+		if n.missingState.Load() != nil {
 			continue
 		}
 		applied := n.fsm.Applied()
@@ -60,6 +62,8 @@ func (n *Node) eraseRegularly() {
 // eraseFreePages overwrites all pages of the state file that the entries applied so far have freed.
 func (n *Node) eraseFreePages() error {
 	for page, attempts := 0, 1; ; attempts++ {
+		// A freed page may still belong to the last synced state, which crash recovery falls back to. Syncing first
+		// releases such pages.
 		if err := n.fsm.Sync(); err != nil {
 			return err
 		}
@@ -81,7 +85,8 @@ func (n *Node) eraseFreePages() error {
 	}
 }
 
-// eraseLog removes the entries before an index that the previous round had applied, so followers have had time to get them.
+// eraseLog removes the log entries below before. The caller passes the index that was applied at the previous round, so
+// that followers have had an interval to fetch those entries.
 func (n *Node) eraseLog(before uint64) error {
 	// Invariant: erasure never opens a hole in the archive. Any node may lead next and must then archive from its own log.
 	// The floor is never beyond the archive's end, and every node knows it.

@@ -7,27 +7,28 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ErrNotLeader is wrapped by what Propose, View and Forward answer when another
-// node leads, or none: nothing was proposed. Its code is NO_LEADER.
+// ErrNotLeader is wrapped by the errors of Propose, View and Forward when another node is the leader, or none is.
+// Nothing was proposed. Its code is NO_LEADER.
 var ErrNotLeader = fmt.Errorf("%w", &ops.Error{Code: ops.NoLeader, Message: "this node is not the leader"})
 
-// errRemoved is why a node is not ready that the cluster goes on without.
+// errRemoved is what Ready returns on a node that has been removed from the cluster.
 var errRemoved = errors.New("this node was removed from the cluster; to join again, empty its data directory and restart it")
 
 var errNoReport = errors.New("the response contains no report")
 
 var errShuttingDown = &ops.Error{Code: ops.ShuttingDown, Message: "this node is shutting down"}
 
-// corruptError is the answer of a node that has stopped on err.
+// corruptError returns the NODE_CORRUPT error for requests to a node that has stopped because of err.
 func corruptError(err error) error {
 	return &ops.Error{Code: ops.NodeCorrupt, Message: err.Error()}
 }
 
-func unknown(format string, args ...any) error {
+// outcomeUnknown returns an OUTCOME_UNKNOWN error, which tells the client that its request may or may not take effect.
+func outcomeUnknown(format string, args ...any) error {
 	return ops.Errorf(ops.OutcomeUnknown, format, args...)
 }
 
-// invalid is the error of a request that names a field.
-func invalid(format string, args ...any) error {
+// invalidRequest returns an INVALID_REQUEST error. The message should name the invalid field.
+func invalidRequest(format string, args ...any) error {
 	return ops.Errorf(ops.InvalidRequest, format, args...)
 }

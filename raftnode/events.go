@@ -8,38 +8,40 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Events is the number of the last event (store.Event) of what this node has answered.
-// While it stays, so do all topics, brokers and registrations that a View shows.
+// Events returns the sequence number of the last event (store.Event) among the writes that this node has acknowledged.
+// As long as it is unchanged, so are the topics, brokers and registrations that View shows.
 func (n *Node) Events() uint64 { return n.fsm.Events() }
 
-// Moved returns a channel that is closed once a View with Stale may show something new. Call it
-// before looking, so that no change is missed.
+// Moved returns a channel that is closed once a Stale read may return something new. Call it before reading, so that no
+// change is missed.
 func (n *Node) Moved() <-chan struct{} {
 	n.NoteReader()
 	return n.fsm.Moved()
 }
 
-// LogChanges is what happened to logs since a position.
+// LogChanges lists the partition logs that have changed since a position.
 type LogChanges = fsm.Changes
 
-// LogChanges returns the logs that were written since a position, appended to buf; a View with Stale shows these
-// changes. Position 0 gives a reset. Positions are this process's own.
+// LogChanges returns the partition logs that were written since position, appended to buf. A Stale read shows these
+// changes. Position 0 returns a reset, which means that any log may have changed. Positions are only valid within this
+// process.
 func (n *Node) LogChanges(position uint64, buf []store.LogKey) LogChanges {
 	n.NoteReader()
 	return n.fsm.LogChanges(position, buf)
 }
 
-// AwaitEvents returns once a View with Stale shows an event with a number above seq. It
-// hurries nothing. Errors: *ops.Error with SHUTTING_DOWN or NODE_CORRUPT; ctx's.
+// AwaitEvents blocks until a Stale read shows an event with a sequence number above seq. It does not force a flush of
+// the state. The error is ctx's, or an *ops.Error with SHUTTING_DOWN or NODE_CORRUPT.
 func (n *Node) AwaitEvents(ctx context.Context, seq uint64) error {
-	if err := n.serving(); err != nil {
+	if err := n.checkServing(); err != nil {
 		return err
 	}
 	wait, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(n.leadership.tasks.over, cancel)()
+	// Watchers are released as soon as Close begins.
+	defer context.AfterFunc(n.leadership.tasks.ctx, cancel)()
 	if err := n.fsm.AwaitEvents(wait, seq); err != nil {
-		if stopped := n.serving(); stopped != nil {
+		if stopped := n.checkServing(); stopped != nil {
 			return stopped
 		}
 		return fmt.Errorf("watch: %w", err)

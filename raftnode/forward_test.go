@@ -122,7 +122,7 @@ func TestForwardToALeaderThatTakesOver(t *testing.T) {
 	c := startCluster(t, func(c *Config) { patient(c); steady(c) })
 	leader, follower := c.nodes[c.leader()], c.nodes[c.followers()[0]]
 	echo(leader)
-	tenure := leader.leadership.leads.Swap(nil)
+	tenure := leader.leadership.current.Swap(nil)
 	answers := make(chan error, 2)
 	for _, n := range []*Node{leader, follower} {
 		go func() {
@@ -139,7 +139,7 @@ func TestForwardToALeaderThatTakesOver(t *testing.T) {
 	_, err = leader.Forward(t.Context(), nil)
 	require.ErrorIs(t, err, ErrNotLeader)
 	leader.leadership.waiting.Add(-maxWaiting)
-	require.True(t, leader.leadership.begin(tenure))
+	require.True(t, leader.leadership.activate(tenure))
 	require.NoError(t, <-answers)
 	require.NoError(t, <-answers)
 }
@@ -163,7 +163,7 @@ func TestForwardAfterTheLeaderWentAway(t *testing.T) {
 		if err != nil {
 			require.ErrorIs(t, err, ErrNotLeader)
 		}
-		return err == nil || follower.leadership.leading() != nil
+		return err == nil || follower.leadership.activeTerm() != nil
 	}, "a new leader answers")
 }
 
@@ -203,7 +203,7 @@ func TestForwardLeavesAFrozenLeader(t *testing.T) {
 	require.NoError(t, <-cutShort, "half a request does nothing")
 	err := <-lost
 	requireCode(t, err, ops.OutcomeUnknown)
-	require.ErrorContains(t, err, errReplaced.Error())
+	require.ErrorContains(t, err, errLeaderReplaced.Error())
 }
 
 func TestForwardToANodeThatDoesNotLead(t *testing.T) {
@@ -214,7 +214,7 @@ func TestForwardToANodeThatDoesNotLead(t *testing.T) {
 	follower := c.nodes[c.followers()[0]]
 	_, err := follower.Forward(t.Context(), nil)
 	require.NoError(t, err)
-	leader.leadership.leads.Store(nil) // as while it takes over
+	leader.leadership.current.Store(nil) // as while it takes over
 	for range 3 {
 		_, err := follower.Forward(t.Context(), nil)
 		require.ErrorIs(t, err, ErrNotLeader)
@@ -274,7 +274,7 @@ func TestForwardWaitsForALongAnswer(t *testing.T) {
 		})
 	}
 	follower := c.nodes[c.followers()[0]]
-	took := peer.Patience + workSign
+	took := peer.Patience + keepAliveInterval
 	answer, err := follower.Forward(t.Context(), []byte(took.String()))
 	require.NoError(t, err)
 	require.Equal(t, took.String(), string(answer))

@@ -109,7 +109,7 @@ func (c *cluster) load() *load {
 				key := fmt.Sprintf("%d-%d", client, i)
 				n := nodes[(client+i)%len(nodes)]
 				for _, m := range nodes {
-					if m.leadership.leading() != nil {
+					if m.leadership.activeTerm() != nil {
 						n = m
 					}
 				}
@@ -205,9 +205,9 @@ func TestOneFullDisk(t *testing.T) {
 	disks[full].fill(8 << 20)
 	c.otherLeader(full)
 	l.more(200, "OK")
-	require.NotEmpty(t, c.nodes[full].health.space.low())
+	require.NotEmpty(t, c.nodes[full].health.space.shortageReason())
 	disks[full].free()
-	eventually(t, func() bool { return c.nodes[full].health.space.low() == "" }, "space again")
+	eventually(t, func() bool { return c.nodes[full].health.space.shortageReason() == "" }, "space again")
 	l.more(50, "OK")
 	l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
 }
@@ -222,7 +222,7 @@ func TestAllDisksFull(t *testing.T) {
 		d.fill(8 << 20)
 	}
 	for _, n := range c.nodes {
-		eventually(t, func() bool { return n.health.space.low() != "" }, "low")
+		eventually(t, func() bool { return n.health.space.shortageReason() != "" }, "low")
 	}
 	l.more(100, string(ops.StorageFull))
 	eventually(t, func() bool {
@@ -320,10 +320,10 @@ func TestStateIsNotFetchedAgainAndAgainIntoAFullDisk(t *testing.T) {
 	disks[bad].fill(128 << 10)
 
 	n := c.start(bad)
-	m := n.missing.Load()
+	m := n.missingState.Load()
 	eventually(t, func() bool { return strings.Contains(m.reason(), "state.db.damaged may be moved") }, "the cure is named")
-	said := m.why.Load()
-	require.Never(t, func() bool { return m.why.Load() != said }, 2*refetchRetry, refetchRetry/10, "another try")
+	said := m.lastError.Load()
+	require.Never(t, func() bool { return m.lastError.Load() != said }, 2*refetchRetry, refetchRetry/10, "another try")
 	disks[bad].free()
 	ready(t, n)
 	c.settled()

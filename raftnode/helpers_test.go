@@ -172,7 +172,7 @@ func (c *cluster) leader() int {
 	at := -1
 	eventually(c.t, func() bool {
 		for i, n := range c.nodes {
-			if n != nil && n.leadership.leading() != nil {
+			if n != nil && n.leadership.activeTerm() != nil {
 				at = i
 			}
 		}
@@ -252,8 +252,8 @@ func (c *cluster) crash(i int) {
 	c.t.Helper()
 	n := c.nodes[i]
 	c.nodes[i] = nil
-	n.closed.Do(func() { n.closeError = n.release() })
-	require.NoError(c.t, n.closeError)
+	n.closeOnce.Do(func() { n.closeErr = n.closeResources() })
+	require.NoError(c.t, n.closeErr)
 }
 
 // settled waits until all running nodes hold the same state and the leader has

@@ -9,41 +9,49 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-const barrierTimeout = 5 * time.Second // to be queued
+// barrierTimeout bounds the wait for raft to enqueue a barrier, not for the barrier to commit.
+const barrierTimeout = 5 * time.Second
 
-// takeOver waits until the state holds all that was committed before and a majority's
-// clocks are known to be near this node's, and opens the node for writes and linearizable
-// reads. A barrier that fails is tried again as long as raft says that this node leads: a
-// leader that never opens would be a dead one. Then it does a leader's work until ctx ends.
-func (n *Node) takeOver(ctx context.Context) {
+// establishLeadership runs each time raft elects this node. It prepares the node for writes and linearizable reads,
+// activates it, and then runs the leader's background work until ctx is cancelled by the loss of leadership.
+//
+// The preparation is retried for as long as raft considers this node the leader. A leader that gave up would keep its
+// followers from electing another, and serve nothing.
+func (n *Node) establishLeadership(ctx context.Context) {
 	defer n.members.polls.reset()
 	for ctx.Err() == nil && n.raft.State() == raft.Leader {
 		term := n.raft.CurrentTerm()
+		// A new leader's log has all committed entries, but its state and its commit index may lag. The barrier commits
+		// an entry of this term and waits until all earlier ones are applied. Without it, a read could miss a write that
+		// the previous leader acknowledged.
 		err := await(ctx, func() error { return n.raft.Barrier(barrierTimeout).Error() })
 		if err == nil {
-			err = n.clocks.awaitMajority(ctx)
+			err = n.clocks.awaitQuorumAgreement(ctx)
 		}
 		if err == nil {
-			err = await(ctx, n.repair.awaitState) // a barrier does not wait for it
+			err = await(ctx, n.repair.awaitState) // the barrier can complete while a damaged state is still being replaced
 		}
 		if err == nil {
-			err = n.beginLevel(ctx)
+			err = n.initFeatureLevel(ctx)
 		}
-		if err == nil && n.raft.CurrentTerm() == term && n.raft.State() == raft.Leader && ctx.Err() == nil {
-			t := &tenure{term: term, ctx: ctx}
-			n.clocks.watch()
-			if !n.leadership.begin(t) {
+		// The barrier only counts for the term in which it ran. If this node lost leadership and regained it meanwhile,
+		// another leader may have committed entries in between.
+		leadsInSameTerm := n.raft.CurrentTerm() == term && n.raft.State() == raft.Leader
+		if err == nil && leadsInSameTerm && ctx.Err() == nil {
+			t := &leaderTerm{term: term, ctx: ctx}
+			n.clocks.updateStableSince()
+			if !n.leadership.activate(t) {
 				return
 			}
-			n.Staleness() // none, from here on
+			n.Staleness() // records that the state is current as of now
 			n.logger.Info("leader", "term", term)
-			n.run(func() { n.proposeCheckpoints(ctx) })
-			n.run(func() { n.finishWalks(ctx) })
-			n.run(func() { n.keepHistory(ctx) })
-			n.run(func() { n.keepClock(ctx) })
-			n.run(func() { n.noteDoubt(ctx) })
+			n.spawn(func() { n.proposeCheckpoints(ctx) })
+			n.spawn(func() { n.finishWalks(ctx) })
+			n.spawn(func() { n.replicateEventHistory(ctx) })
+			n.spawn(func() { n.maintainClusterClock(ctx) })
+			n.spawn(func() { n.replicateTierDoubt(ctx) })
 			n.leadership.startTasks(t)
-			n.members.manage(ctx)
+			n.members.reconcile(ctx)
 			return
 		}
 		if err != nil {

@@ -14,151 +14,164 @@ import (
 )
 
 const (
-	// watchInterval is how often a node looks at itself.
-	watchInterval = 100 * time.Millisecond
-	// yieldRetry is the pause between attempts to hand leadership over.
+	// healthCheckInterval is how often a node checks its own health.
+	healthCheckInterval = 100 * time.Millisecond
+	// yieldRetry is the pause between attempts of an unfit leader to transfer leadership.
 	yieldRetry = 2 * time.Second
-	// yieldLook is how often is looked whether another leads after raft stopped waiting.
-	yieldLook = 20 * time.Millisecond
+	// yieldCheckInterval is how often it checks for a new leader after a transfer has timed out.
+	yieldCheckInterval = 20 * time.Millisecond
 )
 
-// health is whether this node is fit to lead, and to take writes.
+// health decides whether this node is fit to lead and to accept writes. A leader that is unfit yields: it transfers
+// leadership, or, if raft cannot do that, mutes its transport so that the followers elect another node.
 type health struct {
 	*core
 	leadership *leadership
 	members    *members
 	clocks     *clocks
 
-	certificate keyfiles.Expiry
+	certificate keyfiles.Expiry // warns before the raft port's certificate expires
 
-	space    space
-	progress progress
-	applying progress // of the state alone
-	fresh    freshness
+	space         diskSpace
+	progress      progress // of commits and applies together
+	applyProgress progress // of applies alone
+	freshness     freshness
 }
 
-// watcher looks whether this node is fit to lead, and makes way for another when
-// it is not. One goroutine uses it, but for yielding.
-type watcher struct {
-	led   bool
-	said  unfitKind // what was logged last
-	tried time.Time // to hand over, last
-	// yielding: that attempt has not ended.
+// monitorState is the state of health.monitor. Only that goroutine uses it, except for the atomic fields, which the
+// goroutines that it starts clear.
+type monitorState struct {
+	wasLeader  bool      // raft's role at the previous check
+	loggedKind unfitKind // the reason that was logged last
+	lastYield  time.Time // start of the last attempt to transfer leadership
+	// yielding is set while that attempt is in progress.
 	yielding atomic.Bool
-	// asking: the others are being asked who leads.
-	asking atomic.Bool
+	// discovering is set while discoverLeader's query is in progress.
+	discovering atomic.Bool
 }
 
-func (h *health) watch() {
-	w := watcher{}
-	ticker := time.NewTicker(watchInterval)
+// monitor runs the periodic health checks until the node stops.
+func (h *health) monitor() {
+	w := monitorState{}
+	ticker := time.NewTicker(healthCheckInterval)
 	defer ticker.Stop()
 	for wake.Wait(h.ctx, ticker.C) == nil {
 		now := time.Now()
-		h.wall.Read()
-		h.space.look(now)
+		// Reading the clock detects a jump, even on a node that is otherwise idle.
+		h.wallClock.Read()
+		h.space.measureIfDue(now)
 		h.certificate.Look(now)
 		h.checkLeader(&w, now)
-		h.followHearsay(&w, now)
+		h.discoverLeader(&w, now)
 	}
 }
 
-// checkLeader looks at a node that leads.
-func (h *health) checkLeader(w *watcher, now time.Time) {
-	leads := h.raft.State() == raft.Leader
-	if leads != w.led {
-		w.led = leads
-		w.tried = time.Time{}
+// checkLeader makes this node yield if it is the leader and is unfit. It unmutes the transport once the node has stepped
+// down.
+func (h *health) checkLeader(w *monitorState, now time.Time) {
+	isLeader := h.raft.State() == raft.Leader
+	if isLeader != w.wasLeader {
+		// The role has changed, so earlier slowness must not count against a new leadership.
+		w.wasLeader = isLeader
+		w.lastYield = time.Time{}
 		h.log.ForgetSlow()
-		h.progress.forget()
-		h.applying.forget()
+		h.progress.reset()
+		h.applyProgress.reset()
 	}
-	if !leads {
+	if !isLeader {
 		if h.transport.IsMute() {
 			h.logger.Info("resumed raft traffic after stepping down")
 			h.transport.Speak()
 		}
 		return
 	}
-	h.staleness() // which notes whether the state keeps up
-	reason := h.unfit(now)
-	w.say(h.logger, reason)
-	if reason == nil || h.members.soleVoter() || h.transport.IsMute() {
+	h.staleness() // records whether the state has caught up with the commit index
+	reason := h.checkFitness(now)
+	w.logChange(h.logger, reason)
+	if reason == nil || h.members.isSoleVoter() || h.transport.IsMute() {
 		return
 	}
-	if reason.mute {
-		h.metrics.yielded(reason.kind)
+	if reason.mustMute {
+		// Without heartbeats, the followers elect a new leader. This node steps down when its lease expires or it hears
+		// from that leader.
+		h.metrics.countYield(reason.kind)
 		h.transport.Mute()
 		return
 	}
-	if now.Sub(w.tried) >= yieldRetry && w.yielding.CompareAndSwap(false, true) {
-		w.tried = now
-		h.run(func() {
+	if now.Sub(w.lastYield) >= yieldRetry && w.yielding.CompareAndSwap(false, true) {
+		w.lastYield = now
+		h.spawn(func() {
 			defer w.yielding.Store(false)
 			h.yield(reason)
 		})
 	}
 }
 
-// say logs each reason once, and its end.
-func (w *watcher) say(logger *slog.Logger, reason *unfit) {
+// logChange logs when this node becomes unfit, fit again, or unfit for a different reason.
+func (w *monitorState) logChange(logger *slog.Logger, reason *unfitReason) {
 	var kind unfitKind
 	if reason != nil {
 		kind = reason.kind
 	}
 	switch {
-	case kind == w.said:
+	case kind == w.loggedKind:
 	case reason == nil:
-		logger.Info("eligible to lead again", "was", w.said)
+		logger.Info("eligible to lead again", "was", w.loggedKind)
 	default:
-		logger.Warn("this node is not eligible to lead", "reason", reason.kind, "why", reason.why)
+		logger.Warn("this node is not eligible to lead", "reason", reason.kind, "why", reason.message)
 	}
-	w.said = kind
+	w.loggedKind = kind
 }
 
-// yield hands leadership over to a voter that is fit, if there is one. It is tried
-// again while the reason lasts.
-func (h *health) yield(reason *unfit) {
+// yield makes one attempt to transfer leadership to a fit voter, if there is one. checkLeader repeats it for as long as
+// the reason lasts.
+func (h *health) yield(reason *unfitReason) {
 	var to raft.Server
-	h.members.askNow(h.ctx, askTimeout, func(since time.Time) (all bool) {
-		to, all = h.fitVoter(since, reason.kind)
+	h.members.pollUntil(h.ctx, pollTimeout, func(since time.Time) (all bool) {
+		to, all = h.pickFitVoter(since, reason.kind)
 		return all || to.ID != ""
 	})
 	if to.ID == "" {
-		h.quiet.Say("no voter is eligible", func() { h.logger.Warn("no other reachable voter is eligible to lead", "reason", reason.kind) })
+		h.logLimiter.Say("no voter is eligible", func() {
+			h.logger.Warn("no other reachable voter is eligible to lead", "reason", reason.kind)
+		})
 		return
 	}
-	ended := time.Now().Add(yieldRetry)
+	deadline := time.Now().Add(yieldRetry)
 	err := h.members.transferOnce(h.ctx, to)
-	// raft stops waiting after an election timeout; what it began may still succeed.
-	for err != nil && !h.leadership.anotherLeads() && time.Now().Before(ended) && sleep.For(h.ctx, yieldLook) == nil {
+	// A transfer that has timed out may still succeed, because the election it triggered continues.
+	for err != nil && !h.leadership.hasOtherLeader() && time.Now().Before(deadline) {
+		if sleep.For(h.ctx, yieldCheckInterval) != nil {
+			break
+		}
 	}
-	if err != nil && !h.leadership.anotherLeads() {
+	if err != nil && !h.leadership.hasOtherLeader() {
 		h.logger.Warn("leadership transfer failed", "reason", reason.kind, "to", peer.NameOf(to.ID), "error", err)
 		return
 	}
-	h.metrics.yielded(reason.kind)
+	h.metrics.countYield(reason.kind)
 }
 
-// fitVoter is the voter whose log ends last of those that have said since that they are fit,
-// and whose clock agrees with a majority's. all says that every voter was asked.
-func (h *health) fitVoter(since time.Time, reason unfitKind) (best raft.Server, all bool) {
-	clocks := h.clocks.ofVoters()
-	var end uint64
-	all = true
+// pickFitVoter returns the best successor of an unfit leader, or the zero value if there is none. Candidates have
+// reported themselves fit in a poll that began after since, and have a clock that agrees with a quorum. Among them, the
+// longest log wins. allPolled reports whether such a poll has finished for every voter.
+func (h *health) pickFitVoter(since time.Time, reason unfitKind) (best raft.Server, allPolled bool) {
+	clocks := h.clocks.voterClocks()
+	var longestLog uint64
+	allPolled = true
 	for i, s := range voters(h.servers()) {
 		p := h.members.polls.of(s.ID)
-		all = all && (s.ID == h.id() || p.asked.After(since))
-		if s.ID == h.id() || !p.answered(since) || p.report.Unfit != "" || p.report.Problem != "" {
+		allPolled = allPolled && (s.ID == h.id() || p.attemptedAt.After(since))
+		if s.ID == h.id() || !p.respondedSince(since) || p.report.Unfit != "" || p.report.Problem != "" {
 			continue
 		}
-		if reason == unfitUnreachable && !h.members.linksMajority(s.ID) {
+		if reason == unfitUnreachable && !h.members.hasConnectedQuorum(s.ID) {
 			continue
 		}
-		if i < len(clocks) && h.clocks.agrees(clocks, clocks[i].offset) && p.report.LastIndex >= end {
+		if i < len(clocks) && h.clocks.quorumAgrees(clocks, clocks[i].offset) && p.report.LastIndex >= longestLog {
 			best = s
-			end = p.report.LastIndex
+			longestLog = p.report.LastIndex
 		}
 	}
-	return best, all
+	return best, allPolled
 }

@@ -5,15 +5,16 @@ import (
 	"time"
 )
 
-// unfit is a reason for this node not to lead.
-type unfit struct {
-	kind unfitKind
-	why  string
-	// mute: raft cannot be asked to hand over, or does not.
-	mute bool
+// unfitReason is a reason why this node should not be the leader.
+type unfitReason struct {
+	kind    unfitKind
+	message string // for operators
+	// mustMute means that a leadership transfer cannot work, because raft or the state machine is blocked. The node
+	// mutes its transport instead.
+	mustMute bool
 }
 
-// unfitKind is the label of a metric.
+// unfitKind classifies an unfitReason. Its values appear in reports and as a metric label.
 type unfitKind string
 
 const (
@@ -29,62 +30,66 @@ const (
 
 var unfitKinds = []unfitKind{unfitHangs, unfitSlow, unfitStuck, unfitSpace, unfitClock, unfitState, unfitUnreachable}
 
-// unfit is why this leader should not lead, nil while it should.
-func (h *health) unfit(now time.Time) *unfit {
-	return cmp.Or(h.hangUnfit(now), h.stuckUnfit(now), h.hostUnfit(now), h.clockUnfit(), h.unreachableUnfit())
+// checkFitness returns the most serious reason why this leader should yield, or nil.
+func (h *health) checkFitness(now time.Time) *unfitReason {
+	return cmp.Or(h.checkDiskHang(now), h.checkProgress(now), h.checkHost(now), h.checkClock(), h.checkReachability())
 }
 
-// hostUnfit is what can be said of a follower as well.
-func (h *health) hostUnfit(now time.Time) *unfit {
-	if hangs := h.hangUnfit(now); hangs != nil {
+// checkHost runs the checks that apply to followers too: a hung or slow disk, a missing state, and lack of space. It
+// returns the first that fails, or nil.
+func (h *health) checkHost(now time.Time) *unfitReason {
+	if hangs := h.checkDiskHang(now); hangs != nil {
 		return hangs
 	}
-	if m := h.missing.Load(); m != nil {
-		return &unfit{unfitState, m.reason(), false}
+	if m := h.missingState.Load(); m != nil {
+		return &unfitReason{unfitState, m.reason(), false}
 	}
 	if run, _ := h.log.Slow(now); h.config.LeaderSlowDisk > 0 && run >= h.config.LeaderSlowDisk {
-		return &unfit{unfitSlow, "writes to the raft log are persistently slow", false}
+		return &unfitReason{unfitSlow, "writes to the raft log are persistently slow", false}
 	}
-	if low := h.space.low(); low != "" { // another node may have space
-		return &unfit{unfitSpace, low, false}
+	if low := h.space.shortageReason(); low != "" { // another node may have space
+		return &unfitReason{unfitSpace, low, false}
 	}
 	return nil
 }
 
-// hangUnfit: a write that hangs holds raft's main loop, which then cannot hand over.
-func (h *health) hangUnfit(now time.Time) *unfit {
+// checkDiskHang returns a reason if a write to the raft log hangs. Such a write blocks raft's main loop, so the node
+// must mute itself.
+func (h *health) checkDiskHang(now time.Time) *unfitReason {
 	if h.diskHangs(now) {
-		return &unfit{unfitHangs, "a write to the raft log hangs", true}
+		return &unfitReason{unfitHangs, "a write to the raft log hangs", true}
 	}
 	return nil
 }
 
-// stuckUnfit says that this leader gets nowhere: a raft that takes nothing, a
-// majority's disks that hang, a take-over that does not succeed. One goroutine calls
-// it.
-func (h *health) stuckUnfit(now time.Time) *unfit {
-	waiting := h.leadership.leading() == nil || h.inFlight.any()
-	stuck := h.progress.stuck(now, h.raft.CommitIndex()+h.fsm.Applied(), waiting)
+// checkProgress returns a reason if this leader has made no progress for LeaderSlowDisk although work is pending. That
+// happens when raft accepts no entries, when the disks of a quorum hang, or when establishLeadership does not finish.
+// Only the monitor goroutine may call it.
+func (h *health) checkProgress(now time.Time) *unfitReason {
+	waiting := h.leadership.activeTerm() == nil || h.inFlight.any()
+	stuck := h.progress.stalledFor(now, h.raft.CommitIndex()+h.fsm.Applied(), waiting)
 	if h.config.LeaderSlowDisk > 0 && stuck >= h.config.LeaderSlowDisk {
-		return &unfit{unfitStuck, "entries are pending, and none has been committed for too long", true}
+		return &unfitReason{unfitStuck, "entries are pending, and none has been committed for too long", true}
 	}
 	// If only the state file hangs, raft goes on committing until its queue to the state is full, but no write gets its result.
-	unapplied := h.applying.stuck(now, h.fsm.Applied(), !h.caughtUp(h.raft.CommitIndex()))
+	unapplied := h.applyProgress.stalledFor(now, h.fsm.Applied(), !h.hasApplied(h.raft.CommitIndex()))
 	if h.config.LeaderSlowDisk > 0 && unapplied >= h.config.LeaderSlowDisk {
-		return &unfit{unfitStuck, "entries are committed, and none has been applied for too long", true}
+		return &unfitReason{unfitStuck, "entries are committed, and none has been applied for too long", true}
 	}
 	return nil
 }
 
-// diskHangs says that a write to the raft log has taken too long already.
+// diskHangs reports whether the append in progress on the raft log has already taken LeaderSlowDisk.
 func (h *health) diskHangs(now time.Time) bool {
 	_, hangs := h.log.Slow(now)
 	return h.config.LeaderSlowDisk > 0 && hangs >= h.config.LeaderSlowDisk
 }
 
-func (h *health) clockUnfit() *unfit {
-	if why, off := h.clocks.problem(); off {
-		return &unfit{unfitClock, why, false}
+// checkClock returns a reason if this node's clock is known to disagree with a quorum. Clocks that are merely unknown
+// are no reason to yield.
+func (h *health) checkClock() *unfitReason {
+	if why, skewed := h.clocks.skewProblem(); skewed {
+		return &unfitReason{unfitClock, why, false}
 	}
 	return nil
 }

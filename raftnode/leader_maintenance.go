@@ -9,26 +9,26 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// noteRetry is how long what a leader brings into the state waits for a cluster that does not
-// take it now.
-const noteRetry = time.Second
+// maintenanceRetry is the pause before the leader retries a write of its own that the cluster cannot accept yet.
+const maintenanceRetry = time.Second
 
-// onceUpgraded calls note until it succeeds, from the feature level on that knows what it logs.
-func (n *Node) onceUpgraded(ctx context.Context, level uint64, note func() error) {
-	for n.fsm.FeatureLevel() < level || note() != nil {
-		if sleep.For(ctx, noteRetry) != nil {
+// retryAtLevel waits until the cluster has reached the given feature level, and then calls propose until it succeeds. It
+// returns early when ctx is done.
+func (n *Node) retryAtLevel(ctx context.Context, level uint64, propose func() error) {
+	for n.fsm.FeatureLevel() < level || propose() != nil {
+		if sleep.For(ctx, maintenanceRetry) != nil {
 			return
 		}
 	}
 }
 
-// keepHistory brings this node's setting of how many events are kept into the state,
-// where all nodes go by it, while this node leads.
-func (n *Node) keepHistory(ctx context.Context) {
+// replicateEventHistory writes this leader's Settings.EventHistory into the state, if it differs. All nodes must trim
+// the same events, so they use the replicated value and not their own configuration.
+func (n *Node) replicateEventHistory(ctx context.Context) {
 	want := uint64(n.config.Settings.EventHistory)
-	n.onceUpgraded(ctx, ops.EventsFeatureLevel, func() error {
+	n.retryAtLevel(ctx, ops.EventsFeatureLevel, func() error {
 		var kept uint64
-		err := n.viewAnswered(ctx)(func(tx *store.ReadTx) error { kept = tx.EventHistory(); return nil })
+		err := n.viewAcknowledged(ctx)(func(tx *store.ReadTx) error { kept = tx.EventHistory(); return nil })
 		if err == nil && kept != want {
 			_, err = n.Propose(ctx, &ops.SetEventHistory{Events: want})
 		}
@@ -36,14 +36,14 @@ func (n *Node) keepHistory(ctx context.Context) {
 	})
 }
 
-// noteDoubt brings this node's note that the state was set back into the state, while this
-// node leads. The note stays: where the state has it, it says nothing new.
-func (n *Node) noteDoubt(ctx context.Context) {
+// replicateTierDoubt proposes the note in node.json that a restore or recovery rolled the state back, if there is one.
+// The note stays in node.json, and every new leader proposes it again, which changes nothing once the state has it.
+func (n *Node) replicateTierDoubt(ctx context.Context) {
 	noted := n.identity.Load().Doubt
 	if noted == nil {
 		return
 	}
-	n.onceUpgraded(ctx, ops.TiersLevel, func() error {
+	n.retryAtLevel(ctx, ops.TiersLevel, func() error {
 		_, err := n.Propose(ctx, &ops.DoubtTiers{Doubt: *noted})
 		if err != nil && ctx.Err() == nil {
 			n.logger.Warn("cannot record the state rollback yet", "error", err)
@@ -52,13 +52,12 @@ func (n *Node) noteDoubt(ctx context.Context) {
 	})
 }
 
-// walkInterval is how often a leader looks for walks that nobody goes on with: those of
-// an earlier leader, and of clients that stopped waiting.
+// walkInterval is how often the leader looks for abandoned walks.
 const walkInterval = time.Second
 
-// finishWalks goes on with changes of brokers that have not reached all of their
-// partitions, while this node leads. Beside a client that does the same it does no
-// harm: each entry takes the next partitions.
+// finishWalks completes abandoned walks while this node is the leader. A walk applies a broker's state change to all of
+// its partitions, over several log entries. It is abandoned if the leader changes or the client stops waiting. A client
+// may be advancing the same walk concurrently; that is harmless, because each entry processes the next partitions.
 func (n *Node) finishWalks(ctx context.Context) {
 	for {
 		var unfinished []int32

@@ -36,10 +36,10 @@ func TestWalkOfALostLeaderIsFinished(t *testing.T) {
 	steps := (&ops.FenceBrokerRequest{BrokerID: 0}).Begin(leader.config.Settings)
 	var first ops.Command
 	require.NoError(t, leader.view(func(tx *store.ReadTx) (err error) {
-		first, err = steps.Next(tx, leader.clock())
+		first, err = steps.Next(tx, leader.nowMs())
 		return err
 	}))
-	entry, err := ops.Encode(first, leader.clock())
+	entry, err := ops.Encode(first, leader.nowMs())
 	require.NoError(t, err)
 	require.NoError(t, leader.apply(entry, false).err)
 	c.stop(old)

@@ -5,46 +5,49 @@ import (
 	"time"
 )
 
-// progress knows how long a leader has got nowhere.
+// progress measures how long a leader has been stalled.
 type progress struct {
-	mark  uint64 // moves with every entry committed or applied
-	since time.Time
+	mark  uint64    // a counter that advances with each committed or applied entry
+	since time.Time // when mark last advanced, or nothing was pending
 
-	mu      sync.Mutex
-	refused time.Time // first of the refusals without a success in between
-	latest  time.Time // and the last one
+	// mu guards the two fields below, which proposing goroutines write. No other lock is taken under it. Only the
+	// monitor goroutine uses the fields above.
+	mu           sync.Mutex
+	firstFailure time.Time // first of the consecutive failed proposals; zero after a success
+	lastFailure  time.Time // last of them
 }
 
-// stuck is how long something has waited while mark stood still, or for how long
-// raft has refused every entry. One goroutine calls it.
-func (p *progress) stuck(now time.Time, mark uint64, waiting bool) time.Duration {
+// stalledFor returns how long mark has stayed the same while work was waiting, or how long raft has been failing every
+// proposal, whichever is longer. Only the monitor goroutine may call it.
+func (p *progress) stalledFor(now time.Time, mark uint64, waiting bool) time.Duration {
 	if !waiting || mark != p.mark || p.since.IsZero() {
 		p.mark = mark
 		p.since = now
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return max(now.Sub(p.since), p.latest.Sub(p.refused))
+	return max(now.Sub(p.since), p.lastFailure.Sub(p.firstFailure))
 }
 
-// outcome notes whether raft took an entry: one that hangs refuses all of them.
-func (p *progress) outcome(now time.Time, taken bool) {
+// recordProposal records whether raft committed a proposal. A blocked raft fails all of them with a timeout, and between
+// those nothing may be in flight, so mark alone would not show the stall.
+func (p *progress) recordProposal(now time.Time, committed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case taken:
-		p.refused = time.Time{}
-		p.latest = time.Time{}
-	case p.refused.IsZero():
-		p.refused = now
-		p.latest = now
+	case committed:
+		p.firstFailure = time.Time{}
+		p.lastFailure = time.Time{}
+	case p.firstFailure.IsZero():
+		p.firstFailure = now
+		p.lastFailure = now
 	default:
-		p.latest = now
+		p.lastFailure = now
 	}
 }
 
-// forget begins anew.
-func (p *progress) forget() {
+// reset discards the measurements. Only the monitor goroutine may call it.
+func (p *progress) reset() {
 	p.since = time.Time{}
-	p.outcome(time.Time{}, true)
+	p.recordProposal(time.Time{}, true)
 }

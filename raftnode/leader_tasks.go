@@ -5,76 +5,84 @@ import (
 	"sync"
 )
 
-// leaderTasks are the functions that run while this node leads.
+// leaderTasks holds the functions registered with WhileLeading.
 type leaderTasks struct {
-	mu   sync.Mutex
-	all  []*leaderTask
-	over context.Context // ends when the node is being closed
-	end  context.CancelFunc
+	// mu guards all and each task's startedFor, and orders the start of a task against cancel. It is never held while a
+	// task runs, and no other lock is taken under it.
+	mu     sync.Mutex
+	all    []*leaderTask
+	ctx    context.Context // cancelled when Close begins or the node fails
+	cancel context.CancelFunc
 }
 
+// leaderTask is one function registered with WhileLeading.
 type leaderTask struct {
-	fn    func(context.Context)
-	begun *tenure    // the last it was begun for
-	turn  sync.Mutex // held while fn runs
+	fn         func(context.Context)
+	startedFor *leaderTerm // the last term for which fn was started
+	// runMu is held while fn runs, so that the call for a new term waits until the call for the previous one has
+	// returned. It is not taken under any other lock.
+	runMu sync.Mutex
 }
 
 func newLeaderTasks(ctx context.Context) *leaderTasks {
 	over, end := context.WithCancel(ctx)
-	return &leaderTasks{over: over, end: end}
+	return &leaderTasks{ctx: over, cancel: end}
 }
 
-// WhileLeading calls fn each time this node has become the leader and its state holds
-// all that was committed before; at once when it leads now. fn runs in a goroutine of
-// its own and returns soon after its context ended, which is when leadership ends or
-// the node is closed: Close waits for it. Until it has returned it is not called again.
-// Two nodes may run theirs at the same time for a moment, since the one that has lost
-// leadership hears of it last. On a node that is being closed nothing happens.
+// WhileLeading calls fn each time this node has become the leader and has applied all entries of earlier terms. If that
+// is already the case, fn is started at once. On a node that is closing, it is never called.
+//
+// fn runs in its own goroutine. Its context is cancelled when leadership ends or the node is closed, and fn must then
+// return promptly, because Close waits for it. Calls of fn on one node never overlap. Calls on two nodes can overlap
+// briefly, because a deposed leader is the last to learn of it.
 func (n *Node) WhileLeading(fn func(ctx context.Context)) { n.leadership.whileLeading(fn) }
 
+// whileLeading implements Node.WhileLeading. It registers fn, and starts it if this node is the active leader.
 func (l *leadership) whileLeading(fn func(ctx context.Context)) {
 	l.tasks.mu.Lock()
 	defer l.tasks.mu.Unlock()
-	d := &leaderTask{fn: fn}
-	l.tasks.all = append(l.tasks.all, d)
-	if t := l.leads.Load(); t != nil {
-		l.startTask(d, t)
+	task := &leaderTask{fn: fn}
+	l.tasks.all = append(l.tasks.all, task)
+	if t := l.current.Load(); t != nil {
+		l.startTask(task, t)
 	}
 }
 
-// startTasks begins what is to be done in a leadership.
-func (l *leadership) startTasks(t *tenure) {
+// startTasks starts all registered tasks for the term t.
+func (l *leadership) startTasks(t *leaderTerm) {
 	l.tasks.mu.Lock()
 	defer l.tasks.mu.Unlock()
-	for _, d := range l.tasks.all {
-		l.startTask(d, t)
+	for _, task := range l.tasks.all {
+		l.startTask(task, t)
 	}
 }
 
-// startTask begins one, once in a leadership. The caller holds the lock, so that
-// nothing is begun after stopTasks.
-func (l *leadership) startTask(d *leaderTask, t *tenure) {
-	if d.begun == t || l.tasks.over.Err() != nil {
+// startTask starts a task for the term t, unless it was already started for t: whileLeading and startTasks can both see
+// a new term. The caller must hold tasks.mu, so that no task starts after stopTasks.
+func (l *leadership) startTask(task *leaderTask, t *leaderTerm) {
+	if task.startedFor == t || l.tasks.ctx.Err() != nil {
 		return
 	}
-	d.begun = t
-	l.run(func() { l.tasks.runTask(d, t.ctx) })
+	task.startedFor = t
+	l.spawn(func() { l.tasks.runTask(task, t.ctx) })
 }
 
-func (s *leaderTasks) runTask(d *leaderTask, ctx context.Context) {
-	d.turn.Lock()
-	defer d.turn.Unlock()
+// runTask waits for the task's previous call to return, and then calls it with a context that is cancelled when ctx is
+// or when the node closes.
+func (s *leaderTasks) runTask(task *leaderTask, ctx context.Context) {
+	task.runMu.Lock()
+	defer task.runMu.Unlock()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(s.over, cancel)()
+	defer context.AfterFunc(s.ctx, cancel)()
 	if ctx.Err() == nil {
-		d.fn(ctx)
+		task.fn(ctx)
 	}
 }
 
-// stopTasks lets all end, and none begin any more.
+// stopTasks cancels the running tasks and prevents new ones. It does not wait for them.
 func (l *leadership) stopTasks() {
 	l.tasks.mu.Lock()
 	defer l.tasks.mu.Unlock()
-	l.tasks.end()
+	l.tasks.cancel()
 }

@@ -36,7 +36,7 @@ func TestWhileLeading(t *testing.T) {
 	a, b := c.leader(), c.followers()[0]
 	to := func(from, at int) {
 		require.NoError(t, c.nodes[from].Transfer(t.Context(), c.configs[at].NodeID))
-		eventually(t, func() bool { return c.nodes[at].leadership.leading() != nil }, "moved")
+		eventually(t, func() bool { return c.nodes[at].leadership.activeTerm() != nil }, "moved")
 	}
 	eventually(t, func() bool { return tasks[a].running.Load() == 1 }, "begun")
 	linger := make(chan struct{})

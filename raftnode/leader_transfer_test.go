@@ -58,7 +58,7 @@ func TestTransferThatFailsEnds(t *testing.T) {
 	open()
 	eventually(t, func() bool {
 		_ = c.nodes[c.leader()].Transfer(t.Context(), c.configs[old].NodeID)
-		return c.nodes[old].leadership.leading() != nil
+		return c.nodes[old].leadership.activeTerm() != nil
 	}, "the first one leads again")
 	mustCommit(t, c.nodes[old], "again", 0)
 }
@@ -84,7 +84,7 @@ func TestNoTransferToAVoterThatTakesNothing(t *testing.T) {
 // Nobody is told that there is no leader while one hands over.
 func TestWritesWaitForAHandOver(t *testing.T) {
 	t.Parallel()
-	var h held
+	var h writeGate
 	release, ok := h.holdWrites()
 	require.True(t, ok)
 	_, twice := h.holdWrites()

@@ -9,74 +9,79 @@ import (
 	"github.com/cpnode/cpnode/internal/wake"
 )
 
-// observe announces what raft says of leaders, and takes it from nobody else.
+// observe is the filter of a raft.Observer. It wakes the waiters on leaderChanged whenever raft's leader changes. It
+// always returns false, because the observer has no channel to deliver to.
 func (l *leadership) observe(o *raft.Observation) bool {
 	if _, ok := o.Data.(raft.LeaderObservation); ok {
-		l.elections.Wake()
+		l.leaderChanged.Wake()
 	}
 	return false
 }
 
-// elected is a leader in its term, as this node knows it.
-type elected struct {
+// leaderInfo identifies a leader and its term. An empty id means that there is none.
+type leaderInfo struct {
 	id   raft.ServerID
 	term uint64
 }
 
-// serves is the leader that requests go to, if there is one that has not refused in its term. This
-// node is one once it is open.
-func (l *leadership) serves(refused elected) (elected, bool) {
-	now := l.known()
-	return now, now.id != "" && now != refused && (now.id != l.id() || l.leading() != nil)
+// usableLeader returns the known leader, and reports whether requests can be sent to it. They cannot if it equals
+// rejected, which has already rejected the request in the same term, or if it is this node and not yet active.
+func (l *leadership) usableLeader(rejected leaderInfo) (leaderInfo, bool) {
+	leader := l.knownLeader()
+	if leader.id == "" || leader == rejected {
+		return leader, false
+	}
+	return leader, leader.id != l.id() || l.activeTerm() != nil
 }
 
-// awaitLeader waits until somebody serves, but no longer than until. Errors: ErrNotLeader when
-// nobody does, or too many wait; errShuttingDown; ctx's.
-func (l *leadership) awaitLeader(ctx context.Context, until time.Time, refused elected) (elected, error) {
-	if now, ok := l.serves(refused); ok {
-		return now, nil
+// awaitLeader waits until usableLeader finds a leader. It returns ErrNotLeader if until passes first or too many
+// requests are waiting, errShuttingDown if the node closes, or ctx's error.
+func (l *leadership) awaitLeader(ctx context.Context, until time.Time, rejected leaderInfo) (leaderInfo, error) {
+	if leader, ok := l.usableLeader(rejected); ok {
+		return leader, nil
 	}
 	defer l.waiting.Add(-1)
 	if l.waiting.Add(1) > maxWaiting {
-		return elected{}, ErrNotLeader
+		return leaderInfo{}, ErrNotLeader
 	}
-	late := time.NewTimer(time.Until(until))
-	defer late.Stop()
+	timeout := time.NewTimer(time.Until(until))
+	defer timeout.Stop()
 	for {
-		moved := l.elections.Next() // before looking, so that no move is missed
-		if now, ok := l.serves(refused); ok {
-			return now, nil
+		changed := l.leaderChanged.Next() // subscribe before checking, so that no change is missed
+		if leader, ok := l.usableLeader(rejected); ok {
+			return leader, nil
 		}
 		select {
-		case <-moved:
-		case <-late.C:
-			return elected{}, ErrNotLeader
-		case <-l.tasks.over.Done():
-			return elected{}, errShuttingDown
+		case <-changed:
+		case <-timeout.C:
+			return leaderInfo{}, ErrNotLeader
+		case <-l.tasks.ctx.Done():
+			return leaderInfo{}, errShuttingDown
 		case <-ctx.Done():
-			return elected{}, ctx.Err()
+			return leaderInfo{}, ctx.Err()
 		}
 	}
 }
 
-// awaitOther waits until another node than one serves, and says whether it does.
-func (l *leadership) awaitOther(ctx context.Context, than raft.ServerID) bool {
+// awaitOtherLeader waits until a node other than than is a usable leader. It returns false if ctx is done first.
+func (l *leadership) awaitOtherLeader(ctx context.Context, than raft.ServerID) bool {
 	for {
-		moved := l.elections.Next()
-		if now, ok := l.serves(elected{}); ok && now.id != than {
+		changed := l.leaderChanged.Next()
+		if leader, ok := l.usableLeader(leaderInfo{}); ok && leader.id != than {
 			return true
 		}
-		if wake.Wait(ctx, moved) != nil {
+		if wake.Wait(ctx, changed) != nil {
 			return false
 		}
 	}
 }
 
-// opens says whether this node serves now, or once it has taken over.
-func (l *leadership) opens(ctx context.Context) bool {
+// awaitOwnLeadership reports whether this node is the active leader. If it has been elected but is still in
+// establishLeadership, it waits up to leaderWait for that.
+func (l *leadership) awaitOwnLeadership(ctx context.Context) bool {
 	if l.raft.State() != raft.Leader {
 		return false
 	}
-	now, err := l.awaitLeader(ctx, time.Now().Add(l.config.leaderWait), elected{})
-	return err == nil && now.id == l.id()
+	leader, err := l.awaitLeader(ctx, time.Now().Add(l.config.leaderWait), leaderInfo{})
+	return err == nil && leader.id == l.id()
 }

@@ -11,48 +11,49 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Where a node keeps the entries of raft's log.
+// These are the values of Config.RaftLogStore.
 const (
 	LogStoreBoltDB = raftlog.BoltDB
 	LogStoreWAL    = raftlog.WAL
 )
 
-// Errors of a raft log that a node must not use.
+// Open returns these errors for a raft log that the node must not use.
 var (
-	// ErrLogDamaged: the log holds what was not written, and the node must be rebuilt.
+	// ErrLogDamaged means that the log is corrupt, and the node must be rebuilt.
 	ErrLogDamaged = raftlog.ErrDamaged
-	// ErrLogLost: the log does not belong to the directory's state, or is gone.
+	// ErrLogLost means that the log is missing, or does not match the directory's state.
 	ErrLogLost = raftlog.ErrLost
-	// ErrLocked: another process has the directory open.
+	// ErrLocked means that another process has the directory open.
 	ErrLocked = raftlog.ErrLocked
 )
 
-// LogDisk keeps raft's entries and promises in place of files: see Surroundings.
+// LogDisk stores raft's entries, term and vote in place of files: see Surroundings.
 type LogDisk = raftlog.Disk
 
-// LogReport is what CheckLog found in a raft log.
+// LogReport is the result of CheckLog.
 type LogReport = raftlog.Report
 
-// CheckLog is raftlog.Check.
+// CheckLog verifies the raft log of a stopped node: see [raftlog.Check].
 func CheckLog(path string) (LogReport, error) { return raftlog.Check(path) }
 
-// CheckLogInChild is raftlog.CheckInChild.
+// CheckLogInChild runs CheckLog in a child process: see [raftlog.CheckInChild].
 func CheckLogInChild(ctx context.Context, child store.Child, path string) (LogReport, error) {
 	return raftlog.CheckInChild(ctx, child, path)
 }
 
-// slowFraction of LeaderSlowDisk is the time from which on a write counts as slow:
-// with the default of five seconds half a second, which is one heartbeat timeout.
-// Two seconds without writes are what another leader costs; ten writes in a row at
-// that speed cost more. A healthy disk that now and then takes 200 ms is far below.
+// slowFraction determines when an append counts as slow: from LeaderSlowDisk/slowFraction on. By default that is half
+// a second, or one heartbeat timeout.
+//
+// A change of leader costs two seconds without writes, and ten appends in a row at that speed cost more. A
+// healthy disk that occasionally takes 200 ms stays far below it.
 const slowFraction = 10
 
-// openLog opens raft's log, where the directory or Surroundings have it.
+// openLog opens the raft log in dir, or on Surroundings.Log if that is set.
 func (n *Node) openLog(dir string) (err error) {
 	o := raftlog.Options{
-		Kind: n.config.RaftLogStore, Snapshots: n.snapshots, Timed: n.metrics.logTimed,
+		Kind: n.config.RaftLogStore, Snapshots: n.snapshots, Timed: n.metrics.observeLogCall,
 		Appended: n.trace.Stored, SlowWrite: n.config.LeaderSlowDisk / slowFraction,
-		Starved:      n.health.retryOnNoSpace("the raft log", &n.health.space.log),
+		Starved:      n.health.retryOnNoSpace("the raft log", &n.health.space.logBlocked),
 		BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,
 	}
 	if wait := n.config.Surroundings.LogWrite; wait != nil {
@@ -76,16 +77,16 @@ func (n *Node) openLog(dir string) (err error) {
 	return nil
 }
 
-// checkLog refuses a log that lacks entries which the state holds, or needs: a
-// node that has lost what it promised must not vote. This also finds what the log itself
-// cannot tell from a crash, such as a bbolt file that was opened by its older meta page.
+// checkLog returns ErrLogLost if the log does not fit the state and the snapshot. It also detects losses that the log
+// alone cannot distinguish from a crash, such as a bbolt file that was opened with its older meta page. Finally it lets
+// the log index its no-op and barrier entries.
 func (n *Node) checkLog() error {
 	first, err := n.log.FirstIndex()
 	if err != nil {
 		return err
 	}
-	if m := n.missing.Load(); m != nil && first == 1 {
-		m.position = fsm.Position{} // the log is whole
+	if m := n.missingState.Load(); m != nil && first == 1 {
+		m.position = fsm.Position{} // the log is complete, so raft needs no snapshot
 	}
 	at, err := n.snapshots.Position()
 	if err != nil {
@@ -98,6 +99,9 @@ func (n *Node) checkLog() error {
 	const advice = "empty the data directory and restart the node: it rejoins as a learner"
 	applied := n.fsm.Applied()
 	end := max(last, at.Index, at.Received)
+	// Raft's safety requires that a node never forgets an entry that it acknowledged or a vote that it gave. A node that
+	// has forgotten either could vote twice in a term, or elect a leader that lacks committed entries. Each check below
+	// is evidence of such a loss, so the node must rejoin as a new member.
 	switch {
 	case end < applied:
 		return fmt.Errorf("%w: it ends at %d, the state at %d; %s", ErrLogLost, end, applied, advice)

@@ -19,11 +19,14 @@ func (n *Node) Lineage() store.Lineage { return n.fsm.Lineage() }
 // Now is the clock that stamps this node's entries.
 func (n *Node) Now() time.Time { return n.config.Now() }
 
-// Committed returns the head of the state, with all acknowledged writes, on the leader, and ErrNotLeader elsewhere.
-// Up to its AppliedIndex, Entry returns only committed entries, even after leadership has ended. A follower's state gives
-// no such promise: it may have come from a snapshot while its log still holds entries that were never committed.
+// Committed returns the state's metadata, including all acknowledged writes. On any node but the leader it returns
+// ErrNotLeader.
+//
+// Up to the returned AppliedIndex, Entry returns only committed entries, even after leadership has ended. A follower's
+// state gives no such guarantee: it may have come from a snapshot while the log still holds entries that were never
+// committed.
 func (n *Node) Committed(ctx context.Context) (meta store.Meta, err error) {
-	err = n.viewAnswered(ctx)(func(tx *store.ReadTx) error { meta = tx.Meta(); return nil })
+	err = n.viewAcknowledged(ctx)(func(tx *store.ReadTx) error { meta = tx.Meta(); return nil })
 	if err == nil && n.raft.State() != raft.Leader {
 		err = ErrNotLeader
 	}
@@ -33,7 +36,7 @@ func (n *Node) Committed(ctx context.Context) (meta store.Meta, err error) {
 // Entry reads one entry of this node's log: see Committed. Its data may be shared with raft, and must not be modified.
 func (n *Node) Entry(index uint64, entry *raft.Log) error {
 	first, err := n.log.FirstIndex()
-	if err == nil && (first == 0 || index < first) { // the log keeps a stand-in for the entry before its first
+	if err == nil && (first == 0 || index < first) { // GetLog may return a placeholder for the entry before the first
 		return ErrCompacted
 	}
 	if err == nil {

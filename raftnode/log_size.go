@@ -8,27 +8,30 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-// boundLog keeps the log near LogMaxBytes, as long as the node runs. raft itself counts only entries.
-func (n *Node) boundLog() {
+// limitLogSize keeps the log near LogMaxBytes until the node stops. raft's own compaction counts only entries, not
+// bytes.
+func (n *Node) limitLogSize() {
 	for n.config.LogMaxBytes > 0 && sleep.For(n.ctx, n.config.SnapshotInterval/10) == nil {
-		if err := n.shortenLog(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && n.ctx.Err() == nil {
+		if err := n.truncateLargeLog(); err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) && n.ctx.Err() == nil {
 			n.logger.Warn("the raft log exceeds its size limit and could not be truncated", "error", err)
 		}
 	}
 }
 
-// shortenLog has a log that is too large keep the entries that fill about half of the bound.
-func (n *Node) shortenLog() error {
+// truncateLargeLog compacts the log to about half of LogMaxBytes, if it exceeds that limit.
+func (n *Node) truncateLargeLog() error {
 	size, err := n.log.Size()
 	bytes := size.Segments + size.File - size.Free
 	if err != nil || bytes <= n.config.LogMaxBytes {
-		return nil // a segment may go while it is looked at
+		return nil // Size can fail if a segment is removed meanwhile; the next check measures again
 	}
 	first, err := n.log.FirstIndex()
 	last := n.raft.LastIndex()
 	if err != nil || first == 0 || last <= first {
 		return err
 	}
+	// raft compacts the log only after a snapshot, and then keeps TrailingLogs entries. So that setting is lowered for
+	// one snapshot, to the number of average-sized entries that fill half of the limit.
 	usual := n.raft.ReloadableConfig()
 	short := usual
 	short.TrailingLogs = min(usual.TrailingLogs, 1+uint64(float64(last-first)*float64(n.config.LogMaxBytes/2)/float64(bytes)))

@@ -17,14 +17,14 @@ func TestAbsenceIsSaidNowAndThen(t *testing.T) {
 	logger := slog.New(slog.NewTextHandler(&log, nil))
 	var a absence
 	now := time.Now()
-	a.heard(logger, "b", io.EOF, now)
-	a.heard(logger, "b", nil, now.Add(time.Second))
+	a.recordPoll(logger, "b", io.EOF, now)
+	a.recordPoll(logger, "b", nil, now.Add(time.Second))
 	require.Empty(t, log.String())
 	for range 3600 {
 		now = now.Add(time.Second)
-		a.heard(logger, "b", io.EOF, now)
+		a.recordPoll(logger, "b", io.EOF, now)
 	}
-	a.heard(logger, "b", nil, now)
+	a.recordPoll(logger, "b", nil, now)
 	require.Equal(t, 6, strings.Count(log.String(), `level=WARN msg="member is unreachable" member=b`), log.String())
 	require.Equal(t, 1, strings.Count(log.String(), `level=INFO msg="member is reachable again" member=b after=59m59s`), log.String())
 }

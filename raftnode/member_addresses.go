@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// addresses is where the node may be reached, the likeliest first: what it said
-// last, the configuration, what this node was started with.
+// addresses returns the distinct addresses at which a member may be reached, most likely first: the one from its last
+// handshake, the one in raft's configuration, and the one in Config.Peers.
 func (m *members) addresses(id raft.ServerID) []string {
 	all := []string{m.network.Heard(id)}
 	if s, ok := findServer(m.servers(), id); ok {
@@ -31,12 +31,13 @@ func (m *members) addresses(id raft.ServerID) []string {
 	return usable
 }
 
-// dialMember connects to the node, wherever it is, and to no other.
+// dialMember connects to the member at any of its addresses. The handshake rejects any other node, or other data
+// directory, that it finds there.
 func (m *members) dialMember(ctx context.Context, id raft.ServerID, kind peer.Kind) (peer.Dialed, error) {
 	return m.network.DialAny(ctx, id, m.addresses(id), kind)
 }
 
-// dialKind makes connections of one kind.
+// dialKind returns a function that dials members with connections of the given kind.
 func (m *members) dialKind(kind peer.Kind) peer.DialFunc {
 	return func(ctx context.Context, id raft.ServerID) (net.Conn, error) {
 		d, err := m.dialMember(ctx, id, kind)

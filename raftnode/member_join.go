@@ -10,45 +10,47 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// readmit takes a node back whose directory was lost: the new one becomes a
-// learner, and the leader's rules do the rest. Both are members for a moment, so
-// that a leader that fails in between leaves nobody behind.
+// readmit adds a node again whose data directory was lost. The new directory joins as a learner, and the leader's
+// reconciliation then removes the old one and promotes the new one. For a moment both are members, so that if the leader
+// fails in between, the next one can tell from the configuration what remains to be done.
 func (m *members) readmit(ctx context.Context, from peer.Party) error {
-	if m.leadership.leading() == nil {
+	if m.leadership.activeTerm() == nil {
 		return ErrNotLeader
 	}
-	return m.changeAlone(ctx, func(ctx context.Context) error { return m.readmitAlone(ctx, from) })
+	return m.withMembershipLock(ctx, func(ctx context.Context) error { return m.readmitLocked(ctx, from) })
 }
 
-func (m *members) readmitAlone(ctx context.Context, from peer.Party) error {
+// readmitLocked implements readmit. The caller must hold the membership lock.
+func (m *members) readmitLocked(ctx context.Context, from peer.Party) error {
 	if (from.Cluster != peer.ClusterID{}) {
-		return invalid("a node of cluster %s cannot join", from.Cluster)
+		return invalidRequest("a node of cluster %s cannot join", from.Cluster)
 	}
 	servers := m.servers()
 	if _, member := findServer(servers, from.ServerID()); member {
 		return nil
 	}
-	others := called(servers, from.NodeID)
+	others := serversNamed(servers, from.NodeID)
 	if len(others) == 0 {
-		return invalid("%s is not a member: run cpnode cluster join %s=%s", from.NodeID, from.NodeID, from.Addr)
+		return invalidRequest("%s is not a member: run cpnode cluster join %s=%s", from.NodeID, from.NodeID, from.Addr)
 	}
+	// If the old directory still responds, the caller is a second node with the same name, and must not displace it.
 	for _, s := range others {
-		if addr, err := m.answersAt(ctx, s.ID); err == nil {
-			return invalid("node %s is already running at %s with another data directory; stop that one first, or give this "+
+		if addr, err := m.probeMember(ctx, s.ID); err == nil {
+			return invalidRequest("node %s is already running at %s with another data directory; stop that one first, or give this "+
 				"node a unique ID", from.NodeID, addr)
 		}
 	}
-	if !m.outvotes(servers, others[0].ID) {
-		return invalid("without %s, the reachable voters are not a quorum; start the others first", from.NodeID)
+	if !m.hasQuorumWithout(servers, others[0].ID) {
+		return invalidRequest("without %s, the reachable voters are not a quorum; start the others first", from.NodeID)
 	}
-	if len(others) > 1 { // the one that was to replace the first is gone as well
+	if len(others) > 1 { // an earlier replacement was lost too: remove it, and the caller's retry adds the new one
 		return m.applyChange(ctx, removeServer(others[1].ID, ""))
 	}
 	return m.applyChange(ctx, m.newLearner(from))
 }
 
-// answersAt is where a member answers, at this moment.
-func (m *members) answersAt(ctx context.Context, id raft.ServerID) (string, error) {
+// probeMember connects to a member now, and returns the address at which it responded.
+func (m *members) probeMember(ctx context.Context, id raft.ServerID) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
 	conn, err := m.dialMember(ctx, id, peer.KindControl)
@@ -58,8 +60,8 @@ func (m *members) answersAt(ctx context.Context, id raft.ServerID) (string, erro
 	return conn.Addr, conn.Close()
 }
 
-// newLearner adds a node. raft wants addresses to differ: while another directory
-// holds this one's, the server id stands in its place, see moved.
+// newLearner returns the change that adds p as a learner. raft requires unique addresses, so while another member has
+// p's address, p's server ID serves as a placeholder. nextAddressUpdate replaces it later.
 func (m *members) newLearner(p peer.Party) change {
 	addr := p.Addr
 	if usesAddress(m.servers(), addr) {
@@ -68,66 +70,72 @@ func (m *members) newLearner(p peer.Party) change {
 	return addLearner(p.ServerID(), raft.ServerAddress(addr), "joins")
 }
 
-// Join adds a node to the cluster as a learner, which the leader makes a voter once
-// it has caught up. The node must have been started with an empty directory and
-// with peers of this cluster; p.Addr is where it is asked, what it says itself is
-// where it will be reached. The result is the node's instance. To join a member is
-// no error. Errors: ErrNotLeader; *ops.Error with INVALID_REQUEST that names what
-// is wrong, or OUTCOME_UNKNOWN.
+// Join adds a node to the cluster as a learner, and returns the ID of its data directory. The leader promotes it to
+// voter once it has caught up. Joining a node that is already a member is not an error.
+//
+// The node must have been started with an empty directory and with peers of this cluster. It is contacted at p.Addr, but
+// the configuration gets the address that it advertises.
+//
+// The error is ErrNotLeader, or an *ops.Error with INVALID_REQUEST or OUTCOME_UNKNOWN.
 func (n *Node) Join(ctx context.Context, p Peer) (instance string, err error) {
 	return n.members.join(ctx, p)
 }
 
+// join implements Node.Join.
 func (m *members) join(ctx context.Context, p Peer) (instance string, err error) {
-	if m.leadership.leading() == nil {
+	if m.leadership.activeTerm() == nil {
 		return "", ErrNotLeader
 	}
 	if !peer.ValidNodeID(p.ID) {
-		return "", invalid("node_id: %q is not a valid node ID", p.ID)
+		return "", invalidRequest("node_id: %q is not a valid node ID", p.ID)
 	}
 	if err := peer.ValidAddr(p.Addr, false); err != nil {
-		return "", invalid("raft_addr: %v", err)
+		return "", invalidRequest("raft_addr: %v", err)
 	}
-	said, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
-	if dial := (&net.OpError{}); errors.As(err, &dial) && dial.Op == "dial" {
-		return "", invalid("raft_addr: %v; is the node running, and is that its raft address?", err)
+	response, err := m.askAddr(ctx, p, controlRequest{Verb: verbReport})
+	var dial *net.OpError
+	if errors.As(err, &dial) && dial.Op == "dial" {
+		return "", invalidRequest("raft_addr: %v; is the node running, and is that its raft address?", err)
 	}
 	if err != nil {
-		return "", invalid("raft_addr: %v", err)
+		return "", invalidRequest("raft_addr: %v", err)
 	}
-	r := said.Report
-	return r.Instance.String(), m.changeAlone(ctx, func(ctx context.Context) error { return m.joinAlone(ctx, r) })
+	r := response.Report
+	return r.Instance.String(), m.withMembershipLock(ctx, func(ctx context.Context) error { return m.joinLocked(ctx, r) })
 }
 
-func (m *members) joinAlone(ctx context.Context, r *nodeReport) error {
+// joinLocked adds the node that sent r, unless it is a member. The caller must hold the membership lock.
+func (m *members) joinLocked(ctx context.Context, r *nodeReport) error {
 	if _, member := findServer(m.servers(), r.ServerID()); member {
 		return nil
 	}
-	if err := m.mayJoin(r); err != nil {
+	if err := m.checkJoinable(r); err != nil {
 		return err
 	}
-	if len(called(m.servers(), r.NodeID)) > 0 { // its directory was lost
-		return m.readmitAlone(ctx, r.Party)
+	if len(serversNamed(m.servers(), r.NodeID)) > 0 { // the name is a member with another directory
+		return m.readmitLocked(ctx, r.Party)
 	}
 	return m.applyChange(ctx, m.newLearner(r.Party))
 }
 
-// mayJoin says what is wrong with a node that is to be added.
-func (m *members) mayJoin(r *nodeReport) error {
+// checkJoinable returns INVALID_REQUEST if the node that sent r cannot be added.
+func (m *members) checkJoinable(r *nodeReport) error {
 	switch {
 	case r.Removed:
-		return invalid("node_id: node %s was removed from the cluster; empty its data directory and restart it first", r.NodeID)
+		return invalidRequest("node_id: node %s was removed from the cluster; empty its data directory and restart it first", r.NodeID)
 	case r.Cluster != peer.ClusterID{}:
-		return invalid("node_id: node %s already belongs to cluster %s; this cluster is %s", r.NodeID, r.Cluster, m.identity.Load().Cluster)
+		return invalidRequest("node_id: node %s already belongs to cluster %s; this cluster is %s",
+			r.NodeID, r.Cluster, m.identity.Load().Cluster)
 	case r.FeatureLevel < m.fsm.FeatureLevel():
-		return invalid("node_id: node %s runs a version that supports feature level %d, the cluster is at %d; upgrade it first",
+		return invalidRequest("node_id: node %s runs a version that supports feature level %d, the cluster is at %d; upgrade it first",
 			r.NodeID, r.FeatureLevel, m.fsm.FeatureLevel())
 	}
+	// A new node learns that it was added by polling its peers, so at least one of them must be a member.
 	for _, p := range r.Peers {
-		if p.ID != r.NodeID && len(called(m.servers(), p.ID)) > 0 {
+		if p.ID != r.NodeID && len(serversNamed(m.servers(), p.ID)) > 0 {
 			return nil
 		}
 	}
-	return invalid("node_id: node %s was started with the peers %q, none of which is a member of this cluster; "+
+	return invalidRequest("node_id: node %s was started with the peers %q, none of which is a member of this cluster; "+
 		"restart it with peers that name the current nodes", r.NodeID, peerList(r.Peers))
 }

@@ -14,13 +14,13 @@ func TestKeeping(t *testing.T) {
 	at := func(s int) time.Time { return time.Unix(int64(1000+s), 0) }
 	require.Zero(t, k.lag(at(0)), "nothing is known")
 	for s := 1; s < 20; s++ {
-		k.heard(uint64(10*s), uint64(10*s+9), at(s))
+		k.recordPoll(uint64(10*s), uint64(10*s+9), at(s))
 		require.LessOrEqual(t, k.lag(at(s)), time.Second)
 	}
 	for s := 20; s < 30; s++ {
-		k.heard(190, uint64(10*s), at(s))
+		k.recordPoll(190, uint64(10*s), at(s))
 	}
 	require.Equal(t, 11*time.Second, k.lag(at(30)), "since it was last asked for more")
-	k.heard(300, 300, at(31))
+	k.recordPoll(300, 300, at(31))
 	require.Zero(t, k.lag(at(40)))
 }

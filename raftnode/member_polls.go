@@ -11,189 +11,200 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// polls is what the members said of themselves when this node, leading, last asked.
+// polls holds what the leader has learned by polling each of the other members.
 type polls struct {
+	// mu guards all and the fields of its elements. It is never held while waiting for a member. No other lock of this
+	// package is taken under it.
 	mu  sync.Mutex
 	all map[raft.ServerID]*poll
 }
 
-// poll is one member's line. A leadership begins with empty ones.
+// poll is the polling state of one member. It is discarded when leadership ends.
 type poll struct {
-	since time.Time // when it was first asked
-	busy  bool      // being asked
-	asked time.Time // when the last attempt began that has ended
+	since       time.Time // when polling of this member began
+	busy        bool      // a request is in flight
+	attemptedAt time.Time // start of the last attempt that has finished
 
-	report      *nodeReport // the last one, nil before any
-	at          time.Time
-	addr        string         // where it answered
-	commit      uint64         // what its state was to hold at that moment
-	offset      time.Duration  // its clock less this node's
-	clock       int64          // this node's at that moment, in milliseconds
-	caughtUp    int            // answers in a row that were near the commit index
-	replication replicationLag // behind the commit index
-	problem     string         // of the last attempt, empty when it was answered
-	absence     absence
-	called      time.Time // when it last asked for this node's report, as a member does that hears from no leader
+	report        *nodeReport   // the last report; nil before the first
+	respondedAt   time.Time     // when it arrived
+	addr          string        // the address at which the member responded
+	commit        uint64        // the applied index that it needed to be fully caught up
+	offset        time.Duration // its clock minus this node's
+	wallMs        int64         // this node's wall clock at that time, in Unix ms
+	caughtUpCount int           // consecutive reports within readyLag of the commit index
+	replication   replicationLag
+	problem       string // error of the last attempt; empty if it succeeded
+	absence       absence
+	calledAt      time.Time // when it last requested this node's report, as a member without a leader does
 
-	conn *peer.Dialed // kept between polls, used by who asks
+	conn *peer.Dialed // kept between polls; owned by the goroutine that set busy
 }
 
-// pollsToPromote is how many answers in a row must be caught up before a learner
-// votes: one may be luck.
+// pollsToPromote is how many consecutive reports must show a learner as caught up before it is promoted. A single one
+// could be a coincidence.
 const pollsToPromote = 2
 
-// silentPolls is after how many intervals without an answer a member is not counted
-// on.
+// silentPolls is the number of poll intervals without a response after which a member counts as unreachable.
 const silentPolls = 3
 
-// begin returns the lines of servers that are to be asked now, and forgets others.
+// begin marks those of servers that are not already being polled as busy, and returns them. The caller must call done
+// for each. Entries of members that are not in servers are dropped.
 func (p *polls) begin(servers []raft.Server) map[raft.ServerID]*poll {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	ask := map[raft.ServerID]*poll{}
+	idle := map[raft.ServerID]*poll{}
 	keep := map[raft.ServerID]*poll{}
 	for _, s := range servers {
-		line := p.all[s.ID]
-		if line == nil {
-			line = &poll{since: time.Now()}
+		entry := p.all[s.ID]
+		if entry == nil {
+			entry = &poll{since: time.Now()}
 		}
-		keep[s.ID] = line
-		if !line.busy {
-			line.busy = true
-			ask[s.ID] = line
+		keep[s.ID] = entry
+		if !entry.busy {
+			entry.busy = true
+			idle[s.ID] = entry
 		}
 	}
-	for id, line := range p.all {
-		if keep[id] == nil && !line.busy {
-			line.hangUp()
+	for id, entry := range p.all {
+		if keep[id] == nil && !entry.busy {
+			entry.closeConn()
 		}
 	}
 	p.all = keep
-	return ask
+	return idle
 }
 
-// reset hangs up and forgets all, at the end of a leadership.
+// reset drops all entries and closes their connections. It is called when leadership ends.
 func (p *polls) reset() { p.begin(nil) }
 
-// done notes the outcome of one attempt.
-func (p *polls) done(id raft.ServerID, line *poll, note func(*poll)) {
+// done ends a poll that begin started, and calls update under the lock to record its outcome.
+func (p *polls) done(id raft.ServerID, entry *poll, update func(*poll)) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	line.busy = false
-	note(line)
-	if p.all[id] != line { // nobody will ask it again
-		line.hangUp()
+	entry.busy = false
+	update(entry)
+	if p.all[id] != entry { // the entry was dropped during the poll, so nobody else will close its connection
+		entry.closeConn()
 	}
 }
 
-// noteCall notes that a member has asked for this node's report.
-func (p *polls) noteCall(id raft.ServerID) {
+// recordCall records that a member has requested this node's report.
+func (p *polls) recordCall(id raft.ServerID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if line := p.all[id]; line != nil {
-		line.called = time.Now()
+	if entry := p.all[id]; entry != nil {
+		entry.calledAt = time.Now()
 	}
 }
 
-// of is a copy of one member's line; the zero one when there is none.
+// of returns a copy of a member's polling state, or the zero value if there is none.
 func (p *polls) of(id raft.ServerID) poll {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if line := p.all[id]; line != nil {
-		return *line
+	if entry := p.all[id]; entry != nil {
+		return *entry
 	}
 	return poll{}
 }
 
-// answered says whether the member was asked after a moment, and answered.
-func (p *poll) answered(after time.Time) bool { return p.asked.After(after) && p.problem == "" }
+// respondedSince reports whether the last poll began after the given time and succeeded. If so, p.report is not nil.
+func (p *poll) respondedSince(after time.Time) bool {
+	return p.attemptedAt.After(after) && p.problem == ""
+}
 
-func (p *poll) hangUp() {
+// closeConn closes the kept connection, if there is one. The next poll dials again.
+func (p *poll) closeConn() {
 	if p.conn != nil {
 		p.conn.Close()
 		p.conn = nil
 	}
 }
 
-// poll asks every member that is not being asked. It does not wait.
-func (m *members) poll(ctx context.Context) {
-	for id, line := range m.polls.begin(m.others(m.servers())) {
-		m.run(func() { m.pollOne(ctx, id, line) })
+// startPolls polls, in the background, every other member that is not already being polled.
+func (m *members) startPolls(ctx context.Context) {
+	for id, entry := range m.polls.begin(m.otherServers(m.servers())) {
+		m.spawn(func() { m.pollOne(ctx, id, entry) })
 	}
 }
 
 const (
-	// askTimeout leaves room for a connection that is kept and has died, and for a new one.
-	askTimeout = 2 * controlTimeout
-	// askAgain is the pause between questions of somebody who waits for the answers.
-	askAgain = 10 * time.Millisecond
+	// pollTimeout allows for one attempt on a kept connection that has died, and one on a new connection.
+	pollTimeout = 2 * controlTimeout
+	// repollInterval is the pause between polls while pollUntil is waiting.
+	repollInterval = 10 * time.Millisecond
 )
 
-// askNow asks all members, until what they have said since it was called is enough: what they
-// said before may have changed. It returns whether it was, within some time.
-func (m *members) askNow(ctx context.Context, within time.Duration, enough func(since time.Time) bool) bool {
+// pollUntil polls all members repeatedly until enough returns true, and reports whether that happened within the given
+// time. enough receives the start time of the call, so that it can ignore older reports, which may be outdated.
+func (m *members) pollUntil(ctx context.Context, within time.Duration, enough func(since time.Time) bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
 	for since := time.Now(); ; {
-		m.poll(m.ctx)
-		err := sleep.For(ctx, askAgain)
+		// The polls run under the node's context. Other callers use their results too, and cancelling one would make the
+		// member look unreachable.
+		m.startPolls(m.ctx)
+		err := sleep.For(ctx, repollInterval)
 		if ok := enough(since); ok || err != nil {
 			return ok
 		}
 	}
 }
 
-func (m *members) pollOne(ctx context.Context, id raft.ServerID, line *poll) {
+// pollOne requests one member's report, and updates its polling state.
+func (m *members) pollOne(ctx context.Context, id raft.ServerID, entry *poll) {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
+	// The commit index is read before the request, so that entries committed in the meantime do not count as lag.
 	committed := m.raft.CommitIndex()
-	commit := m.lastSeen(committed)
+	commit := m.lastFSMIndex(committed)
 	began := time.Now()
-	r, sent, err := m.askReport(ctx, id, line)
+	r, sent, err := m.requestReport(ctx, id, entry)
 	now := time.Now()
 	m.transport.SetUnread(id, err == nil && r.Unread)
-	m.polls.done(id, line, func(p *poll) {
-		p.asked = began
-		p.absence.heard(m.logger, peer.NameOf(id), err, now)
+	m.polls.done(id, entry, func(p *poll) {
+		p.attemptedAt = began
+		p.absence.recordPoll(m.logger, peer.NameOf(id), err, now)
 		if err != nil {
 			p.problem = err.Error()
-			p.caughtUp = 0
-			p.hangUp()
+			p.caughtUpCount = 0
+			p.closeConn()
 			return
 		}
 		p.report = r
-		p.at = now
+		p.respondedAt = now
 		p.addr = p.conn.Addr
 		p.commit = commit
 		p.problem = ""
+		// The member is assumed to have read its clock halfway through the round trip.
 		middle := m.config.Now().Add(-now.Sub(sent) / 2)
 		p.offset = time.UnixMilli(r.ClockMs).Sub(middle)
-		p.clock = m.clock()
-		p.replication.heard(r.CommitIndex, committed, now)
+		p.wallMs = m.nowMs()
+		p.replication.recordPoll(r.CommitIndex, committed, now)
 		if r.AppliedIndex+readyLag >= commit {
-			p.caughtUp++
+			p.caughtUpCount++
 		} else {
-			p.caughtUp = 0
+			p.caughtUpCount = 0
 		}
-		if r.Addr != p.addr { // it moved: the next question goes where it says it is
-			p.hangUp()
+		if r.Addr != p.addr { // it advertises another address, which the next poll will try first
+			p.closeConn()
 		}
 	})
 }
 
-// askReport asks over the connection that is kept, or a new one.
-func (m *members) askReport(ctx context.Context, id raft.ServerID, line *poll) (*nodeReport, time.Time, error) {
-	if line.conn == nil {
+// requestReport requests a report over the kept connection, dialing first if there is none. It also returns when the
+// request was sent.
+func (m *members) requestReport(ctx context.Context, id raft.ServerID, entry *poll) (*nodeReport, time.Time, error) {
+	if entry.conn == nil {
 		conn, err := m.dialMember(ctx, id, peer.KindControl)
 		if err != nil {
 			return nil, time.Time{}, err
 		}
-		m.polls.mu.Lock() // others copy the line
-		line.conn = &conn
+		m.polls.mu.Lock() // polls.of copies the entry concurrently
+		entry.conn = &conn
 		m.polls.mu.Unlock()
 	}
 	sent := time.Now()
-	said, err := askControl(ctx, line.conn, controlRequest{Verb: verbReport})
-	return said.Report, sent, err
+	response, err := askControl(ctx, entry.conn, controlRequest{Verb: verbReport})
+	return response.Report, sent, err
 }

@@ -11,24 +11,30 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Remove takes a node out of the cluster for good. A leader that is to be removed
-// hands leadership over and has the next one do it. It is refused when the voters
-// that are left and answer would be no majority, unless force says otherwise; then
-// it may be undone, and the cluster be without a leader until they answer. Errors:
-// ErrNotLeader; *ops.Error with INVALID_REQUEST or OUTCOME_UNKNOWN.
+// Remove permanently removes a node from the cluster. If that is the leader itself, it transfers leadership and asks its
+// successor to do the removal.
+//
+// Remove is rejected if the remaining voters that respond would not be a quorum, unless force is set. A forced removal
+// may be rolled back, and may leave the cluster without a leader until those voters respond.
+//
+// The error is ErrNotLeader, or an *ops.Error with INVALID_REQUEST or OUTCOME_UNKNOWN.
 func (n *Node) Remove(ctx context.Context, id string, force bool) error {
 	return n.members.remove(ctx, id, force)
 }
 
+// remove implements Node.Remove.
 func (m *members) remove(ctx context.Context, id string, force bool) error {
-	if m.leadership.leading() == nil {
+	if m.leadership.activeTerm() == nil {
 		return ErrNotLeader
 	}
 	self := false
-	err := m.changeAlone(ctx, func(ctx context.Context) error {
-		targets, err := m.removable(ctx, id, force)
+	err := m.withMembershipLock(ctx, func(ctx context.Context) error {
+		targets, err := m.checkRemovable(ctx, id, force)
+		// The newest directory is removed first. If the older one went first and the leader then failed, its replacement
+		// would be left as an ordinary learner, and be promoted.
 		for i := len(targets) - 1; i >= 0 && err == nil; i-- {
-			if self = targets[i].ID == m.id(); !self {
+			self = targets[i].ID == m.id()
+			if !self {
 				err = m.applyChange(ctx, removeServer(targets[i].ID, ""))
 			}
 		}
@@ -40,39 +46,43 @@ func (m *members) remove(ctx context.Context, id string, force bool) error {
 	return err
 }
 
-// removable is the directories under a name, the older first. At most one has a vote.
-func (m *members) removable(ctx context.Context, id string, force bool) ([]raft.Server, error) {
+// checkRemovable returns the servers with the node name id, oldest first, or INVALID_REQUEST if removing them is not
+// allowed. There are two while one data directory replaces another, and at most one of them is a voter.
+func (m *members) checkRemovable(ctx context.Context, id string, force bool) ([]raft.Server, error) {
 	servers := m.servers()
-	targets := called(servers, id)
+	targets := serversNamed(servers, id)
 	if len(targets) == 0 {
-		return nil, invalid("node_id: %q is not a member", id)
+		return nil, invalidRequest("node_id: %q is not a member", id)
 	}
 	for _, voter := range voters(targets) {
 		if len(voters(servers)) == 1 {
-			return nil, invalid("node_id: %s is the only voter", id)
+			return nil, invalidRequest("node_id: %s is the only voter", id)
 		}
-		if !force && (!m.outvotes(servers, voter.ID) || !m.quorumAnswersWithout(ctx, servers, voter.ID)) {
-			return nil, invalid("node_id: without %s, the reachable voters are not a quorum; start the others first, or force it", id)
+		if !force && (!m.hasQuorumWithout(servers, voter.ID) || !m.quorumRespondsWithout(ctx, servers, voter.ID)) {
+			return nil, invalidRequest("node_id: without %s, the reachable voters are not a quorum; "+
+				"start the others first, or force it", id)
 		}
 	}
 	return targets, nil
 }
 
-// quorumAnswersWithout asks the other voters now. The polls take seconds to notice one that has died, and a removal in that time
-// would leave a configuration that can elect no leader.
-func (m *members) quorumAnswersWithout(ctx context.Context, servers []raft.Server, id raft.ServerID) bool {
+// quorumRespondsWithout probes the voters other than id, and reports whether a quorum of them responds. The regular
+// polls take seconds to notice a dead voter, and a removal in that time could leave a configuration that cannot elect a
+// leader.
+func (m *members) quorumRespondsWithout(ctx context.Context, servers []raft.Server, id raft.ServerID) bool {
 	left := slices.DeleteFunc(voters(servers), func(s raft.Server) bool { return s.ID == id })
-	answers := inParallel(left, func(s raft.Server) bool {
+	responses := inParallel(left, func(s raft.Server) bool {
 		if s.ID == m.id() {
 			return true
 		}
-		_, err := m.answersAt(ctx, s.ID)
+		_, err := m.probeMember(ctx, s.ID)
 		return err == nil
 	})
-	return count(answers, func(answered bool) bool { return answered }) > len(left)/2
+	return count(responses, func(responded bool) bool { return responded }) > len(left)/2
 }
 
-// removeSelf hands over, and asks the next leader to remove this node.
+// removeSelf transfers leadership, and then asks the new leader to remove this node. It retries until that leader is
+// known and active, for at most changeTimeout.
 func (m *members) removeSelf(ctx context.Context, force bool) error {
 	if err := m.transfer(ctx, ""); err != nil {
 		return err
@@ -82,16 +92,16 @@ func (m *members) removeSelf(ctx context.Context, force bool) error {
 	for {
 		_, leader := m.raft.LeaderWithID()
 		if leader != "" && leader != m.id() {
-			said, err := m.askMember(ctx, leader, controlRequest{Verb: verbRemove, ID: m.config.NodeID, Force: force})
+			response, err := m.askMember(ctx, leader, controlRequest{Verb: verbRemove, ID: m.config.NodeID, Force: force})
 			switch {
-			case err == nil && said.Error == nil:
+			case err == nil && response.Error == nil:
 				return nil
-			case err == nil && !errors.Is(said.Error, ErrNotLeader) && said.Error.Code != ops.NoLeader:
-				return said.Error
+			case err == nil && !errors.Is(response.Error, ErrNotLeader) && response.Error.Code != ops.NoLeader:
+				return response.Error
 			}
 		}
 		if err := sleep.For(ctx, barrierRetry); err != nil {
-			return unknown("leadership was transferred; the next leader did not remove %s: %v", m.config.NodeID, err)
+			return outcomeUnknown("leadership was transferred; the next leader did not remove %s: %v", m.config.NodeID, err)
 		}
 	}
 }

@@ -10,12 +10,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// nodeReport is what a node says of itself, and of the cluster as it knows it.
+// nodeReport is a node's response to verbReport: its own status, and its view of the cluster. Nodes of different
+// releases exchange it as JSON.
 type nodeReport struct {
 	peer.Party
 	HTTPAddr  string `json:"http_addr,omitempty"`
 	HTTPSAddr string `json:"https_addr,omitempty"`
-	Problem   string `json:"problem,omitempty"` // why it, or its broker, has stopped
+	Problem   string `json:"problem,omitempty"` // why the node, or its broker, has stopped
 	Removed   bool   `json:"removed,omitempty"`
 
 	Role         string        `json:"role"`
@@ -24,45 +25,46 @@ type nodeReport struct {
 	LastIndex    uint64        `json:"last_index"`
 	CommitIndex  uint64        `json:"commit_index"`
 	AppliedIndex uint64        `json:"applied_index"`
-	FeatureLevel uint64        `json:"feature_level"` // supported
+	FeatureLevel uint64        `json:"feature_level"` // the highest that it supports
 	ClockMs      int64         `json:"clock_ms"`
-	SteadyMs     *int64        `json:"steady_ms,omitempty"` // for how long its clock was not set; older releases do not say
+	SteadyMs     *int64        `json:"steady_ms,omitempty"` // time since its clock last jumped; older releases omit it
 	DiskFree     int64         `json:"disk_free_bytes"`
-	Unfit        unfitKind     `json:"unfit,omitempty"`       // why it should not lead
-	Unread       bool          `json:"unread,omitempty"`      // see readers
-	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // the latest
+	Unfit        unfitKind     `json:"unfit,omitempty"`       // why it should not be the leader
+	Unread       bool          `json:"unread,omitempty"`      // it has no readers: see readActivity
+	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // its most recent state digests
 
-	CutOff *cutOff `json:"cut_off,omitempty"` // older releases do not say
+	CutOff *cutOff `json:"cut_off,omitempty"` // older releases omit it
 
 	Store      StoreReport `json:"object_store,omitzero"`
-	MayNotForm bool        `json:"may_not_form,omitempty"` // while it has no cluster: see Config.MayForm
+	MayNotForm bool        `json:"may_not_form,omitempty"` // Config.MayForm has not agreed; only meaningful without a cluster
 
-	Peers []Peer `json:"peers,omitempty"` // what it was started with
-	// Servers is raft's committed configuration, or the latest while the node does
-	// not know what is committed. A node that joined by one that is undone again
-	// would count as removed.
+	Peers []Peer `json:"peers,omitempty"` // its Config.Peers
+	// Servers is the committed configuration, or the latest one if the node knows no committed one yet. A node that
+	// joined because of an uncommitted configuration would count as removed if that were rolled back.
 	Servers []server         `json:"servers,omitempty"`
-	Doubt   *store.TierDoubt `json:"tier_doubt,omitempty"` // its note, which nodes that join copy
-	// Caller is what the leader says of who asked.
-	Caller standing `json:"caller,omitempty"`
+	Doubt   *store.TierDoubt `json:"tier_doubt,omitempty"` // its rollback note, which joining nodes copy
+	// Caller is the membership status of the node that requested the report.
+	Caller membershipStatus `json:"caller,omitempty"`
 }
 
-// steady is for how long the node's clock was not set. One that does not say is believed.
-func (r *nodeReport) steady() time.Duration {
+// stableFor returns the time since the node's clock last jumped. The clock of an older release, which does not report
+// that, is trusted.
+func (r *nodeReport) stableFor() time.Duration {
 	if r.SteadyMs == nil {
-		return longestGrace
+		return maxGraceWait
 	}
 	return time.Duration(*r.SteadyMs) * time.Millisecond
 }
 
-// server is one line of raft's configuration.
+// server is one member of raft's configuration, as it appears in a nodeReport.
 type server struct {
 	ID    raft.ServerID `json:"id"`
 	Addr  string        `json:"addr"`
 	Voter bool          `json:"voter"`
 }
 
-// leader is the leader that a report names, as a member is known to others.
+// leader returns the name and address of the leader that the report names. It returns false if there is none, or its
+// address is not usable.
 func (r *nodeReport) leader() (Peer, bool) {
 	for _, s := range r.Servers {
 		if s.ID == r.Leader {
@@ -72,33 +74,49 @@ func (r *nodeReport) leader() (Peer, bool) {
 	return Peer{}, false
 }
 
-// standing is where a node stands with the leader that says so.
-type standing string
+// membershipStatus tells the requester of a report whether it is a member.
+type membershipStatus string
 
 const (
-	standsUnknown standing = ""
-	standsMember  standing = "member"
-	standsRemoved standing = "removed" // of this cluster, and surely no longer a member
+	statusUnknown membershipStatus = ""
+	statusMember  membershipStatus = "member"
+	statusRemoved membershipStatus = "removed" // it belongs to this cluster, and its removal is committed
 )
 
+// report builds this node's report for the requester from.
 func (n *Node) report(from peer.Party) *nodeReport {
 	_, leader := n.raft.LeaderWithID()
-	clock, steady, _ := n.wall.Read()
+	clock, steady, _ := n.wallClock.Read()
 	steadyMs := steady.Milliseconds()
 	r := &nodeReport{
-		Party: n.self(), HTTPAddr: n.config.HTTPAdvertise, HTTPSAddr: n.config.HTTPSAdvertise, Removed: n.identity.Load().Removed,
-		Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(), Leader: leader,
-		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
-		FeatureLevel: n.config.featureLevel, ClockMs: clock, SteadyMs: &steadyMs, DiskFree: diskFree(n.config.DataDir),
-		Peers: n.config.Peers, Caller: n.standing(from), Doubt: n.identity.Load().Doubt, Store: n.StoreReport(), Unread: n.unread(),
-		MayNotForm: n.config.MayForm != nil && !n.members.mayForm.Load(), CutOff: n.members.cutOff.Load(),
+		Party:        n.self(),
+		HTTPAddr:     n.config.HTTPAdvertise,
+		HTTPSAddr:    n.config.HTTPSAdvertise,
+		Removed:      n.identity.Load().Removed,
+		Role:         roleNames[n.raft.State()],
+		Term:         n.raft.CurrentTerm(),
+		Leader:       leader,
+		LastIndex:    n.raft.LastIndex(),
+		CommitIndex:  n.raft.CommitIndex(),
+		AppliedIndex: n.fsm.Applied(),
+		FeatureLevel: n.config.featureLevel,
+		ClockMs:      clock,
+		SteadyMs:     &steadyMs,
+		DiskFree:     diskFree(n.config.DataDir),
+		Peers:        n.config.Peers,
+		Caller:       n.membershipOf(from),
+		Doubt:        n.identity.Load().Doubt,
+		Store:        n.StoreReport(),
+		Unread:       n.hasNoReaders(),
+		MayNotForm:   n.config.MayForm != nil && !n.members.mayForm.Load(),
+		CutOff:       n.members.cutOff.Load(),
 	}
-	if reason := n.health.hostUnfit(time.Now()); reason != nil {
+	if reason := n.health.checkHost(time.Now()); reason != nil {
 		r.Unfit = reason.kind
 	}
 	if err := n.Err(); err != nil {
 		r.Problem = err.Error()
-	} else if n.retired.Load() {
+	} else if n.retiring.Load() {
 		r.Problem = "its removal has begun, and stops its broker"
 	}
 	r.Checkpoints = n.divergence.checkpoints.all()
@@ -112,23 +130,25 @@ func (n *Node) report(from peer.Party) *nodeReport {
 	return r
 }
 
-// standing is sure of what it says only on a leader past its barrier, and of a
-// configuration that is committed.
-func (n *Node) standing(from peer.Party) standing {
+// membershipOf returns the membership status of from.
+func (n *Node) membershipOf(from peer.Party) membershipStatus {
 	committed, index := n.fsm.Members()
+	// Invariant: statusRemoved is reported only when it is certain, because the receiver then leaves the cluster
+	// permanently. That takes an active leader, which has applied all earlier configurations, and absence from both the
+	// latest and the committed configuration. An uncommitted removal can still be rolled back.
 	switch _, member := findServer(n.servers(), from.ServerID()); {
 	case member:
-		return standsMember
-	case from.Cluster != n.identity.Load().Cluster || n.leadership.leading() == nil || index == 0:
-		return standsUnknown
+		return statusMember
+	case from.Cluster != n.identity.Load().Cluster || n.leadership.activeTerm() == nil || index == 0:
+		return statusUnknown
 	}
 	if _, member := findServer(committed.Servers, from.ServerID()); member {
-		return standsUnknown
+		return statusUnknown
 	}
-	return standsRemoved
+	return statusRemoved
 }
 
-// diskFree is what users may still write to dir's file system, -1 when unknown.
+// diskFree returns the bytes available to unprivileged users in dir's file system, or -1 if that is unknown.
 func diskFree(dir string) int64 {
 	var s syscall.Statfs_t
 	if err := syscall.Statfs(dir, &s); err != nil {

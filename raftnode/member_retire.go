@@ -6,18 +6,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// HandleRetire sets what this node does before it is removed, while it still gets the log. retire begins that work unless it
-// has begun, and reports without blocking whether it is done.
-func (n *Node) HandleRetire(retire func() (done bool)) { n.retire.Store(&retire) }
+// HandleRetire sets the function that prepares this node for its removal, while it still receives the log. retire must
+// start that work unless it has already started, and report without blocking whether it is done.
+func (n *Node) HandleRetire(retire func() (done bool)) { n.retireHandler.Store(&retire) }
 
-// Retire asks a member to get ready for its removal, and reports whether it is. Repeat the call until then. A member that cannot
-// be reached, or whose version does not know the request, is ready. The errors are those with which Remove would be rejected,
-// and the member is then not asked.
+// Retire asks a member to prepare for its removal, and reports whether it is ready. Repeat the call until it is. A
+// member that is unreachable, or whose version does not know the request, counts as ready. If Remove would be rejected,
+// Retire returns the same error and does not contact the member.
 func (n *Node) Retire(ctx context.Context, id string, force bool) (ready bool, err error) {
-	if n.members.leadership.leading() == nil {
+	if n.members.leadership.activeTerm() == nil {
 		return false, ErrNotLeader
 	}
-	targets, err := n.members.removable(ctx, id, force)
+	targets, err := n.members.checkRemovable(ctx, id, force)
 	if err != nil {
 		return false, err
 	}
@@ -28,24 +28,26 @@ func (n *Node) Retire(ctx context.Context, id string, force bool) (ready bool, e
 	return ready, nil
 }
 
+// retireMember implements Retire for one server.
 func (n *Node) retireMember(ctx context.Context, id raft.ServerID) (ready bool) {
 	if id == n.members.id() {
 		return n.retireSelf()
 	}
-	if !n.members.reachable(id) {
+	if !n.members.isReachable(id) {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
-	said, err := n.members.askMember(ctx, id, controlRequest{Verb: verbRetire})
-	return err == nil && !said.Retiring
+	response, err := n.members.askMember(ctx, id, controlRequest{Verb: verbRetire})
+	return err == nil && !response.Retiring
 }
 
+// retireSelf calls the HandleRetire function, and reports whether this node is ready to be removed.
 func (n *Node) retireSelf() (done bool) {
-	retire := n.retire.Load()
+	retire := n.retireHandler.Load()
 	if retire == nil {
 		return true
 	}
-	n.retired.Store(true)
+	n.retiring.Store(true)
 	return (*retire)()
 }

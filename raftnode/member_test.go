@@ -53,7 +53,7 @@ func (c *cluster) heard() {
 	c.t.Helper()
 	leader := c.nodes[c.leader()]
 	for _, i := range c.followers() {
-		eventually(c.t, func() bool { return leader.members.reachable(c.nodes[i].id()) }, "was asked")
+		eventually(c.t, func() bool { return leader.members.isReachable(c.nodes[i].id()) }, "was asked")
 	}
 }
 
@@ -111,9 +111,9 @@ func TestWhoMayNotJoin(t *testing.T) {
 	requireCode(t, join(Peer{ID: "n7", Addr: freeAddr(t)}), ops.InvalidRequest)
 	older := *c.nodes[c.followers()[0]].report(leader.self())
 	older.Cluster, older.NodeID, older.FeatureLevel = peer.ClusterID{}, "n8", ops.FeatureLevel-1
-	require.ErrorContains(t, leader.members.mayJoin(&older), "node n8 runs a version that supports feature level")
+	require.ErrorContains(t, leader.members.checkJoinable(&older), "node n8 runs a version that supports feature level")
 	older.FeatureLevel++
-	require.NoError(t, leader.members.mayJoin(&older))
+	require.NoError(t, leader.members.checkJoinable(&older))
 	c.voters("n1", "n2", "n3")
 
 	follower := c.nodes[c.followers()[0]]
@@ -147,11 +147,11 @@ func TestPromotionOnlyWhenCaughtUp(t *testing.T) {
 	_, err := leader.Join(t.Context(), Peer{ID: "n4", Addr: c.configs[at].RaftAddr})
 	require.NoError(t, err)
 	eventually(t, func() bool { return leader.members.polls.of(c.nodes[at].id()).report != nil }, "it is asked")
-	first := leader.members.polls.of(c.nodes[at].id()).at
+	first := leader.members.polls.of(c.nodes[at].id()).respondedAt
 	eventually(t, func() bool {
 		p := leader.members.polls.of(c.nodes[at].id())
-		require.Zero(t, p.caughtUp)
-		return p.at.Sub(first) > 5*leader.config.pollInterval
+		require.Zero(t, p.caughtUpCount)
+		return p.respondedAt.Sub(first) > 5*leader.config.pollInterval
 	}, "it answers")
 	require.Equal(t, "learner", c.status()["n4"].Role)
 	release()
@@ -195,7 +195,7 @@ func TestNodeThatIsWipedAndStartedAtOnceIsNotRemovedAgain(t *testing.T) {
 	createTopic(t, c.nodes[c.leader()])
 	wiped := c.followers()[0]
 	old := c.nodes[wiped].id()
-	eventually(t, func() bool { return c.nodes[c.leader()].members.reachable(old) }, "the leader has heard it")
+	eventually(t, func() bool { return c.nodes[c.leader()].members.isReachable(old) }, "the leader has heard it")
 	c.wipe(wiped)
 	n := c.start(wiped)
 	eventually(t, func() bool { return len(c.nodes[c.leader()].servers()) == 4 }, "it rejoins")
@@ -334,9 +334,9 @@ func TestLeaderThatANodeWasNotToldOf(t *testing.T) {
 	c.voters("n1", "n2", "n3", "n4")
 	lost := 0
 	eventually(t, func() bool { // the hand-over may end after it was given up
-		return c.nodes[c.leader()].Transfer(t.Context(), "n4") == nil || c.nodes[at].leadership.leading() != nil
+		return c.nodes[c.leader()].Transfer(t.Context(), "n4") == nil || c.nodes[at].leadership.activeTerm() != nil
 	}, "n4 takes over")
-	eventually(t, func() bool { return c.nodes[at].leadership.leading() != nil }, "n4 leads")
+	eventually(t, func() bool { return c.nodes[at].leadership.activeTerm() != nil }, "n4 leads")
 	c.wipe(lost)
 	ready(t, c.start(lost))
 	c.voters("n2", "n3", "n4", "n1")
@@ -401,9 +401,9 @@ func TestTransfer(t *testing.T) {
 	requireCode(t, c.nodes[leader].Transfer(t.Context(), "n9"), ops.InvalidRequest)
 	requireCode(t, c.nodes[leader].Transfer(t.Context(), c.configs[leader].NodeID), ops.InvalidRequest)
 	require.NoError(t, c.nodes[leader].Transfer(t.Context(), c.configs[to].NodeID))
-	eventually(t, func() bool { return c.nodes[to].leadership.leading() != nil }, "it leads")
+	eventually(t, func() bool { return c.nodes[to].leadership.activeTerm() != nil }, "it leads")
 	c.status()
-	eventually(t, func() bool { return c.nodes[to].members.reachable(c.nodes[leader].id()) }, "it has asked the others")
+	eventually(t, func() bool { return c.nodes[to].members.isReachable(c.nodes[leader].id()) }, "it has asked the others")
 	require.NoError(t, c.nodes[to].Transfer(t.Context(), ""))
 	require.NotEqual(t, to, c.leader())
 }
@@ -428,12 +428,12 @@ func TestSuccessorIsAVoterThatIsFit(t *testing.T) {
 	}
 	free[others[1]].Store(10) // of two whose logs end alike the one that was taken
 	eventually(t, heard("", unfitSpace), "the leader has heard of it")
-	to, err := leader.members.successor(t.Context(), "")
+	to, err := leader.members.chooseSuccessor(t.Context(), "")
 	require.NoError(t, err)
 	require.Equal(t, c.nodes[others[0]].id(), to.ID)
 	free[others[0]].Store(10)
 	eventually(t, heard(unfitSpace, unfitSpace), "no other is fit")
-	to, err = leader.members.successor(t.Context(), "")
+	to, err = leader.members.chooseSuccessor(t.Context(), "")
 	require.NoError(t, err)
 	require.NotEmpty(t, to.ID, "one that is not fit is better than none")
 }
@@ -451,7 +451,7 @@ func TestTransferToASilentVoterDoesNotHoldUpWrites(t *testing.T) {
 	mustCommit(t, leader, "b", 0)
 	ready(t, c.start(silent))
 	eventually(t, func() bool { // the hand-over may end after it was given up
-		return leader.Transfer(t.Context(), c.configs[silent].NodeID) == nil || c.nodes[silent].leadership.leading() != nil
+		return leader.Transfer(t.Context(), c.configs[silent].NodeID) == nil || c.nodes[silent].leadership.activeTerm() != nil
 	}, "it takes over once it is back")
 }
 

@@ -10,83 +10,91 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// members is who belongs to the cluster, what they say of themselves, and how they come and go.
+// members manages the cluster's membership: forming and joining, polling the other members, and changing raft's
+// configuration.
 type members struct {
 	*core
 	leadership *leadership
 
-	polls    polls
-	changing chan struct{}          // held by who changes the configuration
-	waiting  atomic.Pointer[string] // why this node is not part of a cluster yet, or who refuses it
-	removed  chan struct{}          // closed when the node finds that it is no member any more
-	mayForm  atomic.Bool            // Config.MayForm has agreed
-	cutOff   atomic.Pointer[cutOff] // nil unless this node cannot connect to its leader
+	polls polls
+	// changeLock is the membership lock: see withMembershipLock. It is a channel of capacity one, so that the wait for
+	// it can time out. It is held across network calls and proposals, and is therefore taken before polls.mu,
+	// inFlight.mu and every other mutex that those use.
+	changeLock chan struct{}
+	waitReason atomic.Pointer[string] // why this node has not joined yet, or why others reject its connections
+	removed    chan struct{}          // closed when this node learns that it has been removed
+	mayForm    atomic.Bool            // the last call of Config.MayForm returned nil
+	cutOff     atomic.Pointer[cutOff] // nil unless this node cannot connect to its leader
 }
 
 func newMembers(c *core, l *leadership) *members {
-	return &members{core: c, leadership: l, changing: make(chan struct{}, 1), removed: make(chan struct{})}
+	return &members{core: c, leadership: l, changeLock: make(chan struct{}, 1), removed: make(chan struct{})}
 }
 
-// tolerated is how many of the voters that take entries a majority can do without.
-func (m *members) tolerated(servers []raft.Server) int {
+// failuresTolerated returns how many of the voters that are replicating can fail before the quorum is lost.
+func (m *members) failuresTolerated(servers []raft.Server) int {
 	all := voters(servers)
-	return max(0, count(all, m.takesEntries)-(len(all)/2+1))
+	return max(0, count(all, m.isReplicating)-(len(all)/2+1))
 }
 
-// outvotes says whether the voters that take entries are a majority once id is gone.
-func (m *members) outvotes(servers []raft.Server, id raft.ServerID) bool {
+// hasQuorumWithout reports whether the replicating voters would be a quorum of the configuration without id. It is based
+// on the last polls.
+func (m *members) hasQuorumWithout(servers []raft.Server, id raft.ServerID) bool {
 	left := slices.DeleteFunc(voters(servers), func(s raft.Server) bool { return s.ID == id })
-	take := count(left, m.takesEntries)
-	rest := len(left)
-	return take > rest/2
+	replicating := count(left, m.isReplicating)
+	total := len(left)
+	return replicating > total/2
 }
 
-// reachable says whether the member answered lately.
-func (m *members) reachable(id raft.ServerID) bool {
-	return id == m.id() || time.Since(m.polls.of(id).at) < m.silentAfter()
+// isReachable reports whether the member is this node, or has responded to a recent poll.
+func (m *members) isReachable(id raft.ServerID) bool {
+	return id == m.id() || time.Since(m.polls.of(id).respondedAt) < m.unreachableAfter()
 }
 
-// takesEntries says whether the member answers, and its log has what was committed some polls ago.
-func (m *members) takesEntries(s raft.Server) bool {
-	return m.reachable(s.ID) && m.lag(s.ID) < m.silentAfter()
+// isReplicating reports whether the member is reachable and its log is not lagging, so that it counts towards commits.
+func (m *members) isReplicating(s raft.Server) bool {
+	return m.isReachable(s.ID) && m.lag(s.ID) < m.unreachableAfter()
 }
 
-// lag is for how long the log of another member has lacked something that was committed.
+// lag returns how long the member's log has been missing committed entries.
 func (m *members) lag(id raft.ServerID) time.Duration {
 	p := m.polls.of(id)
 	return p.replication.lag(time.Now())
 }
 
-// silentAfter leaves room for one attempt that times out.
-func (m *members) silentAfter() time.Duration {
+// unreachableAfter returns how long a member may be silent, or lag, before it is no longer counted on. It allows for one
+// poll that times out.
+func (m *members) unreachableAfter() time.Duration {
 	return silentPolls*m.config.pollInterval + controlTimeout
 }
 
-// soleVoter says that there is nobody to make way for.
-func (m *members) soleVoter() bool { return len(voters(m.servers())) <= 1 }
+// isSoleVoter reports whether the cluster has at most one voter, so that a leader has no possible successor.
+func (m *members) isSoleVoter() bool { return len(voters(m.servers())) <= 1 }
 
-// peersByName are the other members. While one replaces another of its name, that is
-// the one which answered last.
+// peersByName maps the names of the other members to their server IDs. While two data directories share a name, it picks
+// the one that responded last.
 func (m *members) peersByName(servers []raft.Server) map[string]raft.ServerID {
 	byName := map[string]raft.ServerID{}
-	for _, s := range m.others(servers) {
+	for _, s := range m.otherServers(servers) {
 		name := peer.NameOf(s.ID)
-		if other, twice := byName[name]; !twice || m.polls.of(s.ID).at.After(m.polls.of(other).at) {
+		if other, twice := byName[name]; !twice || m.polls.of(s.ID).respondedAt.After(m.polls.of(other).respondedAt) {
 			byName[name] = s.ID
 		}
 	}
 	return byName
 }
 
+// voters returns the voting members of servers, in a new slice.
 func voters(servers []raft.Server) []raft.Server {
 	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
 }
 
-// called is the directories under a name, of which there are two while one replaces the other.
-func called(servers []raft.Server, name string) []raft.Server {
+// serversNamed returns the servers with the given node name. There are two while one data directory replaces another.
+func serversNamed(servers []raft.Server, name string) []raft.Server {
 	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return peer.NameOf(s.ID) != name })
 }
 
+// count returns the number of elements for which counts returns true.
 func count[T any](all []T, counts func(T) bool) (n int) {
 	for _, one := range all {
 		if counts(one) {
@@ -96,6 +104,7 @@ func count[T any](all []T, counts func(T) bool) (n int) {
 	return n
 }
 
+// findServer returns the server with the given ID, and reports whether there is one.
 func findServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
 	for _, s := range servers {
 		if s.ID == id {
@@ -105,7 +114,7 @@ func findServer(servers []raft.Server, id raft.ServerID) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-// peersOf is the members as the command line takes them.
+// peersOf converts raft servers to node names and addresses.
 func peersOf(servers []raft.Server) []Peer {
 	peers := make([]Peer, len(servers))
 	for i, s := range servers {

@@ -12,8 +12,8 @@ import (
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 )
 
-// metrics of one node. None has a label whose values grow with topics, partitions
-// or clients.
+// metrics holds the counters and histograms of one node. No label has values that grow with the number of topics,
+// partitions or clients.
 type metrics struct {
 	registerer prometheus.Registerer
 	collectors []prometheus.Collector
@@ -38,55 +38,56 @@ type metrics struct {
 }
 
 var (
-	// From a cached read to a disk that hangs, in steps of two: one fsync takes
-	// 0.2 to 20 ms on what people run this on.
+	// ioSeconds ranges from a cached read to a hung disk, in factors of two. One fsync typically takes 0.2 to 20 ms.
 	ioSeconds = prometheus.ExponentialBuckets(0.000_05, 2, 18)
-	// From an empty state to one of some gigabytes.
+	// copySeconds ranges from copying an empty state to copying several gigabytes.
 	copySeconds = prometheus.ExponentialBuckets(0.01, 3, 10)
-	// From the smallest entry to the largest one allowed by default, 1 MiB.
+	// entrySizes ranges from the smallest entry to the default limit of 1 MiB.
 	entrySizes = prometheus.ExponentialBuckets(64, 4, 8)
-	// Up to MaxAppendEntries' largest value.
+	// batchSizes ranges up to the largest valid MaxAppendEntries.
 	batchSizes = prometheus.ExponentialBuckets(1, 2, 11)
 )
 
+// newMetrics creates the node's counters and histograms. They are not exported until register is called.
 func newMetrics(registerer prometheus.Registerer) *metrics {
 	m := &metrics{
-		registerer:   registerer,
-		yields:       counters("cpnode_leader_yields_total", "Times this node stepped down as leader, by reason.", "reason"),
-		proposals:    counters("cpnode_proposals_total", "Log entries proposed, by outcome.", "outcome"),
-		reads:        counters("cpnode_reads_total", "Reads of this node's state, by consistency and outcome.", "consistency", "outcome"),
-		entryBytes:   histogram("cpnode_entry_bytes", "Size of proposed log entries.", entrySizes),
-		batchEntries: histogram("cpnode_apply_batch_entries", "Log entries applied per batch.", batchSizes),
-		applySeconds: histogram("cpnode_apply_duration_seconds", "Time to apply the log entries of one batch.", ioSeconds),
+		registerer: registerer,
+		yields:     newCounterVec("cpnode_leader_yields_total", "Times this node stepped down as leader, by reason.", "reason"),
+		proposals:  newCounterVec("cpnode_proposals_total", "Log entries proposed, by outcome.", "outcome"),
+		reads: newCounterVec("cpnode_reads_total", "Reads of this node's state, by consistency and outcome.",
+			"consistency", "outcome"),
+		entryBytes:   newHistogram("cpnode_entry_bytes", "Size of proposed log entries.", entrySizes),
+		batchEntries: newHistogram("cpnode_apply_batch_entries", "Log entries applied per batch.", batchSizes),
+		applySeconds: newHistogram("cpnode_apply_duration_seconds", "Time to apply the log entries of one batch.", ioSeconds),
 		logSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "cpnode_raft_log_duration_seconds",
 			Help: "Duration of raft log calls, by kind.", Buckets: ioSeconds}, []string{"op"}),
-		confirmations: counters("cpnode_leader_confirmations_total", "Rounds of leadership confirmation for linearizable "+
+		confirmations: newCounterVec("cpnode_leader_confirmations_total", "Rounds of leadership confirmation for linearizable "+
 			"reads, by outcome.", "outcome"),
-		confirmTime: histogram("cpnode_leader_confirmation_duration_seconds",
+		confirmTime: newHistogram("cpnode_leader_confirmation_duration_seconds",
 			"Duration of one round of leadership confirmation.", ioSeconds),
-		persistTime:  histogram("cpnode_snapshot_duration_seconds", "Time to take a snapshot of the state.", ioSeconds),
+		persistTime:  newHistogram("cpnode_snapshot_duration_seconds", "Time to take a snapshot of the state.", ioSeconds),
 		persistFails: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_snapshot_failures_total", Help: "Failed snapshots."}),
 		persistedAt: newGauge("cpnode_snapshot_last_success_timestamp_seconds", "Time of this node's last snapshot, in Unix time; "+
 			"0 if none since startup."),
 		replacedAt: newGauge("cpnode_state_replaced_timestamp_seconds", "Time when this node set aside its corrupt or "+
 			"diverged state, in Unix time; 0 if not since startup."),
-		syncTime: histogram("cpnode_state_sync_duration_seconds",
+		syncTime: newHistogram("cpnode_state_sync_duration_seconds",
 			"Duration of syncing the state to disk, excluding snapshots.", ioSeconds),
 		eraseErrors: prometheus.NewCounter(prometheus.CounterOpts{Name: "cpnode_state_erasure_failures_total",
 			Help: "Failed rounds of removing deleted records from this node's raft log and state file."}),
-		restoreTime: histogram("cpnode_restore_duration_seconds", "Time to install a snapshot as the state.", copySeconds),
+		restoreTime: newHistogram("cpnode_restore_duration_seconds", "Time to install a snapshot as the state.", copySeconds),
 	}
 	m.collectors = []prometheus.Collector{
 		m.yields, m.proposals, m.reads, m.entryBytes, m.batchEntries, m.applySeconds, m.logSeconds, m.confirmations, m.confirmTime,
 		m.persistTime, m.persistFails, m.persistedAt, m.replacedAt, m.syncTime, m.restoreTime, m.eraseErrors,
 	}
-	m.begin()
+	m.initSeries()
 	return m
 }
 
-// begin makes the counters that are 0 so far visible: of one that appears with its
-// first event, no rate shows that event.
-func (m *metrics) begin() {
+// initSeries creates the series of all known label values at zero. If a series appeared only with its first event,
+// rate() would miss that event.
+func (m *metrics) initSeries() {
 	for _, kind := range unfitKinds {
 		m.yields.WithLabelValues(string(kind))
 	}
@@ -105,7 +106,7 @@ func (m *metrics) begin() {
 	}
 }
 
-func counters(name, help string, labels ...string) *prometheus.CounterVec {
+func newCounterVec(name, help string, labels ...string) *prometheus.CounterVec {
 	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 }
 
@@ -113,11 +114,12 @@ func newGauge(name, help string) prometheus.Gauge {
 	return prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help})
 }
 
-func histogram(name, help string, buckets []float64) prometheus.Histogram {
+func newHistogram(name, help string, buckets []float64) prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets})
 }
 
-// register registers the node's metrics and more.
+// register registers the node's metrics and the additional collectors, if there is a Registerer. It remembers which
+// succeeded, for unregister.
 func (m *metrics) register(more []prometheus.Collector) error {
 	if m.registerer == nil {
 		return nil
@@ -131,13 +133,14 @@ func (m *metrics) register(more []prometheus.Collector) error {
 	return nil
 }
 
+// unregister removes what register added, so that a node can be opened again with the same Registerer.
 func (m *metrics) unregister() {
 	for _, c := range m.registered {
 		m.registerer.Unregister(c)
 	}
 }
 
-// gauges read the node when they are collected.
+// gauges returns the collectors that read their values from the node at each scrape.
 func (n *Node) gauges() []prometheus.Collector {
 	gauge := func(name, help string, read func() float64) prometheus.Collector {
 		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read)
@@ -149,8 +152,8 @@ func (n *Node) gauges() []prometheus.Collector {
 			return float64(n.network.Refusals())
 		}),
 		gauge("cpnode_raft_term", "Current raft term.", func() float64 { return float64(n.raft.CurrentTerm()) }),
-		gauge("cpnode_raft_leader", "1 on the leader.", func() float64 { return one(n.raft.State() == raft.Leader) }),
-		gauge("cpnode_raft_has_leader", "1 when a leader is known.", func() float64 { return one(n.LeaderID() != "") }),
+		gauge("cpnode_raft_leader", "1 on the leader.", func() float64 { return boolToFloat(n.raft.State() == raft.Leader) }),
+		gauge("cpnode_raft_has_leader", "1 when a leader is known.", func() float64 { return boolToFloat(n.LeaderID() != "") }),
 		gauge("cpnode_raft_last_index", "Last index in this node's raft log.", func() float64 { return float64(n.raft.LastIndex()) }),
 		gauge("cpnode_raft_commit_index", "Last index known to be committed.", func() float64 { return float64(n.raft.CommitIndex()) }),
 		gauge("cpnode_applied_index", "Last index applied to the state.", func() float64 { return float64(n.fsm.Applied()) }),
@@ -159,37 +162,40 @@ func (n *Node) gauges() []prometheus.Collector {
 		gauge("cpnode_raft_last_contact_seconds",
 			"Time since the last contact with the leader; 0 on the leader, -1 before first contact.", n.contactSeconds),
 		gauge("cpnode_raft_mute", "1 while this node suspends raft traffic so that the others elect a new leader.", func() float64 {
-			return one(n.transport.IsMute())
+			return boolToFloat(n.transport.IsMute())
 		}),
 		gauge("cpnode_raft_log_slow_seconds", "How long every write to the raft log has been slow.", n.slowSeconds),
 		gauge("cpnode_disk_free_bytes", "Free space in the data directory's file system; -1 when unknown.", func() float64 {
-			return float64(n.health.space.bytes.Load())
+			return float64(n.health.space.freeBytes.Load())
 		}),
 		gauge("cpnode_disk_min_free_bytes", "Value of disk.min.free.bytes: client writes are rejected below this much free "+
 			"space; 0 if disabled.", func() float64 { return float64(n.config.DiskMinFree) }),
 		gauge("cpnode_proposals_in_flight", "Proposed log entries awaiting a result.", func() float64 {
-			entries, _ := n.inFlight.now()
+			entries, _ := n.inFlight.usage()
 			return float64(entries)
 		}),
 		gauge("cpnode_proposals_in_flight_bytes", "Size of the proposed log entries awaiting a result.", func() float64 {
-			_, bytes := n.inFlight.now()
+			_, bytes := n.inFlight.usage()
 			return float64(bytes)
 		}),
 		gauge("cpnode_clock_offset_seconds", "On the leader: its clock minus the median of the voters' clocks.", n.clocks.skew),
 		gauge("cpnode_state_clock_ahead_seconds", "How far the cluster clock is ahead of this node's clock; new records are "+
-			"stamped with the later of the two.", func() float64 { return n.clocks.stateAhead().Seconds() }),
+			"stamped with the later of the two.", func() float64 { return n.clocks.clusterClockLead().Seconds() }),
 		gauge("cpnode_clock_deletion_wait_seconds", "Expected time until time-based retention resumes, after a clock jump or "+
-			"until clocks are confirmed stable; 0 if it is not paused.", func() float64 { return n.clocks.ages().wait.Seconds() }),
+			"until clocks are confirmed stable; 0 if it is not paused.", func() float64 { return n.clocks.checkAges().wait.Seconds() }),
 		gauge("cpnode_state_divergence", "1 once this node's state has diverged from the other nodes'.", func() float64 {
-			return one(n.identity.Load().Corrupt != "")
+			return boolToFloat(n.identity.Load().Corrupt != "")
 		}),
 		gauge("cpnode_storage_full", "1 while this node has no disk space for client writes.", func() float64 {
-			return one(n.health.space.low() != "")
+			return boolToFloat(n.health.space.shortageReason() != "")
 		}),
-		gauge("cpnode_node_failed", "1 once the node has stopped after a fatal error.", func() float64 { return one(n.Err() != nil) }),
+		gauge("cpnode_node_failed", "1 once the node has stopped after a fatal error.", func() float64 {
+			return boolToFloat(n.Err() != nil)
+		}),
 	}
 }
 
+// stalenessSeconds returns Staleness in seconds, or -1 if it is unknown.
 func (n *Node) stalenessSeconds() float64 {
 	if s := n.Staleness(); s != Unknown {
 		return s.Seconds()
@@ -197,6 +203,7 @@ func (n *Node) stalenessSeconds() float64 {
 	return -1
 }
 
+// contactSeconds returns the time since the last contact with a leader: 0 on the leader, and -1 before any contact.
 func (n *Node) contactSeconds() float64 {
 	last := n.raft.LastContact()
 	switch {
@@ -209,25 +216,28 @@ func (n *Node) contactSeconds() float64 {
 	}
 }
 
-func one(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-func (m *metrics) logTimed(op string, d time.Duration) {
+// observeLogCall records the duration of one call to the raft log.
+func (m *metrics) observeLogCall(op string, d time.Duration) {
 	m.logSeconds.WithLabelValues(op).Observe(d.Seconds())
 }
 
-func (m *metrics) yielded(kind unfitKind) { m.yields.WithLabelValues(string(kind)).Inc() }
+// countYield counts one occasion on which this node gave up leadership because it was unfit.
+func (m *metrics) countYield(kind unfitKind) { m.yields.WithLabelValues(string(kind)).Inc() }
 
+// slowSeconds returns how long appends to the raft log have been consistently slow.
 func (n *Node) slowSeconds() float64 {
 	run, _ := n.log.Slow(time.Now())
 	return run.Seconds()
 }
 
-// Outcomes of proposals, of reads, and of rounds of term questions.
+// These are the values of the outcome label of proposals, reads and ReadIndex rounds.
 const (
 	proposalDone       = "done"
 	proposalUnknown    = "unknown"
@@ -241,15 +251,15 @@ const (
 	roundFailed    = "failed"
 )
 
-// proposed counts one entry, or its refusal.
-func (m *metrics) proposed(err error) {
+// countProposal counts one proposed or rejected entry by its outcome.
+func (m *metrics) countProposal(err error) {
 	outcome := proposalDone
-	var answer *ops.Error
+	var opsErr *ops.Error
 	switch {
 	case err == nil:
-	case errors.As(err, &answer) && answer.Code == ops.OutcomeUnknown:
+	case errors.As(err, &opsErr) && opsErr.Code == ops.OutcomeUnknown:
 		outcome = proposalUnknown
-	case errors.As(err, &answer) && answer.Code == ops.Overloaded:
+	case errors.As(err, &opsErr) && opsErr.Code == ops.Overloaded:
 		outcome = proposalOverloaded
 	default:
 		outcome = proposalRefused
@@ -257,8 +267,8 @@ func (m *metrics) proposed(err error) {
 	m.proposals.WithLabelValues(outcome).Inc()
 }
 
-// read counts a read that could be answered, or not.
-func (m *metrics) read(level Level, err error) {
+// countRead counts one read by whether its consistency level was reached.
+func (m *metrics) countRead(level Level, err error) {
 	outcome := readDone
 	if err != nil {
 		outcome = readFailed
@@ -266,8 +276,8 @@ func (m *metrics) read(level Level, err error) {
 	m.reads.WithLabelValues(level.String(), outcome).Inc()
 }
 
-// confirmed counts one round of term questions.
-func (m *metrics) confirmed(d time.Duration, err error) {
+// observeConfirmation records the outcome and duration of one ReadIndex round.
+func (m *metrics) observeConfirmation(d time.Duration, err error) {
 	outcome := roundConfirmed
 	if err != nil {
 		outcome = roundFailed

@@ -9,7 +9,8 @@ import (
 	"github.com/cpnode/cpnode/fsm"
 )
 
-// timedFSM measures the state machine, which itself knows no clock.
+// timedFSM is the state machine as raft sees it. It adds timing metrics, because package fsm must not read a clock. It
+// also holds back raft's calls while a damaged state is being replaced.
 type timedFSM struct {
 	*fsm.FSM
 	node *Node
@@ -18,47 +19,51 @@ type timedFSM struct {
 // ApplyBatch implements raft.BatchingFSM.
 func (t *timedFSM) ApplyBatch(entries []*raft.Log) []any {
 	if err := t.node.repair.awaitState(); err != nil {
-		// raft may bring more before it has ended, and the state may be there by then.
+		// The node is stopping, and this batch is not applied. raft may deliver more batches before it has shut down,
+		// and the state may have arrived by then. End rejects those, because applying them after a gap would make this
+		// replica diverge.
 		t.End(entries[0].Index, err)
-		answers := make([]any, len(entries))
+		results := make([]any, len(entries))
 		for i, entry := range entries {
-			answers[i] = fsm.Result{Index: entry.Index, Err: err}
+			results[i] = fsm.Result{Index: entry.Index, Err: err}
 		}
-		return answers
+		return results
 	}
-	if late := t.node.config.Surroundings.Apply; late != nil {
-		late(entries[len(entries)-1].AppendedAt)
+	if hook := t.node.config.Surroundings.Apply; hook != nil {
+		hook(entries[len(entries)-1].AppendedAt)
 	}
 	start := time.Now()
-	answers := t.FSM.ApplyBatch(entries)
+	results := t.FSM.ApplyBatch(entries)
 	t.node.trace.Applied(entries[len(entries)-1].Index, start)
 	t.node.metrics.applySeconds.Observe(time.Since(start).Seconds())
 	t.node.metrics.batchEntries.Observe(float64(len(entries)))
-	return answers
+	return results
 }
 
-// Snapshot implements raft.FSM.
+// Snapshot implements raft.FSM. It fails while the state is being replaced, because raft would compact the log on the
+// basis of an empty state.
 func (t *timedFSM) Snapshot() (raft.FSMSnapshot, error) {
-	if err := t.node.repair.stateHere(); err != nil {
+	if err := t.node.repair.checkStateAvailable(); err != nil {
 		return nil, err
 	}
 	s, err := t.FSM.Snapshot()
 	return timedSnapshot{s, t.node.metrics}, err
 }
 
-// Restore implements raft.FSM.
+// Restore implements raft.FSM. A snapshot from the leader also completes a repair that is in progress.
 func (t *timedFSM) Restore(r io.ReadCloser) error {
-	t.node.repair.restoring.Lock()
-	defer t.node.repair.restoring.Unlock()
+	t.node.repair.restoreMu.Lock()
+	defer t.node.repair.restoreMu.Unlock()
 	start := time.Now()
 	err := t.FSM.Restore(r)
 	t.node.metrics.restoreTime.Observe(time.Since(start).Seconds())
 	if err != nil {
 		return err
 	}
-	return t.node.repair.stateArrived()
+	return t.node.repair.finishRepair()
 }
 
+// timedSnapshot adds metrics to a snapshot's Persist.
 type timedSnapshot struct {
 	raft.FSMSnapshot
 	metrics *metrics

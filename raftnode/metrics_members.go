@@ -6,9 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// memberCollector shows the members as the leader knows them; other nodes show only
-// how many there are. A member's name is the only label, so there are as many series
-// as members.
+// memberCollector exports the status of each member on the leader. Other nodes export only the number of members. The
+// member's name is the only label, so the number of series is bounded.
 type memberCollector struct{ node *Node }
 
 var (
@@ -43,20 +42,20 @@ func (c memberCollector) Collect(to chan<- prometheus.Metric) {
 	voting := len(voters(servers))
 	gauge(descMembers, float64(voting), "voter")
 	gauge(descMembers, float64(len(servers)-voting), "learner")
-	if n.leadership.leading() == nil {
+	if n.leadership.activeTerm() == nil {
 		return
 	}
-	gauge(descTolerated, float64(n.members.tolerated(servers)))
+	gauge(descTolerated, float64(n.members.failuresTolerated(servers)))
 	first, err := n.log.FirstIndex()
 	if err != nil {
 		return // the node is closing
 	}
-	commit := n.lastSeen(n.raft.CommitIndex())
+	commit := n.lastFSMIndex(n.raft.CommitIndex())
 	for name, id := range n.members.peersByName(servers) {
 		p := n.members.polls.of(id)
-		gauge(descPeerUp, one(n.members.reachable(id)), name)
-		gauge(descContact, p.silence(), name)
-		gauge(descLag, p.lag(commit), name)
+		gauge(descPeerUp, boolToFloat(n.members.isReachable(id)), name)
+		gauge(descContact, p.lastContactSeconds(), name)
+		gauge(descLag, p.lagEntries(commit), name)
 		gauge(descBehind, p.lagSeconds(), name)
 		if p.report != nil {
 			gauge(descMargin, float64(p.report.LastIndex+1)-float64(first), name)
@@ -64,15 +63,15 @@ func (c memberCollector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// silence is in seconds, -1 when there was no answer yet.
-func (p *poll) silence() float64 {
+// lastContactSeconds returns the time since the member's last response, or -1 if there was none.
+func (p *poll) lastContactSeconds() float64 {
 	if p.report == nil {
 		return -1
 	}
-	return time.Since(p.at).Seconds()
+	return time.Since(p.respondedAt).Seconds()
 }
 
-// lagSeconds is -1 when there was no answer yet.
+// lagSeconds returns how long the member's log has been missing committed entries, or -1 if it has not responded yet.
 func (p *poll) lagSeconds() float64 {
 	if p.report == nil {
 		return -1
@@ -80,9 +79,10 @@ func (p *poll) lagSeconds() float64 {
 	return p.replication.lag(time.Now()).Seconds()
 }
 
-// lag is what the member's state lacked when it was asked: of one that answers, the
-// entries that were committed since are not behind. Of one that does not, they are.
-func (p *poll) lag(commit uint64) float64 {
+// lagEntries returns how many committed entries the member has not applied, or -1 if it has not responded yet. A
+// responsive member is compared with the commit index at the time of its poll, so that later entries do not count as
+// lag. An unreachable one is compared with commit, the current index.
+func (p *poll) lagEntries(commit uint64) float64 {
 	if p.report == nil {
 		return -1
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// stateCollector reads the totals of the state, which cost one row, the trash, and the sizes
-// of the files each time it is asked.
+// stateCollector exports the totals of the state and the sizes of the node's files, which it reads at each scrape. The
+// totals are kept in one row, but the logs in the trash have to be counted.
 type stateCollector struct{ node *Node }
 
 var (
@@ -63,7 +63,7 @@ func (stateCollector) Describe(to chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector. What cannot be read is left out.
+// Collect implements prometheus.Collector. It omits the metrics that it cannot read.
 func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(desc *prometheus.Desc, v int64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(desc, prometheus.GaugeValue, float64(v), labels...)
@@ -127,7 +127,7 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 		gauge(descFileBytes, s.FileBytes, "state")
 		gauge(descFreeBytes, s.FreePages*s.PageBytes, "state")
 	}
-	if s, err := c.node.log.Size(); err == nil && c.node.log.Kind() != "" { // none on a LogDisk
+	if s, err := c.node.log.Size(); err == nil && c.node.log.Kind() != "" { // a LogDisk has no files
 		gauge(descFileBytes, s.File, "raft_log")
 		gauge(descFreeBytes, s.Free, "raft_log")
 		if c.node.log.Kind() == LogStoreWAL {
@@ -136,9 +136,11 @@ func (c stateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
+// transactions returns the metrics about Kafka transactions.
 func (c stateCollector) transactions(tx *store.ReadTx) ([]prometheus.Metric, error) {
 	meta := tx.Meta()
 	age := int64(0)
+	// The callback stops at the first open transaction, which is the oldest.
 	err := tx.OpenTransactions(func(_ string, t *store.Transaction) bool {
 		age = max(0, c.node.config.Now().UnixMilli()-t.StartedAt) / 1000
 		return false
@@ -156,7 +158,7 @@ func (c stateCollector) transactions(tx *store.ReadTx) ([]prometheus.Metric, err
 	}, err
 }
 
-// secondsSince is the age of a time in Unix ms, 0 of none.
+// secondsSince returns the age of a time in Unix milliseconds, or 0 if ms is 0.
 func (c stateCollector) secondsSince(ms int64) int64 {
 	if ms == 0 {
 		return 0

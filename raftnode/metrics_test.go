@@ -186,14 +186,14 @@ func TestMetricsOfPeers(t *testing.T) {
 // what was committed since, and one that does not answer is.
 func TestPeerLag(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, -1.0, (&poll{}).lag(10))
-	require.Equal(t, -1.0, (&poll{}).silence())
+	require.Equal(t, -1.0, (&poll{}).lagEntries(10))
+	require.Equal(t, -1.0, (&poll{}).lastContactSeconds())
 	p := &poll{report: &nodeReport{AppliedIndex: 5}, commit: 7}
-	require.Equal(t, 2.0, p.lag(10))
+	require.Equal(t, 2.0, p.lagEntries(10))
 	p.problem = "no answer"
-	require.Equal(t, 5.0, p.lag(10))
+	require.Equal(t, 5.0, p.lagEntries(10))
 	p.report.AppliedIndex = 12
-	require.Equal(t, 0.0, p.lag(10))
+	require.Equal(t, 0.0, p.lagEntries(10))
 }
 
 // While one directory replaces another of its name there is one series for the two.
@@ -201,7 +201,7 @@ func TestPeersByName(t *testing.T) {
 	t.Parallel()
 	n := single(t, nil)
 	n.members.polls.mu.Lock()
-	n.members.polls.all = map[raft.ServerID]*poll{"b/1": {at: time.Unix(1, 0)}, "b/2": {at: time.Unix(2, 0)}, "c/1": {}}
+	n.members.polls.all = map[raft.ServerID]*poll{"b/1": {respondedAt: time.Unix(1, 0)}, "b/2": {respondedAt: time.Unix(2, 0)}, "c/1": {}}
 	n.members.polls.mu.Unlock()
 	servers := []raft.Server{{ID: n.id()}, {ID: "b/1"}, {ID: "b/2"}, {ID: "c/1"}}
 	want := map[string]raft.ServerID{"b": "b/2", "c": "c/1"}

@@ -22,10 +22,10 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Node is one running node. Its methods may be called from any goroutine.
+// Node is one running node. Its methods are safe for concurrent use.
 //
-// Its parts know of those before them, not of those after, nor of the node: core, leadership,
-// members, clocks, health, and the rest.
+// A Node consists of components, each of which depends only on those declared before it, and none on the Node itself:
+// core, leadership, members, clocks, health, and the rest.
 type Node struct {
 	*core
 	leadership *leadership
@@ -36,32 +36,33 @@ type Node struct {
 	divergence *divergence
 	forwarding *forwarding
 
-	lock        *datadir.Lock
-	throttle    writeThrottle
-	trace       writetrace.Trace
-	confirmer   *confirmer
-	backups     atomic.Int32 // that are being read
-	note        atomic.Pointer[func() json.RawMessage]
-	retire      atomic.Pointer[func() bool]
-	retired     atomic.Bool // retire has been called
-	storeReport atomic.Pointer[StoreReport]
-	flusher     flusher
-	syncedFrom  atomic.Uint64 // the applied index when the last sync point began
-	due         chan struct{} // many transactions were made since the last sync point
-	gathered    chan struct{} // a transaction has dropped many inline records
-	readers     readers
-	inlineBytes atomic.Int64 // after the last transaction
+	lock          *datadir.Lock // exclusive lock on the data directory
+	throttle      writeThrottle
+	trace         writetrace.Trace
+	confirmer     *confirmer                             // runs the ReadIndex rounds of linearizable reads
+	backups       atomic.Int32                           // number of backups that are being read
+	noteHandler   atomic.Pointer[func() json.RawMessage] // set by HandleNotes
+	retireHandler atomic.Pointer[func() bool]            // set by HandleRetire
+	retiring      atomic.Bool                            // retireHandler has been called
+	storeReport   atomic.Pointer[StoreReport]
+	flusher       flusher
+	syncedFrom    atomic.Uint64 // applied index when the last sync of the state began
+	syncDue       chan struct{} // signals that enough changes have accumulated to sync the state
+	inlineDropped chan struct{} // signals that a transaction has removed many inline records
+	readers       readActivity
+	inlineBytes   atomic.Int64 // bytes of inline records in the state after the last transaction
 
-	raftEnded  chan struct{} // closed when nothing of raft's runs any more
-	raftError  error         // of its end
-	closed     sync.Once
-	closeError error
+	raftStopped     chan struct{} // closed when all of raft's goroutines have exited
+	raftShutdownErr error         // result of raft's Shutdown; valid once raftStopped is closed
+	closeOnce       sync.Once
+	closeErr        error
 }
 
-// Open starts a node on its data directory. It returns as soon as the node runs,
-// which is before it has a leader and, the first time, before its cluster is
-// formed: see Ready. The errors say what to do: ErrLocked, ErrNotDataDir, ErrOtherNode,
-// ErrOtherCluster, ErrLogLost, ErrLogDamaged, store.ErrCorrupt, or an invalid Config.
+// Open starts a node on its data directory. It returns as soon as the node is running, which is before it has a leader
+// and, at the first start, before the cluster is formed: see Ready.
+//
+// The error wraps ErrLocked, ErrNotDataDir, ErrOtherNode, ErrOtherCluster, ErrLogLost, ErrLogDamaged or
+// store.ErrCorrupt, or names an invalid field of the Config. Its text says how to resolve it.
 func Open(config Config) (*Node, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -71,15 +72,16 @@ func Open(config Config) (*Node, error) {
 	}
 	n := newNode(config)
 	if err := n.open(); err != nil {
-		return nil, errors.Join(err, n.release())
+		return nil, errors.Join(err, n.closeResources())
 	}
 	n.start()
 	return n, nil
 }
 
+// newNode connects the components of a node to each other. It opens no files and starts no goroutines.
 func newNode(config Config) *Node {
 	c := newCore(config)
-	n := &Node{core: c, due: make(chan struct{}, 1), gathered: make(chan struct{}, 1), flusher: newFlusher()}
+	n := &Node{core: c, syncDue: make(chan struct{}, 1), inlineDropped: make(chan struct{}, 1), flusher: newFlusher()}
 	n.readers.opened = time.Now()
 	n.leadership = newLeadership(c)
 	n.members = newMembers(c, n.leadership)
@@ -91,7 +93,8 @@ func newNode(config Config) *Node {
 	return n
 }
 
-// open makes all parts; what it made before an error is released by the caller.
+// open locks the data directory and opens the state, the log, the raft port and raft, in that order. After an error, the
+// caller must call closeResources to close what was already opened.
 func (n *Node) open() (err error) {
 	dir := n.config.DataDir
 	n.metrics = newMetrics(n.config.Registerer)
@@ -107,6 +110,8 @@ func (n *Node) open() (err error) {
 		return err
 	}
 	n.health.openSpace()
+	// The log is checked before the port opens and raft starts, so that a node which has lost entries or votes cannot
+	// take part in an election.
 	if err := n.checkLog(); err != nil {
 		return err
 	}
@@ -119,25 +124,26 @@ func (n *Node) open() (err error) {
 	return n.metrics.register(n.gauges())
 }
 
-// slowOpen is the time from which the state, not the election, is what a start waits for.
-const slowOpen = 500 * time.Millisecond
+// slowOpenThreshold is how long opening the state may take before it is logged. Beyond it, the state rather than the
+// election determines the startup time.
+const slowOpenThreshold = 500 * time.Millisecond
 
-// openFiles opens the state first: its records are raft's snapshots, which the log
-// asks how much of it may be deleted.
+// openFiles opens the state, the state machine and the log. The state comes first: its sync records serve as raft's
+// snapshots, and the log consults them to decide which entries it may delete.
 func (n *Node) openFiles(dir string) (err error) {
 	began := time.Now()
 	if err := n.repair.openState(dir); err != nil {
 		return err
 	}
-	if took := time.Since(began); took >= slowOpen {
+	if took := time.Since(began); took >= slowOpenThreshold {
 		n.logger.Info("startup waited for all pages of the state to be read and verified", "took", took.Round(time.Millisecond))
 	}
 	if err := n.checkCluster(); err != nil {
 		return err
 	}
 	n.fsm, err = fsm.New(n.store, fsm.Owner{
-		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.retryOnNoSpace("entries", &n.health.space.apply),
-		Held: n.held(), Committed: n.committed,
+		Stopped: func(err error) { n.fail(err) }, NoSpace: n.health.retryOnNoSpace("entries", &n.health.space.applyBlocked),
+		Held: n.heldCallback(), Committed: n.onStateCommitted,
 		Cluster: func() [16]byte { return n.identity.Load().Cluster },
 	})
 	if err != nil {
@@ -145,11 +151,12 @@ func (n *Node) openFiles(dir string) (err error) {
 	}
 	n.divergence.checkpoints.wake = make(chan struct{}, 1)
 	n.fsm.OnCheckpoint(n.divergence.checkpoints.add)
-	n.snapshots = &datadir.Snapshots{Store: n.store, Instead: n.repair.instead, Stream: n.fsm.Stream}
+	n.snapshots = &datadir.Snapshots{Store: n.store, Instead: n.repair.missingPosition, Stream: n.fsm.Stream}
 	return n.openLog(dir)
 }
 
-// checkCluster refuses a state that was made in another cluster than the directory's.
+// checkCluster returns ErrOtherCluster if the state file belongs to a different cluster than node.json names. A state
+// without a cluster ID is accepted.
 func (n *Node) checkCluster() error {
 	var state peer.ClusterID
 	if err := n.store.View(func(tx *store.ReadTx) error { state = tx.Meta().ClusterID; return nil }); err != nil {
@@ -162,7 +169,7 @@ func (n *Node) checkCluster() error {
 	return nil
 }
 
-// openNetwork makes the raft port, through which nobody comes before start.
+// openNetwork binds the raft port. No connection is accepted until start is called.
 func (n *Node) openNetwork() error {
 	security, err := n.config.Security().Open(n.logger)
 	if err != nil {
@@ -175,12 +182,13 @@ func (n *Node) openNetwork() error {
 	}); err != nil {
 		return err
 	}
-	n.advertised = n.advertise()
+	n.advertised = n.advertisedAddr()
 	return nil
 }
 
-// advertise is where others reach this node.
-func (n *Node) advertise() string {
+// advertisedAddr returns the address at which other nodes reach this node: Config.RaftAdvertise, else this node's entry
+// in Config.Peers, else the address that it listens on.
+func (n *Node) advertisedAddr() string {
 	if n.config.RaftAdvertise != "" {
 		return n.config.RaftAdvertise
 	}
@@ -192,7 +200,8 @@ func (n *Node) advertise() string {
 	return n.network.Addr()
 }
 
-// openRaft makes raft, which panics on a log it cannot read.
+// openRaft creates the transport and starts raft. raft.NewRaft panics if it cannot read the log, so a panic is converted
+// to an error.
 func (n *Node) openRaft() (err error) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -201,12 +210,13 @@ func (n *Node) openRaft() (err error) {
 	}()
 	logger := raftlogger.New(n.logger)
 	n.confirmer = newConfirmer(n, n.config.confirm)
-	n.health.fresh.applied = n.health.caughtUp
-	n.forwarding.forwards = peer.NewPool(n.members.dialKind(peer.KindForward))
+	n.health.freshness.hasApplied = n.health.hasApplied
+	n.forwarding.pool = peer.NewPool(n.members.dialKind(peer.KindForward))
+	// The callback sees each incoming RPC, except heartbeats, before raft does.
 	n.transport = peer.NewTransport(n.advertised, n.members.dialKind(peer.KindRaft), logger, func(rpc *raft.RPC) {
 		n.maskCandidateID(rpc)
-		n.health.fresh.observe(rpc, n.raft.CurrentTerm())
-	}, n.moves)
+		n.health.freshness.observe(rpc, n.raft.CurrentTerm())
+	}, n.heartbeatNeedsMainLoop)
 	notices := make(chan bool, 1)
 	config := n.config.RaftConfig()
 	config.LocalID = n.id()
@@ -218,25 +228,29 @@ func (n *Node) openRaft() (err error) {
 		return err
 	}
 	n.raft.RegisterObserver(raft.NewObserver(nil, false, n.leadership.observe))
-	// raft says only to who ends it first when it has ended: that is one, for all others.
-	n.raftEnded = make(chan struct{})
+	// Only the first call of raft's Shutdown returns a future that waits for raft's goroutines. So this goroutine is the
+	// only caller, and everyone else waits for raftStopped.
+	n.raftStopped = make(chan struct{})
 	go func() {
 		select {
 		case <-n.ctx.Done():
 		case <-n.members.removed:
 		}
-		n.raftError = n.raft.Shutdown().Error()
-		close(n.raftEnded)
+		n.raftShutdownErr = n.raft.Shutdown().Error()
+		close(n.raftStopped)
 	}()
 	n.log.HaltWith(func(err error) { n.fail(err) })
-	n.run(func() { n.leadership.lead(notices, n.takeOver) })
+	n.spawn(func() { n.leadership.monitorLeadership(notices, n.establishLeadership) })
 	return nil
 }
 
-// moves says whether a heartbeat would change the term of a follower, or end a candidacy. Such
-// heartbeats go through raft's main loop. Those to a leader never do: its main loop may hang,
-// and it must still hear of the next leader.
-func (n *Node) moves(term uint64) bool {
+// heartbeatNeedsMainLoop reports whether a heartbeat of the given term must be handled by raft's main loop instead of
+// its fast path. That is the case if it would advance a follower's term or end a candidacy, because such a change must
+// not race with a vote: see peer.Transport.SetHeartbeatHandler.
+//
+// A leader always uses the fast path. Its main loop may be blocked on the disk, and it must still learn of its
+// successor.
+func (n *Node) heartbeatNeedsMainLoop(term uint64) bool {
 	switch n.raft.State() {
 	case raft.Follower:
 		return term > n.raft.CurrentTerm()
@@ -247,7 +261,7 @@ func (n *Node) moves(term uint64) bool {
 	}
 }
 
-// start lets the others in and this node out.
+// start begins accepting connections on the raft port, and starts the node's background goroutines.
 func (n *Node) start() {
 	n.network.Handle(peer.KindRaft, n.transport.Serve)
 	n.network.Handle(peer.KindTerm, func(conn net.Conn, _ peer.Party) { peer.ServeTerms(conn, n.log.Term) })
@@ -255,17 +269,17 @@ func (n *Node) start() {
 	n.network.Handle(peer.KindControl, n.serveControl)
 	n.network.Handle(peer.KindState, n.serveState)
 	n.network.Start()
-	n.run(func() { n.confirmer.run(n.ctx) })
-	n.run(n.syncState)
-	n.run(n.boundLog)
-	n.run(n.eraseRegularly)
-	n.run(n.health.watch)
-	n.run(n.members.probeLeader)
-	n.run(n.flushState)
-	n.run(n.divergence.verifyCheckpoints)
-	n.run(n.clocks.noteClock)
-	n.run(n.repair.refetch)
-	n.run(func() {
+	n.spawn(func() { n.confirmer.run(n.ctx) })
+	n.spawn(n.syncState)
+	n.spawn(n.limitLogSize)
+	n.spawn(n.eraseRegularly)
+	n.spawn(n.health.monitor)
+	n.spawn(n.members.probeLeader)
+	n.spawn(n.flushState)
+	n.spawn(n.divergence.verifyCheckpoints)
+	n.spawn(n.clocks.persistSettledClock)
+	n.spawn(n.repair.refetch)
+	n.spawn(func() {
 		if err := n.members.joinOrBootstrap(); err != nil && n.ctx.Err() == nil {
 			n.fail(fmt.Errorf("form the cluster: %w", err))
 			return
@@ -274,31 +288,35 @@ func (n *Node) start() {
 	})
 }
 
-// Err is why the node has stopped, nil while it runs. It stays nil after Close.
+// Err returns the fatal error that stopped the node, or nil if there was none. Close is not a fatal error.
 func (n *Node) Err() error { return n.err() }
 
-// Stopped is closed when the node has stopped by itself; Err says why. The owner
-// then closes it, and exits.
+// Stopped returns a channel that is closed when the node has stopped after a fatal error, which Err returns. The caller
+// should then call Close and exit.
 func (n *Node) Stopped() <-chan struct{} { return n.failed }
 
+// drainTimeout bounds how long Close waits for proposals that are in flight.
 const drainTimeout = 5 * time.Second
 
-// Close stops the node: it ends what WhileLeading began, takes no more requests, waits
-// a moment for those it has, hands leadership over, and closes its files. It is idempotent.
+// Close shuts the node down. It rejects new requests, cancels the functions registered with WhileLeading, waits briefly
+// for proposals in flight, transfers leadership, and closes the node's files. It is idempotent.
 func (n *Node) Close() error {
 	n.closing.Store(true)
-	n.closed.Do(func() {
+	n.closeOnce.Do(func() {
+		// The order matters. Leader tasks are cancelled first, because they propose entries. Proposals are drained while
+		// this node is still the leader, so that their callers get a result instead of OUTCOME_UNKNOWN. The transfer
+		// needs raft and the network, which are closed last.
 		n.leadership.stopTasks()
-		n.drain()
-		n.handOver()
-		n.closeError = n.release()
+		n.drainProposals()
+		n.transferBeforeClose()
+		n.closeErr = n.closeResources()
 	})
-	return n.closeError
+	return n.closeErr
 }
 
-// drain waits for the outcomes of what was proposed. raft leaves those without an
-// answer that are queued when it is shut down.
-func (n *Node) drain() {
+// drainProposals rejects new proposals and waits, for at most drainTimeout, until those in flight have a result. raft
+// never completes the futures that are still queued when it shuts down.
+func (n *Node) drainProposals() {
 	select {
 	case <-n.inFlight.close():
 	case <-n.ctx.Done():
@@ -306,10 +324,10 @@ func (n *Node) drain() {
 	}
 }
 
-// handOver lets another node lead, so that the cluster need not find out that this
-// one is gone.
-func (n *Node) handOver() {
-	if n.Err() != nil || n.leadership.leading() == nil || n.members.soleVoter() {
+// transferBeforeClose transfers leadership, if this node has it, so that the cluster need not wait for an election
+// timeout. A failure is only logged.
+func (n *Node) transferBeforeClose() {
+	if n.Err() != nil || n.leadership.activeTerm() == nil || n.members.isSoleVoter() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(n.ctx, transferTimeout)
@@ -319,16 +337,19 @@ func (n *Node) handOver() {
 	}
 }
 
-// release closes what was opened, in the order of use: first what calls, then what
-// is called, the lock last.
-func (n *Node) release() error {
+// closeResources stops all goroutines and closes whatever has been opened. It also works on a partly opened node.
+func (n *Node) closeResources() error {
+	// Invariant: a resource is closed only after everything that uses it has stopped. So raft stops first, then the
+	// network and this package's goroutines, then the state machine, the state and the log. The directory lock is
+	// released last, so that no other process can open files that are still being written.
 	n.cancel()
 	var errs []error
-	if n.raftEnded != nil {
-		n.transport.Mute() // what is being sent is not waited for
-		<-n.raftEnded      // what raft calls is closed below
-		errs = append(errs, n.raftError)
+	if n.raftStopped != nil {
+		n.transport.Mute() // abort outgoing RPCs instead of waiting for them
+		<-n.raftStopped    // raft calls the state machine and the log until here
+		errs = append(errs, n.raftShutdownErr)
 	}
+	// The flusher must outlive raft, whose shutdown can wait for the state machine's open transaction.
 	close(n.flusher.stop)
 	if n.transport != nil {
 		errs = append(errs, n.transport.Close())
@@ -336,15 +357,15 @@ func (n *Node) release() error {
 	if n.network != nil {
 		errs = append(errs, n.network.Close())
 	}
-	if n.forwarding.forwards != nil {
-		n.forwarding.forwards.Close()
+	if n.forwarding.pool != nil {
+		n.forwarding.pool.Close()
 	}
-	n.done.Wait()
+	n.goroutines.Wait()
 	if n.fsm != nil && n.Err() == nil && n.fsm.Err() == nil {
-		errs = append(errs, n.fsm.Sync()) // the next start reads less of the log
+		errs = append(errs, n.fsm.Sync()) // so that the next start replays fewer entries
 	}
 	if n.fsm != nil {
-		if err := n.fsm.Close(); !store.NoSpace(err) { // the log has what found no room
+		if err := n.fsm.Close(); !store.NoSpace(err) { // entries that did not fit on the disk are still in the log
 			errs = append(errs, err)
 		}
 	}

@@ -51,7 +51,7 @@ func TestClusterFormsInAnyOrderOfStarting(t *testing.T) {
 				err := c.nodes[order[0]].Ready()
 				return err != nil && strings.Contains(err.Error(), c.configs[order[2]].NodeID+": ")
 			}, "the first says for whom it waits")
-			require.Nil(t, c.nodes[order[0]].leadership.leading())
+			require.Nil(t, c.nodes[order[0]].leadership.activeTerm())
 			c.start(order[2])
 			for _, n := range c.nodes {
 				ready(t, n)
@@ -91,7 +91,7 @@ func TestStatusAsksAMemberThatWasAbsent(t *testing.T) {
 	c := startCluster(t, steady)
 	leader := c.nodes[c.leader()]
 	back := c.nodes[c.followers()[0]].id()
-	eventually(t, func() bool { return leader.members.reachable(back) }, "the member is polled")
+	eventually(t, func() bool { return leader.members.isReachable(back) }, "the member is polled")
 	// The status waits only briefly, so a busy machine may need several attempts.
 	eventually(t, func() bool {
 		leader.members.polls.mu.Lock()

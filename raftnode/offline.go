@@ -8,69 +8,69 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Errors of a data directory that this node must not use.
+// These errors describe a data directory that this node must not use.
 var (
-	// ErrNotDataDir: the directory holds something else.
+	// ErrNotDataDir means that the directory contains something other than a node's data.
 	ErrNotDataDir = datadir.ErrNotDataDir
-	// ErrNotEmpty: something is in a directory that is to be made anew.
+	// ErrNotEmpty means that the target directory of a restore is not empty.
 	ErrNotEmpty = datadir.ErrNotEmpty
-	// ErrOtherNode: the directory belongs to a node of another name.
+	// ErrOtherNode means that the directory belongs to a node with another ID.
 	ErrOtherNode = datadir.ErrOtherNode
-	// ErrOtherCluster: the directory holds the state of another cluster than its own.
+	// ErrOtherCluster means that the state file belongs to another cluster than the directory.
 	ErrOtherCluster = datadir.ErrOtherCluster
-	// ErrNewerRelease: the directory was written by a release that knows more.
+	// ErrNewerRelease means that the directory has a format of a newer release.
 	ErrNewerRelease = datadir.ErrNewerRelease
 )
 
-// What the functions below report, and write.
+// These are the result types of the functions below, which work on the directory of a stopped node.
 type (
-	// DirReport is what CheckDir found in a data directory.
+	// DirReport is the result of CheckDir.
 	DirReport = datadir.Report
-	// RecoverReport says what a directory holds, and what comes of it.
+	// RecoverReport is the result of RecoverDir.
 	RecoverReport = datadir.RecoverReport
-	// RecoverMember is one line of a configuration.
+	// RecoverMember is one member in a RecoverReport.
 	RecoverMember = datadir.RecoverMember
-	// RestoreReport says what RestoreDir made.
+	// RestoreReport is the result of RestoreDir.
 	RestoreReport = datadir.RestoreReport
-	// LogDump is the head of a recorded log.
+	// LogDump is the header of a dumped log.
 	LogDump = datadir.LogDump
-	// LogEntry is one entry of a recorded log.
+	// LogEntry is one entry of a dumped log.
 	LogEntry = datadir.LogEntry
-	// LogServer is a member of the cluster as a configuration entry has it.
+	// LogServer is one member in a dumped configuration entry.
 	LogServer = datadir.LogServer
-	// StateDump is the head of a dumped state.
+	// StateDump is the header of a dumped state.
 	StateDump = datadir.StateDump
 )
 
-// CheckDir is datadir.Check.
+// CheckDir verifies the state and the log of a stopped node: see [datadir.Check].
 func CheckDir(ctx context.Context, child store.Child, dir string) (DirReport, error) {
 	return datadir.Check(ctx, child, dir)
 }
 
-// CompactDir is datadir.Compact.
+// CompactDir rewrites the files of a stopped node without their free pages: see [datadir.Compact].
 func CompactDir(ctx context.Context, child store.Child, dir string) (before, after int64, err error) {
 	return datadir.Compact(ctx, child, dir)
 }
 
-// CopyState is datadir.CopyState.
+// CopyState copies the state file of a stopped node to path: see [datadir.CopyState].
 func CopyState(dir, path string) error { return datadir.CopyState(dir, path) }
 
-// RecoverDir is datadir.Recover.
+// RecoverDir makes a stopped node the only voter of a new cluster, after a quorum is lost: see [datadir.Recover].
 func RecoverDir(ctx context.Context, child store.Child, dir string, peers []Peer, dryRun bool) (RecoverReport, error) {
 	return datadir.Recover(ctx, child, dir, peers, dryRun)
 }
 
-// RestoreDir is datadir.Restore.
+// RestoreDir creates the data directory of a single-node cluster from a backup: see [datadir.Restore].
 func RestoreDir(from io.Reader, dir string, self Peer) (RestoreReport, error) {
 	return datadir.Restore(from, dir, self)
 }
 
-// DumpLog is datadir.DumpLog.
+// DumpLog passes each log entry of a stopped node to a callback: see [datadir.DumpLog].
 func DumpLog(ctx context.Context, child store.Child, dir string, head func(LogDump) error, entry func(LogEntry) error) error {
 	return datadir.DumpLog(ctx, child, dir, head, entry)
 }
 
-// DumpState is datadir.DumpState.
+// DumpState passes each row of a stopped node's state to a callback: see [datadir.DumpState].
 func DumpState(ctx context.Context, child store.Child, dir string, head func(StateDump) error, row func(store.Row) error) error {
 	return datadir.DumpState(ctx, child, dir, head, row)
 }

@@ -45,7 +45,7 @@ func TestAnswerFromReadingIsConfirmed(t *testing.T) {
 	t.Parallel()
 	var confirmed error
 	n := single(t, func(c *Config) {
-		c.confirm = func(context.Context, *Node, *tenure) error { return confirmed }
+		c.confirm = func(context.Context, *Node, *leaderTerm) error { return confirmed }
 	})
 	confirmed = ErrNotLeader
 	_, err := n.Propose(t.Context(),

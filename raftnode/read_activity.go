@@ -5,26 +5,28 @@ import (
 	"time"
 )
 
-// readers is when somebody last read or waited for the logs of this node's state. A follower without any needs no
-// notice of each commit, which is a quarter of what a small one costs: it learns of it with the next entries, or within
-// two CommitTimeouts.
-type readers struct {
-	at     atomic.Int64  // time since opened
-	index  atomic.Uint64 // of the last change of a log by then
+// readActivity records when someone last read, or waited for, the partition logs in this node's state. A follower
+// without readers does not need a notice of each commit, which accounts for a quarter of the cost of a small one. It
+// learns the commit index with the next entries, or within two CommitTimeouts.
+type readActivity struct {
+	at     atomic.Int64  // time of the last read, as a duration since opened
+	index  atomic.Uint64 // index of the last change to a partition log at that time
 	opened time.Time
 }
 
-// readersStay is how long a reader counts after it has read.
-const readersStay = 2 * time.Second
+// readerIdleTimeout is how long a reader counts as present after its last read.
+const readerIdleTimeout = 2 * time.Second
 
-// NoteReader has the leader tell this node of commits at once, from its next poll on. Moved and LogChanges call it.
+// NoteReader records that this node has a reader. From its next poll on, the leader then notifies this node of commits
+// at once. Moved and LogChanges call it.
 func (n *Node) NoteReader() {
 	n.readers.at.Store(int64(time.Since(n.readers.opened)))
 	n.readers.index.Store(n.fsm.LogsIndex())
 }
 
-// unread is false until a log changes, because a reader may wait for that however long.
-func (n *Node) unread() bool {
+// hasNoReaders reports whether a partition log has changed since the last read, and that read is at least
+// readerIdleTimeout ago. Time alone is not enough, because a reader may wait arbitrarily long for the next change.
+func (n *Node) hasNoReaders() bool {
 	r := &n.readers
-	return r.index.Load() != n.fsm.LogsIndex() && time.Since(r.opened)-time.Duration(r.at.Load()) >= readersStay
+	return r.index.Load() != n.fsm.LogsIndex() && time.Since(r.opened)-time.Duration(r.at.Load()) >= readerIdleTimeout
 }

@@ -12,18 +12,18 @@ func TestReaderCountsWhileItWaits(t *testing.T) {
 	ready(t, n)
 	createTopic(t, n)
 	flushed(t, n)
-	longAgo := func() { n.readers.at.Add(-int64(readersStay)) }
+	longAgo := func() { n.readers.at.Add(-int64(readerIdleTimeout)) }
 
 	n.LogChanges(0, nil)
 	longAgo()
-	require.False(t, n.unread(), "no log has changed")
+	require.False(t, n.hasNoReaders(), "no log has changed")
 	mustCommit(t, n, "one", 0)
 	flushed(t, n)
-	require.True(t, n.unread(), "it has not come back")
+	require.True(t, n.hasNoReaders(), "it has not come back")
 
 	n.Moved()
 	mustCommit(t, n, "two", 0)
 	flushed(t, n)
-	n.readers.at.Add(int64(readersStay)) // however long the commit took
-	require.False(t, n.unread(), "it may not have woken yet")
+	n.readers.at.Add(int64(readerIdleTimeout)) // however long the commit took
+	require.False(t, n.hasNoReaders(), "it may not have woken yet")
 }

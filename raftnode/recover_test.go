@@ -68,11 +68,11 @@ func TestRecover(t *testing.T) {
 	c.start(old[0])
 	c.start(old[1])
 	eventually(t, func() bool {
-		return c.nodes[old[0]].leadership.leading() != nil || c.nodes[old[1]].leadership.leading() != nil
+		return c.nodes[old[0]].leadership.activeTerm() != nil || c.nodes[old[1]].leadership.activeTerm() != nil
 	}, "they have a leader")
 	mustCommit(t, n, "c", 0)
 	require.Len(t, voters(n.servers()), 1)
-	require.NotNil(t, n.leadership.leading())
+	require.NotNil(t, n.leadership.activeTerm())
 	_, err = n.members.askAddr(t.Context(),
 		Peer{ID: c.configs[old[0]].NodeID, Addr: c.configs[old[0]].RaftAddr}, controlRequest{Verb: verbReport})
 	require.ErrorContains(t, err, "it belongs to cluster "+lost)
@@ -131,7 +131,7 @@ func entryOf(t *testing.T, n *Node, key string) []byte {
 	t.Helper()
 	var entry []byte
 	errCaught := errors.New("caught")
-	_, err := ops.Run(commitOf(key, 0), n.config.Settings, n.view, n.clock, func(cmd ops.Command) (_ any, err error) {
+	_, err := ops.Run(commitOf(key, 0), n.config.Settings, n.view, n.nowMs, func(cmd ops.Command) (_ any, err error) {
 		op, _ := ops.Lookup(cmd.Op())
 		entry, err = n.encode(op, cmd, false)
 		return nil, errors.Join(err, errCaught)

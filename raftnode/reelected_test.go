@@ -33,9 +33,9 @@ func TestReadOfAnEarlierLeadershipIsNotAnswered(t *testing.T) {
 	b := c.followers()[0]
 	to := func(from, at int) {
 		require.NoError(t, c.nodes[from].Transfer(t.Context(), c.configs[at].NodeID))
-		eventually(t, func() bool { return c.nodes[at].leadership.leading() != nil }, "moved")
+		eventually(t, func() bool { return c.nodes[at].leadership.activeTerm() != nil }, "moved")
 	}
-	term := c.nodes[a].leadership.leading().term
+	term := c.nodes[a].leadership.activeTerm().term
 	type res struct {
 		r   Result
 		err error
@@ -50,7 +50,7 @@ func TestReadOfAnEarlierLeadershipIsNotAnswered(t *testing.T) {
 	to(a, b)
 	mustCommit(t, c.nodes[b], "wal/x", 0)
 	to(b, a)
-	require.Greater(t, c.nodes[a].leadership.leading().term, term)
+	require.Greater(t, c.nodes[a].leadership.activeTerm().term, term)
 	close(leave)
 	got := <-done
 	require.ErrorIs(t, got.err, ErrNotLeader, "answered %+v", got.r.Answer)

@@ -39,7 +39,7 @@ func TestNothingIsPrunedAfterARestore(t *testing.T) {
 	ready(t, joins)
 	eventually(t, func() bool { return len(voters(n.servers())) == 2 }, "n2 votes")
 	eventually(t, func() bool { return n.Transfer(t.Context(), "n2") == nil }, "n1 hands over")
-	eventually(t, func() bool { return joins.leadership.leading() != nil }, "n2 leads")
+	eventually(t, func() bool { return joins.leadership.activeTerm() != nil }, "n2 leads")
 	answer := pruneFirst(t, joins, testTopic)
 	require.True(t, answer.Blocked)
 	require.Zero(t, answer.BatchesDeleted)

@@ -61,16 +61,16 @@ func TestNothingIsAppliedBehindAGap(t *testing.T) {
 	mustCommit(t, n, "a", 0)
 	var entry raft.Log
 	require.NoError(t, n.log.GetLog(n.raft.LastIndex(), &entry))
-	n.missing.Store(&missingState{there: make(chan struct{})})
+	n.missingState.Store(&missingState{arrived: make(chan struct{})})
 	n.cancel()
-	<-n.raftEnded
+	<-n.raftStopped
 	machine := &timedFSM{n.fsm, n}
 	for _, missing := range []bool{true, false} {
 		entry.Index++
 		next := entry
 		require.ErrorContains(t, machine.ApplyBatch([]*raft.Log{&next})[0].(fsm.Result).Err, "shutting down")
 		if missing {
-			n.missing.Store(nil)
+			n.missingState.Store(nil)
 		}
 	}
 	require.Less(t, n.fsm.Answered(), entry.Index-1)
@@ -142,7 +142,7 @@ func damagedFollower(t *testing.T, entries int, more func(*Config)) (c *cluster,
 		mustCommit(t, from, "late-"+string(rune('a'+i)), 0)
 	}
 	n = c.start(bad)
-	require.NotNil(t, n.missing.Load())
+	require.NotNil(t, n.missingState.Load())
 	eventually(t, func() bool { return n.raft.LastIndex() == from.raft.LastIndex() }, "it has the log")
 	return c, from, n, free
 }
@@ -160,16 +160,17 @@ func TestLeaderWithoutItsStateFoundsNothing(t *testing.T) {
 	// No voter is fit to take the lead from it too early. The leader is the last to become unfit, or it would hand over.
 	for _, i := range append(c.followers(), c.leader()) {
 		space[c.configs[i].NodeID].Store(10)
-		eventually(t, func() bool { return c.nodes[i].health.space.low() != "" }, "it is short of space")
+		eventually(t, func() bool { return c.nodes[i].health.space.shortageReason() != "" }, "it is short of space")
 	}
 	last := from.raft.LastIndex()
 	require.NoError(t, from.raft.LeadershipTransferToServer(n.id(), raft.ServerAddress(n.config.RaftAddr)).Error())
 	barrier := last + 2 // behind the new leader's own entry
-	eventually(t, func() bool { return n.raft.CommitIndex() >= barrier && n.clocks.refuses() == nil }, "its take-over lacks only the state")
-	require.Never(t, func() bool { return n.leadership.leading() != nil }, 500*time.Millisecond, 10*time.Millisecond)
+	eventually(t, func() bool { return n.raft.CommitIndex() >= barrier && n.clocks.checkSkew() == nil },
+		"its take-over lacks only the state")
+	require.Never(t, func() bool { return n.leadership.activeTerm() != nil }, 500*time.Millisecond, 10*time.Millisecond)
 	space[from.config.NodeID].Store(1000)
 	eventually(t, func() bool { return n.raft.State() != raft.Leader || n.transport.IsMute() }, "it makes way")
-	require.Nil(t, n.leadership.leading())
+	require.Nil(t, n.leadership.activeTerm())
 	for _, bytes := range space {
 		bytes.Store(1000)
 	}
@@ -198,7 +199,7 @@ func TestLeaderWithoutItsStateMakesWay(t *testing.T) {
 	mute := n.transport.IsMute
 	eventually(t, func() bool { return n.raft.State() == raft.Follower && n.raft.CurrentTerm() > term || mute() }, "it makes way")
 	require.False(t, mute(), "it hands leadership over, and does not only fall silent")
-	require.NotNil(t, n.missing.Load())
+	require.NotNil(t, n.missingState.Load())
 }
 
 // A damaged state was not fetched while nobody wrote: raft's index of it also counted
@@ -225,7 +226,7 @@ func TestDamagedStateIsFetchedInAnIdleCluster(t *testing.T) {
 	damages["meta pages"](t, filepath.Join(c.configs[bad].DataDir, datadir.StateFile))
 	before := leader.raft.LastIndex()
 	n = c.start(bad)
-	eventually(t, func() bool { return n.missing.Load() == nil }, "fetched")
+	eventually(t, func() bool { return n.missingState.Load() == nil }, "fetched")
 	require.Equal(t, before, leader.raft.LastIndex(), "without another entry")
 	c.settled()
 }

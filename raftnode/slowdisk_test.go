@@ -90,7 +90,7 @@ func (c *cluster) otherLeader(old int) int {
 	at := old
 	eventually(c.t, func() bool {
 		for i, n := range c.nodes {
-			if i != old && n.leadership.leading() != nil {
+			if i != old && n.leadership.activeTerm() != nil {
 				at = i
 			}
 		}
@@ -177,12 +177,12 @@ func TestSlowFollowerHoldsUpNobody(t *testing.T) {
 	leader := c.leader()
 	slow := (leader + 1) % len(c.nodes)
 	brakes[slow].close()
-	term := c.nodes[leader].leadership.leading().term
+	term := c.nodes[leader].leadership.activeTerm().term
 	for i := range 200 {
 		mustCommit(t, c.nodes[leader], fmt.Sprint(i), 0)
 	}
 	eventually(t, func() bool { return brakes[slow].holds.Load() }, "its disk hangs")
-	require.Equal(t, term, c.nodes[leader].leadership.leading().term)
+	require.Equal(t, term, c.nodes[leader].leadership.activeTerm().term)
 	brakes[slow].open()
 	c.settled()
 }
@@ -193,7 +193,7 @@ func TestLeaderWithoutCommitsStepsDown(t *testing.T) {
 	t.Parallel()
 	c, brakes := startBraked(t, 1500*time.Millisecond)
 	old := c.leader()
-	term := c.nodes[old].leadership.leading().term
+	term := c.nodes[old].leadership.activeTerm().term
 	for _, i := range c.followers() {
 		brakes[i].close()
 	}
@@ -219,8 +219,8 @@ func TestSoleVoterStaysLeader(t *testing.T) {
 	b.close()
 	t.Cleanup(b.open)
 	done := start(t, n, t.Context(), "late", 1)
-	eventually(t, func() bool { return n.health.unfit(time.Now()) != nil }, "hangs")
-	require.NotNil(t, n.leadership.leading())
+	eventually(t, func() bool { return n.health.checkFitness(time.Now()) != nil }, "hangs")
+	require.NotNil(t, n.leadership.activeTerm())
 	b.open()
 	require.NoError(t, <-done)
 }
@@ -230,17 +230,17 @@ func TestProgress(t *testing.T) {
 	var p progress
 	now := time.Unix(100, 0)
 	after := func(d time.Duration) time.Time { return now.Add(d) }
-	require.Zero(t, p.stuck(now, 7, true))
-	require.Equal(t, time.Second, p.stuck(after(time.Second), 7, true))
-	require.Zero(t, p.stuck(after(2*time.Second), 8, true), "it moved")
-	require.Zero(t, p.stuck(after(3*time.Second), 8, false), "nothing waits")
-	require.Equal(t, time.Second, p.stuck(after(4*time.Second), 8, true))
+	require.Zero(t, p.stalledFor(now, 7, true))
+	require.Equal(t, time.Second, p.stalledFor(after(time.Second), 7, true))
+	require.Zero(t, p.stalledFor(after(2*time.Second), 8, true), "it moved")
+	require.Zero(t, p.stalledFor(after(3*time.Second), 8, false), "nothing waits")
+	require.Equal(t, time.Second, p.stalledFor(after(4*time.Second), 8, true))
 
-	p.outcome(after(4*time.Second), false)
-	p.outcome(after(14*time.Second), false)
-	require.Equal(t, 10*time.Second, p.stuck(after(15*time.Second), 8, false), "raft refuses everything")
-	p.outcome(after(15*time.Second), true)
-	require.Zero(t, p.stuck(after(15*time.Second), 8, false))
+	p.recordProposal(after(4*time.Second), false)
+	p.recordProposal(after(14*time.Second), false)
+	require.Equal(t, 10*time.Second, p.stalledFor(after(15*time.Second), 8, false), "raft refuses everything")
+	p.recordProposal(after(15*time.Second), true)
+	require.Zero(t, p.stalledFor(after(15*time.Second), 8, false))
 }
 
 func TestANodeWithASlowDiskDoesNotBlameTheQuorum(t *testing.T) {
@@ -252,5 +252,5 @@ func TestANodeWithASlowDiskDoesNotBlameTheQuorum(t *testing.T) {
 	mustCommit(t, c.nodes[leader], "slow", 0)
 	c.settled()
 	c.nodes[slow].log.ForgetSlow() // as a leader does that steps down
-	require.ErrorContains(t, c.nodes[slow].leaderless(), "check its disk")
+	require.ErrorContains(t, c.nodes[slow].noLeaderError(), "check its disk")
 }

@@ -15,33 +15,34 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ErrDiverged is wrapped by the error of a node that has stopped because its state
-// is not what the others have, or because no majority has the same.
+// ErrDiverged is wrapped by the error of a node that has stopped because its state differs from that of a quorum, or
+// because no quorum has the same state.
 var ErrDiverged = errors.New("the state has diverged from other nodes")
 
-// checkpoint is the digest of this node's state at one log entry, the same on all
-// nodes.
+// checkpoint is the digest of the state at one log index. It is the same on all nodes unless one has diverged.
 type checkpoint struct {
 	Index  uint64       `json:"index"`
 	Digest store.Digest `json:"digest"`
 }
 
-// checkpoints are the latest ones, oldest first.
+// checkpoints holds this node's most recent checkpoints.
 type checkpoints struct {
+	// mu guards known. The state machine takes it while applying, so nothing that blocks may run under it.
 	mu    sync.Mutex
-	known []checkpoint
-	wake  chan struct{} // of one element: there is a new one
+	known []checkpoint  // oldest first
+	wake  chan struct{} // capacity one; signals a new checkpoint
 }
 
 const (
-	// keptCheckpoints lets a node that is behind be compared as well.
+	// keptCheckpoints is large enough that a lagging node still finds its checkpoint on the others.
 	keptCheckpoints = 16
 	compareRetry    = 100 * time.Millisecond
-	// dividedGrace is for the others to ask as well before all of them stop.
-	dividedGrace = 2 * time.Second
+	// noQuorumGrace delays the stop when no quorum agrees, so that the other nodes can still fetch this node's digest
+	// and reach the same verdict.
+	noQuorumGrace = 2 * time.Second
 )
 
-// add is called by the state machine, and does not wait.
+// add records a checkpoint and wakes verifyCheckpoints. The state machine calls it, so it must not block.
 func (c *checkpoints) add(index uint64, digest store.Digest) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,12 +53,14 @@ func (c *checkpoints) add(index uint64, digest store.Digest) {
 	wake.One(c.wake)
 }
 
+// all returns a copy of the checkpoints, oldest first.
 func (c *checkpoints) all() []checkpoint {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]checkpoint(nil), c.known...)
 }
 
+// last returns the newest checkpoint, or the zero value if there is none.
 func (c *checkpoints) last() (last checkpoint) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -67,15 +70,16 @@ func (c *checkpoints) last() (last checkpoint) {
 	return last
 }
 
-// divergence finds out whether this node's state is that of the others.
+// divergence detects whether this node's state differs from that of the other nodes. The leader periodically proposes a
+// checkpoint entry. Each node records its digest when it applies that entry, and compares it with the voters'.
 type divergence struct {
 	*core
 	members     *members
 	checkpoints checkpoints
 }
 
-// proposeCheckpoints has the digests compared again and again while this node leads,
-// if the state has changed.
+// proposeCheckpoints proposes a checkpoint entry every CheckpointInterval if the state has changed. It runs while this
+// node is the leader.
 func (n *Node) proposeCheckpoints(ctx context.Context) {
 	if n.config.CheckpointInterval == 0 {
 		return
@@ -87,26 +91,27 @@ func (n *Node) proposeCheckpoints(ctx context.Context) {
 			continue
 		}
 		if _, err := n.Propose(ctx, &ops.CheckpointDigest{}); err != nil && ctx.Err() == nil {
-			n.quiet.Say("checkpoint", func() { n.logger.Warn("cannot propose a checkpoint", "error", err) })
+			n.logLimiter.Say("checkpoint", func() { n.logger.Warn("cannot propose a checkpoint", "error", err) })
 		}
 	}
 }
 
-// verifyCheckpoints compares each checkpoint with those of the voters.
+// verifyCheckpoints compares each new checkpoint with those of the voters, until the node stops.
 func (d *divergence) verifyCheckpoints() {
 	for wake.Wait(d.ctx, d.checkpoints.wake) == nil {
 		d.compare(d.checkpoints.last())
 	}
 }
 
-// compare asks the voters until this node knows where it stands, or there is a later
-// checkpoint. A voter that does not answer may have either digest.
+// compare collects the voters' digests for mine until there is a verdict or a newer checkpoint. It stops the node if a
+// quorum has another digest, or if no digest can have a quorum. A diverged node must not continue, because it could
+// serve wrong data or delete objects that the others still reference.
 func (d *divergence) compare(mine checkpoint) {
-	said := map[raft.ServerID]store.Digest{}
+	digests := map[raft.ServerID]store.Digest{}
 	for d.checkpoints.last() == mine && d.ctx.Err() == nil {
 		all := voters(d.servers())
-		d.askDigests(all, mine, said)
-		switch v := compareDigests(all, said, mine.Digest); v.verdict {
+		d.collectDigests(all, mine, digests)
+		switch v := compareDigests(all, digests, mine.Digest); v.verdict {
 		case sameAsMajority:
 			return
 		case inMinority:
@@ -115,7 +120,7 @@ func (d *divergence) compare(mine checkpoint) {
 				ErrDiverged, mine.Index, mine.Digest, v.digest))
 			return
 		case divided:
-			sleep.For(d.ctx, dividedGrace)
+			sleep.For(d.ctx, noQuorumGrace)
 			d.fail(fmt.Errorf("%w: at log entry %d no majority of the voters has the same digest, this node has %s; "+
 				"run cpnode check on each node's directory: see Diverged cluster in docs/operating.md",
 				ErrDiverged, mine.Index, mine.Digest))
@@ -125,57 +130,58 @@ func (d *divergence) compare(mine checkpoint) {
 	}
 }
 
-// askDigests adds what voters say of the checkpoint, this node's own included.
-func (d *divergence) askDigests(all []raft.Server, mine checkpoint, said map[raft.ServerID]store.Digest) {
+// collectDigests adds to digests what each voter, including this node, has at mine.Index. Voters that are already in the
+// map are not asked again.
+func (d *divergence) collectDigests(all []raft.Server, mine checkpoint, digests map[raft.ServerID]store.Digest) {
 	ctx, cancel := context.WithTimeout(d.ctx, controlTimeout)
 	defer cancel()
-	answers := inParallel(all, func(s raft.Server) []checkpoint {
+	reported := inParallel(all, func(s raft.Server) []checkpoint {
 		if s.ID == d.id() {
 			return []checkpoint{mine}
 		}
-		if _, known := said[s.ID]; !known {
-			if answer, err := d.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport}); err == nil {
-				return answer.Report.Checkpoints
+		if _, known := digests[s.ID]; !known {
+			if response, err := d.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport}); err == nil {
+				return response.Report.Checkpoints
 			}
 		}
 		return nil
 	})
 	for i, s := range all {
-		for _, c := range answers[i] {
+		for _, c := range reported[i] {
 			if c.Index == mine.Index {
-				said[s.ID] = c.Digest
+				digests[s.ID] = c.Digest
 			}
 		}
 	}
 }
 
+// digestVerdict is the result of comparing this node's digest with the voters'.
 type digestVerdict int
 
 const (
-	undecided digestVerdict = iota
-	sameAsMajority
-	inMinority
-	divided
+	undecided      digestVerdict = iota // the missing responses could still decide it
+	sameAsMajority                      // a quorum has this node's digest
+	inMinority                          // a quorum has another digest
+	divided                             // no digest can reach a quorum
 )
 
-// digestComparison is where a node stands; digest is the majority's, where there is one.
+// digestComparison is a verdict, with the quorum's digest if there is one.
 type digestComparison struct {
 	verdict digestVerdict
 	digest  store.Digest
 }
 
-// compareDigests compares the node's digest with what the voters said, who may not all have
-// answered.
-func compareDigests(all []raft.Server, said map[raft.ServerID]store.Digest, mine store.Digest) digestComparison {
+// compareDigests compares mine with the digests of the voters in all, some of which may not have responded.
+func compareDigests(all []raft.Server, digests map[raft.ServerID]store.Digest, mine store.Digest) digestComparison {
 	votes := map[store.Digest]int{}
 	best := 0
-	answered := 0
+	responded := 0
 	for _, s := range all {
-		digest, ok := said[s.ID]
+		digest, ok := digests[s.ID]
 		if !ok {
 			continue
 		}
-		answered++
+		responded++
 		votes[digest]++
 		best = max(best, votes[digest])
 		if votes[digest] <= len(all)/2 {
@@ -186,7 +192,9 @@ func compareDigests(all []raft.Server, said map[raft.ServerID]store.Digest, mine
 		}
 		return digestComparison{inMinority, digest}
 	}
-	if best+len(all)-answered <= len(all)/2 {
+	// A voter that has not responded may have any digest. The cluster is divided only if the most common digest would
+	// lack a quorum even with all of those.
+	if best+len(all)-responded <= len(all)/2 {
 		return digestComparison{verdict: divided}
 	}
 	return digestComparison{}

@@ -74,7 +74,7 @@ func TestDamagedStateIsFetched(t *testing.T) {
 
 			l = c.load()
 			n := c.start(bad)
-			if n.missing.Load() == nil { // found when it is read
+			if n.missingState.Load() == nil { // found when it is read
 				eventually(t, func() bool { return n.Err() != nil || readAll(n) != nil }, "the damage is found")
 				require.ErrorIs(t, n.Err(), store.ErrCorrupt)
 				c.stop(bad)
@@ -94,7 +94,7 @@ func TestDamagedStateIsFetched(t *testing.T) {
 			c.stop(bad)
 			require.Equal(t, before, meta(t, c.start(bad)), "it starts from the fetched state")
 			require.NoError(t, c.nodes[c.leader()].Transfer(t.Context(), c.configs[bad].NodeID))
-			eventually(t, func() bool { return c.nodes[bad].leadership.leading() != nil }, "it can lead")
+			eventually(t, func() bool { return c.nodes[bad].leadership.activeTerm() != nil }, "it can lead")
 			mustCommit(t, c.nodes[bad], "after", 0)
 			c.settled()
 		})
@@ -162,7 +162,7 @@ func TestFetchedStateIsTooLate(t *testing.T) {
 	n, from := c.nodes[c.followers()[0]], c.nodes[c.leader()]
 	members, index := n.fsm.Members()
 	require.NotZero(t, index)
-	require.NoError(t, n.repair.fetchState(from.id(), &missingState{there: make(chan struct{})}))
+	require.NoError(t, n.repair.fetchState(from.id(), &missingState{arrived: make(chan struct{})}))
 	now, same := n.fsm.Members()
 	require.Equal(t, members, now)
 	require.Equal(t, index, same)
@@ -188,7 +188,7 @@ func TestReasonOfAMissingStateQuotesNoOther(t *testing.T) {
 	for i := range 2 {
 		want := c.configs[1-i].NodeID + ": its own state is missing"
 		eventually(t, func() bool {
-			m := c.nodes[i].missing.Load()
+			m := c.nodes[i].missingState.Load()
 			return m != nil && strings.Contains(m.reason(), want)
 		}, "%s says that %s", c.configs[i].NodeID, want)
 	}
@@ -226,7 +226,7 @@ func TestNobodyToFetchFrom(t *testing.T) {
 	c.stopAll()
 	damages["meta pages"](t, filepath.Join(c.configs[0].DataDir, datadir.StateFile))
 	n := c.start(0)
-	eventually(t, func() bool { return n.missing.Load().why.Load() != nil }, "tries")
+	eventually(t, func() bool { return n.missingState.Load().lastError.Load() != nil }, "tries")
 	require.ErrorContains(t, n.Ready(), "fetched from another node: n")
 	_, err := n.View(t.Context(), ReadOptions{Level: Stale}, func(*store.ReadTx) error { return nil })
 	requireCode(t, err, ops.NotCaughtUp)

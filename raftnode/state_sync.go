@@ -7,13 +7,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// How the state is synced: see Config.StateSync.
+// These are the values of Config.StateSync.
 const (
 	StateSyncAlways   = "always"
 	StateSyncInterval = "interval"
 )
 
-// stateOptions are how the node opens its state file.
+// stateOptions returns the options for opening the state file.
 func (c *Config) stateOptions() store.Options {
 	o := store.Options{Child: c.Child, MaxBytes: c.StateMaxBytes, BootID: c.Surroundings.BootID, Watch: c.Surroundings.State}
 	if c.StateSync == StateSyncInterval {
@@ -23,12 +23,13 @@ func (c *Config) stateOptions() store.Options {
 	return o
 }
 
-// syncState takes sync points, as long as the node runs: after an interval, or when
-// due says that there were many transactions. Where nothing was changed there is
-// nothing to do. What cannot be synced has stopped the node already.
+// syncState makes the state durable, until the node stops. It syncs every StateSyncInterval if anything has changed, and
+// earlier when syncDue is signalled. Acknowledged writes do not depend on it, because they are durable in the raft log.
+// Errors are only logged, since the state machine stops the node itself if a sync fails fatally.
 //
-// Inline records are written to the file in vain, and are fewest right after some were gathered. While that happens
-// often, a point waits for the next such moment, for up to another interval.
+// Writing inline records to the state file is wasted work, because they soon move to the object store. The state has the
+// fewest right after such a move. While moves are frequent, a sync is therefore postponed to the next one, by up to
+// another interval.
 func (n *Node) syncState() {
 	interval := n.config.StateSyncInterval
 	tick := time.NewTicker(interval)
@@ -36,10 +37,10 @@ func (n *Node) syncState() {
 	for last := time.Now(); ; {
 		select {
 		case <-tick.C:
-		case <-n.due:
-		case <-n.gathered:
+		case <-n.syncDue:
+		case <-n.inlineDropped:
 			tick.Reset(interval)
-			if buffered, _ := n.store.Buffered(); time.Since(last) < interval && buffered < nearlyDue {
+			if buffered, _ := n.store.Buffered(); time.Since(last) < interval && buffered < nearlyDueBytes {
 				continue
 			}
 		case <-n.ctx.Done():
@@ -58,35 +59,41 @@ func (n *Node) syncState() {
 	}
 }
 
-// committed is fsm.Owner's Committed.
-func (n *Node) committed() {
-	if inline := n.fsm.InlineBytes(); n.inlineBytes.Swap(inline)-inline >= gatheredBytes {
-		wake.One(n.gathered)
+// onStateCommitted implements fsm.Owner.Committed. It runs after each transaction, and wakes syncState if a sync is due
+// or would be cheap.
+func (n *Node) onStateCommitted() {
+	inline := n.fsm.InlineBytes()
+	dropped := n.inlineBytes.Swap(inline) - inline
+	if dropped >= inlineDropThreshold {
+		wake.One(n.inlineDropped)
 	}
 	_, due := n.store.Buffered()
 	if due || max(n.store.Unrecorded(), n.bufferedEntries()/entriesPerTransaction) >= uint64(n.config.StateSyncMaxTransactions) {
-		wake.One(n.due)
+		wake.One(n.syncDue)
 	}
 }
 
 const (
-	// gatheredBytes are worth moving a sync point for.
-	gatheredBytes = 256 << 10
-	// nearlyDue leaves room for the next object's records before buffered changes force a point.
-	nearlyDue = 11 << 20
+	// inlineDropThreshold is how many bytes of inline records a transaction must remove to be worth rescheduling a sync.
+	inlineDropThreshold = 256 << 10
+	// nearlyDueBytes is the amount of buffered changes from which a sync is no longer postponed. It leaves room for the
+	// next object's records before the store forces one.
+	nearlyDueBytes = 11 << 20
 )
 
-// entriesPerTransaction is how many buffered entries count as one transaction for StateSyncMaxTransactions, which
-// thereby bounds what a start must apply again alike with either StateSync.
+// entriesPerTransaction is how many buffered entries count as one transaction towards StateSyncMaxTransactions. That
+// setting thus bounds the replay at startup similarly in both StateSync modes.
 const entriesPerTransaction = 256
 
+// bufferedEntries returns how many entries have been applied since the last sync began.
 func (n *Node) bufferedEntries() uint64 {
 	from := max(n.syncedFrom.Load(), n.store.Record().Index)
 	return max(n.fsm.Applied(), from) - from
 }
 
-// held is fsm.Owner's Held. A transaction into memory costs too little to make readers wait for it.
-func (n *Node) held() func(urgent bool) {
+// heldCallback returns the function for fsm.Owner.Held. With StateSyncInterval it returns nil, so that no transaction is
+// kept open: one that only writes to memory is too cheap to make readers wait for it.
+func (n *Node) heldCallback() func(urgent bool) {
 	if n.config.StateSync == StateSyncInterval {
 		return nil
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Status is what a node knows of itself and its cluster.
+// Status is a node's view of itself and its cluster.
 type Status struct {
 	NodeID     string
 	ClusterID  string // 32 hexadecimal digits; empty until the cluster is formed
@@ -21,54 +21,53 @@ type Status struct {
 	Term       uint64
 	LeaderID   string // empty when none is known
 	LeaderAddr string
-	// LastIndex is the end of this node's log, CommitIndex what it knows to be
-	// committed, AppliedIndex what its state holds. The last one stays behind by
-	// entries of raft's own that the state never sees.
+	// LastIndex is the end of this node's log, CommitIndex the last index that it knows to be committed, and
+	// AppliedIndex the last one in its state. AppliedIndex can stay behind CommitIndex, because raft's no-op and barrier
+	// entries are not applied.
 	LastIndex, CommitIndex, AppliedIndex uint64
-	Peers                                []Peer // by the latest configuration
+	Peers                                []Peer // from raft's latest configuration
 	Clock                                ClockStatus
-	Fatal                                error // why the node has stopped
+	Fatal                                error // the error that stopped the node, if any
 }
 
-var roles = map[raft.RaftState]string{
+var roleNames = map[raft.RaftState]string{
 	raft.Leader: "leader", raft.Follower: "follower", raft.Candidate: "candidate", raft.Shutdown: "shutdown",
 }
 
-// Status does not wait for anything.
+// Status returns the node's current status. It contacts no other node.
 func (n *Node) Status() Status {
 	addr, id := n.raft.LeaderWithID()
 	return Status{
-		NodeID: n.config.NodeID, ClusterID: n.identity.Load().ClusterText(), Role: roles[n.raft.State()], Term: n.raft.CurrentTerm(),
+		NodeID: n.config.NodeID, ClusterID: n.identity.Load().ClusterText(), Role: roleNames[n.raft.State()], Term: n.raft.CurrentTerm(),
 		LeaderID: peer.NameOf(id), LeaderAddr: string(addr),
 		LastIndex: n.raft.LastIndex(), CommitIndex: n.raft.CommitIndex(), AppliedIndex: n.fsm.Applied(),
 		Peers: peersOf(n.servers()), Clock: n.clocks.status(), Fatal: n.Err(),
 	}
 }
 
-// Settings are those of the configuration.
+// Settings returns Config.Settings.
 func (n *Node) Settings() ops.Settings { return n.config.Settings }
 
-// FeatureLevel is the level of this node's state, which says what may be logged.
+// FeatureLevel returns the feature level of this node's state, which determines the operations that may be proposed.
 func (n *Node) FeatureLevel() uint64 { return n.fsm.FeatureLevel() }
 
-// RaftAddr is the address that the node listens on.
+// RaftAddr returns the address that the node listens on.
 func (n *Node) RaftAddr() string { return n.network.Addr() }
 
-// RaftAdvertised is where the node says that others reach it.
+// RaftAdvertised returns the raft address that the node advertises to the others.
 func (n *Node) RaftAdvertised() string { return n.advertised }
 
-// readyLag is how many committed entries a follower's state may lack for it to be
-// ready: a node that comes back is not counted on before it has caught up.
+// readyLag is how many committed entries a node may have left to apply and still count as caught up.
 const readyLag = 1000
 
-// Ready is nil when the node can serve: it has a leader, and a state that is near
-// what is committed. Otherwise it says why not.
+// Ready returns nil if the node can serve requests: it is a member, knows a leader, and its state is close to the commit
+// index. Otherwise the error explains why not.
 func (n *Node) Ready() error {
-	if err := n.serving(); err != nil {
+	if err := n.checkServing(); err != nil {
 		return err
 	}
 	self := n.identity.Load()
-	waiting := n.members.waiting.Load()
+	waiting := n.members.waitReason.Load()
 	switch {
 	case self.Removed:
 		return errRemoved
@@ -77,7 +76,7 @@ func (n *Node) Ready() error {
 	case !self.Joined:
 		return fmt.Errorf("not part of a cluster yet: waiting for its peers to respond, %s", peerList(n.config.Peers))
 	}
-	if err := n.repair.stateHere(); err != nil {
+	if err := n.repair.checkStateAvailable(); err != nil {
 		return err
 	}
 	leader := n.LeaderID()
@@ -93,29 +92,31 @@ func (n *Node) Ready() error {
 		return errors.New("a write to this node's raft log hangs: check its disk")
 	case n.transport.IsMute():
 		return errors.New("no entry has been committed for too long: this node is waiting for a new leader")
-	case n.health.space.waits():
+	case n.health.space.isBlocked():
 		return errors.New("entries wait for space on this node's disk")
 	case leader == "":
-		return n.leaderless()
-	case leader == n.config.NodeID && n.leadership.leading() == nil:
+		return n.noLeaderError()
+	case leader == n.config.NodeID && n.leadership.activeTerm() == nil:
 		return errors.New("this node is assuming leadership")
 	case n.raft.CommitIndex() == 0:
 		return errors.New("the leader has not reported yet")
 	}
-	commit := max(n.raft.CommitIndex(), n.health.fresh.committed())
+	// A follower's own commit index ends with its log, so one that is far behind would look caught up by that alone.
+	commit := max(n.raft.CommitIndex(), n.health.freshness.leaderCommit())
 	applied := n.fsm.Applied()
-	if n.lastSeen(commit) > applied+readyLag {
+	if n.lastFSMIndex(commit) > applied+readyLag {
 		return fmt.Errorf("the state is at %d of %d committed entries", applied, commit)
 	}
 	return nil
 }
 
-// slowDiskBlamedFor covers an election, in which a node writes only its term and its vote.
+// slowDiskBlamedFor is how long after a slow append the disk is named as the likely reason for having no leader. It
+// covers an election, in which a node writes only its term and its vote.
 const slowDiskBlamedFor = 15 * time.Second
 
-// leaderless says why this node may know no leader.
-func (n *Node) leaderless() error {
-	if refusal := n.members.waiting.Load(); refusal != nil && *refusal != "" {
+// noLeaderError returns an error with the most likely reason why this node knows no leader.
+func (n *Node) noLeaderError() error {
+	if refusal := n.members.waitReason.Load(); refusal != nil && *refusal != "" {
 		return fmt.Errorf("no leader is known: %s", *refusal)
 	}
 	if n.log.WasSlowWithin(time.Now(), slowDiskBlamedFor) {

@@ -9,13 +9,14 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// StoreReport is what a node's owner has found out about its object store. The node only carries it to the others.
+// StoreReport is what the program that runs a node has found out about its object store. The node only passes it on to
+// the other members.
 type StoreReport struct {
 	// Problem is one line for operators; empty if the store works.
 	Problem string `json:"problem,omitempty"`
-	// Mismatch says that the store is not that of the other nodes. The node is then not ready.
+	// Mismatch means that the store is not the one that the other nodes use. The node is then not ready.
 	Mismatch bool `json:"mismatch,omitempty"`
-	// Token is the content of the node's marker in the store; empty until that has been put.
+	// Token is the content of the node's marker object in the store; empty until that has been written.
 	Token string `json:"token,omitempty"`
 	// HasClaim, Agreeing and StartedMs decide which of two different stores is the right one: whether it holds the
 	// cluster's claim, how many other nodes use it, and when this node started.
@@ -41,14 +42,14 @@ func (n *Node) StoreReport() StoreReport {
 	return StoreReport{}
 }
 
-// Instance identifies this node's data directory, in 32 hexadecimal digits.
+// Instance returns the ID of this node's data directory, in 32 hexadecimal digits.
 func (n *Node) Instance() string { return n.identity.Load().Instance.String() }
 
 // MemberStores asks the other members for their reports. Those that do not respond are left out.
 func (n *Node) MemberStores(ctx context.Context) []MemberStore {
 	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
-	members := inParallel(n.others(n.servers()), func(s raft.Server) MemberStore {
+	members := inParallel(n.otherServers(n.servers()), func(s raft.Server) MemberStore {
 		response, err := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbReport})
 		if err != nil {
 			return MemberStore{}

@@ -14,25 +14,25 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// upgradeWait is how long Upgrade waits for members that do not answer: the last one of a
-// rolling restart may be starting.
+// upgradeWait is how long Upgrade waits for members that do not respond. The last node of a rolling restart may still be
+// starting.
 const upgradeWait = 5 * time.Second
 
-// Upgrade raises the cluster's feature level, 0 for the one that this node's release
-// supports, once every member, voter or learner, answers and supports it; where the
-// cluster has it, nothing is logged. A member that does not answer is waited for, for
-// some seconds. From is the level before, to the one after.
-// Errors: ErrNotLeader; *ops.Error with UNSUPPORTED_FEATURE_LEVEL, which names the
-// members that are not ready, or those of Propose.
+// Upgrade raises the cluster's feature level to level, or to the highest that this node supports if level is 0. It
+// returns the levels before and after. If the cluster already has the level, nothing is logged.
+//
+// Every member, voter or learner, must respond within a few seconds and support the level. The error is ErrNotLeader,
+// one of Propose's, or an *ops.Error with UNSUPPORTED_FEATURE_LEVEL that names the members that are not ready.
 func (n *Node) Upgrade(ctx context.Context, level uint64) (from, to uint64, err error) {
 	level = cmp.Or(level, n.config.featureLevel)
-	if n.leadership.leading() == nil {
+	if n.leadership.activeTerm() == nil {
 		return 0, 0, ErrNotLeader
 	}
-	// Nobody joins meanwhile who was not asked.
-	err = n.members.changeAlone(ctx, func(ctx context.Context) error {
-		if lag := n.members.notReadyFor(ctx, level); len(lag) > 0 {
-			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: %s", level, strings.Join(lag, "; "))
+	// Invariant: every member supports the cluster's level, or it would stop at the first entry that it cannot apply.
+	// The membership lock keeps an older node from joining between the check and the commit.
+	err = n.members.withMembershipLock(ctx, func(ctx context.Context) error {
+		if blockers := n.members.upgradeBlockers(ctx, level); len(blockers) > 0 {
+			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: %s", level, strings.Join(blockers, "; "))
 		}
 		r, err := n.Propose(ctx, &ops.RaiseFeatureLevel{Level: level})
 		if err != nil {
@@ -46,44 +46,45 @@ func (n *Node) Upgrade(ctx context.Context, level uint64) (from, to uint64, err 
 	return from, to, err
 }
 
-// notReadyFor asks all members which level they support, and says for whom that has to wait.
-// It says nothing once this node no longer leads.
-func (m *members) notReadyFor(ctx context.Context, level uint64) (lag []string) {
-	m.askNow(ctx, upgradeWait, func(since time.Time) bool {
-		lag = nil
-		if m.leadership.leading() == nil {
+// upgradeBlockers polls all members, and returns a message for each one that does not respond or does not support level.
+// It returns nil if this node loses leadership; the proposal then fails instead.
+func (m *members) upgradeBlockers(ctx context.Context, level uint64) (blockers []string) {
+	m.pollUntil(ctx, upgradeWait, func(since time.Time) bool {
+		blockers = nil
+		if m.leadership.activeTerm() == nil {
 			return true
 		}
 		all := true
 		for _, s := range m.servers() {
-			switch supported, said := m.supports(s.ID, since); {
-			case !said:
+			switch supported, responded := m.supportedLevel(s.ID, since); {
+			case !responded:
 				all = false
-				lag = append(lag, m.silence(s.ID))
+				blockers = append(blockers, m.unreachableAdvice(s.ID))
 			case supported < level:
-				lag = append(lag,
+				blockers = append(blockers,
 					fmt.Sprintf("%s runs a version that supports feature level %d; upgrade it first", peer.NameOf(s.ID), supported))
 			}
 		}
 		return all
 	})
-	return lag
+	return blockers
 }
 
-// supports is the highest feature level that a member supports, if it has said so since.
-func (m *members) supports(id raft.ServerID, since time.Time) (level uint64, said bool) {
+// supportedLevel returns the highest feature level that a member supports. responded is false unless the member has
+// reported it in a poll that began after since.
+func (m *members) supportedLevel(id raft.ServerID, since time.Time) (level uint64, responded bool) {
 	if id == m.id() {
 		return m.config.featureLevel, true
 	}
 	p := m.polls.of(id)
-	if !p.answered(since) {
+	if !p.respondedSince(since) {
 		return 0, false
 	}
 	return p.report.FeatureLevel, true
 }
 
-// silence says what is to be done about a member that does not answer.
-func (m *members) silence(id raft.ServerID) string {
+// unreachableAdvice returns a message that tells the operator what to do about a member that does not respond.
+func (m *members) unreachableAdvice(id raft.ServerID) string {
 	name := peer.NameOf(id)
 	p := m.polls.of(id)
 	for _, s := range m.servers() {
@@ -96,15 +97,15 @@ func (m *members) silence(id raft.ServerID) string {
 		name, strings.ReplaceAll(p.problem, "\n", ", "), name)
 }
 
-// firstLevel is that of a state before its cluster has begun.
+// firstLevel is the feature level of an empty state.
 const firstLevel = 1
 
-// beginLevel has a new cluster begin at the highest feature level that this node and all members
-// that answer support. It runs before this node takes writes.
+// initFeatureLevel starts a new cluster at the highest feature level that this node and all responding members support.
+// It runs before the leader becomes active, and does nothing if the cluster has already begun.
 //
-// Any later level is for operators to raise, also where nobody has written anything yet: while
-// a new release is rolled out, nodes must be able to go back.
-func (n *Node) beginLevel(ctx context.Context) error {
+// After that, only an operator raises the level, even if no client has written anything yet. Nodes must be able to roll
+// back while a new release is being deployed.
+func (n *Node) initFeatureLevel(ctx context.Context) error {
 	var m store.Meta
 	if err := n.view(func(tx *store.ReadTx) error { m = tx.Meta(); return nil }); err != nil {
 		return err
@@ -114,7 +115,8 @@ func (n *Node) beginLevel(ctx context.Context) error {
 	}
 	level := n.members.commonLevel(ctx)
 	return await(ctx, func() error {
-		// At time 0: the cluster's clock begins with what clients ask for.
+		// The entry is stamped with time 0, so that the cluster clock starts with the first client request. It bypasses
+		// Propose, which rejects writes until the leader is active.
 		beginning := func() int64 { return 0 }
 		_, err := ops.Run(&ops.RaiseFeatureLevel{Level: level}, n.config.Settings, n.view, beginning, func(cmd ops.Command) (any, error) {
 			entry, err := ops.Encode(cmd, 0)
@@ -131,13 +133,13 @@ func (n *Node) beginLevel(ctx context.Context) error {
 	})
 }
 
-// commonLevel is the highest level that this node and all members that answer support.
+// commonLevel returns the highest feature level that this node and all responding members support.
 func (m *members) commonLevel(ctx context.Context) (level uint64) {
-	m.askNow(ctx, askTimeout, func(since time.Time) bool {
+	m.pollUntil(ctx, pollTimeout, func(since time.Time) bool {
 		all := true
 		level = m.config.featureLevel
 		for _, s := range m.servers() {
-			if supported, said := m.supports(s.ID, since); said {
+			if supported, responded := m.supportedLevel(s.ID, since); responded {
 				level = min(level, supported)
 			} else {
 				all = false

@@ -105,7 +105,7 @@ func TestUpgradeWaitsForAReplacedDirectory(t *testing.T) {
 	c := startBefore(t)
 	leader := c.nodes[c.leader()]
 	lost := peer.Party{NodeID: c.configs[c.followers()[0]].NodeID, Instance: peer.InstanceID{1}, Addr: freeAddr(t)}
-	require.NoError(t, leader.members.changeAlone(t.Context(), func(ctx context.Context) error {
+	require.NoError(t, leader.members.withMembershipLock(t.Context(), func(ctx context.Context) error {
 		return leader.members.applyChange(ctx, leader.members.newLearner(lost))
 	}))
 	require.Contains(t, refusedUpgrade(t, leader, func(p *poll) bool { return p.problem != "" }),

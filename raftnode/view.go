@@ -11,19 +11,18 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Level is what a read may miss.
+// Level is the consistency level of a read.
 type Level int
 
 const (
-	// Linearizable reads see every write that was answered before they began, on
-	// any node. Only the leader answers them.
+	// Linearizable reads see every write that was acknowledged, by any node, before they began. Only the leader serves
+	// them.
 	Linearizable Level = iota
-	// Stale reads see the state as this node has it: on the leader, with all that it
-	// has answered.
+	// Stale reads see this node's local state. On the leader, that includes all writes that it has acknowledged.
 	Stale
 )
 
-// String is the level as clients write it.
+// String returns the level's name in the API.
 func (l Level) String() string {
 	if l == Stale {
 		return "stale"
@@ -31,59 +30,57 @@ func (l Level) String() string {
 	return "linearizable"
 }
 
-// ReadOptions say what a read asks for.
+// ReadOptions specifies the consistency of a read.
 type ReadOptions struct {
 	Level Level
-	// MinIndex makes a stale read wait until the state holds the entry at that
-	// index: a write's Result.Index gives a read of one's own writes.
+	// MinIndex makes a stale read wait until the entry at that index is applied. Passing a write's Result.Index gives
+	// read-your-writes consistency.
 	MinIndex uint64
-	// MaxStaleness makes a stale read wait until the state is no older; 0 is no
-	// bound.
+	// MaxStaleness makes a stale read wait until the state is at most that old. 0 means no limit.
 	MaxStaleness time.Duration
 }
 
-// ReadInfo says what a read saw.
+// ReadInfo describes the state that a read saw.
 type ReadInfo struct {
-	AppliedIndex uint64 // of the state that was read
-	// Staleness is the time since this node's state held all that its leader had
-	// reported committed, Unknown when there was no report yet. On the leader it is 0
-	// unless its state is behind its own commit index.
+	AppliedIndex uint64
+	// Staleness is the time since this node's state last had everything that the leader had reported as committed, or
+	// Unknown if it never had. On the leader it is 0, unless the state is behind the leader's own commit index.
 	Staleness time.Duration
 }
 
 // Unknown is the staleness of a node that has not heard from a leader.
 const Unknown = time.Duration(-1)
 
-// staleRetry is how often a read that waits for a fresher state looks again.
+// staleRetry is how often a read that waits for MaxStaleness checks again.
 const staleRetry = 5 * time.Millisecond
 
-// View calls fn with a state that satisfies the options. Errors: ErrNotLeader;
-// *ops.Error with NOT_CAUGHT_UP when the wait took ReadTimeout, with
-// SHUTTING_DOWN or NODE_CORRUPT; ctx's; fn's.
+// View waits until the state satisfies o, and then calls fn in a read transaction. The error is fn's, ctx's,
+// ErrNotLeader, or an *ops.Error with SHUTTING_DOWN, NODE_CORRUPT, or NOT_CAUGHT_UP if the wait exceeded ReadTimeout.
 func (n *Node) View(ctx context.Context, o ReadOptions, fn func(*store.ReadTx) error) (ReadInfo, error) {
-	info, err := n.awaitLevel(ctx, o)
-	n.metrics.read(o.Level, err)
+	info, err := n.awaitConsistency(ctx, o)
+	n.metrics.countRead(o.Level, err)
 	if err != nil {
 		return ReadInfo{}, err
 	}
-	return info, n.view(func(tx *store.ReadTx) error {
+	err = n.view(func(tx *store.ReadTx) error {
 		info.AppliedIndex = tx.Meta().AppliedIndex
 		return fn(tx)
 	})
+	return info, err
 }
 
-// awaitLevel returns once this node's state is good enough.
-func (n *Node) awaitLevel(ctx context.Context, o ReadOptions) (info ReadInfo, err error) {
-	if err := n.serving(); err != nil {
+// awaitConsistency blocks until this node's state satisfies o, for at most ReadTimeout.
+func (n *Node) awaitConsistency(ctx context.Context, o ReadOptions) (info ReadInfo, err error) {
+	if err := n.checkServing(); err != nil {
 		return info, err
 	}
-	if err := n.repair.stateHere(); err != nil {
+	if err := n.repair.checkStateAvailable(); err != nil {
 		return info, err
 	}
 	wait, cancel := context.WithTimeout(ctx, n.config.ReadTimeout)
 	defer cancel()
 	if o.Level == Linearizable {
-		err = n.awaitConfirmed(wait)
+		err = n.awaitReadIndex(wait)
 	} else {
 		info.Staleness, err = n.awaitFresh(wait, o)
 	}
@@ -93,32 +90,34 @@ func (n *Node) awaitLevel(ctx context.Context, o ReadOptions) (info ReadInfo, er
 	return info, err
 }
 
-// awaitConfirmed returns once the state holds every write that was answered
-// before the call.
-func (n *Node) awaitConfirmed(ctx context.Context) error {
-	r, err := n.confirmer.lead(ctx)
+// awaitReadIndex blocks until the state contains every write that was acknowledged before the call. It obtains a
+// confirmed read index from the confirmer, and waits until that is applied.
+func (n *Node) awaitReadIndex(ctx context.Context) error {
+	r, err := n.confirmer.awaitRound(ctx)
 	if err != nil {
 		return err
 	}
-	if err := n.fsm.Wait(ctx, n.lastSeen(r.commit)); err != nil {
+	if err := n.fsm.Wait(ctx, n.lastFSMIndex(r.commit)); err != nil {
 		return err
 	}
-	if !n.leadership.holds(r.leads) {
+	// The wait may have been long. A node that has learned meanwhile that it was deposed does not serve the read.
+	if !n.leadership.stillLeads(r.leaderTerm) {
 		return ErrNotLeader
 	}
 	return nil
 }
 
-// awaitFresh returns once the state has MinIndex and is no older than
-// MaxStaleness. Before its first entry, which every cluster begins with, a state
-// knows nothing of the cluster, and would say that all its topics are unknown.
+// awaitFresh blocks until the state has reached o.MinIndex and is no older than o.MaxStaleness. It returns the
+// staleness.
 func (n *Node) awaitFresh(ctx context.Context, o ReadOptions) (time.Duration, error) {
 	if o.MinIndex > 0 || o.MaxStaleness > 0 {
 		n.NoteReader()
 	}
+	// Every read waits for at least the first entry, which each cluster has. An empty state would report all of the
+	// cluster's topics as unknown.
 	least := max(1, o.MinIndex)
-	if n.leadership.leading() != nil {
-		// Nobody who wrote through this node expects to miss it here.
+	if n.leadership.activeTerm() != nil {
+		// A client that wrote through this node expects to see that write here.
 		least = max(least, n.fsm.Answered())
 	}
 	if err := n.fsm.Wait(ctx, least); err != nil {
@@ -135,25 +134,29 @@ func (n *Node) awaitFresh(ctx context.Context, o ReadOptions) (time.Duration, er
 	}
 }
 
-// Staleness is how old this node's state is at most; see ReadInfo.
+// Staleness returns an upper bound on the age of this node's state: see ReadInfo.
 func (n *Node) Staleness() time.Duration { return n.health.staleness() }
 
+// staleness implements Node.Staleness. On the active leader it also records the current commit index, as AppendEntries
+// RPCs do on a follower.
 func (h *health) staleness() time.Duration {
-	if h.leadership.leading() != nil && h.fresh.reported(h.raft.CommitIndex()) {
+	if h.leadership.activeTerm() != nil && h.freshness.recordCommit(h.raft.CommitIndex()) {
 		return 0
 	}
-	return h.fresh.staleness()
+	return h.freshness.staleness()
 }
 
-// caughtUp says whether the state holds everything up to a commit index that a
-// leader reported. Only entries that this node knows to be committed count: what
-// else its log holds there may be something else.
-func (h *health) caughtUp(commit uint64) bool {
-	return h.raft.CommitIndex() >= commit && h.fsm.Applied() >= h.lastSeen(commit)
+// hasApplied reports whether the state contains everything up to a commit index that a leader reported.
+func (h *health) hasApplied(commit uint64) bool {
+	// lastFSMIndex relies on the types of the local entries. That is only valid up to this node's own commit index:
+	// beyond it, the log may hold entries of a deposed leader.
+	return h.raft.CommitIndex() >= commit && h.fsm.Applied() >= h.lastFSMIndex(commit)
 }
 
-// viewAnswered reads a state that has every write that this node has answered.
-func (n *Node) viewAnswered(ctx context.Context) ops.Reader {
+// viewAcknowledged returns a reader whose transactions see every write that this node has acknowledged. The state
+// machine acknowledges an entry before its transaction is visible, so the reader may have to wait for a flush. It does
+// not confirm leadership.
+func (n *Node) viewAcknowledged(ctx context.Context) ops.Reader {
 	return func(fn func(*store.ReadTx) error) error {
 		wait, cancel := context.WithTimeout(ctx, n.config.ReadTimeout)
 		defer cancel()
@@ -164,11 +167,12 @@ func (n *Node) viewAnswered(ctx context.Context) ops.Reader {
 	}
 }
 
-// readError makes an answer of what ended a wait; ctx is the caller's own.
+// readError converts the error that ended a read's wait to the error for the client. ctx is the caller's context,
+// without ReadTimeout, which distinguishes a cancellation from a timeout.
 func (n *Node) readError(ctx context.Context, err error) error {
-	var answer *ops.Error
+	var opsErr *ops.Error
 	switch {
-	case errors.As(err, &answer):
+	case errors.As(err, &opsErr):
 		return err
 	case n.Err() != nil:
 		return corruptError(n.Err())
@@ -180,14 +184,14 @@ func (n *Node) readError(ctx context.Context, err error) error {
 	}
 }
 
-// ViewNow calls fn with the state as it is, even an empty one. It waits for nothing.
+// ViewNow calls fn with the local state as it is, even if that is empty. It does not wait.
 func (n *Node) ViewNow(fn func(*store.ReadTx) error) error { return n.view(fn) }
 
-// QuotaVersion is store.QuotaTotals.Version as ViewNow shows it, at the cost of an atomic load.
+// QuotaVersion returns store.QuotaTotals.Version as ViewNow would show it, at the cost of an atomic load.
 func (n *Node) QuotaVersion() int64 { return n.fsm.QuotaVersion() }
 
-// ShareClientsVersion is store.ReadTx.ShareClientsVersion as ViewNow shows it, at the cost of an atomic load.
+// ShareClientsVersion returns store.ReadTx.ShareClientsVersion as ViewNow would show it, at the cost of an atomic load.
 func (n *Node) ShareClientsVersion() int64 { return n.fsm.ShareClientsVersion() }
 
-// AccessVersion is store.Access.Version as ViewNow shows it, at the cost of an atomic load.
+// AccessVersion returns store.Access.Version as ViewNow would show it, at the cost of an atomic load.
 func (n *Node) AccessVersion() uint64 { return n.fsm.AccessVersion() }

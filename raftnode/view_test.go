@@ -16,13 +16,13 @@ import (
 )
 
 // verifyLeader is raft's own confirmation, for comparison.
-func verifyLeader(_ context.Context, n *Node, _ *tenure) error {
+func verifyLeader(_ context.Context, n *Node, _ *leaderTerm) error {
 	return n.raft.VerifyLeader().Error()
 }
 
 func TestReadsSeeWhatWasAnsweredBefore(t *testing.T) {
 	t.Parallel()
-	for name, confirm := range map[string]confirmFunc{"term questions": askMajority, "VerifyLeader": verifyLeader} {
+	for name, confirm := range map[string]confirmFunc{"term questions": confirmWithQuorum, "VerifyLeader": verifyLeader} {
 		t.Run(name, func(t *testing.T) {
 			c := startCluster(t, func(c *Config) { c.confirm = confirm })
 			leader := c.nodes[c.leader()]
@@ -61,7 +61,7 @@ func TestConfirmationIsShared(t *testing.T) {
 	entered, leave := make(chan struct{}, 16), make(chan struct{})
 	n := single(t, func(c *Config) {
 		c.ReadTimeout = time.Minute
-		c.confirm = func(context.Context, *Node, *tenure) error {
+		c.confirm = func(context.Context, *Node, *leaderTerm) error {
 			entered <- struct{}{}
 			<-leave
 			return nil
@@ -221,7 +221,7 @@ func TestStalenessGrowsWhileTheStateStandsStill(t *testing.T) {
 func TestFreshness(t *testing.T) {
 	t.Parallel()
 	reached := uint64(5)
-	f := freshness{applied: func(commit uint64) bool { return commit <= reached }}
+	f := freshness{hasApplied: func(commit uint64) bool { return commit <= reached }}
 	say := func(term, commit uint64) {
 		f.observe(&raft.RPC{Command: &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: commit}}, 3)
 	}
@@ -267,7 +267,7 @@ func TestLeaderIsStaleWhileItsStateLags(t *testing.T) {
 	eventually(t, func() bool { return n.Staleness() == 0 }, "fresh")
 	release := block(t, n)
 	done := start(t, n, t.Context(), "a", 1)
-	eventually(t, func() bool { return n.Staleness() > 3*watchInterval }, "stale")
+	eventually(t, func() bool { return n.Staleness() > 3*healthCheckInterval }, "stale")
 	_, _, err := highWatermark(t.Context(), n, ReadOptions{Level: Stale, MaxStaleness: time.Millisecond}, 0)
 	requireCode(t, err, ops.NotCaughtUp)
 	release()

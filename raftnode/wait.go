@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// await waits for fn, which calls raft, or until ctx ends: raft leaves some of its
-// futures without an answer when it is shut down.
+// await runs fn in a goroutine, and waits for its result or until ctx is done. It is for calls that wait on a raft
+// future, some of which never complete after a shutdown. For the same reason, Close does not wait for that goroutine.
 func await(ctx context.Context, fn func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- fn() }()
@@ -18,13 +18,13 @@ func await(ctx context.Context, fn func() error) error {
 	}
 }
 
-// inParallel calls ask for all items at the same time, and returns the answers in their order.
-func inParallel[T, A any](items []T, ask func(T) A) []A {
-	answers := make([]A, len(items))
-	var asking sync.WaitGroup
+// inParallel calls fn concurrently for all items, and returns the results in the order of the items.
+func inParallel[T, A any](items []T, fn func(T) A) []A {
+	results := make([]A, len(items))
+	var wg sync.WaitGroup
 	for i, item := range items {
-		asking.Go(func() { answers[i] = ask(item) })
+		wg.Go(func() { results[i] = fn(item) })
 	}
-	asking.Wait()
-	return answers
+	wg.Wait()
+	return results
 }

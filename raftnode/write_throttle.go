@@ -5,33 +5,34 @@ import (
 	"time"
 )
 
-// longestPause bounds how long an entry of a drain is held back.
-const longestPause = 20 * time.Millisecond
+// maxThrottlePause bounds how long a background entry is delayed.
+const maxThrottlePause = 20 * time.Millisecond
 
-// writeThrottle leaves time to others between the entries of drains: as much as the last of
-// them took, while others propose too. So drains take half of the time at most, and
-// what they change in each transaction of the state, whose end stalls all, is half as
-// much.
+// writeThrottle spaces out background entries, which are those of background operations and the continuations of long
+// writes. While other writes are being proposed too, each such entry waits as long as the previous one took. Background
+// work then takes at most half of the time. It also adds half as much to each transaction of the state, whose commit
+// stalls all writes.
 type writeThrottle struct {
+	// mu guards the fields below, which describe the last background entry. No other lock is taken under it.
 	mu     sync.Mutex
-	number uint64 // of all that was proposed, which the last entry of a drain was; 0: none
+	number uint64 // its sequence number from inFlight.add; 0 if there was none
 	took   time.Duration
 	ended  time.Time
 }
 
-// pause is how long to hold back an entry of a drain now, if the latest entry of all
-// has that number.
+// pause returns how long to delay a background entry. latest is the sequence number of the last entry of any kind.
 func (p *writeThrottle) pause(now time.Time, latest uint64) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// If nothing else was proposed since the last background entry, there is nobody to make room for.
 	if p.number == latest {
 		return 0
 	}
-	return max(0, min(p.took, longestPause)-now.Sub(p.ended))
+	return max(0, min(p.took, maxThrottlePause)-now.Sub(p.ended))
 }
 
-// answered notes that an entry of a drain was answered.
-func (p *writeThrottle) answered(number uint64, began, now time.Time) {
+// record records a background entry that has finished.
+func (p *writeThrottle) record(number uint64, began, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.number = number
@@ -39,7 +40,8 @@ func (p *writeThrottle) answered(number uint64, began, now time.Time) {
 	p.ended = now
 }
 
-// throttle holds back an entry of a drain.
+// throttle delays a background entry as writeThrottle requires. It returns early if the caller gives up or the node
+// stops.
 func (p *proposer) throttle() {
 	d := p.node.throttle.pause(time.Now(), p.node.inFlight.latest())
 	if d == 0 {

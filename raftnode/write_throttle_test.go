@@ -17,13 +17,13 @@ func TestDrainLeavesAsMuchTimeAsItTakes(t *testing.T) {
 	require.Zero(t, p.pause(began, 0), "nothing was proposed")
 	require.Zero(t, p.pause(began, 9), "no drain was")
 	ended := began.Add(3 * time.Millisecond)
-	p.answered(9, began, ended)
+	p.record(9, began, ended)
 	require.Zero(t, p.pause(ended, 9), "nobody else writes")
 	require.Equal(t, 3*time.Millisecond, p.pause(ended, 10))
 	require.Equal(t, time.Millisecond, p.pause(ended.Add(2*time.Millisecond), 10), "less what has passed")
 	require.Zero(t, p.pause(ended.Add(time.Second), 10))
-	p.answered(11, began, began.Add(time.Hour))
-	require.Equal(t, longestPause, p.pause(began.Add(time.Hour), 12), "bounded")
+	p.record(11, began, began.Add(time.Hour))
+	require.Equal(t, maxThrottlePause, p.pause(began.Add(time.Hour), 12), "bounded")
 }
 
 // The entries of background work, and all but the first of a long write, give way.
@@ -53,5 +53,5 @@ func TestDrainsGiveWay(t *testing.T) {
 	_, err := n.Propose(t.Context(),
 		&ops.PruneDisklessLogsRequest{Requests: []ops.PruneLog{{TopicID: testTopic, Partition: 1, HighestRemoteOffset: 9}}})
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, time.Since(began), longestPause)
+	require.GreaterOrEqual(t, time.Since(began), maxThrottlePause)
 }

@@ -14,22 +14,22 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Report is what Check found in a data directory.
+// Report is the result of Check.
 type Report struct {
 	NodeID    string         `json:"node_id"`
 	ClusterID string         `json:"cluster_id,omitempty"` // empty: no cluster was formed yet
 	State     store.Report   `json:"state"`
 	Log       raftlog.Report `json:"log"`
-	// SnapshotIndex is that of the newest snapshot, 0 when there is none.
+	// SnapshotIndex is the index of the newest snapshot, or 0 if there is none.
 	SnapshotIndex uint64 `json:"snapshot_index"`
-	received      uint64 // of its position
+	received      uint64 // fsm.Position.Received of that snapshot
 
-	// Problem says that the parts do not belong together, empty when they do.
+	// Problem describes an inconsistency between the state, the snapshot and the log. It is empty if there is none.
 	Problem string `json:"problem,omitempty"`
 }
 
-// Err is nil for a directory that is whole; else it wraps store.ErrCorrupt,
-// raftlog.ErrDamaged or raftlog.ErrLost.
+// Err returns nil if the directory is intact. Otherwise the error wraps store.ErrCorrupt, raftlog.ErrDamaged or
+// raftlog.ErrLost.
 func (r *Report) Err() error {
 	err := errors.Join(r.State.Err(), r.Log.Err())
 	if r.Problem != "" {
@@ -38,10 +38,11 @@ func (r *Report) Err() error {
 	return err
 }
 
-// Check checks the state file and the raft log of a stopped node, each in a
-// child process, and whether they belong together. It changes nothing. Damage is in
-// the report; the error says that the directory could not be checked: raftlog.ErrLocked
-// while its node runs, ErrNotDataDir.
+// Check verifies the state file and the raft log of a stopped node, each in a child process, and that they are
+// consistent with each other. It changes nothing.
+//
+// Damage is described in the report. An error means that the directory could not be checked, such as raftlog.ErrLocked
+// while its node is running, or ErrNotDataDir.
 func Check(ctx context.Context, child store.Child, dir string) (r Report, err error) {
 	id, lock, err := lockStopped(dir)
 	if err != nil {
@@ -51,7 +52,7 @@ func Check(ctx context.Context, child store.Child, dir string) (r Report, err er
 	return checkLocked(ctx, child, dir, &id)
 }
 
-// checkLocked is Check of a directory that the caller has locked.
+// checkLocked implements Check for a directory that the caller has locked.
 func checkLocked(ctx context.Context, child store.Child, dir string, id *Identity) (r Report, err error) {
 	r.ClusterID = id.ClusterText()
 	r.NodeID = id.NodeID
@@ -65,12 +66,13 @@ func checkLocked(ctx context.Context, child store.Child, dir string, id *Identit
 		return r, err
 	}
 	if r.Problem == "" {
-		r.Problem = r.together()
+		r.Problem = r.findInconsistency()
 	}
 	return r, nil
 }
 
-// lockStopped takes the directory of a node that does not run, and makes none.
+// lockStopped reads the identity of an existing data directory and locks it, which fails while its node is running.
+// Unlike LockDir, it does not create the directory.
 func lockStopped(dir string) (Identity, *Lock, error) {
 	id, err := Read(dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -83,8 +85,8 @@ func lockStopped(dir string) (Identity, *Lock, error) {
 	return id, lock, err
 }
 
-// CopyState copies the state file of a stopped node to a new file at path. Errors:
-// raftlog.ErrLocked, ErrNotDataDir, or of the files.
+// CopyState copies the state file of a stopped node to a new file at path. The error is raftlog.ErrLocked,
+// ErrNotDataDir, or an I/O error.
 func CopyState(dir, path string) (err error) {
 	_, lock, err := lockStopped(dir)
 	if err != nil {
@@ -104,7 +106,7 @@ func CopyState(dir, path string) (err error) {
 	return errors.Join(err, to.Close())
 }
 
-// findSnapshot finds the record that the state file goes with.
+// findSnapshot sets the report's snapshot fields from the newest sync record that matches the state file.
 func (r *Report) findSnapshot(dir string) error {
 	record, ok, err := store.NewestRecord(filepath.Join(dir, StateFile), r.State.AppliedIndex)
 	if err != nil || !ok {
@@ -119,9 +121,9 @@ func (r *Report) findSnapshot(dir string) error {
 	return nil
 }
 
-// together says what is missing between snapshot, log and state, of parts that are
-// each whole.
-func (r *Report) together() string {
+// findInconsistency describes a gap between the snapshot, the log and the state, or returns "" if there is none. It also
+// returns "" if one of the files is damaged, because its indexes then mean nothing.
+func (r *Report) findInconsistency() string {
 	last := max(r.Log.LastIndex, r.SnapshotIndex, r.received)
 	switch {
 	case r.State.Err() != nil || r.Log.Err() != nil:

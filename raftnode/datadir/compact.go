@@ -10,11 +10,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Compact writes the state file and the raft log of a stopped node anew without
-// the pages that are free in them, each beside the old one, and puts it in place
-// once it is checked and synced. It returns the bytes of both before and after. A
-// crash leaves each file as it was or compacted. Errors: raftlog.ErrLocked while the node
-// runs, ErrNotDataDir, store.ErrCorrupt, raftlog.ErrDamaged.
+// Compact rewrites the state file and the raft log of a stopped node without their free pages, and returns their total
+// size before and after. Each copy replaces its original only after it is verified and synced, so a crash leaves each
+// file either unchanged or compacted.
+//
+// The errors include raftlog.ErrLocked while the node is running, ErrNotDataDir, store.ErrCorrupt and
+// raftlog.ErrDamaged.
 func Compact(ctx context.Context, child store.Child, dir string) (before, after int64, err error) {
 	_, lock, err := lockStopped(dir)
 	if err != nil {

@@ -1,9 +1,7 @@
-// Package datadir is the data directory of a node: what is in it, and what can be done with that
-// of a stopped node.
+// Package datadir manages a node's data directory, and implements the maintenance commands for a stopped node.
 //
-// [Identity] is node.json, which says whose the directory is. It is written before the node acts
-// on what it says. [LockDir] takes the directory for one process. [Snapshots] are raft's, on the
-// records of the state.
+// [Identity] is the content of node.json, which says which node and cluster the directory belongs to. [LockDir] locks
+// the directory for one process. [Snapshots] is raft's snapshot store, based on the sync records of the state.
 //
-// [Check], [Compact], [DumpLog], [DumpState], [CopyState], [Recover] and [Restore] need no node.
+// [Check], [Compact], [DumpLog], [DumpState], [CopyState], [Recover] and [Restore] work without a running node.
 package datadir

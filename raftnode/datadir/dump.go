@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// LogDump is the head of a recorded log.
+// LogDump is the header of a dumped log.
 type LogDump struct {
 	NodeID     string `json:"node_id"`
 	ClusterID  string `json:"cluster_id,omitempty"` // empty: no cluster was formed yet
@@ -21,8 +21,8 @@ type LogDump struct {
 	LastIndex  uint64 `json:"last_index"`
 }
 
-// LogEntry is one entry of a recorded log. Index, Term, Type and Data are what was
-// logged, the rest says what that means.
+// LogEntry is one entry of a dumped log. Index, Term, Type and Data are the stored entry. The other fields are decoded
+// from Data.
 type LogEntry struct {
 	Index uint64 `json:"index"`
 	Term  uint64 `json:"term"`
@@ -32,16 +32,16 @@ type LogEntry struct {
 	NowMs   int64          `json:"now_ms,omitempty"`
 	Request map[string]any `json:"request,omitempty"`
 	Servers []LogServer    `json:"servers,omitempty"`
-	Problem string         `json:"problem,omitempty"` // why this release cannot read it
+	Problem string         `json:"problem,omitempty"` // why this release cannot decode Data
 
 	Data []byte `json:"data,omitempty"`
-	// SecretsHidden says that Data is not what was logged: it replays, but to another digest.
+	// SecretsHidden means that Data differs from the stored entry. It can be replayed, but gives a different digest.
 	SecretsHidden bool `json:"secrets_hidden,omitempty"`
 
 	command ops.Command
 }
 
-// HideSecrets takes salts and hashes out of an entry that DumpLog gave.
+// HideSecrets removes password salts and hashes from an entry that DumpLog produced.
 func (e *LogEntry) HideSecrets() (err error) {
 	if e.command, e.SecretsHidden = ops.WithoutSecrets(e.command); e.SecretsHidden {
 		e.Request = ops.Describe(e.command)
@@ -50,19 +50,19 @@ func (e *LogEntry) HideSecrets() (err error) {
 	return err
 }
 
-// LogServer is a member of the cluster as a configuration entry has it.
+// LogServer is one member in a configuration entry.
 type LogServer struct {
 	ID       string `json:"id"`
 	Address  string `json:"address"`
 	Suffrage string `json:"suffrage"`
 }
 
-// logTypes are the names of the types of entries that a node writes.
+// logTypes names the entry types that a node writes.
 var logTypes = map[raft.LogType]string{
 	raft.LogCommand: "command", raft.LogNoop: "noop", raft.LogBarrier: "barrier", raft.LogConfiguration: "configuration",
 }
 
-// Entry is the entry as raft has it; the error says that its type is unknown.
+// Entry converts e back to a raft entry. It returns an error if the type is unknown.
 func (e *LogEntry) Entry() (*raft.Log, error) {
 	for logType, name := range logTypes {
 		if name == e.Type {
@@ -72,6 +72,7 @@ func (e *LogEntry) Entry() (*raft.Log, error) {
 	return nil, fmt.Errorf("entry %d: unknown type %q", e.Index, e.Type)
 }
 
+// describeEntry converts a raft entry for a dump, and decodes its command or configuration.
 func describeEntry(entry *raft.Log) LogEntry {
 	e := LogEntry{Index: entry.Index, Term: entry.Term, Type: logTypes[entry.Type], Data: entry.Data}
 	switch entry.Type {
@@ -82,7 +83,9 @@ func describeEntry(entry *raft.Log) LogEntry {
 			break
 		}
 		e.command = decoded.Command
-		e.Op, e.NowMs, e.Request = decoded.Command.Op(), decoded.NowMs, ops.Describe(decoded.Command)
+		e.Op = decoded.Command.Op()
+		e.NowMs = decoded.NowMs
+		e.Request = ops.Describe(decoded.Command)
 	case raft.LogConfiguration:
 		for _, s := range raft.DecodeConfiguration(entry.Data).Servers {
 			e.Servers = append(e.Servers, LogServer{string(s.ID), string(s.Address), s.Suffrage.String()})
@@ -94,9 +97,11 @@ func describeEntry(entry *raft.Log) LogEntry {
 	return e
 }
 
-// DumpLog reads the raft log of a stopped node, one entry at a time, and changes
-// nothing. A log that is damaged is refused with raftlog.ErrDamaged. Other errors:
-// raftlog.ErrLocked while the node runs, ErrNotDataDir, ctx's, those of head and entry.
+// DumpLog verifies the raft log of a stopped node, calls head once, and then calls entry for each log entry. It changes
+// nothing.
+//
+// The error is raftlog.ErrDamaged for a corrupt log, raftlog.ErrLocked while the node is running, ErrNotDataDir, ctx's
+// error, or one from a callback.
 func DumpLog(ctx context.Context, child store.Child, dir string, head func(LogDump) error, entry func(LogEntry) error) (err error) {
 	id, lock, err := lockStopped(dir)
 	if err != nil {
@@ -125,7 +130,7 @@ func DumpLog(ctx context.Context, child store.Child, dir string, head func(LogDu
 	return errors.Join(err, log.Close())
 }
 
-// StateDump is the head of a dumped state.
+// StateDump is the header of a dumped state.
 type StateDump struct {
 	NodeID    string `json:"node_id"`
 	ClusterID string `json:"cluster_id,omitempty"` // empty: no cluster was formed yet
@@ -142,9 +147,8 @@ type StateDump struct {
 	Totals        store.Totals `json:"totals"`
 }
 
-// DumpState reads the state of a stopped node, one row at a time, and changes
-// nothing. A state that is damaged is refused with store.ErrCorrupt. Other errors:
-// as DumpLog.
+// DumpState verifies the state of a stopped node, calls head once, and then calls row for each row. It changes nothing.
+// A corrupt state is rejected with store.ErrCorrupt; the other errors are those of DumpLog.
 func DumpState(ctx context.Context, child store.Child, dir string, head func(StateDump) error, row func(store.Row) error) (err error) {
 	id, lock, err := lockStopped(dir)
 	if err != nil {

@@ -24,35 +24,35 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Errors of a data directory that this node must not use.
+// These errors describe a data directory that this node must not use.
 var (
-	// ErrNotDataDir: the directory holds something else.
+	// ErrNotDataDir means that the directory contains something other than a node's data.
 	ErrNotDataDir = errors.New("not a cpnode data directory")
-	// ErrNotEmpty: something is in a directory that is to be made anew.
+	// ErrNotEmpty means that the target directory of a restore is not empty.
 	ErrNotEmpty = errors.New("directory is not empty")
-	// ErrOtherNode: the directory belongs to a node of another name.
+	// ErrOtherNode means that the directory belongs to a node with another ID.
 	ErrOtherNode = errors.New("data directory belongs to another node")
-	// ErrOtherCluster: the directory holds the state of another cluster than its own.
+	// ErrOtherCluster means that the state file belongs to another cluster than the directory.
 	ErrOtherCluster = errors.New("state belongs to another cluster")
-	// ErrNewerRelease: the directory was written by a release that knows more.
+	// ErrNewerRelease means that the directory has a format of a newer release.
 	ErrNewerRelease = errors.New("written by a newer version")
 )
 
-// Member is a peer and the data directory it had when the cluster was formed.
+// Member is a founding member of a cluster, with the data directory that it had at the time.
 type Member struct {
 	peer.Peer
 	Instance peer.InstanceID `json:"instance"`
 }
 
-// Identity is what the file node.json holds. It is written before anything it
-// says is acted upon:
+// Identity is the content of node.json. Each change is saved before the node acts on it, so that a crash cannot make the
+// node forget a decision. These events set its fields:
 //
-//	new directory    instance
-//	cluster formed   cluster, members: decided, the same on every member
-//	cluster adopted  cluster: this node was added to one that others formed
-//	log begun        joined: the log exists, and must exist ever after
-//	removed          removed: the cluster goes on without this directory
-//	corrupt          corrupt: why the state must not be used
+//	directory created   NodeID, Instance
+//	cluster formed      Cluster, Members: the same on every founder
+//	cluster joined      Cluster: this node was added to a cluster that others formed
+//	log created         Joined: from now on, a missing log means data loss
+//	node removed        Removed: the cluster continues without this directory
+//	state found bad     Corrupt: why the state must not be used; cleared by the repair
 type Identity struct {
 	Format   int             `json:"format"`
 	NodeID   string          `json:"node_id"`
@@ -62,36 +62,35 @@ type Identity struct {
 	Joined   bool            `json:"joined"`
 	Removed  bool            `json:"removed,omitempty"`
 	Corrupt  string          `json:"corrupt,omitempty"`
-	// Replacing goes with Corrupt, from the next start on.
+	// Replacing is set at the first start after Corrupt, and is cleared together with it.
 	Replacing *Replacement `json:"replacing,omitempty"`
-	// SettledMs is what this node's clock said when it had last settled, or up to
-	// settledAge before: one that says less after a start is probably behind.
+	// SettledMs is a recent reading of this node's clock, taken while the clock was stable, and refreshed about every
+	// ten minutes. A clock that shows an earlier time after a restart is probably behind.
 	SettledMs int64 `json:"settled_ms,omitempty"`
-	// Doubt says that the cluster goes on from a state that was set back.
+	// Doubt records that a restore or recovery has rolled the cluster's state back: see rollback.go.
 	Doubt *store.TierDoubt `json:"tier_doubt,omitempty"`
 }
 
-// Replacement is in node.json from before the damaged file is put aside until there
-// is another one.
+// Replacement records a repair of the state, from before the damaged file is moved aside until a new state is installed.
 type Replacement struct {
-	// Position is where in the log the newest record of the damaged file stood, as
-	// the record holds it: what raft takes for its snapshot.
+	// Position is the encoded fsm.Position of the damaged file's newest sync record. raft is given it as its snapshot.
 	Position []byte `json:"position"`
 }
 
-// identityFormat 2 goes with raft server ids that hold the instance.
+// These are the format version of node.json and the names of the directory's files. Since format 2, raft server IDs
+// include the instance ID.
 const (
 	identityFormat = 2
 	IdentityFile   = "node.json"
 	StateFile      = "state.db"
-	RecordsFile    = "state.sync" // where the store keeps the records of the state
+	RecordsFile    = "state.sync" // the state's sync records
 	LogFile        = "raft.db"
 )
 
-// Formed says whether the directory belongs to a cluster.
+// Formed reports whether the directory belongs to a cluster.
 func (id *Identity) Formed() bool { return id.Cluster != peer.ClusterID{} }
 
-// ClusterText is the id of that cluster for people, empty without one.
+// ClusterText returns the cluster ID in hexadecimal, or "" if there is none yet.
 func (id *Identity) ClusterText() string {
 	if !id.Formed() {
 		return ""
@@ -99,10 +98,11 @@ func (id *Identity) ClusterText() string {
 	return id.Cluster.String()
 }
 
-// ServerID is what raft knows the directory by.
+// ServerID returns the directory's raft server ID.
 func (id *Identity) ServerID() raft.ServerID { return peer.ServerID(id.NodeID, id.Instance) }
 
-// Form fixes the members, in order of their ids, and with them the cluster's id.
+// Form sets the founding members, sorted by ID, and derives the cluster ID from them. Founders that pass the same
+// members thus get the same cluster ID without further agreement.
 func (id *Identity) Form(members []Member) {
 	members = slices.SortedFunc(slices.Values(members), func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
 	h := sha256.New()
@@ -113,8 +113,8 @@ func (id *Identity) Form(members []Member) {
 	copy(id.Cluster[:], h.Sum(nil))
 }
 
-// Load reads the identity of a locked data directory, or makes one for a
-// directory that is empty.
+// Load reads the identity of a data directory that the caller has locked, and checks that it belongs to nodeID. In an
+// empty directory it creates a new identity.
 func Load(dir, nodeID string) (Identity, error) {
 	id, err := Read(dir)
 	switch {
@@ -128,10 +128,11 @@ func Load(dir, nodeID string) (Identity, error) {
 	return id, nil
 }
 
-// lastComma is left by an operator who removes the line "corrupt", as the manual says for a divided cluster.
-var lastComma = regexp.MustCompile(`,\s*}\s*$`)
+// trailingComma matches the comma that remains when an operator deletes the line "corrupt", as the manual instructs for
+// a diverged cluster.
+var trailingComma = regexp.MustCompile(`,\s*}\s*$`)
 
-// Read wraps fs.ErrNotExist when the directory has none.
+// Read reads node.json in dir. The error wraps fs.ErrNotExist if there is no such file.
 func Read(dir string) (id Identity, err error) {
 	path := filepath.Join(dir, IdentityFile)
 	data, err := os.ReadFile(path)
@@ -139,7 +140,7 @@ func Read(dir string) (id Identity, err error) {
 		return id, err
 	}
 	if data, err = textfile.Text(data); err == nil {
-		err = json.Unmarshal(lastComma.ReplaceAll(data, []byte("}")), &id)
+		err = json.Unmarshal(trailingComma.ReplaceAll(data, []byte("}")), &id)
 	}
 	switch {
 	case err != nil:
@@ -153,12 +154,14 @@ func Read(dir string) (id Identity, err error) {
 	return id, nil
 }
 
-// systemEntry reports whether a name may be in a directory that its user takes for empty: a fresh file system has
-// lost+found, and the Finder of macOS leaves .DS_Store. The note of a restore must outlast that restore's failure.
-func systemEntry(name string) bool {
+// isIgnorableEntry reports whether a directory with an entry of this name still counts as empty. A fresh file system has
+// lost+found, and the macOS Finder leaves .DS_Store. The restore note must outlast a failed restore.
+func isIgnorableEntry(name string) bool {
 	return name == "lost+found" || name == ".DS_Store" || name == RestoreNoteFile
 }
 
+// newIdentity creates node.json with a random instance ID. It rejects a directory that is not empty, so that existing
+// data never gets a new identity.
 func newIdentity(dir, nodeID string) (Identity, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -169,7 +172,7 @@ func newIdentity(dir, nodeID string) (Identity, error) {
 	}
 	for _, e := range entries {
 		// A crash can leave the temporary file.
-		if !systemEntry(e.Name()) && e.Name() != IdentityFile+".tmp" {
+		if !isIgnorableEntry(e.Name()) && e.Name() != IdentityFile+".tmp" {
 			return Identity{},
 				fmt.Errorf("%w: %s contains %s but no %s; specify an empty or new directory", ErrNotDataDir, dir, e.Name(), IdentityFile)
 		}
@@ -181,7 +184,7 @@ func newIdentity(dir, nodeID string) (Identity, error) {
 	return id, id.Save(dir)
 }
 
-// Save replaces the file at once and durably.
+// Save replaces node.json atomically and durably.
 func (id *Identity) Save(dir string) error {
 	data, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
@@ -202,16 +205,17 @@ func (id *Identity) Save(dir string) error {
 	return durable.Sync(durable.Machine, dir)
 }
 
-// Lock is a directory that this process has taken.
+// Lock is this process's exclusive lock on a data directory.
 type Lock struct{ dir *os.File }
 
-// Close gives the directory back, at once: a child that this process is just starting
-// has the file too until it runs, and closing it would not end the lock.
+// Close releases the lock. It unlocks explicitly, because a child process that is just being started shares the
+// descriptor until its exec, and closing alone would then leave the lock held.
 func (l *Lock) Close() error {
 	return errors.Join(syscall.Flock(int(l.dir.Fd()), syscall.LOCK_UN), l.dir.Close())
 }
 
-// LockDir makes the directory and takes it for this process until the lock is closed.
+// LockDir creates the directory if necessary, and locks it until the Lock is closed. It returns raftlog.ErrLocked if the
+// directory is already locked.
 func LockDir(dir string) (*Lock, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)

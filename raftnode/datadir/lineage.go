@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// epochZero is the time from which leader epochs count seconds. They last until 2094.
+// epochZero is the time from which the leader epochs of restored clusters count seconds. An int32 lasts until 2094.
 var epochZero = time.Date(2026, time.January, 1, 0, 0, 0, 0, time.UTC)
 
 // NextLeaderEpoch returns the leader epoch of a cluster that is restored at now. It follows the clock because a backup
@@ -19,9 +19,13 @@ func NextLeaderEpoch(used int32, now time.Time) int32 {
 	return int32(min(max(int64(used)+1, int64(now.Sub(epochZero)/time.Second)), math.MaxInt32))
 }
 
-// beginLineage makes a restored or recovered state that of a new cluster. It needs no log entry: the other nodes join
-// empty and receive this state. lineage is nil unless the caller has settled who owns the object store prefix.
-// Otherwise the first leader settles that, by the origin.
+// beginLineage prepares a restored or recovered state for its new cluster. It records the lineage, fences the former
+// brokers, begins a new Kafka leader epoch, fences transactions, and empties the consumer groups. Below
+// ops.ArchiveLevel, it only fences the brokers. It writes to the state directly, without log entries, because the other
+// nodes join empty and receive this state.
+//
+// lineage is nil unless the caller has determined who owns the object store prefix. Otherwise the first leader
+// determines that from origin.
 func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOrigin) error {
 	var level uint64
 	err := s.Update(func(tx *store.WriteTx) error {
@@ -40,7 +44,8 @@ func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOr
 	}); err != nil {
 		return err
 	}
-	// The markers belong to the new leader epoch: the lost part of the log had other records at their offsets.
+	// This follows the new leader epoch, because the transaction markers must belong to it: the lost part of the log had
+	// other records at their offsets.
 	if err := inSteps(s, func(tx *store.WriteTx, from string) (*string, error) {
 		return ops.FenceTransactions(tx, from, rowsPerStep)
 	}); err != nil {
@@ -52,7 +57,8 @@ func beginLineage(s *store.Store, lineage *store.Lineage, origin store.RestoreOr
 // rowsPerStep bounds the memory of a transaction.
 const rowsPerStep = 10_000
 
-// inSteps runs step in one transaction after the other, from the zero key on, until it returns no next key.
+// inSteps calls step in successive transactions, starting with the zero key, until it returns a nil next key or an
+// error.
 func inSteps[K any](s *store.Store, step func(tx *store.WriteTx, from K) (next *K, err error)) (err error) {
 	for next := new(K); next != nil && err == nil; {
 		from := *next
@@ -64,6 +70,7 @@ func inSteps[K any](s *store.Store, step func(tx *store.WriteTx, from K) (next *
 	return err
 }
 
+// setLineage stores lineage. If that is nil, it marks the state as restored from origin, with a new leader epoch.
 func setLineage(tx *store.WriteTx, lineage *store.Lineage, origin store.RestoreOrigin) error {
 	if lineage != nil {
 		return tx.SetLineage(*lineage)
@@ -74,17 +81,17 @@ func setLineage(tx *store.WriteTx, lineage *store.Lineage, origin store.RestoreO
 	}
 	switch {
 	case origin.Backup:
-	case before.Archive == store.ArchiveRestored: // a recovery that is repeated
+	case before.Archive == store.ArchiveRestored: // a repeated recovery keeps its original origin
 		origin = before.Origin()
-	case before.Unclaimed(): // it accepted writes beside the owner, and goes on doing so
+	case before.Unclaimed(): // the cluster accepted writes without owning the prefix, and continues to do so
 		origin = store.RestoreOrigin{Backup: true}
 	}
 	epoch := NextLeaderEpoch(before.LeaderEpoch, time.Now())
 	return tx.SetLineage(store.Lineage{LeaderEpoch: epoch, Archive: store.ArchiveRestored, Other: origin.String()})
 }
 
-// fenceNodeBrokers keeps clients from being sent to the former cluster's brokers, which may still run, until their
-// sessions time out. They have no replicas, so no partition changes.
+// fenceNodeBrokers fences the brokers that ran inside the former cluster's nodes. They may still be running, and clients
+// would otherwise be sent to them until their sessions time out. They have no replicas, so no partition changes.
 func fenceNodeBrokers(tx *store.WriteTx) error {
 	var ids []int32
 	var rows []store.Broker
@@ -105,8 +112,9 @@ func fenceNodeBrokers(tx *store.WriteTx) error {
 	return tx.AmendLastEntry()
 }
 
-// emptyGroups removes the members of groups. A member that went on would commit positions from the lost part of the
-// log; one that joins again starts at the restored offsets. These expire from now on, however old the state is.
+// emptyGroups removes the members of up to rowsPerStep consumer groups, starting at from, and returns the next group ID
+// or nil. A member that continued would commit offsets from the lost part of the log, whereas one that rejoins starts at
+// the restored offsets. The retention of those offsets counts from now, however old the state is.
 func emptyGroups(tx *store.WriteTx, from string) (next *string, err error) {
 	var ids []string
 	var rows []store.Group
@@ -130,6 +138,7 @@ func emptyGroups(tx *store.WriteTx, from string) (next *string, err error) {
 	return next, err
 }
 
+// dropMembers deletes all member rows of a group.
 func dropMembers(tx *store.WriteTx, group uint64) error {
 	var ids []string
 	err := tx.GroupMembers(group, "", func(id string, _ []byte) bool {
@@ -142,7 +151,7 @@ func dropMembers(tx *store.WriteTx, group uint64) error {
 	return err
 }
 
-// makeReadOnly settles that a restored state is for consumers only.
+// makeReadOnly marks a restored state as serving only consumers, from the prefix that the cluster owner owns.
 func makeReadOnly(s *store.Store, owner string) error {
 	return s.Update(func(tx *store.WriteTx) error {
 		if level := tx.Meta().FeatureLevel; level < ops.ArchiveLevel {

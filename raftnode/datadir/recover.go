@@ -17,51 +17,49 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// RecoverReport says what a directory holds, from which a cluster that has lost its
-// majority is to go on, and what comes of it.
+// RecoverReport describes the directory from which a cluster that has lost its quorum is recovered, and the result.
 type RecoverReport struct {
 	NodeID       string `json:"node_id"`
 	ClusterID    string `json:"cluster_id"`
-	LastIndex    uint64 `json:"last_index"` // of the log, the snapshot or the state
-	LastTerm     uint64 `json:"last_term"`  // of the entry there
+	LastIndex    uint64 `json:"last_index"` // the last index in the log, the snapshot or the state
+	LastTerm     uint64 `json:"last_term"`  // the term of that entry
 	CurrentTerm  uint64 `json:"current_term"`
 	AppliedIndex uint64 `json:"applied_index"` // everything up to here was committed
-	// SnapshotIndex is that of the newest snapshot, 0 when there is none.
+	// SnapshotIndex is the index of the newest snapshot, or 0 if there is none.
 	SnapshotIndex uint64 `json:"snapshot_index"`
 	// Members is the latest configuration, committed or not.
 	Members []RecoverMember `json:"members"`
-	// Uncertain is how many entries after AppliedIndex may not have been committed;
-	// recovering commits them. What the lost nodes committed after LastIndex is lost,
-	// and nothing here can tell how much that is.
+	// Uncertain is how many entries after AppliedIndex may not have been committed. Recovery commits them. Entries that
+	// the lost nodes committed after LastIndex are lost, and their number cannot be determined from this directory.
 	Uncertain uint64 `json:"uncertain_entries"`
-	// Removed says that the cluster went on without this directory: what it committed
-	// since is not here.
-	Removed bool `json:"removed,omitempty"`
-	ahead   bool // of the log, the state, which then counts alone
+	// Removed means that this node had been removed from the cluster, so it lacks everything committed since.
+	Removed    bool `json:"removed,omitempty"`
+	stateAhead bool // the state is ahead of the log, so the log is ignored
 
-	// NewInstance and NewClusterID are what the node goes on as; empty for a dry run.
+	// NewInstance and NewClusterID are the node's new identity. They are empty for a dry run.
 	NewInstance  string `json:"new_instance,omitempty"`
 	NewClusterID string `json:"new_cluster_id,omitempty"`
 }
 
-// RecoverMember is one line of a configuration.
+// RecoverMember is one member of the former configuration.
 type RecoverMember struct {
 	ID       string `json:"id"`
 	Instance string `json:"instance"` // 32 hexadecimal digits
-	Addr     string `json:"addr"`     // empty while it was to replace another directory
+	Addr     string `json:"addr"`     // empty if it was still waiting to replace another directory
 	Voter    bool   `json:"voter"`
 }
 
-// Recover makes the directory of a stopped node the whole of its cluster, for
-// when the majority of the voters is lost for good; dryRun only reports. The node
-// becomes the only voter, under a new instance and in a cluster with a new id: old
-// members that come back after all are refused. The other peers become learners
-// that are waited for: each is taken in when it starts with an empty directory.
-// peers names this node too; empty is this node alone at the address it had. If it
-// is interrupted it is to be run again, with peers: the node has left its cluster by
-// then. Errors: raftlog.ErrLocked while the node runs,
-// ErrNotDataDir, raftlog.ErrDamaged, raftlog.ErrLost, store.ErrCorrupt, also of a state that is
-// noted as bad, or about the peers.
+// Recover turns the directory of a stopped node into a new cluster, for when a quorum of the voters is permanently lost.
+// With dryRun, it only reports.
+//
+// The node becomes the only voter. It gets a new instance ID and cluster ID, so that old members which return are
+// rejected. The other peers become placeholder learners, each of which is replaced when that node starts with an empty
+// directory. peers must include this node; if it is empty, the cluster is this node alone, at its former address.
+//
+// An interrupted recovery must be run again with peers, because the node has already left its cluster.
+//
+// The error is raftlog.ErrLocked while the node is running, ErrNotDataDir, raftlog.ErrDamaged, raftlog.ErrLost,
+// store.ErrCorrupt (also if node.json marks the state as corrupt), or describes invalid peers.
 func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Peer, dryRun bool) (r RecoverReport, err error) {
 	id, lock, err := lockStopped(dir)
 	if err != nil {
@@ -71,7 +69,7 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 	switch {
 	case !id.Joined:
 		return r, fmt.Errorf("%w: %s was never part of a cluster; there is nothing to recover", ErrNotDataDir, dir)
-	case id.Corrupt != "": // the next start would replace the state, and there would be nobody to fetch it from
+	case id.Corrupt != "": // the next start would discard the state, with no other node to fetch one from
 		return r, fmt.Errorf("%w: the node was to replace its state, because: %s; to recover from this node anyway, see "+
 			"Diverged cluster in docs/operating.md",
 			store.ErrCorrupt, id.Corrupt)
@@ -79,13 +77,13 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 	if r, err = examine(ctx, child, dir, &id); err != nil || dryRun {
 		return r, err
 	}
-	next, servers, err := recovered(&id, r.Members, peers)
+	next, servers, err := recoveredIdentity(&id, r.Members, peers)
 	if err != nil {
 		return r, err
 	}
-	// First: what follows commits what the old cluster may not have, so from here on
-	// the directory must never take part in it again, whatever happens.
-	next.Doubt = doubtAll(r.LastIndex)
+	// The new identity is saved first. The next step commits entries that the old cluster may not have committed, so
+	// from here on the directory must never rejoin that cluster, even after a crash.
+	next.Doubt = rollbackNoteForAll(r.LastIndex)
 	if err := next.Save(dir); err != nil {
 		return r, err
 	}
@@ -102,7 +100,7 @@ func Recover(ctx context.Context, child store.Child, dir string, peers []peer.Pe
 	return r, nil
 }
 
-// examine reads everything and changes nothing.
+// examine verifies the directory and builds its report. It changes nothing.
 func examine(ctx context.Context, child store.Child, dir string, id *Identity) (RecoverReport, error) {
 	found, err := checkLocked(ctx, child, dir, id)
 	if err != nil {
@@ -115,7 +113,7 @@ func examine(ctx context.Context, child store.Child, dir string, id *Identity) (
 	if err := found.Err(); err != nil {
 		return r, err
 	}
-	at, err := recordedAt(dir, r.AppliedIndex)
+	at, err := snapshotPosition(dir, r.AppliedIndex)
 	if err != nil {
 		return r, err
 	}
@@ -129,8 +127,9 @@ func examine(ctx context.Context, child store.Child, dir string, id *Identity) (
 	return r, err
 }
 
-// recordedAt is the position of the newest record, the zero one when there is none.
-func recordedAt(dir string, applied uint64) (fsm.Position, error) {
+// snapshotPosition returns the position of the newest sync record that matches the state, or the zero value if there is
+// none.
+func snapshotPosition(dir string, applied uint64) (fsm.Position, error) {
 	record, ok, err := store.NewestRecord(filepath.Join(dir, StateFile), applied)
 	if err != nil || !ok {
 		return fsm.Position{}, err
@@ -138,9 +137,8 @@ func recordedAt(dir string, applied uint64) (fsm.Position, error) {
 	return fsm.DecodePosition(record.Part)
 }
 
-// readLog notes where everything ends, and returns the configuration there. A state
-// that came from another node can be further than the log, or the log hold in its
-// place what was never committed: then nothing counts that comes after the snapshot.
+// readLog scans the log after the snapshot position at. It sets LastIndex, LastTerm and stateAhead, and returns the
+// latest configuration.
 func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64) (_ []raft.Server, err error) {
 	log, err := raftlog.Read(path)
 	if err != nil {
@@ -150,7 +148,10 @@ func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64
 	servers := at.Configuration.Servers
 	r.LastIndex = at.Index
 	r.LastTerm = at.Term
-	r.ahead = r.AppliedIndex > at.Index
+	// A state that came from another node can be ahead of the log, and the log can hold uncommitted entries at the same
+	// indexes. The log is used only if it has the state's last entry with the same term, which by Raft's log matching
+	// property makes it the same history. Otherwise everything after the snapshot is ignored.
+	r.stateAhead = r.AppliedIndex > at.Index
 	err = log.Each(at.Index+1, func(entry *raft.Log) error {
 		if entry.Type == raft.LogConfiguration {
 			servers = raft.DecodeConfiguration(entry.Data).Servers
@@ -158,11 +159,11 @@ func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64
 		r.LastIndex = entry.Index
 		r.LastTerm = entry.Term
 		if entry.Index == r.AppliedIndex && entry.Term == appliedTerm {
-			r.ahead = false
+			r.stateAhead = false
 		}
 		return nil
 	})
-	if r.ahead {
+	if r.stateAhead {
 		r.LastIndex = r.AppliedIndex
 		r.LastTerm = appliedTerm
 		servers = at.Configuration.Servers
@@ -170,8 +171,8 @@ func (r *RecoverReport) readLog(path string, at fsm.Position, appliedTerm uint64
 	return servers, err
 }
 
-// recovered is what the node goes on as, and with whom.
-func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identity, []raft.Server, error) {
+// recoveredIdentity returns the node's new identity, and the configuration of the new cluster.
+func recoveredIdentity(id *Identity, members []RecoverMember, peers []peer.Peer) (Identity, []raft.Server, error) {
 	next := *id
 	next.Members = nil
 	next.Removed = false
@@ -195,7 +196,7 @@ func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identi
 	for _, p := range peers {
 		if p.ID == id.NodeID {
 			servers = append(servers, raft.Server{Suffrage: raft.Voter, ID: next.ServerID(), Address: raft.ServerAddress(p.Addr)})
-		} else { // no directory has this instance: the peer's own replaces it, as it would a lost one
+		} else { // a placeholder with the zero instance ID, which the peer replaces like a lost directory
 			servers = append(servers,
 				raft.Server{Suffrage: raft.Nonvoter, ID: peer.ServerID(p.ID, peer.InstanceID{}), Address: raft.ServerAddress(p.Addr)})
 		}
@@ -203,9 +204,8 @@ func recovered(id *Identity, members []RecoverMember, peers []peer.Peer) (Identi
 	return next, servers, nil
 }
 
-// rewriteMembers applies the whole log to the state and makes a snapshot of it with
-// other members, after which the log is empty. An entry that changes nothing makes the
-// snapshot later than any before: an earlier one would stay.
+// rewriteMembers applies the whole log to the state, and takes a snapshot whose configuration is servers, after which
+// the log is empty. It returns the rollback note for the resulting state.
 func rewriteMembers(
 	child store.Child, dir string, r *RecoverReport, cluster peer.ClusterID, servers []raft.Server,
 ) (doubt *store.TierDoubt, err error) {
@@ -214,9 +214,9 @@ func rewriteMembers(
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
-	var recovered peer.ClusterID
+	var formerCluster peer.ClusterID
 	err = state.Update(func(tx *store.WriteTx) error {
-		recovered = tx.Meta().ClusterID
+		formerCluster = tx.Meta().ClusterID
 		tx.SetClusterID(cluster)
 		return nil
 	})
@@ -236,10 +236,10 @@ func rewriteMembers(
 	config := raft.DefaultConfig()
 	config.LocalID = servers[0].ID
 	config.Logger = hclog.NewNullLogger()
-	if err := r.goOn(config, machine, log, snapshots, raft.Configuration{Servers: servers}); err != nil {
+	if err := r.forceConfiguration(config, machine, log, snapshots, raft.Configuration{Servers: servers}); err != nil {
 		return nil, err
 	}
-	origin := store.RestoreOrigin{ClusterID: recovered.String(), Term: r.LastTerm, Index: r.LastIndex}
+	origin := store.RestoreOrigin{ClusterID: formerCluster.String(), Term: r.LastTerm, Index: r.LastIndex}
 	if err := beginLineage(state, nil, origin); err != nil {
 		return nil, err
 	}
@@ -247,27 +247,30 @@ func rewriteMembers(
 		return nil, err
 	}
 	err = state.View(func(tx *store.ReadTx) (err error) {
-		doubt, err = doubtOf(tx)
+		doubt, err = rollbackNote(tx)
 		return err
 	})
 	return doubt, err
 }
 
-func (r *RecoverReport) goOn(
+// forceConfiguration runs raft.RecoverCluster, which replays the log and takes a snapshot with the given members.
+func (r *RecoverReport) forceConfiguration(
 	config *raft.Config, machine *fsm.FSM, log *raftlog.Store, snapshots *Snapshots, members raft.Configuration,
 ) error {
-	if r.ahead {
-		if err := leaveLog(machine, log, snapshots,
+	if r.stateAhead {
+		if err := discardLog(machine, log, snapshots,
 			fsm.Position{Index: r.LastIndex, Term: r.LastTerm, Configuration: members, ConfigurationIndex: 1}); err != nil {
 			return err
 		}
 	}
+	// A no-op entry gives the new snapshot a higher index than any earlier one. Otherwise the earlier snapshot, with the
+	// old members, would remain in effect.
 	mark := &raft.Log{Index: r.LastIndex + 1, Term: max(r.LastTerm, r.CurrentTerm), Type: raft.LogNoop}
 	if err := errors.Join(log.KeepTerm(mark.Term), log.StoreLog(mark)); err != nil {
 		return err
 	}
 	err := raft.RecoverCluster(config, machine, log, log, snapshots, nil, members)
-	if stopped := machine.Err(); stopped != nil { // raft takes no notice
+	if stopped := machine.Err(); stopped != nil { // raft ignores the state machine's errors
 		err = stopped
 	}
 	if err != nil {
@@ -276,10 +279,10 @@ func (r *RecoverReport) goOn(
 	return nil
 }
 
-// leaveLog empties the log, and then makes the state's own position that of its record:
-// entries of the new cluster below it would be taken for applied. In the other order a
-// crash between the two would leave entries that seem to come after the state.
-func leaveLog(machine *fsm.FSM, log *raftlog.Store, snapshots *Snapshots, at fsm.Position) error {
+// discardLog empties the log, and then takes a snapshot at the state's own position. Without that snapshot, the new
+// cluster would reuse indexes that the state treats as already applied. In the opposite order, a crash in between would
+// leave stale entries that appear to follow the state.
+func discardLog(machine *fsm.FSM, log *raftlog.Store, snapshots *Snapshots, at fsm.Position) error {
 	if err := log.Clear(); err != nil {
 		return err
 	}

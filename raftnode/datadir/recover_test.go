@@ -16,9 +16,9 @@ func TestRecoverANodeWithoutAddress(t *testing.T) {
 	id := Identity{NodeID: "n1", Instance: peer.InstanceID{1}}
 	s := raft.Server{ID: id.ServerID(), Address: raft.ServerAddress(id.ServerID())}
 	members := []RecoverMember{{ID: "n1", Instance: id.Instance.String(), Addr: peer.AddrOf(s)}}
-	_, _, err := recovered(&id, members, nil)
+	_, _, err := recoveredIdentity(&id, members, nil)
 	require.ErrorContains(t, err, "peers: is required")
-	_, servers, err := recovered(&id, members, []peer.Peer{{ID: "n1", Addr: "127.0.0.1:7400"}})
+	_, servers, err := recoveredIdentity(&id, members, []peer.Peer{{ID: "n1", Addr: "127.0.0.1:7400"}})
 	require.NoError(t, err)
 	require.Equal(t, "127.0.0.1:7400", peer.AddrOf(servers[0]))
 }

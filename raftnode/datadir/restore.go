@@ -19,29 +19,29 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// RestoreReport says what Restore made.
+// RestoreReport describes the directory that Restore created.
 type RestoreReport struct {
 	NodeID       string `json:"node_id"`
-	ClusterID    string `json:"cluster_id"` // a new one
-	Index        uint64 `json:"index"`      // of the last log entry in the state
+	ClusterID    string `json:"cluster_id"` // newly generated
+	Index        uint64 `json:"index"`      // index of the last log entry in the state
 	Term         uint64 `json:"term"`
 	Digest       string `json:"digest"`
 	FeatureLevel uint64 `json:"feature_level"`
 }
 
-// Restore makes the data directory of a cluster of one out of a backup: the node
-// begins after the backup's index, under a cluster id and an instance that nobody
-// has had, so that the nodes the backup is of take it for a stranger. The others
-// then join with empty directories. The directory is made, or must be empty; after
-// an error it is as it was. Errors: ErrNotEmpty when something is in it,
-// raftlog.ErrLocked; store.ErrStream or store.ErrSchema of a backup that cannot be used.
+// Restore creates the data directory of a single-node cluster from a backup. The log continues after the backup's index.
+// The cluster ID and instance ID are new, so the nodes of the original cluster reject this one. Other nodes then join
+// with empty directories.
+//
+// dir is created, or must be empty. After an error, what was written to it is removed. The errors include ErrNotEmpty,
+// raftlog.ErrLocked, and store.ErrStream or store.ErrSchema for an unusable backup.
 func Restore(from io.Reader, dir string, self peer.Peer) (RestoreReport, error) {
 	return RestoreFrom(backup{Reader: from}, dir, self)
 }
 
-// RestoreReadOnly is Restore for a cluster that serves only consumers, and changes nothing in the object store. owner
-// is the id of the cluster that owns the prefix; if it is empty, that is taken to be the backup's. The backup must be of
-// ops.ArchiveLevel or above.
+// RestoreReadOnly is like Restore, for a cluster that serves only consumers and changes nothing in the object store.
+// owner is the ID of the cluster that owns the prefix; if it is empty, the backup's cluster is assumed. The backup must
+// be of ops.ArchiveLevel or above.
 func RestoreReadOnly(from io.Reader, dir string, self peer.Peer, owner string) (RestoreReport, error) {
 	return RestoreFrom(backup{from, true, owner}, dir, self)
 }
@@ -62,16 +62,18 @@ type backup struct {
 	owner    string
 }
 
+// Stream implements Origin. It installs the backup with the default lineage.
 func (b backup) Stream(_, _ string, install func(io.Reader, *store.Lineage) error) error {
 	return install(b.Reader, nil)
 }
 
+// Installed implements Origin. A backup file has no use for the new state.
 func (backup) Installed(*Sending) error { return nil }
 
-// workDir exists while a restore runs. A directory that has it and no identity is what a killed restore left.
+// workDir is a subdirectory that exists while a restore runs. If it exists and node.json does not, a restore was killed.
 const workDir = "restoring"
 
-// RestoreFrom is Restore for a state of any origin.
+// RestoreFrom is like Restore, but obtains the state from origin.
 func RestoreFrom(origin Origin, dir string, self peer.Peer) (r RestoreReport, err error) {
 	if !peer.ValidNodeID(self.ID) {
 		return r, fmt.Errorf("%q is not a valid node id", self.ID)
@@ -87,18 +89,21 @@ func RestoreFrom(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	if err := removeKilledRestore(dir); err != nil {
 		return r, err
 	}
-	if err := mustBeEmpty(dir); err != nil {
+	if err := checkEmpty(dir); err != nil {
 		return r, err
 	}
 	if r, err = restoreInto(origin, dir, self); err != nil {
-		return r, errors.Join(err, empty(dir))
+		return r, errors.Join(err, removeContents(dir))
 	}
 	return r, nil
 }
 
+// removeKilledRestore removes the files that a killed restore left in dir. It does nothing in any other directory.
 func removeKilledRestore(dir string) (err error) {
-	_, noWorkDir := os.Stat(filepath.Join(dir, workDir))
-	if _, noIdentity := os.Stat(filepath.Join(dir, IdentityFile)); noWorkDir != nil || !errors.Is(noIdentity, fs.ErrNotExist) {
+	_, workDirErr := os.Stat(filepath.Join(dir, workDir))
+	_, identityErr := os.Stat(filepath.Join(dir, IdentityFile))
+	wasKilled := workDirErr == nil && errors.Is(identityErr, fs.ErrNotExist)
+	if !wasKilled {
 		return nil
 	}
 	for _, name := range []string{StateFile, StateFile + ".install", RecordsFile, LogFile, workDir} {
@@ -107,7 +112,8 @@ func removeKilledRestore(dir string) (err error) {
 	return err
 }
 
-// restoreInto writes the identity last: without it, nothing takes the directory for a data directory.
+// restoreInto creates the state, the log and the identity in an empty, locked directory. The identity is written last,
+// so that a node can never start on a partial restore.
 func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, err error) {
 	id := Identity{Format: identityFormat, NodeID: self.ID, Joined: true}
 	rand.Read(id.Instance[:]) // never fails
@@ -120,7 +126,7 @@ func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	if err != nil {
 		return r, err
 	}
-	if err := beginLogAfter(filepath.Join(dir, LogFile), m.AppliedTerm); err != nil {
+	if err := createEmptyLog(filepath.Join(dir, LogFile), m.AppliedTerm); err != nil {
 		return r, err
 	}
 	return RestoreReport{
@@ -129,7 +135,8 @@ func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	}, errors.Join(id.Save(dir), os.RemoveAll(work))
 }
 
-// restoreState creates the new cluster's state file. m is the head of the state as it came.
+// restoreState creates the new cluster's state file, and sets id.Doubt. It returns the metadata of the state as it was
+// received, with the new cluster ID.
 func restoreState(origin Origin, dir string, id *Identity, addr string) (m store.Meta, err error) {
 	s, err := store.Open(filepath.Join(dir, StateFile), store.Options{})
 	if err != nil {
@@ -146,7 +153,7 @@ func restoreState(origin Origin, dir string, id *Identity, addr string) (m store
 			former = tx.Meta().ClusterID
 			tx.SetClusterID(id.Cluster)
 			m = tx.Meta()
-			id.Doubt, err = doubtOf(&tx.ReadTx)
+			id.Doubt, err = rollbackNote(&tx.ReadTx)
 			return errors.Join(err, ops.Supported(m.FeatureLevel))
 		})
 		if err != nil {
@@ -196,9 +203,9 @@ func install(from io.Reader, s *store.Store, members raft.Configuration) error {
 	return machine.Restore(&fsm.Received{Receiver: received, At: at})
 }
 
-// beginLogAfter makes an empty raft log that promises not to vote in terms that the
-// state has seen. Where its entries will be is up to the node.
-func beginLogAfter(path string, term uint64) error {
+// createEmptyLog creates a raft log without entries whose current term is term, so that the node never votes in a term
+// before the state's last. Since it is empty, the node can still choose where its entries are stored.
+func createEmptyLog(path string, term uint64) error {
 	log, err := raftlog.Open(path, raftlog.Options{Kind: raftlog.BoltDB})
 	if err != nil {
 		return err
@@ -206,25 +213,25 @@ func beginLogAfter(path string, term uint64) error {
 	return errors.Join(log.KeepTerm(term), log.Close())
 }
 
-// mustBeEmpty refuses a directory that holds anything but a systemEntry.
-func mustBeEmpty(dir string) error {
+// checkEmpty returns ErrNotEmpty if dir contains anything but ignorable entries.
+func checkEmpty(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
-		if !systemEntry(e.Name()) {
+		if !isIgnorableEntry(e.Name()) {
 			return fmt.Errorf("%w: %s contains %s; specify an empty or new directory", ErrNotEmpty, dir, e.Name())
 		}
 	}
 	return nil
 }
 
-// empty removes what was put into a directory that was empty.
-func empty(dir string) error {
+// removeContents removes everything from dir except ignorable entries.
+func removeContents(dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
-		if !systemEntry(e.Name()) {
+		if !isIgnorableEntry(e.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
 		}
 	}

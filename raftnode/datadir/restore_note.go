@@ -13,17 +13,18 @@ import (
 // RestoreNoteFile holds the RestoreNote. A directory with this file alone counts as empty.
 const RestoreNoteFile = "restore.json"
 
-// RestoreNote is what an empty node remembers across restarts about the cluster that it was told to restore.
+// RestoreNote is what a node with an empty directory remembers across restarts about the cluster that it was told to
+// restore.
 type RestoreNote struct {
 	Cluster string `json:"cluster"`
-	// Stale says why that cluster was found not to be lost. The node then does not restore it.
+	// Stale, if set, is the evidence that this cluster is not lost. The node then does not restore it.
 	Stale string `json:"stale,omitempty"`
 	// Claims are the ids under which this node may have claimed the prefix, in restores that did not finish.
 	Claims []string `json:"claims,omitempty"`
 }
 
-// ReadRestoreNote returns the note about a cluster, which is blank if the directory has none about it. A damaged note may
-// have said that the cluster is not lost, and so counts as one that does.
+// ReadRestoreNote returns the note about cluster, or a blank one if there is none. It removes a note about another
+// cluster. A damaged note may have said that the cluster is not lost, and is therefore treated as Stale.
 func ReadRestoreNote(dir, cluster string) (note RestoreNote, _ error) {
 	data, err := os.ReadFile(filepath.Join(dir, RestoreNoteFile))
 	switch {
@@ -53,7 +54,8 @@ func (n *RestoreNote) Save(dir string) error {
 	return errors.Join(err, f.Sync(), f.Close(), durable.Sync(durable.Machine, dir))
 }
 
-// RemoveRestoreNote removes the note, if there is one. A directory that cannot be used is left for its user to report.
+// RemoveRestoreNote removes the note, if there is one. It ignores an inaccessible directory, which the code that opens
+// it will report.
 func RemoveRestoreNote(dir string) error {
 	path := filepath.Join(dir, RestoreNoteFile)
 	if _, err := os.Lstat(path); err != nil {

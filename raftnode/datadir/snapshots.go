@@ -13,29 +13,30 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// sendTimeout bounds how long a snapshot that is sent keeps pages of the state
-// from being used again.
+// sendTimeout bounds how long a snapshot that is being sent keeps the state from reusing pages.
 const sendTimeout = 10 * time.Second
 
-// Snapshots is raft's snapshot store on the records of the state. There is one
-// snapshot, the newest record; taking one copies nothing. Sending it streams the
-// present state, which may be newer. A snapshot from another node is received into
-// the file that will be the state file; while one is, or is put in place, another is
-// refused.
+// Snapshots implements raft.SnapshotStore on the sync records of the state. There is only one snapshot, the newest
+// record, so taking one copies nothing. Sending it streams the current state, which may be newer.
+//
+// A snapshot from another node is written to the file that will become the state file. While one is being received or
+// installed, another is rejected.
 type Snapshots struct {
 	Store *store.Store
-	// Instead is the position of a state that is missing, or nil.
+	// Instead, if set, returns the position to report while a damaged state is being replaced, and nil at other times.
 	Instead func() *fsm.Position
-	// Stream takes hold of the present state, to be sent.
+	// Stream pins the current state for sending.
 	Stream func() (*store.Snapshot, error)
 
-	mu       sync.Mutex
-	received *snapshotSink // complete, and not restored yet
-	given    string        // id of the last one that was given up
+	// mu guards the fields below. It is held while calling Store.Receive, so it is taken before the store's locks.
+	mu          sync.Mutex
+	received    *snapshotSink // a snapshot that is completely received, but not yet opened
+	abandonedID string        // ID of the last received snapshot that Receive abandoned
 }
 
 var _ raft.SnapshotStore = (*Snapshots)(nil)
 
+// metaOf converts a position to raft's snapshot metadata, without a size.
 func metaOf(p fsm.Position) *raft.SnapshotMeta {
 	return &raft.SnapshotMeta{
 		Version: raft.SnapshotVersionMax, ID: fmt.Sprintf("%d-%d", p.Term, p.Index), Index: p.Index, Term: p.Term,
@@ -43,8 +44,8 @@ func metaOf(p fsm.Position) *raft.SnapshotMeta {
 	}
 }
 
-// List returns the newest record, or nothing while there is none that says who the
-// members are. The size is not known before the snapshot is opened.
+// List implements raft.SnapshotStore. It returns the newest sync record, or nothing until a record has a position in the
+// log. The size is not known until the snapshot is opened.
 func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	p, err := s.Position()
 	if err != nil || p.Index == 0 {
@@ -53,7 +54,7 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{metaOf(p)}, nil
 }
 
-// Position is that of the newest record, or of a state that is missing.
+// Position returns the position of the newest sync record, or that of the old state while it is being replaced.
 func (s *Snapshots) Position() (fsm.Position, error) {
 	if s.Instead != nil {
 		if p := s.Instead(); p != nil {
@@ -63,13 +64,12 @@ func (s *Snapshots) Position() (fsm.Position, error) {
 	return fsm.RecordedPosition(s.Store)
 }
 
-// openRetry is the pause before an error of Open: raft tries again at once while it hands
-// leadership over.
+// openRetry delays an error of Open, because raft retries immediately during a leadership transfer.
 const openRetry = 10 * time.Millisecond
 
-// Open returns the received snapshot of that id, for Restore, or else the present
-// state as a stream, at the newest record: that is the one meant, even if it has
-// gone on since it was listed.
+// Open implements raft.SnapshotStore. If id names a snapshot that was just received, it returns that for the state
+// machine's Restore. Otherwise it returns the current state as a stream, with the position of the newest record, even if
+// that has advanced since List.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, r, err := s.open(id)
 	if err != nil {
@@ -78,13 +78,16 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, r, err
 }
 
+// open implements Open, without the delay after an error.
 func (s *Snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
-	if r, err := s.take(id); err != nil {
+	if r, err := s.takeReceived(id); err != nil {
 		return nil, nil, err
 	} else if r != nil {
 		return &r.meta, &fsm.Received{Receiver: r.receiver, At: r.at}, nil
 	}
-	// The record first: the state must not be older.
+	// Invariant: the streamed state contains at least everything up to the reported position, so the position is read
+	// first. A newer state is harmless, because the receiver skips entries that it already has. An older one would lose
+	// entries.
 	p, err := fsm.RecordedPosition(s.Store)
 	if err != nil {
 		return nil, nil, err
@@ -101,12 +104,13 @@ func (s *Snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	return meta, NewSending(state), nil
 }
 
-// take hands out the received snapshot of that id, once: nil when there is none.
-func (s *Snapshots) take(id string) (*snapshotSink, error) {
+// takeReceived removes and returns the received snapshot with the given ID, or nil if there is none. It returns
+// ErrGivenUp, once, if that snapshot was abandoned.
+func (s *Snapshots) takeReceived(id string) (*snapshotSink, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if id == s.given {
-		s.given = ""
+	if id == s.abandonedID {
+		s.abandonedID = ""
 		return nil, ErrGivenUp
 	}
 	if s.received == nil || s.received.meta.ID != id {
@@ -117,19 +121,20 @@ func (s *Snapshots) take(id string) (*snapshotSink, error) {
 	return r, nil
 }
 
-// Sending is a state on its way to another node.
+// Sending is a pinned state that is being streamed to another node or to a backup.
 type Sending struct {
 	*store.Snapshot
-	late   *time.Timer
-	failed chan error
+	detachTimer *time.Timer // fires after sendTimeout
+	failed      chan error  // capacity one; the error of a failed Detach
 }
 
-// NewSending lets go of the state in time, also where its reader is slow.
+// NewSending wraps state. If it is still open after sendTimeout, the unread remainder is copied aside, so that a slow
+// reader does not keep the state's pages pinned.
 func NewSending(state *store.Snapshot) *Sending {
 	s := &Sending{Snapshot: state, failed: make(chan error, 1)}
-	s.late = time.AfterFunc(sendTimeout, func() {
+	s.detachTimer = time.AfterFunc(sendTimeout, func() {
 		if err := state.Detach(); err != nil {
-			// Without room for the rest the transfer ends: the state matters more.
+			// Without space for the copy, the transfer is aborted. Keeping the state writable matters more.
 			s.failed <- err
 			state.Release()
 		}
@@ -137,7 +142,7 @@ func NewSending(state *store.Snapshot) *Sending {
 	return s
 }
 
-// Read implements io.Reader.
+// Read implements io.Reader. After an aborted transfer, it returns the cause instead of store.ErrClosed.
 func (s *Sending) Read(p []byte) (int, error) {
 	n, err := s.Snapshot.Read(p)
 	if errors.Is(err, store.ErrClosed) {
@@ -152,18 +157,18 @@ func (s *Sending) Read(p []byte) (int, error) {
 
 // WriteTo implements io.WriterTo.
 func (s *Sending) WriteTo(w io.Writer) (int64, error) {
-	return io.Copy(w, struct{ io.Reader }{s}) // without this method
+	return io.Copy(w, struct{ io.Reader }{s}) // the wrapper hides WriteTo, which io.Copy would call again
 }
 
 // Close implements io.Closer.
 func (s *Sending) Close() error {
-	s.late.Stop()
+	s.detachTimer.Stop()
 	s.Release()
 	return nil
 }
 
-// Create returns a sink: for a snapshot of this node's state, whose Persist takes
-// the position from it, or for one that another node sends, which is written to it.
+// Create implements raft.SnapshotStore. For a local snapshot, nothing is written to the sink, and Persist only reads its
+// position. For a snapshot from the leader, raft writes the stream to it.
 func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, configuration raft.Configuration,
 	configurationIndex uint64, _ raft.Transport) (raft.SnapshotSink, error) {
 	if version != raft.SnapshotVersionMax {
@@ -173,18 +178,20 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	return &snapshotSink{to: s, at: at, meta: *metaOf(at)}, nil
 }
 
-// ErrGivenUp is why a snapshot is not there that raft has received: see receive.
+// ErrGivenUp is returned by Open for a received snapshot that Receive has abandoned.
 var ErrGivenUp = errors.New("the snapshot was abandoned because another state was received")
 
-// Receive begins to receive a state. A received one that nobody has opened is given up:
-// raft waits to restore it while the state machine waits for a state that was missing.
+// Receive starts receiving a state from another node.
 func (s *Snapshots) Receive() (*store.Receiver, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// Only one state can be received at a time, so one that was never opened is abandoned. Otherwise a repair could
+	// deadlock: raft waits for the state machine to restore that snapshot, while the state machine waits for the state
+	// that this call is to receive.
 	if r := s.received; r != nil {
 		r.receiver.Abort()
 		s.received = nil
-		s.given = r.meta.ID
+		s.abandonedID = r.meta.ID
 	}
 	return s.Store.Receive()
 }
@@ -194,7 +201,7 @@ type snapshotSink struct {
 	to       *Snapshots
 	at       fsm.Position
 	meta     raft.SnapshotMeta
-	receiver *store.Receiver // nil for a snapshot of this node
+	receiver *store.Receiver // nil for a local snapshot
 }
 
 var _ fsm.PositionSink = (*snapshotSink)(nil)
@@ -205,7 +212,7 @@ func (s *snapshotSink) ID() string { return s.meta.ID }
 // Position implements fsm.PositionSink.
 func (s *snapshotSink) Position() fsm.Position { return s.at }
 
-// Write receives the next bytes of a stream.
+// Write stores the next bytes of a snapshot from the leader. The first call starts receiving.
 func (s *snapshotSink) Write(p []byte) (n int, err error) {
 	if s.receiver == nil {
 		if s.receiver, err = s.to.Receive(); err != nil {
@@ -217,7 +224,7 @@ func (s *snapshotSink) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// Close checks and syncs what was received, and keeps it for Open.
+// Close verifies and syncs a received snapshot, and keeps it for Open. For a local snapshot it does nothing.
 func (s *snapshotSink) Close() error {
 	if s.receiver == nil {
 		return nil
@@ -228,7 +235,7 @@ func (s *snapshotSink) Close() error {
 	s.to.mu.Lock()
 	defer s.to.mu.Unlock()
 	s.to.received = s
-	s.to.given = ""
+	s.to.abandonedID = ""
 	return nil
 }
 

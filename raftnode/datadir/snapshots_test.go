@@ -14,10 +14,10 @@ func TestSnapshotThatDoesNotOpenIsWaitedFor(t *testing.T) {
 	began := time.Now()
 	s := &Snapshots{}
 	for range 5 {
-		s.given = "1-1"
+		s.abandonedID = "1-1"
 		_, _, err := s.Open("1-1")
 		require.ErrorIs(t, err, ErrGivenUp)
 	}
 	require.GreaterOrEqual(t, time.Since(began), 5*openRetry)
-	require.Empty(t, s.given, "raft asks once")
+	require.Empty(t, s.abandonedID, "raft asks once")
 }

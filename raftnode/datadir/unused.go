@@ -24,7 +24,7 @@ func ClearUnused(dir string) (unused bool, err error) {
 	if err != nil || id.Formed() || id.Joined {
 		return false, err
 	}
-	// The identity goes last, so that the next call completes an interrupted one.
+	// The identity is removed last, so that the next call can complete an interrupted one.
 	for _, name := range []string{ownersocket.Name, RecordsFile, StateFile, "raft.wal", LogFile, IdentityFile + ".tmp", IdentityFile} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return false, err

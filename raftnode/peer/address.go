@@ -8,20 +8,23 @@ import (
 	"github.com/cpnode/cpnode/internal/hostport"
 )
 
-// MaxNodeID is how many bytes a name has at most.
+// MaxNodeID is the maximum length of a node ID, in bytes.
 const MaxNodeID = 64
 
-// ValidNodeID says whether a node may have that name.
+// ValidNodeID reports whether id consists of 1 to MaxNodeID ASCII letters, digits, '.', '_' or '-'.
 func ValidNodeID(id string) bool {
 	if id == "" || len(id) > MaxNodeID {
 		return false
 	}
-	return strings.IndexFunc(id, func(r rune) bool {
-		return !((r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z') || (r >= '0' && r <= '9') || r == '.' || r == '_' || r == '-')
-	}) < 0
+	return !strings.ContainsFunc(id, func(r rune) bool {
+		isLetter := (r >= 'a' && r <= 'z') || (r >= 'A' && r <= 'Z')
+		isDigit := r >= '0' && r <= '9'
+		return !isLetter && !isDigit && r != '.' && r != '_' && r != '-'
+	})
 }
 
-// ValidAddr checks host:port. Others cannot dial a wildcard address or port 0.
+// ValidAddr returns an error unless addr is a valid host:port. A wildcard host and port 0 are valid only if toListen is
+// set, because other nodes cannot dial them.
 func ValidAddr(addr string, toListen bool) error {
 	_, port, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -12,17 +12,18 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
-// dialStagger is how long one address is tried alone: a host that is gone answers
-// nothing at all.
+// dialStagger is the delay before the next address is tried in parallel. A host that is gone does not respond at all, so
+// waiting for each attempt to fail would take too long.
 const dialStagger = 250 * time.Millisecond
 
-// Dialed is a connection to a node, and the address it was reached at.
+// Dialed is a connection to a node, with the address at which it was reached.
 type Dialed struct {
 	net.Conn
 	Addr string
 }
 
-// DialAny connects to the node at one of its addresses, the likeliest first, and to no other.
+// DialAny connects to the node id at one of addrs, which are ordered by preference. Attempts start dialStagger apart,
+// and the first to complete its handshake wins. The handshake rejects any other node.
 func (nw *Network) DialAny(ctx context.Context, id raft.ServerID, addrs []string, kind Kind) (Dialed, error) {
 	if len(addrs) == 0 {
 		return Dialed{}, fmt.Errorf("no address of node %s is known", NameOf(id))
@@ -33,6 +34,8 @@ func (nw *Network) DialAny(ctx context.Context, id raft.ServerID, addrs []string
 		Dialed
 		err error
 	}
+	// The channel is unbuffered, so each connection has exactly one owner: either the caller receives it, or its
+	// goroutine sees the cancellation and closes it.
 	results := make(chan result)
 	for i, addr := range addrs {
 		go func() {

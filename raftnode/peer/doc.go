@@ -1,10 +1,9 @@
-// Package peer is how the nodes of a cluster know each other, and speak.
+// Package peer implements the identities of nodes and the connections between them.
 //
-// A node has a name, and its data directory an instance, which never changes: [ServerID] is
-// both. A [Network] is one node's raft port: it accepts and makes connections, each of one
-// [Kind], and makes sure of who is at the other end, as [Security] wants it. Raft's messages
-// go through a [Transport]; [Asker] and [ServeTerms] carry questions for terms, [Pool] keeps
-// connections that requests to the leader use in turn.
+// A node has a name, and its data directory has an instance ID that never changes. [ServerID] combines the two. A
+// [Network] is one node's raft port. It accepts and dials connections, each of one [Kind], and authenticates the other
+// side as [Security] requires. A [Transport] carries raft's RPCs. [Asker] and [ServeTerms] carry the term requests of
+// linearizable reads. A [Pool] keeps connections for requests that are forwarded to the leader.
 //
-// Who is a member, and who may connect, the owner says.
+// The package knows nothing about membership. Its user decides who may connect, through Options.Judge.
 package peer

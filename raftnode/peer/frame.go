@@ -7,16 +7,17 @@ import (
 	"slices"
 )
 
-// joinedBytes of a payload are written together with what precedes them: each write wakes the other side.
-const joinedBytes = 4 << 10
+// coalescedBytes is how much of a payload is copied so that it goes out in one write with the header. Each write wakes
+// the receiver.
+const coalescedBytes = 4 << 10
 
-// WriteFrame writes a length of four bytes and the payload. After an error the other side
-// cannot have all of it.
+// WriteFrame writes the payload's length as four big-endian bytes, and then the payload. After an error, the receiver
+// cannot have the complete frame.
 func WriteFrame(w io.Writer, payload []byte) error { return WriteFrameBehind(w, nil, payload) }
 
-// WriteFrameBehind writes some bytes and then a frame.
+// WriteFrameBehind is like WriteFrame, but writes the bytes of before ahead of the frame.
 func WriteFrameBehind(w io.Writer, before, payload []byte) error {
-	joined := min(len(payload), joinedBytes)
+	joined := min(len(payload), coalescedBytes)
 	head := append(make([]byte, 0, len(before)+4+joined), before...)
 	_, err := w.Write(append(binary.BigEndian.AppendUint32(head, uint32(len(payload))), payload[:joined]...))
 	if err == nil && joined < len(payload) {
@@ -25,8 +26,8 @@ func WriteFrameBehind(w io.Writer, before, payload []byte) error {
 	return err
 }
 
-// ReadFrame reads what WriteFrame writes, at most limit bytes. Memory grows as
-// they arrive: the length alone buys nothing.
+// ReadFrame reads a frame that WriteFrame wrote, and rejects one that exceeds limit bytes. The buffer grows as data
+// arrives, so a sender cannot cause a large allocation just by announcing a large length.
 func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -48,4 +49,5 @@ func ReadFrame(r io.Reader, limit int) ([]byte, error) {
 	return payload, nil
 }
 
+// firstReadBytes is the most that ReadFrame allocates before any payload has arrived.
 const firstReadBytes = 128 << 10

@@ -34,7 +34,7 @@ func TestPatientWriteGetsTimeAsBytesMove(t *testing.T) {
 	defer near.Close()
 	defer far.Close()
 	conn := &deadlines{Conn: near}
-	payload := bytes.Repeat([]byte("0123456789abcdef"), 3*patientChunk/16)
+	payload := bytes.Repeat([]byte("0123456789abcdef"), 3*writeChunkBytes/16)
 	got := make(chan []byte, 1)
 	go func() {
 		all, _ := ReadFrame(far, len(payload))

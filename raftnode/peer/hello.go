@@ -13,88 +13,87 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Every connection to the raft port begins with a hello, an answer to it and,
-// where there is a shared secret, a proof:
+// networkVersion is the version of the handshake with which every connection to the raft port begins. The dialer sends a
+// hello, the acceptor responds, and, if there is a shared secret, the dialer sends a proof:
 //
-//	hello   | kind 1 | version 1 | length 2 | JSON |
-//	answer  | length 2 | JSON | with a secret: MAC 32 |
-//	proof   | with a secret: MAC 32 |
+//	hello     | kind 1 | version 1 | length 2 | JSON |
+//	response  | length 2 | JSON | with a secret: MAC 32 |
+//	proof     | with a secret: MAC 32 |
 //
-// The kind says what the connection is for. A MAC is over who makes it, the hello
-// and the answer, both of which hold a nonce.
+// The numbers are sizes in bytes. The kind selects the protocol that follows. Each MAC covers the sender's role, the
+// hello and the response. Both of those contain a nonce, so a MAC cannot be replayed.
 //
-// What follows has bounds and deadlines of its kind. Only the wait for a peer's next
-// message has none: TCP keep-alive ends it when the peer is gone.
+// Each protocol has its own size limits and deadlines. Only the wait for the next request has no deadline: TCP
+// keep-alive ends it if the other node is gone.
 const networkVersion = 2
 
-// Kind is what a connection is for.
+// Kind is the protocol that a connection carries after its handshake.
 type Kind byte
 
 // Kinds of connections. Numbers are append-only; 4 was used by version 1.
 const (
-	KindRaft    Kind = 1 // raft's own messages
-	KindTerm    Kind = 2 // term questions
-	KindForward Kind = 3 // requests for the leader
-	KindControl Kind = 5 // what nodes ask each other about themselves
-	KindState   Kind = 6 // a state, for a node whose own is damaged
+	KindRaft    Kind = 1 // raft's RPCs
+	KindTerm    Kind = 2 // term requests for linearizable reads
+	KindForward Kind = 3 // requests that are forwarded to the leader
+	KindControl Kind = 5 // status reports and membership requests
+	KindState   Kind = 6 // a copy of the state, for a node whose own is damaged
 )
 
-// Verdict is whether a connection is taken, or why not.
+// Verdict tells the dialer that its connection is accepted, or why it is rejected.
 type Verdict byte
 
 // Verdicts on a hello. Numbers are append-only.
 const (
 	Accepted       Verdict = 0
-	RefusedVersion Verdict = 1
-	RefusedCluster Verdict = 2
-	RefusedMember  Verdict = 3
-	RefusedForming Verdict = 4
-	RefusedKind    Verdict = 5
-	RefusedWant    Verdict = 6
-	RefusedSecret  Verdict = 7
-	RefusedTLS     Verdict = 8 // said without TLS, by whoever that is
+	RefusedVersion Verdict = 1 // the handshake versions differ
+	RefusedCluster Verdict = 2 // the nodes belong to different clusters
+	RefusedMember  Verdict = 3 // the dialer is not a member
+	RefusedForming Verdict = 4 // the acceptor has not joined a cluster yet
+	RefusedKind    Verdict = 5 // the acceptor has no handler for the Kind
+	RefusedWant    Verdict = 6 // the acceptor is not the server in Hello.Want
+	RefusedSecret  Verdict = 7 // only one side has a shared secret
+	RefusedTLS     Verdict = 8 // only one side uses TLS; sent in plaintext, and not authenticated
 )
 
-// ErrRefused is wrapped by the errors of connections that the other side, or this
-// one on hearing its answer, refused.
+// ErrRefused is wrapped by the error of a connection that was rejected in the handshake, by either side.
 var ErrRefused = errors.New("connection refused")
 
-// Party is what each side says of itself.
+// Party is the identity that each side presents in the handshake.
 type Party struct {
 	Cluster  ClusterID  `json:"cluster"`
 	NodeID   string     `json:"node_id"`
 	Instance InstanceID `json:"instance"`
-	Addr     string     `json:"addr"`            // where it is reached
-	Nonce    []byte     `json:"nonce,omitempty"` // with a shared secret
+	Addr     string     `json:"addr"`            // its advertised raft address
+	Nonce    []byte     `json:"nonce,omitempty"` // set only with a shared secret
 }
 
-// ServerID is what raft knows the party by.
+// ServerID returns the party's raft server ID.
 func (p *Party) ServerID() raft.ServerID { return ServerID(p.NodeID, p.Instance) }
 
-// Hello is what the side that dials says first.
+// Hello is the first message of the handshake, which the dialer sends.
 type Hello struct {
 	Party
-	// Want is whom it means to talk to; empty for whoever answers, which only
-	// connections of KindControl may leave open.
+	// Want is the server that the dialer intends to reach. Empty means any node, which is allowed only for KindControl.
 	Want raft.ServerID `json:"want,omitempty"`
 	// TrimsSecret asks for the shared secret without its file's byte-order mark. Earlier releases count the mark as
 	// part of the secret and ignore this field, so the dialer accepts a MAC of either form.
 	TrimsSecret bool `json:"trims_secret,omitempty"`
 }
 
-// answer is what the other side says to a hello.
-type answer struct {
+// helloResponse is the acceptor's response to a Hello.
+type helloResponse struct {
 	Party
 	Verdict Verdict `json:"verdict"`
 }
 
 const (
-	greetingLimit = 1024 // bytes of JSON in a hello or an answer
+	greetingLimit = 1024 // maximum bytes of JSON in a hello or its response
 	nonceSize     = 32
-	tlsHandshake  = 0x16 // first byte of what a TLS client says
+	tlsHandshake  = 0x16 // the first byte that a TLS client sends
 )
 
-// writeGreeting writes head, length and JSON, and returns the bytes.
+// writeGreeting writes one handshake message: head, a two-byte length, and v as JSON. It returns the written bytes, for
+// the MAC.
 func writeGreeting(w io.Writer, head []byte, v any) ([]byte, error) {
 	data, err := json.Marshal(v)
 	if err != nil {
@@ -108,8 +107,8 @@ func writeGreeting(w io.Writer, head []byte, v any) ([]byte, error) {
 	return frame, err
 }
 
-// readGreeting reads length and JSON after head, which was read, and returns the
-// bytes of all.
+// readGreeting reads the length and JSON of one handshake message into v. head holds the bytes that the caller has
+// already read. It returns the whole message, including head, for the MAC.
 func readGreeting(r io.Reader, head []byte, v any) ([]byte, error) {
 	var length [2]byte
 	if _, err := io.ReadFull(r, length[:]); err != nil {
@@ -129,8 +128,8 @@ func readGreeting(r io.Reader, head []byte, v any) ([]byte, error) {
 	return frame, nil
 }
 
-// check refuses what no node says.
-func (p *Party) check() error {
+// validate returns an error if the party's node ID or address is malformed.
+func (p *Party) validate() error {
 	if !ValidNodeID(p.NodeID) {
 		return fmt.Errorf("%q is not a valid node ID", p.NodeID)
 	}
@@ -140,8 +139,9 @@ func (p *Party) check() error {
 	return nil
 }
 
-// agrees says whether the party has a shared secret where this node has one.
-func (p *Party) agrees(secret []byte) error {
+// checkSecretUse returns an error unless both sides use a shared secret, or neither does. A party shows that it has one
+// by sending a nonce.
+func (p *Party) checkSecretUse(secret []byte) error {
 	switch {
 	case secret != nil && len(p.Nonce) != nonceSize:
 		return fmt.Errorf("node %s has no shared secret, this node has one", p.NodeID)
@@ -157,12 +157,13 @@ func newNonce() []byte {
 	return nonce
 }
 
-// Who makes a MAC, so that neither side can send the other its own.
+// Each MAC begins with the role of its sender, so that neither side can reflect the other's MAC.
 const (
 	macDialer   = "cpnode dialer\n"
 	macAcceptor = "cpnode acceptor\n"
 )
 
+// mac returns the HMAC-SHA256 of the sender's role and the two handshake messages.
 func mac(secret []byte, who string, helloFrame, answerFrame []byte) []byte {
 	h := hmac.New(sha256.New, secret)
 	h.Write([]byte(who))
@@ -171,7 +172,7 @@ func mac(secret []byte, who string, helloFrame, answerFrame []byte) []byte {
 	return h.Sum(nil)
 }
 
-// readMAC reads a MAC and returns the one of secrets that made it.
+// readMAC reads a MAC, and returns the one of secrets that produces it. It returns an error if none does.
 func readMAC(r io.Reader, who string, helloFrame, answerFrame []byte, secrets ...[]byte) ([]byte, error) {
 	got := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(r, got); err != nil {

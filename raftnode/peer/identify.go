@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Identify returns what the node at addr says of itself in its handshake, without a listener of its own. It uses the
-// Security, Self and Dial of the options. A node responds even if it then refuses the connection, so the response is not
-// authenticated by a shared secret: it may only be a reason not to act.
+// Identify returns the identity that the node at addr presents in its handshake. It needs no listener, and uses only
+// Security, Self and Dial of the options. A node responds even if it then rejects the connection, so the result is not
+// authenticated by a shared secret. Use it only as a reason not to act.
 func Identify(ctx context.Context, addr string, o Options) (Party, error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -23,14 +23,14 @@ func Identify(ctx context.Context, addr string, o Options) (Party, error) {
 	}
 	defer raw.Close()
 	defer context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) })()
-	conn, err := o.Security.client(raw)
+	conn, err := o.Security.secureDialed(raw)
 	if err != nil {
 		return Party{}, err
 	}
 	if _, err := writeGreeting(conn, []byte{byte(KindControl), networkVersion}, &Hello{Party: o.Self()}); err != nil {
 		return Party{}, err
 	}
-	var other answer
-	_, err = readAnswer(conn, &other)
+	var other helloResponse
+	_, err = readHelloResponse(conn, &other)
 	return other.Party, err
 }

@@ -7,14 +7,14 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Peer is one node of the cluster.
+// Peer is the name and raft address of one node.
 type Peer struct {
 	ID   string `json:"id"`
 	Addr string `json:"addr"` // host:port of its raft port, resolved at each dial
 }
 
-// CheckList says what is wrong with the peers that the node self was given: each of them is there
-// once, and it is one of them. No peers are no error.
+// CheckList validates the peer list of the node named self. IDs and addresses must be valid and unique, and self must be
+// in the list. An empty list is valid.
 func CheckList(peers []Peer, self string) error {
 	ids := map[string]bool{}
 	addrs := map[string]bool{}
@@ -28,7 +28,8 @@ func CheckList(peers []Peer, self string) error {
 		if ids[p.ID] || addrs[p.Addr] {
 			return fmt.Errorf("%s=%s is listed twice", p.ID, p.Addr)
 		}
-		ids[p.ID], addrs[p.Addr] = true, true
+		ids[p.ID] = true
+		addrs[p.Addr] = true
 	}
 	if len(peers) > 0 && !ids[self] {
 		return fmt.Errorf("this node (%s) is missing; add %s=host:port", self, self)
@@ -36,8 +37,8 @@ func CheckList(peers []Peer, self string) error {
 	return nil
 }
 
-// AddrOf is where the configuration says that a server is reached, empty where it
-// holds a placeholder: raft wants addresses to differ.
+// AddrOf returns a server's address in raft's configuration, or "" if that is a placeholder. raft requires unique
+// addresses, so a server whose address is still taken has its server ID there instead.
 func AddrOf(s raft.Server) string {
 	if string(s.Address) == string(s.ID) {
 		return ""
@@ -45,7 +46,7 @@ func AddrOf(s raft.Server) string {
 	return string(s.Address)
 }
 
-// FormatList is peers as the command line takes them: id=host:port, with commas.
+// FormatList formats peers as the command line takes them: id=host:port, separated by commas.
 func FormatList(peers []Peer) string {
 	items := make([]string, len(peers))
 	for i, p := range peers {

@@ -18,42 +18,44 @@ import (
 )
 
 const (
-	helloTimeout = 5 * time.Second // for everything before a connection is accepted
-	// greetings is how many accepted connections may be in their hello at once; a
-	// stranger who opens more finds the door shut, not the node out of memory.
-	greetings   = 256
-	acceptRetry = 50 * time.Millisecond
+	helloTimeout = 5 * time.Second // bounds the whole handshake, including TLS
+	// maxPendingHandshakes bounds the accepted connections that are in their handshake. Further ones are closed at once,
+	// so that unauthenticated clients cannot exhaust the node's memory.
+	maxPendingHandshakes = 256
+	acceptRetry          = 50 * time.Millisecond
 )
 
-// Network is the raft port: it accepts, makes and checks connections.
+// Network is a node's raft port. It accepts and dials connections, and runs the handshake on both.
 type Network struct {
-	listener net.Listener
-	options  Options
-	book     addressBook
-	handlers map[Kind]func(net.Conn, Party)
-	refused  lograte.Lines
-	refusals atomic.Uint64
-	greeting chan struct{}
+	listener   net.Listener
+	options    Options
+	book       addressBook
+	handlers   map[Kind]func(net.Conn, Party) // constant after Start
+	logLimiter lograte.Lines                  // rate-limits the log lines about rejected connections
+	refusals   atomic.Uint64
+	handshakes chan struct{} // semaphore of size maxPendingHandshakes
 
+	// mu guards closed and conns. A connection is added to done under it, so that Close either closes and waits for a
+	// connection or keeps it from being served. No other lock of this package is taken under it.
 	mu     sync.Mutex
 	closed bool
-	conns  map[net.Conn]struct{} // accepted ones
-	done   sync.WaitGroup
+	conns  map[net.Conn]struct{} // accepted connections that are open
+	done   sync.WaitGroup        // the accept loop, and one goroutine for each connection
 }
 
-// Options are what a raft port goes by.
+// Options configures a Network.
 type Options struct {
 	Security *Security
 	Logger   *slog.Logger
-	Self     func() Party // this node, without a nonce
-	// Judge says whether a connection of another node is taken.
+	Self     func() Party // returns this node's identity, without a nonce
+	// Judge decides whether to accept a connection from another node.
 	Judge func(Kind, *Hello) Verdict
-	// Listen and Dial make connections, in place of TCP.
+	// Listen and Dial replace TCP if they are set.
 	Listen func(addr string) (net.Listener, error)
 	Dial   func(ctx context.Context, addr string) (net.Conn, error)
 }
 
-// Listen opens the port, through which nobody comes before start.
+// Listen binds the raft port. No connection is accepted until Start is called.
 func Listen(addr string, o Options) (*Network, error) {
 	if o.Listen == nil {
 		o.Listen = func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) }
@@ -68,55 +70,57 @@ func Listen(addr string, o Options) (*Network, error) {
 	}
 	return &Network{
 		listener: l, options: o, handlers: map[Kind]func(net.Conn, Party){},
-		greeting: make(chan struct{}, greetings), conns: map[net.Conn]struct{}{},
+		handshakes: make(chan struct{}, maxPendingHandshakes), conns: map[net.Conn]struct{}{},
 	}, nil
 }
 
-// Handle sets what serves connections of a kind; fn owns the connection, and
-// returns when it is closed. All are set before start.
+// Handle sets the handler for connections of a kind. Each call of fn runs in its own goroutine, and the connection is
+// closed when it returns. All handlers must be set before Start.
 func (nw *Network) Handle(kind Kind, fn func(net.Conn, Party)) { nw.handlers[kind] = fn }
 
-// Addr is where it listens.
+// Addr returns the address that the port listens on.
 func (nw *Network) Addr() string { return nw.listener.Addr().String() }
 
-// Heard is where the node last said that it is reached, empty when it has not.
-func (nw *Network) Heard(id raft.ServerID) string { return nw.book.of(id) }
+// Heard returns the address that the node advertised in its last handshake, or "" if there was none.
+func (nw *Network) Heard(id raft.ServerID) string { return nw.book.lookup(id) }
 
-// Refusals counts the connections that came and did not get through their hello.
+// Refusals returns the number of incoming connections whose handshake failed.
 func (nw *Network) Refusals() uint64 { return nw.refusals.Load() }
 
-// Start lets others in.
+// Start begins accepting connections.
 func (nw *Network) Start() { nw.done.Go(nw.accept) }
 
+// accept accepts connections until the listener is closed, and starts a goroutine for each.
 func (nw *Network) accept() {
 	for {
 		conn, err := nw.listener.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // out of descriptors, most likely: it passes
-			nw.refused.Say("accept", func() { nw.options.Logger.Warn("cannot accept a connection on the raft port", "error", err) })
+		if err != nil { // most likely out of file descriptors, which is temporary
+			nw.logLimiter.Say("accept", func() { nw.options.Logger.Warn("cannot accept a connection on the raft port", "error", err) })
 			time.Sleep(acceptRetry)
 			continue
 		}
 		select {
-		case nw.greeting <- struct{}{}:
+		case nw.handshakes <- struct{}{}:
 		default:
 			conn.Close()
-			nw.refused.Say("greetings", func() {
+			nw.logLimiter.Say("greetings", func() {
 				nw.options.Logger.Warn("rejected a connection on the raft port: too many pending handshakes",
 					"from", conn.RemoteAddr().String())
 			})
 			continue
 		}
-		if nw.keep(conn) {
+		if nw.track(conn) {
 			go nw.serve(conn)
 		}
 	}
 }
 
-// keep counts conn among those that close ends; false when it has begun.
-func (nw *Network) keep(conn net.Conn) bool {
+// track registers conn, so that Close closes it and waits for its goroutine. If Close has already begun, it closes conn
+// and returns false.
+func (nw *Network) track(conn net.Conn) bool {
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
 	if nw.closed {
@@ -128,6 +132,7 @@ func (nw *Network) keep(conn net.Conn) bool {
 	return true
 }
 
+// serve runs the handshake on an accepted connection, and then the handler for its kind.
 func (nw *Network) serve(raw net.Conn) {
 	defer nw.done.Done()
 	defer func() {
@@ -136,29 +141,30 @@ func (nw *Network) serve(raw net.Conn) {
 		delete(nw.conns, raw)
 		nw.mu.Unlock()
 	}()
-	conn, kind, from, err := nw.welcome(raw)
-	<-nw.greeting
+	conn, kind, from, err := nw.acceptHandshake(raw)
+	<-nw.handshakes
 	if err != nil {
 		nw.refusals.Add(1)
 		from := raw.RemoteAddr().String()
-		host, _, _ := net.SplitHostPort(from) // empty where there are no ports
-		nw.refused.Say(host+err.Error(), func() {
+		host, _, _ := net.SplitHostPort(from) // empty for addresses without a port
+		nw.logLimiter.Say(host+err.Error(), func() {
 			nw.options.Logger.Warn("rejected a connection on the raft port", "from", from, "error", err)
 		})
 		return
 	}
-	nw.book.heard(from.ServerID(), from.Addr)
+	nw.book.record(from.ServerID(), from.Addr)
 	nw.handlers[kind](conn, from)
 }
 
-// welcome reads a hello, answers it, and makes sure of who sent it.
-func (nw *Network) welcome(raw net.Conn) (net.Conn, Kind, Party, error) {
+// acceptHandshake runs the acceptor's side of the handshake. It returns the connection to use, which may be wrapped in
+// TLS, with its kind and the dialer's identity.
+func (nw *Network) acceptHandshake(raw net.Conn) (net.Conn, Kind, Party, error) {
 	fail := func(err error) (net.Conn, Kind, Party, error) { return nil, 0, Party{}, err }
 	if err := raw.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return fail(err)
 	}
 	head := make([]byte, 2, 2+2+greetingLimit)
-	conn, err := nw.options.Security.server(raw, head)
+	conn, err := nw.options.Security.secureAccepted(raw, head)
 	if err != nil {
 		return fail(err)
 	}
@@ -168,24 +174,26 @@ func (nw *Network) welcome(raw net.Conn) (net.Conn, Kind, Party, error) {
 	if err != nil {
 		return fail(fmt.Errorf("hello: %w", err))
 	}
-	if err := from.check(); err != nil {
+	if err := from.validate(); err != nil {
 		return fail(fmt.Errorf("hello: %w", err))
 	}
 	secret := nw.options.Security.sharedSecret(conn)
 	if secret != nil && from.TrimsSecret {
 		secret = trimmed(secret)
 	}
-	said := answer{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret)}
-	if err := nw.answerHello(conn, from, said, helloFrame, secret); err != nil {
+	response := helloResponse{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret)}
+	if err := nw.sendHelloResponse(conn, from, response, helloFrame, secret); err != nil {
 		return fail(err)
 	}
-	if said.Verdict != Accepted {
+	if response.Verdict != Accepted {
 		return fail(fmt.Errorf("%w: node %q of cluster %s: %s",
-			ErrRefused, from.NodeID, from.Cluster, refusal(said.Verdict, &said.Party, from)))
+			ErrRefused, from.NodeID, from.Cluster, describeRefusal(response.Verdict, &response.Party, from)))
 	}
 	return conn, kind, from.Party, conn.SetDeadline(time.Time{})
 }
 
+// verdict decides on a hello, whose first two bytes are head. It checks the protocol, and leaves the rest to
+// Options.Judge.
 func (nw *Network) verdict(head []byte, from *Hello, secret []byte) Verdict {
 	kind := Kind(head[0])
 	switch {
@@ -193,31 +201,32 @@ func (nw *Network) verdict(head []byte, from *Hello, secret []byte) Verdict {
 		return RefusedVersion
 	case nw.handlers[kind] == nil:
 		return RefusedKind
-	case from.agrees(secret) != nil:
+	case from.checkSecretUse(secret) != nil:
 		return RefusedSecret
 	default:
 		return nw.options.Judge(kind, from)
 	}
 }
 
-// answerHello sends the answer, and reads the proof where there is a secret.
-func (nw *Network) answerHello(conn net.Conn, from *Hello, said answer, helloFrame, secret []byte) error {
+// sendHelloResponse sends the response to a hello. If both sides use a shared secret, it adds this node's MAC and
+// verifies the dialer's.
+func (nw *Network) sendHelloResponse(conn net.Conn, from *Hello, response helloResponse, helloFrame, secret []byte) error {
 	if secret != nil {
-		said.Nonce = newNonce()
+		response.Nonce = newNonce()
 	}
 	var out bytes.Buffer
-	answerFrame, err := writeGreeting(&out, nil, said)
+	answerFrame, err := writeGreeting(&out, nil, response)
 	if err != nil {
 		return err
 	}
-	proven := secret != nil && len(from.Nonce) == nonceSize
-	if proven {
+	useSecret := secret != nil && len(from.Nonce) == nonceSize
+	if useSecret {
 		out.Write(mac(secret, macAcceptor, helloFrame, answerFrame))
 	}
 	if _, err := conn.Write(out.Bytes()); err != nil {
 		return fmt.Errorf("handshake response: %w", err)
 	}
-	if !proven {
+	if !useSecret {
 		return nil
 	}
 	if _, err := readMAC(conn, macDialer, helloFrame, answerFrame, secret); err != nil {
@@ -226,8 +235,8 @@ func (nw *Network) answerHello(conn net.Conn, from *Hello, said answer, helloFra
 	return nil
 }
 
-// Dial makes a connection of the kind to want, or for KindControl to whoever
-// answers at addr when want is empty. The deadline for the hello is lifted then.
+// Dial connects to addr and runs the handshake. The node there must be want; for KindControl, an empty want accepts any
+// node. It returns the connection, which has no deadline, and the other node's identity.
 func (nw *Network) Dial(ctx context.Context, addr string, kind Kind, want raft.ServerID) (net.Conn, Party, error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
@@ -237,7 +246,8 @@ func (nw *Network) Dial(ctx context.Context, addr string, kind Kind, want raft.S
 	}
 	stop := context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
-	conn, other, err := nw.greet(raw, kind, want)
+	conn, other, err := nw.dialHandshake(raw, kind, want)
+	// If the callback has already started, the connection's deadline is in the past, and it is unusable.
 	if err == nil && !stop() {
 		err = ctx.Err()
 	}
@@ -245,14 +255,15 @@ func (nw *Network) Dial(ctx context.Context, addr string, kind Kind, want raft.S
 		raw.Close()
 		return nil, Party{}, fmt.Errorf("%s: %w", addr, err)
 	}
-	nw.book.heard(other.ServerID(), other.Addr)
+	nw.book.record(other.ServerID(), other.Addr)
 	return conn, other, nil
 }
 
-// greet says hello and checks the answer.
-func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn, Party, error) {
+// dialHandshake runs the dialer's side of the handshake. It returns the connection to use, which may be wrapped in TLS,
+// and the acceptor's identity.
+func (nw *Network) dialHandshake(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn, Party, error) {
 	fail := func(err error) (net.Conn, Party, error) { return nil, Party{}, err }
-	conn, err := nw.options.Security.client(raw)
+	conn, err := nw.options.Security.secureDialed(raw)
 	if err != nil {
 		return fail(err)
 	}
@@ -266,12 +277,12 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 	if err != nil {
 		return fail(err)
 	}
-	var other answer
-	answerFrame, err := readAnswer(conn, &other)
+	var other helloResponse
+	answerFrame, err := readHelloResponse(conn, &other)
 	if err != nil {
 		return fail(err)
 	}
-	if err := other.agrees(secret); err != nil {
+	if err := other.checkSecretUse(secret); err != nil {
 		return fail(err)
 	}
 	if secret != nil {
@@ -282,31 +293,33 @@ func (nw *Network) greet(raw net.Conn, kind Kind, want raft.ServerID) (net.Conn,
 			return fail(err)
 		}
 	}
-	return conn, other.Party, checkAnswer(kind, mine, &other)
+	return conn, other.Party, checkHelloResponse(kind, mine, &other)
 }
 
-func readAnswer(conn net.Conn, other *answer) ([]byte, error) {
+// readHelloResponse reads and validates the response to a hello, and returns its bytes for the MAC.
+func readHelloResponse(conn net.Conn, other *helloResponse) ([]byte, error) {
 	frame, err := readGreeting(conn, nil, other)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("no handshake response: %w", err)
 	case other.Verdict == RefusedTLS:
-		return nil, fmt.Errorf("%w: it uses TLS, this node does not: configure a certificate too; %s", ErrRefused, stepByStep)
+		return nil, fmt.Errorf("%w: it uses TLS, this node does not: configure a certificate too; %s", ErrRefused, tlsMigrationAdvice)
 	}
-	return frame, other.check()
+	return frame, other.validate()
 }
 
-// refusePlainly tells a node that TLS is what the two differ in. It says nothing else: this may be anybody. It waits
-// until the other side goes, since bytes of its hello that nobody has read would take the answer with them.
-func refusePlainly(conn net.Conn) {
-	if _, err := writeGreeting(conn, nil, answer{Verdict: RefusedTLS}); err == nil {
+// rejectTLSMismatch tells the dialer, in plaintext, that only one side uses TLS. It reveals nothing else, because the
+// dialer is not authenticated. It then reads until the dialer disconnects, because closing a socket with unread data
+// resets the connection, which could discard the response.
+func rejectTLSMismatch(conn net.Conn) {
+	if _, err := writeGreeting(conn, nil, helloResponse{Verdict: RefusedTLS}); err == nil {
 		_, _ = io.CopyN(io.Discard, conn, 16*greetingLimit)
 	}
 }
 
-// checkAnswer is the dialer's side of Judge: what was accepted must also be
-// what was wanted.
-func checkAnswer(kind Kind, mine *Hello, other *answer) error {
+// checkHelloResponse is the dialer's counterpart of Options.Judge. The acceptor must have accepted the connection, be
+// the wanted server and, except for KindControl, belong to the same cluster.
+func checkHelloResponse(kind Kind, mine *Hello, other *helloResponse) error {
 	v := other.Verdict
 	switch {
 	case v != Accepted:
@@ -316,13 +329,13 @@ func checkAnswer(kind Kind, mine *Hello, other *answer) error {
 		v = RefusedCluster
 	}
 	if v != Accepted {
-		return fmt.Errorf("%w by node %s: %s", ErrRefused, other.NodeID, refusal(v, &other.Party, mine))
+		return fmt.Errorf("%w by node %s: %s", ErrRefused, other.NodeID, describeRefusal(v, &other.Party, mine))
 	}
 	return nil
 }
 
-// refusal says why by refuses from.
-func refusal(v Verdict, by *Party, from *Hello) string {
+// describeRefusal explains the verdict v, which the acceptor by gave on the hello from.
+func describeRefusal(v Verdict, by *Party, from *Hello) string {
 	switch v {
 	case RefusedVersion:
 		return fmt.Sprintf("it uses protocol version %d, or an unknown protocol", networkVersion)
@@ -344,8 +357,7 @@ func refusal(v Verdict, by *Party, from *Hello) string {
 	}
 }
 
-// Close ends the listener and every accepted connection, and waits for those who
-// served them.
+// Close closes the listener and all accepted connections, and waits for their handlers to return.
 func (nw *Network) Close() error {
 	nw.mu.Lock()
 	nw.closed = true

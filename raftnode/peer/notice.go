@@ -6,26 +6,28 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// raft tells a follower of a commit with the next entries, or after its CommitTimeout. Readers there would wait that
-// long for the last write, and a short timeout costs nodes at rest too much. So a pipeline sends a notice: the message
-// without entries that raft would send later.
+// raft tells a follower of a commit with the next entries, or else after CommitTimeout. Readers on the follower would
+// wait that long for the last write, and a short timeout costs too much on idle nodes. So each pipeline sends a commit
+// notice: the AppendEntries RPC without entries that raft itself would send later.
 
-// noticeAfter leaves time for the next entries, which make a notice needless.
-const noticeAfter = time.Millisecond
+// noticeDelay is how long a notice waits for the next entries, which would make it unnecessary.
+const noticeDelay = time.Millisecond
 
-// Leader is what notices need of raft.
+// Leader is the part of *raft.Raft that commit notices need.
 type Leader interface {
 	CommitIndex() uint64
 	CurrentTerm() uint64
 }
 
-// Committed has the followers, if there are any, hear of the leader's commit index soon.
-func (t *Transport) Committed(leader Leader) { t.tell(leader, true) }
+// Committed schedules a commit notice to every follower that has an open pipeline. It does not block.
+func (t *Transport) Committed(leader Leader) { t.scheduleNotices(leader, true) }
 
-// CommittedForReaders is Committed, but for the followers that have no readers.
-func (t *Transport) CommittedForReaders(leader Leader) { t.tell(leader, false) }
+// CommittedForReaders is like Committed, but skips the followers that have no readers.
+func (t *Transport) CommittedForReaders(leader Leader) { t.scheduleNotices(leader, false) }
 
-func (t *Transport) tell(leader Leader, all bool) {
+// scheduleNotices signals the pipelines: all of them, or only those to followers with readers. A pipeline that already
+// has a signal pending needs no second one.
+func (t *Transport) scheduleNotices(leader Leader, all bool) {
 	for key := range t.pipelines.Range {
 		if p := key.(*pipeline); all || !p.unread.Load() {
 			select {
@@ -36,7 +38,7 @@ func (t *Transport) tell(leader Leader, all bool) {
 	}
 }
 
-// SetUnread says whether a follower is without readers. A new connection assumes that it has some.
+// SetUnread records whether a follower has no readers. A new pipeline assumes that it has some.
 func (t *Transport) SetUnread(id raft.ServerID, unread bool) {
 	for p, to := range t.pipelines.Range {
 		if to == id {
@@ -45,14 +47,15 @@ func (t *Transport) SetUnread(id raft.ServerID, unread bool) {
 	}
 }
 
-func (p *pipeline) giveNotices() {
+// runNotices sends a notice noticeDelay after each signal, until the pipeline is closed.
+func (p *pipeline) runNotices() {
 	for {
 		select {
 		case leader := <-p.committed:
-			news := leader.CommitIndex()
+			minCommit := leader.CommitIndex()
 			select {
-			case <-time.After(noticeAfter):
-				p.notice(leader, news)
+			case <-time.After(noticeDelay):
+				p.sendNotice(leader, minCommit)
 			case <-p.closed:
 				return
 			}
@@ -62,24 +65,26 @@ func (p *pipeline) giveNotices() {
 	}
 }
 
-// notice sends one, unless the follower was told of the index.
-func (p *pipeline) notice(leader Leader, news uint64) {
-	p.sending <- struct{}{}
-	defer func() { <-p.sending }()
-	// The term is read last: if it is still that of the messages, no other leader has decided this commit index.
+// sendNotice sends the leader's commit index to the follower, unless an earlier message has already carried minCommit.
+func (p *pipeline) sendNotice(leader Leader, minCommit uint64) {
+	p.sendLock <- struct{}{}
+	defer func() { <-p.sendLock }()
+	// The term is read after the commit index. If it still equals the term of the pipeline's messages, the index cannot
+	// have come from another leader.
 	m := p.sent
 	commit := leader.CommitIndex()
-	if leader.CurrentTerm() != m.Term || m.LeaderCommitIndex >= news || p.ended.Load() {
+	if leader.CurrentTerm() != m.Term || m.LeaderCommitIndex >= minCommit || p.ended.Load() {
 		return
 	}
-	// A follower believes the index of whatever its log holds there, so it must not pass what the message vouches for.
+	// A follower commits whatever its own log has up to the index that it is told. The message only verifies that log up
+	// to PrevLogEntry, so a higher index could commit stale entries of an earlier leader.
 	if commit <= m.PrevLogEntry {
 		m.LeaderCommitIndex = commit
-		_, _ = p.send(&m) // raft meets a broken connection with its own next message
+		_, _ = p.send(&m) // raft notices a broken connection with its own next message
 	}
 }
 
-// send notes what a message without entries would look like behind this one. It needs sending.
+// send sends m, and stores in p.sent the message without entries that would follow it. The caller must hold p.sendLock.
 func (p *pipeline) send(m *raft.AppendEntriesRequest) (raft.AppendFuture, error) {
 	next := *m
 	if n := len(m.Entries); n > 0 {

@@ -6,55 +6,54 @@ import (
 	"time"
 )
 
-// Patient waits for the other side as long as bytes move, in both directions. Between the two
-// sides lie buffers of megabytes, which take what is written long before it arrives. So who
-// waits after writing much waits longer.
+// Patient is a connection whose reads and writes time out only when no data moves. Socket buffers of several megabytes
+// accept data long before it arrives, so the timeout grows with the amount that was written since the other side last
+// responded.
 type Patient struct {
 	net.Conn
-	unheard atomic.Int64 // bytes written that the other side has said nothing after
+	unacked atomic.Int64 // bytes written since the other side last sent anything
 }
 
-// NewPatient makes a connection patient.
+// NewPatient wraps conn in a Patient, which from then on manages its deadlines.
 func NewPatient(conn net.Conn) *Patient { return &Patient{Conn: conn} }
 
 const (
-	// slowestLink is how many bytes a link must carry within Patience.
-	slowestLink = 512 << 10
-	// patientChunk is how many bytes are written within one timeout.
-	patientChunk = 64 << 10
-	// sendBuffers is how much has to leave full buffers at most until there is room again: a
-	// third of them.
-	sendBuffers = 2 << 20
+	// minBytesPerPatience is the slowest link that is tolerated, in bytes per Patience.
+	minBytesPerPatience = 512 << 10
+	// writeChunkBytes is how many bytes are written under one deadline.
+	writeChunkBytes = 64 << 10
+	// maxDrainBytes is how much must leave full socket buffers, at most, before they accept more: a third of their size.
+	maxDrainBytes = 2 << 20
 )
 
-// patience is how long to wait after unheard bytes.
-func patience(unheard int64) time.Duration {
-	return Patience + time.Duration(float64(Patience)*float64(unheard)/slowestLink)
+// timeoutFor returns the timeout for a connection on which that many bytes may still be in transit.
+func timeoutFor(unacked int64) time.Duration {
+	return Patience + time.Duration(float64(Patience)*float64(unacked)/minBytesPerPatience)
 }
 
-// Read waits for what the other side says to all that was written so far. What is written
-// meanwhile, such as the next message, is for the next Read.
+// Read implements io.Reader. Its timeout allows for everything that was written before the call. Bytes written
+// concurrently, such as the next pipelined message, count towards the next Read.
 func (c *Patient) Read(p []byte) (int, error) {
-	unheard := c.unheard.Load()
-	if err := c.SetReadDeadline(time.Now().Add(patience(unheard))); err != nil {
+	unacked := c.unacked.Load()
+	if err := c.SetReadDeadline(time.Now().Add(timeoutFor(unacked))); err != nil {
 		return 0, err
 	}
 	n, err := c.Conn.Read(p)
 	if n > 0 {
-		c.unheard.Add(-unheard)
+		c.unacked.Add(-unacked)
 	}
 	return n, err
 }
 
-// Write writes each part within a timeout of its own.
+// Write implements io.Writer. It writes in chunks, each with its own deadline.
 func (c *Patient) Write(p []byte) (written int, err error) {
 	for {
-		if err := c.SetWriteDeadline(time.Now().Add(patience(min(c.unheard.Load(), sendBuffers)))); err != nil {
+		if err := c.SetWriteDeadline(time.Now().Add(timeoutFor(min(c.unacked.Load(), maxDrainBytes)))); err != nil {
 			return written, err
 		}
-		n, err := c.Conn.Write(p[written:min(len(p), written+patientChunk)])
+		n, err := c.Conn.Write(p[written:min(len(p), written+writeChunkBytes)])
 		written += n
-		c.unheard.Add(int64(n))
+		c.unacked.Add(int64(n))
 		if err != nil || written == len(p) {
 			return written, err
 		}

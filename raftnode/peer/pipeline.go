@@ -8,25 +8,27 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// pipeline is raft's, without its deadlock: raft stops taking answers at the first
-// one that is not a success, while it may still be sending; with nobody to take the
-// next answers the sender waits for ever, the follower is sent nothing more, and
-// raft cannot be shut down. A follower whose disk is full answers like that.
+// pipeline wraps raft's AppendPipeline to avoid a deadlock, and adds chunking and commit notices.
 //
-// The one that takes answers is only told to end by a sender that comes to its end. One
-// that could not read the log does not (see raftlog.Store), so the last answer of every
-// pipeline says it too.
+// raft stops consuming responses at the first unsuccessful one, while it may still be sending. With no consumer, the
+// sender blocks forever: the follower receives nothing more, and raft cannot shut down. A follower with a full disk
+// responds like that. So this wrapper keeps draining the responses.
+//
+// raft's consumer is only told to stop by a sender that returns normally. A sender that could not read the log does not
+// (see raftlog.Store), so every pipeline also ends with an unsuccessful response.
 type pipeline struct {
 	raft.AppendPipeline
-	answers chan raft.AppendFuture // of one element, so that the last waits for nobody
-	ended   atomic.Bool            // an answer was not a success
-	once    sync.Once
-	closed  chan struct{}
+	responses chan raft.AppendFuture // capacity one, so that the final response needs no receiver
+	ended     atomic.Bool            // a response was unsuccessful
+	once      sync.Once
+	closed    chan struct{}
 
-	unread    atomic.Bool               // see SetUnread
-	committed chan Leader               // of one element
-	sending   chan struct{}             // full while a message is written: no mutex, in which no simulated time passes
-	sent      raft.AppendEntriesRequest // see send
+	unread    atomic.Bool // the follower has no readers: see SetUnread
+	committed chan Leader // capacity one; a commit notice is pending
+	// sendLock serializes raft's messages and the commit notices, and guards sent. It is a channel of capacity one
+	// because it is held during network writes, and simulated time does not advance while a goroutine waits for a mutex.
+	sendLock chan struct{}
+	sent     raft.AppendEntriesRequest // template for the next commit notice: see send
 }
 
 // AppendEntriesPipeline implements raft.Transport.
@@ -39,33 +41,35 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	t.pipelines.Store(p, id)
 	go func() {
 		defer t.pipelines.Delete(p)
-		p.giveNotices()
+		p.runNotices()
 	}()
 	return p, nil
 }
 
+// newPipeline wraps inner, and starts the goroutine that relays its responses until Close.
 func newPipeline(inner raft.AppendPipeline) *pipeline {
 	p := &pipeline{
-		AppendPipeline: inner, answers: make(chan raft.AppendFuture, 1), closed: make(chan struct{}),
-		committed: make(chan Leader, 1), sending: make(chan struct{}, 1),
+		AppendPipeline: inner, responses: make(chan raft.AppendFuture, 1), closed: make(chan struct{}),
+		committed: make(chan Leader, 1), sendLock: make(chan struct{}, 1),
 	}
-	go p.pass()
+	go p.relayResponses()
 	return p
 }
 
-// pass hands answers on up to the first that is not a success, and takes the rest.
-func (p *pipeline) pass() {
-	defer p.last()
+// relayResponses passes responses to raft, up to and including the first unsuccessful one, and discards the rest. It
+// runs until the pipeline is closed.
+func (p *pipeline) relayResponses() {
+	defer p.sendFinalResponse()
 	for {
 		select {
 		case f := <-p.AppendPipeline.Consumer():
 			if p.ended.Load() {
 				continue
 			}
-			// Error writes to the future, so it is asked before anybody else has that.
+			// Error modifies the future, so it must be called before the future is shared with raft.
 			p.ended.Store(f.Error() != nil || !f.Response().Success || f.Response().Term > f.Request().Term)
 			select {
-			case p.answers <- f:
+			case p.responses <- f:
 			case <-p.closed:
 				return
 			}
@@ -75,16 +79,16 @@ func (p *pipeline) pass() {
 	}
 }
 
-// last replaces what nobody has taken by an answer that is not a success.
-func (p *pipeline) last() {
+// sendFinalResponse replaces any unconsumed response with an unsuccessful one, which makes raft's consumer stop.
+func (p *pipeline) sendFinalResponse() {
 	select {
-	case <-p.answers:
+	case <-p.responses:
 	default:
 	}
-	p.answers <- endOfPipeline{}
+	p.responses <- endOfPipeline{}
 }
 
-// endOfPipeline is an answer that nobody gave.
+// endOfPipeline is a synthetic, unsuccessful response.
 type endOfPipeline struct{ raft.AppendFuture }
 
 // Start implements raft.AppendFuture.
@@ -97,9 +101,9 @@ func (endOfPipeline) Request() *raft.AppendEntriesRequest { return &raft.AppendE
 func (endOfPipeline) Response() *raft.AppendEntriesResponse { return &raft.AppendEntriesResponse{} }
 
 // Consumer implements raft.AppendPipeline.
-func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.answers }
+func (p *pipeline) Consumer() <-chan raft.AppendFuture { return p.responses }
 
-// Close ends the pipeline. It is idempotent.
+// Close closes the pipeline. It is idempotent.
 func (p *pipeline) Close() error {
 	p.once.Do(func() { close(p.closed) })
 	return p.AppendPipeline.Close()

@@ -14,59 +14,64 @@ import (
 	"github.com/cpnode/cpnode/internal/textfile"
 )
 
-// TLSFiles names PEM files. They are read again when they change.
+// TLSFiles names the PEM files of the raft port. They are reloaded when they change.
 type TLSFiles struct {
 	CertFile, KeyFile string // this node's certificate, for server and client use, and its key
-	CAFile            string // the authority that every node's certificate is from
+	CAFile            string // the CA that signs every node's certificate
 }
 
-// The steps by which a running cluster comes to TLS. A node speaks with those that are one step before or behind it;
-// having no certificate is the step before the first. No node falls back to a plain connection when TLS fails.
+// These modes are the steps by which a running cluster migrates to TLS. A node can communicate with nodes that are one
+// step ahead or behind; having no certificate is the step before the first. No node falls back to plaintext when TLS
+// fails.
 const (
-	TLSAccept  = "accept"  // takes connections of both kinds, and makes plain ones
-	TLSDial    = "dial"    // takes both, and makes them with TLS
-	TLSRequire = "require" // takes and makes them with TLS alone
+	TLSAccept  = "accept"  // accepts TLS and plaintext, and dials in plaintext
+	TLSDial    = "dial"    // accepts TLS and plaintext, and dials with TLS
+	TLSRequire = "require" // accepts and dials only TLS
 )
 
-// SecurityConfig says what a Security goes by.
+// SecurityConfig configures the authentication of the raft port.
 type SecurityConfig struct {
 	TLS TLSFiles
-	// Mode is TLSAccept, TLSDial, or else TLSRequire. It says nothing without TLS.
+	// Mode is TLSAccept or TLSDial; any other value means TLSRequire. It has no effect without TLS.
 	Mode string
-	// Names are those of which a node's certificate bears one. Without any, each certificate of the authority is a node's.
+	// Names lists the names of which a node's certificate must have one. If it is empty, any certificate signed by the
+	// CA is accepted as a node's.
 	Names []string
-	// ClientCAFile holds the authorities of clients, if any. Without Names, the nodes' must not vouch for them.
+	// ClientCAFile holds the CAs of client certificates, if any. Unless Names is set, they must be unrelated to the
+	// nodes' CAs.
 	ClientCAFile string
-	// SecretFile holds what each plain connection must prove; empty for nothing.
+	// SecretFile holds the shared secret that authenticates plaintext connections. If it is empty, they are not
+	// authenticated.
 	SecretFile string
 }
 
-// Security is how nodes know each other on the raft port: by certificates of one
-// authority, by a secret that all share, or, on loopback or where the operator
-// says so, not at all. On the way from the secret to certificates a connection proves either.
+// Security authenticates the connections of the raft port: by certificates from one CA, by a shared secret, or not at
+// all, which is for loopback or an operator's explicit choice. During a migration from the secret to certificates,
+// either is accepted.
 //
-// Both say that the other side is a node of this operator, not which one: who holds a
-// key may claim any name. The secret is checked in the hello alone; it does not protect
-// what follows from somebody who changes packets on their way.
+// Both methods prove that the other side is one of the operator's nodes, but not which: anyone with a key can claim any
+// name. The secret is only checked in the handshake, so it does not protect later traffic from an attacker who can
+// modify packets.
 type Security struct {
 	config SecurityConfig
 	logger *slog.Logger
 	keys   *keyfiles.Watched[*keyfiles.TLS] // nil without TLS
-	secret *keyfiles.Watched[[]byte]        // nil without one
+	secret *keyfiles.Watched[[]byte]        // nil without a shared secret
 
 	// trustsItself says that the certificate in use is valid for the CAs in use. Only checkOwn uses it, under the lock of keys.
 	trustsItself bool
 }
 
-// minSecret is a length that nobody guesses.
+// minSecret is the minimum length of a shared secret, in bytes.
 const minSecret = 16
 
-// NewSecurity is Open for a node that has either certificates or a secret.
+// NewSecurity is a shorthand for SecurityConfig.Open, for a node that has either certificates or a secret.
 func NewSecurity(files TLSFiles, secretFile string, logger *slog.Logger) (*Security, error) {
 	return SecurityConfig{TLS: files, SecretFile: secretFile}.Open(logger)
 }
 
-// Open reads the files once, so that mistakes are found at the start.
+// Open reads and validates the files, so that mistakes are found at startup, and returns a Security that reloads them
+// when they change.
 func (c SecurityConfig) Open(logger *slog.Logger) (s *Security, err error) {
 	const port = "the raft port"
 	s = &Security{config: c, logger: logger}
@@ -83,8 +88,9 @@ func (c SecurityConfig) Open(logger *slog.Logger) (s *Security, err error) {
 	return s, nil
 }
 
+// parseSecret validates the content of the secret file, and returns it without surrounding white space.
 func (s *Security) parseSecret(contents [][]byte, _ bool) ([]byte, error) {
-	secret := bytes.TrimSpace(contents[0]) // a byte-order mark stays, for peers of earlier releases: see trimmed
+	secret := bytes.TrimSpace(contents[0]) // a byte-order mark is kept for peers of earlier releases: see trimmed
 	if len(trimmed(secret)) == 0 {
 		return nil, fmt.Errorf("%s %w: at least %d bytes are required", s.config.SecretFile, textfile.ErrEmpty, minSecret)
 	}
@@ -94,36 +100,42 @@ func (s *Security) parseSecret(contents [][]byte, _ bool) ([]byte, error) {
 	return secret, nil
 }
 
-// trimmed is the secret that two nodes use if both trim it: see Hello.TrimsSecret.
+// trimmed returns the secret without a byte-order mark. Two nodes use this form if both support it: see
+// Hello.TrimsSecret.
 func trimmed(secret []byte) []byte { return []byte(textfile.Value(string(secret))) }
 
-// TakesPlain says whether connections without TLS are taken.
+// TakesPlain reports whether connections without TLS are accepted.
 func (c SecurityConfig) TakesPlain() bool {
 	return c.TLS == TLSFiles{} || c.Mode == TLSAccept || c.Mode == TLSDial
 }
 
-// server makes an accepted connection safe, within its deadline, and reads the head of its hello.
-func (s *Security) server(raw net.Conn, head []byte) (net.Conn, error) {
+// secureAccepted detects whether an accepted connection uses TLS, checks that against the mode, and runs the TLS
+// handshake if needed. It returns the connection to use, and fills head with the first bytes of the hello. The caller
+// sets the deadline.
+func (s *Security) secureAccepted(raw net.Conn, head []byte) (net.Conn, error) {
 	if err := readHead(raw, head); err != nil {
 		return nil, err
 	}
+	// No Kind has the value with which TLS begins, so the first byte distinguishes the two.
 	switch secure := head[0] == tlsHandshake; {
 	case !secure && s.config.TakesPlain():
 		return raw, nil
 	case !secure:
-		refusePlainly(raw)
+		rejectTLSMismatch(raw)
 		return nil, errOtherIsPlain
 	case s.keys == nil:
-		refusePlainly(raw)
+		rejectTLSMismatch(raw)
 		return nil, errOtherUsesTLS
 	}
-	conn, err := handshake(tls.Server(&rewound{raw, io.MultiReader(bytes.NewReader(head), raw)}, s.tlsConfig(x509.ExtKeyUsageClientAuth)))
+	replay := &replayConn{raw, io.MultiReader(bytes.NewReader(head), raw)}
+	conn, err := handshake(tls.Server(replay, s.tlsConfig(x509.ExtKeyUsageClientAuth)))
 	if err != nil {
 		return nil, err
 	}
 	return conn, readHead(conn, head)
 }
 
+// readHead fills head with the first bytes that the dialer sent.
 func readHead(conn net.Conn, head []byte) error {
 	if _, err := io.ReadFull(conn, head); err != nil {
 		return fmt.Errorf("hello: %w", err)
@@ -131,23 +143,23 @@ func readHead(conn net.Conn, head []byte) error {
 	return nil
 }
 
-// rewound is a connection whose first bytes are read once more.
-type rewound struct {
+// replayConn is a connection that first returns bytes which were already read from it.
+type replayConn struct {
 	net.Conn
 	all io.Reader
 }
 
-func (r *rewound) Read(p []byte) (int, error) { return r.all.Read(p) }
+func (r *replayConn) Read(p []byte) (int, error) { return r.all.Read(p) }
 
-// client is the other side of server.
-func (s *Security) client(conn net.Conn) (net.Conn, error) {
+// secureDialed runs the TLS handshake on a dialed connection if the mode requires it, and returns the connection to use.
+func (s *Security) secureDialed(conn net.Conn) (net.Conn, error) {
 	if s.keys == nil || s.config.Mode == TLSAccept {
 		return conn, nil
 	}
 	return handshake(tls.Client(conn, s.tlsConfig(x509.ExtKeyUsageServerAuth)))
 }
 
-// Ends is when this node's certificate ends, or one that came with it; zero where there is none.
+// Ends returns the earliest expiry time in this node's certificate chain, or the zero time without TLS.
 func (s *Security) Ends() time.Time {
 	if s.keys == nil {
 		return time.Time{}
@@ -155,10 +167,11 @@ func (s *Security) Ends() time.Time {
 	return s.keys.Current().Ends()
 }
 
-// sharedSecret is what a connection has to prove, nil for nothing. secured is what server or client returned. With
-// TLS the certificate is the proof: the other side may have given up the secret already.
+// sharedSecret returns the secret that authenticates a connection, or nil if none is needed. secured is the result of
+// secureAccepted or secureDialed. With TLS the certificate suffices, because the other side may already have dropped the
+// secret.
 func (s *Security) sharedSecret(secured net.Conn) []byte {
-	if _, ok := secured.(*certified); ok || s.secret == nil {
+	if _, ok := secured.(*verifiedConn); ok || s.secret == nil {
 		return nil
 	}
 	return s.secret.Current()

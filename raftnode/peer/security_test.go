@@ -78,7 +78,7 @@ func TestWhoIsNotLetIn(t *testing.T) {
 type impostor struct {
 	net.Conn
 	helloFrame, answerFrame []byte
-	said                    answer
+	said                    helloResponse
 }
 
 func greetAs(t *testing.T, to *Network, nonce []byte) *impostor {
@@ -92,7 +92,7 @@ func greetAs(t *testing.T, to *Network, nonce []byte) *impostor {
 	mine.NodeID, mine.Nonce = "impostor", nonce
 	i.helloFrame, err = writeGreeting(conn, []byte{byte(KindControl), networkVersion}, mine)
 	require.NoError(t, err)
-	i.answerFrame, err = readAnswer(conn, &i.said)
+	i.answerFrame, err = readHelloResponse(conn, &i.said)
 	require.NoError(t, err)
 	return i
 }
@@ -169,7 +169,7 @@ func TestSlowStrangers(t *testing.T) {
 	// The first are cut off while the last still come where the machine is slow, so they come
 	// until one finds the door shut.
 	for refused := false; !refused; {
-		for len(n.greeting) < greetings {
+		for len(n.handshakes) < maxPendingHandshakes {
 			_, _ = dial().Write([]byte{byte(KindControl)}) // one too many is cut off at once
 		}
 		late := dial()
@@ -177,11 +177,11 @@ func TestSlowStrangers(t *testing.T) {
 		_, err := late.Read(make([]byte, 1))
 		refused = !errors.Is(err, os.ErrDeadlineExceeded)
 	}
-	require.Eventually(t, func() bool { return len(n.greeting) == 0 }, time.Minute, 2*time.Millisecond, "they are cut off")
+	require.Eventually(t, func() bool { return len(n.handshakes) == 0 }, time.Minute, 2*time.Millisecond, "they are cut off")
 	conn, _, err := n.Dial(t.Context(), n.Addr(), KindControl, "")
 	require.NoError(t, err)
 	require.NoError(t, conn.Close())
-	_, err = readGreeting(first, nil, new(answer))
+	_, err = readGreeting(first, nil, new(helloResponse))
 	require.ErrorContains(t, err, "EOF")
 }
 

@@ -12,10 +12,11 @@ import (
 	"github.com/cpnode/cpnode/internal/wake"
 )
 
-// A term question is eight bytes, a number of the asker's choice; its answer is
-// that number and the answering node's term, eight bytes each.
+// The leader sends term requests to confirm its leadership for linearizable reads. A request is an eight-byte sequence
+// number. The response is that number followed by the receiver's term, also eight bytes.
 
-// ServeTerms answers term questions with term until the connection ends.
+// ServeTerms responds to term requests until the connection is closed. It calls term after each request has arrived, so
+// that no response is older than its request.
 func ServeTerms(conn net.Conn, term func() uint64) {
 	var m [16]byte
 	for {
@@ -37,40 +38,40 @@ const (
 	termRetry   = 20 * time.Millisecond // between attempts to reach a node
 )
 
-// question asks one node for its term, after the moment it was made, for as long
-// as ctx says that somebody wants to know.
-type question struct {
+// termRequest is a pending call of Ask.
+type termRequest struct {
 	ctx    context.Context
 	answer func(term uint64)
 }
 
-// Asker asks one node, one question at a time. Only the latest question counts:
-// it was made last, so its answer serves whoever still waits.
+// Asker requests the term of one node, with one request in flight at a time. Only the newest pending request is kept:
+// the caller must no longer need an earlier one when it makes the next.
 type Asker struct {
 	dial func(context.Context) (net.Conn, error)
 
-	latest atomic.Pointer[question]
-	wake   chan struct{} // of one element: latest is set
+	latest atomic.Pointer[termRequest] // the pending request, if any
+	wake   chan struct{}               // capacity one; signals that latest is set
 
+	// Only Run's goroutine uses conn and sent.
 	conn net.Conn
-	sent uint64
+	sent uint64 // sequence number of the last request
 }
 
-// NewAsker asks the node that dial connects to, once Run runs.
+// NewAsker returns an Asker for the node that dial connects to. The caller must start Run.
 func NewAsker(dial func(context.Context) (net.Conn, error)) *Asker {
 	return &Asker{dial: dial, wake: make(chan struct{}, 1)}
 }
 
-// Ask asks for the term of now, for as long as ctx says that somebody wants to know it. It
-// replaces the question that waits, if any, and does not block.
+// Ask requests the node's term, and passes it to answer on Run's goroutine. The node reads that term after Ask was
+// called. Failures are retried until ctx is done. Ask replaces any pending request, and does not block.
 func (a *Asker) Ask(ctx context.Context, answer func(term uint64)) {
-	a.latest.Store(&question{ctx, answer})
+	a.latest.Store(&termRequest{ctx, answer})
 	wake.One(a.wake)
 }
 
-// Run asks until ctx ends.
+// Run sends the requests until ctx is done.
 func (a *Asker) Run(ctx context.Context) {
-	defer a.hangUp()
+	defer a.closeConn()
 	for wake.Wait(ctx, a.wake) == nil {
 		q := a.latest.Swap(nil)
 		if q == nil || q.ctx.Err() != nil {
@@ -81,15 +82,15 @@ func (a *Asker) Run(ctx context.Context) {
 			q.answer(term)
 			continue
 		}
-		a.hangUp()
-		if a.latest.CompareAndSwap(nil, q) { // it waits again, unless there is a later one
+		a.closeConn()
+		if a.latest.CompareAndSwap(nil, q) { // retry, unless a newer request is pending
 			wake.One(a.wake)
 		}
 		sleep.For(ctx, termRetry)
 	}
 }
 
-// exchange sends one question and waits for its answer.
+// exchange sends one request, dialing first if necessary, and returns the term in the response.
 func (a *Asker) exchange(ctx context.Context) (term uint64, err error) {
 	if a.conn == nil {
 		if a.conn, err = a.dial(ctx); err != nil {
@@ -111,13 +112,16 @@ func (a *Asker) exchange(ctx context.Context) (term uint64, err error) {
 	if _, err := io.ReadFull(conn, m[:]); err != nil {
 		return 0, err
 	}
+	// A response to an earlier request would carry a term from before the read began, and could confirm a deposed
+	// leader.
 	if binary.BigEndian.Uint64(m[:8]) != a.sent {
 		return 0, io.ErrUnexpectedEOF
 	}
 	return binary.BigEndian.Uint64(m[8:]), nil
 }
 
-func (a *Asker) hangUp() {
+// closeConn closes the connection, if there is one. The next exchange dials again.
+func (a *Asker) closeConn() {
 	if a.conn != nil {
 		a.conn.Close()
 		a.conn = nil

@@ -11,23 +11,23 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Patience is how long a connection may carry nothing while somebody waits for it.
+// Patience is how long a connection may carry no data while someone is waiting on it.
 const Patience = 5 * time.Second
 
-const transportPool = 3 // idle connections to each node
+const transportPool = 3 // idle connections that raft keeps to each node
 
-// Transport is raft's, over connections of KindRaft, which go to server ids, not to
-// addresses. On the way in it lets its owner see what leaders report.
+// Transport is raft's NetworkTransport over connections of KindRaft. It dials server IDs instead of addresses, lets its
+// owner inspect incoming RPCs, sends entries in chunks, and can be muted.
 type Transport struct {
 	*raft.NetworkTransport
 	layer     *streamLayer
 	consumer  chan raft.RPC
-	pipelines sync.Map // the open ones, to their followers' ids
+	pipelines sync.Map // maps each open *pipeline to its follower's server ID
 	done      sync.WaitGroup
-	// moves says whether a heartbeat of a term would change what this node votes by; beside
-	// is raft's handler of those that do not.
-	moves  func(term uint64) bool
-	beside func(raft.RPC)
+	// needsMainLoop reports whether a heartbeat of a term must go through raft's main loop. fastPath is raft's handler
+	// for all other heartbeats.
+	needsMainLoop func(term uint64) bool
+	fastPath      func(raft.RPC)
 }
 
 var (
@@ -36,22 +36,26 @@ var (
 	_ raft.WithClose   = (*Transport)(nil)
 )
 
-// NewTransport is reached at advertise and connects with dial; observe sees every
-// message before raft does, but for heartbeats. Connections of others come by serve.
-func NewTransport(advertise string, dial DialFunc, logger hclog.Logger, observe func(*raft.RPC), moves func(term uint64) bool) *Transport {
+// NewTransport returns a transport that advertises the given address and connects with dial. Incoming connections must
+// be passed to Serve. observe is called with every incoming RPC except heartbeats, before raft sees it. For
+// needsMainLoop, see SetHeartbeatHandler.
+func NewTransport(
+	advertise string, dial DialFunc, logger hclog.Logger, observe func(*raft.RPC), needsMainLoop func(term uint64) bool,
+) *Transport {
 	layer := &streamLayer{dial: dial, addr: streamAddr(advertise), accepted: make(chan net.Conn), closed: make(chan struct{})}
 	t := &Transport{
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream: layer, MaxPool: transportPool, Logger: logger, // without a Timeout: its connections are patient
-			ServerAddressProvider: byIdentity{},
+			Stream: layer, MaxPool: transportPool, Logger: logger, // no Timeout, because Patient sets the deadlines
+			ServerAddressProvider: serverIDProvider{},
 		}),
-		layer: layer, consumer: make(chan raft.RPC), moves: moves,
+		layer: layer, consumer: make(chan raft.RPC), needsMainLoop: needsMainLoop,
 	}
-	t.done.Go(func() { t.pump(observe) })
+	t.done.Go(func() { t.relayRPCs(observe) })
 	return t
 }
 
-func (t *Transport) pump(observe func(*raft.RPC)) {
+// relayRPCs passes each incoming RPC to observe and then to raft, until the transport is closed.
+func (t *Transport) relayRPCs(observe func(*raft.RPC)) {
 	for {
 		select {
 		case rpc := <-t.NetworkTransport.Consumer():
@@ -63,7 +67,7 @@ func (t *Transport) pump(observe func(*raft.RPC)) {
 	}
 }
 
-// deliver hands a message to raft's main loop, unless the transport is closed.
+// deliver passes an RPC to raft's main loop, unless the transport is closed first.
 func (t *Transport) deliver(rpc raft.RPC) {
 	select {
 	case t.consumer <- rpc:
@@ -71,26 +75,28 @@ func (t *Transport) deliver(rpc raft.RPC) {
 	}
 }
 
-// SetHeartbeatHandler lets raft handle heartbeats beside its main loop, but for those
-// that move a follower or a candidate on: beside a vote in a later term the older one
-// could be set last, and what its leader sends be taken after that vote.
-func (t *Transport) SetHeartbeatHandler(beside func(raft.RPC)) {
-	t.beside = beside
-	t.NetworkTransport.SetHeartbeatHandler(t.heartbeat)
+// SetHeartbeatHandler implements raft.Transport. raft handles heartbeats on a fast path, concurrently with its main
+// loop. That is unsafe for a heartbeat that changes the node's term or role. It could race with a vote in a later term,
+// set the older term last, and make the node accept entries from the old leader after that vote. Such heartbeats go
+// through the main loop instead.
+func (t *Transport) SetHeartbeatHandler(fastPath func(raft.RPC)) {
+	t.fastPath = fastPath
+	t.NetworkTransport.SetHeartbeatHandler(t.routeHeartbeat)
 }
 
-func (t *Transport) heartbeat(rpc raft.RPC) {
-	if m, ok := rpc.Command.(*raft.AppendEntriesRequest); !ok || !t.moves(m.Term) {
-		t.beside(rpc)
+// routeHeartbeat sends a heartbeat to the fast path or to the main loop: see SetHeartbeatHandler.
+func (t *Transport) routeHeartbeat(rpc raft.RPC) {
+	if m, ok := rpc.Command.(*raft.AppendEntriesRequest); !ok || !t.needsMainLoop(m.Term) {
+		t.fastPath(rpc)
 		return
 	}
 	t.deliver(rpc)
 }
 
-// Consumer is where raft takes its messages from.
+// Consumer implements raft.Transport.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.consumer }
 
-// Serve hands raft a connection of another node, and returns when it is closed.
+// Serve passes an incoming connection to raft, and blocks until it or the transport is closed.
 func (t *Transport) Serve(conn net.Conn, _ Party) {
 	served := &servedConn{Conn: conn, closed: make(chan struct{})}
 	select {
@@ -100,18 +106,18 @@ func (t *Transport) Serve(conn net.Conn, _ Party) {
 	}
 }
 
-// Mute cuts raft's connections to others and refuses new ones, until speak. raft sends
-// heartbeats beside its main loop, so a leader whose main loop hangs keeps its followers
-// from electing another one for as long as it is heard.
+// Mute closes the connections that raft has dialed, and rejects its new dials until Speak is called. Incoming
+// connections are not affected. raft sends heartbeats independently of its main loop, so a leader whose main loop hangs
+// would otherwise keep its followers from electing another.
 func (t *Transport) Mute() { t.layer.mute() }
 
-// Speak ends mute.
-func (t *Transport) Speak() { t.layer.speak() }
+// Speak undoes Mute.
+func (t *Transport) Speak() { t.layer.unmute() }
 
-// IsMute says whether raft is cut off from others.
+// IsMute reports whether the transport is muted.
 func (t *Transport) IsMute() bool { return t.layer.isMute() }
 
-// Stand makes raft stand for election at once, as if a leader had handed over.
+// Stand makes the local raft start an election at once, by delivering the TimeoutNow RPC of a leadership transfer.
 func (t *Transport) Stand() {
 	rpc := raft.RPC{
 		Command:  &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}},
@@ -120,43 +126,43 @@ func (t *Transport) Stand() {
 	t.deliver(rpc)
 }
 
-// HaveStand makes another node do the same.
+// HaveStand sends a TimeoutNow RPC to another node, which makes it start an election at once.
 func (t *Transport) HaveStand(id raft.ServerID) error {
 	now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
 	return t.TimeoutNow(id, "", now, &raft.TimeoutNowResponse{})
 }
 
-// EncodePeer is what raft keeps of whom it voted for. An address alone would let
-// two nodes that swap theirs share one vote.
+// EncodePeer implements raft.Transport. raft stores the result to remember whom it voted for. It includes the server ID,
+// because two nodes that swap addresses could otherwise both get this node's vote in one term.
 func (t *Transport) EncodePeer(id raft.ServerID, addr raft.ServerAddress) []byte {
 	return []byte(string(id) + "@" + string(addr))
 }
 
-// DecodePeer is the address in what EncodePeer wrote.
+// DecodePeer implements raft.Transport. It returns the address in a result of EncodePeer.
 func (t *Transport) DecodePeer(b []byte) raft.ServerAddress {
 	return raft.ServerAddress(b[bytes.LastIndexByte(b, '@')+1:])
 }
 
-// byIdentity makes the transport dial, and pool connections by, server ids.
-type byIdentity struct{}
+// serverIDProvider gives raft each server's ID as its address, so that the transport dials and pools connections by ID.
+type serverIDProvider struct{}
 
 // ServerAddr implements raft.ServerAddressProvider.
-func (byIdentity) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
+func (serverIDProvider) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	return raft.ServerAddress(id), nil
 }
 
-// DialFunc connects to one node, whatever its address.
+// DialFunc connects to the node with the given server ID, at whatever address it has.
 type DialFunc func(ctx context.Context, id raft.ServerID) (net.Conn, error)
 
-// Close ends the transport and its connections to others. It is idempotent.
+// Close closes the transport and its outgoing connections. It is idempotent.
 func (t *Transport) Close() error {
-	err := t.NetworkTransport.Close() // closes layer
+	err := t.NetworkTransport.Close() // also closes t.layer
 	t.CloseStreams()
 	t.done.Wait()
 	return err
 }
 
-// streamLayer is the network as raft's transport wants it.
+// streamLayer implements raft.StreamLayer with a DialFunc, and with the connections that Serve passes in.
 type streamLayer struct {
 	muter
 	dial     DialFunc
@@ -166,7 +172,7 @@ type streamLayer struct {
 	closed   chan struct{}
 }
 
-// streamAddr is the address that others reach this node at.
+// streamAddr is this node's advertised address, as a net.Addr.
 type streamAddr string
 
 // Network implements net.Addr.
@@ -184,7 +190,7 @@ func (l *streamLayer) Accept() (net.Conn, error) {
 	}
 }
 
-// Dial implements raft.StreamLayer; addr is byIdentity's.
+// Dial implements raft.StreamLayer. addr is a server ID: see serverIDProvider.
 func (l *streamLayer) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), Patience)
 	defer cancel()
@@ -192,7 +198,7 @@ func (l *streamLayer) Dial(addr raft.ServerAddress, _ time.Duration) (net.Conn, 
 	if err != nil {
 		return nil, err
 	}
-	return l.keep(NewPatient(conn))
+	return l.track(NewPatient(conn))
 }
 
 // Addr implements net.Listener.
@@ -204,7 +210,7 @@ func (l *streamLayer) Close() error {
 	return nil
 }
 
-// servedConn tells when it is closed.
+// servedConn is an incoming connection that signals when raft closes it, so that Serve can return.
 type servedConn struct {
 	net.Conn
 	once   sync.Once

@@ -6,19 +6,21 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// What a Cache holds at most. raft's own is bounded by number alone, and entries may carry records.
+// These are the limits of a Cache. raft's own LogCache limits only the number of entries, which is not enough when
+// entries carry records.
 const (
 	cachedEntries = 2048
 	cachedBytes   = 16 << 20
 )
 
-// Cache is a Store with its newest entries in memory. They go to the followers, and on a follower to the state
-// machine, right after they were written.
+// Cache is a Store that keeps its newest entries in memory. Those are read right after they are written: for replication
+// on the leader, and for the state machine on a follower.
 type Cache struct {
 	*Store
+	// mu guards newest and bytes. It is never held while calling the Store.
 	mu     sync.RWMutex
-	newest []raft.Log // without a hole
-	bytes  int
+	newest []raft.Log // consecutive entries, oldest first
+	bytes  int        // total size of their data
 }
 
 // GetLog implements raft.LogStore.
@@ -29,6 +31,7 @@ func (c *Cache) GetLog(index uint64, entry *raft.Log) error {
 	return c.Store.GetLog(index, entry)
 }
 
+// find copies the cached entry at index into entry, and reports whether there was one.
 func (c *Cache) find(index uint64, entry *raft.Log) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -55,16 +58,17 @@ func (c *Cache) StoreLogs(entries []*raft.Log) error {
 			c.bytes = 0
 		}
 		c.newest = append(c.newest, *entry)
-		c.bytes = c.bytes + len(entry.Data)
+		c.bytes += len(entry.Data)
 	}
 	for len(c.newest) > cachedEntries || c.bytes > cachedBytes {
 		c.bytes -= len(c.newest[0].Data)
-		c.newest[0], c.newest = raft.Log{}, c.newest[1:]
+		c.newest[0] = raft.Log{} // lets the entry's data be garbage collected
+		c.newest = c.newest[1:]
 	}
 	return nil
 }
 
-// DeleteRange implements raft.LogStore.
+// DeleteRange implements raft.LogStore. It empties the cache first, so that no deleted entry is served from it.
 func (c *Cache) DeleteRange(first, last uint64) error {
 	c.mu.Lock()
 	c.newest = nil

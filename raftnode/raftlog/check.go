@@ -21,18 +21,18 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Report is what Check found in a raft log.
+// Report is the result of Check.
 type Report struct {
 	FirstIndex  uint64 `json:"first_index"` // 0 when it is empty
 	LastIndex   uint64 `json:"last_index"`
 	CurrentTerm uint64 `json:"current_term"`
-	Digest      string `json:"digest"` // of all entries and promises
+	Digest      string `json:"digest"` // hash of all entries and stable store values
 
-	// Problem is the first thing that is wrong, empty when all is well.
+	// Problem describes the first damage that was found. It is empty if there is none.
 	Problem string `json:"problem,omitempty"`
 }
 
-// Err is nil for a log that is whole, else wraps ErrDamaged.
+// Err returns nil if the log is intact, and otherwise an error that wraps ErrDamaged.
 func (r *Report) Err() error {
 	if r.Problem == "" {
 		return nil
@@ -40,10 +40,9 @@ func (r *Report) Err() error {
 	return fmt.Errorf("%w: %s", ErrDamaged, r.Problem)
 }
 
-// Check reads every page, entry and promise of a raft log that no process has
-// open for writing, and changes nothing. Damage is in the report; the error says
-// that the file could not be read at all. Damage that gets past the check of the
-// pages can still make bbolt panic: see CheckInChild.
+// Check verifies every page, entry and stable store value of a raft log that no process has open for writing. It changes
+// nothing. Damage is described in the report; an error means that the file could not be read at all. Damage that the
+// page check misses can still make bbolt panic, so prefer CheckInChild.
 func Check(path string) (Report, error) {
 	var r Report
 	problem, err := store.CheckPages(path)
@@ -64,6 +63,7 @@ func Check(path string) (Report, error) {
 	return r, err
 }
 
+// checkContents opens the log, and verifies its segments, entries and terms.
 func (c *logChecker) checkContents(path string) (err error) {
 	if c.log, err = Read(path); err != nil {
 		return err
@@ -75,7 +75,7 @@ func (c *logChecker) checkContents(path string) (err error) {
 	return errors.Join(c.checkEntries(), c.checkTerms())
 }
 
-// checkSegments reads the segment files, if the entries are there.
+// checkSegments verifies the segment files, if the log uses them, and takes the report's index range from them.
 func (c *logChecker) checkSegments() (err error) {
 	log, ok := c.log.entries.(*wal.Log)
 	if !ok {
@@ -93,6 +93,7 @@ func (c *logChecker) checkSegments() (err error) {
 	return log.Check()
 }
 
+// logChecker holds the state of one Check.
 type logChecker struct {
 	report *Report
 	hash   *xxh3.Hasher
@@ -101,14 +102,14 @@ type logChecker struct {
 	lastEntryTerm uint64
 }
 
-// Buckets and keys of raft-boltdb, and of raft in it.
+// These are names that raft-boltdb and raft use in the bbolt file.
 const (
 	logBucket       = "logs"
-	promiseBucket   = "conf"
+	stableBucket    = "conf"
 	keyLastVoteCand = "LastVoteCand"
 )
 
-// checkBuckets checks what raft-boltdb takes on trust: the keys.
+// checkBuckets verifies the structure and the keys of the bbolt file, which raft-boltdb does not validate.
 func (c *logChecker) checkBuckets(path string) error {
 	db, err := bbolt.Open(path, 0, boltOptions(true))
 	switch {
@@ -119,59 +120,61 @@ func (c *logChecker) checkBuckets(path string) error {
 	}
 	err = db.View(func(tx *bbolt.Tx) error {
 		for err := range tx.Check() {
-			c.problem("page structure: %v", err)
+			c.reportProblem("page structure: %v", err)
 		}
 		entries := tx.Bucket([]byte(logBucket))
-		promises := tx.Bucket([]byte(promiseBucket))
-		if entries == nil || promises == nil {
-			c.problem("a bucket is missing")
+		stable := tx.Bucket([]byte(stableBucket))
+		if entries == nil || stable == nil {
+			c.reportProblem("a bucket is missing")
 			return nil
 		}
 		c.checkKeys(entries)
-		return promises.ForEach(c.checkPromise)
+		return stable.ForEach(c.checkStableValue)
 	})
 	return errors.Join(err, db.Close())
 }
 
-func (c *logChecker) problem(format string, args ...any) {
+// reportProblem records a problem, unless an earlier one is already recorded.
+func (c *logChecker) reportProblem(format string, args ...any) {
 	if c.report.Problem == "" {
 		c.report.Problem = fmt.Sprintf(format, args...)
 	}
 }
 
-// checkKeys finds keys that are not the next index.
+// checkKeys verifies that the keys of the entries are consecutive indexes, and records their range in the report.
 func (c *logChecker) checkKeys(entries *bbolt.Bucket) {
 	cursor := entries.Cursor()
 	for k, _ := cursor.First(); k != nil; k, _ = cursor.Next() {
 		if len(k) != 8 {
-			c.problem("key %x of an entry is not an index", k)
+			c.reportProblem("key %x of an entry is not an index", k)
 			return
 		}
 		index := binary.BigEndian.Uint64(k)
 		if c.report.FirstIndex == 0 {
 			c.report.FirstIndex = index
 		} else if index != c.report.LastIndex+1 {
-			c.problem("entry %d follows entry %d", index, c.report.LastIndex)
+			c.reportProblem("entry %d follows entry %d", index, c.report.LastIndex)
 			return
 		}
 		c.report.LastIndex = index
 	}
 }
 
-func (c *logChecker) checkPromise(key, sealed []byte) error {
-	value, err := openValue(key, sealed)
+// checkStableValue verifies the key and checksum of one stable store value, and adds it to the digest.
+func (c *logChecker) checkStableValue(key, stored []byte) error {
+	value, err := verifyValue(key, stored)
 	switch {
 	case err != nil:
-		c.problem("%v", err)
+		c.reportProblem("%v", err)
 	case !slices.Contains([]string{string(keyCurrentTerm), string(keyLastVoteTerm), keyLastVoteCand, string(keySegments)}, string(key)):
-		c.problem("unknown stable store key %q", key)
+		c.reportProblem("unknown stable store key %q", key)
 	}
 	c.hash.Write(key)
 	c.hash.Write(value)
 	return nil
 }
 
-// checkEntries reads every entry; terms never go back.
+// checkEntries verifies the checksum of every entry and that terms never decrease, and adds the entries to the digest.
 func (c *logChecker) checkEntries() error {
 	var number [8]byte
 	for i := c.report.FirstIndex; i > 0 && i <= c.report.LastIndex; i++ {
@@ -190,9 +193,9 @@ func (c *logChecker) checkEntries() error {
 	return nil
 }
 
-// checkTerms holds the promises against the log and each other.
+// checkTerms verifies that the current term is not below the term of the last vote or of the last entry.
 func (c *logChecker) checkTerms() error {
-	terms := [2]uint64{}
+	terms := [2]uint64{} // the current term, and the term of the last vote
 	for i, key := range [][]byte{keyCurrentTerm, keyLastVoteTerm} {
 		term, err := c.log.GetUint64(key)
 		if err != nil && !errors.Is(err, raftboltdb.ErrKeyNotFound) {
@@ -208,13 +211,15 @@ func (c *logChecker) checkTerms() error {
 	return nil
 }
 
-// Time that a check may take: to start, and to read the log from a slow disk.
+// checkLogTask names the child process's task. Its time limit is checkTimeBase plus the time to read the log from a slow
+// disk.
 const (
-	checkLogTask      = "check-raft-log"
-	checkTimeBase     = 30 * time.Second
-	checkBytesPerTime = 2 << 20 // a second
+	checkLogTask        = "check-raft-log"
+	checkTimeBase       = 30 * time.Second
+	checkBytesPerSecond = 2 << 20
 )
 
+// init registers Check as the task that CheckInChild runs in the child process.
 func init() {
 	store.RegisterChildTask(checkLogTask, func(args []string) (any, error) {
 		if len(args) != 1 {
@@ -224,8 +229,8 @@ func init() {
 	})
 }
 
-// CheckInChild is Check in a child process. A child that dies is a log that
-// is damaged: the report says so.
+// CheckInChild runs Check in a child process, so that a panic in bbolt cannot take down the caller. If the child dies,
+// the log is reported as damaged.
 func CheckInChild(ctx context.Context, child store.Child, path string) (Report, error) {
 	var r Report
 	info, err := os.Stat(path)
@@ -236,7 +241,7 @@ func CheckInChild(ctx context.Context, child store.Child, path string) (Report, 
 	if err != nil {
 		return r, err
 	}
-	limit := checkTimeBase + time.Duration((info.Size()+segments)/checkBytesPerTime)*time.Second
+	limit := checkTimeBase + time.Duration((info.Size()+segments)/checkBytesPerSecond)*time.Second
 	result, err := child.Run(ctx, limit, checkLogTask, path)
 	switch {
 	case errors.Is(err, store.ErrChildDied):
@@ -245,5 +250,6 @@ func CheckInChild(ctx context.Context, child store.Child, path string) (Report, 
 	case err != nil:
 		return r, err
 	}
-	return r, json.Unmarshal(result, &r)
+	err = json.Unmarshal(result, &r)
+	return r, err
 }

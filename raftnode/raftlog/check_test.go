@@ -95,11 +95,11 @@ func TestCheckLogNamesTheDamage(t *testing.T) {
 		"entry 151 follows entry 149":        raw(logBucket, func(b *bbolt.Bucket) error { return b.Delete(index(150)) }),
 		"key 01 of an entry is not an index": raw(logBucket, func(b *bbolt.Bucket) error { return b.Put([]byte{1}, []byte{1}) }),
 		"cannot decode entry 90":             raw(logBucket, func(b *bbolt.Bucket) error { return b.Put(index(90), []byte{0xc1}) }),
-		"checksum mismatch in CurrentTerm":   raw(promiseBucket, func(b *bbolt.Bucket) error { return b.Put(keyCurrentTerm, index(9)) }),
+		"checksum mismatch in CurrentTerm":   raw(stableBucket, func(b *bbolt.Bucket) error { return b.Put(keyCurrentTerm, index(9)) }),
 		`unknown stable store key "Other"`: sealed(func(s *Store) error {
 			return s.Set([]byte("Other"), nil)
 		}),
-		"a bucket is missing": raw(logBucket, func(b *bbolt.Bucket) error { return b.Tx().DeleteBucket([]byte(promiseBucket)) }),
+		"a bucket is missing": raw(logBucket, func(b *bbolt.Bucket) error { return b.Tx().DeleteBucket([]byte(stableBucket)) }),
 		"entry 211 is of term 3, the one before of 4": sealed(func(s *Store) error {
 			return s.StoreLog(&raft.Log{Index: 211, Term: 3})
 		}),

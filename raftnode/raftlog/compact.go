@@ -16,41 +16,42 @@ import (
 // compactTxBytes bounds one transaction of the copy.
 const compactTxBytes = 1 << 20
 
-// Compact writes the file at path anew without the pages that are free in it, and puts it in
-// place once it is checked and synced. It returns its bytes before and after. A crash leaves
-// it as it was or compacted. Errors: ErrDamaged.
+// Compact rewrites the bbolt file at path without its free pages, and returns its size before and after. The copy
+// replaces the original only after it is synced and has passed Check with an identical report, so a crash leaves the
+// file either unchanged or compacted. A corrupt log is rejected with ErrDamaged.
 func Compact(ctx context.Context, child store.Child, path string) (before, after int64, err error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return 0, 0, err
 	}
 	before = info.Size()
-	was, err := checked(ctx, child, path)
+	original, err := checkIntact(ctx, child, path)
 	if err != nil {
 		return before, before, err
 	}
-	beside := path + ".compact"
-	defer os.RemoveAll(beside) // in place it has another name
-	if err := copyFile(path, beside); err != nil {
+	copyPath := path + ".compact"
+	defer os.RemoveAll(copyPath) // does nothing after the rename
+	if err := copyFile(path, copyPath); err != nil {
 		return before, before, err
 	}
-	is, err := checked(ctx, child, beside)
+	compacted, err := checkIntact(ctx, child, copyPath)
 	if err != nil {
 		return before, before, err
 	}
-	if is != was {
-		return before, before, fmt.Errorf("%w: it is %+v after compaction, but was %+v before", ErrDamaged, is, was)
+	if compacted != original {
+		return before, before, fmt.Errorf("%w: it is %+v after compaction, but was %+v before", ErrDamaged, compacted, original)
 	}
-	if info, err = os.Stat(beside); err != nil {
+	if info, err = os.Stat(copyPath); err != nil {
 		return before, before, err
 	}
-	if err := errors.Join(os.Rename(beside, path), durable.Sync(durable.Machine, filepath.Dir(path))); err != nil {
+	if err := errors.Join(os.Rename(copyPath, path), durable.Sync(durable.Machine, filepath.Dir(path))); err != nil {
 		return before, before, err
 	}
 	return before, info.Size(), nil
 }
 
-func checked(ctx context.Context, child store.Child, path string) (Report, error) {
+// checkIntact is CheckInChild, but returns damage as an error too.
+func checkIntact(ctx context.Context, child store.Child, path string) (Report, error) {
 	r, err := CheckInChild(ctx, child, path)
 	if err == nil {
 		err = r.Err()

@@ -1,9 +1,9 @@
-// Package raftlog keeps raft's log: its entries, and what it promised. Both have checksums, and
-// a log that holds anything else than was written says so.
+// Package raftlog stores raft's log entries and its stable state, which is the current term and the last vote. Both have
+// checksums, so corruption is detected when they are read.
 //
-// A [Store] is raft's LogStore and StableStore. Promises are in a bbolt file (raft.db); entries
-// are there as well or in segment files (package wal), as the log was begun. raft panics over a
-// log that it cannot read, so the store stops the node first: see [Store.HaltWith].
+// A [Store] implements raft.LogStore and raft.StableStore. The stable state is in a bbolt file, raft.db. The entries are
+// either there too or in segment files (package wal), depending on how the log was created. raft panics if it cannot
+// read its log, so the store stops the node first: see [Store.HaltWith].
 //
-// [Check], [Read] and [Compact] are for the log of a stopped node.
+// [Check], [Read] and [Compact] work on the log of a stopped node.
 package raftlog

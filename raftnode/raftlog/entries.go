@@ -11,53 +11,55 @@ import (
 	"github.com/cpnode/cpnode/raftnode/wal"
 )
 
-// Where a node keeps the entries of raft's log.
+// These are the places where a log can keep its entries.
 const (
-	BoltDB = "boltdb" // in raft.db: two syncs an append
-	WAL    = "wal"    // in segment files: one sync an append
+	BoltDB = "boltdb" // in raft.db, with two syncs for each append
+	WAL    = "wal"    // in segment files, with one sync for each append
 )
 
-// entryLog keeps entries that are sealed already. Deletes leave no hole, whenever the
-// process dies.
+// entryLog stores entries that already have their checksums. A deletion must leave the remaining entries consecutive,
+// even if the process dies during it.
 type entryLog interface {
 	FirstIndex() (uint64, error) // 0 when there are none
 	LastIndex() (uint64, error)
-	GetLog(index uint64, entry *raft.Log) error // raft.ErrLogNotFound
+	GetLog(index uint64, entry *raft.Log) error // may return raft.ErrLogNotFound
 	StoreLogs(entries []*raft.Log) error
-	DeleteOldest(last uint64) error  // up to last
+	DeleteOldest(last uint64) error  // up to and including last
 	DeleteNewest(first uint64) error // from first on
 	Close() error
 }
 
-// Disk keeps raft's entries and promises as they are given to it, in place of files. What it has stored is durable,
-// all of it or, with an error, nothing. Want of space is an *fs.PathError with ENOSPC; after any other error of a write
-// the node stops. A delete goes from the end inwards, so that a crash leaves no hole.
+// Disk replaces the files of a log, for tests and simulators. It stores entries and stable values exactly as given.
+//
+// Each write must be atomic and durable. Lack of space must be reported as an *fs.PathError with ENOSPC; any other write
+// error stops the node. A deletion must proceed from the end of the log inwards, so that a crash leaves no gap.
 type Disk interface {
 	FirstIndex() (uint64, error) // 0 when there are no entries
 	LastIndex() (uint64, error)
-	GetLog(index uint64, entry *raft.Log) error // raft.ErrLogNotFound
+	GetLog(index uint64, entry *raft.Log) error // may return raft.ErrLogNotFound
 	StoreLogs(entries []*raft.Log) error
-	DeleteOldest(last uint64) error  // up to last
+	DeleteOldest(last uint64) error  // up to and including last
 	DeleteNewest(first uint64) error // from first on
 	Set(key, value []byte) error
-	Get(key []byte) ([]byte, error) // raftboltdb.ErrKeyNotFound
+	Get(key []byte) ([]byte, error) // may return raftboltdb.ErrKeyNotFound
 	Close() error
 }
 
-// entriesOn are the entries of a Disk, which is closed with the promises.
-type entriesOn struct{ Disk }
+// diskEntries adapts a Disk to entryLog. The Disk is closed once, in its role as the stable store.
+type diskEntries struct{ Disk }
 
 // Close does nothing.
-func (entriesOn) Close() error { return nil }
+func (diskEntries) Close() error { return nil }
 
-// keySegments is the key of the list of segments, beside raft's promises. A log that
-// has it is in segments.
+// keySegments is the stable store key of the list of segment files. A log that has this key keeps its entries in
+// segments.
 var keySegments = []byte("Segments")
 
-// walDir is the directory of the segments of the log at path.
+// walDir returns the segment directory of the log at path.
 func walDir(path string) string { return filepath.Join(filepath.Dir(path), "raft.wal") }
 
-// openEntries opens the entries where they are; kind is for those to come.
+// openEntries opens the storage that already holds the log's entries. kind only decides for a log that has neither
+// entries in bbolt nor a list of segments.
 func (s *Store) openEntries(kind string, o wal.Options) error {
 	list := segmentList{s}
 	saved, err := list.Load()
@@ -85,10 +87,10 @@ func (s *Store) openEntries(kind string, o wal.Options) error {
 	return err
 }
 
-// segmentList keeps the list of segments among the promises, with a checksum.
+// segmentList stores the list of segment files in the stable store, where it has a checksum.
 type segmentList struct{ store *Store }
 
-// Load returns nil when there is none.
+// Load returns the list, or nil if none is stored.
 func (l segmentList) Load() ([]byte, error) {
 	list, err := l.store.Get(keySegments)
 	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
@@ -100,15 +102,15 @@ func (l segmentList) Load() ([]byte, error) {
 // Save replaces the list durably.
 func (l segmentList) Save(list []byte) error { return l.store.Set(keySegments, list) }
 
-// boltEntries are entries in the file of the stable store, which closes it.
+// boltEntries keeps entries in the bbolt file, which is closed in its role as the stable store.
 type boltEntries struct{ *raftboltdb.BoltStore }
 
 // deleteStep bounds one transaction of a delete, so that appends need not wait for
 // the whole of a compaction.
 const deleteStep = 1024
 
-// DeleteOldest goes in steps, and looks after each whether it is done: raft-boltdb
-// deletes under a cursor, which can skip a key.
+// DeleteOldest deletes in transactions of deleteStep entries. It reads the first index again after each, because
+// raft-boltdb deletes while it iterates with a cursor, which can skip a key.
 func (b boltEntries) DeleteOldest(last uint64) error {
 	oldest, err := b.FirstIndex()
 	for err == nil && oldest != 0 && oldest <= last {

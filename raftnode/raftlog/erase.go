@@ -2,8 +2,8 @@ package raftlog
 
 import "github.com/cpnode/cpnode/raftnode/wal"
 
-// EraseBefore deletes the entries before an index, and removes their bytes from the segment files. With BoltDB the bytes
-// stay in free pages. It may run beside raft.
+// EraseBefore deletes the entries below index, and removes their bytes from the segment files. With BoltDB, the bytes
+// remain in free pages. It may be called while raft is running.
 func (s *Store) EraseBefore(index uint64) error {
 	snapshot, err := s.newestSnapshot()
 	if err != nil || snapshot == nil {
@@ -27,6 +27,7 @@ func (s *Store) EraseBefore(index uint64) error {
 	return nil
 }
 
+// deleteOldestBefore deletes the entries below keep, if there are any.
 func (s *Store) deleteOldestBefore(keep uint64) error {
 	first, err := s.FirstIndex()
 	if err != nil || first >= keep {

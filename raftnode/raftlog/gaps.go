@@ -7,15 +7,17 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// gaps is the set of the log's entries that the state machine never sees: raft's
-// no-ops and barriers, one or two a term. With it, the index that the state must
-// reach to hold everything up to a commit index is known without reading the log.
+// gaps is the set of log indexes that raft never passes to the state machine: its no-ops and barriers, one or two for
+// each term. With it, the applied index that corresponds to a commit index can be found without reading the log.
 type gaps struct {
+	// mu guards indexes. No other lock is taken under it. add releases it between its steps, which is safe because raft
+	// appends from one goroutine.
 	mu      sync.RWMutex
 	indexes []uint64 // ascending
 }
 
-// add notes an entry as it is appended, in place of any it overwrites.
+// add records an entry that is being appended. It first drops any gaps at or after its index, which belong to
+// overwritten entries.
 func (g *gaps) add(entry *raft.Log) {
 	hidden := entry.Type != raft.LogCommand && entry.Type != raft.LogConfiguration
 	g.mu.RLock()
@@ -33,7 +35,7 @@ func (g *gaps) add(entry *raft.Log) {
 	}
 }
 
-// dropTo forgets entries up to index.
+// dropTo removes the indexes up to and including index.
 func (g *gaps) dropTo(index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -44,7 +46,7 @@ func (g *gaps) dropTo(index uint64) {
 	g.indexes = slices.Delete(g.indexes, 0, n)
 }
 
-// dropFrom forgets entries from index on.
+// dropFrom removes the indexes from index on.
 func (g *gaps) dropFrom(index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -52,7 +54,7 @@ func (g *gaps) dropFrom(index uint64) {
 	g.indexes = g.indexes[:n]
 }
 
-// lastSeen is the last entry at or below index that the state machine sees.
+// lastSeen returns the highest index at or below index that is not a gap.
 func (g *gaps) lastSeen(index uint64) uint64 {
 	g.mu.RLock()
 	defer g.mu.RUnlock()

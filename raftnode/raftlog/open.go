@@ -13,28 +13,27 @@ import (
 	"github.com/cpnode/cpnode/raftnode/wal"
 )
 
-// Options say what a log goes with. What is nil is not there.
+// Options configures a Store. All of its functions, and Snapshots, may be nil.
 type Options struct {
-	// Kind is where a log without entries keeps those to come: BoltDB or WAL.
+	// Kind selects where a new log keeps its entries: BoltDB or WAL.
 	Kind string
-	// Snapshots bound what may be deleted.
+	// Snapshots limits compaction: the oldest entries are only deleted up to the newest snapshot.
 	Snapshots raft.SnapshotStore
-	// Timed is told how long each call took, by one of Calls.
+	// Timed receives the duration of each call. call is one of Calls.
 	Timed func(call string, d time.Duration)
-	// Appended is told of entries that are stored, up to last, and when that was begun.
+	// Appended is called after each successful append, with its last index and its start time.
 	Appended func(last uint64, began time.Time)
-	// SlowWrite is from when on an append counts as slow: see Slow. 0: none does.
+	// SlowWrite is the duration from which an append counts as slow: see Store.Slow. With 0, none does.
 	SlowWrite time.Duration
-	// Starved is called with the error of a write that found no space and must not fail. It
-	// waits a moment, and says whether to try again. Called with nil, it notes that the write
-	// succeeded.
+	// Starved is called with the error of a write that found no space and must not fail. It should pause, and report
+	// whether to retry. It is called with nil once the write has succeeded.
 	Starved func(error) (again bool)
-	// BeforeAppend and BeforeTerm, set in tests, may delay an append and the storing of a term.
+	// BeforeAppend and BeforeTerm are for tests. They are called before entries or a term are stored, and may block.
 	BeforeAppend func()
 	BeforeTerm   func(term uint64)
 }
 
-// Calls are what Options.Timed tells apart.
+// Calls lists the values that Options.Timed receives.
 var Calls = []string{"append", "read", "delete", "set"}
 
 const (
@@ -42,6 +41,8 @@ const (
 	logMmapBytes   = 256 << 20
 )
 
+// boltOptions returns the options for the log's bbolt file. The free list is not written with each commit, which makes
+// commits cheaper; bbolt rebuilds it when it opens the file.
 func boltOptions(readOnly bool) *bbolt.Options {
 	o := *bbolt.DefaultOptions
 	o.Timeout = logLockTimeout
@@ -52,12 +53,12 @@ func boltOptions(readOnly bool) *bbolt.Options {
 	return &o
 }
 
-func newStore(o Options, kept promises) *Store {
-	return &Store{options: o, promises: kept, slowness: slowness{slow: o.SlowWrite}, keeping: make(chan struct{}, 1)}
+// newStore returns a Store on stable. The caller must still set its entries.
+func newStore(o Options, stable stableStore) *Store {
+	return &Store{options: o, stable: stable, slowness: slowTracker{threshold: o.SlowWrite}, termLock: make(chan struct{}, 1)}
 }
 
-// Open opens the log whose promises are in the file at path, or begins one. Errors: ErrLocked,
-// ErrDamaged, ErrLost.
+// Open opens the log whose bbolt file is at path, or creates it. The errors include ErrLocked, ErrDamaged and ErrLost.
 func Open(path string, o Options) (*Store, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(false)})
 	switch {
@@ -80,7 +81,7 @@ func Open(path string, o Options) (*Store, error) {
 	return s, nil
 }
 
-// Read opens the log of a stopped node and changes nothing.
+// Read opens the log of a stopped node read-only.
 func Read(path string) (*Store, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(true)})
 	if err != nil {
@@ -95,10 +96,10 @@ func Read(path string) (*Store, error) {
 	return s, nil
 }
 
-// On is a log on a disk, which is closed with it.
+// On returns a Store that keeps everything on disk. Closing the Store closes disk.
 func On(disk Disk, o Options) (*Store, error) {
 	s := newStore(o, disk)
-	s.entries = entriesOn{disk}
+	s.entries = diskEntries{disk}
 	if err := s.loadTerms(); err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}

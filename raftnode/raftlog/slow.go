@@ -5,47 +5,50 @@ import (
 	"time"
 )
 
-// slowness watches appends to raft's log, of which raft makes one at a time: how long
-// slow ones have lasted, without one in between that was not slow.
-type slowness struct {
-	slow time.Duration // from which on a write is slow; 0: none ever is
+// slowTracker measures how long appends to the log have been continuously slow. raft makes only one append at a time.
+type slowTracker struct {
+	threshold time.Duration // duration from which an append is slow; 0 means never
 
-	mu      sync.Mutex
-	began   time.Time // of the write in progress
-	lasting time.Duration
-	slowAt  time.Time // when a slow write last ended; forget keeps it
+	// mu guards the fields below. It is not held during the append, so a hung disk does not block the health checks. No
+	// other lock is taken under it.
+	mu          sync.Mutex
+	began       time.Time     // start of the append in progress; zero if there is none
+	streakTotal time.Duration // total duration of the latest consecutive slow appends
+	slowAt      time.Time     // when a slow append last ended; reset keeps it
 }
 
-func (p *slowness) begin(now time.Time) {
+// begin records the start of an append.
+func (p *slowTracker) begin(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.began = now
 }
 
-func (p *slowness) end(now time.Time) {
+// end records the end of an append. A fast one ends the streak of slow ones.
+func (p *slowTracker) end(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if took := now.Sub(p.began); p.isSlow(took) {
-		p.lasting += took
+		p.streakTotal += took
 		p.slowAt = now
 	} else {
-		p.lasting = 0
+		p.streakTotal = 0
 	}
 	p.began = time.Time{}
 }
 
-func (p *slowness) isSlow(took time.Duration) bool { return p.slow > 0 && took >= p.slow }
+func (p *slowTracker) isSlow(took time.Duration) bool { return p.threshold > 0 && took >= p.threshold }
 
-// forget begins anew: a new leader has its whole time.
-func (p *slowness) forget() {
+// reset ends the streak, so that earlier slowness does not count against a new leader.
+func (p *slowTracker) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.lasting = 0
+	p.streakTotal = 0
 }
 
-// run is how long the latest writes were slow, each of them, the one in progress
-// included; hangs is how much of that is the latter.
-func (p *slowness) run(now time.Time) (run, hangs time.Duration) {
+// streak returns the total duration of the latest consecutive slow appends, including the one in progress. hangs is the
+// duration of the one in progress if that is already slow, and otherwise 0.
+func (p *slowTracker) streak(now time.Time) (run, hangs time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.began.IsZero() {
@@ -53,11 +56,11 @@ func (p *slowness) run(now time.Time) (run, hangs time.Duration) {
 			hangs = took
 		}
 	}
-	return p.lasting + hangs, hangs
+	return p.streakTotal + hangs, hangs
 }
 
-// wasSlowWithin includes the write in progress.
-func (p *slowness) wasSlowWithin(now time.Time, within time.Duration) bool {
+// wasSlowWithin reports whether a slow append ended within the given time, or is in progress.
+func (p *slowTracker) wasSlowWithin(now time.Time, within time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return now.Sub(p.slowAt) < within || (!p.began.IsZero() && p.isSlow(now.Sub(p.began)))

@@ -10,7 +10,7 @@ import (
 // One slow write now and then is no reason.
 func TestPace(t *testing.T) {
 	t.Parallel()
-	p := slowness{slow: 500 * time.Millisecond}
+	p := slowTracker{threshold: 500 * time.Millisecond}
 	now := time.Unix(0, 0)
 	write := func(d time.Duration) {
 		p.begin(now)
@@ -19,7 +19,7 @@ func TestPace(t *testing.T) {
 	}
 	requireRun := func(run, hangs time.Duration) {
 		t.Helper()
-		r, h := p.run(now)
+		r, h := p.streak(now)
 		require.Equal(t, []time.Duration{run, hangs}, []time.Duration{r, h})
 	}
 	write(600 * time.Millisecond)
@@ -36,10 +36,10 @@ func TestPace(t *testing.T) {
 	requireRun(4*time.Second, 0)
 	now = now.Add(time.Second)
 	requireRun(5400*time.Millisecond, 1400*time.Millisecond)
-	p.forget()
+	p.reset()
 	requireRun(1400*time.Millisecond, 1400*time.Millisecond)
-	off := slowness{}
+	off := slowTracker{}
 	off.begin(now)
-	run, _ := off.run(now.Add(time.Hour))
+	run, _ := off.streak(now.Add(time.Hour))
 	require.Zero(t, run)
 }

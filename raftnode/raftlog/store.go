@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,41 +20,45 @@ import (
 	"github.com/cpnode/cpnode/raftnode/wal"
 )
 
-// Errors of a log that this process must not use.
+// These errors describe a log that this process must not use.
 var (
-	// ErrDamaged: the log holds what was not written, and the node must be rebuilt.
+	// ErrDamaged means that the log is corrupt, and the node must be rebuilt.
 	ErrDamaged = errors.New("raft log is corrupt")
-	// ErrLost: the log does not belong to the state beside it, or is gone.
+	// ErrLost means that the log is missing, or does not match the state in the same directory.
 	ErrLost = errors.New("raft log is missing")
-	// ErrLocked: another process has it open.
+	// ErrLocked means that another process has the log open.
 	ErrLocked = errors.New("data directory is in use by another process")
 )
 
-// Store is raft's log and stable store, with a checksum on every entry and
-// value. What raft promised is in raft-boltdb, entries are there or in segment files
-// beside (package wal). An entry's CRC-32C, over its index, term, type, time,
-// data and extensions, is the last four bytes of the extensions it is stored
-// with; a value's, over key and value, is the last four bytes of the value.
+// Store implements raft.LogStore and raft.StableStore, with a checksum on every entry and value. Stable values are in
+// raft-boltdb. Entries are either there too or in segment files (package wal).
+//
+// An entry's CRC-32C covers its index, term, type, time, data and extensions, and is appended to the stored extensions.
+// A value's CRC-32C covers its key and value, and is appended to the stored value.
 type Store struct {
 	options  Options
 	path     string
 	bolt     *raftboltdb.BoltStore // nil on a Disk
-	promises promises
+	stable   stableStore
 	entries  entryLog
-	kind     string // of entries: BoltDB or WAL
+	kind     string // where the entries are: BoltDB or WAL
 	gaps     gaps
-	slowness slowness
-	// cut: the newest entries were deleted, and none was appended since.
-	cut bool
-	// before stands for the entry before the first one, where a snapshot was installed in
-	// front of entries that may be another leader's: see DeleteRange.
-	before atomic.Pointer[raft.Log]
-	// halt stops the node; it is set once raft runs.
+	slowness slowTracker
+	// truncated means that the newest entries were deleted, and no append has succeeded since. It needs no lock, because
+	// raft truncates and appends only on its main loop.
+	truncated bool
+	// placeholder stands in for the entry before the first one, after a snapshot was installed in front of entries that
+	// may be from another leader: see DeleteRange.
+	placeholder atomic.Pointer[raft.Log]
+	// halt stops the node. It is set once raft is running.
 	halt atomic.Pointer[func(error)]
 
-	// term is the highest term that this node has voted or been told of.
-	term    atomic.Uint64
-	keeping chan struct{} // full while it is stored: no mutex, which who waits for space would hold over simulated time
+	// term is the value that Term returns.
+	term atomic.Uint64
+	// termLock serializes KeepTerm, so that an older term cannot be written after a newer one. It is a channel of
+	// capacity one because its holder may wait for disk space, and simulated time does not advance while a goroutine
+	// waits for a mutex.
+	termLock chan struct{}
 }
 
 var (
@@ -66,20 +71,20 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 const crcSize = 4
 
-// HaltWith sets what stops the node, for raft that now runs: it would panic over a log that
-// it cannot read. The goroutine that asked ends.
+// HaltWith sets the function that stops the node after a fatal error of the log. Call it once raft is running. From then
+// on, an error on which raft would panic calls halt and ends the calling goroutine, instead of being returned.
 func (s *Store) HaltWith(halt func(error)) { s.halt.Store(&halt) }
 
-// Kind is where the entries are: BoltDB or WAL, or empty on a Disk.
+// Kind returns where the entries are: BoltDB, WAL, or "" on a Disk.
 func (s *Store) Kind() string { return s.kind }
 
-// Size is what a log takes of the disk, in bytes.
+// Size is the disk usage of a log, in bytes.
 type Size struct {
-	File, Free int64 // of the file of the promises, and what its free pages hold
-	Segments   int64 // of the entries, with WAL
+	File, Free int64 // size of the bbolt file, and of the free pages in it
+	Segments   int64 // size of the segment files
 }
 
-// Size looks at the files. There are none on a Disk.
+// Size returns the log's disk usage, which is zero on a Disk.
 func (s *Store) Size() (size Size, err error) {
 	if s.bolt == nil {
 		return size, nil
@@ -95,22 +100,23 @@ func (s *Store) Size() (size Size, err error) {
 	return size, err
 }
 
-// Slow is how long the latest appends were slow, each of them, the one in progress
-// included; hangs is how much of that is the latter.
-func (s *Store) Slow(now time.Time) (run, hangs time.Duration) { return s.slowness.run(now) }
+// Slow returns the total duration of the latest consecutive slow appends, including the one in progress. hangs is the
+// duration of the one in progress if that is already slow, and otherwise 0.
+func (s *Store) Slow(now time.Time) (run, hangs time.Duration) { return s.slowness.streak(now) }
 
-// WasSlowWithin reports whether an append has been slow in that time before now.
+// WasSlowWithin reports whether an append has been slow within the given time before now.
 func (s *Store) WasSlowWithin(now time.Time, within time.Duration) bool {
 	return s.slowness.wasSlowWithin(now, within)
 }
 
-// ForgetSlow begins anew: a new leader has its whole time.
-func (s *Store) ForgetSlow() { s.slowness.forget() }
+// ForgetSlow resets the total that Slow returns, so that earlier slowness does not count against a new leader.
+func (s *Store) ForgetSlow() { s.slowness.reset() }
 
-// LastSeen is the last entry at or below index that the state machine sees.
+// LastSeen returns the highest index at or below index that raft passes to the state machine. It skips no-op and barrier
+// entries.
 func (s *Store) LastSeen(index uint64) uint64 { return s.gaps.lastSeen(index) }
 
-// LastTerm is the term of the last entry, 0 without any.
+// LastTerm returns the term of the last entry, or 0 if the log is empty.
 func (s *Store) LastTerm() (uint64, error) {
 	last, err := s.LastIndex()
 	if err != nil || last == 0 {
@@ -121,8 +127,8 @@ func (s *Store) LastTerm() (uint64, error) {
 	return entry.Term, err
 }
 
-// ScanGaps notes the entries after the state's index that the state machine will
-// never see. It is called once, before raft starts.
+// ScanGaps finds the no-op and barrier entries after the applied index, for LastSeen. It must be called once, before
+// raft starts.
 func (s *Store) ScanGaps(applied uint64) error {
 	return s.Each(applied+1, func(entry *raft.Log) error {
 		s.gaps.add(entry)
@@ -130,7 +136,8 @@ func (s *Store) ScanGaps(applied uint64) error {
 	})
 }
 
-// Each calls fn for the entries from an index on, up to the first error. Nobody must change the log meanwhile.
+// Each calls fn for each entry from the given index on, and stops at the first error. The log must not be changed
+// meanwhile.
 func (s *Store) Each(from uint64, fn func(*raft.Log) error) error {
 	first, err := s.FirstIndex()
 	if err != nil {
@@ -146,37 +153,36 @@ func (s *Store) Each(from uint64, fn func(*raft.Log) error) error {
 	return err
 }
 
-// Close closes both parts.
-func (s *Store) Close() error { return errors.Join(s.entries.Close(), s.promises.Close()) }
+// Close closes the entries and the stable store.
+func (s *Store) Close() error { return errors.Join(s.entries.Close(), s.stable.Close()) }
 
-// FirstIndex is 0 when there are no entries.
+// FirstIndex implements raft.LogStore. It returns 0 if the log is empty.
 func (s *Store) FirstIndex() (uint64, error) { return s.entries.FirstIndex() }
 
-// LastIndex is 0 when there are no entries.
+// LastIndex implements raft.LogStore. It returns 0 if the log is empty.
 func (s *Store) LastIndex() (uint64, error) { return s.entries.LastIndex() }
 
-// GetLog reads and checks one entry.
+// GetLog implements raft.LogStore. It verifies the entry's checksum, and treats a corrupt entry as fatal: see HaltWith.
 func (s *Store) GetLog(index uint64, entry *raft.Log) error {
-	defer s.time("read", time.Now())
+	defer s.observeCall("read", time.Now())
 	err := s.entries.GetLog(index, entry)
-	switch before := s.before.Load(); {
-	case errors.Is(err, raft.ErrLogNotFound) && before != nil && before.Index == index:
-		*entry = *before
+	switch placeholder := s.placeholder.Load(); {
+	case errors.Is(err, raft.ErrLogNotFound) && placeholder != nil && placeholder.Index == index:
+		*entry = *placeholder
 		return nil
 	case errors.Is(err, raft.ErrLogNotFound), errors.Is(err, bolterrors.ErrDatabaseNotOpen), errors.Is(err, wal.ErrClosed):
 		return err
 	case err != nil:
 		return s.fatal(fmt.Errorf("%w: cannot decode entry %d: %w", ErrDamaged, index, err))
 	}
-	if err := openEntry(index, entry); err != nil {
+	if err := verifyEntry(index, entry); err != nil {
 		return s.fatal(err)
 	}
 	return nil
 }
 
-// fatal stops the node, and ends raft's goroutine: raft would panic over a log
-// that it cannot read or a term that it cannot store. Before raft runs, it returns
-// the error.
+// fatal stops the node and ends the calling goroutine, because raft would panic on an unreadable log or a term that it
+// cannot store. Before HaltWith has been called, it just returns err.
 func (s *Store) fatal(err error) error {
 	if halt := s.halt.Load(); halt != nil {
 		(*halt)(err)
@@ -185,8 +191,8 @@ func (s *Store) fatal(err error) error {
 	return err
 }
 
-// openEntry checks an entry as it was stored and takes the checksum off.
-func openEntry(index uint64, entry *raft.Log) error {
+// verifyEntry checks the index and checksum of a stored entry, and removes the checksum from its extensions.
+func verifyEntry(index uint64, entry *raft.Log) error {
 	n := len(entry.Extensions) - crcSize
 	if n < 0 || entry.Index != index {
 		return fmt.Errorf("%w: entry %d does not match its position", ErrDamaged, index)
@@ -202,6 +208,7 @@ func openEntry(index uint64, entry *raft.Log) error {
 	return nil
 }
 
+// entryCRC returns the checksum of an entry whose extensions do not include one.
 func entryCRC(entry *raft.Log) uint32 {
 	var head [33]byte
 	binary.BigEndian.PutUint64(head[0:], entry.Index)
@@ -214,41 +221,44 @@ func entryCRC(entry *raft.Log) uint32 {
 	return crc32.Update(crc, castagnoli, entry.Extensions)
 }
 
-// StoreLog is StoreLogs of one.
+// StoreLog implements raft.LogStore.
 func (s *Store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log{entry}) }
 
-// StoreLogs appends entries in one durable write. They are shared with raft and
-// not changed. Want of space is raft's to deal with: a leader steps down, a follower
-// is sent the entries again. Only after raft has cut the log it must not fail: raft
-// would go on to believe in the entries that it cut, and refuse all others for ever.
-// After any other error the node stops: once a sync has
-// failed, a later one that succeeds says nothing of what was written before.
+// StoreLogs implements raft.LogStore. It appends the entries in one durable write, and does not modify them, because
+// they are shared with raft.
+//
+// Lack of space is returned to raft, which handles it: a leader steps down, and a follower is sent the entries again.
+// Any other error also stops the node, because after a failed sync, a later successful one proves nothing about earlier
+// writes.
 func (s *Store) StoreLogs(entries []*raft.Log) error {
 	start := time.Now()
 	s.slowness.begin(start)
 	defer func() { s.slowness.end(time.Now()) }()
-	defer s.time("append", start)
+	defer s.observeCall("append", start)
 	if s.options.BeforeAppend != nil {
 		s.options.BeforeAppend()
 	}
-	room := make([]raft.Log, len(entries))
-	sealed := make([]*raft.Log, len(entries))
+	copies := make([]raft.Log, len(entries))
+	checksummed := make([]*raft.Log, len(entries))
 	for i, entry := range entries {
-		room[i] = *entry
-		room[i].Extensions = binary.BigEndian.AppendUint32(entry.Extensions[:len(entry.Extensions):len(entry.Extensions)], entryCRC(entry))
-		sealed[i] = &room[i]
+		copies[i] = *entry
+		extensions := slices.Clip(entry.Extensions) // so that the append cannot write into raft's buffer
+		copies[i].Extensions = binary.BigEndian.AppendUint32(extensions, entryCRC(entry))
+		checksummed[i] = &copies[i]
 	}
-	// Noted before the write: an entry that failed to be written is never
-	// committed under this index, or is stored again with its own type.
+	// Gaps are recorded before the write, so that they are known before an entry can commit. A failed write does no
+	// harm: its entries are never committed at these indexes, or are stored again with their own types.
 	for _, entry := range entries {
 		s.gaps.add(entry)
 	}
-	err := s.entries.StoreLogs(sealed)
-	if s.cut {
-		err = s.insist(err, func() error { return s.entries.StoreLogs(sealed) })
+	err := s.entries.StoreLogs(checksummed)
+	// The first append after a truncation must not fail for lack of space. raft would keep the truncated entries as its
+	// last index, and reject all further appends forever.
+	if s.truncated {
+		err = s.retryOnNoSpace(err, func() error { return s.entries.StoreLogs(checksummed) })
 	}
-	s.cut = s.cut && err != nil
-	s.before.Store(nil)
+	s.truncated = s.truncated && err != nil
+	s.placeholder.Store(nil)
 	if err == nil && s.options.Appended != nil {
 		s.options.Appended(entries[len(entries)-1].Index, start)
 	}
@@ -258,41 +268,41 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 	return err
 }
 
-// insist repeats a write that found no space, until it succeeds, fails in another way, or the
-// node stops. It returns the last error.
-func (s *Store) insist(err error, again func() error) error {
+// retryOnNoSpace calls retry for as long as err means lack of space and Options.Starved says to continue. It returns the
+// last error.
+func (s *Store) retryOnNoSpace(err error, retry func() error) error {
 	for lacksSpace(err) && s.options.Starved != nil && s.options.Starved(err) {
-		if err = again(); err == nil {
+		if err = retry(); err == nil {
 			s.options.Starved(nil)
 		}
 	}
 	return err
 }
 
-// lacksSpace says whether a write failed for want of space and left nothing behind.
-// The error of a failed sync is not wrapped, and is another matter.
+// lacksSpace reports whether a write failed for lack of space and left nothing behind, so that it can be retried. The
+// error of a failed sync is not an *fs.PathError, and does not qualify.
 func lacksSpace(err error) bool {
 	var write *fs.PathError
 	return errors.As(err, &write) && (errors.Is(write, syscall.ENOSPC) || errors.Is(write, syscall.EDQUOT))
 }
 
-// IsMonotonic tells raft to delete the whole log when it has installed a snapshot.
-// It would otherwise keep entries from before, which may never have been
-// committed, and send them to others if it came to lead.
+// IsMonotonic implements raft.MonotonicLogStore. It makes raft delete the whole log after installing a snapshot. raft
+// would otherwise keep older entries, which may never have been committed, and send them to others if this node became
+// the leader.
 func (s *Store) IsMonotonic() bool { return true }
 
-// DeleteRange deletes the oldest entries up to last, or the newest from first on:
-// what remains is without a hole whenever the process dies.
+// DeleteRange implements raft.LogStore. It deletes either the oldest entries up to last, or the newest from first on, so
+// that the rest is consecutive even if the process dies.
 //
-// Entries up to the newest snapshot are only deleted from the front, later ones only from the
-// end. The newest snapshot is the newest durable record of the state.
+// Entries up to the newest snapshot, which is the newest durable sync record of the state, are only deleted from the
+// front. Later ones are only deleted from the end, because the state could not be recovered without them.
 //
-// After installing a snapshot, raft asks to delete the whole log, but still counts on the
-// entries after the snapshot. So these are kept. They may be another leader's. To replace them,
-// the present leader must find the term of the entry before them, or it would send one snapshot
-// after another. So GetLog answers for that entry, until the next append or term.
+// After installing a snapshot, raft asks to delete the whole log, but still relies on the entries after the snapshot. So
+// those are kept. They may be from another leader. To replace them, the current leader must match the term of the entry
+// before them, or it would send one snapshot after another. So GetLog returns a placeholder for that entry, until the
+// next append or term.
 func (s *Store) DeleteRange(first, last uint64) error {
-	defer s.time("delete", time.Now())
+	defer s.observeCall("delete", time.Now())
 	snapshot, err := s.newestSnapshot()
 	if err != nil {
 		return err
@@ -300,17 +310,17 @@ func (s *Store) DeleteRange(first, last uint64) error {
 	if snapshot == nil || first > snapshot.Index {
 		newest, err := s.LastIndex()
 		if err != nil || last < newest {
-			return err // a compaction, up to what is not durable in the state yet
+			return err // a compaction of entries that are not durable in the state yet is ignored
 		}
 		return s.deleteNewest(first)
 	}
 	if last > snapshot.Index {
-		s.before.Store(&raft.Log{Index: snapshot.Index, Term: snapshot.Term, Type: raft.LogNoop})
+		s.placeholder.Store(&raft.Log{Index: snapshot.Index, Term: snapshot.Term, Type: raft.LogNoop})
 	}
 	return s.deleteOldest(min(last, snapshot.Index))
 }
 
-// newestSnapshot is nil when there is none.
+// newestSnapshot returns the metadata of the newest snapshot, or nil if there is none.
 func (s *Store) newestSnapshot() (*raft.SnapshotMeta, error) {
 	if s.options.Snapshots == nil {
 		return nil, nil
@@ -331,19 +341,22 @@ func (s *Store) Clear() error {
 	return s.deleteNewest(first)
 }
 
+// deleteOldest deletes the entries up to and including last.
 func (s *Store) deleteOldest(last uint64) error {
 	s.gaps.dropTo(last)
 	return s.entries.DeleteOldest(last)
 }
 
+// deleteNewest deletes the entries from first on, and marks the log as truncated for StoreLogs.
 func (s *Store) deleteNewest(first uint64) error {
 	err := s.entries.DeleteNewest(first)
 	s.gaps.dropFrom(first)
-	s.cut = true
+	s.truncated = true
 	return err
 }
 
-func (s *Store) time(call string, start time.Time) {
+// observeCall reports the duration of a call to Options.Timed.
+func (s *Store) observeCall(call string, start time.Time) {
 	if s.options.Timed != nil {
 		s.options.Timed(call, time.Since(start))
 	}

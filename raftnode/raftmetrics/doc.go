@@ -1,13 +1,10 @@
-// Package raftmetrics shows what hashicorp/raft measures of itself to Prometheus.
+// Package raftmetrics exports the internal metrics of hashicorp/raft to Prometheus.
 //
-// raft hands its measurements to one sink of the whole process (go-metrics), without
-// saying which raft they are of. So they belong to a process, not to a node: a program
-// that runs one node calls [Register], as cpnode serve does. Nodes that share a
-// process share these numbers as well; all metrics of package raftnode are a node's
-// own. A program that has a go-metrics sink of its own keeps it by not calling
-// Register, and has raft's measurements there.
+// raft sends its measurements to one process-wide go-metrics sink, without identifying the raft instance. These metrics
+// therefore belong to a process and not to a node. A program that runs one node calls [Register], as cpnode serve does.
+// Nodes that share a process also share these metrics, whereas those of package raftnode are per node. A program that
+// has its own go-metrics sink should not call Register, and then receives raft's measurements there.
 //
-// Names, labels and units are those of the table in table.go: nothing that raft makes
-// up at run time becomes part of a name. Times are in seconds. A series stays once it
-// is there. The label peer is a member's name.
+// Names, labels and units are fixed by the table in table.go, so no value from run time becomes part of a name. Times
+// are in seconds. A series is never removed. The label peer is a member's name.
 package raftmetrics

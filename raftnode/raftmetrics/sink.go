@@ -9,31 +9,31 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// process is the sink of this process, once Register was called.
-var process = sync.OnceValues(func() (*sink, error) {
+// processSink returns the sink of this process. The first call creates it and installs it in go-metrics.
+var processSink = sync.OnceValues(func() (*sink, error) {
 	s := newSink()
-	config := &metrics.Config{TimerGranularity: time.Millisecond, FilterDefault: true} // and no host, service or type in names
+	config := &metrics.Config{TimerGranularity: time.Millisecond, FilterDefault: true} // adds no host, service or type to names
 	_, err := metrics.NewGlobal(config, s)
 	return s, err
 })
 
-// Register adds raft's metrics to r, from now on. The first call makes this package
-// the go-metrics sink of the process; further ones show the same numbers in another
-// registry. The error is the registry's: the metrics are there already.
+// Register registers raft's metrics with r. The first call makes this package the go-metrics sink of the process.
+// Further calls export the same values to other registries. It returns r's error if the metrics are already registered
+// there.
 func Register(r prometheus.Registerer) error {
-	s, err := process()
+	s, err := processSink()
 	if err != nil {
 		return err
 	}
 	return r.Register(s)
 }
 
-// sink is a go-metrics sink and a collector. Its maps do not change: it may be used
-// from any goroutine.
+// sink is both a go-metrics sink and a Prometheus collector. Its fields are constant after newSink, so it is safe for
+// concurrent use.
 type sink struct {
 	vectors []prometheus.Collector
 	targets map[string]*target // by raft's key
-	unknown prometheus.Counter
+	unknown prometheus.Counter // counts measurements that are not in the table
 }
 
 var (
@@ -41,38 +41,39 @@ var (
 	_ prometheus.Collector = (*sink)(nil)
 )
 
-// target takes the measurements of one line. One of its three is set.
+// target receives the measurements of one table row. Exactly one of counter, gauge and histogram is set.
 type target struct {
-	line
+	metricDef
 	counter   *prometheus.CounterVec
 	gauge     *prometheus.GaugeVec
 	histogram prometheus.ObserverVec
-	known     sync.Map // of series, by moreOf
+	recorders sync.Map // caches the results of recorder, by dynamic label value
 }
 
+// newSink creates a target for each table row. Rows with the same name share one Prometheus vector.
 func newSink() *sink {
 	s := &sink{targets: map[string]*target{}, unknown: prometheus.NewCounter(prometheus.CounterOpts{
 		Name: prefix + "unknown_total", Help: "Raft measurements dropped because this version does not export them."})}
 	s.vectors = append(s.vectors, s.unknown)
 	byName := map[string]*target{}
 	for _, l := range table {
-		t := &target{line: l}
+		t := &target{metricDef: l}
 		if first := byName[l.name]; first != nil {
 			t.counter = first.counter
 			t.gauge = first.gauge
 			t.histogram = first.histogram
 		} else {
-			s.vectors = append(s.vectors, t.open())
+			s.vectors = append(s.vectors, t.newVector())
 			byName[l.name] = t
 		}
 		s.targets[l.key] = t
-		t.begin()
+		t.initSeries()
 	}
 	return s
 }
 
-// open makes the metric of the line.
-func (t *target) open() prometheus.Collector {
+// newVector creates the Prometheus vector for the target's row, stores it in t, and returns it.
+func (t *target) newVector() prometheus.Collector {
 	labels := t.labels()
 	name := prefix + t.name
 	switch t.kind {
@@ -89,11 +90,11 @@ func (t *target) open() prometheus.Collector {
 	}
 }
 
-// begin shows the series at 0 where its labels are known.
-func (t *target) begin() {
-	values := t.values(nil)
+// initSeries creates the target's series at zero, unless it has a label whose values are only known at run time.
+func (t *target) initSeries() {
+	values := t.labelValues(nil)
 	switch {
-	case t.more != "":
+	case t.dynamicLabel != "":
 	case t.counter != nil:
 		t.counter.WithLabelValues(values...)
 	case t.gauge != nil:
@@ -103,32 +104,34 @@ func (t *target) begin() {
 	}
 }
 
-// values are those of the line's labels. A server id is name/instance.
-func (t *target) values(given []metrics.Label) (values []string) {
+// labelValues returns the values for the row's labels, in the order of labels.
+func (t *target) labelValues(given []metrics.Label) (values []string) {
 	if t.label != "" {
 		values = append(values, t.value)
 	}
-	if t.more == "" {
+	if t.dynamicLabel == "" {
 		return values
 	}
-	return append(values, t.moreOf(given))
+	return append(values, t.dynamicValue(given))
 }
 
-// moreOf is the value of the label that raft gives.
-func (t *target) moreOf(given []metrics.Label) string {
+// dynamicValue returns the value of raft's label t.raftLabel, or "unknown" if it is absent. A server ID,
+// "name/instance", is reduced to the name.
+func (t *target) dynamicValue(given []metrics.Label) string {
 	value := "unknown"
 	for _, l := range given {
-		if l.Name == t.from {
+		if l.Name == t.raftLabel {
 			value, _, _ = strings.Cut(l.Value, "/")
 		}
 	}
 	return value
 }
 
-// take notes one measurement.
-func (s *sink) take(key []string, v float32, labels []metrics.Label) {
-	var room [64]byte
-	name := room[:0]
+// record records one measurement from raft, and converts milliseconds to seconds.
+func (s *sink) record(key []string, v float32, labels []metrics.Label) {
+	// The key is joined in a stack buffer, to avoid an allocation for each measurement.
+	var buf [64]byte
+	name := buf[:0]
 	for i, part := range key {
 		if i > 0 {
 			name = append(name, '.')
@@ -144,27 +147,27 @@ func (s *sink) take(key []string, v float32, labels []metrics.Label) {
 	if t.kind == timer || t.kind == gaugeMs {
 		value /= 1000
 	}
-	t.series(labels)(value)
+	t.recorder(labels)(value)
 }
 
-// series returns what takes the values of one series. raft reports some thirty for each entry, and looking a series up in
-// its vector costs more than the rest.
-func (t *target) series(labels []metrics.Label) func(float64) {
-	more := t.moreOf(labels)
-	if take, ok := t.known.Load(more); ok {
-		return take.(func(float64))
+// recorder returns the function that records values in the series with these labels. It is cached, because raft reports
+// about thirty measurements for each entry, and the lookup in the vector costs more than everything else.
+func (t *target) recorder(labels []metrics.Label) func(float64) {
+	dynamic := t.dynamicValue(labels)
+	if record, ok := t.recorders.Load(dynamic); ok {
+		return record.(func(float64))
 	}
-	var take func(float64)
-	switch values := t.values(labels); {
+	var record func(float64)
+	switch values := t.labelValues(labels); {
 	case t.counter != nil:
-		take = t.counter.WithLabelValues(values...).Add
+		record = t.counter.WithLabelValues(values...).Add
 	case t.gauge != nil:
-		take = t.gauge.WithLabelValues(values...).Set
+		record = t.gauge.WithLabelValues(values...).Set
 	default:
-		take = t.histogram.WithLabelValues(values...).Observe
+		record = t.histogram.WithLabelValues(values...).Observe
 	}
-	t.known.Store(more, take)
-	return take
+	t.recorders.Store(dynamic, record)
+	return record
 }
 
 // Describe implements prometheus.Collector.
@@ -181,29 +184,29 @@ func (s *sink) Collect(to chan<- prometheus.Metric) {
 	}
 }
 
-// SetGauge implements metrics.MetricSink, as do those that follow.
-func (s *sink) SetGauge(key []string, v float32) { s.take(key, v, nil) }
+// SetGauge implements metrics.MetricSink, as do the methods below.
+func (s *sink) SetGauge(key []string, v float32) { s.record(key, v, nil) }
 
 // SetGaugeWithLabels is SetGauge with labels.
 func (s *sink) SetGaugeWithLabels(key []string, v float32, labels []metrics.Label) {
-	s.take(key, v, labels)
+	s.record(key, v, labels)
 }
 
-// EmitKey is for what raft never sends.
+// EmitKey only counts the measurement as unknown, because raft never calls it.
 func (s *sink) EmitKey([]string, float32) { s.unknown.Inc() }
 
 // IncrCounter adds to a counter.
-func (s *sink) IncrCounter(key []string, v float32) { s.take(key, v, nil) }
+func (s *sink) IncrCounter(key []string, v float32) { s.record(key, v, nil) }
 
 // IncrCounterWithLabels is IncrCounter with labels.
 func (s *sink) IncrCounterWithLabels(key []string, v float32, labels []metrics.Label) {
-	s.take(key, v, labels)
+	s.record(key, v, labels)
 }
 
-// AddSample takes a sample of a distribution.
-func (s *sink) AddSample(key []string, v float32) { s.take(key, v, nil) }
+// AddSample adds an observation to a histogram.
+func (s *sink) AddSample(key []string, v float32) { s.record(key, v, nil) }
 
 // AddSampleWithLabels is AddSample with labels.
 func (s *sink) AddSampleWithLabels(key []string, v float32, labels []metrics.Label) {
-	s.take(key, v, labels)
+	s.record(key, v, labels)
 }

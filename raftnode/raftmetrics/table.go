@@ -2,27 +2,27 @@ package raftmetrics
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// kind says what a measurement becomes.
+// kind is the type of Prometheus metric that a measurement becomes.
 type kind int
 
 const (
 	counter kind = iota
 	gauge
-	gaugeMs // in milliseconds there, in seconds here
-	timer   // in milliseconds there, a histogram in seconds here
+	gaugeMs // a gauge that raft reports in milliseconds, exported in seconds
+	timer   // a histogram that raft reports in milliseconds, exported in seconds
 	sample  // a histogram of plain numbers
 )
 
-// line is one measurement of raft v1.7. Lines of the same name are one metric, told
-// apart by their labels.
-type line struct {
-	key        string // as raft calls it, joined with dots
+// metricDef maps one measurement of raft v1.7 to a Prometheus metric. Rows with the same name form one metric, and
+// differ in their labels.
+type metricDef struct {
+	key        string // raft's key, joined with dots
 	kind       kind
 	name, help string
-	// label is set to value. More is the label that takes the value of raft's label
-	// from; empty: there is none.
-	label, value string
-	more, from   string
+	// label, if set, is a label with the fixed value value. dynamicLabel, if set, is a label that takes its value from
+	// raft's label raftLabel.
+	label, value            string
+	dynamicLabel, raftLabel string
 }
 
 const prefix = "cpnode_hashicorp_raft_"
@@ -39,9 +39,9 @@ const (
 	helpWork    = "Fraction of time that raft's goroutines are busy, measured once a second."
 )
 
-// table is everything that raft measures. What it also measures under names that end
-// in a peer's name is switched off (NoLegacyTelemetry).
-var table = []line{
+// table lists everything that raft measures. Its legacy metrics, whose names end in a peer's name, are disabled
+// (NoLegacyTelemetry).
+var table = []metricDef{
 	{key: "raft.apply", kind: counter, name: "applies_total", help: "Entries submitted to raft."},
 	{key: "raft.barrier", kind: counter, name: "barriers_total", help: "Raft barriers requested."},
 	{key: "raft.verify_leader", kind: counter, name: "verify_leader_total", help: "Leadership verifications requested."},
@@ -97,33 +97,34 @@ var table = []line{
 	{key: "raft.rpc.installSnapshot", kind: timer, name: "rpc_duration_seconds", help: helpRPC, label: "rpc", value: "install_snapshot"},
 	{key: "raft.net.getRPCType", kind: timer, name: "net_wait_duration_seconds", help: "Time until the first byte of the next message."},
 	{key: "raft.net.rpcDecode", kind: timer, name: "net_duration_seconds",
-		help: helpNet, label: "step", value: "decode", more: "rpc", from: "rpcType"},
+		help: helpNet, label: "step", value: "decode", dynamicLabel: "rpc", raftLabel: "rpcType"},
 	{key: "raft.net.rpcEnqueue", kind: timer, name: "net_duration_seconds",
-		help: helpNet, label: "step", value: "enqueue", more: "rpc", from: "rpcType"},
+		help: helpNet, label: "step", value: "enqueue", dynamicLabel: "rpc", raftLabel: "rpcType"},
 	{key: "raft.net.rpcRespond", kind: timer, name: "net_duration_seconds",
-		help: helpNet, label: "step", value: "respond", more: "rpc", from: "rpcType"},
+		help: helpNet, label: "step", value: "respond", dynamicLabel: "rpc", raftLabel: "rpcType"},
 
 	{key: "raft.replication.heartbeat", kind: timer, name: "replication_duration_seconds",
-		help: helpReplica, label: "rpc", value: "heartbeat", more: "peer", from: "peer_id"},
+		help: helpReplica, label: "rpc", value: "heartbeat", dynamicLabel: "peer", raftLabel: "peer_id"},
 	{key: "raft.replication.appendEntries.rpc", kind: timer, name: "replication_duration_seconds",
-		help: helpReplica, label: "rpc", value: "append_entries", more: "peer", from: "peer_id"},
+		help: helpReplica, label: "rpc", value: "append_entries", dynamicLabel: "peer", raftLabel: "peer_id"},
 	{key: "raft.replication.installSnapshot", kind: timer, name: "replication_duration_seconds",
-		help: helpReplica, label: "rpc", value: "install_snapshot", more: "peer", from: "peer_id"},
+		help: helpReplica, label: "rpc", value: "install_snapshot", dynamicLabel: "peer", raftLabel: "peer_id"},
 	{key: "raft.replication.appendEntries.logs", kind: counter, name: "replication_entries_total",
-		help: "Entries sent to another member.", more: "peer", from: "peer_id"},
+		help: "Entries sent to another member.", dynamicLabel: "peer", raftLabel: "peer_id"},
 }
 
 var (
-	// From a call in memory to an election on a slow network, in steps of four: these
-	// are for finding a cause, and there are many.
+	// timeBuckets ranges from an in-memory call to an election on a slow network. It uses factors of four, because these
+	// histograms are numerous and only serve diagnosis.
 	timeBuckets = prometheus.ExponentialBuckets(0.000_1, 4, 9)
-	// Up to the most entries of one message.
+	// countBuckets ranges up to the maximum number of entries in one RPC.
 	countBuckets = prometheus.ExponentialBuckets(1, 4, 6)
 	ratioBuckets = []float64{.1, .25, .5, .75, .9, 1}
 )
 
-func (l *line) labels() (names []string) {
-	for _, name := range []string{l.label, l.more} {
+// labels returns the names of the row's labels: the fixed one, and then the dynamic one.
+func (l *metricDef) labels() (names []string) {
+	for _, name := range []string{l.label, l.dynamicLabel} {
 		if name != "" {
 			names = append(names, name)
 		}
@@ -131,7 +132,8 @@ func (l *line) labels() (names []string) {
 	return names
 }
 
-func (l *line) buckets() []float64 {
+// buckets returns the histogram buckets for the row.
+func (l *metricDef) buckets() []float64 {
 	switch {
 	case l.kind == timer:
 		return timeBuckets

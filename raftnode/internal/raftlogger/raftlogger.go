@@ -13,17 +13,18 @@ import (
 	"github.com/cpnode/cpnode/internal/lograte"
 )
 
-// slogSink passes raft's lines on to slog. What goes wrong again and again is said now and then.
+// slogSink passes raft's log lines to slog. Repeated warnings and errors are demoted to the debug level.
 type slogSink struct {
-	logger *slog.Logger
-	again  *lograte.Lines
+	logger  *slog.Logger
+	limiter *lograte.Lines
 }
 
-// repeatAfter is how soon a warning of raft may come again.
+// repeatAfter is the interval at which the same warning of raft is logged again.
 const repeatAfter = time.Minute
 
-// ofMembers are lines about a member that does not answer, several a second. The leader's absence says it once.
-var ofMembers = map[string]bool{
+// unreachableMessages are those that raft logs several times a second while a member is unreachable. They are always
+// demoted, because the leader's polls log that condition themselves.
+var unreachableMessages = map[string]bool{
 	"failed to heartbeat to": true, "failed to appendEntries to": true, "failed to contact": true,
 	"failed to pipeline appendEntries": true, "failed to start pipeline replication to": true,
 }
@@ -46,8 +47,8 @@ func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 	to := slogLevels[level]
 	if to > slog.LevelInfo {
 		first := false
-		if !ofMembers[msg] {
-			s.again.Say(msg, func() { first = true })
+		if !unreachableMessages[msg] {
+			s.limiter.Say(msg, func() { first = true })
 		}
 		if !first {
 			to = slog.LevelDebug
@@ -57,14 +58,14 @@ func (s slogSink) Accept(_ string, level hclog.Level, msg string, args ...any) {
 		return
 	}
 	for i := 1; i < len(args); i += 2 {
-		args[i] = plain(args[i])
+		args[i] = plainValue(args[i])
 	}
 	s.logger.Log(ctx, to, msg, args...)
 }
 
-// plain makes text of what would print as a struct: raft logs its node, peers and
+// plainValue converts a log argument that slog would print as a struct to a string. raft logs its node, its peers, and
 // lazily formatted values.
-func plain(v any) any {
+func plainValue(v any) any {
 	switch v := v.(type) {
 	case hclog.Format:
 		if len(v) > 0 {

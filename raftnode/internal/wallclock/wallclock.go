@@ -1,4 +1,4 @@
-// Package wallclock reads the wall clock that stamps log entries, and notices when it was set.
+// Package wallclock reads the wall clock that timestamps log entries, and detects when it jumps.
 package wallclock
 
 import (
@@ -6,21 +6,22 @@ import (
 	"time"
 )
 
-// Clock is the clock that stamps entries, held against the monotonic one, which
-// nobody can set.
+// Clock is a wall clock that detects jumps by comparing itself with the monotonic clock, which cannot be set. It keeps a
+// reference reading of both, and checks that they have advanced by the same amount since. It is safe for concurrent use.
 type Clock struct {
 	read      func() time.Time
-	tolerance time.Duration // what both may differ by, from one reference to the next
+	tolerance time.Duration // how far the two clocks may drift apart since the reference
 
+	// mu guards the fields below. No other lock is taken under it.
 	mu     sync.Mutex
-	began  time.Time     // of the time for which both have agreed: the start, or the last jump
-	jump   time.Duration // by how much the wall clock was set then; 0: not since the start
-	at     time.Time     // of the reference
-	wallMs int64         // what the wall clock said then
+	began  time.Time     // time of the last jump, or of New if there was none
+	jump   time.Duration // size of the last jump; 0 if there was none
+	at     time.Time     // monotonic time of the reference
+	wallMs int64         // wall clock time of the reference
 }
 
-// referenceAge is how old a reference becomes. A clock that is slewed moves by half a
-// thousandth at most, so it never comes near the tolerance.
+// referenceAge is how often the reference is renewed, so that gradual adjustments do not add up to a jump. A clock that
+// is slewed drifts by at most 0.05%, which in this time stays far below the tolerance.
 const referenceAge = time.Minute
 
 // New returns a Clock that takes the time from read. A change of more than tolerance counts as a jump.
@@ -31,21 +32,22 @@ func New(read func() time.Time, tolerance time.Duration) *Clock {
 	return c
 }
 
-// Now is the time in Unix ms. Each reading notices a jump before anybody uses it.
+// Now returns the time in Unix milliseconds. Each reading checks for a jump, so a jump is recorded before anyone can use
+// the new time.
 func (c *Clock) Now() int64 {
 	ms, _, _ := c.Read()
 	return ms
 }
 
-// Read returns the time, for how long the wall clock has agreed with the monotonic one, and the
-// size of the jump before that.
+// Read returns the time in Unix milliseconds, how long the clock has run without a jump, and the size of the last jump,
+// which is 0 if there was none.
 func (c *Clock) Read() (ms int64, steady, jump time.Duration) {
 	before := time.Now()
 	ms = c.read().UnixMilli()
 	at := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if at.Sub(before) > time.Second { // held up between the two
+	if at.Sub(before) > time.Second { // the goroutine was paused between the readings, so they cannot be compared
 		return ms, at.Sub(c.began), c.jump
 	}
 	passed := at.Sub(c.at)
@@ -61,8 +63,8 @@ func (c *Clock) Read() (ms int64, steady, jump time.Duration) {
 	return ms, at.Sub(c.began), c.jump
 }
 
-// JustSet says whether the clock was set so lately that the state may lack entries which
-// were stamped before.
+// JustSet reports whether the clock jumped within the last ten seconds. Entries that were stamped before the jump may
+// then not be visible in the state yet.
 func (c *Clock) JustSet() bool {
 	_, steady, jump := c.Read()
 	return jump != 0 && steady < 10*time.Second

@@ -7,66 +7,71 @@ import (
 	"time"
 )
 
-// Trace holds those times for the latest entries of one node. Its zero value is ready, and safe for concurrent use.
+// Trace holds those times for the latest entries of one node. The zero value is ready to use, and safe for concurrent
+// use.
 type Trace struct {
-	mu             sync.Mutex
-	stored, passed steps
+	// mu guards both rings. No other lock is taken under it.
+	mu              sync.Mutex
+	stored, applied batchRing
 }
 
-// steps are the latest moments at which entries were taken together, in a ring.
-type steps struct {
-	all  [traceLength]step
+// batchRing is a ring buffer of the most recent batches.
+type batchRing struct {
+	all  [traceLength]batch
 	next int
 }
 
-// step is a moment of all entries up to last that had none before.
-type step struct {
+// batch is the time span in which consecutive entries, up to index last, were stored or applied together.
+type batch struct {
 	last         uint64
 	began, ended time.Time
 }
 
-// traceLength outlasts what comes while a write waits, but for the busiest node: there a slow write is one among many.
+// traceLength covers the batches that pass while one write waits, except on a very busy node. There, other slow writes
+// will still have a breakdown.
 const traceLength = 1024
 
-func (s *steps) add(moment step) {
-	s.all[s.next] = moment
+// add appends b, and overwrites the oldest batch if the ring is full.
+func (s *batchRing) add(b batch) {
+	s.all[s.next] = b
 	s.next = (s.next + 1) % traceLength
 }
 
-// of is the step that an entry was in, the zero one where that is forgotten.
-func (s *steps) of(index uint64) (found step) {
-	for _, moment := range s.all {
-		if moment.last >= index && (found.last == 0 || moment.last < found.last) {
-			found = moment
+// find returns the batch that contained the entry at index, or the zero value if it is no longer known.
+func (s *batchRing) find(index uint64) (found batch) {
+	for _, b := range s.all {
+		if b.last >= index && (found.last == 0 || b.last < found.last) {
+			found = b
 		}
 	}
-	if found == s.all[s.next] { // the oldest: what came before it is forgotten, and may be meant
-		return step{}
+	if found == s.all[s.next] { // the oldest batch: the entry may belong to an earlier one that was overwritten
+		return batch{}
 	}
 	return found
 }
 
-// Stored notes that entries are in this node's log.
+// Stored records that the entries up to last have been appended to this node's log, in a write that started at began.
 func (t *Trace) Stored(last uint64, began time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.stored.add(step{last, began, time.Now()})
+	t.stored.add(batch{last, began, time.Now()})
 }
 
-// Applied notes that a majority has entries, which are applied.
+// Applied records that the committed entries up to last have been applied, in a batch that started at began.
 func (t *Trace) Applied(last uint64, began time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.passed.add(step{last, began, time.Now()})
+	t.applied.add(batch{last, began, time.Now()})
 }
 
-// Breakdown returns how long an entry that was begun then waited for its turn, for this node's disk, for a majority, and for
-// the state. ok is false where that is forgotten.
+// Breakdown splits the latency of the entry at index, which was proposed at began. It returns the time spent in raft's
+// queue, writing to this node's log, waiting for a quorum, and applying. ok is false if the entry is no longer in the
+// trace.
 func (t *Trace) Breakdown(index uint64, began time.Time) (queue, disk, majority, state time.Duration, ok bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	stored := t.stored.of(index)
-	applied := t.passed.of(index)
+	stored := t.stored.find(index)
+	applied := t.applied.find(index)
 	if stored.last == 0 || applied.last == 0 || stored.began.Before(began) {
 		return 0, 0, 0, 0, false
 	}

@@ -22,7 +22,7 @@ import (
 func TestEntriesGetThroughASlowLink(t *testing.T) {
 	t.Parallel()
 	const entries, size = 512, 92 << 10 // 47 MB
-	for _, bytesPerSecond := range []int{6_000_000, 2 * slowestLink / int(Patience/time.Second)} {
+	for _, bytesPerSecond := range []int{6_000_000, 2 * minBytesPerPatience / int(Patience/time.Second)} {
 		t.Run(fmt.Sprint(bytesPerSecond), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				leader, follower := overLink(t, bytesPerSecond)
@@ -97,11 +97,11 @@ func TestFrozenFollowerIsNoticed(t *testing.T) {
 // What a follower has taken counts, also where it refuses the next portion.
 func TestPortionsUpToTheFirstThatIsNotTaken(t *testing.T) {
 	t.Parallel()
-	const size = portionBytes / 4
+	const size = chunkBytes / 4
 	for taken := range 4 {
 		m, calls := requestOf(0, 16, size), 0
 		var ends []uint64
-		err := inPortions(m, func(part *raft.AppendEntriesRequest) (bool, error) {
+		err := sendInChunks(m, func(part *raft.AppendEntriesRequest) (bool, error) {
 			require.EqualValues(t, 4*calls, part.PrevLogEntry)
 			require.Equal(t, calls > 0, part.PrevLogTerm == 7)
 			require.Len(t, part.Entries, 4)
@@ -122,7 +122,7 @@ func TestPortionsUpToTheFirstThatIsNotTaken(t *testing.T) {
 		require.Equal(t, ends[taken-1], m.Entries[len(m.Entries)-1].Index)
 	}
 	none := &raft.AppendEntriesRequest{}
-	require.NoError(t, inPortions(none, func(*raft.AppendEntriesRequest) (bool, error) { return true, nil }))
+	require.NoError(t, sendInChunks(none, func(*raft.AppendEntriesRequest) (bool, error) { return true, nil }))
 }
 
 // requestOf is what raft sends behind the first entries.

@@ -13,8 +13,9 @@ import (
 	"github.com/cpnode/cpnode/raftnode/peer"
 )
 
-// Raft uses only the connections that the leader opens. So a leader whose own port is blocked stays in office, although no
-// follower can forward to it. Followers therefore test that direction, and report the result when the leader polls them.
+// Raft uses only the connections that the leader opens. So a leader whose own port is blocked remains the leader,
+// although no follower can forward to it. Followers therefore test that direction, and report the result when the leader
+// polls them.
 
 // cutOffAfter is how long every attempt to connect to the leader must fail before a follower reports it.
 const cutOffAfter = 2 * time.Second
@@ -25,26 +26,28 @@ type cutOff struct {
 	Reaches []raft.ServerID `json:"reaches,omitempty"` // the voters to which it can connect
 }
 
-// probeLeader keeps members.cutOff up to date until the node is closed.
+// probeLeader tests every pollInterval whether this node can connect to the leader, and keeps members.cutOff up to date,
+// until the node stops. After a failed probe it also probes the other voters, because the leader needs that information
+// to choose a successor.
 func (m *members) probeLeader() {
 	ticker := time.NewTicker(m.config.pollInterval)
 	defer ticker.Stop()
-	var failing elected // the leader that the last probe did not reach
+	var failing leaderInfo // the leader that the last probe did not reach
 	var since time.Time
 	for wake.Wait(m.ctx, ticker.C) == nil {
-		leader := m.leadership.known()
+		leader := m.leadership.knownLeader()
 		began := time.Now()
 		var reached []raft.ServerID
 		switch {
 		case leader.id == "" || leader.id == m.id():
 		case leader == failing:
-			reached = m.probe(m.others(voters(m.servers())))
+			reached = m.probe(m.otherServers(voters(m.servers())))
 		default:
 			reached = m.probe([]raft.Server{{ID: leader.id}})
 		}
 		switch {
 		case leader.id == "" || leader.id == m.id() || slices.Contains(reached, leader.id):
-			failing = elected{}
+			failing = leaderInfo{}
 			m.cutOff.Store(nil)
 		case leader != failing:
 			failing = leader
@@ -71,15 +74,16 @@ func (m *members) probe(servers []raft.Server) []raft.ServerID {
 	return slices.DeleteFunc(reached, func(id raft.ServerID) bool { return id == "" })
 }
 
-// isCutOff reports whether the member responded to the last poll, and said that it cannot connect to the leader of the term.
+// isCutOff reports whether the member responded to the last poll, and reported that it cannot connect to the leader of
+// term.
 func (p *poll) isCutOff(term uint64) bool {
 	return p.problem == "" && p.report != nil && p.report.CutOff != nil && p.report.CutOff.Term == term
 }
 
-// cutOffVoters has the voters that cannot connect to this leader, each with the voters to which it can.
+// cutOffVoters returns the voters that cannot connect to this leader, each mapped to the voters that it can connect to.
 func (m *members) cutOffVoters() map[raft.ServerID][]raft.ServerID {
 	all := map[raft.ServerID][]raft.ServerID{}
-	for _, s := range m.others(voters(m.servers())) {
+	for _, s := range m.otherServers(voters(m.servers())) {
 		if p := m.polls.of(s.ID); p.isCutOff(m.raft.CurrentTerm()) {
 			all[s.ID] = p.report.CutOff.Reaches
 		}
@@ -87,9 +91,10 @@ func (m *members) cutOffVoters() map[raft.ServerID][]raft.ServerID {
 	return all
 }
 
-// unreachableUnfit needs a majority of all voters. Fewer may be at fault themselves, and could not elect a successor without
-// the vote of this node, which they cannot ask for.
-func (h *health) unreachableUnfit() *unfit {
+// checkReachability returns a reason to yield if a quorum of the voters cannot connect to this leader. A minority is not
+// enough: the fault may be its own, and it could not elect a successor without this node's vote, which it cannot
+// request.
+func (h *health) checkReachability() *unfitReason {
 	var names []string
 	for id := range h.members.cutOffVoters() {
 		names = append(names, peer.NameOf(id))
@@ -98,32 +103,34 @@ func (h *health) unreachableUnfit() *unfit {
 		return nil
 	}
 	slices.Sort(names)
-	return &unfit{unfitUnreachable, fmt.Sprintf("%s: nodes %s cannot connect to it", portBlocked, strings.Join(names, ", ")), false}
+	return &unfitReason{unfitUnreachable, fmt.Sprintf("%s: nodes %s cannot connect to it", portBlocked, strings.Join(names, ", ")), false}
 }
 
-// linksMajority reports whether a voter that is cut off from this leader forms a majority with others that are, to which it can
-// connect and which can connect to it. Any other successor could lose its election or be as unreachable as this node, and the
-// leadership would go back and forth.
-func (m *members) linksMajority(id raft.ServerID) bool {
+// hasConnectedQuorum reports whether the voter id forms a quorum with other voters that are cut off from this leader and
+// have connectivity with it in both directions. Any other successor could lose its election or be as unreachable as this
+// node, and leadership would move back and forth.
+func (m *members) hasConnectedQuorum(id raft.ServerID) bool {
 	reaches := m.cutOffVoters()
 	linked := count(reaches[id], func(other raft.ServerID) bool { return slices.Contains(reaches[other], id) })
 	return 1+linked > len(voters(m.servers()))/2
 }
 
-// portBlocked begins the problem of a node that runs, but to which others cannot connect.
+// portBlocked is the start of the status message for a node that is running, but that others cannot connect to.
 const portBlocked = "its raft port is unreachable"
 
-// portProblem is empty unless the member does not respond to this leader, and yet calls it.
+// portProblem returns a status message if the leader cannot reach the member although the member has recently connected
+// to the leader. Otherwise it returns "".
 func (m *members) portProblem(p *poll) string {
-	if p.problem == "" || p.called.Before(p.absence.since) || time.Since(p.called) >= m.silentAfter() {
+	if p.problem == "" || p.calledAt.Before(p.absence.since) || time.Since(p.calledAt) >= m.unreachableAfter() {
 		return ""
 	}
 	return portBlocked + ", although it runs and connects to the leader: " + p.problem
 }
 
-// forwardProblem is empty unless the member cannot connect to this leader. If most voters cannot, it is the leader's problem.
+// forwardProblem returns a status message if the member cannot connect to this leader, and otherwise "". If a quorum
+// cannot, the problem is reported for the leader instead.
 func (h *health) forwardProblem(p *poll) string {
-	if !p.isCutOff(h.raft.CurrentTerm()) || h.unreachableUnfit() != nil {
+	if !p.isCutOff(h.raft.CurrentTerm()) || h.checkReachability() != nil {
 		return ""
 	}
 	return "cannot connect to the leader's raft port, so it cannot forward requests"

@@ -103,6 +103,18 @@ linters:
             - {pkg: github.com/cpnode/cpnode/fsm, desc: a broker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/raftnode, desc: a broker is a client of the api}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}
+        handlers:
+          files: ["${base-path}/broker/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/broker/internal/migration/, desc: handlers use the interface in migration.go}
+        connections:
+          files: ["${base-path}/broker/internal/clientconn/**", "${base-path}/broker/internal/link/**", "!$test"]
+          deny:
+            - {pkg: github.com/cpnode/cpnode/api, desc: a connection carries requests and does not serve them}
+            - {pkg: github.com/cpnode/cpnode/ops, desc: a connection carries requests and does not serve them}
+            - {pkg: github.com/cpnode/cpnode/broker/group, desc: a connection carries requests and does not serve them}
+            - {pkg: github.com/cpnode/cpnode/broker/internal/read, desc: a connection carries requests and does not serve them}
+            - {pkg: github.com/cpnode/cpnode/broker/internal/write, desc: a connection carries requests and does not serve them}
         server:
           files: ["${base-path}/server/**.go", "!$test"]
           deny:

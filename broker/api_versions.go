@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -19,11 +20,11 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 		response.ErrorCode = kerr.InvalidRequest.Code
 		return response
 	}
-	c.conn.named.Store(&software{name: r.ClientSoftwareName, version: r.ClientSoftwareVersion, negotiated: true, apiVersions: r.Version})
+	c.conn.knownLibrary.Store(new(clientlib.Of(r)))
 	b.addFeatures(response)
-	unlisted := b.unlistedAPIs()
+	unsupported := b.unsupportedFeatures()
 	for key, s := range b.apis {
-		if slices.Contains(unlisted, kmsg.Key(key)) {
+		if slices.Contains(unsupported, s.feature) {
 			continue
 		}
 		k := kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: s.min, MaxVersion: s.max}
@@ -36,28 +37,18 @@ func (b *Broker) apiVersions(_ context.Context, c *call, r *kmsg.ApiVersionsRequ
 	return response
 }
 
-// unlistedAPIs are those that the control plane or its feature level does not allow.
-func (b *Broker) unlistedAPIs() (keys []kmsg.Key) {
+// unsupportedFeatures returns those that the control plane or its feature level does not allow.
+func (b *Broker) unsupportedFeatures() (features []apiFeature) {
 	if b.refusesTransactions() {
-		keys = append(keys, transactionAPIs...)
+		features = append(features, transactionsFeature)
 	}
 	if !b.groups.ServesConsumerType() {
-		keys = append(keys, consumerGroupAPIs...)
+		features = append(features, consumerGroupsFeature)
 	}
 	if !b.servesShareGroups() {
-		keys = append(keys, shareGroupAPIs...)
+		features = append(features, shareGroupsFeature)
 	}
-	return keys
-}
-
-// unsupportedVersion returns the response, in version 0, to an unknown version of ApiVersions.
-func (b *Broker) unsupportedVersion() *kmsg.ApiVersionsResponse {
-	response := kmsg.NewPtrApiVersionsResponse()
-	response.ErrorCode = kerr.UnsupportedVersion.Code
-	s := b.apis[apiVersionsKey]
-	k := kmsg.ApiVersionsResponseApiKey{ApiKey: apiVersionsKey, MinVersion: s.min, MaxVersion: s.max}
-	response.ApiKeys = append(response.ApiKeys, k)
-	return response
+	return features
 }
 
 // softwareName is Kafka's rule for the name and the version of a client's software.

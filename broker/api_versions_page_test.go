@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 var updatePage = flag.Bool("update-page", false, "write docs/api-versions.md")
@@ -21,10 +20,10 @@ func TestAPIVersionsPage(t *testing.T) {
 		"| key | request | versions | feature level |\n| --- | --- | --- | --- |\n"
 	for _, key := range slices.Sorted(maps.Keys(apis)) {
 		s, level := apis[key], ""
-		switch {
-		case slices.Contains(slices.Concat(transactionAPIs, consumerGroupAPIs), kmsg.Key(key)):
+		switch s.feature {
+		case transactionsFeature, consumerGroupsFeature:
 			level = "7 "
-		case slices.Contains(shareGroupAPIs, kmsg.Key(key)):
+		case shareGroupsFeature:
 			level = "8 "
 		}
 		page += fmt.Sprintf("| %d | %s | %d to %d | %s|\n", key, s.name, s.min, s.max, level)

@@ -1,150 +1,141 @@
 package broker
 
 import (
-	"context"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
 )
 
-// apiEntry is an entry of the API table: the supported versions of a request, its permissions and its handler. The function that
-// handle returns waits for the response. It is called once, after those of earlier requests.
-type apiEntry struct {
-	key      int16
-	name     string
-	min, max int16
-	needs    needs
-	handle   func(*Broker, context.Context, *call) func() kmsg.Response
-}
-
-// apiVersionsKey is the request that every client begins with.
-const apiVersionsKey = 18
-
-// apiTable holds the supported requests by their API key.
-type apiTable map[int16]apiEntry
-
-// newAPITable lists all requests, in the versions that are handled whole. It is a function because handlers read the
-// table, which would make the initialization of a package variable cyclic.
+// newAPITable lists all requests. Each entry has the versions that are handled whole, the handler, the permissions that the request
+// needs (permissions.go), and how it is forwarded between brokers (api_routing.go). Its section says when ApiVersions lists it.
 func newAPITable() apiTable {
 	return tableOf(
 		// Connections
-		syncAPI(0, 4, needs{beforeLogin: true}, (*Broker).apiVersions),
-		syncAPI(0, 1, needs{beforeLogin: true}, (*Broker).saslHandshake),
-		syncAPI(0, 2, needs{beforeLogin: true}, (*Broker).saslAuthenticate),
+		section(baseFeature,
+			syncAPI(0, 4, (*Broker).apiVersions, needs{beforeLogin: true}, servedHere),
+			syncAPI(0, 1, (*Broker).saslHandshake, needs{beforeLogin: true}, servedHere),
+			syncAPI(0, 2, (*Broker).saslAuthenticate, needs{beforeLogin: true}, servedHere),
+		),
 
 		// Records
-		asyncAPI(3, 13, needs{topic: access.Write, transaction: access.Write}, (*Broker).produce),
-		asyncAPI(4, 18, needs{topic: access.Read}, (*Broker).fetch),
-		syncAPI(1, 11, needs{topic: access.Describe}, (*Broker).listOffsets),
-		syncAPI(2, 4, needs{topic: access.Describe, orCluster: access.ClusterAction}, (*Broker).offsetForLeaderEpoch),
-		syncAPI(0, 2, needs{topic: access.Delete}, (*Broker).deleteRecords),
-		syncAPI(0, 5, needs{topic: access.Write, cluster: access.IdempotentWrite, transaction: access.Write}, (*Broker).initProducerID),
-		syncAPI(0, 0, needs{topic: access.Read}, (*Broker).describeProducers),
+		section(baseFeature,
+			asyncAPI(3, 13, (*Broker).produce, needs{topic: access.Write, transaction: access.Write}, servedAtLeader),
+			asyncAPI(4, 18, (*Broker).fetch, needs{topic: access.Read}, servedAtLeader),
+			syncAPI(1, 11, (*Broker).listOffsets, needs{topic: access.Describe}, servedHere),
+			syncAPI(2, 4, (*Broker).offsetForLeaderEpoch, needs{topic: access.Describe, orCluster: access.ClusterAction}, servedHere),
+			syncAPI(0, 2, (*Broker).deleteRecords, needs{topic: access.Delete}, servedHere),
+			syncAPI(0, 5, (*Broker).initProducerID, needs{topic: access.Write, cluster: access.IdempotentWrite, transaction: access.Write},
+				servedHere).producerFencedSince(4),
+			syncAPI(0, 0, (*Broker).describeProducers, needs{topic: access.Read}, servedHere),
+		),
 
 		// Topics and configs
-		syncAPI(0, 13, needs{topic: access.Describe}, (*Broker).metadata),
-		syncAPI(0, 0, needs{topic: access.Describe}, (*Broker).describeTopicPartitions),
-		syncAPI(0, 7, needs{topic: access.Create, orCluster: access.Create}, (*Broker).createTopics),
-		syncAPI(0, 3, needs{topic: access.Alter}, (*Broker).createPartitions),
-		syncAPI(1, 6, needs{topic: access.Delete, orCluster: access.Delete}, (*Broker).deleteTopics),
-		syncAPI(1, 4, needs{topic: access.DescribeConfigs, group: access.DescribeConfigs, cluster: access.DescribeConfigs},
-			(*Broker).describeConfigs),
-		syncAPI(0, 1, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs},
-			(*Broker).incrementalAlterConfigs),
-		syncAPI(0, 2, needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, (*Broker).alterConfigs),
-		syncAPI(0, 1, needs{cluster: access.DescribeConfigs}, (*Broker).listConfigResources),
+		section(baseFeature,
+			syncAPI(0, 13, (*Broker).metadata, needs{topic: access.Describe}, servedHere),
+			syncAPI(0, 0, (*Broker).describeTopicPartitions, needs{topic: access.Describe}, servedHere),
+			syncAPI(0, 7, (*Broker).createTopics, needs{topic: access.Create, orCluster: access.Create}, servedHere),
+			syncAPI(0, 3, (*Broker).createPartitions, needs{topic: access.Alter}, servedHere),
+			syncAPI(1, 6, (*Broker).deleteTopics, needs{topic: access.Delete, orCluster: access.Delete}, servedHere),
+			syncAPI(1, 4, (*Broker).describeConfigs,
+				needs{topic: access.DescribeConfigs, group: access.DescribeConfigs, cluster: access.DescribeConfigs}, servedHere),
+			syncAPI(0, 1, (*Broker).incrementalAlterConfigs,
+				needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, servedHere),
+			syncAPI(0, 2, (*Broker).alterConfigs,
+				needs{topic: access.AlterConfigs, group: access.AlterConfigs, cluster: access.AlterConfigs}, servedHere),
+			syncAPI(0, 1, (*Broker).listConfigResources, needs{cluster: access.DescribeConfigs}, servedHere),
+		),
 
 		// Groups
-		syncAPI(0, 6, needs{group: access.Describe, transaction: access.Describe}, (*Broker).findCoordinator),
-		syncAPI(0, 9, needs{group: access.Read}, (*Broker).joinGroup),
-		syncAPI(0, 5, needs{group: access.Read}, (*Broker).syncGroup),
-		syncAPI(0, 4, needs{group: access.Read}, (*Broker).heartbeat),
-		syncAPI(0, 5, needs{group: access.Read}, (*Broker).leaveGroup),
-		syncAPI(0, 6, needs{group: access.Describe}, (*Broker).describeGroups),
-		syncAPI(0, 2, needs{group: access.Delete}, (*Broker).deleteGroups),
-		syncAPI(0, 5, needs{group: access.Describe, orCluster: access.Describe}, (*Broker).listGroups),
-		syncAPI(0, 1, needs{group: access.Read, topic: access.Describe}, (*Broker).consumerGroupHeartbeat),
-		syncAPI(0, 1, needs{group: access.Describe, topic: access.Describe}, (*Broker).consumerGroupDescribe),
-		asyncAPI(2, 10, needs{group: access.Read, topic: access.Read}, (*Broker).offsetCommit),
-		syncAPI(1, 10, needs{group: access.Describe, topic: access.Describe}, (*Broker).offsetFetch),
-		syncAPI(0, 0, needs{group: access.Delete, topic: access.Read}, (*Broker).offsetDelete),
+		section(baseFeature,
+			syncAPI(0, 6, (*Broker).findCoordinator, needs{group: access.Describe, transaction: access.Describe}, servedHere),
+			syncAPI(0, 9, (*Broker).joinGroup, needs{group: access.Read},
+				toRebalance(func(r *kmsg.JoinGroupRequest) string { return r.Group })),
+			syncAPI(0, 5, (*Broker).syncGroup, needs{group: access.Read},
+				toRebalance(func(r *kmsg.SyncGroupRequest) string { return r.Group })),
+			syncAPI(0, 4, (*Broker).heartbeat, needs{group: access.Read},
+				toCoordinator(func(r *kmsg.HeartbeatRequest) string { return r.Group })),
+			syncAPI(0, 5, (*Broker).leaveGroup, needs{group: access.Read},
+				toCoordinator(func(r *kmsg.LeaveGroupRequest) string { return r.Group })),
+			syncAPI(0, 6, (*Broker).describeGroups, needs{group: access.Describe},
+				toCoordinators(
+					func(r *kmsg.DescribeGroupsRequest) *[]string { return &r.Groups },
+					func(r *kmsg.DescribeGroupsResponse) *[]kmsg.DescribeGroupsResponseGroup { return &r.Groups })),
+			syncAPI(0, 2, (*Broker).deleteGroups, needs{group: access.Delete},
+				toCoordinators(
+					func(r *kmsg.DeleteGroupsRequest) *[]string { return &r.Groups },
+					func(r *kmsg.DeleteGroupsResponse) *[]kmsg.DeleteGroupsResponseGroup { return &r.Groups })),
+			syncAPI(0, 5, (*Broker).listGroups, needs{group: access.Describe, orCluster: access.Describe}, gatheredFromPeers),
+			asyncAPI(2, 10, (*Broker).offsetCommit, needs{group: access.Read, topic: access.Read},
+				toCoordinator(func(r *kmsg.OffsetCommitRequest) string { return r.Group })),
+			syncAPI(1, 10, (*Broker).offsetFetch, needs{group: access.Describe, topic: access.Describe}, offsetFetchRouting),
+			syncAPI(0, 0, (*Broker).offsetDelete, needs{group: access.Delete, topic: access.Read},
+				toCoordinator(func(r *kmsg.OffsetDeleteRequest) string { return r.Group })),
+		),
+
+		// Groups of the consumer protocol
+		section(consumerGroupsFeature,
+			syncAPI(0, 1, (*Broker).consumerGroupHeartbeat, needs{group: access.Read, topic: access.Describe},
+				toCoordinator(func(r *kmsg.ConsumerGroupHeartbeatRequest) string { return r.Group })),
+			syncAPI(0, 1, (*Broker).consumerGroupDescribe, needs{group: access.Describe, topic: access.Describe},
+				toCoordinators(
+					func(r *kmsg.ConsumerGroupDescribeRequest) *[]string { return &r.Groups },
+					func(r *kmsg.ConsumerGroupDescribeResponse) *[]kmsg.ConsumerGroupDescribeResponseGroup {
+						return &r.Groups
+					})),
+		),
 
 		// Share groups
-		syncAPI(1, 1, needs{group: access.Read, topic: access.Describe}, (*Broker).shareGroupHeartbeat),
-		syncAPI(1, 1, needs{group: access.Describe, topic: access.Describe}, (*Broker).shareGroupDescribe),
-		asyncAPI(1, 2, needs{group: access.Read, topic: access.Read}, (*Broker).shareFetch),
-		asyncAPI(1, 2, needs{group: access.Read, topic: access.Read}, (*Broker).shareAcknowledge),
-		syncAPI(0, 1, needs{group: access.Describe, topic: access.Describe}, (*Broker).describeShareGroupOffsets),
-		syncAPI(0, 0, needs{group: access.Read, topic: access.Read}, (*Broker).alterShareGroupOffsets),
-		syncAPI(0, 0, needs{group: access.Delete, topic: access.Read}, (*Broker).deleteShareGroupOffsets),
+		section(shareGroupsFeature,
+			// Share consumers are rejected behind a load balancer, so they reach their coordinator themselves.
+			syncAPI(1, 1, (*Broker).shareGroupHeartbeat, needs{group: access.Read, topic: access.Describe}, servedHere),
+			syncAPI(1, 1, (*Broker).shareGroupDescribe, needs{group: access.Describe, topic: access.Describe},
+				toCoordinators(
+					func(r *kmsg.ShareGroupDescribeRequest) *[]string { return &r.GroupIDs },
+					func(r *kmsg.ShareGroupDescribeResponse) *[]kmsg.ShareGroupDescribeResponseGroup { return &r.Groups })),
+			asyncAPI(1, 2, (*Broker).shareFetch, needs{group: access.Read, topic: access.Read}, servedAtLeader),
+			asyncAPI(1, 2, (*Broker).shareAcknowledge, needs{group: access.Read, topic: access.Read}, servedHere),
+			// It reads only stored rows, which any broker can.
+			syncAPI(0, 1, (*Broker).describeShareGroupOffsets, needs{group: access.Describe, topic: access.Describe}, servedHere),
+			syncAPI(0, 0, (*Broker).alterShareGroupOffsets, needs{group: access.Read, topic: access.Read},
+				toCoordinator(func(r *kmsg.AlterShareGroupOffsetsRequest) string { return r.GroupID })),
+			syncAPI(0, 0, (*Broker).deleteShareGroupOffsets, needs{group: access.Delete, topic: access.Read},
+				toCoordinator(func(r *kmsg.DeleteShareGroupOffsetsRequest) string { return r.GroupID })),
+		),
 
 		// Transactions
-		syncAPI(0, 3, needs{transaction: access.Write, topic: access.Write}, (*Broker).addPartitionsToTxn),
-		syncAPI(0, 4, needs{transaction: access.Write, group: access.Read}, (*Broker).addOffsetsToTxn),
-		syncAPI(0, 5, needs{transaction: access.Write}, (*Broker).endTxn),
-		asyncAPI(0, 6, needs{transaction: access.Write, group: access.Read, topic: access.Read}, (*Broker).txnOffsetCommit),
-		syncAPI(0, 0, needs{transaction: access.Describe, topic: access.Describe}, (*Broker).describeTransactions),
-		syncAPI(0, 2, needs{transaction: access.Describe}, (*Broker).listTransactions),
+		section(transactionsFeature,
+			syncAPI(0, 3, (*Broker).addPartitionsToTxn, needs{transaction: access.Write, topic: access.Write},
+				servedHere).producerFencedSince(2),
+			syncAPI(0, 4, (*Broker).addOffsetsToTxn, needs{transaction: access.Write, group: access.Read},
+				servedHere).producerFencedSince(2),
+			syncAPI(0, 5, (*Broker).endTxn, needs{transaction: access.Write}, servedHere).producerFencedSince(2),
+			asyncAPI(0, 6, (*Broker).txnOffsetCommit, needs{transaction: access.Write, group: access.Read, topic: access.Read},
+				toCoordinator(func(r *kmsg.TxnOffsetCommitRequest) string { return r.Group })),
+			syncAPI(0, 0, (*Broker).describeTransactions, needs{transaction: access.Describe, topic: access.Describe}, servedHere),
+			syncAPI(0, 2, (*Broker).listTransactions, needs{transaction: access.Describe}, servedHere),
+		),
 
 		// Users, ACLs and quotas
-		syncAPI(0, 0, needs{cluster: access.Describe}, (*Broker).describeUsers),
-		syncAPI(0, 0, needs{cluster: access.Alter}, (*Broker).alterUsers),
-		syncAPI(0, 3, needs{cluster: access.Describe}, (*Broker).describeACLs),
-		syncAPI(0, 3, needs{cluster: access.Alter}, (*Broker).createACLs),
-		syncAPI(0, 3, needs{cluster: access.Alter}, (*Broker).deleteACLs),
-		syncAPI(0, 1, needs{cluster: access.AlterConfigs}, (*Broker).alterClientQuotas),
-		syncAPI(0, 1, needs{cluster: access.DescribeConfigs}, (*Broker).describeClientQuotas),
+		section(baseFeature,
+			syncAPI(0, 0, (*Broker).describeUsers, needs{cluster: access.Describe}, servedHere),
+			syncAPI(0, 0, (*Broker).alterUsers, needs{cluster: access.Alter}, servedHere),
+			syncAPI(0, 3, (*Broker).describeACLs, needs{cluster: access.Describe}, servedHere),
+			syncAPI(0, 3, (*Broker).createACLs, needs{cluster: access.Alter}, servedHere),
+			syncAPI(0, 3, (*Broker).deleteACLs, needs{cluster: access.Alter}, servedHere),
+			syncAPI(0, 1, (*Broker).alterClientQuotas, needs{cluster: access.AlterConfigs}, servedHere),
+			syncAPI(0, 1, (*Broker).describeClientQuotas, needs{cluster: access.DescribeConfigs}, servedHere),
+		),
 
 		// The cluster
-		syncAPI(0, 2, needs{noPermission: true}, (*Broker).describeCluster),
-		syncAPI(1, 4, needs{cluster: access.Describe}, (*Broker).describeLogDirs),
-		syncAPI(0, 2, needs{cluster: access.Describe}, (*Broker).describeQuorum),
-		syncAPI(0, 2, needs{cluster: access.Alter}, (*Broker).electLeaders),
-		syncAPI(0, 0, needs{cluster: access.Describe}, (*Broker).listPartitionReassignments),
-		syncAPI(0, 1, needs{cluster: access.Alter}, (*Broker).alterPartitionReassignments),
-		syncAPI(0, 2, needs{cluster: access.Alter}, (*Broker).updateFeatures),
-		syncAPI(0, 0, needs{cluster: access.Alter}, (*Broker).unregisterBroker),
+		section(baseFeature,
+			syncAPI(0, 2, (*Broker).describeCluster, needs{noPermission: true}, servedHere),
+			syncAPI(1, 4, (*Broker).describeLogDirs, needs{cluster: access.Describe}, servedHere),
+			syncAPI(0, 2, (*Broker).describeQuorum, needs{cluster: access.Describe}, servedHere),
+			syncAPI(0, 2, (*Broker).electLeaders, needs{cluster: access.Alter}, servedHere),
+			syncAPI(0, 0, (*Broker).listPartitionReassignments, needs{cluster: access.Describe}, servedHere),
+			syncAPI(0, 1, (*Broker).alterPartitionReassignments, needs{cluster: access.Alter}, servedHere),
+			syncAPI(0, 2, (*Broker).updateFeatures, needs{cluster: access.Alter}, servedHere),
+			syncAPI(0, 0, (*Broker).unregisterBroker, needs{cluster: access.Alter}, servedHere),
+		),
 	)
-}
-
-// tableOf panics on a mistake in the table, so that no broker starts with one.
-func tableOf(lines ...apiEntry) apiTable {
-	table := apiTable{}
-	for _, line := range lines {
-		if line.needs == (needs{}) {
-			panic("broker: the table does not say what " + line.name + " needs")
-		}
-		if _, twice := table[line.key]; twice {
-			panic("broker: the table has " + line.name + " twice")
-		}
-		table[line.key] = line
-	}
-	return table
-}
-
-// asyncAPI returns the entry for a handler whose response may be ready only after it has returned.
-func asyncAPI[R kmsg.Request](low, high int16, n needs, handle func(*Broker, context.Context, *call, R) func() kmsg.Response) apiEntry {
-	var r R
-	return apiEntry{r.Key(), kmsg.NameForKey(r.Key()), low, high, n, func(b *Broker, ctx context.Context, c *call) func() kmsg.Response {
-		return handle(b, ctx, c, c.Request.(R))
-	}}
-}
-
-// syncAPI returns the entry for a handler that returns its response.
-func syncAPI[R kmsg.Request, A kmsg.Response](low, high int16, n needs, handle func(*Broker, context.Context, *call, R) A) apiEntry {
-	return asyncAPI(low, high, n, func(b *Broker, ctx context.Context, c *call, r R) func() kmsg.Response {
-		return readyResponse(handle(b, ctx, c, r))
-	})
-}
-
-// readyResponse wraps a response that is ready.
-func readyResponse(r kmsg.Response) func() kmsg.Response { return func() kmsg.Response { return r } }
-
-// text is a string of a request that may be null.
-func text(s *string) string {
-	if s == nil {
-		return ""
-	}
-	return *s
 }

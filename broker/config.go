@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/internal/zones"
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/hostport"
 )
@@ -195,7 +196,7 @@ func (c *Config) Validate() error {
 	if err := c.validatePeerAddr(); err != nil {
 		return err
 	}
-	if _, err := c.clientZones(); err != nil {
+	if _, err := zones.Parse(c.SubnetZones, c.ListenerZones); err != nil {
 		return err
 	}
 	for _, endpoint := range c.namedEndpoints() {

@@ -11,10 +11,6 @@ import (
 	"github.com/cpnode/cpnode/broker/group"
 )
 
-// consumerGroupAPIs are listed only if groups may have the consumer protocol (KIP-848), so that clients otherwise fail with
-// their own error message.
-var consumerGroupAPIs = []kmsg.Key{kmsg.ConsumerGroupHeartbeat, kmsg.ConsumerGroupDescribe}
-
 func (b *Broker) consumerGroupHeartbeat(
 	ctx context.Context, c *call, r *kmsg.ConsumerGroupHeartbeatRequest,
 ) *kmsg.ConsumerGroupHeartbeatResponse {
@@ -23,10 +19,9 @@ func (b *Broker) consumerGroupHeartbeat(
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: groupDenied, ErrorMessage: c.denialMessage()}
 	case slices.ContainsFunc(r.SubscribedTopicNames, func(name string) bool { return !c.mayTopic(name) }):
 		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: topicDenied, ErrorMessage: c.denialMessage()}
-	case r.MemberEpoch == 0, r.MemberEpoch > 0 && (len(r.SubscribedTopicNames) > 0 || hasRegex(r)):
-		if code := b.joinWait(ctx, consumerArrival(r), r.MemberEpoch == 0); code != 0 {
-			return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: code}
-		}
+	}
+	if code := b.migrations.AdmitConsumerHeartbeat(ctx, r); code != 0 {
+		return &kmsg.ConsumerGroupHeartbeatResponse{ErrorCode: code}
 	}
 	var who group.Viewer
 	if c.user != nil {

@@ -175,8 +175,9 @@ func (b *Broker) configOfNew(own map[string]string) *ops.TopicInfo {
 }
 
 func newTopicID() (id store.TopicID) {
-	_, _ = rand.Read(id[:])                         // it never fails
-	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // the version and variant of a random UUID
+	_, _ = rand.Read(id[:])   // it never fails
+	id[6] = id[6]&0x0f | 0x40 // the version of a random UUID
+	id[8] = id[8]&0x3f | 0x80 // its variant
 	return id
 }
 

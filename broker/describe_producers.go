@@ -53,7 +53,8 @@ func (b *Broker) readProducers(ctx context.Context, c *call, logs []ops.LogRef, 
 	}
 	c.reserve(ctx, rows, 0)
 	for i := range state.Responses {
-		results[i].ActiveProducers, results[i].ErrorCode = activeProducers(&state.Responses[i]), errcode.Of(state.Responses[i].Error)
+		results[i].ActiveProducers = activeProducers(&state.Responses[i])
+		results[i].ErrorCode = errcode.Of(state.Responses[i].Error)
 	}
 	return nil
 }

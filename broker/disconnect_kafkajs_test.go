@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -16,13 +17,14 @@ func TestASickBrokerServesTheFindCoordinatorOfANewKafkajsConnection(t *testing.T
 	sick := pool.brokers[0]
 	until(t, "both are in service", func() bool { return len(sick.brokers.List(t.Context())) == 2 })
 	sick.Withdraw(t.Context())
-	conn := sick.newConnectionAt(dialLine(t, pool.direct[1]).Conn, nil, ops.Listener{})
-	require.False(t, conn.returnsNewcomer(&kmsg.SASLHandshakeRequest{}))
-	require.False(t, conn.returnsNewcomer(&kmsg.FindCoordinatorRequest{}))
-	require.True(t, conn.returnsNewcomer(&kmsg.JoinGroupRequest{}))
+	socket := dialLine(t, pool.direct[1]).Conn
+	conn := sick.newConnectionAt(socket, nil, ops.Listener{}, nil)
+	require.False(t, conn.resetsNewConnection(&kmsg.SASLHandshakeRequest{}))
+	require.False(t, conn.resetsNewConnection(&kmsg.FindCoordinatorRequest{}))
+	require.True(t, conn.resetsNewConnection(&kmsg.JoinGroupRequest{}))
 	for name, isReset := range map[string]bool{"kgo": false, "apache-kafka-java": true} {
-		conn = sick.newConnectionAt(conn.conn, nil, ops.Listener{})
-		require.Equal(t, isReset, conn.returnsNewcomer(&kmsg.ApiVersionsRequest{ClientSoftwareName: name}), name)
+		conn = sick.newConnectionAt(socket, nil, ops.Listener{}, nil)
+		require.Equal(t, isReset, conn.resetsNewConnection(&kmsg.ApiVersionsRequest{ClientSoftwareName: name}), name)
 	}
 }
 
@@ -32,16 +34,12 @@ func TestKafkajsIsNotSentToFindItsCoordinatorOnAClosingConnection(t *testing.T) 
 	b := &countedBroker{Broker: pool.brokers[0]}
 	until(t, "both are in service", func() bool { return len(b.brokers.List(t.Context())) == 2 })
 	l := dialLine(t, pool.direct[0])
-	heartbeat := &kmsg.HeartbeatRequest{Version: kafkajsHeartbeat, Group: "g", MemberID: "gone"}
-	l.ask(&kmsg.FindCoordinatorRequest{Version: kafkajsFindCoordinator, CoordinatorKey: "g"})
+	heartbeat := &kmsg.HeartbeatRequest{Version: clientlib.KafkajsHeartbeat, Group: "g", MemberID: "gone"}
+	l.ask(&kmsg.FindCoordinatorRequest{Version: clientlib.KafkajsFindCoordinator, CoordinatorKey: "g"})
 	require.NotZero(t, l.ask(heartbeat).(*kmsg.HeartbeatResponse).ErrorCode)
 	conn := b.connectionOf(l)
-	until(t, "the connection is idle", func() bool {
-		conn.mu.Lock()
-		defer conn.mu.Unlock()
-		return conn.inProgress == 0
-	})
-	conn.disconnectAfterResponse()
+	until(t, "the connection is idle", conn.IsIdle)
+	conn.DisconnectAfterResponse()
 	l.send(heartbeat)
 	l.requireDisconnected()
 }
@@ -53,7 +51,7 @@ func TestASharedAddressStaysTheSameForKafkajsWhenOneBrokerIsLeft(t *testing.T) {
 	until(t, "both are in service", func() bool { return len(last.brokers.List(t.Context())) == 2 })
 	l := dialLine(t, pool.direct[1])
 	listed := func() []kmsg.MetadataResponseBroker {
-		return l.ask(&kmsg.MetadataRequest{Version: kafkajsMetadata}).(*kmsg.MetadataResponse).Brokers
+		return l.ask(&kmsg.MetadataRequest{Version: clientlib.KafkajsMetadata}).(*kmsg.MetadataResponse).Brokers
 	}
 	before := listed()
 	pool.brokers[0].Withdraw(t.Context())
@@ -65,7 +63,9 @@ func TestADrainingBrokerMakesATransactionalKafkajsAskForMetadata(t *testing.T) {
 	t.Parallel()
 	pool := startPool(t, 2, func(_ int, c *Config) { c.AdvertisedAddr, c.DrainTime = "", time.Hour })
 	leaving, l := &countedBroker{Broker: pool.brokers[0]}, dialLine(t, pool.direct[0])
-	find := &kmsg.FindCoordinatorRequest{Version: kafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions}
+	find := &kmsg.FindCoordinatorRequest{
+		Version: clientlib.KafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions,
+	}
 	coordinator := func() int32 { return l.ask(find).(*kmsg.FindCoordinatorResponse).NodeID }
 	until(t, "both are in service", func() bool { return len(l.brokers()) == 2 })
 	require.NotEqualValues(t, unlistedID, coordinator())

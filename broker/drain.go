@@ -7,24 +7,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/ops"
 )
 
 const (
 	// drainPoll is how often a draining broker checks whether it still has a reason to wait.
 	drainPoll = 50 * time.Millisecond
-	// idleDisconnectAfter is how long a connection may be idle before it is closed, which makes its client refresh metadata.
-	idleDisconnectAfter = time.Second
-	// drainThrottle is the throttle time sent to a producer, so that it has no request in flight when it is disconnected.
-	drainThrottle = 500 * time.Millisecond
-	// throttledDisconnectAfter is the time between the last response to a throttled producer and its disconnection.
-	throttledDisconnectAfter = 100 * time.Millisecond
 	// drainFetchWait bounds the wait of a fetch, so that a consumer that is kept moves as soon as its metadata says so.
 	drainFetchWait = 250 * time.Millisecond
-	// acceptProduceFraction is the fraction of the drain time during which producers that may not retry are served.
-	acceptProduceFraction = 0.5
 	// moveClientsFraction is the fraction after which clients that an error could harm are disconnected when they pause.
 	moveClientsFraction = 0.5
 	// keepClientsFraction is the fraction after which they are disconnected in any case.
@@ -47,7 +37,7 @@ func (b *Broker) Drain(ctx context.Context) {
 	if b.config.DrainTime == 0 || !b.brokers.InService() || len(b.openConnections()) == 0 {
 		return
 	}
-	isLast := !b.hasOtherBrokers(ctx)
+	isLast := !b.brokers.HasOthers(ctx)
 	if isLast && !b.expectsStandby.Load() {
 		return
 	}
@@ -65,15 +55,15 @@ func (b *Broker) Drain(ctx context.Context) {
 	}
 	for _, c := range b.openConnections() { // those in use learn it from their responses
 		if !c.awaitsHeartbeat.Load() {
-			c.disconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
+			c.DisconnectUnlessUsed(min(idleDisconnectAfter, b.config.DrainTime/4))
 		}
 	}
 	// Some of the kept clients ask for metadata only when they are disconnected, and only a broker that they know. They get two
 	// chances while this one can still name the others: first at a pause between requests, and then wherever their requests end.
 	b.awaitDrained(ctx, func() bool { return b.drainElapsed(moveClientsFraction) })
-	b.eachKept((*connection).disconnectAfterResponse)
+	b.eachKept((*connection).DisconnectAfterResponse)
 	b.awaitDrained(ctx, func() bool { return b.drainElapsed(keepClientsFraction) })
-	b.eachKept((*connection).disconnectIfNoticed)
+	b.eachKept((*connection).DisconnectIfHarmless)
 	b.awaitDrained(ctx, func() bool { return b.drainElapsed(1) })
 	overtime, cancel := context.WithTimeout(ctx, min(maxDrainOvertime, b.config.DrainTime))
 	defer cancel()
@@ -91,7 +81,7 @@ const maxStandbyWait = 2 * time.Second
 func (b *Broker) awaitStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(maxStandbyWait, b.config.DrainTime))
 	defer cancel()
-	for !b.hasOtherBrokers(ctx) {
+	for !b.brokers.HasOthers(ctx) {
 		if b.isClosing() || sleep.For(ctx, drainPoll) != nil {
 			return false
 		}
@@ -100,7 +90,7 @@ func (b *Broker) awaitStandby(ctx context.Context) bool {
 }
 
 // needsOvertime reports whether a client would come to harm if the broker closed before the client has left by itself.
-func (c *connection) needsOvertime() bool { return c.isUnacknowledged() || c.awaitsHeartbeat.Load() }
+func (c *connection) needsOvertime() bool { return c.ProducesWithoutAcks() || c.awaitsHeartbeat.Load() }
 
 func (b *Broker) eachKept(do func(*connection)) {
 	for _, c := range b.openConnections() {
@@ -111,13 +101,10 @@ func (b *Broker) eachKept(do func(*connection)) {
 }
 
 func (b *Broker) awaitDrained(ctx context.Context, done func() bool) {
-	for !done() && ctx.Err() == nil && b.hasOtherBrokers(ctx) && !b.isClosing() {
+	for !done() && ctx.Err() == nil && b.brokers.HasOthers(ctx) && !b.isClosing() {
 		sleep.For(ctx, drainPoll)
 	}
 }
-
-// leaveTimeout bounds the announcement that this broker leaves. Without it, the others still notice, only later.
-const leaveTimeout = 2 * time.Second
 
 // unannouncedDelay postpones a drain whose announcement has failed, for example because the leader's disk hangs.
 const unannouncedDelay = 7 * time.Second
@@ -139,24 +126,12 @@ func (b *Broker) resignGroups() {
 	b.groups.Resign(ctx)
 }
 
-// draining reports whether Drain has begun.
-func (b *Broker) draining() bool { return b.drainBegan.Load() != nil }
-
-// drainElapsed reports whether that fraction of the drain time has passed. The broker must be draining.
-func (b *Broker) drainElapsed(fraction float64) bool {
-	return time.Since(*b.drainBegan.Load()).Seconds() >= fraction*b.config.DrainTime.Seconds()
-}
-
-// behindBalancer reports whether the client reaches other brokers at this one's address. The client may then use this
-// connection for any of them, so an error would only bring it back. It moves when the connection ends.
-func (b *Broker) behindBalancer(c *call) bool { return b.brokers.SharesAddress(c.conn.listener) }
-
 // keepsConsumer reports whether a draining broker serves a fetch instead of redirecting it.
 func (b *Broker) keepsConsumer(c *call) bool {
 	if !b.draining() {
 		return false
 	}
-	if c.conn.software().takesFetchRedirect(c.GetVersion()) {
+	if c.conn.library().TakesFetchRedirect(c.GetVersion()) {
 		return b.behindBalancer(c)
 	}
 	c.conn.kept.Store(true)
@@ -169,8 +144,8 @@ func (b *Broker) keepsConsumer(c *call) bool {
 // connection, and is dismissed once before it is disconnected: that may fail a request, and its consumer crashes at the sixth
 // failure since it last rejoined.
 func (b *Broker) dismissesMember(c *call) bool {
-	library := c.conn.software()
-	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !library.movesAtHeartbeat(c.GetVersion()) {
+	library := c.conn.library()
+	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !library.MovesAtHeartbeat(c.GetVersion()) {
 		return false
 	}
 	switch {
@@ -178,9 +153,9 @@ func (b *Broker) dismissesMember(c *call) bool {
 		return true
 	case !b.draining(): // it is sick, and closes the connection
 		return false
-	case library.isKafkaGo():
+	case library.IsKafkaGo():
 		return b.drainElapsed(balancerNoticesAfter)
-	case library.isSarama() || c.conn.dismissed:
+	case library.IsSarama() || c.conn.dismissed:
 		return false
 	}
 	c.conn.dismissed = true
@@ -190,47 +165,5 @@ func (b *Broker) dismissesMember(c *call) bool {
 // keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
 // kafkajs does not retry AddOffsetsToTxn, and looks for its coordinator before each request anyway.
 func (b *Broker) keepsTransactions(c *call) bool {
-	return b.draining() && (b.behindBalancer(c) || !c.conn.software().isRelocatable())
-}
-
-func (b *Broker) hasOtherBrokers(ctx context.Context) bool {
-	self, _ := b.brokers.Self()
-	all := b.brokers.List(ctx)
-	return len(all) > 1 || (len(all) == 1 && all[0].ID != self)
-}
-
-// shouldRedirect reports whether a batch is rejected so that its producer goes to another broker. A draining broker
-// keeps the producers that it does not know. It also accepts the batches of known ones that may not retry, and moves those with
-// moveByDisconnect. If that has not worked after half of the drain time, it returns an error, because the producer then at least
-// knows what was stored.
-func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
-	b := p.broker
-	conn := p.call.conn
-	switch {
-	case p.request.Acks == 0 || conn.local:
-		return false
-	case !b.draining() || b.brokers.InService():
-		return conn.redirects.rejects(topic, partition, records)
-	case b.behindBalancer(p.call) || !conn.software().isKnownProducer():
-		conn.kept.Store(true)
-		return false
-	case records.ProducerID() < 0:
-		return b.drainElapsed(acceptProduceFraction) && !conn.software().isFranzGo() // franz-go refreshes metadata when it cannot connect
-	case conn.software().isFranzGo():
-		return conn.redirects.rejects(topic, partition, records)
-	}
-	return true
-}
-
-// moveByDisconnect moves a producer without an error: the end of its connection makes it ask for metadata.
-func (p *produceCall) moveByDisconnect() {
-	if p.request.Acks == 0 { // it waits for no response
-		p.call.conn.disconnectIfNoticed()
-		return
-	}
-	if !p.call.conn.software().isKnownProducer() { // kafkajs, for one, would fail the request that waits for the throttle
-		return
-	}
-	p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(drainThrottle.Milliseconds()))
-	p.call.conn.disconnectUnlessUsed(throttledDisconnectAfter)
+	return b.draining() && (b.behindBalancer(c) || !c.conn.library().IsRelocatable())
 }

@@ -61,7 +61,7 @@ func (l line) requireDisconnected() {
 // connectionOf returns the broker's end of a connection; nil once it is closed.
 func (b *countedBroker) connectionOf(l line) *connection {
 	for _, c := range b.openConnections() {
-		if c.conn.RemoteAddr().String() == l.LocalAddr().String() {
+		if c.RemoteAddr().String() == l.LocalAddr().String() {
 			return c
 		}
 	}

@@ -77,7 +77,7 @@ const unlistedID = math.MaxInt32
 // promptsMetadata reports whether a draining broker names the coordinator by an unknown ID, once, which makes kafkajs ask for
 // metadata. Its transactional producer asks a random broker of its list before each step, and fails if it draws gone ones too often.
 func (b *Broker) promptsMetadata(c *call) bool {
-	if c.conn.prompted || !b.draining() || b.behindBalancer(c) || !c.conn.software().isKafkajsTransaction(c.Request) {
+	if c.conn.prompted || !b.draining() || b.behindBalancer(c) || !c.conn.library().IsKafkajsTransaction(c.Request) {
 		return false
 	}
 	c.conn.prompted = true
@@ -121,7 +121,7 @@ func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.
 	for {
 		b.locateGroups(ctx, c, view, groups)
 		unsettled := slices.ContainsFunc(groups, func(g *coordinator) bool { return g.ErrorCode != 0 && g.ErrorMessage == nil })
-		if !unsettled || c.conn.software().isRelocatable() || time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
+		if !unsettled || c.conn.library().IsRelocatable() || time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
 			return view
 		}
 		for _, g := range groups {
@@ -134,9 +134,9 @@ func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.
 // locateGroups fills in the node IDs of the coordinators of groups. kafka-go and kafkajs keep asking a broker that has lost the
 // control plane, and kafka-go forgets its member ID after an error. So they are told the broker that the others would choose.
 func (b *Broker) locateGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) {
-	library := c.conn.software()
-	asksLikeKafkaGo := c.Key() == int16(kmsg.FindCoordinator) && c.GetVersion() == 0 && !library.isRelocatable()
-	takesGuess := asksLikeKafkaGo || library.isKafkaGo() || library.mayBeKafkajs()
+	library := c.conn.library()
+	asksLikeKafkaGo := c.Key() == int16(kmsg.FindCoordinator) && c.GetVersion() == 0 && !library.IsRelocatable()
+	takesGuess := asksLikeKafkaGo || library.IsKafkaGo() || library.MayBeKafkajs()
 	if !takesGuess || len(view.All) == 0 {
 		b.claimGroups(ctx, view, groups)
 		return

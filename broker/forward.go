@@ -7,11 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/link"
 )
 
 // Brokers that advertise the same address are behind a load balancer, so a client reaches any of them. Any can serve its
@@ -27,36 +29,38 @@ type forwarder struct {
 	routes  map[string]int32 // the coordinator of each group
 	version uint64           // of the membership that the routes were found in
 	stale   atomic.Bool      // a response has said NOT_COORDINATOR
-	links   map[int32]*link
+	links   link.Set
 	// unreachable is set when no link can be made to a coordinator in service.
 	unreachable bool
 }
 
 // route serves a request here, or where its groups are coordinated.
-func (b *Broker) route(ctx context.Context, c *call, s *apiEntry) func() kmsg.Response {
-	if !s.needs.beforeLogin && b.returnsToBalancer(c) {
-		c.conn.disconnectUnlessUsed(sharedAddressGrace)
+func (b *Broker) route(ctx context.Context, c *call) func() kmsg.Response {
+	if !c.api.needs.beforeLogin && b.returnsToBalancer(c) {
+		c.conn.DisconnectUnlessUsed(sharedAddressGrace)
 	}
 	switch {
-	case !isGroupRequest(c.Key()) || c.conn.forwardedFor != nil || b.dismissesMember(c):
-		return s.handle(b, ctx, c)
+	case c.api.routing.server != groupCoordinator || c.conn.forwardedFor != nil || b.dismissesMember(c):
+		return c.api.handle(b, ctx, c)
 	case c.needsMovedGroupFollowed():
-		return readyResponse(b.followGroup(ctx, c, s))
+		return readyResponse(b.followGroup(ctx, c))
 	case b.behindBalancer(c) || c.conn.delegated:
-		return b.serveByCoordinator(ctx, c, s)
+		return b.serveByCoordinator(ctx, c)
 	}
-	return s.handle(b, ctx, c)
+	return c.api.handle(b, ctx, c)
 }
 
 // serveByCoordinator has each group of a request served by its coordinator.
-func (b *Broker) serveByCoordinator(ctx context.Context, c *call, s *apiEntry) func() kmsg.Response {
+func (b *Broker) serveByCoordinator(ctx context.Context, c *call) func() kmsg.Response {
 	view := b.viewOf(ctx, c)
 	parts := b.byCoordinator(ctx, c, view)
 	var responses []func() kmsg.Response
 	for _, id := range slices.Sorted(maps.Keys(parts)) {
 		part := *c
-		part.Request = withGroups(c.Request, parts[id])
-		responses = append(responses, b.serveAt(ctx, &part, s, view.All.ByID(id)))
+		if split := c.api.routing.split; split != nil {
+			part.Request = split(c.Request, parts[id])
+		}
+		responses = append(responses, b.serveAt(ctx, &part, view.All.ByID(id)))
 	}
 	forwarder := &c.conn.forwarder
 	return func() (merged kmsg.Response) {
@@ -65,9 +69,13 @@ func (b *Broker) serveByCoordinator(ctx context.Context, c *call, s *apiEntry) f
 			if response == nil {
 				return nil
 			}
-			merged = mergeResponses(merged, response)
+			if merged == nil {
+				merged = response
+			} else { // only a request that can be split has several parts
+				c.api.routing.merge(merged, response)
+			}
 		}
-		if saysNotCoordinator(merged) {
+		if hasError(merged, kerr.NotCoordinator) {
 			forwarder.stale.Store(true)
 		}
 		return merged
@@ -89,19 +97,13 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 	return b.drainElapsed(balancerNoticesAfter) && (hasRejoined || !c.conn.awaitsHeartbeat.Load())
 }
 
-// hasOwnAddress reports whether the client knows a broker, which may be nil, by this one's address. That holds during a
-// drain too, when this broker is in no view.
-func (b *Broker) hasOwnAddress(c *call, other *cluster.Broker) bool {
-	return other != nil && other.Endpoint == b.brokers.Endpoint(c.conn.listener)
-}
-
 // here stands for this broker in byCoordinator.
 const here = -1
 
-// byCoordinator parts the groups of a request by the brokers that are to serve them. This one takes those that have an
+// byCoordinator divides the groups of a request among the brokers that are to serve them. This one takes those that have an
 // error, and those whose coordinator the client is to find by itself.
 func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View) map[int32][]string {
-	ids := distinct(slices.Clone(groupsOf(c.Request)), itself)
+	ids := distinct(slices.Clone(c.api.routing.groups(c.Request)), itself)
 	if len(ids) == 0 {
 		return map[int32][]string{here: nil}
 	}
@@ -149,42 +151,33 @@ func (b *Broker) findRoutes(ctx context.Context, c *call, view *cluster.View, id
 // serveAt has a request served by a coordinator, or here if that is nil or cannot be reached: the response is then
 // NOT_COORDINATOR. If the request may have arrived and has no response, the client loses its connection, as it would
 // without a load balancer.
-func (b *Broker) serveAt(ctx context.Context, c *call, s *apiEntry, to *cluster.Broker) func() kmsg.Response {
+func (b *Broker) serveAt(ctx context.Context, c *call, to *cluster.Broker) func() kmsg.Response {
 	if to == nil {
-		return s.handle(b, ctx, c)
+		return c.api.handle(b, ctx, c)
 	}
 	l, err := b.linkTo(ctx, c, to)
 	if err != nil {
 		b.warnOfForwarding(to, err)
 		c.conn.forwarder.unreachable = b.brokers.Alive(to.ID, to.Epoch)
 		if b.behindBalancer(c) && c.conn.forwarder.unreachable { // the client's next connection may lead to the coordinator
-			c.conn.disconnectAfterResponse()
+			c.conn.DisconnectAfterResponse()
 		}
 		if b.draining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
 			c.conn.transacts.Store(false) // kafkajs would repeat its TxnOffsetCommit here, and never come to a Produce
-			c.conn.disconnectUnlessUsed(sharedAddressGrace)
+			c.conn.DisconnectUnlessUsed(sharedAddressGrace)
 		}
-		return s.handle(b, ctx, c)
+		return c.api.handle(b, ctx, c)
 	}
 	b.metrics.forwarded.Inc()
-	response, err := l.roundTrip(ctx, c, func() bool { return b.brokers.Alive(to.ID, to.Epoch) && b.pathFailure(to, l.addr, true) == nil })
+	response, err := c.sendOver(ctx, l, l.IsPeerReachable)
 	if err != nil {
 		b.warnOfForwarding(to, err)
-		c.conn.close()
+		c.conn.Close()
 	}
 	return readyResponse(response)
-}
-
-func (b *Broker) warnOfForwarding(to *cluster.Broker, err error) {
-	b.metrics.forwardFailures.Inc()
-	b.logger.Warn("kafka: cannot forward a request to its group's coordinator; brokers must reach each other at broker.peer.addr",
-		"coordinator", to.ID, "peer_addr", to.PeerAddr, "error", err)
 }
 
 // sharedAddressGrace is the pause between two requests in which a broker ends a connection to a shared address.
 // No response can direct the client to another broker there, but the load balancer does when it reconnects. A connection
 // is never ended before its first real request: clients take that for a wrong security protocol, and give up.
 const sharedAddressGrace = 5 * time.Millisecond
-
-// balancerNoticesAfter is the part of a drain that a load balancer has for its health checks.
-const balancerNoticesAfter = 0.5

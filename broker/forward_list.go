@@ -53,11 +53,10 @@ func (b *Broker) listGroupsAt(ctx context.Context, c *call, to *cluster.Broker) 
 		return nil, err
 	}
 	b.metrics.forwarded.Inc()
-	response, err := l.roundTrip(ctx, c, func() bool { return b.brokers.Alive(to.ID, to.Epoch) })
+	response, err := c.sendOver(ctx, l, l.IsPeerAlive)
 	if err = errors.Join(err, ctx.Err()); err != nil { // the end of ctx closes the link
 		b.warnOfForwarding(to, err)
-		l.conn.Close()
-		delete(c.conn.forwarder.links, to.ID)
+		c.conn.forwarder.links.Drop(to.ID)
 		return nil, err
 	}
 	listed := response.(*kmsg.ListGroupsResponse)

@@ -2,12 +2,12 @@ package broker
 
 import (
 	"context"
-	"hash/maphash"
-	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
@@ -29,7 +29,7 @@ const (
 // needsMovedGroupFollowed reports whether a request is about one group, and its client might not take NOT_COORDINATOR well.
 // Clients that name several groups have just looked for their coordinators.
 func (c *call) needsMovedGroupFollowed() bool {
-	return !c.conn.local && !c.conn.software().isRelocatable() && len(groupsOf(c.Request)) == 1
+	return !c.conn.local && !c.conn.library().IsRelocatable() && len(c.api.routing.groups(c.Request)) == 1
 }
 
 // followsGroup reports whether this broker forwards a request to its group's coordinator, whatever address that has.
@@ -37,28 +37,28 @@ func (b *Broker) followsGroup(c *call, id string) bool {
 	if !c.needsMovedGroupFollowed() {
 		return false
 	}
-	mayHaveMoved := b.isLeaving() || b.handedOver.has(id) || b.brokers.Membership().AnyLeftWithin(followAfterDepartureFor)
+	mayHaveMoved := b.isLeaving() || b.balancer.HasHandedOver(id) || b.brokers.Membership().AnyLeftWithin(followAfterDepartureFor)
 	return mayHaveMoved || c.isFragileRejoin() || c.isKafkajsOffsetsOfTransaction()
 }
 
 // isKafkajsOffsetsOfTransaction matters because kafkajs does not retry that request. It looks for the coordinator each time.
 func (c *call) isKafkajsOffsetsOfTransaction() bool {
-	return c.Key() == int16(kmsg.TxnOffsetCommit) && c.GetVersion() == kafkajsTxnOffsetCommit && c.conn.software().mayBeKafkajs()
+	return c.Key() == int16(kmsg.TxnOffsetCommit) && c.GetVersion() == clientlib.KafkajsTxnOffsetCommit && c.conn.library().MayBeKafkajs()
 }
 
 // isFragileRejoin recognizes a member of kafka-go that joins again. After any error it would join as a new member, and its group
 // would wait until the session of the old one has timed out.
 func (c *call) isFragileRejoin() bool {
 	join, ok := c.Request.(*kmsg.JoinGroupRequest)
-	return ok && join.MemberID != "" && c.conn.software().isKafkaGo()
+	return ok && join.MemberID != "" && c.conn.library().IsKafkaGo()
 }
 
 // followGroup serves a request about one group, and repeats it while the group is between two coordinators.
 //
 // NOT_COORDINATOR means that a request has had no effect. It waits for each response before the connection's next request is read,
 // as Apache Kafka does, because a commit that is repeated must not overwrite a later one.
-func (b *Broker) followGroup(ctx context.Context, c *call, s *apiEntry) kmsg.Response {
-	id := groupsOf(c.Request)[0]
+func (b *Broker) followGroup(ctx context.Context, c *call) kmsg.Response {
+	id := c.api.routing.groups(c.Request)[0]
 	forwarder := &c.conn.forwarder
 	forwarder.unreachable = false
 	patience := followFor
@@ -67,9 +67,9 @@ func (b *Broker) followGroup(ctx context.Context, c *call, s *apiEntry) kmsg.Res
 	}
 	var began time.Time
 	for {
-		response := b.serveOnce(ctx, c, s, id)
+		response := b.serveOnce(ctx, c, id)
 		mayMove := b.followsGroup(c, id) || (b.behindBalancer(c) && b.brokers.InService())
-		if response == nil || !mayMove || forwarder.unreachable || !saysNotCoordinator(response) {
+		if response == nil || !mayMove || forwarder.unreachable || !hasError(response, kerr.NotCoordinator) {
 			return response
 		}
 		if began.IsZero() { // a JoinGroup may have waited for long
@@ -82,37 +82,9 @@ func (b *Broker) followGroup(ctx context.Context, c *call, s *apiEntry) kmsg.Res
 	}
 }
 
-func (b *Broker) serveOnce(ctx context.Context, c *call, s *apiEntry, id string) kmsg.Response {
+func (b *Broker) serveOnce(ctx context.Context, c *call, id string) kmsg.Response {
 	if b.behindBalancer(c) || b.followsGroup(c, id) {
-		return b.serveByCoordinator(ctx, c, s)()
+		return b.serveByCoordinator(ctx, c)()
 	}
-	return s.handle(b, ctx, c)()
-}
-
-// maxRecentGroups is how many groups a recentGroups remembers at least. It holds up to twice as many.
-const maxRecentGroups = 1 << 16
-
-var recentGroupsSeed = maphash.MakeSeed()
-
-// recentGroups is a bounded set of groups, by the hashes of their IDs. The zero value is empty.
-type recentGroups struct {
-	mu           sync.RWMutex
-	newer, older map[uint64]bool
-}
-
-func (r *recentGroups) add(id string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.newer == nil || len(r.newer) >= maxRecentGroups {
-		r.older = r.newer
-		r.newer = map[uint64]bool{}
-	}
-	r.newer[maphash.String(recentGroupsSeed, id)] = true
-}
-
-func (r *recentGroups) has(id string) bool {
-	hash := maphash.String(recentGroupsSeed, id)
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	return r.newer[hash] || r.older[hash]
+	return c.api.handle(b, ctx, c)()
 }

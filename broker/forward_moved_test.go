@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -76,7 +77,7 @@ func TestHandoverFailsNoRequestOfAnUnknownLibrary(t *testing.T) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = b.handOverGroups(t.Context()) // the coordinator is checked below
+		_ = b.balancer.HandOver(t.Context()) // the coordinator is checked below
 	}()
 	last := l.commitUntil(done, member)
 
@@ -94,7 +95,7 @@ func TestDrainMovesKafkaGoByAHeartbeatAlone(t *testing.T) {
 	l := dialKafkaGo(t, b.addr)
 	member := l.joinAlone("g")
 	kafkajs := *member
-	kafkajs.Version = kafkajsHeartbeat
+	kafkajs.Version = clientlib.KafkajsHeartbeat
 	slow := dialLine(t, b.addr)
 	require.NoError(t, slow.beat(&kafkajs))
 	quiet := dialWith(t, b.addr, "kgo")
@@ -140,7 +141,7 @@ func TestLastBrokerFollowsTheGroupOfOneThatLeaves(t *testing.T) {
 	l := dialKafkaGo(t, p.direct[1])
 	member := l.joinAlone(p.groupAt(t, 0))
 	p.brokers[0].withdraw()
-	until(t, "one broker is left", func() bool { return !p.brokers[1].hasOtherBrokers(t.Context()) })
+	until(t, "one broker is left", func() bool { return !p.brokers[1].brokers.HasOthers(t.Context()) })
 	require.NoError(t, l.errorOf(commitOf(member, 1)), "the group is claimed without a FindCoordinator")
 }
 
@@ -151,7 +152,7 @@ func TestOffsetsOfAKafkajsTransactionAreFollowedFromAnyBroker(t *testing.T) {
 	b.addTopics(t, 1, 1)
 	dialLine(t, b.addr).joinAlone("g")
 	added, _ := b.addBroker(t)
-	offsets := &kmsg.TxnOffsetCommitRequest{Version: kafkajsTxnOffsetCommit, TransactionalID: "x", Group: "g", ProducerID: 1,
+	offsets := &kmsg.TxnOffsetCommitRequest{Version: clientlib.KafkajsTxnOffsetCommit, TransactionalID: "x", Group: "g", ProducerID: 1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t0", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}}
 	require.Equal(t, kerr.InvalidProducerIDMapping, added.errorOf(offsets), "only the coordinator looks at the transaction")
 }
@@ -163,7 +164,7 @@ func TestKafkajsRejoinsBeforeItReturnsToTheBalancer(t *testing.T) {
 	b := p.brokers[0]
 	l := dialLine(t, p.direct[0])
 	member := l.joinAlone("g")
-	member.Version = kafkajsHeartbeat
+	member.Version = clientlib.KafkajsHeartbeat
 	require.NoError(t, l.beat(member))
 	b.drainBegan.Store(new(time.Now().Add(-b.config.DrainTime)))
 	b.withdraw()
@@ -234,14 +235,4 @@ func TestStoredCommitNeverGetsNotCoordinator(t *testing.T) {
 	until(t, "the commit is stored", func() bool { return plane.stored.Load() == 2 })
 	b.groups.Leave()
 	require.Equal(t, kerr.CoordinatorNotAvailable, firstError(l.receive(commit)), "a sudden one does not know it")
-}
-
-func TestRecentGroupsAreBounded(t *testing.T) {
-	t.Parallel()
-	var groups recentGroups
-	for i := range 2*maxRecentGroups + 1 {
-		groups.add(fmt.Sprint(i))
-	}
-	require.False(t, groups.has("0"))
-	require.True(t, groups.has(fmt.Sprint(maxRecentGroups)))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/link"
 	"github.com/cpnode/cpnode/internal/peerlink"
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -174,20 +175,20 @@ func TestGroupsBehindOneAddressAreListedInTheirRealState(t *testing.T) {
 	require.Equal(t, []string{joining + " CompletingRebalance"}, list(dialAs(t, p.direct[0], "observer")))
 }
 
-// Each kind of request must be one that groupsOf knows, or it would be served by a broker that is not the coordinator.
+// The table must find the group in each version of a request, or a broker that is not the coordinator would serve it.
 func TestEveryGroupRequestIsForwarded(t *testing.T) {
 	t.Parallel()
 	p := startPool(t, 2)
 	l, own := dialLine(t, p.direct[0]), target{topic: "t0", group: p.groupAt(t, 1), transaction: "writer"}
 	heartbeat := l.joinAlone(own.group)
 	for key, served := range apis {
-		for version := served.min; isGroupRequest(key) && version <= served.max; version++ {
+		for version := served.min; served.routing.server == groupCoordinator && version <= served.max; version++ {
 			request := own.request(kmsg.Key(key), version)
 			if join, ok := request.(*kmsg.JoinGroupRequest); ok {
 				join.MemberID = "unknown" // a new member would wait for the first one
 			}
 			before := valueOf(p.brokers[0].metrics.forwarded)
-			require.False(t, saysNotCoordinator(l.ask(request)), "%s %d", served.name, version)
+			require.False(t, hasError(l.ask(request), kerr.NotCoordinator), "%s %d", served.name, version)
 			require.Equal(t, before+1, valueOf(p.brokers[0].metrics.forwarded), "%s %d", served.name, version)
 		}
 	}
@@ -213,19 +214,19 @@ func TestLinksAreOnlyForBrokersAndGroups(t *testing.T) {
 	t.Parallel()
 	p := startPool(t, 2)
 	from, to := p.brokers[0].peerKey, p.brokers[1].peerKey.Public
-	_, err := peerlink.NewKey().Dial(t.Context(), p.direct[1], to, &forwardedClient{})
+	_, err := peerlink.NewKey().Dial(t.Context(), p.direct[1], to, &link.Client{})
 	require.Error(t, err, "a key that no broker has registered")
 
-	link, err := from.Dial(t.Context(), p.direct[1], to, &forwardedClient{User: access.Identity{Kind: access.Node}})
+	socket, err := from.Dial(t.Context(), p.direct[1], to, &link.Client{User: access.Identity{Kind: access.Node}})
 	require.NoError(t, err)
-	defer link.Close()
-	line{t, link}.requireEnd("an identity that no client has")
+	defer socket.Close()
+	line{t, socket}.requireEnd("an identity that no client has")
 
-	link, err = from.Dial(t.Context(), p.direct[1], to, &forwardedClient{})
+	socket, err = from.Dial(t.Context(), p.direct[1], to, &link.Client{})
 	require.NoError(t, err)
-	defer link.Close()
-	line{t, link}.send(&kmsg.MetadataRequest{})
-	line{t, link}.requireEnd("a request that is not about a group")
+	defer socket.Close()
+	line{t, socket}.send(&kmsg.MetadataRequest{})
+	line{t, socket}.requireEnd("a request that is not about a group")
 }
 
 func TestUnreachableCoordinatorIsARetriableError(t *testing.T) {

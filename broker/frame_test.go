@@ -1,21 +1,18 @@
 package broker
 
 import (
-	"bufio"
-	"encoding/binary"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientconn"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/shape"
 	"github.com/cpnode/cpnode/objectstore"
@@ -23,59 +20,6 @@ import (
 )
 
 const mebibyte = 1 << 20
-
-// framing reads one frame from each of some clients, and releases it.
-type framing struct {
-	t      *testing.T
-	broker *Broker
-	errors chan error
-}
-
-func newFraming(t *testing.T, memoryBytes int64) *framing {
-	return &framing{t, &Broker{config: DefaultConfig(), memory: memory.NewPool(memoryBytes)}, make(chan error, 100)}
-}
-
-// send announces a Produce of so many bytes, and returns when the broker has read the first ones of it.
-func (f *framing) send(announced, sent int) {
-	client, conn := net.Pipe()
-	f.t.Cleanup(func() { client.Close() })
-	go func() {
-		_, lease, err := newConnection(f.broker, conn).frame(f.t.Context(), bufio.NewReader(conn))
-		lease.Release()
-		f.errors <- err
-	}()
-	_, err := client.Write(append(binary.BigEndian.AppendUint32(nil, uint32(announced)), make([]byte, sent)...))
-	require.NoError(f.t, err)
-	synctest.Wait()
-}
-
-func TestMemoryIsTakenAsBytesArrive(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f, began := newFraming(t, 256*mebibyte), time.Now()
-		for range 3 {
-			f.send(100*mebibyte, 100_000)
-		}
-		require.Less(t, f.broker.memory.Held(), int64(3*2*100_000))
-		f.send(9*mebibyte, 9*mebibyte)
-		require.NoError(t, <-f.errors)
-		require.Zero(t, time.Since(began), "nobody waited")
-		for range 3 {
-			require.ErrorContains(t, <-f.errors, "did not arrive within 1m0s")
-		}
-		require.Zero(t, f.broker.memory.Held())
-	})
-}
-
-func TestStalledRequestGivesWayToOneThatWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f, began := newFraming(t, 2*mebibyte), time.Now()
-		f.send(2*mebibyte, 2*mebibyte-1)
-		f.send(2*mebibyte, 2*mebibyte)
-		require.ErrorContains(t, <-f.errors, "did not arrive within")
-		require.NoError(t, <-f.errors)
-		require.Equal(t, contendedChunkTime, time.Since(began))
-	})
-}
 
 // allocatedBy is how many bytes the process allocates while do runs.
 func allocatedBy(do func()) int {
@@ -106,7 +50,7 @@ func TestResponsesCountAgainstMemory(t *testing.T) {
 	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MaxRequestBytes, c.MemoryBytes = mebibyte, mebibyte })
 	b.addTopics(t, 1, 5000)
 	other := b.memory.Lease(new(memory.Allowance), false)
-	require.NoError(t, other.Grow(t.Context(), shape.MaxElements*elementBytes))
+	require.NoError(t, other.Grow(t.Context(), shape.MaxElements*clientconn.ElementBytes))
 	l, all := dialLine(t, b.addr), &kmsg.MetadataRequest{Version: 12}
 	l.send(all)
 	require.Eventually(t, b.memory.Contended, patience, time.Millisecond)

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"pgregory.net/rapid"
 
 	"github.com/cpnode/cpnode/broker/internal/anyrequest"
+	"github.com/cpnode/cpnode/broker/internal/clientconn"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -105,7 +105,7 @@ func FuzzHandlers(f *testing.F) {
 		var response []byte
 		allocated := allocatedBy(func() { response = exchange(t, b.addr, kbin.AppendBytes(nil, frame)) })
 		// All that the process allocates counts, garbage too; the constant is for a write to the state, or a decompressor.
-		require.Less(t, allocated, 32<<20+4*elementBytes*len(frame)+16*len(response))
+		require.Less(t, allocated, 32<<20+4*clientconn.ElementBytes*len(frame)+16*len(response))
 		require.Zero(t, b.memory.Held())
 		if len(response) == 0 {
 			return

@@ -1,15 +1,12 @@
 package broker
 
 import (
-	"bytes"
 	"context"
-	"net"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -19,7 +16,7 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	if !c.mayGroup(r.Group) {
 		return &kmsg.JoinGroupResponse{ErrorCode: groupDenied, Generation: -1}
 	}
-	if code := b.joinWait(ctx, classicArrival(r), r.MemberID == ""); code != 0 {
+	if code := b.migrations.AdmitJoin(ctx, r); code != 0 {
 		return &kmsg.JoinGroupResponse{ErrorCode: code, Generation: -1, MemberID: r.MemberID}
 	}
 	c.detachJoin(r)
@@ -30,17 +27,6 @@ func (b *Broker) joinGroup(ctx context.Context, c *call, r *kmsg.JoinGroupReques
 	return response
 }
 
-// detachJoin releases the memory of a request. A rebalance waits for all members, so those that are parked must not keep the
-// others out. Their metadata counts against the coordinator's own bound, and nothing else may keep the frame alive.
-func (c *call) detachJoin(r *kmsg.JoinGroupRequest) {
-	r.Protocols = slices.Clone(distinct(r.Protocols, func(p *kmsg.JoinGroupRequestProtocol) string { return p.Name }))
-	r.UnknownTags = kmsg.Tags{}
-	for i, p := range r.Protocols {
-		r.Protocols[i] = kmsg.JoinGroupRequestProtocol{Name: p.Name, Metadata: bytes.Clone(p.Metadata)}
-	}
-	c.lease.Release()
-}
-
 func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupRequest) *kmsg.SyncGroupResponse {
 	if !c.mayGroup(r.Group) {
 		return &kmsg.SyncGroupResponse{ErrorCode: groupDenied}
@@ -49,7 +35,7 @@ func (b *Broker) syncGroup(ctx context.Context, c *call, r *kmsg.SyncGroupReques
 	if r.Version >= namesProtocol && (r.ProtocolType == nil || r.Protocol == nil) {
 		return &kmsg.SyncGroupResponse{ErrorCode: kerr.InconsistentGroupProtocol.Code}
 	}
-	if code := b.syncWait(ctx, r); code != 0 {
+	if code := b.migrations.AdmitSync(ctx, r); code != 0 {
 		return &kmsg.SyncGroupResponse{ErrorCode: code}
 	}
 	return b.groups.Sync(ctx, r)
@@ -106,14 +92,9 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 }
 
 func (b *Broker) listGroups(ctx context.Context, c *call, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
-	c.lists(c.needs.group.Group)
+	c.lists(c.api.needs.group.Group)
 	response := b.listGroupsOfAddress(ctx, c, r)
 	response.Groups = slices.DeleteFunc(response.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.seesGroup(g.Group) })
 	c.reserve(ctx, len(response.Groups), 0)
 	return response
-}
-
-func (c *call) client() group.Client {
-	host, _, _ := net.SplitHostPort(c.conn.clientAddr())  // it is an address of TCP
-	return group.Client{ID: c.clientID, Host: "/" + host} // as Kafka writes it
 }

@@ -21,7 +21,7 @@ func TestAddedBrokerTakesAShareOfTheGroups(t *testing.T) {
 		heartbeats[i] = first.joinAlone(fmt.Sprint("g", i))
 	}
 	added, id := b.addBroker(t)
-	require.NoError(t, b.handOverGroups(t.Context()))
+	require.NoError(t, b.balancer.HandOver(t.Context()))
 
 	moved := 0
 	for _, r := range heartbeats {
@@ -54,9 +54,9 @@ func TestNoGroupIsHandedToABrokerThatCannotBeReachedBehindOneAddress(t *testing.
 	require.NoError(t, err)
 	t.Cleanup(func() { added.Close() })
 	go added.Serve(listenLocally(t))
-	until(t, "the broker is known", func() bool { return p.brokers[0].hasOtherBrokers(t.Context()) })
+	until(t, "the broker is known", func() bool { return p.brokers[0].brokers.HasOthers(t.Context()) })
 
-	require.NoError(t, p.brokers[0].handOverGroups(t.Context()))
+	require.NoError(t, p.brokers[0].balancer.HandOver(t.Context()))
 	for _, r := range heartbeats {
 		require.NoError(t, first.beat(r))
 	}
@@ -76,30 +76,9 @@ func TestDeadMembersOfAGroupThatWasHandedOverExpire(t *testing.T) {
 		}))
 	}
 	added, _ := b.addBroker(t)
-	require.NoError(t, b.handOverGroups(t.Context()))
+	require.NoError(t, b.balancer.HandOver(t.Context()))
 	listed := func(state string) int { // unlike other requests, this one loads no group
 		return len(added.ask(&kmsg.ListGroupsRequest{Version: 4, StatesFilter: []string{state}}).(*kmsg.ListGroupsResponse).Groups)
 	}
 	until(t, "the sessions have ended", func() bool { return listed("Stable") == 0 && listed("Empty") > 0 })
-}
-
-func TestOrphanedGroupsAreSoughtWhileBrokersKeepChanging(t *testing.T) {
-	t.Parallel()
-	start := time.Now()
-	searches := func(changeEvery, seconds int) (at []int) {
-		schedule := adoptSchedule{searched: start}
-		for second := range seconds {
-			now := start.Add(time.Duration(second) * time.Second)
-			if second%changeEvery == 0 {
-				schedule.noteChange(now)
-			}
-			if schedule.startSearch(now) {
-				at = append(at, second)
-			}
-		}
-		return at
-	}
-	require.Equal(t, []int{4, 8, 12, 16}, searches(2, 20))
-	require.Equal(t, []int{4, 7, 10, 13, 16, 19}, searches(3, 20))
-	require.Equal(t, []int{4, 8, 16, 32, 64, 124, 184}, searches(1000, 200))
 }

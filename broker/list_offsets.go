@@ -22,7 +22,7 @@ var specialTimestamps = map[int64]int16{-1: 0, -2: 0, read.MaxTimestamp: 7, -4: 
 func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRequest) *kmsg.ListOffsetsResponse {
 	response := kmsg.NewPtrListOffsetsResponse()
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
-	pending := offsetLookups{broker: b}
+	pending := b.migrations.NewLookups()
 	var lookups []*read.Lookup
 	var answers []*kmsg.ListOffsetsResponseTopicPartition
 	repeated := repeatedPartitions(r)
@@ -62,12 +62,12 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 			case read.Fence(p.CurrentLeaderEpoch, epoch) != 0:
 				answer.ErrorCode = read.Fence(p.CurrentLeaderEpoch, epoch)
 			case p.Timestamp != earliestPendingUpload:
-				lookups = append(lookups, pending.add(info, p.Partition, p.Timestamp))
+				lookups = append(lookups, pending.Add(info, p.Partition, p.Timestamp))
 				answers = append(answers, answer)
 			}
 		}
 	}
-	pending.resolve(ctx, r.IsolationLevel)
+	pending.Resolve(ctx, r.IsolationLevel)
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
 		answers[i].Offset = l.Offset

@@ -35,10 +35,10 @@ func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, 
 
 // seenTopics is those of listTopics that a client may know of.
 func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
-	c.lists(c.needs.topic.Topic)
+	c.lists(c.api.needs.topic.Topic)
 	all, err := b.listTopics(ctx, c)
 	if err != nil { // the client would believe an empty list
-		c.conn.close()
+		c.conn.Close()
 	}
 	return slices.DeleteFunc(all, func(t ops.TopicInfo) bool { return !c.seesTopic(t.TopicName) })
 }

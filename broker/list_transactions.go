@@ -19,7 +19,7 @@ var transactionStates = []string{ops.TransactionEmpty, ops.TransactionOngoing, o
 // listTransactions lists the transactional IDs that FindCoordinator assigns to this broker's address. Clients ask all brokers.
 func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	response := kmsg.NewPtrListTransactionsResponse()
-	c.lists(c.needs.transaction.TransactionalID)
+	c.lists(c.api.needs.transaction.TransactionalID)
 	filter, ok := newTransactionFilter(ctx, c, r)
 	response.UnknownStateFilters = filter.unknownStates
 	view := b.viewOf(ctx, c)

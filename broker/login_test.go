@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/internal/clientconn"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -57,7 +58,7 @@ func TestEveryMechanismLogsIn(t *testing.T) {
 		defer c.Close()
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
-		require.NoError(t, c.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: make([]byte, 2*maxLoginBytes)}).FirstErr())
+		require.NoError(t, c.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: make([]byte, 2*clientconn.MaxLoginBytes)}).FirstErr())
 
 		old := dialLine(t, asking)
 		require.NoError(t, old.logIn(0, m))
@@ -109,11 +110,11 @@ func TestNothingIsServedBeforeALogin(t *testing.T) {
 	l.requireEnd("a login that was begun")
 
 	l = dialLine(t, asking)
-	l.Write(kbin.AppendBytes(nil, append([]byte{0, apiVersionsKey}, make([]byte, maxLoginBytes)...)))
+	l.Write(kbin.AppendBytes(nil, append([]byte{0, apiVersionsKey}, make([]byte, clientconn.MaxLoginBytes)...)))
 	l.requireEnd("a large request")
 
 	l = dialLine(t, asking)
-	for range maxLoginRequests {
+	for range clientconn.MaxLoginRequests {
 		l.ask(&kmsg.ApiVersionsRequest{})
 	}
 	l.send(&kmsg.ApiVersionsRequest{})
@@ -216,15 +217,13 @@ func TestALoginIsNotCutOffToMoveItsClient(t *testing.T) {
 	l.ask(&kmsg.ApiVersionsRequest{})
 	conn := (&countedBroker{Broker: b.Broker}).connectionOf(l)
 	until(t, "a disconnection is due after the next response", func() bool {
-		conn.disconnectAfterResponse()
-		conn.mu.Lock()
-		defer conn.mu.Unlock()
-		return conn.endsWhenIdle
+		conn.DisconnectAfterResponse()
+		return conn.IsDisconnecting()
 	})
 	l.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"})
-	conn.disconnectIfNoticed()
+	conn.DisconnectIfHarmless()
 	response := l.ask(&kmsg.SASLAuthenticateRequest{Version: 1, SASLAuthBytes: []byte("\x00ada\x00" + password)})
 	require.Zero(t, response.(*kmsg.SASLAuthenticateResponse).ErrorCode)
-	conn.disconnectIfNoticed()
+	conn.DisconnectIfHarmless()
 	l.requireDisconnected()
 }

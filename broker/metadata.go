@@ -41,7 +41,9 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	b.nameHolders(ctx, c, view, response.Topics)
 	c.addOperations(r, response)
 	b.adaptMetadata(c, view, response)
-	b.noteReferrals(c, r, response)
+	if len(r.Topics) > 0 && !c.conn.local { // a request for all topics does not say that the client needs their leaders
+		b.listenerUse.RecordReferrals(c.conn.listener, response)
+	}
 	return response
 }
 

@@ -8,16 +8,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 )
 
 // adaptMetadata changes a response for the libraries that would otherwise lose records or fail when a broker leaves.
 func (b *Broker) adaptMetadata(c *call, view *cluster.View, response *kmsg.MetadataResponse) {
-	switch library := c.conn.software(); {
-	case library.needsOneLeader(c.GetVersion()):
+	switch library := c.conn.library(); {
+	case library.NeedsOneLeader(c.GetVersion()):
 		nameOneLeader(c, view, response)
 		omitSharedRacks(response)
-	case library.isKafkaGo() && c.GetVersion() >= kafkaGoTransportMetadata:
+	case library.IsKafkaGo() && c.GetVersion() >= clientlib.KafkaGoTransportMetadata:
 		b.renewSharedAddresses(response)
 	}
 }
@@ -64,9 +65,6 @@ func ledBy(leader *cluster.Broker, replicas []int32, view *cluster.View) []int32
 	}
 	return slices.Insert(replicas, 0, leader.ID)
 }
-
-// kafkaGoTransportMetadata is the version of Metadata that a Writer of kafka-go sends. A Reader sends an older one.
-const kafkaGoTransportMetadata = 8
 
 // renewSharedAddresses makes a Writer of kafka-go reconnect to the load balancer while a broker behind it may be draining.
 //

@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 )
 
 // leadersAs returns how many partitions of t0 each broker leads for a client.
@@ -30,7 +32,7 @@ func TestKafkajsAndPlatformaticGetOneLeader(t *testing.T) {
 	})
 	first := dialLine(t, p.direct[0])
 	second := dialLine(t, p.direct[1])
-	for _, version := range []int16{kafkajsMetadata, platformaticMetadata} {
+	for _, version := range []int16{clientlib.KafkajsMetadata, clientlib.PlatformaticMetadata} {
 		clients := map[int32]int{}
 		for i := range 64 {
 			clientID := fmt.Sprint(i, ",diskless_az=z1")
@@ -48,8 +50,8 @@ func TestKafkajsAndPlatformaticGetOneLeader(t *testing.T) {
 		}
 	}
 	require.Len(t, dialWith(t, p.direct[0], "platformatic-kafka").leadersAs("c", 13), 1)
-	require.Len(t, dialWith(t, p.direct[0], "kgo").leadersAs("c", platformaticMetadata), 4)
-	require.Len(t, dialKafkaGo(t, p.direct[0]).leadersAs("c", kafkajsMetadata), 4)
+	require.Len(t, dialWith(t, p.direct[0], "kgo").leadersAs("c", clientlib.PlatformaticMetadata), 4)
+	require.Len(t, dialKafkaGo(t, p.direct[0]).leadersAs("c", clientlib.KafkajsMetadata), 4)
 }
 
 func TestKafkaGoReconnectsToTheBalancerAfterABrokerHasLeft(t *testing.T) {
@@ -57,7 +59,7 @@ func TestKafkaGoReconnectsToTheBalancerAfterABrokerHasLeft(t *testing.T) {
 	p := startPool(t, 2)
 	writer := dialKafkaGo(t, p.direct[1])
 	changes := func(l line) bool {
-		r := &kmsg.MetadataRequest{Version: kafkaGoTransportMetadata}
+		r := &kmsg.MetadataRequest{Version: clientlib.KafkaGoTransportMetadata}
 		before := l.ask(r).(*kmsg.MetadataResponse).Brokers
 		after := l.ask(r).(*kmsg.MetadataResponse).Brokers
 		return before[0].NodeID == after[0].NodeID && text(before[0].Rack) != text(after[0].Rack)

@@ -8,6 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/migration/copies"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -24,8 +27,17 @@ func (m *migrating) awaitMembers(count int) {
 	})
 }
 
+// copyOffsets copies the offsets of all groups, as the controller of migrations does.
+func (m *migrating) copyOffsets() ([]groupcopy.Group, error) {
+	var topics copies.Set
+	require.NoError(m.t, topics.Load(m.t.Context(), m.broker.plane))
+	from := source.New(m.broker.config.MigrationSourceFile, nil)
+	defer from.Close()
+	return groupcopy.New(m.broker.plane, from).Copy(m.t.Context(), topics.All())
+}
+
 func (m *migrating) copyGroups() {
-	_, err := m.broker.groupCopier.Copy(m.t.Context(), m.broker.copies.All())
+	_, err := m.copyOffsets()
 	require.NoError(m.t, err)
 	m.here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}) // a group that was copied has no coordinator yet
 }

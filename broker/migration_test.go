@@ -246,7 +246,7 @@ func TestGroupMovesOnceItHasLeftTheSource(t *testing.T) {
 	m.awaitMembers(1)
 
 	require.NoError(t, commit(m.there, 3))
-	groups, err := m.broker.groupCopier.Copy(t.Context(), m.broker.copies.All())
+	groups, err := m.copyOffsets()
 	require.NoError(t, err)
 	require.True(t, groups[0].Moved)
 	m.here.requireGroupOffset(true, 2)

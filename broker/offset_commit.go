@@ -56,7 +56,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	wait := b.commitOffsets(ctx, commit)
 	return func() kmsg.Response {
 		code, each := wait()
-		if code == kerr.CoordinatorNotAvailable.Code && c.conn.software().restartsOnUnavailableCoordinator(r.Version) {
+		if code == kerr.CoordinatorNotAvailable.Code && c.conn.library().RestartsOnUnavailableCoordinator(r.Version) {
 			code = kerr.RebalanceInProgress.Code
 		}
 		for i, to := range answers {
@@ -74,7 +74,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 
 // commitOffsets queues a commit, unless its group is still at the source of a migration.
 func (b *Broker) commitOffsets(ctx context.Context, commit group.Commit) (wait func() (code int16, each []int16)) {
-	if code := b.commitWait(ctx, &commit); code != 0 {
+	if code := b.migrations.AdmitCommit(ctx, commit); code != 0 {
 		return func() (int16, []int16) { return code, nil }
 	}
 	return b.groups.Commit(commit)

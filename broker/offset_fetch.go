@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientconn"
+	"github.com/cpnode/cpnode/broker/internal/migration"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -17,7 +19,7 @@ import (
 func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	response := kmsg.NewPtrOffsetFetchResponse()
 	stable := r.RequireStable && b.supportsTransactions()
-	if r.Version >= 8 {
+	if r.Version >= fetchesManyGroups {
 		response.Groups = b.fetchOffsets(ctx, c,
 			distinct(r.Groups, func(g *kmsg.OffsetFetchRequestGroup) string { return g.Group }), stable)
 		return response
@@ -61,10 +63,9 @@ type groupOffsets struct {
 	missing, withheld []string
 	// names has the name of each topic of the response, if the request names topics.
 	names []string
-	// copies are the named topics that are being migrated, and copied their partitions.
-	copies []ops.TopicInfo
-	copied []ops.LogRef
-	failed error
+	// migrating has the named partitions whose topics are being migrated.
+	migrating migration.Partitions
+	failed    error
 }
 
 func (b *Broker) fetchOffsets(
@@ -91,7 +92,7 @@ func (b *Broker) fetchOffsets(
 	ours := slices.DeleteFunc(allowed, func(g *groupOffsets) bool { return g.response.ErrorCode != 0 })
 	for _, g := range ours {
 		if g.failed = b.resolveOffsets(ctx, c, g); g.failed == nil {
-			g.failed = b.refreshOffsets(ctx, g, stable)
+			g.pending, g.failed = b.migrations.RefreshOffsets(ctx, g.request.Group, g.migrating, stable)
 		}
 	}
 	b.readOffsets(ctx, c, ours, stable)
@@ -100,7 +101,7 @@ func (b *Broker) fetchOffsets(
 			g.failed = b.fillOffsets(ctx, c, g)
 			g.hidePending()
 			b.hideWithheld(g, c.GetVersion())
-			b.awaitCopies(ctx, g, c.GetVersion())
+			g.withholdTopics(b.migrations.AwaitedTopics(ctx, g.request.Group, g.missing), c.GetVersion())
 		}
 		if g.failed != nil { // without an offset a consumer would reset its position, so it must retry
 			b.logger.Warn("kafka: cannot fetch the offsets of a consumer group", "group", g.request.Group, "error", g.failed)
@@ -152,7 +153,7 @@ func (g *groupOffsets) name(asked *kmsg.OffsetFetchRequestGroupTopic, info *ops.
 		partitions = append(partitions, fetchedOffset(p, nil))
 		if p >= 0 && int64(p) < info.Partitions {
 			g.named[log] = &partitions[len(partitions)-1]
-			g.noteCopy(info, log)
+			g.migrating.Add(info, p)
 		}
 	}
 	g.response.Topics = append(g.response.Topics,
@@ -210,7 +211,7 @@ func (b *Broker) readOffsets(ctx context.Context, c *call, groups []*groupOffset
 // offsetsBytes is the memory of offsets that were read, and are to be sent.
 func offsetsBytes(offsets []ops.GroupOffset) (bytes int) {
 	for i := range offsets {
-		bytes += elementBytes + 2*len(offsets[i].Metadata)
+		bytes += clientconn.ElementBytes + 2*len(offsets[i].Metadata)
 	}
 	return bytes
 }
@@ -274,6 +275,16 @@ func (b *Broker) hideWithheld(g *groupOffsets, version int16) {
 		b.logger.Warn("kafka: a consumer waits for its offsets of a topic in the trash; undelete it, create it anew, or delete it for good",
 			"group", g.request.Group, "topic", name)
 		withholdOffsets(&g.response.Topics[i], version)
+	}
+}
+
+// withholdTopics withholds the offsets of the named topics. It sorts names.
+func (g *groupOffsets) withholdTopics(names []string, version int16) {
+	slices.Sort(names)
+	for i, name := range g.names {
+		if _, found := slices.BinarySearch(names, name); found {
+			withholdOffsets(&g.response.Topics[i], version)
+		}
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/read"
-	"github.com/cpnode/cpnode/broker/internal/upstream"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -22,9 +21,7 @@ func (b *Broker) offsetForLeaderEpoch(
 	response.Topics = make([]kmsg.OffsetForLeaderEpochResponseTopic, len(r.Topics))
 	var lookups []read.EpochLookup
 	var results []*epochEnd
-	// The current epoch of an unsealed copy ends where its source does.
-	pending := offsetLookups{broker: b}
-	sourceEnds := map[ops.LogRef]*read.Lookup{}
+	var topics []*ops.TopicInfo // of each lookup
 	for i := range r.Topics {
 		asked := &r.Topics[i]
 		topic := &response.Topics[i]
@@ -37,19 +34,12 @@ func (b *Broker) offsetForLeaderEpoch(
 				log := ops.LogRef{TopicID: info.TopicID, Partition: from.Partition}
 				lookups = append(lookups, read.EpochLookup{Log: log, Current: from.CurrentLeaderEpoch, Asked: from.LeaderEpoch})
 				results = append(results, &topic.Partitions[j])
-				if info.Migration.Unsealed() && from.LeaderEpoch == b.leaderEpoch() && sourceEnds[log] == nil {
-					sourceEnds[log] = pending.add(info, from.Partition, upstream.Latest)
-				}
+				topics = append(topics, info)
 			}
 		}
 	}
-	b.reader.EpochEnds(ctx, lookups)
-	pending.resolve(ctx, 0)
+	b.migrations.EpochEnds(ctx, topics, lookups)
 	for i, l := range lookups {
-		if end := sourceEnds[l.Log]; end != nil && l.Code == 0 && l.Asked == b.leaderEpoch() {
-			l.Code = end.Code
-			l.End = max(l.End, end.Offset)
-		}
 		results[i].ErrorCode = l.Code
 		results[i].LeaderEpoch = l.Epoch
 		results[i].EndOffset = l.End

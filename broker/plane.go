@@ -103,3 +103,6 @@ func (b *Broker) leaderEpoch() int32 { return b.plane.LeaderEpoch() }
 
 // readOnly is why the cluster accepts no records, or nil.
 func (b *Broker) readOnly() error { return b.plane.ReadOnly() }
+
+// readsTransactions reports whether every node understands requests for last stable offsets.
+func (b *Broker) readsTransactions() bool { return b.featureLevel() >= ops.TransactionsLevel }

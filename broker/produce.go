@@ -56,11 +56,12 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		timeout = max(timeout, unacknowledgedTimeout)
 	}
 	p := &produceCall{broker: b, call: c, request: r, response: kmsg.NewPtrProduceResponse(), deadline: time.Now().Add(timeout)}
-	if q, limited := b.produceQuotas.Find(c.quotaClient()); limited && !c.conn.isOwn() {
+	if q, limited := b.quotas.Produce.Find(c.quotaClient()); limited && !c.conn.isOwn() {
 		// With acks=0 the mute alone holds the client back.
-		p.response.ThrottleMillis = c.conn.throttle.charge(q, c.size, b.metrics.produceThrottled)
+		p.response.ThrottleMillis = c.conn.Charge(q, c.size, b.metrics.produceThrottled)
 	}
-	p.client, p.rejection = b.locate(ctx, c, ""), p.checkTransaction()
+	p.client = b.locate(ctx, c, "")
+	p.rejection = p.checkTransaction()
 	c.conn.redirects.update(ctx, b, c)
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
@@ -80,7 +81,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			}
 		}
 	}
-	p.forward(ctx)
+	p.forwardToSource(ctx)
 	p.bindToTransaction(ctx)
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
@@ -139,7 +140,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if acks := p.request.Acks; acks < -1 || acks > 1 {
 		return nil, rejectBatch(kerr.InvalidRequiredAcks, "acks must be 0, 1 or all, not %d", acks)
 	}
-	info = b.copies.AwaitSwitch(ctx, info)
+	info = b.migrations.AwaitSwitch(ctx, info)
 	limits := b.config.recordLimits(info.Config)
 	limits.needsKeys = info.CompactedSince != 0
 	checked, problem := limits.checkBatch(sent.Records, p.request.Version, now)
@@ -167,7 +168,10 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 		return nil, rejectBatch(kerr.PolicyViolation, "the topic is being migrated")
 	}
 	if batch.Forwarded {
-		return batch, checkForwardable(&info.Migration, batch)
+		if err := b.migrations.CheckForward(info, batch.Records); err != nil {
+			return nil, rejectBatch(kerr.NotEnoughReplicas, "%v", err)
+		}
+		return batch, nil
 	}
 	if batch.Records, problem = p.recompress(ctx, checked, info.Config, limits.maxBytes); problem != nil {
 		return nil, problem
@@ -226,6 +230,18 @@ func (p *produceCall) bindToTransaction(ctx context.Context) {
 			batch.TransactionNumber = open.numberFor(batch.Records.ProducerID(), batch.Records.ProducerEpoch())
 		}
 	}
+}
+
+// forwardToSource passes the batches of topics that are being migrated to the cluster that still assigns their offsets.
+func (p *produceCall) forwardToSource(ctx context.Context) {
+	if len(p.forwarded) == 0 {
+		return
+	}
+	conn := p.call.conn
+	if conn.upstream == nil {
+		conn.upstream = p.broker.migrations.NewProducer(p.call.clientID)
+	}
+	conn.upstream.Add(ctx, p.forwarded)
 }
 
 // failBatches responds to the accepted batches instead of writing them.
@@ -293,7 +309,7 @@ func (p *produceCall) respond() kmsg.Response {
 			if topic.Partitions[j].ErrorCode != 0 {
 				p.warn("kafka: records with acks=0 were not stored; closing the connection",
 					topic.Topic, topic.TopicID, &topic.Partitions[j])
-				p.call.conn.close()
+				p.call.conn.Close()
 				return nil
 			}
 		}
@@ -311,7 +327,7 @@ func (p *produceCall) warn(line, topic string, id store.TopicID, result *kmsg.Pr
 		if topic == "" {
 			topic = id.String()
 		}
-		p.broker.logger.Warn(line, "client", p.call.conn.conn.RemoteAddr().String(), "topic", topic[:min(len(topic), maxLoggedName)],
+		p.broker.logger.Warn(line, "client", p.call.conn.RemoteAddr().String(), "topic", topic[:min(len(topic), maxLoggedName)],
 			"partition", result.Partition, "error", name, "reason", text(result.ErrorMessage))
 	})
 }

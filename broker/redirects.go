@@ -55,9 +55,9 @@ type relocation struct {
 }
 
 func (b *Broker) relocationFor(ctx context.Context, c *call) relocation {
-	relocatable := c.conn.software().isRelocatable()
+	relocatable := c.conn.library().IsRelocatable()
 	if c.Key() == int16(kmsg.Produce) {
-		relocatable = c.conn.software().relocatesProducer(c.GetVersion())
+		relocatable = c.conn.library().RelocatesProducer(c.GetVersion())
 	}
 	if !relocatable && b.brokers.InService() { // a client cannot stay with a broker that leaves
 		return relocation{}
@@ -114,7 +114,7 @@ func (r *producerRedirects) update(ctx context.Context, b *Broker, c *call) {
 }
 
 func (r *producerRedirects) isDueAgain(b *Broker, c *call) bool {
-	if !c.conn.software().isFranzGo() || time.Since(r.renewed) < redirectAgainAfter {
+	if !c.conn.library().IsFranzGo() || time.Since(r.renewed) < redirectAgainAfter {
 		return false
 	}
 	return b.draining() || (len(r.successors) > 0 && time.Since(b.brokers.Membership().Since) < redirectAgainFor)
@@ -139,26 +139,4 @@ func (r *producerRedirects) rejects(topic *ops.TopicInfo, partition int32, recor
 	batch.sequence = int32((int64(batch.sequence) + int64(records.Count())) & math.MaxInt32)
 	r.successors[log] = batch
 	return true
-}
-
-// produceNamesLeader is the first version of Produce whose response can name a partition's leader (KIP-951).
-const produceNamesLeader = 10
-
-// nameLeader tells a redirected producer the new leader. The leader epoch has not risen, so most ask for metadata anyway.
-// franz-go then retries here meanwhile; without the hint it would pause for up to five seconds.
-func (p *produceCall) nameLeader(ctx context.Context, topic *ops.TopicInfo, result *kmsg.ProduceResponseTopicPartition) {
-	if p.request.Version < produceNamesLeader {
-		return
-	}
-	if p.leaders == nil {
-		p.leaders = p.broker.leadersFor(ctx, p.call)
-		for _, l := range p.leaders {
-			p.response.Brokers = append(p.response.Brokers,
-				kmsg.ProduceResponseBroker{NodeID: l.ID, Host: l.Host, Port: l.Port, Rack: l.Zone()})
-		}
-	}
-	if leader := p.leaders.Of(topic, result.Partition); leader != nil {
-		result.CurrentLeader.LeaderID = leader.ID
-		result.CurrentLeader.LeaderEpoch = p.broker.leaderEpoch()
-	}
 }

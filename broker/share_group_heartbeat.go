@@ -28,7 +28,7 @@ func (b *Broker) shareGroupHeartbeat(ctx context.Context, c *call, r *kmsg.Share
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: kerr.CoordinatorLoadInProgress.Code, ErrorMessage: message(
 			"brokers share an address on the listener " + c.conn.listener + "; waiting to see whether one has replaced the other")}
 	}
-	if code := b.shareWait(ctx, r); code != 0 {
+	if code := b.migrations.AdmitShareHeartbeat(ctx, r); code != 0 {
 		return &kmsg.ShareGroupHeartbeatResponse{ErrorCode: code}
 	}
 	return b.groups.ShareHeartbeatAs(ctx, c.client(), c.shareUser(), r)

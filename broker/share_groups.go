@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
@@ -20,12 +18,6 @@ type sharePlane interface {
 	ListSharePartitions(context.Context, *ops.ListSharePartitionsRequest, ...api.Option) (*ops.ListSharePartitionsResponse, error)
 	AlterSharePartitions(context.Context, *ops.AlterSharePartitionsRequest, ...api.Option) (*ops.AlterSharePartitionsResponse, error)
 	cluster.ShareClientsPlane
-}
-
-// shareGroupAPIs are listed only if servesShareGroups, so that clients otherwise fail with their own error message.
-var shareGroupAPIs = []kmsg.Key{
-	kmsg.ShareGroupHeartbeat, kmsg.ShareGroupDescribe, kmsg.ShareFetch, kmsg.ShareAcknowledge,
-	kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
 }
 
 const sharesNeedLevel = "share groups require feature level 8; run cpnode cluster upgrade"

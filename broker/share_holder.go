@@ -36,12 +36,12 @@ func (b *Broker) newHolder() *share.Holder {
 
 // shareStartOffsets has the results that ListOffsets has without read_committed.
 func (b *Broker) shareStartOffsets(ctx context.Context, topics []*ops.TopicInfo, partitions []int32, timestamp int64) []*read.Lookup {
-	pending := offsetLookups{broker: b}
+	pending := b.migrations.NewLookups()
 	lookups := make([]*read.Lookup, len(topics))
 	for i, topic := range topics {
-		lookups[i] = pending.add(topic, partitions[i], timestamp)
+		lookups[i] = pending.Add(topic, partitions[i], timestamp)
 	}
-	pending.resolve(ctx, 0)
+	pending.Resolve(ctx, 0)
 	return lookups
 }
 
@@ -51,11 +51,4 @@ func (b *Broker) awaitShareLocks(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, b.config.DrainTime)
 	defer cancel()
 	b.holder.HandOver(ctx)
-}
-
-func (c *connection) shareConnection() *share.Connection {
-	if c.shares == nil {
-		c.shares = c.broker.holder.NewConnection(c.ended)
-	}
-	return c.shares
 }

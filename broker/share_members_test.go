@@ -88,7 +88,7 @@ func TestShareMemberReroutesNoOtherTopicAndNoOtherListener(t *testing.T) {
 	})
 	b, member := p.brokers[0], p.client(t)
 	leaders := func(listener, topic string) map[int32]bool {
-		c := &call{clientID: "kgo", conn: &connection{listener: listener, zone: "z0", conn: dialLine(t, p.direct[0]).Conn}}
+		c := &call{clientID: "kgo", conn: b.newConnectionAt(dialLine(t, p.direct[0]).Conn, nil, ops.Listener{Name: listener}, nil)}
 		view := b.viewOf(t.Context(), c)
 		info, err := b.topics.Find(t.Context(), topic, [16]byte{}, 0)
 		require.NoError(t, err)

@@ -5,8 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/share"
 )
@@ -52,16 +50,5 @@ func followRoute(view *cluster.View, route share.Route, partitions []kmsg.Metada
 
 // sharePeer takes an address for the client's own if the operator has mapped it to a zone.
 func (b *Broker) sharePeer(c *call) share.Peer {
-	return share.Peer{Client: c.client(), User: c.shareUser(), OwnAddress: b.zones.of(c.conn.clientAddr(), "") != ""}
-}
-
-// Peer implements share.Client.
-func (f fetchClient) Peer() share.Peer { return f.broker.sharePeer(f.call) }
-
-// shareUser is zero unless the client has authenticated.
-func (c *call) shareUser() group.Viewer {
-	if c.user == nil || c.user.Kind == access.Anonymous {
-		return group.Viewer{}
-	}
-	return group.Viewer{Kind: c.user.Kind, Name: c.user.Name}
+	return share.Peer{Client: c.client(), User: c.shareUser(), OwnAddress: b.zones.Of(c.conn.clientAddr(), "") != ""}
 }

@@ -1,15 +1,10 @@
 package broker
 
 import (
-	"context"
-
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/traffic"
-	"github.com/cpnode/cpnode/ops"
 )
 
 // Traffic is the bytes of records that a broker has moved since its start, and its open connections.
@@ -30,37 +25,6 @@ func (b *Broker) DamagedReads() int64 { return int64(valueOf(b.reader.Damaged())
 
 // Flows returns the records of the last minutes by what they cost.
 func (b *Broker) Flows() *console.Flows { return b.meter.Report() }
-
-// locate tells whether the records of a request cross zones. rack is a consumer's client.rack.
-func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Client {
-	if c.conn.local {
-		return traffic.Client{ID: c.clientID, Zone: b.config.Rack}
-	}
-	view := b.recentViewOf(ctx, c)
-	own := b.config.Rack
-	client := traffic.Client{ID: c.clientID, Zone: view.Zone}
-	if rack != "" && !cluster.NamesZone(c.clientID) && (client.Zone == "" || view.HasZone(rack)) {
-		client.Zone = rack
-	}
-	switch {
-	case own != "" && client.Zone != "" && client.Zone != own:
-		client.Locality = traffic.CrossZone
-	case own == "" && len(view.All) > 1, client.Zone == "" && view.SpansZones():
-		client.Locality = traffic.UnknownZone
-	}
-	return client
-}
-
-// Counter implements read.Client.
-func (f fetchClient) Counter(ctx context.Context) func(*ops.TopicInfo, int) {
-	client := f.broker.locate(ctx, f.call, f.rack)
-	return func(topic *ops.TopicInfo, bytes int) {
-		f.broker.byTopic.Fetched(topic.TopicName, bytes)
-		if client.Locality != traffic.Local {
-			f.broker.meter.Fetched(client, topic.TopicID, bytes)
-		}
-	}
-}
 
 // ProduceLatency returns the number of Produce requests since the start, and the sum of their durations.
 func (b *Broker) ProduceLatency() (count uint64, seconds float64) {

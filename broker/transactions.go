@@ -27,11 +27,6 @@ type TransactionPlane interface {
 	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
 }
 
-// transactionAPIs are listed by ApiVersions only if the cluster supports transactions.
-var transactionAPIs = []kmsg.Key{
-	kmsg.AddPartitionsToTxn, kmsg.AddOffsetsToTxn, kmsg.EndTxn, kmsg.TxnOffsetCommit, kmsg.DescribeTransactions, kmsg.ListTransactions,
-}
-
 // supportsTransactions reports whether every node understands requests about transactions.
 func (b *Broker) supportsTransactions() bool {
 	return b.planeHas.transactions && b.featureLevel() >= ops.TransactionsLevel
@@ -101,12 +96,9 @@ func retryTransaction[T any](ctx context.Context, b *Broker, attempt func(contex
 	}
 }
 
-// producerFencedSince is the first version of a request whose clients know PRODUCER_FENCED.
-var producerFencedSince = map[kmsg.Key]int16{kmsg.InitProducerID: 4, kmsg.AddPartitionsToTxn: 2, kmsg.AddOffsetsToTxn: 2, kmsg.EndTxn: 2}
-
 // transactionCode translates an outcome for the version of the request.
 func (c *call) transactionCode(code ops.Code) int16 {
-	if code == ops.ProducerFenced && c.GetVersion() < producerFencedSince[kmsg.Key(c.Key())] {
+	if code == ops.ProducerFenced && c.GetVersion() < c.api.fencedSince {
 		return kerr.InvalidProducerEpoch.Code
 	}
 	return errcode.Of(code)

@@ -16,28 +16,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func TestZoneOfAClient(t *testing.T) {
-	config := Config{
-		SubnetZones:   " 10.0.0.0/8 = far,10.1.0.7/16=a, 2001:db8::/32=b,\r\n10.1.2.3/32=c,",
-		ListenerZones: "inside:a, OUTSIDE=b",
-	}
-	zones, err := config.clientZones()
-	require.NoError(t, err)
-	for _, c := range []struct{ remote, listener, want string }{
-		{"10.9.0.1:1", "", "far"}, {"10.1.0.1:1", "OUTSIDE", "a"}, {"10.1.2.3:1", "", "c"}, {"[::ffff:10.1.0.1]:1", "", "a"},
-		{"[2001:db8::1%eth0]:1", "", "b"}, {"192.0.2.1:1", "INSIDE", "a"}, {"192.0.2.1:1", "OTHER", ""}, {"pipe", "OUTSIDE", "b"},
-	} {
-		require.Equal(t, c.want, zones.of(c.remote, c.listener), c)
-	}
-	for _, wrong := range []Config{
-		{SubnetZones: "10.0.0.0=a"}, {SubnetZones: "10.0.0.0/8"}, {SubnetZones: "a=10.0.0.0/8"}, {SubnetZones: "10.0.0.0/8=a 11.0.0.0/8=b"},
-		{SubnetZones: "10.0.0.0/8=a,10.0.0.1/8=b"}, {ListenerZones: "INSIDE"}, {ListenerZones: "X:a,x:b"}, {ListenerZones: "X:a Y:b"},
-	} {
-		_, err := wrong.clientZones()
-		require.ErrorContains(t, err, "Zones: ", wrong)
-	}
-}
-
 // startZones starts two brokers in each of the zones z0, z1 and z2, with a topic t0.
 func startZones(t *testing.T, adjust func(c *Config)) *pool {
 	return startPool(t, 6, func(i int, c *Config) {

@@ -120,7 +120,8 @@ func (s *scan) matches(one *stream, p part, room int) (records []console.Record,
 		latest := make([]int64, room)
 		n := 0
 		err = each(func(r *recordbatch.Preview) bool {
-			latest[n%room], n = r.Offset, n+1
+			latest[n%room] = r.Offset
+			n++
 			return true
 		})
 		if err != nil || n == 0 {

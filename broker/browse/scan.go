@@ -165,7 +165,9 @@ func (s *scan) plan(one *stream, partitions int) (rows []*row, err error) {
 			return rows, err
 		}
 		offsets -= min(in.To, r.LastOffset+1) - max(in.From, r.BaseOffset)
-		rows, in, bytes = append(rows, r), one.without(in, r.BaseOffset, r.LastOffset), bytes-r.ByteSize
+		rows = append(rows, r)
+		in = one.without(in, r.BaseOffset, r.LastOffset)
+		bytes -= r.ByteSize
 	}
 	return rows, nil
 }

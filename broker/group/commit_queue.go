@@ -34,7 +34,9 @@ func (q *commitQueue) push(p *commitPart) {
 		q.turns = append(q.turns, b)
 		q.backlogs[p.group.id] = b
 	}
-	b.parts, b.bytes, q.bytes = append(b.parts, p), b.bytes+p.bytes, q.bytes+p.bytes
+	b.parts = append(b.parts, p)
+	b.bytes += p.bytes
+	q.bytes += p.bytes
 }
 
 // peek returns the part whose turn it is; nil if none waits.
@@ -53,7 +55,8 @@ func (q *commitQueue) pop() *commitPart {
 	b.parts[0] = nil
 	q.turns = q.turns[1:]
 	b.parts = b.parts[1:]
-	b.bytes, q.bytes = b.bytes-p.bytes, q.bytes-p.bytes
+	b.bytes -= p.bytes
+	q.bytes -= p.bytes
 	if len(b.parts) > 0 {
 		q.turns = append(q.turns, b)
 	} else {

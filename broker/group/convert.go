@@ -147,7 +147,8 @@ func (v *conversion) take(topic string, numbers []int32, since int32) (fresh []p
 		case v.taken[p.Log()]:
 			all = false
 		default:
-			v.taken[p.Log()], fresh = true, append(fresh, p)
+			v.taken[p.Log()] = true
+			fresh = append(fresh, p)
 		}
 	}
 	return fresh, all

@@ -250,7 +250,10 @@ func (g *group) rejoin(j *joinRequest) {
 func (g *group) update(m *member, j *joinRequest) {
 	g.count(m, -1)
 	m.outlined = false
-	m.client, m.session, m.rebalance, m.protocols = j.client, millis(j.SessionTimeoutMillis), j.rebalanceTimeout(), j.protocols
+	m.client = j.client
+	m.session = millis(j.SessionTimeoutMillis)
+	m.rebalance = j.rebalanceTimeout()
+	m.protocols = j.protocols
 	g.count(m, 1)
 	if !m.isNew {
 		g.renewSession(m)

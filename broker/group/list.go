@@ -63,7 +63,9 @@ func (t *term) list(
 		g := t.groups[row.GroupID]
 		switch {
 		case g != nil && g.consumer != nil:
-			phases[i], row.Type, row.ProtocolType = g.consumer.shownState(), g.consumer.kind(), g.protocolType
+			phases[i] = g.consumer.shownState()
+			row.Type = g.consumer.kind()
+			row.ProtocolType = g.protocolType
 		case g != nil && g.loaded:
 			phases[i] = g.phase
 			row.Type = ""

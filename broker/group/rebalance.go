@@ -154,7 +154,11 @@ const (
 // beginGeneration responds to all members that have joined. The leader then assigns the partitions.
 func (g *group) beginGeneration() {
 	g.lastIssued++
-	g.phase, g.initial, g.generation, g.protocol, g.assigned = completing, false, g.lastIssued, g.selectProtocol(), false
+	g.protocol = g.selectProtocol()
+	g.phase = completing
+	g.initial = false
+	g.generation = g.lastIssued
+	g.assigned = false
 	g.log().Info("kafka: a consumer group has a new generation",
 		"generation", g.generation, "members", len(g.members), "protocol", g.protocol, "leader", g.leader)
 	for _, m := range g.members {

@@ -39,7 +39,8 @@ func silenceOnLoad(stored time.Duration, storedAtMs int64, session time.Duration
 // resumeSession starts the session of a member from a stored state.
 func (g *group) resumeSession(m *member, silent time.Duration) {
 	now := g.term.now()
-	m.silentSince, m.deadline = now.Add(-silent), now.Add(m.session-silent)
+	m.silentSince = now.Add(-silent)
+	m.deadline = now.Add(m.session - silent)
 	g.silenceStored = g.silenceStored || silent > 0
 	g.silenceDue = now.Add(firstSilence)
 	if g.silenceStored {

@@ -36,7 +36,8 @@ func (a *timerHeap) Push(x any) {
 func (a *timerHeap) Pop() any {
 	last := len(*a) - 1
 	g := (*a)[last]
-	(*a)[last], *a = nil, (*a)[:last]
+	(*a)[last] = nil
+	*a = (*a)[:last]
 	g.timer.index = -1
 	return g
 }

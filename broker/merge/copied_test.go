@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/cpnode/cpnode/broker/internal/copier/copytest"
+	"github.com/cpnode/cpnode/broker/internal/migration/copier/copytest"
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/ops"
 )

@@ -15,9 +15,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
-	"github.com/cpnode/cpnode/broker/internal/source"
+	"github.com/cpnode/cpnode/broker/internal/migration/copies"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
@@ -53,7 +53,7 @@ type Controller struct {
 	logger *slog.Logger
 	lines  lograte.Lines
 
-	copies cluster.Copies // as the watch has them, while Run runs
+	copies copies.Set // as the watch has them, while Run runs
 	view   view
 
 	starting sync.Mutex // a repeated start must find the copies of the first

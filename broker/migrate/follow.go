@@ -8,7 +8,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
 	"github.com/cpnode/cpnode/internal/safetext"

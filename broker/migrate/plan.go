@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"

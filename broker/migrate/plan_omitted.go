@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 )
 
 // An application that moves without its internal topics creates empty ones, and loses its state. Kafka does not record whose they

@@ -9,7 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/broker/internal/source"
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/store"

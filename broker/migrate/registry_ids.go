@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 )

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"

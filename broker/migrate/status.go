@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/ops"
 )

@@ -4,7 +4,7 @@ import "github.com/cpnode/cpnode/test/mutation"
 
 // drainMutations are those of what spares clients errors and losses when brokers join and leave.
 var drainMutations = []mutation.Row{
-	{"drain: a group that was handed over is not followed", "broker/handover.go",
+	{"drain: a group that was handed over is not followed", "broker/internal/handover/balancer.go",
 		"b.handedOver.add(id)", "_ = id", test("./broker", "TestHandoverFailsNoRequestOfAnUnknownLibrary")},
 	{"drain: a commit of kafka-go gets NOT_COORDINATOR", "broker/drain.go",
 		" || c.Key() != int16(kmsg.Heartbeat) || ", " || c.Key() == int16(kmsg.JoinGroup) || ",
@@ -12,10 +12,10 @@ var drainMutations = []mutation.Row{
 	{"drain: a stored commit gets NOT_COORDINATOR", "broker/group/commits.go",
 		"p.commit.finish(kerr.CoordinatorNotAvailable.Code)", "p.commit.finish(kerr.NotCoordinator.Code)",
 		test("./broker", "TestStoredCommitNeverGetsNotCoordinator")},
-	{"drain: records with acks=0 stay in the socket", "broker/broker.go",
-		"b.awaitFinished((*connection).isUnacknowledged)", "", test("./broker", "TestDrainLosesNothingOfAProducerThatNeverReads")},
-	{"drain: a request without a response is served", "broker/disconnect.go",
+	{"drain: records with acks=0 stay in the socket", "broker/shutdown.go",
+		"b.awaitFinished((*connection).ProducesWithoutAcks)", "", test("./broker", "TestDrainLosesNothingOfAProducerThatNeverReads")},
+	{"drain: a request without a response is served", "broker/internal/clientconn/disconnect.go",
 		"return c.disconnected.Load() && ", "return false && ", test("./broker", "TestBusyProducerHasAResponseToAllThatIsStored")},
-	{"drain: kafkajs gets several leaders", "broker/software.go",
-		"metadataVersion == kafkajsMetadata", "metadataVersion < 0", test("./broker", "TestKafkajsAndPlatformaticGetOneLeader")},
+	{"drain: kafkajs gets several leaders", "broker/internal/clientlib/library.go",
+		"metadataVersion == KafkajsMetadata", "metadataVersion < 0", test("./broker", "TestKafkajsAndPlatformaticGetOneLeader")},
 }

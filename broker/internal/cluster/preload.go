@@ -88,7 +88,8 @@ func (c *Topics) findAll(ctx context.Context, refs []topicRef, options ...api.Op
 	defer c.mu.Unlock()
 	found := map[topicRef]*ops.TopicInfo{}
 	for _, t := range response.Topics {
-		found[topicRef{name: t.TopicName}], found[topicRef{id: t.TopicID}] = &t, &t
+		found[topicRef{name: t.TopicName}] = &t
+		found[topicRef{id: t.TopicID}] = &t
 		if int64(read.AppliedIndex) >= c.index {
 			c.put(t)
 		}

@@ -214,6 +214,13 @@ func (r *Registry) IDOfNode(node string) int32 {
 	return r.nodes[node]
 }
 
+// HasOthers reports whether any other broker is in service. It waits like List.
+func (r *Registry) HasOthers(ctx context.Context) bool {
+	self, _ := r.Self()
+	all := r.List(ctx)
+	return len(all) > 1 || (len(all) == 1 && all[0].ID != self)
+}
+
 // Alive reports whether a broker is in service under the given epoch.
 func (r *Registry) Alive(id int32, epoch int64) bool {
 	r.mu.Lock()

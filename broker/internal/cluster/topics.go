@@ -90,7 +90,8 @@ func (c *Topics) put(t ops.TopicInfo) {
 		c.drop(t.TopicID)
 		return
 	}
-	c.byName[t.TopicName], c.byID[t.TopicID] = &t, &t
+	c.byName[t.TopicName] = &t
+	c.byID[t.TopicID] = &t
 }
 
 func (c *Topics) drop(id store.TopicID) {

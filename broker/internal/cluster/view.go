@@ -35,7 +35,8 @@ func NewView(brokers []Broker, listener, clientID, zone string) *View {
 		v.All = append(v.All, b)
 		at, shared := places[b.Endpoint]
 		if !shared {
-			places[b.Endpoint], v.Listed = len(v.Listed), append(v.Listed, b)
+			places[b.Endpoint] = len(v.Listed)
+			v.Listed = append(v.Listed, b)
 			continue
 		}
 		v.Listed[at].ID = sharedID(b.Endpoint)

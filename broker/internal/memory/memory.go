@@ -98,7 +98,8 @@ func (p *Pool) wake() {
 	for c := range classes {
 		for len(p.queues[c]) > 0 && p.grant(p.queues[c][0].lease, c, p.queues[c][0].bytes) {
 			close(p.queues[c][0].granted)
-			p.queues[c][0], p.queues[c] = nil, p.queues[c][1:]
+			p.queues[c][0] = nil
+			p.queues[c] = p.queues[c][1:]
 		}
 	}
 }

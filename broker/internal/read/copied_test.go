@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/broker/internal/copier/copytest"
+	"github.com/cpnode/cpnode/broker/internal/migration/copier/copytest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -65,7 +65,8 @@ func (f *Feed) Seek(to Position) {
 	if p == nil {
 		p = new(partition)
 		to.Report = true
-		p.inbox, f.partitions[to.Log] = &f.consumer.session.inbox, p
+		p.inbox = &f.consumer.session.inbox
+		f.partitions[to.Log] = p
 		f.consumer.reader.notifier.subscribe(p, to.Log)
 	}
 	p.offset = to.Offset

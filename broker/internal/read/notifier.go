@@ -130,7 +130,8 @@ func (n *notifier) unsubscribe(p *partition) {
 	defer n.mu.Unlock()
 	all := n.subscribers[p.log]
 	last := len(all) - 1
-	all[p.slot], all[last].slot = all[last], p.slot
+	all[p.slot] = all[last]
+	all[last].slot = p.slot
 	all[last] = nil
 	p.subscribed = false
 	n.subscribers[p.log] = all[:last]

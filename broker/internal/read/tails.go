@@ -151,9 +151,12 @@ func (ts *tails) sweep(now time.Time) {
 func (ts *tails) trim(now time.Time) {
 	for len(ts.segments) > 0 && (ts.bytes > maxTailBytes || now.Sub(ts.segments[0].found) >= tailRowTTL) {
 		c := ts.segments[0]
-		ts.segments[0], ts.segments, ts.bytes = nil, ts.segments[1:], ts.bytes-c.bytes
+		ts.segments[0] = nil
+		ts.segments = ts.segments[1:]
+		ts.bytes -= c.bytes
 		if t := c.tail; t != nil {
-			t.segments[0], t.segments = nil, t.segments[1:]
+			t.segments[0] = nil
+			t.segments = t.segments[1:]
 		}
 	}
 }
@@ -247,7 +250,8 @@ func (ts *tails) queue(t *tail) *tailLookup {
 		q.queued = &tailLookup{done: make(chan struct{})}
 		wake.One(q.wake)
 	}
-	t.lookup, q.queued.tails = q.queued, append(q.queued.tails, t)
+	t.lookup = q.queued
+	q.queued.tails = append(q.queued.tails, t)
 	return t.lookup
 }
 

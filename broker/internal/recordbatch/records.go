@@ -189,7 +189,8 @@ func (b Batch) Validate(earliest, latest, maxDecompressed int64) (Findings, erro
 				return r.err
 			}
 			if keyless && found.keylessCount < MaxOutside {
-				found.keyless[found.keylessCount], found.keylessCount = i, found.keylessCount+1
+				found.keyless[found.keylessCount] = i
+				found.keylessCount++
 			}
 			t := first + record.timestampDelta
 			found.Max = max(found.Max, t)

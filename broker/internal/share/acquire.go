@@ -141,7 +141,8 @@ func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {
 	if q.retries != noLimit {
 		q.retries -= records
 	}
-	q.records, a.records = q.records+records, a.records-records
+	q.records += records
+	a.records -= records
 }
 
 // notePortion remembers with how many others a record was delivered the first time.

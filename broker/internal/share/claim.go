@@ -176,7 +176,8 @@ func (h *Holder) lookUpStarts(ctx context.Context, candidates []*candidate, time
 	topics := make([]*ops.TopicInfo, len(candidates))
 	partitions := make([]int32, len(candidates))
 	for i, c := range candidates {
-		topics[i], partitions[i] = c.topic, c.partition.log.Partition
+		topics[i] = c.topic
+		partitions[i] = c.partition.log.Partition
 	}
 	for i, found := range h.config.Offsets(ctx, topics, partitions, timestamp) {
 		switch {

@@ -100,7 +100,8 @@ func (w *writer) take() ([]*partition, *ops.PutSharePartitionsRequest) {
 	runs := 0
 	for len(w.queue) > 0 && len(partitions) < min(maxWriteRows, w.holder.config.Limits.Items) && runs < maxWriteRuns {
 		p := w.queue[0]
-		w.queue[0], w.queue = nil, w.queue[1:]
+		w.queue[0] = nil
+		w.queue = w.queue[1:]
 		if p.forgotten {
 			continue
 		}

@@ -132,7 +132,8 @@ func (m *Meter) add(c Client, topic store.TopicID, flow console.Flow, clientByte
 		c = Client{}
 	}
 	if t.clients[c] == nil {
-		c.ID, c.Zone = strings.Clone(c.ID), strings.Clone(c.Zone)
+		c.ID = strings.Clone(c.ID)
+		c.Zone = strings.Clone(c.Zone)
 		t.clients[c] = m.newRow(c)
 	}
 	return t.clients[c]
@@ -161,7 +162,8 @@ func (m *Meter) rotate() *tables {
 			m.series.DeletePartialMatch(prometheus.Labels{"client_id": row.ClientID, "client_zone": row.Zone})
 		}
 	}
-	m.previous, m.current = m.current, newTables(m.clock.Now())
+	m.previous = m.current
+	m.current = newTables(m.clock.Now())
 	return m.current
 }
 

@@ -187,7 +187,8 @@ func (w *Writer) recordCommitted(placed []placedBatch) {
 // advance adds a request to the current round. After a pause it starts a new round, and returns the one that has ended.
 func (s *Sender) advance(r requestSummary, now time.Time) (ended round) {
 	if gap := now.Sub(s.lastRequest); gap >= roundGap {
-		ended, s.round = s.round, round{began: now, stalled: now.Sub(s.lastResponse) < gap/4, alone: s.lastCommitted == s.lastSent}
+		ended = s.round
+		s.round = round{began: now, stalled: now.Sub(s.lastResponse) < gap/4, alone: s.lastCommitted == s.lastSent}
 		s.noteBacklog(&ended, now)
 	}
 	if r.batches >= s.width || now.Sub(s.widest) >= widthTTL {

@@ -145,7 +145,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	defer w.mu.Unlock()
 	now := time.Now()
 	heldBack := false
-	s.small.began, s.inObjects.began = w.inline.rate.began, w.inline.rate.began
+	s.small.began = w.inline.rate.began
+	s.inObjects.began = w.inline.rate.began
 	r, bytes := w.summarizeRequest(batches)
 	if w.budget.configured > 0 && (r.bytes > 0 || r.large) {
 		heldBack, delay = w.classifySender(s, r, now)

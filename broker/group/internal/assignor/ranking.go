@@ -27,7 +27,8 @@ func (r *ranking) demote() {
 // drop removes the first.
 func (r *ranking) drop() {
 	last := len(*r) - 1
-	(*r)[0], *r = (*r)[last], (*r)[:last]
+	(*r)[0] = (*r)[last]
+	*r = (*r)[:last]
 	r.sink(0)
 }
 

@@ -94,7 +94,8 @@ func (c *Catalog) apply(info *ops.TopicInfo) {
 	if e := entryOf(info); e.Topic == nil || name != e.Name || t.byName[name].Partitions != e.Partitions {
 		t.put(info.TopicID, e)
 		if c.unknown = c.unknown || len(c.changed) >= maxChanged; !c.unknown {
-			c.changed[name], c.changed[info.TopicName] = true, true
+			c.changed[name] = true
+			c.changed[info.TopicName] = true
 		}
 	}
 }
@@ -116,7 +117,8 @@ func (t *table) put(id store.TopicID, e Entry) {
 	if other, ok := t.byName[e.Name]; ok {
 		delete(t.names, other.ID)
 	}
-	t.byName[e.Name], t.names[id] = e, e.Name
+	t.byName[e.Name] = e
+	t.names[id] = e.Name
 }
 
 // Changed is signalled when Changes has something to return.

@@ -228,7 +228,9 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 		if keeps, err := p.keeps(ctx, w, r, key); err != nil {
 			return f, err
 		} else if keeps {
-			f.records, f.size, f.maxTime = append(f.records, *r), f.size+r.Size(), max(f.maxTime, r.Timestamp)
+			f.records = append(f.records, *r)
+			f.size += r.Size()
+			f.maxTime = max(f.maxTime, r.Timestamp)
 		}
 	}
 	f.count = len(f.records)

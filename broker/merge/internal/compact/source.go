@@ -73,7 +73,8 @@ func (r *sourceRow) batches(from, to int64) iter.Seq[sourceBatch] {
 	return func(yield func(sourceBatch) bool) {
 		for b, rest := (sourceBatch{end: r.base}), r.Content; len(rest) > 0 && b.end < to; {
 			b.Batch, rest, _ = recordbatch.Cut(rest)
-			b.base, b.end = b.end, b.end+int64(b.LastDelta())+1
+			b.base = b.end
+			b.end += int64(b.LastDelta()) + 1
 			if b.end > from && !yield(b) {
 				return
 			}
@@ -281,7 +282,9 @@ func (s *source) read(ctx context.Context, windows []*window, memory []byte) err
 			if ids[r.key] == 0 {
 				ids[r.key] = int64(len(ids) + 1)
 			}
-			r.FileID, keys[ids[r.key]], rows = ids[r.key], r.key, append(rows, &r.Row)
+			r.FileID = ids[r.key]
+			keys[r.FileID] = r.key
+			rows = append(rows, &r.Row)
 		}
 	}
 	// The throughput of one GET is limited, so a window is read with several.

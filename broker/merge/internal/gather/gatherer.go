@@ -205,7 +205,8 @@ func (g *Gatherer) putAndSwap(ctx context.Context, round []*gatheredObject, t *T
 	keys := make([]string, len(round))
 	puts := make([]chan error, len(round))
 	for i, next := range round {
-		keys[i], puts[i] = g.swapper.NextKey(), make(chan error, 1)
+		keys[i] = g.swapper.NextKey()
+		puts[i] = make(chan error, 1)
 		go func() { puts[i] <- g.put(ctx, keys[i], next.body) }()
 	}
 	for i, next := range round {

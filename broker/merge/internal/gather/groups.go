@@ -37,7 +37,8 @@ func groupByLifetime(tx *store.ReadTx, after, upTo map[store.LogKey]uint64, size
 	slices.SortStableFunc(groups, func(a, b logGroup) int { return cmp.Compare(b.bytes, a.bytes) })
 	for n := len(groups) - 1; n > 0 && size >= rewrite.RowBytes && groups[n].bytes < size/8; n-- {
 		logs := slices.SortedFunc(slices.Values(slices.Concat(groups[0].logs, groups[n].logs)), store.LogKey.Compare)
-		groups[0], groups = logGroup{logs, groups[0].bytes + groups[n].bytes}, groups[:n]
+		groups[0] = logGroup{logs, groups[0].bytes + groups[n].bytes}
+		groups = groups[:n]
 	}
 	return groups, nil
 }

@@ -119,7 +119,9 @@ func (m *merged[T]) next(ctx context.Context) (least T, ok bool, err error) {
 			return least, false, err
 		}
 	default:
-		m.heap[0], m.heap = m.heap[len(m.heap)-1], m.heap[:len(m.heap)-1]
+		last := len(m.heap) - 1
+		m.heap[0] = m.heap[last]
+		m.heap = m.heap[:last]
 	}
 	m.down(0)
 	return least, true, nil
@@ -135,6 +137,7 @@ func (m *merged[T]) down(i int) {
 		if !m.less(&h[child].ready[0], &h[i].ready[0]) {
 			return
 		}
-		h[i], h[child], i = h[child], h[i], child
+		h[i], h[child] = h[child], h[i]
+		i = child
 	}
 }

@@ -76,7 +76,8 @@ func (f *formatSearch) take(s share, response *kmsg.FetchResponse) {
 	byName := map[string]*Topic{}
 	byID := map[[16]byte]*Topic{}
 	for t := range s {
-		byName[t.Name], byID[t.ID] = t, t
+		byName[t.Name] = t
+		byID[t.ID] = t
 	}
 	for _, fetched := range response.Topics {
 		t := byName[fetched.Topic]

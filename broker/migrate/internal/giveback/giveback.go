@@ -16,8 +16,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/broker/internal/read"
-	"github.com/cpnode/cpnode/broker/internal/source"
 	"github.com/cpnode/cpnode/broker/migrate/internal/records"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
-	"github.com/cpnode/cpnode/broker/internal/source"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/source"
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"

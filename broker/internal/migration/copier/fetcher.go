@@ -1,0 +1,250 @@
+package copier
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+const (
+	// fetchBytes is shared by the fetchers. Each may ask for minFetchBytes regardless, and always gets one batch.
+	fetchBytes, minFetchBytes = 8 << 20, 1 << 20
+	fetchWait                 = 500 * time.Millisecond
+	// tailPause lets records gather at the source between the fetches of a copy that has caught up.
+	tailPause = 50 * time.Millisecond
+	// checksEpochs is the version of Fetch from which on the source compares the epoch of the last fetched batch with its
+	// log. So every fetch checks for truncation, as those of Kafka's own followers do.
+	checksEpochs = 12
+
+	earliest, latest = -2, -1 // timestamps of ListOffsets
+)
+
+// fetcher fetches the partitions that one broker of the source leads.
+type fetcher struct {
+	*Copier
+	leader int32
+	turns  turns
+}
+
+func (f *fetcher) run(ctx context.Context) {
+	for {
+		partitions, fetchers := f.ledBy(f.leader)
+		if len(partitions) == 0 {
+			return
+		}
+		maxBytes := f.pacer.burst(max(fetchBytes/fetchers, minFetchBytes))
+		if err := cmp.Or(f.fetch(ctx, f.turns.order(partitions, time.Now()), maxBytes), ctx.Err()); err != nil {
+			f.warn(ctx, err)
+			drop(partitions...)
+		}
+	}
+}
+
+func drop(partitions ...*partition) {
+	for _, p := range partitions {
+		p.dropped.Store(true)
+	}
+}
+
+// Request implements kmsg.Requestor.
+func (f *fetcher) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
+	client, err := f.config.Source.Client()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return client.Broker(int(f.leader)).Request(ctx, request)
+}
+
+func indexPartitions(partitions []*partition) source.ByPartition[*partition] {
+	asked := make(source.ByPartition[*partition], 2*len(partitions))
+	for _, p := range partitions {
+		asked.Add(p.topic.Load(), p.log.Partition, p)
+	}
+	return asked
+}
+
+func fetchRequest(partitions []*partition, maxBytes int) *kmsg.FetchRequest {
+	request := kmsg.NewPtrFetchRequest()
+	request.MinBytes = 1
+	request.MaxBytes = int32(maxBytes)
+	request.MaxWaitMillis = int32(fetchWait.Milliseconds())
+	for i, p := range partitions {
+		if i == 0 || partitions[i-1].log.TopicID != p.log.TopicID {
+			t := p.topic.Load()
+			request.Topics = append(request.Topics, kmsg.FetchRequestTopic{Topic: t.TopicName, TopicID: t.Migration.SourceTopicID})
+		}
+		asked := kmsg.NewFetchRequestTopicPartition()
+		asked.Partition = p.log.Partition
+		asked.FetchOffset = p.next
+		asked.PartitionMaxBytes = int32(maxBytes)
+		asked.CurrentLeaderEpoch = p.leaderEpoch
+		asked.LastFetchedEpoch = p.epoch
+		topic := &request.Topics[len(request.Topics)-1]
+		topic.Partitions = append(topic.Partitions, asked)
+	}
+	return request
+}
+
+func (f *fetcher) fetch(ctx context.Context, partitions []*partition, maxBytes int) error {
+	response, err := fetchRequest(partitions, maxBytes).RequestWith(ctx, f)
+	switch {
+	case err != nil:
+		return err
+	case response.Version < checksEpochs:
+		return errors.New("the source is older than Kafka 2.8")
+	case response.ErrorCode != 0:
+		return kerr.ErrorForCode(response.ErrorCode)
+	}
+	var outOfRange []*partition
+	asked := indexPartitions(partitions)
+	bytes := 0
+	behind := false
+	for _, t := range response.Topics {
+		for i := range t.Partitions {
+			fetched := &t.Partitions[i]
+			switch p := asked[source.Partition{Topic: t.Topic, TopicID: t.TopicID, Index: fetched.Partition}]; {
+			case p == nil:
+			case fetched.ErrorCode == kerr.OffsetOutOfRange.Code:
+				outOfRange = append(outOfRange, p)
+			default:
+				bytes += f.take(ctx, p, fetched)
+				behind = behind || p.next < fetched.HighWatermark
+			}
+		}
+	}
+	pause := f.pacer.charge(bytes)
+	if !behind || bytes == 0 {
+		pause = max(pause, tailPause)
+	}
+	sleep.For(ctx, pause)
+	return f.relocate(ctx, outOfRange)
+}
+
+// take passes on one partition of a response, and returns the bytes of its batches.
+func (f *fetcher) take(ctx context.Context, p *partition, fetched *kmsg.FetchResponseTopicPartition) (bytes int) {
+	switch end := fetched.DivergingEpoch.EndOffset; {
+	case fetched.ErrorCode != 0:
+		f.warn(ctx, p.explain(kerr.ErrorForCode(fetched.ErrorCode)))
+		drop(p)
+	case end >= 0:
+		f.send(ctx, p.truncated(end))
+	default:
+		for c := range p.cut(fetched, f.maxItems(), time.Now()) {
+			bytes += c.bytes
+			f.send(ctx, c)
+		}
+		f.turns.note(p, bytes, fetched.HighWatermark, time.Now())
+	}
+	return bytes
+}
+
+// send waits while the pipeline is full.
+func (f *fetcher) send(ctx context.Context, c *chunk) {
+	c.partition.pending.Add(1)
+	if c.stop != nil {
+		drop(c.partition)
+	}
+	select {
+	case f.chunks <- c:
+	case <-ctx.Done():
+	}
+}
+
+// relocate finds out on which side of the source's logs the partitions are.
+func (f *fetcher) relocate(ctx context.Context, partitions []*partition) error {
+	if len(partitions) == 0 {
+		return nil
+	}
+	defer drop(partitions...)
+	starts, err := f.listOffsets(ctx, partitions, earliest)
+	if err != nil {
+		return err
+	}
+	ends, err := f.listOffsets(ctx, partitions, latest)
+	for _, p := range partitions {
+		switch end, known := ends[p]; {
+		case starts[p] > p.next:
+			f.skip(ctx, p, starts[p])
+		case known && end < p.next:
+			f.send(ctx, p.truncated(end))
+		default:
+			f.warn(ctx, p.explain(kerr.OffsetOutOfRange))
+		}
+	}
+	return err
+}
+
+func (f *fetcher) skip(ctx context.Context, p *partition, logStart int64) {
+	if p.next > 0 || !p.caughtUpAt.IsZero() { // otherwise the copy just begins there
+		f.metrics.skipped.Add(float64(logStart - p.next))
+		f.config.Logger.Warn("migration: the source has deleted records before they were copied",
+			"topic", p.topic.Load().TopicName, "partition", p.log.Partition, "from", p.next, "to", logStart)
+	}
+	c := p.newChunk()
+	c.logStart = logStart
+	f.send(ctx, c)
+}
+
+// listOffsets leaves out the partitions that have an error.
+func (f *fetcher) listOffsets(ctx context.Context, partitions []*partition, timestamp int64) (map[*partition]int64, error) {
+	request := kmsg.NewPtrListOffsetsRequest()
+	for i, p := range partitions {
+		if i == 0 || partitions[i-1].log.TopicID != p.log.TopicID {
+			request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{Topic: p.topic.Load().TopicName})
+		}
+		topic := &request.Topics[len(request.Topics)-1]
+		topic.Partitions = append(topic.Partitions,
+			kmsg.ListOffsetsRequestTopicPartition{Partition: p.log.Partition, CurrentLeaderEpoch: p.leaderEpoch, Timestamp: timestamp})
+	}
+	response, err := request.RequestWith(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	asked := indexPartitions(partitions)
+	offsets := map[*partition]int64{}
+	for _, t := range response.Topics {
+		for _, listed := range t.Partitions {
+			if listed.ErrorCode == 0 && listed.Offset >= 0 {
+				offsets[asked[source.Partition{Topic: t.Topic, Index: listed.Partition}]] = listed.Offset
+			}
+		}
+	}
+	return offsets, nil
+}
+
+// pacer holds the fetchers of a broker to a rate.
+type pacer struct {
+	rate int64 // bytes a second; 0 is no limit
+
+	mu        sync.Mutex
+	paidUntil time.Time
+}
+
+// burst lowers the size of a fetch to a quarter second of the rate. Larger bursts delay the broker's other writes.
+func (p *pacer) burst(bytes int) int {
+	return int(min(int64(bytes), cmp.Or((p.rate+3)/4, int64(bytes))))
+}
+
+// charge returns how long to wait after fetching. The time that the fetch took counts, up to fetchWait.
+func (p *pacer) charge(bytes int) time.Duration {
+	if p.rate == 0 {
+		return 0
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if floor := time.Now().Add(-fetchWait); p.paidUntil.Before(floor) {
+		p.paidUntil = floor
+	}
+	p.paidUntil = p.paidUntil.Add(time.Duration(bytes) * time.Second / time.Duration(p.rate))
+	return time.Until(p.paidUntil)
+}

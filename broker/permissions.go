@@ -1,0 +1,186 @@
+package broker
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// Guarded is the optional part of a ControlPlane for authentication and authorization. Without it every client may do everything.
+type Guarded interface{ Guard() *access.Guard }
+
+// needs is the permissions that a request requires, as in Apache Kafka. Most denials are for one item, in a form that depends
+// on the request. So its handler checks them with mayTopic, mayGroup and the like, which read this entry of the API table.
+type needs struct {
+	beforeLogin  bool // it is served before a login
+	noPermission bool // it is served to every admitted client
+
+	topic, group, transaction, cluster access.Operation
+	// orCluster is a permission on the cluster that implies those on all topics or groups.
+	orCluster access.Operation
+}
+
+// allows reports whether the client has a permission, without logging.
+func (c *call) allows(right access.Right) bool {
+	return right.Operation != "" && (c.guard == nil || c.guard.Allows(c.user, right))
+}
+
+// may is allows for what the client explicitly requested: a denial is logged, and so is what an anonymous client uses.
+func (c *call) may(right access.Right) bool {
+	if c.guard == nil || right.Operation == "" || right == c.lastAsked { // one log entry for all partitions of a topic
+		return c.allows(right)
+	}
+	c.lastAsked = right
+	return c.guard.Authorize(c.user, right) == nil
+}
+
+func (c *call) anonymous() bool { return c.user == nil || c.user.Kind == access.Anonymous }
+
+// mayAll is false for an anonymous client, so that `cpnode access status` shows the narrower permission.
+func (c *call) mayAll() bool { return !c.anonymous() && c.allows(c.api.needs.orCluster.Cluster()) }
+
+func (c *call) mayTopic(name string) bool {
+	right := c.api.needs.topic.Topic(name)
+	if c.reserved(right) && !c.may(access.Alter.Cluster()) {
+		return false
+	}
+	return c.mayAll() || c.may(right)
+}
+
+// reserved reports whether a right changes the topic that the process keeps for itself.
+func (c *call) reserved(right access.Right) bool { return c.guard != nil && c.guard.Reserves(right) }
+
+func (c *call) mayGroup(id string) bool { return c.mayAll() || c.may(c.api.needs.group.Group(id)) }
+func (c *call) mayCluster() bool        { return c.may(c.api.needs.cluster.Cluster()) }
+
+func (c *call) mayTransaction(id string) bool {
+	return c.may(c.api.needs.transaction.TransactionalID(id))
+}
+
+// seesTransaction, seesTopic and seesGroup filter lists.
+func (c *call) seesTransaction(id string) bool {
+	return c.allows(c.api.needs.transaction.TransactionalID(id))
+}
+
+func (c *call) seesTopic(name string) bool {
+	return c.mayAll() || c.allows(c.api.needs.topic.Topic(name))
+}
+func (c *call) seesGroup(id string) bool { return c.mayAll() || c.allows(c.api.needs.group.Group(id)) }
+
+// lists makes `cpnode access status` show an anonymous client that only lists resources.
+func (c *call) lists(right func(name string) access.Right) {
+	if c.anonymous() {
+		c.may(right(ops.Wildcard))
+	}
+}
+
+// mayCreate is for a topic that is made because a client asks for its metadata.
+func (c *call) mayCreate(topic string) bool {
+	return (!c.anonymous() && c.allows(access.Create.Cluster())) || c.may(access.Create.Topic(topic))
+}
+
+func (c *call) maySomeTopic() bool {
+	return c.guard == nil || c.guard.AllowsSomeTopic(c.user, c.api.needs.topic)
+}
+
+// The error codes of denied permissions.
+var (
+	topicDenied   = kerr.TopicAuthorizationFailed.Code
+	groupDenied   = kerr.GroupAuthorizationFailed.Code
+	clusterDenied = kerr.ClusterAuthorizationFailed.Code
+	// transactionDenied is also the code if transactions are not supported.
+	transactionDenied = kerr.TransactionalIDAuthorizationFailed.Code
+)
+
+// denialMessage returns the message for the permission that was just denied. It names the resource, so it must not be used for topics
+// that were requested by id.
+func (c *call) denialMessage() *string {
+	return message(fmt.Sprintf("%s lacks the permission %s", c.user.Principal(), c.lastAsked))
+}
+
+// authorizeConfig returns zero if the client may see or change the config of a resource.
+func (c *call) authorizeConfig(kind kmsg.ConfigResourceType, name string) itemStatus {
+	var allowed bool
+	var code int16
+	switch kind {
+	case kmsg.ConfigResourceTypeTopic:
+		allowed = c.mayTopic(name)
+		code = topicDenied
+	case kmsg.ConfigResourceTypeGroupConfig:
+		allowed = c.mayGroup(name)
+		code = groupDenied
+	default:
+		allowed = c.mayCluster()
+		code = clusterDenied
+	}
+	if allowed {
+		return itemStatus{}
+	}
+	return itemStatus{code, c.denialMessage()}
+}
+
+// splitGroups splits groups by whether the client has the request's permission on them.
+func (c *call) splitGroups(ids []string) (allowed, denied []string) {
+	for _, id := range ids {
+		if c.mayGroup(id) {
+			allowed = append(allowed, id)
+		} else {
+			denied = append(denied, id)
+		}
+	}
+	return allowed, denied
+}
+
+// operationsOn are those that Kafka knows for a type of resource.
+var operationsOn = map[string][]access.Operation{
+	ops.ResourceTopic: {
+		access.Read, access.Write, access.Create, access.Delete, access.Alter, access.Describe, access.DescribeConfigs, access.AlterConfigs,
+	},
+	ops.ResourceGroup: {access.Read, access.Delete, access.Describe, access.DescribeConfigs, access.AlterConfigs},
+	ops.ResourceCluster: {
+		access.Create, access.Alter, access.Describe, access.ClusterAction,
+		access.DescribeConfigs, access.AlterConfigs, access.IdempotentWrite,
+	},
+}
+
+// operations has a bit for each thing that the client may do with a resource; none unless it may describe it.
+func (c *call) operations(resourceType, name string) (bits int32) {
+	right := access.Right{Operation: access.Describe, ResourceType: resourceType, Name: name}
+	if !c.allows(right) {
+		return 0
+	}
+	for _, right.Operation = range operationsOn[resourceType] {
+		if c.allows(right) {
+			bits |= 1 << aclOperations.number(string(right.Operation))
+		}
+	}
+	return bits
+}
+
+// The audit lines of one user and kind of request are limited too, but far above what an administrator needs.
+const auditBurst, auditInterval = 2000, time.Second
+
+// audit logs one item of an admin request. Denials are logged by the guard instead, at a lower rate.
+func (c *call) audit(code int16, format string, args ...any) {
+	if c.guard == nil || code == topicDenied || code == groupDenied || code == clusterDenied {
+		return
+	}
+	outcome := "OK"
+	verb := kmsg.NameForKey(c.Key())
+	if code != 0 {
+		outcome = kerr.TypedErrorForCode(code).Message
+	}
+	ok, suppressed := c.conn.broker.audits.Allow(c.user.Principal() + " " + verb + " " + outcome)
+	if !ok {
+		return
+	}
+	if suppressed > 0 {
+		outcome += fmt.Sprintf(" (%d similar messages suppressed)", suppressed)
+	}
+	c.guard.Audit(c.user, verb, fmt.Sprintf(format, args...), outcome)
+}

@@ -1,0 +1,73 @@
+package broker
+
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// InService reports whether the broker has a session with the control plane, and so accepts records.
+func (b *Broker) InService() bool { return b.brokers.InService() }
+
+// ID is the id under which the broker has last registered; 0 before that.
+func (b *Broker) ID() int32 {
+	id, _ := b.brokers.Self()
+	return id
+}
+
+// PrepareWithdraw stops giving records to share groups until Rejoin, but accepts their acknowledgements. It reports whether
+// all their locks have ended, so that Withdraw repeats no job. It does not block, and may be called repeatedly.
+func (b *Broker) PrepareWithdraw() (ready bool) { return b.holder.Pause() }
+
+// Withdraw takes the broker out of service until Rejoin. It is for a broker that cannot serve its clients while others can,
+// for example because it has lost the object store. Its pending batches fail with a retriable error, and the others take its
+// partitions and groups. For a planned stop, call Drain instead.
+func (b *Broker) Withdraw(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
+	defer cancel()
+	b.brokers.Suspend(ctx)
+}
+
+// Rejoin ends a Withdraw or PrepareWithdraw. It has no effect after Drain or Close.
+func (b *Broker) Rejoin() {
+	b.holder.Resume()
+	b.brokers.Resume()
+}
+
+// shedInterval is how often a broker that is out of service closes the connections of shared addresses.
+const shedInterval = time.Second
+
+// shedSharedAddresses runs until ctx ends. Behind a load balancer an error brings a client back to the same connection, so
+// only the end of that connection takes it from a broker that is out of service to another one.
+func (b *Broker) shedSharedAddresses(ctx context.Context) {
+	for wasOut := false; sleep.For(ctx, shedInterval) == nil; {
+		isOut := !b.brokers.InService() && !b.draining()
+		if isOut && (wasOut || b.brokers.Suspended()) {
+			for _, c := range b.openConnections() {
+				if c.isBalanced() {
+					c.Disconnect()
+				}
+			}
+		}
+		if isOut {
+			b.closeStuckFetches()
+		}
+		wasOut = isOut
+	}
+}
+
+// stuckFetchAfter is how long a fetch may exceed its wait on a broker that is out of service.
+const stuckFetchAfter = 8 * time.Second
+
+// closeStuckFetches frees the consumers whose fetches still wait for a control plane that does not respond.
+func (b *Broker) closeStuckFetches() {
+	for _, c := range b.openConnections() {
+		if due := c.fetchDue.Load(); due != 0 && time.Since(time.Unix(0, due)) > stuckFetchAfter && !c.local {
+			c.Close()
+		}
+	}
+}
+
+// leaveTimeout bounds the announcement that this broker leaves. Without it, the others still notice, only later.
+const leaveTimeout = 2 * time.Second

@@ -1,0 +1,203 @@
+package broker
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"time"
+
+	"github.com/jonboulle/clockwork"
+
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/handover"
+	"github.com/cpnode/cpnode/broker/internal/link"
+	"github.com/cpnode/cpnode/broker/internal/loglimit"
+	"github.com/cpnode/cpnode/broker/internal/memory"
+	"github.com/cpnode/cpnode/broker/internal/migration"
+	"github.com/cpnode/cpnode/broker/internal/quota"
+	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/traffic"
+	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/broker/internal/zones"
+	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/peerlink"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// New returns a broker that stores its records in objects. The caller closes plane and objects after the broker.
+func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker, error) {
+	if err := config.Validate(); err != nil {
+		return nil, err
+	}
+	if config.Logger == nil {
+		config.Logger = slog.New(slog.DiscardHandler)
+	}
+	config.Logger = loglimit.Wrap(config.Logger)
+	b := &Broker{
+		config:      config,
+		apis:        newAPITable(),
+		logger:      config.Logger,
+		audits:      lograte.Lines{Burst: auditBurst, For: auditInterval},
+		memory:      memory.NewPool(config.MemoryBytes),
+		quotas:      quota.NewLimiters(),
+		peerKey:     peerlink.NewKey(),
+		advertised:  config.AdvertisedAddr,
+		listeners:   map[net.Listener]struct{}{},
+		connections: map[*connection]struct{}{},
+	}
+	b.meter = traffic.NewMeter(clockwork.NewRealClock(), config.Registerer)
+	b.byTopic = traffic.NewTopics(clockwork.NewRealClock(), config.Registerer)
+	b.zones, _ = zones.Parse(config.SubnetZones, config.ListenerZones) // validated
+	b.plane, b.planeHas = adaptPlane(plane, b.logger)
+	b.guard = b.plane.Guard()
+	if b.guard == nil && config.Policy.AskBeyondLoopback {
+		return nil, errors.New("Policy: requires authentication, so the control plane must implement broker.Guarded")
+	}
+	b.ctx, b.stop = context.WithCancel(context.Background())
+	b.metrics = newMetrics(config.Registerer, b.apis)
+	b.brokers = b.newRegistry()
+	b.peers = link.NewNetwork(b.ctx, b.peerKey, b.brokers)
+	b.reader = b.newReader(objects)
+	b.writer = b.newWriter(objects)
+	b.brokers.ShareBudget(b.writer)
+	b.topics = cluster.NewTopics(b.plane, b.planeHas.stateless, b.planeHas.topicFinder)
+	b.sharers = cluster.NewShareClients(b.plane)
+	b.migrations = b.newMigrations()
+	b.groups = b.newCoordinator(plane)
+	b.balancer = handover.New(b.brokers, b.groups, b.peers, b.logger)
+	b.holder = b.newHolder()
+	b.running.Go(func() { b.migrations.Run(b.ctx) })
+	b.running.Go(func() { b.followMetadata(b.ctx) })
+	if b.planeHas.quotas {
+		b.running.Go(func() { b.quotas.Follow(b.ctx, b.plane, b.logger) })
+	}
+	return b, nil
+}
+
+func (b *Broker) newRegistry() *cluster.Registry {
+	return cluster.NewRegistry(b.plane, cluster.Config{
+		NodeID:            b.config.NodeID,
+		Transient:         b.config.Transient,
+		BrokerID:          b.config.BrokerID,
+		Rack:              b.config.Rack,
+		TLSAdvertisedAddr: b.config.TLSAdvertisedAddr,
+		Logger:            b.config.Logger,
+		PeerKey:           b.peerKey.Public,
+		PeerAddr:          b.config.PeerAddr,
+		NamedEndpoints:    b.config.namedEndpoints(),
+		HeldBack:          func() []ops.HeldBackProducer { return b.writer.HeldBack() },
+	}, b.address, b.serviceChanged)
+}
+
+func (b *Broker) newReader(objects objectstore.Store) *read.Reader {
+	return read.New(b.plane, objects, read.Config{
+		CacheBytes:    b.config.CacheBytes,
+		ResponseBytes: b.config.MemoryBytes,
+		MaxFetchBytes: b.config.MaxFetchBytes,
+		Limits:        b.planeLimits(),
+		Watcher:       b.planeHas.logWatcher,
+		Follower:      b.planeHas.logFollower,
+		Transactions:  b.readsTransactions,
+		Inline:        b.readsInline,
+		InService:     b.brokers.InService,
+		LeaderEpoch:   b.leaderEpoch,
+		Logger:        b.config.Logger,
+		Registerer:    b.config.Registerer,
+	})
+}
+
+func (b *Broker) newWriter(objects objectstore.Store) *write.Writer {
+	return write.New(b.plane, objects, write.Config{
+		CommitInterval:    b.config.CommitInterval,
+		InlineMaxBytes:    b.config.InlineMaxBytes,
+		InlineRateBytes:   b.config.InlineRateBytes,
+		InlineBudgetBytes: b.config.inlineBudget(),
+		Limits:            b.plane.Settings().Limits,
+		Inline:            b.inlinePlane(),
+		RowsPerSecond:     func() int64 { return b.brokers.Membership().Share(b.config.RowsPerSecond) },
+		KeyPrefix:         ObjectPrefix(b.config.ClusterID),
+		Self:              b.brokers.Self,
+		Uploaded:          b.reader.Keep,
+		Logger:            b.config.Logger,
+		Registerer:        b.config.Registerer,
+	})
+}
+
+func (b *Broker) newMigrations() *migration.Service {
+	return migration.New(b.plane, migration.Config{
+		SourceFile:     b.config.MigrationSourceFile,
+		Supported:      b.planeHas.migration,
+		Stateless:      b.planeHas.stateless,
+		Limits:         b.planeLimits,
+		Brokers:        b.brokers,
+		Topics:         b.topics,
+		Reader:         b.reader,
+		Upload:         b.writer.Upload,
+		CommitInterval: b.config.CommitInterval,
+		BytesPerSecond: b.config.MigrationBytesPerSecond,
+		Logger:         b.logger,
+		Registerer:     b.config.Registerer,
+	})
+}
+
+// newCoordinator takes the plane as the caller of New gave it, because package group is public and checks its plane itself.
+func (b *Broker) newCoordinator(plane ControlPlane) *group.Coordinator {
+	return group.New(plane, group.Config{
+		MinSessionTimeout:     b.config.MinSessionTimeout,
+		MaxSessionTimeout:     b.config.MaxSessionTimeout,
+		InitialRebalanceDelay: b.config.InitialRebalanceDelay,
+		MaxMembers:            b.config.MaxGroupMembers,
+		Consumer:              b.config.ConsumerGroups,
+		Share:                 b.config.ShareGroups,
+		Permissions:           b.permissions(),
+		Placement:             b.brokers,
+		Migrations:            b.migrations,
+		Logger:                b.config.Logger,
+		Registerer:            b.config.Registerer,
+	})
+}
+
+// ObjectPrefix is what the keys of all objects of a cluster's brokers begin with.
+func ObjectPrefix(clusterID string) string { return clusterID + "/" }
+
+// serviceChanged is called when this broker enters or leaves service.
+func (b *Broker) serviceChanged(self cluster.Broker, in bool) {
+	if in && self.Epoch >= 0 {
+		b.groups.Serve(self.ID, self.Epoch)
+		b.holder.Serve(self.ID, self.Epoch)
+	} else {
+		b.groups.Leave()
+		b.holder.Leave()
+	}
+	switch {
+	case in:
+		b.writer.Resume()
+	case !b.isClosing() && !b.draining(): // a broker that shuts down still commits its pending batches
+		b.writer.Suspend()
+	}
+}
+
+// followMetadata keeps what is known of topics and brokers up to date until ctx ends.
+func (b *Broker) followMetadata(ctx context.Context) {
+	for ctx.Err() == nil {
+		for event, err := range b.plane.Watch(ctx, 0) {
+			if err == nil {
+				err = b.migrations.Apply(ctx, &event)
+			}
+			if err != nil {
+				if ctx.Err() == nil {
+					b.logger.Warn("kafka: cannot watch metadata changes; retrying", "error", err)
+				}
+				break
+			}
+			b.brokers.Apply(&event)
+			b.topics.Apply(&event)
+			b.groups.Apply(&event)
+		}
+		sleep.For(ctx, time.Second)
+	}
+}

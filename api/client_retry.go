@@ -12,27 +12,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// repeatable are the writes whose second time changes nothing that the first did
-// not, even when others write in between. A repeated delete-topics counts no logs.
-// The others are safe to repeat too, but may do more than was asked for once.
-var repeatable = map[string]bool{
-	"create-topics":                true,
-	"commit-file":                  true, // answered as the first time, by its object key
-	"commit-files":                 true,
-	"commit-copy":                  true,
-	"put-share-partitions":         true,
-	"delete-topics":                true,
-	"delete-files":                 true,
-	"is-safe-to-delete-file":       true,
-	"advance-cross-tier-log-start": true,
-	"broker-heartbeat":             true,
-	"cluster-join":                 true,
-	"cluster-upgrade":              true,
-	"record-schema-id":             true,
-	"report-health":                true,
-	"report-remote-offsets":        true,
-}
-
 // retryBackoff spaces the attempts of a call, a watch or a feed.
 var retryBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
@@ -215,7 +194,7 @@ func (r *retries) wasSuspended() bool {
 }
 
 // repeatable says whether more than one node may carry out the call.
-func (r *retries) repeatable() bool { return !r.call.verb.write || repeatable[r.call.verb.name] }
+func (r *retries) repeatable() bool { return r.call.verb.idempotent }
 
 // again says whether another attempt is safe, and may be answered otherwise.
 func (r *retries) again(err error) bool {

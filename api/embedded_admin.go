@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -16,37 +17,54 @@ import (
 
 // adminVerbs is the table of calls about the cluster and the workers of its leader.
 var adminVerbs = []*verb{
-	direct("cluster-status", "Get the status of the cluster members.", false, clusterStatus),
-	nodeQuery("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.", clusterHealth),
-	nodeQuery("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.", getOverview),
-	nodeQuery("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.", getCost),
-	nodeQuery("get-group-lag", "Get the lag of a consumer group, by partition.", getGroupLag),
+	direct("cluster-status", "Get the status of the cluster members.", false,
+		policy.Read(policy.Observers), clusterStatus),
+	nodeQuery("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.",
+		policy.Observers, clusterHealth),
+	nodeQuery("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.",
+		policy.Observers, getOverview),
+	nodeQuery("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.",
+		policy.Observers, getCost),
+	nodeQuery("get-group-lag", "Get the lag of a consumer group, by partition.",
+		policy.Observers, getGroupLag),
 	direct("cluster-join", "Add a node to the cluster.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 			instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
 			return &ClusterJoinResponse{instance}, err
 		}),
-	direct("cluster-remove", "Remove a node from the cluster permanently.", true, clusterRemove),
+	direct("cluster-remove", "Remove a node from the cluster permanently.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), clusterRemove),
 	direct("cluster-transfer", "Transfer leadership to another node.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
 			err := e.node.Transfer(ctx, r.NodeID)
 			return &ClusterTransferResponse{e.node.LeaderID()}, err
 		}),
 	direct("cluster-upgrade", "Raise the feature level of the cluster.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
 			from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
 			return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 		}),
-	nodeQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.", accessStatus),
-	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true, archiveClaim),
-	direct("archive-abandon", "Give up the archive of the state in the object store.", true, archiveAbandon),
-	direct("hold-objects", "Keep the objects of a backup.", true, holdObjects),
-	direct("release-objects", "End holds on objects early.", true, releaseObjects),
-	direct(commitFilesName, "Commit several objects, each independently.", true, commitFiles),
-	direct("run-worker", "Run one cycle of a background worker now.", true, runWorker),
-	direct("report-health", "Report the health of a node or a broker to the leader.", true, reportHealth),
-	direct("report-remote-offsets",
-		"Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true, reportRemoteOffsets),
+	nodeQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.",
+		policy.Observers, accessStatus),
+	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), archiveClaim),
+	direct("archive-abandon", "Give up the archive of the state in the object store.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), archiveAbandon),
+	direct("hold-objects", "Keep the objects of a backup.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), holdObjects),
+	direct("release-objects", "End holds on objects early.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), releaseObjects),
+	direct(commitFilesName, "Commit several objects, each independently.", true,
+		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), commitFiles),
+	direct("run-worker", "Run one cycle of a background worker now.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), runWorker),
+	direct("report-health", "Report the health of a node or a broker to the leader.", true,
+		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), reportHealth),
+	direct("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true,
+		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), reportRemoteOffsets),
 }
 
 // direct is a verb that is no log entry of its own, by the types of its request and
@@ -54,8 +72,8 @@ var adminVerbs = []*verb{
 func direct[Req, Resp any, R interface {
 	*Req
 	ops.Request
-}](name, summary string, write bool, call func(context.Context, *Embedded, R) (*Resp, error)) *verb {
-	return &verb{
+}](name, summary string, write bool, p policy.Policy, call func(context.Context, *Embedded, R) (*Resp, error)) *verb {
+	return withPolicy(p, verb{
 		name: name, summary: summary, write: write, admin: true,
 		newRequest: func() ops.Request { return R(new(Req)) }, newResponse: func() any { return new(Resp) },
 		run: func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
@@ -65,7 +83,7 @@ func direct[Req, Resp any, R interface {
 			answer, err := call(ctx, e, req.(R))
 			return answer, Info{AppliedIndex: e.node.Status().AppliedIndex}, err
 		},
-	}
+	})
 }
 
 func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*ClusterStatusResponse, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/console"
+	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -27,13 +28,20 @@ const migrationTimeout = 12 * time.Second
 
 // migrationVerbs count as writes if they contact the source: a client sends a slow read to other nodes as well.
 var migrationVerbs = []*verb{
-	direct("plan-migration", "Report what migrating topics from the source cluster involves.", true, byMigrator(Migrator.Plan)),
-	direct("start-migration", "Start copying topics from the source cluster.", true, byMigrator(Migrator.Start)),
-	nodeQuery("migration-status", "Get the state, lag and groups of the topics that are being migrated.", migrationStatus),
-	direct("verify-migration", "Compare the records of a copied partition with the source's.", true, byMigrator(Migrator.Verify)),
-	direct("switch-migration", "Fence topics at the source cluster, and seal their copies.", true, byMigrator(Migrator.Switch)),
-	direct("revert-migration", "Give a topic back to the source cluster.", true, byMigrator(Migrator.Revert)),
-	direct("finish-migration", "Forget the source of switched topics.", true, byMigrator(Migrator.Finish)),
+	direct("plan-migration", "Report what migrating topics from the source cluster involves.", true,
+		policy.Write(policy.Administrators, policy.NotAudited, policy.NotIdempotent), byMigrator(Migrator.Plan)),
+	direct("start-migration", "Start copying topics from the source cluster.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Start)),
+	nodeQuery("migration-status", "Get the state, lag and groups of the topics that are being migrated.",
+		policy.Observers, migrationStatus),
+	direct("verify-migration", "Compare the records of a copied partition with the source's.", true,
+		policy.Write(policy.Administrators, policy.NotAudited, policy.NotIdempotent), byMigrator(Migrator.Verify)),
+	direct("switch-migration", "Fence topics at the source cluster, and seal their copies.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Switch)),
+	direct("revert-migration", "Give a topic back to the source cluster.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Revert)),
+	direct("finish-migration", "Forget the source of switched topics.", true,
+		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Finish)),
 }
 
 func byMigrator[Req, Resp any](

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api/survey"
+	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -83,15 +84,18 @@ func checkRows(limit int64) error {
 func nodeQuery[Req, Resp any, R interface {
 	*Req
 	ops.Request
-}](name, summary string, call func(context.Context, *Embedded, R, raftnode.ReadOptions) (*Resp, raftnode.ReadInfo, error)) *verb {
-	return &verb{
+}](
+	name, summary string, permission policy.Permission,
+	call func(context.Context, *Embedded, R, raftnode.ReadOptions) (*Resp, raftnode.ReadInfo, error),
+) *verb {
+	return withPolicy(policy.Read(permission), verb{
 		name: name, summary: summary, admin: true,
 		newRequest: func() ops.Request { return R(new(Req)) }, newResponse: func() any { return new(Resp) },
 		run: func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 			answer, saw, err := call(ctx, e, req.(R), read)
 			return answer, Info{AppliedIndex: saw.AppliedIndex, Staleness: saw.Staleness}, err
 		},
-	}
+	})
 }
 
 // leaderPatience is how long cluster-health waits for a leader, which answers from memory.

@@ -123,19 +123,12 @@ func (r *Remote) awaitAccess(ctx context.Context, index uint64) {
 	_ = r.await(ctx, func() bool { return r.accessIndex >= index }) // the change is made all the same
 }
 
-// sharedReads are the linearizable reads whose number grows with a broker's clients.
-var sharedReads = map[string]bool{
-	"list-offsets": true, "find-batches": true, "list-topics": true, "describe-topic": true,
-	"get-offsets": true, "describe-groups": true, "list-groups": true,
-	"describe-transactions": true, "find-topics": true,
-}
-
-// maxLeaderReads of those are at the leader at a time. The others share one call for the leader's index, and read a
-// follower's state that has it: that is as linearizable.
+// maxLeaderReads bounds the reads with policy.Policy.SharesReadIndex that are at the leader at a time. The others share one
+// call for the leader's index, and read a follower's state that has it: that is as linearizable.
 const maxLeaderReads = 2
 
 func (r *Remote) read(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
-	if read.Level == raftnode.Linearizable && sharedReads[v.name] {
+	if read.Level == raftnode.Linearizable && v.sharesReadIndex {
 		if r.barriers.direct.Add(1) <= maxLeaderReads {
 			defer r.barriers.direct.Add(-1)
 			return r.call(ctx, v, req, read)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -20,9 +21,11 @@ type verb struct {
 	// write may change something: it takes no read options.
 	write bool
 	admin bool // about the cluster or its workers
-	// need and audited come from permissions.go.
-	need    need
-	audited bool
+	// These four come from the verb's policy: see withPolicy.
+	need            need
+	audited         bool
+	idempotent      bool
+	sharesReadIndex bool
 	// newRequest and newResponse make what bodies are decoded into.
 	newRequest  func() ops.Request
 	newResponse func() any
@@ -43,9 +46,9 @@ func makeVerbs() map[string]*verb {
 		if _, ok := op.NewResponse().(accessChange); ok {
 			run = runAccessChange
 		}
-		all[op.Name] = &verb{
+		all[op.Name] = withPolicy(op.Policy(), verb{
 			name: op.Name, summary: op.Summary, write: op.IsWrite(), newRequest: op.NewRequest, newResponse: op.NewResponse, run: run,
-		}
+		})
 	}
 	all["broker-heartbeat"].run = runHeartbeat
 	all["get-files-to-delete"].run = runFilesToDelete
@@ -56,8 +59,19 @@ func makeVerbs() map[string]*verb {
 		}
 		all[v.name] = v
 	}
-	setNeeds(all)
 	return all
+}
+
+// withPolicy completes a verb. It panics if the policy omits something, so that no process starts with such a verb.
+func withPolicy(p policy.Policy, v verb) *verb {
+	if !p.IsComplete() {
+		panic("api: verb " + v.name + " lacks a part of its policy")
+	}
+	v.need = needOf[p.Permission]
+	v.audited = p.Audit == policy.Audited
+	v.idempotent = p.Retry == policy.Idempotent
+	v.sharesReadIndex = p.SharesReadIndex
+	return &v
 }
 
 // allVerbs is every verb, by name.

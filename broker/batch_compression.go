@@ -3,24 +3,26 @@ package broker
 import (
 	"context"
 	"errors"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
 // topicCompression returns false if a topic keeps the codecs of its producers.
 func topicCompression(config map[string]string) (recordbatch.Compression, bool) {
-	name, set := config["compression.type"]
+	codec, set := topicconfig.CompressionType.Lookup(config)
 	if !set {
 		return recordbatch.Compression{}, false
 	}
-	if level, err := strconv.Atoi(config["compression."+name+".level"]); err == nil {
-		return recordbatch.CompressionOf(name, &level)
+	if key, hasLevels := topicconfig.CompressionLevels[codec]; hasLevels {
+		if level, set := key.Lookup(config); set {
+			return recordbatch.CompressionOf(codec, new(int(level)))
+		}
 	}
-	return recordbatch.CompressionOf(name, nil)
+	return recordbatch.CompressionOf(codec, nil)
 }
 
 // recompress gives a batch the codec of its topic. As in Kafka, one that has it is kept whatever its level, and any other
@@ -45,7 +47,7 @@ func (p *produceCall) recompress(ctx context.Context, b checkedBatch, config map
 	switch {
 	case errors.Is(err, recordbatch.ErrExceedsLimit):
 		return nil, rejectBatch(kerr.MessageTooLarge, "with compression.type=%s the record batch exceeds max.message.bytes (%d)",
-			config["compression.type"], maxBytes)
+			topicconfig.CompressionType.Of(config), maxBytes)
 	case err != nil:
 		return nil, rejectBatch(kerr.UnknownServerError, "cannot recompress the record batch: %v", err)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -37,23 +38,25 @@ func (c *Config) recordLimits(topic map[string]string) recordLimits {
 	if len(topic) == 0 {
 		return a
 	}
-	if n, err := strconv.Atoi(topic["max.message.bytes"]); err == nil {
-		a.maxBytes = n
+	if n, set := topicconfig.MaxMessageBytes.Lookup(topic); set {
+		a.maxBytes = int(n)
 	}
-	if n, err := strconv.ParseInt(topic["max.decompressed.message.bytes"], 10, 64); err == nil {
+	if n, set := topicconfig.MaxDecompressedBytes.Lookup(topic); set {
 		a.maxDecompressed = n
 	}
-	setMillis(&a.ahead, topic["message.timestamp.after.max.ms"])
-	setMillis(&a.behind, topic["message.timestamp.before.max.ms"])
-	a.appendTime = topic["message.timestamp.type"] == "LogAppendTime"
+	if ms, set := topicconfig.TimestampAfterMaxMs.Lookup(topic); set {
+		a.ahead = cappedDuration(ms)
+	}
+	if ms, set := topicconfig.TimestampBeforeMaxMs.Lookup(topic); set {
+		a.behind = cappedDuration(ms)
+	}
+	a.appendTime = topicconfig.TimestampType.Of(topic) == topicconfig.LogAppendTime
 	return a
 }
 
-// setMillis sets d to what is configured, if anything is.
-func setMillis(d *time.Duration, configured string) {
-	if ms, err := strconv.ParseInt(configured, 10, 64); err == nil {
-		*d = time.Duration(min(ms, forever.Milliseconds())) * time.Millisecond
-	}
+// cappedDuration converts milliseconds, of which a config may have more than a time.Duration can hold.
+func cappedDuration(ms int64) time.Duration {
+	return time.Duration(min(ms, forever.Milliseconds())) * time.Millisecond
 }
 
 // configResource identifies what a request on configs is about.
@@ -65,9 +68,9 @@ type configResource struct {
 // topicDefault is the value of a key for a topic that does not set it.
 func (c *Config) topicDefault(key string) string {
 	switch key {
-	case "max.message.bytes":
+	case topicconfig.MaxMessageBytes.Name:
 		return strconv.Itoa(c.MaxMessageBytes)
-	case "message.timestamp.after.max.ms":
+	case topicconfig.TimestampAfterMaxMs.Name:
 		return millis(c.MaxTimestampAhead)
 	}
 	return topicKeys[key].Default
@@ -104,7 +107,7 @@ func (b *Broker) checkConfig(config map[string]string) itemStatus {
 func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) itemStatus {
 	lags := map[string]string{}
 	changed := false
-	for _, key := range []string{"min.compaction.lag.ms", "max.compaction.lag.ms"} {
+	for _, key := range []string{topicconfig.MinCompactionLagMs.Name, topicconfig.MaxCompactionLagMs.Name} {
 		if value := cmp.Or(change.Config[key], present[key]); value != "" && !slices.Contains(change.Unset, key) {
 			lags[key] = value
 		}

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -31,7 +32,8 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 			p.ErrorCode = code
 			switch {
 			case info == nil:
-			case info.Config["cleanup.policy"] == "compact": // as in Kafka: such a topic keeps the last record of each key
+			case topicconfig.CleanupPolicy.Text(info.Config) == topicconfig.PolicyCompact:
+				// As in Kafka: such a topic keeps the last record of each key.
 				p.ErrorCode = kerr.PolicyViolation.Code
 			case !info.Migration.AcceptsWrites():
 				p.ErrorCode = rejectMigrating().code

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -24,15 +25,6 @@ var topicKeyNames = slices.Sorted(maps.Keys(topicKeys))
 var configTypes = map[ops.ConfigKind]kmsg.ConfigType{
 	ops.BoolConfig: kmsg.ConfigTypeBoolean, ops.TextConfig: kmsg.ConfigTypeString, ops.IntConfig: kmsg.ConfigTypeInt,
 	ops.LongConfig: kmsg.ConfigTypeLong, ops.DoubleConfig: kmsg.ConfigTypeDouble, ops.ListConfig: kmsg.ConfigTypeList,
-}
-
-// brokerKeys are Kafka's names for a broker's defaults of the topic configs that tools look at.
-var brokerKeys = map[string]string{
-	"cleanup.policy": "log.cleanup.policy", "retention.ms": "log.retention.ms", "retention.bytes": "log.retention.bytes",
-	"max.message.bytes": "message.max.bytes", "compression.type": "compression.type", "min.insync.replicas": "min.insync.replicas",
-	"message.timestamp.type":          "log.message.timestamp.type",
-	"message.timestamp.after.max.ms":  "log.message.timestamp.after.max.ms",
-	"message.timestamp.before.max.ms": "log.message.timestamp.before.max.ms",
 }
 
 // describeConfigs shows the configs of topics, of groups, and of this broker.
@@ -108,7 +100,7 @@ func (c *Config) topicEntries(topic *ops.TopicInfo) []configEntry {
 			e.Source = kmsg.ConfigSourceDynamicTopicConfig
 			e.ConfigSynonyms = []configSynonym{{Name: name, Value: e.Value, Source: e.Source}}
 		}
-		if synonym, ok := brokerKeys[name]; ok {
+		if synonym := topicconfig.Find(name).BrokerKey; synonym != "" {
 			e.ConfigSynonyms = append(e.ConfigSynonyms, configSynonym{Name: synonym, Value: &fallback, Source: source})
 		}
 		entries[i] = e
@@ -156,8 +148,10 @@ func (c *Config) brokerValues(id int32, newTopics map[string]string) (entries []
 	for key, value := range c.groupNumbers() {
 		add("group."+key, kmsg.ConfigTypeInt, value)
 	}
-	for key, name := range brokerKeys {
-		add(name, configTypes[topicKeys[key].Kind], c.topicValue(newTopics, key))
+	for _, key := range topicconfig.All() {
+		if key.BrokerKey != "" {
+			add(key.BrokerKey, configTypes[topicKeys[key.Name].Kind], c.topicValue(newTopics, key.Name))
+		}
 	}
 	slices.SortFunc(entries, func(x, y configEntry) int { return cmp.Compare(x.Name, y.Name) })
 	return entries

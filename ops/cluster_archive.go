@@ -86,15 +86,10 @@ func WriteRefusal(l store.Lineage, op *Operation) error {
 	switch {
 	case l.Archive == store.ArchiveEnded && !op.IsInternal():
 		return NotOwner(l)
-	case l.Archive == store.ArchiveReadOnly && changesObjects[op.Name]:
+	case l.Archive == store.ArchiveReadOnly && op.changesObjects:
 		return NotOwner(l)
 	}
 	return nil
-}
-
-var changesObjects = map[string]bool{
-	"commit-file": true, "merge-batches": true, "begin-compaction": true, "compact-batches": true,
-	"commit-copy": true, "move-batches": true, "delete-files": true, "is-safe-to-delete-file": true,
 }
 
 // NotOwner explains why a cluster must not change its object store. It is nil if the cluster may.

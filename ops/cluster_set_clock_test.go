@@ -91,26 +91,6 @@ func TestKeepAges(t *testing.T) {
 	require.EqualValues(t, 1, retain(-1, 0))
 }
 
-// Each write goes by the age of something or does not: a new one must be thought about.
-func TestGoesByAge(t *testing.T) {
-	byAge := map[string]bool{"begin-compaction": true, "commit-file": true, "delete-offsets": true, "enforce-retention": true, "expire-fences": true, "expire-gathered": true, "expire-offsets": true, "expire-producers": true, "expire-replays": true, "expire-transactions": true, "purge-deleted-logs": true}
-	timeless := map[string]bool{"claim-groups": true, "put-group": true, "put-group-config": true, "commit-offsets": true, "delete-groups": true,
-		"init-producer": true, "add-to-transaction": true, "end-transaction": true, "abort-transaction": true, "expire-aborts": true, "compact-batches": true,
-		"move-batches": true, "index-files": true, "commit-copy": true, "copy-offsets": true, "update-migration": true,
-		"alter-share-partitions": true, "claim-share-partitions": true, "put-share-partitions": true, "record-schema-id": true,
-		"put-user": true, "delete-user": true, "create-token": true, "delete-token": true, "create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
-		"advance-cross-tier-log-start": true, "alter-partition": true, "begin-switch": true, "broker-heartbeat": true,
-		"commit-prefix-in-remote-storage": true, "commit-seal": true, "create-topics": true, "delete-files": true, "delete-records": true, "delete-topics": true,
-		"elect-leader": true, "fence-broker": true, "init-diskless-log": true, "is-safe-to-delete-file": true, "merge-batches": true, "override-switch": true, "prune-diskless-logs": true,
-		"trash-topics": true, "undelete-topic": true, "register-broker": true, "register-node-broker": true, "register-partitions": true, "repair-diskless-log": true, "unfence-broker": true}
-	for _, op := range ops.All() {
-		if op.IsWrite() {
-			require.NotEqual(t, byAge[op.Name], timeless[op.Name], "%s: does what it removes or refuses depend on how old something is? See write_ages.go", op.Name)
-			require.Equal(t, byAge[op.Name], ops.GoesByAge(op.NewRequest().(ops.Write)), op.Name)
-		}
-	}
-}
-
 // Answers to commits that a clock ahead has stamped are kept for longer by as much, and do
 // not keep those behind them.
 func TestExpireReplaysBehindTheFuture(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -13,12 +14,6 @@ const DefaultInlineBytes = 256 << 20
 // One part in reservedPart of Settings.InlineBytes is kept for commits of at most smallCommitBytes, which then outlast an
 // outage of the object store beside bulk.
 const reservedPart, smallCommitBytes = 4, 8 << 10
-
-const (
-	keyLatency    = "diskless.latency"
-	latencyBucket = "bucket"
-	latencyLow    = "low"
-)
 
 // Latency is a topic's diskless.latency: which of its records go through the log.
 type Latency int8
@@ -32,10 +27,10 @@ const (
 
 // LatencyOf reads a topic's config.
 func LatencyOf(config map[string]string) Latency {
-	switch config[keyLatency] {
-	case latencyBucket:
+	switch topicconfig.Latency.Of(config) {
+	case topicconfig.LatencyBucket:
 		return LatencyBucket
-	case latencyLow:
+	case topicconfig.LatencyLow:
 		return LatencyLow
 	}
 	return LatencyInline
@@ -104,7 +99,7 @@ func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
 			return nil, err
 		}
 		if !TakesInline(t.Config) {
-			return Errorf(InlineRefused, "bytes: topic %s has %s=%s"+cure, t.Name, keyLatency, latencyBucket), nil
+			return Errorf(InlineRefused, "bytes: topic %s has %s=%s"+cure, t.Name, topicconfig.Latency.Name, topicconfig.LatencyBucket), nil
 		}
 	}
 	return nil, nil

@@ -1,6 +1,9 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
 
 // BeginCompactionRequest begins a pass over each partition that is due by the leader's clock, and leases it to the caller
 // for 15 s. A pass rewrites a partition of a marked topic from its start. With `pass`, it renews the lease. A pass whose
@@ -179,7 +182,7 @@ func describePass(k store.LogKey, t *store.Topic, l *store.Log, position int64) 
 	p := CompactionPass{
 		TopicID: k.Topic, Partition: k.Partition, Pass: state.Pass.Number, Position: position,
 		KeysFrom: max(position, min(l.CleanEnd(), state.Unread)), EndOffset: state.Pass.End, HighWatermark: l.HighWatermark,
-		ExpiredBelow: state.Pass.ExpiredBelow, UnreadOffset: state.Pass.Unread, MaxMessageBytes: configNumber(t.Config, "max.message.bytes"),
+		ExpiredBelow: state.Pass.ExpiredBelow, UnreadOffset: state.Pass.Unread, MaxMessageBytes: topicconfig.MaxMessageBytes.Of(t.Config),
 	}
 	if l.LogStartOffset >= p.EndOffset { // nothing is left for it, though a row may still begin below
 		p.EndOffset = position
@@ -187,7 +190,7 @@ func describePass(k store.LogKey, t *store.Topic, l *store.Log, position int64) 
 	if p.UnreadOffset == store.AllRead {
 		p.UnreadOffset = store.Absent
 	}
-	if retention := configNumber(t.Config, "retention.ms"); retention >= 0 && HasCleanupPolicy(t.Config, "delete") {
+	if retention := topicconfig.RetentionMs.Of(t.Config); retention >= 0 && HasCleanupPolicy(t.Config, "delete") {
 		p.MaxSpanMs = max(retention/10, 1)
 	}
 	return p

@@ -3,43 +3,24 @@ package ops
 import (
 	"cmp"
 	"math"
-	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
-)
-
-const (
-	keyCleanupPolicy = "cleanup.policy"
-	keyMinLag        = "min.compaction.lag.ms"
-	keyMaxLag        = "max.compaction.lag.ms"
 )
 
 // HasCleanupPolicy reports whether a topic's config has a policy: "compact" or "delete".
 func HasCleanupPolicy(config map[string]string, policy string) bool {
-	return slices.Contains(strings.Split(configValue(config, keyCleanupPolicy), ","), policy)
-}
-
-func configValue(config map[string]string, key string) string {
-	if value, set := config[key]; set {
-		return value
-	}
-	return configKeys[key].Default
-}
-
-func configNumber(config map[string]string, key string) int64 {
-	n, _ := strconv.ParseInt(configValue(config, key), 10, 64) // checkConfig refused any other
-	return n
+	return topicconfig.HasCleanupPolicy(config, policy)
 }
 
 // CheckCompactionLags says why a topic cannot have a config, which must be its whole one; nil if it can. It applies from
 // CompactionLevel on, where a lag changes.
 func CheckCompactionLags(config map[string]string) *Error {
-	least := configNumber(config, keyMinLag)
-	most := configNumber(config, keyMaxLag)
+	least := topicconfig.MinCompactionLagMs.Of(config)
+	most := topicconfig.MaxCompactionLagMs.Of(config)
 	if least > most {
-		return Errorf(InvalidConfig, "%s (%d) must not be greater than %s (%d)", keyMinLag, least, keyMaxLag, most)
+		return Errorf(InvalidConfig, "%s (%d) must not be greater than %s (%d)",
+			topicconfig.MinCompactionLagMs.Name, least, topicconfig.MaxCompactionLagMs.Name, most)
 	}
 	return nil
 }
@@ -49,8 +30,8 @@ func cannotCompact(t *store.Topic) string {
 	switch {
 	case !HasCleanupPolicy(t.Config, "compact"):
 		return "its cleanup.policy does not include compact"
-	case t.Config[keyRemoteStorageEnable] == "true":
-		return "it has " + keyRemoteStorageEnable
+	case topicconfig.RemoteStorageEnable.Of(t.Config):
+		return "it has " + topicconfig.RemoteStorageEnable.Name
 	case t.Registrations > 0:
 		return "other brokers have registered its partitions"
 	}
@@ -105,13 +86,18 @@ type compactionRules struct {
 }
 
 func rulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules {
-	number := func(key string) int64 { return configNumber(t.Config, key) }
-	ratio, _ := strconv.ParseFloat(configValue(t.Config, "min.cleanable.dirty.ratio"), 64) // checkConfig refused any other
+	maxLagMs := topicconfig.MaxCompactionLagMs.Of(t.Config)
 	return compactionRules{
-		nowMs: nowMs, markedAt: t.CompactedSince, waitMs: min(number("segment.ms"), number(keyMaxLag), maxWaitMs),
-		minLagMs: number(keyMinLag), maxLagMs: number(keyMaxLag), tombstoneMs: number("delete.retention.ms"),
-		segmentBytes: number("segment.bytes"), ratio: ratio, maxRows: lim.AnswerRows,
-		revertible: t.Migration != nil && t.Migration.Sealed(),
+		nowMs:        nowMs,
+		markedAt:     t.CompactedSince,
+		waitMs:       min(topicconfig.SegmentMs.Of(t.Config), maxLagMs, maxWaitMs),
+		minLagMs:     topicconfig.MinCompactionLagMs.Of(t.Config),
+		maxLagMs:     maxLagMs,
+		tombstoneMs:  topicconfig.DeleteRetentionMs.Of(t.Config),
+		segmentBytes: topicconfig.SegmentBytes.Of(t.Config),
+		ratio:        topicconfig.MinCleanableDirtyRatio.Of(t.Config),
+		maxRows:      lim.AnswerRows,
+		revertible:   t.Migration != nil && t.Migration.Sealed(),
 	}
 }
 

@@ -3,6 +3,7 @@ package ops
 import (
 	"math"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -22,8 +23,8 @@ type Retention struct {
 func RetentionOf(t *store.Topic) Retention {
 	r := Retention{ms: -1, bytes: -1, compacted: isCompacted(t)}
 	if HasCleanupPolicy(t.Config, "delete") {
-		r.ms = configNumber(t.Config, "retention.ms")
-		r.bytes = configNumber(t.Config, "retention.bytes")
+		r.ms = topicconfig.RetentionMs.Of(t.Config)
+		r.bytes = topicconfig.RetentionBytes.Of(t.Config)
 	}
 	return r
 }

@@ -1,6 +1,9 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
 
 // DescribePartitionsRequest returns each partition's registration, state and advertised replicas. `blocked: true` means
 // that the log is not pruned until an operator confirms `remote_cleaned`. It is also reported for unregistered partitions
@@ -127,7 +130,7 @@ func (p *partition) advertised(live []int32) []int32 {
 		return orEmpty(p.reg.ISR)
 	case state.ClassicPrefixOnlyOnLocalDisks():
 		return only(p.reg.ISR, live)
-	case state == StateBornDiskless && p.topic.Config[keyRemoteStorageEnable] != "true":
+	case state == StateBornDiskless && !topicconfig.RemoteStorageEnable.Of(p.topic.Config):
 		return orEmpty(live)
 	}
 	return only(p.reg.Replicas, live)

@@ -3,6 +3,7 @@ package ops
 import (
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -100,5 +101,5 @@ func (p *partition) mayElectUnclean() bool {
 	if p.state().ClassicPrefixOnlyOnLocalDisks() {
 		return false
 	}
-	return p.state().Diskless() || p.topic.Config[keyUncleanElection] == "true"
+	return p.state().Diskless() || topicconfig.UncleanLeaderElection.Of(p.topic.Config)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -56,7 +57,9 @@ func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 
 // Begin logs one entry, all or nothing.
 func (r *RegisterPartitionsRequest) Begin(s Settings) Steps {
-	return gate(&once[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}, KafkaLevel, laterConfig(r.Config))
+	steps := &once[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}
+	level, setting := topicconfig.NeededLevel(r.Config)
+	return gate(steps, level, setting)
 }
 
 // registerPartitions is the logged command.
@@ -129,7 +132,7 @@ func (c *registerPartitions) check(tx *store.ReadTx, t *store.Topic, known bool)
 
 // checkUnclean keeps unclean election off while it could lose the only copy of a prefix.
 func (c *registerPartitions) checkUnclean(tx *store.ReadTx) (refusal *RegisterPartitionsResponse, err error) {
-	if c.request.Config[keyUncleanElection] != "true" {
+	if !topicconfig.UncleanLeaderElection.Of(c.request.Config) {
 		return nil, nil
 	}
 	err = eachPartition(tx, c.request.TopicID, func(p *partition) bool {

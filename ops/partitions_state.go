@@ -1,6 +1,9 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
 
 // PartitionState names where the complete classic prefix of a registered partition is.
 type PartitionState string
@@ -53,7 +56,7 @@ func (p *WatchedPartition) ClassicPrefixOffsetInRemoteStorage(offset int64) bool
 // ConsolidationEnabledFor says whether the config of a topic lets its diskless records
 // be consolidated in remote storage, once its partitions are in a state that does.
 func ConsolidationEnabledFor(config map[string]string) bool {
-	return config[keyRemoteStorageEnable] == "true"
+	return topicconfig.RemoteStorageEnable.Of(config)
 }
 
 // ConsolidationActiveFor says whether a partition's diskless records are consolidated

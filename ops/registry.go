@@ -1,12 +1,12 @@
 package ops
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -96,7 +96,13 @@ type Operation struct {
 	Background bool
 	// SealsLogs says that an entry may have Limits.SealEntryBytes.
 	SealsLogs bool
+
+	policy         policy.Policy
+	changesObjects bool // a read-only cluster rejects it
 }
+
+// Policy returns the operation's permission, and whether it is audited and may be retried. It is for package api: its type is internal.
+func (o *Operation) Policy() policy.Policy { return o.policy }
 
 // EntryBytes is how large an entry of the operation may be.
 func (o *Operation) EntryBytes(lim Limits) int {
@@ -121,10 +127,12 @@ func register(op Operation) *Operation {
 	if _, dup := registry[op.Name]; dup {
 		panic(fmt.Sprintf("operation %s is registered twice", op.Name))
 	}
+	if op.FeatureLevel == 0 || (!op.IsInternal() && !op.policy.IsComplete()) {
+		panic(fmt.Sprintf("operation %s lacks its feature level or a part of its policy", op.Name))
+	}
 	if op.IsWrite() {
 		commandNames[reflect.TypeOf(op.NewCommand())] = op.Name
 	}
-	op.FeatureLevel = cmp.Or(op.FeatureLevel, 1)
 	registry[op.Name] = &op
 	return &op
 }

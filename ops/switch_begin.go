@@ -3,6 +3,7 @@ package ops
 import (
 	"fmt"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -55,9 +56,9 @@ func (r *BeginSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*BeginSwi
 		return change[*BeginSwitchResponse]{}, err
 	case len(classic) == 0: // all are in the switch
 		return change[*BeginSwitchResponse]{answer: &BeginSwitchResponse{Error: None}}, nil
-	case t.Config[keyUncleanElection] == "true":
+	case topicconfig.UncleanLeaderElection.Of(t.Config):
 		return notBegun(InvalidRequest, "the topic allows unclean election, which could lose the prefix")
-	case t.Config[keyRemoteStorageEnable] != "true":
+	case !topicconfig.RemoteStorageEnable.Of(t.Config):
 		return notBegun(InvalidRequest, "the topic has no remote storage to keep the prefix")
 	case problem != "":
 		return notBegun(InvalidRequest, problem)
@@ -102,7 +103,7 @@ func (r *BeginSwitchRequest) write(tx *store.WriteTx, classic []partition) error
 			return err
 		}
 	}
-	return setConfig(tx, r.TopicID, keyDisklessEnable, "true")
+	return setConfig(tx, r.TopicID, topicconfig.DisklessEnable.Name, "true")
 }
 
 // setConfig sets one key of a topic's config.

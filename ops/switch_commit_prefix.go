@@ -1,6 +1,9 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
 
 // CommitPrefixInRemoteStorageRequest sets the phase flag, which records that the classic prefix is in remote storage. From
 // this entry on, the ISR is the set of live replicas, and both epochs are new. If the flag is already set, any caller gets
@@ -74,7 +77,7 @@ func (r *CommitPrefix) check(p *partition) Code {
 	if code := p.checkLeader(r.BrokerID, r.LeaderEpoch); code != None {
 		return code
 	}
-	if p.state() != StatePrefixWaitingForUpload || p.topic.Config[keyRemoteStorageEnable] != "true" || !r.covers(p.reg.ClassicToDisklessStartOffset) {
+	if p.state() != StatePrefixWaitingForUpload || !topicconfig.RemoteStorageEnable.Of(p.topic.Config) || !r.covers(p.reg.ClassicToDisklessStartOffset) {
 		return InvalidRequest
 	}
 	return None

@@ -3,6 +3,7 @@ package ops
 import (
 	"fmt"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -152,9 +153,9 @@ func (r *OverrideSwitchRequest) check(p *partition) *OverrideSwitchResponse {
 		return refused(p.problem, "there is no such partition")
 	case p.topic.Origin != store.OriginClassic:
 		return refused(InvalidRequest, "the topic was born diskless")
-	case p.topic.Config[keyDisklessEnable] != "true":
+	case !topicconfig.DisklessEnable.Of(p.topic.Config):
 		return refused(InvalidRequest, "the topic is not in a switch: diskless.enable is not true")
-	case p.topic.Config[keyUncleanElection] == "true" && r.SealOffset != store.NoSwitch: // an abort endangers nothing
+	case topicconfig.UncleanLeaderElection.Of(p.topic.Config) && r.SealOffset != store.NoSwitch: // an abort endangers nothing
 		return refused(InvalidRequest, "the topic allows unclean election, which could lose the prefix")
 	case r.SealOffset < store.SwitchPending:
 		return refused(InvalidRequest, "seal_offset: must be an offset, -1 or -2")
@@ -262,5 +263,5 @@ func leaveSwitch(tx *store.WriteTx, id store.TopicID) error {
 	if err != nil || switched {
 		return err
 	}
-	return setConfig(tx, id, keyDisklessEnable, "false")
+	return setConfig(tx, id, topicconfig.DisklessEnable.Name, "false")
 }

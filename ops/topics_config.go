@@ -6,16 +6,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/cpnode/cpnode/internal/topicconfig"
 )
 
-// Config keys that rules go by.
-const (
-	keyDisklessEnable      = "diskless.enable"
-	keyRemoteStorageEnable = "remote.storage.enable"
-	keyUncleanElection     = "unclean.leader.election.enable"
-)
+// The keys of a topic's config are declared in internal/topicconfig. This file validates configs, and exports the table.
 
-// ConfigKind is what the value of a config key is.
+// ConfigKind is the type of a config's value.
 type ConfigKind string
 
 // The kinds, as Kafka names them.
@@ -28,207 +25,106 @@ const (
 	ListConfig   ConfigKind = "list"
 )
 
-// TopicConfigKey is a key that the config of a topic may have.
+// TopicConfigKey describes a key that the config of a topic may have.
 type TopicConfigKey struct {
 	Kind ConfigKind
-	// Default holds where the key is not set.
+	// Default applies if a topic does not set the key.
 	Default string
-	valid   func(string) bool
-	rule    string
-	// Fixed says that the value does not change once a topic exists.
+	// Fixed means that the value cannot change once the topic exists.
 	Fixed bool
 }
 
-// TopicConfigKeys are all keys. The control plane goes by those of retention, of the switch and
-// of elections, a Kafka broker by some more; others are Kafka's, mean nothing to records in
-// object storage, and are kept so that tools find what they have set.
+// TopicConfigKeys returns all keys by name. The control plane acts on those of retention, compaction, the switch and elections, and a
+// Kafka broker on some more. The others mean nothing for records in object storage, and are stored so that tools find what they
+// have set.
 func TopicConfigKeys() map[string]TopicConfigKey {
-	all := maps.Clone(configKeys)
-	for _, name := range fixedConfig {
-		key := all[name]
-		key.Fixed = true
-		all[name] = key
+	keys := map[string]TopicConfigKey{}
+	for _, key := range topicconfig.All() {
+		keys[key.Name] = TopicConfigKey{Kind: ConfigKind(key.Kind), Default: key.Default, Fixed: key.Fixed}
 	}
-	return all
+	return keys
 }
 
-// CleanTopicConfig is a config as it is kept, of what people and Kafka's tools write: " 86400000", "TRUE",
-// "compact, delete".
+// CleanTopicConfig returns a config in the spelling in which it is stored. People and Kafka's tools also write " 86400000", "TRUE"
+// and "compact, delete".
 func CleanTopicConfig(written map[string]string) map[string]string {
 	clean := maps.Clone(written)
 	for name, value := range clean {
-		value = strings.TrimSpace(value)
-		switch configKeys[name].Kind {
-		case BoolConfig:
-			value = strings.ToLower(value)
-		case IntConfig, LongConfig:
-			if n, err := strconv.ParseInt(value, 10, 64); err == nil {
-				value = strconv.FormatInt(n, 10)
-			}
-		case ListConfig:
-			items := strings.Split(value, ",")
-			for i := range items {
-				items[i] = strings.TrimSpace(items[i])
-			}
-			value = strings.Join(items, ",")
+		clean[name] = strings.TrimSpace(value)
+		if key := topicconfig.Find(name); key != nil {
+			clean[name] = canonicalValue(key.Kind, clean[name])
 		}
-		clean[name] = value
 	}
 	return clean
 }
 
-const longest = "9223372036854775807"
-
-var configKeys = map[string]TopicConfigKey{
-	"cleanup.policy":       {ListConfig, "delete", isCleanupPolicy, "must be delete, compact or both, separated by a comma, or empty", false},
-	"retention.ms":         {LongConfig, "-1", isRetention, "must be an integer >= -1", false},
-	"retention.bytes":      {LongConfig, "-1", isRetention, "must be an integer >= -1", false},
-	keyDisklessEnable:      truth("false"),
-	keyRemoteStorageEnable: truth("false"),
-	keyUncleanElection:     truth("false"),
-	keyLatency:             oneOf("inline", "inline", latencyBucket, latencyLow),
-
-	"compression.gzip.level":                  whole(IntConfig, "-1", -1, 9),
-	"compression.lz4.level":                   whole(IntConfig, "9", 1, 17),
-	"compression.type":                        oneOf("producer", "producer", "uncompressed", "none", "gzip", "snappy", "lz4", "zstd"),
-	"compression.zstd.level":                  whole(IntConfig, "3", -131072, 22),
-	"delete.retention.ms":                     whole(LongConfig, "86400000", 0, 0),
-	"errors.deadletterqueue.group.enable":     truth("false"),
-	"file.delete.delay.ms":                    whole(LongConfig, "60000", 0, 0),
-	"flush.messages":                          whole(LongConfig, longest, 1, 0),
-	"flush.ms":                                whole(LongConfig, longest, 0, 0),
-	"follower.replication.throttled.replicas": {ListConfig, "", isText, "", false},
-	"index.interval.bytes":                    whole(IntConfig, "4096", 0, 0),
-	"leader.replication.throttled.replicas":   {ListConfig, "", isText, "", false},
-	"local.retention.bytes":                   whole(LongConfig, "-2", -2, 0),
-	"local.retention.ms":                      whole(LongConfig, "-2", -2, 0),
-	"max.compaction.lag.ms":                   whole(LongConfig, longest, 1, 0),
-	"max.decompressed.message.bytes":          whole(IntConfig, "2147483639", 1, 2147483639),
-	"max.message.bytes":                       whole(IntConfig, "1048588", 0, 0),
-	"message.timestamp.after.max.ms":          whole(LongConfig, "3600000", 0, 0),
-	"message.timestamp.before.max.ms":         whole(LongConfig, longest, 0, 0),
-	"message.timestamp.type":                  oneOf("CreateTime", "CreateTime", "LogAppendTime"),
-	"min.cleanable.dirty.ratio":               {DoubleConfig, "0.5", isRatio, "must be a number from 0 to 1", false},
-	"min.compaction.lag.ms":                   whole(LongConfig, "0", 0, 0),
-	"min.insync.replicas":                     whole(IntConfig, "1", 1, 0),
-	"preallocate":                             truth("false"),
-	"remote.copy.lag.bytes":                   whole(LongConfig, "-1", -1, 0),
-	"remote.copy.lag.ms":                      whole(LongConfig, "0", -1, 0),
-	"remote.log.copy.disable":                 truth("false"),
-	"remote.log.delete.on.disable":            truth("false"),
-	"segment.bytes":                           whole(IntConfig, "1073741824", 14, 0),
-	"segment.index.bytes":                     whole(IntConfig, "10485760", 4, 0),
-	"segment.jitter.ms":                       whole(LongConfig, "0", 0, 0),
-	"segment.ms":                              whole(LongConfig, "604800000", 1, 0),
-}
-
-func truth(fallback string) TopicConfigKey {
-	return TopicConfigKey{BoolConfig, fallback, func(v string) bool { return v == "true" || v == "false" }, "must be true or false", false}
-}
-
-// whole is a key with an integer of at least least, and at most most where that is not 0.
-func whole(kind ConfigKind, fallback string, least, most int64) TopicConfigKey {
-	bits := 64
-	rule := "must be an integer >= " + strconv.FormatInt(least, 10)
-	if kind == IntConfig {
-		bits = 32
+func canonicalValue(kind topicconfig.Kind, value string) string {
+	switch kind {
+	case topicconfig.Boolean:
+		return strings.ToLower(value)
+	case topicconfig.Int, topicconfig.Long:
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil {
+			return strconv.FormatInt(n, 10)
+		}
+	case topicconfig.List:
+		items := strings.Split(value, ",")
+		for i := range items {
+			items[i] = strings.TrimSpace(items[i])
+		}
+		return strings.Join(items, ",")
 	}
-	if most != 0 {
-		rule += " and <= " + strconv.FormatInt(most, 10)
-	}
-	return TopicConfigKey{kind, fallback, func(v string) bool {
-		n, err := strconv.ParseInt(v, 10, bits)
-		return err == nil && n >= least && (most == 0 || n <= most)
-	}, rule, false}
+	return value
 }
 
-func oneOf(fallback string, allowed ...string) TopicConfigKey {
-	return TopicConfigKey{TextConfig, fallback, func(v string) bool { return slices.Contains(allowed, v) }, "must be one of " + strings.Join(allowed, ", "), false}
-}
-
-func isText(string) bool { return true }
-
-func isRatio(v string) bool {
-	f, err := strconv.ParseFloat(v, 64)
-	return err == nil && f >= 0 && f <= 1
-}
-
-func isRetention(v string) bool {
-	n, err := strconv.ParseInt(v, 10, 64)
-	return err == nil && n >= -1 && strconv.FormatInt(n, 10) == v
-}
-
-func isCleanupPolicy(v string) bool {
-	return slices.Contains([]string{"", "delete", "compact", "delete,compact", "compact,delete"}, v)
-}
-
-// fixedConfig are the keys that do not change once a topic exists.
-var fixedConfig = []string{keyDisklessEnable, keyRemoteStorageEnable}
-
-// maxConfigValue bounds a value: a topic's row is read whole.
+// maxConfigValue bounds the bytes of a value, because a topic's row is always read whole.
 const maxConfigValue = 4096
 
-// checkConfig is the 400 for the first key, in order, that is unknown or has a
-// value it cannot have. field is the path of the config.
+// checkConfig returns an INVALID_REQUEST error for the first key, in order, that is unknown or has an invalid value. field is the path
+// of the config in the request.
 func checkConfig(field string, config map[string]string) error {
-	for _, k := range slices.Sorted(maps.Keys(config)) {
-		path := field + "[" + strconv.Quote(k) + "]"
-		known, ok := configKeys[k]
+	for _, name := range slices.Sorted(maps.Keys(config)) {
+		path := field + "[" + strconv.Quote(name) + "]"
+		key := topicconfig.Find(name)
 		switch {
-		case !ok:
-			return invalid(path, "unknown config key, supported keys are %s", strings.Join(slices.Sorted(maps.Keys(configKeys)), ", "))
-		case len(config[k]) > maxConfigValue:
+		case key == nil:
+			return invalid(path, "unknown config key, supported keys are %s", strings.Join(topicconfig.Names(), ", "))
+		case len(config[name]) > maxConfigValue:
 			return invalid(path, "must be at most %d bytes", maxConfigValue)
-		case !known.valid(config[k]):
-			return invalid(path, "%s", known.rule)
+		case !key.IsValid(config[name]):
+			return invalid(path, "%s", key.Rule)
 		}
 	}
 	return nil
 }
 
-// CheckTopicConfig says why a cluster at a feature level refuses a topic's config; nil if it does not.
+// CheckTopicConfig returns the error with which a cluster at the given feature level rejects a topic's config, or nil.
 func CheckTopicConfig(config map[string]string, level uint64) *Error {
-	if err, refused := errors.AsType[*Error](checkConfig("config", config)); refused {
+	if err, rejected := errors.AsType[*Error](checkConfig("config", config)); rejected {
 		return err
 	}
-	if field := laterConfig(config); field != "" && level < KafkaLevel {
-		return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d; run cpnode cluster upgrade first", field, KafkaLevel)
+	if needed, setting := topicconfig.NeededLevel(config); level < needed {
+		return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d; run cpnode cluster upgrade first", setting, needed)
 	}
 	return nil
 }
 
-// checkUnset is the 400 for the first key that cannot be unset.
+// checkUnset returns an INVALID_REQUEST error for the first key that cannot be unset.
 func checkUnset(field string, unset []string, set map[string]string) error {
-	for i, k := range unset {
+	for i, name := range unset {
 		path := field + "[" + strconv.Itoa(i) + "]"
-		_, known := configKeys[k]
-		switch _, both := set[k]; {
-		case !known:
+		key := topicconfig.Find(name)
+		_, alsoSet := set[name]
+		switch {
+		case key == nil:
 			return invalid(path, "unknown config key")
-		case slices.Contains(fixedConfig, k):
-			return invalid(path, "%s of an existing topic cannot be changed", k)
-		case both:
-			return invalid(path, "%s is also set", k)
+		case key.Fixed:
+			return invalid(path, "%s of an existing topic cannot be changed", name)
+		case alsoSet:
+			return invalid(path, "%s is also set", name)
 		}
 	}
-	return atMost(field, len(unset), len(configKeys))
+	return atMost(field, len(unset), len(topicConfigKeys))
 }
 
-// laterKeys came with KafkaLevel.
-var laterKeys = []string{"errors.deadletterqueue.group.enable", "max.decompressed.message.bytes", "remote.copy.lag.bytes", "remote.copy.lag.ms"}
-
-// laterConfig is the path of the first setting that needs KafkaLevel; empty if there is none.
-func laterConfig(config map[string]string) string {
-	if policy, set := config["cleanup.policy"]; set && policy == "" {
-		return `config["cleanup.policy"] without a value`
-	}
-	if LatencyOf(config) == LatencyLow {
-		return `config["diskless.latency"] of low`
-	}
-	for _, k := range laterKeys {
-		if _, set := config[k]; set {
-			return "config[" + strconv.Quote(k) + "]"
-		}
-	}
-	return ""
-}
+// topicConfigKeys are all keys, ordered by name.
+var topicConfigKeys = topicconfig.All()

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -101,6 +102,7 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 		},
 		respond: func(answers []CreatedTopic) any { return &CreateTopicsResponse{Topics: answers} },
 	}, KafkaLevel, r.laterField())
+	steps = r.gateConfigs(steps)
 	if i := slices.IndexFunc(r.Topics, CreateTopic.isCopy); i >= 0 {
 		return gate(steps, MigrationLevel, fmt.Sprintf("topics[%d].source_cluster_id", i))
 	}
@@ -108,6 +110,19 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 		return gate(steps, ReplicationFactorLevel, fmt.Sprintf("topics[%d].replication_factor", i))
 	}
 	return steps
+}
+
+// gateConfigs makes steps fail below the highest feature level that the config of a topic needs.
+func (r *CreateTopicsRequest) gateConfigs(steps Steps) Steps {
+	var highest uint64
+	var field string
+	for i := range r.Topics {
+		if needed, setting := topicconfig.NeededLevel(r.Topics[i].Config); needed > highest {
+			highest = needed
+			field = fmt.Sprintf("topics[%d].%s", i, setting)
+		}
+	}
+	return gate(steps, highest, field)
 }
 
 // laterField is the path of the first field that needs KafkaLevel; empty if there is none.
@@ -118,9 +133,6 @@ func (r *CreateTopicsRequest) laterField() string {
 		}
 		if r.Topics[i].Compact {
 			return fmt.Sprintf("topics[%d].compact", i)
-		}
-		if key := laterConfig(r.Topics[i].Config); key != "" {
-			return fmt.Sprintf("topics[%d].%s", i, key)
 		}
 	}
 	return ""
@@ -209,7 +221,9 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	}
 	config, changed := mergedConfig(t.Config, given, unset...)
 	changed = changed || !slices.Equal(inherited, t.Inherited)
-	if lagsChange := config[keyMinLag] != t.Config[keyMinLag] || config[keyMaxLag] != t.Config[keyMaxLag]; lagsChange && level >= CompactionLevel {
+	changes := func(key topicconfig.Typed[int64]) bool { return config[key.Name] != t.Config[key.Name] }
+	lagsChange := changes(topicconfig.MinCompactionLagMs) || changes(topicconfig.MaxCompactionLagMs)
+	if lagsChange && level >= CompactionLevel {
 		if refused := CheckCompactionLags(config); refused != nil {
 			return false, refused
 		}

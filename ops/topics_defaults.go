@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -20,10 +21,11 @@ func (d TopicDefaults) Config() map[string]string {
 		return nil
 	}
 	config := map[string]string{}
-	for key, value := range map[string]int64{"retention.ms": d.RetentionMs, "retention.bytes": d.RetentionBytes} {
-		if value > 0 {
-			config[key] = strconv.FormatInt(value, 10)
-		}
+	if d.RetentionMs > 0 {
+		config[topicconfig.RetentionMs.Name] = strconv.FormatInt(d.RetentionMs, 10)
+	}
+	if d.RetentionBytes > 0 {
+		config[topicconfig.RetentionBytes.Name] = strconv.FormatInt(d.RetentionBytes, 10)
 	}
 	return config
 }
@@ -40,8 +42,7 @@ func WithDefaults(config, defaults map[string]string) map[string]string {
 }
 
 func takesDefaults(config, defaults map[string]string) bool {
-	_, set := config["cleanup.policy"]
-	return len(defaults) > 0 && (!set || HasCleanupPolicy(config, "delete"))
+	return len(defaults) > 0 && HasCleanupPolicy(config, topicconfig.PolicyDelete)
 }
 
 // InheritedKeys are the keys that WithDefaults adds to a config, in order.

@@ -49,9 +49,9 @@ func checkKnownTopic(t *store.Topic, name string, origin store.Origin, config ma
 	case t.Origin != origin:
 		return Errorf(InvalidRequest, "the topic's origin is %s", t.Origin)
 	}
-	for _, k := range fixedConfig {
-		if v, given := config[k]; given && v != t.Config[k] {
-			return Errorf(InvalidRequest, "%s of an existing topic cannot be changed", k)
+	for _, key := range topicConfigKeys {
+		if v, given := config[key.Name]; given && key.Fixed && v != t.Config[key.Name] {
+			return Errorf(InvalidRequest, "%s of an existing topic cannot be changed", key.Name)
 		}
 	}
 	return nil

@@ -1,10 +1,6 @@
 package pruner
 
-import (
-	"slices"
-	"strconv"
-	"strings"
-)
+import "github.com/cpnode/cpnode/internal/topicconfig"
 
 // policy is how long a topic keeps its batches; negative values are no limit.
 type policy struct{ bytes, ms int64 }
@@ -20,17 +16,8 @@ func Expires(config map[string]string) bool { return !policyOf(config).off() }
 // A limit that is missing is none: the default is the brokers' to know, and what they
 // do not say deletes nothing.
 func policyOf(config map[string]string) policy {
-	if cleanup, ok := config["cleanup.policy"]; ok && !slices.Contains(strings.Split(cleanup, ","), "delete") {
+	if !topicconfig.HasCleanupPolicy(config, topicconfig.PolicyDelete) {
 		return policy{-1, -1}
 	}
-	return policy{bytes: limitOf(config, "retention.bytes"), ms: limitOf(config, "retention.ms")}
-}
-
-// limitOf reads one limit. One that makes no sense is none either.
-func limitOf(config map[string]string, key string) int64 {
-	limit, err := strconv.ParseInt(config[key], 10, 64)
-	if err != nil {
-		return -1
-	}
-	return limit
+	return policy{bytes: topicconfig.RetentionBytes.Of(config), ms: topicconfig.RetentionMs.Of(config)}
 }

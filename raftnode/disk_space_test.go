@@ -120,41 +120,6 @@ func TestGroupsGrowLittleWithoutSpace(t *testing.T) {
 	require.NoError(t, put("c", size))
 }
 
-// What nodes and cleaners do goes on without space, what adds rows does not.
-func TestWhatRunsWhenFull(t *testing.T) {
-	t.Parallel()
-	runs := map[string]bool{}
-	for _, op := range ops.All() {
-		if op.IsWrite() {
-			runs[op.Name] = op.RunsWhenFull
-		}
-	}
-	require.Equal(t, map[string]bool{
-		"delete-topics": true, "delete-files": true, "delete-records": true,
-		"merge-batches": true, "purge-deleted-logs": true, "prune-diskless-logs": true,
-		"enforce-retention": true, "expire-producers": true, "expire-fences": true,
-		"expire-gathered": true, "expire-replays": true, "trash-topics": true, "undelete-topic": true,
-		"create-topics": false, "commit-file": false, "is-safe-to-delete-file": false, "advance-cross-tier-log-start": false,
-		"init-diskless-log": false, "repair-diskless-log": false,
-		"broker-heartbeat": true, "fence-broker": true, "unfence-broker": true, "alter-partition": true, "elect-leader": true,
-		"register-broker": false, "register-node-broker": true, "register-partitions": false, "begin-switch": false, "commit-seal": false,
-		"put-user": true, "delete-user": true, "create-token": false, "delete-token": true,
-		"create-acls": true, "delete-acls": true, "set-access": true, "alter-quota": true,
-		"claim-groups": true, "put-group": true, "put-group-config": false, "commit-offsets": false,
-		"delete-offsets": true, "delete-groups": true, "expire-offsets": true,
-		"init-producer": false, "add-to-transaction": false, "end-transaction": true,
-		"abort-transaction": true, "expire-transactions": true, "expire-aborts": true,
-		"commit-prefix-in-remote-storage": false, "override-switch": false, "begin-compaction": true, "compact-batches": true,
-		"move-batches": true, "index-files": false, "commit-copy": false, "copy-offsets": false, "update-migration": true,
-		"alter-share-partitions": true, "claim-share-partitions": true, "put-share-partitions": true, "record-schema-id": true,
-	}, runs)
-	for _, name := range []string{"checkpoint-digest", "raise-feature-level"} {
-		op, ok := ops.Lookup(name)
-		require.True(t, ok)
-		require.True(t, op.RunsWhenFull, name)
-	}
-}
-
 // The bound of the state file leaves room to delete, and what was deleted counts.
 func TestStateFileIsNeverQuiteFull(t *testing.T) {
 	if testing.Short() {

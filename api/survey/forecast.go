@@ -2,10 +2,9 @@ package survey
 
 import (
 	"math"
-	"strconv"
 	"time"
 
-	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -23,14 +22,12 @@ type retention struct {
 }
 
 func retentionOf(t *store.Topic) retention {
-	number := func(key string) int64 {
-		n, err := strconv.ParseInt(t.Config[key], 10, 64)
-		if err != nil || !ops.HasCleanupPolicy(t.Config, "delete") {
-			return -1
-		}
-		return n
+	r := retention{ms: -1, bytesPerPartition: -1, compacted: t.CompactedSince != 0}
+	if topicconfig.HasCleanupPolicy(t.Config, topicconfig.PolicyDelete) {
+		r.ms = topicconfig.RetentionMs.Of(t.Config)
+		r.bytesPerPartition = topicconfig.RetentionBytes.Of(t.Config)
 	}
-	return retention{number("retention.ms"), number("retention.bytes"), t.CompactedSince != 0}
+	return r
 }
 
 // forecast works out each topic's rate in bytes, and its mean size over the next month if that rate lasts.

@@ -5,47 +5,45 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
-	"github.com/cpnode/cpnode/internal/configeffect"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
-const (
-	keyRetentionMs     = "retention.ms"
-	keyRetentionBytes  = "retention.bytes"
-	keyTimestampAfter  = "message.timestamp.after.max.ms"
-	keyTimestampBefore = "message.timestamp.before.max.ms"
-	// keyTimestampDifference stood for both until Kafka 3.6.
-	keyTimestampDifference = "message.timestamp.difference.max.ms"
-)
+// keyTimestampDifference stood for both limits of a timestamp until Kafka 3.6.
+const keyTimestampDifference = "message.timestamp.difference.max.ms"
 
 var (
-	// followedKeys are read from the source. The others would have no effect here.
-	followedKeys = append(slices.Clone(configeffect.Keys), keyTimestampDifference)
-	// keysWithBrokerDefault are always set on a copy, since each broker may have its own default.
-	keysWithBrokerDefault = []string{"max.message.bytes", keyTimestampAfter}
-
-	topicKeys = ops.TopicConfigKeys()
+	// copiedKeys are those that a copy gets from its source. The others would have no effect here.
+	copiedKeys = effectiveKeys()
+	// followedKeys are read from the source.
+	followedKeys = append(effectiveKeys(), keyTimestampDifference)
 )
+
+func effectiveKeys() []string {
+	return filter(topicconfig.Names(), func(name string) bool { return topicconfig.Find(name).Effective })
+}
 
 // copiedConfig is the config of a copy. It includes the source's defaults where ours differ, or seven days of retention would
 // become unlimited. While a fence hides the source's values, the copy keeps its present ones.
 func copiedConfig(source admin.Config, present map[string]string) map[string]string {
 	values := ops.CleanTopicConfig(source.Values)
 	if both := values[keyTimestampDifference]; both != "" {
-		values[keyTimestampAfter] = cmp.Or(values[keyTimestampAfter], both)
-		values[keyTimestampBefore] = cmp.Or(values[keyTimestampBefore], both)
+		for _, key := range []string{topicconfig.TimestampAfterMaxMs.Name, topicconfig.TimestampBeforeMaxMs.Name} {
+			values[key] = cmp.Or(values[key], both)
+		}
 	}
-	if strings.HasPrefix(values[keyRetentionBytes], "-") { // Kafka takes any negative size for no limit
-		values[keyRetentionBytes] = "-1"
+	if topicconfig.RetentionBytes.Of(values) < -1 { // Kafka takes any negative size for no limit
+		values[topicconfig.RetentionBytes.Name] = "-1"
 	}
 	config := map[string]string{}
-	for _, key := range configeffect.Keys {
+	for _, key := range copiedKeys {
 		value, wanted := values[key]
 		_, own := source.Own[key]
-		wanted = wanted && (own || value != topicKeys[key].Default || slices.Contains(keysWithBrokerDefault, key))
+		// A key whose default depends on the broker is always set, since the brokers here may have another one.
+		declared := topicconfig.Find(key)
+		wanted = wanted && (own || value != declared.Default || declared.DefaultsByBroker)
 		if source.Fenced() && admin.Fence[key] != "" {
 			value, wanted = present[key]
 		}
@@ -69,7 +67,7 @@ func (c *Controller) mirror(ctx context.Context, t *ops.TopicInfo, source *admin
 		Config: copiedConfig(source.Config, t.Config),
 	}
 	changed := int64(change.NumPartitions) > t.Partitions
-	for _, key := range configeffect.Keys {
+	for _, key := range copiedKeys {
 		old, had := t.Config[key]
 		value, has := change.Config[key]
 		changed = changed || had != has || old != value

@@ -3,10 +3,10 @@ package migrate
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -51,11 +51,11 @@ func (c *Controller) retainedStart(ctx context.Context, config map[string]string
 	if !ops.HasCleanupPolicy(config, "delete") {
 		return start, nil
 	}
-	if limit, err := strconv.ParseInt(config[keyRetentionBytes], 10, 64); err == nil && limit >= 0 && l.ByteSize > limit {
+	if limit := topicconfig.RetentionBytes.Of(config); limit >= 0 && l.ByteSize > limit {
 		start += int64(float64(l.HighWatermark-start) * float64(l.ByteSize-limit) / float64(l.ByteSize))
 	}
 	now := c.config.Now().UnixMilli()
-	if ms, err := strconv.ParseInt(config[keyRetentionMs], 10, 64); err == nil && ms >= 0 && ms < now {
+	if ms := topicconfig.RetentionMs.Of(config); ms >= 0 && ms < now {
 		young, err := c.firstOffsetSince(ctx, l, now-ms)
 		return max(start, young), err
 	}

@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strconv"
 	"strings"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -28,7 +28,7 @@ func (c *Controller) retentionLoss(ctx context.Context, t *ops.TopicInfo, logs [
 	expired, err := c.expiredOnReturn(ctx, logs, there)
 	if expired > 0 {
 		losses = append(losses, fmt.Sprintf("up to %d of the records to return are older than the source's retention.ms of %s, "+
-			"so it may delete them at once: raise that at the source first", expired, there[keyRetentionMs]))
+			"so it may delete them at once: raise that at the source first", expired, topicconfig.RetentionMs.Text(there)))
 	}
 	return losses, err
 }
@@ -41,21 +41,27 @@ func stricterConfigs(here, there map[string]string) (stricter []string) {
 	onlyThere := func(policy string) bool {
 		return !ops.HasCleanupPolicy(here, policy) && ops.HasCleanupPolicy(there, policy)
 	}
-	limited := min(limitOf(there, keyRetentionMs), limitOf(there, keyRetentionBytes)) < unlimited
-	lower := func(key string) bool { return limitOf(there, key) < limitOf(here, key) }
+	limited := min(limitOf(there, topicconfig.RetentionMs), limitOf(there, topicconfig.RetentionBytes)) < unlimited
 
-	var keys []string
+	var keys []*topicconfig.Key
+	addLower := func(limits ...topicconfig.Typed[int64]) {
+		for _, limit := range limits {
+			if limitOf(there, limit) < limitOf(here, limit) {
+				keys = append(keys, limit.Key)
+			}
+		}
+	}
 	if onlyThere("compact") || (onlyThere("delete") && limited) {
-		keys = append(keys, "cleanup.policy")
+		keys = append(keys, topicconfig.CleanupPolicy.Key)
 	}
 	if onBoth("delete") {
-		keys = append(keys, filter([]string{keyRetentionMs, keyRetentionBytes}, lower)...)
+		addLower(topicconfig.RetentionMs, topicconfig.RetentionBytes)
 	}
 	if onBoth("compact") {
-		keys = append(keys, filter([]string{"min.compaction.lag.ms", "delete.retention.ms"}, lower)...)
+		addLower(topicconfig.MinCompactionLagMs, topicconfig.DeleteRetentionMs)
 	}
 	for _, key := range keys {
-		stricter = append(stricter, fmt.Sprintf("%s is %s there and %s here", key, shownValue(there, key), shownValue(here, key)))
+		stricter = append(stricter, fmt.Sprintf("%s is %s there and %s here", key.Name, shownValue(there, key), shownValue(here, key)))
 	}
 	return stricter
 }
@@ -63,8 +69,8 @@ func stricterConfigs(here, there map[string]string) (stricter []string) {
 // expiredOnReturn counts the offsets above the seals that are beyond the source's retention time. Kafka deletes from the start of a
 // log, so an old record that follows a young one is safe.
 func (c *Controller) expiredOnReturn(ctx context.Context, logs []ops.LogInfo, there map[string]string) (expired int64, err error) {
-	oldest := c.config.Now().UnixMilli() - limitOf(there, keyRetentionMs)
-	restamped := valueOf(there, "message.timestamp.type") == "LogAppendTime"
+	oldest := c.config.Now().UnixMilli() - limitOf(there, topicconfig.RetentionMs)
+	restamped := topicconfig.TimestampType.Of(there) == topicconfig.LogAppendTime
 	if !ops.HasCleanupPolicy(there, "delete") || restamped || oldest <= 0 {
 		return 0, nil
 	}
@@ -82,21 +88,13 @@ func (c *Controller) expiredOnReturn(ctx context.Context, logs []ops.LogInfo, th
 const unlimited = math.MaxInt64
 
 // limitOf returns a time or size, of which a negative one means no limit.
-func limitOf(config map[string]string, key string) int64 {
-	limit, err := strconv.ParseInt(valueOf(config, key), 10, 64)
-	if err != nil || limit < 0 {
-		return unlimited
+func limitOf(config map[string]string, key topicconfig.Typed[int64]) int64 {
+	if limit := key.Of(config); limit >= 0 {
+		return limit
 	}
-	return limit
+	return unlimited
 }
 
-func valueOf(config map[string]string, key string) string {
-	if value, set := config[key]; set {
-		return value
-	}
-	return topicKeys[key].Default
-}
-
-func shownValue(config map[string]string, key string) string {
-	return cmp.Or(valueOf(config, key), "empty")
+func shownValue(config map[string]string, key *topicconfig.Key) string {
+	return cmp.Or(key.Text(config), "empty")
 }

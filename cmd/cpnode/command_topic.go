@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
 	"github.com/cpnode/cpnode/internal/topicadmin"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -239,7 +240,7 @@ func printLogs(p *printer, t *ops.DescribeTopicResponse) {
 // hasOtherTiers reports whether records of a topic can be in local logs or tiered storage, which only brokers that embed
 // cpnode have.
 func hasOtherTiers(t *ops.DescribeTopicResponse) bool {
-	return t.Origin == store.OriginClassic.String() || t.Config["remote.storage.enable"] == "true" ||
+	return t.Origin == store.OriginClassic.String() || topicconfig.RemoteStorageEnable.Of(t.Config) ||
 		slices.ContainsFunc(t.Logs, func(l ops.LogInfo) bool {
 			return l.Error == ops.None && (l.DisklessStartOffset > 0 || l.RemoteLogStartOffset >= 0)
 		})

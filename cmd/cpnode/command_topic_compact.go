@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/cpnode/cpnode/internal/topicadmin"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -60,7 +61,7 @@ func markForCompaction(ctx context.Context, s *session, t *ops.DescribeTopicResp
 // mayBeMarked reports whether a topic has the policy and lacks the mark, and its records are cpnode's to rewrite.
 func mayBeMarked(t *ops.TopicInfo) bool {
 	return t.CompactedSince == 0 && t.DeletedAt < 0 && ops.HasCleanupPolicy(t.Config, "compact") &&
-		t.Config["remote.storage.enable"] != "true" && t.Origin != store.OriginClassic.String()
+		!topicconfig.RemoteStorageEnable.Of(t.Config) && t.Origin != store.OriginClassic.String()
 }
 
 // compactionStatus is empty for a topic without the policy.
@@ -70,7 +71,7 @@ func compactionStatus(t *ops.DescribeTopicResponse) string {
 		return ""
 	case mayBeMarked(&t.TopicInfo):
 		return fmt.Sprintf("not marked for compaction, so it keeps every record; `%s topic compact %s` marks it", program, t.TopicName)
-	case t.CompactedSince == 0 || t.Config["remote.storage.enable"] == "true":
+	case t.CompactedSince == 0 || topicconfig.RemoteStorageEnable.Of(t.Config):
 		return "not compacted: it has remote.storage.enable, or partitions of other brokers"
 	}
 	var last, dirty int64

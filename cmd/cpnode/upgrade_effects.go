@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/listing"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 )
@@ -101,7 +101,7 @@ func compactionBegins(ctx context.Context, client *api.Client) (string, error) {
 // recompressionBegins names the topics whose compression.type has had no effect so far.
 func recompressionBegins(ctx context.Context, client *api.Client) (string, error) {
 	names, err := topicNamesWithout(func(t ops.TopicInfo) bool {
-		return t.DeletedAt >= 0 || cmp.Or(t.Config["compression.type"], "producer") == "producer"
+		return t.DeletedAt >= 0 || topicconfig.CompressionType.Of(t.Config) == topicconfig.ProducerCompression
 	})(ctx, client, "")
 	if err != nil || len(names) == 0 {
 		return "", err

@@ -4,12 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/topicconfig"
 )
 
 // usualRetention is Kafka's default.
@@ -34,23 +35,23 @@ func (c *Client) configOf(ctx context.Context, t *kmsg.MetadataResponseTopic) to
 
 // batchLimit is lower for a topic with a small max.message.bytes. If that is not known, the broker rejects what is too large.
 func (c topicConfig) batchLimit() int {
-	if n, err := strconv.Atoi(c["max.message.bytes"]); err == nil {
-		return min(max(n, minBatchBytes), batchBytes)
+	if n, known := topicconfig.MaxMessageBytes.Lookup(c); known {
+		return min(max(int(n), minBatchBytes), batchBytes)
 	}
 	return batchBytes
 }
 
 func (c topicConfig) hasPolicy(policy string) bool {
-	return strings.Contains(c["cleanup.policy"], policy)
+	return strings.Contains(c[topicconfig.CleanupPolicy.Name], policy) // no default applies: the config may be unreadable
 }
 
 // expiry says why retention deletes a record of this age at once; it is empty if it does not.
 func (c topicConfig) expiry(age time.Duration) string {
-	retention, unknown := strconv.ParseInt(c["retention.ms"], 10, 64)
+	retention, known := topicconfig.RetentionMs.Lookup(c)
 	switch {
-	case unknown != nil && age > usualRetention:
+	case !known && age > usualRetention:
 		return "retention may delete such records at once; checking that requires the permission describe_configs on the topic"
-	case unknown != nil || retention < 0 || !c.hasPolicy("delete") || c["message.timestamp.type"] == "LogAppendTime":
+	case retention < 0 || !c.hasPolicy("delete") || topicconfig.TimestampType.Of(c) == topicconfig.LogAppendTime:
 	case age.Milliseconds() > retention:
 		return fmt.Sprintf("the topic has retention.ms=%d, so retention deletes such records at once; "+
 			"raise it and write them again, or leave the timestamps out", retention)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/configeffect"
 	"github.com/cpnode/cpnode/internal/quantity"
 	"github.com/cpnode/cpnode/internal/spelling"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -52,15 +52,15 @@ func RestoreDefaults(t *ops.TopicInfo, config map[string]string, unset []string)
 
 // Setting is a key's value, or its default.
 func Setting(config map[string]string, name string) string {
-	if value, ok := config[name]; ok {
-		return value
+	if key := topicconfig.Find(name); key != nil {
+		return key.Text(config)
 	}
-	return ops.TopicConfigKeys()[name].Default
+	return config[name]
 }
 
 // CheckSchemasTopic rejects a change that would make the schema registry read-only, and let retention delete its schemas.
 func CheckSchemasTopic(have *ops.TopicInfo, change ops.CreateTopic) error {
-	_, setsPolicy := change.Config["cleanup.policy"]
+	_, setsPolicy := change.Config[topicconfig.CleanupPolicy.Name]
 	addsRetention := setsPolicy && ops.HasCleanupPolicy(change.Config, "delete") && !ops.HasCleanupPolicy(have.Config, "delete")
 	if have.TopicName == topicname.Schemas && addsRetention {
 		return fmt.Errorf("cleanup.policy: must stay compact: %s holds the schemas of the registry, and retention would delete them",
@@ -71,8 +71,9 @@ func CheckSchemasTopic(have *ops.TopicInfo, change ops.CreateTopic) error {
 
 // inert says why a config of a diskless topic has no effect; empty if it has one, or asks for what happens anyway.
 func inert(key, value string) string {
+	declared := topicconfig.Find(key)
 	switch {
-	case slices.Contains(configeffect.Keys, key), key == "diskless.enable" && value == "true":
+	case declared != nil && declared.Effective, key == "diskless.enable" && value == "true":
 		return ""
 	case key == "diskless.enable":
 		return "every topic of cpnode's brokers is diskless"

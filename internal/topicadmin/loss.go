@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/ops"
@@ -39,18 +40,18 @@ func beyondRetention(
 	rule := map[string]string{}
 	maps.Copy(rule, t.Config)
 	maps.Copy(rule, config)
-	if !strings.Contains(Setting(rule, "cleanup.policy"), "delete") {
+	if !topicconfig.HasCleanupPolicy(rule, topicconfig.PolicyDelete) {
 		return 0, nil
 	}
-	kept, err := firstKept(ctx, plane, t, Setting(rule, "retention.ms"))
+	kept, err := firstKept(ctx, plane, t, topicconfig.RetentionMs.Of(rule))
 	if err != nil {
 		return 0, err
 	}
-	bytes, err := strconv.ParseInt(Setting(rule, "retention.bytes"), 10, 64)
+	bytes := topicconfig.RetentionBytes.Of(rule)
 	for i, l := range t.Logs {
 		held := l.HighWatermark - l.DisklessStartOffset
 		old := min(kept[i], l.HighWatermark) - l.DisklessStartOffset
-		if err == nil && bytes >= 0 && l.ByteSize > bytes { // as if all records had the same size
+		if bytes >= 0 && l.ByteSize > bytes { // as if all records had the same size
 			old = max(old, int64(float64(held)*float64(l.ByteSize-bytes)/float64(l.ByteSize)))
 		}
 		records += max(old, 0)
@@ -59,13 +60,12 @@ func beyondRetention(
 }
 
 // firstKept is the offset of each log from which on records are younger than retention.ms.
-func firstKept(ctx context.Context, plane Plane, t *ops.DescribeTopicResponse, retention string) ([]int64, error) {
+func firstKept(ctx context.Context, plane Plane, t *ops.DescribeTopicResponse, retentionMs int64) ([]int64, error) {
 	kept := make([]int64, len(t.Logs))
-	ms, err := strconv.ParseInt(retention, 10, 64)
-	if err != nil || ms < 0 { // what is wrong is refused by the control plane
+	if retentionMs < 0 {
 		return kept, nil
 	}
-	since := max(time.Now().UnixMilli()-ms, 0)
+	since := max(time.Now().UnixMilli()-retentionMs, 0)
 	for first := 0; first < len(t.Logs); first += PageRows {
 		some := t.Logs[first:min(first+PageRows, len(t.Logs))]
 		r := &ops.ListOffsetsRequest{}

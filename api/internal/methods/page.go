@@ -6,7 +6,9 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/cpnode/cpnode/internal/policy"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 )
 
 const introduction = `# Operations
@@ -28,6 +30,7 @@ func page(operations, admin []method) []byte {
 		levels[op.Name] = op.FeatureLevel
 	}
 	out := bytes.NewBufferString(introduction)
+	out.WriteString(writeProperties())
 	for _, m := range operations {
 		out.WriteString(m.section())
 		if level := levels[m.Operation()]; level > 1 {
@@ -39,6 +42,34 @@ func page(operations, admin []method) []byte {
 		out.WriteString(m.section())
 	}
 	return out.Bytes()
+}
+
+// writeProperties is the table of what each write declares in ops/operations.go. Since a test compares the page with the code, a
+// change of a declaration shows in its commit as a change of the manual.
+func writeProperties() string {
+	var table strings.Builder
+	table.WriteString(`
+The table shows which writes are audited, which the Go client sends again after an unknown outcome, and which still run when a
+node's disk is full or the cluster is [read-only](disaster-recovery.md). [Access control](access.md) has the permissions.
+
+| write | audited | retried | full disk | read-only cluster |
+| --- | --- | --- | --- | --- |
+`)
+	word := func(holds bool, text string) string {
+		if holds {
+			return text
+		}
+		return "-"
+	}
+	for _, op := range ops.All() {
+		if !op.IsWrite() {
+			continue
+		}
+		runsReadOnly := ops.WriteRefusal(store.Lineage{Archive: store.ArchiveReadOnly}, op) == nil
+		fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", op.Name, word(op.Policy().Audit == policy.Audited, "yes"),
+			word(op.Policy().Retry == policy.Idempotent, "yes"), word(op.RunsWhenFull, "runs"), word(runsReadOnly, "runs"))
+	}
+	return table.String()
 }
 
 // listItem is where gofmt begins one.

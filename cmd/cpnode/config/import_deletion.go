@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/internal/properties"
-	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 )
 
 // limitDeletion changes the imported settings so that they delete nothing that Kafka would have kept.
@@ -83,12 +83,11 @@ func (m *importer) replaceUnfitValues() {
 // disableEarlierCompaction is for a file whose cleaner spared records or tombstones for longer than a topic's defaults do.
 func (m *importer) disableEarlierCompaction() {
 	var causes []string
-	for _, topicKey := range []string{"min.compaction.lag.ms", "delete.retention.ms"} {
-		text := m.from.Get("log.cleaner." + topicKey)
+	for _, key := range []topicconfig.Typed[int64]{topicconfig.MinCompactionLagMs, topicconfig.DeleteRetentionMs} {
+		text := m.from.Get("log.cleaner." + key.Name)
 		ms, err := strconv.ParseInt(text, 10, 64)
-		here, _ := strconv.ParseInt(ops.TopicConfigKeys()[topicKey].Default, 10, 64) // it is a number
-		if text != "" && (err != nil || ms > here) {
-			causes = append(causes, "log.cleaner."+topicKey)
+		if text != "" && (err != nil || ms > key.Of(nil)) {
+			causes = append(causes, "log.cleaner."+key.Name)
 		}
 	}
 	if m.from.Get("log.cleaner.threads") == "0" {

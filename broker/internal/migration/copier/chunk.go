@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"iter"
 	"math"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -125,12 +125,7 @@ func (p *partition) mayHaveMissed(b recordbatch.Batch, now time.Time) bool {
 }
 
 func (p *partition) deleteRetentionMs() int64 {
-	const kafkaDefault = 24 * 60 * 60 * 1000
-	ms, err := strconv.ParseInt(p.topic.Load().Config["delete.retention.ms"], 10, 64)
-	if err != nil {
-		return kafkaDefault
-	}
-	return ms
+	return topicconfig.DeleteRetentionMs.Of(p.topic.Load().Config)
 }
 
 func (c *chunk) add(b recordbatch.Batch) {

@@ -1,6 +1,9 @@
 package ops
 
-import "github.com/cpnode/cpnode/store"
+import (
+	"github.com/cpnode/cpnode/internal/policy"
+	"github.com/cpnode/cpnode/store"
+)
 
 // What a release of the next feature level might add.
 
@@ -13,12 +16,10 @@ type FenceObjectResponse struct {
 }
 
 func init() {
-	register(Operation{
-		Name: "fence-object", Summary: "Fence an object key.", FeatureLevel: FeatureLevel,
-		NewRequest:  func() Request { return new(FenceObjectRequest) },
-		NewResponse: func() any { return new(FenceObjectResponse) },
-		NewCommand:  func() Command { return new(fenceObject) },
-	})
+	write[FenceObjectRequest, FenceObjectResponse, fenceObject](
+		"fence-object", "Fence an object key.",
+		FeatureLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
+		needsSpace, changesObjects, ignoresAges)
 }
 
 func (*FenceObjectRequest) Validate(Limits) error { return nil }

@@ -1,0 +1,88 @@
+package topicconfig
+
+import "math"
+
+// The values of enumerated keys that code compares with.
+const (
+	PolicyDelete  = "delete"
+	PolicyCompact = "compact"
+
+	LatencyInline = "inline"
+	LatencyBucket = "bucket"
+	LatencyLow    = "low"
+
+	CreateTime    = "CreateTime"
+	LogAppendTime = "LogAppendTime"
+
+	// ProducerCompression keeps the codec that the producer chose.
+	ProducerCompression = "producer"
+)
+
+// kafkaLevel is ops.KafkaLevel, which this package cannot import.
+const kafkaLevel = 7
+
+// The keys that have an effect on a diskless topic.
+var (
+	CleanupPolicy = policyList("cleanup.policy", PolicyDelete,
+		effective, brokerKey("log.cleanup.policy"), valueSince("", kafkaLevel))
+	RetentionMs    = retention("retention.ms", effective, brokerKey("log.retention.ms"))
+	RetentionBytes = retention("retention.bytes", effective, brokerKey("log.retention.bytes"))
+
+	Latency = oneOf("diskless.latency", []string{LatencyInline, LatencyBucket, LatencyLow},
+		effective, valueSince(LatencyLow, kafkaLevel))
+
+	MaxMessageBytes = integer("max.message.bytes", 1048588, atLeast(0),
+		effective, brokerKey("message.max.bytes"), defaultsByBroker)
+	MaxDecompressedBytes = integer("max.decompressed.message.bytes", 2147483639, between(1, 2147483639),
+		effective, since(kafkaLevel))
+	TimestampType = oneOf("message.timestamp.type", []string{CreateTime, LogAppendTime},
+		effective, brokerKey("log.message.timestamp.type"))
+	TimestampAfterMaxMs = long("message.timestamp.after.max.ms", 3600000, atLeast(0),
+		effective, brokerKey("log.message.timestamp.after.max.ms"), defaultsByBroker)
+	TimestampBeforeMaxMs = long("message.timestamp.before.max.ms", math.MaxInt64, atLeast(0),
+		effective, brokerKey("log.message.timestamp.before.max.ms"))
+
+	DeleteRetentionMs      = long("delete.retention.ms", 86400000, atLeast(0), effective)
+	MinCleanableDirtyRatio = ratio("min.cleanable.dirty.ratio", 0.5, effective)
+	MinCompactionLagMs     = long("min.compaction.lag.ms", 0, atLeast(0), effective)
+	MaxCompactionLagMs     = long("max.compaction.lag.ms", math.MaxInt64, atLeast(1), effective)
+	SegmentMs              = long("segment.ms", 604800000, atLeast(1), effective)
+	SegmentBytes           = integer("segment.bytes", 1073741824, atLeast(14), effective)
+
+	CompressionType = oneOf("compression.type", []string{ProducerCompression, "uncompressed", "none", "gzip", "snappy", "lz4", "zstd"},
+		effective, brokerKey("compression.type"))
+	// CompressionLevels are by codec.
+	CompressionLevels = map[string]Typed[int64]{
+		"gzip": integer("compression.gzip.level", -1, between(-1, 9), effective),
+		"lz4":  integer("compression.lz4.level", 9, between(1, 17), effective),
+		"zstd": integer("compression.zstd.level", 3, between(-131072, 22), effective),
+	}
+)
+
+// The keys that matter only for topics whose brokers have local logs: the control plane reads them for the switch and for elections.
+var (
+	DisklessEnable        = boolean("diskless.enable", fixed)
+	RemoteStorageEnable   = boolean("remote.storage.enable", fixed)
+	UncleanLeaderElection = boolean("unclean.leader.election.enable")
+)
+
+// Kafka's other keys mean nothing for records in object storage. They are validated and stored, so that tools find what they have set.
+var (
+	_ = boolean("errors.deadletterqueue.group.enable", since(kafkaLevel))
+	_ = long("file.delete.delay.ms", 60000, atLeast(0))
+	_ = long("flush.messages", math.MaxInt64, atLeast(1))
+	_ = long("flush.ms", math.MaxInt64, atLeast(0))
+	_ = list("follower.replication.throttled.replicas")
+	_ = integer("index.interval.bytes", 4096, atLeast(0))
+	_ = list("leader.replication.throttled.replicas")
+	_ = long("local.retention.bytes", -2, atLeast(-2))
+	_ = long("local.retention.ms", -2, atLeast(-2))
+	_ = integer("min.insync.replicas", 1, atLeast(1), brokerKey("min.insync.replicas"))
+	_ = boolean("preallocate")
+	_ = long("remote.copy.lag.bytes", -1, atLeast(-1), since(kafkaLevel))
+	_ = long("remote.copy.lag.ms", 0, atLeast(-1), since(kafkaLevel))
+	_ = boolean("remote.log.copy.disable")
+	_ = boolean("remote.log.delete.on.disable")
+	_ = integer("segment.index.bytes", 10485760, atLeast(4))
+	_ = long("segment.jitter.ms", 0, atLeast(0))
+)

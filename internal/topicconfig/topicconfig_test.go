@@ -1,0 +1,48 @@
+package topicconfig
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLookup(t *testing.T) {
+	for _, c := range []struct {
+		config map[string]string
+		value  int64
+		set    bool
+	}{
+		{nil, 86400000, false},
+		{map[string]string{"delete.retention.ms": "0"}, 0, true},
+		{map[string]string{"delete.retention.ms": "soon"}, 86400000, false},
+	} {
+		value, set := DeleteRetentionMs.Lookup(c.config)
+		require.Equal(t, c.value, value, c.config)
+		require.Equal(t, c.set, set, c.config)
+	}
+}
+
+func TestEmptyCleanupPolicyIsNotTheDefault(t *testing.T) {
+	require.True(t, HasCleanupPolicy(nil, PolicyDelete))
+	require.False(t, HasCleanupPolicy(map[string]string{"cleanup.policy": ""}, PolicyDelete))
+	require.True(t, HasCleanupPolicy(map[string]string{"cleanup.policy": "delete,compact"}, PolicyCompact))
+}
+
+func TestNeededLevel(t *testing.T) {
+	for want, config := range map[string]map[string]string{
+		"":                                  {"cleanup.policy": "compact", "diskless.latency": "bucket", "unknown": ""},
+		`config["remote.copy.lag.ms"]`:      {"remote.copy.lag.ms": "1", "retention.ms": "1"},
+		`config["diskless.latency"] of low`: {"diskless.latency": "low", "remote.copy.lag.ms": "1"},
+		`config["cleanup.policy"] without a value`: {"cleanup.policy": ""},
+	} {
+		level, setting := NeededLevel(config)
+		require.Equal(t, want, setting)
+		require.Equal(t, want != "", level == kafkaLevel, setting)
+	}
+}
+
+func TestMistakesInTheTablePanic(t *testing.T) {
+	require.Panics(t, func() { boolean("preallocate") })
+	require.Panics(t, func() { long("new.key", 0, atLeast(1)) })
+	require.Nil(t, Find("new.key"))
+}

@@ -34,7 +34,7 @@ func TestCopiedConfig(t *testing.T) {
 		},
 		"before Kafka 3.6": {
 			values: config{keyTimestampDifference: "9"},
-			want:   config{keyTimestampAfter: "9", keyTimestampBefore: "9"},
+			want:   config{"message.timestamp.after.max.ms": "9", "message.timestamp.before.max.ms": "9"},
 		},
 	} {
 		require.Equal(t, c.want, copiedConfig(admin.Config{Values: c.values, Own: c.own}, c.present), name)

@@ -73,6 +73,8 @@ func (c *Controller) follow(ctx context.Context, topics []*ops.TopicInfo) error 
 		source := cluster.Topics[t.TopicName]
 		var err error
 		switch {
+		case errors.Is(source.Err, errOtherCluster) && !t.Migration.Unsealed():
+			// A stop would make finish skip its checks, although the real source may still exist and have records above the seal.
 		case sourceChanged(source.Err) && sourceChanged(seen.err): // once could be a broker with old metadata
 			err = c.stop(ctx, t, ops.StopSourceChanged, errors.Unwrap(source.Err).Error())
 		case source.Config.Values == nil || t.Migration.Reverting:

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/api"
@@ -145,8 +146,21 @@ func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm ap
 	}
 	harm.Loss = strings.Join(append(lossOf(t, logs[t.TopicName], source.Partitions), later...), "; ")
 	_, notes, err := c.idleGroups(ctx, t)
-	harm.Notes = strings.Join(notes[:min(len(notes), maxListed)], "\n")
+	notes = append(notes[:min(len(notes), maxListed)], changedOffsetsNote(t, logs[t.TopicName])...)
+	harm.Notes = strings.Join(notes, "\n")
 	return harm, err
+}
+
+// changedOffsetsNote warns if records go back. They lose their transaction markers and gaps, so their offsets can become lower. An
+// application that has kept one of this cluster's offsets for itself would then skip records at the source, without any error.
+func changedOffsetsNote(t *ops.TopicInfo, logs []ops.LogInfo) []string {
+	hasOwnRecords := func(l ops.LogInfo) bool { return l.HighWatermark > copiedEnd(&l) }
+	if !slices.ContainsFunc(logs, hasOwnRecords) {
+		return nil
+	}
+	return []string{"the records written to " + t.TopicName + " since the switch may get other offsets at the source, and only " +
+		"the offsets of groups are translated: before Kafka Streams starts there, delete the state.dir of each instance, " +
+		"and do not resume from offsets that are stored outside Kafka"}
 }
 
 // hasNothingToReturn reports whether t is an unsealed copy of a topic that no longer exists.

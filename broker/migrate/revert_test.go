@@ -153,10 +153,10 @@ func TestRevertAsksBeforeTheSourceDeletesRecords(t *testing.T) {
 	require.ErrorContains(t, m.revert(api.RevertMigrationRequest{}), "accept_loss")
 
 	setAtSource("retention.ms", "86400000")
-	require.Zero(t, m.harmOfRevert())
+	require.Empty(t, m.harmOfRevert().Loss)
 	setAtSource("retention.ms", "3600000")
 	setAtSource("message.timestamp.type", "LogAppendTime")
-	require.Zero(t, m.harmOfRevert())
+	require.Empty(t, m.harmOfRevert().Loss)
 }
 
 func TestRevertLeavesTheFenceOfAnotherCluster(t *testing.T) {
@@ -227,4 +227,29 @@ func TestRestoredRevertIsNotResumed(t *testing.T) {
 	m.restore(m.archive())
 	require.Contains(t, m.awaitPhase("switched").Failure, "restore")
 	m.here.write("c")
+}
+
+func TestRevertWarnsOfOffsetsThatAreStoredElsewhere(t *testing.T) {
+	m := copying(t)
+	m.switchOrders()
+	notes := func() string {
+		response, err := m.RevertMigration(m.ctx, &api.RevertMigrationRequest{Topic: "orders", DryRun: true})
+		require.NoError(t, err)
+		return response.Notes
+	}
+	require.Empty(t, notes(), "no record goes back")
+	m.here.write("c")
+	require.Contains(t, notes(), "delete the state.dir")
+}
+
+func TestFinishDoesNotTakeAnotherClusterForALostSource(t *testing.T) {
+	m := copying(t)
+	m.source.create("spare", 1)
+	require.NoError(t, m.start("spare"))
+	m.switchOrders()
+	m.archive()
+	m.pointAt(m.here)
+	require.Eventually(t, func() bool { return m.status("spare").Topics[0].Phase == "stopped" }, patience, tick)
+	require.Contains(t, m.status("orders").Topics[0].Problem, "another cluster")
+	require.ErrorContains(t, m.finish(), "use --force")
 }

@@ -80,8 +80,11 @@ func confirmReverts(ctx context.Context, s *session, requests []api.RevertMigrat
 			fenced = append(fenced, r.Topic)
 		}
 	}
-	warnOfGroupsThatCannotLeave(ctx, s, topics)
 	var questions []string
+	if stranded := warnOfGroupsThatCannotLeave(ctx, s, topics); len(stranded) > 0 {
+		questions = append(questions, "Revert although these groups can then read all of their topics on neither side: "+
+			firstNames(stranded)+"?")
+	}
 	if requests[0].Force {
 		questions = append(questions,
 			"Delete the copy of "+firstNames(topics)+" without lifting a fence or returning the offsets of groups?")

@@ -84,6 +84,7 @@ func TestMigrateVerbs(t *testing.T) {
 		{exitFailed, "", "migrate revert-group g-both --yes" + here, "also reads t-orders, whose migration is finished"},
 		{exitOK, "", "group reset g-jobs --share --topic t-spare --topic t-orders --to end --yes" + here, "reset the offsets"},
 		{exitFailed, "", "migrate revert-group g-jobs --yes" + here, "also reads t-orders, whose migration is finished"},
+		{exitFailed, "n\n", "migrate revert t-spare" + here, "(?s)on neither side: g-both, g-jobs.*nothing was changed"},
 		{exitOK, "", "topic create born-here" + here, "born-here"},
 		{exitOK, "", "group reset g-back --topic born-here --to end --yes" + here, "reset the offsets"},
 		{exitFailed, "n\n", "migrate revert-group g-back" + here, "(?s)also reads born-here.*in t-spare\\?.*nothing was changed"},

@@ -28,16 +28,20 @@ func checkGroupCanLeave(ctx context.Context, s *session, group string) error {
 	return nil
 }
 
-// warnOfGroupsThatCannotLeave precedes the revert of topics.
-func warnOfGroupsThatCannotLeave(ctx context.Context, s *session, topics []string) {
+// warnOfGroupsThatCannotLeave precedes the revert of topics. It returns the groups that also read a topic whose migration is finished.
+func warnOfGroupsThatCannotLeave(ctx context.Context, s *session, topics []string) (stranded []string) {
 	err := eachMovedGroup(ctx, s, topics, func(group string) error {
 		finished, native, err := stayingTopics(ctx, s, group)
 		warnOfStayingTopics(s, group, slices.Concat(finished, native))
+		if len(finished) > 0 {
+			stranded = append(stranded, safetext.Name(group))
+		}
 		return err
 	})
 	if err != nil {
 		warn(s.cmd, "cannot tell whether groups also read topics that stay here: "+printable(err.Error()))
 	}
+	return stranded
 }
 
 // eachMovedGroup visits the groups that have read one of the topics here. The migration's status cannot tell: it lists only the

@@ -1,0 +1,35 @@
+package migrate_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/broker/brokertest"
+	"github.com/cpnode/cpnode/broker/internal/migration/source"
+	"github.com/cpnode/cpnode/broker/migrate"
+	"github.com/cpnode/cpnode/store"
+)
+
+func TestProbeNoticesThatTheBootstrapAddressLeadsElsewhere(t *testing.T) {
+	t.Parallel()
+	fileOfNewCluster := func() string {
+		path := filepath.Join(t.TempDir(), "source.properties")
+		require.NoError(t, os.WriteFile(path, []byte("bootstrap.servers="+brokertest.StartCluster(t, 1).Bootstrap()), 0o600))
+		return path
+	}
+	probeOf := func(file string) *migrate.Probe {
+		return migrate.NewProbe(file, func() store.Lineage { return store.Lineage{} }, nil)
+	}
+	original := fileOfNewCluster()
+	connected := source.New(original, nil)
+	defer connected.Close()
+	_, err := migrate.ProbeOnce(probeOf(original), t.Context(), connected)
+	require.NoError(t, err)
+
+	repointed := fileOfNewCluster() // as if the name in the file led there now
+	_, err = migrate.ProbeOnce(probeOf(repointed), t.Context(), connected)
+	require.ErrorContains(t, err, "now leads to cluster")
+}

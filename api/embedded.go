@@ -27,7 +27,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Node is what the api needs of a node.
+// Node is what the api needs of a node. A wrapper should embed *raftnode.Node, which has further methods that Embedded uses if it
+// finds them. NewEmbedded logs those that are missing.
 type Node interface {
 	access.State
 	Propose(ctx context.Context, w ops.Write) (raftnode.Result, error)
@@ -87,6 +88,7 @@ const DefaultRequestMemory = 512 << 20
 type Embedded struct {
 	Operations
 	node       Node
+	optional   optionalMethods
 	id         string          // of the node
 	self       access.Identity // of calls of this process
 	guard      *access.Guard
@@ -143,6 +145,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		memory:     budget.New(cmp.Or(config.RequestMemory, DefaultRequestMemory), int64(config.Limits.RequestBytes)),
 		operations: map[string]*operation{},
 	}
+	e.optional = findOptionalMethods(node, config.Logger)
 	e.compressor.Concurrency = responseCompressors
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
 	e.guard = access.New(node, access.Config{

@@ -132,20 +132,10 @@ func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 }
 
 // QuotaVersion is the version that a stale ListQuotas would return, at the cost of an atomic load.
-func (e *Embedded) QuotaVersion() int64 {
-	if node, ok := e.node.(interface{ QuotaVersion() int64 }); ok {
-		return node.QuotaVersion()
-	}
-	return 0
-}
+func (e *Embedded) QuotaVersion() int64 { return e.optional.quotaVersion() }
 
 // ShareClientsVersion is the version that a stale ListShareClients would return, at the cost of an atomic load.
-func (e *Embedded) ShareClientsVersion() int64 {
-	if node, ok := e.node.(interface{ ShareClientsVersion() int64 }); ok {
-		return node.ShareClientsVersion()
-	}
-	return 0
-}
+func (e *Embedded) ShareClientsVersion() int64 { return e.optional.shareClientsVersion() }
 
 // zone is the configured rack of this node, or else that with which its broker has registered.
 func (e *Embedded) zone(ctx context.Context) (rack string, err error) {

@@ -138,7 +138,7 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 // reportHealth costs a healthy process one update of a map. A process that reports nothing is never a successor.
 func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
 	// A leader whose disk hangs has given up before it knows its successor, and could not have a broker fenced.
-	if node, ok := e.node.(interface{ Leading() bool }); e.node.LeaderID() != e.id || (ok && !node.Leading()) {
+	if e.node.LeaderID() != e.id || !e.optional.leading() {
 		return nil, raftnode.ErrNotLeader
 	}
 	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.compare(r), HasStandby: e.health.hasStandby(r)}

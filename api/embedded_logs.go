@@ -7,7 +7,6 @@ import (
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
-	"github.com/cpnode/cpnode/store"
 )
 
 // LogChanges names partitions for which find-batches may answer differently than before.
@@ -19,13 +18,6 @@ type LogChanges struct {
 	// Reset says that any partition may have changed.
 	Reset bool
 }
-
-// changingNode is a Node that knows which logs have changed.
-type changingNode interface {
-	LogChanges(position uint64, buf []store.LogKey) raftnode.LogChanges
-}
-
-var _ changingNode = (*raftnode.Node)(nil)
 
 // WatchLogs follows the partitions of this node's state until ctx ends: commits, merges, moved log starts, created
 // and deleted topics. Each event comes after stale reads see its changes. The first event is a reset; so is one after
@@ -49,19 +41,13 @@ func (e *Embedded) WatchLogs(ctx context.Context) iter.Seq[LogChanges] {
 
 // logChanges returns the changes after the last ones, whose slice it reuses. The zero value begins with a reset.
 func (e *Embedded) logChanges(last raftnode.LogChanges) raftnode.LogChanges {
-	if node, ok := e.node.(changingNode); ok {
-		return node.LogChanges(last.Position, last.Logs[:0])
-	}
-	moved := e.node.Moved()
-	return raftnode.LogChanges{Reset: true, Index: e.node.Status().AppliedIndex, More: moved}
+	return e.optional.logChanges(last.Position, last.Logs[:0])
 }
 
 // noteReader keeps the state as fresh for who polls the logs as for who waits for them.
 func (e *Embedded) noteReader(req ops.Request) {
 	switch req.(type) {
 	case *ops.FindBatchesRequest, *ops.ListOffsetsRequest:
-		if node, ok := e.node.(interface{ NoteReader() }); ok {
-			node.NoteReader()
-		}
+		e.optional.noteReader()
 	}
 }

@@ -111,12 +111,7 @@ func (e *Embedded) ReadOnly() error { return ops.NotOwner(e.lineage()) }
 // state.
 func (e *Embedded) LeaderEpoch() int32 { return e.lineage().LeaderEpoch }
 
-func (e *Embedded) lineage() store.Lineage {
-	if node, ok := e.node.(interface{ Lineage() store.Lineage }); ok {
-		return node.Lineage()
-	}
-	return store.Lineage{}
-}
+func (e *Embedded) lineage() store.Lineage { return e.optional.lineage() }
 
 // archiveLagLimit is twelve default intervals, and the threshold of the alert.
 const archiveLagLimit = time.Minute

@@ -147,12 +147,7 @@ func (e *Embedded) updateHolds(ctx context.Context, update ops.UpdateHolds) (ops
 }
 
 // nowMs is the clock with which the node stamps its entries.
-func (e *Embedded) nowMs() int64 {
-	if node, ok := e.node.(interface{ Now() time.Time }); ok {
-		return node.Now().UnixMilli()
-	}
-	return time.Now().UnixMilli()
-}
+func (e *Embedded) nowMs() int64 { return e.optional.now().UnixMilli() }
 
 // unheldFiles is get-files-to-delete without the files that are held. Whether a hold has ended depends on the clock, which
 // no query of the state reads.

@@ -48,8 +48,7 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) checkCanFeed() error {
-	if node, ok := s.embedded.node.(interface{ Staleness() time.Duration }); ok &&
-		node.Staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
+	if s.embedded.optional.staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
 		return ops.Errorf(ops.NoLeader, "this node's state is more than %s old", maxFeedStaleness)
 	}
 	return s.checkCanWatch()

@@ -90,19 +90,11 @@ func runHeartbeat(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.
 	return answer, Info{Index: index}, err
 }
 
-// marksKnower is a node that says up to when files must have been marked for their objects to
-// be deleted.
-type marksKnower interface{ MarkedBefore(ms int64) int64 }
-
-var _ marksKnower = (*raftnode.Node)(nil)
-
 // runFilesToDelete finds no file while the node cannot tell how long ago files were marked:
 // who asks deletes their objects. It also leaves out the files that a backup holds.
 func runFilesToDelete(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	r := *req.(*ops.GetFilesToDeleteRequest)
-	if node, ok := e.node.(marksKnower); ok {
-		r.MarkedBefore = node.MarkedBefore(r.MarkedBefore)
-	}
+	r.MarkedBefore = e.optional.markedBefore(r.MarkedBefore)
 	return runQuery(ctx, e, &unheldFiles{r, e.nowMs()}, read)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -89,34 +90,41 @@ func (t *Totals) add(more Totals) {
 // begin with. Objects with that prefix and those of cpnode's brokers (ops.IsBrokerKey) hold record
 // batches; rows in others are left alone.
 func New(config Config, plane ControlPlane, state StateReader, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	return newMerger(config, plane, newStatePlanner(plane, state), objects, prefix, deps)
+	check := optional.NewCheck(plane)
+	m := newMerger(config, plane, check, objects, prefix, deps)
+	m.planner = newStatePlanner(check, state)
+	rewrite.ReportMissing(m.worker, check)
+	return m
 }
 
 // NewShared makes the Merger of the broker that is registered for nodeID. Its Run shares the work
 // with the other brokers in service, each of which should run one. The rest is as for New.
 func NewShared(config Config, plane SharedPlane, nodeID string, objects objectstore.Store, prefix func() string, deps worker.Deps) *Merger {
-	m := newMerger(config, plane, plane, objects, prefix, deps)
+	check := optional.NewCheck(plane)
+	m := newMerger(config, plane, check, objects, prefix, deps)
+	m.planner = plane
 	m.nodeID = nodeID
+	rewrite.ReportMissing(m.worker, check)
 	return m
 }
 
-// newMerger takes the caller's own plane: a wrapper would hide its optional methods.
-func newMerger(config Config, plane ControlPlane, planner Planner, objects objectstore.Store, prefix func() string,
+// newMerger returns a Merger without its planner. It takes the caller's own plane, since a wrapper would hide its optional methods.
+func newMerger(config Config, plane ControlPlane, check *optional.Check, objects objectstore.Store, prefix func() string,
 	deps worker.Deps,
 ) *Merger {
 	names := worker.Metrics{Prefix: "merger", Registerer: deps.Registerer}
 	w := worker.New("merger", names, deps)
 	m := &Merger{
-		worker: w, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "merged"),
-		config: config, planner: planner, sizes: defaultSizes,
+		worker: w, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, check, objects, prefix, "merged"),
+		config: config, sizes: defaultSizes,
 		logLimiter: lograte.Lines{For: time.Minute}, takeover: takeover{skipped: map[string]time.Time{}},
 	}
 	m.reclaimer.deferred = map[int64]deferral{}
-	m.reclaimer.plane, _ = plane.(ReclaimPlane)
+	m.reclaimer.plane, _ = optional.As[ReclaimPlane](check, "reclaiming dead bytes (merge.ReclaimPlane)")
 	m.metrics = newMetrics(names, m.Lag)
-	if remote, ok := plane.(interface {
-		ReportMergeLag(lag func() time.Duration)
-	}); ok { // the leader may have no merger
+	// Only the plane of a broker without disks has this method, so its absence is not logged. The leader may have no merger of its own
+	// from which to learn the lag.
+	if remote, ok := plane.(interface{ ReportMergeLag(func() time.Duration) }); ok {
 		remote.ReportMergeLag(m.Lag)
 	}
 	m.transfer = rewrite.NewTransfer(objects, m.metrics.gets, m.metrics.read)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -27,8 +28,8 @@ type statePlanner struct {
 	limits ops.Limits
 }
 
-func newStatePlanner(plane ControlPlane, state StateReader) statePlanner {
-	if node, ok := plane.(interface{ Settings() ops.Settings }); ok {
+func newStatePlanner(check *optional.Check, state StateReader) statePlanner {
+	if node, ok := optional.As[interface{ Settings() ops.Settings }](check, "configured limits (Settings)"); ok {
 		return statePlanner{state, node.Settings().Limits}
 	}
 	return statePlanner{state, ops.DefaultLimits()}

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -82,8 +83,11 @@ type Totals struct {
 func New(config Config, plane ControlPlane, objects objectstore.Store, prefix func() string, deps worker.Deps) *Compactor {
 	names := worker.Metrics{Prefix: "compactor", Registerer: deps.Registerer}
 	w := worker.New("compactor", names, deps)
+	check := optional.NewCheck(plane)
+	swapper := rewrite.NewSwapper(w, plane, check, objects, prefix, "compacted")
+	rewrite.ReportMissing(w, check)
 	c := &Compactor{
-		worker: w, objects: objects, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "compacted"),
+		worker: w, objects: objects, prefix: prefix, swapper: swapper,
 		config: config, plane: plane, sizes: defaultSizes, logLimiter: lograte.Lines{For: time.Minute},
 		retriedAt: map[store.LogKey]time.Time{},
 	}

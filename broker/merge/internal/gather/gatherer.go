@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -87,8 +88,11 @@ func New(
 ) *Gatherer {
 	m := worker.Metrics{Prefix: "gatherer", Registerer: deps.Registerer}
 	w := worker.New("gatherer", m, deps)
+	check := optional.NewCheck(plane)
+	swapper := rewrite.NewSwapper(w, plane, check, objects, prefix, "gathered")
+	rewrite.ReportMissing(w, check)
 	return &Gatherer{
-		worker: w, objects: objects, prefix: prefix, swapper: rewrite.NewSwapper(w, plane, objects, prefix, "gathered"),
+		worker: w, objects: objects, prefix: prefix, swapper: swapper,
 		config: config, plane: plane, state: state,
 		written:  m.Counter("objects_total", "Objects written to flush inline records."),
 		bytes:    m.Counter("bytes_total", "Size of the objects written."),

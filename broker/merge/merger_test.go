@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -151,7 +152,7 @@ func TestSmallLimitsOnlyTakeMoreRequests(t *testing.T) {
 		w.Commit(100, 0, 1, 2, 3, 4, 5, 6, 7, 8, 9)
 	}
 	w.Clock.Advance(time.Hour)
-	w.merger.planner = newStatePlanner(limited{w}, w.Read)
+	w.merger.planner = newStatePlanner(optional.NewCheck(limited{w}), w.Read)
 	totals := w.once()
 	require.GreaterOrEqual(t, 4*totals.Objects, totals.Merged)
 	require.Less(t, w.RowsOfLevel(0), int64(10*sweepFiles))

@@ -7,8 +7,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
+
+// completePlane has the optional methods that a world lacks.
+type completePlane struct{ *world }
+
+func (completePlane) ReadOnly() error        { return nil }
+func (completePlane) Settings() ops.Settings { return ops.DefaultSettings() }
 
 func TestPlaneThatHidesMethodsIsLogged(t *testing.T) {
 	logOf := func(plane ControlPlane) string {
@@ -16,7 +23,7 @@ func TestPlaneThatHidesMethodsIsLogged(t *testing.T) {
 		New(DefaultConfig(), plane, nil, nil, nil, worker.Deps{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		return log.String()
 	}
-	plane := newWorld(t, 1, nil).Embedded
+	plane := completePlane{newWorld(t, 1, nil)}
 	require.Empty(t, logOf(plane))
 
 	log := logOf(struct{ ControlPlane }{plane})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/merge/internal/mergetest"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -21,14 +22,14 @@ import (
 func (w *world) FindFilesToReclaim(
 	ctx context.Context, r *ops.FindFilesToReclaimRequest, _ ...api.Option,
 ) (*ops.FindFilesToReclaimResponse, error) {
-	return query[ops.FindFilesToReclaimResponse](ctx, newStatePlanner(w, w.Read), r)
+	return query[ops.FindFilesToReclaimResponse](ctx, newStatePlanner(optional.NewCheck(w), w.Read), r)
 }
 
 func (w *world) FindBatchesInFile(
 	ctx context.Context, r *ops.FindBatchesInFileRequest, _ ...api.Option,
 ) (*ops.FindBatchesInFileResponse, error) {
 	w.filesRead++
-	return query[ops.FindBatchesInFileResponse](ctx, newStatePlanner(w, w.Read), r)
+	return query[ops.FindBatchesInFileResponse](ctx, newStatePlanner(optional.NewCheck(w), w.Read), r)
 }
 
 func (w *world) MoveBatches(_ context.Context, r *ops.MoveBatchesRequest, _ ...api.Option) (*ops.MoveBatchesResponse, error) {

@@ -8,33 +8,31 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Config says how often the workers run and how much they take at a time. Start
-// from DefaultConfig. The keys of cpnode's configuration are named beside.
+// Config holds the intervals of the workers and the caps on their work. Start from DefaultConfig. The names in
+// parentheses are the keys of cpnode's configuration.
 type Config struct {
-	// ConsolidationInterval is the cycle of the consolidation pruner, and how long
-	// one run goes on with partitions that have more to prune
-	// (consolidation.cleanup.interval.ms).
+	// ConsolidationInterval is the time between runs of the consolidation pruner, and also the time after which a run
+	// starts no further round (consolidation.cleanup.interval.ms).
 	ConsolidationInterval time.Duration
 	// ConsolidationMaxBatches caps the batches of one partition in one request; 0 = all
 	// (consolidation.cleanup.max.batches.per.request).
 	ConsolidationMaxBatches int64
 
-	// RetentionInterval is how long after one enforcement of a partition the next
-	// comes, on average: each time it is drawn from 0 to twice as long
-	// (retention.enforcement.interval.ms).
+	// RetentionInterval is the average time between two retention checks of a partition. Each delay is drawn at random
+	// from 0 to twice this value (retention.enforcement.interval.ms).
 	RetentionInterval time.Duration
 	// RetentionMaxBatches caps the batches of one partition in one request; 0 = all
 	// (retention.enforcement.max.batches.per.request).
 	RetentionMaxBatches int64
 
-	// ExpireInterval is the cycle of the expirers of fences and replays,
-	// ExpireProducersInterval that of producers and of transactions, which look at all.
+	// ExpireInterval is the time between cycles of the fence and replay expirers. ExpireProducersInterval is that of
+	// the producer and transaction expirers, which scan all their rows.
 	ExpireInterval          time.Duration
 	ExpireProducersInterval time.Duration
 	// ProducerExpiration is how long a producer may be idle; 0 = for ever
 	// (producer.id.expiration.ms).
 	ProducerExpiration time.Duration
-	// ExpireOffsetsInterval is the cycle of the expirer of offsets, which looks at all.
+	// ExpireOffsetsInterval is the time between cycles of the offset expirer, which scans all groups.
 	ExpireOffsetsInterval time.Duration
 	// OffsetsRetention is how long the offsets of a consumer group without members are kept
 	// (offsets.retention.minutes).
@@ -45,21 +43,21 @@ type Config struct {
 	// ExpireMaxRows caps the rows of one request.
 	ExpireMaxRows int64
 
-	// ReportInterval is how long the cross-tier reporter gathers reports
+	// ReportInterval is how long the cross-tier reporter collects offsets before it sends them
 	// (cross.tier.log.start.report.interval.ms).
 	ReportInterval time.Duration
 
-	// PartitionsPerRequest bounds a request, so that it is answered in time also when
-	// each of its partitions has as much to remove as the cap allows; ReportsPerRequest
-	// one of the cross-tier reporter, each of whose partitions moves one row at most.
+	// PartitionsPerRequest bounds a prune or retention request, so that it completes in time even if every partition
+	// reaches its cap. ReportsPerRequest bounds a request of the cross-tier reporter, which changes at most one row for
+	// each partition.
 	PartitionsPerRequest, ReportsPerRequest int
-	// TopicsPerPage bounds an answer that lists topics or transactions.
+	// TopicsPerPage is the page size for listing topics and transactions.
 	TopicsPerPage int
 	// MaxPartitions bounds what RemoteOffsets and the cross-tier reporter remember.
 	MaxPartitions int
 }
 
-// DefaultConfig has the intervals and caps of docs/configuration.md.
+// DefaultConfig returns the intervals and caps that docs/configuration.md lists.
 func DefaultConfig() Config {
 	return Config{
 		ConsolidationInterval: time.Minute, ConsolidationMaxBatches: 2000,
@@ -72,7 +70,7 @@ func DefaultConfig() Config {
 	}
 }
 
-// Within is the config with requests that a control plane with these limits takes.
+// Within returns the config with its request sizes lowered to what a control plane with the given limits accepts.
 func (c Config) Within(l ops.Limits) Config {
 	c.PartitionsPerRequest = min(c.PartitionsPerRequest, l.Items)
 	c.ReportsPerRequest = min(c.ReportsPerRequest, l.Items)
@@ -80,7 +78,7 @@ func (c Config) Within(l ops.Limits) Config {
 	return c
 }
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field.
 func (c *Config) Validate() error {
 	return cmp.Or(
 		configerr.AtLeast("ConsolidationInterval", c.ConsolidationInterval, time.Millisecond),

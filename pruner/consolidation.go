@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// LogPruner is what the consolidation pruner needs of the control plane.
+// LogPruner is the part of the control plane that the ConsolidationPruner uses.
 type LogPruner interface {
 	PruneDisklessLogs(context.Context, *ops.PruneDisklessLogsRequest, ...api.Option) (*ops.PruneDisklessLogsResponse, error)
 }
@@ -22,24 +22,25 @@ var (
 	_ LogPruner = (*api.Client)(nil)
 )
 
-// Consolidation says what tiered storage holds. A broker that embeds the control
-// plane knows it by itself; [RemoteOffsets] is told.
+// Consolidation tells the pruner which offsets have been copied (consolidated) to tiered storage. A broker that embeds
+// the control plane can implement it from its own knowledge; [RemoteOffsets] implements it from brokers' reports.
 type Consolidation interface {
-	// ConsolidationActiveFor says whether a partition's batches may go once tiered
-	// storage holds them.
+	// ConsolidationActiveFor reports whether a partition's batches may be removed once tiered storage holds them.
 	ConsolidationActiveFor(ops.LogRef) bool
-	// HighestRemoteOffsets is the last offset that tiered storage holds of each
-	// partition that it holds something of. The caller may change the slice.
+	// HighestRemoteOffsets returns the last offset in tiered storage of each partition that has records there. The
+	// caller may modify the slice.
 	HighestRemoteOffsets(context.Context) ([]ops.PruneLog, error)
-	// Gone says that the control plane has no such partition, any more or yet.
+	// Gone is called when the control plane does not have the partition, because it was deleted or is not yet created.
 	Gone(ops.LogRef)
 }
 
-// ConsolidationPruner removes the batches that tiered storage holds.
+// ConsolidationPruner removes batches from diskless logs once tiered storage holds their records. Each request removes
+// at most ConsolidationMaxBatches from a partition, so that a large backlog cannot stall commits.
 type ConsolidationPruner struct {
 	worker        *worker.Worker
 	plane         LogPruner
 	source        Consolidation
+	rejections    rejectionListener // source, or nil if it lacks the method
 	switchPending func(ops.LogRef) bool
 	config        Config
 
@@ -48,30 +49,34 @@ type ConsolidationPruner struct {
 	batches, bytes              prometheus.Counter
 }
 
-// PruneTotals are what one run of the consolidation pruner did.
+// PruneTotals counts the work of one run of the ConsolidationPruner.
 type PruneTotals struct {
-	Partitions     int64 `json:"partitions"` // that were looked at
+	Partitions     int64 `json:"partitions"` // partitions examined
 	BatchesDeleted int64 `json:"batches_deleted"`
 	BytesDeleted   int64 `json:"bytes_deleted"`
-	MoreRemain     bool  `json:"more_remain"` // the run took its interval, and left some
+	MoreRemain     bool  `json:"more_remain"` // the run used up its interval and left work
 	Blocked        int64 `json:"blocked"`     // partitions that wait for an operator
-	Refused        int64 `json:"refused"`     // partitions of which tiered storage is said to hold more than there is
+	Refused        int64 `json:"refused"`     // partitions whose reported offset is beyond the end of the log
 }
 
-// refuser is implemented by a Consolidation that keeps what it was told: it forgets what
-// cannot be true, so that a better report counts.
-type refuser interface{ Refused(ops.LogRef) }
+// rejectionListener is the optional method of a Consolidation that caches reported offsets. Refused tells it to drop an
+// offset that is beyond the end of the log, which would otherwise hide every later, correct report. A source without
+// such a cache loses nothing by lacking the method.
+type rejectionListener interface{ Refused(ops.LogRef) }
 
-// NewConsolidationPruner makes a pruner of what source says. Partitions for which
-// switchPending is true are left alone; nil is never. The config is valid.
-func NewConsolidationPruner(plane LogPruner, source Consolidation, switchPending func(ops.LogRef) bool, config Config, deps worker.Deps) *ConsolidationPruner {
+// NewConsolidationPruner returns a pruner that prunes up to the offsets from source. It skips partitions for which
+// switchPending, which may be nil, returns true. config must be valid.
+func NewConsolidationPruner(
+	plane LogPruner, source Consolidation, switchPending func(ops.LogRef) bool, config Config, deps worker.Deps,
+) *ConsolidationPruner {
+	rejections, _ := source.(rejectionListener)
 	if switchPending == nil {
 		switchPending = func(ops.LogRef) bool { return false }
 	}
 	m := worker.Metrics{Prefix: "consolidation_pruner", Registerer: deps.Registerer}
 	return &ConsolidationPruner{
 		worker: worker.New("consolidation-pruner", m, deps),
-		plane:  plane, source: source, switchPending: switchPending, config: config,
+		plane:  plane, source: source, rejections: rejections, switchPending: switchPending, config: config,
 		partitions: m.Gauge("partitions", "Partitions examined by the last run; 0 if this node is not the leader."),
 		blocked: m.Gauge("blocked_partitions", "Partitions that the last run skipped because remote storage may list "+
 			"records that do not belong to them: see override-switch, remote_cleaned."),
@@ -83,7 +88,7 @@ func NewConsolidationPruner(plane LogPruner, source Consolidation, switchPending
 	}
 }
 
-// Run prunes until ctx ends.
+// Run prunes every ConsolidationInterval until ctx ends, and sooner after a run that left work.
 func (p *ConsolidationPruner) Run(ctx context.Context) {
 	defer p.partitions.Set(0)
 	defer p.blocked.Set(0)
@@ -97,27 +102,29 @@ func (p *ConsolidationPruner) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce prunes each partition once, and those that have more again and again, one
-// after the other, until none has or the interval has passed. The totals of a run that
-// fails are what was done before; they are in no metric.
+// RunOnce prunes every partition once, and then repeats with the partitions that have more to prune, until none has or
+// ConsolidationInterval has passed. After an error the totals count the work done so far, but the metrics do not.
 func (p *ConsolidationPruner) RunOnce(ctx context.Context) (PruneTotals, error) {
 	var totals PruneTotals
 	err := p.worker.Once(ctx, func(ctx context.Context) error { return p.prune(ctx, &totals) })
 	if err == nil {
-		p.record(&totals)
+		p.reportRun(&totals)
 	}
 	return totals, err
 }
 
+// prune runs the rounds of one run. Each round gives every partition at most one cap's worth of work, so a partition
+// with a large backlog does not delay the others. The time is checked only between rounds, so that every partition is
+// served at least once.
 func (p *ConsolidationPruner) prune(ctx context.Context, totals *PruneTotals) error {
 	logs, err := p.source.HighestRemoteOffsets(ctx)
 	if err != nil {
 		return err
 	}
-	logs = slices.DeleteFunc(logs, p.leavesAlone)
+	logs = slices.DeleteFunc(logs, p.shouldSkip)
 	totals.Partitions = int64(len(logs))
 	for began := p.worker.Clock.Now(); len(logs) > 0; {
-		if logs, err = p.round(ctx, logs, totals); err != nil {
+		if logs, err = p.pruneRound(ctx, logs, totals); err != nil {
 			return err
 		}
 		if p.worker.Clock.Since(began) >= p.config.ConsolidationInterval {
@@ -128,26 +135,29 @@ func (p *ConsolidationPruner) prune(ctx context.Context, totals *PruneTotals) er
 	return nil
 }
 
-func (p *ConsolidationPruner) leavesAlone(l ops.PruneLog) bool {
+// shouldSkip reports whether a partition must not be pruned, because its switch to diskless is pending or it is not
+// being consolidated.
+func (p *ConsolidationPruner) shouldSkip(l ops.PruneLog) bool {
 	ref := ops.LogRef{TopicID: l.TopicID, Partition: l.Partition}
 	return p.switchPending(ref) || !p.source.ConsolidationActiveFor(ref)
 }
 
-// round prunes each of logs once, and is those that have more.
-func (p *ConsolidationPruner) round(ctx context.Context, logs []ops.PruneLog, totals *PruneTotals) (left []ops.PruneLog, err error) {
-	err = inRequests(ctx, logs, p.config.PartitionsPerRequest, func(logs []ops.PruneLog) error {
-		answer, err := p.plane.PruneDisklessLogs(ctx, &ops.PruneDisklessLogsRequest{Requests: logs, MaxBatches: p.config.ConsolidationMaxBatches})
+// pruneRound prunes each of logs once, and returns those that have more to prune.
+func (p *ConsolidationPruner) pruneRound(ctx context.Context, logs []ops.PruneLog, totals *PruneTotals) (left []ops.PruneLog, err error) {
+	err = sendInChunks(ctx, logs, p.config.PartitionsPerRequest, func(logs []ops.PruneLog) error {
+		request := &ops.PruneDisklessLogsRequest{Requests: logs, MaxBatches: p.config.ConsolidationMaxBatches}
+		response, err := p.plane.PruneDisklessLogs(ctx, request)
 		if err != nil {
 			return err
 		}
-		for i, a := range answer.Responses {
+		for i, a := range response.Responses {
 			ref := ops.LogRef{TopicID: a.TopicID, Partition: a.Partition}
 			switch a.Error {
 			case ops.None:
 			case ops.OffsetOutOfRange:
 				totals.Refused++
-				if s, ok := p.source.(refuser); ok {
-					s.Refused(ref)
+				if p.rejections != nil {
+					p.rejections.Refused(ref)
 				}
 				continue
 			default:
@@ -168,23 +178,26 @@ func (p *ConsolidationPruner) round(ctx context.Context, logs []ops.PruneLog, to
 	return left, err
 }
 
-func (p *ConsolidationPruner) record(t *PruneTotals) {
+// reportRun updates the metrics and logs the outcome of a successful run.
+func (p *ConsolidationPruner) reportRun(t *PruneTotals) {
 	p.partitions.Set(float64(t.Partitions))
 	p.blocked.Set(float64(t.Blocked))
 	p.refused.Add(float64(t.Refused))
-	p.remain.Set(one(t.MoreRemain))
-	p.saturated.Add(one(t.MoreRemain))
+	p.remain.Set(boolToFloat(t.MoreRemain))
+	p.saturated.Add(boolToFloat(t.MoreRemain))
 	p.batches.Add(float64(t.BatchesDeleted))
 	p.bytes.Add(float64(t.BytesDeleted))
 	if t.Refused > 0 {
-		p.worker.Logger.Warn("reported tiered storage offsets are beyond the log end; not pruning these partitions", "partitions", t.Refused)
+		p.worker.Logger.Warn("reported tiered storage offsets are beyond the log end; not pruning these partitions",
+			"partitions", t.Refused)
 	}
 	if t.BatchesDeleted > 0 {
-		p.worker.Logger.Info("pruned batches that are in tiered storage", "partitions", t.Partitions, "batches", t.BatchesDeleted, "bytes", t.BytesDeleted, "more_remain", t.MoreRemain)
+		p.worker.Logger.Info("pruned batches that are in tiered storage",
+			"partitions", t.Partitions, "batches", t.BatchesDeleted, "bytes", t.BytesDeleted, "more_remain", t.MoreRemain)
 	}
 }
 
-func one(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}

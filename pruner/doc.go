@@ -1,14 +1,13 @@
-// Package pruner holds the workers that shorten logs and forget what is no longer
-// needed, and the one that reports how far tiered storage has moved:
+// Package pruner holds the background workers that shorten logs and remove expired metadata:
 //
-//   - [ConsolidationPruner] removes batches that tiered storage holds,
-//   - [RetentionEnforcer] removes batches by size and age,
-//   - four [Expirer]s drop idle producers, offsets of groups that were left, old fences and old replays,
-//   - [CrossTierReporter] reports the lowest offsets in tiered storage.
+//   - [ConsolidationPruner] removes batches that tiered storage holds.
+//   - [RetentionEnforcer] removes batches by size and age.
+//   - Five [Expirer]s remove idle producers, unused group offsets, idle transactional ids, old fences and old replays.
+//   - [TransactionAborter] aborts transactions that have timed out.
+//   - [CrossTierReporter] reports the lowest offsets in tiered storage to the control plane.
 //
-// All but the last run on the leader. Each has Run, which goes on until its context
-// ends, and RunOnce, one cycle now, which may be called at any time and on any node:
-// what a cycle does is one idempotent operation after the other, so two leaders in
-// doubt, or a cycle that is cut short, do no harm. Where nothing is due nothing is
-// proposed. A worker waits and reads the time by a given clock only.
+// All but the last run on the leader. Each has a method Run, which loops until its context ends, and a method RunOnce,
+// which runs one cycle and may be called at any time on any node. A cycle is a sequence of idempotent operations, so it
+// does no harm if it is interrupted, or if two nodes both believe they are the leader. When nothing is due, nothing is
+// proposed to Raft. Workers wait and read the time through the clock that they are given.
 package pruner

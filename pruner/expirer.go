@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// ExpireControlPlane is what the expirers need of the control plane.
+// ExpireControlPlane is the part of the control plane that the producer, fence and replay expirers use.
 type ExpireControlPlane interface {
 	ExpireProducers(context.Context, *ops.ExpireProducersRequest, ...api.Option) (*ops.ExpireProducersResponse, error)
 	ExpireFences(context.Context, *ops.ExpireFencesRequest, ...api.Option) (*ops.ExpireFencesResponse, error)
@@ -23,24 +23,25 @@ var (
 	_ ExpireControlPlane = (*api.Client)(nil)
 )
 
-// Expirer drops rows of one kind that no longer matter, in bounded requests.
+// Expirer removes expired rows of one kind, in requests of bounded size.
 type Expirer struct {
 	worker   *worker.Worker
 	interval time.Duration
-	begin    func(now time.Time) expire
+	newCycle func(now time.Time) expireStep // returns the step function of a cycle that starts at now
 	rows     prometheus.Counter
 }
 
-// ExpireTotals are what one cycle of an expirer did.
+// ExpireTotals counts the work of one cycle of an Expirer.
 type ExpireTotals struct {
 	Removed int64 `json:"removed"`
 }
 
-// expire makes one request of a cycle, and says whether another should follow.
-type expire func(context.Context) (removed int64, more bool, err error)
+// expireStep sends one request of a cycle, and reports whether another must follow. It keeps the cycle's cursor between
+// calls.
+type expireStep func(context.Context) (removed int64, more bool, err error)
 
-// inTurn makes the requests of first, and then those of second.
-func inTurn(first, second expire) expire {
+// chainSteps returns a step that runs first until it is done, and then second.
+func chainSteps(first, second expireStep) expireStep {
 	firstDone := false
 	return func(ctx context.Context) (int64, bool, error) {
 		if firstDone {
@@ -52,35 +53,36 @@ func inTurn(first, second expire) expire {
 	}
 }
 
-func newExpirer(name, kind string, interval time.Duration, deps worker.Deps, begin func(now time.Time) expire) *Expirer {
+func newExpirer(name, kind string, interval time.Duration, deps worker.Deps, newCycle func(now time.Time) expireStep) *Expirer {
 	m := worker.Metrics{Prefix: "expirer", Labels: prometheus.Labels{"kind": kind}, Registerer: deps.Registerer}
 	return &Expirer{
 		worker:   worker.New(name, m, deps),
-		interval: interval, begin: begin,
-		rows: m.Counter("removed_rows_total", "Rows removed, by kind: producers, offsets (with their groups), transactions (ids and aborts), fences or replays."),
+		interval: interval, newCycle: newCycle,
+		rows: m.Counter("removed_rows_total",
+			"Rows removed, by kind: producers, offsets (with their groups), transactions (ids and aborts), fences or replays."),
 	}
 }
 
-// NewProducerExpirer makes an expirer of idempotent producers that have been idle
-// for ProducerExpiration. The config is valid.
+// NewProducerExpirer returns an expirer of idempotent producers that have been idle for ProducerExpiration. config must
+// be valid.
 func NewProducerExpirer(plane ExpireControlPlane, config Config, deps worker.Deps) *Expirer {
-	return newExpirer("producer-expirer", "producers", config.ExpireProducersInterval, deps, func(now time.Time) expire {
+	return newExpirer("producer-expirer", "producers", config.ExpireProducersInterval, deps, func(now time.Time) expireStep {
 		r := ops.ExpireProducersRequest{IdleBefore: now.Add(-config.ProducerExpiration).UnixMilli(), MaxRows: config.ExpireMaxRows}
 		return func(ctx context.Context) (int64, bool, error) {
 			if config.ProducerExpiration == 0 {
 				return 0, false, nil
 			}
-			answer, err := plane.ExpireProducers(ctx, &r)
+			response, err := plane.ExpireProducers(ctx, &r)
 			if err != nil {
 				return 0, false, err
 			}
-			r.After = answer.Next
-			return answer.Removed, answer.Next != "", nil
+			r.After = response.Next
+			return response.Removed, response.Next != "", nil
 		}
 	})
 }
 
-// ExpireOffsetsControlPlane is what the expirer of offsets needs of the control plane.
+// ExpireOffsetsControlPlane is the part of the control plane that the offset expirer requires.
 type ExpireOffsetsControlPlane interface {
 	ExpireOffsets(context.Context, *ops.ExpireOffsetsRequest, ...api.Option) (*ops.ExpireOffsetsResponse, error)
 }
@@ -90,55 +92,61 @@ var (
 	_ ExpireOffsetsControlPlane = (*api.Client)(nil)
 )
 
-// NewOffsetExpirer makes an expirer of what consumer groups have read that were empty for
-// OffsetsRetention, and of the groups. With an *api.Embedded it also expires the offsets of topics to which
-// a group with members no longer subscribes, OffsetsRetention after their commit. The config is valid.
+// NewOffsetExpirer returns an expirer of consumer groups that have been empty for OffsetsRetention, and of their offsets.
+// If plane has the further methods of *api.Embedded, it also expires the offsets of topics to which a group with members no
+// longer subscribes, OffsetsRetention after their commit; otherwise it logs a warning. config must be valid.
 func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worker.Deps) *Expirer {
-	return newExpirer("offset-expirer", "offsets", config.ExpireOffsetsInterval, deps, func(now time.Time) expire {
+	check := &planeCheck{plane: plane}
+	subscriptions := optional[subscriptionsPlane](check,
+		"expiring the offsets of unsubscribed topics (ListGroups, GetOffsets, DeleteOffsets, Settings and others)")
+	e := newExpirer("offset-expirer", "offsets", config.ExpireOffsetsInterval, deps, func(now time.Time) expireStep {
 		r := ops.ExpireOffsetsRequest{EmptyBefore: now.Add(-config.OffsetsRetention).UnixMilli(), MaxRows: config.ExpireMaxRows}
 		ofEmptyGroups := func(ctx context.Context) (int64, bool, error) {
-			answer, err := plane.ExpireOffsets(ctx, &r)
+			response, err := plane.ExpireOffsets(ctx, &r)
 			if err != nil {
 				return 0, false, err
 			}
-			r.After = answer.Next
-			return answer.Offsets + answer.Groups, answer.Next != "", nil
+			r.After = response.Next
+			return response.Offsets + response.Groups, response.Next != "", nil
 		}
-		if plane, ok := plane.(subscriptionsPlane); ok {
-			return inTurn(ofEmptyGroups, (&unsubscribed{plane: plane, before: r.EmptyBefore}).next)
+		if subscriptions == nil {
+			return ofEmptyGroups
 		}
-		return ofEmptyGroups
+		unsubscribed := &unsubscribedExpiry{plane: subscriptions, committedBefore: r.EmptyBefore}
+		return chainSteps(ofEmptyGroups, unsubscribed.expirePage)
 	})
+	check.report(e.worker.Logger)
+	return e
 }
 
-// NewFenceExpirer makes an expirer of fences that no longer hold. The config is valid.
+// NewFenceExpirer returns an expirer of fences on object keys whose time has passed. config must be valid.
 func NewFenceExpirer(plane ExpireControlPlane, config Config, deps worker.Deps) *Expirer {
-	return newExpirer("fence-expirer", "fences", config.ExpireInterval, deps, func(time.Time) expire {
+	return newExpirer("fence-expirer", "fences", config.ExpireInterval, deps, func(time.Time) expireStep {
 		return func(ctx context.Context) (int64, bool, error) {
-			answer, err := plane.ExpireFences(ctx, &ops.ExpireFencesRequest{MaxRows: config.ExpireMaxRows})
+			response, err := plane.ExpireFences(ctx, &ops.ExpireFencesRequest{MaxRows: config.ExpireMaxRows})
 			if err != nil {
 				return 0, false, err
 			}
-			return answer.Removed, answer.Removed >= config.ExpireMaxRows, nil
+			return response.Removed, response.Removed >= config.ExpireMaxRows, nil
 		}
 	})
 }
 
-// NewReplayExpirer makes an expirer of answers to commits that are no longer
-// replayed. The config is valid.
+// NewReplayExpirer returns an expirer of replays, the stored responses with which a retried commit is recognized.
+// config must be valid.
 func NewReplayExpirer(plane ExpireControlPlane, config Config, deps worker.Deps) *Expirer {
-	return newExpirer("replay-expirer", "replays", config.ExpireInterval, deps, func(time.Time) expire {
+	return newExpirer("replay-expirer", "replays", config.ExpireInterval, deps, func(time.Time) expireStep {
 		return func(ctx context.Context) (int64, bool, error) {
-			answer, err := plane.ExpireReplays(ctx, &ops.ExpireReplaysRequest{MaxRows: config.ExpireMaxRows})
+			response, err := plane.ExpireReplays(ctx, &ops.ExpireReplaysRequest{MaxRows: config.ExpireMaxRows})
 			if err != nil {
 				return 0, false, err
 			}
-			return answer.Removed, answer.Removed >= config.ExpireMaxRows, nil
+			return response.Removed, response.Removed >= config.ExpireMaxRows, nil
 		}
 	})
 }
 
-// Run expires until ctx ends.
+// Run runs a cycle every interval until ctx ends.
 func (e *Expirer) Run(ctx context.Context) {
 	e.worker.Repeat(ctx, func() (time.Duration, error) {
 		_, err := e.RunOnce(ctx)
@@ -146,12 +154,11 @@ func (e *Expirer) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce removes all that is due now. After an error the totals are what was
-// removed before.
+// RunOnce removes all rows that are due now. After an error the totals count the rows removed so far.
 func (e *Expirer) RunOnce(ctx context.Context) (ExpireTotals, error) {
 	var totals ExpireTotals
 	err := e.worker.Once(ctx, func(ctx context.Context) error {
-		next := e.begin(e.worker.Clock.Now())
+		next := e.newCycle(e.worker.Clock.Now())
 		for {
 			removed, more, err := next(ctx)
 			totals.Removed += removed

@@ -2,20 +2,18 @@ package pruner
 
 import "github.com/cpnode/cpnode/internal/topicconfig"
 
-// policy is how long a topic keeps its batches; negative values are no limit.
+// policy is a topic's retention.bytes and retention.ms. A negative value means no limit.
 type policy struct{ bytes, ms int64 }
 
-// off says whether a policy never removes anything.
-func (p policy) off() bool { return p.bytes < 0 && p.ms < 0 }
+// isUnlimited reports whether the policy never removes a batch.
+func (p policy) isUnlimited() bool { return p.bytes < 0 && p.ms < 0 }
 
-// Expires says whether a topic with this config has batches that the RetentionEnforcer
-// removes.
-func Expires(config map[string]string) bool { return !policyOf(config).off() }
+// Expires reports whether the RetentionEnforcer removes batches from a topic with this config.
+func Expires(config map[string]string) bool { return !parsePolicy(config).isUnlimited() }
 
-// policyOf reads a topic's config. Without cleanup.policy it is delete, as in Kafka.
-// A limit that is missing is none: the default is the brokers' to know, and what they
-// do not say deletes nothing.
-func policyOf(config map[string]string) policy {
+// parsePolicy returns the retention policy in a topic's config. cleanup.policy defaults to delete, as in Kafka. A
+// missing limit means no limit: only the brokers know their defaults, and guessing one could delete records.
+func parsePolicy(config map[string]string) policy {
 	if !topicconfig.HasCleanupPolicy(config, topicconfig.PolicyDelete) {
 		return policy{-1, -1}
 	}

@@ -9,29 +9,27 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ErrTooManyPartitions: a report had partitions for which there is no room; the
-// others were taken.
+// ErrTooManyPartitions means that some new partitions of a report were dropped because the table is full. The other
+// partitions were accepted.
 var ErrTooManyPartitions = errors.New("partition limit reached")
 
-// RemoteOffsets is a [Consolidation] that knows what it was told, in memory: brokers
-// report again and again, and a new leader hears of every partition in time. It may
-// be used from any goroutine.
+// RemoteOffsets is a [Consolidation] that keeps the offsets reported by brokers in memory. They need not be replicated:
+// brokers repeat their reports, so a new leader soon learns every partition. It is safe for concurrent use.
 type RemoteOffsets struct {
-	mu      sync.Mutex
+	mu      sync.Mutex // guards highest; no other lock is taken under it
 	highest map[ops.LogRef]int64
 	limit   int
 }
 
 var _ Consolidation = (*RemoteOffsets)(nil)
 
-// NewRemoteOffsets makes an empty table of at most limit partitions.
+// NewRemoteOffsets returns an empty table that holds at most limit partitions.
 func NewRemoteOffsets(limit int) *RemoteOffsets {
 	return &RemoteOffsets{highest: map[ops.LogRef]int64{}, limit: limit}
 }
 
-// Report takes the last offsets that tiered storage holds. Lower ones than those
-// known, and negative ones (it holds nothing), change nothing. The error is
-// ErrTooManyPartitions.
+// Report records the last offsets that tiered storage holds. It ignores an offset that is not above the known one, and
+// a negative one, which means that tiered storage holds nothing. The only error is ErrTooManyPartitions.
 func (r *RemoteOffsets) Report(offsets []ops.PruneLog) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -49,7 +47,7 @@ func (r *RemoteOffsets) Report(offsets []ops.PruneLog) (err error) {
 	return err
 }
 
-// ConsolidationActiveFor is true for every partition that was reported.
+// ConsolidationActiveFor reports whether an offset was reported for the partition.
 func (r *RemoteOffsets) ConsolidationActiveFor(ref ops.LogRef) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -57,7 +55,7 @@ func (r *RemoteOffsets) ConsolidationActiveFor(ref ops.LogRef) bool {
 	return ok
 }
 
-// HighestRemoteOffsets is everything that was reported, by topic id and partition.
+// HighestRemoteOffsets returns all reported offsets, sorted by topic id and partition.
 func (r *RemoteOffsets) HighestRemoteOffsets(context.Context) ([]ops.PruneLog, error) {
 	r.mu.Lock()
 	all := make([]ops.PruneLog, 0, len(r.highest))
@@ -71,12 +69,12 @@ func (r *RemoteOffsets) HighestRemoteOffsets(context.Context) ([]ops.PruneLog, e
 	return all, nil
 }
 
-// Gone forgets a partition: its topic was deleted.
+// Gone drops the offset of a partition that the control plane does not have.
 func (r *RemoteOffsets) Gone(ref ops.LogRef) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.highest, ref)
 }
 
-// Refused forgets a report that was beyond the end of the log.
+// Refused drops an offset that was beyond the end of the log, so that a lower, correct one can be reported.
 func (r *RemoteOffsets) Refused(ref ops.LogRef) { r.Gone(ref) }

@@ -13,9 +13,11 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// ReportControlPlane is what the cross-tier reporter needs of the control plane.
+// ReportControlPlane is the part of the control plane that the CrossTierReporter uses.
 type ReportControlPlane interface {
-	AdvanceCrossTierLogStart(context.Context, *ops.AdvanceCrossTierLogStartRequest, ...api.Option) (*ops.AdvanceCrossTierLogStartResponse, error)
+	AdvanceCrossTierLogStart(
+		context.Context, *ops.AdvanceCrossTierLogStartRequest, ...api.Option,
+	) (*ops.AdvanceCrossTierLogStartResponse, error)
 }
 
 var (
@@ -23,32 +25,29 @@ var (
 	_ ReportControlPlane = (*api.Client)(nil)
 )
 
-// CrossTierReporter gathers the lowest offsets that tiered storage holds and reports
-// those that advanced, a partition at most once an interval. It runs where the
-// offsets become known: in a broker that embeds the control plane, or on the leader that
-// brokers report to.
+// CrossTierReporter collects each partition's lowest offset in tiered storage, and sends those that have advanced to
+// the control plane, at most once per partition and interval. It runs where the offsets become known: in a broker that
+// embeds the control plane, or on the leader that brokers report to.
 type CrossTierReporter struct {
 	worker *worker.Worker
 	plane  ReportControlPlane
 	config Config
 
-	mu sync.Mutex
-	// pending are offsets that the control plane has not taken yet, stored what it was
-	// heard to have.
-	// Both have at most MaxPartitions; forgetting what is stored costs a request that
-	// changes nothing.
+	mu sync.Mutex // guards pending and stored; it is never held during a request
+	// pending holds the offsets that are still to be sent, and stored caches those that the control plane is known to
+	// have. Each has at most MaxPartitions entries. Losing an entry of stored only costs a redundant request.
 	pending, stored map[ops.LogRef]int64
 
 	reported, refused prometheus.Counter
 }
 
-// ReportTotals are what one cycle of the reporter did.
+// ReportTotals counts the work of one cycle of the CrossTierReporter.
 type ReportTotals struct {
-	Partitions int64 `json:"partitions"` // whose offset the control plane has now
-	Unknown    int64 `json:"unknown"`    // that it does not know, or that end before the offset; what was to be reported is dropped
+	Partitions int64 `json:"partitions"` // partitions whose offset the control plane accepted
+	Unknown    int64 `json:"unknown"`    // partitions that do not exist or end before the offset; their reports are dropped
 }
 
-// NewCrossTierReporter makes a reporter. The config is valid.
+// NewCrossTierReporter returns a reporter that sends nothing until Run or RunOnce is called. config must be valid.
 func NewCrossTierReporter(plane ReportControlPlane, config Config, deps worker.Deps) *CrossTierReporter {
 	m := worker.Metrics{Prefix: "cross_tier_reporter", Registerer: deps.Registerer}
 	r := &CrossTierReporter{
@@ -62,9 +61,9 @@ func NewCrossTierReporter(plane ReportControlPlane, config Config, deps worker.D
 	return r
 }
 
-// AdvanceRemoteLogStart takes the lowest offset that tiered storage holds of a
-// partition, for the next report. One that is not above what was given or reported
-// before changes nothing. It is false when there is no room: give it again later.
+// AdvanceRemoteLogStart queues a partition's lowest offset in tiered storage for the next report. It ignores an offset
+// that is not above the queued or stored one. It returns false if the queue is full; the caller should then try again
+// later.
 func (r *CrossTierReporter) AdvanceRemoteLogStart(partition ops.LogRef, offset int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,14 +81,14 @@ func (r *CrossTierReporter) AdvanceRemoteLogStart(partition ops.LogRef, offset i
 	return true
 }
 
-// Pending is the number of partitions whose offset waits to be reported.
+// Pending returns the number of partitions whose offset waits to be reported.
 func (r *CrossTierReporter) Pending() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.pending)
 }
 
-// Run reports until ctx ends. What is pending then stays, for another Run or for
+// Run reports every ReportInterval until ctx ends. Offsets that are still pending then are kept for a later Run or
 // RunOnce.
 func (r *CrossTierReporter) Run(ctx context.Context) {
 	r.worker.Repeat(ctx, func() (time.Duration, error) {
@@ -101,18 +100,18 @@ func (r *CrossTierReporter) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce reports what is pending. What the control plane does not take stays pending.
+// RunOnce sends the pending offsets. Those whose request fails stay pending.
 func (r *CrossTierReporter) RunOnce(ctx context.Context) (ReportTotals, error) {
 	var totals ReportTotals
 	err := r.worker.Once(ctx, func(ctx context.Context) error {
-		return inRequests(ctx, r.snapshot(), r.config.ReportsPerRequest, func(reports []ops.AdvanceLogStart) error {
+		return sendInChunks(ctx, r.snapshot(), r.config.ReportsPerRequest, func(reports []ops.AdvanceLogStart) error {
 			return r.report(ctx, reports, &totals)
 		})
 	})
 	return totals, err
 }
 
-// snapshot is what is pending, by topic id and partition.
+// snapshot returns a copy of the pending offsets, sorted by topic id and partition.
 func (r *CrossTierReporter) snapshot() []ops.AdvanceLogStart {
 	r.mu.Lock()
 	reports := make([]ops.AdvanceLogStart, 0, len(r.pending))
@@ -126,23 +125,24 @@ func (r *CrossTierReporter) snapshot() []ops.AdvanceLogStart {
 	return reports
 }
 
-// report makes one request.
+// report sends one request, and removes the offsets that it settled from pending.
 func (r *CrossTierReporter) report(ctx context.Context, reports []ops.AdvanceLogStart, totals *ReportTotals) error {
-	answer, err := r.plane.AdvanceCrossTierLogStart(ctx, &ops.AdvanceCrossTierLogStartRequest{Requests: reports})
+	response, err := r.plane.AdvanceCrossTierLogStart(ctx, &ops.AdvanceCrossTierLogStartRequest{Requests: reports})
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i, a := range answer.Responses {
+	for i, a := range response.Responses {
 		partition := ops.LogRef{TopicID: a.TopicID, Partition: a.Partition}
 		if a.Error == ops.None {
 			totals.Partitions++
 			r.reported.Inc()
-			r.remember(partition, a.RemoteLogStartOffset)
+			r.cacheStored(partition, a.RemoteLogStartOffset)
 		} else {
 			totals.Unknown++
 		}
+		// A higher offset may have been queued while the request was in progress. It must stay pending.
 		if r.pending[partition] <= max(a.RemoteLogStartOffset, reports[i].RemoteLogStartOffset) {
 			delete(r.pending, partition)
 		}
@@ -150,7 +150,8 @@ func (r *CrossTierReporter) report(ctx context.Context, reports []ops.AdvanceLog
 	return nil
 }
 
-func (r *CrossTierReporter) remember(partition ops.LogRef, offset int64) {
+// cacheStored records an offset that the control plane has. A full cache is simply cleared. The caller holds mu.
+func (r *CrossTierReporter) cacheStored(partition ops.LogRef, offset int64) {
 	if len(r.stored) >= r.config.MaxPartitions {
 		clear(r.stored)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// RetentionControlPlane is what the retention enforcer needs of the control plane.
+// RetentionControlPlane is the part of the control plane that the RetentionEnforcer requires.
 type RetentionControlPlane interface {
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 	DescribeTopic(context.Context, *ops.DescribeTopicRequest, ...api.Option) (*ops.DescribeTopicResponse, error)
@@ -24,57 +24,68 @@ var (
 	_ RetentionControlPlane = (*api.Client)(nil)
 )
 
-// RetentionEnforcer removes batches of topics whose cleanup.policy has delete, by
-// retention.ms and retention.bytes, which is the least that a partition keeps. Each partition
-// has its own random schedule, so that the work of many is spread out.
+// RetentionEnforcer applies retention.ms and retention.bytes to topics whose cleanup.policy includes delete. As in
+// Kafka, retention.bytes is the minimum that a partition keeps. Each partition is checked at its own random times,
+// which spreads the work over the interval.
 type RetentionEnforcer struct {
 	worker *worker.Worker
 	plane  RetentionControlPlane
 	config Config
 
-	// firstTurnMs is the earliest turn of Run's schedule, 0 when there is none.
-	firstTurnMs atomic.Int64
+	// These are the optional methods of plane. Each is nil if plane lacks it.
+	levels featureLevelReader
+	logs   logReader
 
-	partitions, elsewhere  prometheus.Gauge
+	// earliestDueMs is when the earliest check in Run's schedule is due, in Unix ms, or 0 if there is none.
+	earliestDueMs atomic.Int64
+
+	partitions, tiered     prometheus.Gauge
 	capped, batches, bytes prometheus.Counter
 }
 
-// RetentionTotals are what one cycle of the retention enforcer did.
+// RetentionTotals counts the work of one cycle of the RetentionEnforcer.
 type RetentionTotals struct {
-	Partitions     int64 `json:"partitions"` // that were looked at
+	Partitions     int64 `json:"partitions"` // partitions checked
 	BatchesDeleted int64 `json:"batches_deleted"`
 	BytesDeleted   int64 `json:"bytes_deleted"`
 }
 
-// NewRetentionEnforcer makes an enforcer. The config is valid.
+// NewRetentionEnforcer returns an enforcer that does nothing until Run or RunOnce is called. It logs a warning if plane
+// lacks an optional method, FeatureLevel or GetLogInfo. config must be valid.
 func NewRetentionEnforcer(plane RetentionControlPlane, config Config, deps worker.Deps) *RetentionEnforcer {
 	m := worker.Metrics{Prefix: "retention_enforcer", Registerer: deps.Registerer}
 	e := &RetentionEnforcer{
 		worker: worker.New("retention-enforcer", m, deps),
 		plane:  plane, config: config,
 		partitions: m.Gauge("partitions", "Partitions scheduled for retention; 0 if this node is not the leader."),
-		elsewhere: m.Gauge("tiered_partitions", "Scheduled partitions that have older records in another tier. From feature "+
+		tiered: m.Gauge("tiered_partitions", "Scheduled partitions that have older records in another tier. From feature "+
 			"level 3, their leaders enforce retention instead of this worker."),
-		capped:  m.Counter("capped_turns_total", "Retention runs on a partition that reached the batch limit; the next run follows shortly."),
+		capped: m.Counter("capped_turns_total",
+			"Retention runs on a partition that reached the batch limit; the next run follows shortly."),
 		batches: m.Counter("deleted_batches_total", "Batches removed."),
 		bytes:   m.Counter("deleted_bytes_total", "Size of batches removed."),
 	}
 	m.GaugeFunc("schedule_lag_seconds", "How long the most overdue partition has waited for retention; 0 if none is overdue.", e.lagSeconds)
+	check := &planeCheck{plane: plane}
+	e.levels = optional[featureLevelReader](check, "avoiding a rejected request for each check below feature level 7 (FeatureLevel)")
+	e.logs = optional[logReader](check, "the metric of partitions with older records in another tier (GetLogInfo)")
+	check.report(e.worker.Logger)
 	return e
 }
 
+// lagSeconds returns how long the earliest check is overdue, or 0 if none is.
 func (e *RetentionEnforcer) lagSeconds() float64 {
-	first := e.firstTurnMs.Load()
+	first := e.earliestDueMs.Load()
 	if first == 0 {
 		return 0
 	}
 	return max(0, e.worker.Clock.Since(time.UnixMilli(first)).Seconds())
 }
 
-// Run enforces each partition when its turn comes, until ctx ends.
+// Run checks each partition when it is due, and reloads the list of topics every RetentionInterval, until ctx ends.
 func (e *RetentionEnforcer) Run(ctx context.Context) {
 	s := newSchedule(e.plane, e.config.TopicsPerPage, e.config.RetentionInterval, e.worker.Random)
-	defer e.publish(&schedule{})
+	defer e.updateGauges(&schedule{})
 	var refreshAt time.Time
 	e.worker.Repeat(ctx, func() (time.Duration, error) {
 		err := e.worker.Once(ctx, func(ctx context.Context) error {
@@ -85,38 +96,39 @@ func (e *RetentionEnforcer) Run(ctx context.Context) {
 				}
 				refreshAt = now.Add(e.config.RetentionInterval)
 			}
-			e.publish(s)
+			e.updateGauges(s)
 			return e.enforceDue(ctx, s, now, &RetentionTotals{})
 		})
-		e.publish(s)
+		e.updateGauges(s)
 		return e.untilNext(s, refreshAt), err
 	})
 }
 
-// untilNext gathers the turns of a while, so that not each makes a request.
+// untilNext returns how long Run sleeps: until the next check or refresh is due, but at least batchingDelay.
 func (e *RetentionEnforcer) untilNext(s *schedule, refreshAt time.Time) time.Duration {
 	next := refreshAt
-	if first := s.first(); !first.IsZero() && first.Before(next) {
+	if first := s.earliestDue(); !first.IsZero() && first.Before(next) {
 		next = first
 	}
-	return max(e.worker.Clock.Until(next), e.gathering())
+	return max(e.worker.Clock.Until(next), e.batchingDelay())
 }
 
-func (e *RetentionEnforcer) gathering() time.Duration { return e.config.RetentionInterval / 60 }
+// batchingDelay is the shortest sleep between cycles. Checks that become due within it share requests.
+func (e *RetentionEnforcer) batchingDelay() time.Duration { return e.config.RetentionInterval / 60 }
 
-func (e *RetentionEnforcer) publish(s *schedule) {
+// updateGauges exports the size and the earliest due time of a schedule.
+func (e *RetentionEnforcer) updateGauges(s *schedule) {
 	e.partitions.Set(float64(len(s.due)))
-	e.elsewhere.Set(float64(s.elsewhere()))
-	if first := s.first(); !first.IsZero() {
-		e.firstTurnMs.Store(first.UnixMilli())
+	e.tiered.Set(float64(s.countTiered()))
+	if first := s.earliestDue(); !first.IsZero() {
+		e.earliestDueMs.Store(first.UnixMilli())
 		return
 	}
-	e.firstTurnMs.Store(0)
+	e.earliestDueMs.Store(0)
 }
 
-// RunOnce enforces every partition now, whatever its schedule, and once: one from
-// which the cap left batches is not asked again. After an error the totals are what
-// was done before.
+// RunOnce checks every partition once, regardless of Run's schedule. It does not return to a partition that reached the
+// cap. After an error the totals count the work done so far.
 func (e *RetentionEnforcer) RunOnce(ctx context.Context) (RetentionTotals, error) {
 	var totals RetentionTotals
 	err := e.worker.Once(ctx, func(ctx context.Context) error {
@@ -130,39 +142,45 @@ func (e *RetentionEnforcer) RunOnce(ctx context.Context) (RetentionTotals, error
 	return totals, err
 }
 
-// enforceDue takes the turns that have come by now. Those that failed keep theirs.
+// enforceDue runs the checks that are due at now.
 func (e *RetentionEnforcer) enforceDue(ctx context.Context, s *schedule, now time.Time, totals *RetentionTotals) error {
-	due := s.take(now)
-	err := inRequests(ctx, due, e.config.PartitionsPerRequest, func(due []turn) error { return e.enforce(ctx, s, due, totals) })
+	due := s.popDue(now)
+	err := sendInChunks(ctx, due, e.config.PartitionsPerRequest, func(due []retentionCheck) error {
+		return e.enforce(ctx, s, due, totals)
+	})
+	// enforce has zeroed the checks that it completed. The others failed or were never sent. They return to the schedule with
+	// their old due time, or their partitions would never be checked again.
 	for _, t := range due {
 		if t.topic != nil {
-			s.put(t)
+			s.push(t)
 		}
 	}
 	if totals.BatchesDeleted > 0 {
-		e.worker.Logger.Info("deleted batches past their retention", "partitions", totals.Partitions, "batches", totals.BatchesDeleted, "bytes", totals.BytesDeleted)
+		e.worker.Logger.Info("deleted batches past their retention",
+			"partitions", totals.Partitions, "batches", totals.BatchesDeleted, "bytes", totals.BytesDeleted)
 	}
 	return err
 }
 
-// enforce makes one request, clears the turns, and gives the partitions new ones.
-func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []turn, totals *RetentionTotals) error {
+// enforce sends one request for the checks in due. If it succeeds, enforce zeroes those elements of due, and schedules
+// the next check of each partition that still exists.
+func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []retentionCheck, totals *RetentionTotals) error {
 	request := ops.EnforceRetentionRequest{MaxBatchesPerRequest: e.config.RetentionMaxBatches}
 	for _, t := range due {
 		request.Requests = append(request.Requests, ops.EnforceRetention{TopicID: t.topic.id, Partition: t.partition,
 			RetentionBytes: t.topic.policy.bytes, RetentionMs: t.topic.policy.ms})
 	}
-	answer, err := e.keepAtLeast(ctx, request)
+	response, err := e.requestRetention(ctx, request)
 	if err != nil {
 		return err
 	}
-	e.lookElsewhere(ctx, due)
+	e.updateTiered(ctx, due)
 	now := e.worker.Clock.Now()
-	for i, a := range answer.Responses {
+	for i, a := range response.Responses {
 		t := due[i]
-		due[i] = turn{}
+		due[i] = retentionCheck{}
 		if a.Error != ops.None {
-			s.forget(t)
+			s.dropPartition(t)
 			continue
 		}
 		totals.Partitions++
@@ -170,60 +188,66 @@ func (e *RetentionEnforcer) enforce(ctx context.Context, s *schedule, due []turn
 		totals.BytesDeleted += a.BytesDeleted
 		e.batches.Add(float64(a.BatchesDeleted))
 		e.bytes.Add(float64(a.BytesDeleted))
-		t.at = now.Add(e.nextTurn(s, a.BatchesDeleted))
-		s.put(t)
+		t.at = now.Add(e.nextCheckDelay(s, a.BatchesDeleted))
+		s.push(t)
 	}
 	return nil
 }
 
-// keepAtLeast asks for Kafka's meaning of retention.bytes where the cluster's feature level has it. A plane
-// that cannot tell its level is asked; earlier releases refuse the field as unknown.
-func (e *RetentionEnforcer) keepAtLeast(ctx context.Context, request ops.EnforceRetentionRequest) (*ops.EnforceRetentionResponse, error) {
-	if plane, ok := e.plane.(interface{ FeatureLevel() uint64 }); !ok || plane.FeatureLevel() >= ops.RetentionLevel {
+// requestRetention sends the request with KeepAtLeast, Kafka's meaning of retention.bytes, if the cluster's feature level
+// supports it, and otherwise without. If the level is unknown it tries KeepAtLeast first, and falls back when that is
+// rejected as unsupported or, by earlier releases, as an unknown field.
+func (e *RetentionEnforcer) requestRetention(
+	ctx context.Context, request ops.EnforceRetentionRequest,
+) (*ops.EnforceRetentionResponse, error) {
+	if e.levels == nil || e.levels.FeatureLevel() >= ops.RetentionLevel {
 		atLeast := request
 		atLeast.KeepAtLeast = true
-		answer, err := e.plane.EnforceRetention(ctx, &atLeast)
+		response, err := e.plane.EnforceRetention(ctx, &atLeast)
 		if !ops.HasCode(err, ops.UnsupportedFeatureLevel, ops.InvalidRequest) {
-			return answer, err
+			return response, err
 		}
 	}
 	return e.plane.EnforceRetention(ctx, &request)
 }
 
-// logReader is implemented by planes that say where a log begins in each tier.
+// featureLevelReader is the optional method of a control plane that knows the cluster's feature level without a request.
+type featureLevelReader interface{ FeatureLevel() uint64 }
+
+// logReader is the optional method of a control plane that returns where a log begins in each tier.
 type logReader interface {
 	GetLogInfo(context.Context, *ops.GetLogInfoRequest, ...api.Option) (*ops.GetLogInfoResponse, error)
 }
 
-// lookElsewhere notes which partitions have older records in another tier. It is for a
-// metric alone: what cannot be read stays as it was.
-func (e *RetentionEnforcer) lookElsewhere(ctx context.Context, due []turn) {
-	plane, ok := e.plane.(logReader)
-	if !ok {
+// updateTiered records which of the partitions have older records in another tier. Only a metric depends on it, so
+// after an error the previous values are kept.
+func (e *RetentionEnforcer) updateTiered(ctx context.Context, due []retentionCheck) {
+	if e.logs == nil {
 		return
 	}
 	request := ops.GetLogInfoRequest{}
 	for _, t := range due {
 		request.Requests = append(request.Requests, ops.LogRef{TopicID: t.topic.id, Partition: t.partition})
 	}
-	answer, err := plane.GetLogInfo(ctx, &request, api.Stale())
+	response, err := e.logs.GetLogInfo(ctx, &request, api.Stale())
 	if err != nil {
 		return
 	}
-	for i := range answer.Responses {
+	for i := range response.Responses {
 		t := due[i]
-		delete(t.topic.elsewhere, t.partition)
-		if answer.Responses[i].OlderElsewhere() {
-			t.topic.elsewhere[t.partition] = true
+		delete(t.topic.tiered, t.partition)
+		if response.Responses[i].OlderElsewhere() {
+			t.topic.tiered[t.partition] = true
 		}
 	}
 }
 
-// nextTurn comes soon after one that took as much as the cap allows.
-func (e *RetentionEnforcer) nextTurn(s *schedule, deleted int64) time.Duration {
+// nextCheckDelay returns the delay until a partition's next check. It is short if the last check reached the cap,
+// because more batches are probably due, and random otherwise.
+func (e *RetentionEnforcer) nextCheckDelay(s *schedule, deleted int64) time.Duration {
 	if e.config.RetentionMaxBatches > 0 && deleted >= e.config.RetentionMaxBatches {
 		e.capped.Inc()
-		return e.gathering()
+		return e.batchingDelay()
 	}
-	return s.draw()
+	return s.randomDelay()
 }

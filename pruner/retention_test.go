@@ -30,7 +30,7 @@ func TestPolicyOf(t *testing.T) {
 				keys[key] = config[i]
 			}
 		}
-		require.Equal(t, want, policyOf(keys), "%v", keys)
+		require.Equal(t, want, parsePolicy(keys), "%v", keys)
 	}
 }
 
@@ -123,7 +123,7 @@ func TestRetentionFollowsTopics(t *testing.T) {
 		require.NoError(t, s.refresh(t.Context(), c.clock.Now()))
 		var logs []string
 		for _, d := range s.due {
-			if !d.topic.gone {
+			if !d.topic.removed {
 				logs = append(logs, fmt.Sprintf("%d/%d %d", d.topic.id[15], d.partition, d.topic.policy.ms))
 			}
 		}
@@ -145,7 +145,7 @@ func TestRetentionFollowsTopics(t *testing.T) {
 	_, err := c.DeleteTopics(t.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topicID(2)}})
 	require.NoError(t, err)
 	require.ElementsMatch(t, []string{"1/0 3", "1/1 3", "1/2 3"}, refresh())
-	require.Len(t, s.take(c.clock.Now().Add(time.Hour)), 3)
+	require.Len(t, s.popDue(c.clock.Now().Add(time.Hour)), 3)
 	require.Empty(t, s.due, "turns of topics that are gone are dropped when they come")
 }
 
@@ -177,7 +177,7 @@ func TestRetentionSchedule(t *testing.T) {
 	require.NoError(t, s.refresh(t.Context(), began))
 	var turns [][2]int64
 	for ms := int64(0); ms <= 120_000; ms += 10 {
-		for _, d := range s.take(began.Add(time.Duration(ms) * time.Millisecond)) {
+		for _, d := range s.popDue(began.Add(time.Duration(ms) * time.Millisecond)) {
 			turns = append(turns, [2]int64{ms, int64(d.partition)})
 		}
 	}
@@ -265,7 +265,7 @@ func TestRetentionCountsTieredPartitions(t *testing.T) {
 	counted := func() float64 {
 		require.NoError(t, s.refresh(t.Context(), c.clock.Now()))
 		require.NoError(t, e.enforceDue(t.Context(), s, c.clock.Now(), &RetentionTotals{}))
-		e.publish(s)
+		e.updateGauges(s)
 		return c.value("cpnode_retention_enforcer_tiered_partitions")
 	}
 	require.Equal(t, 1.0, counted())

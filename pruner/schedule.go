@@ -9,49 +9,49 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// schedule is which partitions retention is enforced on, and when. It follows the
-// topics by listing them; the partitions of one are read only when their number
-// changed.
+// schedule holds the time of the next retention check of every partition that has a retention limit. It learns of
+// changes by listing the topics, and reads a topic's partitions only when their number has changed. One goroutine uses
+// it.
 type schedule struct {
 	plane      RetentionControlPlane
-	pageTopics int64 // in one answer
+	pageTopics int64 // topics per page of a listing
 	interval   time.Duration
 	random     func() float64
 
 	topics     map[store.TopicID]*topic
-	due        turns
-	generation uint64 // of refresh
+	due        checkHeap
+	generation uint64 // counts the refreshes, to find topics that the latest one did not list
 }
 
-// topic is one that has a policy.
+// topic is a topic that has a retention limit.
 type topic struct {
 	id         store.TopicID
 	policy     policy
-	partitions int64 // as listed when they were last read; -1 to read them again
-	known      map[int32]bool
-	elsewhere  map[int32]bool // partitions with older records in another tier
-	generation uint64
-	gone       bool // no longer enforced; its turns are dropped when they come
+	partitions int64          // the number of partitions when they were last read; -1 to read them again
+	known      map[int32]bool // partitions that have a check scheduled
+	tiered     map[int32]bool // partitions with older records in another tier
+	generation uint64         // of the last refresh that listed the topic
+	removed    bool           // no longer enforced; its checks are dropped when they become due
 }
 
-// turn is when a partition's turn is.
-type turn struct {
+// retentionCheck is the next scheduled check of one partition.
+type retentionCheck struct {
 	at        time.Time
 	topic     *topic
 	partition int32
 }
 
-// turns is a heap, the earliest first.
-type turns []turn
+// checkHeap implements heap.Interface, with the earliest check first.
+type checkHeap []retentionCheck
 
-func (t turns) Len() int           { return len(t) }
-func (t turns) Less(i, j int) bool { return t[i].at.Before(t[j].at) }
-func (t turns) Swap(i, j int)      { t[i], t[j] = t[j], t[i] }
-func (t *turns) Push(x any)        { *t = append(*t, x.(turn)) }
-func (t *turns) Pop() any {
+func (t checkHeap) Len() int           { return len(t) }
+func (t checkHeap) Less(i, j int) bool { return t[i].at.Before(t[j].at) }
+func (t checkHeap) Swap(i, j int)      { t[i], t[j] = t[j], t[i] }
+func (t *checkHeap) Push(x any)        { *t = append(*t, x.(retentionCheck)) }
+func (t *checkHeap) Pop() any {
 	last := len(*t) - 1
 	x := (*t)[last]
-	(*t)[last] = turn{}
+	(*t)[last] = retentionCheck{}
 	*t = (*t)[:last]
 	return x
 }
@@ -60,8 +60,8 @@ func newSchedule(plane RetentionControlPlane, pageTopics int, interval time.Dura
 	return &schedule{plane: plane, pageTopics: int64(pageTopics), interval: interval, random: random, topics: map[store.TopicID]*topic{}}
 }
 
-// refresh takes up new topics and partitions and changed policies, and lets go of
-// what is deleted or has no policy any more.
+// refresh lists all topics. It schedules new partitions, updates changed policies, and removes topics that are deleted,
+// are being migrated, or no longer have a retention limit.
 func (s *schedule) refresh(ctx context.Context, now time.Time) error {
 	s.generation++
 	request := ops.ListTopicsRequest{Limit: s.pageTopics}
@@ -71,32 +71,34 @@ func (s *schedule) refresh(ctx context.Context, now time.Time) error {
 			return err
 		}
 		for i := range page.Topics {
-			if err := s.follow(ctx, &page.Topics[i], now); err != nil {
+			if err := s.refreshTopic(ctx, &page.Topics[i], now); err != nil {
 				return err
 			}
 		}
-		if request.After = page.Next; page.Next == "" {
+		request.After = page.Next
+		if page.Next == "" {
 			break
 		}
 	}
 	for id, t := range s.topics {
 		if t.generation != s.generation {
-			t.gone = true
+			t.removed = true
 			delete(s.topics, id)
 		}
 	}
 	return nil
 }
 
-func (s *schedule) follow(ctx context.Context, info *ops.TopicInfo, now time.Time) error {
-	p := policyOf(info.Config)
+// refreshTopic adds or updates one listed topic. A topic that it skips keeps its old generation, so refresh removes it.
+func (s *schedule) refreshTopic(ctx context.Context, info *ops.TopicInfo, now time.Time) error {
+	p := parsePolicy(info.Config)
 	// Kafka expires whole segments, so the source of a migration keeps records for longer, and groups may rely on that.
-	if p.off() || info.DeletedAt >= 0 || info.Migration.Active() {
+	if p.isUnlimited() || info.DeletedAt >= 0 || info.Migration.Active() {
 		return nil
 	}
 	t := s.topics[info.TopicID]
 	if t == nil {
-		t = &topic{id: info.TopicID, partitions: -1, known: map[int32]bool{}, elsewhere: map[int32]bool{}}
+		t = &topic{id: info.TopicID, partitions: -1, known: map[int32]bool{}, tiered: map[int32]bool{}}
 		s.topics[info.TopicID] = t
 	}
 	t.policy = p
@@ -107,56 +109,57 @@ func (s *schedule) follow(ctx context.Context, info *ops.TopicInfo, now time.Tim
 	return s.readPartitions(ctx, t, now)
 }
 
+// readPartitions schedules a first check for each partition of the topic that has none.
 func (s *schedule) readPartitions(ctx context.Context, t *topic, now time.Time) error {
-	answer, err := s.plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: t.id})
+	response, err := s.plane.DescribeTopic(ctx, &ops.DescribeTopicRequest{TopicID: t.id})
 	if err != nil {
 		return err
 	}
-	for _, l := range answer.Logs {
+	for _, l := range response.Logs {
 		if l.Error == ops.None && !t.known[l.Partition] {
 			t.known[l.Partition] = true
-			s.put(turn{now.Add(s.draw()), t, l.Partition})
+			s.push(retentionCheck{now.Add(s.randomDelay()), t, l.Partition})
 		}
 	}
-	t.partitions = answer.Partitions
+	t.partitions = response.Partitions
 	return nil
 }
 
-// draw is a wait that is the interval on average.
-func (s *schedule) draw() time.Duration {
+// randomDelay returns a delay between 0 and twice the interval.
+func (s *schedule) randomDelay() time.Duration {
 	return time.Duration(s.random() * 2 * float64(s.interval))
 }
 
-func (s *schedule) put(t turn) { heap.Push(&s.due, t) }
+func (s *schedule) push(t retentionCheck) { heap.Push(&s.due, t) }
 
-// take is the turns that have come, the earliest first.
-func (s *schedule) take(now time.Time) (taken []turn) {
+// popDue removes and returns the checks that are due at now, earliest first. It discards those of removed topics.
+func (s *schedule) popDue(now time.Time) (taken []retentionCheck) {
 	for len(s.due) > 0 && !s.due[0].at.After(now) {
-		if t := heap.Pop(&s.due).(turn); !t.topic.gone {
+		if t := heap.Pop(&s.due).(retentionCheck); !t.topic.removed {
 			taken = append(taken, t)
 		}
 	}
 	return taken
 }
 
-// forget drops a partition that the control plane does not know. If its topic lives
-// its partitions are read again.
-func (s *schedule) forget(t turn) {
+// dropPartition forgets a partition that the control plane does not have. If the topic still exists, the next refresh
+// reads its partitions again.
+func (s *schedule) dropPartition(t retentionCheck) {
 	delete(t.topic.known, t.partition)
-	delete(t.topic.elsewhere, t.partition)
+	delete(t.topic.tiered, t.partition)
 	t.topic.partitions = -1
 }
 
-// elsewhere is how many partitions have older records in another tier.
-func (s *schedule) elsewhere() (n int) {
+// countTiered returns how many partitions have older records in another tier.
+func (s *schedule) countTiered() (n int) {
 	for _, t := range s.topics {
-		n += len(t.elsewhere)
+		n += len(t.tiered)
 	}
 	return n
 }
 
-// first is the earliest turn, the zero time without one.
-func (s *schedule) first() time.Time {
+// earliestDue returns the time of the earliest check, or the zero time if there is none.
+func (s *schedule) earliestDue() time.Time {
 	if len(s.due) == 0 {
 		return time.Time{}
 	}

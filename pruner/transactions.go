@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// TransactionControlPlane is what the workers for transactions need of the control plane.
+// TransactionControlPlane is the part of the control plane that the TransactionAborter and the transaction expirer use.
 type TransactionControlPlane interface {
 	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
 	AbortTransaction(context.Context, *ops.AbortTransactionRequest, ...api.Option) (*ops.AbortTransactionResponse, error)
@@ -27,39 +27,42 @@ var (
 )
 
 const (
-	// abortInterval is spent at most twice before an abort: until a transaction is first seen, and after its time-out.
+	// abortInterval is the time between cycles. It delays an abort at most twice: until the transaction is first seen,
+	// and after its timeout.
 	abortInterval = 400 * time.Millisecond
-	// concurrentAborts share Raft's writes when many producers have died together.
+	// concurrentAborts is how many aborts are in progress at a time, so that they share Raft writes when many producers
+	// have died together.
 	concurrentAborts = 32
 )
 
 // TransactionAborter aborts transactions that have timed out.
 type TransactionAborter struct {
-	worker *worker.Worker
-	plane  TransactionControlPlane
-	page   int64
-	lines  lograte.Lines
+	worker   *worker.Worker
+	plane    TransactionControlPlane
+	pageSize int64
+	lines    lograte.Lines
 
-	// monotonic is not the worker's clock, which may jump.
+	// monotonic is a clock that cannot jump, unlike the worker's. firstSeen holds when, on that clock, each open
+	// transaction was first listed.
 	monotonic func() time.Time
 	firstSeen map[ops.AbortTransactionRequest]time.Time
 }
 
-// AbortTotals are what one cycle of a TransactionAborter did.
+// AbortTotals counts the work of one cycle of a TransactionAborter.
 type AbortTotals struct {
 	Aborted int64 `json:"aborted"`
 }
 
-// NewTransactionAborter returns a worker that does nothing until it runs. The config is valid.
+// NewTransactionAborter returns a worker that does nothing until Run or RunOnce is called. config must be valid.
 func NewTransactionAborter(plane TransactionControlPlane, config Config, deps worker.Deps) *TransactionAborter {
 	m := worker.Metrics{Prefix: "transaction_aborter", Registerer: deps.Registerer}
 	return &TransactionAborter{
-		worker: worker.New("transaction-aborter", m, deps), plane: plane, page: int64(config.TopicsPerPage),
+		worker: worker.New("transaction-aborter", m, deps), plane: plane, pageSize: int64(config.TopicsPerPage),
 		monotonic: time.Now, //nolint:forbidigo // only differences are used, for when the worker's clock is in doubt
 	}
 }
 
-// Run aborts until ctx ends.
+// Run runs a cycle every abortInterval until ctx ends.
 func (a *TransactionAborter) Run(ctx context.Context) {
 	a.worker.Repeat(ctx, func() (time.Duration, error) {
 		_, err := a.RunOnce(ctx)
@@ -67,7 +70,7 @@ func (a *TransactionAborter) Run(ctx context.Context) {
 	})
 }
 
-// RunOnce aborts all that has timed out by now. The totals are true also with an error.
+// RunOnce aborts all transactions that have timed out. The totals are accurate even with an error.
 func (a *TransactionAborter) RunOnce(ctx context.Context) (AbortTotals, error) {
 	var aborted atomic.Int64
 	err := a.worker.Once(ctx, func(ctx context.Context) error {
@@ -85,22 +88,29 @@ func (a *TransactionAborter) RunOnce(ctx context.Context) (AbortTotals, error) {
 	return AbortTotals{aborted.Load()}, err
 }
 
-// findDue reads this node's own state. That may lag, so each abort names its transaction exactly.
+// findDue returns an abort request for each open transaction that has timed out. It reads this node's local state,
+// which may lag. Each request therefore names the exact producer epoch and transaction number, so that it cannot abort
+// a later transaction of the same id.
 func (a *TransactionAborter) findDue(ctx context.Context) (due []ops.AbortTransactionRequest, err error) {
 	seen := make(map[ops.AbortTransactionRequest]time.Time, len(a.firstSeen))
-	for r, more := (ops.ListTransactionsRequest{Open: true, Limit: a.page}), true; more; {
+	r := ops.ListTransactionsRequest{Open: true, Limit: a.pageSize}
+	for more := true; more; {
 		page, err := a.plane.ListTransactions(ctx, &r, api.Stale())
 		if err != nil {
 			return nil, err
 		}
 		for i := range page.Transactions {
 			t := &page.Transactions[i]
-			abort := ops.AbortTransactionRequest{TransactionalID: t.TransactionalID, ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch, Number: t.Number, TimedOut: true}
+			abort := ops.AbortTransactionRequest{
+				TransactionalID: t.TransactionalID, ProducerID: t.ProducerID, ProducerEpoch: t.ProducerEpoch,
+				Number: t.Number, TimedOut: true,
+			}
 			first, known := a.firstSeen[abort]
 			if !known {
 				first = a.monotonic()
 			}
-			if seen[abort] = first; a.timedOut(t, first) {
+			seen[abort] = first
+			if a.hasTimedOut(t, first) {
 				due = append(due, abort)
 			}
 		}
@@ -111,12 +121,19 @@ func (a *TransactionAborter) findDue(ctx context.Context) (due []ops.AbortTransa
 	return due, nil
 }
 
-// timedOut goes by the transaction's start if clocks can be trusted, and in any case by how long it has been seen.
-func (a *TransactionAborter) timedOut(t *ops.TransactionInfo, firstSeen time.Time) bool {
+// hasTimedOut reports whether a transaction has been open for its whole timeout. Having seen it open for that long is
+// always proof. Its recorded start time counts only while the wall clock can be trusted, because a clock that jumped
+// forward would abort healthy transactions.
+func (a *TransactionAborter) hasTimedOut(t *ops.TransactionInfo, firstSeen time.Time) bool {
 	timeout := time.Duration(t.TimeoutMs) * time.Millisecond
-	return a.monotonic().Sub(firstSeen) >= timeout || (a.worker.Clock.Since(time.UnixMilli(t.StartedAt)) >= timeout && a.worker.KnowsAge(timeout))
+	if a.monotonic().Sub(firstSeen) >= timeout {
+		return true
+	}
+	return a.worker.Clock.Since(time.UnixMilli(t.StartedAt)) >= timeout && a.worker.KnowsAge(timeout)
 }
 
+// abort sends one abort request. A rejection in the response is no error, since the transaction may have ended
+// meanwhile.
 func (a *TransactionAborter) abort(ctx context.Context, r *ops.AbortTransactionRequest, aborted *atomic.Int64) error {
 	response, err := a.plane.AbortTransaction(ctx, r)
 	if err == nil && response.Error == ops.None {
@@ -128,29 +145,30 @@ func (a *TransactionAborter) abort(ctx context.Context, r *ops.AbortTransactionR
 	return err
 }
 
-// NewTransactionExpirer makes an expirer of transactional ids that have been unused for TransactionalIDExpiration, and of
-// aborted transactions below the log start. The config is valid.
+// NewTransactionExpirer returns an expirer of transactional ids that have been unused for TransactionalIDExpiration,
+// and of aborted transactions below the log start offset. config must be valid.
 func NewTransactionExpirer(plane TransactionControlPlane, config Config, deps worker.Deps) *Expirer {
-	return newExpirer("transaction-expirer", "transactions", config.ExpireProducersInterval, deps, func(now time.Time) expire {
-		ids := ops.ExpireTransactionsRequest{IdleBefore: now.Add(-config.TransactionalIDExpiration).UnixMilli(), MaxRows: config.ExpireMaxRows}
+	return newExpirer("transaction-expirer", "transactions", config.ExpireProducersInterval, deps, func(now time.Time) expireStep {
+		idleBefore := now.Add(-config.TransactionalIDExpiration).UnixMilli()
+		ids := ops.ExpireTransactionsRequest{IdleBefore: idleBefore, MaxRows: config.ExpireMaxRows}
 		aborts := ops.ExpireAbortsRequest{MaxRows: config.ExpireMaxRows}
 		idsLeft := config.TransactionalIDExpiration > 0
 		return func(ctx context.Context) (int64, bool, error) {
 			if idsLeft {
-				answer, err := plane.ExpireTransactions(ctx, &ids)
+				response, err := plane.ExpireTransactions(ctx, &ids)
 				if err != nil {
 					return 0, false, err
 				}
-				ids.After = answer.Next
-				idsLeft = answer.Next != ""
-				return answer.Removed, true, nil
+				ids.After = response.Next
+				idsLeft = response.Next != ""
+				return response.Removed, true, nil
 			}
-			answer, err := plane.ExpireAborts(ctx, &aborts)
+			response, err := plane.ExpireAborts(ctx, &aborts)
 			if err != nil {
 				return 0, false, err
 			}
-			aborts.After = answer.Next
-			return answer.Removed, answer.Next != "", nil
+			aborts.After = response.Next
+			return response.Removed, response.Next != "", nil
 		}
 	})
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// subscriptionsPlane is an ExpireOffsetsControlPlane with which the offsets of groups that have members expire too.
+// subscriptionsPlane holds the optional methods of an ExpireOffsetsControlPlane that are needed to expire offsets of
+// groups that still have members.
 type subscriptionsPlane interface {
 	group.SubscriptionPlane
 	FeatureLevel() uint64
@@ -26,21 +27,22 @@ type subscriptionsPlane interface {
 
 var _ subscriptionsPlane = (*api.Embedded)(nil)
 
-// groupTimeout keeps a group with a slow regular expression from holding up the cycle.
+// groupTimeout bounds the time for one group, so that a slow subscription pattern cannot block the cycle.
 const groupTimeout = 10 * time.Second
 
-// unsubscribed is one cycle of expiring the offsets of topics to which no member of their group subscribes any more.
-// The state cannot decide that, because subscriptions are opaque to it.
-type unsubscribed struct {
-	plane  subscriptionsPlane
-	before int64
-	after  string                   // the last group that was looked at
-	names  map[store.TopicID]string // nil until they are needed
+// unsubscribedExpiry is one cycle of expiring the offsets of topics to which no member of their group subscribes any
+// more. The state machine cannot decide that itself, because it stores subscriptions as opaque bytes.
+type unsubscribedExpiry struct {
+	plane           subscriptionsPlane
+	committedBefore int64                    // only offsets committed before this time, in Unix ms, expire
+	after           string                   // the last group that was examined
+	names           map[store.TopicID]string // nil until they are needed
 }
 
-// next looks at one page of groups.
-func (u *unsubscribed) next(ctx context.Context) (removed int64, more bool, err error) {
-	if u.plane.FeatureLevel() < ops.GroupLifetimeLevel || u.before <= 0 {
+// expirePage is an expireStep that handles the next page of groups. It skips empty groups, which ExpireOffsets covers,
+// and groups that are too large or too slow to read.
+func (u *unsubscribedExpiry) expirePage(ctx context.Context) (removed int64, more bool, err error) {
+	if u.plane.FeatureLevel() < ops.GroupLifetimeLevel || u.committedBefore <= 0 {
 		return 0, false, nil
 	}
 	page, err := u.plane.ListGroups(ctx, &ops.ListGroupsRequest{After: u.after, BrokerID: -1, Limit: 1000}, api.Stale())
@@ -48,10 +50,11 @@ func (u *unsubscribed) next(ctx context.Context) (removed int64, more bool, err 
 		return 0, false, err
 	}
 	for _, g := range page.Groups {
-		if u.after = g.GroupID; g.Members == 0 {
+		u.after = g.GroupID
+		if g.Members == 0 {
 			continue
 		}
-		n, err := u.expire(ctx, g.GroupID)
+		n, err := u.expireGroup(ctx, g.GroupID)
 		removed += n
 		if err != nil && !ops.HasCode(err, ops.RequestTooLarge) && !errors.Is(err, context.DeadlineExceeded) {
 			return removed, false, err
@@ -60,7 +63,9 @@ func (u *unsubscribed) next(ctx context.Context) (removed int64, more bool, err 
 	return removed, page.More, nil
 }
 
-func (u *unsubscribed) expire(ctx context.Context, id string) (removed int64, err error) {
+// expireGroup deletes one group's old offsets of topics to which it does not subscribe, and returns how many it
+// deleted.
+func (u *unsubscribedExpiry) expireGroup(ctx context.Context, id string) (removed int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, groupTimeout)
 	defer cancel()
 	old, err := u.oldOffsets(ctx, id)
@@ -81,9 +86,11 @@ func (u *unsubscribed) expire(ctx context.Context, id string) (removed int64, er
 			expired = append(expired, old[topic]...)
 		}
 	}
+	// A member may subscribe to one of these topics at any moment. Each request therefore carries the epoch, generation
+	// and sequence at which the subscription was read, and is rejected if the group has been written since.
 	for some := range slices.Chunk(expired, u.plane.Settings().Limits.Items) {
 		response, err := u.plane.DeleteOffsets(ctx, &ops.DeleteOffsetsRequest{GroupID: id, GroupEpoch: s.GroupEpoch, Partitions: some,
-			CommittedBefore: u.before, Generation: s.Generation, Sequence: s.Sequence})
+			CommittedBefore: u.committedBefore, Generation: s.Generation, Sequence: s.Sequence})
 		if err != nil || response.Error != ops.None { // the group has changed: the next cycle looks again
 			return removed, err
 		}
@@ -93,12 +100,12 @@ func (u *unsubscribed) expire(ctx context.Context, id string) (removed int64, er
 }
 
 // oldOffsets returns the partitions that the group has not committed within the retention, by the name of their topic.
-func (u *unsubscribed) oldOffsets(ctx context.Context, id string) (map[string][]ops.LogRef, error) {
+func (u *unsubscribedExpiry) oldOffsets(ctx context.Context, id string) (map[string][]ops.LogRef, error) {
 	committed, err := u.plane.GetOffsets(ctx, &ops.GetOffsetsRequest{Groups: []ops.GroupPartitions{{GroupID: id}}}, api.Stale())
 	if err != nil {
 		return nil, err
 	}
-	offsets := slices.DeleteFunc(committed.Groups[0].Offsets, func(o ops.GroupOffset) bool { return o.CommittedAt >= u.before })
+	offsets := slices.DeleteFunc(committed.Groups[0].Offsets, func(o ops.GroupOffset) bool { return o.CommittedAt >= u.committedBefore })
 	if len(offsets) > 0 && u.names == nil {
 		if u.names, err = u.topicNames(ctx); err != nil {
 			return nil, err
@@ -113,8 +120,9 @@ func (u *unsubscribed) oldOffsets(ctx context.Context, id string) (map[string][]
 	return old, nil
 }
 
-// topicNames leaves out the trash, from which a topic may return under another name.
-func (u *unsubscribed) topicNames(ctx context.Context) (map[store.TopicID]string, error) {
+// topicNames returns the names of the live topics by id. It omits topics in the trash, which may be restored under
+// another name.
+func (u *unsubscribedExpiry) topicNames(ctx context.Context) (map[store.TopicID]string, error) {
 	names := map[store.TopicID]string{}
 	for request := new(ops.ListTopicsRequest); ; {
 		page, err := u.plane.ListTopics(ctx, request)
@@ -126,7 +134,8 @@ func (u *unsubscribed) topicNames(ctx context.Context) (map[store.TopicID]string
 				names[t.TopicID] = t.TopicName
 			}
 		}
-		if request.After = page.Next; page.Next == "" {
+		request.After = page.Next
+		if page.Next == "" {
 			return names, nil
 		}
 	}

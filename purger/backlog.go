@@ -11,58 +11,60 @@ import (
 )
 
 const (
-	// After a cycle that reached its cap, the next one comes after a part of the interval.
-	saturatedShare = 10
-	saturatedLeast = time.Second
+	// After a saturated cycle (one that reached its cap and left work), the next cycle starts after the interval
+	// divided by saturatedDivisor, but not sooner than minSaturatedDelay.
+	saturatedDivisor  = 10
+	minSaturatedDelay = time.Second
 )
 
-// pace is the time until the cycle after one that succeeded.
-func pace(interval time.Duration, saturated bool) time.Duration {
+// nextCycleDelay returns how long to wait after a successful cycle. A saturated cycle shortens the wait, so that a
+// large backlog drains quickly while each cycle stays bounded.
+func nextCycleDelay(interval time.Duration, saturated bool) time.Duration {
 	if saturated {
-		return min(interval, max(interval/saturatedShare, saturatedLeast))
+		return min(interval, max(interval/saturatedDivisor, minSaturatedDelay))
 	}
 	return interval
 }
 
-// backlog is what the last cycle left to do, as the metrics show it.
+// backlog exports, as metrics, the work that the last cycle left for the next one.
 type backlog struct {
 	saturated prometheus.Counter
 	remains   prometheus.Gauge
-	oldestMs  atomic.Int64 // since when the oldest of it waits, or none
+	oldestMs  atomic.Int64 // Unix ms since which the oldest pending work has waited, or noTime
 }
 
-// none says that nothing is known to wait.
-const none = -1
+// noTime is the value of a timestamp of pending work when no work is known to be pending.
+const noTime = -1
 
 func newBacklog(m worker.Metrics, clock clockwork.Clock) *backlog {
 	b := &backlog{
 		saturated: m.Counter("saturated_cycles_total", "Cycles that reached their limit and left work pending."),
 		remains:   m.Gauge("work_remains", "1 while the last cycle left work for the next one, else 0."),
 	}
-	m.GaugeFunc("oldest_waiting_age_seconds", "Time since the oldest work left by the last cycle was marked for deletion; 0 if there is none.",
-		func() float64 { return b.age(clock.Now()) })
-	b.forget()
+	m.GaugeFunc("oldest_waiting_age_seconds",
+		"Time since the oldest work left by the last cycle was marked for deletion; 0 if there is none.",
+		func() float64 { return b.ageSeconds(clock.Now()) })
+	b.reset()
 	return b
 }
 
-// left says whether a cycle left work, and since when the oldest of it waits (none: not
-// known).
-func (b *backlog) left(work bool, sinceMs int64) {
+// set records whether a cycle left work, and since when the oldest of that work has waited (noTime if unknown).
+func (b *backlog) set(pending bool, sinceMs int64) {
 	value := 0.0
-	if work {
+	if pending {
 		value = 1
 	}
 	b.remains.Set(value)
 	b.oldestMs.Store(sinceMs)
 }
 
-// forget is for the end of leadership: from then on it is for another node to say.
-func (b *backlog) forget() { b.left(false, none) }
+// reset clears the gauges when this node stops leading, because the new leader reports the backlog from then on.
+func (b *backlog) reset() { b.set(false, noTime) }
 
-// age is in seconds.
-func (b *backlog) age(now time.Time) float64 {
+// ageSeconds returns how long the oldest pending work has waited, or 0 if there is none.
+func (b *backlog) ageSeconds(now time.Time) float64 {
 	since := b.oldestMs.Load()
-	if since == none {
+	if since == noTime {
 		return 0
 	}
 	return max(0, float64(now.UnixMilli()-since)/1000)

@@ -17,8 +17,8 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// FileForgetter is what the FileCleaner needs of the control plane. Both *api.Embedded
-// and *api.Client are one.
+// FileForgetter is the part of the control plane that the FileCleaner uses: it lists the files that are marked for
+// deletion, and removes ("forgets") their rows. *api.Embedded and *api.Client implement it.
 type FileForgetter interface {
 	GetFilesToDelete(context.Context, *ops.GetFilesToDeleteRequest, ...api.Option) (*ops.GetFilesToDeleteResponse, error)
 	ListFiles(context.Context, *ops.ListFilesRequest, ...api.Option) (*ops.ListFilesResponse, error)
@@ -30,22 +30,22 @@ var (
 	_ FileForgetter = (*api.Client)(nil)
 )
 
-// FileCleanerConfig is file.cleaner.* of the configuration.
+// FileCleanerConfig holds the configuration keys file.cleaner.*.
 type FileCleanerConfig struct {
 	Interval         time.Duration
-	Retention        time.Duration // between marking a file and deleting its object
+	Retention        time.Duration // grace period between marking a file and deleting its object
 	MaxFilesPerCycle int64         // 0 = all
 	// StoreTimeout bounds the wait for the object store to delete BatchFiles objects.
 	StoreTimeout time.Duration
-	// BatchFiles is how many objects are deleted, and files then forgotten, in one go: what
-	// the store confirmed and nobody was told yet when the node dies.
+	// BatchFiles is how many objects are deleted before their file rows are removed. It bounds the deletions that are
+	// repeated after the node dies between those two steps.
 	BatchFiles int
-	// RoundFiles is how many files are asked for and held at a time. PassedOver bounds
-	// those that are asked for only to be passed over.
+	// RoundFiles is how many files are listed and held in memory at a time. PassedOver bounds how many more are listed
+	// only to be skipped, because their deletion failed before.
 	RoundFiles, PassedOver int64
 }
 
-// DefaultFileCleanerConfig is what docs/configuration.md says.
+// DefaultFileCleanerConfig returns the defaults that docs/configuration.md lists.
 func DefaultFileCleanerConfig() FileCleanerConfig {
 	return FileCleanerConfig{
 		Interval: 2 * time.Minute, Retention: time.Minute, MaxFilesPerCycle: 20_000,
@@ -53,7 +53,7 @@ func DefaultFileCleanerConfig() FileCleanerConfig {
 	}
 }
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field.
 func (c *FileCleanerConfig) Validate() error {
 	return cmp.Or(
 		configerr.AtLeast("Interval", c.Interval, 1),
@@ -66,8 +66,8 @@ func (c *FileCleanerConfig) Validate() error {
 	)
 }
 
-// Within is the config with requests that a control plane with these limits takes, and
-// answers that it gives whole.
+// Within returns the config with its sizes lowered so that a control plane with the given limits accepts every request
+// and truncates no response.
 func (c FileCleanerConfig) Within(l ops.Limits) FileCleanerConfig {
 	c.BatchFiles = min(c.BatchFiles, l.Items)
 	c.PassedOver = min(c.PassedOver, int64(l.AnswerRows)/2)
@@ -75,24 +75,24 @@ func (c FileCleanerConfig) Within(l ops.Limits) FileCleanerConfig {
 	return c
 }
 
-// LongestDeletion is how long a cycle may go on deleting objects after it asked for the list.
-// Keys of forgotten files must be fenced for longer than that.
+// LongestDeletion returns how long after listing files a cycle may still be deleting their objects. The object key of a
+// removed file must stay fenced for longer than that.
 func (c *FileCleanerConfig) LongestDeletion() time.Duration { return maxListAge + c.StoreTimeout }
 
-// FileCleaner deletes the objects of files that were marked long enough ago, and then
-// has exactly those files forgotten whose object the store confirmed to be gone.
+// FileCleaner deletes the objects of files whose grace period has passed. It then removes the rows of exactly those
+// files whose deletion the object store confirmed.
 type FileCleaner struct {
 	worker  *worker.Worker
 	config  FileCleanerConfig
 	plane   FileForgetter
 	objects objectstore.Store
 	backlog *backlog
-	queue   queue // only a cycle, of which one runs at a time, uses it
+	queue   deletionQueue // needs no lock: only a cycle uses it, and cycles never overlap
 
 	deleted, bytes, failed, forgotten prometheus.Counter
 }
 
-// CleanTotals is what one cycle did.
+// CleanTotals counts the work of one cycle of the FileCleaner.
 type CleanTotals struct {
 	ObjectsDeleted int64 `json:"objects_deleted" doc:"Objects whose deletion the object store confirmed."`
 	BytesDeleted   int64 `json:"bytes_deleted"`
@@ -100,24 +100,23 @@ type CleanTotals struct {
 	ObjectsFailed  int64 `json:"objects_failed" doc:"Objects whose deletion was not confirmed; they are retried in the next cycle."`
 	CapReached     bool  `json:"cap_reached" doc:"More files were due than one cycle can process."`
 
-	oldestLeft int64 // mark of the oldest file that was due and stays, or none
+	oldestPendingMs int64 // when the oldest file that is due but not deleted was marked, or noTime
 }
 
-// maxListAge is how long a cycle trusts its list. It is well below the time for which a
-// forgotten key is fenced: after that, a new object could have the key. A node that was held up
-// may not know yet that another one leads and has finished its list.
+// maxListAge is how long a cycle may keep deleting from one listing. It is well below the time for which the key of a
+// removed file is fenced, after which a new object could reuse the key.
 const maxListAge = 5 * time.Minute
 
-// errStoreSlow is why a deletion was given up.
-var errStoreSlow = errors.New("the object store request timed out")
+// errStoreTimeout is the cause with which a deletion is cancelled after StoreTimeout.
+var errStoreTimeout = errors.New("the object store request timed out")
 
-// NewFileCleaner makes one that does nothing until it runs. config must be valid.
+// NewFileCleaner returns a cleaner that does nothing until Run or RunOnce is called. config must be valid.
 func NewFileCleaner(config FileCleanerConfig, plane FileForgetter, objects objectstore.Store, deps worker.Deps) *FileCleaner {
 	m := worker.Metrics{Prefix: "file_cleaner", Registerer: deps.Registerer}
 	w := worker.New("file-cleaner", m, deps)
 	return &FileCleaner{
 		worker: w, config: config, plane: plane, objects: objects, backlog: newBacklog(m, w.Clock),
-		queue:     queue{plane: plane, most: config.PassedOver},
+		queue:     deletionQueue{plane: plane, maxSkipped: config.PassedOver},
 		deleted:   m.Counter("objects_deleted_total", "Objects whose deletion the object store confirmed."),
 		bytes:     m.Counter("deleted_bytes_total", "Size of the objects that were deleted."),
 		failed:    m.Counter("objects_failed_total", "Objects whose deletion the object store did not confirm; they are retried."),
@@ -125,35 +124,36 @@ func NewFileCleaner(config FileCleanerConfig, plane FileForgetter, objects objec
 	}
 }
 
-// Run cleans until ctx ends, at once and then every interval: sooner after a cycle that
-// left files that were due, or that failed. It waits for a cycle under way, which ends with ctx.
+// Run runs a cycle immediately and then every interval, until ctx ends. The next cycle comes sooner after one that
+// failed or left due files. Run returns only after the cycle in progress, which ctx also cancels, has ended.
 func (c *FileCleaner) Run(ctx context.Context) {
-	defer c.backlog.forget()
+	defer c.backlog.reset()
 	c.worker.Repeat(ctx, func() (time.Duration, error) {
 		t, err := c.RunOnce(ctx)
-		return pace(c.config.Interval, t.oldestLeft != none), err
+		return nextCycleDelay(c.config.Interval, t.oldestPendingMs != noTime), err
 	})
 }
 
-// RunOnce carries out one cycle now, after one that is under way. The totals are true
-// also with an error, which is the control plane's (*ops.Error) or the object store's:
-// one object that was not confirmed makes the cycle fail, after the others were done.
+// RunOnce runs one cycle, after waiting for any cycle in progress. The totals are accurate even with an error, which
+// comes from the control plane (*ops.Error) or from the object store. A single unconfirmed deletion fails the cycle,
+// but only after the other objects of its round were tried.
 func (c *FileCleaner) RunOnce(ctx context.Context) (totals CleanTotals, err error) {
 	err = c.worker.Once(ctx, func(ctx context.Context) (err error) {
 		began := c.worker.Clock.Now()
 		totals, err = c.clean(ctx)
-		c.record(totals, err, c.worker.Clock.Since(began))
+		c.reportCycle(totals, err, c.worker.Clock.Since(began))
 		return err
 	})
 	return totals, err
 }
 
-func (c *FileCleaner) record(t CleanTotals, err error, took time.Duration) {
+// reportCycle updates the backlog metrics and logs what a cycle deleted.
+func (c *FileCleaner) reportCycle(t CleanTotals, err error, took time.Duration) {
 	if t.CapReached && err == nil {
 		c.backlog.saturated.Inc()
 	}
-	if err == nil || t.oldestLeft != none { // else nothing is known
-		c.backlog.left(t.CapReached || t.oldestLeft != none, t.oldestLeft)
+	if err == nil || t.oldestPendingMs != noTime { // a cycle that failed before it listed files knows nothing of the backlog
+		c.backlog.set(t.CapReached || t.oldestPendingMs != noTime, t.oldestPendingMs)
 	}
 	if t.ObjectsDeleted > 0 {
 		c.worker.Logger.Info("deleted objects", "objects", t.ObjectsDeleted, "bytes", t.BytesDeleted, "files_forgotten", t.FilesForgotten,
@@ -161,28 +161,36 @@ func (c *FileCleaner) record(t CleanTotals, err error, took time.Duration) {
 	}
 }
 
-// clean does rounds until the cap is reached or nothing is left. With a cap, a round that tried
-// fewer files than it might is the last.
+// clean runs rounds of at most RoundFiles files, until no due file is left or MaxFilesPerCycle is used up. In a capped
+// cycle, a round that tried fewer files than its limit is the last one.
 func (c *FileCleaner) clean(ctx context.Context) (CleanTotals, error) {
-	total := CleanTotals{oldestLeft: none}
+	total := CleanTotals{oldestPendingMs: noTime}
 	capped := c.config.MaxFilesPerCycle > 0
 	for left := c.config.MaxFilesPerCycle; ; {
 		limit := c.config.RoundFiles
 		if capped {
 			limit = min(limit, left)
 		}
-		full, err := c.round(ctx, limit, &total)
+		full, err := c.cleanRound(ctx, limit, &total)
 		left -= limit
-		if err != nil || !total.CapReached || (capped && (left == 0 || !full)) {
+		if err != nil {
 			return total, err
+		}
+		// After a round, CapReached means that more files are due than the round tried.
+		moreDue := total.CapReached
+		budgetSpent := capped && (left == 0 || !full)
+		if !moreDue || budgetSpent {
+			return total, nil
 		}
 		total.CapReached = false
 	}
 }
 
-// round tries up to limit files, and says whether it tried so many.
-func (c *FileCleaner) round(ctx context.Context, limit int64, total *CleanTotals) (full bool, err error) {
+// cleanRound lists up to limit due files and tries to delete them. full reports whether it tried exactly limit files.
+func (c *FileCleaner) cleanRound(ctx context.Context, limit int64, total *CleanTotals) (full bool, err error) {
 	listedAt := c.worker.Clock.Now()
+	// The grace period lets readers finish with an object whose batches are gone. If the clock cannot be trusted to
+	// measure that period, deleting could cut it short, so the round does nothing.
 	if !c.worker.KnowsAge(c.config.Retention) {
 		return false, nil
 	}
@@ -190,65 +198,72 @@ func (c *FileCleaner) round(ctx context.Context, limit int64, total *CleanTotals
 	if err != nil {
 		return false, fmt.Errorf("listing files to delete: %w", err)
 	}
-	if c.setBackSince(listedAt) {
-		return false, nil // what was asked for may be younger than it seemed
+	if c.clockSetBackSince(listedAt) {
+		return false, nil // the cutoff came from a clock that ran ahead, so the files may not be due yet
 	}
-	total.oldestLeft = d.passedMark
+	total.oldestPendingMs = d.oldestSkippedMs
 	total.CapReached = d.more
 	if d.more {
-		total.leaves(d.next)
+		total.recordPending(d.nextMarkedMs)
 	}
 	failedBefore := total.ObjectsFailed
-	tried, err := c.batches(ctx, d.files, listedAt, total)
-	c.queue.tried(d, tried, total.ObjectsFailed-failedBefore)
+	tried, err := c.cleanInBatches(ctx, d.files, listedAt, total)
+	c.queue.advance(d, tried, total.ObjectsFailed-failedBefore)
 	return int64(tried) == limit, err
 }
 
-// setBackSince says whether the wall clock was set back since then: it went on by less than
-// the monotonic one, by more than both ever differ.
-func (c *FileCleaner) setBackSince(then time.Time) bool {
+// clockSetBackSince reports whether the wall clock was set back after then. That is the case if it has advanced over a
+// second less than the monotonic clock, which is more than ordinary drift.
+func (c *FileCleaner) clockSetBackSince(then time.Time) bool {
 	now := c.worker.Clock.Now()
 	return now.Sub(then)-time.Duration(now.UnixMilli()-then.UnixMilli())*time.Millisecond > time.Second
 }
 
-// batches cleans files batch by batch. One that the store refuses does not hold up the
-// others. It ends early when the list is too old to be trusted, or the store does not
-// answer in time; tried says how far it came.
-func (c *FileCleaner) batches(ctx context.Context, files []ops.FileToDelete, listedAt time.Time, total *CleanTotals) (tried int, failed error) {
+// cleanInBatches deletes the objects of files, BatchFiles at a time, and removes the rows of each batch before it starts
+// the next. An object that the store rejects does not block the others. It stops early when the listing is too old or the
+// store times out. It returns how many files it tried, and the first error.
+func (c *FileCleaner) cleanInBatches(
+	ctx context.Context, files []ops.FileToDelete, listedAt time.Time, total *CleanTotals,
+) (tried int, failed error) {
 	for tried < len(files) {
 		batch := files[tried:min(tried+c.config.BatchFiles, len(files))]
+		// Invariant: a listed key is deleted only while it cannot belong to a new file. A node that was paused may not know
+		// that another leader has already cleaned these files. Once their fences expire the keys can be reused, and deleting
+		// from the stale listing would destroy live data.
 		if c.worker.Clock.Since(listedAt) > maxListAge {
 			total.CapReached = true
-			total.leaves(batch[0].MarkedForDeletionAt)
+			total.recordPending(batch[0].MarkedForDeletionAt)
 			break
 		}
 		tried += len(batch)
 		confirmed, err := c.deleteObjects(ctx, batch, total)
 		failed = cmp.Or(failed, err)
-		if err := c.forget(ctx, confirmed, total); err != nil {
-			total.leaves(batch[0].MarkedForDeletionAt)
+		// A row is removed only after its object is confirmed to be gone. In the opposite order, a crash between the
+		// two steps would leave an object that the cleaner never lists again.
+		if err := c.removeFileRows(ctx, confirmed, total); err != nil {
+			total.recordPending(batch[0].MarkedForDeletionAt)
 			return tried, err
 		}
-		if errors.Is(err, errStoreSlow) || ctx.Err() != nil {
+		if errors.Is(err, errStoreTimeout) || ctx.Err() != nil {
 			break
 		}
 	}
 	return tried, failed
 }
 
-// leaves notes the mark of a file that stays.
-func (t *CleanTotals) leaves(markedAt int64) {
-	if t.oldestLeft == none || markedAt < t.oldestLeft {
-		t.oldestLeft = markedAt
+// recordPending records that a due file, marked at markedAt, was not deleted in this cycle.
+func (t *CleanTotals) recordPending(markedAt int64) {
+	if t.oldestPendingMs == noTime || markedAt < t.oldestPendingMs {
+		t.oldestPendingMs = markedAt
 	}
 }
 
-// deleteObjects deletes the objects of a batch, and returns the keys that the store
-// confirmed. The error says how many it did not, and why the first.
+// deleteObjects deletes the objects of a batch within StoreTimeout, and returns the keys whose deletion the store
+// confirmed. The error gives the number of unconfirmed keys and the first cause.
 func (c *FileCleaner) deleteObjects(ctx context.Context, batch []ops.FileToDelete, total *CleanTotals) (confirmed []string, err error) {
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer c.worker.Clock.AfterFunc(c.config.StoreTimeout, func() { cancel(errStoreSlow) }).Stop()
+	defer c.worker.Clock.AfterFunc(c.config.StoreTimeout, func() { cancel(errStoreTimeout) }).Stop()
 	keys := make([]string, len(batch))
 	for i, f := range batch {
 		keys[i] = f.ObjectKey
@@ -261,10 +276,11 @@ func (c *FileCleaner) deleteObjects(ctx context.Context, batch []ops.FileToDelet
 			bytes += batch[i].Size
 			continue
 		}
-		if failed++; failed == 1 {
+		failed++
+		if failed == 1 {
 			err = keyErr
 		}
-		total.leaves(batch[i].MarkedForDeletionAt)
+		total.recordPending(batch[i].MarkedForDeletionAt)
 	}
 	total.ObjectsDeleted += int64(len(confirmed))
 	total.BytesDeleted += bytes
@@ -273,26 +289,29 @@ func (c *FileCleaner) deleteObjects(ctx context.Context, batch []ops.FileToDelet
 	c.bytes.Add(float64(bytes))
 	c.failed.Add(float64(failed))
 	if failed > 0 {
-		err = fmt.Errorf("object store: %d of %d objects not confirmed as deleted, first error: %w", failed, len(batch), cmp.Or(context.Cause(bounded), err))
+		cause := cmp.Or(context.Cause(bounded), err)
+		err = fmt.Errorf("object store: %d of %d objects not confirmed as deleted, first error: %w", failed, len(batch), cause)
 	}
 	return confirmed, err
 }
 
-// forget reports confirmed keys. None can be in use: a file that was marked stays so.
-func (c *FileCleaner) forget(ctx context.Context, keys []string, total *CleanTotals) error {
+// removeFileRows asks the control plane to remove the files whose objects were deleted. None of them can be in use
+// again, because a file that is marked for deletion stays marked.
+func (c *FileCleaner) removeFileRows(ctx context.Context, keys []string, total *CleanTotals) error {
 	if len(keys) == 0 {
 		return nil
 	}
-	answer, err := c.plane.DeleteFiles(ctx, &ops.DeleteFilesRequest{ObjectKeys: keys})
+	response, err := c.plane.DeleteFiles(ctx, &ops.DeleteFilesRequest{ObjectKeys: keys})
 	if err != nil {
 		return fmt.Errorf("removing file metadata: %w", err)
 	}
-	refused := slices.DeleteFunc(answer.Files, func(f ops.DeletedFile) bool { return f.Error == ops.None })
-	forgotten := int64(len(keys) - len(refused))
+	rejected := slices.DeleteFunc(response.Files, func(f ops.DeletedFile) bool { return f.Error == ops.None })
+	forgotten := int64(len(keys) - len(rejected))
 	total.FilesForgotten += forgotten
 	c.forgotten.Add(float64(forgotten))
-	if len(refused) > 0 {
-		return fmt.Errorf("the metadata of %d files was not removed although their objects are deleted, first error: %s: %s", len(refused), refused[0].ObjectKey, refused[0].Error)
+	if len(rejected) > 0 {
+		return fmt.Errorf("the metadata of %d files was not removed although their objects are deleted, first error: %s: %s",
+			len(rejected), rejected[0].ObjectKey, rejected[0].Error)
 	}
 	return nil
 }

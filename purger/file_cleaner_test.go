@@ -58,7 +58,7 @@ func fileCleanerGrace(t *testing.T, objects objectstore.Store) {
 	c := w.cleaner(objects, nil)
 	clean := func(want CleanTotals, left ...string) {
 		t.Helper()
-		want.oldestLeft = none
+		want.oldestPendingMs = noTime
 		totals, err := c.RunOnce(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, want, totals)
@@ -244,8 +244,8 @@ func TestFileCleanerBlockedHead(t *testing.T) {
 	} {
 		totals, err := c.RunOnce(t.Context())
 		require.NoError(t, err)
-		require.NotEqual(t, int64(none), totals.oldestLeft, "the blocked ones are left, so the next cycle comes soon")
-		want.BytesDeleted, want.oldestLeft = 7*want.ObjectsDeleted, totals.oldestLeft
+		require.NotEqual(t, int64(noTime), totals.oldestPendingMs, "the blocked ones are left, so the next cycle comes soon")
+		want.BytesDeleted, want.oldestPendingMs = 7*want.ObjectsDeleted, totals.oldestPendingMs
 		require.Equal(t, want, totals)
 	}
 	require.Equal(t, blocked, w.files())

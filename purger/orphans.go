@@ -17,8 +17,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// FileIndex is what FindOrphans needs of the control plane. Both *api.Embedded and
-// *api.Client are one.
+// FileIndex is the part of the control plane that FindOrphans uses. *api.Embedded and *api.Client implement it.
 type FileIndex interface {
 	ListFiles(context.Context, *ops.ListFilesRequest, ...api.Option) (*ops.ListFilesResponse, error)
 	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
@@ -29,25 +28,24 @@ var (
 	_ FileIndex = (*api.Client)(nil)
 )
 
-// OrphanOptions say what FindOrphans does.
+// OrphanOptions configures FindOrphans.
 type OrphanOptions struct {
-	// ModifiedBefore spares younger objects, whose commit may be on its way: a day ago is
-	// a good choice.
+	// ModifiedBefore excludes younger objects, whose commit may still be in progress. A day ago is a good choice.
 	ModifiedBefore time.Time
-	// Delete deletes orphans, each after a fence that refuses a commit of its key from
-	// then on.
+	// Delete makes FindOrphans delete the orphans. It first fences each key, so that a later commit of the key is
+	// rejected.
 	Delete bool
-	// FormerClusters are the ids of clusters that are gone, such as the one that this was
-	// restored from. Their objects are orphans too unless a file knows them.
+	// FormerClusters are the ids of clusters that no longer exist, such as the one that this cluster was restored from.
+	// Their objects are orphans too, unless this cluster has a file for them.
 	FormerClusters []string
 	// OpenPrefix says that the store's prefix does not end in a slash, so that it also matches its neighbours: img matches
 	// img3/photo.png. Then only the keys that cpnode makes can be orphans, and other unknown objects are Foreign.
 	OpenPrefix bool
-	// Spared is told the cluster id of each object that is left to another cluster; nil for nobody.
+	// Spared, if not nil, is called with the owner's cluster id for each object that is skipped as another cluster's.
 	Spared func(clusterID string)
-	// Found is told of each finding, one at a time; nil for nobody.
+	// Found, if not nil, is called for each finding. The calls are not concurrent.
 	Found func(Finding)
-	// Progress is told how far it is, after each page; nil for nobody.
+	// Progress, if not nil, is called with the totals so far after each page.
 	Progress func(OrphanTotals)
 }
 
@@ -56,17 +54,17 @@ type FindingKind string
 
 // The kinds of findings.
 const (
-	// Orphan: no file knows the object.
+	// Orphan means that the control plane has no file for the object.
 	Orphan FindingKind = "orphan"
-	// Missing: batches refer to a file whose object is not there.
+	// Missing means that batches refer to a file whose object does not exist.
 	Missing FindingKind = "missing"
-	// SizeDiffers: the object is not as large as its file says.
+	// SizeDiffers means that the object's size is not the size recorded for its file.
 	SizeDiffers FindingKind = "size_differs"
-	// Foreign: no file knows the object, but it may be a neighbour's. See OrphanOptions.OpenPrefix.
+	// Foreign means that the object has no file, but may belong to a neighbouring prefix. See OrphanOptions.OpenPrefix.
 	Foreign FindingKind = "foreign"
 )
 
-// Finding is one object that is not as it should be.
+// Finding is one mismatch between the object store and the control plane.
 type Finding struct {
 	Kind       FindingKind `json:"kind" doc:"orphan, missing, size_differs or foreign."`
 	ObjectKey  string      `json:"object_key"`
@@ -74,11 +72,11 @@ type Finding struct {
 	FileSize   int64       `json:"file_size" doc:"Size recorded in the file metadata; -1 for an orphan."`
 	ModifiedAt int64       `json:"modified_at" doc:"Modification time of the object, Unix ms; -1 if it is missing."`
 	Deleted    bool        `json:"deleted" doc:"The orphan's object was deleted."`
-	// Err is why an orphan that was to be deleted was not.
+	// Err is the reason why an orphan could not be deleted.
 	Err error `json:"-"`
 }
 
-// OrphanTotals count what was looked at and found.
+// OrphanTotals counts what FindOrphans examined and found.
 type OrphanTotals struct {
 	Objects             int64 `json:"objects" doc:"Objects examined."`
 	Files               int64 `json:"files" doc:"Files examined, of those referenced by batches."`
@@ -93,22 +91,22 @@ type OrphanTotals struct {
 }
 
 const (
-	orphanPage  = 1000 // objects or files that are held at a time
-	orphanCalls = 16   // questions under way at a time
+	orphanPageSize       = 1000 // objects or files that are held in memory at a time
+	maxConcurrentLookups = 16
 )
 
-// FindOrphans compares the objects of a store with the files of the control plane: first
-// each object is looked up among the files, then each file that batches refer to among
-// the objects. It holds one page of either at a time. What is committed, deleted or
-// cleaned meanwhile is no finding. It ends at the first question that is not answered,
-// with the totals so far; an object that could not be deleted is a Finding with Err.
+// FindOrphans compares the objects of a store with the files of the control plane. It first looks up each object among
+// the files, and then each file that has batches among the objects, one page at a time. Concurrent commits, deletions
+// and cleaning cause no false findings. It stops at the first failed lookup and returns the totals so far. An object
+// that could not be deleted is reported as a Finding with Err.
 //
-// An object whose key names another cluster is no orphan, nor is one of any archive, or below
-// a prefix that another cluster has claimed. This cluster's id is asked of an index that has
-// ClusterStatus; to any other, every id is another's. All else that the store holds counts as
-// orphans: see objectstore.WithPrefix.
+// An object is never an orphan if its key names another cluster, lies in an archive, or lies below a prefix that
+// another cluster has claimed. This cluster's id comes from the index's method ClusterStatus; if the index lacks it,
+// every id counts as another cluster's. Any other object without a file is an orphan, so a shared bucket needs
+// objectstore.WithPrefix.
 func FindOrphans(ctx context.Context, objects objectstore.Store, index FileIndex, options OrphanOptions) (OrphanTotals, error) {
-	f := newFinder(objects, index, options)
+	status, _ := index.(clusterStatusReader)
+	f := newFinder(objects, index, status, options)
 	err := f.findNeighbours(ctx)
 	if err == nil {
 		err = f.lookUpObjects(ctx)
@@ -119,19 +117,20 @@ func FindOrphans(ctx context.Context, objects objectstore.Store, index FileIndex
 	return f.totals, err
 }
 
-// finder is one comparison under way.
+// finder is the state of one comparison between the object store and the control plane.
 type finder struct {
 	OrphanOptions
 	objects objectstore.Store
 	index   FileIndex
+	status  clusterStatusReader // nil if this cluster's id cannot be read
 	totals  OrphanTotals
 
-	clusterID  string            // once a key has named a cluster
+	clusterID  string            // read when the first key names a cluster
 	neighbours map[string]string // the owners of prefixes below this cluster's, by prefix
 }
 
-func newFinder(objects objectstore.Store, index FileIndex, options OrphanOptions) *finder {
-	f := &finder{objects: objects, index: index, OrphanOptions: options}
+func newFinder(objects objectstore.Store, index FileIndex, status clusterStatusReader, options OrphanOptions) *finder {
+	f := &finder{objects: objects, index: index, status: status, OrphanOptions: options}
 	if f.Found == nil {
 		f.Found = func(Finding) {}
 	}
@@ -144,21 +143,25 @@ func newFinder(objects objectstore.Store, index FileIndex, options OrphanOptions
 	return f
 }
 
-// each asks fn about each item, several at a time, and returns the answers in order.
-func each[Item, Answer any](ctx context.Context, items []Item, fn func(context.Context, Item) (Answer, error)) ([]Answer, error) {
-	answers := make([]Answer, len(items))
+// mapConcurrently calls fn for each item, at most maxConcurrentLookups at a time, and returns the results in the order of
+// the items. The first error cancels the other calls.
+func mapConcurrently[Item, Result any](
+	ctx context.Context, items []Item, fn func(context.Context, Item) (Result, error),
+) ([]Result, error) {
+	results := make([]Result, len(items))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(orphanCalls)
+	group.SetLimit(maxConcurrentLookups)
 	for i, item := range items {
 		group.Go(func() (err error) {
-			answers[i], err = fn(ctx, item)
+			results[i], err = fn(ctx, item)
 			return err
 		})
 	}
-	return answers, group.Wait()
+	return results, group.Wait()
 }
 
-// lookUpObjects finds the orphans.
+// lookUpObjects finds the orphans. It lists the store, skips objects that are archived, too young or another cluster's,
+// and looks up the others page by page.
 func (f *finder) lookUpObjects(ctx context.Context) error {
 	var page []objectstore.Object
 	var failed error
@@ -173,7 +176,8 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 		}
 		f.totals.Objects++
 		var owner string
-		switch owner, failed = f.otherOwner(ctx, o.Key); {
+		owner, failed = f.otherOwner(ctx, o.Key)
+		switch {
 		case failed != nil:
 			return false
 		case owner != "":
@@ -184,7 +188,7 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 		default:
 			page = append(page, o)
 		}
-		return len(page) < orphanPage || flush()
+		return len(page) < orphanPageSize || flush()
 	})
 	if err != nil {
 		return fmt.Errorf("listing objects: %w", err)
@@ -195,8 +199,9 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 	return failed
 }
 
+// lookUpPage reports the objects of a page that have no file, after deleting them if Delete is set.
 func (f *finder) lookUpPage(ctx context.Context, page []objectstore.Object) error {
-	found, err := each(ctx, page, f.lookUpObject)
+	found, err := mapConcurrently(ctx, page, f.lookUpObject)
 	if err != nil {
 		return fmt.Errorf("looking up objects among the files: %w", err)
 	}
@@ -210,7 +215,7 @@ func (f *finder) lookUpPage(ctx context.Context, page []objectstore.Object) erro
 	return nil
 }
 
-// addUnknown counts an object that no file knows.
+// addUnknown counts an object that has no file.
 func (t *OrphanTotals) addUnknown(o *Finding) {
 	if o.Kind == Foreign {
 		t.ForeignObjects++
@@ -223,23 +228,24 @@ func (t *OrphanTotals) addUnknown(o *Finding) {
 	}
 }
 
-// lookUpObject is the finding for an object that no file knows. When orphans are to be
-// deleted, the same question fences the key.
+// lookUpObject returns a finding if the object has no file, and nil otherwise. If orphans are to be deleted, the same
+// request fences the key, so no commit can slip in between the check and the deletion.
 func (f *finder) lookUpObject(ctx context.Context, o objectstore.Object) (*Finding, error) {
 	finding := &Finding{Kind: Orphan, ObjectKey: o.Key, Size: o.Size, FileSize: -1, ModifiedAt: o.ModifiedAt.UnixMilli()}
 	if f.OpenPrefix && !ops.IsBrokerKey(strings.TrimSuffix(o.Key, scratchkey.Suffix)) {
 		finding.Kind = Foreign
 	}
 	fence := f.Delete && finding.Kind == Orphan
-	answer, err := f.index.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: o.Key, Fence: fence})
-	if errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) { // not a key that a file can have, nor a fence
+	response, err := f.index.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: o.Key, Fence: fence})
+	if errors.Is(err, &ops.Error{Code: ops.InvalidRequest}) { // no file can have such a key, and it cannot be fenced
 		finding.Err = err
 		return finding, nil
 	}
-	if err != nil || !answer.Safe {
+	if err != nil || !response.Safe {
 		return nil, err
 	}
-	// Its file may have been cleaned since it was listed, and forgotten before the question.
+	// The object may have had a file when it was listed, and the cleaner may have removed both since. Only an object
+	// that still exists is an orphan.
 	if _, err := f.objects.Stat(ctx, o.Key); err != nil {
 		if errors.Is(err, objectstore.ErrNotFound) {
 			err = nil
@@ -249,7 +255,7 @@ func (f *finder) lookUpObject(ctx context.Context, o objectstore.Object) (*Findi
 	return finding, nil
 }
 
-// deleteOrphans deletes the objects of those that were fenced.
+// deleteOrphans deletes the objects of the orphans whose keys were fenced, and records each outcome in its finding.
 func (f *finder) deleteOrphans(ctx context.Context, orphans []*Finding) {
 	if !f.Delete {
 		return
@@ -268,20 +274,20 @@ func (f *finder) deleteOrphans(ctx context.Context, orphans []*Finding) {
 	}
 }
 
-// lookUpFiles finds objects that are missing, and sizes that differ.
+// lookUpFiles reports each file with batches whose object is missing or has another size.
 func (f *finder) lookUpFiles(ctx context.Context) error {
 	for after := ""; ; {
-		page, err := f.index.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: orphanPage, State: uploaded})
+		page, err := f.index.ListFiles(ctx, &ops.ListFilesRequest{After: after, Limit: orphanPageSize, State: stateUploaded})
 		if err != nil {
 			return fmt.Errorf("listing files: %w", err)
 		}
-		found, err := each(ctx, page.Files, f.lookUpFile)
+		found, err := mapConcurrently(ctx, page.Files, f.lookUpFile)
 		if err != nil {
 			return fmt.Errorf("looking up files among the objects: %w", err)
 		}
 		f.totals.Files += int64(len(page.Files))
 		for _, finding := range found {
-			f.foundOfFile(finding)
+			f.reportFileFinding(finding)
 		}
 		f.Progress(f.totals)
 		if after = page.Next; after == "" {
@@ -290,10 +296,11 @@ func (f *finder) lookUpFiles(ctx context.Context) error {
 	}
 }
 
-// uploaded is the state of files that batches refer to.
-const uploaded = "uploaded"
+// stateUploaded is the state of a file that has an object and that batches refer to.
+const stateUploaded = "uploaded"
 
-func (f *finder) foundOfFile(finding *Finding) {
+// reportFileFinding counts and reports a result of lookUpFile, which may be nil.
+func (f *finder) reportFileFinding(finding *Finding) {
 	if finding == nil {
 		return
 	}
@@ -305,12 +312,12 @@ func (f *finder) foundOfFile(finding *Finding) {
 	f.Found(*finding)
 }
 
-// lookUpFile is the finding for a file whose object is not as the file says.
+// lookUpFile returns a finding if the file's object is missing or has another size, and nil otherwise.
 func (f *finder) lookUpFile(ctx context.Context, file ops.FileInfo) (*Finding, error) {
 	o, err := f.objects.Stat(ctx, file.ObjectKey)
 	switch {
 	case errors.Is(err, objectstore.ErrNotFound):
-		still, err := f.stillUploaded(ctx, file)
+		still, err := f.isStillUploaded(ctx, file)
 		if err != nil || !still {
 			return nil, err
 		}
@@ -318,17 +325,18 @@ func (f *finder) lookUpFile(ctx context.Context, file ops.FileInfo) (*Finding, e
 	case err != nil:
 		return nil, err
 	case o.Size != file.Size:
-		return &Finding{Kind: SizeDiffers, ObjectKey: file.ObjectKey, Size: o.Size, FileSize: file.Size, ModifiedAt: o.ModifiedAt.UnixMilli()}, nil
+		modifiedAt := o.ModifiedAt.UnixMilli()
+		return &Finding{Kind: SizeDiffers, ObjectKey: file.ObjectKey, Size: o.Size, FileSize: file.Size, ModifiedAt: modifiedAt}, nil
 	}
 	return nil, nil
 }
 
-// stillUploaded says whether batches refer to the file after its object was not found.
-// If not, it may have been cleaned since it was listed.
-func (f *finder) stillUploaded(ctx context.Context, file ops.FileInfo) (bool, error) {
+// isStillUploaded reads the file again and reports whether batches still refer to it. If none do, the cleaner may have
+// deleted its object since the file was listed, and the missing object is no fault.
+func (f *finder) isStillUploaded(ctx context.Context, file ops.FileInfo) (bool, error) {
 	page, err := f.index.ListFiles(ctx, &ops.ListFilesRequest{After: strconv.FormatInt(file.FileID-1, 10), Limit: 1})
 	if err != nil {
 		return false, err
 	}
-	return len(page.Files) > 0 && page.Files[0].FileID == file.FileID && page.Files[0].State == uploaded, nil
+	return len(page.Files) > 0 && page.Files[0].FileID == file.FileID && page.Files[0].State == stateUploaded, nil
 }

@@ -170,7 +170,7 @@ func TestFindOrphansPages(t *testing.T) {
 	w := newWorld(t)
 	objects := objectstore.NewMemory(w.clock.Now)
 	w.create(1)
-	for i := range orphanPage + 100 {
+	for i := range orphanPageSize + 100 {
 		w.commit(objects, fmt.Sprintf("f/%04d", i), 1)
 		putObject(t, objects, fmt.Sprintf("o/%04d", i), "x")
 	}

@@ -12,33 +12,38 @@ import (
 
 // OwnOrphans tells an OrphanScanner which orphans to delete: those that this cluster's brokers and workers have written.
 type OwnOrphans struct {
-	// Age is how old they must be, at most OrphanAge. A commit that takes longer than that is rejected.
+	// Age is how old an orphan must be before it is deleted, at most OrphanAge. A commit that takes longer is rejected.
 	Age time.Duration
 	// ClusterID returns the id of this cluster.
 	ClusterID func() string
-	// MayDelete is called before each deletion. Its error says why the cluster must delete nothing now. Objects from before
-	// sinceMs stay, because the state may be that of a copy which never knew them.
+	// MayDelete is called before each page of deletions. An error says why the cluster must not delete anything now.
+	// Objects modified before sinceMs are kept, because the state may be a restored copy that never had their files.
 	MayDelete func(context.Context) (sinceMs int64, err error)
 }
 
 // DeleteOwn makes the scanner delete the cluster's own orphans. It must be called before the scanner runs.
 func (s *OrphanScanner) DeleteOwn(own OwnOrphans) { s.own = &own }
 
-// isDueForDeletion reports whether an orphan is provably this cluster's, and old enough. Only cpnode makes keys of that shape.
+// isDueForDeletion reports whether an orphan is provably this cluster's and old enough. The proof is its key: only
+// cpnode makes keys of that shape with this cluster's id.
 func (s *OrphanScanner) isDueForDeletion(o Finding, now time.Time) bool {
 	if s.own == nil {
 		return false
 	}
 	key, isScratch := strings.CutSuffix(o.ObjectKey, scratchkey.Suffix)
 	age := s.own.Age
+	// A long compaction pass still needs its scratch objects, so they always get the full day.
 	if isScratch {
 		age = OrphanAge
 	}
 	cluster, isBrokerKey := ops.ClusterOfKey(key)
-	return isBrokerKey && cluster == s.own.ClusterID() && o.ModifiedAt < now.Add(-age).UnixMilli() && s.worker.KnowsAge(age)
+	isOwn := isBrokerKey && cluster == s.own.ClusterID()
+	isOld := o.ModifiedAt < now.Add(-age).UnixMilli()
+	return isOwn && isOld && s.worker.KnowsAge(age)
 }
 
-// deleteOwn deletes orphans that are due, and tells found of each that is still an orphan.
+// deleteOwn fences and deletes the given orphans, if MayDelete permits it. It calls found for each object that is still
+// an orphan, whether or not it was deleted.
 func (s *OrphanScanner) deleteOwn(ctx context.Context, orphans []Finding, found func(Finding)) error {
 	if len(orphans) == 0 {
 		return nil
@@ -61,6 +66,6 @@ func (s *OrphanScanner) deleteOwn(ctx context.Context, orphans []Finding, found 
 	}
 	// Invariant: an object is deleted only after a log entry has found no file with its key and has fenced the key. A commit
 	// before that entry keeps the object, and one after it is rejected. Neither the age nor the earlier look-up makes the
-	// deletion safe: the commit of an object of any age may still be on its way.
-	return newFinder(s.objects, s.index, OrphanOptions{Delete: true, Found: found}).lookUpPage(ctx, page)
+	// deletion safe: the commit of an object of any age may still be in progress.
+	return newFinder(s.objects, s.index, s.status, OrphanOptions{Delete: true, Found: found}).lookUpPage(ctx, page)
 }

@@ -15,14 +15,14 @@ import (
 // cluster's object.store.prefix may lie below ours.
 var clusterInKey = regexp.MustCompile(`[0-9a-f]{32}/`)
 
-// clusterNamer is a FileIndex that knows its cluster's id.
-type clusterNamer interface {
+// clusterStatusReader is the optional method of a FileIndex from which this cluster's id is read.
+type clusterStatusReader interface {
 	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 }
 
 var (
-	_ clusterNamer = (*api.Embedded)(nil)
-	_ clusterNamer = (*api.Client)(nil)
+	_ clusterStatusReader = (*api.Embedded)(nil)
+	_ clusterStatusReader = (*api.Client)(nil)
 )
 
 // nestedClaim matches the claim of a cluster whose object.store.prefix lies below ours: its prefix, and its id.
@@ -31,8 +31,9 @@ var nestedClaim = regexp.MustCompile(`^(.+)` + regexp.QuoteMeta(ops.ArchivePrefi
 // maxNeighbours bounds finder.neighbours.
 const maxNeighbours = 10_000
 
-// findNeighbours lists the store once before anything counts as an orphan: a claim may be listed after the objects that
-// it protects, and their keys need not name a cluster.
+// findNeighbours collects the prefixes below this cluster's that other clusters have claimed. It needs a complete
+// listing of its own before any object counts as an orphan: a claim may be listed after the objects that it protects,
+// and their keys need not name a cluster.
 func (f *finder) findNeighbours(ctx context.Context) error {
 	f.neighbours = map[string]string{}
 	err := f.objects.List(ctx, "", "", func(o objectstore.Object) bool {
@@ -53,7 +54,8 @@ func (f *finder) findNeighbours(ctx context.Context) error {
 	return nil
 }
 
-// neighbourOf is the cluster that has claimed a prefix of the key, or "". A prefix need not end in a slash.
+// neighbourOf returns the id of the cluster that has claimed a prefix of the key, or "". It tries every length, because
+// a prefix need not end in a slash.
 func (f *finder) neighbourOf(key string) string {
 	for end := len(key); end > 0 && len(f.neighbours) > 0; end-- {
 		if id, ok := f.neighbours[key[:end]]; ok {
@@ -63,8 +65,9 @@ func (f *finder) neighbourOf(key string) string {
 	return ""
 }
 
-// otherOwner is the cluster that has claimed a prefix of an object's key, or that the key names, unless that is this one
-// or one of FormerClusters. The files of this cluster say nothing about such an object.
+// otherOwner returns the id of the other cluster that owns an object, or "" if there is none. The owner is the cluster
+// that has claimed a prefix of the key, or else the one that the key names, unless that is this cluster or one of
+// FormerClusters. This cluster's files cannot tell whether another cluster needs an object.
 func (f *finder) otherOwner(ctx context.Context, key string) (clusterID string, err error) {
 	if id := f.neighbourOf(key); id != "" { // also with a former cluster's id: the neighbour may be restored from a copy
 		return id, nil
@@ -73,16 +76,19 @@ func (f *finder) otherOwner(ctx context.Context, key string) (clusterID string, 
 	if at == nil {
 		return "", nil
 	}
-	if namer, ok := f.index.(clusterNamer); ok && f.clusterID == "" {
-		status, err := namer.ClusterStatus(ctx, &api.ClusterStatusRequest{})
+	if f.status != nil && f.clusterID == "" {
+		status, err := f.status.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
 			return "", fmt.Errorf("reading the cluster ID: %w", err)
 		}
 		f.clusterID = status.ClusterID
 	}
 	id := key[at[0] : at[1]-1]
-	// Our id further down is that of a copy, or of a node with another prefix, whose keys no file has in this form.
-	if (id == f.clusterID && at[0] == 0) || (id != f.clusterID && slices.Contains(f.FormerClusters, id)) {
+	// This cluster's id counts only at the start of the key. Further in, it was written by a copy of this cluster or by a
+	// node with another prefix, and their files do not have the key in this form.
+	isOwn := id == f.clusterID && at[0] == 0
+	isFormer := id != f.clusterID && slices.Contains(f.FormerClusters, id)
+	if isOwn || isFormer {
 		return "", nil
 	}
 	return id, nil

@@ -7,97 +7,106 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// queue says which files the next round tries. The control plane lists them, the oldest mark
-// first. Files whose deletion was not confirmed stay at the head of that list, so the next
-// round passes over as many of the oldest as have failed. If that is too many to list in vain,
-// the queue goes through all files once by their ids instead.
-type queue struct {
+// deletionQueue chooses the files that the FileCleaner tries next, so that objects which cannot be deleted do not
+// starve the others. It has two modes:
+//
+// By age (afterID is empty), it lists the files that were marked earliest. Files whose deletion failed stay at the head
+// of that list, so it skips as many files as have failed. When that number exceeds maxSkipped, listing them would cost
+// too much, and it changes to the other mode.
+//
+// By id, it goes through all marked files once, in the order of their ids. Either mode returns to listing by age, with
+// nothing skipped, once every due file has been tried.
+type deletionQueue struct {
 	plane      FileForgetter
-	most       int64 // that are passed over
-	passedOver int64
-	after      string // the file id behind which to go on; empty: it goes by age
+	maxSkipped int64
+	skipped    int64
+	afterID    string // the file id after which to continue; empty while listing by age
 }
 
 // firstID is below the id of every file.
 const firstID = "0"
 
-// due is files to try.
-type due struct {
+// dueFiles is the result of one listing: files whose grace period has passed.
+type dueFiles struct {
 	files []ops.FileToDelete
-	ids   []int64 // of the files, when the queue goes by id
-	// more: there are files behind these, and next is the mark of the first.
-	more bool
-	next int64
-	// passedMark is the mark of the oldest file that was passed over, or none.
-	passedMark int64
+	ids   []int64 // the ids of files, only when listing by id
+	// more reports whether further files are due. If so, nextMarkedMs is when the first of them was marked.
+	more         bool
+	nextMarkedMs int64
+	// oldestSkippedMs is when the oldest skipped file was marked, or noTime.
+	oldestSkippedMs int64
 }
 
-// list asks for up to limit files that were marked before a time. It asks for one more, which
-// tells whether there is work left.
-func (q *queue) list(ctx context.Context, markedBefore, limit int64) (due, error) {
-	if q.after != "" {
+// list returns up to limit files that were marked before markedBefore. It requests one extra file to learn whether more
+// are due.
+func (q *deletionQueue) list(ctx context.Context, markedBefore, limit int64) (dueFiles, error) {
+	if q.afterID != "" {
 		return q.listByID(ctx, markedBefore, limit)
 	}
-	answer, err := q.plane.GetFilesToDelete(ctx, &ops.GetFilesToDeleteRequest{MarkedBefore: markedBefore, Limit: q.passedOver + limit + 1})
+	request := &ops.GetFilesToDeleteRequest{MarkedBefore: markedBefore, Limit: q.skipped + limit + 1}
+	response, err := q.plane.GetFilesToDelete(ctx, request)
 	if err != nil {
-		return due{}, err
+		return dueFiles{}, err
 	}
-	d := due{passedMark: none}
-	passed := min(q.passedOver, int64(len(answer.Files)))
+	d := dueFiles{oldestSkippedMs: noTime}
+	passed := min(q.skipped, int64(len(response.Files)))
 	if passed > 0 {
-		d.passedMark = answer.Files[0].MarkedForDeletionAt
+		d.oldestSkippedMs = response.Files[0].MarkedForDeletionAt
 	}
-	d.files = answer.Files[passed:]
-	d.cut(limit)
+	d.files = response.Files[passed:]
+	d.truncate(limit)
 	return d, nil
 }
 
-// listByID looks at all files behind the place, a bounded number in a question.
-func (q *queue) listByID(ctx context.Context, markedBefore, limit int64) (due, error) {
-	d := due{passedMark: none, ids: []int64{}}
-	for after := q.after; after != "" && int64(len(d.files)) <= limit; {
-		page, err := q.plane.ListFiles(ctx, &ops.ListFilesRequest{After: after, State: deleting})
+// listByID pages through the marked files after afterID until it has found more than limit due ones or reaches the end.
+func (q *deletionQueue) listByID(ctx context.Context, markedBefore, limit int64) (dueFiles, error) {
+	d := dueFiles{oldestSkippedMs: noTime, ids: []int64{}}
+	for after := q.afterID; after != "" && int64(len(d.files)) <= limit; {
+		page, err := q.plane.ListFiles(ctx, &ops.ListFilesRequest{After: after, State: stateDeleting})
 		if err != nil {
-			return due{}, err
+			return dueFiles{}, err
 		}
 		for _, f := range page.Files {
 			if f.MarkedForDeletionAt < markedBefore {
-				d.files = append(d.files, ops.FileToDelete{ObjectKey: f.ObjectKey, MarkedForDeletionAt: f.MarkedForDeletionAt, Size: f.Size})
+				file := ops.FileToDelete{ObjectKey: f.ObjectKey, MarkedForDeletionAt: f.MarkedForDeletionAt, Size: f.Size}
+				d.files = append(d.files, file)
 				d.ids = append(d.ids, f.FileID)
 			}
 		}
 		after = page.Next
 	}
-	d.cut(limit)
+	d.truncate(limit)
 	return d, nil
 }
 
-// deleting is the state of files that no batch refers to.
-const deleting = "deleting"
+// stateDeleting is the state of a file that has lost its last batch and is marked for deletion.
+const stateDeleting = "deleting"
 
-func (d *due) cut(limit int64) {
-	if d.more = int64(len(d.files)) > limit; d.more {
-		d.next = d.files[limit].MarkedForDeletionAt
+// truncate keeps the first limit files, and records whether there were more.
+func (d *dueFiles) truncate(limit int64) {
+	d.more = int64(len(d.files)) > limit
+	if d.more {
+		d.nextMarkedMs = d.files[limit].MarkedForDeletionAt
 		d.files = d.files[:limit]
 	}
 }
 
-// tried notes how many files were tried, and how many of these deletions were not confirmed. If
-// untried files are left, the next round begins behind the failed ones, so that they hold up no
-// others. Otherwise it begins with the oldest again.
-func (q *queue) tried(d due, files int, failed int64) {
+// advance moves the queue on after a round that tried the first files entries of d, of which failed were not confirmed.
+// If untried files remain, the next round starts after the failed ones. Otherwise it starts with the oldest file again,
+// which retries the failures.
+func (q *deletionQueue) advance(d dueFiles, files int, failed int64) {
 	untried := d.more || files < len(d.files)
 	switch {
 	case !untried:
-		q.passedOver = 0
-		q.after = ""
-	case q.after != "" && files > 0:
-		q.after = strconv.FormatInt(d.ids[files-1], 10)
-	case q.after == "":
-		q.passedOver += failed
-		if q.passedOver > q.most {
-			q.passedOver = 0
-			q.after = firstID
+		q.skipped = 0
+		q.afterID = ""
+	case q.afterID != "" && files > 0:
+		q.afterID = strconv.FormatInt(d.ids[files-1], 10)
+	case q.afterID == "":
+		q.skipped += failed
+		if q.skipped > q.maxSkipped {
+			q.skipped = 0
+			q.afterID = firstID
 		}
 	}
 }

@@ -15,13 +15,12 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// LogPurger is what the TopicPurger needs of the control plane. Both *api.Embedded and
-// *api.Client are one.
+// LogPurger is the part of the control plane that the TopicPurger uses. *api.Embedded and *api.Client implement it.
 type LogPurger interface {
 	PurgeDeletedLogs(context.Context, *ops.PurgeDeletedLogsRequest, ...api.Option) (*ops.PurgeDeletedLogsResponse, error)
 }
 
-// StateReader calls fn with the state as this node has it: a stale read of its node.
+// StateReader calls fn with this node's local state, which may lag behind the leader's.
 type StateReader func(ctx context.Context, fn func(*store.ReadTx) error) error
 
 var (
@@ -29,24 +28,27 @@ var (
 	_ LogPurger = (*api.Client)(nil)
 )
 
-// TopicPurgerConfig is topic.purger.* of the configuration.
+// TopicPurgerConfig holds the configuration keys topic.purger.*.
 type TopicPurgerConfig struct {
 	Interval           time.Duration
-	MaxBatchesPerCycle int64 // and soft-deleted logs looked at; 0 = all
+	MaxBatchesPerCycle int64 // caps the batches deleted, and also the logs visited, in one cycle; 0 = no cap
 }
 
-// DefaultTopicPurgerConfig is what docs/configuration.md says.
+// DefaultTopicPurgerConfig returns the defaults that docs/configuration.md lists.
 func DefaultTopicPurgerConfig() TopicPurgerConfig {
 	return TopicPurgerConfig{Interval: time.Minute, MaxBatchesPerCycle: 20_000}
 }
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field.
 func (c *TopicPurgerConfig) Validate() error {
 	return cmp.Or(configerr.AtLeast("Interval", c.Interval, 1), configerr.AtLeast("MaxBatchesPerCycle", c.MaxBatchesPerCycle, 0))
 }
 
-// TopicPurger removes what soft-deleted logs hold, oldest delete first, in cycles that
-// are many small entries.
+// TopicPurger removes the batches and rows of soft-deleted logs, starting with the log that was deleted first.
+//
+// A topic can have millions of batches, and the state machine applies log entries one at a time, so purging it in one
+// entry would stall every commit. Each cycle is therefore capped, and is made of many small entries between which other
+// writes proceed. The purger deletes no objects: files that lose their last batch are marked for the FileCleaner.
 type TopicPurger struct {
 	worker  *worker.Worker
 	config  TopicPurgerConfig
@@ -57,8 +59,8 @@ type TopicPurger struct {
 	batches, logs, files prometheus.Counter
 }
 
-// NewTopicPurger makes one that does nothing until it runs. config must be valid. state
-// says how long the oldest soft-deleted log has waited; nil leaves that metric at 0.
+// NewTopicPurger returns a purger that does nothing until Run or RunOnce is called. config must be valid. state is used
+// only for the metric of how long the oldest soft-deleted log has waited; if it is nil, that metric stays 0.
 func NewTopicPurger(config TopicPurgerConfig, plane LogPurger, state StateReader, deps worker.Deps) *TopicPurger {
 	m := worker.Metrics{Prefix: "topic_purger", Registerer: deps.Registerer}
 	w := worker.New("topic-purger", m, deps)
@@ -70,89 +72,94 @@ func NewTopicPurger(config TopicPurgerConfig, plane LogPurger, state StateReader
 	}
 }
 
-// Run purges until ctx ends, at once and then every interval: sooner after a cycle that
-// its cap ended, or that failed. It waits for a cycle under way, which ends with ctx.
+// Run runs a cycle immediately and then every interval, until ctx ends. The next cycle comes sooner after one that
+// failed or reached its cap. Run returns only after the cycle in progress, which ctx also cancels, has ended.
 func (p *TopicPurger) Run(ctx context.Context) {
-	defer p.backlog.forget()
+	defer p.backlog.reset()
 	p.worker.Repeat(ctx, func() (time.Duration, error) {
 		t, err := p.RunOnce(ctx)
-		return pace(p.config.Interval, saturated(t)), err
+		return nextCycleDelay(p.config.Interval, isSaturated(t)), err
 	})
 }
 
-// saturated says that the next cycle should not wait: the cap ended this one, which
-// got something done.
-func saturated(t ops.PurgeDeletedLogsResponse) bool { return t.CapReached && !idle(t) }
+// isSaturated reports whether a call or cycle reached its cap and made progress, so that the next one should follow
+// soon. Requiring progress keeps the purger from spinning on work that it cannot do.
+func isSaturated(t ops.PurgeDeletedLogsResponse) bool { return t.CapReached && !isIdle(t) }
 
-func idle(t ops.PurgeDeletedLogsResponse) bool {
+// isIdle reports whether a call or cycle removed and marked nothing.
+func isIdle(t ops.PurgeDeletedLogsResponse) bool {
 	return t.BatchesDeleted == 0 && t.LogsPurged == 0 && t.FilesMarked == 0
 }
 
-// callBatches bounds one call of a cycle. If a call fails half-way, nobody learns how much of it
-// was done.
-const callBatches = 2000
+// maxBatchesPerCall caps one PurgeDeletedLogs call. A call that fails midway does not report what it did, so this also
+// bounds how far the totals can be off.
+const maxBatchesPerCall = 2000
 
-// RunOnce carries out one cycle now, after one that is under way. Errors are those of
-// the control plane, *ops.Error. The totals are true also with an error, but for the
-// call that failed: when that is OUTCOME_UNKNOWN, up to 2,000 more batches may be gone.
+// RunOnce runs one cycle, after waiting for any cycle in progress. Errors come from the control plane (*ops.Error).
+// With an error, the totals omit only the failed call: if its code is OUTCOME_UNKNOWN, up to 2,000 more batches may
+// have been deleted.
 func (p *TopicPurger) RunOnce(ctx context.Context) (totals ops.PurgeDeletedLogsResponse, err error) {
 	err = p.worker.Once(ctx, func(ctx context.Context) (err error) {
 		began := p.worker.Clock.Now()
 		totals, err = p.purge(ctx)
-		p.record(ctx, totals, err, p.worker.Clock.Since(began))
+		p.reportCycle(ctx, totals, err, p.worker.Clock.Since(began))
 		return err
 	})
 	return totals, err
 }
 
-// purge calls until nothing is left, or the cap is: of batches, and of logs as well.
+// purge calls PurgeDeletedLogs until nothing is left or the cycle's budget, MaxBatchesPerCycle, is used up.
 func (p *TopicPurger) purge(ctx context.Context) (total ops.PurgeDeletedLogsResponse, err error) {
-	left := p.config.MaxBatchesPerCycle
-	for capped := left > 0; ; {
-		most := int64(callBatches)
+	budget := p.config.MaxBatchesPerCycle
+	capped := budget > 0
+	for {
+		limit := int64(maxBatchesPerCall)
 		if capped {
-			most = min(most, left)
+			limit = min(limit, budget)
 		}
-		part, err := p.plane.PurgeDeletedLogs(ctx, &ops.PurgeDeletedLogsRequest{MaxBatches: most})
+		response, err := p.plane.PurgeDeletedLogs(ctx, &ops.PurgeDeletedLogsRequest{MaxBatches: limit})
 		if err != nil {
 			return total, fmt.Errorf("purging: %w", err)
 		}
-		total.BatchesDeleted += part.BatchesDeleted
-		total.LogsPurged += part.LogsPurged
-		total.FilesMarked += part.FilesMarked
-		total.MoreRemain = part.MoreRemain
-		left -= max(part.BatchesDeleted, part.LogsPurged)
-		if !saturated(*part) || (capped && left <= 0) {
-			total.CapReached = part.CapReached && capped
+		total.BatchesDeleted += response.BatchesDeleted
+		total.LogsPurged += response.LogsPurged
+		total.FilesMarked += response.FilesMarked
+		total.MoreRemain = response.MoreRemain
+		// Logs are charged to the budget too. Otherwise a topic with very many empty partitions would make the cycle unbounded.
+		budget -= max(response.BatchesDeleted, response.LogsPurged)
+		budgetSpent := capped && budget <= 0
+		if !isSaturated(*response) || budgetSpent {
+			total.CapReached = response.CapReached && capped
 			return total, nil
 		}
 	}
 }
 
-func (p *TopicPurger) record(ctx context.Context, t ops.PurgeDeletedLogsResponse, err error, took time.Duration) {
+// reportCycle updates the metrics and logs what a cycle purged.
+func (p *TopicPurger) reportCycle(ctx context.Context, t ops.PurgeDeletedLogsResponse, err error, took time.Duration) {
 	p.batches.Add(float64(t.BatchesDeleted))
 	p.logs.Add(float64(t.LogsPurged))
 	p.files.Add(float64(t.FilesMarked))
-	if saturated(t) {
+	if isSaturated(t) {
 		p.backlog.saturated.Inc()
 	}
-	since := int64(none)
+	since := int64(noTime)
 	if t.MoreRemain || err != nil {
-		since = p.oldestDelete(ctx)
+		since = p.oldestDeletionMs(ctx)
 	}
-	if err == nil || since != none { // else nothing is known
-		p.backlog.left(t.MoreRemain || err != nil, since)
+	if err == nil || since != noTime { // otherwise the backlog is unknown, and the gauges keep their values
+		p.backlog.set(t.MoreRemain || err != nil, since)
 	}
-	if !idle(t) {
+	if !isIdle(t) {
 		p.worker.Logger.Info("purged deleted topics", "batches", t.BatchesDeleted, "logs", t.LogsPurged, "files_marked", t.FilesMarked,
 			"more_remain", t.MoreRemain, "took", took)
 	}
 }
 
-// oldestDelete is when the soft-deleted log that waits longest was deleted, as this node
-// knows, or none.
-func (p *TopicPurger) oldestDelete(ctx context.Context) int64 {
-	since := int64(none)
+// oldestDeletionMs returns when the first log in the purge queue was deleted, according to this node's state. It
+// returns noTime if the queue is empty or cannot be read.
+func (p *TopicPurger) oldestDeletionMs(ctx context.Context) int64 {
+	since := int64(noTime)
 	if p.state == nil {
 		return since
 	}
@@ -163,7 +170,7 @@ func (p *TopicPurger) oldestDelete(ctx context.Context) int64 {
 		})
 	})
 	if err != nil { // a metric is not worth a failed cycle
-		return none
+		return noTime
 	}
 	return since
 }

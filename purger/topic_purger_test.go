@@ -118,10 +118,10 @@ func TestTopicPurgerBacksOff(t *testing.T) {
 
 func TestPace(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, time.Minute, pace(time.Minute, false))
-	require.Equal(t, 6*time.Second, pace(time.Minute, true))
-	require.Equal(t, time.Second, pace(2*time.Second, true), "at least a second")
-	require.Equal(t, 100*time.Millisecond, pace(100*time.Millisecond, true), "never longer than the interval")
+	require.Equal(t, time.Minute, nextCycleDelay(time.Minute, false))
+	require.Equal(t, 6*time.Second, nextCycleDelay(time.Minute, true))
+	require.Equal(t, time.Second, nextCycleDelay(2*time.Second, true), "at least a second")
+	require.Equal(t, 100*time.Millisecond, nextCycleDelay(100*time.Millisecond, true), "never longer than the interval")
 }
 
 // breakingPlane fails from a call on.
@@ -196,7 +196,7 @@ func TestStopsMidCycle(t *testing.T) {
 	w := newWorld(t)
 	plane := hangingPlane{make(chan struct{})}
 	p := NewTopicPurger(DefaultTopicPurgerConfig(), plane, nil, w.deps())
-	p.backlog.left(true, 1)
+	p.backlog.set(true, 1)
 	stop := w.run(p.Run)
 	<-plane.begun
 

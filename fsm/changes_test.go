@@ -19,8 +19,8 @@ func TestReaderOfChangesIsToldWhenItMissedSome(t *testing.T) {
 	second := m.LogChanges(first.Position, nil)
 	require.Equal(t, Changes{Logs: logs, Index: 7, Position: second.Position, More: second.More}, second)
 
-	m.changes.add(8, make([]store.LogKey, keptChanges))
-	require.Len(t, m.LogChanges(second.Position, nil).Logs, keptChanges)
+	m.changes.add(8, make([]store.LogKey, changeRingSize))
+	require.Len(t, m.LogChanges(second.Position, nil).Logs, changeRingSize)
 	require.True(t, m.LogChanges(first.Position, nil).Reset, "the ring has gone round")
 
 	last := m.LogChanges(0, nil)

@@ -1,14 +1,21 @@
-// Package fsm applies committed log entries to the state.
+// Package fsm is the Raft state machine: it applies committed log entries to a [store.Store].
 //
-// An [FSM] is raft's view of a [store.Store]. raft hands it entries in batches,
-// in log order, from one goroutine; a batch is one transaction, which also
-// records the index and term of its last entry. Entries at or below the recorded
-// index are skipped, so that entries handed over twice (after a restart, or after
-// a snapshot that is newer than it says) are applied once.
+// raft passes entries to the [FSM] in batches, in log order, from one goroutine. One store transaction holds one or
+// more batches, and records the index and term of its last entry. Entries at or below that index are skipped, so an
+// entry that raft delivers twice (after a restart, or after a snapshot that is newer than its index says) is applied
+// only once.
 //
-// An entry that cannot be carried out is never skipped: a skipped entry is a
-// silently different replica. The FSM keeps the index and the reason, refuses
-// everything after it, and tells its owner, who stops the node.
+// An entry goes through three stages:
 //
-// Nothing here reads a clock, the environment or randomness.
+//	answered  applied in the open transaction, and its result returned to raft; the entry is "held"
+//	applied   the transaction is committed, and readers see the entry
+//	recorded  a sync point has made the state file durable, so raft may drop the entry from its log
+//
+// A crash before the last stage loses nothing, because raft replays the entry from its log.
+//
+// An entry that cannot be applied is never skipped, because this replica would silently diverge from the others. The
+// FSM stops for good instead: it keeps the reason, rejects all later entries, and tells its [Owner], which stops the
+// node. The one exception is a full disk, where the FSM waits and retries.
+//
+// Nothing in this package reads a clock, the environment or randomness.
 package fsm

@@ -16,96 +16,94 @@ import (
 )
 
 var (
-	// ErrStopped is wrapped by the error of everything that reaches an FSM after
-	// an entry or a snapshot that it could not carry out.
+	// ErrStopped is wrapped by every error that an FSM returns after it failed to apply an entry or a snapshot.
 	ErrStopped = errors.New("the state machine has stopped")
-	// ErrApplied is the answer to an entry that the state held already: its
-	// result was given when it was applied, and is not kept.
+	// ErrApplied is the result of an entry that the state already contains. Its original result is not kept.
 	ErrApplied = errors.New("the entry was already applied")
 )
 
-// Result is the answer to one entry, in raft's future.
+// Result is the outcome of one log entry, which raft delivers through the entry's future.
 type Result struct {
 	Index uint64
-	// Value is what the command's Apply returned: the operation's result, or an
-	// *ops.Error when the command was refused and nothing was changed.
+	// Value is what the command's Apply returned: the operation's result, or an *ops.Error if the command was rejected
+	// and changed nothing.
 	Value any
-	// Err says that there is no Value: ErrApplied, or ErrStopped.
+	// Err is set if there is no Value. It is ErrApplied, or wraps ErrStopped.
 	Err error
 }
 
-// Owner is told what the FSM cannot settle itself.
+// Owner holds the callbacks through which an FSM notifies the node that runs it.
 type Owner struct {
-	// Stopped is called once, with an error that wraps ErrStopped, when an entry or a
-	// snapshot cannot be carried out. It must not wait for the FSM's caller.
+	// Stopped is called once, with an error that wraps ErrStopped, when an entry or a snapshot cannot be applied. It
+	// must not wait for the FSM's caller.
 	Stopped func(error)
-	// NoSpace is called when entries cannot be applied for want of space, with why. It
-	// returns after a pause, true to try again, false when the node is closing. When
-	// they are applied at last, it is called with nil.
+	// NoSpace is called with the error when entries cannot be applied for lack of space. It should pause, and then
+	// return true to retry or false if the node is closing. It is called with nil when the retries have ended.
 	NoSpace func(error) (again bool)
-	// Held is called when entries are applied and answered, and their transaction is
-	// kept open for more; urgent says that somebody waits to read them. The owner then
-	// calls Flush, from another goroutine, after a moment or at once. Without Held each
-	// batch of entries is a transaction.
+	// Held is called when entries have been answered but their transaction is kept open for more entries. The owner
+	// must then call Flush from another goroutine: immediately if urgent is true, which means that a reader is waiting,
+	// and otherwise after a short delay. If Held is nil, each batch is committed at once.
 	Held func(urgent bool)
-	// Committed, unless nil, is called after each transaction, whoever ended it. It must
-	// not wait for the FSM's caller.
+	// Committed, if not nil, is called after every commit of a transaction. It must not wait for the FSM's caller.
 	Committed func()
-	// Cluster, unless nil, is the id of the cluster, the same on all of its nodes: each
-	// transaction puts it in the state.
+	// Cluster, if not nil, returns the cluster's id, which must be the same on all nodes. Each transaction stores it.
 	Cluster func() [16]byte
 }
 
-// FSM implements raft.BatchingFSM over a store. Apply, ApplyBatch, Snapshot and
-// Restore are called by raft, one at a time; the other methods by anyone.
+// FSM implements raft.BatchingFSM on a store. raft calls Apply, ApplyBatch, Snapshot and Restore one at a time. The
+// other methods may be called from any goroutine.
 type FSM struct {
 	store        *store.Store
 	owner        Owner
 	onCheckpoint func(index uint64, digest store.Digest)
 
-	applying sync.Mutex // held by what changes the state, or must see all of it
-	waiting  bool       // for space, with applying unlocked
-	held     held
+	// applyMu guards waitingForSpace and held, and with it the open transaction. Everything that changes the state, or needs
+	// all answered entries in it, holds applyMu. It is taken before positionMu, changes.mu and the store's locks.
+	applyMu         sync.Mutex
+	waitingForSpace bool // applyWithRetry has released applyMu and waits for disk space
+	held            held
 
-	passing sync.Mutex
-	passed  Position // the last entry that was applied or skipped
+	// positionMu guards position. No other lock is taken under it.
+	positionMu sync.Mutex
+	position   Position // of the last entry that was applied or skipped
 
-	fatal   atomic.Pointer[error]
-	reached atomic.Uint64 // last entry that was answered
-	applied atomic.Uint64 // last entry that readers see; behind reached while some are held
-	level   atomic.Uint64 // feature level of the state
-	clock   atomic.Int64  // of the state, by the last entry that was answered
-	events  atomic.Uint64 // number of the last event that was answered
-	shown   atomic.Uint64 // number of the last event that readers see
-	inline  atomic.Int64  // bytes of records in the state that readers see
-	access  atomic.Uint64 // version of the users and rights that readers see
+	// The remaining fields mirror the state, so that they can be read without a lock or a transaction.
+	fatal         atomic.Pointer[error] // why the FSM stopped; nil while it runs
+	answered      atomic.Uint64         // index of the last entry that was answered
+	applied       atomic.Uint64         // index of the last entry that readers see; lags while entries are held
+	level         atomic.Uint64         // feature level of the state
+	clock         atomic.Int64          // the state's clock as of the last answered entry
+	answeredEvent atomic.Uint64         // number of the last event among the answered entries
+	visibleEvent  atomic.Uint64         // number of the last event that readers see
+	inlineBytes   atomic.Int64          // bytes of inline records that readers see
+	accessVersion atomic.Uint64         // version of the users and ACLs that readers see
 
-	quotas  atomic.Int64                  // version of the client quotas that readers see
-	sharers atomic.Int64                  // version of the client ids of share members that readers see
-	lineage atomic.Pointer[store.Lineage] // that readers see
+	quotaVersion        atomic.Int64                  // version of the client quotas that readers see
+	shareClientsVersion atomic.Int64                  // version of the client ids of share members that readers see
+	lineage             atomic.Pointer[store.Lineage] // that readers see
 
-	moved   wake.All // when an index moves or the FSM stops
+	moved   wake.All // woken when answered or applied advances, or the FSM stops
 	changes changes
 }
 
 var _ raft.BatchingFSM = (*FSM)(nil)
 
-// New is an FSM over s, which goes on from the newest record of s.
+// New returns an FSM on s. Its position in the log starts at the newest sync record of s.
 func New(s *store.Store, owner Owner) (_ *FSM, err error) {
 	f := &FSM{store: s, owner: owner}
-	if f.passed, err = RecordedPosition(s); err != nil {
+	if f.position, err = RecordedPosition(s); err != nil {
 		return nil, err
 	}
 	return f, f.load()
 }
 
-// OnCheckpoint sets what is told of each checkpoint-digest entry once it is
-// applied: its index and the digest of the state at it. It is set before the first
-// entry, and must not wait for the FSM's caller.
+// OnCheckpoint sets a function that is called after each checkpoint-digest entry is committed, with the entry's index
+// and the digest of the state at that index. It must be set before the first entry, and must not wait for the FSM's
+// caller.
 func (f *FSM) OnCheckpoint(fn func(index uint64, digest store.Digest)) { f.onCheckpoint = fn }
 
-// load takes the applied index from the state, which must not be one that a newer
-// release has to carry on.
+// load initializes the FSM's mirrored values from the store. It fails if the state has a feature level that this
+// release does not support.
 func (f *FSM) load() error {
 	return f.store.View(func(tx *store.ReadTx) error {
 		if err := ops.Supported(tx.Meta().FeatureLevel); err != nil {
@@ -127,16 +125,16 @@ func (f *FSM) load() error {
 		if err != nil {
 			return err
 		}
-		f.sharers.Store(sharers)
-		f.quotas.Store(quotas.Version)
+		f.shareClientsVersion.Store(sharers)
+		f.quotaVersion.Store(quotas.Version)
 		f.lineage.Store(&lineage)
-		f.access.Store(access.Version)
+		f.accessVersion.Store(access.Version)
 		f.level.Store(tx.Meta().FeatureLevel)
 		f.clock.Store(tx.Meta().LastClockMs)
-		f.events.Store(tx.Meta().LastEventSeq)
-		f.shown.Store(tx.Meta().LastEventSeq)
-		f.reached.Store(tx.Meta().AppliedIndex)
-		f.advance(tx.Meta().AppliedIndex)
+		f.answeredEvent.Store(tx.Meta().LastEventSeq)
+		f.visibleEvent.Store(tx.Meta().LastEventSeq)
+		f.answered.Store(tx.Meta().AppliedIndex)
+		f.advanceApplied(tx.Meta().AppliedIndex)
 		f.changes.reset(tx.Meta().AppliedIndex)
 		return nil
 	})
@@ -145,40 +143,40 @@ func (f *FSM) load() error {
 // Apply applies one entry.
 func (f *FSM) Apply(entry *raft.Log) any { return f.ApplyBatch([]*raft.Log{entry})[0] }
 
-// ApplyBatch applies entries and answers each with a Result, configuration entries
-// included, which only move the index. An answered entry is durable in the log;
-// Wait and Flush make it visible in the state.
+// ApplyBatch applies entries and returns a Result for each. Configuration entries only advance the index. An answered
+// entry is durable in the Raft log, but readers may not see it before Wait or Flush returns.
 func (f *FSM) ApplyBatch(entries []*raft.Log) []any {
-	f.applying.Lock()
-	defer f.applying.Unlock()
-	answers := make([]any, len(entries))
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
+	results := make([]any, len(entries))
 	err := f.Err()
 	if err == nil {
-		err = f.carryOut(entries, answers)
+		err = f.applyEntries(entries, results)
 	}
 	if err != nil {
 		for i, entry := range entries {
-			answers[i] = Result{Index: entry.Index, Err: err}
+			results[i] = Result{Index: entry.Index, Err: err}
 		}
 	}
-	return answers
+	return results
 }
 
-// carryOut applies entries to the open transaction, and commits it when it is full.
-func (f *FSM) carryOut(entries []*raft.Log, answers []any) error {
-	if entries[len(entries)-1].Index <= f.reached.Load() {
+// applyEntries applies entries in the open transaction, fills in their results, and commits the transaction if it is
+// full. The caller holds applyMu.
+func (f *FSM) applyEntries(entries []*raft.Log, results []any) error {
+	if entries[len(entries)-1].Index <= f.answered.Load() {
 		for i, entry := range entries {
-			answers[i] = Result{Index: entry.Index, Err: ErrApplied}
+			results[i] = Result{Index: entry.Index, Err: ErrApplied}
 		}
-		f.pass(entries)
+		f.trackPosition(entries)
 		return nil
 	}
 	f.held.add(entries)
-	if err := f.insist(answers); err != nil {
+	if err := f.applyWithRetry(results); err != nil {
 		return err
 	}
-	f.pass(entries)
-	f.reached.Store(max(f.reached.Load(), entries[len(entries)-1].Index))
+	f.trackPosition(entries)
+	f.answered.Store(max(f.answered.Load(), entries[len(entries)-1].Index))
 	f.moved.Wake()
 	if len(f.held.entries) > 0 {
 		f.owner.Held(false)
@@ -186,14 +184,18 @@ func (f *FSM) carryOut(entries []*raft.Log, answers []any) error {
 	return nil
 }
 
-// insist brings in what is held, however long it takes until there is room: an
-// entry left out would make a silently different replica. While it waits others may
-// take points, which can be what makes room, but not commit.
-func (f *FSM) insist(answers []any) error {
+// applyWithRetry applies the held entries, and commits them unless the transaction stays open for more. While the disk is
+// full it retries until the owner gives up, because leaving an entry out would make this replica diverge. The caller holds
+// applyMu.
+func (f *FSM) applyWithRetry(results []any) error {
 	for waited := false; ; waited = true {
-		err := f.attempt(func() error {
-			if err := f.bring(answers); err != nil || (f.owner.Held != nil && !f.held.full()) {
+		err := f.runOrRollback(func() error {
+			if err := f.applyHeld(results); err != nil {
 				return err
+			}
+			keepOpen := f.owner.Held != nil && !f.held.isFull()
+			if keepOpen {
+				return nil
 			}
 			return f.commit()
 		})
@@ -203,47 +205,50 @@ func (f *FSM) insist(answers []any) error {
 			}
 			return err
 		}
-		f.waiting = true
-		f.applying.Unlock()
+		// The lock is released during the wait so that others can take a sync point, which may be what frees the space.
+		// They must not commit the held entries, whose results this call has yet to fill in; waitingForSpace makes
+		// flush do nothing.
+		f.waitingForSpace = true
+		f.applyMu.Unlock()
 		again := f.owner.NoSpace(err)
-		f.applying.Lock()
-		f.waiting = false
+		f.applyMu.Lock()
+		f.waitingForSpace = false
 		if !again {
 			err = fmt.Errorf("%w: entry %d was not applied: %w", ErrStopped, f.held.entries[0].Index, err)
-			f.end(err)
+			f.setFatal(err)
 			return err
 		}
 	}
 }
 
-// Flush makes all that was answered visible to readers. After an error for which
-// store.NoSpace holds it may be tried again, and nothing is lost.
+// Flush commits the open transaction, so that readers see all answered entries. After an error that satisfies
+// store.NoSpace nothing is lost, and Flush may be retried.
 func (f *FSM) Flush() error {
-	f.applying.Lock()
-	defer f.applying.Unlock()
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
 	return f.flush()
 }
 
-// flush needs applying.
+// flush is Flush for a caller that holds applyMu.
 func (f *FSM) flush() error {
 	if err := f.Err(); err != nil {
 		return err
 	}
-	if len(f.held.entries) == 0 || f.waiting {
+	if len(f.held.entries) == 0 || f.waitingForSpace {
 		return nil
 	}
-	return f.attempt(func() error {
-		if err := f.bring(nil); err != nil {
+	return f.runOrRollback(func() error {
+		if err := f.applyHeld(nil); err != nil {
 			return err
 		}
 		return f.commit()
 	})
 }
 
-// Close flushes, or gives up what a stopped FSM holds: the log has it.
+// Close flushes the held entries. A stopped FSM discards them instead, which is safe because they are in the Raft log.
 func (f *FSM) Close() error {
-	f.applying.Lock()
-	defer f.applying.Unlock()
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
 	defer f.held.rollback()
 	if f.Err() != nil {
 		return nil
@@ -251,11 +256,10 @@ func (f *FSM) Close() error {
 	return f.flush()
 }
 
-// attempt does something to the open transaction. What fails is rolled back, to
-// begin again with all that is held, and stops the FSM unless it is for want of
-// space.
-func (f *FSM) attempt(do func() error) error {
-	err := f.guard(do)
+// runOrRollback calls do, which works on the open transaction. If do fails, the transaction is rolled back, and the
+// held entries are kept so that a retry can apply them again. Any error but a lack of space stops the FSM.
+func (f *FSM) runOrRollback(do func() error) error {
+	err := f.recoverPanic(do)
 	if err == nil {
 		return nil
 	}
@@ -266,8 +270,8 @@ func (f *FSM) attempt(do func() error) error {
 	return f.stop(err)
 }
 
-// guard makes an error of a panic: bbolt panics on some kinds of damage.
-func (f *FSM) guard(do func() error) (err error) {
+// recoverPanic calls do and converts a panic into an error, because bbolt panics on some kinds of corruption.
+func (f *FSM) recoverPanic(do func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v\n%s", p, debug.Stack())
@@ -276,9 +280,10 @@ func (f *FSM) guard(do func() error) (err error) {
 	return do()
 }
 
-// bring applies what is held and not in the open transaction yet. answers are those
-// of the last entries that are held.
-func (f *FSM) bring(answers []any) (err error) {
+// applyHeld applies the held entries that are not in the open transaction yet, and begins a transaction if none is
+// open. After a rollback that means all held entries; applying is deterministic, so those that were already answered
+// have the same effect again. results receives the results of the last len(results) held entries.
+func (f *FSM) applyHeld(results []any) (err error) {
 	h := &f.held
 	if h.tx == nil {
 		if h.tx, err = f.store.Begin(); err != nil {
@@ -296,8 +301,8 @@ func (f *FSM) bring(answers []any) (err error) {
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", h.entries[h.done].Index, err)
 		}
-		if i := h.done - (len(h.entries) - len(answers)); i >= 0 {
-			answers[i] = r
+		if i := h.done - (len(h.entries) - len(results)); i >= 0 {
+			results[i] = r
 		}
 		if c, ok := r.Value.(ops.Checkpoint); ok {
 			h.checkpoints = append(h.checkpoints, checkpoint{r.Index, c.Digest})
@@ -305,11 +310,11 @@ func (f *FSM) bring(answers []any) (err error) {
 	}
 	f.level.Store(h.tx.Meta().FeatureLevel)
 	f.clock.Store(h.tx.Meta().LastClockMs)
-	f.events.Store(h.tx.Meta().LastEventSeq)
+	f.answeredEvent.Store(h.tx.Meta().LastEventSeq)
 	return nil
 }
 
-// commit ends the open transaction and lets readers see it.
+// commit commits the open transaction, and then publishes the new state's index and versions to readers.
 func (f *FSM) commit() error {
 	h := &f.held
 	access, err := h.tx.Access()
@@ -334,51 +339,61 @@ func (f *FSM) commit() error {
 	if err := tx.Commit(); err != nil {
 		return fmt.Errorf("entries %d to %d: %w", h.entries[0].Index, h.entries[len(h.entries)-1].Index, err)
 	}
-	// A node that is killed and comes back alone must not let in whom it had shut out, nor open for an older release.
-	// Nor must it go on after its cluster has ended.
+	// A commit normally stays in memory until the next sync point, and a killed node gets it back only when raft
+	// commits those entries again, which needs a quorum. Three changes must hold even on a node that restarts alone, so
+	// they are written to the file now. Otherwise the node could admit a user whose access was revoked, keep serving
+	// after its cluster has ended, or be opened by a release that is too old for its feature level.
 	newLineage := lineage != f.Lineage()
 	if newLineage {
 		f.lineage.Store(new(lineage))
 	}
-	if f.access.Swap(access.Version) != access.Version || (newLineage && lineage.Archive == store.ArchiveEnded) || tx.Meta().FeatureLevel != h.level {
+	accessChanged := f.accessVersion.Swap(access.Version) != access.Version
+	clusterEnded := newLineage && lineage.Archive == store.ArchiveEnded
+	levelChanged := tx.Meta().FeatureLevel != h.level
+	if accessChanged || clusterEnded || levelChanged {
 		if err := f.store.WriteAll(); err != nil && !store.NoSpace(err) {
 			return err
 		}
 	}
-	f.quotas.Store(quotas.Version)
-	f.sharers.Store(sharers)
-	f.shown.Store(events)
-	f.inline.Store(tx.Meta().Totals.InlineBytes)
-	f.advance(h.entries[len(h.entries)-1].Index)
+	f.quotaVersion.Store(quotas.Version)
+	f.shareClientsVersion.Store(sharers)
+	f.visibleEvent.Store(events)
+	f.inlineBytes.Store(tx.Meta().Totals.InlineBytes)
+	// The applied index advances after the versions above, so a reader that has waited for an index sees their new
+	// values.
+	f.advanceApplied(h.entries[len(h.entries)-1].Index)
 	f.changes.add(tx.Meta().AppliedIndex, tx.ChangedLogs())
 	for _, c := range h.checkpoints {
 		if f.onCheckpoint != nil {
 			f.onCheckpoint(c.index, c.digest)
 		}
 	}
-	h.forget()
+	h.reset()
 	if f.owner.Committed != nil {
 		f.owner.Committed()
 	}
 	return nil
 }
 
-// applyOne applies an entry, or skips one that the state holds already.
+// applyOne applies an entry and records its index in the same transaction, or skips an entry that the state already
+// contains. Because data and index commit together, no crash can make an entry take effect twice.
 func applyOne(tx *store.WriteTx, entry *raft.Log) (Result, error) {
 	r := Result{Index: entry.Index}
 	if entry.Index <= tx.Meta().AppliedIndex {
 		r.Err = ErrApplied
 		return r, nil
 	}
-	var err error
 	tx.BeginEntry(entry.Index)
-	if r.Value, err = carryOutOne(tx, entry); err == nil {
-		err = tx.SetApplied(entry.Index, entry.Term)
+	var err error
+	r.Value, err = applyCommand(tx, entry)
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	return r, tx.SetApplied(entry.Index, entry.Term)
 }
 
-func carryOutOne(tx *store.WriteTx, entry *raft.Log) (any, error) {
+// applyCommand decodes and runs the operation in an entry. A rejected operation is a value; an error stops the FSM.
+func applyCommand(tx *store.WriteTx, entry *raft.Log) (any, error) {
 	switch entry.Type {
 	case raft.LogConfiguration: // raft keeps configurations itself
 		return nil, nil
@@ -393,23 +408,23 @@ func carryOutOne(tx *store.WriteTx, entry *raft.Log) (any, error) {
 	}
 }
 
-// stop records the first failure and tells the owner.
+// stop stops the FSM and notifies the owner, unless it has stopped already. It returns the first failure.
 func (f *FSM) stop(err error) error {
 	err = fmt.Errorf("%w: %w", ErrStopped, err)
-	if f.end(err) {
+	if f.setFatal(err) {
 		f.owner.Stopped(err)
 	}
 	return f.Err()
 }
 
-// End lets nothing more in: an entry was not given to the FSM, and what follows it
-// would make a silently different replica.
+// End stops the FSM without notifying the owner. The caller uses it when the entry at index without was not passed to
+// the FSM, since applying later entries would make this replica diverge.
 func (f *FSM) End(without uint64, err error) {
-	f.end(fmt.Errorf("%w: entry %d was not applied: %w", ErrStopped, without, err))
+	f.setFatal(fmt.Errorf("%w: entry %d was not applied: %w", ErrStopped, without, err))
 }
 
-// end lets nothing more in, and says whether it is the first to do so.
-func (f *FSM) end(err error) bool {
+// setFatal makes the FSM reject everything with err and wakes all waiters. It reports whether err is the first failure.
+func (f *FSM) setFatal(err error) bool {
 	first := f.fatal.CompareAndSwap(nil, &err)
 	if first {
 		f.moved.Wake()
@@ -417,7 +432,7 @@ func (f *FSM) end(err error) bool {
 	return first
 }
 
-// Err is why the FSM has stopped, nil while it runs.
+// Err returns why the FSM has stopped, or nil while it runs.
 func (f *FSM) Err() error {
 	if err := f.fatal.Load(); err != nil {
 		return *err
@@ -425,52 +440,54 @@ func (f *FSM) Err() error {
 	return nil
 }
 
-// Applied is the index of the last entry in the state that readers see.
+// Applied returns the index of the last entry that readers see.
 func (f *FSM) Applied() uint64 { return f.applied.Load() }
 
-// Answered is the index of the last entry that was answered: Applied follows.
-func (f *FSM) Answered() uint64 { return f.reached.Load() }
+// Answered returns the index of the last entry whose result was returned to raft. Applied catches up at the next
+// commit.
+func (f *FSM) Answered() uint64 { return f.answered.Load() }
 
-// FeatureLevel is the level of the state: what operations may be logged.
+// FeatureLevel returns the state's feature level, which decides what operations may be logged.
 func (f *FSM) FeatureLevel() uint64 { return f.level.Load() }
 
-// AccessVersion is store.Access.Version as readers see it. It moves before Applied does.
-func (f *FSM) AccessVersion() uint64 { return f.access.Load() }
+// AccessVersion returns store.Access.Version as readers see it. It advances before Applied does.
+func (f *FSM) AccessVersion() uint64 { return f.accessVersion.Load() }
 
-// QuotaVersion is store.QuotaTotals.Version as readers see it.
-func (f *FSM) QuotaVersion() int64 { return f.quotas.Load() }
+// QuotaVersion returns store.QuotaTotals.Version as readers see it.
+func (f *FSM) QuotaVersion() int64 { return f.quotaVersion.Load() }
 
-// ShareClientsVersion is store.ReadTx.ShareClientsVersion as readers see it.
-func (f *FSM) ShareClientsVersion() int64 { return f.sharers.Load() }
+// ShareClientsVersion returns store.ReadTx.ShareClientsVersion as readers see it.
+func (f *FSM) ShareClientsVersion() int64 { return f.shareClientsVersion.Load() }
 
-// Lineage is the state's lineage row as readers see it.
+// Lineage returns the state's lineage row as readers see it.
 func (f *FSM) Lineage() store.Lineage { return *f.lineage.Load() }
 
-// InlineBytes is how many bytes of records the last transaction left in the state.
-func (f *FSM) InlineBytes() int64 { return f.inline.Load() }
+// InlineBytes returns the size of the inline records in the state after the last commit.
+func (f *FSM) InlineBytes() int64 { return f.inlineBytes.Load() }
 
-// ClockMs is the state's clock, Unix ms.
+// ClockMs returns the state's clock in Unix ms.
 func (f *FSM) ClockMs() int64 { return f.clock.Load() }
 
-func (f *FSM) advance(index uint64) {
+// advanceApplied raises the index that readers see, and wakes those that wait for it.
+func (f *FSM) advanceApplied(index uint64) {
 	if index > f.applied.Load() {
 		f.applied.Store(index)
 		f.moved.Wake()
 	}
 }
 
-// Wait returns once readers see the entry at index, or with ctx's error, or with
-// why the FSM has stopped.
+// Wait blocks until readers see the entry at index. It returns early with ctx's error, or with the reason why the FSM
+// has stopped. If the entry is only held, Wait asks the owner to flush at once.
 func (f *FSM) Wait(ctx context.Context, index uint64) error {
 	for f.applied.Load() < index {
-		moved := f.moved.Next() // before looking again, so that no move is missed
+		moved := f.moved.Next() // subscribe before checking again, so that no wake-up is missed
 		if f.applied.Load() >= index {
 			return nil
 		}
 		if err := f.Err(); err != nil {
 			return err
 		}
-		if f.reached.Load() >= index && f.owner.Held != nil {
+		if f.answered.Load() >= index && f.owner.Held != nil {
 			f.owner.Held(true)
 		}
 		if err := wake.Wait(ctx, moved); err != nil {
@@ -480,17 +497,16 @@ func (f *FSM) Wait(ctx context.Context, index uint64) error {
 	return nil
 }
 
-// Events is the number of the last event (store.Event) among the entries that were
-// answered: while it stays, so do all topics, brokers and registrations.
-func (f *FSM) Events() uint64 { return f.events.Load() }
+// Events returns the number of the last store.Event among the answered entries. While it is unchanged, so are all
+// topics, brokers and registrations.
+func (f *FSM) Events() uint64 { return f.answeredEvent.Load() }
 
-// AwaitEvents returns once readers see an event with a number above seq, or with ctx's
-// error, or with why the FSM has stopped. Unlike Wait it lets held entries take their
-// time: nobody waits for what a watcher reads.
+// AwaitEvents blocks until readers see an event with a number above seq. It returns early with ctx's error, or with the
+// reason why the FSM has stopped. Unlike Wait it does not request a flush, because watchers are not urgent.
 func (f *FSM) AwaitEvents(ctx context.Context, seq uint64) error {
 	for {
 		moved := f.moved.Next()
-		if f.shown.Load() > seq {
+		if f.visibleEvent.Load() > seq {
 			return nil
 		}
 		if err := f.Err(); err != nil {
@@ -502,5 +518,5 @@ func (f *FSM) AwaitEvents(ctx context.Context, seq uint64) error {
 	}
 }
 
-// Moved is closed at the next change of what the FSM has answered, or of what readers see.
+// Moved returns a channel that is closed when Answered or Applied next advances, or the FSM stops.
 func (f *FSM) Moved() <-chan struct{} { return f.moved.Next() }

@@ -6,27 +6,28 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// held is what was applied and answered and is not committed to the state yet. A
-// transaction costs by the pages it changes, and commits change the same pages
-// again and again: one transaction for many batches of entries writes them once.
-// The log has the entries, so nothing is lost with a transaction.
+// held is the open transaction and the entries in it, which are answered but not yet committed to the store.
+//
+// The cost of a transaction depends on the pages that it changes, and consecutive entries mostly change the same pages.
+// One transaction for many batches of entries writes those pages once. The entries are in the Raft log, so a
+// transaction that is lost loses no data.
 type held struct {
-	tx          *store.WriteTx // nil: to be begun with all of entries
+	tx          *store.WriteTx // nil before the first entry and after a rollback; all entries are then applied anew
 	entries     []*raft.Log
-	done        int    // of entries, how many are in tx
-	level       uint64 // of the state when tx began
-	bytes       int
+	done        int    // how many of the entries are applied in tx
+	level       uint64 // feature level when tx began
+	bytes       int    // total size of the entries
 	checkpoints []checkpoint
 }
 
-// checkpoint is a digest to report once the state that it is of is committed.
+// checkpoint is the digest of the state at an index. It is reported once that state is committed.
 type checkpoint struct {
 	index  uint64
 	digest store.Digest
 }
 
-// A transaction is full with any of these: they bound its memory, and how long its
-// commit keeps the entries behind it waiting.
+// A transaction is committed when it reaches any of these limits. They bound its memory, and how long its commit delays
+// the next entries.
 const (
 	maxHeldEntries = 256
 	maxHeldBytes   = 4 << 20
@@ -40,7 +41,7 @@ func (h *held) add(entries []*raft.Log) {
 	}
 }
 
-func (h *held) full() bool {
+func (h *held) isFull() bool {
 	return len(h.entries) >= maxHeldEntries || h.bytes >= maxHeldBytes || h.tx.Changes() >= maxHeldChanges
 }
 
@@ -52,8 +53,8 @@ func (h *held) rollback() {
 	}
 }
 
-// forget lets go of entries that are committed.
-func (h *held) forget() {
+// reset drops the entries after their transaction was committed.
+func (h *held) reset() {
 	clear(h.entries)
 	h.entries = h.entries[:0]
 	h.done = 0

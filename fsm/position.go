@@ -9,15 +9,15 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Position is a place in raft's log and who is a member there: all that raft wants
-// to know of a snapshot. It is the owner's part of the store's records.
+// Position is a position in the Raft log with the cluster membership at that position, which is all the metadata that
+// raft needs of a snapshot. It is stored as the Part of a store.Record.
 type Position struct {
 	Index              uint64
 	Term               uint64 // of the entry at Index
 	Configuration      raft.Configuration
 	ConfigurationIndex uint64
-	// Received is the index of the state when it came from another node and was
-	// newer than Index: the log of this node need not reach so far yet.
+	// Received is the applied index of a state that came from another node, if that state was newer than Index. This
+	// node's log need not reach that far yet.
 	Received uint64
 }
 
@@ -37,8 +37,8 @@ func (p *Position) encode() []byte {
 	return append(b, raft.EncodeConfiguration(p.Configuration)...)
 }
 
-// DecodePosition reads the part of a record; an empty one is the beginning of the
-// log. The record's checksum vouches for it.
+// DecodePosition decodes the Part of a store.Record, whose checksum has already been verified. An empty part is the
+// beginning of the log.
 func DecodePosition(b []byte) (p Position, err error) {
 	if len(b) == 0 {
 		return p, nil
@@ -50,7 +50,7 @@ func DecodePosition(b []byte) (p Position, err error) {
 		*n = binary.BigEndian.Uint64(b[1+8*i:])
 	}
 	defer func() {
-		if recover() != nil { // raft has no other way to say so
+		if recover() != nil { // raft.DecodeConfiguration reports bad input only by panicking
 			err = errors.New("cannot decode the log position")
 		}
 	}()
@@ -58,49 +58,50 @@ func DecodePosition(b []byte) (p Position, err error) {
 	return p, nil
 }
 
-// RecordedPosition is the position of the newest record on disk: raft's snapshot.
+// RecordedPosition returns the position of the newest sync record on disk, which raft treats as its latest snapshot.
 func RecordedPosition(s *store.Store) (Position, error) { return DecodePosition(s.Record().Part) }
 
-// pass notes entries that were answered, applied or skipped. The index gate
-// does not hide them from here: after a restart, raft's configuration is known at
-// the state's index only once the log was read again up to there.
-func (f *FSM) pass(entries []*raft.Log) {
-	f.passing.Lock()
-	defer f.passing.Unlock()
+// trackPosition advances the position past entries, and tracks membership changes among them. It must see skipped
+// entries too: after a restart, the membership at the state's index is known only once the log has been replayed up to
+// that index.
+func (f *FSM) trackPosition(entries []*raft.Log) {
+	f.positionMu.Lock()
+	defer f.positionMu.Unlock()
 	for _, entry := range entries {
 		if entry.Type == raft.LogConfiguration {
-			f.passed.Configuration = raft.DecodeConfiguration(entry.Data)
-			f.passed.ConfigurationIndex = entry.Index
+			f.position.Configuration = raft.DecodeConfiguration(entry.Data)
+			f.position.ConfigurationIndex = entry.Index
 		}
-		f.passed.Index = entry.Index
-		f.passed.Term = entry.Term
+		f.position.Index = entry.Index
+		f.position.Term = entry.Term
 	}
 }
 
-// Members is the last configuration of raft's that the state has passed, which is
-// committed, and its index; 0 while none is known.
+// Members returns the last Raft configuration that the FSM has seen, which is a committed one, and its index. The index
+// is 0 while none is known.
 func (f *FSM) Members() (raft.Configuration, uint64) {
-	f.passing.Lock()
-	defer f.passing.Unlock()
-	return f.passed.Configuration, f.passed.ConfigurationIndex
+	f.positionMu.Lock()
+	defer f.positionMu.Unlock()
+	return f.position.Configuration, f.position.ConfigurationIndex
 }
 
-// positionAt is the position of a state, or the zero one while it is not known.
+// positionAt returns the position of the state with the given applied index. It returns the zero Position if the FSM is
+// not at that index or knows no membership yet.
 func (f *FSM) positionAt(applied uint64) Position {
-	f.passing.Lock()
-	defer f.passing.Unlock()
-	if f.passed.Index != applied || f.passed.ConfigurationIndex == 0 {
+	f.positionMu.Lock()
+	defer f.positionMu.Unlock()
+	if f.position.Index != applied || f.position.ConfigurationIndex == 0 {
 		return Position{}
 	}
-	p := f.passed
+	p := f.position
 	p.Received = 0
 	return p
 }
 
-// further is the part of a new record: at, unless the last record is further on. It
-// is while this log is read again, and when raft's index counted entries that the
-// state never sees.
-func further(at Position, last []byte) ([]byte, error) {
+// laterPosition returns the encoded position for a new sync record: at, or last if that is not older. The recorded
+// position must never move back, because raft has dropped its log up to there. last can be ahead while the log is
+// replayed, and when raft's index counted entries that the FSM never sees.
+func laterPosition(at Position, last []byte) ([]byte, error) {
 	before, err := DecodePosition(last)
 	if err != nil || at.Index <= before.Index {
 		return last, err

@@ -11,83 +11,84 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// PositionSink is the sink of a snapshot that is a record: nothing is written to it.
+// PositionSink is the sink for a local snapshot. Such a snapshot is only a sync record of the state file, so no bytes
+// are written to the sink.
 type PositionSink interface {
 	raft.SnapshotSink
-	// Position is where raft says that the snapshot is.
+	// Position returns the log position that raft assigned to the snapshot.
 	Position() Position
 }
 
-// Snapshot takes hold of the present state. raft applies nothing meanwhile, so
-// syncing is left to Persist. Without space for what is held there is none: raft
-// takes a snapshot to have all that was answered, and would never bring it again.
+// Snapshot pins the current state. raft applies nothing during the call, so the slow sync is left to Persist. It fails
+// if there is no space to write the held entries: raft assumes that a snapshot contains every answered entry, and would
+// never deliver them again.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
-	f.applying.Lock()
-	defer f.applying.Unlock()
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
 	if err := f.writeAll(); err != nil {
 		return nil, err
 	}
-	s, err := f.point()
+	s, err := f.pinState()
 	if err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
-// point is the state as the file has it.
-func (f *FSM) point() (s *snapshot, err error) {
+// pinState pins the state that is in the file. The caller must release it.
+func (f *FSM) pinState() (s *snapshot, err error) {
 	s = &snapshot{fsm: f}
 	s.Point, err = f.store.Point(nil)
 	return s, err
 }
 
-// snapshot is a state of the file that can be recorded.
+// snapshot is a pinned state that can be made the recovery point. It implements raft.FSMSnapshot.
 type snapshot struct {
 	*store.Point
 	fsm *FSM
 }
 
-// Persist makes the state the one to recover from, at the position of sink, which
-// must be a PositionSink.
+// Persist makes the pinned state the recovery point, at the position of sink, which must be a PositionSink.
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
 	to, ok := sink.(PositionSink)
 	if !ok {
 		return errors.New("this snapshot can only be recorded, not written")
 	}
-	return s.fsm.settle(s.commit(to.Position()))
+	return s.fsm.rollbackIfStopped(s.commit(to.Position()))
 }
 
-// settle lets go of what is held once the FSM has stopped beside its open
-// transaction, for which whoever wants a point of the state would wait.
-func (f *FSM) settle(err error) error {
+// rollbackIfStopped returns err, after rolling back the open transaction if the FSM has stopped. A stopped FSM never
+// commits that transaction, so anyone who waits for it to end would wait for ever. The caller must not hold applyMu.
+func (f *FSM) rollbackIfStopped(err error) error {
 	if f.Err() != nil {
-		f.applying.Lock()
-		defer f.applying.Unlock()
+		f.applyMu.Lock()
+		defer f.applyMu.Unlock()
 		f.held.rollback()
 	}
 	return err
 }
 
+// commit syncs the pinned state and records it with a position. A failed fsync stops the FSM, since the file's contents
+// are then unknown.
 func (s *snapshot) commit(at Position) error {
-	err := s.Commit(func(last []byte) ([]byte, error) { return further(at, last) })
+	err := s.Commit(func(last []byte) ([]byte, error) { return laterPosition(at, last) })
 	if errors.Is(err, store.ErrSync) {
 		return s.fsm.stop(err)
 	}
 	return err
 }
 
-// Sync makes the present state the one to recover from, or without space for what is
-// held the state without it: letting go of the point before may make room. Any
-// goroutine may call it.
+// Sync makes the current state the recovery point. If there is no space for the newest entries, it records the state
+// without them, because releasing the previous recovery point may free space. Any goroutine may call it.
 func (f *FSM) Sync() error {
 	at, err := f.freeze()
 	if err != nil {
 		return err
 	}
-	if err := f.wrote(f.store.WriteFrozen()); err != nil && !store.NoSpace(err) { // entries are applied meanwhile
-		return f.settle(err)
+	if err := f.stopOnWriteError(f.store.WriteFrozen()); err != nil && !store.NoSpace(err) { // without applyMu, so applying continues
+		return f.rollbackIfStopped(err)
 	}
-	s, err := f.point()
+	s, err := f.pinState()
 	if err != nil {
 		return err
 	}
@@ -95,13 +96,14 @@ func (f *FSM) Sync() error {
 	if s.Index() < at.Index { // raft drops its log up to the position, so the file must reach as far
 		at = Position{}
 	}
-	return f.settle(s.commit(at))
+	return f.rollbackIfStopped(s.commit(at))
 }
 
-// freeze sets aside for the file all that was answered, and returns where that is in the log.
+// freeze commits the held entries, freezes the store's buffer for WriteFrozen, and returns the log position of that
+// state.
 func (f *FSM) freeze() (Position, error) {
-	f.applying.Lock()
-	defer f.applying.Unlock()
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
 	if err := f.flush(); err != nil && !store.NoSpace(err) {
 		return Position{}, err
 	}
@@ -109,36 +111,37 @@ func (f *FSM) freeze() (Position, error) {
 	return f.positionAt(f.Applied()), nil
 }
 
-// writeAll brings all that was answered into the file. It needs applying.
+// writeAll writes all answered entries to the file. The caller holds applyMu.
 func (f *FSM) writeAll() error {
 	if err := f.flush(); err != nil {
 		return err
 	}
-	return f.wrote(f.store.WriteAll())
+	return f.stopOnWriteError(f.store.WriteAll())
 }
 
-// wrote stops the FSM where the file could not be written, unless that may be tried again.
-func (f *FSM) wrote(err error) error {
+// stopOnWriteError takes the result of writing the file, and stops the FSM unless the write succeeded, only lacked
+// space, or found the store closed.
+func (f *FSM) stopOnWriteError(err error) error {
 	if err == nil || store.NoSpace(err) || errors.Is(err, store.ErrClosed) {
 		return err
 	}
 	return f.stop(err)
 }
 
-// Stream takes hold of the present state, to be sent: with all that was answered, or
-// without what it finds no space for. Whoever wants the state while a transaction is
-// open must not wait for it: what ends the transaction may be what waits behind.
+// Stream pins the current state so that it can be sent to another node. The state has all answered entries, except
+// those for which there is no space. Stream commits the open transaction itself instead of waiting for it, since the
+// call that would end it may be queued behind the caller.
 func (f *FSM) Stream() (*store.Snapshot, error) {
-	f.applying.Lock()
-	defer f.applying.Unlock()
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
 	if err := f.writeAll(); err != nil && !store.NoSpace(err) {
 		return nil, err
 	}
 	return f.store.Snapshot()
 }
 
-// Received is a state that another node has sent, as a reader for Restore: it is
-// not read.
+// Received is a state that another node has sent and that is already on disk. It implements io.ReadCloser only so that
+// raft can pass it to Restore, which installs it without reading.
 type Received struct {
 	*store.Receiver
 	At Position
@@ -155,14 +158,14 @@ func (r *Received) Close() error {
 	return nil
 }
 
-// Restore replaces the state by a Received one, unless the state holds all of it
-// already. raft's own index of a snapshot does not say so: it also counts entries
-// that the state never sees. Of any other reader, a stream, only the beginning is
-// read: the state must hold all of it. What cannot be installed stops the FSM: the
-// entries after it must not meet the old state.
+// Restore replaces the state with a *Received one, unless the current state is at least as new. It compares the applied
+// indexes of the two states, because raft's snapshot index also counts entries that the FSM never sees.
+//
+// Any other reader must be a snapshot stream that is not newer than the state; only its header is read. A failure stops
+// the FSM, because the entries after the snapshot must not be applied to the old state.
 func (f *FSM) Restore(r io.ReadCloser) error {
-	f.applying.Lock()
-	defer f.applying.Unlock()
+	f.applyMu.Lock()
+	defer f.applyMu.Unlock()
 	if err := f.writeAll(); err != nil {
 		return err
 	}
@@ -186,15 +189,15 @@ func (f *FSM) restore(r io.ReadCloser) error {
 	return err
 }
 
-// install also takes the sender's word for the position when the state itself is
-// not needed: raft goes on from there.
+// install installs a received state. If the local state is at least as new, it is kept, but the sender's position is
+// still recorded, because raft continues from there.
 func (f *FSM) install(r *Received) error {
 	if reached := max(r.Info().Index, f.Applied()); reached > r.At.Index {
 		r.At.Received = reached
 	}
 	if r.Info().Index <= f.Applied() {
-		f.moveTo(r.At)
-		s, err := f.point()
+		f.setPosition(r.At)
+		s, err := f.pinState()
 		if err != nil {
 			return err
 		}
@@ -204,13 +207,13 @@ func (f *FSM) install(r *Received) error {
 	if err := f.store.Install(r.Receiver, r.At.encode()); err != nil {
 		return err
 	}
-	f.moveTo(r.At)
+	f.setPosition(r.At)
 	return f.load()
 }
 
-// moveTo notes that the entries after at come next.
-func (f *FSM) moveTo(at Position) {
-	f.passing.Lock()
-	defer f.passing.Unlock()
-	f.passed = at
+// setPosition sets the position from which raft continues after a snapshot.
+func (f *FSM) setPosition(at Position) {
+	f.positionMu.Lock()
+	defer f.positionMu.Unlock()
+	f.position = at
 }

@@ -156,14 +156,14 @@ func TestRecordsNeverGoBack(t *testing.T) {
 	entries := history(t, 6)
 	m := newMachine(t)
 	m.ApplyBatch(entries[:5])
-	early, err := m.point()
+	early, err := m.pinState()
 	require.NoError(t, err)
-	same, err := m.point()
+	same, err := m.pinState()
 	require.NoError(t, err)
 	require.NoError(t, same.commit(position(7, "n1")))
 	require.NoError(t, early.commit(m.positionAt(5)))
 	require.EqualValues(t, 7, recorded(t, m).Index, "the same state, further on in the log")
-	old, err := m.point()
+	old, err := m.pinState()
 	require.NoError(t, err)
 	m.ApplyBatch(entries[5:])
 	require.NoError(t, m.Sync())
@@ -182,7 +182,7 @@ func TestConfigurationIsThatOfTheState(t *testing.T) {
 	require.Equal(t, position(3, "n1"), recorded(t, m))
 	m.ApplyBatch(entries[3:])
 	// As after a crash: the state has moved on, the record has not.
-	m.passed = recorded(t, m)
+	m.position = recorded(t, m)
 	require.NoError(t, m.Sync())
 	require.EqualValues(t, 3, recorded(t, m).Index)
 	m.ApplyBatch(entries[3:4])
@@ -196,7 +196,7 @@ func TestConfigurationIsThatOfTheState(t *testing.T) {
 
 	again := m.reopen(t)
 	require.Equal(t, want, recorded(t, again))
-	require.Equal(t, want, again.passed)
+	require.Equal(t, want, again.position)
 }
 
 func TestPositionDecodes(t *testing.T) {

@@ -162,7 +162,7 @@ var nodeMutations = []mutation.Row{
 		test("./raftnode", "TestWhatWasAnsweredIsNotMissed")},
 	{"held entries forgotten with their transaction", "fsm/fsm.go",
 		"f.held.rollback()\n\tif store.NoSpace(err) {",
-		"f.held.rollback()\n\tf.held.forget()\n\tif store.NoSpace(err) {", test("./fsm", "TestHeldEntriesComeAgain")},
+		"f.held.rollback()\n\tf.held.reset()\n\tif store.NoSpace(err) {", test("./fsm", "TestHeldEntriesComeAgain")},
 	{"a snapshot without the entries that found no space", "fsm/snapshot.go",
 		"if err := f.writeAll(); err != nil {\n\t\treturn nil, err\n\t}\n\ts,",
 		"if err := f.writeAll(); err != nil && !store.NoSpace(err) {\n\t\treturn nil, err\n\t}\n\ts,",

@@ -175,6 +175,8 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 	return nil
 }
 
+// restore installs a received state, or verifies that the current state already covers a snapshot stream. The caller
+// holds applyMu.
 func (f *FSM) restore(r io.ReadCloser) error {
 	if wrapped, ok := r.(raft.ReadCloserWrapper); ok {
 		r = wrapped.WrappedReadCloser()

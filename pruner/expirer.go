@@ -53,6 +53,7 @@ func chainSteps(first, second expireStep) expireStep {
 	}
 }
 
+// newExpirer returns an expirer whose metrics have the label kind. newCycle is called at the start of each cycle.
 func newExpirer(name, kind string, interval time.Duration, deps worker.Deps, newCycle func(now time.Time) expireStep) *Expirer {
 	m := worker.Metrics{Prefix: "expirer", Labels: prometheus.Labels{"kind": kind}, Registerer: deps.Registerer}
 	return &Expirer{

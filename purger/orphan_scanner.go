@@ -170,6 +170,7 @@ func (c *scanCycle) countDeletion(o Finding) {
 	}
 }
 
+// logDeletions logs how many orphans the cycle deleted, and how many it failed to delete.
 func (c *scanCycle) logDeletions() {
 	if c.removed > 0 {
 		c.worker.Logger.Info("deleted orphaned objects", "objects", c.removed)

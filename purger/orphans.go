@@ -129,6 +129,7 @@ type finder struct {
 	neighbours map[string]string // the owners of prefixes below this cluster's, by prefix
 }
 
+// newFinder returns a finder in which the callbacks that options leaves nil do nothing.
 func newFinder(objects objectstore.Store, index FileIndex, status clusterStatusReader, options OrphanOptions) *finder {
 	f := &finder{objects: objects, index: index, status: status, OrphanOptions: options}
 	if f.Found == nil {

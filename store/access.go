@@ -1,19 +1,29 @@
 package store
 
-// Access is the one row about users and rights as a whole. A state that never had any has none.
+// Users and ACLs are kept in three tables. Every change to users or acls also rewrites the row of access, so that its
+// counts match the tables and its version invalidates cached copies.
+//
+//	access | metaKey |                                      -> Access
+//	users  | name ... |                                     -> User
+//	acls   | the fields of ACL, each after its length ... | -> nothing
+
+// Access is the single row with the cluster-wide state of authentication and authorization. It exists only once access
+// control has been used.
 type Access struct {
-	// Version counts the changes of this row, of users and of ACLs: a copy in memory is good while it stays.
+	// Version increases with every change to this row, a user or an ACL. A cached copy is valid while it is unchanged.
 	Version uint64
-	On      bool // every port asks for a user
+	On      bool // every listener requires authentication
 	Users   int64
 	ACLs    int64
-	// DecoyKey is kept for the digest alone. It comes of the first password: show clients nothing that is made from it.
+	// DecoyKey is unused, and is kept only so that the digest does not change. It is derived from the first password,
+	// so nothing computed from it may be shown to clients.
 	DecoyKey []byte
 }
 
-// User is somebody who logs in with a password or a token.
+// User is the row of a principal that logs in with a password or a token.
 type User struct {
-	// Created and PasswordSet are values of Access.Version. They tell a user, and a password, from earlier ones.
+	// Created and PasswordSet are the values of Access.Version at those changes. They distinguish this user, and this
+	// password, from earlier ones of the same name.
 	Created     uint64
 	PasswordSet uint64
 	Admin       bool
@@ -21,33 +31,33 @@ type User struct {
 	Tokens      []Token
 }
 
-// Credential is what a server keeps of a password for one SCRAM mechanism (RFC 5802).
+// Credential is what a server stores of a password for one SCRAM mechanism (RFC 5802).
 type Credential struct {
 	Mechanism                  string
 	Iterations                 int32
 	Salt, StoredKey, ServerKey []byte
 }
 
-// Token is what is kept of a bearer token.
+// Token is the stored form of a bearer token: its hash, never the token itself.
 type Token struct {
 	ID        string
 	Hash      []byte // SHA-256
 	ExpiresAt int64
 }
 
-// ACL is one of Kafka's access control entries, in Kafka's words. All of it is the key of its row.
+// ACL is a Kafka access control entry, with Kafka's names for its values. All fields together are the key of its row.
 type ACL struct {
 	ResourceType, ResourceName, PatternType string
 	Principal, Host, Operation, Permission  string
 }
 
-// Access is the row, or the zero one.
+// Access returns the access row, or the zero value if there is none.
 func (tx *ReadTx) Access() (Access, error) {
 	a, _, err := getRow(tx, bucketAccess, metaKey, decodeAccess)
 	return a, err
 }
 
-// ChangeAccess writes the row as change leaves it, with the next version.
+// ChangeAccess increments the version of the access row, lets change modify the row, and writes it.
 func (tx *WriteTx) ChangeAccess(change func(*Access)) error {
 	a, err := tx.Access()
 	if err != nil {
@@ -59,7 +69,7 @@ func (tx *WriteTx) ChangeAccess(change func(*Access)) error {
 	return tx.put(bucketAccess, metaKey, appendAccess(tx.arena.Buf(64), &a))
 }
 
-// User is the row of a user.
+// User returns the user with the given name, and whether it exists.
 func (tx *ReadTx) User(name string) (User, bool, error) {
 	if name == "" {
 		return User{}, false, nil
@@ -67,7 +77,7 @@ func (tx *ReadTx) User(name string) (User, bool, error) {
 	return getRow(tx, bucketUsers, []byte(name), decodeUser)
 }
 
-// Users calls fn for each user, by name.
+// Users calls fn for each user, in order of name.
 func (tx *ReadTx) Users(fn func(name string, u *User)) error {
 	return tx.scan(bucketUsers, nil, func(key, payload []byte) (bool, error) {
 		u, err := decodeUser(key, payload)
@@ -78,7 +88,7 @@ func (tx *ReadTx) Users(fn func(name string, u *User)) error {
 	})
 }
 
-// PutUser writes the row of a user.
+// PutUser creates or replaces a user, and advances Access.Version.
 func (tx *WriteTx) PutUser(name string, u User) error {
 	_, existed, err := tx.User(name)
 	if err != nil {
@@ -94,7 +104,7 @@ func (tx *WriteTx) PutUser(name string, u User) error {
 	})
 }
 
-// DropUser removes a user, who must exist.
+// DropUser removes a user, which must exist, and advances Access.Version.
 func (tx *WriteTx) DropUser(name string) error {
 	if err := tx.delete(bucketUsers, []byte(name)); err != nil {
 		return err
@@ -102,7 +112,7 @@ func (tx *WriteTx) DropUser(name string) error {
 	return tx.ChangeAccess(func(a *Access) { a.Users-- })
 }
 
-// ACLs calls fn for each ACL. Those of one resource follow each other.
+// ACLs calls fn for each ACL. The ACLs of one resource are adjacent.
 func (tx *ReadTx) ACLs(fn func(ACL)) error {
 	return tx.scan(bucketACLs, nil, func(key, _ []byte) (bool, error) {
 		acl, err := decodeACLKey(key)
@@ -113,13 +123,13 @@ func (tx *ReadTx) ACLs(fn func(ACL)) error {
 	})
 }
 
-// HasACL says whether exactly this ACL exists.
+// HasACL reports whether exactly this ACL exists.
 func (tx *ReadTx) HasACL(acl ACL) (bool, error) {
 	_, ok, err := tx.get(bucketACLs, appendACLKey(nil, acl))
 	return ok, err
 }
 
-// AddACL writes an ACL, which must be new.
+// AddACL adds an ACL, which must not exist yet, and advances Access.Version.
 func (tx *WriteTx) AddACL(acl ACL) error {
 	if err := tx.put(bucketACLs, appendACLKey(nil, acl), nil); err != nil {
 		return err
@@ -127,7 +137,7 @@ func (tx *WriteTx) AddACL(acl ACL) error {
 	return tx.ChangeAccess(func(a *Access) { a.ACLs++ })
 }
 
-// DropACL removes an ACL, which must exist.
+// DropACL removes an ACL, which must exist, and advances Access.Version.
 func (tx *WriteTx) DropACL(acl ACL) error {
 	if err := tx.delete(bucketACLs, appendACLKey(nil, acl)); err != nil {
 		return err

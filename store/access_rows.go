@@ -2,6 +2,7 @@ package store
 
 import "encoding/binary"
 
+// appendAccess encodes a payload of the table access.
 func appendAccess(b []byte, a *Access) []byte {
 	b = binary.AppendUvarint(b, a.Version)
 	b = appendBool(b, a.On)
@@ -10,12 +11,14 @@ func appendAccess(b []byte, a *Access) []byte {
 	return appendString(b, string(a.DecoyKey))
 }
 
+// decodeAccess reverses appendAccess.
 func decodeAccess(key, payload []byte) (Access, error) {
 	r := rowReader{buf: payload}
 	a := Access{Version: r.uint(), On: r.byte() == 1, Users: r.int(), ACLs: r.int(), DecoyKey: []byte(r.string())}
 	return a, r.done(bucketAccess, key)
 }
 
+// appendUser encodes a payload of the table users.
 func appendUser(b []byte, u *User) []byte {
 	b = binary.AppendUvarint(b, u.Created)
 	b = binary.AppendUvarint(b, u.PasswordSet)
@@ -35,6 +38,7 @@ func appendUser(b []byte, u *User) []byte {
 	return b
 }
 
+// decodeUser reverses appendUser.
 func decodeUser(key, payload []byte) (User, error) {
 	r := rowReader{buf: payload}
 	u := User{Created: r.uint(), PasswordSet: r.uint(), Admin: r.byte() == 1}
@@ -50,7 +54,7 @@ func decodeUser(key, payload []byte) (User, error) {
 	return u, r.done(bucketUsers, key)
 }
 
-// appendACLKey writes the fields in their order, each behind its length.
+// appendACLKey appends the key of an ACL: its fields in order, each preceded by its length.
 func appendACLKey(b []byte, a ACL) []byte {
 	for _, field := range []string{a.ResourceType, a.ResourceName, a.PatternType, a.Principal, a.Host, a.Operation, a.Permission} {
 		b = appendString(b, field)

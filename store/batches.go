@@ -9,42 +9,43 @@ import (
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// seekBlock moves to the block of a list that holds offset or, when offset lies below all
-// blocks, to its first one.
+// seekBlock moves to the block of list id that holds offset, or to the list's first block if offset is below all
+// blocks.
 func (c *cursor) seekBlock(id uint64, offset int64) {
 	want := appendBatchKey(c.tx.key[:0], id, offset)
 	c.SeekFloor(want, want[:8])
 }
 
-// inList says whether the cursor is at a block of that list.
+// inList reports whether the cursor is at a block of list id.
 func (c *cursor) inList(id uint64) bool { return len(c.Key) == batchKeySize && decodeID(c.Key) == id }
 
-// BatchCursor walks the batches of one log in offset order:
+// BatchCursor iterates over the batches of one log in offset order, across all of its lists (see MergeLevels):
 //
 //	c := tx.Batches(&log, from)
 //	for c.Next() { use(c.Batch()) }
 //	if err := c.Err(); err != nil { ... }
 //
-// A transaction has one such position: making another cursor ends this one.
+// All BatchCursors of a transaction share one underlying cursor, so creating another one invalidates this one.
 type BatchCursor struct {
 	tx     *ReadTx
 	cursor *cursor
-	lists  [topLevel + 1]uint64 // ids of the lists to read, the present one first; 0: no more
+	lists  [topLevel + 1]uint64 // ids of the lists still to read, the current one first; 0 ends them
 	from   int64
 	block  blockReader
 	err    error
 }
 
-// Batches is a cursor before the first batch with LastOffset >= from.
+// Batches returns a cursor that is positioned before the first batch with LastOffset >= from.
 func (tx *ReadTx) Batches(l *Log, from int64) BatchCursor { return tx.batchesUpTo(l, from, topLevel) }
 
-// batchesUpTo is Batches without the lists above a level.
+// batchesUpTo is like Batches, but omits the lists above the given level.
 func (tx *ReadTx) batchesUpTo(l *Log, from int64, level int) BatchCursor {
 	bc := BatchCursor{tx: tx, from: from}
 	if l.Batches() == 0 || from >= l.HighWatermark {
 		return bc
 	}
 	n := 0
+	// Higher levels hold lower offsets, so reading the lists from the highest level down yields offset order.
 	if l.merged != nil {
 		for i := level - 1; i >= 0; i-- {
 			if m := &l.merged[i]; m.next > m.first && from < m.end {
@@ -64,22 +65,23 @@ func (tx *ReadTx) batchesUpTo(l *Log, from int64, level int) BatchCursor {
 	return bc
 }
 
-// seek moves to the block of the present list that holds the first offset asked for.
+// seek moves to the block of the current list that holds bc.from, or ends the iteration if no list is left.
 func (bc *BatchCursor) seek() {
 	id := bc.lists[0]
 	if id == 0 {
 		bc.cursor = nil
 		return
 	}
+	// The writer keeps a list's last block in memory. The underlying cursor sees it only after it is flushed.
 	if w := bc.tx.write; w != nil {
 		w.flushTail(w.cache.tails[id])
 	}
 	bc.cursor.seekBlock(id, bc.from)
-	bc.open()
+	bc.openBlock()
 }
 
-// open reads a block or, where the list has ended, goes on with the next list.
-func (bc *BatchCursor) open() {
+// openBlock starts decoding the block at the cursor. If the current list has ended, it continues with the next list.
+func (bc *BatchCursor) openBlock() {
 	if !bc.cursor.inList(bc.lists[0]) {
 		copy(bc.lists[:], bc.lists[1:])
 		bc.lists[topLevel] = 0
@@ -95,7 +97,7 @@ func (bc *BatchCursor) open() {
 	bc.block = newBlockReader(bc.cursor.Key, payload)
 }
 
-// Next moves to the next batch; false at the end or on damage.
+// Next advances to the next batch. It returns false at the end, or on corrupt data, which Err then reports.
 func (bc *BatchCursor) Next() bool {
 	for bc.cursor != nil {
 		for bc.block.next() {
@@ -108,39 +110,44 @@ func (bc *BatchCursor) Next() bool {
 			return false
 		}
 		bc.cursor.Next()
-		bc.open()
+		bc.openBlock()
 	}
 	return false
 }
 
-// Batch is the batch that Next moved to, valid until the next call of Next.
+// Batch returns the current batch. It is valid until the next call of Next.
 func (bc *BatchCursor) Batch() *Batch { return &bc.block.batch }
 
-// Err is the damage that ended the walk, nil at a plain end.
+// Err returns the error that ended the iteration, or nil if it reached the end.
 func (bc *BatchCursor) Err() error { return bc.err }
 
-// Trim says what TrimBatches removed.
+// Trim counts what TrimBatches removed.
 type Trim struct {
 	Batches     int64
 	Bytes       int64
 	FilesMarked int64 // files that lost their last batch
 }
 
-// TrimBatches removes the oldest batches of l, at most limit, while drop says
-// so, and marks files that lost their last batch with nowMs. It updates l, which
-// the caller puts, but leaves the log's offsets to the caller.
+// TrimBatches removes the oldest batches of l, at most limit, and stops at the first for which drop returns false.
+// Retention, pruning and purging are all built on it. Each removed batch releases its file; a file that loses its last
+// batch is marked for deletion at nowMs.
+//
+// It updates the size, row numbers and earliest timestamp in l, but not its offsets. The caller must set those and
+// write l with PutLog.
 func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) bool) (Trim, error) {
 	var t Trim
 	if l.Batches() == 0 || limit <= 0 {
 		return t, nil
 	}
+	// The oldest batches are in the highest list. A lower list is trimmed only once the higher ones are empty, so the
+	// retained offsets stay contiguous.
 	for n := topLevel; n >= 0; n-- {
-		only := l.level(n)
-		if only.Batches() == 0 {
+		list := l.level(n)
+		if list.Batches() == 0 {
 			continue
 		}
 		before := t.Bytes
-		first, err := tx.trimLevel(&only, limit-t.Batches, drop, &t, func(b *Batch) error {
+		first, err := tx.trimLevel(&list, limit-t.Batches, drop, &t, func(b *Batch) error {
 			marked, err := tx.releaseFile(b, nowMs)
 			if marked {
 				t.FilesMarked++
@@ -150,11 +157,11 @@ func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) boo
 		if err != nil || t.Batches == 0 {
 			return t, err
 		}
-		l.setLevel(n, &only)
+		l.setLevel(n, &list)
 		if n > MergeLevels {
 			l.addCleanBytes(before - t.Bytes)
 		}
-		if only.Batches() > 0 {
+		if list.Batches() > 0 {
 			l.EarliestBatchTimestamp = first.Timestamp()
 			break
 		}
@@ -166,9 +173,14 @@ func (tx *WriteTx) TrimBatches(l *Log, nowMs, limit int64, drop func(*Batch) boo
 	return t, nil
 }
 
-// trimLevel removes the oldest batches of one list, at most limit, while drop says so, and
-// calls release for each. It adds them to t, and returns the first batch that is left.
-func (tx *WriteTx) trimLevel(l *Log, limit int64, drop func(*Batch) bool, t *Trim, release func(*Batch) error) (first Batch, err error) {
+// trimLevel removes the oldest batches of one list, at most limit, as long as drop returns true. l is the list as Log.level
+// returns it. It calls release for each removed batch, adds it to t, and takes it out of the digest and the totals. It returns
+// the first batch that remains.
+func (tx *WriteTx) trimLevel(
+	l *Log, limit int64, drop func(*Batch) bool, t *Trim, release func(*Batch) error,
+) (first Batch, err error) {
+	// The cached last block may be among those that are cut. Kept in the cache, it would bring removed batches back
+	// with the next append.
 	tx.closeTail(l.ID)
 	cut := int64(0)
 	whole, rest, err := tx.cutFront(l, limit, drop, func(b *Batch) error {
@@ -190,20 +202,22 @@ func (tx *WriteTx) trimLevel(l *Log, limit int64, drop func(*Batch) bool, t *Tri
 	tx.meta.Totals.Batches -= cut
 	before := l.FirstRow
 	l.FirstRow += uint64(cut)
-	return rest.first, tx.dropTimes(l, before)
+	return rest.first, tx.dropTimeGroups(l, before)
 }
 
-// cutBlock is the first block that remains after a cut; key is nil when it
-// remains as it is.
-type cutBlock struct {
+// remainingBlock is the first block that remains after batches were cut from a list. key and payload are nil if the
+// block lost no batch and need not be rewritten.
+type remainingBlock struct {
 	first   Batch
 	key     []byte
 	payload []byte
 }
 
-// cutFront walks the batches that go and calls gone for each. It returns the
-// keys of blocks to delete and the block to rewrite.
-func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone func(*Batch) error) (whole [][]byte, rest cutBlock, err error) {
+// cutFront finds the batches that trimLevel removes, and calls onRemove for each. It writes no block, because the bucket
+// must not change under its cursor. It returns the keys of the blocks that are removed whole, and the first remaining block.
+func (tx *WriteTx) cutFront(
+	l *Log, limit int64, drop func(*Batch) bool, onRemove func(*Batch) error,
+) (whole [][]byte, rest remainingBlock, err error) {
 	c := tx.newCursor(bucketBatches)
 	for c.Seek(appendID(tx.key[:0], l.ID)); c.inList(l.ID); c.Next() {
 		k := c.Key
@@ -218,13 +232,13 @@ func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone fu
 				rest.first = r.batch
 				if cut {
 					rest.key = append(tx.arena.Buf(batchKeySize), k...)
-					rest.payload = tx.remainder(&r, len(payload))
+					rest.payload = tx.encodeRemainder(&r, len(payload))
 				}
 				return whole, rest, nil
 			}
 			cut = true
 			limit--
-			if err := gone(&r.batch); err != nil {
+			if err := onRemove(&r.batch); err != nil {
 				return nil, rest, err
 			}
 		}
@@ -236,8 +250,9 @@ func (tx *WriteTx) cutFront(l *Log, limit int64, drop func(*Batch) bool, gone fu
 	return whole, rest, nil
 }
 
-// remainder encodes the batches from r's present one on as a block of their own.
-func (tx *WriteTx) remainder(r *blockReader, size int) []byte {
+// encodeRemainder encodes r's current batch and all that follow it as a block. size is an estimate of the result's
+// length.
+func (tx *WriteTx) encodeRemainder(r *blockReader, size int) []byte {
 	b := binary.AppendVarint(tx.arena.Buf(size+64), r.batch.BaseOffset)
 	var prev Batch
 	for more := true; more; more = r.next() {

@@ -6,25 +6,27 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// Batches are packed into blocks: one bbolt row holds up to blockRows
-// consecutive batches of a log, each written as the difference to the one before.
-// A batch then takes about 20 bytes instead of 60 to 70, a read of ten batches
-// decodes one or two rows, and a delete removes 32 at a time.
+// A row of the table batches is a block: up to blockRows consecutive batches of one log, each encoded as its difference
+// from the previous one. A batch then takes about 20 bytes instead of 60 to 70, a read of ten batches decodes one or
+// two rows, and a delete removes 32 at a time.
 //
+//	key    | log id 8 | base offset 8 |
 //	block  | base offset of the first retained batch | batch ... | CRC-32C 4 |
 //	batch  | batch id (delta) | last offset - base offset | file id (delta)
 //	       | byte offset | byte size | magic 1 | timestamp type 1
 //	       | log append timestamp (delta) | batch max timestamp - log append timestamp |
 //
-// A batch with AppendedFrom begins with | 0 | log append timestamp - appended from |: no two batches have the same id.
+// A batch with AppendedFrom is prefixed with | 0 | log append timestamp - appended from |. The 0 is unambiguous because
+// no two batches have the same id, so an id delta is never 0.
 //
-// Integers are varints, deltas are to the batch before in the block, or to zero.
-// The key holds the base offset of the first batch that the block ever held: it
-// stays when batches are cut from the front, so a cut rewrites only the value.
-// A block is closed when the row number of the next batch is a multiple of
-// blockRows, so blocks never straddle a timestamp group.
+// Integers are varints. Deltas are relative to the previous batch in the block, or to zero for the first. Base offsets
+// are not stored, because each batch starts where the previous one ended. The key holds the base offset of the first
+// batch that the block ever held. It does not change when batches are cut from the front, so a cut rewrites only the
+// value. A block is closed when the row number of the next batch is a multiple of blockRows, so a block never straddles
+// a timestamp group (see times.go).
 const blockRows = 32
 
+// appendBlockBatch appends the encoding of batch x, which follows prev in its block.
 func appendBlockBatch(b []byte, prev, x *Batch) []byte {
 	if x.AppendedFrom != 0 {
 		b = binary.AppendVarint(append(b, 0), x.LogAppendTimestamp-x.AppendedFrom)
@@ -39,28 +41,30 @@ func appendBlockBatch(b []byte, prev, x *Batch) []byte {
 	return binary.AppendVarint(b, x.BatchMaxTimestamp-x.LogAppendTimestamp)
 }
 
-// blockReader yields the batches of one block.
+// blockReader decodes the batches of one block in order.
 type blockReader struct {
 	rowReader
 	key   []byte
-	batch Batch // the latest one read
+	batch Batch // the batch that was decoded last
 }
 
+// newBlockReader returns a reader before the first batch of a block. It starts with a pseudo batch that ends just
+// before the block's base offset.
 func newBlockReader(key, payload []byte) blockReader {
 	r := blockReader{rowReader: rowReader{buf: payload}, key: key}
 	r.batch.LastOffset = r.int() - 1
 	return r
 }
 
-// next reads one batch into r.batch; false at the end or on damage.
+// next decodes the next batch into r.batch. It returns false at the end of the block or on corrupt data; see err.
 func (r *blockReader) next() bool {
 	if r.bad || len(r.buf) == 0 {
 		return false
 	}
-	b := &r.batch
-	spans := r.buf[0] == 0
+	b := &r.batch // still the previous batch, to which the deltas are added
+	hasAppendedFrom := r.buf[0] == 0
 	span := int64(0)
-	if spans {
+	if hasAppendedFrom {
 		r.byte()
 		span = r.int()
 	}
@@ -75,7 +79,8 @@ func (r *blockReader) next() bool {
 	b.TimestampType = int8(r.byte())
 	b.LogAppendTimestamp += r.int()
 	b.BatchMaxTimestamp = b.LogAppendTimestamp + r.int()
-	if b.AppendedFrom = 0; spans {
+	b.AppendedFrom = 0
+	if hasAppendedFrom {
 		b.AppendedFrom = b.LogAppendTimestamp - span
 	}
 	if b.LastOffset < b.BaseOffset || step == 0 {
@@ -91,21 +96,22 @@ func (r *blockReader) err() error {
 	return nil
 }
 
-// tailRoom is what a staged block can grow by before it moves: a few batches.
-const tailRoom = 128
+// tailSpareBytes is the spare capacity of a tail's buffer, enough for a few more batches without reallocation.
+const tailSpareBytes = 128
 
-// tail is the open last block of a log as the writer keeps it. Readers share its payload,
-// which therefore only grows.
+// tail is the writer's in-memory copy of a list's last block, while that block is not full. Readers share the payload's
+// bytes, so the payload may only be appended to, never modified.
 type tail struct {
 	key     [batchKeySize]byte
 	payload []byte
-	last    Batch // newest batch in it
-	dirty   bool
+	last    Batch // the newest batch in the block, from which the next delta is taken
+	dirty   bool  // payload has batches that the engine does not have yet
 	hint    engine.Hint
 }
 
-// tailOf is the block that the next batch of l goes to, or nil when it opens a new one.
-func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
+// openTail returns the block to which the next batch of l is appended, from the cache or else from the table. It
+// returns nil if that batch starts a new block.
+func (tx *WriteTx) openTail(l *Log) (*tail, error) {
 	if l.BatchesOfLevel(0) == 0 || l.NextRow%blockRows == 0 {
 		return nil, nil
 	}
@@ -117,7 +123,8 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 		return t, nil
 	}
 	c := tx.newCursor(bucketBatches)
-	if c.seekBlock(l.ID, l.HighWatermark); !c.inList(l.ID) {
+	c.seekBlock(l.ID, l.HighWatermark)
+	if !c.inList(l.ID) {
 		return nil, corrupt(bucketBatches, appendBatchKey(nil, l.ID, l.HighWatermark), "last block of the log is missing")
 	}
 	payload, err := c.Payload()
@@ -125,30 +132,31 @@ func (tx *WriteTx) tailOf(l *Log) (*tail, error) {
 		return nil, err
 	}
 	r := newBlockReader(c.Key, payload)
-	for r.next() {
+	for r.next() { // decodes up to the last batch
 	}
 	if err := r.err(); err != nil {
 		return nil, err
 	}
-	t := &tail{payload: append(make([]byte, 0, len(payload)+tailRoom), payload...), last: r.batch}
+	t := &tail{payload: append(make([]byte, 0, len(payload)+tailSpareBytes), payload...), last: r.batch}
 	copy(t.key[:], c.Key)
 	tx.cache.putTail(l.ID, t)
 	return t, nil
 }
 
-// AppendBatch gives b its id and its offsets, from the log's high watermark to
-// that + offsets - 1, and appends it. l is changed; the caller puts it.
+// AppendBatch appends b to the log. It assigns b's id and the given number of offsets, starting at the high watermark,
+// and updates the digest, the totals and the timestamp groups. It does not count b in its file's BatchCount; the caller
+// does that with CreateFile or ExtendFile. It modifies l, which the caller must write with PutLog.
 func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	tx.meta.LastBatchID++
 	b.ID = tx.meta.LastBatchID
 	b.BaseOffset = l.HighWatermark
 	b.LastOffset = l.HighWatermark + offsets - 1
-	t, err := tx.tailOf(l)
+	t, err := tx.openTail(l)
 	if err != nil {
 		return err
 	}
 	if t == nil {
-		t = &tail{payload: binary.AppendVarint(make([]byte, 0, tailRoom), b.BaseOffset)}
+		t = &tail{payload: binary.AppendVarint(make([]byte, 0, tailSpareBytes), b.BaseOffset)}
 		appendBatchKey(t.key[:0], l.ID, b.BaseOffset)
 		tx.cache.putTail(l.ID, t)
 	}
@@ -166,7 +174,7 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	}
 	l.HighWatermark = b.LastOffset + 1
 	l.ByteSize += b.ByteSize
-	tx.countTime(l, &b)
+	tx.addToTimeGroups(l, &b)
 	l.NextRow++
 	if l.NextRow%blockRows == 0 {
 		tx.closeTail(l.ID)
@@ -174,7 +182,7 @@ func (tx *WriteTx) AppendBatch(l *Log, b Batch, offsets int64) error {
 	return nil
 }
 
-// flushTail writes a last block, which may be nil, so that cursors see it.
+// flushTail hands a dirty tail to the engine, so that cursors see its batches. t may be nil.
 func (tx *WriteTx) flushTail(t *tail) {
 	if t != nil && t.dirty {
 		t.dirty = false
@@ -182,13 +190,14 @@ func (tx *WriteTx) flushTail(t *tail) {
 	}
 }
 
-// closeTail writes the last block of a list and forgets it: it is full, or about to be cut.
+// closeTail flushes the last block of a list and drops it from the cache, because it is full or about to be rewritten.
 func (tx *WriteTx) closeTail(id uint64) {
 	tx.flushTail(tx.cache.tails[id])
 	delete(tx.cache.tails, id)
 	delete(tx.cache.olderTails, id)
 }
 
+// flushTails flushes every tail that the transaction has appended to.
 func (tx *WriteTx) flushTails() {
 	for _, t := range tx.cache.dirtyTails {
 		tx.flushTail(t)

@@ -1,23 +1,26 @@
 package store
 
-// Broker is the row of a broker that has registered.
+// Broker returns the row of a registered broker, and whether it exists.
 func (tx *ReadTx) Broker(id int32) (Broker, bool, error) { return tx.brokers.read(tx, id) }
 
-// Brokers calls fn for each broker, by id, until it returns false.
+// Brokers calls fn for each broker, in order of id, until fn returns false.
 func (tx *ReadTx) Brokers(fn func(id int32, b *Broker) bool) error {
 	return tx.brokers.scan(tx, nil, 0, func(key []byte, b *Broker) (bool, error) { return fn(decodeBrokerKey(key), b), nil })
 }
 
-// PutBroker writes the row of a broker. That of a transient broker that is fenced is removed instead; watchers see it
-// fenced.
+// PutBroker writes the row of a broker. If the broker is transient and fenced, its row is removed instead, and watchers
+// get an event that shows it as fenced.
 func (tx *WriteTx) PutBroker(id int32, b Broker) error {
 	ref := brokerRef(id, &b)
-	if tx.changed(ref); ref.removed != nil {
+	tx.recordChange(ref)
+	if ref.removed != nil {
 		return tx.brokers.remove(tx, id)
 	}
 	return tx.brokers.write(tx, id, b)
 }
 
+// brokerRef returns the event reference for a broker. If the row is to be removed, the reference carries a copy of it,
+// because the event cannot read it back later.
 func brokerRef(id int32, b *Broker) rowRef {
 	if b.Transient && b.Fenced {
 		return rowRef{kind: KindBroker, broker: id, removed: new(*b)}
@@ -25,7 +28,7 @@ func brokerRef(id int32, b *Broker) rowRef {
 	return rowRef{kind: KindBroker, broker: id}
 }
 
-// NextBrokerEpoch is an epoch that no broker has had.
+// NextBrokerEpoch allocates an epoch that is higher than any allocated before, to a broker or to a group.
 func (tx *WriteTx) NextBrokerEpoch() int64 {
 	tx.meta.LastEpoch++
 	return int64(tx.meta.LastEpoch)

@@ -1,9 +1,10 @@
 package store
 
-// bucket names one bbolt bucket. The number is what the digest mixes into the
-// hash of a row, so numbers are append-only: a retired one stays reserved.
+// bucket identifies one table, which is one bbolt bucket. The digest mixes the number into the hash of each row, so
+// numbers are never changed or reused.
 type bucket uint8
 
+// Each line gives the table's key and value. The files of the tables draw the keys byte by byte.
 const (
 	bucketMeta          bucket = 0  // metaKey -> Meta
 	bucketTopics        bucket = 1  // topic id -> Topic
@@ -64,16 +65,17 @@ const (
 	bucketCount = 49
 )
 
-// bucketTable is the only place where bucket names are spelled.
+// bucketTable describes each bucket, and is the only place that spells their names.
 //
-// logical marks the buckets whose rows make up the digest; the others are
-// indexes, derived from them and recounted by Check, and events, which only tell
-// how the others came about. fill is how full a page is
-// left when it splits: whole where keys are only ever added at the end, bbolt's
-// half (0) where they come in any order, and between for batches, which come at
-// the end of each log: with 0.75 and blocks of 32 the state takes about 60 bytes a
-// batch, with half 69 (BenchmarkPageUse). late marks the buckets that a file
-// has only once they have a row: releases that do not know them read the others'.
+// logical marks the buckets whose rows make up the digest. The others are indexes, which are derived from the logical
+// rows and verified by Check, and events, which only record history.
+//
+// fill is how full bbolt leaves a page when it splits: 1 where keys are only appended, 0 (bbolt's default of half)
+// where they arrive in any order, and 0.75 for batches, which are appended at the end of each log. With 0.75 and blocks
+// of 32, the state takes about 60 bytes a batch; with half it takes 69 (BenchmarkPageUse).
+//
+// late marks the buckets that are created only with their first row, so that a release which does not know them can
+// still open the file of a cluster that does not use them.
 var bucketTable = [bucketCount]struct {
 	name    string
 	logical bool

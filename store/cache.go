@@ -1,7 +1,10 @@
 package store
 
-// cache is the rows that the writer has decoded. It outlasts a transaction, so that a commit finds its logs, their
+// cache holds the rows that the writer has decoded. It outlives a transaction, so that a commit finds its logs, their
 // last blocks and its producers without a search, however many there are.
+//
+// It needs no lock, because only the one open write transaction uses it. It must always equal the stored state plus
+// that transaction's changes, so it is discarded on a rollback and when a snapshot replaces the state.
 type cache struct {
 	topics        staged[TopicID, Topic]
 	logs          staged[LogKey, Log]
@@ -16,53 +19,57 @@ type cache struct {
 	usageState    staged[struct{}, usageState]
 
 	tails      map[uint64]*tail // by the id of their list
-	olderTails map[uint64]*tail // as in staged; none is dirty
-	dirtyTails []*tail
+	olderTails map[uint64]*tail // the previous generation, as staged.older; none is dirty
+	dirtyTails []*tail          // to be flushed before the commit
 }
 
-// How many rows of one kind are kept. A log with its last block takes about 1 KiB, and a producer a third of that.
+// These limit how many rows of one table are cached. A log with its last block takes about 1 KiB, and a producer a
+// third of that.
 const (
-	manyRows = 1 << 16
-	fewRows  = 1 << 10
+	largeCacheRows = 1 << 16
+	smallCacheRows = 1 << 10
 )
 
-// lend gives the rows to a transaction that begins.
-func (c *cache) lend(tx *WriteTx) {
+// attach connects the cache to a write transaction that is beginning. It evicts rows beyond the limits, and points the
+// row counters at the transaction's totals.
+func (c *cache) attach(tx *WriteTx) {
 	tx.cache = c
-	tx.topics.staged = c.topics.within(fewRows)
-	tx.logs.staged = c.logs.within(manyRows)
-	tx.files.staged = c.files.within(fewRows)
-	tx.producers.staged = c.producers.within(2 * manyRows)
-	tx.brokers.staged = c.brokers.within(fewRows)
-	tx.registrations.staged = c.registrations.within(fewRows)
-	tx.groups.staged = c.groups.within(fewRows)
-	tx.groupOffsets.staged = c.groupOffsets.within(manyRows)
-	tx.transactions.staged = c.transactions.within(manyRows)
-	tx.usage.staged = c.usage.within(fewRows)
-	tx.usageState.staged = c.usageState.within(fewRows)
+	tx.topics.staged = c.topics.evict(smallCacheRows)
+	tx.logs.staged = c.logs.evict(largeCacheRows)
+	tx.files.staged = c.files.evict(smallCacheRows)
+	tx.producers.staged = c.producers.evict(2 * largeCacheRows)
+	tx.brokers.staged = c.brokers.evict(smallCacheRows)
+	tx.registrations.staged = c.registrations.evict(smallCacheRows)
+	tx.groups.staged = c.groups.evict(smallCacheRows)
+	tx.groupOffsets.staged = c.groupOffsets.evict(largeCacheRows)
+	tx.transactions.staged = c.transactions.evict(largeCacheRows)
+	tx.usage.staged = c.usage.evict(smallCacheRows)
+	tx.usageState.staged = c.usageState.evict(smallCacheRows)
 	totals := &tx.meta.Totals
 	c.transactions.total = &totals.Transactions
 	c.producers.total = &totals.ProducerStates
 	c.brokers.total = &totals.Brokers
 	c.groups.total = &totals.Groups
 	c.groupOffsets.total = &totals.GroupOffsets
-	c.keepTails(manyRows)
+	c.evictTails(largeCacheRows)
 }
 
-// keepTails forgets the tails that were not used lately, where there are more than most. None may be dirty.
-func (c *cache) keepTails(most int) {
-	if len(c.tails)+len(c.olderTails) > most {
+// evictTails drops the tails that were not used recently, if there are more than limit. It uses two generations like
+// staged.evict. No tail may be dirty.
+func (c *cache) evictTails(limit int) {
+	if len(c.tails)+len(c.olderTails) > limit {
 		c.olderTails = nil
 	}
 	switch {
-	case c.tails == nil || len(c.tails) > most+most/2:
+	case c.tails == nil || len(c.tails) > limit+limit/2:
 		c.tails = map[uint64]*tail{}
-	case c.olderTails == nil && len(c.tails) > most/2:
-		c.tails, c.olderTails = map[uint64]*tail{}, c.tails
+	case c.olderTails == nil && len(c.tails) > limit/2:
+		c.olderTails = c.tails
+		c.tails = map[uint64]*tail{}
 	}
 }
 
-// putTail notes that a tail is in use.
+// putTail caches a tail as recently used.
 func (c *cache) putTail(id uint64, t *tail) {
 	c.tails[id] = t
 	delete(c.olderTails, id)

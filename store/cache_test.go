@@ -11,7 +11,7 @@ func TestTheCacheKeepsTheRowsThatAreUsed(t *testing.T) {
 	for round := range 40 {
 		update(t, s, func(tx *WriteTx) {
 			cache := tx.topics.staged
-			require.LessOrEqual(t, len(cache.slots)+len(cache.older), fewRows)
+			require.LessOrEqual(t, len(cache.slots)+len(cache.older), smallCacheRows)
 			require.Equal(t, round > 0, cache.slots[busy] != nil || cache.older[busy] != nil, "round %d", round)
 			topic, _, err := tx.Topic(busy)
 			require.NoError(t, err)
@@ -32,7 +32,7 @@ func TestAFewTailsServeManyLogs(t *testing.T) {
 		w, keptOlder := newWorld(t, seed, 9), 0
 		for range 400 {
 			update(t, w.s, func(tx *WriteTx) {
-				tx.cache.keepTails(most)
+				tx.cache.evictTails(most)
 				require.LessOrEqual(t, len(tx.cache.tails)+len(tx.cache.olderTails), most+most/2)
 				keptOlder += len(tx.cache.olderTails)
 				p := w.logs[w.rand.IntN(len(w.logs))]

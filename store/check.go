@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// Report is what Check found in a state file.
+// Report is the result of checking a state file.
 type Report struct {
 	AppliedIndex uint64 `json:"applied_index"`
 	AppliedTerm  uint64 `json:"applied_term"`
@@ -19,15 +19,15 @@ type Report struct {
 	Digest       string `json:"digest"` // recomputed
 	Totals       Totals `json:"totals"` // as stored
 
-	// Problems is what is wrong, at most maxProblems; MoreProblems counts the rest.
+	// Problems describes the first maxProblems violations. MoreProblems counts the rest.
 	Problems     []string `json:"problems,omitempty"`
 	MoreProblems int      `json:"more_problems,omitempty"`
 }
 
-// maxProblems bounds a report: one broken page can make thousands.
+// maxProblems bounds a report, because one corrupt page can cause thousands of problems.
 const maxProblems = 20
 
-// Err is nil for a file that is whole, else wraps ErrCorrupt and says the first problem.
+// Err returns nil if the file has no problems, and otherwise an error that wraps ErrCorrupt and names the first one.
 func (r *Report) Err() error {
 	if len(r.Problems) == 0 {
 		return nil
@@ -35,10 +35,10 @@ func (r *Report) Err() error {
 	return fmt.Errorf("%w: %s (problems: %d)", ErrCorrupt, r.Problems[0], len(r.Problems)+r.MoreProblems)
 }
 
-// Check recounts every invariant of the state from the bytes of a file that no
-// process has open for writing, and changes nothing. Damage is in the report;
-// the error says that the file could not be read at all. Damage that gets past
-// the check of the pages can still make bbolt panic: see CheckInChild.
+// Check verifies every invariant of a state file by recomputing reference counts, indexes, totals and the digest from
+// its rows. It changes nothing, and no process may have the file open for writing. Corruption is returned in the
+// report; an error means that the file could not be read at all. Corruption that passes the page check can still make
+// bbolt panic, so use CheckInChild for a file that is in doubt.
 func Check(path string) (Report, error) {
 	var r Report
 	problem, err := CheckPages(path)
@@ -64,8 +64,8 @@ func Check(path string) (Report, error) {
 	return r, errors.Join(err, db.Close())
 }
 
-// checker recounts one state. What one bucket must hold is learned from those
-// before it: topics, logs, batches, files and what hangs on them, then indexes.
+// checker holds the state of one Check. Each step learns what later tables must contain from the tables before it:
+// topics, logs, batches, files and the rows that refer to them, and finally the indexes.
 type checker struct {
 	report *Report
 	tx     *bbolt.Tx
@@ -78,14 +78,15 @@ type checker struct {
 	topics   map[TopicID]*topicCheck
 	lists    map[uint64]*logCheck // logs, and lists of merged batches, by internal id
 	logByKey map[LogKey]*logCheck
-	refs     map[uint64]int64   // file id -> batches that refer to it; what no file has claimed is left
-	index    [bucketCount]int64 // rows that each index must have
+	refs     map[uint64]int64   // file id -> batches that refer to it; checkFiles removes the files that exist
+	index    [bucketCount]int64 // how many rows each index must have
 
 	registrations map[LogKey]Registration
 	groups        map[uint64]bool
-	inline        map[uint64]*inlineCheck // by file id; what no file has claimed is left
+	inline        map[uint64]*inlineCheck // by file id; checkFiles removes the files that are inline
 }
 
+// problem adds a violation to the report.
 func (c *checker) problem(format string, args ...any) {
 	if len(c.report.Problems) == maxProblems {
 		c.report.MoreProblems++
@@ -94,6 +95,7 @@ func (c *checker) problem(format string, args ...any) {
 	c.report.Problems = append(c.report.Problems, fmt.Sprintf(format, args...))
 }
 
+// run performs all checks. Their order matters, because later ones use what earlier ones collected.
 func (c *checker) run() {
 	for err := range c.tx.Check() {
 		c.problem("page structure: %v", err)
@@ -131,7 +133,7 @@ func (c *checker) run() {
 	c.report.Digest = c.digest.String()
 }
 
-// checkBuckets says whether exactly the buckets of the layout are there.
+// checkBuckets reports whether the file has all required buckets and no unknown one.
 func (c *checker) checkBuckets() bool {
 	known := 0
 	for b := range bucket(bucketCount) {
@@ -153,6 +155,7 @@ func (c *checker) checkBuckets() bool {
 	return c.report.Problems == nil
 }
 
+// checkMeta loads the meta row, and reports whether it is valid enough for the other checks to proceed.
 func (c *checker) checkMeta() bool {
 	rows := 0
 	ok := false
@@ -181,11 +184,11 @@ func (c *checker) checkMeta() bool {
 	return true
 }
 
-// scan calls fn for each row of a bucket whose key has the right length (0: any)
-// and whose CRC is right, and adds it to the digest. What fn returns is a problem.
+// scan calls fn for each row of a bucket that has a valid CRC and a key of keySize bytes (0 for any size), and adds
+// logical rows to the recomputed digest. Invalid rows, and errors from fn, are reported as problems.
 func (c *checker) scan(b bucket, keySize int, fn func(key, payload []byte) error) {
 	rows := c.tx.Bucket([]byte(b.String()))
-	if rows == nil { // a late one
+	if rows == nil { // a late bucket that was never created
 		return
 	}
 	cursor := rows.Cursor()
@@ -206,7 +209,7 @@ func (c *checker) scan(b bucket, keySize int, fn func(key, payload []byte) error
 	}
 }
 
-// scanDecoded is scan of the rows that decode; the others are problems.
+// scanDecoded is like checker.scan, but decodes each row for fn. A row that does not decode is reported as a problem.
 func scanDecoded[V any](c *checker, b bucket, keySize int, decode func(key, payload []byte) (V, error), fn func(key []byte, v V)) {
 	c.scan(b, keySize, func(key, payload []byte) error {
 		v, err := decode(key, payload)
@@ -217,8 +220,9 @@ func scanDecoded[V any](c *checker, b bucket, keySize int, decode func(key, payl
 	})
 }
 
-// indexRow counts an index row that must exist, and reads it. The scan of its bucket tells of a damaged one.
-func (c *checker) indexRow(b bucket, key []byte) (payload []byte, ok bool) {
+// requireIndexRow returns the payload of an index row that must exist, and counts it for checkIndexes. It reports a
+// missing row; a corrupt one is reported by the scan of its bucket.
+func (c *checker) requireIndexRow(b bucket, key []byte) (payload []byte, ok bool) {
 	c.index[b]++
 	var row []byte
 	if rows := c.tx.Bucket([]byte(b.String())); rows != nil {
@@ -231,20 +235,20 @@ func (c *checker) indexRow(b bucket, key []byte) (payload []byte, ok bool) {
 	return payload, err == nil
 }
 
-// expect compares such a row.
-func (c *checker) expect(b bucket, key, payload []byte) {
-	if got, ok := c.indexRow(b, key); ok && !bytes.Equal(got, payload) {
+// expectIndexRow is like requireIndexRow, and also reports a payload other than the given one.
+func (c *checker) expectIndexRow(b bucket, key, payload []byte) {
+	if got, ok := c.requireIndexRow(b, key); ok && !bytes.Equal(got, payload) {
 		c.problem("bucket %s, key %x: row holds %x instead of %x", b, key, got, payload)
 	}
 }
 
-// has says whether a row exists.
-func (c *checker) has(b bucket, key []byte) bool {
+// hasRow reports whether a bucket, which must exist, has the key.
+func (c *checker) hasRow(b bucket, key []byte) bool {
 	return c.tx.Bucket([]byte(b.String())).Get(key) != nil
 }
 
-// checkIndexes finds rows that nothing asked for: every row that must exist was
-// looked up, so the numbers tell.
+// checkIndexes finds surplus index rows. The earlier checks have looked up and counted every row that must exist, so an
+// index with any other number of rows is wrong.
 func (c *checker) checkIndexes() {
 	for _, b := range []bucket{
 		bucketTopicNames, bucketDeletedLogs, bucketBatchTimes, bucketFileKeys, bucketDeletingFiles, bucketFenceTimes,

@@ -1,5 +1,7 @@
 package store
 
+// checkAccess verifies that the access row counts the users and ACLs correctly, and that no user has a version beyond
+// it.
 func (c *checker) checkAccess() {
 	var stored Access
 	c.scan(bucketAccess, len(metaKey), func(key, payload []byte) (err error) {

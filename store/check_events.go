@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// checkEvents wants the newest events without a gap, each of an entry that was applied. They
-// are the history of brokers and registrations, whose epochs never go back.
+// checkEvents verifies that the events are numbered without gaps up to Meta.LastEventSeq, that each belongs to an
+// applied entry, and that the epochs of brokers and registrations never decrease from one event to the next.
 func (c *checker) checkEvents() {
 	last := Event{Index: c.meta.EventsFrom}
 	seen := epochHistory{checker: c, brokers: map[int32]int64{}, registrations: map[TopicID]map[int32]epochs{}}
@@ -15,38 +15,41 @@ func (c *checker) checkEvents() {
 			c.problem("event %d at entry %d follows event %d at entry %d", e.Seq, e.Index, last.Seq, last.Index)
 		}
 		for i := range e.Changes {
-			seen.follow(&e.Changes[i], e.Index)
+			seen.observe(&e.Changes[i], e.Index)
 		}
 		last = e
 	})
 	if last.Seq != c.meta.LastEventSeq || last.Index > c.meta.AppliedIndex {
-		c.problem("the last event is %d at entry %d, should be %d and applied by entry %d", last.Seq, last.Index, c.meta.LastEventSeq, c.meta.AppliedIndex)
+		c.problem("the last event is %d at entry %d, should be %d and applied by entry %d",
+			last.Seq, last.Index, c.meta.LastEventSeq, c.meta.AppliedIndex)
 	}
-	seen.reachThePresent()
+	seen.compareWithCurrent()
 }
 
-// epochHistory is how far the epochs of each row had come by the events so far.
+// epochHistory tracks the latest epochs of each broker and registration while the events are replayed.
 type epochHistory struct {
 	checker       *checker
 	brokers       map[int32]int64
-	registrations map[TopicID]map[int32]epochs // by topic, which is forgotten as a whole, and partition
+	registrations map[TopicID]map[int32]epochs // by topic and then partition, so that a deleted topic is dropped at once
 }
 
-// epochs are those of one registration.
+// epochs are the leader epoch and the partition epoch of a registration.
 type epochs struct{ leader, partition int32 }
 
 func epochsOf(r *Registration) epochs { return epochs{r.LeaderEpoch, r.PartitionEpoch} }
 
-func (e epochs) below(other epochs) bool {
+// isBelow reports whether either epoch is lower than its counterpart in other.
+func (e epochs) isBelow(other epochs) bool {
 	return e.leader < other.leader || e.partition < other.partition
 }
 
-// follow takes in what the entry at an index has changed.
-func (h *epochHistory) follow(change *RowChange, index uint64) {
+// observe records one change of the entry at index, and reports an epoch that decreased.
+func (h *epochHistory) observe(change *RowChange, index uint64) {
 	switch {
 	case change.Broker != nil:
 		if before := h.brokers[change.BrokerID]; change.Broker.Epoch < before {
-			h.checker.problem("broker %d: its epoch goes back from %d to %d at entry %d", change.BrokerID, before, change.Broker.Epoch, index)
+			h.checker.problem("broker %d: its epoch goes back from %d to %d at entry %d",
+				change.BrokerID, before, change.Broker.Epoch, index)
 		}
 		h.brokers[change.BrokerID] = change.Broker.Epoch
 	case change.Registration != nil:
@@ -57,8 +60,9 @@ func (h *epochHistory) follow(change *RowChange, index uint64) {
 		}
 		now := epochsOf(change.Registration)
 		before := partitions[change.Partition]
-		if now.below(before) {
-			h.checker.problem("registration %s-%d: its epochs go back from %v to %v at entry %d", change.Topic, change.Partition, before, now, index)
+		if now.isBelow(before) {
+			h.checker.problem("registration %s-%d: its epochs go back from %v to %v at entry %d",
+				change.Topic, change.Partition, before, now, index)
 		}
 		partitions[change.Partition] = now
 	case change.Kind == KindTopic && change.TopicRow == nil:
@@ -66,8 +70,8 @@ func (h *epochHistory) follow(change *RowChange, index uint64) {
 	}
 }
 
-// reachThePresent wants the registrations of now to have the epochs of their last events.
-func (h *epochHistory) reachThePresent() {
+// compareWithCurrent verifies that each stored registration has the epochs of its last event.
+func (h *epochHistory) compareWithCurrent() {
 	for _, topic := range slices.SortedFunc(maps.Keys(h.registrations), TopicID.Compare) {
 		partitions := h.registrations[topic]
 		for _, partition := range slices.Sorted(maps.Keys(partitions)) {

@@ -2,13 +2,14 @@ package store
 
 import "slices"
 
-// inlineCheck is what the state holds of one inline file.
+// inlineCheck is what the tables inline_files and inline_bytes hold for one file.
 type inlineCheck struct {
 	logs  []LogKey
 	bytes int64
 }
 
-// checkInline reads what batches and files are then compared with.
+// checkInline collects the logs and the stored size of each inline file, for the checks of batches and files. It
+// verifies that the chunks of a file are contiguous.
 func (c *checker) checkInline() {
 	c.inline = map[uint64]*inlineCheck{}
 	c.scan(bucketInlineFiles, fileKeySize, func(key, payload []byte) error {
@@ -31,7 +32,8 @@ func (c *checker) checkInline() {
 	})
 }
 
-// checkInlineBatch finds a batch that could not be read, or would never be gathered.
+// checkInlineBatch verifies a batch that is in an inline file. The batch must lie within the file's bytes, or it could
+// not be read. It must be unmerged and in one of the file's logs, or it would never be flushed to an object.
 func (c *checker) checkInlineBatch(l *logCheck, b *Batch, bad func(string)) {
 	switch f := c.inline[b.FileID]; {
 	case f == nil:
@@ -42,6 +44,7 @@ func (c *checker) checkInlineBatch(l *logCheck, b *Batch, bad func(string)) {
 	}
 }
 
+// checkInlineFile counts an inline file, and verifies that all of its bytes are stored.
 func (c *checker) checkInlineFile(f *File) {
 	c.totals.FilesInline++
 	c.totals.InlineBytes += f.Size

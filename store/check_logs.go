@@ -5,30 +5,32 @@ import (
 	"slices"
 )
 
-// logCheck recounts one list of a log's batches from its blocks.
+// logCheck accumulates what the blocks of one list of batches contain, for comparison with the log's row.
 type logCheck struct {
 	key LogKey
 	Log
-	row    uint64 // number of the next batch
-	first  Batch  // the oldest one
-	next   int64  // base offset of the next one, once there was one
+	row    uint64 // row number of the next batch
+	first  Batch  // the oldest batch
+	next   int64  // the base offset that the next batch must have
 	bytes  int64
-	lastID uint64                 // batch id of the one before
-	groups [groupLevels]timeGroup // over the retained batches of the group that row falls in
-	merged []*logCheck            // of the log itself: the lists of its merged batches, the latest first
-	clean  bool                   // it is a list of compaction
+	lastID uint64                 // id of the previous batch
+	groups [groupLevels]timeGroup // recomputed from the retained batches of the groups that contain row
+	merged []*logCheck            // only for level 0: the log's other lists, newest offsets first
+	clean  bool                   // the list belongs to compaction
 
 	countedTransactions logTransactions
 }
 
+// checkLogs verifies each log's row and its relation to its topic, and prepares a logCheck for each list of batches.
 func (c *checker) checkLogs() {
-	c.lists, c.logByKey = map[uint64]*logCheck{}, map[LogKey]*logCheck{}
+	c.lists = map[uint64]*logCheck{}
+	c.logByKey = map[LogKey]*logCheck{}
 	scanDecoded(c, bucketLogs, logKeySize, decodeLog, func(key []byte, l Log) {
 		k := decodeLogKey(key)
-		c.logByKey[k] = c.checkList(k, l)
+		c.logByKey[k] = c.startListCheck(k, l)
 		for n := 1; n <= topLevel && l.merged != nil; n++ {
 			if list := l.level(n); list.ID != 0 {
-				check := c.checkList(k, list)
+				check := c.startListCheck(k, list)
 				check.clean = n > MergeLevels
 				c.logByKey[k].merged = append(c.logByKey[k].merged, check)
 			}
@@ -37,7 +39,8 @@ func (c *checker) checkLogs() {
 			c.problem("log %s-%d: log_start_offset %d, high_watermark %d", k.Topic, k.Partition, l.LogStartOffset, l.HighWatermark)
 		}
 		if l.RemoteCleaned > c.meta.Doubt.Index+1 {
-			c.problem("log %s-%d: remote storage was confirmed after index %d, the state was restored at %d", k.Topic, k.Partition, l.RemoteCleaned-1, c.meta.Doubt.Index)
+			c.problem("log %s-%d: remote storage was confirmed after index %d, the state was restored at %d",
+				k.Topic, k.Partition, l.RemoteCleaned-1, c.meta.Doubt.Index)
 		}
 		c.checkLogOfTopic(k, &l)
 		c.checkLeaderEpochs(k, &l)
@@ -49,8 +52,8 @@ func (c *checker) checkLogs() {
 	}
 }
 
-// checkList begins the recount of one list of batches.
-func (c *checker) checkList(k LogKey, l Log) *logCheck {
+// startListCheck verifies the id and row numbers of one list of batches, and registers a logCheck for it.
+func (c *checker) startListCheck(k LogKey, l Log) *logCheck {
 	if other := c.lists[l.ID]; other != nil || l.ID == 0 || l.ID > c.meta.LastLogID {
 		c.problem("log %s-%d: id %d is used twice or was never assigned", k.Topic, k.Partition, l.ID)
 	}
@@ -61,6 +64,8 @@ func (c *checker) checkList(k LogKey, l Log) *logCheck {
 	return c.lists[l.ID]
 }
 
+// checkLogOfTopic counts a log, and verifies that its topic exists and agrees on being deleted. A deleted log must be
+// in the purge queue, unless its topic is in the trash.
 func (c *checker) checkLogOfTopic(k LogKey, l *Log) {
 	if l.Deleted {
 		c.totals.DeletedLogs++
@@ -69,7 +74,7 @@ func (c *checker) checkLogOfTopic(k LogKey, l *Log) {
 	}
 	t := c.topics[k.Topic]
 	if l.Deleted && (t == nil || !t.InTrash()) {
-		c.expect(bucketDeletedLogs, appendDeletedLogKey(nil, l.DeletedAt, k), nil)
+		c.expectIndexRow(bucketDeletedLogs, appendDeletedLogKey(nil, l.DeletedAt, k), nil)
 	}
 	if t == nil {
 		c.problem("log %s-%d: the topic is missing", k.Topic, k.Partition)
@@ -82,6 +87,8 @@ func (c *checker) checkLogOfTopic(k LogKey, l *Log) {
 	}
 }
 
+// checkBatches decodes every block, verifies the block boundaries and each batch, and then compares the sums with the
+// logs' rows.
 func (c *checker) checkBatches() {
 	c.refs = map[uint64]int64{}
 	c.scan(bucketBatches, batchKeySize, func(key, payload []byte) error {
@@ -91,7 +98,7 @@ func (c *checker) checkBatches() {
 			return corrupt(bucketBatches, key, "the log is missing")
 		}
 		r := newBlockReader(key, payload)
-		first := l.row == l.FirstRow // block of the log, whose front may be cut
+		first := l.row == l.FirstRow // the list's first block, which may have lost batches at its front
 		if !first && l.row%blockRows != 0 {
 			return corrupt(bucketBatches, key, "the previous block is not full")
 		}
@@ -111,13 +118,15 @@ func (c *checker) checkBatches() {
 		return r.err()
 	})
 	for _, id := range sortedKeys(c.lists) {
-		c.checkEnd(c.lists[id])
+		c.checkListEnd(c.lists[id])
 	}
 	for _, k := range slices.SortedFunc(maps.Keys(c.logByKey), LogKey.Compare) {
 		c.checkLists(c.logByKey[k])
 	}
 }
 
+// checkBatch verifies that a batch continues its list in offset and id, and adds it to the digest, the totals and its
+// file's reference count.
 func (c *checker) checkBatch(l *logCheck, b *Batch) {
 	bad := func(what string) {
 		c.problem("log %s-%d, batch at %d: %s", l.key.Topic, l.key.Partition, b.BaseOffset, what)
@@ -143,8 +152,8 @@ func (c *checker) checkBatch(l *logCheck, b *Batch) {
 	l.row++
 }
 
-// checkTime adds the batch to its group of a level and, when it is the last of
-// the group, compares the group with its row.
+// checkTime adds a batch to its timestamp group of one level. If the batch completes the group, it compares the group
+// with its row in batch_times.
 func (c *checker) checkTime(l *logCheck, level int, size uint64, b *Batch) {
 	g := &l.groups[level]
 	if l.row%size == 0 || l.row == l.FirstRow {
@@ -155,7 +164,7 @@ func (c *checker) checkTime(l *logCheck, level int, size uint64, b *Batch) {
 		return
 	}
 	key := appendBatchTimeKey(nil, l.ID, level, l.row/size)
-	payload, ok := c.indexRow(bucketBatchTimes, key)
+	payload, ok := c.requireIndexRow(bucketBatchTimes, key)
 	if !ok {
 		return
 	}
@@ -167,30 +176,34 @@ func (c *checker) checkTime(l *logCheck, level int, size uint64, b *Batch) {
 	c.compareGroup(l, level, l.row/size, stored)
 }
 
-// compareGroup compares a stored group with the recounted one. A group that lost
-// batches may have kept a larger maximum and an earlier base, and one whose first batch was cut the latter.
+// compareGroup compares a stored timestamp group with the recomputed one. Removing batches does not update a group, so
+// one that lost batches may have a larger maximum and an earlier base offset. One whose first batch was only truncated
+// by compaction may have an earlier base offset.
 func (c *checker) compareGroup(l *logCheck, level int, group uint64, stored timeGroup) {
 	counted := l.groups[level]
 	whole := l.FirstRow <= group*groupSizes[level]
 	if l.FirstRow == group*groupSizes[level] {
 		stored.base = max(stored.base, counted.base)
 	}
-	if (whole && stored == counted) || (!whole && stored.max >= counted.max && stored.base <= counted.base) {
+	isExact := whole && stored == counted
+	isValidBound := !whole && stored.max >= counted.max && stored.base <= counted.base
+	if isExact || isValidBound {
 		return
 	}
 	c.problem("log %s-%d, group %d of level %d: stored %+v, counted %+v", l.key.Topic, l.key.Partition, group, level, stored, counted)
 }
 
-// checkEnd compares what the blocks of a list added up to with its part of the log's row.
-func (c *checker) checkEnd(l *logCheck) {
+// checkListEnd compares the end of a list's last block with the next row number, end offset and open timestamp groups
+// in the log's row.
+func (c *checker) checkListEnd(l *logCheck) {
 	if l.row != l.NextRow {
-		c.differs(l, "next row", l.NextRow, l.row)
+		c.reportMismatch(l, "next row", l.NextRow, l.row)
 	}
 	if l.row == l.FirstRow {
 		return
 	}
 	if l.next != l.HighWatermark {
-		c.differs(l, "high_watermark", l.HighWatermark, l.next)
+		c.reportMismatch(l, "high_watermark", l.HighWatermark, l.next)
 	}
 	for level, size := range groupSizes {
 		if l.row%size != 0 {
@@ -199,31 +212,34 @@ func (c *checker) checkEnd(l *logCheck) {
 	}
 }
 
-func (c *checker) differs(l *logCheck, what string, stored, counted any) {
+// reportMismatch reports a field of a log's row that differs from its recomputed value.
+func (c *checker) reportMismatch(l *logCheck, what string, stored, counted any) {
 	c.problem("log %s-%d: %s is %v, counted %v", l.key.Topic, l.key.Partition, what, stored, counted)
 }
 
-// checkLists compares what the lists of a log add up to with its row, and how they join.
+// checkLists verifies that the lists of a log join without gaps in their offsets, and that the log's size, start offset
+// and earliest timestamp agree with them.
 func (c *checker) checkLists(l *logCheck) {
 	bytes := int64(0)
 	follows := l.HighWatermark
 	var oldest *logCheck
 	cleanBytes := int64(0)
 	for _, list := range append([]*logCheck{l}, l.merged...) {
-		if bytes += list.bytes; list.clean {
+		bytes += list.bytes
+		if list.clean {
 			cleanBytes += list.bytes
 		}
 		if list.row == list.FirstRow {
 			continue
 		}
 		if list != l && list.next != follows {
-			c.differs(l, "offset behind merged batches", list.next, follows)
+			c.reportMismatch(l, "offset behind merged batches", list.next, follows)
 		}
 		follows = list.first.BaseOffset
 		oldest = list
 	}
 	if bytes != l.ByteSize {
-		c.differs(l, "byte_size", l.ByteSize, bytes)
+		c.reportMismatch(l, "byte_size", l.ByteSize, bytes)
 	}
 	c.checkCompaction(l, cleanBytes)
 	if oldest == nil {

@@ -5,6 +5,8 @@ import (
 	"slices"
 )
 
+// checkBrokers verifies that broker epochs are unique and were allocated, that a pending walk agrees with the broker's
+// fencing, and that no node is two brokers.
 func (c *checker) checkBrokers() {
 	epochs := map[int64]int32{}
 	nodes := map[string]int32{}
@@ -31,6 +33,8 @@ func (c *checker) checkBrokers() {
 	})
 }
 
+// checkRegistrations verifies each registration and its rows in the index replicas, and each topic's count of
+// registrations.
 func (c *checker) checkRegistrations() {
 	c.registrations = map[LogKey]Registration{}
 	scanDecoded(c, bucketRegistrations, logKeySize, decodeRegistration, func(key []byte, r Registration) {
@@ -43,10 +47,10 @@ func (c *checker) checkRegistrations() {
 		if t := c.topics[k.Topic]; t != nil {
 			c.totals.ByStage[r.Stage(t.Origin)]++
 		}
-		c.checkMembers(k, &r)
+		c.checkReplicaSets(k, &r)
 		c.checkSeal(k, &r)
 		for _, id := range r.Replicas {
-			c.expect(bucketReplicas, appendReplicaKey(nil, id, k), appendBool(nil, r.InISR(id)))
+			c.expectIndexRow(bucketReplicas, appendReplicaKey(nil, id, k), appendBool(nil, r.InISR(id)))
 		}
 	})
 	counted := map[TopicID]int64{}
@@ -61,7 +65,9 @@ func (c *checker) checkRegistrations() {
 	}
 }
 
-func (c *checker) checkMembers(k LogKey, r *Registration) {
+// checkReplicaSets verifies that a registration's topic is live, its replicas are distinct, its ISR is an ordered
+// subset of them, and its leader is in the ISR.
+func (c *checker) checkReplicaSets(k LogKey, r *Registration) {
 	bad := func(what string) { c.problem("registration %s-%d: %s", k.Topic, k.Partition, what) }
 	if t := c.topics[k.Topic]; t == nil || t.Deleted {
 		bad("the topic is missing")
@@ -71,7 +77,8 @@ func (c *checker) checkMembers(k LogKey, r *Registration) {
 	if len(replicas) == 0 || len(slices.Compact(replicas)) != len(r.Replicas) {
 		bad("the replica list is empty or has duplicates")
 	}
-	if members := slices.DeleteFunc(slices.Clone(r.Replicas), func(id int32) bool { return !r.InISR(id) }); !slices.Equal(members, r.ISR) {
+	inReplicaOrder := slices.DeleteFunc(slices.Clone(r.Replicas), func(id int32) bool { return !r.InISR(id) })
+	if !slices.Equal(inReplicaOrder, r.ISR) {
 		bad("the ISR is not an ordered subset of the replicas")
 	}
 	if r.Leader != NoLeader && !r.InISR(r.Leader) {
@@ -79,10 +86,13 @@ func (c *checker) checkMembers(k LogKey, r *Registration) {
 	}
 }
 
-// checkSeal compares a seal with the log that it made.
+// checkSeal verifies a registration's switch to diskless. A partition has a log exactly if it was created diskless or
+// is sealed, and the log of a sealed partition starts at the seal.
 func (c *checker) checkSeal(k LogKey, r *Registration) {
 	sealed := r.ClassicToDisklessStartOffset >= 0
-	if r.ClassicToDisklessStartOffset < SwitchPending || (r.ClassicPrefixInRemoteStorage && !sealed) || sealed != (r.DisklessLeaderEpoch >= 0) {
+	uploadedWithoutSeal := r.ClassicPrefixInRemoteStorage && !sealed
+	hasSealEpoch := r.DisklessLeaderEpoch >= 0
+	if r.ClassicToDisklessStartOffset < SwitchPending || uploadedWithoutSeal || sealed != hasSealEpoch {
 		c.problem("registration %s-%d: seal %d with flag %t and diskless leader epoch %d", k.Topic, k.Partition,
 			r.ClassicToDisklessStartOffset, r.ClassicPrefixInRemoteStorage, r.DisklessLeaderEpoch)
 	}
@@ -94,12 +104,15 @@ func (c *checker) checkSeal(k LogKey, r *Registration) {
 	case t.Origin == OriginDiskless && (sealed || r.ClassicToDisklessStartOffset == SwitchPending):
 		c.problem("registration %s-%d: a topic that was created diskless is switched", k.Topic, k.Partition)
 	case (l != nil) != (sealed || t.Origin == OriginDiskless):
-		c.problem("registration %s-%d: the seal is %d, and the log's existence %t", k.Topic, k.Partition, r.ClassicToDisklessStartOffset, l != nil)
+		c.problem("registration %s-%d: the seal is %d, and the log's existence %t",
+			k.Topic, k.Partition, r.ClassicToDisklessStartOffset, l != nil)
 	case sealed && l.DisklessStartOffset != r.ClassicToDisklessStartOffset:
-		c.problem("registration %s-%d: the seal is %d, the log's first diskless offset %d", k.Topic, k.Partition, r.ClassicToDisklessStartOffset, l.DisklessStartOffset)
+		c.problem("registration %s-%d: the seal is %d, the log's first diskless offset %d",
+			k.Topic, k.Partition, r.ClassicToDisklessStartOffset, l.DisklessStartOffset)
 	}
 }
 
+// checkSealProducers verifies that each row of seal_producers is not empty and belongs to a sealed partition.
 func (c *checker) checkSealProducers() {
 	c.scan(bucketSealProducers, logKeySize, func(key, payload []byte) error {
 		k := decodeLogKey(key)

@@ -5,16 +5,18 @@ import (
 	"slices"
 )
 
-// openCheck is an open transaction, and the rows counted for it.
+// openCheck is an open transaction with the numbers of rows that were found for it.
 type openCheck struct {
 	Transaction
 	id                          string
 	partitions, groups, offsets int64
 }
 
+// checkTransactions verifies that every partition, group and pending offset belongs to an open transaction, and that
+// the counts in the rows of transactions and logs match those rows.
 func (c *checker) checkTransactions() {
 	open := c.checkTransactionalIDs()
-	// of returns the transaction that a row belongs to, or a stand-in after it has reported the problem.
+	// of returns a producer's open transaction. If there is none, it reports that and returns a placeholder.
 	of := func(b bucket, producerID int64) *openCheck {
 		if open[producerID] == nil {
 			c.problem("bucket %s: producer %d has no open transaction", b, producerID)
@@ -40,7 +42,7 @@ func (c *checker) checkTransactions() {
 	scanDecoded(c, bucketPendingOffsets, pendingKeySize, decodeGroupOffset, func(key []byte, _ GroupOffset) {
 		k := decodePendingKey(key)
 		of(bucketPendingOffsets, k.ProducerID).offsets++
-		c.expect(bucketTransactionOffsets, appendTransactionOffsetKey(nil, k), nil)
+		c.expectIndexRow(bucketTransactionOffsets, appendTransactionOffsetKey(nil, k), nil)
 		if !c.groups[k.Group] {
 			c.problem("pending offset of group %d in %s-%d: there is no such group", k.Group, k.Log.Topic, k.Log.Partition)
 		}
@@ -54,12 +56,13 @@ func (c *checker) checkTransactions() {
 	c.checkAborts()
 	for _, k := range slices.SortedFunc(maps.Keys(c.logByKey), LogKey.Compare) {
 		if l := c.logByKey[k]; l.transactions != l.countedTransactions {
-			c.differs(l, "open transactions, first open offset and aborts", l.transactions, l.countedTransactions)
+			c.reportMismatch(l, "open transactions, first open offset and aborts", l.transactions, l.countedTransactions)
 		}
 	}
 }
 
-// checkTransactionalIDs returns the open transactions by producer id.
+// checkTransactionalIDs verifies that no two transactional ids share a producer id, and that open transactions are
+// indexed. It returns the open transactions by producer id.
 func (c *checker) checkTransactionalIDs() map[int64]*openCheck {
 	open := map[int64]*openCheck{}
 	producers := map[int64]bool{}
@@ -68,20 +71,23 @@ func (c *checker) checkTransactionalIDs() map[int64]*openCheck {
 		if producers[t.Producer.ID] || t.Producer.ID < 0 || t.Producer.Epoch < 0 {
 			c.problem("transaction %q: producer %d at epoch %d is invalid or used twice", key, t.Producer.ID, t.Producer.Epoch)
 		}
-		if producers[t.Producer.ID] = true; t.Open() {
+		producers[t.Producer.ID] = true
+		if t.Open() {
 			c.totals.OpenTransactions++
-			c.expect(bucketOpenTransactions, appendOpenTransactionKey(nil, t.StartedAt, string(key)), nil)
+			c.expectIndexRow(bucketOpenTransactions, appendOpenTransactionKey(nil, t.StartedAt, string(key)), nil)
 			open[t.Producer.ID] = &openCheck{Transaction: t, id: string(key)}
 		}
 	})
 	return open
 }
 
+// checkTransactionLog verifies that a transaction which has written to a log is in unstable_offsets, and counts it for
+// the log.
 func (c *checker) checkTransactionLog(producerID []byte, p TransactionLog) {
 	if p.FirstOffset == Absent {
 		return
 	}
-	c.expect(bucketUnstableOffsets, appendUnstableKey(nil, p.LogID, p.FirstOffset), producerID)
+	c.expectIndexRow(bucketUnstableOffsets, appendUnstableKey(nil, p.LogID, p.FirstOffset), producerID)
 	l := c.logByKey[p.Key]
 	if l == nil || l.ID != p.LogID { // purged
 		return
@@ -90,11 +96,13 @@ func (c *checker) checkTransactionLog(producerID []byte, p TransactionLog) {
 		c.problem("log %s-%d: a transaction begins at %d, beyond its end", p.Key.Topic, p.Key.Partition, p.FirstOffset)
 	}
 	t := &l.countedTransactions
-	if t.open++; t.open == 1 || p.FirstOffset < t.firstOpen {
+	t.open++
+	if t.open == 1 || p.FirstOffset < t.firstOpen {
 		t.firstOpen = p.FirstOffset
 	}
 }
 
+// checkAborts verifies that each aborted transaction's marker lies within an existing log, and counts it for that log.
 func (c *checker) checkAborts() {
 	scanDecoded(c, bucketAborts, abortKeySize, decodeAbort, func(key []byte, a Abort) {
 		c.totals.Aborts++

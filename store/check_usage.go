@@ -2,10 +2,11 @@ package store
 
 import "bytes"
 
-// checkUsage recounts each indexed file by its places. It reads as a node does, and so needs the other rows to be whole.
+// checkUsage verifies the rows of file_usage, their index and their totals. Recounting a file's bytes goes through the
+// normal read path, so that step is skipped if earlier checks found problems.
 func (c *checker) checkUsage() {
 	var tx ReadTx
-	whole := c.report.Problems == nil && tx.initKnown(c.tx) == nil
+	whole := c.report.Problems == nil && tx.initFromFile(c.tx) == nil
 	var stored, counted usageState
 	c.scan(bucketFileUsage, 0, func(key, payload []byte) (err error) {
 		if bytes.Equal(key, metaKey) {
@@ -18,8 +19,8 @@ func (c *checker) checkUsage() {
 		}
 		counted.add(&u, 1)
 		c.index[bucketFilePlaces] += u.chunks
-		if d := u.indexed(decodeID(key)); d.ID != 0 {
-			c.expect(bucketDeadFiles, d.key(), nil)
+		if d := u.deadFileEntry(decodeID(key)); d.ID != 0 {
+			c.expectIndexRow(bucketDeadFiles, d.key(), nil)
 		}
 		if !whole {
 			return nil
@@ -31,6 +32,7 @@ func (c *checker) checkUsage() {
 	}
 }
 
+// recountFile verifies that a file's Usage agrees with its state, and that its places lead to all of its batches.
 func (c *checker) recountFile(tx *ReadTx, id uint64, u *Usage) error {
 	f, ok, err := tx.File(id)
 	if err != nil {
@@ -41,8 +43,8 @@ func (c *checker) recountFile(tx *ReadTx, id uint64, u *Usage) error {
 	}
 	var batches, live int64
 	err = tx.BatchesInFile(id, func(_ LogKey, _ *Log, b *Batch) error {
-		batches = batches + 1
-		live = live + b.ByteSize
+		batches++
+		live += b.ByteSize
 		return nil
 	})
 	if err == nil && u.counted && (batches != f.BatchCount || live != u.Live || u.Size != f.Size) {

@@ -13,17 +13,18 @@ import (
 	"time"
 )
 
-// Damage can make bbolt panic in goroutines of its own, exhaust the stack or
-// loop, none of which a caller survives. What reads a file that may be damaged
-// is therefore a task that runs in a child process: the same executable, started
-// with childArg as its first argument.
+// childArg is the first argument of a child process.
+//
+// A corrupt file can make bbolt panic in its own goroutines, overflow the stack or loop for ever, and a caller cannot
+// recover from any of these. A file that may be corrupt is therefore read by a task in a child process, which is the
+// same executable started with this argument.
 const childArg = "cpnode-child-task"
 
 var (
-	// ErrNoChild: this executable does not call ChildMain, so started again it
-	// would not be a child but a second instance of itself.
+	// ErrNoChild means that this executable does not call ChildMain, so starting it again would run a second instance
+	// of the program instead of the task.
 	ErrNoChild = errors.New("no child process: main does not call store.ChildMain, and no other command is set")
-	// ErrChildDied: the child crashed, was killed or took too long.
+	// ErrChildDied means that the child process crashed, was killed or timed out.
 	ErrChildDied = errors.New("child process died")
 )
 
@@ -45,24 +46,24 @@ func RegisterChildTask(name string, task ChildTask) {
 	childTasks[name] = task
 }
 
-// childAnswer is what a child prints.
-type childAnswer struct {
+// childResponse is the JSON that a child process writes to its standard output.
+type childResponse struct {
 	Result json.RawMessage `json:"result,omitempty"`
 	Error  string          `json:"error,omitempty"`
 }
 
-// maxChildStack bounds what an endless recursion takes before it ends the child.
+// maxChildStack bounds the memory that an endless recursion uses before it crashes the child.
 const maxChildStack = 64 << 20
 
-// ChildMain does the work of a child process and exits, when this process was
-// started as one; otherwise it returns at once. main calls it first of all.
+// ChildMain runs the requested task and exits if this process was started as a child. Otherwise it returns immediately.
+// A program's main function must call it before anything else.
 func ChildMain() {
 	if len(os.Args) < 3 || os.Args[1] != childArg {
 		childCalled.Store(true)
 		return
 	}
 	debug.SetMaxStack(maxChildStack)
-	var answer childAnswer
+	var answer childResponse
 	task, ok := childTasks[os.Args[2]]
 	if !ok {
 		task = func([]string) (any, error) { return nil, fmt.Errorf("unknown child task %q", os.Args[2]) }
@@ -86,9 +87,9 @@ type Child struct {
 	Command string
 }
 
-// Run runs a registered task and returns its result as JSON. An error of the
-// task itself is returned as text; ErrChildDied says that the child did not
-// finish, in time or at all, and what it said.
+// Run runs a registered task in a child process for at most limit, and returns its result as JSON. An error of the task
+// keeps only its text. If the child crashed or timed out, the error wraps ErrChildDied; after a crash it includes the
+// start of the child's standard error.
 func (c Child) Run(ctx context.Context, limit time.Duration, task string, args ...string) (json.RawMessage, error) {
 	command := c.Command
 	if command == "" {
@@ -119,7 +120,7 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w: %s", ErrChildDied, err, stderr.b)
 	}
-	var answer childAnswer
+	var answer childResponse
 	if err := json.Unmarshal(stdout.Bytes(), &answer); err != nil {
 		return nil, fmt.Errorf("%w: its response does not decode: %w", ErrChildDied, err)
 	}
@@ -129,8 +130,7 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 	return answer.Result, nil
 }
 
-// headBuffer keeps the beginning of what is written to it: a crash names its
-// reason first.
+// headBuffer is an io.Writer that keeps only the first maxHead bytes, since a crash prints its reason first.
 type headBuffer struct{ b []byte }
 
 const maxHead = 1 << 10
@@ -140,28 +140,29 @@ func (h *headBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// Time that a check may take: to start, and to read the file from a slow disk.
+// A task's time limit is checkTimeBase plus the time to read the file from a slow disk.
 const (
-	checkTimeBase     = 30 * time.Second
-	checkBytesPerTime = 2 << 20 // a second
+	checkTimeBase       = 30 * time.Second
+	checkBytesPerSecond = 2 << 20
 )
 
-// Check is Check in a child process. A child that dies is a file that is
-// damaged: the report says so.
+// Check runs the function Check in a child process. If the child dies, the file counts as corrupt, and the report says
+// why.
 func (c Child) Check(ctx context.Context, path string) (r Report, err error) {
-	if err = c.examine(ctx, &r, "check", path); errors.Is(err, ErrChildDied) {
+	if err = c.runOnFile(ctx, &r, "check", path); errors.Is(err, ErrChildDied) {
 		return Report{Problems: []string{err.Error()}}, nil
 	}
 	return r, err
 }
 
-// examine runs a task that reads the whole file at path, and decodes its result.
-func (c Child) examine(ctx context.Context, into any, task, path string, more ...string) error {
+// runOnFile runs a task that reads the whole file at path, with a time limit based on its size, and decodes the task's
+// result.
+func (c Child) runOnFile(ctx context.Context, into any, task, path string, more ...string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
-	limit := checkTimeBase + time.Duration(info.Size()/checkBytesPerTime)*time.Second
+	limit := checkTimeBase + time.Duration(info.Size()/checkBytesPerSecond)*time.Second
 	result, err := c.Run(ctx, limit, task, append([]string{path}, more...)...)
 	if err != nil {
 		return err
@@ -169,7 +170,7 @@ func (c Child) examine(ctx context.Context, into any, task, path string, more ..
 	return json.Unmarshal(result, into)
 }
 
-// CheckInChild is Check in a child process of this executable.
+// CheckInChild runs Check in a child process of this executable.
 func CheckInChild(ctx context.Context, path string) (Report, error) { return Child{}.Check(ctx, path) }
 
 func checkTask(args []string) (any, error) {

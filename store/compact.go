@@ -8,10 +8,9 @@ import (
 	"os"
 )
 
-// Compact writes the state file at path, which no process may have open, anew
-// without its free pages, checks that the new file holds the same state and every
-// invariant, and puts it in place of the old one. It returns the sizes before and
-// after. A crash leaves the old file or the new one.
+// Compact rewrites the state file at path without its free pages, and returns the file's size before and after. No
+// process may have the file open. The new file replaces the old one only after it has passed Check with the same
+// digest. A crash leaves either the old file or the new one.
 func Compact(path string, options Options) (before, after int64, err error) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return 0, 0, err
@@ -32,9 +31,14 @@ func Compact(path string, options Options) (before, after int64, err error) {
 	return was.FileBytes, is.FileBytes, err
 }
 
+// compact has the engine rewrite the file, and accepts the copy only if it passes Check and has the same digest.
 func (s *Store) compact(child Child) error {
 	var want Digest
-	if err := s.View(func(tx *ReadTx) error { want = tx.Meta().Digest; return nil }); err != nil {
+	err := s.View(func(tx *ReadTx) error {
+		want = tx.Meta().Digest
+		return nil
+	})
+	if err != nil {
 		return err
 	}
 	return s.engine.Compact(func(path string) error {

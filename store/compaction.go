@@ -6,8 +6,9 @@ import (
 	"math"
 )
 
-// Compaction adds two lists before the merged ones, so that still no list changes in the middle. A pass cuts batches from
-// the front of the others and appends what is left of them to its own. When it ends, its list is the clean one.
+// Log compaction adds two lists in front of the merged ones (see MergeLevels), so that it too never changes a list in
+// the middle. A pass cuts batches from the front of the other lists, and appends the records that it keeps to its own
+// list. When the pass ends, its list becomes the clean list. In offset order:
 //
 //	| of the running pass | clean | merged 3 times | twice | once | as committed |
 //	                              |<----------------- dirty ------------------->|
@@ -17,36 +18,38 @@ const (
 	topLevel   = levelPass
 )
 
-// AllRead is Compaction.Unread where a pass could read everything.
+// AllRead is the value of Compaction.Unread if a pass could read every batch.
 const AllRead = math.MaxInt64
 
 // MaxHorizons bounds Compaction.Horizons.
 const MaxHorizons = 16
 
-// Compaction is what a log's row says of its compaction.
+// Compaction is the compaction state in a log's row.
 type Compaction struct {
-	CleanBytes  int64 `json:"clean_bytes"`  // of the batches that a pass has taken
+	CleanBytes  int64 `json:"clean_bytes"`  // size of the batches in the clean list and the pass's list
 	CompactedAt int64 `json:"compacted_at"` // when the last pass ended; 0 before the first
-	// DirtySince is when the oldest dirty batch was committed, once merging has given it a later time; else 0.
+	// DirtySince is when the oldest dirty batch was committed, if merging has since given that batch a later time; else
+	// 0.
 	DirtySince int64 `json:"dirty_since"`
-	// AbortsFrom is the lowest offset at which an abort marker still counts. No aborted record is left below it.
+	// AbortsFrom is the lowest offset at which an abort marker still matters. No aborted record remains below it.
 	AbortsFrom int64 `json:"aborts_from"`
-	// Unread is the lowest offset that the last pass could not read. The next one takes the keys from there on again.
+	// Unread is the lowest offset that the last pass could not read. The next pass collects keys from there on again.
 	Unread int64 `json:"unread"`
 	// Horizons increase in offset and do not decrease in time. They are never changed in place.
 	Horizons []Horizon      `json:"horizons"`
 	Pass     CompactionPass `json:"pass"`
 }
 
-// Horizon says that what the tombstones below an offset delete was removed by a time.
+// Horizon records that all records deleted by tombstones below the offset Below had been removed at the time At.
 type Horizon struct {
 	Below int64 `json:"below"`
 	At    int64 `json:"at"`
 }
 
-// CompactionPass is the pass that is running or, of the last one, only its number.
+// CompactionPass is the state of the running pass. Between passes only Number is kept.
 type CompactionPass struct {
-	// Number changes whenever a worker begins the pass or takes it over.
+	// Number changes whenever a worker begins the pass or takes it over. RenewedAt is when the worker last renewed its
+	// lease, DueSince is since when the pass was due, and End is the offset at which it ends.
 	Number    int64 `json:"number"`
 	Running   bool  `json:"running"`
 	RenewedAt int64 `json:"renewed_at"`
@@ -54,12 +57,12 @@ type CompactionPass struct {
 	End       int64 `json:"end"`
 	// ExpiredBelow is the offset below which the pass removes tombstones.
 	ExpiredBelow int64 `json:"expired_below"`
-	// TombstonesEnd is the offset after the last tombstone that it has kept so far; 0 without.
+	// TombstonesEnd is the offset after the last tombstone that the pass has kept so far, or 0 if it has kept none.
 	TombstonesEnd int64 `json:"tombstones_end"`
 	Unread        int64 `json:"unread"`
 }
 
-// Compaction returns a copy; see SetCompaction.
+// Compaction returns a copy of the log's compaction state.
 func (l *Log) Compaction() Compaction {
 	if l.compaction == nil {
 		return Compaction{Unread: AllRead}
@@ -67,13 +70,15 @@ func (l *Log) Compaction() Compaction {
 	return *l.compaction
 }
 
-// SetCompaction changes l, which the caller puts. CleanBytes must be as Compaction returned it.
+// SetCompaction replaces the log's compaction state; the caller must write l with PutLog. c.CleanBytes must be
+// unchanged from what Compaction returned, because this package maintains it.
 func (l *Log) SetCompaction(c Compaction) { l.compaction = &c }
 
-// DirtyBytes is the size of the batches that no pass has taken.
+// DirtyBytes returns the size of the batches that no pass has compacted.
 func (l *Log) DirtyBytes() int64 { return l.ByteSize - l.Compaction().CleanBytes }
 
-// CleanEnd is the offset behind the batches of the last pass that the running one has not taken; 0 without any.
+// CleanEnd returns the offset after the clean list, which holds the batches of the last pass that the running pass has
+// not rewritten yet. It returns 0 if that list is empty.
 func (l *Log) CleanEnd() int64 {
 	if l.BatchesOfLevel(levelClean) == 0 {
 		return 0
@@ -81,36 +86,39 @@ func (l *Log) CleanEnd() int64 {
 	return l.merged[levelClean-1].end
 }
 
+// addCleanBytes adds n, which may be negative, to Compaction.CleanBytes.
 func (l *Log) addCleanBytes(n int64) {
 	c := l.Compaction()
 	c.CleanBytes += n
 	l.SetCompaction(c)
 }
 
-// DirtyBatches is a cursor before the oldest batch that no pass has taken.
+// DirtyBatches returns a cursor before the oldest batch that no pass has compacted.
 func (tx *ReadTx) DirtyBatches(l *Log) BatchCursor { return tx.batchesUpTo(l, 0, MergeLevels) }
 
-// BatchesAhead is a cursor before the oldest batch that the running pass has not taken.
+// BatchesAhead returns a cursor before the oldest batch that the running pass has not rewritten yet.
 func (tx *ReadTx) BatchesAhead(l *Log) BatchCursor { return tx.batchesUpTo(l, 0, levelClean) }
 
-// LastCompacted is the newest batch that the running pass has written.
+// LastCompacted returns the newest batch that the running pass has written, and whether there is one.
 func (tx *ReadTx) LastCompacted(l *Log) (Batch, bool, error) { return tx.LastMerged(l, levelPass) }
 
-// Rewrite replaces the front of BatchesAhead.
+// Rewrite is one step of a compaction pass: it replaces the first batches of BatchesAhead with one batch.
 type Rewrite struct {
-	Whole int64 // batches that go
-	// Part is the bytes that go of the next batch, up to the offset behind Into. The rest of it stays in its list.
+	Whole int64 // how many batches are removed entirely
+	// Part is how many bytes are removed from the front of the following batch, up to the offset after Into. The rest
+	// of that batch stays in its list.
 	Part int64
-	// Into gets an id. Where it begins with LastCompacted, it replaces that one too.
+	// Into is the new batch; RewriteBatches assigns its id. If it starts where LastCompacted starts, it replaces that
+	// batch too.
 	Into Batch
-	// Stays says that Into is the one batch that goes, so that its file is not released.
+	// Stays means that Into has the same bytes as the one batch that it replaces, so that batch's file is not released.
 	Stays bool
 }
 
-// RewriteBatches carries out a Rewrite that the caller has checked. Files are released as by TrimBatches. It updates l,
-// which the caller puts.
+// RewriteBatches applies a Rewrite that the caller has validated. The removed batches release their files as in
+// TrimBatches. It modifies l, which the caller must write with PutLog.
 func (tx *WriteTx) RewriteBatches(l *Log, r Rewrite, nowMs int64) error {
-	if err := tx.takeAhead(l, r, nowMs); err != nil {
+	if err := tx.removeRewritten(l, r, nowMs); err != nil {
 		return err
 	}
 	to := l.level(levelPass)
@@ -119,17 +127,18 @@ func (tx *WriteTx) RewriteBatches(l *Log, r Rewrite, nowMs int64) error {
 		tx.meta.LastLogID++
 		to.ID = tx.meta.LastLogID
 	case to.Batches() == 0:
-		to = Log{ID: to.ID} // its timestamp groups are of other offsets
+		to = Log{ID: to.ID} // reset the empty list, whose timestamp groups describe earlier offsets
 	case r.Into.BaseOffset < to.HighWatermark:
 		last, _, err := tx.LastCompacted(l)
 		if err == nil {
-			err = tx.takeBackLast(&to)
+			err = tx.removeLastBatch(&to)
 		}
 		if err != nil {
 			return err
 		}
 		to.ByteSize = -last.ByteSize
 	}
+	// to is a temporary view that started with a ByteSize of 0, so after the append its ByteSize is the net change.
 	to.HighWatermark = r.Into.BaseOffset
 	if err := tx.AppendBatch(&to, r.Into, r.Into.LastOffset-r.Into.BaseOffset+1); err != nil {
 		return err
@@ -143,8 +152,9 @@ func (tx *WriteTx) RewriteBatches(l *Log, r Rewrite, nowMs int64) error {
 	return nil
 }
 
-// takeAhead removes what a Rewrite replaces.
-func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
+// removeRewritten removes the batches and bytes that a Rewrite replaces, from the clean list and then from the dirty
+// ones.
+func (tx *WriteTx) removeRewritten(l *Log, r Rewrite, nowMs int64) error {
 	release := func(b *Batch) (err error) {
 		if !r.Stays {
 			_, err = tx.releaseFile(b, nowMs)
@@ -152,34 +162,38 @@ func (tx *WriteTx) takeAhead(l *Log, r Rewrite, nowMs int64) error {
 		return err
 	}
 	for n := levelClean; n >= 0 && (r.Whole > 0 || r.Part > 0); n-- {
-		only := l.level(n)
+		list := l.level(n)
 		t := Trim{}
-		if only.Batches() == 0 {
+		if list.Batches() == 0 {
 			continue
 		}
-		if _, err := tx.trimLevel(&only, r.Whole, func(*Batch) bool { return true }, &t, release); err != nil {
+		if _, err := tx.trimLevel(&list, r.Whole, func(*Batch) bool { return true }, &t, release); err != nil {
 			return err
 		}
-		if r.Whole -= t.Batches; r.Part > 0 && only.Batches() > 0 {
-			if err := tx.cutFirst(&only, r.Into.LastOffset+1, r.Part, nowMs); err != nil {
+		r.Whole -= t.Batches
+		if r.Part > 0 && list.Batches() > 0 {
+			if err := tx.truncateFirstBatch(&list, r.Into.LastOffset+1, r.Part, nowMs); err != nil {
 				return err
 			}
-			t.Bytes = t.Bytes + r.Part
+			t.Bytes += r.Part
 			r.Part = 0
 		}
-		l.setLevel(n, &only)
-		if l.ByteSize -= t.Bytes; n == levelClean {
+		l.setLevel(n, &list)
+		l.ByteSize -= t.Bytes
+		if n == levelClean {
 			l.addCleanBytes(-t.Bytes)
 		}
 	}
 	return nil
 }
 
-// cutFirst has the first batch of a list begin at a later offset, so many bytes further on.
-func (tx *WriteTx) cutFirst(l *Log, offset, size, nowMs int64) error {
+// truncateFirstBatch removes size bytes from the front of a list's first batch, which then starts at offset. The batch
+// keeps its file, in which those bytes become dead.
+func (tx *WriteTx) truncateFirstBatch(l *Log, offset, size, nowMs int64) error {
 	tx.closeTail(l.ID)
 	c := tx.newCursor(bucketBatches)
-	if c.Seek(appendID(tx.key[:0], l.ID)); !c.inList(l.ID) {
+	c.Seek(appendID(tx.key[:0], l.ID))
+	if !c.inList(l.ID) {
 		return corrupt(bucketBatches, appendID(nil, l.ID), "first block of the log is missing")
 	}
 	payload, err := c.Payload()
@@ -194,17 +208,18 @@ func (tx *WriteTx) cutFirst(l *Log, offset, size, nowMs int64) error {
 	fileID := r.batch.FileID
 	tx.meta.Digest.sub(batchHash(l.ID, b))
 	b.BaseOffset = offset
-	b.ByteOffset = b.ByteOffset + size
-	b.ByteSize = b.ByteSize - size
+	b.ByteOffset += size
+	b.ByteSize -= size
 	tx.meta.Digest.add(batchHash(l.ID, b))
-	tx.putRaw(bucketBatches, r.key, tx.remainder(&r, len(payload)))
+	tx.putRaw(bucketBatches, r.key, tx.encodeRemainder(&r, len(payload)))
 	if err := r.err(); err != nil {
 		return err
 	}
-	return tx.noteDead(fileID, size, false, nowMs)
+	return tx.recordDeadBytes(fileID, size, false, nowMs)
 }
 
-// EndPass makes what the running pass has written the clean list. It must have taken all of the old one: CleanEnd is 0.
+// EndPass makes the running pass's list the clean list, by swapping the two. The pass must have rewritten all of the
+// old clean list, so that CleanEnd is 0.
 func (l *Log) EndPass() {
 	clean := l.level(levelClean)
 	written := l.level(levelPass)
@@ -212,7 +227,8 @@ func (l *Log) EndPass() {
 	l.setLevel(levelPass, &clean)
 }
 
-// appendCompaction writes nil as a negative size, for a row that has later fields.
+// appendCompaction encodes a log's compaction state. nil is written as a size of -1, which holds its place in a row
+// that has later fields.
 func appendCompaction(b []byte, c *Compaction) []byte {
 	if c == nil {
 		return appendInts(b, Absent)
@@ -223,12 +239,16 @@ func appendCompaction(b []byte, c *Compaction) []byte {
 		b = appendInts(b, h.Below, h.At)
 	}
 	p := &c.Pass
-	if b = appendBool(binary.AppendVarint(b, p.Number), p.Running); p.Running {
+	b = binary.AppendVarint(b, p.Number)
+	b = appendBool(b, p.Running)
+	if p.Running {
 		b = appendInts(b, p.RenewedAt, p.DueSince, p.End, p.ExpiredBelow, p.TombstonesEnd, AllRead-p.Unread)
 	}
 	return b
 }
 
+// readCompaction reverses appendCompaction. Unread is stored as its distance from AllRead, so that the usual value
+// takes one byte.
 func readCompaction(r *rowReader) *Compaction {
 	cleanBytes := r.int()
 	if cleanBytes == Absent {
@@ -252,11 +272,11 @@ func readCompaction(r *rowReader) *Compaction {
 	return c
 }
 
-// checkCompaction takes the bytes that were counted in the lists of compaction.
+// checkCompaction verifies a log's compaction state. cleanBytes is the recomputed size of its two compaction lists.
 func (c *checker) checkCompaction(l *logCheck, cleanBytes int64) {
 	state := l.Compaction()
 	if state.CleanBytes != cleanBytes {
-		c.differs(l, "clean_bytes", state.CleanBytes, cleanBytes)
+		c.reportMismatch(l, "clean_bytes", state.CleanBytes, cleanBytes)
 	}
 	if !state.Pass.Running && l.BatchesOfLevel(levelPass) > 0 {
 		c.problem("log %s-%d: has batches of a compaction pass, and none is running", l.key.Topic, l.key.Partition)

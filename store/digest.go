@@ -10,18 +10,20 @@ import (
 	"github.com/zeebo/xxh3"
 )
 
-// Digest is a 128-bit sum over the hashes of all logical rows. Addition makes it
-// independent of order, and subtraction keeps it current at the cost of the rows
-// that change. It detects replicas that differ by accident, not by intent: the
-// hash is fast, not cryptographic.
+// Digest is a checksum of the whole state, with which replicas are compared: the 128-bit sum of the hashes of all
+// logical rows.
+//
+// Invariant: every write of a logical row subtracts the hash of the old row and adds that of the new one. A sum does
+// not depend on the order of writes, and keeping it current costs only the rows that change. The hash is fast but not
+// cryptographic, so the digest detects accidents, not attacks.
 type Digest struct{ hi, lo uint64 }
 
 func (d Digest) String() string { return fmt.Sprintf("%016x%016x", d.hi, d.lo) }
 
-// MarshalText is String.
+// MarshalText returns the same 32 hex digits as String.
 func (d Digest) MarshalText() ([]byte, error) { return []byte(d.String()), nil }
 
-// UnmarshalText parses what String has made.
+// UnmarshalText parses the output of String.
 func (d *Digest) UnmarshalText(text []byte) error {
 	var b [16]byte
 	if n, err := hex.Decode(b[:], text); err != nil || n != len(b) {
@@ -50,8 +52,8 @@ func (d *Digest) sub(h Digest) {
 	d.hi, _ = bits.Sub64(d.hi, h.hi, borrow)
 }
 
-// rowHash hashes a logical row. The bucket is the hash's key, so that equal rows
-// of two buckets differ; the length of the key keeps key and payload apart.
+// rowHash returns the hash of a logical row. The bucket is the seed, so that equal rows of two buckets hash
+// differently. The key's length is included, so that the boundary between key and payload is unambiguous.
 func rowHash(b bucket, key, payload []byte) Digest {
 	var room [256]byte
 	buf := binary.AppendUvarint(room[:0], uint64(len(key)))
@@ -65,7 +67,8 @@ func rowHash(b bucket, key, payload []byte) Digest {
 
 var longRows = sync.Pool{New: func() any { return new([]byte) }}
 
-// longRowHash joins a row in a buffer that is used again: records would leave their own size in garbage.
+// longRowHash is rowHash for a row that does not fit on the stack. It uses a pooled buffer, because otherwise every
+// chunk of inline records would create its own size in garbage.
 func longRowHash(b bucket, head, payload []byte) Digest {
 	buf := longRows.Get().(*[]byte)
 	defer longRows.Put(buf)
@@ -84,7 +87,8 @@ func batchHash(logID uint64, b *Batch) Digest {
 	} {
 		binary.LittleEndian.PutUint64(buf[i*8:], v)
 	}
-	buf[72], buf[73] = byte(b.Magic), byte(b.TimestampType)
+	buf[72] = byte(b.Magic)
+	buf[73] = byte(b.TimestampType)
 	row := buf[:74]
 	if b.AppendedFrom != 0 {
 		row = binary.LittleEndian.AppendUint64(row, uint64(b.AppendedFrom))
@@ -93,9 +97,8 @@ func batchHash(logID uint64, b *Batch) Digest {
 	return Digest{hi: h.Hi, lo: h.Lo}
 }
 
-// DigestOf computes the digest of the state from all of its rows, where
-// Meta().Digest is kept as they change: the two are equal unless the file is
-// damaged. It reads the whole file.
+// DigestOf recomputes the digest from all logical rows. The result equals the incrementally maintained Meta().Digest
+// unless the file is corrupt.
 func DigestOf(tx *ReadTx) (Digest, error) {
 	if tx.write != nil {
 		tx.write.flush()
@@ -113,7 +116,8 @@ func DigestOf(tx *ReadTx) (Digest, error) {
 	return d, nil
 }
 
-// addRow adds a row of any bucket.
+// addRow adds a stored row to the digest: a block batch by batch, any other logical row as a whole, and an index row
+// not at all.
 func (d *Digest) addRow(b bucket, key, payload []byte) error {
 	switch {
 	case b == bucketBatches:
@@ -124,6 +128,7 @@ func (d *Digest) addRow(b bucket, key, payload []byte) error {
 	return nil
 }
 
+// addBlock adds the hash of each batch in a block to the digest.
 func (d *Digest) addBlock(key, payload []byte) error {
 	if len(key) != batchKeySize {
 		return corrupt(bucketBatches, key, "wrong length of key")

@@ -6,19 +6,18 @@ import (
 	"slices"
 )
 
-// Row is one row of a state, decoded for people and tools. Of a block of batches
-// each batch is a row. What encoding/json makes of it has sorted keys.
+// Row is one row of the state, decoded for people and tools. Each batch of a block is a Row of its own. Its JSON
+// encoding has sorted keys, so dumps can be compared.
 type Row struct {
 	Bucket string         `json:"bucket"`
 	Key    map[string]any `json:"key"`
 	Value  map[string]any `json:"value"`
 }
 
-// Dump reads a state file that no process has open for writing and changes
-// nothing: head gets its meta row, row every other row, bucket by bucket in the
-// order of keys, rows of indexes too. It stops at the first error, of theirs too,
-// which wraps ErrCorrupt or ErrSchema when it is the file's. Damage of the pages
-// can make bbolt panic: check the file in a child before.
+// Dump reads a state file that no process has open for writing. It calls head with the meta row, and then row for every
+// other row, indexes included, bucket by bucket in key order. It stops at the first error, including one from head or
+// row. An error in the file wraps ErrCorrupt or ErrSchema. Corrupt pages can make bbolt panic, so check the file in a
+// child process first.
 func Dump(path string, head func(Meta) error, row func(Row) error) error {
 	return viewFile(path, func(tx *ReadTx) error {
 		err := head(tx.meta)
@@ -29,10 +28,13 @@ func Dump(path string, head func(Meta) error, row func(Row) error) error {
 	})
 }
 
+// dumpBucket calls row for each decoded row of a bucket.
 func dumpBucket(tx *ReadTx, b bucket, row func(Row) error) error {
 	d := dumpTable[b]
 	return tx.scan(b, nil, func(key, payload []byte) (bool, error) {
-		if (d.keySize > 0 && len(key) != d.keySize) || len(key) < -d.keySize {
+		wrongFixedSize := d.keySize > 0 && len(key) != d.keySize
+		tooShort := len(key) < -d.keySize
+		if wrongFixedSize || tooShort {
 			return false, corrupt(b, key, "wrong length of key")
 		}
 		if b == bucketBatches {
@@ -46,11 +48,12 @@ func dumpBucket(tx *ReadTx, b bucket, row func(Row) error) error {
 	})
 }
 
-// values are the fields of a key or a payload by their names.
+// values holds the decoded fields of a key or a payload, by name. In this package, a function xOfKey decodes a key for
+// a dump, and a function xValues decodes a payload.
 type values = map[string]any
 
-// dumpTable says how each bucket but meta and batches decodes. keySize is that of
-// its keys; where they are of any length, the least one, negative.
+// dumpTable holds the dump decoders of every bucket but meta and batches. A positive keySize is the exact length of the
+// keys, a negative one is their minimum length, and 0 allows any length.
 var dumpTable = [bucketCount]struct {
 	keySize int
 	key     func([]byte) values
@@ -110,6 +113,7 @@ var dumpTable = [bucketCount]struct {
 	bucketSchemaIDs: {0, func([]byte) values { return values{} }, schemaIDValues},
 }
 
+// dumpBlock calls row for each batch in a block.
 func dumpBlock(key, payload []byte, row func(Row) error) error {
 	logID, _ := decodeBatchKey(key)
 	r := newBlockReader(key, payload)
@@ -123,7 +127,8 @@ func dumpBlock(key, payload []byte, row func(Row) error) error {
 		if b.AppendedFrom != 0 {
 			v["appended_from"] = b.AppendedFrom
 		}
-		if err := row(Row{Bucket: bucketBatches.String(), Key: values{"log_id": logID, "base_offset": b.BaseOffset}, Value: v}); err != nil {
+		batchKey := values{"log_id": logID, "base_offset": b.BaseOffset}
+		if err := row(Row{Bucket: bucketBatches.String(), Key: batchKey, Value: v}); err != nil {
 			return err
 		}
 	}
@@ -137,16 +142,19 @@ func logOfKey(k []byte) values {
 	return values{"topic_id": log.Topic.String(), "partition": log.Partition}
 }
 
+// deletedLogOfKey decodes a key of the table deleted_logs for a dump.
 func deletedLogOfKey(k []byte) values {
 	key := logOfKey(k[8:])
 	key["deleted_at"] = decodeTime(k)
 	return key
 }
 
+// trashOfKey decodes a key of the table trash for a dump.
 func trashOfKey(k []byte) values {
 	return values{"purge_at": decodeTime(k), "topic_id": TopicID(k[8:]).String()}
 }
 
+// batchTimeOfKey decodes a key of the table batch_times for a dump.
 func batchTimeOfKey(k []byte) values {
 	return values{"log_id": decodeID(k), "level": k[8], "group": decodeID(k[9:])}
 }
@@ -155,20 +163,23 @@ func fileOfKey(k []byte) values { return values{"file_id": decodeID(k)} }
 
 func objectOfKey(k []byte) values { return values{"object_key": string(k)} }
 
+// deletingOfKey decodes a key of the table deleting_files or gathered_files for a dump.
 func deletingOfKey(k []byte) values {
 	return values{"marked_for_deletion_at": decodeTime(k), "file_id": decodeID(k[8:])}
 }
 
+// producerOfKey decodes a key of the table producers for a dump.
 func producerOfKey(k []byte) values {
 	logID, id := decodeProducerKey(k)
 	return values{"log_id": logID, "producer_id": id}
 }
 
+// fenceTimeOfKey decodes a key of the table fence_times for a dump.
 func fenceTimeOfKey(k []byte) values {
 	return values{"fenced_until": decodeTime(k), "object_key": string(k[fenceTimeKeyPrefix:])}
 }
 
-// noValues is for indexes whose keys say it all.
+// noValues decodes the payload of an index whose keys hold all the information, which must be empty.
 func noValues(key, payload []byte) (values, error) {
 	if len(payload) > 0 {
 		return nil, fmt.Errorf("%w: key %x: an index row has a payload", ErrCorrupt, key)
@@ -176,6 +187,7 @@ func noValues(key, payload []byte) (values, error) {
 	return values{}, nil
 }
 
+// topicIDValues decodes a payload of the table topic_names for a dump.
 func topicIDValues(key, payload []byte) (values, error) {
 	if len(payload) != topicKeySize {
 		return nil, corrupt(bucketTopicNames, key, "wrong length of row")
@@ -183,6 +195,7 @@ func topicIDValues(key, payload []byte) (values, error) {
 	return topicOfKey(payload), nil
 }
 
+// fileIDValues decodes a payload of the table file_keys for a dump.
 func fileIDValues(key, payload []byte) (values, error) {
 	if len(payload) != fileKeySize {
 		return nil, corrupt(bucketFileKeys, key, "wrong length of row")
@@ -190,6 +203,7 @@ func fileIDValues(key, payload []byte) (values, error) {
 	return fileOfKey(payload), nil
 }
 
+// topicValues decodes a topic for a dump. Optional fields appear only if they are set.
 func topicValues(key, payload []byte) (values, error) {
 	t, err := decodeTopic(key, payload)
 	config := values{}
@@ -222,6 +236,7 @@ func topicValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
+// logValues decodes a log for a dump. Optional fields appear only if they are set.
 func logValues(key, payload []byte) (values, error) {
 	l, err := decodeLog(key, payload)
 	v := values{
@@ -241,7 +256,9 @@ func logValues(key, payload []byte) (values, error) {
 		v["leader_epochs"] = epochs
 	}
 	if l.transactions != (logTransactions{}) {
-		v["open_transactions"], v["last_stable_offset"], v["aborts"] = l.transactions.open, l.LastStableOffset(), l.transactions.aborts
+		v["open_transactions"] = l.transactions.open
+		v["last_stable_offset"] = l.LastStableOffset()
+		v["aborts"] = l.transactions.aborts
 	}
 	if l.copy != nil {
 		v["copy"] = l.copy
@@ -258,23 +275,27 @@ func logValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
-// mergedValues are the lists of merged batches: those that were merged once come first, and those of compaction
-// (4: clean, 5: of the running pass) last.
+// mergedValues describes a log's lists above level 0 for a dump, by ascending level. Levels 4 (clean) and 5 (the
+// running pass) belong to compaction.
 func mergedValues(l *Log) []values {
 	var lists []values
 	for n := 1; n <= topLevel; n++ {
 		if m := l.level(n); m.ID != 0 {
-			lists = append(lists, values{"log_id": m.ID, "merges": n, "first_row": m.FirstRow, "next_row": m.NextRow, "end_offset": m.HighWatermark})
+			lists = append(lists, values{
+				"log_id": m.ID, "merges": n, "first_row": m.FirstRow, "next_row": m.NextRow, "end_offset": m.HighWatermark,
+			})
 		}
 	}
 	return lists
 }
 
+// batchTimeValues decodes a payload of the table batch_times for a dump.
 func batchTimeValues(key, payload []byte) (values, error) {
 	g, err := decodeTimeGroup(key, payload)
 	return values{"max_timestamp": g.max, "base_offset": g.base}, err
 }
 
+// fileValues decodes a payload of the table files for a dump.
 func fileValues(key, payload []byte) (values, error) {
 	f, err := decodeFile(key, payload)
 	v := values{
@@ -290,6 +311,7 @@ func fileValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
+// replayValues decodes a payload of the table replays for a dump.
 func replayValues(key, payload []byte) (values, error) {
 	p, err := decodeReplay(key, payload)
 	partitions := make([]values, len(p.Partitions))
@@ -306,6 +328,7 @@ func replayValues(key, payload []byte) (values, error) {
 	}, err
 }
 
+// producerValues decodes a payload of the table producers for a dump.
 func producerValues(key, payload []byte) (values, error) {
 	p, err := decodeProducer(key, payload)
 	entries := make([]values, p.Count)
@@ -318,6 +341,7 @@ func producerValues(key, payload []byte) (values, error) {
 	return values{"producer_epoch": p.Epoch, "updated_at": p.UpdatedAt, "entries": entries}, err
 }
 
+// fenceValues decodes a payload of the table fences for a dump.
 func fenceValues(key, payload []byte) (values, error) {
 	until, err := decodeFence(key, payload)
 	return values{"fenced_until": until}, err

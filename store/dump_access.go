@@ -1,20 +1,22 @@
 package store
 
-// secretsField holds all of a row that helps to guess a password or a token.
+// secretsField is the field of a dumped row that holds everything that could help to guess a password or a token.
 const secretsField = "secrets"
 
-// HideSecrets takes salts and hashes out of the row.
+// HideSecrets replaces the salts and hashes in the row with a placeholder.
 func (r *Row) HideSecrets() {
 	if _, ok := r.Value[secretsField]; ok {
 		r.Value[secretsField] = "hidden"
 	}
 }
 
+// accessValues decodes a payload of the table access for a dump.
 func accessValues(key, payload []byte) (values, error) {
 	a, err := decodeAccess(key, payload)
 	return values{"version": a.Version, "on": a.On, "users": a.Users, "acls": a.ACLs, secretsField: values{"decoy_key": a.DecoyKey}}, err
 }
 
+// userValues decodes a payload of the table users for a dump.
 func userValues(key, payload []byte) (values, error) {
 	u, err := decodeUser(key, payload)
 	credentials := []values{}
@@ -34,8 +36,9 @@ func userValues(key, payload []byte) (values, error) {
 	}, err
 }
 
+// aclOfKey decodes a key of the table acls for a dump.
 func aclOfKey(key []byte) values {
-	a, _ := decodeACLKey(key) // the row's checksum covers it
+	a, _ := decodeACLKey(key) // the row's checksum covers the key
 	return values{
 		"resource_type": a.ResourceType, "resource_name": a.ResourceName, "pattern_type": a.PatternType,
 		"principal": a.Principal, "host": a.Host, "operation": a.Operation, "permission": a.Permission,

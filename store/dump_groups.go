@@ -6,12 +6,14 @@ func groupOfKey(k []byte) values { return values{"group_id": decodeGroupKey(k)} 
 
 func groupStateOfKey(k []byte) values { return values{"group": decodeID(k)} }
 
+// groupOffsetOfKey decodes a key of the table group_offsets or share_partitions for a dump.
 func groupOffsetOfKey(k []byte) values {
 	key := logOfKey(k[groupStateKeySize:])
 	key["group"] = decodeID(k)
 	return key
 }
 
+// groupValues decodes a payload of the table groups for a dump.
 func groupValues(key, payload []byte) (values, error) {
 	g, err := decodeGroup(key, payload)
 	v := values{
@@ -22,7 +24,8 @@ func groupValues(key, payload []byte) (values, error) {
 		v["empty_since"] = g.EmptySince
 	}
 	if g.Sequence != 0 {
-		v["sequence"], v["consumer"] = g.Sequence, g.Consumer
+		v["sequence"] = g.Sequence
+		v["consumer"] = g.Consumer
 	}
 	if g.Share {
 		v["share"] = true
@@ -30,10 +33,12 @@ func groupValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
+// groupStateValues decodes a payload of the table group_states or group_members for a dump.
 func groupStateValues(_, payload []byte) (values, error) {
 	return values{"state": hex.EncodeToString(payload)}, nil
 }
 
+// groupOffsetValues decodes a payload of the table group_offsets or pending_offsets for a dump.
 func groupOffsetValues(key, payload []byte) (values, error) {
 	o, err := decodeGroupOffset(key, payload)
 	v := values{
@@ -47,10 +52,12 @@ func groupOffsetValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
+// groupMemberOfKey decodes a key of the table group_members or share_members for a dump.
 func groupMemberOfKey(k []byte) values {
 	return values{"group": decodeID(k), "member_id": string(k[groupStateKeySize:])}
 }
 
+// groupConfigValues decodes a payload of the table group_configs for a dump.
 func groupConfigValues(key, payload []byte) (values, error) {
 	config, err := decodeGroupConfig(key, payload)
 	return values{"config": config}, err

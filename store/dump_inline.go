@@ -1,5 +1,6 @@
 package store
 
+// inlineFileValues decodes a payload of the table inline_files for a dump.
 func inlineFileValues(key, payload []byte) (values, error) {
 	keys, err := decodeInlineLogs(key, payload)
 	logs := make([]values, len(keys))
@@ -9,10 +10,11 @@ func inlineFileValues(key, payload []byte) (values, error) {
 	return values{"logs": logs}, err
 }
 
+// chunkOfKey decodes a key of the table inline_bytes for a dump.
 func chunkOfKey(k []byte) values {
 	id, number := decodeChunkKey(k)
 	return values{"file_id": id, "chunk": number}
 }
 
-// chunkValues leaves the records out: dumps are passed around.
+// chunkValues shows only the size of a chunk. It omits the records, because dumps are shared with other people.
 func chunkValues(_, payload []byte) (values, error) { return values{"size": len(payload)}, nil }

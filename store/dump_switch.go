@@ -1,13 +1,16 @@
 package store
 
+// brokerOfKey decodes a key of the table brokers for a dump.
 func brokerOfKey(k []byte) values { return values{"broker_id": decodeBrokerKey(k)} }
 
+// replicaOfKey decodes a key of the table replicas for a dump.
 func replicaOfKey(k []byte) values {
 	key := logOfKey(k[brokerKeySize:])
 	key["broker_id"] = decodeBrokerKey(k)
 	return key
 }
 
+// replicaValues decodes a payload of the table replicas for a dump.
 func replicaValues(key, payload []byte) (values, error) {
 	if len(payload) != 1 {
 		return nil, corrupt(bucketReplicas, key, "wrong length of row")
@@ -15,6 +18,7 @@ func replicaValues(key, payload []byte) (values, error) {
 	return values{"in_isr": payload[0] == 1}, nil
 }
 
+// brokerValues decodes a payload of the table brokers for a dump.
 func brokerValues(key, payload []byte) (values, error) {
 	b, err := decodeBroker(key, payload)
 	v := values{
@@ -30,11 +34,13 @@ func brokerValues(key, payload []byte) (values, error) {
 		v["transient"] = true
 	}
 	if b.Walk.Kind != WalkNone {
-		v["walk"] = values{"kind": b.Walk.Kind.String(), "next_topic_id": b.Walk.Next.Topic.String(), "next_partition": b.Walk.Next.Partition}
+		next := b.Walk.Next
+		v["walk"] = values{"kind": b.Walk.Kind.String(), "next_topic_id": next.Topic.String(), "next_partition": next.Partition}
 	}
 	return v, err
 }
 
+// registrationValues decodes a payload of the table registrations for a dump.
 func registrationValues(key, payload []byte) (values, error) {
 	r, err := decodeRegistration(key, payload)
 	v := values{
@@ -49,6 +55,7 @@ func registrationValues(key, payload []byte) (values, error) {
 	return v, err
 }
 
+// sealProducerValues decodes a payload of the table seal_producers for a dump.
 func sealProducerValues(key, payload []byte) (values, error) {
 	all, err := decodeSealProducers(key, payload)
 	states := make([]values, len(all))
@@ -61,10 +68,11 @@ func sealProducerValues(key, payload []byte) (values, error) {
 	return values{"producer_states": states}, err
 }
 
+// eventOfKey decodes a key of the table events for a dump.
 func eventOfKey(k []byte) values { return values{"index": decodeID(k)} }
 
-// eventValues shows each change as the row that it is of; a null value is a topic that
-// was deleted.
+// eventValues decodes an event for a dump. Each change is shown like a row of its table; a null value means that a
+// topic was deleted.
 func eventValues(key, payload []byte) (values, error) {
 	var e Event
 	changes := []values{}
@@ -86,7 +94,7 @@ func eventValues(key, payload []byte) (values, error) {
 	return values{"seq": e.Seq, "changes": changes}, err
 }
 
-// eventDump says how changes decode, as dumpTable does for rows.
+// eventDump holds the dump decoders for each kind of change, as dumpTable does for rows.
 var eventDump = [...]struct {
 	bucket bucket
 	key    func([]byte) values

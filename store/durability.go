@@ -34,7 +34,7 @@ var (
 // rolled back and may be retried. A failed sync never counts: its data may be lost.
 func NoSpace(err error) bool { return engine.NoSpace(err) }
 
-// SyncMode says when the state is synced to disk.
+// SyncMode selects when the state is synced to disk.
 type SyncMode = engine.SyncMode
 
 const (
@@ -55,7 +55,7 @@ type (
 	Record = engine.Record
 	// Snapshot is a pinned state that is read as a stream. It must be released.
 	Snapshot = engine.Snapshot
-	// Receiver is written a snapshot stream; Finish verifies it, and Abort discards it.
+	// Receiver is an io.Writer for an incoming snapshot stream. Finish verifies the stream, and Abort discards it.
 	Receiver = engine.Receiver
 	// StreamInfo is the header of a snapshot stream: Index, Term and the Size of the file.
 	StreamInfo = engine.StreamInfo
@@ -79,7 +79,7 @@ const (
 	OpOpenDB  = engine.OpOpenDB
 )
 
-// BootID is the kernel's ID of the current boot, or empty if it is unknown.
+// BootID returns the kernel's ID of the current boot, or "" if it is unknown.
 func BootID() string { return engine.BootID() }
 
 // NewestRecord reads the newest sync record of the state file at path whose index is at most index;

@@ -5,10 +5,10 @@ import "cmp"
 // Field names follow the JSON names of docs/operations.md. Times are Unix
 // milliseconds (UTC), sizes are bytes, offsets are Kafka record offsets.
 
-// Absent is how an offset or time that is not set is written in a row.
+// Absent is the value of an offset or a time that is not set.
 const Absent int64 = -1
 
-// Origin says how a topic first appeared; it never changes.
+// Origin is how a topic was created. It never changes.
 type Origin uint8
 
 // Codes on disk are append-only.
@@ -28,29 +28,29 @@ func (o Origin) String() string {
 	return "diskless"
 }
 
-// Topic is what is known of one topic id. Deleted topics keep their row, without
-// the right to their name, until the last of their logs is purged.
+// Topic is the row of one topic id. A deleted topic gives up its name at once, but keeps its row until its last log is
+// purged.
 type Topic struct {
 	Name      string
 	Origin    Origin
 	CreatedAt int64
-	Deleted   bool
-	DeletedAt int64             // when Deleted
-	Logs      int64             // log rows, live or soft-deleted
+	Deleted   bool              // soft-deleted
+	DeletedAt int64             // set only if Deleted
+	Logs      int64             // number of log rows, live or soft-deleted
 	Config    map[string]string // never changed in place
 
-	Registrations int64 // registration rows; 0 when Deleted
-	PurgeAt       int64 // from when on the purge may take it out of the trash; 0 when it is not there
-	// CompactedSince is when the topic was marked for compaction; 0 without the mark. cleanup.policy alone does not say
-	// that, since 0.2.0 accepted compact and promised to keep every record.
+	Registrations int64 // number of registration rows; 0 if Deleted
+	PurgeAt       int64 // when the topic may be moved from the trash to the purge queue; 0 if it is not in the trash
+	// CompactedSince is when the topic was marked for compaction, or 0. cleanup.policy alone does not enable
+	// compaction, because release 0.2.0 accepted the policy compact and promised to keep every record.
 	CompactedSince int64
-	// Defaults are the broker's defaults that the topic was created with, and Inherited, in order, those of their keys
-	// that it has not set itself. Config has the values that apply. Neither is changed in place.
+	// Defaults are the broker's defaults at the topic's creation. Inherited is the sorted keys among them that the
+	// topic does not override. Config has the effective values. Neither is changed in place.
 	Defaults  map[string]string
 	Inherited []string
-	// ReplicationFactor is only reported to clients; 0 if none was asked for.
+	// ReplicationFactor is only reported to clients. It is 0 if none was requested.
 	ReplicationFactor int16
-	// Migration is nil unless the topic is a copy that still knows its source. It is never changed in place.
+	// Migration is nil unless the topic is a copy that is still linked to its source. It is never changed in place.
 	Migration *Migration
 }
 
@@ -65,31 +65,34 @@ func (k LogKey) Compare(other LogKey) int {
 	return cmp.Or(k.Topic.Compare(other.Topic), cmp.Compare(k.Partition, other.Partition))
 }
 
-// Log is one partition of a diskless topic.
+// Log is the row of one partition of a diskless topic. Its batches are in the table batches, under its ID.
+//
+// Invariants: the retained batches cover contiguous offsets up to HighWatermark, the oldest does not end before
+// LogStartOffset, and ByteSize is the sum of their sizes.
 type Log struct {
 	ID                   uint64 // short internal id; keys of batches and producers begin with it
 	LogStartOffset       int64
 	HighWatermark        int64 // next offset to assign
 	ByteSize             int64 // sum over the retained batches
-	DisklessStartOffset  int64
-	RemoteLogStartOffset int64 // Absent until reported
-	Deleted              bool
-	DeletedAt            int64 // when Deleted
+	DisklessStartOffset  int64 // first offset in diskless storage; above 0 after a switch from a classic topic
+	RemoteLogStartOffset int64 // lowest offset in tiered storage; Absent until reported
+	Deleted              bool  // soft-deleted
+	DeletedAt            int64 // set only if Deleted
 
-	// RemoteCleaned says that an operator has vouched for what remote storage holds of
-	// the log: 0 never, else 1 more than the TierDoubt.Index of that time.
+	// RemoteCleaned records that an operator has confirmed what remote storage holds for this log. It is 0 if that
+	// never happened, and otherwise 1 more than TierDoubt.Index at that time.
 	RemoteCleaned uint64
 
 	// EarliestBatchTimestamp is the batch timestamp of the oldest retained
 	// batch; meaningful only while Batches() > 0.
 	EarliestBatchTimestamp int64
 
-	// Batches of a log are numbered from 0 as they are appended; FirstRow is the
-	// number of the oldest retained one that was not merged, NextRow that of the next.
+	// Batches are given row numbers from 0 as they are appended. FirstRow is the number of the oldest retained batch
+	// that was never merged, and NextRow is the number that the next batch gets.
 	FirstRow, NextRow uint64
-	// open is, per level of timestamp groups, the group that NextRow falls in.
+	// open holds, for each level of timestamp groups, the incomplete group that contains NextRow.
 	open [groupLevels]timeGroup
-	// merged is the older batches, which were merged or compacted; nil without. Never changed in place.
+	// merged describes the lists of older batches that were merged or compacted, or is nil. Never changed in place.
 	merged *mergedLists
 	// epochs is nil unless the cluster was restored. Never changed in place.
 	epochs *LeaderEpochs
@@ -101,7 +104,7 @@ type Log struct {
 	transactions logTransactions
 }
 
-// Batches is how many batches the log retains.
+// Batches returns how many batches the log retains, in all of its lists.
 func (l *Log) Batches() int64 {
 	all := int64(l.NextRow - l.FirstRow)
 	if l.merged != nil {
@@ -112,9 +115,10 @@ func (l *Log) Batches() int64 {
 	return all
 }
 
-// Batch is one retained record batch (or several, coalesced) in one object.
+// Batch maps a range of offsets to a range of bytes in one file. Those bytes are one Kafka record batch, or several
+// that were coalesced.
 type Batch struct {
-	ID                 uint64
+	ID                 uint64 // unique in the cluster, and ascending within a list
 	BaseOffset         int64
 	LastOffset         int64
 	FileID             uint64
@@ -132,8 +136,8 @@ type Batch struct {
 // TimestampTypeLogAppend is Kafka's code of LogAppendTime.
 const TimestampTypeLogAppend = 1
 
-// Timestamp is the time that retention and list-offsets go by: the broker's
-// when the topic says LogAppendTime or the producer set none, else the producer's.
+// Timestamp returns the time that retention and ListOffsets use for the batch. It is the append time if the topic uses
+// LogAppendTime or the producer set no timestamp, and otherwise the producer's largest timestamp.
 func (b *Batch) Timestamp() int64 {
 	if b.TimestampType == TimestampTypeLogAppend || b.BatchMaxTimestamp == -1 {
 		return b.LogAppendTimestamp
@@ -141,15 +145,21 @@ func (b *Batch) Timestamp() int64 {
 	return b.BatchMaxTimestamp
 }
 
-// FileState says whether batches still refer to a file.
+// FileState is the stage of a file's life. A file has batches exactly while it is uploaded or inline:
+//
+//	FileUploaded -> FileDeleting -> row removed, after the cleaner has deleted the object
+//	FileInline   -> FileGathered -> row removed
+//
+// Each first arrow is taken when the file loses its last batch, and is never reversed. The inline file of a
+// transaction's markers is removed at once instead.
 type FileState uint8
 
 // Codes on disk are append-only.
 const (
-	FileUploaded FileState = 1
-	FileDeleting FileState = 2
-	FileInline   FileState = 3 // as uploaded, but its bytes lie in the state
-	FileGathered FileState = 4 // it was inline, and its batches were gathered or deleted
+	FileUploaded FileState = 1 // it has an object, and batches refer to it
+	FileDeleting FileState = 2 // it has an object and no batches, and is marked for deletion
+	FileInline   FileState = 3 // its bytes are in the state, and batches refer to it
+	FileGathered FileState = 4 // it was inline, and its batches were flushed to an object or deleted
 )
 
 func (s FileState) String() string {
@@ -164,16 +174,16 @@ func (s FileState) String() string {
 	return "uploaded"
 }
 
-// HasObject says whether a file in this state has an object in object storage.
+// HasObject reports whether a file in this state has an object in object storage.
 func (s FileState) HasObject() bool { return s == FileUploaded || s == FileDeleting }
 
-// FileReason says what made a file.
+// FileReason is why a file was created.
 type FileReason uint8
 
 // Codes on disk are append-only.
 const (
 	FileReasonProduce FileReason = 1 // a broker committed it with produced batches
-	FileReasonMerge   FileReason = 2 // it holds records of older files again
+	FileReasonMerge   FileReason = 2 // it holds records that were rewritten from older files
 	FileReasonMarker  FileReason = 3 // the end of a transaction; see CreateMarkerFile
 )
 
@@ -187,7 +197,7 @@ func (r FileReason) String() string {
 	return "produce"
 }
 
-// File is one object in object storage.
+// File is the row of one object in object storage, or of one set of inline records.
 type File struct {
 	ID                  uint64
 	ObjectKey           string
@@ -198,27 +208,27 @@ type File struct {
 	CommittedAt         int64
 	MarkedForDeletionAt int64 // when State is FileDeleting or FileGathered
 	Size                int64
-	BatchCount          int64  // batch rows that refer to it
-	MarkedAtIndex       uint64 // of the log entry that marked it for deletion, if the cluster had an archive
+	BatchCount          int64  // reference count: the batches in this file
+	MarkedAtIndex       uint64 // index of the log entry that marked it for deletion; 0 if the cluster had no archive
 }
 
-// ReplayPartition is what a commit assigned in one distinct partition.
+// ReplayPartition holds the offsets that a commit saw in one partition.
 type ReplayPartition struct {
 	FirstOffset    int64 // high watermark before the commit
 	LogStartOffset int64
 }
 
-// Replay is what is needed to answer the identical commit again: the rest
-// follows from the request itself.
+// Replay is the part of a commit's response that cannot be derived from its request. With it, a retry of the same
+// commit gets the same response and appends nothing.
 type Replay struct {
 	Digest     [16]byte // of the request
 	ClockMs    int64
 	Partitions []ReplayPartition // in order of first appearance in the request
-	Outcomes   []byte            // one code a batch, owned by the operation; empty when all are alike
+	Outcomes   []byte            // one code for each batch, defined by the operation; empty if all are the same
 	Duplicates []ReplayDuplicate
 }
 
-// ReplayDuplicate is the stored answer to a batch that was a duplicate.
+// ReplayDuplicate is the stored response for a batch that an idempotent producer had already written.
 type ReplayDuplicate struct {
 	Batch          int64 // index in the request
 	AssignedOffset int64
@@ -245,7 +255,7 @@ type Producer struct {
 	UpdatedAt int64
 }
 
-// Remember adds e as the newest entry and forgets the oldest beyond five.
+// Remember adds e as the newest entry, and drops the oldest if there are already MaxProducerEntries.
 func (p *Producer) Remember(e ProducerEntry) {
 	if p.Count == MaxProducerEntries {
 		copy(p.Entries[:], p.Entries[1:])
@@ -255,10 +265,10 @@ func (p *Producer) Remember(e ProducerEntry) {
 	p.Count++
 }
 
-// Recent is the remembered entries, oldest first.
+// Recent returns the remembered entries, oldest first.
 func (p *Producer) Recent() []ProducerEntry { return p.Entries[:p.Count] }
 
-// Totals counts rows, kept as they change, so that metrics cost nothing.
+// Totals holds row counts. Every write keeps them current, so that metrics need no scan, and Check verifies them.
 type Totals struct {
 	Topics         int64 `json:"topics"` // live
 	LiveLogs       int64 `json:"live_logs"`
@@ -272,7 +282,7 @@ type Totals struct {
 	Brokers        int64 `json:"brokers"`
 	Registrations  int64 `json:"registrations"`
 	Leaderless     int64 `json:"leaderless"` // registrations without a leader
-	// ByStage is the registrations of each Stage.
+	// ByStage counts the registrations in each Stage.
 	ByStage [Stages]int64 `json:"registrations_by_stage"`
 
 	Groups       int64 `json:"groups"`
@@ -287,20 +297,21 @@ type Totals struct {
 	Aborts           int64 `json:"aborts,omitzero"` // aborted transactions that are remembered, summed over logs
 }
 
-// TierDoubt says that the state was set back: what remote storage lists of a topic that is
-// older may be of a time that the state has lost, and offsets do not tell.
+// TierDoubt records that the state was restored to an earlier point. For a topic that existed then, remote storage may
+// hold segments from the history that was lost, and their offsets do not reveal that.
 type TierDoubt struct {
-	Index     uint64 `json:"index"`      // of the last log entry in the state that was gone on from; 0 without doubt
+	Index     uint64 `json:"index"`      // applied index of the restored state; 0 if there is no doubt
 	CreatedMs int64  `json:"created_ms"` // no topic in that state was created later
 }
 
-// Concerns says whether a log is in doubt: that of a topic created at createdMs, for which
-// an operator last vouched as log.RemoteCleaned says.
+// Concerns reports whether the doubt applies to a log whose topic was created at createdMs: the topic is old enough,
+// and no operator has confirmed the log's remote storage since the restore.
 func (d TierDoubt) Concerns(createdMs int64, log *Log) bool {
 	return d.Index > 0 && createdMs <= d.CreatedMs && log.RemoteCleaned <= d.Index
 }
 
-// Meta is the one row that every transaction rewrites.
+// Meta is the single row with the applied index, the id counters, the digest and the totals. Every transaction rewrites
+// it, so it always describes exactly the rows that were committed with it.
 type Meta struct {
 	SchemaVersion uint64
 	FeatureLevel  uint64
@@ -310,16 +321,16 @@ type Meta struct {
 	LastFileID    uint64
 	LastBatchID   uint64
 	LastLogID     uint64
-	LastEpoch     uint64 // epoch given last, to a broker or a group
+	LastEpoch     uint64 // the last epoch allocated to a broker or a group
 	ClusterID     [16]byte
 	Digest        Digest
 	Totals        Totals
 	LastEventSeq  uint64 // number of the newest event
-	EventsFrom    uint64 // every event above this index is there
-	EventHistory  uint64 // events kept; 0 is DefaultEventHistory
+	EventsFrom    uint64 // the events of all entries above this index are retained
+	EventHistory  uint64 // how many events are retained; 0 means DefaultEventHistory
 	Doubt         TierDoubt
 	Ended         Ended
 }
 
-// SchemaVersion is the layout that this package reads and writes.
+// SchemaVersion is the version of the layout that this package reads and writes.
 const SchemaVersion = 1

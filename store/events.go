@@ -6,21 +6,21 @@ import (
 	"slices"
 )
 
-// An event is what one log entry changed of the rows that watchers follow:
+// A row of the table events records what one log entry changed in topics, brokers and registrations, so that watchers
+// can follow those tables:
 //
-//	| seq varint | changes varint | changes x ( kind 1 | key string | row string ) |
+//	key    | index of the log entry 8 |
+//	value  | seq varint | changes varint | changes x ( kind 1 | key string | row string ) |
 //
-// key and row are those of the bucket of that kind, in its own codec. The row of a
-// registration follows a byte with the origin of its topic, which is needed to tell its
-// state; no row says that the topic was deleted, with its registrations. Events are
-// numbered from 1, and those in the bucket have consecutive numbers, of which the
-// last is in Meta. So is the index up to which older ones were removed, and how many
-// are kept: the state holds it, so that all nodes remove alike.
+// The key and row of a change are encoded as in their own table. A registration's row is preceded by one byte with its
+// topic's origin, which is needed to derive its Stage. An empty row means that the topic was deleted, with its
+// registrations. An event holds whole rows, not only keys, so that a watcher sees every intermediate value.
 //
-// An event holds whole rows, not only their keys: a watcher is to see each change, and not
-// the last one twice.
+// Invariant: events are numbered from 1, and the retained ones have consecutive numbers that end at Meta.LastEventSeq.
+// Meta also holds how many are retained, and up to which index they were removed. That limit is part of the state, not
+// of a node's configuration, so that all replicas remove the same events.
 
-// Kind says what a RowChange is of.
+// Kind identifies the table of a RowChange.
 type Kind uint8
 
 // Codes on disk are append-only.
@@ -31,57 +31,58 @@ const (
 )
 
 const (
-	// DefaultEventHistory is how many events are kept until the state says otherwise.
+	// DefaultEventHistory is how many events are retained until SetEventHistory changes it.
 	DefaultEventHistory = 100_000
-	// EventLevel is the feature level from which on there are events: a log that was
-	// written below it leads to the state that it always led to.
+	// EventLevel is the feature level from which events are recorded. Entries below it record none, so that replaying
+	// an old log yields the same state as it always did.
 	EventLevel = 2
-	// trimmedEvents is how many old events an entry with a new one removes: more than
-	// one, so that a history that was made shorter gets there, and few, so that no
-	// entry takes long over it.
-	trimmedEvents = 16
+	// maxEventsTrimmed is how many old events one entry may remove. It is above one so that a shortened history reaches
+	// its new length, and small so that no entry takes long.
+	maxEventsTrimmed = 16
 )
 
-// Event is what the log entry at Index changed.
+// Event holds the changes of the log entry at Index.
 type Event struct {
 	Index   uint64
 	Seq     uint64 // grows by one with each event
 	Changes []RowChange
 }
 
-// RowChange is a row as an entry left it. Of the three only the one of its kind is set.
+// RowChange is a row as a log entry left it. Of TopicRow, Broker and Registration, only the one that matches Kind is
+// set.
 type RowChange struct {
 	Kind      Kind
 	Topic     TopicID // of topics and registrations
 	Partition int32   // of registrations
 	BrokerID  int32   // of brokers
 
-	TopicRow     *Topic // nil when the topic was deleted, and its registrations
+	TopicRow     *Topic // nil if the topic was deleted, with its registrations
 	Broker       *Broker
 	Registration *Registration
 	Origin       Origin // of a registration's topic
 }
 
-// rowRef names a row that watchers follow.
+// rowRef identifies a changed row that belongs in the current entry's event.
 type rowRef struct {
 	kind    Kind
 	log     LogKey // of topics and registrations
 	broker  int32
-	removed *Broker // the last row of a transient broker
+	removed *Broker // the last value of a transient broker whose row was removed
 }
 
+// compareRefs orders the changes within an event: by kind, then by broker id or by partition.
 func compareRefs(a, b rowRef) int {
 	return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.broker, b.broker), a.log.Compare(b.log))
 }
 
 func topicRef(id TopicID) rowRef { return rowRef{kind: KindTopic, log: LogKey{Topic: id}} }
 
-// changed takes in that the present entry changes a row. Every method that writes such
-// a row calls it, but for those of a deleted topic, whose deletion says it all.
-func (tx *WriteTx) changed(ref rowRef) { tx.changedRows = append(tx.changedRows, ref) }
+// recordChange adds a row to the current entry's event. Every method that writes a topic, broker or registration must
+// call it, or watchers miss the change. The rows of a deleted topic are exempt, because its deletion implies them.
+func (tx *WriteTx) recordChange(ref rowRef) { tx.changedRows = append(tx.changedRows, ref) }
 
-// SetApplied records the log entry that was applied last, and what it changed as an
-// event. It is called once an entry, after its changes.
+// SetApplied records the index and term of the log entry that was just applied, and writes the entry's event if it
+// changed watched rows. It must be called once for each entry, after the entry's changes.
 func (tx *WriteTx) SetApplied(index, term uint64) error {
 	refs := tx.changedRows
 	tx.changedRows = refs[:0]
@@ -90,15 +91,17 @@ func (tx *WriteTx) SetApplied(index, term uint64) error {
 	if len(refs) == 0 || tx.meta.FeatureLevel < EventLevel {
 		return nil
 	}
-	slices.SortStableFunc(refs, compareRefs) // so that a removal stands for an earlier change that is amended
+	// Sorting and compacting lists each row once. The sort is stable so that the first reference to a row wins: AmendLastEntry
+	// appends the old event's references last, and they must not hide a broker's removal.
+	slices.SortStableFunc(refs, compareRefs)
 	return tx.putEvent(index, slices.CompactFunc(refs, func(a, b rowRef) bool { return compareRefs(a, b) == 0 }))
 }
 
-// AmendLastEntry records the transaction's changes as part of the entry that was applied last, for watchers that
-// replay the events. It is for changes outside the log, to a state that no node has served yet.
+// AmendLastEntry merges the transaction's changes into the event of the last applied entry, so that watchers who replay
+// the events see them. It is for changes made outside the Raft log, to a state that no node has served yet.
 func (tx *WriteTx) AmendLastEntry() error {
 	index := tx.meta.AppliedIndex
-	if len(tx.changedRows) == 0 || index <= tx.meta.EventsFrom { // watchers begin with the rows then
+	if len(tx.changedRows) == 0 || index <= tx.meta.EventsFrom { // watchers start from the rows, not from this event
 		return nil
 	}
 	last, ok, err := getRow(&tx.ReadTx, bucketEvents, appendID(nil, index), decodeEvent)
@@ -110,20 +113,22 @@ func (tx *WriteTx) AmendLastEntry() error {
 	}
 	for _, c := range last.Changes {
 		if c.Broker != nil {
-			tx.changed(brokerRef(c.BrokerID, c.Broker))
+			tx.recordChange(brokerRef(c.BrokerID, c.Broker))
 		} else {
-			tx.changed(rowRef{kind: c.Kind, log: LogKey{c.Topic, c.Partition}})
+			tx.recordChange(rowRef{kind: c.Kind, log: LogKey{c.Topic, c.Partition}})
 		}
 	}
 	return tx.SetApplied(index, tx.meta.AppliedTerm)
 }
 
+// putEvent writes the event of the entry at index with the current values of the referenced rows, and trims the
+// history.
 func (tx *WriteTx) putEvent(index uint64, refs []rowRef) error {
 	tx.meta.LastEventSeq++
 	b := binary.AppendUvarint(tx.arena.Buf(64+128*len(refs)), tx.meta.LastEventSeq)
 	b = binary.AppendUvarint(b, uint64(len(refs)))
 	for _, ref := range refs {
-		key, row, err := tx.changedRow(ref)
+		key, row, err := tx.encodeChange(ref)
 		if err != nil {
 			return err
 		}
@@ -134,8 +139,8 @@ func (tx *WriteTx) putEvent(index uint64, refs []rowRef) error {
 	return tx.trimEvents()
 }
 
-// changedRow is the key and the row of a change, as it is now.
-func (tx *WriteTx) changedRow(ref rowRef) (key, row []byte, err error) {
+// encodeChange returns the encoded key and current value of a changed row. The value is empty for a deleted topic.
+func (tx *WriteTx) encodeChange(ref rowRef) (key, row []byte, err error) {
 	if ref.removed != nil {
 		return appendBrokerKey(nil, ref.broker), appendBroker(nil, ref.removed), nil
 	}
@@ -156,12 +161,12 @@ func (tx *WriteTx) changedRow(ref rowRef) (key, row []byte, err error) {
 	return ref.log.Topic[:], row, nil
 }
 
-// trimEvents removes the oldest events beyond those that are kept, a few at a time.
+// trimEvents removes up to maxEventsTrimmed of the oldest events that exceed the history's length.
 func (tx *WriteTx) trimEvents() error {
 	if tx.meta.LastEventSeq <= tx.EventHistory() {
-		return nil // not one too many, whichever is the oldest
+		return nil // there cannot be too many, so no read is needed
 	}
-	for range trimmedEvents {
+	for range maxEventsTrimmed {
 		var oldest Event
 		err := tx.scan(bucketEvents, appendID(nil, tx.meta.EventsFrom+1), func(key, payload []byte) (bool, error) {
 			return false, readEvent(key, payload, &oldest, func(Kind, []byte, []byte) error { return nil })
@@ -177,18 +182,18 @@ func (tx *WriteTx) trimEvents() error {
 	return nil
 }
 
-// EventHistory is how many events the state keeps.
+// EventHistory returns how many events the state retains.
 func (tx *ReadTx) EventHistory() uint64 { return cmp.Or(tx.meta.EventHistory, DefaultEventHistory) }
 
-// SetEventHistory sets how many events are kept, at least 1. A shorter history is
-// reached over the events that follow.
+// SetEventHistory sets how many events are retained, which must be at least 1. Surplus events are removed gradually, as
+// new ones are written.
 func (tx *WriteTx) SetEventHistory(events uint64) {
 	tx.changes++
 	tx.meta.EventHistory = events
 }
 
-// Events calls fn for each event with an index above after, oldest first, until it
-// returns false. Those up to Meta.EventsFrom are gone.
+// Events calls fn for each event with an index above after, oldest first, until fn returns false. Events up to the
+// index Meta.EventsFrom are no longer available.
 func (tx *ReadTx) Events(after uint64, fn func(*Event) bool) error {
 	return tx.scan(bucketEvents, appendID(nil, after+1), func(key, payload []byte) (bool, error) {
 		e, err := decodeEvent(key, payload)
@@ -196,6 +201,7 @@ func (tx *ReadTx) Events(after uint64, fn func(*Event) bool) error {
 	})
 }
 
+// decodeEvent decodes a row of events with all of its changes.
 func decodeEvent(key, payload []byte) (Event, error) {
 	e := Event{}
 	err := readEvent(key, payload, &e, func(kind Kind, key, row []byte) error {
@@ -206,7 +212,7 @@ func decodeEvent(key, payload []byte) (Event, error) {
 	return e, err
 }
 
-// readEvent reads all of an event but its changes into e, and calls fn for each of these.
+// readEvent decodes an event's index and number into e, and calls fn with each change, still encoded.
 func readEvent(key, payload []byte, e *Event, fn func(kind Kind, key, row []byte) error) error {
 	if len(key) != eventKeySize {
 		return corrupt(bucketEvents, key, "wrong length of key")
@@ -221,7 +227,9 @@ func readEvent(key, payload []byte, e *Event, fn func(kind Kind, key, row []byte
 		if r.bad {
 			break
 		}
-		if kind < KindTopic || kind > KindRegistration || len(rowKey) != eventKeySizes[kind] || (kind != KindTopic && len(row) == 0) {
+		knownKind := kind >= KindTopic && kind <= KindRegistration
+		lacksRow := kind != KindTopic && len(row) == 0 // only a topic can be deleted
+		if !knownKind || len(rowKey) != eventKeySizes[kind] || lacksRow {
 			return corrupt(bucketEvents, key, "a change that does not decode")
 		}
 		if err := fn(kind, rowKey, row); err != nil {
@@ -234,6 +242,7 @@ func readEvent(key, payload []byte, e *Event, fn func(kind Kind, key, row []byte
 // eventKeySizes are the sizes of the keys in changes, by kind.
 var eventKeySizes = [...]int{KindTopic: topicKeySize, KindBroker: brokerKeySize, KindRegistration: logKeySize}
 
+// decodeChange decodes one change that readEvent has validated.
 func decodeChange(kind Kind, key, row []byte) (c RowChange, err error) {
 	c.Kind = kind
 	switch kind {

@@ -96,7 +96,7 @@ func TestEventHistory(t *testing.T) {
 	}
 	require.Len(t, eventsAfter(t, s, 0), 100)
 	update(t, s, func(tx *WriteTx) { tx.SetEventHistory(10) })
-	for i, left := range []int{100 + 1 - trimmedEvents, 100 + 2 - 2*trimmedEvents} {
+	for i, left := range []int{100 + 1 - maxEventsTrimmed, 100 + 2 - 2*maxEventsTrimmed} {
 		put(uint64(101 + i))
 		require.Len(t, eventsAfter(t, s, 0), left)
 	}

@@ -1,9 +1,24 @@
 package store
 
-// File is the row of a file id.
+// A row of files describes one object, or one set of inline records (see FileState). A replay lets the commit that created
+// the file be retried.
+//
+//	files          | file id 8 |                            -> File
+//	file_keys      | object key ... |                       -> file id
+//	deleting_files | marked_for_deletion_at 8 | file id 8 | -> nothing
+//	replays        | file id 8 |                            -> Replay
+//
+// Invariants:
+//   - File.BatchCount equals the number of batches that refer to the file. If it were too low, a live object would be
+//     deleted; if it were too high, the object would never be deleted.
+//   - A file is in deleting_files exactly while its state is FileDeleting.
+//   - Every file but a marker file has a row in file_keys, so an object key belongs to at most one file.
+//   - A replay never outlives its file, but may expire before it.
+
+// File returns the file with the given id, and whether it exists.
 func (tx *ReadTx) File(id uint64) (File, bool, error) { return tx.files.read(tx, id) }
 
-// FileByKey is the file of an object key.
+// FileByKey returns the file with the given object key, and whether it exists.
 func (tx *ReadTx) FileByKey(objectKey string) (File, bool, error) {
 	key := []byte(objectKey)
 	payload, ok, err := tx.get(bucketFileKeys, key)
@@ -13,15 +28,16 @@ func (tx *ReadTx) FileByKey(objectKey string) (File, bool, error) {
 	if len(payload) != fileKeySize {
 		return File{}, false, corrupt(bucketFileKeys, key, "not a file id")
 	}
-	f, err := tx.files.referred(tx, decodeID(payload), bucketFileKeys, key, "file is missing")
+	f, err := tx.files.readReferenced(tx, decodeID(payload), bucketFileKeys, key, "file is missing")
 	return f, err == nil, err
 }
 
-// ObjectKey is the object key of a file that a batch refers to.
+// ObjectKey returns the object key of a file that a batch refers to. A missing file is corruption.
 func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 	key := appendID(tx.key[:0], fileID)
+	// A write transaction must look at its staged rows. A reader decodes only the key, which is the row's first field.
 	if tx.write != nil {
-		f, err := tx.files.referred(tx, fileID, bucketFiles, key, "file of a batch is missing")
+		f, err := tx.files.readReferenced(tx, fileID, bucketFiles, key, "file of a batch is missing")
 		return f.ObjectKey, err
 	}
 	payload, ok, err := tx.get(bucketFiles, key)
@@ -39,31 +55,30 @@ func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 	return objectKey, nil
 }
 
-// FileOf is the file that a batch refers to.
+// FileOf returns the file that a batch refers to. A missing file is corruption.
 func (tx *ReadTx) FileOf(b *Batch) (File, error) {
 	var room [fileKeySize]byte
-	return tx.files.referred(tx, b.FileID, bucketFiles, appendID(room[:0], b.FileID), "file of a batch is missing")
+	return tx.files.readReferenced(tx, b.FileID, bucketFiles, appendID(room[:0], b.FileID), "file of a batch is missing")
 }
 
-// Files calls fn for each file with an id above after, in order of id, until it
-// returns false.
+// Files calls fn for each file with an id above after, in order of id, until fn returns false.
 func (tx *ReadTx) Files(after uint64, fn func(*File) bool) error {
 	return tx.files.scan(tx, appendID(nil, after+1), 0, func(_ []byte, f *File) (bool, error) { return fn(f), nil })
 }
 
-// NextFileID takes the next file id.
+// NextFileID allocates a file id. Ids are never reused.
 func (tx *WriteTx) NextFileID() uint64 {
 	tx.meta.LastFileID++
 	return tx.meta.LastFileID
 }
 
-// CreateFile writes a new file, with its replay, under an id from NextFileID.
-// One without batches is marked for deletion at its commit.
+// CreateFile writes a new file and its replay. f.ID must come from NextFileID, and f.BatchCount must be the number of
+// batches that the caller appends for it. A file without batches is marked for deletion at once.
 func (tx *WriteTx) CreateFile(f File, p Replay) error {
 	f.State = FileUploaded
 	tx.meta.Totals.FilesUploaded++
 	if f.BatchCount == 0 {
-		if err := tx.markFile(&f, f.CommittedAt); err != nil {
+		if err := tx.markForDeletion(&f, f.CommittedAt); err != nil {
 			return err
 		}
 	}
@@ -71,6 +86,7 @@ func (tx *WriteTx) CreateFile(f File, p Replay) error {
 	return nil
 }
 
+// putFile writes a new file's row, its replay and its row in file_keys.
 func (tx *WriteTx) putFile(f *File, p *Replay) {
 	tx.meta.Totals.Replays++
 	id := tx.putFileRow(f)
@@ -81,14 +97,16 @@ func (tx *WriteTx) putFile(f *File, p *Replay) {
 // putFileRow writes the row of a new file, and returns its key.
 func (tx *WriteTx) putFileRow(f *File) []byte {
 	tx.changes++
-	delete(tx.files.slots, f.ID) // it may have been looked for
+	// The row bypasses the cache, which may remember from an earlier lookup that it does not exist.
+	delete(tx.files.slots, f.ID)
 	delete(tx.files.older, f.ID)
 	id := appendID(tx.arena.Buf(fileKeySize), f.ID)
 	tx.putNew(bucketFiles, id, appendFile(tx.arena.Buf(128), f))
 	return id
 }
 
-// ExtendFile adds batches to a file that has some, or none to any, and replaces its replay, which must exist.
+// ExtendFile adds batches to a file's reference count, and replaces its replay, which must exist. Unless batches is 0,
+// the file must be in the state FileUploaded: a file that is marked for deletion never gets batches again.
 func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 	f, ok, err := tx.File(id)
 	if err != nil {
@@ -104,7 +122,8 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 	return tx.put(bucketReplays, appendID(tx.arena.Buf(fileKeySize), id), appendReplay(tx.arena.Buf(160), &p))
 }
 
-// releaseFile takes one batch from a file and says whether its object may be deleted now.
+// releaseFile decrements the reference count of a removed batch's file. If that was the file's last batch, it marks the
+// object for deletion and returns true, or, for an inline file, drops the content and returns false.
 func (tx *WriteTx) releaseFile(b *Batch, nowMs int64) (marked bool, err error) {
 	id := b.FileID
 	s, err := tx.files.slot(&tx.ReadTx, id)
@@ -115,18 +134,19 @@ func (tx *WriteTx) releaseFile(b *Batch, nowMs int64) (marked bool, err error) {
 		return false, corrupt(bucketFiles, appendID(nil, id), "file of a batch is missing or has a batch count of 0")
 	}
 	if s.value.State == FileUploaded {
-		if err := tx.noteDead(id, b.ByteSize, s.value.BatchCount == 1, nowMs); err != nil {
+		if err := tx.recordDeadBytes(id, b.ByteSize, s.value.BatchCount == 1, nowMs); err != nil {
 			return false, err
 		}
 	}
-	tx.files.touch(id, s)
-	if s.value.BatchCount--; s.value.BatchCount > 0 {
+	tx.files.markDirty(id, s)
+	s.value.BatchCount--
+	if s.value.BatchCount > 0 {
 		return false, nil
 	}
 	switch {
 	case s.value.State != FileInline:
-		return true, tx.markFile(&s.value, nowMs)
-	case s.value.Reason == FileReasonMarker:
+		return true, tx.markForDeletion(&s.value, nowMs)
+	case s.value.Reason == FileReasonMarker: // it has no replay for which to keep the row
 		s.exists = false
 	default:
 		tx.markGathered(&s.value, nowMs)
@@ -134,11 +154,15 @@ func (tx *WriteTx) releaseFile(b *Batch, nowMs int64) (marked bool, err error) {
 	return false, tx.dropInline(&s.value)
 }
 
-func (tx *WriteTx) markFile(f *File, nowMs int64) error {
+// markForDeletion moves an uploaded file to the state FileDeleting, and queues it for the file cleaner. The caller
+// writes the row.
+func (tx *WriteTx) markForDeletion(f *File, nowMs int64) error {
 	lineage, err := tx.Lineage()
 	if err != nil {
 		return err
 	}
+	// A restore from the archive to an earlier index needs this object. The index lets the file be kept until the
+	// archive's floor has passed it.
 	if lineage.Archive == ArchiveOwned {
 		f.MarkedAtIndex = tx.EntryIndex()
 	}
@@ -150,23 +174,24 @@ func (tx *WriteTx) markFile(f *File, nowMs int64) error {
 	return nil
 }
 
-// DeletingFiles calls fn for each file marked for deletion before ms, oldest
-// mark first, then by file id, until it returns false.
+// DeletingFiles calls fn for each file that was marked for deletion before beforeMs, in order of that time and then of
+// id, until fn returns false.
 func (tx *ReadTx) DeletingFiles(beforeMs int64, fn func(*File) bool) error {
 	return tx.markedFiles(bucketDeletingFiles, beforeMs, fn)
 }
 
+// markedFiles implements DeletingFiles and GatheredFiles, whose indexes have the same layout.
 func (tx *ReadTx) markedFiles(index bucket, beforeMs int64, fn func(*File) bool) error {
 	return tx.scan(index, nil, func(k, _ []byte) (bool, error) {
 		if due := decodeTime(k) < beforeMs; !due {
 			return false, nil
 		}
-		f, err := tx.files.referred(tx, decodeID(k[8:]), index, k, "file is missing")
+		f, err := tx.files.readReferenced(tx, decodeID(k[8:]), index, k, "file is missing")
 		return err == nil && fn(&f), err
 	})
 }
 
-// ForgetFile removes a file in state deleting or gathered, and its replay.
+// ForgetFile removes a file in the state FileDeleting or FileGathered, with its index rows, usage and replay.
 func (tx *WriteTx) ForgetFile(f *File) error {
 	if err := tx.files.remove(tx, f.ID); err != nil {
 		return err
@@ -185,7 +210,7 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 	}
 	*total--
 	if f.State == FileDeleting {
-		if err := tx.forgetUsage(f.ID); err != nil {
+		if err := tx.dropUsage(f.ID); err != nil {
 			return err
 		}
 	}
@@ -196,18 +221,18 @@ func (tx *WriteTx) ForgetFile(f *File) error {
 	return tx.DropReplay(f.ID)
 }
 
-// Replay is what was kept of the commit that made a file.
+// Replay returns the replay of the commit that created a file, and whether it is still stored.
 func (tx *ReadTx) Replay(fileID uint64) (Replay, bool, error) {
 	return getRow(tx, bucketReplays, appendID(tx.key[:0], fileID), decodeReplay)
 }
 
-// Replays calls fn with the file id and time of each replay, oldest first, until
-// it returns false. fn must not drop any.
+// Replays calls fn with the file id and time of each replay, oldest first, until fn returns false. fn must not drop
+// replays.
 func (tx *ReadTx) Replays(fn func(fileID uint64, clockMs int64) bool) error {
 	return tx.ReplaysFrom(0, fn)
 }
 
-// ReplaysFrom is Replays of the files from an id on.
+// ReplaysFrom is like Replays, but starts at the given file id.
 func (tx *ReadTx) ReplaysFrom(from uint64, fn func(fileID uint64, clockMs int64) bool) error {
 	return tx.scan(bucketReplays, appendID(nil, from), func(key, payload []byte) (bool, error) {
 		p, err := decodeReplay(key, payload)

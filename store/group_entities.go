@@ -1,10 +1,10 @@
 package store
 
-// Group is a consumer group. What its coordinator needs besides lies in a row of its own,
-// which is large and changes seldom: see GroupState.
+// Group is the row of a consumer group or share group. The coordinator's own state is large and changes rarely, so it
+// is in a separate row; see ReadTx.GroupState.
 type Group struct {
-	ID           uint64 // its first epoch; keys of states and offsets begin with it
-	Epoch        int64  // of the present coordinator; counts with those of brokers
+	ID           uint64 // the group's first epoch; the keys of its state, members and offsets begin with it
+	Epoch        int64  // of the current coordinator; allocated from the same counter as broker epochs
 	BrokerID     int32  // the coordinator
 	BrokerEpoch  int64
 	Generation   int32
@@ -14,13 +14,13 @@ type Group struct {
 
 	GenerationEpoch int64 // Epoch when Generation was written; 0 before any was
 
-	Sequence int64 // of the last write, once the group has had member rows; each write names the one before
+	Sequence int64 // of the last write, once the group has had member rows; each write must name the previous one
 	Consumer bool  // it is of the consumer type (KIP-848): its members are rows, and Generation is its epoch
 	Share    bool  // it is of the share type (KIP-932): like Consumer, but with SharePartitions instead of offsets
 }
 
-// GroupOffset is how far a group has read one partition. It outlives the partition until
-// expire-offsets removes it.
+// GroupOffset is a group's committed offset in one partition. It outlives the partition until expire-offsets removes
+// it.
 type GroupOffset struct {
 	Offset      int64 // of the next record to read
 	LeaderEpoch int32
@@ -31,8 +31,8 @@ type GroupOffset struct {
 	GroupEpoch int64
 	Sequence   int64
 
-	// UnreadSince is a time before which the record at Offset was not appended; 0 if none is known. Merging
-	// forgets the times of single batches, so the commit notes it.
+	// UnreadSince is a lower bound on when the record at Offset was appended, or 0 if none is known. The commit stores
+	// it because merging discards the times of individual batches.
 	UnreadSince int64
 
 	Source SourceOffset

@@ -2,6 +2,7 @@ package store
 
 import "encoding/binary"
 
+// appendGroup encodes a payload of the table groups.
 func appendGroup(b []byte, g *Group) []byte {
 	b = binary.AppendUvarint(b, g.ID)
 	b = binary.AppendVarint(b, g.Epoch)
@@ -12,15 +13,16 @@ func appendGroup(b []byte, g *Group) []byte {
 	b = binary.AppendVarint(b, int64(g.Members))
 	b = binary.AppendVarint(b, g.EmptySince)
 	b = binary.AppendVarint(b, g.GenerationEpoch)
-	if g.Sequence != 0 { // a row without is what earlier releases wrote
+	if g.Sequence != 0 { // omitted otherwise, so that the row stays as earlier releases wrote it
 		b = appendBool(binary.AppendVarint(b, g.Sequence), g.Consumer)
 	}
-	if g.Share { // which has a sequence
+	if g.Share { // a share group always has a sequence
 		b = appendBool(b, true)
 	}
 	return b
 }
 
+// decodeGroup reverses appendGroup. Optional trailing fields that the row lacks keep their zero values.
 func decodeGroup(key, payload []byte) (Group, error) {
 	r := rowReader{buf: payload}
 	g := Group{
@@ -35,6 +37,7 @@ func decodeGroup(key, payload []byte) (Group, error) {
 	return g, r.done(bucketGroups, key)
 }
 
+// appendGroupOffset encodes a payload of the table group_offsets or pending_offsets.
 func appendGroupOffset(b []byte, o *GroupOffset) []byte {
 	b = binary.AppendVarint(b, o.Offset)
 	b = binary.AppendVarint(b, int64(o.LeaderEpoch))
@@ -42,7 +45,7 @@ func appendGroupOffset(b []byte, o *GroupOffset) []byte {
 	b = binary.AppendVarint(b, o.CommittedAt)
 	b = binary.AppendVarint(b, o.GroupEpoch)
 	b = binary.AppendVarint(b, o.Sequence)
-	if o.UnreadSince != 0 || o.Source.Tracked { // a row without is what earlier releases wrote
+	if o.UnreadSince != 0 || o.Source.Tracked { // omitted otherwise, as earlier releases wrote the row
 		b = binary.AppendVarint(b, o.CommittedAt-o.UnreadSince)
 	}
 	if o.Source.Tracked {
@@ -51,9 +54,13 @@ func appendGroupOffset(b []byte, o *GroupOffset) []byte {
 	return b
 }
 
+// decodeGroupOffset reverses appendGroupOffset. Optional trailing fields that the row lacks keep their zero values.
 func decodeGroupOffset(key, payload []byte) (GroupOffset, error) {
 	r := rowReader{buf: payload}
-	o := GroupOffset{Offset: r.int(), LeaderEpoch: int32(r.int()), Metadata: r.string(), CommittedAt: r.int(), GroupEpoch: r.int(), Sequence: r.int()}
+	o := GroupOffset{
+		Offset: r.int(), LeaderEpoch: int32(r.int()), Metadata: r.string(),
+		CommittedAt: r.int(), GroupEpoch: r.int(), Sequence: r.int(),
+	}
 	if len(r.buf) > 0 {
 		o.UnreadSince = o.CommittedAt - r.int()
 	}

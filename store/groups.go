@@ -5,11 +5,17 @@ import (
 	"slices"
 )
 
-// Group is the row of a consumer group.
+// A row of groups is one consumer group or share group. Its other rows are keyed by the short Group.ID, written "group"
+// below, and must be removed before or with the group.
+//
+//	groups        | 0 1 | group id ... |                  -> Group
+//	group_states  | group 8 |                             -> the coordinator's state, opaque
+//	group_offsets | group 8 | topic id 16 | partition 4 | -> GroupOffset
+
+// Group returns the row of a group, and whether it exists.
 func (tx *ReadTx) Group(id string) (Group, bool, error) { return tx.groups.read(tx, id) }
 
-// Groups calls fn for each group from an id on, by id, until it returns false. fn must not
-// write groups.
+// Groups calls fn for each group, in order of id starting at from, until fn returns false. fn must not write groups.
 func (tx *ReadTx) Groups(from string, fn func(id string, g *Group) (bool, error)) error {
 	return tx.groups.scan(tx, appendGroupKey(nil, from), 0, func(key []byte, g *Group) (bool, error) {
 		return fn(decodeGroupKey(key), g)
@@ -21,7 +27,7 @@ func (tx *WriteTx) PutGroup(id string, g Group) error {
 	return tx.groups.write(tx, id, g)
 }
 
-// DropGroup removes a group, whose offsets and members must be gone, with its state.
+// DropGroup removes a group and its coordinator state. Its offsets and members must have been removed already.
 func (tx *WriteTx) DropGroup(id string, g Group) error {
 	if err := tx.PutGroupState(g.ID, nil); err != nil {
 		return err
@@ -29,26 +35,30 @@ func (tx *WriteTx) DropGroup(id string, g Group) error {
 	return tx.groups.remove(tx, id)
 }
 
-// NextGroupEpoch is an epoch that no group and no broker has had.
+// NextGroupEpoch allocates an epoch that is higher than any allocated before, to a group or to a broker.
 func (tx *WriteTx) NextGroupEpoch() int64 { return tx.NextBrokerEpoch() }
 
-// GroupState is what the coordinator of a group keeps; empty without.
+// GroupState returns a copy of the opaque state that a group's coordinator has stored. It is empty if there is none.
 func (tx *ReadTx) GroupState(group uint64) ([]byte, error) {
 	payload, _, err := tx.get(bucketGroupStates, appendID(nil, group))
 	return slices.Clone(payload), err
 }
 
-// PutGroupState writes it; an empty one removes the row.
+// PutGroupState writes the coordinator's state of a group. An empty state removes the row.
 func (tx *WriteTx) PutGroupState(group uint64, state []byte) error {
 	return tx.putOrDelete(bucketGroupStates, appendID(nil, group), state)
 }
 
-// putOrDelete writes a row unless it is unchanged; an empty payload removes it.
+// putOrDelete writes a row, or removes it if payload is empty. If that changes nothing, it does not count as a change.
 func (tx *WriteTx) putOrDelete(b bucket, key, payload []byte) error {
 	old, ok, err := tx.get(b, key)
-	switch {
-	case err != nil || (ok == (len(payload) > 0) && bytes.Equal(old, payload)):
+	if err != nil {
 		return err
+	}
+	unchanged := ok == (len(payload) > 0) && bytes.Equal(old, payload)
+	switch {
+	case unchanged:
+		return nil
 	case len(payload) == 0:
 		tx.changes++
 		return tx.delete(b, key)
@@ -57,13 +67,13 @@ func (tx *WriteTx) putOrDelete(b bucket, key, payload []byte) error {
 	return tx.put(b, key, payload)
 }
 
-// GroupOffset is how far a group has read a partition.
+// GroupOffset returns a group's committed offset in a partition, and whether there is one.
 func (tx *ReadTx) GroupOffset(group uint64, k LogKey) (GroupOffset, bool, error) {
 	return tx.groupOffsets.read(tx, groupOffsetKey{group, k})
 }
 
-// GroupOffsets calls fn for each partition that a group has committed, from a key on, in
-// order of topic id and partition, until it returns false. fn must not write offsets.
+// GroupOffsets calls fn for each committed offset of a group, in order of topic id and partition starting at from,
+// until fn returns false. fn must not write offsets.
 func (tx *ReadTx) GroupOffsets(group uint64, from LogKey, fn func(LogKey, *GroupOffset) (bool, error)) error {
 	start := appendGroupOffsetKey(nil, groupOffsetKey{group, from})
 	return tx.groupOffsets.scan(tx, start, groupStateKeySize, func(key []byte, o *GroupOffset) (bool, error) {
@@ -71,12 +81,12 @@ func (tx *ReadTx) GroupOffsets(group uint64, from LogKey, fn func(LogKey, *Group
 	})
 }
 
-// PutGroupOffset writes how far a group has read a partition.
+// PutGroupOffset writes a group's committed offset in a partition.
 func (tx *WriteTx) PutGroupOffset(group uint64, k LogKey, o GroupOffset) error {
 	return tx.groupOffsets.write(tx, groupOffsetKey{group, k}, o)
 }
 
-// DropGroupOffset forgets it.
+// DropGroupOffset removes a group's committed offset in a partition, if there is one.
 func (tx *WriteTx) DropGroupOffset(group uint64, k LogKey) error {
 	return tx.groupOffsets.remove(tx, groupOffsetKey{group, k})
 }

@@ -1,15 +1,17 @@
 package store
 
-// indexWalk is how far IndexFiles has come. It first gives each batch of an unindexed file a place, and then counts each
-// file by its places. Counting as it goes would have to know which of the batches that are removed meanwhile it has seen.
+// indexWalk is the stored progress of IndexFiles, which has two phases. The first walks all logs and records a Place
+// for each batch of an unindexed file. The second walks all files and computes each one's live bytes from its places. A
+// single phase that counted as it went would have to know which of the batches removed meanwhile it had already
+// counted.
 type indexWalk struct {
-	next    Place // to look at
-	located bool  // all logs are walked
-	file    uint64
+	next    Place  // where the first phase continues
+	located bool   // the first phase is complete
+	file    uint64 // the last file that the second phase has counted
 }
 
-// IndexFiles goes on giving the files from before UsageLevel their Usage. It reads about so many rows, and at least
-// those of one file.
+// IndexFiles does one bounded step of computing the Usage of files that were created below UsageLevel. It reads about
+// the given number of rows, but in the second phase at least all batches of one file.
 func (tx *WriteTx) IndexFiles(rows int64) error {
 	s, _, err := tx.usageState.read(&tx.ReadTx, struct{}{})
 	if err != nil {
@@ -24,6 +26,7 @@ func (tx *WriteTx) IndexFiles(rows int64) error {
 	if err != nil {
 		return err
 	}
+	// The step has changed the totals in the same row, so the row is read again before the progress is stored.
 	if s, _, err = tx.usageState.read(&tx.ReadTx, struct{}{}); err != nil {
 		return err
 	}
@@ -31,14 +34,16 @@ func (tx *WriteTx) IndexFiles(rows int64) error {
 	return tx.usageState.write(tx, struct{}{}, s)
 }
 
+// locateBatches is a step of the first phase: it records the places of up to rows batches, starting at w.next.
 func (tx *WriteTx) locateBatches(w *indexWalk, rows int64) error {
 	found := map[uint64][]Place{}
 	from := w.next
 	w.located = true
 	err := tx.logs.scan(&tx.ReadTx, appendLogKey(nil, from.Log), 0, func(key []byte, l *Log) (bool, error) {
-		if w.next.Log = decodeLogKey(key); w.next.Log != from.Log {
+		w.next.Log = decodeLogKey(key)
+		if w.next.Log != from.Log {
 			w.next.Offset = 0
-			rows = rows - 1
+			rows-- // so that many empty logs cannot make the step unbounded
 		}
 		c := tx.Batches(l, w.next.Offset)
 		for ; rows > 0 && c.Next(); rows-- {
@@ -52,15 +57,17 @@ func (tx *WriteTx) locateBatches(w *indexWalk, rows int64) error {
 	if err != nil {
 		return err
 	}
+	// The files are sorted because map order would differ between replicas.
 	for _, id := range sortedKeys(found) {
-		if err := tx.locate(id, found[id]); err != nil {
+		if err := tx.addFoundPlaces(id, found[id]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (tx *WriteTx) locate(id uint64, places []Place) error {
+// addFoundPlaces records places for a file, unless it has no live object or is indexed already.
+func (tx *WriteTx) addFoundPlaces(id uint64, places []Place) error {
 	f, _, err := tx.File(id)
 	if err != nil || f.State != FileUploaded {
 		return err
@@ -71,11 +78,13 @@ func (tx *WriteTx) locate(id uint64, places []Place) error {
 	return tx.TrackMore(id, &NewBatches{Places: places})
 }
 
+// countFiles is a step of the second phase: it counts the files after w.file until about rows rows are used up. After
+// the last file it resets the walk.
 func (tx *WriteTx) countFiles(w *indexWalk, rows int64) error {
 	var files []File
 	err := tx.Files(w.file, func(f *File) bool {
 		files = append(files, *f)
-		rows = rows - 1 - f.BatchCount
+		rows -= 1 + f.BatchCount
 		return rows > 0
 	})
 	for i := 0; i < len(files) && err == nil; i++ {
@@ -88,7 +97,8 @@ func (tx *WriteTx) countFiles(w *indexWalk, rows int64) error {
 	return err
 }
 
-// countFile cannot know when bytes died, and takes the earliest time at which they may have.
+// countFile computes the Usage of an unindexed file from its places. It cannot know when bytes became dead, so it
+// assumes the earliest possible time, the file's commit.
 func (tx *WriteTx) countFile(f *File) error {
 	old, counted, err := tx.Usage(f.ID)
 	if err != nil || counted || f.State != FileUploaded {
@@ -96,7 +106,8 @@ func (tx *WriteTx) countFile(f *File) error {
 	}
 	u := Usage{Size: f.Size, createdAt: max(f.CommittedAt, 1), chunks: old.chunks, counted: true}
 	err = tx.BatchesInFile(f.ID, func(_ LogKey, l *Log, b *Batch) error {
-		if u.Live += b.ByteSize; b.BaseOffset < l.LogStartOffset {
+		u.Live += b.ByteSize
+		if b.BaseOffset < l.LogStartOffset {
 			u.diedAt = u.createdAt
 		}
 		return nil

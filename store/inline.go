@@ -5,33 +5,39 @@ import (
 	"slices"
 )
 
-// An inline file has no object: its bytes lie in the state, cut into chunks, until its last batch
-// is gone. Its row stays for a while after that, so that its commit can be answered again.
+// An inline file has no object. Its bytes are stored in the state, in chunks, until its last batch is flushed to an
+// object ("gathered") or deleted. Its row then stays for a while, so that a retry of its commit is still recognized.
 //
-//	key of a chunk  | file id 8 | number 4 |
+//	inline_files   | file id 8 |                          -> the keys of the logs that got batches in it
+//	inline_bytes   | file id 8 | chunk number 4 |         -> a chunk of its content
+//	gathered_files | when it was gathered 8 | file id 8 | -> nothing
 //
-// The chunks of a large file are large too, and are numbered from firstLargeChunk.
+// Invariant: a file has rows in the first two tables exactly while its state is FileInline, and in the third exactly
+// while it is FileGathered. A large file has large chunks, which are numbered from firstLargeChunk.
 const (
 	chunkKeySize = fileKeySize + 4
-	// chunkBytes lets four rows fill a page of 4 KiB. bbolt never splits a leaf of four rows,
-	// and writes one that overflows its page again as a whole.
+	// chunkBytes lets four rows fill a page of 4 KiB. bbolt never splits a leaf of four rows, and rewrites the whole
+	// leaf if it overflows its page.
 	chunkBytes = 984
-	// largeChunkBytes makes bulk cost by its bytes and not by its rows. Such rows seldom live to be written to the file.
+	// largeChunkBytes keeps the per-row overhead of large files low. Such rows are usually removed before they are
+	// written to the state file.
 	largeChunkBytes = 16<<10 - 64
 	firstLargeChunk = 1 << 31
 
-	// LargeChunkLevel is the feature level from which on there are large chunks.
+	// LargeChunkLevel is the feature level from which large chunks are used.
 	LargeChunkLevel = 7
 )
 
-// chunking is how the content of a file is cut.
+// chunking describes how a file's content is split: the number of its first chunk, and the size of each.
 type chunking struct{ first, bytes int64 }
 
 var smallChunks, largeChunks = chunking{0, chunkBytes}, chunking{firstLargeChunk, largeChunkBytes}
 
+// count returns how many chunks hold size bytes.
 func (c chunking) count(size int64) int64 { return (size + c.bytes - 1) / c.bytes }
 
-// chunkingOf looks for the first small chunk, which is cheap to read.
+// chunkingOf returns the chunking of an inline file. It probes for the first small chunk, because that is the cheaper
+// one to read.
 func (tx *ReadTx) chunkingOf(fileID uint64) (chunking, error) {
 	_, small, err := tx.get(bucketInlineBytes, appendChunkKey(tx.key[:0], fileID, 0))
 	if small {
@@ -40,6 +46,7 @@ func (tx *ReadTx) chunkingOf(fileID uint64) (chunking, error) {
 	return largeChunks, err
 }
 
+// appendChunkKey appends a key of the table inline_bytes.
 func appendChunkKey(b []byte, fileID uint64, number int64) []byte {
 	return binary.BigEndian.AppendUint32(appendID(b, fileID), uint32(number))
 }
@@ -48,8 +55,8 @@ func decodeChunkKey(key []byte) (fileID uint64, number int64) {
 	return decodeID(key), int64(binary.BigEndian.Uint32(key[fileKeySize:]))
 }
 
-// CreateInlineFile is CreateFile for a file whose content the state keeps. logs are those that have
-// batches in it.
+// CreateInlineFile is like CreateFile, for a file whose content is stored in the state. logs are the logs that have
+// batches in it. The content of a file without batches is not stored.
 func (tx *WriteTx) CreateInlineFile(f File, p Replay, content []byte, logs []LogKey) {
 	f.State = FileInline
 	f.Size = int64(len(content))
@@ -64,9 +71,10 @@ func (tx *WriteTx) CreateInlineFile(f File, p Replay, content []byte, logs []Log
 // MarkerBytes is the size of Kafka's control batch that ends a transaction.
 const MarkerBytes = 78
 
-// CreateMarkerFile writes the inline file of a transaction's markers, one in each of the logs, under an id from
-// NextFileID. They share one copy of the bytes, but the file's size counts each, as they will be gathered. Nobody
-// repeats its commit, so it has neither key nor replay, and goes with its last batch.
+// CreateMarkerFile writes the inline file for the markers that end a transaction, one in each of logs. id must come
+// from NextFileID. The markers share one copy of the bytes, but the file's size counts each, because each is flushed to
+// an object separately. No client retries this commit, so the file has no object key and no replay, and is removed with
+// its last batch.
 func (tx *WriteTx) CreateMarkerFile(id uint64, nowMs int64, marker *[MarkerBytes]byte, logs []LogKey) {
 	f := File{ID: id, Format: 1, Reason: FileReasonMarker, State: FileInline, UploaderBrokerID: -1, CommittedAt: nowMs,
 		Size: MarkerBytes * int64(len(logs)), BatchCount: int64(len(logs))}
@@ -74,7 +82,7 @@ func (tx *WriteTx) CreateMarkerFile(id uint64, nowMs int64, marker *[MarkerBytes
 	tx.putFileRow(&f)
 }
 
-// storedBytes is how much content the state holds of an inline file.
+// storedBytes returns how many bytes of an inline file are in inline_bytes.
 func (f *File) storedBytes() int64 {
 	if f.Reason == FileReasonMarker {
 		return MarkerBytes
@@ -82,6 +90,7 @@ func (f *File) storedBytes() int64 {
 	return f.Size
 }
 
+// putInline writes an inline file's list of logs and its chunks, and adds the file to the totals.
 func (tx *WriteTx) putInline(f *File, content []byte, logs []LogKey) {
 	id := f.ID
 	tx.meta.Totals.FilesInline++
@@ -118,6 +127,7 @@ func (tx *WriteTx) dropInline(f *File) error {
 	return tx.delete(bucketInlineFiles, appendID(tx.arena.Buf(fileKeySize), f.ID))
 }
 
+// markGathered moves an inline file to the state FileGathered, and indexes it by that time. The caller writes the row.
 func (tx *WriteTx) markGathered(f *File, nowMs int64) {
 	f.State = FileGathered
 	f.MarkedForDeletionAt = nowMs
@@ -125,7 +135,7 @@ func (tx *WriteTx) markGathered(f *File, nowMs int64) {
 	tx.putRaw(bucketGatheredFiles, appendDeletingKey(tx.arena.Buf(deletingKeySize), nowMs, f.ID), nil)
 }
 
-// IsInline says whether the bytes of a batch lie in the state.
+// IsInline reports whether the bytes of a batch are stored in the state rather than in an object.
 func (tx *ReadTx) IsInline(b *Batch) (bool, error) {
 	if tx.meta.Totals.FilesInline == 0 {
 		return false, nil
@@ -153,25 +163,25 @@ func (tx *ReadTx) AppendInline(dst []byte, b *Batch) ([]byte, error) {
 			return nil, corrupt(bucketInlineBytes, key, "bytes of a batch are missing")
 		}
 		dst = append(dst, chunk[from:from+n]...)
-		at = at + n
+		at += n
 	}
 	return dst, nil
 }
 
-// InlineFiles calls fn for each inline file, oldest first, until it returns false. logs are those
-// that had batches in it at its commit.
+// InlineFiles calls fn for each inline file, oldest first, until fn returns false. logs are the logs that had batches
+// in the file when it was committed.
 func (tx *ReadTx) InlineFiles(fn func(f *File, logs []LogKey) bool) error {
 	return tx.scan(bucketInlineFiles, nil, func(key, payload []byte) (bool, error) {
 		logs, err := decodeInlineLogs(key, payload)
 		if err != nil {
 			return false, err
 		}
-		f, err := tx.files.referred(tx, decodeID(key), bucketInlineFiles, key, "file is missing")
+		f, err := tx.files.readReferenced(tx, decodeID(key), bucketInlineFiles, key, "file is missing")
 		return err == nil && fn(&f, logs), err
 	})
 }
 
-// OldestInline is the inline file that was committed first; its id is 0 where there is none.
+// OldestInline returns the inline file that was committed first, or a File with the ID 0 if there is none.
 func (tx *ReadTx) OldestInline() (oldest File, err error) {
 	err = tx.InlineFiles(func(f *File, _ []LogKey) bool {
 		oldest = *f
@@ -180,6 +190,7 @@ func (tx *ReadTx) OldestInline() (oldest File, err error) {
 	return oldest, err
 }
 
+// decodeInlineLogs decodes a row of inline_files, which lists at least one log.
 func decodeInlineLogs(key, payload []byte) ([]LogKey, error) {
 	if len(payload) == 0 || len(payload)%logKeySize != 0 {
 		return nil, corrupt(bucketInlineFiles, key, "row does not decode")
@@ -191,7 +202,7 @@ func decodeInlineLogs(key, payload []byte) ([]LogKey, error) {
 	return logs, nil
 }
 
-// GatheredFiles is DeletingFiles for those that were inline.
+// GatheredFiles is like DeletingFiles, for files in the state FileGathered.
 func (tx *ReadTx) GatheredFiles(beforeMs int64, fn func(*File) bool) error {
 	return tx.markedFiles(bucketGatheredFiles, beforeMs, fn)
 }

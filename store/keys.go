@@ -28,7 +28,9 @@ import "encoding/binary"
 //	group_states   | group 8 |
 //	group_offsets  | group 8 | topic id 16 | partition 4 |
 //
-// The 0 is there since a key may not be empty, and the id of a group may. Times have their sign bit flipped, so that those before 1970 sort first.
+// A group's key starts with a 0 because bbolt forbids empty keys, and Kafka allows an empty group id. Times have their sign
+// bit flipped, so that those before 1970 sort first. The tables meta, access, lineage, holds and schema_ids have a single
+// row, under metaKey. The keys of the other tables are drawn in the files of those tables.
 const (
 	topicKeySize       = 16
 	logKeySize         = 20
@@ -47,6 +49,7 @@ const (
 	groupOffsetKeySize = 28
 )
 
+// appendTime appends a time in a form whose byte order is its numeric order, also for negative values.
 func appendTime(b []byte, ms int64) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(ms)^1<<63)
 }
@@ -64,14 +67,17 @@ func decodeLogKey(b []byte) (k LogKey) {
 	return k
 }
 
+// appendTrashKey appends a key of the table trash.
 func appendTrashKey(b []byte, purgeAt int64, id TopicID) []byte {
 	return append(appendTime(b, purgeAt), id[:]...)
 }
 
+// appendDeletedLogKey appends a key of the table deleted_logs.
 func appendDeletedLogKey(b []byte, deletedAt int64, k LogKey) []byte {
 	return appendLogKey(appendTime(b, deletedAt), k)
 }
 
+// appendBatchKey appends a key of the table batches.
 func appendBatchKey(b []byte, logID uint64, baseOffset int64) []byte {
 	return appendID(appendID(b, logID), uint64(baseOffset))
 }
@@ -80,20 +86,24 @@ func decodeBatchKey(b []byte) (logID uint64, baseOffset int64) {
 	return binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:]))
 }
 
+// appendBatchTimeKey appends a key of the table batch_times.
 func appendBatchTimeKey(b []byte, logID uint64, level int, group uint64) []byte {
 	b = binary.BigEndian.AppendUint64(b, logID)
 	b = append(b, byte(level))
 	return binary.BigEndian.AppendUint64(b, group)
 }
 
+// appendID appends an 8-byte id, offset or index to a key.
 func appendID(b []byte, id uint64) []byte { return binary.BigEndian.AppendUint64(b, id) }
 
 func decodeID(b []byte) uint64 { return binary.BigEndian.Uint64(b) }
 
+// appendDeletingKey appends a key of the table deleting_files or gathered_files.
 func appendDeletingKey(b []byte, markedAt int64, fileID uint64) []byte {
 	return appendID(appendTime(b, markedAt), fileID)
 }
 
+// appendProducerKey appends a key of the table producers.
 func appendProducerKey(b []byte, logID uint64, producerID int64) []byte {
 	return appendID(appendID(b, logID), uint64(producerID))
 }
@@ -102,6 +112,7 @@ func decodeProducerKey(b []byte) (logID uint64, producerID int64) {
 	return binary.BigEndian.Uint64(b), int64(binary.BigEndian.Uint64(b[8:]))
 }
 
+// appendFenceTimeKey appends a key of the table fence_times.
 func appendFenceTimeKey(b []byte, until int64, objectKey string) []byte {
 	return append(appendTime(b, until), objectKey...)
 }
@@ -110,17 +121,19 @@ func appendBrokerKey(b []byte, id int32) []byte { return binary.BigEndian.Append
 
 func decodeBrokerKey(b []byte) int32 { return int32(binary.BigEndian.Uint32(b)) }
 
+// appendReplicaKey appends a key of the table replicas.
 func appendReplicaKey(b []byte, broker int32, k LogKey) []byte {
 	return appendLogKey(appendBrokerKey(b, broker), k)
 }
 
-// groupKeyMark begins the key of a group.
+// groupKeyMark is the first byte of a group's key, which makes the key non-empty.
 const groupKeyMark = 0
 
 func appendGroupKey(b []byte, id string) []byte { return append(append(b, groupKeyMark), id...) }
 
 func decodeGroupKey(b []byte) string { return string(b[1:]) }
 
+// appendGroupOffsetKey appends a key of the table group_offsets or share_partitions.
 func appendGroupOffsetKey(b []byte, k groupOffsetKey) []byte {
 	return appendLogKey(appendID(b, k.group), k.log)
 }

@@ -5,21 +5,22 @@ import (
 	"slices"
 )
 
-// EpochStart says where a leader epoch began in a log.
+// EpochStart is the offset at which a leader epoch began in a log.
 type EpochStart struct {
 	Epoch       int32 `json:"epoch"`
 	StartOffset int64 `json:"start_offset"`
 }
 
-// LeaderEpochs are the epochs that restores and recoveries began in a log, oldest first. Epochs and offsets both
-// increase. Records before the first are of epoch 0, so a log that was never restored has none. They are what Kafka
-// clients see, and unrelated to the epochs of a Registration, which belong to brokers with local logs.
+// LeaderEpochs is the history of a log's leader epochs, oldest first. A restore or recovery may lose the end of a log,
+// so each begins a new epoch, which lets Kafka clients detect the truncation. Epochs and offsets both increase. Records
+// before the first entry have epoch 0, so a log that was never restored has no entries. These epochs are unrelated to
+// those of a Registration, which belong to brokers with local logs.
 type LeaderEpochs []EpochStart
 
 // MaxLeaderEpochs bounds the history of a log.
 const MaxLeaderEpochs = 32
 
-// Latest is the newest epoch; the zero value if there is none.
+// Latest returns the newest epoch, or the zero value if there is none.
 func (h LeaderEpochs) Latest() EpochStart {
 	if len(h) == 0 {
 		return EpochStart{}
@@ -27,7 +28,7 @@ func (h LeaderEpochs) Latest() EpochStart {
 	return h[len(h)-1]
 }
 
-// At is the epoch of the record at an offset.
+// At returns the epoch of the record at an offset.
 func (h LeaderEpochs) At(offset int64) int32 {
 	for _, e := range slices.Backward(h) {
 		if e.StartOffset <= offset {
@@ -49,12 +50,13 @@ func (h LeaderEpochs) End(epoch int32, highWatermark int64) (found int32, end in
 	return 0, end
 }
 
-// with returns a copy that ends with next. An epoch without records is replaced. When the history is full, the second
-// epoch takes over the records of the first: a consumer that is still there then reads some again. Giving them to
-// epoch 0 instead would hide a truncation.
-func (h LeaderEpochs) with(next EpochStart) LeaderEpochs {
+// withEpoch returns a copy of the history that ends with next. An epoch that has no records is replaced. If the history
+// is full, the second epoch absorbs the records of the first, so a consumer that is still there reads some records
+// again. Giving them to epoch 0 instead would hide a truncation.
+func (h LeaderEpochs) withEpoch(next EpochStart) LeaderEpochs {
 	h = slices.DeleteFunc(slices.Clone(h), func(e EpochStart) bool { return e.StartOffset >= next.StartOffset })
-	if h = append(h, next); len(h) > MaxLeaderEpochs {
+	h = append(h, next)
+	if len(h) > MaxLeaderEpochs {
 		h[1].StartOffset = h[0].StartOffset
 		return h[1:]
 	}
@@ -69,14 +71,15 @@ func (l *Log) LeaderEpochs() LeaderEpochs {
 	return *l.epochs
 }
 
+// beginEpoch starts an epoch at the high watermark, unless the log already has that epoch or a later one.
 func (l *Log) beginEpoch(epoch int32) {
 	if epoch > l.LeaderEpochs().Latest().Epoch {
-		l.epochs = new(l.LeaderEpochs().with(EpochStart{epoch, l.HighWatermark}))
+		l.epochs = new(l.LeaderEpochs().withEpoch(EpochStart{epoch, l.HighWatermark}))
 	}
 }
 
-// BeginLeaderEpoch begins the lineage's epoch at the high watermark of at most limit logs, deleted ones included, from
-// a key on. It returns the key to go on from, or nil after the last log.
+// BeginLeaderEpoch starts the epoch Lineage.LeaderEpoch in at most limit logs, deleted ones included, beginning with
+// the key from. It returns the key at which to continue, or nil after the last log. Repeating it is harmless.
 func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err error) {
 	lineage, err := tx.Lineage()
 	if err != nil {
@@ -89,7 +92,8 @@ func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err e
 			next = new(decodeLogKey(key))
 			return false, nil
 		}
-		keys, logs = append(keys, decodeLogKey(key)), append(logs, *l)
+		keys = append(keys, decodeLogKey(key))
+		logs = append(logs, *l)
 		return true, nil
 	})
 	for i := 0; i < len(keys) && err == nil; i++ {
@@ -99,6 +103,7 @@ func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err e
 	return next, err
 }
 
+// appendLeaderEpochs encodes the history of epochs in a log's row.
 func appendLeaderEpochs(b []byte, h LeaderEpochs) []byte {
 	b = binary.AppendUvarint(b, uint64(len(h)))
 	for _, e := range h {
@@ -107,6 +112,7 @@ func appendLeaderEpochs(b []byte, h LeaderEpochs) []byte {
 	return b
 }
 
+// readLeaderEpochs reverses appendLeaderEpochs. It returns nil for an empty history.
 func readLeaderEpochs(r *rowReader) *LeaderEpochs {
 	h := make(LeaderEpochs, r.count())
 	if len(h) == 0 {
@@ -118,7 +124,8 @@ func readLeaderEpochs(r *rowReader) *LeaderEpochs {
 	return &h
 }
 
-// checkLeaderEpochs accepts a log that lacks the lineage's epoch: a killed recovery leaves some, and is run again.
+// checkLeaderEpochs verifies that a log's epochs are ordered and within its bounds. A log may lack the cluster's latest
+// epoch, because an interrupted recovery leaves such logs until it is run again.
 func (c *checker) checkLeaderEpochs(k LogKey, l *Log) {
 	h := l.LeaderEpochs()
 	before := EpochStart{StartOffset: -1}

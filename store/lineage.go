@@ -6,17 +6,18 @@ import "encoding/binary"
 type ArchiveState int8
 
 const (
-	// ArchiveNone is a cluster that has not claimed its prefix.
+	// ArchiveNone means that the cluster has not claimed its prefix of the object store.
 	ArchiveNone ArchiveState = 0
-	// ArchiveOwned is the owner of the prefix. Files are deleted only up to the floor.
+	// ArchiveOwned means that the cluster owns the prefix and archives its log there. It deletes only files that were
+	// marked up to Lineage.Floor.
 	ArchiveOwned ArchiveState = 1
-	// ArchiveAbandoned is an owner whose operator has given the archive up.
+	// ArchiveAbandoned means that the cluster owns the prefix, but its operator has given up the archive.
 	ArchiveAbandoned ArchiveState = 2
-	// ArchiveRestored is a restored or recovered cluster that has not yet looked for an owner.
+	// ArchiveRestored means that the cluster was restored or recovered, and has not yet checked who owns the prefix.
 	ArchiveRestored ArchiveState = 3
-	// ArchiveReadOnly is a restored cluster on a prefix that another cluster owns.
+	// ArchiveReadOnly means that the cluster was restored onto a prefix that another cluster owns.
 	ArchiveReadOnly ArchiveState = 4
-	// ArchiveEnded is a cluster whose prefix another one has taken over. It is final.
+	// ArchiveEnded means that another cluster has taken over the prefix. This state is final.
 	ArchiveEnded ArchiveState = 5
 )
 
@@ -24,8 +25,8 @@ var archiveStateNames = [...]string{"none", "owner", "abandoned", "restored", "r
 
 func (s ArchiveState) String() string { return archiveStateNames[s] }
 
-// Lineage is the one row about the clusters that had this state before, and about the archive. A cluster that was
-// never restored and has no archive has none.
+// Lineage is the single row that records where the state came from, and the cluster's relation to its archive. A
+// cluster that was never restored and has no archive has no such row.
 type Lineage struct {
 	// LeaderEpoch is the epoch that the latest restore or recovery began.
 	LeaderEpoch int32
@@ -35,7 +36,7 @@ type Lineage struct {
 	ClaimedAt int64
 	// Floor is the oldest log index that can be restored; 0 until it is first raised.
 	Floor uint64
-	// Inherits says that the cluster may delete objects that carry an earlier cluster id.
+	// Inherits means that the cluster may delete objects whose keys have the id of an earlier cluster.
 	Inherits bool
 	// Other is the RestoreOrigin in ArchiveRestored. In ArchiveReadOnly and ArchiveEnded, and if Unclaimed, it is the id of the
 	// cluster that owns the prefix.
@@ -46,25 +47,26 @@ type Lineage struct {
 // accepts writes, but has no archive and deletes no files.
 func (l Lineage) Unclaimed() bool { return l.Archive == ArchiveNone && l.Other != "" }
 
-// Lineage returns the row, or the zero value.
+// Lineage returns the lineage row, or the zero value if there is none.
 func (tx *ReadTx) Lineage() (Lineage, error) {
 	l, _, err := getRow(tx, bucketLineage, metaKey, decodeLineage)
 	return l, err
 }
 
-// SetLineage writes the row.
+// SetLineage writes the lineage row.
 func (tx *WriteTx) SetLineage(l Lineage) error {
 	tx.changes++
 	return tx.put(bucketLineage, metaKey, appendLineage(tx.arena.Buf(96), &l))
 }
 
-// BeginEntry names the index of the log entry that is about to be applied. Without it, that is taken to be the index
-// after the applied one.
+// BeginEntry sets the index of the log entry that is about to be applied. If it is not called, the index after the
+// applied one is assumed.
 func (tx *WriteTx) BeginEntry(index uint64) { tx.entry = index }
 
-// EntryIndex is the index of the log entry that is being applied.
+// EntryIndex returns the index of the log entry that is being applied.
 func (tx *WriteTx) EntryIndex() uint64 { return max(tx.entry, tx.meta.AppliedIndex+1) }
 
+// appendLineage encodes a payload of the table lineage.
 func appendLineage(b []byte, l *Lineage) []byte {
 	b = binary.AppendVarint(b, int64(l.LeaderEpoch))
 	b = append(b, byte(l.Archive))
@@ -74,6 +76,7 @@ func appendLineage(b []byte, l *Lineage) []byte {
 	return appendString(appendBool(b, l.Inherits), l.Other)
 }
 
+// decodeLineage reverses appendLineage.
 func decodeLineage(key, payload []byte) (Lineage, error) {
 	r := rowReader{buf: payload}
 	l := Lineage{
@@ -86,6 +89,7 @@ func decodeLineage(key, payload []byte) (Lineage, error) {
 	return l, r.done(bucketLineage, key)
 }
 
+// lineageValues decodes a payload of the table lineage for a dump.
 func lineageValues(key, payload []byte) (values, error) {
 	l, err := decodeLineage(key, payload)
 	return values{
@@ -94,6 +98,8 @@ func lineageValues(key, payload []byte) (values, error) {
 	}, err
 }
 
+// checkLineage verifies that the archive's floor is not beyond the applied index, and loads the cluster's leader epoch
+// for checkLeaderEpochs.
 func (c *checker) checkLineage() {
 	c.scan(bucketLineage, len(metaKey), func(key, payload []byte) error {
 		l, err := decodeLineage(key, payload)

@@ -2,11 +2,19 @@ package store
 
 import "bytes"
 
-// Log is the row of a partition, live or soft-deleted.
+// A row of logs is one partition. deleted_logs is the purge queue, ordered by the time at which a log entered it.
+//
+//	logs         | topic id 16 | partition 4 |                -> Log
+//	deleted_logs | deleted_at 8 | topic id 16 | partition 4 | -> nothing
+//
+// Invariants: every log has a topic, which counts it in Topic.Logs. A log is soft-deleted exactly if its topic is. A
+// soft-deleted log is in deleted_logs, under its DeletedAt, unless its topic is in the trash.
+
+// Log returns the row of a partition, live or soft-deleted, and whether it exists.
 func (tx *ReadTx) Log(k LogKey) (Log, bool, error) { return tx.logs.read(tx, k) }
 
-// LiveLog is the row of a partition that is not soft-deleted: for every
-// operation but purge the others do not exist.
+// LiveLog is like Log, but treats a soft-deleted log as missing. That is how a deleted topic disappears for clients at
+// once, although its batches remain until they are purged.
 func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
 	l, ok, err := tx.logs.read(tx, k)
 	if err != nil || !ok || l.Deleted {
@@ -15,8 +23,8 @@ func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
 	return l, true, nil
 }
 
-// LogsOfTopic calls fn for each log of the topic with a partition above after,
-// in order of partition, until it returns false; -1 is below all partitions.
+// LogsOfTopic calls fn for each log of the topic with a partition above after, in order of partition, until fn returns
+// false. An after of -1 starts with the first partition.
 func (tx *ReadTx) LogsOfTopic(id TopicID, after int32, fn func(LogKey, *Log) (bool, error)) error {
 	var room [logKeySize]byte
 	return tx.logs.scan(tx, appendLogKey(room[:0], LogKey{id, after + 1}), topicKeySize, func(key []byte, l *Log) (bool, error) {
@@ -24,21 +32,20 @@ func (tx *ReadTx) LogsOfTopic(id TopicID, after int32, fn func(LogKey, *Log) (bo
 	})
 }
 
-// NewLog is the row of a log without batches that begins at start and has its
-// high watermark at disklessStart.
+// NewLog returns the row of an empty log whose start offset is start and whose first diskless offset is disklessStart.
 func NewLog(start, disklessStart int64) Log {
 	return Log{LogStartOffset: start, HighWatermark: disklessStart, DisklessStartOffset: disklessStart, RemoteLogStartOffset: Absent}
 }
 
-// CreateLog gives l an internal id and writes it. Its topic must have a row; the
-// partition must not.
+// CreateLog assigns l its internal id, writes it, and counts it in its topic. The topic must exist, and the log must
+// not.
 func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
-	t, err := tx.topics.referred(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a new log is missing")
+	t, err := tx.topics.readReferenced(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a new log is missing")
 	if err != nil {
 		return err
 	}
 	t.Logs++
-	tx.changed(topicRef(k.Topic))
+	tx.recordChange(topicRef(k.Topic))
 	if err := tx.topics.write(tx, k.Topic, t); err != nil {
 		return err
 	}
@@ -53,32 +60,31 @@ func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
 	return tx.PutLog(k, l)
 }
 
-// PutLog writes the row of an existing live log.
+// PutLog writes the row of a log, and adds its key to ChangedLogs. A new log must be written with CreateLog instead.
 func (tx *WriteTx) PutLog(k LogKey, l Log) error {
 	tx.changedLogs = append(tx.changedLogs, k)
 	return tx.logs.write(tx, k, l)
 }
 
-// ChangedLogs are the logs that the transaction has written, some more than once. It may be called after Commit.
+// ChangedLogs returns the keys of the logs that the transaction has written, possibly with duplicates. It may be called
+// after Commit.
 func (tx *WriteTx) ChangedLogs() []LogKey { return tx.changedLogs }
 
-// queueForPurge soft-deletes a log, whose row the caller puts, and has it wait from nowMs on.
+// queueForPurge marks a log as deleted at nowMs and adds it to the purge queue. The caller writes the log's row.
 func (tx *WriteTx) queueForPurge(k LogKey, l *Log, nowMs int64) {
 	l.Deleted = true
 	l.DeletedAt = nowMs
 	tx.putRaw(bucketDeletedLogs, appendDeletedLogKey(tx.arena.Buf(deletedLogKeySize), nowMs, k), nil)
 }
 
-// DeletedLog names a soft-deleted log; the order of purging is that of
-// (DeletedAt, Key).
+// DeletedLog is an entry of the purge queue. Logs are purged in order of DeletedAt, and then of Key.
 type DeletedLog struct {
 	DeletedAt int64
 	Key       LogKey
 }
 
-// DeletedLogs calls fn for each soft-deleted log after the given one (nil: from
-// the oldest), oldest delete first, until it returns false. fn must not purge.
-// Logs in the trash are not among them.
+// DeletedLogs calls fn for each entry of the purge queue after the given one, or from the start if after is nil, until
+// fn returns false. fn must not drop logs. Logs whose topic is in the trash are not in the queue.
 func (tx *ReadTx) DeletedLogs(after *DeletedLog, fn func(DeletedLog) bool) error {
 	var room [deletedLogKeySize]byte
 	start := room[:0]
@@ -93,13 +99,16 @@ func (tx *ReadTx) DeletedLogs(after *DeletedLog, fn func(DeletedLog) bool) error
 	})
 }
 
-// DropLog removes a soft-deleted log that has no batches, producer
-// states or aborts left, and with the last log of a topic the topic's row.
+// DropLog is the last step of purging a log: it removes the log's row and its entry in the purge queue, and with a
+// topic's last log also the topic's row. The log must be soft-deleted, and have no batches, producer states or aborts
+// left.
 func (tx *WriteTx) DropLog(k LogKey) error {
 	l, ok, err := tx.Log(k)
 	if err != nil {
 		return err
 	}
+	// Batches and aborts are reachable only through this row. Dropping it too early would leak them, and the objects of
+	// those batches, for ever.
 	if !ok || !l.Deleted || l.Batches() != 0 || l.HasAborts() {
 		return corrupt(bucketLogs, appendLogKey(nil, k), "log to drop is live, missing or not empty")
 	}
@@ -110,11 +119,12 @@ func (tx *WriteTx) DropLog(k LogKey) error {
 		return err
 	}
 	tx.meta.Totals.DeletedLogs--
-	t, err := tx.topics.referred(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a dropped log is missing")
+	t, err := tx.topics.readReferenced(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a dropped log is missing")
 	if err != nil {
 		return err
 	}
-	if t.Logs--; t.Logs == 0 {
+	t.Logs--
+	if t.Logs == 0 {
 		return tx.topics.remove(tx, k.Topic)
 	}
 	return tx.topics.write(tx, k.Topic, t)

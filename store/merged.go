@@ -2,35 +2,39 @@ package store
 
 import "encoding/binary"
 
-// MergeLevels is how often the same records can be merged. The batches of a log lie in
-// lists, one behind the other in the order of offsets: first those that were merged most
-// often, last those that never were. A merge takes the oldest batches of one list and adds
-// the one that replaces them to the end of the next, so no list changes in the middle, where
-// blocks and timestamp groups hang on row numbers.
+// MergeLevels is how many times the same records can be merged.
+//
+// A log's batches are kept in several lists, one for each level, where the level is how often they were merged. A merge
+// cuts the oldest batches from one list and appends their replacement to the list of the next level. No list ever gains
+// or loses a batch in the middle, which would shift the row numbers on which blocks and timestamp groups are based. The
+// lists cover consecutive ranges of offsets, in this order:
 //
 //	| merged 3 times | twice | once | as committed (level 0) |
 //
-// 3 levels of 32 batches or more into 1 leave less than 1,000 of a year of 1 commit a second.
+// With 32 or more batches merged into one at each of 3 levels, a year of one commit a second leaves fewer than 1,000
+// batches.
 const MergeLevels = 3
 
-// mergedList is the batches of one level above 0. It has a log id of its own, with which the
-// keys of its blocks and timestamp groups begin.
+// mergedList describes the list of one level above 0. It has its own log id, with which the keys of its blocks and
+// timestamp groups begin.
 type mergedList struct {
-	id          uint64 // 0: there never was a batch
-	first, next uint64 // as FirstRow and NextRow
-	end         int64  // offset behind the last batch
+	id          uint64 // 0 if the list never had a batch
+	first, next uint64 // row numbers, like Log.FirstRow and Log.NextRow
+	end         int64  // offset after the last batch
 	open        [groupLevels]timeGroup
 }
 
-// mergedLists has the levels from 1 on, with those of compaction last.
+// mergedLists holds the list of level n at index n-1. The last two are the lists of compaction.
 type mergedLists [topLevel]mergedList
 
-// level is the log as if the batches of one level were all it has.
+// level returns the list of level n as a Log of its own, so that the code for appending, trimming and searching works
+// on any list. Above level 0 only the id, row numbers, end offset and timestamp groups are set. setLevel stores changes
+// back.
 func (l *Log) level(n int) Log {
 	if n == 0 {
-		only := *l
-		only.merged = nil
-		return only
+		list := *l
+		list.merged = nil
+		return list
 	}
 	if l.merged == nil {
 		return Log{}
@@ -39,23 +43,24 @@ func (l *Log) level(n int) Log {
 	return Log{ID: m.id, FirstRow: m.first, NextRow: m.next, HighWatermark: m.end, open: m.open}
 }
 
-// setLevel takes in what has become of a level. Copies of the log keep what they have.
-func (l *Log) setLevel(n int, only *Log) {
+// setLevel stores a list that was obtained from level and then modified. It copies l.merged first, because other copies
+// of the log share it.
+func (l *Log) setLevel(n int, list *Log) {
 	if n == 0 {
-		l.FirstRow = only.FirstRow
-		l.NextRow = only.NextRow
-		l.open = only.open
+		l.FirstRow = list.FirstRow
+		l.NextRow = list.NextRow
+		l.open = list.open
 		return
 	}
 	var lists mergedLists
 	if l.merged != nil {
 		lists = *l.merged
 	}
-	lists[n-1] = mergedList{id: only.ID, first: only.FirstRow, next: only.NextRow, end: only.HighWatermark, open: only.open}
+	lists[n-1] = mergedList{id: list.ID, first: list.FirstRow, next: list.NextRow, end: list.HighWatermark, open: list.open}
 	l.merged = &lists
 }
 
-// BatchesOfLevel is how many batches were merged n times, 0 for those that never were.
+// BatchesOfLevel returns how many batches are in the list of level n. Level 0 holds those that were never merged.
 func (l *Log) BatchesOfLevel(n int) int64 {
 	switch {
 	case n == 0:
@@ -66,17 +71,18 @@ func (l *Log) BatchesOfLevel(n int) int64 {
 	return int64(l.merged[n-1].next - l.merged[n-1].first)
 }
 
-// LevelBatches is a cursor before the oldest batch that was merged n times, which goes on
-// to none that was merged less.
+// LevelBatches returns a cursor over only the batches of level n.
 func (tx *ReadTx) LevelBatches(l *Log, n int) BatchCursor {
-	only := l.level(n)
-	return tx.Batches(&only, 0)
+	list := l.level(n)
+	return tx.Batches(&list, 0)
 }
 
-// MergeBatches replaces the oldest n batches of a level below MergeLevels, of which there
-// must be so many, by one of the next: into, which has their offsets and bytes, gets an id. Files
-// are released as by TrimBatches, except the one that into is in. It updates l, which the caller puts.
-// Where into begins with the LastMerged of the next level, it replaces that one too.
+// MergeBatches replaces the oldest n batches of a level below MergeLevels with the single batch into, on the next
+// level. The level must have n batches, and into must cover their offsets and bytes; it is assigned an id. If into
+// starts where the next level's LastMerged starts, it replaces that batch too.
+//
+// The removed batches release their files as in TrimBatches, except for a batch in the same file as into. It modifies
+// l, which the caller must write with PutLog.
 func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs int64) error {
 	from := l.level(level)
 	to := l.level(level + 1)
@@ -85,22 +91,24 @@ func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs in
 		to.ID = tx.meta.LastLogID
 	}
 	if to.Batches() > 0 && into.BaseOffset < to.HighWatermark {
-		if err := tx.takeBackLast(&to); err != nil {
+		if err := tx.removeLastBatch(&to); err != nil {
 			return err
 		}
 	}
+	// If into becomes the log's first batch, the log's earliest timestamp must follow it.
 	oldest := to.Batches() == 0
 	for above := level + 2; above <= topLevel; above++ {
 		oldest = oldest && l.BatchesOfLevel(above) == 0
 	}
 	var t Trim
-	if _, err := tx.trimLevel(&from, n, func(*Batch) bool { return true }, &t, func(b *Batch) error {
+	release := func(b *Batch) error {
 		if b.FileID == into.FileID {
 			return nil
 		}
 		_, err := tx.releaseFile(b, nowMs)
 		return err
-	}); err != nil {
+	}
+	if _, err := tx.trimLevel(&from, n, func(*Batch) bool { return true }, &t, release); err != nil {
 		return err
 	}
 	to.HighWatermark = into.BaseOffset
@@ -115,13 +123,12 @@ func (tx *WriteTx) MergeBatches(l *Log, level int, n int64, into Batch, nowMs in
 	return nil
 }
 
-// appendMerged writes the lists as they come in a log's row, with their number, so that
-// another release may have more.
+// appendMerged encodes the lists for a log's row. Their number comes first, so that another release can have more.
 func appendMerged(b []byte, lists *mergedLists) []byte {
 	if lists == nil {
 		return append(b, 0)
 	}
-	n := MergeLevels // all that 0.2.0 knows
+	n := MergeLevels // as many as release 0.2.0 can read
 	if lists[levelClean-1].id != 0 || lists[levelPass-1].id != 0 {
 		n = topLevel
 	}
@@ -141,6 +148,7 @@ func appendMerged(b []byte, lists *mergedLists) []byte {
 	return b
 }
 
+// readMerged reverses appendMerged. It returns nil for a log without merged lists.
 func readMerged(r *rowReader) *mergedLists {
 	var lists mergedLists
 	n := int(r.byte())
@@ -150,7 +158,8 @@ func readMerged(r *rowReader) *mergedLists {
 	}
 	for i := range lists[:n] {
 		m := &lists[i]
-		if m.id = r.uint(); m.id == 0 {
+		m.id = r.uint()
+		if m.id == 0 {
 			continue
 		}
 		m.first = r.uint()

@@ -2,22 +2,24 @@ package store
 
 import "bytes"
 
-// LastMerged is the newest batch of those that were merged n times, n above 0.
+// LastMerged returns the newest batch of level n, which must be above 0, and whether there is one.
 func (tx *ReadTx) LastMerged(l *Log, n int) (Batch, bool, error) {
-	only := l.level(n)
-	c := tx.Batches(&only, only.HighWatermark-1)
+	list := l.level(n)
+	c := tx.Batches(&list, list.HighWatermark-1)
 	if !c.Next() {
 		return Batch{}, false, c.Err()
 	}
 	return *c.Batch(), true, nil
 }
 
-// takeBackLast removes the newest batch of a list for one that begins where it began, in the same
-// file, and is no older. The file's count and the timestamp groups can therefore stay.
-func (tx *WriteTx) takeBackLast(l *Log) error {
+// removeLastBatch removes the newest batch of a list, so that the caller can append a longer one in its place. The
+// replacement must start at the same offset, be in the same file, and not have an older timestamp. That is why neither
+// the file's reference count nor the timestamp groups are changed here.
+func (tx *WriteTx) removeLastBatch(l *Log) error {
 	tx.closeTail(l.ID)
 	c := tx.newCursor(bucketBatches)
-	if c.seekBlock(l.ID, l.HighWatermark); !c.inList(l.ID) {
+	c.seekBlock(l.ID, l.HighWatermark)
+	if !c.inList(l.ID) {
 		return corrupt(bucketBatches, appendBatchKey(nil, l.ID, l.HighWatermark), "last block of the log is missing")
 	}
 	payload, err := c.Payload()
@@ -25,7 +27,7 @@ func (tx *WriteTx) takeBackLast(l *Log) error {
 		return err
 	}
 	r := newBlockReader(bytes.Clone(c.Key), payload)
-	kept := 0
+	kept := 0 // length of the block without its last batch
 	for r.next() && len(r.buf) > 0 {
 		kept = len(payload) - len(r.buf)
 	}

@@ -7,7 +7,7 @@ type Migration struct {
 	SourceClusterID string  `json:"source_cluster_id"`
 	SourceTopicID   TopicID `json:"source_topic_id"`
 
-	// Stage is that of the whole topic: it is sealed with its last partition.
+	// Stage is the stage of the whole topic, which is sealed when its last partition is.
 	Stage         Stage  `json:"stage"`
 	Attempt       int32  `json:"attempt"`     // counts the switches that began, so that a seal cannot land in a later one
 	SealedLogs    int64  `json:"sealed_logs"` // while the switch is pending
@@ -23,7 +23,8 @@ type Migration struct {
 	Control MigrationControl `json:"control"`
 }
 
-// MigrationControl is what one raft leader must tell the next about a migration. No rule of the state reads it.
+// MigrationControl is the state of a migration that one Raft leader hands over to the next. No replicated rule reads
+// it.
 type MigrationControl struct {
 	SwitchID  string            `json:"switch_id" default:"" maxlen:"128" doc:"Shared by the topics of one requested switch; empty = none."`
 	QuietMs   int64             `json:"quiet_ms" default:"0" min:"0" doc:"How long direct writers must have been silent."`
@@ -50,14 +51,14 @@ func (t *Topic) FollowsSource() bool {
 	return m != nil && !m.Sealed() && !m.Abandoned && !m.Reverting && m.StopCause == ""
 }
 
-// LogCopy is the part of a log's row that a migration adds. It outlives the migration, since the seal bounds the
-// copied offsets of groups.
+// LogCopy is the migration state in a log's row. It outlives the migration, because the seal still bounds the copied
+// offsets of groups.
 type LogCopy struct {
 	SourceLeaderEpoch int32  `json:"source_leader_epoch"` // of the last copied batch; -1 without one
-	Seal              int64  `json:"seal"`                // Absent before it
-	CaughtUpAt        int64  `json:"caught_up_at"`
-	DirectWriteAt     int64  `json:"direct_write_at"`
-	RevertProgress    string `json:"revert_progress"`
+	Seal              int64  `json:"seal"`                // offset at which the copy replaced its source; Absent before that
+	CaughtUpAt        int64  `json:"caught_up_at"`        // when the copy last reached the source's end, or else began
+	DirectWriteAt     int64  `json:"direct_write_at"`     // when a batch of one of the source's producers was last copied
+	RevertProgress    string `json:"revert_progress"`     // opaque; only the Raft leader reads it
 }
 
 // Copy returns what a migration has added to the log, if it was part of one.
@@ -68,7 +69,7 @@ func (l *Log) Copy() (LogCopy, bool) {
 	return *l.copy, true
 }
 
-// SetCopy changes l, which the caller puts.
+// SetCopy replaces the log's migration state. The caller must write l with PutLog.
 func (l *Log) SetCopy(c LogCopy) { l.copy = &c }
 
 // The values of GroupOffset.GroupEpoch for an offset that was copied, and not committed here. Both are below the epoch
@@ -83,6 +84,7 @@ func (o *GroupOffset) Copied() bool {
 	return o.GroupEpoch == EpochFollowing || o.GroupEpoch == EpochMoved
 }
 
+// appendMigration encodes the migration in a topic's row.
 func appendMigration(b []byte, m *Migration) []byte {
 	b = append(appendString(b, m.SourceClusterID), m.SourceTopicID[:]...)
 	b = appendInts(b, int64(m.Stage), int64(m.Attempt), m.SealedLogs)
@@ -98,6 +100,7 @@ func appendMigration(b []byte, m *Migration) []byte {
 	return appendInts(b, c.FenceEpoch)
 }
 
+// readMigration reverses appendMigration, and marks r as bad if the stage is not one of a switch.
 func readMigration(r *rowReader) *Migration {
 	m := &Migration{SourceClusterID: r.string()}
 	copy(m.SourceTopicID[:], r.bytes(topicKeySize))
@@ -121,6 +124,7 @@ func readMigration(r *rowReader) *Migration {
 	return m
 }
 
+// appendLogCopy encodes the migration state in a log's row.
 func appendLogCopy(b []byte, c *LogCopy) []byte {
 	return appendString(appendInts(b, int64(c.SourceLeaderEpoch), c.Seal, c.CaughtUpAt, c.DirectWriteAt), c.RevertProgress)
 }
@@ -129,7 +133,7 @@ func readLogCopy(r *rowReader) *LogCopy {
 	return &LogCopy{int32(r.int()), r.int(), r.int(), r.int(), r.string()}
 }
 
-// checkCopy holds a log against the migration of its topic.
+// checkCopy verifies that a log's seal is consistent with its end and with the migration stage of its topic.
 func (c *checker) checkCopy(k LogKey, l *Log, m *Migration) {
 	switch {
 	case m == nil:

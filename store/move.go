@@ -5,7 +5,8 @@ import (
 	"encoding/binary"
 )
 
-// LevelOf is how often the batch that covers an offset was merged; above MergeLevels for a compacted one.
+// LevelOf returns the level of the list that covers an offset: how often its batch was merged, or a value above
+// MergeLevels if it was compacted.
 func (l *Log) LevelOf(offset int64) int {
 	for n := topLevel; n > 0; n-- {
 		if l.BatchesOfLevel(n) > 0 && offset < l.merged[n-1].end {
@@ -15,14 +16,16 @@ func (l *Log) LevelOf(offset int64) int {
 	return 0
 }
 
-// MoveBatch has a batch lie elsewhere, which may change its size. into has its id, offsets and timestamps, so it keeps its
-// place in its list. The old file is released as by TrimBatches. It updates l, which the caller puts.
+// MoveBatch points an existing batch at another file and byte range, whose size may differ. into must have the batch's
+// id, offsets and timestamps, so that it keeps its position in its list. The old file is released as in TrimBatches. It
+// modifies l, which the caller must write with PutLog.
 func (tx *WriteTx) MoveBatch(l *Log, into Batch, nowMs int64) error {
 	level := l.LevelOf(into.BaseOffset)
 	list := l.level(level).ID
 	tx.closeTail(list)
 	c := tx.newCursor(bucketBatches)
-	if c.seekBlock(list, into.BaseOffset); !c.inList(list) {
+	c.seekBlock(list, into.BaseOffset)
+	if !c.inList(list) {
 		return corrupt(bucketBatches, appendBatchKey(nil, list, into.BaseOffset), "block of a batch to move is missing")
 	}
 	payload, err := c.Payload()
@@ -30,7 +33,8 @@ func (tx *WriteTx) MoveBatch(l *Log, into Batch, nowMs int64) error {
 		return err
 	}
 	r := newBlockReader(bytes.Clone(c.Key), payload)
-	block := binary.AppendVarint(tx.arena.Buf(len(payload)+tailRoom), r.batch.LastOffset+1)
+	// The whole block is encoded again, because the following batch is stored as a delta from the moved one.
+	block := binary.AppendVarint(tx.arena.Buf(len(payload)+tailSpareBytes), r.batch.LastOffset+1)
 	var old, prev Batch
 	for r.next() {
 		b := r.batch
@@ -47,7 +51,8 @@ func (tx *WriteTx) MoveBatch(l *Log, into Batch, nowMs int64) error {
 	tx.putRaw(bucketBatches, r.key, block)
 	tx.meta.Digest.sub(batchHash(list, &old))
 	tx.meta.Digest.add(batchHash(list, &into))
-	if l.ByteSize += into.ByteSize - old.ByteSize; level > MergeLevels {
+	l.ByteSize += into.ByteSize - old.ByteSize
+	if level > MergeLevels {
 		l.addCleanBytes(into.ByteSize - old.ByteSize)
 	}
 	_, err = tx.releaseFile(&old, nowMs)

@@ -5,27 +5,31 @@ import (
 	"encoding/binary"
 )
 
-// The places of a file lead to its batches. They are only added to, and go with the file's last batch, so that removing
-// a batch costs nothing here: a place whose offset lies in another file by now, or in none, is passed over.
+// The table file_places is the reverse index from a file to its batches. A row holds a chunk of the file's places.
+// Places are only ever added, and are all removed with the file's last batch, so removing any other batch costs nothing
+// here. In return, a reader must skip a place whose offset is now in another file, or in none.
 //
 //	file_places  | file id 8 | chunk 8 | -> place ...
 //	place        | partition * 2, plus 1 if the topic follows | topic id 16 | offset |
 const (
 	placesKeySize = 16
-	// smallChunk is the size up to which a chunk is extended. IndexFiles finds a file's places one by one.
-	smallChunk = 512
+	// placesChunkBytes is the size below which the last chunk is extended instead of starting a new one. It matters
+	// because IndexFiles may find a file's places one at a time.
+	placesChunkBytes = 512
 )
 
-// Place is an offset that a batch covered when it came into a file.
+// Place locates a batch by its log and an offset that it covered when it was written to a file.
 type Place struct {
 	Log    LogKey
 	Offset int64
 }
 
+// placesKey returns a key of the table file_places.
 func placesKey(fileID uint64, chunk int64) []byte {
 	return appendID(appendID(make([]byte, 0, placesKeySize), fileID), uint64(chunk))
 }
 
+// appendPlaces encodes places. The topic id is omitted where it equals that of the previous place.
 func appendPlaces(b []byte, places []Place) []byte {
 	for i := range places {
 		p := &places[i]
@@ -39,6 +43,7 @@ func appendPlaces(b []byte, places []Place) []byte {
 	return b
 }
 
+// readPlaces decodes a chunk, and appends its places to places.
 func readPlaces(places []Place, key, payload []byte) ([]Place, error) {
 	var p Place
 	r := rowReader{buf: payload}
@@ -54,7 +59,7 @@ func readPlaces(places []Place, key, payload []byte) ([]Place, error) {
 	return places, r.done(bucketFilePlaces, key)
 }
 
-// addPlaces changes u, which the caller puts.
+// addPlaces stores further places of file id. It updates u.chunks; the caller must write u with putUsage.
 func (tx *WriteTx) addPlaces(id uint64, u *Usage, places []Place) error {
 	if len(places) == 0 {
 		return nil
@@ -65,9 +70,9 @@ func (tx *WriteTx) addPlaces(id uint64, u *Usage, places []Place) error {
 		if err != nil {
 			return err
 		}
-		if len(last) < smallChunk {
+		if len(last) < placesChunkBytes {
 			chunk = bytes.Clone(last)
-			u.chunks = u.chunks - 1
+			u.chunks--
 		}
 	}
 	tx.putRaw(bucketFilePlaces, placesKey(id, u.chunks), appendPlaces(chunk, places))
@@ -75,13 +80,15 @@ func (tx *WriteTx) addPlaces(id uint64, u *Usage, places []Place) error {
 	return nil
 }
 
+// dropPlaces removes all places of file id. It updates u.chunks; the caller must write u with putUsage.
 func (tx *WriteTx) dropPlaces(id uint64, u *Usage) {
 	for ; u.chunks > 0; u.chunks-- {
 		tx.deleteRaw(bucketFilePlaces, placesKey(id, u.chunks-1))
 	}
 }
 
-// Places are those of all batches that a file has had, while it has any. Unindexed files lack some or all.
+// Places returns the places of all batches that a file has ever had, as long as it still has one. For a file that
+// IndexFiles has not finished, some or all are missing.
 func (tx *ReadTx) Places(fileID uint64) (places []Place, err error) {
 	err = tx.scanPrefix(bucketFilePlaces, appendID(nil, fileID), func(key, payload []byte) (_ bool, err error) {
 		places, err = readPlaces(places, key, payload)
@@ -90,7 +97,7 @@ func (tx *ReadTx) Places(fileID uint64) (places []Place, err error) {
 	return places, err
 }
 
-// BatchAt is the batch of a log that covers an offset.
+// BatchAt returns the batch of a log that covers an offset, and whether there is one.
 func (tx *ReadTx) BatchAt(l *Log, offset int64) (Batch, bool, error) {
 	c := tx.Batches(l, offset)
 	if !c.Next() || c.Batch().BaseOffset > offset {
@@ -99,7 +106,8 @@ func (tx *ReadTx) BatchAt(l *Log, offset int64) (Batch, bool, error) {
 	return *c.Batch(), true, nil
 }
 
-// BatchesInFile calls fn for each batch that the places of a file lead to, those of deleted logs too.
+// BatchesInFile calls fn once for each batch that is still in a file, including those of soft-deleted logs. It finds
+// them through the file's places.
 func (tx *ReadTx) BatchesInFile(fileID uint64, fn func(LogKey, *Log, *Batch) error) error {
 	places, err := tx.Places(fileID)
 	if err != nil {
@@ -107,7 +115,7 @@ func (tx *ReadTx) BatchesInFile(fileID uint64, fn func(LogKey, *Log, *Batch) err
 	}
 	seen := map[uint64]bool{} // a batch that grew has several places
 	for _, p := range places {
-		l, _, err := tx.Log(p.Log) // one that was purged has no batches
+		l, _, err := tx.Log(p.Log) // a purged log reads as the zero Log, which has no batches
 		if err != nil {
 			return err
 		}

@@ -2,7 +2,12 @@ package store
 
 import "bytes"
 
-// Producer is the state of an idempotent producer in one log.
+// A row of producers is the state with which duplicate batches of one idempotent producer are detected in one log. The rows
+// of a log must be removed before the log.
+//
+//	producers | log id 8 | producer id 8 | -> Producer
+
+// Producer returns the state of an idempotent producer in one log, and whether there is one.
 func (tx *ReadTx) Producer(logID uint64, producerID int64) (Producer, bool, error) {
 	return tx.producers.read(tx, producerKey{logID, producerID})
 }
@@ -17,8 +22,8 @@ func (tx *WriteTx) DropProducer(logID uint64, producerID int64) error {
 	return tx.producers.remove(tx, producerKey{logID, producerID})
 }
 
-// ProducersOfLog calls fn for each producer of a log, by producer id, until it
-// returns false. fn must not change producers.
+// ProducersOfLog calls fn for each producer of a log, in order of producer id, until fn returns false. fn must not
+// change producers.
 func (tx *ReadTx) ProducersOfLog(logID uint64, fn func(producerID int64, p *Producer) bool) error {
 	var room [8]byte
 	return tx.producers.scan(tx, appendID(room[:0], logID), len(room), func(key []byte, p *Producer) (bool, error) {
@@ -27,9 +32,8 @@ func (tx *ReadTx) ProducersOfLog(logID uint64, fn func(producerID int64, p *Prod
 	})
 }
 
-// Producers calls fn for each producer of any log after the position (0, 0 is
-// before all), by log id and producer id, until it returns false. fn must not
-// change producers.
+// Producers calls fn for each producer after the given position, in order of log id and producer id, until fn returns
+// false. The position (0, 0) is before all producers. fn must not change producers.
 func (tx *ReadTx) Producers(afterLog uint64, afterProducer int64, fn func(logID uint64, producerID int64, p *Producer) bool) error {
 	var room [producerKeySize]byte
 	after := appendProducerKey(room[:0], afterLog, afterProducer)

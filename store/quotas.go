@@ -1,35 +1,39 @@
 package store
 
-import (
-	"bytes"
-	"encoding/binary"
-)
+import "bytes"
 
-// QuotaEntity is whom a quota applies to. Its user and its client id are each a name, the default, or absent.
+// A row of quotas holds the limits of one entity. One more row counts the entities, and has a version that every change
+// increments.
+//
+//	quotas | user | client id | default user 1 | default client id 1 | -> Quota; both strings follow their length
+//	quotas | 0 1 |                                                     -> QuotaTotals
+
+// QuotaEntity identifies the clients that a quota applies to. Its user and its client id are each a name, the default,
+// or absent.
 type QuotaEntity struct {
 	User, ClientID               string
 	DefaultUser, DefaultClientID bool
 }
 
-// Quota has bytes per second on each broker; 0 is no limit. An entity without any limit has no row.
+// Quota holds limits in bytes per second for each broker, where 0 is no limit. An entity without any limit has no row.
 type Quota struct{ ProducerByteRate, ConsumerByteRate int64 }
 
-// QuotaTotals is the one row about all quotas. A state that never had any has none.
+// QuotaTotals is the single row that summarizes all quotas. It exists only once a quota has been set.
 type QuotaTotals struct {
-	Version  int64 // counts the changes: a copy in memory is good while it stays
+	Version  int64 // increases with every change; a cached copy is valid while it is unchanged
 	Entities int64
 }
 
-// quotaTotalsKey is shorter than the key of any entity.
+// quotaTotalsKey cannot collide with an entity, because every entity's key is longer.
 var quotaTotalsKey = []byte{0}
 
-// QuotaTotals is the row, or the zero one.
+// QuotaTotals returns the summary row, or the zero value if there is none.
 func (tx *ReadTx) QuotaTotals() (QuotaTotals, error) {
 	totals, _, err := getRow(tx, bucketQuotas, quotaTotalsKey, decodeQuotaTotals)
 	return totals, err
 }
 
-// Quota is that of exactly this entity, or the zero one.
+// Quota returns the quota of exactly this entity, without falling back to defaults, or the zero value.
 func (tx *ReadTx) Quota(e QuotaEntity) (Quota, error) {
 	q, _, err := getRow(tx, bucketQuotas, appendQuotaKey(nil, e), decodeQuota)
 	return q, err
@@ -53,7 +57,7 @@ func (tx *ReadTx) Quotas(fn func(QuotaEntity, Quota)) error {
 	})
 }
 
-// PutQuota writes the quota of an entity. The zero one removes its row.
+// PutQuota writes the quota of an entity and updates QuotaTotals. The zero Quota removes the entity's row.
 func (tx *WriteTx) PutQuota(e QuotaEntity, q Quota) error {
 	old, err := tx.Quota(e)
 	if err != nil || old == q {
@@ -66,20 +70,21 @@ func (tx *WriteTx) PutQuota(e QuotaEntity, q Quota) error {
 	if old == (Quota{}) {
 		totals.Entities++
 	}
-	if key := appendQuotaKey(nil, e); q == (Quota{}) {
+	key := appendQuotaKey(nil, e)
+	if q == (Quota{}) {
 		totals.Entities--
 		err = tx.delete(bucketQuotas, key)
 	} else {
-		err = tx.put(bucketQuotas, key, binary.AppendVarint(binary.AppendVarint(tx.arena.Buf(32), q.ProducerByteRate), q.ConsumerByteRate))
+		err = tx.put(bucketQuotas, key, appendInts(tx.arena.Buf(32), q.ProducerByteRate, q.ConsumerByteRate))
 	}
 	if err != nil {
 		return err
 	}
 	tx.changes++
-	return tx.put(bucketQuotas, quotaTotalsKey, binary.AppendVarint(binary.AppendVarint(tx.arena.Buf(32), totals.Version+1), totals.Entities))
+	return tx.put(bucketQuotas, quotaTotalsKey, appendInts(tx.arena.Buf(32), totals.Version+1, totals.Entities))
 }
 
-// appendQuotaKey writes the user and the client id, each behind its length, and then whether each is the default.
+// appendQuotaKey appends the user and the client id, each preceded by its length, and then whether each is the default.
 func appendQuotaKey(b []byte, e QuotaEntity) []byte {
 	return appendBool(appendBool(appendString(appendString(b, e.User), e.ClientID), e.DefaultUser), e.DefaultClientID)
 }
@@ -102,14 +107,16 @@ func decodeQuotaTotals(key, payload []byte) (QuotaTotals, error) {
 	return totals, r.done(bucketQuotas, key)
 }
 
+// quotaOfKey decodes a key of the table quotas for a dump. The key of the table's summary row has no fields.
 func quotaOfKey(key []byte) values {
 	if bytes.Equal(key, quotaTotalsKey) {
 		return values{}
 	}
-	e, _ := decodeQuotaKey(key) // the row's checksum covers it
+	e, _ := decodeQuotaKey(key) // the row's checksum covers the key
 	return values{"user": e.User, "client_id": e.ClientID, "default_user": e.DefaultUser, "default_client_id": e.DefaultClientID}
 }
 
+// quotaValues decodes a payload of the table quotas for a dump.
 func quotaValues(key, payload []byte) (values, error) {
 	if bytes.Equal(key, quotaTotalsKey) {
 		totals, err := decodeQuotaTotals(key, payload)
@@ -119,6 +126,7 @@ func quotaValues(key, payload []byte) (values, error) {
 	return values{"producer_byte_rate": q.ProducerByteRate, "consumer_byte_rate": q.ConsumerByteRate}, err
 }
 
+// checkQuotas verifies that all quotas decode, and that QuotaTotals counts them correctly.
 func (c *checker) checkQuotas() {
 	var stored QuotaTotals
 	var entities int64

@@ -8,8 +8,8 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// ReadFiles is Dump for the files alone: it calls fn for each, by id, until it returns false, and
-// returns the meta row.
+// ReadFiles reads only the table files of a state file, under the same conditions as Dump. It calls fn for each file in
+// order of id until fn returns false, and returns the meta row.
 func ReadFiles(path string, fn func(File) bool) (meta Meta, err error) {
 	err = viewFile(path, func(tx *ReadTx) error {
 		meta = tx.meta
@@ -18,7 +18,7 @@ func ReadFiles(path string, fn func(File) bool) (meta Meta, err error) {
 	return meta, err
 }
 
-// viewFile is View of a state file that no process has open for writing.
+// viewFile is like Store.View, for a state file that no process has open for writing.
 func viewFile(path string, fn func(*ReadTx) error) error {
 	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: engine.DefaultLockTimeout})
 	if err != nil {
@@ -26,7 +26,7 @@ func viewFile(path string, fn func(*ReadTx) error) error {
 	}
 	err = db.View(func(btx *bbolt.Tx) error {
 		var tx ReadTx
-		if err := tx.initKnown(btx); err != nil {
+		if err := tx.initFromFile(btx); err != nil {
 			return err
 		}
 		return fn(&tx)

@@ -7,21 +7,31 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// Registration is the row of a registered partition.
+// A row of registrations is one partition that brokers with local logs replicate. replicas indexes it by broker, so that
+// fencing a broker visits only that broker's partitions.
+//
+//	registrations  | topic id 16 | partition 4 |               -> Registration
+//	replicas       | broker id 4 | topic id 16 | partition 4 | -> whether the broker is in the ISR
+//	seal_producers | topic id 16 | partition 4 |               -> the SealProducers of a sealed partition
+//
+// Invariants: only live topics have registrations, and Topic.Registrations counts them. replicas has exactly one row for
+// each element of each Registration.Replicas.
+
+// Registration returns the row of a registered partition, and whether it exists.
 func (tx *ReadTx) Registration(k LogKey) (Registration, bool, error) {
 	return tx.registrations.read(tx, k)
 }
 
-// RegistrationsOfTopic calls fn for each registered partition of the topic, in order
-// of partition, until it returns false. fn must not write registrations.
+// RegistrationsOfTopic calls fn for each registered partition of the topic, in order of partition, until fn returns
+// false. fn must not write registrations.
 func (tx *ReadTx) RegistrationsOfTopic(id TopicID, fn func(LogKey, *Registration) (bool, error)) error {
 	return tx.registrations.scan(tx, id[:], topicKeySize, func(key []byte, r *Registration) (bool, error) {
 		return fn(decodeLogKey(key), r)
 	})
 }
 
-// Registrations calls fn for each registered partition from a key on, in order of
-// topic id and partition, until it returns false. fn must not write registrations.
+// Registrations calls fn for each registered partition, in order of topic id and partition starting at from, until fn
+// returns false. fn must not write registrations.
 func (tx *ReadTx) Registrations(from LogKey, fn func(LogKey, *Registration) (bool, error)) error {
 	var room [logKeySize]byte
 	return tx.registrations.scan(tx, appendLogKey(room[:0], from), 0, func(key []byte, r *Registration) (bool, error) {
@@ -29,10 +39,9 @@ func (tx *ReadTx) Registrations(from LogKey, fn func(LogKey, *Registration) (boo
 	})
 }
 
-// ReplicasOf calls fn for each partition that a broker has a replica of, from a key
-// on, in order of topic id and partition, until it returns false. fn must not write
-// registrations. It has the replicas outside of the ISR too: those are what a broker that
-// comes back may join, or lead when nobody does.
+// ReplicasOf calls fn for each partition of which a broker has a replica, in order of topic id and partition starting
+// at from, until fn returns false. fn must not write registrations. Replicas outside the ISR are included, because a
+// broker that returns may join those ISRs, or lead those partitions if nobody does.
 func (tx *ReadTx) ReplicasOf(broker int32, from LogKey, fn func(k LogKey, inISR bool) bool) error {
 	var room [replicaKeySize]byte
 	start := appendReplicaKey(room[:0], broker, from)
@@ -47,8 +56,8 @@ func (tx *ReadTx) ReplicasOf(broker int32, from LogKey, fn func(k LogKey, inISR 
 	})
 }
 
-// PutRegistration writes the row of a partition of a live topic, and what the index
-// of its replicas must hold.
+// PutRegistration writes the registration of a partition of a live topic, and updates the index of replicas and the
+// totals.
 func (tx *WriteTx) PutRegistration(k LogKey, r Registration) error {
 	old, exists, err := tx.Registration(k)
 	if err != nil {
@@ -71,17 +80,20 @@ func (tx *WriteTx) PutRegistration(k LogKey, r Registration) error {
 	if err := tx.indexReplicas(k, &old, &r); err != nil {
 		return err
 	}
-	tx.changed(rowRef{kind: KindRegistration, log: k})
+	tx.recordChange(rowRef{kind: KindRegistration, log: k})
 	return tx.registrations.write(tx, k, r)
 }
 
+// countRegistration adds a new registration to its topic's count and to the totals.
 func (tx *WriteTx) countRegistration(id TopicID, t Topic) error {
 	t.Registrations++
 	tx.meta.Totals.Registrations++
-	tx.changed(topicRef(id))
+	tx.recordChange(topicRef(id))
 	return tx.topics.write(tx, id, t)
 }
 
+// countLeaderless updates the total of leaderless partitions, given whether one was leaderless before a change and is
+// after it.
 func (tx *WriteTx) countLeaderless(before, after bool) {
 	if before {
 		tx.meta.Totals.Leaderless--
@@ -91,8 +103,8 @@ func (tx *WriteTx) countLeaderless(before, after bool) {
 	}
 }
 
-// indexReplicas brings the index from what a registration was to what it is; the
-// zero one has no replicas.
+// indexReplicas updates the index of replicas for a registration that changes from old to r. The zero Registration
+// stands for one that does not exist.
 func (tx *WriteTx) indexReplicas(k LogKey, old, r *Registration) error {
 	for _, id := range old.Replicas {
 		if !slices.Contains(r.Replicas, id) {
@@ -111,8 +123,8 @@ func (tx *WriteTx) indexReplicas(k LogKey, old, r *Registration) error {
 	return nil
 }
 
-// dropRegistrations removes all registrations of a topic, whose number
-// register-partitions bounds; the caller writes the topic's row.
+// dropRegistrations removes all registrations of a topic. The work is bounded because register-partitions limits their
+// number. The caller writes the topic's row.
 func (tx *WriteTx) dropRegistrations(id TopicID, origin Origin) error {
 	var keys []LogKey
 	var rows []Registration
@@ -129,6 +141,7 @@ func (tx *WriteTx) dropRegistrations(id TopicID, origin Origin) error {
 	return err
 }
 
+// dropRegistration removes one registration with its index rows and seal producers, and takes it out of the totals.
 func (tx *WriteTx) dropRegistration(k LogKey, r *Registration, origin Origin) error {
 	tx.meta.Totals.Registrations--
 	tx.meta.Totals.ByStage[r.Stage(origin)]--
@@ -142,14 +155,14 @@ func (tx *WriteTx) dropRegistration(k LogKey, r *Registration, origin Origin) er
 	return tx.registrations.remove(tx, k)
 }
 
-// SealProducers is the producers that the seal of a partition came with.
+// SealProducers returns the producer states that were handed over when a partition was sealed.
 func (tx *ReadTx) SealProducers(k LogKey) ([]SealProducer, error) {
 	all, _, err := getRow(tx, bucketSealProducers, appendLogKey(nil, k), decodeSealProducers)
 	return all, err
 }
 
-// PutSealProducers writes them; none removes the row. They are apart from the
-// registration, which changes much more often.
+// PutSealProducers writes the producer states of a partition's seal. An empty list removes the row. They are stored
+// apart from the registration, which changes much more often.
 func (tx *WriteTx) PutSealProducers(k LogKey, all []SealProducer) error {
 	key := appendLogKey(nil, k)
 	if len(all) > 0 {

@@ -5,11 +5,12 @@ import (
 	"strings"
 )
 
-// RestoreOrigin is where the state of a cluster in ArchiveRestored came from. It is stored as text in Lineage.Other, so that
-// the row keeps its format. Release 0.3.0 wrote a cluster id or nothing there. It takes any other text for the id of a
-// cluster that is not the owner, and becomes read-only.
+// RestoreOrigin is where the state of a cluster in ArchiveRestored came from. It is stored as text in Lineage.Other, so
+// that the row keeps its format. Release 0.3.0 wrote a cluster id or nothing there. That release interprets any other
+// text as the id of a cluster that is not the owner, and becomes read-only.
 type RestoreOrigin struct {
-	// Backup says that the state is from a backup file, and that the cluster takes writes beside an owner.
+	// Backup means that the state came from a backup file, and that the cluster accepts writes even if another owns the
+	// prefix.
 	Backup bool
 	// ClusterID is the cluster that was recovered.
 	ClusterID string

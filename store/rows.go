@@ -8,13 +8,23 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
+// This file encodes the payloads of the main tables. For each row type, appendX appends its encoding to a buffer, and
+// decodeX reverses that. Integers are varints, and strings and lists are preceded by their length.
+//
+// Fields are only ever added at the end of a row, and trailing fields that are empty are omitted. A cluster that does not
+// use a feature therefore writes the same bytes as earlier releases, which can still read them. A field that is set forces
+// all fields before it to be written, and a decoder reads an optional field only if bytes remain.
+
+// corrupt returns an error that wraps ErrCorrupt and names the row.
 func corrupt(b bucket, key []byte, problem string) error {
 	return engine.Corrupt(b.String(), key, problem)
 }
 
+// openRow verifies the checksum of a stored row, and returns its payload.
 func openRow(b bucket, key, row []byte) ([]byte, error) { return engine.OpenRow(b.String(), key, row) }
 
-// rowReader reads the fields of a payload; the first problem sticks.
+// rowReader decodes the fields of a payload in order. After a failure it stays bad, so a decoder reads all fields
+// without checks and calls done once at the end.
 type rowReader struct {
 	buf []byte
 	bad bool
@@ -31,6 +41,7 @@ func (r *rowReader) uint() uint64 {
 	return v
 }
 
+// int reads a signed (zigzag) varint.
 func (r *rowReader) int() int64 {
 	u := r.uint()
 	return int64(u>>1) ^ -int64(u&1)
@@ -46,7 +57,7 @@ func (r *rowReader) byte() byte {
 	return v
 }
 
-// bytes is a view into the row of n bytes.
+// bytes returns the next n bytes without copying them.
 func (r *rowReader) bytes(n uint64) []byte {
 	if n > uint64(len(r.buf)) {
 		r.bad = true
@@ -60,7 +71,8 @@ func (r *rowReader) bytes(n uint64) []byte {
 
 func (r *rowReader) string() string { return string(r.bytes(r.uint())) }
 
-// count reads the length of a list whose items take at least one byte each.
+// count reads the length of a list whose items take at least one byte each. It rejects a length beyond the remaining
+// bytes, so that a corrupt row cannot cause a huge allocation.
 func (r *rowReader) count() int {
 	n := r.uint()
 	if n > uint64(len(r.buf)) {
@@ -71,7 +83,7 @@ func (r *rowReader) count() int {
 	return int(n)
 }
 
-// done is nil when the payload was read to its end and no further.
+// done returns an error unless every field decoded and the payload was consumed exactly.
 func (r *rowReader) done(b bucket, key []byte) error {
 	if r.bad || len(r.buf) != 0 {
 		return corrupt(b, key, "row does not decode")
@@ -104,6 +116,7 @@ func appendBool(b []byte, v bool) []byte {
 	return append(b, 0)
 }
 
+// appendTopic encodes a payload of the table topics.
 func appendTopic(b []byte, t *Topic) []byte {
 	b = appendString(b, t.Name)
 	b = append(b, byte(t.Origin))
@@ -112,10 +125,11 @@ func appendTopic(b []byte, t *Topic) []byte {
 	b = binary.AppendVarint(b, t.DeletedAt)
 	b = binary.AppendVarint(b, t.Logs)
 	b = appendConfig(b, t.Config)
+	// Each flag says whether an optional field is written, either for its own sake or for that of a later field.
 	hasFactor := t.ReplicationFactor != 0 || t.Migration != nil
-	hasDefaults := len(t.Defaults) > 0 || hasFactor // the field, which may be empty
+	hasDefaults := len(t.Defaults) > 0 || hasFactor
 	extended := t.CompactedSince != 0 || hasDefaults
-	if t.Registrations != 0 || t.InTrash() || extended { // a row without is what earlier releases wrote
+	if t.Registrations != 0 || t.InTrash() || extended {
 		b = binary.AppendVarint(b, t.Registrations)
 	}
 	if t.InTrash() || extended {
@@ -139,6 +153,7 @@ func appendTopic(b []byte, t *Topic) []byte {
 	return b
 }
 
+// appendConfig encodes a map sorted by key, so that every replica writes the same bytes.
 func appendConfig(b []byte, config map[string]string) []byte {
 	b = binary.AppendUvarint(b, uint64(len(config)))
 	for _, k := range slices.Sorted(maps.Keys(config)) {
@@ -147,7 +162,7 @@ func appendConfig(b []byte, config map[string]string) []byte {
 	return b
 }
 
-// config is nil if it has no keys.
+// config reads a map that appendConfig wrote. It returns nil for an empty one.
 func (r *rowReader) config() map[string]string {
 	n := r.count()
 	if n == 0 {
@@ -161,6 +176,7 @@ func (r *rowReader) config() map[string]string {
 	return config
 }
 
+// decodeTopic reverses appendTopic. Optional trailing fields that the row lacks keep their zero values.
 func decodeTopic(key, payload []byte) (Topic, error) {
 	r := rowReader{buf: payload}
 	t := Topic{Name: r.string(), Origin: Origin(r.byte()), CreatedAt: r.int(), Deleted: r.byte() == 1, DeletedAt: r.int(), Logs: r.int()}
@@ -189,6 +205,7 @@ func decodeTopic(key, payload []byte) (Topic, error) {
 	return t, r.done(bucketTopics, key)
 }
 
+// appendLog encodes a payload of the table logs.
 func appendLog(b []byte, l *Log) []byte {
 	b = binary.AppendUvarint(b, l.ID)
 	b = binary.AppendVarint(b, l.LogStartOffset)
@@ -204,7 +221,7 @@ func appendLog(b []byte, l *Log) []byte {
 	for _, g := range l.open {
 		b = appendTimeGroup(b, g)
 	}
-	// Trailing parts that are empty are left out: such a row is what earlier releases wrote.
+	// Each flag says whether an optional part is written, either for its own sake or for that of a later part.
 	compaction := l.copy != nil || l.compaction != nil
 	transactions := compaction || l.transactions != logTransactions{}
 	epochs := transactions || l.epochs != nil
@@ -230,6 +247,7 @@ func appendLog(b []byte, l *Log) []byte {
 	return b
 }
 
+// decodeLog reverses appendLog. Optional trailing fields that the row lacks keep their zero values.
 func decodeLog(key, payload []byte) (Log, error) {
 	r := rowReader{buf: payload}
 	l := Log{
@@ -261,6 +279,7 @@ func decodeLog(key, payload []byte) (Log, error) {
 	return l, r.done(bucketLogs, key)
 }
 
+// appendFile encodes a payload of the table files.
 func appendFile(b []byte, f *File) []byte {
 	b = appendString(b, f.ObjectKey)
 	b = binary.AppendVarint(b, f.Format)
@@ -276,6 +295,7 @@ func appendFile(b []byte, f *File) []byte {
 	return binary.AppendUvarint(b, f.MarkedAtIndex)
 }
 
+// decodeFile reverses appendFile. Optional trailing fields that the row lacks keep their zero values.
 func decodeFile(key, payload []byte) (File, error) {
 	r := rowReader{buf: payload}
 	f := File{
@@ -288,6 +308,7 @@ func decodeFile(key, payload []byte) (File, error) {
 	return f, r.done(bucketFiles, key)
 }
 
+// appendReplay encodes a payload of the table replays.
 func appendReplay(b []byte, p *Replay) []byte {
 	b = append(b, p.Digest[:]...)
 	b = binary.AppendVarint(b, p.ClockMs)
@@ -306,6 +327,7 @@ func appendReplay(b []byte, p *Replay) []byte {
 	return b
 }
 
+// decodeReplay reverses appendReplay.
 func decodeReplay(key, payload []byte) (Replay, error) {
 	r := rowReader{buf: payload}
 	var p Replay
@@ -323,6 +345,7 @@ func decodeReplay(key, payload []byte) (Replay, error) {
 	return p, r.done(bucketReplays, key)
 }
 
+// appendProducer encodes a payload of the table producers.
 func appendProducer(b []byte, p *Producer) []byte {
 	b = binary.AppendVarint(b, int64(p.Epoch))
 	b = binary.AppendVarint(b, p.UpdatedAt)
@@ -336,6 +359,7 @@ func appendProducer(b []byte, p *Producer) []byte {
 	return b
 }
 
+// decodeProducer reverses appendProducer.
 func decodeProducer(key, payload []byte) (Producer, error) {
 	r := rowReader{buf: payload}
 	p := Producer{Epoch: int16(r.int()), UpdatedAt: r.int(), Count: int(r.byte())}
@@ -343,24 +367,34 @@ func decodeProducer(key, payload []byte) (Producer, error) {
 		return Producer{}, corrupt(bucketProducers, key, "too many entries")
 	}
 	for i := range p.Count {
-		p.Entries[i] = ProducerEntry{BaseSequence: int32(r.int()), LastSequence: int32(r.int()), AssignedOffset: r.int(), BatchMaxTimestamp: r.int()}
+		p.Entries[i] = ProducerEntry{
+			BaseSequence: int32(r.int()), LastSequence: int32(r.int()), AssignedOffset: r.int(), BatchMaxTimestamp: r.int(),
+		}
 	}
 	return p, r.done(bucketProducers, key)
 }
 
+// appendMeta encodes the meta row: the fields that every row has, and then the groups of fields that were added later, up
+// to the last group that is in use.
 func appendMeta(b []byte, m *Meta) []byte {
-	b = appendUints(b, m.SchemaVersion, m.FeatureLevel, m.AppliedIndex, m.AppliedTerm, m.LastFileID, m.LastBatchID, m.LastLogID, m.Digest.hi, m.Digest.lo)
+	b = appendUints(b, m.SchemaVersion, m.FeatureLevel, m.AppliedIndex, m.AppliedTerm)
+	b = appendUints(b, m.LastFileID, m.LastBatchID, m.LastLogID, m.Digest.hi, m.Digest.lo)
 	b = append(b, m.ClusterID[:]...)
 	b = binary.AppendVarint(b, m.LastClockMs)
 	t := &m.Totals
-	b = appendInts(b, t.Topics, t.LiveLogs, t.DeletedLogs, t.Batches, t.FilesUploaded, t.FilesDeleting, t.Replays, t.ProducerStates, t.Fences)
-	late := []uint64{m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory, uint64(t.Brokers), uint64(t.Registrations), uint64(t.Leaderless)}
+	b = appendInts(b, t.Topics, t.LiveLogs, t.DeletedLogs, t.Batches)
+	b = appendInts(b, t.FilesUploaded, t.FilesDeleting, t.Replays, t.ProducerStates, t.Fences)
+	addedFields := []uint64{
+		m.LastEpoch, m.LastEventSeq, m.EventsFrom, m.EventHistory, uint64(t.Brokers), uint64(t.Registrations), uint64(t.Leaderless),
+	}
+	// Each flag says whether an optional group is written, either for its own sake or for that of a later group.
 	transactions := t.Transactions != 0 || t.Aborts != 0 || m.Ended != Ended{}
 	inline := t.FilesInline != 0 || t.FilesGathered != 0 || transactions
-	if !slices.ContainsFunc(late, func(v uint64) bool { return v != 0 }) && m.Doubt.Index == 0 && !inline {
+	hasAddedFields := slices.ContainsFunc(addedFields, func(v uint64) bool { return v != 0 })
+	if !hasAddedFields && m.Doubt.Index == 0 && !inline {
 		return b // earlier releases read no further
 	}
-	b = appendUints(b, late...)
+	b = appendUints(b, addedFields...)
 	b = appendUints(b, t.ByStage[:]...)
 	if m.Doubt.Index != 0 || t.Groups != 0 || inline {
 		b = binary.AppendVarint(binary.AppendUvarint(b, m.Doubt.Index), m.Doubt.CreatedMs)
@@ -377,16 +411,23 @@ func appendMeta(b []byte, m *Meta) []byte {
 	return b
 }
 
+// decodeMeta reverses appendMeta. Optional trailing fields that the row lacks keep their zero values.
 func decodeMeta(payload []byte) (Meta, error) {
 	r := rowReader{buf: payload}
 	var m Meta
-	for _, v := range []*uint64{&m.SchemaVersion, &m.FeatureLevel, &m.AppliedIndex, &m.AppliedTerm, &m.LastFileID, &m.LastBatchID, &m.LastLogID, &m.Digest.hi, &m.Digest.lo} {
+	for _, v := range []*uint64{
+		&m.SchemaVersion, &m.FeatureLevel, &m.AppliedIndex, &m.AppliedTerm,
+		&m.LastFileID, &m.LastBatchID, &m.LastLogID, &m.Digest.hi, &m.Digest.lo,
+	} {
 		*v = r.uint()
 	}
 	copy(m.ClusterID[:], r.bytes(uint64(len(m.ClusterID))))
 	m.LastClockMs = r.int()
 	t := &m.Totals
-	for _, v := range []*int64{&t.Topics, &t.LiveLogs, &t.DeletedLogs, &t.Batches, &t.FilesUploaded, &t.FilesDeleting, &t.Replays, &t.ProducerStates, &t.Fences} {
+	for _, v := range []*int64{
+		&t.Topics, &t.LiveLogs, &t.DeletedLogs, &t.Batches,
+		&t.FilesUploaded, &t.FilesDeleting, &t.Replays, &t.ProducerStates, &t.Fences,
+	} {
 		*v = r.int()
 	}
 	if len(r.buf) > 0 {

@@ -21,25 +21,28 @@ var engineBuckets = func() (all []engine.Bucket) {
 // This fails to compile when there are more buckets than the engine supports.
 const _ = uint(engine.MaxBuckets - bucketCount)
 
+// readMeta reads the meta row directly from the file, ignoring buffered transactions.
 func readMeta(btx *bbolt.Tx) (Meta, error) {
 	tx := ReadTx{kv: engine.FileTx(btx, engineBuckets)}
 	err := tx.init()
 	return tx.meta, err
 }
 
+// readHead returns the index, term and digest by which the engine identifies the state in a file.
 func readHead(btx *bbolt.Tx) (engine.Head, error) {
 	m, err := readMeta(btx)
 	return engine.Head{Index: m.AppliedIndex, Term: m.AppliedTerm, Digest: m.Digest.bytes()}, err
 }
 
-// prepare makes the buckets of a new file and checks the layout of an old one.
+// prepare creates the buckets and the meta row of a new file, or verifies the layout of an existing one.
 func prepare(db *bbolt.DB) error {
 	empty := false
 	err := db.View(func(btx *bbolt.Tx) error {
-		if empty = btx.Bucket([]byte(bucketMeta.String())) == nil; empty {
+		empty = btx.Bucket([]byte(bucketMeta.String())) == nil
+		if empty {
 			return nil
 		}
-		return new(ReadTx).initKnown(btx)
+		return new(ReadTx).initFromFile(btx)
 	})
 	if err != nil || !empty {
 		return err
@@ -58,9 +61,9 @@ func prepare(db *bbolt.DB) error {
 	})
 }
 
-// initKnown is init for a file that must have the buckets and the layout that
-// this release knows.
-func (tx *ReadTx) initKnown(btx *bbolt.Tx) error {
+// initFromFile initializes tx to read directly from a bbolt transaction. It fails unless the file has the buckets and
+// the schema version of this release.
+func (tx *ReadTx) initFromFile(btx *bbolt.Tx) error {
 	for b := range bucket(bucketCount) {
 		if btx.Bucket([]byte(b.String())) == nil && !bucketTable[b].late {
 			return fmt.Errorf("%w: bucket %s is missing", ErrCorrupt, b)

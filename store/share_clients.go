@@ -6,13 +6,14 @@ import (
 	"errors"
 )
 
-// The client ids of the members of share groups, for which Metadata ignores zones.
+// These tables record the client ids of the members of share groups, because Metadata responses ignore zones for those
+// clients. share_clients is a reference count: each row equals the number of rows in share_members with that client id.
 //
 //	share_members | group 8 | member id ... | -> 0, client id
 //	share_clients | 0 1 | client id ... |     -> how many members have it
 //	share_clients | metaKey |                 -> the version of the set of client ids
 
-// ShareClients calls fn for each client id that a member of a share group has, from an id on, in order, until it
+// ShareClients calls fn for each client id that some member of a share group has, in order starting at from, until fn
 // returns false.
 func (tx *ReadTx) ShareClients(from string, fn func(clientID string) bool) error {
 	return tx.scan(bucketShareClients, appendGroupKey(nil, from), func(key, _ []byte) (bool, error) {
@@ -20,18 +21,20 @@ func (tx *ReadTx) ShareClients(from string, fn func(clientID string) bool) error
 	})
 }
 
-// ShareClientsVersion rises whenever ShareClients change. It is 0 until a share group has had a member.
+// ShareClientsVersion returns a number that increases whenever the set of ShareClients changes. It is 0 until a share
+// group has had a member.
 func (tx *ReadTx) ShareClientsVersion() (int64, error) {
 	version, _, err := getRow(tx, bucketShareClients, metaKey, decodeShareCount)
 	return version, err
 }
 
-// PutShareMember notes the client id of a member of a share group. PutGroupMember forgets it with the member.
+// PutShareMember records the client id of a member of a share group. PutGroupMember removes it with the member.
 func (tx *WriteTx) PutShareMember(group uint64, id, clientID string) error {
 	return tx.setShareClient(appendGroupMemberKey(nil, group, id), appendGroupKey(nil, clientID))
 }
 
-// setShareClient points a member at a key of share_clients, or at none.
+// setShareClient sets a member's client, a key of share_clients, and adjusts the reference counts of the old and the
+// new one. A nil client removes the member's row.
 func (tx *WriteTx) setShareClient(member, client []byte) error {
 	before, had, err := tx.get(bucketShareMembers, member)
 	if err != nil || bytes.Equal(before, client) {
@@ -46,6 +49,8 @@ func (tx *WriteTx) setShareClient(member, client []byte) error {
 	return errors.Join(err, tx.putOrDelete(bucketShareMembers, member, client))
 }
 
+// countShareClient adds by to a client id's reference count, and increments the version if the id thereby appears or
+// disappears.
 func (tx *WriteTx) countShareClient(key []byte, by int64) error {
 	before, err := tx.addToShareCount(key, by)
 	if err == nil && (before == 0 || before+by == 0) {
@@ -54,7 +59,7 @@ func (tx *WriteTx) countShareClient(key []byte, by int64) error {
 	return err
 }
 
-// addToShareCount changes a row of share_clients. One that reaches 0 is removed.
+// addToShareCount adds by to a row of share_clients, and returns its previous value. A row that reaches 0 is removed.
 func (tx *WriteTx) addToShareCount(key []byte, by int64) (before int64, err error) {
 	if before, _, err = getRow(&tx.ReadTx, bucketShareClients, key, decodeShareCount); err != nil {
 		return 0, err
@@ -66,6 +71,7 @@ func (tx *WriteTx) addToShareCount(key []byte, by int64) (before int64, err erro
 	return before, tx.putOrDelete(bucketShareClients, key, payload)
 }
 
+// decodeShareCount decodes a row of share_clients, whose value must be positive.
 func decodeShareCount(key, payload []byte) (int64, error) {
 	r := rowReader{buf: payload}
 	n := r.int()
@@ -73,6 +79,7 @@ func decodeShareCount(key, payload []byte) (int64, error) {
 	return n, r.done(bucketShareClients, key)
 }
 
+// shareMemberValues decodes a payload of the table share_members for a dump.
 func shareMemberValues(key, payload []byte) (values, error) {
 	if len(payload) == 0 {
 		return nil, corrupt(bucketShareMembers, key, "row is empty")
@@ -80,6 +87,8 @@ func shareMemberValues(key, payload []byte) (values, error) {
 	return values{"client_id": decodeGroupKey(payload)}, nil
 }
 
+// shareClientOfKey decodes a key of the table share_clients for a dump. The key of the table's summary row has no
+// fields.
 func shareClientOfKey(k []byte) values {
 	if bytes.Equal(k, metaKey) {
 		return values{}
@@ -87,6 +96,7 @@ func shareClientOfKey(k []byte) values {
 	return values{"client_id": decodeGroupKey(k)}
 }
 
+// shareClientValues decodes a payload of the table share_clients for a dump.
 func shareClientValues(key, payload []byte) (values, error) {
 	n, err := decodeShareCount(key, payload)
 	if bytes.Equal(key, metaKey) {
@@ -95,7 +105,8 @@ func shareClientValues(key, payload []byte) (values, error) {
 	return values{"members": n}, err
 }
 
-// checkShareClients takes the keys of the members of share groups, and empties them.
+// checkShareClients verifies that exactly the members of share groups have a client id, and that the reference counts
+// match. members holds the keys of those members, and is consumed.
 func (c *checker) checkShareClients(members map[string]bool) {
 	counts := map[string]int64{}
 	c.scan(bucketShareMembers, 0, func(key, payload []byte) error {

@@ -7,29 +7,30 @@ import (
 	"math"
 )
 
-// How far share groups (KIP-932) have got with the records of their partitions.
+// A row of share_partitions is the delivery state of one share group (KIP-932) in one partition.
 //
 //	share_partitions | group 8 | topic id 16 | partition 4 |
 
-// SharePartition is what a share group has done with one partition. Like a GroupOffset, it outlives the partition
+// SharePartition is the delivery state of a share group in one partition. Like a GroupOffset, it outlives the partition
 // until expire-offsets removes it.
 type SharePartition struct {
-	HolderEpoch int64 // counts with those of brokers and groups
+	HolderEpoch int64 // of the broker's claim on the partition; from the same counter as broker and group epochs
 	Sequence    int64 // of the last write in that epoch
 	StartOffset int64 // every record below it is finished; -1 until the first claim
-	// AdvancedAt is when StartOffset was set, and UnreadSince a time before which its record was not appended, or 0.
+	// AdvancedAt is when StartOffset was set. UnreadSince is a lower bound on when the record at StartOffset was
+	// appended, or 0.
 	AdvancedAt, UnreadSince int64
 	Runs                    ShareRuns
-	// PinnedID and PinnedEpoch are the registration of a holder that keeps the partition while it is in service. Without one
-	// they are 0, and are not encoded.
+	// PinnedID and PinnedEpoch identify a broker that keeps the partition for as long as it is in service. If there is
+	// none they are 0, and are not encoded.
 	PinnedID    int32
 	PinnedEpoch int64
-	// Following says that StartOffset follows the source of a migration, which needs Source.Tracked.
+	// Following means that StartOffset follows the source of a migration. It requires Source.Tracked.
 	Following bool
 	Source    SourceOffset
 }
 
-// ShareRun is consecutive offsets that are finished, or available after the same number of deliveries.
+// ShareRun is a range of offsets that are all finished, or all available after the same number of deliveries.
 type ShareRun struct {
 	FirstOffset, LastOffset int64
 	DeliveryCount           int16
@@ -41,7 +42,8 @@ type ShareRun struct {
 //	| offsets skipped uvarint | last - first uvarint | 2 * delivery count + finished uvarint |
 type ShareRuns []byte
 
-// Append adds a run that begins at or after next: the start offset, or the offset after the previous run.
+// Append returns s with a run added. next is the offset after the previous run, or the start offset for the first run;
+// r must not begin before it.
 func (s ShareRuns) Append(next int64, r ShareRun) ShareRuns {
 	state := int64(r.DeliveryCount) << 1
 	if r.Finished {
@@ -60,12 +62,15 @@ func (s ShareRuns) Valid(start int64) bool {
 	return len(s) == 0 || (start >= 0 && s.decode(start, func(ShareRun) bool { return true }))
 }
 
+// decode calls yield for each run, starting at the offset next, and reports whether it reached the end of s.
 func (s ShareRuns) decode(next int64, yield func(ShareRun) bool) (complete bool) {
 	for r := (rowReader{buf: s}); len(r.buf) > 0; {
 		skipped := r.uint()
 		length := r.uint()
 		state := r.uint()
-		if room := uint64(math.MaxInt64 - next); r.bad || skipped >= room || length >= room-skipped || state>>1 > math.MaxInt16 {
+		room := uint64(math.MaxInt64 - next)
+		overflows := skipped >= room || length >= room-skipped || state>>1 > math.MaxInt16
+		if r.bad || overflows {
 			return false
 		}
 		first := next + int64(skipped)
@@ -77,7 +82,7 @@ func (s ShareRuns) decode(next int64, yield func(ShareRun) bool) (complete bool)
 	return true
 }
 
-// Lag counts the unfinished offsets of a log; -1 before the first claim.
+// Lag returns how many offsets of the log the group has not finished, or -1 before the first claim.
 func (p *SharePartition) Lag(l *Log) int64 {
 	if p.StartOffset < 0 {
 		return -1
@@ -92,13 +97,14 @@ func (p *SharePartition) Lag(l *Log) int64 {
 	return lag
 }
 
-// SharePartition returns a row. Its Runs are valid only until the transaction ends or writes the row.
+// SharePartition returns a share group's state in a partition, and whether there is one. Its Runs are valid only until
+// the transaction ends or writes the row.
 func (tx *ReadTx) SharePartition(group uint64, k LogKey) (SharePartition, bool, error) {
 	return getRow(tx, bucketSharePartitions, appendGroupOffsetKey(tx.key[:0], groupOffsetKey{group, k}), decodeSharePartition)
 }
 
-// SharePartitions calls fn for each row of a group from a key on, in order of topic id and partition, until it returns
-// false. Runs are valid only during the call. fn must not write.
+// SharePartitions calls fn for each partition of a share group, in order of topic id and partition starting at from,
+// until fn returns false. Runs are valid only during the call. fn must not write.
 func (tx *ReadTx) SharePartitions(group uint64, from LogKey, fn func(LogKey, *SharePartition) (bool, error)) error {
 	start := appendGroupOffsetKey(nil, groupOffsetKey{group, from})
 	return tx.scan(bucketSharePartitions, start, func(key, payload []byte) (bool, error) {
@@ -113,7 +119,7 @@ func (tx *ReadTx) SharePartitions(group uint64, from LogKey, fn func(LogKey, *Sh
 	})
 }
 
-// PutSharePartition writes a row.
+// PutSharePartition writes a share group's state in a partition.
 func (tx *WriteTx) PutSharePartition(group uint64, k LogKey, p SharePartition) error {
 	payload := appendInts(nil, p.HolderEpoch, p.Sequence, p.StartOffset, p.AdvancedAt, p.UnreadSince)
 	payload = append(binary.AppendUvarint(payload, uint64(len(p.Runs))), p.Runs...)
@@ -126,11 +132,12 @@ func (tx *WriteTx) PutSharePartition(group uint64, k LogKey, p SharePartition) e
 	return tx.putOrDelete(bucketSharePartitions, appendGroupOffsetKey(nil, groupOffsetKey{group, k}), payload)
 }
 
-// DropSharePartition removes a row, if it is there.
+// DropSharePartition removes a share group's state in a partition, if there is one.
 func (tx *WriteTx) DropSharePartition(group uint64, k LogKey) error {
 	return tx.putOrDelete(bucketSharePartitions, appendGroupOffsetKey(nil, groupOffsetKey{group, k}), nil)
 }
 
+// decodeSharePartition reverses the encoding in PutSharePartition. Runs is not copied from payload.
 func decodeSharePartition(key, payload []byte) (SharePartition, error) {
 	r := rowReader{buf: payload}
 	p := SharePartition{HolderEpoch: r.int(), Sequence: r.int(), StartOffset: r.int(), AdvancedAt: r.int(), UnreadSince: r.int()}
@@ -138,6 +145,7 @@ func decodeSharePartition(key, payload []byte) (SharePartition, error) {
 	if len(r.buf) > 0 {
 		p.PinnedID = int32(r.int())
 		p.PinnedEpoch = r.int()
+		// An empty pin is written only as a placeholder before Source, so it cannot be the last field.
 		r.bad = r.bad || p.PinnedEpoch < 0 || (p.PinnedEpoch == 0 && len(r.buf) == 0)
 	}
 	if len(r.buf) > 0 {
@@ -148,6 +156,7 @@ func decodeSharePartition(key, payload []byte) (SharePartition, error) {
 	return p, r.done(bucketSharePartitions, key)
 }
 
+// sharePartitionValues decodes a payload of the table share_partitions for a dump.
 func sharePartitionValues(key, payload []byte) (values, error) {
 	p, err := decodeSharePartition(key, payload)
 	runs := []values{}
@@ -170,6 +179,7 @@ func sharePartitionValues(key, payload []byte) (values, error) {
 	return row, err
 }
 
+// checkSharePartitions verifies that each row belongs to a share group, has an allocated epoch, and has valid runs.
 func (c *checker) checkSharePartitions(shareGroups map[uint64]bool) {
 	scanDecoded(c, bucketSharePartitions, groupOffsetKeySize, decodeSharePartition, func(key []byte, p SharePartition) {
 		problem := ""

@@ -9,15 +9,16 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// Options say how to open a Store. The zero value is a durable store.
+// Options configures Open. The zero value gives a durable store.
 type Options struct {
 	Sync SyncMode
-	// Buffer keeps committed transactions in memory, where readers see them, until WriteFrozen, WriteAll or Close, or
-	// until they are too many. A process that dies loses them, and a Point lacks them. It needs SyncInterval.
+	// Buffer keeps committed transactions in memory, where readers see them, until WriteFrozen, WriteAll or Close is
+	// called or the buffer is full. They are lost if the process dies, and a Point does not include them. It requires
+	// SyncInterval.
 	Buffer bool
 	// Child verifies files that a crash of the machine may have torn.
 	Child Child
-	// BootID overrides the number of the machine's present boot, for tests.
+	// BootID overrides the ID of the machine's current boot, for tests.
 	BootID func() string
 	// LockTimeout bounds the wait for the file's lock; 0 is two seconds.
 	LockTimeout time.Duration
@@ -28,18 +29,17 @@ type Options struct {
 	// MaxBytes is the size the file may grow to; 0 is no bound.
 	MaxBytes int
 
-	// Watch, for tests and simulators, sees each change to the files before it is made,
-	// and refuses it with an error. It may be called from any goroutine, and must not
-	// wait.
+	// Watch, for tests and simulators, is called before each change to the files, and can make it fail by returning an
+	// error. It may be called from any goroutine, and must not block.
 	Watch func(Change) error
 }
 
-// Store is an open state file. View may be called from any goroutine; Update
-// calls are serialised.
+// Store is an open state file. It is safe for concurrent use: any number of reads run beside at most one write
+// transaction.
 type Store struct {
 	engine *engine.Engine
 
-	// Only the open write transaction uses these.
+	// These need no lock of their own, because only the open write transaction uses them.
 	arena arena.Arena
 	cache cache
 }
@@ -58,7 +58,7 @@ func Open(path string, o Options) (*Store, error) {
 	return &Store{engine: e}, nil
 }
 
-// Path is the file's path.
+// Path returns the path of the state file.
 func (s *Store) Path() string { return s.engine.Path() }
 
 // Close waits for transactions to end and snapshots to be released, records a clean shutdown,
@@ -68,18 +68,19 @@ func (s *Store) Close() error { return s.engine.Close() }
 // Stats reports the size of the file and its free pages.
 func (s *Store) Stats() (Stats, error) { return s.engine.Stats() }
 
-// Room is how many more bytes the state may take before the file reaches Options.MaxBytes, free pages
-// included. It can be negative, and is very large when there is no limit or the store is closed.
+// Room returns how many more bytes the state may use before the file reaches Options.MaxBytes, free pages included. It
+// can be negative, and is very large if there is no limit or the store is closed.
 func (s *Store) Room() int64 { return s.engine.Room() }
 
 // Buffered reports about how many committed bytes are not yet in the file, and whether a flush is due.
 func (s *Store) Buffered() (bytes int, due bool) { return s.engine.Buffered() }
 
-// Freeze sets the committed transactions aside for WriteFrozen, unless some are set aside already.
+// Freeze seals the buffer of committed transactions for WriteFrozen and starts a new one, unless a frozen buffer exists
+// already.
 func (s *Store) Freeze() { s.engine.Freeze() }
 
-// WriteFrozen flushes what Freeze has set aside, concurrently with transactions and reads. After an
-// error that satisfies NoSpace nothing is lost, and no write transaction begins until there is space.
+// WriteFrozen writes the frozen buffer to the file, concurrently with transactions and reads. After an error that
+// satisfies NoSpace nothing is lost, and no write transaction begins until there is space.
 func (s *Store) WriteFrozen() error { return s.engine.WriteFrozen() }
 
 // WriteAll flushes all committed transactions to the file. It waits for the open write transaction.
@@ -100,10 +101,10 @@ func (s *Store) Point(at func(Meta)) (*Point, error) {
 	})
 }
 
-// Record is the newest sync record on disk: recovery yields this state or a later one.
+// Record returns the newest sync record on disk. Recovery yields this state or a later one.
 func (s *Store) Record() Record { return s.engine.Record() }
 
-// Unrecorded is the number of transactions written to the file since the newest sync record.
+// Unrecorded returns the number of transactions written to the file since the newest sync record.
 func (s *Store) Unrecorded() uint64 { return s.engine.Unrecorded() }
 
 // Snapshot pins the current state, except for buffered transactions that do not fit the disk. It

@@ -2,46 +2,47 @@ package store
 
 import "slices"
 
-// Broker is one broker that has registered, under its latest epoch.
+// Broker is the row of a registered broker, as of its latest registration.
 type Broker struct {
-	Epoch         int64 // counts over the whole cluster
+	Epoch         int64 // unique in the cluster
 	IncarnationID string
 	Rack          string
 	Endpoints     []string // never changed in place
 	Fenced        bool
-	Walk          Walk // what is still to be done on its partitions
+	Walk          Walk // the update of its partitions that is still in progress
 
-	// NodeID is the node of the control plane that the broker is; empty for one that a
-	// program registered. Such a broker keeps no replicas.
+	// NodeID is the control plane node that runs this broker; such a broker keeps no replicas. It is empty for a broker
+	// that an external program registered.
 	NodeID string
-	// TLSEndpoint is where clients reach a node's broker over TLS; empty for nowhere.
+	// TLSEndpoint is the address at which clients reach a node's broker over TLS, or empty if there is none.
 	TLSEndpoint string
-	// Transient is a broker of cpnode that is no node; NodeID is its name. It has a row only while it is in service.
+	// Transient marks a cpnode broker that is not a control plane node; NodeID is then its name. It has a row only
+	// while it is in service.
 	Transient bool
 }
 
-// KeepsReplicas says whether the broker can be asked to: it lives, and is not a node's.
+// KeepsReplicas reports whether the broker can host replicas: it is not fenced, and is not one of cpnode's own brokers.
 func (b *Broker) KeepsReplicas() bool { return !b.Fenced && b.NodeID == "" }
 
-// WalkKind says what a walk over the partitions of a broker does to them.
+// WalkKind is the change that a Walk makes to each partition of a broker.
 type WalkKind uint8
 
 // Codes on disk are append-only.
 const (
 	WalkNone    WalkKind = 0
-	WalkFence   WalkKind = 1 // takes it out of ISRs that keep a live member
-	WalkWipe    WalkKind = 2 // that, and out of the ISRs of all partitions that are not diskless
-	WalkUnfence WalkKind = 3 // puts it back into the ISRs of diskless partitions
+	WalkFence   WalkKind = 1 // removes the broker from each ISR that keeps a live member
+	WalkWipe    WalkKind = 2 // as WalkFence, and also removes it from the ISRs of all partitions that are not diskless
+	WalkUnfence WalkKind = 3 // returns the broker to the ISRs of diskless partitions
 )
 
 func (k WalkKind) String() string {
 	return [...]string{"none", "fence", "wipe", "unfence"}[k]
 }
 
-// Walk is the durable cursor of a change that goes over several entries.
+// Walk is the stored cursor of an update to all partitions of a broker, which is too large for one log entry.
 type Walk struct {
 	Kind WalkKind
-	Next LogKey // partitions from it on are still to be visited
+	Next LogKey // the first partition that is still to be visited
 }
 
 // Values of Registration.ClassicToDisklessStartOffset besides the seal itself.
@@ -53,8 +54,8 @@ const (
 // NoLeader is the leader of a partition that has none.
 const NoLeader int32 = -1
 
-// Registration is a partition that brokers keep replicas of. Its row is small, since a
-// broker that comes or goes rewrites thousands: producers of a seal have one of their own.
+// Registration is the row of a partition that brokers with local logs replicate. It is kept small, because a broker
+// that joins or leaves rewrites thousands of them; the producer states of a seal are therefore in a separate row.
 type Registration struct {
 	Replicas       []int32 // in the order of preference; never changed in place
 	ISR            []int32 // in the order of Replicas; never changed in place
@@ -69,35 +70,35 @@ type Registration struct {
 	DisklessLeaderEpoch          int32 // leader epoch of the seal; -1 without
 	SealedBy                     int32 // broker that sealed; -1 without, or when an operator did
 
-	// TwoLineages says that an unclean election took a leader which may lack records: remote
-	// storage may list those, under offsets that others have since.
+	// TwoLineages means that an unclean election chose a leader that may lack records. Remote storage may still hold
+	// those records, at offsets that have since been given to others.
 	TwoLineages bool
 }
 
-// InISR says whether the broker is in the ISR.
+// InISR reports whether the broker is in the ISR.
 func (r *Registration) InISR(broker int32) bool { return slices.Contains(r.ISR, broker) }
 
-// SealProducer is one remembered batch of an idempotent producer, as a seal brought it.
+// SealProducer is one remembered batch of an idempotent producer, handed over from the classic log when it was sealed.
 type SealProducer struct {
 	ProducerID int64
 	Epoch      int16
 	ProducerEntry
 }
 
-// Stage is how far a registered partition is in the switch of its topic.
+// Stage is the progress of a registered partition in its topic's switch from classic to diskless storage.
 type Stage int
 
-// The stages, in the order of a switch; a topic that was born diskless has but one.
+// A switch goes through the first four stages in order. A topic that was created diskless has only the last.
 const (
-	StageClassic Stage = iota
-	StageSwitchPending
-	StagePrefixWaitingForUpload
-	StagePrefixInRemoteStorage
-	StageBornDiskless
-	Stages = iota // how many there are
+	StageClassic                Stage  = iota // brokers write to local logs
+	StageSwitchPending                        // the switch has begun, and the partition is not sealed yet
+	StagePrefixWaitingForUpload               // sealed: new records are diskless, and the older ones are still on brokers
+	StagePrefixInRemoteStorage                // the records before the seal are in remote storage
+	StageBornDiskless                         // the topic never was classic
+	Stages                      = iota        // the number of stages
 )
 
-// Stage is that of a partition whose topic is of this origin.
+// Stage returns the partition's stage, given the origin of its topic.
 func (r *Registration) Stage(origin Origin) Stage {
 	switch {
 	case origin == OriginDiskless:

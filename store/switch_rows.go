@@ -2,6 +2,7 @@ package store
 
 import "encoding/binary"
 
+// appendBroker encodes a payload of the table brokers.
 func appendBroker(b []byte, v *Broker) []byte {
 	b = binary.AppendVarint(b, v.Epoch)
 	b = appendString(b, v.IncarnationID)
@@ -15,7 +16,7 @@ func appendBroker(b []byte, v *Broker) []byte {
 	if v.Walk.Kind != WalkNone {
 		b = appendLogKey(b, v.Walk.Next)
 	}
-	if v.NodeID != "" { // a row without is what earlier releases wrote
+	if v.NodeID != "" { // omitted otherwise, so that the row stays as earlier releases wrote it
 		b = appendString(b, v.NodeID)
 		if v.TLSEndpoint != "" || v.Transient {
 			b = appendString(b, v.TLSEndpoint)
@@ -27,6 +28,7 @@ func appendBroker(b []byte, v *Broker) []byte {
 	return b
 }
 
+// decodeBroker reverses appendBroker. Optional trailing fields that the row lacks keep their zero values.
 func decodeBroker(key, payload []byte) (Broker, error) {
 	r := rowReader{buf: payload}
 	v := Broker{Epoch: r.int(), IncarnationID: r.string(), Rack: r.string()}
@@ -55,18 +57,20 @@ func decodeBroker(key, payload []byte) (Broker, error) {
 	return v, r.done(bucketBrokers, key)
 }
 
+// appendRegistration encodes a payload of the table registrations.
 func appendRegistration(b []byte, v *Registration) []byte {
 	b = appendBrokerIDs(b, v.Replicas)
 	b = appendBrokerIDs(b, v.ISR)
 	b = appendInts(b, v.Leader, v.LeaderEpoch, v.PartitionEpoch, v.DisklessLeaderEpoch, v.SealedBy)
 	b = binary.AppendVarint(b, v.ClassicToDisklessStartOffset)
 	b = appendBool(b, v.ClassicPrefixInRemoteStorage)
-	if v.TwoLineages { // a row without is what earlier releases wrote
+	if v.TwoLineages { // omitted otherwise, so that the row stays as earlier releases wrote it
 		b = appendBool(b, true)
 	}
 	return b
 }
 
+// decodeRegistration reverses appendRegistration. Optional trailing fields that the row lacks keep their zero values.
 func decodeRegistration(key, payload []byte) (Registration, error) {
 	r := rowReader{buf: payload}
 	v := Registration{Replicas: r.brokerIDs(), ISR: r.brokerIDs()}
@@ -97,6 +101,7 @@ func (r *rowReader) brokerIDs() []int32 {
 	return ids
 }
 
+// appendSealProducers encodes a payload of the table seal_producers.
 func appendSealProducers(b []byte, all []SealProducer) []byte {
 	b = binary.AppendUvarint(b, uint64(len(all)))
 	for i := range all {
@@ -106,6 +111,7 @@ func appendSealProducers(b []byte, all []SealProducer) []byte {
 	return b
 }
 
+// decodeSealProducers reverses appendSealProducers.
 func decodeSealProducers(key, payload []byte) ([]SealProducer, error) {
 	r := rowReader{buf: payload}
 	all := make([]SealProducer, r.count())

@@ -6,9 +6,8 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// table describes a bucket whose rows are read and written by key one at a time,
-// and holds those that a write transaction has touched. A row that many entries
-// of one batch change is thus encoded, hashed and put once.
+// table gives typed access by key to the rows of one bucket. In a write transaction it is a write-back cache: changed
+// rows are staged in memory, so a row that many entries change is encoded, hashed and written only once.
 type table[K comparable, V any] struct {
 	bucket        bucket
 	appendKey     func([]byte, K) []byte
@@ -17,13 +16,14 @@ type table[K comparable, V any] struct {
 	*staged[K, V] // nil in a read transaction
 }
 
-// staged is the rows of a table that the writer has decoded.
+// staged holds the decoded rows of one table, both clean and changed. It approximates an LRU cache with two
+// generations.
 type staged[K comparable, V any] struct {
-	slots   map[K]*slot[V]
-	older   map[K]*slot[V] // not used since slots was begun; a row that is used moves there
-	spare   []slot[V]      // slots are made many at a time
-	changed []change[K, V]
-	total   *int64 // counts the rows in the present transaction; nil where the totals go by more than that
+	slots   map[K]*slot[V] // the current generation
+	older   map[K]*slot[V] // the previous generation; a row moves to slots when it is used
+	spare   []slot[V]      // preallocated slots
+	changed []change[K, V] // the dirty rows, in the order of their first change, which is deterministic
+	total   *int64         // the row count in the transaction's Totals; nil if the callers maintain the totals
 }
 
 type change[K comparable, V any] struct {
@@ -31,37 +31,40 @@ type change[K comparable, V any] struct {
 	slot *slot[V]
 }
 
+// slot is one cached row. It can also record that a row does not exist.
 type slot[V any] struct {
 	value  V
-	exists bool
-	dirty  bool   // it is among the changed ones
-	stored bool   // the bucket has a row
-	hash   Digest // of that row, so that it need not be read again
+	exists bool   // the row exists, as the transaction sees it
+	dirty  bool   // the slot is listed in staged.changed
+	stored bool   // the engine has a row for the key
+	hash   Digest // of the stored row, so that it can be taken out of the digest without a read
 	hint   engine.Hint
 }
 
-// within forgets the rows that were not used lately, where there are more than most. None may be changed.
-func (s *staged[K, V]) within(most int) *staged[K, V] {
-	if len(s.slots)+len(s.older) > most {
+// evict bounds the cache to about limit rows, and returns s. When the current generation is half full it becomes the
+// older one, and the older one is dropped when both together exceed the limit. No row may be dirty.
+func (s *staged[K, V]) evict(limit int) *staged[K, V] {
+	if len(s.slots)+len(s.older) > limit {
 		s.older = nil
 	}
 	switch {
-	case s.slots == nil || len(s.slots) > most+most/2: // one transaction has read that many
+	case s.slots == nil || len(s.slots) > limit+limit/2: // one transaction read very many rows
 		*s = staged[K, V]{slots: map[K]*slot[V]{}}
-	case s.older == nil && len(s.slots) > most/2:
+	case s.older == nil && len(s.slots) > limit/2:
 		*s = staged[K, V]{slots: map[K]*slot[V]{}, older: s.slots}
 	}
 	return s
 }
 
-// touch notes that the row in a slot was changed.
-func (s *staged[K, V]) touch(k K, row *slot[V]) {
+// markDirty schedules a slot to be written by the next flush.
+func (s *staged[K, V]) markDirty(k K, row *slot[V]) {
 	if !row.dirty {
 		s.changed = append(s.changed, change[K, V]{k, row})
 		row.dirty = true
 	}
 }
 
+// read returns the row with key k, and whether it exists. A write transaction sees its own staged changes.
 func (t *table[K, V]) read(tx *ReadTx, k K) (v V, ok bool, err error) {
 	if t.staged != nil {
 		s, err := t.slot(tx, k)
@@ -73,8 +76,9 @@ func (t *table[K, V]) read(tx *ReadTx, k K) (v V, ok bool, err error) {
 	return getRow(tx, t.bucket, t.appendKey(tx.key[:0], k), t.decode)
 }
 
-// referred is a row that another one refers to: without it, that one is damaged.
-func (t *table[K, V]) referred(tx *ReadTx, k K, by bucket, key []byte, problem string) (V, error) {
+// readReferenced returns a row that must exist because the row key in bucket by refers to it. If it is missing, the
+// error reports that referring row as corrupt.
+func (t *table[K, V]) readReferenced(tx *ReadTx, k K, by bucket, key []byte, problem string) (V, error) {
 	v, ok, err := t.read(tx, k)
 	if err == nil && !ok {
 		err = corrupt(by, key, problem)
@@ -82,7 +86,8 @@ func (t *table[K, V]) referred(tx *ReadTx, k K, by bucket, key []byte, problem s
 	return v, err
 }
 
-// scan calls fn for each row from a key on that shares so many first bytes with it, until fn returns false.
+// scan calls fn for each row in key order, starting at from, until fn returns false or a key no longer has the first
+// shared bytes of from. It flushes the staged rows first, because cursors see only the engine's rows.
 func (t *table[K, V]) scan(tx *ReadTx, from []byte, shared int, fn func(key []byte, v *V) (bool, error)) error {
 	if tx.write != nil {
 		t.flush(tx.write)
@@ -99,14 +104,15 @@ func (t *table[K, V]) scan(tx *ReadTx, from []byte, shared int, fn func(key []by
 	})
 }
 
-// slot is the staged row of k, read from the file on first touch.
+// slot returns the cached slot for k, and loads it on first use. It is for write transactions only.
 func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 	if s, ok := t.slots[k]; ok {
 		return s, nil
 	}
 	if old, ok := t.older[k]; ok {
-		s := t.newSlot() // a copy, so that it does not keep the slots that were made with it
-		*s, t.slots[k] = *old, s
+		s := t.newSlot() // copied, so that one live row does not keep its whole old allocation in memory
+		*s = *old
+		t.slots[k] = s
 		delete(t.older, k)
 		return s, nil
 	}
@@ -128,7 +134,7 @@ func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 	return s, nil
 }
 
-// hash is what a row adds to the digest.
+// hash returns what a row contributes to the digest, which is zero for a table that is not logical.
 func (t *table[K, V]) hash(key, payload []byte) Digest {
 	if !bucketTable[t.bucket].logical {
 		return Digest{}
@@ -136,18 +142,19 @@ func (t *table[K, V]) hash(key, payload []byte) Digest {
 	return rowHash(t.bucket, key, payload)
 }
 
-const slotsAtOnce = 64
+const slotsPerAllocation = 64
 
+// newSlot returns an empty slot. Slots are allocated many at a time, to save allocations when a commit loads many rows.
 func (t *table[K, V]) newSlot() *slot[V] {
 	if len(t.spare) == 0 {
-		t.spare = make([]slot[V], slotsAtOnce)
+		t.spare = make([]slot[V], slotsPerAllocation)
 	}
 	s := &t.spare[0]
 	t.spare = t.spare[1:]
 	return s
 }
 
-// write stages the row.
+// write stages a row, and counts it in the totals if it is new.
 func (t *table[K, V]) write(tx *WriteTx, k K, v V) error {
 	s, err := t.slot(&tx.ReadTx, k)
 	if err != nil {
@@ -159,11 +166,11 @@ func (t *table[K, V]) write(tx *WriteTx, k K, v V) error {
 	tx.changes++
 	s.value = v
 	s.exists = true
-	t.touch(k, s)
+	t.markDirty(k, s)
 	return nil
 }
 
-// remove stages the removal of the row, if it is there.
+// remove stages the removal of a row, if it exists, and takes it out of the totals.
 func (t *table[K, V]) remove(tx *WriteTx, k K) error {
 	s, err := t.slot(&tx.ReadTx, k)
 	if err != nil || !s.exists {
@@ -174,7 +181,7 @@ func (t *table[K, V]) remove(tx *WriteTx, k K) error {
 	}
 	tx.changes++
 	s.exists = false
-	t.touch(k, s)
+	t.markDirty(k, s)
 	return nil
 }
 
@@ -187,6 +194,7 @@ func (t *table[K, V]) flush(tx *WriteTx) {
 	t.changed = t.changed[:0]
 }
 
+// flushSlot writes or deletes one dirty row in the engine, and replaces its old hash in the digest with the new one.
 func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
 	key := t.appendKey(tx.arena.Buf(192), k)
 	if s.stored {

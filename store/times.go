@@ -5,12 +5,14 @@ import (
 	"math"
 )
 
-// To find a batch by timestamp without reading a partition, the largest batch
-// timestamp is kept per 256 and per 65,536 consecutive batches of a log. The
-// group that is being filled lives in the log's row, so an append touches no
-// further row; a full group becomes a row of batch_times. Batches cut from the
-// front leave their group's maximum as it was, an over-estimate, so a group that
-// lost some is read.
+// The table batch_times finds a batch by timestamp without reading the whole partition. A row is a timestamp group: the
+// largest timestamp among 256 (level 0) or 65,536 (level 1) consecutive batches of one list.
+//
+//	batch_times | log id 8 | level 1 | row number / group size 8 | -> timeGroup
+//
+// The group that is being filled is kept in the log's row, so an append writes no further row until the group is full.
+// Removing batches from the front does not update their group. Its maximum is then only an upper bound, so a search for
+// the exact maximum reads that group's batches.
 const groupLevels = 2
 
 // groupSizes is how many batches a group of each level holds.
@@ -34,8 +36,9 @@ func decodeTimeGroup(key, payload []byte) (timeGroup, error) {
 	return readTimeGroup(&r), r.done(bucketBatchTimes, key)
 }
 
-// countTime adds the batch with row number l.NextRow to its groups.
-func (tx *WriteTx) countTime(l *Log, b *Batch) {
+// addToTimeGroups adds b, whose row number is l.NextRow, to the open group of each level. A group that b completes is
+// written to batch_times.
+func (tx *WriteTx) addToTimeGroups(l *Log, b *Batch) {
 	for level, size := range groupSizes {
 		g := &l.open[level]
 		if l.NextRow%size == 0 {
@@ -50,9 +53,9 @@ func (tx *WriteTx) countTime(l *Log, b *Batch) {
 	}
 }
 
-// dropTimes removes the groups that lost their last batch when the first row
-// moved from first to l.FirstRow.
-func (tx *WriteTx) dropTimes(l *Log, first uint64) error {
+// dropTimeGroups removes the groups that lost their last batch when the list's first row number advanced from first to
+// l.FirstRow.
+func (tx *WriteTx) dropTimeGroups(l *Log, first uint64) error {
 	for level, size := range groupSizes {
 		for g := first / size; g < l.FirstRow/size; g++ {
 			if err := tx.delete(bucketBatchTimes, appendBatchTimeKey(tx.arena.Buf(batchTimeKeySize), l.ID, level, g)); err != nil {
@@ -63,8 +66,9 @@ func (tx *WriteTx) dropTimes(l *Log, first uint64) error {
 	return nil
 }
 
-// group is group g of a level, which holds at least one retained batch.
-func (tx *ReadTx) group(l *Log, level int, g uint64) (timeGroup, error) {
+// timeGroupAt returns group g of a level, from the log's row if it is still open and otherwise from batch_times. The
+// group must have a retained batch.
+func (tx *ReadTx) timeGroupAt(l *Log, level int, g uint64) (timeGroup, error) {
 	if g == l.NextRow/groupSizes[level] {
 		return l.open[level], nil
 	}
@@ -76,30 +80,30 @@ func (tx *ReadTx) group(l *Log, level int, g uint64) (timeGroup, error) {
 	return tg, err
 }
 
-// rows is the range of retained row numbers of group g of a level.
-func (l *Log) rows(level int, g uint64) (from, to uint64) {
+// groupRows returns the retained row numbers [from, to) of group g of a level.
+func (l *Log) groupRows(level int, g uint64) (from, to uint64) {
 	size := groupSizes[level]
 	return max(l.FirstRow, g*size), min(l.NextRow, (g+1)*size)
 }
 
-// FirstBatchAtOrAfter is the first batch in offset order whose batch timestamp
-// is at least ms. Of each list it reads at most a group of each level, and the cut
-// first one.
+// FirstBatchAtOrAfter returns the first batch, in offset order, whose timestamp is at least ms, and whether there is
+// one. In each list it descends into at most one group of each level, plus the first group if that has lost batches.
 func (tx *ReadTx) FirstBatchAtOrAfter(l *Log, ms int64) (Batch, bool, error) {
 	for n := topLevel; n >= 0; n-- {
-		only := l.level(n)
-		if b, ok, err := tx.firstAtOrAfter(&only, groupLevels-1, only.FirstRow, only.NextRow, ms); ok || err != nil {
+		list := l.level(n)
+		if b, ok, err := tx.firstAtOrAfter(&list, groupLevels-1, list.FirstRow, list.NextRow, ms); ok || err != nil {
 			return b, ok, err
 		}
 	}
 	return Batch{}, false, nil
 }
 
-// firstAtOrAfter searches the rows [from, to) through the groups of a level.
+// firstAtOrAfter searches the row numbers [from, to) of one list. It skips the groups of the given level whose maximum
+// is below ms, and descends into the others.
 func (tx *ReadTx) firstAtOrAfter(l *Log, level int, from, to uint64, ms int64) (Batch, bool, error) {
 	size := groupSizes[level]
 	for g := from / size; from < to && g <= (to-1)/size; g++ {
-		tg, err := tx.group(l, level, g)
+		tg, err := tx.timeGroupAt(l, level, g)
 		if err != nil {
 			return Batch{}, false, err
 		}
@@ -109,7 +113,7 @@ func (tx *ReadTx) firstAtOrAfter(l *Log, level int, from, to uint64, ms int64) (
 		var b Batch
 		var ok bool
 		if level > 0 {
-			lo, hi := l.rows(level, g)
+			lo, hi := l.groupRows(level, g)
 			b, ok, err = tx.firstAtOrAfter(l, level-1, lo, hi, ms)
 		} else {
 			b, ok, err = tx.scanGroup(l, g, tg, ms)
@@ -121,9 +125,9 @@ func (tx *ReadTx) firstAtOrAfter(l *Log, level int, from, to uint64, ms int64) (
 	return Batch{}, false, nil
 }
 
-// scanGroup reads the batches of a group of the lowest level.
+// scanGroup reads the batches of group g of level 0, and returns the first whose timestamp is at least ms.
 func (tx *ReadTx) scanGroup(l *Log, g uint64, tg timeGroup, ms int64) (Batch, bool, error) {
-	from, to := l.rows(0, g)
+	from, to := l.groupRows(0, g)
 	c := tx.Batches(l, tg.base)
 	for row := from; row < to && c.Next(); row++ {
 		if b := c.Batch(); b.Timestamp() >= ms {
@@ -133,43 +137,43 @@ func (tx *ReadTx) scanGroup(l *Log, g uint64, tg timeGroup, ms int64) (Batch, bo
 	return Batch{}, false, c.Err()
 }
 
-// MaxTimestampBatch is the first batch in offset order that has the largest
-// batch timestamp of the log; false when the log has no batch.
+// MaxTimestampBatch returns the first batch, in offset order, that has the log's largest timestamp. It returns false if
+// the log has no batches.
 func (tx *ReadTx) MaxTimestampBatch(l *Log) (Batch, bool, error) {
 	if l.Batches() == 0 {
 		return Batch{}, false, nil
 	}
 	top := int64(math.MinInt64)
 	for n := range topLevel + 1 {
-		only := l.level(n)
-		if only.Batches() == 0 {
+		list := l.level(n)
+		if list.Batches() == 0 {
 			continue
 		}
-		of, err := tx.maxTimestamp(&only, groupLevels-1, only.FirstRow, only.NextRow)
+		listMax, err := tx.maxTimestamp(&list, groupLevels-1, list.FirstRow, list.NextRow)
 		if err != nil {
 			return Batch{}, false, err
 		}
-		top = max(top, of)
+		top = max(top, listMax)
 	}
 	return tx.FirstBatchAtOrAfter(l, top)
 }
 
-// maxTimestamp is the exact maximum over the rows [from, to): whole groups are
-// trusted, one that lost batches is looked into.
+// maxTimestamp returns the exact largest timestamp of the row numbers [from, to). It uses the stored maximum of a group
+// that has all its batches, and descends into one that has lost some.
 func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error) {
 	size := groupSizes[level]
 	top := int64(math.MinInt64)
 	for g := from / size; g <= (to-1)/size; g++ {
-		tg, err := tx.group(l, level, g)
+		tg, err := tx.timeGroupAt(l, level, g)
 		if err != nil {
 			return 0, err
 		}
 		if tg.max <= top {
 			continue
 		}
-		lo, hi := l.rows(level, g)
+		lo, hi := l.groupRows(level, g)
 		switch {
-		case lo == g*size: // whole
+		case lo == g*size: // the group has lost no batch
 		case level > 0:
 			tg.max, err = tx.maxTimestamp(l, level-1, lo, hi)
 		default:
@@ -183,6 +187,7 @@ func (tx *ReadTx) maxTimestamp(l *Log, level int, from, to uint64) (int64, error
 	return top, nil
 }
 
+// maxOfRows returns the largest timestamp of the first rows retained batches of a group, by reading them.
 func (tx *ReadTx) maxOfRows(l *Log, tg timeGroup, rows uint64) (int64, error) {
 	top := int64(math.MinInt64)
 	c := tx.Batches(l, tg.base)

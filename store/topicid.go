@@ -10,8 +10,7 @@ import (
 // TopicID is a Kafka topic id, a UUID. The zero UUID is not a topic.
 type TopicID [16]byte
 
-// ErrTopicID is the answer to text that is neither a canonical UUID nor Kafka's
-// 22-character base64 form of one.
+// ErrTopicID is returned for text that is neither a canonical UUID nor Kafka's 22-character base64 form of one.
 var ErrTopicID = errors.New("must be a UUID (8-4-4-4-12 hex digits) or its 22-character base64 form")
 
 // ParseTopicID reads a canonical UUID or Kafka's URL-safe, unpadded base64 form.
@@ -36,13 +35,13 @@ func ParseTopicID(s string) (TopicID, error) {
 	return TopicID{}, ErrTopicID
 }
 
-// IsZero says whether id is the zero UUID.
+// IsZero reports whether id is the zero UUID.
 func (id TopicID) IsZero() bool { return id == TopicID{} }
 
 // Compare orders ids by their bytes, which is the order of their rows.
 func (id TopicID) Compare(other TopicID) int { return bytes.Compare(id[:], other[:]) }
 
-// String is the canonical UUID text, in lower case.
+// String returns the canonical UUID text, in lower case.
 func (id TopicID) String() string {
 	text, _ := id.AppendText(make([]byte, 0, 36))
 	return string(text)
@@ -61,10 +60,10 @@ func (id TopicID) AppendText(b []byte) ([]byte, error) {
 	return hex.AppendEncode(b, id[10:16]), nil
 }
 
-// MarshalText is the canonical UUID text.
+// MarshalText returns the canonical UUID text.
 func (id TopicID) MarshalText() ([]byte, error) { return id.AppendText(nil) }
 
-// UnmarshalText reads what ParseTopicID reads.
+// UnmarshalText accepts the same forms as ParseTopicID.
 func (id *TopicID) UnmarshalText(text []byte) (err error) {
 	*id, err = ParseTopicID(string(text))
 	return err

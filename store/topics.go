@@ -1,9 +1,17 @@
 package store
 
-// Topic is the row of a topic id, live or soft-deleted.
+// A row of topics is one topic id, live or soft-deleted.
+//
+//	topics      | topic id 16 | -> Topic
+//	topic_names | name ... |    -> topic id
+//
+// Invariant: topic_names has exactly one row for each live topic. A deleted topic's name can therefore be reused at once,
+// under a new id, while the old topic is still being purged.
+
+// Topic returns the row of a topic id, live or soft-deleted, and whether it exists.
 func (tx *ReadTx) Topic(id TopicID) (Topic, bool, error) { return tx.topics.read(tx, id) }
 
-// TopicByName is the id of the live topic of that name.
+// TopicByName returns the id of the live topic with that name, and whether there is one.
 func (tx *ReadTx) TopicByName(name string) (id TopicID, ok bool, err error) {
 	payload, ok, err := tx.get(bucketTopicNames, []byte(name))
 	if err != nil || !ok {
@@ -15,8 +23,8 @@ func (tx *ReadTx) TopicByName(name string) (id TopicID, ok bool, err error) {
 	return id, true, nil
 }
 
-// Topics calls fn for each topic with an id above after, in order of id, until
-// it returns false. The zero id is below all topics.
+// Topics calls fn for each topic, live or soft-deleted, with an id above after, in order of id, until fn returns false.
+// The zero id is below all topics.
 func (tx *ReadTx) Topics(after TopicID, fn func(TopicID, *Topic) (bool, error)) error {
 	return tx.topics.scan(tx, after[:], 0, func(key []byte, t *Topic) (bool, error) {
 		if len(key) != topicKeySize {
@@ -29,7 +37,8 @@ func (tx *ReadTx) Topics(after TopicID, fn func(TopicID, *Topic) (bool, error)) 
 	})
 }
 
-// PutTopic writes the row of a live topic. The name of an existing one must not change.
+// PutTopic creates or updates a live topic. The name of a new topic must be free, and that of an existing one must not
+// change.
 func (tx *WriteTx) PutTopic(id TopicID, t Topic) error {
 	_, known, err := tx.Topic(id)
 	if err != nil {
@@ -39,38 +48,40 @@ func (tx *WriteTx) PutTopic(id TopicID, t Topic) error {
 		tx.meta.Totals.Topics++
 		tx.putRaw(bucketTopicNames, []byte(t.Name), id[:])
 	}
-	tx.changed(topicRef(id))
+	tx.recordChange(topicRef(id))
 	return tx.topics.write(tx, id, t)
 }
 
-// SoftDeleteTopic stamps the live logs of a live topic, drops its registrations,
-// frees its name, and returns how many logs it stamped. It touches no batch. A topic
-// without logs goes at once: no purge would ever come by.
+// SoftDeleteTopic deletes a live topic without touching its batches, so its cost depends only on the number of
+// partitions. It frees the topic's name, removes its registrations, and marks its logs as deleted and queues them for
+// the purger. It returns the number of those logs, or 0 if the topic is missing or already deleted.
 func (tx *WriteTx) SoftDeleteTopic(id TopicID, nowMs int64) (int64, error) {
 	t, ok, err := tx.Topic(id)
 	if err != nil || !ok || t.Deleted {
 		return 0, err
 	}
-	if err := tx.retire(id, &t, nowMs); err != nil {
+	if err := tx.markTopicDeleted(id, &t, nowMs); err != nil {
 		return 0, err
 	}
 	if err := tx.dropRegistrations(id, t.Origin); err != nil {
 		return 0, err
 	}
 	t.Registrations = 0
+	// A topic's row is normally removed with its last log. Without logs the purger would never visit it.
 	if t.Logs == 0 {
 		return 0, tx.topics.remove(tx, id)
 	}
 	return t.Logs, tx.rewriteTopic(id, t, func(k LogKey, l *Log) { tx.queueForPurge(k, l, nowMs) })
 }
 
-// retire frees the name of a live topic, and counts it and its logs as deleted. The caller writes their rows.
-func (tx *WriteTx) retire(id TopicID, t *Topic, nowMs int64) error {
+// markTopicDeleted marks t as deleted, frees its name, and moves it and its logs from the live totals to the deleted
+// ones. The caller writes the rows of the topic and its logs.
+func (tx *WriteTx) markTopicDeleted(id TopicID, t *Topic, nowMs int64) error {
 	t.Deleted = true
 	t.DeletedAt = nowMs
 	tx.meta.Totals.Topics--
 	tx.meta.Totals.LiveLogs -= t.Logs
 	tx.meta.Totals.DeletedLogs += t.Logs
-	tx.changed(topicRef(id))
+	tx.recordChange(topicRef(id))
 	return tx.delete(bucketTopicNames, []byte(t.Name))
 }

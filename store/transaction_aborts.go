@@ -8,10 +8,11 @@ import (
 	"slices"
 )
 
-// A fetch needs the aborted transactions that overlap a range of offsets. In one sorted list, a single long transaction
-// would make each search read all the short ones that it spans. So aborts are sorted by class first: those of class c
-// span fewer than 16^c offsets, and a search in that class begins 16^c before the range. What it reads in vain depends
-// on how many transactions were open at once, and not on the length of the log.
+// A row of aborts is one aborted transaction in one log. A fetch needs those that overlap a range of offsets. In a
+// single sorted list, one long transaction would force every search to read all the short ones that it spans. Aborts
+// are therefore sorted by a length class first: those of class c span fewer than 16^c offsets, so a search in that
+// class starts 16^c before the range. The rows that it reads in vain depend on how many transactions were open at once,
+// not on the length of the log.
 //
 //	aborts | topic id 16 | partition 4 | class 1 | first offset 8 |
 const (
@@ -27,11 +28,12 @@ type Abort struct {
 	LastOffset  int64 `json:"last_offset" doc:"The offset of its abort marker."`
 }
 
+// class returns the smallest c for which the transaction spans fewer than 16^c offsets.
 func (a *Abort) class() int {
 	return (bits.Len64(uint64(a.LastOffset-a.FirstOffset)) + classBits - 1) / classBits
 }
 
-// earliestOfClass is the lowest first offset with which an abort of a class can reach an offset.
+// earliestOfClass returns a lower bound on the first offset of any abort in a class that reaches offset.
 func earliestOfClass(class int, offset int64) int64 {
 	if class == abortClasses-1 {
 		return 0
@@ -42,8 +44,9 @@ func earliestOfClass(class int, offset int64) int64 {
 // HasAborts reports whether the state remembers an aborted transaction of the log.
 func (l *Log) HasAborts() bool { return l.transactions.aborts > 0 }
 
-// Aborts returns, by first offset, the aborted transactions that overlap the offsets from up to cut, which is end
-// unless more than most were found. Even then cut is not below least.
+// Aborts returns the aborted transactions that overlap the offsets [from, cut), sorted by first offset. cut is normally
+// end. If more than most are found, cut is lowered to bound the result, but never below least. The caller must not
+// return records at or after cut, because the list of aborts is incomplete there.
 func (tx *ReadTx) Aborts(k LogKey, from, least, end int64, most int) (found []Abort, cut int64, err error) {
 	err = tx.scanAborts(k, from, func(a Abort) bool {
 		if len(found) >= most && a.FirstOffset >= least {
@@ -59,8 +62,8 @@ func (tx *ReadTx) Aborts(k LogKey, from, least, end int64, most int) (found []Ab
 	return found, end, err
 }
 
-// AbortsBelow calls fn for each aborted transaction of a log whose marker is below an offset, until it returns false.
-// fn must not write.
+// AbortsBelow calls fn for each aborted transaction of a log whose marker is below offset, until fn returns false. fn
+// must not write.
 func (tx *ReadTx) AbortsBelow(k LogKey, offset int64, fn func(Abort) bool) error {
 	more := true
 	return tx.scanAborts(k, 0, func(a Abort) bool {
@@ -69,7 +72,8 @@ func (tx *ReadTx) AbortsBelow(k LogKey, offset int64, fn func(Abort) bool) error
 	})
 }
 
-// scanAborts calls fn, class by class, for the aborts that may reach an offset. When fn returns false the next class begins.
+// scanAborts calls fn, class by class, for the aborts of a log that may reach the offset from. When fn returns false,
+// the scan continues with the next class.
 func (tx *ReadTx) scanAborts(k LogKey, from int64, fn func(Abort) bool) (err error) {
 	var room [abortKeySize]byte
 	for next := 0; next < abortClasses && err == nil; {
@@ -83,7 +87,7 @@ func (tx *ReadTx) scanAborts(k LogKey, from int64, fn func(Abort) bool) (err err
 			a, err := decodeAbort(key, payload)
 			switch {
 			case err != nil:
-			case a.class() != class:
+			case a.class() != class: // this class is exhausted; skip the empty ones and seek again
 				next = a.class()
 			case fn(a):
 				return true, nil
@@ -96,11 +100,12 @@ func (tx *ReadTx) scanAborts(k LogKey, from int64, fn func(Abort) bool) (err err
 	return err
 }
 
-// LogWithAborts returns the first log, from a key on, of which the state remembers an aborted transaction.
+// LogWithAborts returns the first log at or after from that has an aborted transaction, and whether there is one.
 func (tx *ReadTx) LogWithAborts(from LogKey) (k LogKey, ok bool, err error) {
 	err = tx.scan(bucketAborts, appendLogKey(nil, from), func(key, payload []byte) (bool, error) {
 		_, err := decodeAbort(key, payload)
-		if ok = err == nil; ok {
+		ok = err == nil
+		if ok {
 			k = decodeLogKey(key)
 		}
 		return false, err
@@ -108,7 +113,7 @@ func (tx *ReadTx) LogWithAborts(from LogKey) (k LogKey, ok bool, err error) {
 	return k, ok, err
 }
 
-// AddAbort remembers an aborted transaction. l is changed; the caller puts it.
+// AddAbort records an aborted transaction, and counts it in l, which the caller must write with PutLog.
 func (tx *WriteTx) AddAbort(k LogKey, l *Log, a Abort) {
 	l.transactions.aborts++
 	tx.meta.Totals.Aborts++
@@ -116,7 +121,8 @@ func (tx *WriteTx) AddAbort(k LogKey, l *Log, a Abort) {
 	tx.putNew(bucketAborts, appendAbortKey(tx.arena.Buf(abortKeySize), k, a.class(), a.FirstOffset), row)
 }
 
-// DropAbort forgets an aborted transaction, and reports whether it was there. l is changed; the caller puts it.
+// DropAbort removes an aborted transaction, and reports whether it existed. It modifies l, which the caller must write
+// with PutLog.
 func (tx *WriteTx) DropAbort(k LogKey, l *Log, a Abort) (bool, error) {
 	key := appendAbortKey(tx.arena.Buf(abortKeySize), k, a.class(), a.FirstOffset)
 	if stored, ok, err := getRow(&tx.ReadTx, bucketAborts, key, decodeAbort); !ok || stored != a {
@@ -127,10 +133,13 @@ func (tx *WriteTx) DropAbort(k LogKey, l *Log, a Abort) (bool, error) {
 	return true, tx.delete(bucketAborts, key)
 }
 
+// appendAbortKey appends a key of the table aborts.
 func appendAbortKey(b []byte, k LogKey, class int, firstOffset int64) []byte {
 	return appendID(append(appendLogKey(b, k), byte(class)), uint64(firstOffset))
 }
 
+// decodeAbort decodes a row of aborts. The payload holds the producer id and the distance to the marker, which must
+// match the class in the key.
 func decodeAbort(key, payload []byte) (Abort, error) {
 	if len(key) != abortKeySize {
 		return Abort{}, corrupt(bucketAborts, key, "wrong length of key")

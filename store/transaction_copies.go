@@ -3,11 +3,11 @@ package store
 // A copied transaction has no transactional id, and its producer id was issued by another cluster. Its row in
 // transaction_logs is under the complement of that id, which is negative, so that no transaction of this cluster finds it.
 
-// OpenTransactions counts the open transactions that have written to the log.
+// OpenTransactions returns the number of open transactions that have written to the log.
 func (l *Log) OpenTransactions() int64 { return l.transactions.open }
 
-// BeginCopiedTransaction notes a transactional batch of the source, unless its transaction is open already. l is
-// changed; the caller puts it.
+// BeginCopiedTransaction opens a transaction for a transactional batch that a migration copied to offset, unless the
+// producer has one open already. It modifies l, which the caller must write with PutLog.
 func (tx *WriteTx) BeginCopiedTransaction(producerID int64, k LogKey, l *Log, offset int64) error {
 	if _, open, err := tx.copiedTransaction(producerID, l); err != nil || open {
 		return err
@@ -15,8 +15,8 @@ func (tx *WriteTx) BeginCopiedTransaction(producerID int64, k LogKey, l *Log, of
 	return tx.beginTransactionLog(^producerID, producerID, k, l, offset)
 }
 
-// EndCopiedTransaction returns the first offset of the transaction that it ended, or Absent if the producer has none
-// open. l is changed; the caller puts it.
+// EndCopiedTransaction ends a producer's copied transaction and returns its first offset, or Absent if the producer has
+// none open. It modifies l, which the caller must write with PutLog.
 func (tx *WriteTx) EndCopiedTransaction(producerID int64, l *Log) (firstOffset int64, err error) {
 	p, open, err := tx.copiedTransaction(producerID, l)
 	if err != nil || !open {
@@ -25,6 +25,7 @@ func (tx *WriteTx) EndCopiedTransaction(producerID int64, l *Log) (firstOffset i
 	return p.FirstOffset, tx.EndTransactionLog(^producerID, p, l)
 }
 
+// copiedTransaction returns the open copied transaction of a source's producer in a log, and whether there is one.
 func (tx *ReadTx) copiedTransaction(producerID int64, l *Log) (TransactionLog, bool, error) {
 	if !l.HasOpenTransactions() {
 		return TransactionLog{}, false, nil
@@ -32,6 +33,7 @@ func (tx *ReadTx) copiedTransaction(producerID int64, l *Log) (TransactionLog, b
 	return getRow(tx, bucketTransactionLogs, appendTransactionLogKey(tx.key[:0], ^producerID, l.ID), decodeTransactionLog)
 }
 
+// checkCopiedTransaction verifies that an open copied transaction is in a live log that is still being copied.
 func (c *checker) checkCopiedTransaction(producerID int64, p TransactionLog) {
 	if l := c.logByKey[p.Key]; l == nil || l.Deleted || l.copy == nil || l.copy.Seal != Absent {
 		c.problem("log %s-%d: has a copied transaction open, and is not an unsealed copy", p.Key.Topic, p.Key.Partition)

@@ -6,11 +6,15 @@ import (
 	"slices"
 )
 
-// The partitions of open transactions, and the index that gives each log its last stable offset. Both go by log id,
-// and stay until the transaction ends, even if the log is purged before.
+// A row of transaction_logs is one partition of an open transaction. unstable_offsets indexes those that have been
+// written to, and gives each log its last stable offset. Both use the log's id, and their rows stay until the
+// transaction ends, even if the log is purged before.
 //
-//	transaction_logs | producer id 8 | log id 8 |
-//	unstable_offsets | log id 8 | first offset 8 |
+//	transaction_logs | producer id 8 | log id 8 |  -> topic id, partition, first offset
+//	unstable_offsets | log id 8 | first offset 8 | -> producer id
+//
+// Invariant: a log's row holds the number of its rows in unstable_offsets, and the lowest of their offsets. If that
+// offset were too high, read_committed consumers would see uncommitted records.
 const (
 	transactionLogKeySize = 16
 	unstableKeySize       = 16
@@ -23,16 +27,16 @@ type TransactionLog struct {
 	FirstOffset int64 // Absent until the transaction has written there
 }
 
-// logTransactions is what a log's row says of transactions, so that a log without any is read and written without a
-// look at other rows.
+// logTransactions summarizes a log's transactions in its row, so that a log without any needs no other row to be read
+// or written.
 type logTransactions struct {
-	open      int64 // transactions that have written here
+	open      int64 // number of open transactions that have written to the log
 	firstOpen int64 // the first offset of the oldest of them; 0 without
-	aborts    int64
+	aborts    int64 // number of the log's rows in aborts
 }
 
-// LastStableOffset is the first offset of the oldest open transaction, else the high watermark. It is never below the
-// log start.
+// LastStableOffset returns the first offset of the oldest open transaction, or the high watermark if none is open. It
+// is never below the log start offset.
 func (l *Log) LastStableOffset() int64 {
 	if l.transactions.open == 0 {
 		return l.HighWatermark
@@ -62,7 +66,8 @@ func (tx *ReadTx) TransactionLogs(producerID int64) (all []TransactionLog, err e
 	return all, err
 }
 
-// UnstableOffsets calls fn for each open transaction that has written to a log, oldest first, until it returns false.
+// UnstableOffsets calls fn for each open transaction that has written to a log, in order of first offset, until fn
+// returns false.
 func (tx *ReadTx) UnstableOffsets(l *Log, fn func(producerID, firstOffset int64) bool) error {
 	if !l.HasOpenTransactions() {
 		return nil
@@ -79,29 +84,36 @@ func (tx *ReadTx) UnstableOffsets(l *Log, fn func(producerID, firstOffset int64)
 	})
 }
 
-// AddTransactionLog adds a partition that is not in the transaction yet.
+// AddTransactionLog adds a partition to a producer's open transaction, which must not contain it yet.
 func (tx *WriteTx) AddTransactionLog(producerID int64, k LogKey, logID uint64) {
 	tx.putNew(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), producerID, logID),
 		appendTransactionLog(tx.arena.Buf(32), k, Absent))
 }
 
-// BeginTransactionLog notes the first batch of a transaction in a log, added or not. l is changed; the caller puts it.
+// BeginTransactionLog records a transaction's first batch in a log, whether or not AddTransactionLog was called before.
+// It modifies l, which the caller must write with PutLog.
 func (tx *WriteTx) BeginTransactionLog(producerID int64, k LogKey, l *Log, firstOffset int64) error {
 	return tx.beginTransactionLog(producerID, producerID, k, l, firstOffset)
 }
 
+// beginTransactionLog implements BeginTransactionLog. keyID is the id in the key of transaction_logs, which differs
+// from producerID for a copied transaction.
 func (tx *WriteTx) beginTransactionLog(keyID, producerID int64, k LogKey, l *Log, firstOffset int64) error {
 	tx.changes++
-	if l.transactions.open++; l.transactions.open == 1 {
+	// Offsets only grow, so a new transaction is the oldest one only if no other is open.
+	l.transactions.open++
+	if l.transactions.open == 1 {
 		l.transactions.firstOpen = firstOffset
 	}
-	tx.putRaw(bucketUnstableOffsets, appendUnstableKey(tx.arena.Buf(unstableKeySize), l.ID, firstOffset), appendID(tx.arena.Buf(8), uint64(producerID)))
+	unstableKey := appendUnstableKey(tx.arena.Buf(unstableKeySize), l.ID, firstOffset)
+	tx.putRaw(bucketUnstableOffsets, unstableKey, appendID(tx.arena.Buf(8), uint64(producerID)))
 	return tx.put(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), keyID, l.ID),
 		appendTransactionLog(tx.arena.Buf(32), k, firstOffset))
 }
 
-// EndTransactionLog takes a partition out of its transaction. l is nil if the log was purged; otherwise it is changed,
-// and the caller puts it.
+// EndTransactionLog removes a partition from its transaction, and advances the log's last stable offset if this was its
+// oldest open transaction. l is nil if the log was purged. Otherwise it is modified, and the caller must write it with
+// PutLog.
 func (tx *WriteTx) EndTransactionLog(producerID int64, p TransactionLog, l *Log) error {
 	err := tx.delete(bucketTransactionLogs, appendTransactionLogKey(tx.arena.Buf(transactionLogKeySize), producerID, p.LogID))
 	if err != nil || p.FirstOffset == Absent {
@@ -124,18 +136,22 @@ func (tx *WriteTx) EndTransactionLog(producerID int64, p TransactionLog, l *Log)
 	return err
 }
 
+// appendTransactionLogKey appends a key of the table transaction_logs.
 func appendTransactionLogKey(b []byte, producerID int64, logID uint64) []byte {
 	return appendID(appendID(b, uint64(producerID)), logID)
 }
 
+// appendUnstableKey appends a key of the table unstable_offsets.
 func appendUnstableKey(b []byte, logID uint64, firstOffset int64) []byte {
 	return appendID(appendID(b, logID), uint64(firstOffset))
 }
 
+// appendTransactionLog encodes a payload of the table transaction_logs.
 func appendTransactionLog(b []byte, k LogKey, firstOffset int64) []byte {
 	return binary.AppendVarint(appendLogKey(b, k), firstOffset)
 }
 
+// decodeTransactionLog reverses appendTransactionLog.
 func decodeTransactionLog(key, payload []byte) (TransactionLog, error) {
 	if len(key) != transactionLogKeySize || len(payload) < logKeySize {
 		return TransactionLog{}, corrupt(bucketTransactionLogs, key, "row does not decode")

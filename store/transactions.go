@@ -2,17 +2,20 @@ package store
 
 import "encoding/binary"
 
-// This file and its neighbours transaction_*.go hold Kafka's transactions, not those of bbolt.
+// This file and transaction_*.go hold Kafka's transactions, not those of bbolt. A row of transactions is one
+// transactional id. It has a row in the index open_transactions exactly while its transaction is open. A row of
+// transaction_groups is a consumer group that was added to an open transaction.
 //
-//	transactions       | transactional id ... |
-//	open_transactions  | started_at 8 | transactional id ... |
-//	transaction_groups | producer id 8 | group id ... |
+//	transactions       | transactional id ... |                -> Transaction
+//	open_transactions  | started_at 8 | transactional id ... | -> nothing
+//	transaction_groups | producer id 8 | group id ... |        -> nothing
 const (
 	openTransactionKeyPrefix  = 8
 	transactionGroupKeyPrefix = 8
 )
 
-// TransactionState says what a transactional id did last.
+// TransactionState is the state of a transactional id: whether it has an open transaction, and otherwise how the last
+// one ended.
 type TransactionState uint8
 
 // Codes on disk are append-only.
@@ -34,21 +37,23 @@ type ProducerEpoch struct {
 	Epoch int16
 }
 
-// NoProducer stands where there is none.
+// NoProducer is the ProducerEpoch that means "none".
 var NoProducer = ProducerEpoch{-1, -1}
 
-// Transaction is the row of a transactional id. What its open transaction holds is keyed by the producer id, which
+// Transaction is the row of a transactional id. The rows of its open transaction are keyed by the producer id, which
 // changes only between transactions.
 type Transaction struct {
 	Producer ProducerEpoch
-	// Previous may repeat the request that raised the epoch. It is NoProducer if a new instance has fenced it.
+	// Previous is the producer before the last epoch bump, which may still retry the request that caused the bump. It
+	// is NoProducer if a new instance has fenced it.
 	Previous  ProducerEpoch
 	State     TransactionState
 	Number    int64 // of the open transaction or the next one, counted from 0 in each epoch
 	TimeoutMs int32
 	UpdatedAt int64
 
-	// These are zero unless a transaction is open. Offsets is a weight that only grows.
+	// These are zero unless a transaction is open. Partitions and Groups count its rows. Offsets only grows, so it is
+	// an upper bound on its pending offsets.
 	StartedAt                   int64
 	Partitions, Groups, Offsets int64
 }
@@ -62,9 +67,9 @@ type Ended struct{ Committed, Aborted, TimedOut int64 }
 // CountEnded adds to Meta.Ended.
 func (tx *WriteTx) CountEnded(e Ended) {
 	all := &tx.meta.Ended
-	all.Committed = all.Committed + e.Committed
-	all.Aborted = all.Aborted + e.Aborted
-	all.TimedOut = all.TimedOut + e.TimedOut
+	all.Committed += e.Committed
+	all.Aborted += e.Aborted
+	all.TimedOut += e.TimedOut
 }
 
 // Transaction returns the row of a transactional id, which must not be empty.
@@ -72,33 +77,37 @@ func (tx *ReadTx) Transaction(id string) (Transaction, bool, error) {
 	return tx.transactions.read(tx, id)
 }
 
-// Transactions calls fn for each transactional id from one on, until it returns false. fn must not write them.
+// Transactions calls fn for each transactional id, in order starting at from, until fn returns false. fn must not write
+// transactions.
 func (tx *ReadTx) Transactions(from string, fn func(id string, t *Transaction) bool) error {
 	return tx.transactions.scan(tx, []byte(from), 0, func(key []byte, t *Transaction) (bool, error) { return fn(string(key), t), nil })
 }
 
-// OpenTransactions calls fn for each open transaction, oldest first, until it returns false.
+// OpenTransactions calls fn for each open transaction, oldest first, until fn returns false.
 func (tx *ReadTx) OpenTransactions(fn func(id string, t *Transaction) bool) error {
 	return tx.openTransactions(nil, fn)
 }
 
-// OpenTransactionsFrom is OpenTransactions from a start time and an id on.
+// OpenTransactionsFrom is like OpenTransactions, but starts at the given start time and id.
 func (tx *ReadTx) OpenTransactionsFrom(startedAt int64, id string, fn func(id string, t *Transaction) bool) error {
 	return tx.openTransactions(appendOpenTransactionKey(nil, startedAt, id), fn)
 }
 
+// openTransactions scans the index open_transactions starting at the key from, and calls fn with the row of each
+// transactional id.
 func (tx *ReadTx) openTransactions(from []byte, fn func(id string, t *Transaction) bool) error {
 	if tx.meta.Totals.OpenTransactions == 0 {
 		return nil
 	}
 	return tx.scan(bucketOpenTransactions, from, func(key, _ []byte) (bool, error) {
 		id := string(key[openTransactionKeyPrefix:])
-		t, err := tx.transactions.referred(tx, id, bucketOpenTransactions, key, "transactional id is missing")
+		t, err := tx.transactions.readReferenced(tx, id, bucketOpenTransactions, key, "transactional id is missing")
 		return err == nil && fn(id, &t), err
 	})
 }
 
-// PutTransaction writes the row of a transactional id.
+// PutTransaction writes the row of a transactional id, and updates the index and the total if a transaction opens or
+// ends. StartedAt must not change while a transaction is open, because it is part of the index key.
 func (tx *WriteTx) PutTransaction(id string, t Transaction) error {
 	old, _, err := tx.Transaction(id)
 	switch {
@@ -123,7 +132,7 @@ func (tx *ReadTx) HasTransactionGroup(producerID int64, group string) (bool, err
 	return ok, err
 }
 
-// AddTransactionGroup adds a group that is not in the transaction yet.
+// AddTransactionGroup adds a consumer group to a producer's open transaction, which must not contain it yet.
 func (tx *WriteTx) AddTransactionGroup(producerID int64, group string) {
 	tx.putNew(bucketTransactionGroups, appendTransactionGroupKey(tx.arena.Buf(64), producerID, group), nil)
 }
@@ -141,20 +150,24 @@ func (tx *WriteTx) DropTransactionGroups(producerID int64) error {
 	return err
 }
 
+// appendOpenTransactionKey appends a key of the table open_transactions.
 func appendOpenTransactionKey(b []byte, startedAt int64, id string) []byte {
 	return append(appendTime(b, startedAt), id...)
 }
 
+// appendTransactionGroupKey appends a key of the table transaction_groups.
 func appendTransactionGroupKey(b []byte, producerID int64, group string) []byte {
 	return append(appendID(b, uint64(producerID)), group...)
 }
 
+// appendTransaction encodes a payload of the table transactions.
 func appendTransaction(b []byte, t *Transaction) []byte {
 	b = appendInts(b, t.Producer.ID, int64(t.Producer.Epoch), t.Previous.ID, int64(t.Previous.Epoch))
 	b = binary.AppendVarint(append(b, byte(t.State)), t.Number)
 	return appendInts(b, int64(t.TimeoutMs), t.UpdatedAt, t.StartedAt, t.Partitions, t.Groups, t.Offsets)
 }
 
+// decodeTransaction reverses appendTransaction.
 func decodeTransaction(key, payload []byte) (Transaction, error) {
 	r := rowReader{buf: payload}
 	t := Transaction{

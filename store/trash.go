@@ -2,14 +2,18 @@ package store
 
 import "errors"
 
-// A topic in the trash is soft-deleted and whole: its logs are not in deleted_logs, so no purge
-// finds them, whatever a clock says. It leaves the trash by UndeleteTopic or ReleaseTopic.
+// The trash holds deleted topics that can still be restored.
+//
+//	trash | purge_at 8 | topic id 16 | -> nothing
+//
+// Invariant: a topic in the trash is soft-deleted, but its logs are not in deleted_logs. The purger therefore cannot
+// find them, whatever any clock says. A topic leaves the trash only by UndeleteTopic, which makes it live, or by
+// ReleaseTopic, which queues it for purging.
 
-// InTrash says that the topic is deleted and can be brought back.
+// InTrash reports whether the topic is deleted but can still be restored.
 func (t *Topic) InTrash() bool { return t.PurgeAt != 0 }
 
-// Trash calls fn for each topic in the trash, earliest purge time first, until it returns false.
-// fn must not write.
+// Trash calls fn for each topic in the trash, earliest purge time first, until fn returns false. fn must not write.
 func (tx *ReadTx) Trash(fn func(id TopicID, purgeAt int64) bool) error {
 	return tx.scan(bucketTrash, nil, func(key, _ []byte) (bool, error) {
 		if len(key) != trashKeySize {
@@ -19,7 +23,7 @@ func (tx *ReadTx) Trash(fn func(id TopicID, purgeAt int64) bool) error {
 	})
 }
 
-// LogsInTrash is how many of the soft-deleted logs are in the trash. It reads a row for each of their topics.
+// LogsInTrash returns how many of the soft-deleted logs are in the trash. It reads one row for each topic there.
 func (tx *ReadTx) LogsInTrash() (logs int64, err error) {
 	var topicErr error
 	err = tx.Trash(func(id TopicID, _ int64) bool {
@@ -31,10 +35,10 @@ func (tx *ReadTx) LogsInTrash() (logs int64, err error) {
 	return logs, errors.Join(err, topicErr)
 }
 
-// TrashTopic soft-deletes a live topic that has logs and no registrations, frees its name, and
-// keeps it from the purge. t is its row; purgeAt must not be 0.
+// TrashTopic soft-deletes a live topic and frees its name, without queueing its logs for purging. The topic must have
+// logs and no registrations. t is its row, and purgeAt must not be 0.
 func (tx *WriteTx) TrashTopic(id TopicID, t Topic, nowMs, purgeAt int64) error {
-	if err := tx.retire(id, &t, nowMs); err != nil {
+	if err := tx.markTopicDeleted(id, &t, nowMs); err != nil {
 		return err
 	}
 	t.PurgeAt = purgeAt
@@ -58,15 +62,15 @@ func (tx *WriteTx) UndeleteTopic(id TopicID, t Topic, name string) error {
 	tx.meta.Totals.Topics++
 	tx.meta.Totals.LiveLogs += t.Logs
 	tx.meta.Totals.DeletedLogs -= t.Logs
-	tx.changed(topicRef(id))
+	tx.recordChange(topicRef(id))
 	return tx.rewriteTopic(id, t, func(_ LogKey, l *Log) {
 		l.Deleted = false
 		l.DeletedAt = 0
 	})
 }
 
-// ReleaseTopic hands a topic in the trash over to the purge, which is final. t is its row. Its logs
-// wait from nowMs on, while the topic keeps when it was deleted.
+// ReleaseTopic moves a topic from the trash to the purge queue, which cannot be undone. t is its row. Its logs are
+// queued as of nowMs, while the topic keeps its original DeletedAt.
 func (tx *WriteTx) ReleaseTopic(id TopicID, t Topic, nowMs int64) error {
 	if err := tx.delete(bucketTrash, appendTrashKey(nil, t.PurgeAt, id)); err != nil {
 		return err
@@ -75,7 +79,8 @@ func (tx *WriteTx) ReleaseTopic(id TopicID, t Topic, nowMs int64) error {
 	return tx.rewriteTopic(id, t, func(k LogKey, l *Log) { tx.queueForPurge(k, l, nowMs) })
 }
 
-// rewriteTopic writes the row of a topic, and each of its logs as change leaves it.
+// rewriteTopic applies change to each log of a topic and writes it, and then writes t as the topic's row. It collects
+// the logs first, because a table must not be written during its scan.
 func (tx *WriteTx) rewriteTopic(id TopicID, t Topic, change func(LogKey, *Log)) error {
 	var keys []LogKey
 	var logs []Log

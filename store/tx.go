@@ -7,14 +7,14 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// ReadTx reads one consistent state. It is used by one goroutine at a time, and
-// short: while it is open, pages that are freed are not used again.
+// ReadTx is a consistent view of the state. One goroutine may use it at a time. It should be short-lived, because pages
+// that are freed while it is open cannot be reused.
 type ReadTx struct {
 	kv      engine.Tx
-	batches cursor // of BatchCursor, made once
+	batches cursor // shared by all BatchCursors; created on first use
 	meta    Meta
-	key     [64]byte // room for the key of a point read
-	write   *WriteTx // the transaction this is part of, nil for a plain read
+	key     [64]byte // scratch space for the key of a point read; the next read overwrites it
+	write   *WriteTx // the enclosing write transaction, or nil
 
 	topics    table[TopicID, Topic]
 	logs      table[LogKey, Log]
@@ -33,16 +33,16 @@ type ReadTx struct {
 	usageState table[struct{}, usageState]
 }
 
-// WriteTx changes the state. Its reads see its own changes. After an error from
-// any of its methods it must be rolled back: part of a change may be staged.
+// WriteTx changes the state, and its reads see its own changes. After an error from any of its methods it must be
+// rolled back, because part of a change may already be staged.
 type WriteTx struct {
 	ReadTx
 	store       *Store // nil once it has ended
 	arena       *arena.Arena
 	cache       *cache
-	changes     uint64
+	changes     uint64   // see Changes
 	entry       uint64   // see BeginEntry
-	changedRows []rowRef // by the present entry
+	changedRows []rowRef // the watched rows that the current entry has changed
 	changedLogs []LogKey
 }
 
@@ -51,7 +51,7 @@ type producerKey struct {
 	producerID int64
 }
 
-// init fills tx in place, since its parts point at each other.
+// init sets up the typed tables and reads the meta row. tx.kv must be open.
 func (tx *ReadTx) init() error {
 	tx.topics = table[TopicID, Topic]{bucket: bucketTopics, appendRow: appendTopic, decode: decodeTopic,
 		appendKey: func(b []byte, id TopicID) []byte { return append(b, id[:]...) }}
@@ -60,9 +60,11 @@ func (tx *ReadTx) init() error {
 	tx.producers = table[producerKey, Producer]{bucket: bucketProducers, appendRow: appendProducer, decode: decodeProducer,
 		appendKey: func(b []byte, k producerKey) []byte { return appendProducerKey(b, k.logID, k.producerID) }}
 	tx.brokers = table[int32, Broker]{bucket: bucketBrokers, appendRow: appendBroker, decode: decodeBroker, appendKey: appendBrokerKey}
-	tx.registrations = table[LogKey, Registration]{bucket: bucketRegistrations, appendRow: appendRegistration, decode: decodeRegistration, appendKey: appendLogKey}
+	tx.registrations = table[LogKey, Registration]{bucket: bucketRegistrations, appendRow: appendRegistration, decode: decodeRegistration,
+		appendKey: appendLogKey}
 	tx.groups = table[string, Group]{bucket: bucketGroups, appendRow: appendGroup, decode: decodeGroup, appendKey: appendGroupKey}
-	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, appendRow: appendGroupOffset, decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
+	tx.groupOffsets = table[groupOffsetKey, GroupOffset]{bucket: bucketGroupOffsets, appendRow: appendGroupOffset,
+		decode: decodeGroupOffset, appendKey: appendGroupOffsetKey}
 	tx.transactions = table[string, Transaction]{bucket: bucketTransactions, appendRow: appendTransaction, decode: decodeTransaction,
 		appendKey: func(b []byte, id string) []byte { return append(b, id...) }}
 	tx.usage = table[uint64, Usage]{bucket: bucketFileUsage, appendRow: appendUsage, decode: decodeUsage, appendKey: appendID}
@@ -79,12 +81,12 @@ func (tx *ReadTx) init() error {
 	return err
 }
 
-// Meta is the applied index, clock, counters, digest and totals. In a write
-// transaction the digest and totals include what was flushed so far.
+// Meta returns the applied index, clock, counters, digest and totals. In a write transaction the digest lacks rows that
+// are still staged; WriteTx.Digest includes them.
 func (tx *ReadTx) Meta() Meta { return tx.meta }
 
-// get is the checked payload of a row, valid as long as the transaction and
-// until the row is written.
+// get returns the checksum-verified payload of a row, bypassing staged rows. The payload is valid until the transaction
+// ends or writes the row.
 func (tx *ReadTx) get(b bucket, key []byte) (payload []byte, ok bool, err error) {
 	return tx.kv.Get(int(b), key)
 }
@@ -97,7 +99,7 @@ type cursor struct {
 
 func (tx *ReadTx) newCursor(b bucket) cursor { return cursor{tx.kv.Cursor(int(b)), tx} }
 
-// getRow is get, decoded.
+// getRow is like get, but decodes the payload.
 func getRow[V any](tx *ReadTx, b bucket, key []byte, decode func(key, payload []byte) (V, error)) (v V, ok bool, err error) {
 	payload, ok, err := tx.get(b, key)
 	if err != nil || !ok {
@@ -107,8 +109,8 @@ func getRow[V any](tx *ReadTx, b bucket, key []byte, decode func(key, payload []
 	return v, err == nil, err
 }
 
-// scan calls fn for each row of a bucket from a key on until it returns false. What
-// is staged must have been written.
+// scan calls fn for each row of a bucket, in key order starting at from, until fn returns false. It does not see staged
+// rows; table.scan flushes those first.
 func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool, error)) error {
 	c := tx.newCursor(b)
 	for c.Seek(from); c.Key != nil; c.Next() {
@@ -123,7 +125,7 @@ func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool
 	return nil
 }
 
-// scanPrefix is scan of the rows whose keys begin with a prefix.
+// scanPrefix is like scan, for the rows whose keys begin with prefix.
 func (tx *ReadTx) scanPrefix(b bucket, prefix []byte, fn func(key, payload []byte) (bool, error)) error {
 	return tx.scan(b, prefix, func(key, payload []byte) (bool, error) {
 		if !bytes.HasPrefix(key, prefix) {
@@ -133,7 +135,7 @@ func (tx *ReadTx) scanPrefix(b bucket, prefix []byte, fn func(key, payload []byt
 	})
 }
 
-// put writes a row.
+// put creates or replaces a row, and updates the digest if the bucket is logical.
 func (tx *WriteTx) put(b bucket, key, payload []byte) error {
 	if bucketTable[b].logical {
 		old, ok, err := tx.get(b, key)
@@ -149,18 +151,20 @@ func (tx *WriteTx) put(b bucket, key, payload []byte) error {
 	return nil
 }
 
-// putRaw writes a row that the digest does not count, or counts elsewhere.
+// putRaw writes a row without updating the digest. It is for rows that are not logical, and for blocks, whose batches
+// the caller hashes one by one.
 func (tx *WriteTx) putRaw(b bucket, key, payload []byte) {
 	tx.kv.Put(int(b), key, payload, nil)
 }
 
-// putNew is put of a logical row that is not there, without the search for an old one.
+// putNew is like put for a logical row that is known not to exist, and saves the lookup. If the row did exist, its old
+// hash would stay in the digest.
 func (tx *WriteTx) putNew(b bucket, key, payload []byte) {
 	tx.meta.Digest.add(rowHash(b, key, payload))
 	tx.putRaw(b, key, payload)
 }
 
-// delete removes a row, which must exist.
+// delete removes a row, and updates the digest if the bucket is logical. A missing row is corruption.
 func (tx *WriteTx) delete(b bucket, key []byte) error {
 	old, ok, err := tx.get(b, key)
 	if err != nil {
@@ -176,46 +180,46 @@ func (tx *WriteTx) delete(b bucket, key []byte) error {
 	return nil
 }
 
+// deleteRaw removes a row without updating the digest or checking that the row exists.
 func (tx *WriteTx) deleteRaw(b bucket, key []byte) {
 	tx.kv.Delete(int(b), key)
 }
 
-// Changes counts the rows that were changed so far: an entry that leaves it as it
-// was changed nothing.
+// Changes returns a counter of the rows that the transaction has changed. An entry that leaves it the same has changed
+// nothing.
 func (tx *WriteTx) Changes() uint64 { return tx.changes }
 
-// SetClock moves the state's clock forward: an earlier time is ignored.
+// SetClock advances the state's clock to ms. An earlier time is ignored.
 func (tx *WriteTx) SetClock(ms int64) { tx.meta.LastClockMs = max(tx.meta.LastClockMs, ms) }
 
-// SetClockBack moves the state's clock back, and never forward. It is no change of a row.
+// SetClockBack sets the state's clock back to ms. A later time is ignored. It does not count in Changes.
 func (tx *WriteTx) SetClockBack(ms int64) { tx.meta.LastClockMs = min(tx.meta.LastClockMs, ms) }
 
-// SetFeatureLevel sets the level of what may be logged and of how rows are written.
+// SetFeatureLevel sets the feature level, which decides what operations may be logged and how rows are written.
 func (tx *WriteTx) SetFeatureLevel(level uint64) {
 	tx.changes++
 	if tx.meta.FeatureLevel < EventLevel && (tx.meta.LastLogID > 0 || tx.meta.Totals.Topics > 0) {
-		tx.meta.EventsFrom = tx.meta.AppliedIndex // what is there came without events
+		tx.meta.EventsFrom = tx.meta.AppliedIndex // the existing rows have no events, so watchers cannot replay from before here
 	}
 	tx.meta.FeatureLevel = level
 }
 
-// SetTierDoubt puts what remote storage lists of all present topics in doubt.
+// SetTierDoubt records that the state was restored, so that remote storage is not trusted for the topics that it has.
 func (tx *WriteTx) SetTierDoubt(d TierDoubt) {
 	tx.changes++
 	tx.meta.Doubt = d
 }
 
-// Digest is that of the state with all that the transaction has done so far, where
-// Meta shows what was flushed.
+// Digest flushes the staged rows, and returns the digest of the state with all of the transaction's changes so far.
 func (tx *WriteTx) Digest() (Digest, error) {
 	tx.flush()
 	return tx.meta.Digest, nil
 }
 
-// SetClusterID names the cluster that the state belongs to.
+// SetClusterID sets the id of the cluster that the state belongs to.
 func (tx *WriteTx) SetClusterID(id [16]byte) { tx.meta.ClusterID = id }
 
-// flush writes all that is staged.
+// flush writes all staged rows and dirty tails to the engine.
 func (tx *WriteTx) flush() {
 	tx.flushTails()
 	tx.topics.flush(tx)

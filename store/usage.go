@@ -2,13 +2,14 @@ package store
 
 import "cmp"
 
-// From UsageLevel on, the state knows how much of each object is live, since when the rest is dead, and where its
-// batches are (places.go). These rows only guide the workers: no entry depends on them, so the digest leaves them out.
+// From UsageLevel on, the state tracks how many bytes of each object are live (covered by a batch), since when the rest
+// has been dead, and where its batches are (places.go). Workers use this to choose objects to rewrite. No log entry's
+// outcome depends on these rows, so they are not part of the digest. putUsage keeps the totals and dead_files in step.
 //
 //	file_usage   | file id 8 | -> Usage;   | metaKey | -> usageState
 //	dead_files   | DeadClass 1 | dead since 8 | file id 8 | -> nothing
 
-// UsageLevel is the feature level from which on new files get a Usage.
+// UsageLevel is the feature level from which new files get a Usage.
 const UsageLevel = 8
 
 const (
@@ -17,20 +18,20 @@ const (
 	maxCountedSize = 1 << 40
 )
 
-// Usage is what is known of the bytes of one object.
+// Usage is the accounting of the live and dead bytes of one object.
 type Usage struct {
 	Size int64
 	Live int64 // sum over the batches in it
 
-	unfilled  int64 // bytes that no batch has covered yet: rejected ones, or those of a swap that goes on
+	unfilled  int64 // bytes that no batch has covered yet: of rejected batches, or of a swap in progress
 	createdAt int64
-	diedAt    int64 // when a batch first lost bytes or records; 0 before
-	chunks    int64 // rows of file_places
-	counted   bool  // false while IndexFiles has only begun with it
-	deleting  bool
+	diedAt    int64 // when a batch first lost bytes or records; 0 if none has
+	chunks    int64 // number of rows in file_places
+	counted   bool  // Live is known; false while IndexFiles is still collecting the file's places
+	deleting  bool  // the file has lost its last batch
 }
 
-// DeadSince is a time before which no byte of the object was dead; 0 if none is.
+// DeadSince returns the earliest time at which the object may have had dead bytes, or 0 if it has none.
 func (u *Usage) DeadSince() int64 {
 	if u.unfilled > 0 {
 		return min(cmp.Or(u.diedAt, u.createdAt), u.createdAt)
@@ -38,14 +39,14 @@ func (u *Usage) DeadSince() int64 {
 	return u.diedAt
 }
 
-// bytes divides the object's size.
-func (u *Usage) bytes() (live, dead int64) {
+// liveAndDead splits the object's size into live and dead bytes, clamped so that both are in range.
+func (u *Usage) liveAndDead() (live, dead int64) {
 	size := min(max(u.Size, 0), maxCountedSize)
 	live = min(max(u.Live, 0), size)
 	return live, size - live
 }
 
-// DeadClass sorts the objects that have both live and dead bytes. The values are stored.
+// DeadClass classifies an object that has both live and dead bytes by its live fraction. The values are stored.
 type DeadClass uint8
 
 const (
@@ -57,20 +58,20 @@ const (
 	MostlyLive DeadClass = 2
 )
 
-// DeadFile is a position in the index of such objects.
+// DeadFile is a key of dead_files, the index of objects that have both live and dead bytes.
 type DeadFile struct {
 	Class DeadClass
 	Since int64
 	ID    uint64
 }
 
-// indexed is the row of a file in dead_files, or the zero value.
-func (u *Usage) indexed(id uint64) DeadFile {
+// deadFileEntry returns the key that file id must have in dead_files, or the zero value if it does not belong there.
+func (u *Usage) deadFileEntry(id uint64) DeadFile {
 	if !u.counted || u.deleting || u.DeadSince() == 0 {
 		return DeadFile{}
 	}
 	class := MostlyLive
-	if live, dead := u.bytes(); live < dead {
+	if live, dead := u.liveAndDead(); live < dead {
 		class = MostlyDead
 	} else if live < 4*dead {
 		class = Sparse
@@ -86,7 +87,7 @@ func decodeDeadFile(key []byte) DeadFile {
 	return DeadFile{DeadClass(key[0]), decodeTime(key[1:]), decodeID(key[9:])}
 }
 
-// ObjectBytes divides the size of all objects, except for those of unindexed files.
+// ObjectBytes splits the total size of all objects by use. It omits files that IndexFiles has not counted yet.
 type ObjectBytes struct {
 	Live     int64 `json:"live_bytes" doc:"Of batches, those of deleted topics included until they are purged."`
 	Dead     int64 `json:"dead_bytes" doc:"The rest of the objects that have a batch."`
@@ -95,41 +96,42 @@ type ObjectBytes struct {
 	Unindexed int64 `json:"unindexed_files" doc:"Objects from before feature level 8 that these numbers do not include yet."`
 }
 
-// usageState is the totals, and how far IndexFiles has come.
+// usageState is the single row with the totals of all Usage rows and the progress of IndexFiles.
 type usageState struct {
 	bytes ObjectBytes
-	files int64 // that are counted, and have batches
+	files int64 // number of files that are counted and have batches
 	walk  indexWalk
 }
 
-// add counts a file once, or with a sign of -1 takes that back.
+// add adds a file's usage to the totals if sign is 1, and subtracts it if sign is -1.
 func (s *usageState) add(u *Usage, sign int64) {
-	live, dead := u.bytes()
+	live, dead := u.liveAndDead()
 	switch {
 	case !u.counted:
 	case u.deleting:
 		s.bytes.Deleting += sign * (live + dead)
 	default:
-		s.bytes.Live = s.bytes.Live + sign*live
-		s.bytes.Dead = s.bytes.Dead + sign*dead
-		s.files = s.files + sign
+		s.bytes.Live += sign * live
+		s.bytes.Dead += sign * dead
+		s.files += sign
 	}
 }
 
-// ObjectBytes reads one row.
+// ObjectBytes returns the totals of live and dead bytes. It reads only one row.
 func (tx *ReadTx) ObjectBytes() (ObjectBytes, error) {
 	s, _, err := tx.usageState.read(tx, struct{}{})
 	s.bytes.Unindexed = tx.meta.Totals.FilesUploaded - s.files
 	return s.bytes, err
 }
 
-// Usage is that of a file with an object; false if it is not indexed yet.
+// Usage returns the usage of a file that has an object. It returns false if the file is not indexed yet.
 func (tx *ReadTx) Usage(fileID uint64) (Usage, bool, error) {
 	u, _, err := tx.usage.read(tx, fileID)
 	return u, u.counted, err
 }
 
-// DeadFiles calls fn for the files of a class behind a position, those that are dead longest first, until it returns false.
+// DeadFiles calls fn for the files of the class after.Class that follow after, those with the oldest dead bytes first,
+// until fn returns false.
 func (tx *ReadTx) DeadFiles(after DeadFile, fn func(DeadFile) (bool, error)) error {
 	return tx.scan(bucketDeadFiles, append(after.key(), 0), func(key, _ []byte) (bool, error) {
 		if len(key) != deadFileKeySize {
@@ -142,7 +144,7 @@ func (tx *ReadTx) DeadFiles(after DeadFile, fn func(DeadFile) (bool, error)) err
 	})
 }
 
-// OldestDead is since when an object that has batches has had dead bytes, at the earliest; 0 if none has.
+// OldestDead returns the earliest DeadSince of all objects that still have batches, or 0 if none has dead bytes.
 func (tx *ReadTx) OldestDead() (since int64, err error) {
 	for class := MostlyDead; class <= MostlyLive && err == nil; class++ {
 		err = tx.DeadFiles(DeadFile{Class: class}, func(d DeadFile) (bool, error) {
@@ -153,21 +155,21 @@ func (tx *ReadTx) OldestDead() (since int64, err error) {
 	return since, err
 }
 
-// NewBatches is what one entry has put into a file.
+// NewBatches describes the batches that one log entry has added to a file.
 type NewBatches struct {
 	Places []Place
 	Bytes  int64
-	// DeadSince is since when one of them has held deleted records; 0 if none does.
+	// DeadSince is since when one of the batches has contained deleted records, or 0 if none does.
 	DeadSince int64
 }
 
-// Add notes bytes that end at an offset of a log.
+// Add records a batch of the given size that ends at lastOffset of a log.
 func (n *NewBatches) Add(log LogKey, lastOffset, bytes int64) {
 	n.Places = append(n.Places, Place{log, lastOffset})
-	n.Bytes = n.Bytes + bytes
+	n.Bytes += bytes
 }
 
-// TrackFile gives a file that CreateFile has just written its Usage.
+// TrackFile creates the Usage of a file that CreateFile has just written. Below UsageLevel it does nothing.
 func (tx *WriteTx) TrackFile(f *File, n *NewBatches) error {
 	if tx.meta.FeatureLevel < UsageLevel {
 		return nil
@@ -176,7 +178,7 @@ func (tx *WriteTx) TrackFile(f *File, n *NewBatches) error {
 	return tx.addBatches(f.ID, Usage{}, u, n)
 }
 
-// TrackMore is TrackFile after ExtendFile.
+// TrackMore adds batches to a file's Usage after ExtendFile. Below UsageLevel it does nothing.
 func (tx *WriteTx) TrackMore(fileID uint64, n *NewBatches) error {
 	if tx.meta.FeatureLevel < UsageLevel || len(n.Places) == 0 {
 		return nil
@@ -188,25 +190,27 @@ func (tx *WriteTx) TrackMore(fileID uint64, n *NewBatches) error {
 	return tx.addBatches(fileID, u, u, n)
 }
 
+// addBatches adds the places and bytes of n to u, and writes it in place of old.
 func (tx *WriteTx) addBatches(id uint64, old, u Usage, n *NewBatches) error {
 	if err := tx.addPlaces(id, &u, n.Places); err != nil {
 		return err
 	}
-	u.Live = u.Live + n.Bytes
-	u.unfilled = u.unfilled - n.Bytes
+	u.Live += n.Bytes
+	u.unfilled -= n.Bytes
 	if n.DeadSince != 0 {
 		u.diedAt = min(cmp.Or(u.diedAt, n.DeadSince), n.DeadSince)
 	}
 	return tx.putUsage(id, &old, &u)
 }
 
-// NoteDeletedRecords says that a batch, which stays, begins with records that were deleted.
+// NoteDeletedRecords records that a retained batch begins with deleted records. No bytes are counted as dead, but the
+// file enters dead_files, so that workers find it.
 func (tx *WriteTx) NoteDeletedRecords(b *Batch, nowMs int64) error {
-	return tx.noteDead(b.FileID, 0, false, nowMs)
+	return tx.recordDeadBytes(b.FileID, 0, false, nowMs)
 }
 
-// noteDead takes bytes from a file; last says that no batch is left in it.
-func (tx *WriteTx) noteDead(id uint64, bytes int64, last bool, nowMs int64) error {
+// recordDeadBytes moves bytes of file id from live to dead at nowMs. last means that the file has lost its last batch.
+func (tx *WriteTx) recordDeadBytes(id uint64, bytes int64, last bool, nowMs int64) error {
 	if tx.meta.FeatureLevel < UsageLevel {
 		return nil
 	}
@@ -215,7 +219,7 @@ func (tx *WriteTx) noteDead(id uint64, bytes int64, last bool, nowMs int64) erro
 		return err
 	}
 	u := old
-	u.Live = u.Live - bytes
+	u.Live -= bytes
 	u.diedAt = cmp.Or(u.diedAt, max(nowMs, 1))
 	u.deleting = last
 	if last {
@@ -224,8 +228,8 @@ func (tx *WriteTx) noteDead(id uint64, bytes int64, last bool, nowMs int64) erro
 	return tx.putUsage(id, &old, &u)
 }
 
-// forgetUsage removes that of a file without batches.
-func (tx *WriteTx) forgetUsage(id uint64) error {
+// dropUsage removes the Usage of a file without batches, and takes it out of the totals.
+func (tx *WriteTx) dropUsage(id uint64) error {
 	old, ok, err := tx.usage.read(&tx.ReadTx, id)
 	if err != nil || !ok {
 		return err
@@ -236,10 +240,11 @@ func (tx *WriteTx) forgetUsage(id uint64) error {
 	return tx.usage.remove(tx, id)
 }
 
-// putUsage keeps the totals and the index in step.
+// putUsage replaces a file's usage old with u, and updates dead_files and the totals by the difference. Every change of
+// a Usage must go through it.
 func (tx *WriteTx) putUsage(id uint64, old, u *Usage) error {
-	before := old.indexed(id)
-	now := u.indexed(id)
+	before := old.deadFileEntry(id)
+	now := u.deadFileEntry(id)
 	if before != now {
 		if before.ID != 0 {
 			tx.deleteRaw(bucketDeadFiles, before.key())
@@ -255,6 +260,6 @@ func (tx *WriteTx) putUsage(id uint64, old, u *Usage) error {
 	s.value.add(old, -1)
 	s.value.add(u, 1)
 	s.exists = true
-	tx.usageState.touch(struct{}{}, s)
+	tx.usageState.markDirty(struct{}{}, s)
 	return tx.usage.write(tx, id, *u)
 }

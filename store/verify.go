@@ -11,19 +11,21 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
-// verified is what a file holds from a pair of meta pages on.
-type verified struct {
+// verifyResult is the result of verifying the state that a pair of meta pages points to.
+type verifyResult struct {
 	Index   uint64 `json:"index"`
 	Term    uint64 `json:"term"`
 	Digest  Digest `json:"digest"`            // as stored
-	Schema  uint64 `json:"schema"`            // version of the layout, which is not judged
-	Problem string `json:"problem,omitempty"` // the first, empty when all is well
+	Schema  uint64 `json:"schema"`            // version of the layout; reported, but not checked here
+	Problem string `json:"problem,omitempty"` // the first problem; empty if the state is intact
 }
 
-func (v verified) verdict() engine.Verdict {
+// verdict converts the result to the engine's type.
+func (v verifyResult) verdict() engine.Verdict {
 	return engine.Verdict{Head: engine.Head{Index: v.Index, Term: v.Term, Digest: v.Digest.bytes()}, Version: v.Schema, Problem: v.Problem}
 }
 
+// verifyFile is the engine's Schema.Verify. It verifies in this process.
 func verifyFile(f *os.File, metas boltfile.MetaPages) (engine.Verdict, error) {
 	v, err := verifyState(f, metas)
 	return v.verdict(), err
@@ -32,11 +34,13 @@ func verifyFile(f *os.File, metas boltfile.MetaPages) (engine.Verdict, error) {
 // childVerifier is the engine.Verifier that reads in a child process.
 type childVerifier struct{ child Child }
 
+// Verify implements engine.Verifier by running verifyState in a child process.
 func (c childVerifier) Verify(path, metas string) (engine.Verdict, error) {
 	v, err := c.child.verify(path, metas)
 	return v.verdict(), err
 }
 
+// Check implements engine.Verifier by running Check in a child process. It returns the first problem, or "".
 func (c childVerifier) Check(path string) (problem string, err error) {
 	report, err := c.child.Check(context.Background(), path)
 	if err != nil || len(report.Problems) == 0 {
@@ -45,27 +49,26 @@ func (c childVerifier) Check(path string) (problem string, err error) {
 	return report.Problems[0], nil
 }
 
-// verifyState reads all pages and rows that metas lead to in a state file, without
-// bbolt and without believing anything. The digest is computed from the rows: where a
-// disk has lost what it said was durable, pages of several states can be whole, each by
-// itself, and lead to each other.
-func verifyState(f *os.File, metas boltfile.MetaPages) (v verified, err error) {
+// verifyState verifies the state that metas point to. It reads every page and row without bbolt, and trusts nothing. It
+// also recomputes the digest, because valid pages are not enough: if a disk lost writes that it had reported as
+// durable, pages from different states can each be valid and still point to each other.
+func verifyState(f *os.File, metas boltfile.MetaPages) (v verifyResult, err error) {
 	c := rowCheck{buckets: map[string]bucket{}}
-	v.Problem, err = boltfile.Walk(f, metas, c.row)
+	v.Problem, err = boltfile.Walk(f, metas, c.checkRow)
 	if err != nil || v.Problem != "" {
 		return v, err
 	}
 	for b := range bucket(bucketCount) {
 		if _, ok := c.buckets[b.String()]; !ok && !bucketTable[b].late {
-			return verified{Problem: fmt.Sprintf("bucket %s is missing", b)}, nil
+			return verifyResult{Problem: fmt.Sprintf("bucket %s is missing", b)}, nil
 		}
 	}
 	if c.meta == nil {
-		return verified{Problem: "the meta row is missing"}, nil
+		return verifyResult{Problem: "the meta row is missing"}, nil
 	}
 	m := c.meta
 	if m.Digest != c.digest {
-		return verified{Problem: fmt.Sprintf("digest: stored %s, computed %s", m.Digest, c.digest)}, nil
+		return verifyResult{Problem: fmt.Sprintf("digest: stored %s, computed %s", m.Digest, c.digest)}, nil
 	}
 	v.Index = m.AppliedIndex
 	v.Term = m.AppliedTerm
@@ -76,14 +79,15 @@ func verifyState(f *os.File, metas boltfile.MetaPages) (v verified, err error) {
 
 // rowCheck checks the checksum of every row, and computes the digest.
 type rowCheck struct {
-	buckets map[string]bucket // met so far
+	buckets map[string]bucket // the buckets seen so far, by name
 	meta    *Meta
 	digest  Digest
 }
 
-func (c *rowCheck) row(name, key, value []byte) string {
+// checkRow is the callback for boltfile.Walk, where a nil key announces a bucket. It returns a problem, or "".
+func (c *rowCheck) checkRow(name, key, value []byte) string {
 	if key == nil {
-		return c.enter(string(name))
+		return c.enterBucket(string(name))
 	}
 	b := c.buckets[string(name)]
 	payload, err := openRow(b, key, value)
@@ -101,7 +105,8 @@ func (c *rowCheck) row(name, key, value []byte) string {
 	return ""
 }
 
-func (c *rowCheck) enter(name string) string {
+// enterBucket records that the file has a bucket, and returns a problem if the name is unknown.
+func (c *rowCheck) enterBucket(name string) string {
 	for b := range bucket(bucketCount) {
 		if b.String() == name {
 			c.buckets[name] = b
@@ -115,7 +120,8 @@ const verifyTask = "verify-state"
 
 func init() { RegisterChildTask(verifyTask, runVerify) }
 
-// runVerify takes a path and the meta pages to begin at, or "" for those in the file.
+// runVerify is the child task for verifyState. Its arguments are a path and the encoded meta pages to start from, or ""
+// for those in the file.
 func runVerify(args []string) (any, error) {
 	if len(args) != 2 {
 		return nil, errors.New("verifying takes a path and meta pages")
@@ -131,20 +137,20 @@ func runVerify(args []string) (any, error) {
 		metas, err = boltfile.ParseMetas(args[1])
 	}
 	if err != nil || problem != "" {
-		return verified{Problem: problem}, err
+		return verifyResult{Problem: problem}, err
 	}
 	return verifyState(f, metas)
 }
 
-// verify runs verifyState in a child process. A child that dies is a file that is
-// damaged.
-func (c Child) verify(path, metas string) (v verified, err error) {
-	err = c.examine(context.Background(), &v, verifyTask, path, metas)
+// verify runs verifyState in a child process. If the child dies, the file counts as corrupt.
+func (c Child) verify(path, metas string) (v verifyResult, err error) {
+	err = c.runOnFile(context.Background(), &v, verifyTask, path, metas)
 	switch {
 	case errors.Is(err, ErrChildDied):
-		return verified{Problem: err.Error()}, nil
+		return verifyResult{Problem: err.Error()}, nil
 	case errors.Is(err, ErrNoChild):
-		return v, fmt.Errorf("%w: %s was not closed cleanly and may have lost writes: it cannot be verified without a child process: %w", ErrCorrupt, path, err)
+		return v, fmt.Errorf("%w: %s was not closed cleanly and may have lost writes: it cannot be verified without a child process: %w",
+			ErrCorrupt, path, err)
 	}
 	return v, err
 }

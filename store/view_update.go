@@ -2,7 +2,7 @@ package store
 
 import bolterrors "go.etcd.io/bbolt/errors"
 
-// View calls fn with one consistent state. Calls must not be nested.
+// View calls fn with a consistent view of the state. Calls must not be nested.
 func (s *Store) View(fn func(*ReadTx) error) error {
 	var tx ReadTx
 	if err := s.engine.BeginRead(&tx.kv); err != nil {
@@ -15,8 +15,7 @@ func (s *Store) View(fn func(*ReadTx) error) error {
 	return fn(&tx)
 }
 
-// Update calls fn with a write transaction and commits what it did, or nothing
-// when it returns an error.
+// Update calls fn with a write transaction. It commits the transaction if fn returns nil, and otherwise rolls it back.
 func (s *Store) Update(fn func(*WriteTx) error) error {
 	tx, err := s.Begin()
 	if err != nil {
@@ -29,8 +28,8 @@ func (s *Store) Update(fn func(*WriteTx) error) error {
 	return tx.Commit()
 }
 
-// Begin starts a write transaction, which its one user commits or rolls back. Until
-// then everything else that writes waits, and so do Install and Close.
+// Begin starts a write transaction, which the caller must commit or roll back. Until then all other writers block, and
+// so do Install and Close.
 func (s *Store) Begin() (*WriteTx, error) {
 	tx := &WriteTx{store: s, arena: &s.arena}
 	tx.write = tx
@@ -38,7 +37,7 @@ func (s *Store) Begin() (*WriteTx, error) {
 	if err != nil {
 		return nil, err
 	}
-	if replaced {
+	if replaced { // a snapshot was installed, so the cached rows are those of the old state
 		s.cache = cache{}
 	}
 	s.arena.Reset()
@@ -46,12 +45,12 @@ func (s *Store) Begin() (*WriteTx, error) {
 		tx.Rollback()
 		return nil, err
 	}
-	s.cache.lend(tx)
+	s.cache.attach(tx)
 	return tx, nil
 }
 
-// Commit writes what the transaction did, all of it or, with an error, nothing. It
-// ends the transaction either way.
+// Commit atomically applies the transaction's changes, together with the meta row. After an error none are applied. The
+// transaction has ended either way.
 func (tx *WriteTx) Commit() error {
 	if tx.store == nil {
 		return bolterrors.ErrTxClosed
@@ -66,12 +65,13 @@ func (tx *WriteTx) Commit() error {
 	return nil
 }
 
-// Rollback undoes the transaction. Once that has ended it does nothing.
+// Rollback discards the transaction's changes. It does nothing if the transaction has already ended.
 func (tx *WriteTx) Rollback() {
 	if tx.store == nil {
 		return
 	}
-	tx.store.cache = cache{} // while the transaction still excludes other writers
+	// The cache holds this transaction's changes, and must be dropped before the engine admits the next writer.
+	tx.store.cache = cache{}
 	tx.store = nil
 	tx.kv.Rollback()
 }

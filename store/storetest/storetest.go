@@ -10,9 +10,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Open opens a store in a directory of its own. It does not sync. At the end of
-// the test it is closed and its file checked: a test that passes has left a state
-// in which every invariant holds.
+// Open opens a store that never syncs, in a temporary directory. When the test ends, the store is closed and its file
+// checked, so a test that passes has left a state in which every invariant holds.
 func Open(t testing.TB) *store.Store {
 	t.Helper()
 	s, err := store.Open(filepath.Join(t.TempDir(), "state.db"), store.Options{Sync: store.SyncNever})
@@ -24,8 +23,7 @@ func Open(t testing.TB) *store.Store {
 	return s
 }
 
-// Check fails the test unless the file at path, which must be closed, is whole.
-// It returns what was counted.
+// Check fails the test unless the file at path, which must be closed, passes store.Check. It returns the report.
 func Check(t testing.TB, path string) store.Report {
 	t.Helper()
 	r, err := store.Check(path)

@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/test/mutation"
 // nodeMutations are those of a control-plane node; gateMutations of a broker's gate.
 var nodeMutations = []mutation.Row{
 	{"refcount not decremented", "store/files.go",
-		"if s.value.BatchCount--; s.value.BatchCount > 0 {", "if s.value.BatchCount > 0 {",
+		"s.value.BatchCount--\n\tif s.value.BatchCount > 0 {", "if s.value.BatchCount > 0 {",
 		test("./store", "TestTrim|TestRandom")},
 	{"file marked at the time of its commit", "store/files.go",
 		"f.MarkedForDeletionAt = nowMs",

@@ -94,6 +94,8 @@ func (m MetaPages) Standalone() (_ []byte, problem string) {
 	if problem != "" {
 		return nil, problem
 	}
+	// bbolt writes transaction n to meta page n%2. The other page becomes a copy with its own page id, the previous
+	// transaction id and a new checksum.
 	at := newest.TxID % 2
 	pages := make([]byte, 2*newest.PageSize)
 	here := pages[int64(at)*newest.PageSize:]
@@ -109,6 +111,7 @@ func (m MetaPages) Standalone() (_ []byte, problem string) {
 	return pages, ""
 }
 
+// decodeBoltMeta decodes and validates the meta page with the given page id.
 func decodeBoltMeta(buf []byte, id uint64) (m Meta, problem string) {
 	e := binary.NativeEndian
 	b := buf[boltHeaderSize:]

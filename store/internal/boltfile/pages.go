@@ -67,6 +67,7 @@ func Reachable(f *os.File, metas MetaPages) (reachable []bool, problem string, e
 	return w.seen, problem, err
 }
 
+// run checks that the file is as long as its meta page says, and then walks the tree of buckets from the root.
 func (w *pageWalk) run(f *os.File, metas MetaPages, row func(bucket, key, value []byte) string) (problem string, err error) {
 	info, err := f.Stat()
 	if err != nil {
@@ -81,17 +82,17 @@ func (w *pageWalk) run(f *os.File, metas MetaPages, row func(bucket, key, value 
 	}
 	readAhead(f, int64(meta.Pages)*meta.PageSize)
 	*w = pageWalk{file: f, meta: meta, seen: make([]bool, meta.Pages), row: row}
-	problem = w.tree(pageRef{id: meta.Root, root: true, buckets: true})
+	problem = w.checkTree(pageRef{id: meta.Root, root: true, buckets: true})
 	return problem, w.err
 }
 
-// pageWalk visits the pages of a tree.
+// pageWalk is the state of a depth-first walk over all pages of a file.
 type pageWalk struct {
 	file io.ReaderAt
 	meta Meta
-	seen []bool // page is part of a tree
+	seen []bool // by page id: the page was reached
 	row  func(bucket, key, value []byte) string
-	err  error // reading failed
+	err  error // an I/O error, as opposed to corruption
 
 	// levels are the current page and its ancestors.
 	levels [maxTreeDepth + 2]pageLevel
@@ -103,35 +104,37 @@ type pageLevel struct {
 	elements []pageElement
 }
 
-func (l *pageLevel) room(size int64) []byte {
+// buffer returns the level's page buffer with the given size, growing it if necessary.
+func (l *pageLevel) buffer(size int64) []byte {
 	if int64(cap(l.page)) < size {
 		l.page = make([]byte, size)
 	}
 	return l.page[:size]
 }
 
-// pageRef is what a page is expected to be.
+// pageRef is a reference to a page, with what its parent requires of it.
 type pageRef struct {
 	id       uint64
 	min, max []byte // its keys are in [min, max); nil is no bound
-	root     bool   // of its bucket: may be an empty leaf
+	root     bool   // it is the root of its bucket, and so may be an empty leaf
 	buckets  bool   // its leaves hold buckets, not rows
-	bucket   []byte // the one that its rows are in
-	inline   bool   // lies within its bucket's value
+	bucket   []byte // name of the bucket that its rows belong to
+	inline   bool   // it is stored inside its bucket's value
 	depth    int
 }
 
-// tree checks a page and all below it.
-func (w *pageWalk) tree(ref pageRef) (problem string) {
-	page, problem := w.read(ref)
+// checkTree checks a page and all pages below it, and returns the first problem.
+func (w *pageWalk) checkTree(ref pageRef) (problem string) {
+	page, problem := w.readPage(ref)
 	if problem == "" && w.err == nil {
-		problem = w.elements(page, ref)
+		problem = w.checkElements(page, ref)
 	}
 	return problem
 }
 
-// read returns the page with its overflow and marks it as seen.
-func (w *pageWalk) read(ref pageRef) (page []byte, problem string) {
+// readPage returns a page with its overflow pages, and marks them as seen. Rejecting a page that was seen before keeps
+// a cycle from making the walk endless.
+func (w *pageWalk) readPage(ref pageRef) (page []byte, problem string) {
 	bad := func(what string) ([]byte, string) { return nil, fmt.Sprintf("page %d: %s", ref.id, what) }
 	if ref.id < 2 || ref.id >= w.meta.Pages {
 		return bad("does not exist")
@@ -140,7 +143,7 @@ func (w *pageWalk) read(ref pageRef) (page []byte, problem string) {
 		return bad("lies too deep")
 	}
 	level := &w.levels[ref.depth]
-	page = level.room(w.meta.PageSize)
+	page = level.buffer(w.meta.PageSize)
 	if _, w.err = w.file.ReadAt(page, int64(ref.id)*w.meta.PageSize); w.err != nil {
 		return nil, ""
 	}
@@ -158,12 +161,13 @@ func (w *pageWalk) read(ref pageRef) (page []byte, problem string) {
 		w.seen[i] = true
 	}
 	if last > ref.id {
-		page = level.room(int64(last-ref.id+1) * w.meta.PageSize)
+		page = level.buffer(int64(last-ref.id+1) * w.meta.PageSize)
 		_, w.err = w.file.ReadAt(page, int64(ref.id)*w.meta.PageSize)
 	}
 	return page, ""
 }
 
+// pagesFor returns how many pages hold size bytes.
 func (w *pageWalk) pagesFor(size int) int64 {
 	return (int64(size) + w.meta.PageSize - 1) / w.meta.PageSize
 }
@@ -175,15 +179,16 @@ type pageElement struct {
 	child      uint64
 }
 
-// elements checks a page's elements and the trees below them.
-func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
+// checkElements checks that a page's elements are packed without gaps, sorted, and within the parent's key range. It
+// then checks the rows or subtrees that they point to.
+func (w *pageWalk) checkElements(page []byte, ref pageRef) (problem string) {
 	bad := func(format string, args ...any) string {
 		return fmt.Sprintf("page %d: ", ref.id) + fmt.Sprintf(format, args...)
 	}
 	flags := binary.NativeEndian.Uint16(page[8:])
 	count := int(binary.NativeEndian.Uint16(page[10:]))
 	leaf := flags == boltLeafPage
-	end := boltHeaderSize + count*boltElementSize // of what was read so far
+	end := boltHeaderSize + count*boltElementSize // where the next element's key must start
 	switch {
 	case !leaf && flags != boltBranchPage:
 		return bad("is neither branch nor leaf")
@@ -206,20 +211,20 @@ func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
 			return bad("key of element %d belongs to another page", i)
 		}
 		all[i] = el
-		end = end + size
+		end += size
 	}
 	if !ref.inline && len(page) != int(w.pagesFor(end)*w.meta.PageSize) {
 		return bad("takes more pages than it fills")
 	}
 	for i, el := range all {
 		if leaf {
-			problem = w.leafElement(el, ref)
+			problem = w.checkLeafElement(el, ref)
 		} else {
 			below := pageRef{id: el.child, min: el.key, max: ref.max, buckets: ref.buckets, bucket: ref.bucket, depth: ref.depth + 1}
 			if i+1 < count {
 				below.max = all[i+1].key
 			}
-			problem = w.tree(below)
+			problem = w.checkTree(below)
 		}
 		if problem != "" || w.err != nil {
 			return problem
@@ -228,7 +233,8 @@ func (w *pageWalk) elements(page []byte, ref pageRef) (problem string) {
 	return ""
 }
 
-// decodeElement reads the element at off, whose data must begin at data.
+// decodeElement decodes the element header at off, and returns the size of its key and value. ok is false unless they
+// start exactly at data and end within the page.
 func decodeElement(page []byte, off, data int, leaf bool) (el pageElement, size int, ok bool) {
 	e := binary.NativeEndian
 	b := page[off : off+boltElementSize]
@@ -252,9 +258,9 @@ func decodeElement(page []byte, off, data int, leaf bool) (el pageElement, size 
 	return el, size, true
 }
 
-// leafElement checks that the element is the kind that its tree holds, and the
-// tree of a bucket.
-func (w *pageWalk) leafElement(el pageElement, ref pageRef) (problem string) {
+// checkLeafElement checks one element of a leaf. In the root tree it must be a bucket, whose own tree is then checked.
+// In a bucket it must be a plain row, which is passed to the callback.
+func (w *pageWalk) checkLeafElement(el pageElement, ref pageRef) (problem string) {
 	if !ref.buckets {
 		if el.flags != 0 {
 			return fmt.Sprintf("page %d: a row has flags", ref.id)
@@ -274,12 +280,12 @@ func (w *pageWalk) leafElement(el pageElement, ref pageRef) (problem string) {
 	}
 	below := pageRef{id: binary.NativeEndian.Uint64(el.value), root: true, bucket: el.key, depth: ref.depth + 1}
 	if below.id != 0 {
-		return w.tree(below)
+		return w.checkTree(below)
 	}
 	below.inline = true
 	inline := el.value[boltBucketSize:]
 	if len(inline) < boltHeaderSize || binary.NativeEndian.Uint16(inline[8:]) != boltLeafPage {
 		return fmt.Sprintf("page %d: bucket %q holds no leaf", ref.id, el.key)
 	}
-	return w.elements(inline, below)
+	return w.checkElements(inline, below)
 }

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// readAhead has the system fetch the beginning of a file in the background, in its order. A walk
-// over the trees would wait for the disk once for every page that is not in the page cache.
+// readAhead asks the kernel to prefetch the first size bytes of a file sequentially. Without it, a walk over the trees
+// would wait for the disk once for every page that is not in the page cache.
 func readAhead(f *os.File, size int64) {
 	const step = 128 << 10 // Linux may ignore what one call asks for beyond that
 	for at := int64(0); at < size; at += step {

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ACL allows or denies one principal one operation on resources. The words are Kafka's, but for SUBJECT.
+// ACL allows or denies one operation on matching resources to one principal. The values are Kafka's, except for SUBJECT.
 type ACL struct {
 	ResourceType string `json:"resource_type" oneof:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER,SUBJECT"`
 	ResourceName string `json:"resource_name" maxlen:"1024" doc:"* for all; the cluster resource is named kafka-cluster."`
@@ -19,7 +19,7 @@ type ACL struct {
 	Permission   string `json:"permission" default:"ALLOW" oneof:"ALLOW,DENY"`
 }
 
-// Words of ACLs. The package access has the operations.
+// Values of the fields of an ACL. Package access defines the operations.
 const (
 	ResourceTopic           = "TOPIC"
 	ResourceGroup           = "GROUP"
@@ -40,7 +40,7 @@ const (
 // ACLsPerRequest bounds the log entries of create-acls and delete-acls.
 const ACLsPerRequest = 250
 
-// Covers says whether the ACL is about the resource of that name, given that the type is right.
+// Covers reports whether the ACL's pattern matches a resource name. The caller must check the resource type.
 func (a *ACL) Covers(name string) bool {
 	if a.PatternType == PatternPrefixed {
 		return strings.HasPrefix(name, a.ResourceName)
@@ -48,7 +48,7 @@ func (a *ACL) Covers(name string) bool {
 	return a.ResourceName == name || a.ResourceName == Wildcard
 }
 
-// Network is the addresses that Host stands for. It is not valid for *.
+// Network returns the range of addresses that Host matches. The result is not valid if Host is "*" or malformed.
 func (a *ACL) Network() netip.Prefix {
 	if addr, err := netip.ParseAddr(a.Host); err == nil {
 		return netip.PrefixFrom(addr.Unmap(), addr.Unmap().BitLen())
@@ -57,6 +57,7 @@ func (a *ACL) Network() netip.Prefix {
 	return network
 }
 
+// checkACLs returns an error if the request has too many ACLs, or an invalid one.
 func checkACLs(acls []ACL) error {
 	if err := atMost("acls", len(acls), ACLsPerRequest); err != nil {
 		return err
@@ -69,22 +70,23 @@ func checkACLs(acls []ACL) error {
 	return nil
 }
 
-func (a *ACL) check(at string) error {
+// check returns an INVALID_REQUEST error if the ACL could never match. pathPrefix is its path in the request, with a final dot.
+func (a *ACL) check(pathPrefix string) error {
 	kind, name, _ := strings.Cut(a.Principal, ":")
 	switch {
 	case a.ResourceName == "":
-		return invalid(at+"resource_name", "must not be empty; * matches all")
+		return invalid(pathPrefix+"resource_name", "must not be empty; * matches all")
 	case a.ResourceType == ResourceCluster && a.ResourceName != ClusterName:
-		return invalid(at+"resource_name", "the cluster resource is named %s", ClusterName)
+		return invalid(pathPrefix+"resource_name", "the cluster resource is named %s", ClusterName)
 	case kind != "User" || name == "":
-		return invalid(at+"principal", "must be User:NAME")
+		return invalid(pathPrefix+"principal", "must be User:NAME")
 	case a.Host != Wildcard && !a.Network().IsValid():
-		return invalid(at+"host", "must be an IP address, a network or *: host names are not resolved")
+		return invalid(pathPrefix+"host", "must be an IP address, a network or *: host names are not resolved")
 	}
 	return nil
 }
 
-// splitACLs tells those that the state has from the others, each once.
+// splitACLs divides acls into those that are stored and those that are not, and drops duplicates.
 func splitACLs(tx *store.ReadTx, acls []ACL) (stored, missing []store.ACL, err error) {
 	seen := map[ACL]bool{}
 	for _, acl := range acls {
@@ -103,7 +105,8 @@ func splitACLs(tx *store.ReadTx, acls []ACL) (stored, missing []store.ACL, err e
 	return stored, missing, nil
 }
 
-// writeACLs is the write of a change, nil for none.
+// writeACLs returns the write of a decision that calls write for each ACL. It returns nil if there are none, so that no entry is
+// logged.
 func writeACLs(acls []store.ACL, write func(*store.WriteTx, store.ACL) error) func(*store.WriteTx) error {
 	if len(acls) == 0 {
 		return nil

@@ -11,35 +11,36 @@ type CreateAclsRequest struct {
 	ACLs []ACL `json:"acls"`
 }
 
-// CreateAclsResponse is POLICY_VIOLATION where there would be too many.
+// CreateAclsResponse has the number of new ACLs, or the error POLICY_VIOLATION if there would be too many.
 type CreateAclsResponse struct {
 	AccessChange
 	Created int64 `json:"created"`
 }
 
-// Validate refuses an ACL that could never apply.
+// Validate rejects an ACL that could never match.
 func (r *CreateAclsRequest) Validate(Limits) error { return checkACLs(r.ACLs) }
 
-// Begin logs one entry at most.
+// Begin returns steps that log one entry, or none if nothing would change.
 func (r *CreateAclsRequest) Begin(Settings) Steps {
 	if slices.ContainsFunc(r.ACLs, func(a ACL) bool { return a.ResourceType == ResourceSubject }) {
-		return gate(logWhole(r), SubjectACLsLevel, "acls: the resource type "+ResourceSubject)
+		return gate(stepsForRequest(r), SubjectACLsLevel, "acls: the resource type "+ResourceSubject)
 	}
-	return logWhole(r)
+	return stepsForRequest(r)
 }
 
-func (r *CreateAclsRequest) decide(tx *store.ReadTx, _ int64) (out change[*CreateAclsResponse], err error) {
+// decide adds the ACLs that are not stored yet, or none if they would exceed the limit.
+func (r *CreateAclsRequest) decide(tx *store.ReadTx, _ int64) (out decision[*CreateAclsResponse], err error) {
 	all, err := tx.Access()
 	if err != nil {
 		return out, err
 	}
 	_, missing, err := splitACLs(tx, r.ACLs)
 	if all.ACLs+int64(len(missing)) > maxACLs {
-		out.answer = &CreateAclsResponse{accessRefused(PolicyViolation, "the limit of %d ACLs is reached: delete some, or use "+
+		out.result = &CreateAclsResponse{accessRejected(PolicyViolation, "the limit of %d ACLs is reached: delete some, or use "+
 			"prefixed patterns", maxACLs), 0}
 		return out, err
 	}
-	out.answer = &CreateAclsResponse{accessChanged(), int64(len(missing))}
+	out.result = &CreateAclsResponse{accessChanged(), int64(len(missing))}
 	out.write = writeACLs(missing, (*store.WriteTx).AddACL)
 	return out, err
 }

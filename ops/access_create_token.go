@@ -16,14 +16,14 @@ type CreateTokenRequest struct {
 	ExpiresAt int64  `json:"expires_at" min:"1" doc:"Unix ms, by the clock of the node that validates the token."`
 }
 
-// CreateTokenResponse is RESOURCE_NOT_FOUND without the user, DUPLICATE_RESOURCE where the id is taken, and
-// POLICY_VIOLATION where the user has too many tokens.
+// CreateTokenResponse has the error RESOURCE_NOT_FOUND if the user does not exist, DUPLICATE_RESOURCE if the token id is in use,
+// and POLICY_VIOLATION if the user has too many tokens.
 type CreateTokenResponse struct{ AccessChange }
 
-// Validate wants an id that can be shown, and a hash.
+// Validate requires a printable token id and a SHA-256 hash.
 func (r *CreateTokenRequest) Validate(Limits) error {
 	switch {
-	case r.TokenID == "" || !printable(r.TokenID):
+	case r.TokenID == "" || !isPrintable(r.TokenID):
 		return invalid("token_id", "must be printable, and not empty")
 	case len(r.Hash) != sha256.Size:
 		return invalid("hash", "must have %d bytes", sha256.Size)
@@ -31,35 +31,37 @@ func (r *CreateTokenRequest) Validate(Limits) error {
 	return nil
 }
 
+// withoutSecrets returns a copy of the request without the hash: see WithoutSecrets.
 func (r *CreateTokenRequest) withoutSecrets() any {
 	hidden := *r
 	hidden.Hash = nil
 	return &hidden
 }
 
-// Begin logs one entry at most.
-func (r *CreateTokenRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *CreateTokenRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *CreateTokenRequest) decide(tx *store.ReadTx, nowMs int64) (out change[*CreateTokenResponse], err error) {
+// decide appends the token to the user's row.
+func (r *CreateTokenRequest) decide(tx *store.ReadTx, nowMs int64) (out decision[*CreateTokenResponse], err error) {
 	u, exists, err := tx.User(r.User)
 	u.Tokens = withRoomForToken(u.Tokens, nowMs)
-	answer := accessChanged()
+	result := accessChanged()
 	switch {
 	case !exists:
-		answer = noSuchUser(r.User)
-	case slices.ContainsFunc(u.Tokens, ofTokenID(r.TokenID)):
-		answer = accessRefused(DuplicateResource, "user %q already has a token %q", r.User, r.TokenID)
+		result = noSuchUser(r.User)
+	case slices.ContainsFunc(u.Tokens, hasTokenID(r.TokenID)):
+		result = accessRejected(DuplicateResource, "user %q already has a token %q", r.User, r.TokenID)
 	case len(u.Tokens) >= maxTokensPerUser:
-		answer = accessRefused(PolicyViolation, "user %q has %d tokens, which is the limit: revoke one", r.User, maxTokensPerUser)
+		result = accessRejected(PolicyViolation, "user %q has %d tokens, which is the limit: revoke one", r.User, maxTokensPerUser)
 	default:
 		u.Tokens = append(u.Tokens, store.Token{ID: r.TokenID, Hash: r.Hash, ExpiresAt: r.ExpiresAt})
 		out.write = func(tx *store.WriteTx) error { return tx.PutUser(r.User, u) }
 	}
-	out.answer = &CreateTokenResponse{answer}
+	out.result = &CreateTokenResponse{result}
 	return out, err
 }
 
-// withRoomForToken drops one expired token from a full list. Others stay, in case the clock is wrong.
+// withRoomForToken removes one expired token if the list is full. Other expired tokens stay, in case the clock is wrong.
 func withRoomForToken(tokens []store.Token, nowMs int64) []store.Token {
 	expired := slices.IndexFunc(tokens, func(t store.Token) bool { return t.ExpiresAt <= nowMs })
 	if len(tokens) < maxTokensPerUser || expired < 0 {
@@ -68,6 +70,7 @@ func withRoomForToken(tokens []store.Token, nowMs int64) []store.Token {
 	return slices.Delete(tokens, expired, expired+1)
 }
 
-func ofTokenID(id string) func(store.Token) bool {
+// hasTokenID returns a predicate that matches the token with the given id.
+func hasTokenID(id string) func(store.Token) bool {
 	return func(t store.Token) bool { return t.ID == id }
 }

@@ -7,21 +7,22 @@ type DeleteAclsRequest struct {
 	ACLs []ACL `json:"acls"`
 }
 
-// DeleteAclsResponse counts those that were there.
+// DeleteAclsResponse has the number of ACLs that existed and were removed.
 type DeleteAclsResponse struct {
 	AccessChange
 	Deleted int64 `json:"deleted"`
 }
 
-// Validate refuses an ACL that cannot exist.
+// Validate rejects an ACL that could not have been created.
 func (r *DeleteAclsRequest) Validate(Limits) error { return checkACLs(r.ACLs) }
 
-// Begin logs one entry at most.
-func (r *DeleteAclsRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *DeleteAclsRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *DeleteAclsRequest) decide(tx *store.ReadTx, _ int64) (out change[*DeleteAclsResponse], err error) {
+// decide removes those of the ACLs that are stored.
+func (r *DeleteAclsRequest) decide(tx *store.ReadTx, _ int64) (out decision[*DeleteAclsResponse], err error) {
 	stored, _, err := splitACLs(tx, r.ACLs)
-	out.answer = &DeleteAclsResponse{accessChanged(), int64(len(stored))}
+	out.result = &DeleteAclsResponse{accessChanged(), int64(len(stored))}
 	out.write = writeACLs(stored, (*store.WriteTx).DropACL)
 	return out, err
 }

@@ -7,22 +7,23 @@ type DeleteUserRequest struct {
 	Name string `json:"name" maxlen:"256"`
 }
 
-// DeleteUserResponse is RESOURCE_NOT_FOUND where there is no such user.
+// DeleteUserResponse has the error RESOURCE_NOT_FOUND if there is no such user.
 type DeleteUserResponse struct{ AccessChange }
 
-// Validate has nothing to check beyond the fields' bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*DeleteUserRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry at most.
-func (r *DeleteUserRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *DeleteUserRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *DeleteUserRequest) decide(tx *store.ReadTx, _ int64) (out change[*DeleteUserResponse], err error) {
+// decide removes the user's row, which includes its credentials and tokens.
+func (r *DeleteUserRequest) decide(tx *store.ReadTx, _ int64) (out decision[*DeleteUserResponse], err error) {
 	name := r.Name
 	if _, exists, err := tx.User(name); err != nil || !exists {
-		out.answer = &DeleteUserResponse{noSuchUser(name)}
+		out.result = &DeleteUserResponse{noSuchUser(name)}
 		return out, err
 	}
-	out.answer = &DeleteUserResponse{accessChanged()}
+	out.result = &DeleteUserResponse{accessChanged()}
 	out.write = func(tx *store.WriteTx) error { return tx.DropUser(name) }
 	return out, nil
 }

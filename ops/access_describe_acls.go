@@ -14,25 +14,25 @@ type DescribeAclsRequest struct {
 	Permission   string `json:"permission" default:""`
 }
 
-// DescribeAclsResponse has the ACLs of one resource next to each other.
+// DescribeAclsResponse lists the matching ACLs, grouped by resource.
 type DescribeAclsResponse struct {
 	ACLs []ACL `json:"acls"`
 }
 
-// Validate has nothing to check.
+// Validate accepts any request.
 func (*DescribeAclsRequest) Validate(Limits) error { return nil }
 
-// Query is one scan, of maxACLs rows at most.
+// Query scans all ACLs, of which there are at most maxACLs.
 func (r *DescribeAclsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &DescribeAclsResponse{ACLs: []ACL{}}
-	return answer, tx.ACLs(func(row store.ACL) {
+	response := &DescribeAclsResponse{ACLs: []ACL{}}
+	return response, tx.ACLs(func(row store.ACL) {
 		if r.Matches(ACL(row)) {
-			answer.ACLs = append(answer.ACLs, ACL(row))
+			response.ACLs = append(response.ACLs, ACL(row))
 		}
 	})
 }
 
-// Matches says whether the request finds an ACL.
+// Matches reports whether an ACL passes the request's filter. An empty field of the filter matches everything.
 func (r *DescribeAclsRequest) Matches(a ACL) bool {
 	is := func(wanted, value string) bool { return wanted == "" || wanted == value }
 	resource := is(r.PatternType, a.PatternType) && is(r.ResourceName, a.ResourceName)

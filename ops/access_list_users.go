@@ -5,7 +5,7 @@ import "github.com/cpnode/cpnode/store"
 // ListUsersRequest lists users by name, without their secrets.
 type ListUsersRequest struct{}
 
-// ListUsersResponse has all of them.
+// ListUsersResponse has all users.
 type ListUsersResponse struct {
 	Users []UserInfo `json:"users"`
 }
@@ -30,13 +30,13 @@ type TokenInfo struct {
 	ExpiresAt int64  `json:"expires_at"`
 }
 
-// Validate has nothing to check.
+// Validate accepts any request.
 func (*ListUsersRequest) Validate(Limits) error { return nil }
 
-// Query is one scan, of maxUsers rows at most.
+// Query scans all users, of which there are at most maxUsers.
 func (*ListUsersRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &ListUsersResponse{Users: []UserInfo{}}
-	return answer, tx.Users(func(name string, u *store.User) {
+	response := &ListUsersResponse{Users: []UserInfo{}}
+	return response, tx.Users(func(name string, u *store.User) {
 		info := UserInfo{Name: name, Role: RoleUser}
 		if u.Admin {
 			info.Role = RoleAdmin
@@ -47,6 +47,6 @@ func (*ListUsersRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 		for _, t := range u.Tokens {
 			info.Tokens = append(info.Tokens, TokenInfo{t.ID, t.ExpiresAt})
 		}
-		answer.Users = append(answer.Users, info)
+		response.Users = append(response.Users, info)
 	})
 }

@@ -28,7 +28,7 @@ type PutUserRequest struct {
 	DecoyKey       string       `json:"decoy_key,omitzero" default:"" maxlen:"64" doc:"Omit it: the leader generates it. The first one seeds the fake salts returned for users that do not exist."`
 }
 
-// Credential is what a server keeps of a password for one SCRAM mechanism (RFC 5802).
+// Credential is what a server stores of a password for one SCRAM mechanism (RFC 5802).
 type Credential struct {
 	Mechanism  string `json:"mechanism" oneof:"SCRAM-SHA-256,SCRAM-SHA-512"`
 	Iterations int32  `json:"iterations"`
@@ -37,8 +37,8 @@ type Credential struct {
 	ServerKey  Bytes  `json:"server_key"`
 }
 
-// PutUserResponse is DUPLICATE_RESOURCE or RESOURCE_NOT_FOUND where the user or a credential is not as asked, and
-// POLICY_VIOLATION where there are too many users.
+// PutUserResponse has the error DUPLICATE_RESOURCE if the user must be new but exists, RESOURCE_NOT_FOUND if a required user or
+// credential does not exist, and POLICY_VIOLATION if there are too many users.
 type PutUserResponse struct{ AccessChange }
 
 // The roles of users.
@@ -55,12 +55,12 @@ const (
 	MaxIterations = 16384
 )
 
-// AnonymousName is the name of whoever comes without one.
+// AnonymousName is the user name of clients that do not authenticate.
 const AnonymousName = "ANONYMOUS"
 
 const maxSaltBytes = 256
 
-// Validate refuses a user who could never log in.
+// Validate checks the name, the role and the credentials, and that no mechanism occurs twice.
 func (r *PutUserRequest) Validate(Limits) error {
 	if err := checkUserName(r.Name); err != nil {
 		return err
@@ -75,12 +75,14 @@ func (r *PutUserRequest) Validate(Limits) error {
 		}
 		mechanisms = append(mechanisms, c.Mechanism)
 	}
-	if slices.Sort(mechanisms); len(slices.Compact(mechanisms)) < len(mechanisms) {
+	slices.Sort(mechanisms)
+	if len(slices.Compact(mechanisms)) < len(mechanisms) {
 		return invalid("credentials, drop_mechanisms", "specify each mechanism at most once")
 	}
 	return nil
 }
 
+// checkUserName returns an INVALID_REQUEST error for a name that is reserved, or with which nobody could log in.
 func checkUserName(name string) error {
 	switch {
 	case name == "":
@@ -89,16 +91,18 @@ func checkUserName(name string) error {
 		return invalid("name", "%s is reserved in ACLs: choose another name", name)
 	case strings.Contains(name, ":"):
 		return invalid("name", "must not contain a colon, which ends the user name in HTTP Basic authentication")
-	case !printable(name) || strings.TrimSpace(name) != name:
+	case !isPrintable(name) || strings.TrimSpace(name) != name:
 		return invalid("name", "must be printable UTF-8, without leading or trailing spaces")
 	}
 	return nil
 }
 
-func printable(s string) bool {
+// isPrintable reports whether s is valid UTF-8 and has only printable characters.
+func isPrintable(s string) bool {
 	return utf8.ValidString(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
+// check returns an INVALID_REQUEST error if the iteration count, or the size of the salt or a key, is wrong for the mechanism.
 func (c *Credential) check(field string) error {
 	size := sha256.Size
 	if c.Mechanism == ScramSHA512 {
@@ -115,6 +119,7 @@ func (c *Credential) check(field string) error {
 	return nil
 }
 
+// withoutSecrets returns a copy of the request without salts and keys: see WithoutSecrets.
 func (r *PutUserRequest) withoutSecrets() any {
 	hidden := *r
 	hidden.Credentials = nil
@@ -125,24 +130,26 @@ func (r *PutUserRequest) withoutSecrets() any {
 	return &hidden
 }
 
-// Begin logs one entry.
-func (r *PutUserRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *PutUserRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *PutUserRequest) decide(tx *store.ReadTx, _ int64) (out change[*PutUserResponse], err error) {
+// decide creates or updates the user. It deletes the user if the request removes its last credential.
+func (r *PutUserRequest) decide(tx *store.ReadTx, _ int64) (out decision[*PutUserResponse], err error) {
 	all, err := tx.Access()
 	if err != nil {
 		return out, err
 	}
 	u, exists, err := tx.User(r.Name)
-	out.answer = &PutUserResponse{r.answer(&u, exists, all.Users)}
-	if err != nil || out.answer.Error != None {
+	out.result = &PutUserResponse{r.check(&u, exists, all.Users)}
+	if err != nil || out.result.Error != None {
 		return out, err
 	}
-	r.change(&u, all.Version+1)
+	r.applyTo(&u, all.Version+1)
 	out.write = func(tx *store.WriteTx) error {
 		if len(r.DropMechanisms) > 0 && len(u.Credentials) == 0 {
 			return tx.DropUser(r.Name)
 		}
+		// Only the first decoy key is stored. If it changed, the fake salts would change too, and reveal which users do not exist.
 		if err := tx.PutUser(r.Name, u); err != nil || len(all.DecoyKey) > 0 || r.DecoyKey == "" {
 			return err
 		}
@@ -151,25 +158,27 @@ func (r *PutUserRequest) decide(tx *store.ReadTx, _ int64) (out change[*PutUserR
 	return out, nil
 }
 
-func (r *PutUserRequest) answer(u *store.User, exists bool, users int64) AccessChange {
+// check returns the result of the request, given the user's row, whether that exists, and the current number of users.
+func (r *PutUserRequest) check(u *store.User, exists bool, users int64) AccessChange {
 	switch {
 	case exists && r.MustBeNew:
-		return accessRefused(DuplicateResource, "user %q already exists", r.Name)
+		return accessRejected(DuplicateResource, "user %q already exists", r.Name)
 	case !exists && r.MustExist:
 		return noSuchUser(r.Name)
 	case !exists && users >= maxUsers:
-		return accessRefused(PolicyViolation, "there are %d users, which is the limit: delete one", maxUsers)
+		return accessRejected(PolicyViolation, "there are %d users, which is the limit: delete one", maxUsers)
 	}
 	for _, mechanism := range r.DropMechanisms {
-		if !slices.ContainsFunc(u.Credentials, ofMechanism(mechanism)) {
-			return accessRefused(ResourceNotFound, "user %q has no credential for %s", r.Name, mechanism)
+		if !slices.ContainsFunc(u.Credentials, hasMechanism(mechanism)) {
+			return accessRejected(ResourceNotFound, "user %q has no credential for %s", r.Name, mechanism)
 		}
 	}
 	return accessChanged()
 }
 
-// change makes the row what the request asks for, as of a version of store.Access.
-func (r *PutUserRequest) change(u *store.User, version uint64) {
+// applyTo changes u as requested. version is the version of store.Access that this change creates, and records when the user was
+// created and when its password last changed.
+func (r *PutUserRequest) applyTo(u *store.User, version uint64) {
 	if u.Created == 0 {
 		u.Created = version
 	}
@@ -177,11 +186,11 @@ func (r *PutUserRequest) change(u *store.User, version uint64) {
 		u.Admin = r.Role == RoleAdmin
 	}
 	for _, mechanism := range r.DropMechanisms {
-		u.Credentials = slices.DeleteFunc(u.Credentials, ofMechanism(mechanism))
+		u.Credentials = slices.DeleteFunc(u.Credentials, hasMechanism(mechanism))
 		u.PasswordSet = version
 	}
-	for _, c := range r.Credentials { // the newest is the last
-		u.Credentials = slices.DeleteFunc(u.Credentials, ofMechanism(c.Mechanism))
+	for _, c := range r.Credentials { // the most recently set credential comes last
+		u.Credentials = slices.DeleteFunc(u.Credentials, hasMechanism(c.Mechanism))
 		u.PasswordSet = version
 		u.Credentials = append(u.Credentials, store.Credential{
 			Mechanism: c.Mechanism, Iterations: c.Iterations, Salt: c.Salt, StoredKey: c.StoredKey, ServerKey: c.ServerKey,
@@ -189,6 +198,7 @@ func (r *PutUserRequest) change(u *store.User, version uint64) {
 	}
 }
 
-func ofMechanism(mechanism string) func(store.Credential) bool {
+// hasMechanism returns a predicate that matches the credential for the given mechanism.
+func hasMechanism(mechanism string) func(store.Credential) bool {
 	return func(c store.Credential) bool { return c.Mechanism == mechanism }
 }

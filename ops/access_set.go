@@ -7,18 +7,19 @@ type SetAccessRequest struct {
 	On bool `json:"on"`
 }
 
-// SetAccessResponse is always NONE.
+// SetAccessResponse always has the error NONE.
 type SetAccessResponse struct{ AccessChange }
 
-// Validate has nothing to check.
+// Validate accepts any request.
 func (*SetAccessRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry at most.
-func (r *SetAccessRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *SetAccessRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *SetAccessRequest) decide(tx *store.ReadTx, _ int64) (out change[*SetAccessResponse], err error) {
+// decide stores the setting if it differs from the current one.
+func (r *SetAccessRequest) decide(tx *store.ReadTx, _ int64) (out decision[*SetAccessResponse], err error) {
 	before, err := tx.Access()
-	out.answer = &SetAccessResponse{accessChanged()}
+	out.result = &SetAccessResponse{accessChanged()}
 	if before.On != r.On {
 		out.write = func(tx *store.WriteTx) error {
 			return tx.ChangeAccess(func(a *store.Access) { a.On = r.On })

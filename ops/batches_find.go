@@ -30,7 +30,7 @@ type FindBatchesRequest struct {
 	LastStable             bool          `json:"last_stable,omitzero" default:"false" doc:"Return last_stable_offset even without read_committed. Nodes running 0.2.0 or older reject this field."`
 }
 
-// FindBatches asks for one partition.
+// FindBatches is the part of the request for one partition.
 type FindBatches struct {
 	TopicID                store.TopicID `json:"topic_id"`
 	Partition              int32         `json:"partition" min:"0"`
@@ -38,12 +38,12 @@ type FindBatches struct {
 	MaxPartitionFetchBytes int32         `json:"max_partition_fetch_bytes" min:"0"`
 }
 
-// FindBatchesResponse answers each partition in the order of the request.
+// FindBatchesResponse has one result for each partition, in request order.
 type FindBatchesResponse struct {
 	Responses []FoundBatches `json:"responses"`
 }
 
-// FoundBatches is the answer for one partition.
+// FoundBatches is the result for one partition.
 type FoundBatches struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition"`
@@ -58,7 +58,7 @@ type FoundBatches struct {
 	Aborted          []store.Abort `json:"aborted,omitzero" doc:"Only with read_committed: the aborted transactions that overlap the batches, from starting_offset up to last_stable_offset, by first offset."`
 }
 
-// FoundBatch says where one batch lies.
+// FoundBatch is the location of one batch: a range of bytes in an object, which holds one or more Kafka record batches.
 type FoundBatch struct {
 	BatchID            int64         `json:"batch_id"`
 	ObjectKey          string        `json:"object_key"`
@@ -78,53 +78,59 @@ type FoundBatch struct {
 	Merged             bool          `json:"merged,omitzero" doc:"Only with objects: merge-batches or compact-batches committed the object, not commit-file."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *FindBatchesRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Query reads only what it returns, however far behind the reader is.
+// Query seeks to each starting offset and reads only the batches that it returns, so its cost does not depend on how far behind
+// the consumer is.
 func (r *FindBatchesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	answer := &FindBatchesResponse{Responses: make([]FoundBatches, len(r.Requests))}
-	f := finder{tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true, objects: r.Objects,
-		committed: r.ReadCommitted, lastStable: r.ReadCommitted || r.LastStable}
+	response := &FindBatchesResponse{Responses: make([]FoundBatches, len(r.Requests))}
+	f := batchFinder{
+		tx: tx, bytesLeft: int64(r.FetchMaxBytes), rowsLeft: lim.AnswerRows, perPartition: lim.AnswerRows, empty: true,
+		objects: r.Objects, readCommitted: r.ReadCommitted, lastStable: r.ReadCommitted || r.LastStable,
+	}
 	if r.Inline {
-		f.inlineLeft = inlineAnswerBytes
+		f.inlineLeft = inlineResponseBytes
 	}
 	if r.MaxBatchesPerPartition > 0 {
 		f.perPartition = int(min(r.MaxBatchesPerPartition, int64(lim.AnswerRows)))
 	}
 	for i := range r.Requests {
-		if err := f.find(&r.Requests[i], &answer.Responses[i]); err != nil {
+		if err := f.findPartition(&r.Requests[i], &response.Responses[i]); err != nil {
 			return nil, fmt.Errorf("find batches: %w", err)
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
-// inlineAnswerBytes bounds the records in an answer, but for the batch that crosses it.
-const inlineAnswerBytes = 4 << 20
+// inlineResponseBytes limits the inline records in one response. The batch that crosses the limit is still included.
+const inlineResponseBytes = 4 << 20
 
-// finder spends the budgets of one request.
-type finder struct {
+// batchFinder holds the limits and caches that the partitions of one find-batches request share.
+type batchFinder struct {
 	tx           *store.ReadTx
-	bytesLeft    int64
-	inlineLeft   int64
-	rowsLeft     int
-	perPartition int
-	empty        bool // no batch was admitted yet: the first one always is
+	bytesLeft    int64 // what is left of fetch_max_bytes
+	inlineLeft   int64 // what is left of inlineResponseBytes; 0 if inline batches are not wanted
+	rowsLeft     int   // batches and aborts that the response may still hold
+	perPartition int   // the maximum number of batches for one partition
+	empty        bool  // the response has no batch yet; the first is included whatever its size
 
-	objects, committed, lastStable bool
+	objects, readCommitted, lastStable bool // the options of the request
 
-	files     map[uint64]*store.File // partitions share their objects
-	found     []FoundBatch           // the answers of partitions are cut from it
-	topicID   store.TopicID          // of topicName
+	files     map[uint64]*store.File // a cache, because many partitions share an object
+	found     []FoundBatch           // the backing array of the partitions' batch lists
+	topicID   store.TopicID          // the topic whose name is cached in topicName
 	topicName string
-	content   []byte // of the inline batch that was read last
+	content   []byte // a buffer for the bytes of one inline batch
 }
 
-func (f *finder) find(r *FindBatches, a *FoundBatches) error {
-	*a = FoundBatches{TopicID: r.TopicID, Partition: r.Partition, Error: None, LogStartOffset: -1, HighWatermark: -1, Batches: []FoundBatch{}}
+// findPartition fills in the result for one partition.
+func (f *batchFinder) findPartition(r *FindBatches, a *FoundBatches) error {
+	*a = FoundBatches{
+		TopicID: r.TopicID, Partition: r.Partition, Error: None, LogStartOffset: -1, HighWatermark: -1, Batches: []FoundBatch{},
+	}
 	l, ok, err := f.tx.LiveLog(store.LogKey{Topic: r.TopicID, Partition: r.Partition})
 	if err != nil || !ok {
 		a.Error = UnknownTopicOrPartition
@@ -141,27 +147,30 @@ func (f *finder) find(r *FindBatches, a *FoundBatches) error {
 		return nil
 	}
 	end := l.HighWatermark
-	if f.committed {
+	if f.readCommitted {
 		end = a.LastStableOffset
 	}
 	if r.StartingOffset >= end {
 		return nil
 	}
-	if err := f.collect(&l, r, a, end); err != nil || !f.committed || !l.HasAborts() || len(a.Batches) == 0 {
+	if err := f.collectBatches(&l, r, a, end); err != nil || !f.readCommitted || !l.HasAborts() || len(a.Batches) == 0 {
 		return err
 	}
 	return f.listAborted(r, a, l.Compaction().AbortsFrom)
 }
 
-// abortsPerPartition is about where a partition's list of aborted transactions ends, and its batches with it. A reader
-// that looks far ahead would otherwise pay for many that it does not reach.
+// abortsPerPartition is the approximate limit on the aborted transactions for one partition. The list of batches is cut where
+// that limit is reached. A reader that looks far ahead would otherwise pay for many aborts that it never reaches.
 const abortsPerPartition = 2048
 
-// listAborted lists those of the first batch in any case.
-func (f *finder) listAborted(r *FindBatches, a *FoundBatches, abortsFrom int64) error {
+// listAborted adds the aborted transactions that overlap the batches in a. Those of the first batch are always listed in full.
+// Aborts below abortsFrom are omitted, because compaction has removed their records.
+func (f *batchFinder) listAborted(r *FindBatches, a *FoundBatches, abortsFrom int64) error {
 	endOf := func(i int) int64 { return min(a.Batches[i].LastOffset+1, a.LastStableOffset) }
 	aborted, cut, err := f.tx.Aborts(store.LogKey{Topic: r.TopicID, Partition: r.Partition}, max(r.StartingOffset, abortsFrom),
 		endOf(0), endOf(len(a.Batches)-1), abortsPerPartition)
+	// If the list of aborts was cut short, drop the batches that it does not cover. A read_committed consumer would otherwise
+	// take aborted records for committed ones.
 	for len(a.Batches) > 1 && endOf(len(a.Batches)-1) > cut {
 		a.Batches = a.Batches[:len(a.Batches)-1]
 	}
@@ -173,10 +182,15 @@ func (f *finder) listAborted(r *FindBatches, a *FoundBatches, abortsFrom int64) 
 	return err
 }
 
-func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches, end int64) error {
+// collectBatches adds batches from the starting offset up to end to a, until a limit is reached.
+func (f *batchFinder) collectBatches(l *store.Log, r *FindBatches, a *FoundBatches, end int64) error {
 	partitionLeft := int64(r.MaxPartitionFetchBytes)
 	c := f.tx.Batches(l, r.StartingOffset)
-	for len(a.Batches) < f.perPartition && f.rowsLeft > 0 && (f.empty || (partitionLeft > 0 && f.bytesLeft > 0)) && c.Next() {
+	hasRoom := func() bool {
+		hasBytes := f.empty || (partitionLeft > 0 && f.bytesLeft > 0)
+		return hasBytes && len(a.Batches) < f.perPartition && f.rowsLeft > 0
+	}
+	for hasRoom() && c.Next() {
 		b := c.Batch()
 		if b.BaseOffset >= end {
 			break
@@ -198,23 +212,25 @@ func (f *finder) collect(l *store.Log, r *FindBatches, a *FoundBatches, end int6
 		if err != nil {
 			return err
 		}
-		f.add(a, &found)
+		f.appendBatch(a, &found)
 	}
 	return c.Err()
 }
 
-// add appends a batch to the answer of the partition that is being collected. Most partitions of a fetch have a batch or
-// two, so they share their allocations.
-func (f *finder) add(a *FoundBatches, b *FoundBatch) {
+// appendBatch appends b to a, which must be the partition that is being collected. Most partitions of a fetch have only one or
+// two batches, so their lists are slices of one shared array, which saves allocations.
+func (f *batchFinder) appendBatch(a *FoundBatches, b *FoundBatch) {
 	const fewest, most = 4, 1024
 	if len(f.found) == cap(f.found) {
+		// Start a new array, and move this partition's batches there to keep them contiguous.
 		f.found = append(make([]FoundBatch, 0, max(min(2*cap(f.found), most), 2*len(a.Batches), fewest)), a.Batches...)
 	}
 	f.found = append(f.found, *b)
 	a.Batches = slices.Clip(f.found[len(f.found)-len(a.Batches)-1:])
 }
 
-func (f *finder) file(b *store.Batch) (*store.File, error) {
+// fileOf returns the file that holds b. It reads each file once per request.
+func (f *batchFinder) fileOf(b *store.Batch) (*store.File, error) {
 	if known := f.files[b.FileID]; known != nil {
 		return known, nil
 	}
@@ -226,7 +242,8 @@ func (f *finder) file(b *store.Batch) (*store.File, error) {
 	return &file, err
 }
 
-func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
+// describe converts a batch row to its form in the response, without inline bytes.
+func (f *batchFinder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 	if f.topicName == "" || f.topicID != r.TopicID {
 		t, _, err := f.tx.Topic(r.TopicID)
 		if err != nil {
@@ -235,7 +252,7 @@ func (f *finder) describe(b *store.Batch, r *FindBatches) (FoundBatch, error) {
 		f.topicID = r.TopicID
 		f.topicName = t.Name
 	}
-	file, err := f.file(b)
+	file, err := f.fileOf(b)
 	found := FoundBatch{
 		BatchID: int64(b.ID), ObjectKey: file.ObjectKey, Magic: b.Magic, TopicID: r.TopicID, TopicName: f.topicName, Partition: r.Partition,
 		ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, BaseOffset: b.BaseOffset, LastOffset: b.LastOffset,

@@ -13,7 +13,7 @@ type FindBatchesInFileResponse struct {
 	Batches []BatchInFile `json:"batches" doc:"Without those of topics that are being purged."`
 }
 
-// BatchInFile is where the records of one batch lie, and how long they are going to stay.
+// BatchInFile describes where the records of one batch are in their object, and how long they are expected to be retained.
 type BatchInFile struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition"`
@@ -28,19 +28,19 @@ type BatchInFile struct {
 	Unmerged       bool          `json:"unmerged" doc:"It was never merged."`
 }
 
-// Validate has nothing to add to the tags.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*FindBatchesInFileRequest) Validate(Limits) error { return nil }
 
-// Query reads a few rows for each batch that the file's commit had, which Limits.Batches bounded.
+// Query reads a few rows for each batch that was committed with the file. Limits.Batches has bounded their number.
 func (r *FindBatchesInFileRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &FindBatchesInFileResponse{Batches: []BatchInFile{}}
+	response := &FindBatchesInFileResponse{Batches: []BatchInFile{}}
 	if _, indexed, err := tx.Usage(uint64(r.FileID)); err != nil || !indexed {
-		return answer, err
+		return response, err
 	}
 	var id store.TopicID
 	var topic store.Topic
 	var retention Retention
-	return answer, tx.BatchesInFile(uint64(r.FileID), func(k store.LogKey, l *store.Log, b *store.Batch) (err error) {
+	return response, tx.BatchesInFile(uint64(r.FileID), func(k store.LogKey, l *store.Log, b *store.Batch) (err error) {
 		if k.Topic != id || topic.Logs == 0 {
 			topic, _, err = tx.Topic(k.Topic)
 			retention = RetentionOf(&topic)
@@ -54,11 +54,11 @@ func (r *FindBatchesInFileRequest) Query(tx *store.ReadTx, _ Limits) (any, error
 			ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, LogStartOffset: l.LogStartOffset, ExpiresAt: topic.PurgeAt,
 			Compacted: retention.compacted, Trashed: topic.InTrash(), Unmerged: l.LevelOf(b.BaseOffset) == 0,
 		}
-		// Retention removes the oldest batch first, so none goes before that one.
+		// Retention removes batches from the front of the log, so none expires before the oldest one does.
 		if life := retention.Lifetime(l, tx.Meta().LastClockMs); life.Ms > 0 && !found.Trashed {
-			found.ExpiresAt = after(max(b.Timestamp(), l.EarliestBatchTimestamp, 0), life.Ms)
+			found.ExpiresAt = timeAfter(max(b.Timestamp(), l.EarliestBatchTimestamp, 0), life.Ms)
 		}
-		answer.Batches = append(answer.Batches, found)
+		response.Batches = append(response.Batches, found)
 		return nil
 	})
 }

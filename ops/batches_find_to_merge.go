@@ -40,7 +40,7 @@ type FindBatchesToMergeRequest struct {
 	ByPosition bool `json:"by_position,omitzero" default:"false" doc:"The shards are the ranges that so many brokers of a zone would lead."`
 }
 
-// FindBatchesToMergeResponse is one page; Next is empty on the last one. A page may be empty and
+// FindBatchesToMergeResponse is one page of the list. Next is empty on the last one. A page may be empty and
 // still have a Next. No partition spans two pages.
 type FindBatchesToMergeResponse struct {
 	Partitions []PartitionToMerge `json:"partitions" doc:"By topic id and partition."`
@@ -66,7 +66,7 @@ type PartitionToMerge struct {
 	Compacted       bool  `json:"compacted,omitzero"`
 }
 
-// BatchToMerge is where the records of one batch lie.
+// BatchToMerge is the location of the records of one batch.
 type BatchToMerge struct {
 	BatchID            int64 `json:"batch_id"`
 	FileID             int64 `json:"file_id"`
@@ -84,10 +84,10 @@ type FileToMerge struct {
 	ObjectKey string `json:"object_key"`
 }
 
-// mergePageBatches ends a page, after the partition that reaches it.
+// mergePageBatches is the number of batches at which a page ends. The partition that reaches it is still completed.
 const mergePageBatches = 10_000
 
-// Validate checks the level, the shard and the position.
+// Validate checks the level, the shard and the cursor.
 func (r *FindBatchesToMergeRequest) Validate(Limits) error {
 	switch {
 	case r.Level >= store.MergeLevels:
@@ -99,16 +99,18 @@ func (r *FindBatchesToMergeRequest) Validate(Limits) error {
 	return err
 }
 
-// logPosition is the last log that a walk over the live logs has seen, and how many it has seen.
+// logPosition is the cursor of a scan over all live logs.
 type logPosition struct {
-	key  store.LogKey
-	seen int64
+	key  store.LogKey // the last log visited; the partition is -1 at the start of a topic
+	seen int64        // the number of live logs visited so far
 }
 
+// String formats p as the cursor in a response.
 func (p logPosition) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.key.Topic, p.key.Partition, p.seen)
 }
 
+// parseLogPosition parses a cursor. The empty string is the position before the first log.
 func parseLogPosition(text string) (logPosition, error) {
 	if text == "" {
 		return logPosition{key: store.LogKey{Partition: -1}}, nil
@@ -124,108 +126,117 @@ func parseLogPosition(text string) (logPosition, error) {
 	return logPosition{}, invalid("after", "is not a position returned by a previous response")
 }
 
-// Query is one forward scan. It ends once it has read lim.AnswerRows rows of any kind, and reads
-// no more than that of one partition.
+// Query scans the live logs in order. A page ends once lim.AnswerRows rows of any kind have been read. No more than that many
+// batches of one partition are read either.
 func (r *FindBatchesToMergeRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	at, err := parseLogPosition(r.After)
 	if err != nil {
 		return nil, err
 	}
-	answer := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
+	response := &FindBatchesToMergeResponse{Partitions: []PartitionToMerge{}, Files: []FileToMerge{}, NodeIDs: []string{},
 		MaxItems: int64(min(lim.Batches, lim.ListedMaximum))}
-	if err := listMergers(tx, answer, r.Shards == 0); err != nil || tx.Meta().FeatureLevel < MergesLevel {
-		return answer, err
+	if err := listMergers(tx, response, r.Shards == 0); err != nil || tx.Meta().FeatureLevel < MergesLevel {
+		return response, err
 	}
 	logs := tx.Meta().Totals.LiveLogs
 	shards := int64(max(r.Shards, 1))
-	s := mergeScan{request: r, tx: tx, answer: answer, maxRows: lim.AnswerRows, at: at, files: map[uint64]*scannedFile{},
+	s := mergeScan{request: r, tx: tx, response: response, maxRows: lim.AnswerRows, cursor: at, files: map[uint64]*scannedFile{},
 		from: logs * int64(r.Shard) / shards, to: logs * int64(r.Shard+1) / shards}
 	if r.Shard+1 >= r.Shards {
-		s.to = math.MaxInt64 // logs may have gone since the last page
+		// The last shard has no end, because the number of logs may have changed since the previous page.
+		s.to = math.MaxInt64
 	}
 	if r.ByPosition {
 		s.from = 0
 		s.to = math.MaxInt64
 	}
-	if err := s.topics(); !errors.Is(err, errScanEnded) {
-		return answer, err
+	if err := s.scanTopics(); !errors.Is(err, errScanEnded) {
+		return response, err
 	}
-	return answer, nil
+	return response, nil
 }
 
+// errScanEnded stops the nested scans of a mergeScan. It is not a failure.
 var errScanEnded = errors.New("the page or the shard has ended")
 
-// mergeScan fills one page.
+// mergeScan holds the state of the scan that fills one page of find-batches-to-merge.
 type mergeScan struct {
-	request *FindBatchesToMergeRequest
-	tx      *store.ReadTx
-	answer  *FindBatchesToMergeResponse
-	maxRows int
+	request  *FindBatchesToMergeRequest
+	tx       *store.ReadTx
+	response *FindBatchesToMergeResponse
+	maxRows  int
 
-	from, to     int64 // the shard, as ordinals of live logs
-	at           logPosition
-	read, listed int
+	from, to     int64 // the shard, as a range of ordinal numbers of live logs
+	cursor       logPosition
+	read, listed int // rows read, and batches listed
 	files        map[uint64]*scannedFile
 	batches      []BatchToMerge // shared by the partitions, to save allocations
 
-	partitions int64 // of the present topic
-	retention  Retention
+	partitions int64     // the partition count of the current topic
+	retention  Retention // that of the current topic
 }
 
+// scannedFile caches what a mergeScan knows about a file.
 type scannedFile struct {
 	key               string
-	mergeable, listed bool
+	mergeable, listed bool // it is known to hold record batches; it is already in the response
 }
 
-func (s *mergeScan) topics() error {
-	if t, ok, err := s.tx.Topic(s.at.key.Topic); err != nil {
+// scanTopics finishes the topic in which the previous page ended, and then scans the topics after it.
+func (s *mergeScan) scanTopics() error {
+	t, ok, err := s.tx.Topic(s.cursor.key.Topic)
+	if err != nil {
 		return err
-	} else if ok && !t.Deleted {
-		if err := s.logs(&t); err != nil {
+	}
+	if ok && !t.Deleted {
+		if err := s.scanLogs(&t); err != nil {
 			return err
 		}
 	}
-	return s.tx.Topics(s.at.key.Topic, func(id store.TopicID, t *store.Topic) (bool, error) {
+	return s.tx.Topics(s.cursor.key.Topic, func(id store.TopicID, t *store.Topic) (bool, error) {
 		if err := s.advance(store.LogKey{Topic: id, Partition: -1}); err != nil || t.Deleted {
 			return true, err
 		}
-		return true, s.logs(t)
+		return true, s.scanLogs(t)
 	})
 }
 
-// logs goes through the rest of the present topic.
-func (s *mergeScan) logs(t *store.Topic) error {
+// scanLogs visits the logs of the current topic t that follow the cursor.
+func (s *mergeScan) scanLogs(t *store.Topic) error {
 	s.retention = RetentionOf(t)
 	s.partitions = max(t.Logs, t.Registrations)
-	return s.tx.LogsOfTopic(s.at.key.Topic, s.at.key.Partition, s.log)
+	return s.tx.LogsOfTopic(s.cursor.key.Topic, s.cursor.key.Partition, s.visitLog)
 }
 
+// inShard reports whether the log at the cursor belongs to the requested shard. advance checks the upper end of the range.
 func (s *mergeScan) inShard(k store.LogKey) bool {
 	if r := s.request; r.ByPosition {
 		return placement.Range(placement.Position(k.Topic, k.Partition, s.partitions), int(r.Shards)) == int(r.Shard)
 	}
-	return s.at.seen > s.from
+	return s.cursor.seen > s.from
 }
 
-// advance moves on to a topic or a log, unless the page or the shard ends before it.
+// advance moves the cursor to a topic or a log. It returns errScanEnded if the shard or the page ends before that, and sets the
+// response's Next in the latter case.
 func (s *mergeScan) advance(to store.LogKey) error {
 	switch {
-	case s.at.seen >= s.to:
+	case s.cursor.seen >= s.to:
 		return errScanEnded
 	case s.read >= s.maxRows || s.listed >= mergePageBatches:
-		s.answer.Next = s.at.String()
+		s.response.Next = s.cursor.String()
 		return errScanEnded
 	}
-	s.at.key = to
+	s.cursor.key = to
 	s.read++
 	return nil
 }
 
-func (s *mergeScan) log(k store.LogKey, l *store.Log) (bool, error) {
+// visitLog adds a partition to the response if it is in the shard and has enough batches to merge.
+func (s *mergeScan) visitLog(k store.LogKey, l *store.Log) (bool, error) {
 	if err := s.advance(k); err != nil || l.Deleted {
 		return true, err
 	}
-	s.at.seen++
+	s.cursor.seen++
 	count := l.BatchesOfLevel(int(s.request.Level))
 	if count < max(s.request.MinCount, 1) || !s.inShard(k) {
 		return true, nil
@@ -242,11 +253,13 @@ func (s *mergeScan) log(k store.LogKey, l *store.Log) (bool, error) {
 			p.LifetimeMs = life.Ms
 			p.Compacted = life.Compacted
 		}
-		s.answer.Partitions = append(s.answer.Partitions, p)
+		s.response.Partitions = append(s.response.Partitions, p)
 	}
 	return true, err
 }
 
+// listBatches lists the oldest batches of l at the requested level. The list must have no gaps, so it ends at the first batch
+// that cannot be merged or is beyond a limit of the request.
 func (s *mergeScan) listBatches(l *store.Log) error {
 	c := s.tx.LevelBatches(l, int(s.request.Level))
 	r := s.request
@@ -254,30 +267,31 @@ func (s *mergeScan) listBatches(l *store.Log) error {
 	for read := 0; read < s.maxRows && c.Next(); read++ {
 		s.read++
 		b := c.Batch()
-		if beyond(int64(b.FileID), r.MaxFileID) || beyond(b.LogAppendTimestamp, r.MaxTimestamp) {
+		if exceeds(int64(b.FileID), r.MaxFileID) || exceeds(b.LogAppendTimestamp, r.MaxTimestamp) {
 			break
 		}
-		f, err := s.file(b)
+		f, err := s.fileOf(b)
 		if err != nil || !f.mergeable {
 			return err
 		}
 		if listed == 0 && int64(b.FileID) <= r.AfterFileID {
 			continue
 		}
-		s.list(b, f)
-		listed = listed + 1
-		bytes = bytes + b.ByteSize
-		if listed == r.MaxBatchesPerPartition || beyond(bytes, r.MaxBytesPerPartition) {
+		s.addBatch(b, f)
+		listed++
+		bytes += b.ByteSize
+		if listed == r.MaxBatchesPerPartition || exceeds(bytes, r.MaxBytesPerPartition) {
 			break
 		}
 	}
 	return c.Err()
 }
 
-// beyond compares with a limit of which 0 means none.
-func beyond(n, limit int64) bool { return limit > 0 && n > limit }
+// exceeds reports whether n is above limit. A limit of 0 means none.
+func exceeds(n, limit int64) bool { return limit > 0 && n > limit }
 
-func (s *mergeScan) file(b *store.Batch) (*scannedFile, error) {
+// fileOf returns what is known about the file that holds b. It reads each file once per page.
+func (s *mergeScan) fileOf(b *store.Batch) (*scannedFile, error) {
 	if f := s.files[b.FileID]; f != nil {
 		return f, nil
 	}
@@ -292,16 +306,20 @@ func (s *mergeScan) file(b *store.Batch) (*scannedFile, error) {
 	return f, err
 }
 
-// holdsRecords reports whether an object is known to hold Kafka record batches.
+// holdsRecords reports whether an object is known to hold Kafka record batches: a cpnode broker wrote it, or its key has the
+// prefix that the caller vouches for.
 func holdsRecords(key, prefix string) bool {
 	return (prefix != "" && strings.HasPrefix(key, prefix)) || IsBrokerKey(key)
 }
 
-func (s *mergeScan) list(b *store.Batch, f *scannedFile) {
+// addBatch adds a batch to the response, and its file unless that is already listed.
+func (s *mergeScan) addBatch(b *store.Batch, f *scannedFile) {
 	if !f.listed {
 		f.listed = true
-		s.answer.Files = append(s.answer.Files, FileToMerge{int64(b.FileID), f.key})
+		s.response.Files = append(s.response.Files, FileToMerge{int64(b.FileID), f.key})
 	}
-	s.batches = append(s.batches, BatchToMerge{BatchID: int64(b.ID), FileID: int64(b.FileID), ByteOffset: b.ByteOffset, ByteSize: b.ByteSize,
-		Offsets: b.LastOffset - b.BaseOffset + 1, LogAppendTimestamp: b.LogAppendTimestamp, TimestampType: b.TimestampType, Magic: b.Magic})
+	s.batches = append(s.batches, BatchToMerge{
+		BatchID: int64(b.ID), FileID: int64(b.FileID), ByteOffset: b.ByteOffset, ByteSize: b.ByteSize,
+		Offsets: b.LastOffset - b.BaseOffset + 1, LogAppendTimestamp: b.LogAppendTimestamp, TimestampType: b.TimestampType, Magic: b.Magic,
+	})
 }

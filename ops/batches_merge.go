@@ -36,8 +36,8 @@ type MergeBatchesRequest struct {
 	Gathers          bool         `json:"gathers,omitzero" default:"false" doc:"Coalesce a partition's batches that are adjacent in the object, and accept deleted topics too. Requires feature level 6."`
 }
 
-// MergeBatch is one batch that replaces Replaced consecutive ones: the oldest of a partition
-// that were merged as often as they were.
+// MergeBatch describes one new batch, which replaces Replaced consecutive ones. Those must be the oldest batches of the partition
+// at their merge level, which is the number of times that a batch has been merged.
 type MergeBatch struct {
 	TopicID      store.TopicID `json:"topic_id"`
 	Partition    int32         `json:"partition" min:"0"`
@@ -47,54 +47,54 @@ type MergeBatch struct {
 	ByteSize     int64         `json:"byte_size" doc:"Size of their records, equal to the total size of the batches."`
 }
 
-// MaxReplaced is how many batches one can replace: an entry takes them all.
+// MaxReplaced is the maximum number of batches that one new batch can replace. They are all removed in one log entry.
 const MaxReplaced = 256
 
-// inPlace stands where a batch stays in its object.
+// inPlace is the ByteOffset of a batch that is not copied, but stays in its current object.
 const inPlace = -1
 
-// MergeBatchesResponse answers each batch in the order of the request.
+// MergeBatchesResponse has one result for each batch, in request order.
 type MergeBatchesResponse struct {
 	Batches []MergedBatch `json:"batches"`
-	// Replayed: the object key was merged before, this is that answer.
+	// Replayed means that the same request was applied before, and that this is the original response.
 	Replayed bool `json:"replayed"`
 }
 
-// MergedBatch is the answer to one batch.
+// MergedBatch is the result for one batch.
 type MergedBatch struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition"`
 	Error     Code          `json:"error"`
 }
 
-// Validate refuses what would make the request wrong as a whole.
+// Validate rejects the whole request if its object key is invalid, it is too large, or one of its items is malformed.
 func (r *MergeBatchesRequest) Validate(lim Limits) error {
 	if err := cmp.Or(checkNewObjectKey(r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
 	}
 	for i := range r.Batches {
 		b := &r.Batches[i]
-		refuse := func(field, format string, args ...any) error {
+		reject := func(field, format string, args ...any) error {
 			return invalid(fmt.Sprintf("batches[%d].%s", i, field), format, args...)
 		}
 		switch {
 		case b.Replaced < 1 || b.Replaced > MaxReplaced:
-			return refuse("replaced", "must be 1 to %d", MaxReplaced)
+			return reject("replaced", "must be 1 to %d", MaxReplaced)
 		case b.ByteSize <= 0:
-			return refuse("byte_size", "must be > 0")
+			return reject("byte_size", "must be > 0")
 		case b.ByteOffset < inPlace:
-			return refuse("byte_offset", "must be >= 0, or -1 for a batch that stays in its object")
+			return reject("byte_offset", "must be >= 0, or -1 for a batch that stays in its object")
 		case b.ByteOffset == inPlace && b.Replaced > 1:
-			return refuse("byte_offset", "must be >= 0: only one batch can stay in its object, not %d", b.Replaced)
+			return reject("byte_offset", "must be >= 0: only one batch can stay in its object, not %d", b.Replaced)
 		}
 	}
 	return nil
 }
 
-// Begin logs entries that replace s.MergeRows batches, or those of one batch.
+// Begin returns steps whose entries each replace at most s.MergeRows batches, or those of a single item if that has more.
 func (r *MergeBatchesRequest) Begin(s Settings) Steps {
 	return &swapSteps[MergeBatch]{
-		request: r, batches: r.Batches, rows: s.MergeRows,
+		request: r, batches: r.Batches, rowsPerEntry: s.MergeRows,
 		guard: func(tx *store.ReadTx) error { return needsLevel(tx, InlineLevel, "gathers", r.Gathers) },
 		weigh: func(b *MergeBatch) int64 { return b.Replaced },
 		log:   func(b *MergeBatch) LogRef { return LogRef{b.TopicID, b.Partition} },
@@ -103,6 +103,6 @@ func (r *MergeBatchesRequest) Begin(s Settings) Steps {
 			cmd.object.Batches = batches
 			return cmd
 		},
-		respond: func(answer *MergeBatchesResponse) any { return answer },
+		respond: func(response *MergeBatchesResponse) any { return response },
 	}
 }

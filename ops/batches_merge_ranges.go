@@ -8,19 +8,21 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// merger is a broker that shares the merging.
+// merger is a broker that takes part in merging.
 type merger struct {
 	node, zone string
-	rank       int // in its zone, by broker id
+	rank       int // its position among the mergers of its zone, by broker id
 }
 
-// listMergers fills in who shares the merging, and how.
-func listMergers(tx *store.ReadTx, answer *FindBatchesToMergeResponse, withRanges bool) error {
+// listMergers fills in NodeIDs, the brokers that share the merging. With withRanges it also fills in Ranges, the number of ranges
+// into which they divide the first merge.
+func listMergers(tx *store.ReadTx, response *FindBatchesToMergeResponse, withRanges bool) error {
 	var mergers []merger
 	zones := map[string]int{}
 	err := tx.Brokers(func(_ int32, b *store.Broker) bool {
-		if b.NodeID != "" && !b.Fenced && !slices.Contains(answer.NodeIDs, b.NodeID) { // two of one name do the same share
-			answer.NodeIDs = append(answer.NodeIDs, b.NodeID)
+		// Two brokers with the same name are listed once, and do the same share of the work.
+		if b.NodeID != "" && !b.Fenced && !slices.Contains(response.NodeIDs, b.NodeID) {
+			response.NodeIDs = append(response.NodeIDs, b.NodeID)
 			mergers = append(mergers, merger{b.NodeID, b.Rack, zones[b.Rack]})
 			zones[b.Rack]++
 		}
@@ -29,35 +31,37 @@ func listMergers(tx *store.ReadTx, answer *FindBatchesToMergeResponse, withRange
 	if err != nil || tx.Meta().FeatureLevel < MergeRangesLevel {
 		return err
 	}
-	// By the middle of the range that each leads in its zone, which is (rank + 1/2) / size.
+	// Each broker leads an equal range of the partitions in its zone. Sort by the middle of that range, (rank + 1/2) / size of
+	// the zone, with the fractions cross-multiplied.
 	slices.SortFunc(mergers, func(a, b merger) int {
 		return cmp.Or(cmp.Compare((2*a.rank+1)*zones[b.zone], (2*b.rank+1)*zones[a.zone]), cmp.Compare(a.zone, b.zone))
 	})
 	for i := range mergers {
-		answer.NodeIDs[i] = mergers[i].node
+		response.NodeIDs[i] = mergers[i].node
 	}
 	if !withRanges {
 		return nil
 	}
-	// With the size of an average zone, an object lies in fewer than two ranges on average, however unequal the zones are.
-	answer.Ranges = int32(max(len(mergers)/max(len(zones), 1), 1))
-	wide, err := objectsAreWide(tx, int(answer.Ranges))
+	// Use as many ranges as an average zone has brokers. An object then spans fewer than two ranges on average, however unequal
+	// the zones are.
+	response.Ranges = int32(max(len(mergers)/max(len(zones), 1), 1))
+	wide, err := objectsAreWide(tx, int(response.Ranges))
 	if wide {
-		answer.Ranges = 1
+		response.Ranges = 1
 	}
 	return err
 }
 
 const (
-	// maxRangesOfObject bounds how often merging reads a source object, on average.
+	// maxRangesOfObject limits how many times, on average, merging reads one source object.
 	maxRangesOfObject = 3
-	// The sample is the newest sampleFiles source objects among sampleIDs files. It moves in steps of sampleStep, so that
-	// brokers that ask at about the same time get the same answer.
+	// objectsAreWide samples the newest sampleFiles source objects among sampleIDs file ids. The sample moves in steps of
+	// sampleStep ids, so that brokers that ask at about the same time get the same result.
 	sampleFiles, sampleIDs, sampleStep = 16, 512, 64
 )
 
-// objectsAreWide reports whether producers do not keep to the leaders' ranges, as behind a load balancer. Each object would
-// then be read once for every range.
+// objectsAreWide reports whether recent objects span many ranges. That happens if producers do not send to the partitions'
+// leaders, for example behind a load balancer. Merging by ranges would then read each object once for every range.
 func objectsAreWide(tx *store.ReadTx, ranges int) (bool, error) {
 	if ranges <= maxRangesOfObject {
 		return false, nil
@@ -70,13 +74,13 @@ func objectsAreWide(tx *store.ReadTx, ranges int) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		files = files + min(n, 1)
-		touched = touched + n
+		files += min(n, 1)
+		touched += n
 	}
 	return touched > maxRangesOfObject*files, nil
 }
 
-// rangesOfFile is in how many ranges a source object has had batches; 0 for any other file.
+// rangesOfFile returns the number of ranges in which a produced object has had batches. It returns 0 for any other file.
 func rangesOfFile(tx *store.ReadTx, id uint64, ranges int) (int, error) {
 	if f, _, err := tx.File(id); err != nil || f.State != store.FileUploaded || f.Reason != store.FileReasonProduce {
 		return 0, err

@@ -24,7 +24,8 @@ type MoveBatchesRequest struct {
 	Batches          []MoveBatch `json:"batches" doc:"In any order."`
 }
 
-// MoveBatch names a batch by its file and its offsets, which it keeps when it rises a level in place.
+// MoveBatch identifies a batch by its file and its offsets, and gives the location of its copy. Unlike the batch id, those do not
+// change when the batch rises a merge level in place.
 type MoveBatch struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition" min:"0"`
@@ -37,10 +38,10 @@ type MoveBatch struct {
 	Unmerged    bool          `json:"unmerged" default:"false" doc:"Accept a batch that was never merged."`
 }
 
-// MoveBatchesResponse answers each batch in the order of the request.
+// MoveBatchesResponse has one result for each batch, in request order.
 type MoveBatchesResponse MergeBatchesResponse
 
-// Validate refuses what would make the request wrong as a whole.
+// Validate rejects the whole request if its object key is invalid, it is too large, or one of its items is malformed.
 func (r *MoveBatchesRequest) Validate(lim Limits) error {
 	if err := cmp.Or(checkNewObjectKey(r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
@@ -56,10 +57,10 @@ func (r *MoveBatchesRequest) Validate(lim Limits) error {
 	return nil
 }
 
-// Begin logs entries that change s.MergeRows batches, or those of one batch.
+// Begin returns steps whose entries each change at most s.MergeRows batches, or those of a single item if that has more.
 func (r *MoveBatchesRequest) Begin(s Settings) Steps {
 	return &swapSteps[MoveBatch]{
-		request: r, batches: r.Batches, rows: s.MergeRows,
+		request: r, batches: r.Batches, rowsPerEntry: s.MergeRows,
 		weigh: func(b *MoveBatch) int64 {
 			if b.Unmerged {
 				return MaxReplaced
@@ -70,13 +71,13 @@ func (r *MoveBatchesRequest) Begin(s Settings) Steps {
 		command: func(batches []MoveBatch, p swapProgress) swapCommand {
 			return &moveBatches{MoveBatchesRequest{r.ObjectKey, r.UploaderBrokerID, r.FileSize, batches}, p}
 		},
-		respond: func(answer *MergeBatchesResponse) any { return (*MoveBatchesResponse)(answer) },
+		respond: func(response *MergeBatchesResponse) any { return (*MoveBatchesResponse)(response) },
 	}
 }
 
-// moveBatches is the logged command: some batches of a request, in its order.
+// moveBatches is the log command of move-batches. It holds consecutive items of one request: see batches_replace.go.
 type moveBatches struct {
-	object MoveBatchesRequest // with these batches only
+	object MoveBatchesRequest // the request, with only this entry's items
 	swapProgress
 }
 
@@ -84,45 +85,50 @@ func (*moveBatches) Op() string { return "move-batches" }
 
 func (c *moveBatches) fields() []any { return []any{&c.object, &c.digest, &c.before} }
 
+// swap returns the command in the form that batches_replace.go executes.
 func (c *moveBatches) swap() swap {
 	o := &c.object
 	object := store.File{ObjectKey: o.ObjectKey, Format: 1, UploaderBrokerID: o.UploaderBrokerID, Size: o.FileSize}
 	return swap{c.swapProgress, object, len(o.Batches), c.decide}
 }
 
-// Apply changes MaxReplaced batches for each of the command at most.
+// Apply changes at most MaxReplaced batches for each item of the command.
 func (c *moveBatches) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return c.swap().apply(tx, nowMs)
 }
 
-// decide accepts deleted topics: one in the trash keeps objects as any other does.
-func (c *moveBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) (change[byte], error) {
+// decide returns the outcome of item i, and the write that moves its batch into f. It accepts deleted topics, because a topic in
+// the trash keeps objects alive like any other.
+func (c *moveBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) (decision[byte], error) {
 	b := &c.object.Batches[i]
-	m := move{MoveBatch: b, key: store.LogKey{Topic: b.TopicID, Partition: b.Partition}, nowMs: nowMs}
+	m := batchMove{MoveBatch: b, key: store.LogKey{Topic: b.TopicID, Partition: b.Partition}, nowMs: nowMs}
 	l, ok, err := tx.Log(m.key)
 	if err != nil || !ok {
-		return change[byte]{answer: mergeNoPartition}, err
+		return decision[byte]{result: mergeNoPartition}, err
 	}
 	row, ok, err := tx.BatchAt(&l, b.LastOffset)
-	if err != nil || !ok || row.FileID != uint64(b.FileID) || row.BaseOffset != b.BaseOffset || row.LastOffset != b.LastOffset ||
-		f.State == store.FileDeleting {
-		return change[byte]{answer: mergeGone}, err
+	isNamedBatch := ok && row.FileID == uint64(b.FileID) && row.BaseOffset == b.BaseOffset && row.LastOffset == b.LastOffset
+	// No batch may move into a file that is marked for deletion, because its object may be deleted at any time.
+	if err != nil || !isNamedBatch || f.State == store.FileDeleting {
+		return decision[byte]{result: mergeGone}, err
 	}
 	m.log = l
-	if row.FileID == f.ID || b.ErasedBelow > l.LogStartOffset || (b.ByteSize != row.ByteSize && !m.erases()) ||
-		b.ByteSize-row.ByteSize > math.MaxInt64-l.ByteSize {
-		return change[byte]{answer: mergeInvalid}, nil
+	wrongSize := b.ByteSize != row.ByteSize && !m.erases()
+	overflows := b.ByteSize-row.ByteSize > math.MaxInt64-l.ByteSize
+	if row.FileID == f.ID || b.ErasedBelow > l.LogStartOffset || wrongSize || overflows {
+		return decision[byte]{result: mergeInvalid}, nil
 	}
-	rising, reached, err := m.rising(tx)
-	if err != nil || (!reached && len(rising) == 0) {
-		return change[byte]{answer: mergeGone}, err
+	toPromote, reached, err := m.batchesToPromote(tx)
+	if err != nil || (!reached && len(toPromote) == 0) {
+		return decision[byte]{result: mergeGone}, err
 	}
-	outcome := mergeGone // but it has come nearer
+	// If the batch itself is not reached, those before it are promoted anyway, so that a later request gets further.
+	outcome := mergeGone
 	if reached {
 		outcome = mergeDone
 	}
-	return change[byte]{outcome, func(tx *store.WriteTx) error {
-		err := m.raise(tx, rising)
+	return decision[byte]{outcome, func(tx *store.WriteTx) error {
+		err := m.promote(tx, toPromote)
 		if err == nil && reached {
 			err = m.write(tx, f)
 		}
@@ -133,19 +139,22 @@ func (c *moveBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) 
 	}}, nil
 }
 
-// move is one batch of a request with its log.
-type move struct {
+// batchMove is one item of move-batches, with the row of its log.
+type batchMove struct {
 	*MoveBatch
 	key   store.LogKey
 	log   store.Log
 	nowMs int64
 }
 
-func (m *move) erases() bool { return m.ErasedBelow > m.BaseOffset }
+// erases reports whether the copy lacks records that the original batch has.
+func (m *batchMove) erases() bool { return m.ErasedBelow > m.BaseOffset }
 
-// rising is the batches that must first rise a level in place, as far as they can, and whether the one to move is then
-// merged. Merging and gathering rely on the file ids of level 0 to increase.
-func (m *move) rising(tx *store.ReadTx) (rows []store.Batch, reached bool, err error) {
+// batchesToPromote returns the unmerged batches that must first rise to level 1 in place, and reports whether the batch to move
+// is then above level 0. It returns at most MaxReplaced, and stops at an inline batch.
+//
+// A batch cannot be moved at level 0, because merging and gathering rely on the file ids of that level being in ascending order.
+func (m *batchMove) batchesToPromote(tx *store.ReadTx) (rows []store.Batch, reached bool, err error) {
 	if reached = m.log.LevelOf(m.BaseOffset) > 0; reached || !m.Unmerged {
 		return nil, reached, nil
 	}
@@ -161,31 +170,35 @@ func (m *move) rising(tx *store.ReadTx) (rows []store.Batch, reached bool, err e
 	return rows, reached, c.Err()
 }
 
-func (m *move) raise(tx *store.WriteTx, rows []store.Batch) error {
+// promote raises each of the batches from level 0 to level 1, and leaves it in its object.
+func (m *batchMove) promote(tx *store.WriteTx, rows []store.Batch) error {
 	return each(rows, func(row store.Batch) error {
-		if err := noteDirtySince(&tx.ReadTx, m.key, &m.log); err != nil {
+		if err := recordDirtySince(&tx.ReadTx, m.key, &m.log); err != nil {
 			return err
 		}
 		return tx.MergeBatches(&m.log, 0, 1, row, m.nowMs)
 	})
 }
 
-func (m *move) write(tx *store.WriteTx, f *swapFile) error {
+// write points the batch's row to its copy in f. It updates m.log, which the caller stores.
+func (m *batchMove) write(tx *store.WriteTx, f *swapFile) error {
 	row, _, err := tx.BatchAt(&m.log, m.LastOffset)
 	if err != nil {
 		return err
 	}
 	into := row
-	into.FileID = f.id(tx)
+	into.FileID = f.ensureID(tx)
 	into.ByteOffset = m.ByteOffset
 	into.ByteSize = m.ByteSize
-	if err := noteAppendedFrom(&tx.ReadTx, &m.log, &row, &into); err != nil {
+	if err := keepAppendedFrom(&tx.ReadTx, &m.log, &row, &into); err != nil {
 		return err
 	}
-	if err := f.noteCopy(&tx.ReadTx, m.key, &m.log, copied{max(m.BaseOffset, m.ErasedBelow), m.LastOffset, m.ByteSize}, m.nowMs); err != nil {
+	kept := copiedRange{max(m.BaseOffset, m.ErasedBelow), m.LastOffset, m.ByteSize}
+	if err := f.trackCopy(&tx.ReadTx, m.key, &m.log, kept, m.nowMs); err != nil {
 		return err
 	}
-	// A compaction pass would cut the batch by the sizes that it has read.
+	// A running compaction pass would cut the batch according to the sizes that it has read, which no longer hold. A new pass
+	// number fences its worker.
 	if state := m.log.Compaction(); m.erases() && state.Pass.Running {
 		state.Pass.Number++
 		m.log.SetCompaction(state)

@@ -8,43 +8,51 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// merge-batches, compact-batches and move-batches commit an object whose batches take the place of older ones. They share
-// how a request is cut into entries, how it is answered again, and how the object gets its file.
+// merge-batches, compact-batches and move-batches each commit a new object whose batches replace older ones. This file calls that
+// a swap, and holds what the three have in common: splitting a request into entries, responding to a retry, and creating the
+// object's file.
+//
+// A request may take several entries, and may be interrupted between them. Its progress is therefore stored in the replay of the
+// object's file, as the digest of the request and one outcome for each finished item. A retry of the same request gets those
+// outcomes again, and continues after them.
 
-// swapProgress says how far a request has come.
+// swapProgress is the part of a command that says how far its request has got.
 type swapProgress struct {
-	digest string // of the whole request, in hex
-	before string // outcomes of the batches before these
+	digest string // the digest of the whole request, in hexadecimal
+	before string // the outcomes of the items before this command's, one byte each
 }
 
-// swapCommand has some batches of a request, in its order.
+// swapCommand is a command that holds consecutive items of a swap request.
 type swapCommand interface {
 	Command
+	// swap returns the command in the form that the shared code executes.
 	swap() swap
 }
 
-// swap is what such a command does.
+// swap is the common form of the three commands.
 type swap struct {
 	swapProgress
-	object  store.File // its key, format, uploader and size
-	batches int
-	decide  func(tx *store.ReadTx, f *swapFile, batch int, nowMs int64) (change[byte], error)
+	object  store.File // only the key, format, uploader and size are set
+	batches int        // the number of items in the command
+	decide  func(tx *store.ReadTx, f *swapFile, batch int, nowMs int64) (decision[byte], error)
 }
 
-// swapFile is the file of a command's object; its ID is 0 before the first batch in it.
+// swapFile is the file of a command's object while the command runs. For a new file, ID is 0 until the first batch needs it.
 type swapFile struct {
 	store.File
-	exists bool
-	added  int64 // batches
-	copies store.NewBatches
+	exists bool             // an earlier entry of the request has created the file
+	added  int64            // the batch rows that this entry has added
+	copies store.NewBatches // what this entry adds to the tracking of live bytes
 }
 
-// copied is a range of offsets whose records have come into the object, and their size there.
-type copied struct{ first, last, bytes int64 }
+// copiedRange is a range of offsets whose records were copied into the object, and their size there.
+type copiedRange struct{ first, last, bytes int64 }
 
-// noteCopy is called before the batches of the range are replaced. Deleted records that were copied along are no younger
-// for that.
-func (f *swapFile) noteCopy(tx *store.ReadTx, k store.LogKey, l *store.Log, c copied, nowMs int64) error {
+// trackCopy records that the file now holds the records of c. It must be called before the old batches are replaced.
+//
+// If the range begins below the log start offset, deleted records were copied along. The new file then inherits the time since
+// which the old one has had dead bytes, so that copying does not postpone their removal.
+func (f *swapFile) trackCopy(tx *store.ReadTx, k store.LogKey, l *store.Log, c copiedRange, nowMs int64) error {
 	f.copies.Add(k, c.last, c.bytes)
 	if c.first >= l.LogStartOffset || tx.Meta().FeatureLevel < ReclaimLevel {
 		return nil
@@ -64,17 +72,20 @@ func (f *swapFile) noteCopy(tx *store.ReadTx, k store.LogKey, l *store.Log, c co
 	return err
 }
 
-func (f *swapFile) id(tx *store.WriteTx) uint64 {
+// ensureID returns the file's id, and allocates it on first use.
+func (f *swapFile) ensureID(tx *store.WriteTx) uint64 {
 	if f.ID == 0 {
 		f.ID = tx.NextFileID()
 	}
 	return f.ID
 }
 
-// settled is the result where the object key is known to have got further, or must not be
-// used; nil when these batches are still to be swapped. It goes by no time: a fence holds until
-// it is removed, and an answer that was kept is given.
-func (s swap) settled(tx *store.ReadTx) (swapFile, any, error) {
+// precheck reads the file of the object key. The result is nil if the command's items are still to be swapped. Otherwise it is
+// their stored outcomes, if the request has already got past them, or an *Error for a fenced or conflicting key.
+//
+// Unlike the check of a commit, it ignores the clock: a fence applies until it is removed, and a stored replay is used whatever
+// its age.
+func (s swap) precheck(tx *store.ReadTx) (swapFile, any, error) {
 	key := s.object.ObjectKey
 	f, exists, err := tx.FileByKey(key)
 	file := swapFile{File: f, exists: exists}
@@ -88,21 +99,22 @@ func (s swap) settled(tx *store.ReadTx) (swapFile, any, error) {
 		}
 		return file, nil, err
 	}
-	kept, ok, err := tx.Replay(f.ID)
+	replay, ok, err := tx.Replay(f.ID)
 	switch {
 	case err != nil:
 		return file, nil, err
-	case !ok || hex.EncodeToString(kept.Digest[:]) != s.digest:
-		return file, Errorf(ObjectKeyConflict, "object_key: %q was committed before, with different content or too long ago", key), nil
-	case len(kept.Outcomes) > len(s.before):
-		return file, swapResult{string(kept.Outcomes[len(s.before):]), true}, nil
+	case !ok || hex.EncodeToString(replay.Digest[:]) != s.digest:
+		return file, keyConflict(key), nil
+	case len(replay.Outcomes) > len(s.before):
+		return file, swapResult{string(replay.Outcomes[len(s.before):]), true}, nil
 	}
 	return file, nil, nil
 }
 
-// known is the result that needs no entry, else nil: it is settled, or no batch can be swapped and no file keeps that.
-func (s swap) known(tx *store.ReadTx, nowMs int64) (any, error) {
-	file, result, err := s.settled(tx)
+// resultWithoutEntry returns the command's result if that needs no log entry, and otherwise nil. No entry is needed if precheck
+// has a result, or if no item can be swapped and there is no file yet in which to record that.
+func (s swap) resultWithoutEntry(tx *store.ReadTx, nowMs int64) (any, error) {
+	file, result, err := s.precheck(tx)
 	if err != nil || result != nil || file.exists {
 		return result, err
 	}
@@ -112,14 +124,14 @@ func (s swap) known(tx *store.ReadTx, nowMs int64) (any, error) {
 		if err != nil || c.write != nil {
 			return nil, err
 		}
-		outcomes[i] = c.answer
+		outcomes[i] = c.result
 	}
 	return swapResult{outcomes: string(outcomes)}, nil
 }
 
-// apply swaps batch by batch, each on what the ones before it left.
+// apply decides and writes the items in order, so that each sees the writes of those before it. It then records their outcomes.
 func (s swap) apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	file, result, err := s.settled(&tx.ReadTx)
+	file, result, err := s.precheck(&tx.ReadTx)
 	if err != nil || result != nil {
 		return result, err
 	}
@@ -133,19 +145,20 @@ func (s swap) apply(tx *store.WriteTx, nowMs int64) (any, error) {
 			return nil, err
 		}
 	}
-	return swapResult{outcomes: string(outcomes)}, s.keep(tx, &file, string(outcomes), nowMs)
+	return swapResult{outcomes: string(outcomes)}, s.writeFile(tx, &file, string(outcomes), nowMs)
 }
 
-// keep writes the file of the object, with all that is needed to answer the request again.
-func (s swap) keep(tx *store.WriteTx, f *swapFile, outcomes string, nowMs int64) error {
-	kept := store.Replay{ClockMs: nowMs, Outcomes: []byte(s.before + outcomes)}
+// writeFile creates or extends the file of the object, with the replay from which a retry is resumed. If no batch refers to the
+// object, no file is created.
+func (s swap) writeFile(tx *store.WriteTx, f *swapFile, outcomes string, nowMs int64) error {
+	replay := store.Replay{ClockMs: nowMs, Outcomes: []byte(s.before + outcomes)}
 	digest, err := hex.DecodeString(s.digest)
 	if err != nil || len(digest) != digestSize {
 		return fmt.Errorf("%q is not a request digest", s.digest)
 	}
-	copy(kept.Digest[:], digest)
+	copy(replay.Digest[:], digest)
 	if f.exists {
-		if err := tx.ExtendFile(f.ID, f.added, kept); err != nil {
+		if err := tx.ExtendFile(f.ID, f.added, replay); err != nil {
 			return err
 		}
 		return tx.TrackMore(f.ID, &f.copies)
@@ -157,28 +170,28 @@ func (s swap) keep(tx *store.WriteTx, f *swapFile, outcomes string, nowMs int64)
 	s.object.Reason = store.FileReasonMerge
 	s.object.CommittedAt = nowMs
 	s.object.BatchCount = f.added
-	if err := tx.CreateFile(s.object, kept); err != nil {
+	if err := tx.CreateFile(s.object, replay); err != nil {
 		return err
 	}
 	return tx.TrackFile(&s.object, &f.copies)
 }
 
-// swapSteps goes through the batches of a request in their order. How far it came is in the state, with
-// the replay of the file: the same request goes on from there.
+// swapSteps is the Steps of a swap request whose items have the type B. It proposes them in order.
 type swapSteps[B any] struct {
-	request any
-	batches []B
-	rows    int64                     // that an entry replaces, unless it has only one batch
-	guard   func(*store.ReadTx) error // may refuse the request; nil for none
-	weigh   func(*B) int64
-	log     func(*B) LogRef
-	command func([]B, swapProgress) swapCommand
-	respond func(*MergeBatchesResponse) any
+	request      any // the whole request, for its digest
+	batches      []B
+	rowsPerEntry int64                     // batches that one entry may replace, unless it has only one item
+	guard        func(*store.ReadTx) error // optional; may reject the request
+	weigh        func(*B) int64            // returns the number of batches that an item replaces
+	log          func(*B) LogRef           // returns the partition of an item
+	command      func([]B, swapProgress) swapCommand
+	respond      func(*MergeBatchesResponse) any
 
 	progress swapProgress
-	replayed bool
+	replayed bool // some outcomes came from an earlier attempt
 }
 
+// Next returns a command for the next items, after skipping those whose outcomes a read can tell.
 func (s *swapSteps[B]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if s.guard != nil {
 		if err := s.guard(tx); err != nil {
@@ -194,35 +207,36 @@ func (s *swapSteps[B]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 		s.progress.digest = hex.EncodeToString(digest[:])
 	}
 	for len(s.progress.before) < len(s.batches) {
-		cmd := s.part()
-		known, err := cmd.swap().known(tx, nowMs)
+		cmd := s.nextCommand()
+		known, err := cmd.swap().resultWithoutEntry(tx, nowMs)
 		if err != nil {
 			return nil, err
 		}
 		if known == nil {
 			return cmd, nil
 		}
-		if refused, ok := known.(*Error); ok {
-			return nil, refused
+		if rejection, ok := known.(*Error); ok {
+			return nil, rejection
 		}
 		s.Took(known)
 	}
 	return nil, nil
 }
 
-// part is the command for the batches that come next.
-func (s *swapSteps[B]) part() swapCommand {
+// nextCommand returns a command with as many of the remaining items as fit into one entry, and at least one.
+func (s *swapSteps[B]) nextCommand() swapCommand {
 	left := s.batches[len(s.progress.before):]
 	n := 0
-	for rows := int64(0); n < len(left) && (n == 0 || rows+s.weigh(&left[n]) <= s.rows); n++ {
+	for rows := int64(0); n < len(left) && (n == 0 || rows+s.weigh(&left[n]) <= s.rowsPerEntry); n++ {
 		rows += s.weigh(&left[n])
 	}
 	return s.command(left[:n], s.progress)
 }
 
-// Again needs no look: the entry finds out what can be swapped.
-func (s *swapSteps[B]) Again() Command { return s.part() }
+// nextWithoutRead returns the next command. No read is needed, because Apply itself finds out which items can be swapped.
+func (s *swapSteps[B]) nextWithoutRead() Command { return s.nextCommand() }
 
+// Took appends the outcomes of an entry, or of a replay, to the progress.
 func (s *swapSteps[B]) Took(result any) bool {
 	r := result.(swapResult)
 	done := &s.progress.before
@@ -232,26 +246,27 @@ func (s *swapSteps[B]) Took(result any) bool {
 }
 
 func (s *swapSteps[B]) Answer() any {
-	answer := &MergeBatchesResponse{Batches: make([]MergedBatch, len(s.batches)), Replayed: s.replayed}
-	for i := range answer.Batches {
+	response := &MergeBatchesResponse{Batches: make([]MergedBatch, len(s.batches)), Replayed: s.replayed}
+	for i := range response.Batches {
 		log := s.log(&s.batches[i])
-		answer.Batches[i] = MergedBatch{log.TopicID, log.Partition, mergeErrors[s.progress.before[i]]}
+		response.Batches[i] = MergedBatch{log.TopicID, log.Partition, mergeErrors[s.progress.before[i]]}
 	}
-	return s.respond(answer)
+	return s.respond(response)
 }
 
-// swapResult is what became of some batches.
+// swapResult holds the outcomes of consecutive items.
 type swapResult struct {
-	outcomes string // one code a batch
+	outcomes string // one byte for each item
 	replayed bool
 }
 
-// Outcomes of a batch as kept for a replay. Codes on disk are append-only.
+// The outcomes of an item. They are stored in replays, so new values may only be appended.
 const (
 	mergeDone byte = iota
 	mergeNoPartition
-	mergeGone // what it replaces is not the oldest any more, or not yet
+	mergeGone // the batches to replace are not, or no longer, where the item expects them
 	mergeInvalid
 )
 
+// mergeErrors maps each outcome to the error code in the response.
 var mergeErrors = [...]Code{None, UnknownTopicOrPartition, OffsetOutOfRange, InvalidRequest}

@@ -8,45 +8,46 @@ type FenceBrokerRequest struct {
 	BrokerID int32 `json:"broker_id"`
 }
 
-// FenceBrokerResponse is the answer once all of its partitions have been seen to.
+// FenceBrokerResponse is returned once all of the broker's partitions have been updated.
 type FenceBrokerResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate has nothing to check beyond the field's bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*FenceBrokerRequest) Validate(Limits) error { return nil }
 
-// Begin logs entries of s.BrokerRows partitions.
+// Begin returns steps whose entries each visit at most s.BrokerRows partitions.
 func (r *FenceBrokerRequest) Begin(s Settings) Steps {
 	return fenceSteps(fenceBroker{r.BrokerID, anyEpoch, s.BrokerRows})
 }
 
-// FenceSilentBroker fences a broker whose session has ended, unless it has registered
-// again since. The leader proposes it; its answer is a FenceBrokerResponse.
+// FenceSilentBroker fences a broker whose session has timed out, unless it has registered again since. Only the leader proposes
+// it. Its response is a FenceBrokerResponse.
 type FenceSilentBroker struct {
 	BrokerID    int32
-	BrokerEpoch int64 // of the session
+	BrokerEpoch int64 // the epoch of the session that timed out
 }
 
-// Validate takes any broker.
+// Validate accepts any broker id.
 func (*FenceSilentBroker) Validate(Limits) error { return nil }
 
-// Begin logs entries of s.BrokerRows partitions.
+// Begin returns steps whose entries each visit at most s.BrokerRows partitions.
 func (r *FenceSilentBroker) Begin(s Settings) Steps {
 	return fenceSteps(fenceBroker{r.BrokerID, r.BrokerEpoch, s.BrokerRows})
 }
 
+// fenceSteps returns the steps that fence a broker and finish its walk, even if it was fenced already.
 func fenceSteps(c fenceBroker) Steps {
 	return &walkSteps{
-		id: c.brokerID, rows: c.rows, command: &c, follow: true,
-		respond: func(w walked) any { return &FenceBrokerResponse{Error: w.answer} },
+		id: c.brokerID, rows: c.rows, command: &c, finishWalk: true,
+		respond: func(w walkResult) any { return &FenceBrokerResponse{Error: w.code} },
 	}
 }
 
-// fenceBroker is the logged command.
+// fenceBroker is the log command of fence-broker.
 type fenceBroker struct {
 	brokerID int32
-	epoch    int64 // that the broker must have, or anyEpoch
+	epoch    int64 // the epoch that the broker must have, or anyEpoch
 	rows     int64 // partitions that the entry may visit
 }
 
@@ -54,17 +55,18 @@ func (*fenceBroker) Op() string { return "fence-broker" }
 
 func (c *fenceBroker) fields() []any { return []any{&c.brokerID, &c.epoch, &c.rows} }
 
-// Apply fences the broker, and visits the partitions of the command's budget.
+// Apply fences the broker, and updates the first c.rows of its partitions.
 func (c *fenceBroker) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	return applyBroker(tx, c, c.brokerID, c.rows)
 }
 
-func (c *fenceBroker) decide(tx *store.ReadTx) (brokerChange, error) {
+// decide marks the broker as fenced and starts its walk. A broker that is already fenced is left unchanged.
+func (c *fenceBroker) decide(tx *store.ReadTx) (brokerDecision, error) {
 	b, code, err := brokerAt(tx, c.brokerID, c.epoch)
 	if err != nil || code != None || b.Fenced {
-		return brokerChange{answer: code, epoch: -1}, err
+		return brokerDecision{code: code, epoch: -1}, err
 	}
-	b.Walk = walkOf(&b, store.WalkFence)
+	b.Walk = newWalk(&b, store.WalkFence)
 	b.Fenced = true
-	return brokerChange{answer: None, changes: true, becomes: b}, nil
+	return brokerDecision{code: None, changes: true, newRow: b}, nil
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// HeldBackProducer is a producer whose records go through the log, because its requests in flight would hold it back on
-// the object store.
+// HeldBackProducer is a producer whose records a broker sends through the Raft log. Its limit on requests in flight, combined
+// with the latency of the object store, would otherwise cap its throughput.
 type HeldBackProducer struct {
 	ClientID       string `json:"client_id" maxlen:"256"`
 	Topic          string `json:"topic" maxlen:"256"`
@@ -16,13 +16,13 @@ type HeldBackProducer struct {
 const (
 	// MaxHeldBack is how many such producers a broker reports.
 	MaxHeldBack = 10
-	// MaxHeldBackName is where their client ids and topics are cut.
+	// MaxHeldBackName is the length at which their client ids and topic names are truncated.
 	MaxHeldBackName = 256
-	// BucketAdvice is the client settings that move one to the object store.
+	// BucketAdvice lists the client settings with which such a producer uses the object store instead.
 	BucketAdvice = "batch.size=1048576, linger.ms=100 and a buffer.memory of 2 MiB for each partition"
 )
 
-// BusiestHeldBack adds up the rates of each client and topic, and returns the MaxHeldBack highest.
+// BusiestHeldBack sums the rates for each pair of client id and topic, and returns the MaxHeldBack highest in descending order.
 func BusiestHeldBack(all []HeldBackProducer) (busiest []HeldBackProducer) {
 	rates := map[HeldBackProducer]int64{}
 	for _, p := range all {

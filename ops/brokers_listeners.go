@@ -10,7 +10,7 @@ const (
 	ProtocolSASLSSL       = "SASL_SSL"
 )
 
-// Listener is a Kafka listener of a broker, as clients are told of it.
+// Listener is a Kafka listener of a broker, as it is advertised to clients.
 type Listener struct {
 	Name     string `json:"name"`
 	Protocol string `json:"protocol"`
@@ -25,12 +25,12 @@ func (l Listener) RequiresSASL() bool {
 	return l.Protocol == ProtocolSASLPlaintext || l.Protocol == ProtocolSASLSSL
 }
 
-// Endpoint is the listener among the endpoints of a registration: NAME:PROTOCOL://host:port. It needs no feature level.
-// Earlier releases store it unread, and send no client to a broker whose first endpoint is not host:port.
+// Endpoint formats the listener for the endpoints of a registration, as NAME:PROTOCOL://host:port. This needs no feature level.
+// Earlier releases store it without parsing it, and send no client to a broker whose first endpoint is not host:port.
 func (l Listener) Endpoint() string { return l.Name + ":" + l.Protocol + "://" + l.Addr }
 
-// BrokerListeners are the listeners in the registration of one of cpnode's brokers: a store.Broker or a WatchedBroker
-// that has a NodeID. A first endpoint without a name is the listener PLAINTEXT, and tlsEndpoint is the listener SSL.
+// BrokerListeners parses the listeners in the registration of one of cpnode's brokers, which is a store.Broker or a WatchedBroker
+// with a NodeID. A first endpoint without a name is the listener PLAINTEXT, and tlsEndpoint is the listener SSL.
 func BrokerListeners(endpoints []string, tlsEndpoint string) (all []Listener) {
 	for i, endpoint := range endpoints {
 		if scheme, addr, named := strings.Cut(endpoint, "://"); named {

@@ -6,59 +6,70 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// A change of a broker goes over all partitions that it has a replica of, which may be
-// thousands: the first entry changes the broker's row and sets a durable cursor, and
-// each entry takes the partitions of its budget. Whoever leads can go on from there.
+// When a broker is fenced or unfenced, or has lost its disks, the ISR and leader of every partition with a replica on it must be
+// updated. There may be thousands, which is too many for one entry. So the first entry changes the broker's row and starts a walk
+// over its partitions, and each entry visits a bounded number of them. The walk's cursor is stored in the broker's row, so a new
+// leader can finish it (AdvanceBroker).
+//
+// A broker has at most one walk, of one of these kinds:
+//
+//	WalkFence    removes it from each ISR that has another live member
+//	WalkUnfence  adds it to the ISR of each diskless partition
+//	WalkWipe     like WalkFence, but always removes it from the ISR of a partition that needs local data
+//
+// A new walk replaces an unfinished one, except that unfencing waits for a WalkWipe to end. Elections read the fenced mark in the
+// broker's row, so a fenced broker cannot be elected even for partitions that its walk has not reached yet.
 
-// brokerCommand is a command that changes a broker and begins a walk.
+// brokerCommand is a command that changes a broker's row, and may start a walk.
 type brokerCommand interface {
 	Command
-	decide(*store.ReadTx) (brokerChange, error)
+	decide(*store.ReadTx) (brokerDecision, error)
 }
 
-// brokerChange is what such a command comes to on a given state.
-type brokerChange struct {
-	answer   Code
-	epoch    int64        // of the broker, -1 when it is refused
-	changes  bool         // else the answer is all
-	becomes  store.Broker // when it changes, with the walk that this takes
-	newEpoch bool         // becomes gets the next epoch
-	notYet   bool         // an earlier walk must end first
+// brokerDecision is the effect that a brokerCommand would have on a given state.
+type brokerDecision struct {
+	code     Code
+	epoch    int64        // the broker's epoch if nothing changes; -1 if the command is rejected
+	changes  bool         // the broker's row must be written
+	newRow   store.Broker // the new row, including the walk to run; valid if changes is set
+	newEpoch bool         // the new row gets the next broker epoch
+	mustWait bool         // an earlier walk must end before the command can run
 }
 
-// walked is the result of one entry.
-type walked struct {
-	answer  Code
-	epoch   int64
-	settled bool // the command was carried out or refused; false for a part of a walk
-	more    bool // the walk has partitions left
+// walkResult is the result of one entry that changes a broker or continues its walk.
+type walkResult struct {
+	code        Code
+	epoch       int64
+	commandDone bool // the brokerCommand was executed or rejected; false for advanceBroker
+	more        bool // the walk has partitions left
 }
 
-// applyBroker carries out the command of a broker and visits at most rows of its
-// partitions.
+// applyBroker implements Command.Apply for a brokerCommand. It stores the broker's new row, and visits at most rows partitions.
 func applyBroker(tx *store.WriteTx, cmd brokerCommand, id int32, rows int64) (any, error) {
 	c, err := cmd.decide(&tx.ReadTx)
-	if err != nil || c.notYet {
-		return walked{}, err
+	if err != nil || c.mustWait {
+		return walkResult{}, err
 	}
 	if !c.changes {
-		return walked{answer: c.answer, epoch: c.epoch, settled: true}, nil
+		return walkResult{code: c.code, epoch: c.epoch, commandDone: true}, nil
 	}
 	if c.newEpoch {
-		c.becomes.Epoch = tx.NextBrokerEpoch()
+		c.newRow.Epoch = tx.NextBrokerEpoch()
 	}
-	more, err := walk(tx, id, c.becomes, rows)
-	return walked{c.answer, c.becomes.Epoch, true, more}, err
+	more, err := advanceWalk(tx, id, c.newRow, rows)
+	return walkResult{c.code, c.newRow.Epoch, true, more}, err
 }
 
-// walk visits at most rows partitions of a broker whose row is b, and writes that.
-func walk(tx *store.WriteTx, id int32, b store.Broker, rows int64) (more bool, err error) {
-	if err := tx.PutBroker(id, b); err != nil || b.Walk.Kind == store.WalkNone { // elections look at it
+// advanceWalk stores b as the broker's row, continues its walk for at most rows partitions, and stores the new cursor. It reports
+// whether partitions are left.
+func advanceWalk(tx *store.WriteTx, id int32, b store.Broker, rows int64) (more bool, err error) {
+	// Store the row before visiting any partition, because elections read from it whether the broker is live.
+	if err := tx.PutBroker(id, b); err != nil || b.Walk.Kind == store.WalkNone {
 		return false, err
 	}
-	visit := firstRows[store.LogKey]{limit: max(1, rows)}
+	visit := rowCollector[store.LogKey]{limit: max(1, rows)}
 	err = tx.ReplicasOf(id, b.Walk.Next, func(k store.LogKey, _ bool) bool {
-		b.Walk.Next = k // the one beyond the limit is where the next entry begins
+		b.Walk.Next = k // ends at the first partition beyond the limit, where the next entry starts
 		return visit.add(k)
 	})
 	if err != nil {
@@ -75,26 +86,26 @@ func walk(tx *store.WriteTx, id int32, b store.Broker, rows int64) (more bool, e
 	return visit.more, tx.PutBroker(id, b)
 }
 
-// walkOf is the beginning of a walk, none for a node's broker: a registration may name its id
-// from before the node had it, and it is no replica all the same.
-func walkOf(b *store.Broker, kind store.WalkKind) store.Walk {
+// newWalk returns a walk of the given kind, positioned at its start. One of cpnode's own brokers gets none, because it holds no
+// replicas, even if a partition was registered with its id before it had that id.
+func newWalk(b *store.Broker, kind store.WalkKind) store.Walk {
 	if b.NodeID != "" {
 		return store.Walk{}
 	}
 	return store.Walk{Kind: kind}
 }
 
-// visitReplica brings one partition in line with what became of one of its brokers.
+// visitReplica updates the ISR and the leader of one partition for the walk of broker id. It writes nothing if neither changes.
 func visitReplica(tx *store.WriteTx, id int32, kind store.WalkKind, k store.LogKey) error {
 	p, err := findPartition(&tx.ReadTx, LogRef{k.Topic, k.Partition})
-	if err != nil || p.problem != None {
+	if err != nil || p.lookupError != None {
 		return err
 	}
 	r := p.reg
 	if r.ISR, err = p.isrAfter(&tx.ReadTx, id, kind); err != nil {
 		return err
 	}
-	if err := elect(&tx.ReadTx, &r); err != nil {
+	if err := electLeader(&tx.ReadTx, &r); err != nil {
 		return err
 	}
 	if len(r.ISR) == len(p.reg.ISR) && r.Leader == p.reg.Leader {
@@ -103,60 +114,63 @@ func visitReplica(tx *store.WriteTx, id int32, kind store.WalkKind, k store.LogK
 	return p.put(tx, r, false)
 }
 
-// isrAfter is the ISR without or with the broker, as the walk wants it. The complete
-// prefix of a partition that is not diskless may be with its last member alone, which
-// therefore stays, unless its disks are gone.
+// isrAfter returns the partition's ISR after the walk of broker id has visited it.
 func (p *partition) isrAfter(tx *store.ReadTx, id int32, kind store.WalkKind) ([]int32, error) {
 	others := slices.DeleteFunc(append([]int32{}, p.reg.ISR...), func(member int32) bool { return member == id })
 	switch diskless := p.state().Diskless(); {
 	case kind == store.WalkUnfence && diskless:
-		return only(p.reg.Replicas, append(others, id)), nil
+		return intersect(p.reg.Replicas, append(others, id)), nil
 	case kind == store.WalkUnfence:
+		// The broker may be missing records, so only the partition leader can add it again, with alter-partition.
 		return p.reg.ISR, nil
 	case kind == store.WalkWipe && !diskless:
+		// The broker has lost its records, so it must not be elected, even if that leaves the ISR empty.
 		return others, nil
 	}
-	live, err := liveOf(tx, others)
+	// The last live member stays in the ISR although it is fenced. It may have the only complete copy of the records, and the
+	// partition can then get a leader again when it returns.
+	live, err := filterLive(tx, others)
 	if err != nil || len(live) == 0 {
 		return p.reg.ISR, err
 	}
 	return others, nil
 }
 
-// walkSteps logs the command, if it changes something, and then what is left of the
-// walk.
+// walkSteps is the Steps of the operations that change a broker. It logs the command, if that changes anything, and then
+// advanceBroker entries until the walk has ended.
 type walkSteps struct {
-	id      int32
-	rows    int64
-	command brokerCommand // nil once it is settled
-	outcome walked
-	follow  bool // also goes on with a walk that another request has begun
-	respond func(walked) any
+	id         int32
+	rows       int64         // partitions that one entry may visit
+	command    brokerCommand // nil once it has been executed or rejected
+	outcome    walkResult    // the result of the command
+	finishWalk bool          // also finish an unfinished walk if the command changes nothing
+	respond    func(walkResult) any
 }
 
+// Next returns the broker command if it can run and would change something, and otherwise continues the walk.
 func (s *walkSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	if s.command == nil {
-		return s.advance(tx)
+		return s.continueWalk(tx)
 	}
 	c, err := s.command.decide(tx)
 	switch {
 	case err != nil:
 		return nil, err
-	case c.notYet:
-		return s.advance(tx)
+	case c.mustWait:
+		return s.continueWalk(tx)
 	case c.changes:
 		return s.command, nil
 	}
 	s.command = nil
-	s.outcome = walked{answer: c.answer, epoch: c.epoch}
-	if !s.follow {
+	s.outcome = walkResult{code: c.code, epoch: c.epoch}
+	if !s.finishWalk {
 		return nil, nil
 	}
-	return s.advance(tx)
+	return s.continueWalk(tx)
 }
 
-// advance is the next part of the broker's walk, nil where it has none.
-func (s *walkSteps) advance(tx *store.ReadTx) (Command, error) {
+// continueWalk returns the command for the next part of the broker's walk, or nil if it has none.
+func (s *walkSteps) continueWalk(tx *store.ReadTx) (Command, error) {
 	b, ok, err := tx.Broker(s.id)
 	if err != nil || !ok || b.Walk.Kind == store.WalkNone {
 		return nil, err
@@ -165,8 +179,8 @@ func (s *walkSteps) advance(tx *store.ReadTx) (Command, error) {
 }
 
 func (s *walkSteps) Took(result any) bool {
-	w := result.(walked)
-	if w.settled {
+	w := result.(walkResult)
+	if w.commandDone {
 		s.command = nil
 		s.outcome = w
 	}
@@ -175,10 +189,10 @@ func (s *walkSteps) Took(result any) bool {
 
 func (s *walkSteps) Answer() any { return s.respond(s.outcome) }
 
-// anyEpoch is for requests that name no broker epoch.
+// anyEpoch matches every broker epoch. It is for requests that do not name one.
 const anyEpoch = -1
 
-// brokerAt is the row of a broker, or why it is not the one with that epoch.
+// brokerAt returns the row of a broker. The code is None only if the broker is registered with the given epoch, or that is anyEpoch.
 func brokerAt(tx *store.ReadTx, id int32, epoch int64) (store.Broker, Code, error) {
 	b, ok, err := tx.Broker(id)
 	switch {

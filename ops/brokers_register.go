@@ -18,19 +18,19 @@ type RegisterBrokerRequest struct {
 	CleanShutdown bool     `json:"clean_shutdown" doc:"false: its disks may be gone, so it leaves the ISRs of partitions that need them."`
 }
 
-// RegisterBrokerResponse carries the epoch of the registration, -1 when it was refused.
+// RegisterBrokerResponse has the broker epoch of the registration, or -1 if it was rejected.
 type RegisterBrokerResponse struct {
 	Error       Code   `json:"error"`
 	BrokerEpoch int64  `json:"broker_epoch"`
 	Message     string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *RegisterBrokerResponse) WithoutMessage() any {
 	return &RegisterBrokerResponse{Error: r.Error, BrokerEpoch: r.BrokerEpoch}
 }
 
-// Validate wants an incarnation.
+// Validate requires an incarnation id, and limits the number of endpoints.
 func (r *RegisterBrokerRequest) Validate(lim Limits) error {
 	if r.IncarnationID == "" {
 		return invalid("incarnation_id", "must not be empty")
@@ -38,21 +38,21 @@ func (r *RegisterBrokerRequest) Validate(lim Limits) error {
 	return atMost("endpoints", len(r.Endpoints), lim.Items)
 }
 
-// Begin logs entries of s.BrokerRows partitions: one, where the broker's disks are whole.
+// Begin returns steps whose entries each visit at most s.BrokerRows partitions. After a clean shutdown, one entry is normally enough.
 func (r *RegisterBrokerRequest) Begin(s Settings) Steps {
 	return &walkSteps{
 		id: r.BrokerID, rows: s.BrokerRows, command: &registerBroker{*r, s.BrokerRows},
-		respond: func(w walked) any {
-			answer := &RegisterBrokerResponse{Error: w.answer, BrokerEpoch: w.epoch}
-			if w.answer == InvalidRequest {
-				answer.Message = fmt.Sprintf("broker_id: %d belongs to a control plane node; register with another ID", r.BrokerID)
+		respond: func(w walkResult) any {
+			response := &RegisterBrokerResponse{Error: w.code, BrokerEpoch: w.epoch}
+			if w.code == InvalidRequest {
+				response.Message = fmt.Sprintf("broker_id: %d belongs to a control plane node; register with another ID", r.BrokerID)
 			}
-			return answer
+			return response
 		},
 	}
 }
 
-// registerBroker is the logged command.
+// registerBroker is the log command of register-broker.
 type registerBroker struct {
 	request RegisterBrokerRequest
 	rows    int64 // partitions that the entry may visit
@@ -62,28 +62,30 @@ func (*registerBroker) Op() string { return "register-broker" }
 
 func (c *registerBroker) fields() []any { return append(membersOf(&c.request), &c.rows) }
 
-// Apply registers the broker, and visits the partitions of the command's budget.
+// Apply registers the broker, and visits at most c.rows of its partitions.
 func (c *registerBroker) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	return applyBroker(tx, c, c.request.BrokerID, c.rows)
 }
 
-// decide goes by the fenced mark: a session lives until the leader fences its broker.
-func (c *registerBroker) decide(tx *store.ReadTx) (brokerChange, error) {
+// decide registers a new incarnation of the broker. The previous one counts as alive until the leader has fenced it, because the
+// state does not record heartbeats.
+func (c *registerBroker) decide(tx *store.ReadTx) (brokerDecision, error) {
 	r := &c.request
 	old, known, err := tx.Broker(r.BrokerID)
 	switch {
 	case err != nil:
-		return brokerChange{}, err
+		return brokerDecision{}, err
 	case old.NodeID != "":
-		return brokerChange{answer: InvalidRequest, epoch: -1}, nil
+		return brokerDecision{code: InvalidRequest, epoch: -1}, nil
 	case known && old.IncarnationID == r.IncarnationID:
-		return brokerChange{answer: None, epoch: old.Epoch}, nil
+		return brokerDecision{code: None, epoch: old.Epoch}, nil
 	case known && !old.Fenced:
-		return brokerChange{answer: DuplicateBroker, epoch: -1}, nil
+		return brokerDecision{code: DuplicateBroker, epoch: -1}, nil
 	}
 	b := store.Broker{IncarnationID: r.IncarnationID, Rack: r.Rack, Endpoints: r.Endpoints, Fenced: true, Walk: old.Walk}
-	if !r.CleanShutdown { // from the beginning, wherever an earlier walk has come to
+	// The broker may have lost any partition, so start a walk over all of them, however far an earlier walk has got.
+	if !r.CleanShutdown {
 		b.Walk = store.Walk{Kind: store.WalkWipe}
 	}
-	return brokerChange{answer: None, changes: true, becomes: b, newEpoch: true}, nil
+	return brokerDecision{code: None, changes: true, newRow: b, newEpoch: true}, nil
 }

@@ -26,14 +26,14 @@ type RegisterNodeBrokerRequest struct {
 	Restarted     bool     `json:"restarted,omitzero" default:"false" doc:"With transient: this is the first registration of a process, which replaces a transient broker of the same name and addresses."`
 }
 
-// RegisterNodeBrokerResponse carries the number and the epoch of the registration, -1 when it was refused.
+// RegisterNodeBrokerResponse has the broker id and the broker epoch of the registration, or -1 if it was rejected.
 type RegisterNodeBrokerResponse struct {
 	Error       Code  `json:"error"`
 	BrokerID    int32 `json:"broker_id"`
 	BrokerEpoch int64 `json:"broker_epoch"`
 }
 
-// Validate wants a node and an incarnation.
+// Validate requires a node id and an incarnation id.
 func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 	switch {
 	case r.NodeID == "":
@@ -46,41 +46,49 @@ func (r *RegisterNodeBrokerRequest) Validate(lim Limits) error {
 	return atMost("endpoints", len(r.Endpoints), lim.Items)
 }
 
-// Begin logs one entry, or none for an incarnation that is registered.
+// Begin returns steps that log one entry, or none if the incarnation is already registered.
 func (r *RegisterNodeBrokerRequest) Begin(Settings) Steps {
-	steps := logWhole(r)
+	steps := stepsForRequest(r)
 	steps.guard = func(tx *store.ReadTx) error {
-		return cmp.Or(needsLevel(tx, TransientLevel, "transient", r.Transient), needsLevel(tx, AccessLevel, "tls_endpoint", r.TLSEndpoint != ""))
+		return cmp.Or(
+			needsLevel(tx, TransientLevel, "transient", r.Transient),
+			needsLevel(tx, AccessLevel, "tls_endpoint", r.TLSEndpoint != ""))
 	}
 	return steps
 }
 
-// decide goes by the rules of register-broker, for a broker without disks.
-func (r *RegisterNodeBrokerRequest) decide(tx *store.ReadTx, _ int64) (change[*RegisterNodeBrokerResponse], error) {
+// decide registers the node's broker as fenced, with a new epoch. A retry from the same incarnation keeps its epoch. The broker
+// has no replicas, so no partition needs to be updated.
+func (r *RegisterNodeBrokerRequest) decide(tx *store.ReadTx, _ int64) (decision[*RegisterNodeBrokerResponse], error) {
 	if r.Transient {
 		return r.decideTransient(tx)
 	}
-	id, old, err := nodeBroker(tx, r.NodeID)
-	answer := &RegisterNodeBrokerResponse{Error: None, BrokerID: id, BrokerEpoch: old.Epoch}
+	id, old, err := findNodeBroker(tx, r.NodeID)
+	response := &RegisterNodeBrokerResponse{Error: None, BrokerID: id, BrokerEpoch: old.Epoch}
 	if err == nil && old.IncarnationID == r.IncarnationID && old.TLSEndpoint == "" && r.TLSEndpoint != "" {
-		old.TLSEndpoint = r.TLSEndpoint // the cluster was upgraded under it; its session and its groups go on
-		return change[*RegisterNodeBrokerResponse]{answer, func(tx *store.WriteTx) error { return tx.PutBroker(id, old) }}, nil
+		// The cluster was upgraded while this broker ran. It keeps its epoch, and so its session and its groups.
+		old.TLSEndpoint = r.TLSEndpoint
+		return decision[*RegisterNodeBrokerResponse]{response, func(tx *store.WriteTx) error { return tx.PutBroker(id, old) }}, nil
 	}
 	if err != nil || old.IncarnationID == r.IncarnationID {
-		return change[*RegisterNodeBrokerResponse]{answer: answer}, err
+		return decision[*RegisterNodeBrokerResponse]{result: response}, err
 	}
-	return change[*RegisterNodeBrokerResponse]{answer, func(tx *store.WriteTx) error {
-		answer.BrokerEpoch = tx.NextBrokerEpoch()
-		return tx.PutBroker(id, store.Broker{Epoch: answer.BrokerEpoch, IncarnationID: r.IncarnationID, Rack: r.Rack, Endpoints: r.Endpoints, Fenced: true, NodeID: r.NodeID, TLSEndpoint: r.TLSEndpoint})
+	return decision[*RegisterNodeBrokerResponse]{response, func(tx *store.WriteTx) error {
+		response.BrokerEpoch = tx.NextBrokerEpoch()
+		return tx.PutBroker(id, store.Broker{
+			Epoch: response.BrokerEpoch, IncarnationID: r.IncarnationID, Rack: r.Rack, Endpoints: r.Endpoints,
+			Fenced: true, NodeID: r.NodeID, TLSEndpoint: r.TLSEndpoint,
+		})
 	}}, nil
 }
 
-// firstNodeBroker is the lowest number of a node's broker: programs count theirs from 0.
+// firstNodeBroker is the lowest id of a node's broker. It is far above the ids of external brokers, which usually count from 0.
 const firstNodeBroker = 1_000_001
 
-// nodeBroker is the broker of a node, or without a row the number that it gets: one above
-// all that were ever registered but the transient ones, or where a program took the last there is, the first free one.
-func nodeBroker(tx *store.ReadTx, nodeID string) (id int32, b store.Broker, err error) {
+// findNodeBroker returns the id and the row of a node's broker. If the node has none yet, it returns a zero row and the id to
+// assign. That is one above all registered ids, not counting those of transient brokers. If an external broker has taken the
+// largest possible id, it is the first free id instead.
+func findNodeBroker(tx *store.ReadTx, nodeID string) (id int32, b store.Broker, err error) {
 	above := int64(firstNodeBroker)
 	free := int32(firstNodeBroker)
 	err = tx.Brokers(func(other int32, row *store.Broker) bool {
@@ -92,6 +100,7 @@ func nodeBroker(tx *store.ReadTx, nodeID string) (id int32, b store.Broker, err 
 		if other == free {
 			free++
 		}
+		// A transient broker's id matters only if it would collide.
 		if !row.Transient || int64(other) == above {
 			above = max(above, int64(other)+1)
 		}

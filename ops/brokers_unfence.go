@@ -9,26 +9,26 @@ type UnfenceBrokerRequest struct {
 	BrokerID int32 `json:"broker_id"`
 }
 
-// UnfenceBrokerResponse is the answer once all of its partitions have been seen to.
+// UnfenceBrokerResponse is returned once all of the broker's partitions have been updated.
 type UnfenceBrokerResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate has nothing to check beyond the field's bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*UnfenceBrokerRequest) Validate(Limits) error { return nil }
 
-// Begin logs entries of s.BrokerRows partitions.
+// Begin returns steps whose entries each visit at most s.BrokerRows partitions.
 func (r *UnfenceBrokerRequest) Begin(s Settings) Steps {
 	return &walkSteps{
-		id: r.BrokerID, rows: s.BrokerRows, command: &unfenceBroker{r.BrokerID, anyEpoch, s.BrokerRows}, follow: true,
-		respond: func(w walked) any { return &UnfenceBrokerResponse{Error: w.answer} },
+		id: r.BrokerID, rows: s.BrokerRows, command: &unfenceBroker{r.BrokerID, anyEpoch, s.BrokerRows}, finishWalk: true,
+		respond: func(w walkResult) any { return &UnfenceBrokerResponse{Error: w.code} },
 	}
 }
 
-// unfenceBroker is the logged command.
+// unfenceBroker is the log command of unfence-broker.
 type unfenceBroker struct {
 	brokerID int32
-	epoch    int64 // that the broker must have, or anyEpoch
+	epoch    int64 // the epoch that the broker must have, or anyEpoch
 	rows     int64 // partitions that the entry may visit
 }
 
@@ -36,24 +36,25 @@ func (*unfenceBroker) Op() string { return "unfence-broker" }
 
 func (c *unfenceBroker) fields() []any { return []any{&c.brokerID, &c.epoch, &c.rows} }
 
-// Apply unfences the broker, and visits the partitions of the command's budget.
+// Apply unfences the broker, and updates the first c.rows of its partitions.
 func (c *unfenceBroker) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	return applyBroker(tx, c, c.brokerID, c.rows)
 }
 
-// decide lets a broker without its old disks leave all ISRs first: it could be elected
-// otherwise, and be read instead of one that has the records.
-func (c *unfenceBroker) decide(tx *store.ReadTx) (brokerChange, error) {
+// decide clears the broker's fenced mark and starts its walk. A broker that is not fenced is left unchanged.
+func (c *unfenceBroker) decide(tx *store.ReadTx) (brokerDecision, error) {
 	b, code, err := brokerAt(tx, c.brokerID, c.epoch)
 	switch {
 	case err != nil || code != None:
-		return brokerChange{answer: code, epoch: -1}, err
+		return brokerDecision{code: code, epoch: -1}, err
 	case !b.Fenced:
-		return brokerChange{answer: None, epoch: b.Epoch}, nil
+		return brokerDecision{code: None, epoch: b.Epoch}, nil
 	case b.Walk.Kind == store.WalkWipe:
-		return brokerChange{notYet: true}, nil
+		// A broker that has lost its disks must first leave all ISRs. Otherwise it could be elected, and would serve an empty log
+		// in place of a replica that has the records.
+		return brokerDecision{mustWait: true}, nil
 	}
-	b.Walk = walkOf(&b, store.WalkUnfence)
+	b.Walk = newWalk(&b, store.WalkUnfence)
 	b.Fenced = false
-	return brokerChange{answer: None, changes: true, becomes: b}, nil
+	return brokerDecision{code: None, changes: true, newRow: b}, nil
 }

@@ -2,7 +2,7 @@ package ops
 
 import "encoding/base64"
 
-// Bytes are what the control plane keeps for others without reading it: base64 in JSON.
+// Bytes is opaque data that the control plane stores for its clients. It is base64 in JSON.
 type Bytes []byte
 
 // MarshalText implements encoding.TextMarshaler.
@@ -17,7 +17,7 @@ func (b *Bytes) UnmarshalText(text []byte) (err error) {
 // Opaque implements wire.Opaque.
 func (Bytes) Opaque() {}
 
-// Content is Bytes in a struct that can be compared with ==.
+// Content is like Bytes, but is a string, so that a struct that contains it can be compared with ==.
 type Content string
 
 // MarshalText implements encoding.TextMarshaler.

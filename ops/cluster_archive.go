@@ -6,13 +6,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// ArchivePrefix begins the keys of the archive. They are never orphans, and no commit may use one.
+// ArchivePrefix is the key prefix of the archive: the backups and log entries in the object store from which the cluster can be
+// restored. Such objects are never treated as orphans, and no commit may use such a key.
 const ArchivePrefix = "cpnode-archive/"
 
 // IsArchiveKey reports whether an object belongs to the archive.
 func IsArchiveKey(objectKey string) bool { return strings.HasPrefix(objectKey, ArchivePrefix) }
 
-// InAnyArchive is IsArchiveKey, but also for the archive of a cluster whose object store prefix lies below this one's.
+// InAnyArchive is like IsArchiveKey, but also matches the archive of a cluster whose prefix in the object store lies below this one's.
 func InAnyArchive(objectKey string) bool { return strings.Contains(objectKey, ArchivePrefix) }
 
 // checkNewObjectKey validates the key of an object that is being committed.
@@ -23,37 +24,45 @@ func checkNewObjectKey(key string, lim Limits) error {
 	return checkObjectKey("object_key", key, lim)
 }
 
-// UpdateArchive records what the leader did, or found, in the archive. Only nodes propose it. Its response is the
-// resulting store.Lineage: an update that does not fit the current state changes nothing.
+// UpdateArchive records what the leader has done or found in the archive. Only nodes propose it. Its response is the resulting
+// store.Lineage. An update that does not fit the current state changes nothing.
 type UpdateArchive struct {
 	// State is the new state.
 	State store.ArchiveState
-	// Claim and Inherits go with ArchiveOwned. A new claim starts without a floor.
+	// Claim and Inherits apply to ArchiveOwned. A new claim starts without a floor.
 	Claim    uint64
 	Inherits bool
-	// Floor goes with ArchiveOwned and the current claim. It only rises.
+	// Floor applies to ArchiveOwned with the current claim. It never decreases.
 	Floor uint64
-	// Other goes with ArchiveNone, ArchiveReadOnly and ArchiveEnded.
+	// Other applies to ArchiveNone, ArchiveReadOnly and ArchiveEnded.
 	Other string
 }
 
 // Validate accepts any update.
 func (*UpdateArchive) Validate(Limits) error { return nil }
 
-// Begin logs one entry, or none if nothing would change.
-func (r *UpdateArchive) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *UpdateArchive) Begin(Settings) Steps { return stepsForRequest(r) }
 
-type updateArchive = wholeCommand[UpdateArchive, store.Lineage, *UpdateArchive]
+type updateArchive = requestCommand[UpdateArchive, store.Lineage, *UpdateArchive]
 
-func (r *UpdateArchive) decide(tx *store.ReadTx, nowMs int64) (change[store.Lineage], error) {
+// decide writes the lineage if the update changes it.
+func (r *UpdateArchive) decide(tx *store.ReadTx, nowMs int64) (decision[store.Lineage], error) {
 	before, err := tx.Lineage()
 	after := r.applyTo(before, nowMs)
 	if err != nil || after == before {
-		return change[store.Lineage]{answer: before}, err
+		return decision[store.Lineage]{result: before}, err
 	}
-	return change[store.Lineage]{after, func(tx *store.WriteTx) error { return tx.SetLineage(after) }}, nil
+	return decision[store.Lineage]{after, func(tx *store.WriteTx) error { return tx.SetLineage(after) }}, nil
 }
 
+// applyTo returns l after the update. It implements these transitions, and ignores all others:
+//
+//	any but ended  -> ended              another cluster has taken over the prefix; this is final
+//	any but ended  -> owned              with a higher claim
+//	owned          -> owned              with the same claim, to raise the floor
+//	owned          -> abandoned          the operator has given the archive up
+//	restored       -> none or read-only  a restored cluster has found out who owns its prefix
 func (r *UpdateArchive) applyTo(l store.Lineage, nowMs int64) store.Lineage {
 	switch {
 	case l.Archive == store.ArchiveEnded:
@@ -80,8 +89,8 @@ func (r *UpdateArchive) applyTo(l store.Lineage, nowMs int64) store.Lineage {
 	return l
 }
 
-// WriteRefusal returns the error with which a cluster that does not own its prefix refuses an operation, or nil. An
-// ended cluster refuses all that clients ask for; a read-only one, what adds or deletes objects.
+// WriteRefusal returns the error with which a cluster that does not own its prefix in the object store rejects op, or nil. An
+// ended cluster rejects all writes of clients. A read-only one rejects those that add or delete objects.
 func WriteRefusal(l store.Lineage, op *Operation) error {
 	switch {
 	case l.Archive == store.ArchiveEnded && !op.IsInternal():
@@ -92,39 +101,43 @@ func WriteRefusal(l store.Lineage, op *Operation) error {
 	return nil
 }
 
-// NotOwner explains why a cluster must not change its object store. It is nil if the cluster may.
+// NotOwner returns an error that explains why the cluster must not change its object store, or nil if it may.
 func NotOwner(l store.Lineage) error {
 	switch l.Archive {
 	case store.ArchiveEnded:
 		return Errorf(ClusterReadOnly, "this cluster has ended: cluster %s has taken over its object store prefix; stop its nodes", l.Other)
 	case store.ArchiveReadOnly:
-		return Errorf(ClusterReadOnly, "this restored cluster is read-only: cluster %s owns its object store prefix; cpnode archive claim takes it over and ends that cluster", l.Other)
+		return Errorf(ClusterReadOnly, "this restored cluster is read-only: cluster %s owns its object store prefix; "+
+			"cpnode archive claim takes it over and ends that cluster", l.Other)
 	}
 	return nil
 }
 
-// mayDelete reports whether the object of a marked file may go: no state that can be restored needs it.
+// mayDelete reports whether the object of a file that is marked for deletion may be deleted now.
 func mayDelete(l *store.Lineage, f *store.File) bool {
 	switch l.Archive {
 	case store.ArchiveOwned:
+		// The archive can restore any state from the floor on. A file that was marked after the floor is still in use in some of them.
 		return l.Floor > 0 && f.MarkedAtIndex <= l.Floor
 	case store.ArchiveReadOnly, store.ArchiveEnded:
+		// The object may be in use by the cluster that owns the prefix.
 		return false
 	}
 	return !l.Unclaimed()
 }
 
-// spared reports whether an object must stay although the state has no file for it.
-func spared(tx *store.ReadTx, objectKey string) (bool, error) {
+// isProtectedObject reports whether an object must not be deleted, even if this cluster's state has no file for it. That applies
+// to archives, and to objects that another cluster may need.
+func isProtectedObject(tx *store.ReadTx, objectKey string) (bool, error) {
 	l, err := tx.Lineage()
 	cluster, isBrokerKey := ClusterOfKey(objectKey)
-	// For its first window, a new owner keeps what the previous owner wrote, so that the restore can be undone.
-	previous := isBrokerKey && l.Archive == store.ArchiveOwned && l.Inherits && l.Floor == 0 && cluster != clusterID(tx)
-	// Beside an owner, only a key with this cluster's id is certain not to be the owner's.
-	owners := l.Unclaimed() && cluster != clusterID(tx)
-	return InAnyArchive(objectKey) || NotOwner(l) != nil || previous || owners, err
+	// Until its floor is first raised, a new owner keeps the previous owner's objects, so that the restore can be undone.
+	ofPreviousOwner := isBrokerKey && l.Archive == store.ArchiveOwned && l.Inherits && l.Floor == 0 && cluster != clusterID(tx)
+	// If another cluster owns the prefix, only a key with this cluster's id is certain not to be one of the owner's.
+	mayBeOwners := l.Unclaimed() && cluster != clusterID(tx)
+	return InAnyArchive(objectKey) || NotOwner(l) != nil || ofPreviousOwner || mayBeOwners, err
 }
 
-// Restorable reports whether a log entry changes what a restore brings back. Checkpoints and the archive's own
-// entries do not.
+// Restorable reports whether an entry of the operation op changes what a restore brings back. Digest checkpoints and the
+// archive's own entries do not.
 func Restorable(op string) bool { return op != "checkpoint-digest" && op != "update-archive" }

@@ -2,33 +2,34 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// CheckpointDigest makes every node note the digest of its state at one and the
-// same log entry, so that they can be compared. Only nodes propose it. Its answer
-// is a Checkpoint.
+// CheckpointDigest makes every node record the digest of its state at the same log entry, so that the digests can be compared.
+// Only nodes propose it. Its response is a Checkpoint.
 type CheckpointDigest struct{}
 
-// Checkpoint is the digest of the state at the entry that it is the result of.
+// Checkpoint is the digest of the state at a checkpoint-digest entry.
 type Checkpoint struct{ Digest store.Digest }
 
-// Validate has nothing to check.
+// Validate accepts any request.
 func (*CheckpointDigest) Validate(Limits) error { return nil }
 
-// Begin logs one entry, though it changes nothing: what counts is its place.
+// Begin returns steps that always log one entry. It changes nothing, but marks a position in the log.
 func (*CheckpointDigest) Begin(Settings) Steps { return &checkpointSteps{} }
 
-type checkpointSteps struct{ once[Checkpoint] }
+// checkpointSteps overrides Next, which would skip an entry that changes nothing.
+type checkpointSteps struct{ singleEntrySteps[Checkpoint] }
 
+// Next always returns the command.
 func (*checkpointSteps) Next(*store.ReadTx, int64) (Command, error) { return &checkpointDigest{}, nil }
 
-// checkpointDigest is the logged command.
+// checkpointDigest is the log command of checkpoint-digest.
 type checkpointDigest struct{}
 
 func (*checkpointDigest) Op() string { return "checkpoint-digest" }
 
 func (*checkpointDigest) fields() []any { return nil }
 
-// Apply changes no row. What earlier entries of the transaction have staged is
-// written first, which the digest counts; that is bounded by them.
+// Apply returns the digest, and changes no row. The digest must include what earlier entries of the same transaction have staged,
+// so that is written first. Those entries bound the cost.
 func (*checkpointDigest) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	digest, err := tx.Digest()
 	return Checkpoint{digest}, err

@@ -4,18 +4,18 @@ import "github.com/cpnode/cpnode/store"
 
 // The kinds of a WatchEvent, which are the names of server-sent events.
 const (
-	// WatchChange is what one log entry changed.
+	// WatchChange holds the rows that one log entry has changed.
 	WatchChange = "change"
-	// WatchReset says that changes after the watcher's index are not kept any more:
-	// what it knows is to be dropped, and the present rows follow.
+	// WatchReset means that the changes after the watcher's index are no longer retained. The watcher must discard what it knows.
+	// The current rows follow.
 	WatchReset = "reset"
-	// WatchRows holds some of the present rows, or what became of them since.
+	// WatchRows holds some of the current rows during a reset, or changes that have happened since the reset began.
 	WatchRows = "rows"
-	// WatchResetEnd says that the rows since the reset are the state at its index.
+	// WatchResetEnd means that the rows since the WatchReset are the complete state at this event's index.
 	WatchResetEnd = "reset-end"
 )
 
-// WatchEvent is one step of a watch: rows as they are after it.
+// WatchEvent is one event of a watch. It holds the affected rows as they are after the event.
 type WatchEvent struct {
 	Kind          string             `json:"-"`
 	Index         int64              `json:"index" doc:"Index of the log entry; in rows and reset-end, of the state; in reset, the index up to which changes are no longer retained."`
@@ -38,8 +38,7 @@ type WatchedBroker struct {
 	Transient     bool     `json:"transient,omitzero" doc:"A broker without disks, whose name is node_id. Once it is fenced, its registration is gone."`
 }
 
-// WatchedPartition is a registered partition, without the producers of its seal, which
-// describe-partitions shows.
+// WatchedPartition is a registered partition. It omits the producer states of the seal, which describe-partitions returns.
 type WatchedPartition struct {
 	TopicID                      store.TopicID  `json:"topic_id"`
 	Partition                    int32          `json:"partition"`
@@ -54,16 +53,20 @@ type WatchedPartition struct {
 	DisklessLeaderEpoch          int32          `json:"diskless_leader_epoch" doc:"Leader epoch of the seal, -1 if there is none."`
 }
 
-// rows is how many rows the event holds.
-func (e *WatchEvent) rows() int {
+// rowCount returns the number of rows in the event.
+func (e *WatchEvent) rowCount() int {
 	return len(e.Topics) + len(e.DeletedTopics) + len(e.Brokers) + len(e.Partitions)
 }
 
+// addBroker appends a broker's row to the event.
 func (e *WatchEvent) addBroker(id int32, b *store.Broker) {
-	e.Brokers = append(e.Brokers, WatchedBroker{id, b.Epoch, b.IncarnationID, b.Rack, b.Endpoints, b.Fenced, b.NodeID, b.TLSEndpoint, b.Transient})
+	e.Brokers = append(e.Brokers, WatchedBroker{
+		BrokerID: id, BrokerEpoch: b.Epoch, IncarnationID: b.IncarnationID, Rack: b.Rack, Endpoints: b.Endpoints,
+		Fenced: b.Fenced, NodeID: b.NodeID, TLSEndpoint: b.TLSEndpoint, Transient: b.Transient,
+	})
 }
 
-// LiveBrokers is an event with the brokers of cpnode, as a state has them: those of nodes, and the transient ones.
+// LiveBrokers returns an event with the rows of cpnode's own brokers: those of nodes, and the transient ones. It includes fenced ones.
 func LiveBrokers(tx *store.ReadTx) (WatchEvent, error) {
 	rows := WatchEvent{Kind: WatchRows, Index: int64(tx.Meta().AppliedIndex)}
 	err := tx.Brokers(func(id int32, b *store.Broker) bool {
@@ -75,62 +78,64 @@ func LiveBrokers(tx *store.ReadTx) (WatchEvent, error) {
 	return rows, err
 }
 
+// addPartition appends a partition's registration to the event. origin is that of its topic.
 func (e *WatchEvent) addPartition(k store.LogKey, origin store.Origin, r *store.Registration) {
 	e.Partitions = append(e.Partitions, WatchedPartition{
 		TopicID: k.Topic, Partition: k.Partition, State: PartitionStates[r.Stage(origin)], Replicas: r.Replicas, ISR: r.ISR,
-		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch, ClassicToDisklessStartOffset: r.ClassicToDisklessStartOffset,
-		ClassicPrefixInRemoteStorage: r.ClassicPrefixInRemoteStorage, DisklessLeaderEpoch: r.DisklessLeaderEpoch,
+		Leader: r.Leader, LeaderEpoch: r.LeaderEpoch, PartitionEpoch: r.PartitionEpoch,
+		ClassicToDisklessStartOffset: r.ClassicToDisklessStartOffset, ClassicPrefixInRemoteStorage: r.ClassicPrefixInRemoteStorage,
+		DisklessLeaderEpoch: r.DisklessLeaderEpoch,
 	})
 }
 
-// WatchCursor is where a watcher is. It reads all changes after an index once and in
-// the order of the log, or a reset and all changes after that.
+// WatchCursor is the position of one watcher. It yields every change after a log index exactly once, in log order. If those are
+// no longer retained, it yields a reset, the current rows, and the changes after them. It is not safe for concurrent use.
 type WatchCursor struct {
-	index uint64 // everything up to here was read
-	seq   uint64 // number of the last event among that
-	began uint64 // number of the last event when the cursor was first read
-	ready bool   // began is set
-	reset *resetScan
+	index    uint64     // all changes up to this log index have been read
+	seq      uint64     // the sequence number of the last event that was read
+	startSeq uint64     // the sequence number of the state's last event at the first Read
+	started  bool       // startSeq is set
+	reset    *resetScan // nil unless a reset is in progress
 }
 
-// resetScan is how far a reset has got through the present rows: brokers at once, whose
-// number is that of processes, then topics, then partitions.
+// resetScan is the progress of a reset through the current rows. It reads all brokers at once, since they are few, and then the
+// topics and the partitions in pages.
 type resetScan struct {
-	topic     store.TopicID
-	topics    bool         // all were read
-	partition store.LogKey // the next
+	topic      store.TopicID // the last topic that was read
+	topicsDone bool          // all topics have been read
+	partition  store.LogKey  // the next partition to read
 }
 
-// Rows (events) that one Read returns before it stops: a transaction and the memory of
-// one watcher. The rows of one entry are not parted.
+// These limit the rows and events of one Read, and thereby the duration of its transaction and the memory of one watcher. The
+// rows of one log entry are never split.
 const (
 	watchReadRows   = 1000
 	watchReadEvents = 256
 )
 
-// WatchFrom is a cursor for changes with an index above from.
+// WatchFrom returns a cursor for the changes with a log index above from.
 func WatchFrom(from uint64) *WatchCursor { return &WatchCursor{index: from} }
 
-// Seq is the number of the last event that was read: a state with a later one has more
-// to read.
+// Seq returns the sequence number of the last event that was read. A state with a higher one has more to read.
 func (c *WatchCursor) Seq() uint64 { return c.seq }
 
-// Behind is how many events that came since the first Read are still to be read.
+// Behind returns the number of unread events among those that were added after the first Read.
 func (c *WatchCursor) Behind(tx *store.ReadTx) uint64 {
-	return tx.Meta().LastEventSeq - min(tx.Meta().LastEventSeq, max(c.seq, c.began))
+	return tx.Meta().LastEventSeq - min(tx.Meta().LastEventSeq, max(c.seq, c.startSeq))
 }
 
 // Lost reports whether changes after the cursor are no longer retained, so that Read would begin a reset.
 func (c *WatchCursor) Lost(tx *store.ReadTx) bool { return c.index < tx.Meta().EventsFrom }
 
-// Read returns what is next, and whether there is more in this state. A reset is read
-// from several states: the rows of one page, then what changed since and the rows of
-// the next. So all that was read is always as of one index.
+// Read returns the next events, and reports whether tx has more.
+//
+// A reset spans several calls, and so several states. Each call first returns the changes since the previous one, and only then
+// the next page of rows. Everything that the watcher has received is therefore current as of one log index.
 func (c *WatchCursor) Read(tx *store.ReadTx) (events []WatchEvent, more bool, err error) {
 	meta := tx.Meta()
-	if !c.ready {
-		c.began = meta.LastEventSeq
-		c.ready = true
+	if !c.started {
+		c.startSeq = meta.LastEventSeq
+		c.started = true
 	}
 	if c.Lost(tx) {
 		c.reset = &resetScan{}
@@ -138,14 +143,14 @@ func (c *WatchCursor) Read(tx *store.ReadTx) (events []WatchEvent, more bool, er
 		c.seq = meta.LastEventSeq
 		events = append(events, WatchEvent{Kind: WatchReset, Index: int64(meta.EventsFrom)})
 	}
-	changes, more, err := c.changes(tx)
+	changes, more, err := c.readChanges(tx)
 	events = append(events, changes...)
 	if err != nil || more || c.reset == nil {
 		return events, more, err
 	}
-	rows, more, err := c.reset.page(tx)
+	rows, more, err := c.reset.nextPage(tx)
 	rows.Index = int64(meta.AppliedIndex)
-	if rows.rows() > 0 {
+	if rows.rowCount() > 0 {
 		events = append(events, rows)
 	}
 	if !more {
@@ -156,8 +161,8 @@ func (c *WatchCursor) Read(tx *store.ReadTx) (events []WatchEvent, more bool, er
 	return events, more, err
 }
 
-// changes reads events after the cursor, and whether some are left.
-func (c *WatchCursor) changes(tx *store.ReadTx) (events []WatchEvent, more bool, err error) {
+// readChanges returns the stored events after the cursor, up to the limits of one Read, and reports whether more are left.
+func (c *WatchCursor) readChanges(tx *store.ReadTx) (events []WatchEvent, more bool, err error) {
 	kind := WatchChange
 	rows := 0
 	if c.reset != nil {
@@ -168,18 +173,20 @@ func (c *WatchCursor) changes(tx *store.ReadTx) (events []WatchEvent, more bool,
 			return false
 		}
 		event := watchEvent(kind, e)
-		rows += event.rows()
+		rows += event.rowCount()
 		events = append(events, event)
 		c.index = e.Index
 		c.seq = e.Seq
 		return true
 	})
 	if !more {
-		c.seq = tx.Meta().LastEventSeq // for a cursor ahead of this state
+		// Nothing is left to read in this state, even if the cursor is ahead of it.
+		c.seq = tx.Meta().LastEventSeq
 	}
 	return events, more, err
 }
 
+// watchEvent converts a stored event to a WatchEvent of the given kind.
 func watchEvent(kind string, e *store.Event) WatchEvent {
 	event := WatchEvent{Kind: kind, Index: int64(e.Index)}
 	for i := range e.Changes {
@@ -197,10 +204,10 @@ func watchEvent(kind string, e *store.Event) WatchEvent {
 	return event
 }
 
-// page reads the next present rows, and whether some are left.
-func (s *resetScan) page(tx *store.ReadTx) (rows WatchEvent, more bool, err error) {
+// nextPage returns the next page of current rows, and reports whether the reset has more.
+func (s *resetScan) nextPage(tx *store.ReadTx) (rows WatchEvent, more bool, err error) {
 	rows.Kind = WatchRows
-	if s.topics {
+	if s.topicsDone {
 		more, err = s.readPartitions(tx, &rows)
 		return rows, more, err
 	}
@@ -213,10 +220,11 @@ func (s *resetScan) page(tx *store.ReadTx) (rows WatchEvent, more bool, err erro
 	if err == nil {
 		more, err = s.readTopics(tx, &rows)
 	}
-	s.topics = !more
+	s.topicsDone = !more
 	return rows, true, err
 }
 
+// readTopics adds the next page of live topics to rows, and reports whether more are left.
 func (s *resetScan) readTopics(tx *store.ReadTx, rows *WatchEvent) (more bool, err error) {
 	err = tx.Topics(s.topic, func(id store.TopicID, t *store.Topic) (bool, error) {
 		if more = len(rows.Topics) == watchReadRows; more {
@@ -231,20 +239,21 @@ func (s *resetScan) readTopics(tx *store.ReadTx, rows *WatchEvent) (more bool, e
 	return more, err
 }
 
+// readPartitions adds the next page of registered partitions to rows, and reports whether more are left.
 func (s *resetScan) readPartitions(tx *store.ReadTx, rows *WatchEvent) (more bool, err error) {
 	var topic store.Topic
-	var of store.TopicID
+	var topicID store.TopicID
 	err = tx.Registrations(s.partition, func(k store.LogKey, r *store.Registration) (bool, error) {
 		s.partition = k
 		if more = len(rows.Partitions) == watchReadRows; more {
 			return false, nil
 		}
-		if k.Topic != of {
+		if k.Topic != topicID {
 			var err error
 			if topic, _, err = tx.Topic(k.Topic); err != nil {
 				return false, err
 			}
-			of = k.Topic
+			topicID = k.Topic
 		}
 		rows.addPartition(k, topic.Origin, r)
 		return true, nil

@@ -8,6 +8,18 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// A commit makes the record batches of an uploaded object part of their partitions. Any broker may upload batches for any
+// partition, so the order of commits in the Raft log is what orders the records. One commit takes this path:
+//
+//  1. CommitFileRequest.Validate rejects a malformed request.
+//  2. commitSteps.Next runs on the leader. It responds without a log entry if the object key is known or fenced, and otherwise
+//     proposes a commitFile.
+//  3. commitFile.Apply runs on every node. It repeats that check (commit_replay.go), and then has a commitPlan (commit_plan.go)
+//     accept or reject each batch, assign the offsets, and write the rows.
+//
+// Two mechanisms prevent duplicates. A broker's retry of the whole commit is recognized by its object key. A producer's retry of
+// one batch, which may arrive in another object, is recognized by its sequence numbers.
+
 // CommitFileRequest assigns offsets to the batches of an uploaded object, in request order and in one log entry.
 //
 //   - `base_offset` and `last_offset` are the producer's values. Only their difference is used.
@@ -41,8 +53,8 @@ type CommitFileRequest struct {
 	Compression      string        `json:"compression,omitzero" default:"" doc:"zstd if bytes is compressed; file_size, at most 16 MiB, and the batches then describe the content before compression. Requires feature level 8."`
 }
 
-// CommitBatch is one record batch of an object, made by PlainBatch. BaseOffset and
-// LastOffset are the producer's: only their difference counts.
+// CommitBatch describes one record batch in an object. Create it with PlainBatch. BaseOffset and LastOffset are the values that
+// the producer sent, and only their difference is used.
 type CommitBatch struct {
 	TopicID           store.TopicID `json:"topic_id"`
 	Partition         int32         `json:"partition" min:"0"`
@@ -64,14 +76,14 @@ type CommitBatch struct {
 	TransactionNumber int64         `json:"transaction_number,omitzero" default:"0" min:"0" doc:"That of the transaction which was open when the batch reached its broker."`
 }
 
-// CommitFileResponse answers a commit, batch by batch in the order of the request.
+// CommitFileResponse has one result for each batch, in request order.
 type CommitFileResponse struct {
 	Batches []CommittedBatch `json:"batches"`
-	// Replayed: the object key was committed before, this is that answer.
+	// Replayed means that the same request was committed before, and that this is the original response.
 	Replayed bool `json:"replayed"`
 }
 
-// CommittedBatch is the answer to one batch.
+// CommittedBatch is the result for one batch. Its offsets and time are -1 after an error.
 type CommittedBatch struct {
 	TopicID            store.TopicID `json:"topic_id"`
 	Partition          int32         `json:"partition"`
@@ -82,7 +94,7 @@ type CommittedBatch struct {
 	Duplicate          bool          `json:"duplicate"`
 }
 
-// Validate refuses what would make the request wrong as a whole.
+// Validate rejects a request with an invalid key, too many batches, a malformed batch, or inline bytes that do not match the batches.
 func (r *CommitFileRequest) Validate(lim Limits) error {
 	if err := cmp.Or(checkNewObjectKey(r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
@@ -95,32 +107,36 @@ func (r *CommitFileRequest) Validate(lim Limits) error {
 	return r.validateBytes()
 }
 
-// Begin logs the commit whole: it is never split.
+// Begin returns steps that log the commit as one entry. It is never split, so an object is committed atomically.
 func (r *CommitFileRequest) Begin(s Settings) Steps {
 	c := commitFile{request: *r, coalesce: s.Coalesce, replayRetentionMs: s.ReplayRetentionMs, inlineBytes: s.InlineBytes}
-	if !r.inline() { // the entry is one that earlier releases read
+	// Leave the inline fields zero, so that they are not encoded and earlier releases can read the entry.
+	if !r.isInline() {
 		c.request.Bytes = nil
 		c.inlineBytes = 0
 	}
-	if r.inline() && r.FileSize > smallCommitBytes {
+	// A large commit may not use the part of the inline limit that is reserved for small ones.
+	if r.isInline() && r.FileSize > smallCommitBytes {
 		c.inlineBytes -= c.inlineBytes / reservedPart
 	}
 	return &commitSteps{command: c}
 }
 
-// knownAt refuses at lower levels what their releases do not know.
-func (r *CommitFileRequest) knownAt(tx *store.ReadTx) error {
-	if err := needsLevel(tx, InlineLevel, "bytes", r.inline()); err != nil {
+// checkFeatureLevel rejects a request that uses a field which the cluster's feature level does not allow yet.
+func (r *CommitFileRequest) checkFeatureLevel(tx *store.ReadTx) error {
+	if err := needsLevel(tx, InlineLevel, "bytes", r.isInline()); err != nil {
 		return err
 	}
-	return cmp.Or(needsLevel(tx, InlineCompressionLevel, "compression", r.Compression != ""),
-		r.batchNeeds(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
-		r.batchNeeds(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }),
-		r.batchNeeds(tx, TransactionNumberLevel, "checks_number", func(b CommitBatch) bool { return b.ChecksNumber || b.TransactionNumber != 0 }))
+	hasNumber := func(b CommitBatch) bool { return b.ChecksNumber || b.TransactionNumber != 0 }
+	return cmp.Or(
+		needsLevel(tx, InlineCompressionLevel, "compression", r.Compression != ""),
+		r.checkBatchField(tx, GroupsLevel, "begins_producer", func(b CommitBatch) bool { return b.BeginsProducer }),
+		r.checkBatchField(tx, TransactionsLevel, "transactional_id", func(b CommitBatch) bool { return b.TransactionalID != "" }),
+		r.checkBatchField(tx, TransactionNumberLevel, "checks_number", hasNumber))
 }
 
-// batchNeeds refuses, below a level, the first batch that uses a field.
-func (r *CommitFileRequest) batchNeeds(tx *store.ReadTx, level uint64, field string, uses func(CommitBatch) bool) error {
+// checkBatchField rejects the first batch for which uses returns true, if the cluster is below level.
+func (r *CommitFileRequest) checkBatchField(tx *store.ReadTx, level uint64, field string, uses func(CommitBatch) bool) error {
 	if tx.Meta().FeatureLevel >= level {
 		return nil
 	}
@@ -128,58 +144,60 @@ func (r *CommitFileRequest) batchNeeds(tx *store.ReadTx, level uint64, field str
 	return needsLevel(tx, level, fmt.Sprintf("batches[%d].%s", i, field), i >= 0)
 }
 
-// commitSteps logs a commit unless its key is known or fenced already.
+// commitSteps is the Steps of commit-file. It logs one entry, unless a read is enough to respond.
 type commitSteps struct {
-	command commitFile
-	answer  *CommitFileResponse
+	command  commitFile
+	response *CommitFileResponse
 }
 
+// Next returns the command if the commit is new. It needs no entry for an empty request, a retry, or a rejection. It does not
+// check the batches against their partitions and producers; only Apply does.
 func (s *commitSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if len(s.command.request.Batches) == 0 {
-		s.answer = &CommitFileResponse{Batches: []CommittedBatch{}}
+		s.response = &CommitFileResponse{Batches: []CommittedBatch{}}
 		return nil, nil
 	}
-	if err := s.command.request.knownAt(tx); err != nil {
+	if err := s.command.request.checkFeatureLevel(tx); err != nil {
 		return nil, err
 	}
-	result, err := s.command.settled(tx, nowMs)
+	result, err := s.command.precheck(tx, nowMs)
 	if err != nil {
 		return nil, err
 	}
 	if result == nil {
-		return s.unlessDamaged()
+		return s.commandIfDecodable()
 	}
-	if refused, ok := result.(*Error); ok {
-		return nil, refused
+	if rejection, ok := result.(*Error); ok {
+		return nil, rejection
 	}
 	s.Took(result)
 	return nil, nil
 }
 
-// unlessDamaged keeps bytes that do not decompress out of the log, where the decoders of all later releases would have to
-// agree on them.
-func (s *commitSteps) unlessDamaged() (Command, error) {
-	if _, refusal := s.command.request.content(); refusal != nil {
-		return nil, refusal
+// commandIfDecodable returns the command, unless its inline bytes cannot be decompressed. Such bytes must stay out of the log.
+// Otherwise the decoders of all later releases would have to agree that they are invalid, or nodes would diverge.
+func (s *commitSteps) commandIfDecodable() (Command, error) {
+	if _, rejection := s.command.request.content(); rejection != nil {
+		return nil, rejection
 	}
 	return &s.command, nil
 }
 
 func (s *commitSteps) Took(result any) bool {
-	s.answer = result.(*CommitFileResponse)
+	s.response = result.(*CommitFileResponse)
 	return true
 }
 
-func (s *commitSteps) Answer() any { return s.answer }
+func (s *commitSteps) Answer() any { return s.response }
 
-// commitFile is the logged command.
+// commitFile is the log command of commit-file. The three fields after the request are copied from the leader's Settings.
 type commitFile struct {
 	request           CommitFileRequest
-	coalesce          bool
-	replayRetentionMs int64
-	inlineBytes       int64
+	coalesce          bool  // store adjacent batches of a partition as one row
+	replayRetentionMs int64 // how long a retry gets the original response
+	inlineBytes       int64 // the limit for all inline bytes in the state; 0 rejects inline commits
 
-	logged []byte // the request as the entry has it, once that is known
+	logged []byte // the encoded request, kept for requestDigest; nil until it is decoded or needed
 }
 
 func (*commitFile) Op() string { return "commit-file" }
@@ -188,24 +206,28 @@ func (c *commitFile) fields() []any {
 	return []any{hashed{&c.request, &c.logged}, &c.coalesce, &c.replayRetentionMs, later{&c.inlineBytes}}
 }
 
-// Apply gives the batches their offsets in order. It is one pass: each batch is
-// decided on what the ones before it left, which lives in the plan until all
-// are decided, and written after.
+// Apply assigns offsets to the batches, in request order, and records the object as a file. The result is a *CommitFileResponse,
+// or an *Error if the commit is rejected as a whole. A rejected batch does not affect the others.
 func (c *commitFile) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	if result, err := c.settled(&tx.ReadTx, nowMs); err != nil || result != nil {
+	// The leader has made this check before proposing, but another copy of the request, or a fence, may have entered the log
+	// since. Only the check here is ordered with those entries, so it is what keeps an object from being committed twice, or
+	// after its deletion.
+	if result, err := c.precheck(&tx.ReadTx, nowMs); err != nil || result != nil {
 		return result, err
 	}
-	content, refusal := c.request.content()
-	if refusal != nil {
-		return refusal, nil
+	content, rejection := c.request.content()
+	if rejection != nil {
+		return rejection, nil
 	}
+	// The plan decides all batches in memory, each on the state that the earlier ones have left, and then writes every changed
+	// log and producer once.
 	p := newCommitPlan(c, nowMs)
 	defer p.release()
-	answer := &CommitFileResponse{Batches: make([]CommittedBatch, len(c.request.Batches))}
+	response := &CommitFileResponse{Batches: make([]CommittedBatch, len(c.request.Batches))}
 	for i := range c.request.Batches {
-		if err := p.decide(tx, i, &answer.Batches[i]); err != nil {
+		if err := p.decideBatch(tx, i, &response.Batches[i]); err != nil {
 			return nil, err
 		}
 	}
-	return answer, p.write(tx, content)
+	return response, p.write(tx, content)
 }

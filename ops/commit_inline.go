@@ -8,24 +8,28 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// DefaultInlineBytes is Settings.InlineBytes of a cpnode that has an object store.
+// DefaultInlineBytes is the default of Settings.InlineBytes for a node that has an object store.
 const DefaultInlineBytes = 256 << 20
 
-// One part in reservedPart of Settings.InlineBytes is kept for commits of at most smallCommitBytes, which then outlast an
-// outage of the object store beside bulk.
-const reservedPart, smallCommitBytes = 4, 8 << 10
+// A quarter of Settings.InlineBytes is reserved for small commits. While the object store is unavailable, nothing is flushed, and
+// bulk producers would otherwise use up the whole limit and block the small writes too.
+const (
+	reservedPart     = 4       // the reserve is the limit divided by this
+	smallCommitBytes = 8 << 10 // the largest commit that may use the reserve
+)
 
-// Latency is a topic's diskless.latency: which of its records go through the log.
+// Latency is the value of a topic's diskless.latency. It selects which records are sent inline through the Raft log, instead of
+// being uploaded to the object store first.
 type Latency int8
 
 // The values of diskless.latency.
 const (
 	LatencyInline Latency = iota // those for which the broker finds the object store too slow
-	LatencyBucket                // none
-	LatencyLow                   // all
+	LatencyBucket                // no records are inline
+	LatencyLow                   // all records are inline
 )
 
-// LatencyOf reads a topic's config.
+// LatencyOf returns the diskless.latency of a topic with this config.
 func LatencyOf(config map[string]string) Latency {
 	switch topicconfig.Latency.Of(config) {
 	case topicconfig.LatencyBucket:
@@ -36,17 +40,19 @@ func LatencyOf(config map[string]string) Latency {
 	return LatencyInline
 }
 
-// TakesInline says whether the records of a topic with this config may enter the log.
+// TakesInline reports whether a topic with this config accepts inline records.
 func TakesInline(config map[string]string) bool { return LatencyOf(config) != LatencyBucket }
 
-func (r *CommitFileRequest) inline() bool { return len(r.Bytes) > 0 }
+// isInline reports whether the request carries its records, instead of referring to an uploaded object.
+func (r *CommitFileRequest) isInline() bool { return len(r.Bytes) > 0 }
 
-// validateBytes refuses batches that could not be read from the bytes, or would be larger when gathered.
+// validateBytes checks the fields of an inline commit. Each batch must lie within the content, so that it can be read. Batches
+// must not overlap, or they would take more space when they are flushed to an object than they were charged for.
 func (r *CommitFileRequest) validateBytes() error {
 	switch compressed := r.Compression != ""; {
-	case compressed && (r.Compression != compression.Name || !r.inline()):
+	case compressed && (r.Compression != compression.Name || !r.isInline()):
 		return invalid("compression", "must be %s, and requires bytes", compression.Name)
-	case !r.inline():
+	case !r.isInline():
 		return nil
 	case compressed && (r.FileSize < 1 || r.FileSize > compression.MaxBytes):
 		return invalid("file_size", "must be the size of bytes before compression, from 1 to %d", compression.MaxBytes)
@@ -64,7 +70,8 @@ func (r *CommitFileRequest) validateBytes() error {
 	return nil
 }
 
-// content is what the state keeps of an inline commit. It is not compressed, so that a batch can be read by itself.
+// content returns the bytes that the state stores for an inline commit, and nothing for other commits. They are stored
+// uncompressed, so that a fetch can read a single batch.
 func (r *CommitFileRequest) content() ([]byte, *Error) {
 	if r.Compression == "" {
 		return r.Bytes, nil
@@ -76,18 +83,21 @@ func (r *CommitFileRequest) content() ([]byte, *Error) {
 	return content, nil
 }
 
-// refusesBytes is the result of a new commit whose bytes the state does not take, else nil.
-func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
+// checkInline returns an INLINE_REFUSED *Error as its result if the state cannot accept the commit's inline bytes. The result is
+// nil if it can, or if the commit is not inline.
+func (c *commitFile) checkInline(tx *store.ReadTx) (any, error) {
 	const cure = "; upload them as an object and commit that"
-	if !c.request.inline() {
+	if !c.request.isInline() {
 		return nil, nil
 	}
 	if c.inlineBytes == 0 {
 		return Errorf(InlineRefused, "bytes: the leader has no object store to flush them to, or inline.max.bytes is 0"+cure), nil
 	}
 	if held := tx.Meta().Totals.InlineBytes; c.request.FileSize > c.inlineBytes-held {
-		return Errorf(InlineRefused, "bytes: %d are already stored inline, the limit is %d (inline.max.bytes, or three quarters of it for over 8 KiB)"+cure, held, c.inlineBytes), nil
+		return Errorf(InlineRefused, "bytes: %d are already stored inline, the limit is %d "+
+			"(inline.max.bytes, or three quarters of it for over 8 KiB)"+cure, held, c.inlineBytes), nil
 	}
+	// Batches of one topic are usually adjacent, so remembering the previous topic saves most reads.
 	var seen store.TopicID
 	for i := range c.request.Batches {
 		if c.request.Batches[i].TopicID == seen {
@@ -105,21 +115,22 @@ func (c *commitFile) refusesBytes(tx *store.ReadTx) (any, error) {
 	return nil, nil
 }
 
-// written are the logs that got batches.
-func (p *commitPlan) written() (logs []store.LogKey) {
-	for i := range p.parts {
-		if part := &p.parts[i]; part.next != part.first {
+// appendedLogs returns the logs in which the commit has assigned offsets.
+func (p *commitPlan) appendedLogs() (logs []store.LogKey) {
+	for i := range p.partitions {
+		if part := &p.partitions[i]; part.nextOffset != part.firstOffset {
 			logs = append(logs, part.key)
 		}
 	}
 	return logs
 }
 
-// withoutRecords has zeros in their place. They are not compressed, so that the command still assigns its offsets.
+// withoutRecords returns a copy of the command with zeros in place of its inline records: see WithoutSecrets. The zeros are
+// uncompressed and have the size of the content, so applying the copy still assigns the same offsets.
 func (c *commitFile) withoutRecords() any {
 	hidden := *c
 	size := len(c.request.Bytes)
-	if content, refusal := c.request.content(); refusal == nil {
+	if content, rejection := c.request.content(); rejection == nil {
 		size = len(content)
 		hidden.request.Compression = ""
 	}

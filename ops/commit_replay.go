@@ -6,9 +6,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// requestDigest tells the identical request from another one with the same
-// object key: it is a hash of the request as it is logged. Over records SHA-256 would be most of
-// what an entry costs to apply, so from BulkLevel on they get a hash that only finds accidents.
+// A broker that gets no response to a commit cannot know whether it was applied, and sends it again. That retry must get the
+// original offsets and append nothing. So each file is stored with a store.Replay: a digest of its request, and just enough data
+// to compute the response again from an identical request.
+
+// requestDigest returns a hash of the encoded request, which distinguishes a retry from a different request with the same object key.
+//
+// For a large inline commit, SHA-256 would be most of the cost of applying the entry. From BulkLevel on, such a commit uses XXH3,
+// which detects accidental differences but not deliberate collisions.
 func (c *commitFile) requestDigest(level uint64) (_ [digestSize]byte, err error) {
 	if c.logged == nil {
 		if c.logged, err = asLogged(&c.request); err != nil {
@@ -21,11 +26,12 @@ func (c *commitFile) requestDigest(level uint64) (_ [digestSize]byte, err error)
 	return digestOf(c.logged), nil
 }
 
+// bulkDigestBytes is the size of inline bytes above which requestDigest uses the faster hash.
 const bulkDigestBytes = 4 << 10
 
-// settled is the result of a commit whose object key is known or fenced, or whose bytes
-// are refused; nil when the commit is still to be made.
-func (c *commitFile) settled(tx *store.ReadTx, nowMs int64) (any, error) {
+// precheck returns the result of a commit that must not be executed: the original response for a retry, or an *Error for a
+// conflicting request, a fenced key, or inline bytes that are not accepted. The result is nil if the commit should proceed.
+func (c *commitFile) precheck(tx *store.ReadTx, nowMs int64) (any, error) {
 	f, exists, err := tx.FileByKey(c.request.ObjectKey)
 	if err != nil {
 		return nil, err
@@ -33,6 +39,8 @@ func (c *commitFile) settled(tx *store.ReadTx, nowMs int64) (any, error) {
 	if exists {
 		return c.replay(tx, &f, nowMs)
 	}
+	// A fence means that the object has been deleted, or that somebody was told that it may be. Committing it now would create
+	// batches whose records cannot be read.
 	until, fenced, err := tx.Fence(c.request.ObjectKey)
 	if err != nil {
 		return nil, err
@@ -40,69 +48,78 @@ func (c *commitFile) settled(tx *store.ReadTx, nowMs int64) (any, error) {
 	if fenced && nowMs < until {
 		return keyFenced(c.request.ObjectKey), nil
 	}
-	return c.refusesBytes(tx)
+	return c.checkInline(tx)
 }
 
+// keyFenced returns the error for a commit whose object key is fenced.
 func keyFenced(key string) *Error {
 	return Errorf(ObjectKeyFenced, "object_key: %q was declared safe to delete or its file was deleted; upload under a new key", key)
 }
 
-// replay answers the identical commit as before; anything else under the same
-// key is a conflict.
+// keyConflict returns the error for a request whose object key has a file, but which is not a retry that can be replayed.
+func keyConflict(key string) *Error {
+	return Errorf(ObjectKeyConflict, "object_key: %q was committed before, with different content or too long ago", key)
+}
+
+// replay handles a commit whose object key already has the file f. An identical request within the replay retention gets the
+// original response. Any other gets an OBJECT_KEY_CONFLICT *Error as its result.
 func (c *commitFile) replay(tx *store.ReadTx, f *store.File, nowMs int64) (any, error) {
-	p, kept, err := tx.Replay(f.ID)
+	p, hasReplay, err := tx.Replay(f.ID)
 	if err != nil {
 		return nil, err
 	}
 	digest, err := c.requestDigest(tx.Meta().FeatureLevel)
-	if err == nil && digest != p.Digest { // the level may have risen since
+	// The feature level may have been raised since the original commit, so also try the hash of the lower levels.
+	if err == nil && digest != p.Digest {
 		digest, err = c.requestDigest(InlineLevel)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if !kept || nowMs-f.CommittedAt > c.replayRetentionMs || p.Digest != digest {
-		return Errorf(ObjectKeyConflict, "object_key: %q was committed before, with different content or too long ago", c.request.ObjectKey), nil
+	if !hasReplay || nowMs-f.CommittedAt > c.replayRetentionMs || p.Digest != digest {
+		return keyConflict(c.request.ObjectKey), nil
 	}
-	return c.restore(&p), nil
+	return c.rebuildResponse(&p), nil
 }
 
-// restore computes the answer to the identical commit from what was kept of it.
-func (c *commitFile) restore(kept *store.Replay) *CommitFileResponse {
-	answer := &CommitFileResponse{Batches: make([]CommittedBatch, len(c.request.Batches)), Replayed: true}
-	parts := make(map[store.LogKey]*store.ReplayPartition, len(kept.Partitions))
-	duplicates := kept.Duplicates
+// rebuildResponse computes the original response from the request and its stored replay. It goes through the batches as
+// commitPlan did, starting each partition at the high watermark that it had then. It modifies stored.
+func (c *commitFile) rebuildResponse(stored *store.Replay) *CommitFileResponse {
+	response := &CommitFileResponse{Batches: make([]CommittedBatch, len(c.request.Batches)), Replayed: true}
+	parts := make(map[store.LogKey]*store.ReplayPartition, len(stored.Partitions))
+	duplicates := stored.Duplicates
 	for i := range c.request.Batches {
 		b := &c.request.Batches[i]
-		a := &answer.Batches[i]
+		result := &response.Batches[i]
 		outcome := outcomeAccepted
-		if len(kept.Outcomes) > 0 {
-			outcome = kept.Outcomes[i]
+		if len(stored.Outcomes) > 0 {
+			outcome = stored.Outcomes[i]
 		}
-		*a = failedBatch(b, outcomeErrors[outcome])
+		*result = batchResult(b, outcomeErrors[outcome])
 		if outcome == outcomeUnknownPartition {
 			continue
 		}
 		key := store.LogKey{Topic: b.TopicID, Partition: b.Partition}
 		part := parts[key]
 		if part == nil {
-			part = &kept.Partitions[len(parts)]
+			// The replay lists the existing partitions in order of first appearance, so this one is the next.
+			part = &stored.Partitions[len(parts)]
 			parts[key] = part
 		}
 		switch outcome {
 		case outcomeAccepted:
-			a.AssignedBaseOffset = part.FirstOffset
-			a.LogAppendTime = kept.ClockMs
-			a.LogStartOffset = part.LogStartOffset
+			result.AssignedBaseOffset = part.FirstOffset
+			result.LogAppendTime = stored.ClockMs
+			result.LogStartOffset = part.LogStartOffset
 			part.FirstOffset += b.LastOffset - b.BaseOffset + 1
 		case outcomeDuplicate:
 			d := duplicates[0]
 			duplicates = duplicates[1:]
-			a.Duplicate = true
-			a.AssignedBaseOffset = d.AssignedOffset
-			a.LogAppendTime = d.TimestampMs
-			a.LogStartOffset = part.LogStartOffset
+			result.Duplicate = true
+			result.AssignedBaseOffset = d.AssignedOffset
+			result.LogAppendTime = d.TimestampMs
+			result.LogStartOffset = part.LogStartOffset
 		}
 	}
-	return answer
+	return response
 }

@@ -2,19 +2,21 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// A batch is judged against its transaction when it is committed, not when a broker receives it: it may wait in any
-// broker's buffer while the transaction ends. In transaction version 1 the next transaction has the same epoch, so only
-// its number tells them apart.
+// A batch is checked against its transaction when it is committed, and not when a broker receives it, because the transaction may
+// end while the batch waits in a broker's buffer. In transaction version 1, the next transaction has the same producer epoch, so
+// only the transaction number keeps a late batch from joining it.
 
-// membership is what a transactional batch finds of its transaction.
-type membership struct {
+// txnMembership describes how a batch's partition relates to the open transaction of its producer.
+type txnMembership struct {
 	transaction store.Transaction
-	added       bool // its partition
-	written     bool // to that partition
+	added       bool // the partition has been added to the transaction
+	written     bool // the transaction has already written to the partition
 }
 
-// admit decides whether a batch may enter the log as far as transactions go.
-func admit(tx *store.ReadTx, l *store.Log, b *CommitBatch) (m membership, outcome byte, err error) {
+// checkTransaction returns outcomeAccepted if the rules of transactions allow b to be appended to l, and otherwise the reason to
+// reject it. It writes nothing.
+func checkTransaction(tx *store.ReadTx, l *store.Log, b *CommitBatch) (m txnMembership, outcome byte, err error) {
+	// The common case needs no read: a batch outside a transaction, whose producer cannot have one open in this log.
 	if b.TransactionalID == "" && (!l.HasOpenTransactions() || b.ProducerID < 0) {
 		return m, outcomeAccepted, nil
 	}
@@ -23,6 +25,7 @@ func admit(tx *store.ReadTx, l *store.Log, b *CommitBatch) (m membership, outcom
 	m.written = added && p.FirstOffset != store.Absent
 	switch {
 	case err != nil || (b.TransactionalID == "" && m.written):
+		// A producer must not write non-transactional batches into the range of its open transaction.
 		return m, outcomeInvalidTxnState, err
 	case b.TransactionalID == "":
 		return m, outcomeAccepted, nil
@@ -44,18 +47,19 @@ func admit(tx *store.ReadTx, l *store.Log, b *CommitBatch) (m membership, outcom
 	return m, outcomeAccepted, nil
 }
 
-// join notes an accepted batch in its transaction, before it gets its offsets. It writes at once, unlike the rest of the
-// plan, so that later batches of the commit find it.
-func (m *membership) join(tx *store.WriteTx, part *commitPart, b *CommitBatch, nowMs int64) error {
+// join records the first batch of a transaction in a partition, adding the partition if necessary. It must run before the batch
+// gets its offsets, because part.nextOffset becomes the transaction's first offset. Unlike the rest of the plan it writes
+// immediately, so that checkTransaction sees the change for later batches of the same commit.
+func (m *txnMembership) join(tx *store.WriteTx, part *commitPartition, b *CommitBatch, nowMs int64) error {
 	if b.TransactionalID == "" || m.written {
 		return nil
 	}
 	if !m.added {
-		t := opened(m.transaction, nowMs)
+		t := withOpenTransaction(m.transaction, nowMs)
 		t.Partitions++
 		if err := tx.PutTransaction(b.TransactionalID, t); err != nil {
 			return err
 		}
 	}
-	return tx.BeginTransactionLog(b.ProducerID, part.key, &part.log, part.next)
+	return tx.BeginTransactionLog(b.ProducerID, part.key, &part.log, part.nextOffset)
 }

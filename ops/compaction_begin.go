@@ -13,7 +13,7 @@ type BeginCompactionRequest struct {
 	MaxWaitMs int64             `json:"max_wait_ms" default:"3600000" min:"0" doc:"Upper limit for a topic's segment.ms."`
 }
 
-// BeginCompaction asks for one partition.
+// BeginCompaction is the part of the request for one partition.
 type BeginCompaction struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
@@ -23,12 +23,12 @@ type BeginCompaction struct {
 // MaxPassesAtOnce bounds a BeginCompactionRequest, which is one log entry.
 const MaxPassesAtOnce = 256
 
-// BeginCompactionResponse has the passes that are the caller's for the next 15 s, in the order of the request.
+// BeginCompactionResponse has the passes that are leased to the caller for the next 15 s, in request order.
 type BeginCompactionResponse struct {
 	Passes []CompactionPass `json:"passes"`
 }
 
-// CompactionPass says what a pass has to do.
+// CompactionPass tells a worker what to do in one pass over a partition.
 type CompactionPass struct {
 	TopicID         store.TopicID `json:"topic_id"`
 	Partition       int32         `json:"partition"`
@@ -43,38 +43,43 @@ type CompactionPass struct {
 	MaxSpanMs       int64         `json:"max_span_ms" doc:"Limit for the time that one batch spans, so that retention can remove it; 0 = no limit."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *BeginCompactionRequest) Validate(Limits) error {
 	return atMost("logs", len(r.Logs), MaxPassesAtOnce)
 }
 
-// Begin logs one entry, or none if nothing is due.
-func (r *BeginCompactionRequest) Begin(s Settings) Steps { return &beginSteps{request: r, settings: s} }
-
-// keeping lets no tombstone expire, and no record count as older than a minimum lag.
-func (r *BeginCompactionRequest) keeping(*Settings) Write { return agelessCompaction{r} }
-
-type agelessCompaction struct{ *BeginCompactionRequest }
-
-// Begin is that of the request otherwise.
-func (r agelessCompaction) Begin(s Settings) Steps {
-	return &beginSteps{request: r.BeginCompactionRequest, settings: s, ageless: true}
+// Begin returns steps that log one entry, or none if no partition is due.
+func (r *BeginCompactionRequest) Begin(s Settings) Steps {
+	return &beginCompactionSteps{request: r, settings: s}
 }
 
-// beginSteps decides on the leader, by its own clock as retention does. The entry has only the outcome, so that
-// applying it reads no list.
-type beginSteps struct {
-	cutOff
+// withoutAgeChecks lets no tombstone expire, and starts no pass over a topic with a minimum compaction lag.
+func (r *BeginCompactionRequest) withoutAgeChecks(*Settings) Write { return agelessCompaction{r} }
+
+// agelessCompaction is a BeginCompactionRequest that must not rely on the age of records.
+type agelessCompaction struct{ *BeginCompactionRequest }
+
+// Begin returns the usual steps, with the rules that depend on ages disabled.
+func (r agelessCompaction) Begin(s Settings) Steps {
+	return &beginCompactionSteps{request: r.BeginCompactionRequest, settings: s, ageless: true}
+}
+
+// beginCompactionSteps decides on the leader which partitions are due, using the proposer's clock as retention does. The entry
+// holds only the outcome, so applying it scans no batches.
+type beginCompactionSteps struct {
+	requestClock
 	request  *BeginCompactionRequest
 	settings Settings
-	ageless  bool
+	ageless  bool // see agelessCompaction
 	passes   []CompactionPass
 }
 
-func (s *beginSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+// Next returns a command with a claim for each partition whose pass can be begun, renewed or taken over. It examines no further
+// partition once it has read Limits.AnswerRows rows.
+func (s *beginCompactionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	var claims []passClaim
 	for i, read := 0, 0; s.settings.Compaction && i < len(s.request.Logs) && read < s.settings.Limits.AnswerRows; i++ {
-		claim, ok, err := s.decide(tx, &s.request.Logs[i], nowMs, &read)
+		claim, ok, err := s.claimPass(tx, &s.request.Logs[i], nowMs, &read)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +93,10 @@ func (s *beginSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	return &beginPasses{claims}, nil
 }
 
-func (s *beginSteps) decide(tx *store.ReadTx, r *BeginCompaction, nowMs int64, read *int) (claim passClaim, ok bool, err error) {
+// claimPass returns the claim for one partition, and whether it should be made. It adds the rows that it has read to *rowsRead.
+func (s *beginCompactionSteps) claimPass(
+	tx *store.ReadTx, r *BeginCompaction, nowMs int64, rowsRead *int,
+) (claim passClaim, ok bool, err error) {
 	claim.Log = store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	t, l, ok, err := compactedLog(tx, claim.Log)
 	if err != nil || !ok {
@@ -102,45 +110,50 @@ func (s *beginSteps) decide(tx *store.ReadTx, r *BeginCompaction, nowMs int64, r
 	case claim.Renews:
 		return claim, pass.Running && pass.Number == r.Pass, nil
 	case pass.Running:
-		return claim, !leased(&pass, nowMs), nil
-	case s.requested:
-		nowMs = s.cutOff.request
+		// Take the pass over if its lease has ended.
+		return claim, !isLeased(&pass, nowMs), nil
+	case s.hasProposerMs:
+		nowMs = s.requestClock.proposerMs
 	}
-	rules := rulesOf(&t, s.request.MaxWaitMs, nowMs, s.settings.Limits)
-	if rules.keepTombstones = s.ageless; s.ageless && rules.minLagMs > 0 {
+	rules := compactionRulesOf(&t, s.request.MaxWaitMs, nowMs, s.settings.Limits)
+	rules.keepTombstones = s.ageless
+	if s.ageless && rules.minLagMs > 0 {
 		return claim, false, nil
 	}
-	due, err := rules.next(tx, &l)
-	*read = *read + due.rowsRead
+	due, err := rules.nextPass(tx, &l)
+	*rowsRead += due.rowsRead
 	claim.ExpiredBelow = due.expiredBelow
 	claim.End = due.end
 	claim.DueSince = due.since
 	return claim, due.since <= nowMs, err
 }
 
-func (s *beginSteps) Took(result any) bool {
+func (s *beginCompactionSteps) Took(result any) bool {
 	s.passes = result.([]CompactionPass)
 	return true
 }
 
-func (s *beginSteps) Answer() any { return &BeginCompactionResponse{Passes: orEmpty(s.passes)} }
+func (s *beginCompactionSteps) Answer() any {
+	return &BeginCompactionResponse{Passes: orEmpty(s.passes)}
+}
 
-// beginPasses is the logged command.
+// beginPasses is the log command of begin-compaction.
 type beginPasses struct{ claims []passClaim }
 
-// passClaim holds only if the log's pass is still the one that was seen.
+// passClaim begins, renews or takes over the pass of one log. It works like a compare-and-swap: Apply ignores it unless the pass
+// is still as the leader saw it. So of two workers that race, only one gets the pass.
 type passClaim struct {
 	Log                         store.LogKey
-	Seen                        int64
-	Running, Renews             bool
-	DueSince, End, ExpiredBelow int64 // of a new pass
+	Seen                        int64 // the pass number that the leader saw
+	Running, Renews             bool  // the pass was running; the caller only renews its lease
+	DueSince, End, ExpiredBelow int64 // for a new pass: see store.CompactionPass
 }
 
 func (*beginPasses) Op() string { return "begin-compaction" }
 
 func (c *beginPasses) fields() []any { return []any{&c.claims} }
 
-// Apply takes at most MaxPassesAtOnce logs.
+// Apply executes the claims that still hold, and returns their passes as a []CompactionPass. There are at most MaxPassesAtOnce.
 func (c *beginPasses) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	var passes []CompactionPass
 	err := each(c.claims, func(claim passClaim) error {
@@ -151,10 +164,16 @@ func (c *beginPasses) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 			return err
 		}
 		if !p.Running {
-			*p = store.CompactionPass{Number: p.Number, Running: true, DueSince: claim.DueSince, End: claim.End, ExpiredBelow: claim.ExpiredBelow, Unread: store.AllRead}
+			*p = store.CompactionPass{
+				Number: p.Number, Running: true, DueSince: claim.DueSince, End: claim.End, ExpiredBelow: claim.ExpiredBelow,
+				Unread: store.AllRead,
+			}
 		}
-		if p.RenewedAt = nowMs; !claim.Renews {
-			p.Number = max(p.Number+1, nowMs) // a count would repeat after a restore
+		p.RenewedAt = nowMs
+		if !claim.Renews {
+			// The new number fences the previous worker. It is based on the clock, because a plain counter would repeat after a
+			// restore.
+			p.Number = max(p.Number+1, nowMs)
 		}
 		l.SetCompaction(state)
 		position, err := passPosition(&tx.ReadTx, &l)
@@ -167,16 +186,20 @@ func (c *beginPasses) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return passes, err
 }
 
-// passPosition is where the running pass stands. Retention may have moved it.
+// passPosition returns the offset at which the running pass continues. It is computed from the batches, because retention may
+// have removed some since the pass last advanced.
 func passPosition(tx *store.ReadTx, l *store.Log) (int64, error) {
-	if c := tx.BatchesAhead(l); c.Next() {
+	c := tx.BatchesAhead(l)
+	if c.Next() {
 		return c.Batch().BaseOffset, nil
-	} else if c.Err() != nil {
-		return 0, c.Err()
+	}
+	if err := c.Err(); err != nil {
+		return 0, err
 	}
 	return l.HighWatermark, nil
 }
 
+// describePass returns the worker's instructions for the running pass of l.
 func describePass(k store.LogKey, t *store.Topic, l *store.Log, position int64) CompactionPass {
 	state := l.Compaction()
 	p := CompactionPass{
@@ -184,7 +207,8 @@ func describePass(k store.LogKey, t *store.Topic, l *store.Log, position int64) 
 		KeysFrom: max(position, min(l.CleanEnd(), state.Unread)), EndOffset: state.Pass.End, HighWatermark: l.HighWatermark,
 		ExpiredBelow: state.Pass.ExpiredBelow, UnreadOffset: state.Pass.Unread, MaxMessageBytes: topicconfig.MaxMessageBytes.Of(t.Config),
 	}
-	if l.LogStartOffset >= p.EndOffset { // nothing is left for it, though a row may still begin below
+	// All records of the pass have been deleted, although a batch may still begin below the log start offset.
+	if l.LogStartOffset >= p.EndOffset {
 		p.EndOffset = position
 	}
 	if p.UnreadOffset == store.AllRead {

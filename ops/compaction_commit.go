@@ -24,8 +24,8 @@ type CompactBatchesRequest struct {
 	Batches          []CompactBatch `json:"batches" doc:"In offset order within each partition."`
 }
 
-// CompactBatch replaces a range of offsets. It names offsets and bytes rather than batches, since merging and gathering
-// keep both: a batch that they have extended beyond the range is cut.
+// CompactBatch replaces a range of offsets with what compaction has left of it. It identifies the range by offsets and bytes, and
+// not by batch ids, because merging and gathering preserve both. A batch that they have extended beyond the range is cut.
 type CompactBatch struct {
 	TopicID       store.TopicID `json:"topic_id"`
 	Partition     int32         `json:"partition" min:"0"`
@@ -43,23 +43,24 @@ type CompactBatch struct {
 	Last          bool          `json:"last" default:"false" doc:"The pass ends here."`
 }
 
-// CompactBatchesResponse answers each batch in the order of the request.
+// CompactBatchesResponse has one result for each batch, in request order.
 type CompactBatchesResponse MergeBatchesResponse
 
-// Validate refuses what would make the request wrong as a whole.
+// Validate rejects the whole request if its object key is invalid, it is too large, or one of its items is malformed.
 func (r *CompactBatchesRequest) Validate(lim Limits) error {
 	if err := cmp.Or(checkNewObjectKey(r.ObjectKey, lim), atMost("batches", len(r.Batches), lim.Batches)); err != nil {
 		return err
 	}
 	for i := range r.Batches {
-		if field, rule := r.Batches[i].problem(r.FileSize); field != "" {
+		if field, rule := r.Batches[i].invalidField(r.FileSize); field != "" {
 			return invalid(fmt.Sprintf("batches[%d].%s", i, field), "%s", rule)
 		}
 	}
 	return nil
 }
 
-func (b *CompactBatch) problem(fileSize int64) (field, rule string) {
+// invalidField returns the first invalid field of b and the rule that it violates, or empty strings.
+func (b *CompactBatch) invalidField(fileSize int64) (field, rule string) {
 	switch {
 	case b.BaseOffset < 0 || b.EndOffset < b.BaseOffset:
 		return "end_offset", "must be at least base_offset, and that at least 0"
@@ -67,7 +68,7 @@ func (b *CompactBatch) problem(fileSize int64) (field, rule string) {
 		return "tombstones_end", "must be 0 to end_offset"
 	case b.UnreadOffset < store.Absent:
 		return "unread_offset", "must be >= -1"
-	case b.EndOffset == b.BaseOffset:
+	case b.EndOffset == b.BaseOffset: // an empty range replaces nothing, so the other fields are unused
 	case b.Replaced < 1 || b.Replaced > MaxReplaced:
 		return "replaced", fmt.Sprintf("must be 1 to %d", MaxReplaced)
 	case b.ByteSize <= 0:
@@ -78,22 +79,22 @@ func (b *CompactBatch) problem(fileSize int64) (field, rule string) {
 	return "", ""
 }
 
-// Begin logs entries that replace s.MergeRows batches, or those of one batch.
+// Begin returns steps whose entries each replace at most s.MergeRows batches, or those of a single item if that has more.
 func (r *CompactBatchesRequest) Begin(s Settings) Steps {
 	return &swapSteps[CompactBatch]{
-		request: r, batches: r.Batches, rows: s.MergeRows,
+		request: r, batches: r.Batches, rowsPerEntry: s.MergeRows,
 		weigh: func(b *CompactBatch) int64 { return max(b.Replaced, 1) },
 		log:   func(b *CompactBatch) LogRef { return LogRef{b.TopicID, b.Partition} },
 		command: func(batches []CompactBatch, p swapProgress) swapCommand {
 			return &compactBatches{CompactBatchesRequest{r.ObjectKey, r.UploaderBrokerID, r.FileSize, batches}, p}
 		},
-		respond: func(answer *MergeBatchesResponse) any { return (*CompactBatchesResponse)(answer) },
+		respond: func(response *MergeBatchesResponse) any { return (*CompactBatchesResponse)(response) },
 	}
 }
 
-// compactBatches is the logged command: some batches of a request, in its order.
+// compactBatches is the log command of compact-batches. It holds consecutive items of one request: see batches_replace.go.
 type compactBatches struct {
-	object CompactBatchesRequest // with these batches only
+	object CompactBatchesRequest // the request, with only this entry's items
 	swapProgress
 }
 
@@ -101,54 +102,63 @@ func (*compactBatches) Op() string { return "compact-batches" }
 
 func (c *compactBatches) fields() []any { return []any{&c.object, &c.digest, &c.before} }
 
+// swap returns the command in the form that batches_replace.go executes.
 func (c *compactBatches) swap() swap {
 	o := &c.object
-	return swap{c.swapProgress, store.File{ObjectKey: o.ObjectKey, Format: 1, UploaderBrokerID: o.UploaderBrokerID, Size: o.FileSize}, len(o.Batches), c.decide}
+	object := store.File{ObjectKey: o.ObjectKey, Format: 1, UploaderBrokerID: o.UploaderBrokerID, Size: o.FileSize}
+	return swap{c.swapProgress, object, len(o.Batches), c.decide}
 }
 
-// Apply replaces MaxReplaced batches for each of the command at most.
+// Apply replaces at most MaxReplaced batches for each item of the command.
 func (c *compactBatches) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	return c.swap().apply(tx, nowMs)
 }
 
-func (c *compactBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) (change[byte], error) {
+// decide returns the outcome of item i, and the write that replaces its range and advances the pass.
+func (c *compactBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) (decision[byte], error) {
 	b := &c.object.Batches[i]
 	k := store.LogKey{Topic: b.TopicID, Partition: b.Partition}
 	_, l, ok, err := compactedLog(tx, k)
 	if err != nil || !ok {
-		return change[byte]{answer: mergeNoPartition}, err
+		return decision[byte]{result: mergeNoPartition}, err
 	}
 	position, err := passPosition(tx, &l)
 	pass := l.Compaction().Pass
 	empty := b.EndOffset == b.BaseOffset
+	// Only the current worker of the pass may replace batches, and only at its position. That rejects a worker that has lost its
+	// lease, and every item after one that has failed.
+	atPosition := pass.Running && pass.Number == b.Pass && b.BaseOffset == position
+	// The records of the range may have been deleted meanwhile, or the new object may have been marked for deletion.
+	obsolete := !empty && (b.EndOffset <= l.LogStartOffset || (b.ByteOffset != inPlace && f.State == store.FileDeleting))
 	switch {
-	case err != nil || !pass.Running || pass.Number != b.Pass || b.BaseOffset != position,
-		!empty && (b.EndOffset <= l.LogStartOffset || (b.ByteOffset != inPlace && f.State == store.FileDeleting)):
-		return change[byte]{answer: mergeGone}, err
+	case err != nil || !atPosition || obsolete:
+		return decision[byte]{result: mergeGone}, err
 	case !empty && b.EndOffset > pass.End, b.Last && b.EndOffset < l.CleanEnd():
-		return change[byte]{answer: mergeInvalid}, nil
+		return decision[byte]{result: mergeInvalid}, nil
 	}
 	var rewrite store.Rewrite
 	if !empty {
-		if rewrite, ok, err = b.rewrite(tx, &l, f); err != nil || !ok {
-			return change[byte]{answer: mergeInvalid}, err
+		if rewrite, ok, err = b.planRewrite(tx, &l, f); err != nil || !ok {
+			return decision[byte]{result: mergeInvalid}, err
 		}
 	}
-	return change[byte]{mergeDone, func(tx *store.WriteTx) error {
+	return decision[byte]{mergeDone, func(tx *store.WriteTx) error {
 		if !empty {
 			if err := b.replace(tx, &l, f, rewrite, nowMs); err != nil {
 				return err
 			}
 		}
-		b.advance(&l, nowMs)
+		b.advancePass(&l, nowMs)
 		return tx.PutLog(k, l)
 	}}, nil
 }
 
-// rewrite finds the batches of the range, and reports whether they are what the request says.
-func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r store.Rewrite, ok bool, err error) {
+// planRewrite finds the batches that cover the range of b, and reports whether their offsets and sizes match what b says.
+func (b *CompactBatch) planRewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r store.Rewrite, ok bool, err error) {
+	// r.Part starts as the size of the range, and shrinks by each whole batch. What remains is cut from the next batch.
 	r = store.Rewrite{Stays: b.ByteOffset == inPlace, Part: b.ReplacedBytes, Into: store.Batch{
-		BaseOffset: b.BaseOffset, LastOffset: b.EndOffset - 1, ByteOffset: b.ByteOffset, ByteSize: b.ByteSize, Magic: 2, BatchMaxTimestamp: b.MaxTimestamp,
+		BaseOffset: b.BaseOffset, LastOffset: b.EndOffset - 1, ByteOffset: b.ByteOffset, ByteSize: b.ByteSize,
+		Magic: 2, BatchMaxTimestamp: b.MaxTimestamp,
 	}}
 	c := tx.BatchesAhead(l)
 	for r.Whole < b.Replaced && c.Next() {
@@ -164,16 +174,17 @@ func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r s
 			break
 		}
 		if r.Whole == 0 {
-			if err := noteAppendedFrom(tx, l, &row, &r.Into); err != nil {
+			if err := keepAppendedFrom(tx, l, &row, &r.Into); err != nil {
 				return r, false, err
 			}
 		}
 		r.Into.LogAppendTimestamp = max(r.Into.LogAppendTimestamp, row.LogAppendTimestamp)
 		if row.LastOffset >= b.EndOffset {
+			// The range ends inside this batch, so the cut must be inside its bytes too.
 			return r, r.Part > 0 && r.Part < row.ByteSize && row.ByteOffset <= math.MaxInt64-r.Part, nil
 		}
-		r.Whole = r.Whole + 1
-		r.Part = r.Part - row.ByteSize
+		r.Whole++
+		r.Part -= row.ByteSize
 		if row.LastOffset == b.EndOffset-1 {
 			return r, r.Part == 0, nil
 		}
@@ -181,11 +192,13 @@ func (b *CompactBatch) rewrite(tx *store.ReadTx, l *store.Log, f *swapFile) (r s
 	return r, false, c.Err()
 }
 
+// replace performs a planned rewrite. With b.Extends, it joins the new batch to the pass's previous one if they are adjacent in
+// the object. It updates l, which the caller stores.
 func (b *CompactBatch) replace(tx *store.WriteTx, l *store.Log, f *swapFile, r store.Rewrite, nowMs int64) error {
 	if !r.Stays {
-		r.Into.FileID = f.id(tx)
+		r.Into.FileID = f.ensureID(tx)
 		k := store.LogKey{Topic: b.TopicID, Partition: b.Partition}
-		if err := f.noteCopy(&tx.ReadTx, k, l, copied{b.BaseOffset, b.EndOffset - 1, b.ByteSize}, nowMs); err != nil {
+		if err := f.trackCopy(&tx.ReadTx, k, l, copiedRange{b.BaseOffset, b.EndOffset - 1, b.ByteSize}, nowMs); err != nil {
 			return err
 		}
 		last, ok, err := tx.LastCompacted(l)
@@ -193,7 +206,7 @@ func (b *CompactBatch) replace(tx *store.WriteTx, l *store.Log, f *swapFile, r s
 			return err
 		}
 		if b.Extends && ok && last.FileID == f.ID && last.ByteOffset+last.ByteSize == b.ByteOffset {
-			add(&last, r.Into)
+			extendBatch(&last, r.Into)
 			r.Into = last
 		} else {
 			f.added++
@@ -202,9 +215,8 @@ func (b *CompactBatch) replace(tx *store.WriteTx, l *store.Log, f *swapFile, r s
 	return tx.RewriteBatches(l, r, nowMs)
 }
 
-// advance notes how far the pass has come. Raising AbortsFrom forgets aborts in the entry that removes their markers,
-// however many they are; expire-aborts deletes their rows later.
-func (b *CompactBatch) advance(l *store.Log, nowMs int64) {
+// advancePass records the progress of the pass in l, renews its lease, and ends it if b is its last item.
+func (b *CompactBatch) advancePass(l *store.Log, nowMs int64) {
 	state := l.Compaction()
 	p := &state.Pass
 	if b.UnreadOffset != store.Absent {
@@ -212,6 +224,9 @@ func (b *CompactBatch) advance(l *store.Log, nowMs int64) {
 	}
 	p.RenewedAt = nowMs
 	p.TombstonesEnd = max(p.TombstonesEnd, b.TombstonesEnd)
+	// An abort must stop being reported in the same entry that removes its marker, or a consumer would never see that transaction
+	// end. Raising AbortsFrom does that for any number of aborts, and expire-aborts deletes their rows later. It stops at the
+	// first unread batch, which may still hold aborted records.
 	state.AbortsFrom = max(state.AbortsFrom, min(b.EndOffset, p.Unread))
 	if b.Last {
 		l.EndPass()
@@ -224,11 +239,13 @@ func (b *CompactBatch) advance(l *store.Log, nowMs int64) {
 	l.SetCompaction(state)
 }
 
-// nextHorizons is what is left after a pass that has removed the tombstones below one offset, and kept others up to end.
+// nextHorizons returns the horizons after a pass that has removed the tombstones below expiredBelow, and has kept others up to
+// the offset end. A horizon records when the tombstones below an offset were compacted, which starts their delete.retention.ms.
 func nextHorizons(old []store.Horizon, expiredBelow, end, nowMs int64) (next []store.Horizon) {
 	covered := expiredBelow
 	for _, h := range old {
-		if nowMs = max(nowMs, h.At); min(h.Below, end) > covered {
+		nowMs = max(nowMs, h.At) // the times must not decrease, even if the clock was set back
+		if min(h.Below, end) > covered {
 			covered = min(h.Below, end)
 			next = append(next, store.Horizon{Below: covered, At: h.At})
 		}
@@ -239,7 +256,8 @@ func nextHorizons(old []store.Horizon, expiredBelow, end, nowMs int64) (next []s
 	if len(next) <= store.MaxHorizons {
 		return next
 	}
-	// The tombstones of a horizon that is dropped expire with the next one. Choose where that delays them least.
+	// There is one horizon too many. The tombstones of a dropped horizon expire with the next one, so drop the one that delays
+	// them least.
 	drop := 1
 	delay := func(i int) int64 { return next[i+1].At - next[i-1].At }
 	for i := 2; i < len(next)-1; i++ {

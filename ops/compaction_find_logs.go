@@ -13,14 +13,14 @@ type FindLogsToCompactRequest struct {
 	After     string `json:"after" default:"" doc:"The next value of the previous response; empty = from the start."`
 }
 
-// FindLogsToCompactResponse is one page; Next is empty on the last one. A page may be empty and still have a Next.
+// FindLogsToCompactResponse is one page of the list. Next is empty on the last one. A page may be empty and still have a Next.
 type FindLogsToCompactResponse struct {
 	Logs       []LogToCompact `json:"logs" doc:"By topic id and partition."`
 	DirtyBytes int64          `json:"dirty_bytes" doc:"Of all compacted partitions that this page has passed, listed or not."`
 	Next       string         `json:"next"`
 }
 
-// LogToCompact is one such partition.
+// LogToCompact is a partition whose compaction pass is due or running.
 type LogToCompact struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition"`
@@ -33,80 +33,84 @@ type LogToCompact struct {
 	RetryOffset int64 `json:"retry_offset,omitzero" doc:"With retry: the lowest such offset. While that is unreadable, skip the pass."`
 }
 
-// Validate reads the position.
+// Validate checks the cursor.
 func (r *FindLogsToCompactRequest) Validate(Limits) error {
 	_, err := parseLogPosition(r.After)
 	return err
 }
 
-// Query reads each topic's row, and the logs of compacted topics only. It ends once it has read lim.AnswerRows rows of
-// any kind, or listed lim.ListedMaximum logs.
+// Query reads the row of each topic, but only the logs of compacted topics. A page ends once it has read lim.AnswerRows rows of
+// any kind, or has listed lim.ListedMaximum logs.
 func (r *FindLogsToCompactRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	at, err := parseLogPosition(r.After)
 	if err != nil {
 		return nil, err
 	}
-	s := compactionScan{request: r, tx: tx, limits: lim, at: at.key, answer: &FindLogsToCompactResponse{Logs: []LogToCompact{}}}
-	if t, ok, err := tx.Topic(at.key.Topic); err != nil {
+	s := compactionScan{request: r, tx: tx, limits: lim, cursor: at.key, response: &FindLogsToCompactResponse{Logs: []LogToCompact{}}}
+	// First finish the topic in which the previous page ended.
+	t, ok, err := tx.Topic(at.key.Topic)
+	if err != nil {
 		return nil, err
-	} else if ok {
-		if more, err := s.logs(&t); err != nil || !more {
-			return s.answer, err
+	}
+	if ok {
+		if more, err := s.scanLogs(&t); err != nil || !more {
+			return s.response, err
 		}
 	}
-	return s.answer, tx.Topics(at.key.Topic, func(id store.TopicID, t *store.Topic) (bool, error) {
+	return s.response, tx.Topics(at.key.Topic, func(id store.TopicID, t *store.Topic) (bool, error) {
 		if !s.advance(store.LogKey{Topic: id, Partition: -1}) {
 			return false, nil
 		}
-		return s.logs(t)
+		return s.scanLogs(t)
 	})
 }
 
-// compactionScan fills one page.
+// compactionScan holds the state of the scan that fills one page of find-logs-to-compact.
 type compactionScan struct {
-	request *FindLogsToCompactRequest
-	tx      *store.ReadTx
-	limits  Limits
-	answer  *FindLogsToCompactResponse
-	at      store.LogKey
-	read    int
+	request  *FindLogsToCompactRequest
+	tx       *store.ReadTx
+	limits   Limits
+	response *FindLogsToCompactResponse
+	cursor   store.LogKey // the last log visited; the partition is -1 at the start of a topic
+	read     int          // rows read so far
 }
 
-// advance moves on to a topic or a log, unless the page ends before it.
+// advance moves the cursor to a topic or a log. If the page is full, it sets the response's Next instead, and returns false.
 func (s *compactionScan) advance(to store.LogKey) bool {
-	if s.read >= s.limits.AnswerRows || len(s.answer.Logs) >= s.limits.ListedMaximum {
-		s.answer.Next = logPosition{key: s.at}.String()
+	if s.read >= s.limits.AnswerRows || len(s.response.Logs) >= s.limits.ListedMaximum {
+		s.response.Next = logPosition{key: s.cursor}.String()
 		return false
 	}
-	s.at = to
-	s.read = s.read + 1
+	s.cursor = to
+	s.read++
 	return true
 }
 
-// logs goes through the rest of the present topic, and reports whether the page goes on.
-func (s *compactionScan) logs(t *store.Topic) (bool, error) {
+// scanLogs lists the due logs of the current topic t that follow the cursor. It reports whether the page has room for more.
+func (s *compactionScan) scanLogs(t *store.Topic) (bool, error) {
 	if !isCompacted(t) {
 		return true, nil
 	}
-	rules := rulesOf(t, s.request.MaxWaitMs, s.request.NowMs, s.limits)
-	err := s.tx.LogsOfTopic(s.at.Topic, s.at.Partition, func(k store.LogKey, l *store.Log) (_ bool, err error) {
+	rules := compactionRulesOf(t, s.request.MaxWaitMs, s.request.NowMs, s.limits)
+	err := s.tx.LogsOfTopic(s.cursor.Topic, s.cursor.Partition, func(k store.LogKey, l *store.Log) (_ bool, err error) {
 		if !s.advance(k) {
 			return false, nil
 		}
-		s.answer.DirtyBytes += l.DirtyBytes()
+		s.response.DirtyBytes += l.DirtyBytes()
 		pass := l.Compaction().Pass
 		due := duePass{since: min(pass.DueSince, rules.nowMs)}
 		if !pass.Running {
-			due, err = rules.next(s.tx, l)
+			due, err = rules.nextPass(s.tx, l)
 		}
-		if s.read += due.rowsRead; due.since <= rules.nowMs {
-			found := LogToCompact{k.Topic, k.Partition, due.since, leased(&pass, rules.nowMs), l.Batches(), l.ByteSize, due.retry, 0}
+		s.read += due.rowsRead
+		if due.since <= rules.nowMs {
+			found := LogToCompact{k.Topic, k.Partition, due.since, isLeased(&pass, rules.nowMs), l.Batches(), l.ByteSize, due.retry, 0}
 			if due.retry {
 				found.RetryOffset = l.Compaction().Unread
 			}
-			s.answer.Logs = append(s.answer.Logs, found)
+			s.response.Logs = append(s.response.Logs, found)
 		}
 		return true, err
 	})
-	return s.answer.Next == "", err
+	return s.response.Next == "", err
 }

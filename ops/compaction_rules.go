@@ -8,13 +8,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// HasCleanupPolicy reports whether a topic's config has a policy: "compact" or "delete".
+// HasCleanupPolicy reports whether the cleanup.policy in a topic's config includes policy, which is "compact" or "delete".
 func HasCleanupPolicy(config map[string]string, policy string) bool {
 	return topicconfig.HasCleanupPolicy(config, policy)
 }
 
-// CheckCompactionLags says why a topic cannot have a config, which must be its whole one; nil if it can. It applies from
-// CompactionLevel on, where a lag changes.
+// CheckCompactionLags returns an INVALID_CONFIG error if the minimum compaction lag is above the maximum. config must be the
+// topic's complete config. create-topics makes this check from CompactionLevel on, and only if one of the lags changes.
 func CheckCompactionLags(config map[string]string) *Error {
 	least := topicconfig.MinCompactionLagMs.Of(config)
 	most := topicconfig.MaxCompactionLagMs.Of(config)
@@ -25,8 +25,8 @@ func CheckCompactionLags(config map[string]string) *Error {
 	return nil
 }
 
-// cannotCompact says why a topic's records are not cpnode's to rewrite; empty if they are.
-func cannotCompact(t *store.Topic) string {
+// whyNotCompactable returns the reason why cpnode must not compact the topic, or "" if it may.
+func whyNotCompactable(t *store.Topic) string {
 	switch {
 	case !HasCleanupPolicy(t.Config, "compact"):
 		return "its cleanup.policy does not include compact"
@@ -38,19 +38,20 @@ func cannotCompact(t *store.Topic) string {
 	return ""
 }
 
-// isCompacted reports whether passes run over the topic's logs.
+// isCompacted reports whether compaction runs on the topic: it is live, marked for compaction, and still eligible.
 func isCompacted(t *store.Topic) bool {
-	return t.CompactedSince != 0 && !t.Deleted && cannotCompact(t) == ""
+	return t.CompactedSince != 0 && !t.Deleted && whyNotCompactable(t) == ""
 }
 
-// configure gives a topic a config. The mark of compaction goes with the policy.
-func configure(t *store.Topic, config map[string]string) {
-	if t.Config = config; t.CompactedSince != 0 && !HasCleanupPolicy(config, "compact") {
+// replaceConfig sets the config of t. It removes the compaction mark if cleanup.policy no longer includes compact.
+func replaceConfig(t *store.Topic, config map[string]string) {
+	t.Config = config
+	if t.CompactedSince != 0 && !HasCleanupPolicy(config, "compact") {
 		t.CompactedSince = 0
 	}
 }
 
-// compactedLog reads a log over which passes run, and its topic.
+// compactedLog returns a live log and its topic. ok is false if there is no such log, or the topic is not compacted.
 func compactedLog(tx *store.ReadTx, k store.LogKey) (t store.Topic, l store.Log, ok bool, err error) {
 	if t, ok, err = tx.Topic(k.Topic); err != nil || !ok || !isCompacted(&t) {
 		return t, l, false, err
@@ -59,33 +60,41 @@ func compactedLog(tx *store.ReadTx, k store.LogKey) (t store.Topic, l store.Log,
 	return t, l, ok, err
 }
 
-// CompactionLeaseMs is for how long a pass belongs to the worker that has begun or renewed it. The lease only saves
-// work: the pass's number keeps the swaps of two workers apart.
+// CompactionLeaseMs is how long a pass belongs to the worker that has begun or renewed it. The lease only avoids duplicate work.
+// Correctness rests on the pass number, which fences the previous worker when another takes over.
 const CompactionLeaseMs = 15_000
 
-func leased(p *store.CompactionPass, nowMs int64) bool {
-	return p.Running && max(nowMs-p.RenewedAt, p.RenewedAt-nowMs) < CompactionLeaseMs // the clock may have been set back
+// isLeased reports whether the pass is running and its lease is valid. It compares the absolute difference, so that a lease also
+// ends if the clock has been set back.
+func isLeased(p *store.CompactionPass, nowMs int64) bool {
+	return p.Running && max(nowMs-p.RenewedAt, p.RenewedAt-nowMs) < CompactionLeaseMs
 }
 
-// passBytes bounds the dirty bytes of a pass, unless the clean ones are more than half of it. Passes over a large
-// backlog thus end, and grow geometrically, so that together they read it a few times only.
+// passBytes limits the dirty bytes of one pass, unless twice the log's clean bytes is more. So a pass over a large backlog ends
+// in reasonable time. Successive passes grow geometrically, and together read the backlog only a few times.
 const passBytes = 16 << 30
 
-// retryUnreadMs is after how long a log with unreadable batches is due again.
+// retryUnreadMs is the time after which a log with unreadable batches is due again.
 const retryUnreadMs = 3_600_000
 
-// compactionRules say when the logs of a topic are due.
+// compactionRules holds the settings that determine when the logs of one topic are due for compaction. A batch is clean once a
+// pass has processed it, and dirty until then.
 type compactionRules struct {
-	nowMs, markedAt            int64
-	waitMs, minLagMs, maxLagMs int64
-	tombstoneMs, segmentBytes  int64
-	ratio                      float64
-	keepTombstones             bool
-	revertible                 bool // the topic is a sealed copy whose migration is not finished
-	maxRows                    int  // to read of one log
+	nowMs          int64
+	markedAt       int64   // when the topic was marked for compaction
+	waitMs         int64   // how long dirty batches wait for a pass: segment.ms, capped by maxLagMs and by the request
+	minLagMs       int64   // min.compaction.lag.ms
+	maxLagMs       int64   // max.compaction.lag.ms
+	tombstoneMs    int64   // delete.retention.ms
+	segmentBytes   int64   // segment.bytes: this many dirty bytes need not wait for waitMs
+	ratio          float64 // min.cleanable.dirty.ratio
+	keepTombstones bool    // no tombstone expires, because ages are unreliable
+	revertible     bool    // the topic is a sealed copy whose migration is not finished
+	maxRows        int     // the maximum number of batches to read of one log
 }
 
-func rulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules {
+// compactionRulesOf reads the rules from a topic's config.
+func compactionRulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules {
 	maxLagMs := topicconfig.MaxCompactionLagMs.Of(t.Config)
 	return compactionRules{
 		nowMs:        nowMs,
@@ -101,40 +110,47 @@ func rulesOf(t *store.Topic, maxWaitMs, nowMs int64, lim Limits) compactionRules
 	}
 }
 
-// never is the time of what does not become due.
+// never is the due time of something that does not become due.
 const never = math.MaxInt64
 
-// after is ms + span, at most never. span is not negative.
-func after(ms, span int64) int64 { return ms + min(span, never-max(ms, 0)) }
+// timeAfter returns ms + span, or never if that would overflow. span must not be negative.
+func timeAfter(ms, span int64) int64 { return ms + min(span, never-max(ms, 0)) }
 
-// duePass is the next pass over a log. It is due if since is not in the future.
+// duePass describes the next pass over a log.
 type duePass struct {
-	since, end, expiredBelow int64
-	rowsRead                 int
-	retry                    bool // it has nothing to do but to read what the last pass could not
+	since        int64 // when the pass became or becomes due; it is due unless this is in the future
+	end          int64 // the offset at which the pass ends
+	expiredBelow int64 // the pass removes the tombstones below this offset
+	rowsRead     int   // the cost of finding this out
+	retry        bool  // its only purpose is to read what the previous pass could not
 }
 
-// next decides on a log without a running pass. It reads more than one row only if the log's row says that it may be due.
-func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) {
+// nextPass returns the next pass over a log that has none running. There are three reasons for one: tombstones have expired,
+// dirty batches are due, or an earlier pass could not read a batch. It scans batches only if the log's row says that they may be
+// due.
+func (r *compactionRules) nextPass(tx *store.ReadTx, l *store.Log) (duePass, error) {
 	state := l.Compaction()
 	p := duePass{since: never, end: l.CleanEnd(), rowsRead: 1}
 	for _, h := range state.Horizons {
-		if at := after(h.At, r.tombstoneMs); at <= r.nowMs && r.mayExpire(h, l) {
+		if at := timeAfter(h.At, r.tombstoneMs); at <= r.nowMs && r.mayExpire(h, l) {
 			p.since = min(p.since, at)
 			p.expiredBelow = h.Below
 		}
 	}
 	c := tx.DirtyBatches(l)
 	if c.Next() {
-		// Dirty rows go along only if they are due themselves: their tombstones would make the next pass due, whatever the ratio.
-		dirty := r.nextOfDirty(&c, l)
-		if p.rowsRead += dirty.rowsRead; dirty.since <= r.nowMs {
+		// A pass for expired tombstones includes the dirty batches only if they are due themselves. Otherwise their tombstones
+		// would in turn make the next pass due, whatever the dirty ratio is.
+		dirty := r.nextDirtyPass(&c, l)
+		p.rowsRead += dirty.rowsRead
+		if dirty.since <= r.nowMs {
 			p.since = min(p.since, dirty.since)
 			p.end = dirty.end
 		}
 	}
-	if p.since > r.nowMs && state.Unread < p.end { // the object store may only have been unavailable
-		p.since = after(state.CompactedAt, retryUnreadMs)
+	// Retry unread batches, since the object store may only have been unavailable.
+	if p.since > r.nowMs && state.Unread < p.end {
+		p.since = timeAfter(state.CompactedAt, retryUnreadMs)
 		p.retry = true
 	}
 	if p.since <= r.nowMs {
@@ -143,22 +159,27 @@ func (r *compactionRules) next(tx *store.ReadTx, l *store.Log) (duePass, error) 
 	return p, c.Err()
 }
 
-// mayExpire keeps the tombstones that a revert must return: the source still has the records that they delete.
+// mayExpire reports whether the tombstones below h may be removed once they are old enough. Those above the seal of a revertible
+// copy must stay: the source still has the records that they delete, so a revert has to send them there.
 func (r *compactionRules) mayExpire(h store.Horizon, l *store.Log) bool {
 	return !r.keepTombstones && (!r.revertible || h.Below <= copyOf(l).Seal)
 }
 
-// nextOfDirty goes on from the first dirty row, at which c stands.
-func (r *compactionRules) nextOfDirty(c *store.BatchCursor, l *store.Log) duePass {
+// nextDirtyPass returns when the dirty batches of l are due, and how far the pass goes. c must be at the first of them.
+//
+// They are due after the maximum lag. They are due earlier if they reach the dirty ratio, and have either waited for waitMs or
+// filled a segment.
+func (r *compactionRules) nextDirtyPass(c *store.BatchCursor, l *store.Log) duePass {
 	state := l.Compaction()
 	dirty := l.DirtyBytes()
 	oldest := min(cmp.Or(state.DirtySince, never), c.Batch().LogAppendTimestamp)
-	waited := after(oldest, r.waitMs)
-	overdue := after(oldest, r.maxLagMs)
-	if overdue > r.nowMs && !(r.reachesRatio(dirty, state.CleanBytes) && (waited <= r.nowMs || dirty >= r.segmentBytes)) {
+	waited := timeAfter(oldest, r.waitMs)
+	overdue := timeAfter(oldest, r.maxLagMs)
+	mayBeDue := r.reachesRatio(dirty, state.CleanBytes) && (waited <= r.nowMs || dirty >= r.segmentBytes)
+	if overdue > r.nowMs && !mayBeDue {
 		return duePass{since: never}
 	}
-	d := r.measure(c, l)
+	d := r.measureCleanable(c, l)
 	p := duePass{since: never, rowsRead: d.rows}
 	if d.oldEnd > 0 {
 		p.since = min(overdue, max(waited, d.ratioAt))
@@ -171,43 +192,49 @@ func (r *compactionRules) nextOfDirty(c *store.BatchCursor, l *store.Log) duePas
 	return p
 }
 
+// reachesRatio reports whether the dirty bytes make up at least min.cleanable.dirty.ratio of all bytes.
 func (r *compactionRules) reachesRatio(dirty, clean int64) bool {
 	return float64(dirty) >= r.ratio*float64(dirty+clean)
 }
 
-// cleanable is the dirty rows that a pass may take. As in Kafka only they count towards the ratio: else a topic with a
-// long minimum lag would be due all the time, for a few records each time.
-type cleanable struct {
-	rows               int
-	end, oldEnd        int64 // behind all of them, and behind those older than half the wait; 0 without any
-	ratioAt, segmentAt int64 // when they reached the ratio, and that and segment.bytes too
+// cleanableRange describes the dirty batches that a pass may process now. As in Kafka, only they count towards the dirty ratio.
+// Otherwise a topic with a long minimum lag would be due all the time, for a few records each time.
+type cleanableRange struct {
+	rows      int
+	end       int64 // the offset after the last of them; 0 if there are none
+	oldEnd    int64 // the offset after those that are older than half of waitMs; 0 if there are none
+	ratioAt   int64 // when they reached the dirty ratio, or never
+	segmentAt int64 // when they reached both the ratio and segment.bytes, or never
 }
 
-// measure goes on from the first dirty row, at which c stands.
-func (r *compactionRules) measure(c *store.BatchCursor, l *store.Log) cleanable {
-	d := cleanable{ratioAt: never, segmentAt: never}
+// measureCleanable scans the dirty batches from c, which must be at the first of them. It stops at the last stable offset, at a
+// batch that is younger than the minimum lag, or when the pass is full.
+func (r *compactionRules) measureCleanable(c *store.BatchCursor, l *store.Log) cleanableRange {
+	d := cleanableRange{ratioAt: never, segmentAt: never}
 	clean := l.Compaction().CleanBytes
 	bytes := int64(0)
-	at := int64(0) // since when a pass may take the row, and those before it
+	at := int64(0) // the time since which this batch and all before it have been cleanable
 	for more := true; more; more = c.Next() {
 		b := c.Batch()
-		if r.minLagMs == 0 { // a record from the future holds up nothing then
+		// Without a minimum lag, a timestamp in the future must not hold up the pass.
+		if r.minLagMs == 0 {
 			at = max(at, min(b.LogAppendTimestamp, r.nowMs))
 		} else {
-			at = max(at, after(max(b.LogAppendTimestamp, b.Timestamp()), r.minLagMs))
+			at = max(at, timeAfter(max(b.LogAppendTimestamp, b.Timestamp()), r.minLagMs))
 		}
 		if b.LastOffset >= l.LastStableOffset() || at > r.nowMs {
 			break
 		}
-		if d.oldEnd == d.end && after(b.LogAppendTimestamp, r.waitMs/2) <= r.nowMs {
+		if d.oldEnd == d.end && timeAfter(b.LogAppendTimestamp, r.waitMs/2) <= r.nowMs {
 			d.oldEnd = b.LastOffset + 1
 		}
-		d.rows = d.rows + 1
+		d.rows++
 		d.end = b.LastOffset + 1
-		bytes = bytes + b.ByteSize
+		bytes += b.ByteSize
 		full := d.rows >= r.maxRows || bytes/2 >= max(passBytes/2, clean)
 		if full || r.reachesRatio(bytes, clean) {
-			if d.ratioAt = min(d.ratioAt, at); bytes >= r.segmentBytes {
+			d.ratioAt = min(d.ratioAt, at)
+			if bytes >= r.segmentBytes {
 				d.segmentAt = min(d.segmentAt, at)
 			}
 		}
@@ -218,8 +245,10 @@ func (r *compactionRules) measure(c *store.BatchCursor, l *store.Log) cleanable 
 	return d
 }
 
-// noteDirtySince keeps the time of a compacted log's oldest dirty row, which a merge is about to replace by a later one.
-func noteDirtySince(tx *store.ReadTx, k store.LogKey, l *store.Log) error {
+// recordDirtySince saves the append time of the oldest dirty batch of a compacted log in l, unless one is saved already. It must
+// be called before a merge, which gives that batch the time of the newest one that it is merged with, and would so postpone
+// compaction.
+func recordDirtySince(tx *store.ReadTx, k store.LogKey, l *store.Log) error {
 	state := l.Compaction()
 	if tx.Meta().FeatureLevel < CompactionLevel || state.DirtySince != 0 {
 		return nil

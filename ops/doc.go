@@ -9,6 +9,23 @@
 // An outcome that a client can cause, such as an unknown topic, is a result. An error from Apply means that the entry cannot be
 // applied, and stops the node.
 //
+// # Terms
+//
+//	state    the replicated metadata, in package store; a row is one record of it
+//	entry    one entry of the Raft log, which holds one command
+//	log      the metadata of one partition: its offsets and its batches (but "to log" is to append to the Raft log)
+//	batch    a row that locates one or more consecutive Kafka record batches in an object
+//	file     the row for one object in the object store, or for the bytes of an inline commit
+//	inline   stored in the state itself, until the gatherer flushes it to an object
+//	fence    of an object key: a row that makes commits of that key fail
+//	replay   the data stored with a file, from which a retry gets the original response
+//	cap      a client's limit on the work of one request; a budget limits one entry
+//
+// # Concurrency
+//
+// The package has no locks and starts no goroutines. The state machine calls Apply for one entry at a time. Queries and Steps.Next
+// run concurrently with it, each on a read transaction. One Steps value belongs to one request, and is not safe for concurrent use.
+//
 // # Map
 //
 // operations.go registers every operation, with its permission, feature level and other properties. The prefix of the other

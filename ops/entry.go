@@ -14,11 +14,11 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Entry is one decoded log entry:
+// Entry is one decoded log entry. Its encoding is:
 //
-//	| version 1 | CRC-32C 4 over what follows | msgpack [v, op, now_ms, command] |
+//	| frame version (1 byte) | CRC-32C of the rest (4 bytes) | msgpack [command version, op, now_ms, command] |
 //
-// The leading version covers the frame, v the layout of the commands.
+// The frame version covers this outer layout, and the command version covers the layout of the commands.
 type Entry struct {
 	NowMs   int64 // the proposer's clock, Unix ms
 	Command Command
@@ -27,23 +27,24 @@ type Entry struct {
 const (
 	entryVersion   = 1
 	commandVersion = 1
-	entryHeader    = 5
-	entryFields    = 4
+	entryHeader    = 5 // bytes: the frame version and the checksum
+	entryFields    = 4 // elements of the msgpack array
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// ErrEntry is wrapped by every error of Decode: the entry cannot be applied by
-// this release, and a node that meets it in its log must stop.
+// ErrEntry is wrapped by every error of Decode. It means that this release cannot apply the entry. A node that finds such an
+// entry in its log must stop, because skipping it would make its state diverge from that of the other nodes.
 var ErrEntry = errors.New("cannot decode log entry")
 
 var entryBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
-// Encode is the log entry of a command proposed at nowMs.
+// Encode returns the log entry for a command that is proposed at nowMs.
 func Encode(cmd Command, nowMs int64) ([]byte, error) {
 	buf := entryBuffers.Get().(*bytes.Buffer)
 	defer entryBuffers.Put(buf)
 	buf.Reset()
+	// Reserve the header. The checksum is filled in below.
 	buf.Write([]byte{entryVersion, 0, 0, 0, 0})
 	enc := msgpack.GetEncoder()
 	defer msgpack.PutEncoder(enc)
@@ -57,7 +58,7 @@ func Encode(cmd Command, nowMs int64) ([]byte, error) {
 	return entry, nil
 }
 
-// Decode reads a log entry. The result shares no memory with data.
+// Decode parses a log entry. The result shares no memory with data.
 func Decode(data []byte) (Entry, error) { return decode(data, true) }
 
 // Peek returns the operation and the time of a log entry, without decoding its command.
@@ -69,7 +70,8 @@ func Peek(data []byte) (op string, nowMs int64, err error) {
 	return e.Command.Op(), e.NowMs, nil
 }
 
-func decode(data []byte, fields bool) (Entry, error) {
+// decode verifies the frame of an entry and parses it. Unless withFields is set, the command has the right type but is left empty.
+func decode(data []byte, withFields bool) (Entry, error) {
 	switch {
 	case len(data) < entryHeader:
 		return Entry{}, fmt.Errorf("%w: %d bytes", ErrEntry, len(data))
@@ -83,11 +85,11 @@ func decode(data []byte, fields bool) (Entry, error) {
 	defer msgpack.PutDecoder(dec)
 	dec.Reset(in)
 	r := logReader{dec: dec, in: in}
-	e, err := r.entry(fields)
+	e, err := r.entry(withFields)
 	switch {
 	case errors.Is(err, io.EOF):
 		err = io.ErrUnexpectedEOF
-	case err == nil && fields && in.Len() > 0:
+	case err == nil && withFields && in.Len() > 0:
 		err = errors.New("trailing bytes")
 	}
 	if err != nil {
@@ -96,14 +98,17 @@ func decode(data []byte, fields bool) (Entry, error) {
 	return e, nil
 }
 
+// entry writes the msgpack array of an entry.
 func (w logWriter) entry(cmd Command, nowMs int64) error {
-	if err := errors.Join(w.EncodeArrayLen(entryFields), w.EncodeInt(commandVersion), w.EncodeString(cmd.Op()), w.EncodeInt(nowMs)); err != nil {
+	err := errors.Join(w.EncodeArrayLen(entryFields), w.EncodeInt(commandVersion), w.EncodeString(cmd.Op()), w.EncodeInt(nowMs))
+	if err != nil {
 		return err
 	}
 	return w.fields(cmd.fields())
 }
 
-func (r *logReader) entry(fields bool) (e Entry, err error) {
+// entry reads the msgpack array of an entry. The operation's name selects the type of the command.
+func (r *logReader) entry(withFields bool) (e Entry, err error) {
 	if _, err := r.fieldCount(entryFields, entryFields); err != nil {
 		return e, err
 	}
@@ -125,22 +130,25 @@ func (r *logReader) entry(fields bool) (e Entry, err error) {
 	if !ok || !op.IsWrite() {
 		return e, fmt.Errorf("unknown operation %q", name)
 	}
-	if e.Command = op.NewCommand(); !fields {
+	e.Command = op.NewCommand()
+	if !withFields {
 		return e, nil
 	}
 	return e, r.fields(e.Command.fields())
 }
 
-// Apply carries out one entry. The clock it uses is the larger of the entry's
-// and the state's, and moves the state's when the entry changed something: one
-// that was refused, or that came after another like it, leaves no trace.
+// Apply executes one log entry and returns the result of its command. An error means that the node must stop.
 func Apply(tx *store.WriteTx, e Entry) (any, error) {
+	// The time comes from the entry, never from the local clock, so all nodes compute the same state. Taking the maximum keeps
+	// the state's clock from running backwards when a new leader's clock is behind that of its predecessor.
 	nowMs := max(e.NowMs, tx.Meta().LastClockMs)
 	before := tx.Changes()
 	result, err := e.Command.Apply(tx, nowMs)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", e.Command.Op(), err)
 	}
+	// Only an entry that changed a row advances the state's clock. A rejected or duplicate entry thus leaves no trace, just as if
+	// the leader's read had made it unnecessary.
 	if tx.Changes() != before {
 		tx.SetClock(nowMs)
 	}

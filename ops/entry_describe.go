@@ -8,20 +8,21 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Describe is what a command logs, for people and tools: its fields by their names
-// on the wire, or those that the wire does not have by their names here. Numbers
-// keep their types; encoding/json sorts the names.
+// Describe returns the fields of a command, for dumps and other tools. The keys are the JSON names, or the Go names in snake case
+// for fields that have none. Numbers keep their types, and encoding/json sorts the keys.
 func Describe(cmd Command) map[string]any {
 	return describeStruct(reflect.ValueOf(cmd).Elem())
 }
 
 var topicIDType = reflect.TypeFor[store.TopicID]()
 
+// describeStruct returns the fields of a struct by name.
 func describeStruct(v reflect.Value) map[string]any {
 	fields := make(map[string]any, v.NumField())
 	for i := range v.NumField() {
 		f := v.Type().Field(i)
-		if f.Type.Kind() == reflect.Pointer { // worked out of what is logged
+		// A pointer field is derived from the logged fields, and is not logged itself.
+		if f.Type.Kind() == reflect.Pointer {
 			continue
 		}
 		fields[fieldName(f)] = describe(v.Field(i))
@@ -29,7 +30,8 @@ func describeStruct(v reflect.Value) map[string]any {
 	return fields
 }
 
-// describe reads fields that are not exported too, which Interface would refuse.
+// describe converts a value to plain maps, slices and scalars. It switches on the kind because reflect.Value.Interface panics on
+// unexported fields.
 func describe(v reflect.Value) any {
 	switch v.Kind() {
 	case reflect.Bool:
@@ -63,7 +65,7 @@ func describe(v reflect.Value) any {
 	panic("a command has a field of type " + v.Type().String()) // a test describes one of each command
 }
 
-// describeTopicID is the text of the one kind of array that commands have.
+// describeTopicID formats a topic id, which is the only array type that occurs in commands.
 func describeTopicID(v reflect.Value) string {
 	if v.Type() != topicIDType {
 		panic("a command has an array of type " + v.Type().String())
@@ -75,7 +77,7 @@ func describeTopicID(v reflect.Value) string {
 	return id.String()
 }
 
-// fieldName is the name on the wire, or the Go name as the wire would write it.
+// fieldName returns the JSON name of a field, or its Go name in snake case if it has none.
 func fieldName(f reflect.StructField) string {
 	if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" {
 		return name

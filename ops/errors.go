@@ -6,11 +6,10 @@ import (
 	"slices"
 )
 
-// Code names an error, of an item or of a whole request. Item errors are
-// Kafka's names.
+// Code identifies an error, either of one item or of a whole request. The codes of items use Kafka's error names.
 type Code string
 
-// Item errors.
+// Errors of one item of a request. They are returned in a successful response, and do not affect the other items.
 const (
 	None                    Code = "NONE"
 	UnknownTopicOrPartition Code = "UNKNOWN_TOPIC_OR_PARTITION"
@@ -26,10 +25,10 @@ const (
 	InvalidConfig Code = "INVALID_CONFIG" // config keys of a topic contradict each other
 
 	UnknownTopicID              Code = "UNKNOWN_TOPIC_ID"
-	FencedLeaderEpoch           Code = "FENCED_LEADER_EPOCH" // the epoch of the request is below ours
-	NotController               Code = "NOT_CONTROLLER"      // the epoch of the request is above ours
+	FencedLeaderEpoch           Code = "FENCED_LEADER_EPOCH" // the request's leader epoch is below the current one
+	NotController               Code = "NOT_CONTROLLER"      // the request's leader epoch is above the current one
 	NotLeaderOrFollower         Code = "NOT_LEADER_OR_FOLLOWER"
-	InvalidUpdateVersion        Code = "INVALID_UPDATE_VERSION" // the partition epoch of the request is not ours
+	InvalidUpdateVersion        Code = "INVALID_UPDATE_VERSION" // the request's partition epoch is not the current one
 	IneligibleReplica           Code = "INELIGIBLE_REPLICA"
 	ElectionNotNeeded           Code = "ELECTION_NOT_NEEDED"
 	PreferredLeaderNotAvailable Code = "PREFERRED_LEADER_NOT_AVAILABLE"
@@ -37,7 +36,7 @@ const (
 	DuplicateBroker             Code = "DUPLICATE_BROKER_REGISTRATION"
 	StaleBrokerEpoch            Code = "STALE_BROKER_EPOCH"
 	BrokerIDNotRegistered       Code = "BROKER_ID_NOT_REGISTERED"
-	BrokerNotAvailable          Code = "BROKER_NOT_AVAILABLE" // it is fenced
+	BrokerNotAvailable          Code = "BROKER_NOT_AVAILABLE" // the broker is fenced
 
 	NotCoordinator  Code = "NOT_COORDINATOR" // the group epoch of the request is not the group's
 	GroupIDNotFound Code = "GROUP_ID_NOT_FOUND"
@@ -47,7 +46,7 @@ const (
 
 	ResourceNotFound  Code = "RESOURCE_NOT_FOUND" // a user, a credential or a token
 	DuplicateResource Code = "DUPLICATE_RESOURCE"
-	PolicyViolation   Code = "POLICY_VIOLATION" // there would be too many of them
+	PolicyViolation   Code = "POLICY_VIOLATION" // a limit on their number would be exceeded
 
 	InvalidProducerIDMapping  Code = "INVALID_PRODUCER_ID_MAPPING" // the transactional id is unknown, or has another producer id
 	ProducerFenced            Code = "PRODUCER_FENCED"
@@ -58,8 +57,7 @@ const (
 	TransactionalIDNotFound   Code = "TRANSACTIONAL_ID_NOT_FOUND"
 )
 
-// Errors of a whole request: the answer is an error object and nothing was
-// changed, except after OutcomeUnknown.
+// Errors of a whole request. The response is then an [Error], and nothing was changed, except with OutcomeUnknown.
 const (
 	Unauthenticated         Code = "UNAUTHENTICATED"
 	Unauthorized            Code = "UNAUTHORIZED"
@@ -82,8 +80,7 @@ const (
 	NotCaughtUp             Code = "NOT_CAUGHT_UP"
 )
 
-// Error is the error object that answers a whole request. Two are the same to
-// errors.Is when their codes are.
+// Error is the error of a whole request. For errors.Is, two of them are equal if their codes are.
 type Error struct {
 	Code    Code
 	Message string
@@ -91,35 +88,34 @@ type Error struct {
 
 func (e *Error) Error() string { return fmt.Sprintf("%s: %s", e.Code, e.Message) }
 
-// Is compares codes.
+// Is reports whether target is an *Error with the same code.
 func (e *Error) Is(target error) bool {
 	t, ok := target.(*Error)
 	return ok && t.Code == e.Code
 }
 
-// HasCode says whether err is, or wraps, an *Error with one of the codes.
+// HasCode reports whether err is, or wraps, an *Error with one of the codes.
 func HasCode(err error, codes ...Code) bool {
 	e, ok := errors.AsType[*Error](err)
 	return ok && slices.Contains(codes, e.Code)
 }
 
-// RefusedForNow says whether err is a refusal that may pass: nothing was done, and the same request
-// can be sent again after a pause.
+// RefusedForNow reports whether err is a temporary rejection. Nothing was changed, and the same request can be retried after a pause.
 func RefusedForNow(err error) bool {
 	return HasCode(err, NoLeader, Overloaded, StorageFull, ShuttingDown, NotCaughtUp)
 }
 
-// Errorf makes an error object.
+// Errorf returns an *Error with the given code and a formatted message.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// invalid is the 400 that names a field.
+// invalid returns an INVALID_REQUEST error (HTTP status 400) that names the offending field.
 func invalid(field, problem string, args ...any) *Error {
 	return &Error{Code: InvalidRequest, Message: field + ": " + fmt.Sprintf(problem, args...)}
 }
 
-// atMost is the 413 for a list that is longer than a limit allows.
+// atMost returns a REQUEST_TOO_LARGE error (HTTP status 413) if the list in field has more than limit elements, and otherwise nil.
 func atMost(field string, n, limit int) error {
 	if n > limit {
 		return Errorf(RequestTooLarge, "%s: %d elements, the limit is %d", field, n, limit)

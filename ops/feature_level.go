@@ -6,179 +6,188 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// FeatureLevel is the highest level that this release supports. The level of a
-// cluster is in its state: it says which operations may be logged, and is raised
-// by raise-feature-level once every member's release supports it; a new cluster begins
-// at that of its release. Level 2 brought brokers, partition registrations and the switch;
-// level 3 what may be believed of tiered storage, and a state's clock that can be set back;
-// level 4 consumer groups, the brokers that nodes are, and batches that are merged;
-// level 5 users and rights, TLS addresses of brokers, and topics that can be undeleted;
-// level 6 commits that bring their bytes along;
-// level 7 retention that keeps at least a size, and spares a switched log's classic prefix; negative
-// committed offsets, compressed group states, config keys that are unset, and those of Kafka 4.4; the archive; transactions;
-// compaction; client quotas; defaults for new topics;
-// level 8 batches and offsets that name their transaction, configs that stay defaults, groups that are stored at first
-// use and lose the offsets of dropped topics, replication factors, compressed inline bytes, and one inline budget for all brokers;
-// the live bytes of objects, and batches that move; migration; share groups;
-// level 9 what docs/feature-levels.md lists for release 0.5.0.
+// FeatureLevel is the highest feature level that this release supports.
+//
+// A cluster's level is stored in its state, and determines which operations and fields may be logged. It keeps a leader from
+// proposing an entry that an older node cannot apply during a rolling upgrade. raise-feature-level raises it once all members
+// support the new level. A new cluster starts at the level of its release. The levels introduced:
+//
+//   - 2: brokers, partition registrations and the switch to diskless.
+//   - 3: checks of what brokers report about tiered storage, and resetting the state's clock.
+//   - 4: consumer groups, the built-in brokers of nodes, and merged batches.
+//   - 5: users and permissions, TLS addresses of brokers, and the trash for topics.
+//   - 6: inline commits.
+//   - 7: retention that keeps at least a given size and protects the classic prefix of a switched log, negative committed
+//     offsets, compressed group states, unsetting config keys, the config keys of Kafka 4.4, the archive, transactions,
+//     compaction, client quotas, and defaults for new topics.
+//   - 8: transaction numbers in batches and offsets, inherited configs, groups that are stored at first use and lose the offsets
+//     of topics that they no longer read, replication factors, compressed inline bytes, one inline budget for all brokers, the
+//     live bytes of objects, moving batches, migration, and share groups.
+//   - 9: what docs/feature-levels.md lists for release 0.5.0.
 const FeatureLevel = 9
 
-// NewestFeatureLevel is the highest level that the code has rules for. One above
-// FeatureLevel is not released: no cluster reaches it, but tests and replay do.
+// NewestFeatureLevel is the highest level for which the code has rules. If it is above FeatureLevel, it is not released yet: only
+// tests and the replay tool can reach it.
 const NewestFeatureLevel = 9
 
-// TiersLevel is the level from which on the state knows what it may believe of tiered
-// storage. Below it an entry does what it did in the releases that had no such rules.
+// TiersLevel is the first feature level at which reports about tiered storage are checked (tiers.go). Below it, an entry has the
+// same effect as in the releases without these checks.
 const TiersLevel = 3
 
-// GroupsLevel is the level that brings consumer groups, the brokers that nodes are, and
-// batches that begin a producer's history.
+// GroupsLevel is the feature level that introduces consumer groups, the built-in brokers of nodes, and CommitBatch.BeginsProducer.
 const GroupsLevel = 4
 
-// MergesLevel is the level that brings merged batches.
+// MergesLevel is the feature level that introduces merged batches.
 const MergesLevel = 4
 
-// UndeleteLevel is the level from which on a deleted topic can be brought back.
+// UndeleteLevel is the first feature level at which a deleted topic can be restored.
 const UndeleteLevel = 5
 
-// AccessLevel is the level that brings users, tokens, rights, and the TLS addresses of brokers.
+// AccessLevel is the feature level that introduces users, tokens, ACLs, and the TLS addresses of brokers.
 const AccessLevel = 5
 
-// InlineLevel is the level from which on a commit may bring its bytes along.
+// InlineLevel is the first feature level at which a commit may carry its records inline.
 const InlineLevel = 6
 
-// RetentionLevel is the level from which on enforce-retention can keep at least a size, as Kafka does, and
-// leaves a switched log alone while its classic prefix is there.
+// RetentionLevel is the first feature level at which enforce-retention can keep at least a given size, as Kafka does, and skips a
+// switched log that still has its classic prefix.
 const RetentionLevel = 7
 
-// KafkaLevel is the level from which on a committed offset may be negative, a group's state may be compressed, and a
+// KafkaLevel is the first feature level at which a committed offset may be negative, a group's state may be compressed, and a
 // topic's config keys can be unset and include those of Kafka 4.4.
 const KafkaLevel = 7
 
-// AppendTimeLevel is the level from which on a duplicate of a batch that has no time but that of its append is told that time.
+// AppendTimeLevel is the first feature level at which a duplicate of a batch whose only timestamp is the log append time gets the
+// append time of the original.
 const AppendTimeLevel = 7
 
-// ArchiveLevel is the level that brings the archive in the object store, and leader epochs after a restore.
+// ArchiveLevel is the feature level that introduces the archive in the object store, and leader epochs after a restore.
 const ArchiveLevel = 7
 
-// TransactionsLevel is the level that brings Kafka's transactions.
+// TransactionsLevel is the feature level that introduces Kafka's transactions.
 const TransactionsLevel = 7
 
-// TransactionNumberLevel is the level from which on a batch or an offset commit can name the transaction that it belongs to.
+// TransactionNumberLevel is the first feature level at which a batch or an offset commit can name the transaction that it belongs to.
 const TransactionNumberLevel = 8
 
-// CompactionLevel is the level from which on a topic can be marked for compaction.
+// CompactionLevel is the first feature level at which a topic can be marked for compaction.
 const CompactionLevel = 7
 
-// BulkLevel is the level from which on brokers send records through the log at any rate, and the state keeps large
+// BulkLevel is the first feature level at which brokers send records through the log at any rate, and the state keeps large
 // inline files in large rows.
 const BulkLevel = store.LargeChunkLevel
 
-// TransientLevel is the level that brings brokers of cpnode that are no nodes.
+// TransientLevel is the feature level that introduces transient brokers: cpnode brokers that are not control plane nodes.
 const TransientLevel = 7
 
-// LagLevel is the level from which on merged batches and committed offsets keep the times that bound a group's lag.
+// LagLevel is the first feature level at which merged batches and committed offsets keep the times that bound a group's lag.
 const LagLevel = 7
 
-// QuotasLevel is the level that brings client quotas.
+// QuotasLevel is the feature level that introduces client quotas.
 const QuotasLevel = 7
 
-// TopicDefaultsLevel is the level from which on a new topic gets Settings.NewTopics.
+// TopicDefaultsLevel is the first feature level at which a new topic gets Settings.NewTopics.
 const TopicDefaultsLevel = 7
 
-// ConsumerGroupsLevel is the level that brings groups of the consumer protocol (KIP-848), and the configs of groups.
+// ConsumerGroupsLevel is the feature level that introduces groups of the consumer protocol (KIP-848), and the configs of groups.
 const ConsumerGroupsLevel = 7
 
-// InheritedConfigLevel is the level from which on a new topic remembers which of its configs are defaults.
+// InheritedConfigLevel is the first feature level at which a new topic remembers which of its configs are defaults.
 const InheritedConfigLevel = 8
 
-// GroupLifetimeLevel is the level from which on a claim can leave a group uncreated, get-offsets can name the topics in
+// GroupLifetimeLevel is the first feature level at which a claim can leave a group uncreated, get-offsets can name the topics in
 // the trash, and delete-offsets can expire the offsets of a group that has members.
 const GroupLifetimeLevel = 8
 
-// FindTopicsLevel is the level from which on every node serves find-topics.
+// FindTopicsLevel is the first feature level at which every node serves find-topics.
 const FindTopicsLevel = 8
 
-// ReplicationFactorLevel is the level from which on a topic remembers the replication factor that it was created with.
+// ReplicationFactorLevel is the first feature level at which a topic remembers the replication factor that it was created with.
 const ReplicationFactorLevel = 8
 
-// GroupHandoverLevel is the level from which on a claim can take a group from a coordinator that is alive.
+// GroupHandoverLevel is the first feature level at which a claim can take a group from a coordinator that is alive.
 const GroupHandoverLevel = 8
 
-// MergeRangesLevel is the level from which on brokers merge by ranges, and by the lifetimes of partitions. It has no rule
-// for entries: brokers of earlier releases share the work in another way, and all must change at once.
+// MergeRangesLevel is the first feature level at which brokers divide merging by ranges and by the lifetimes of partitions. It
+// does not affect how entries are applied. It exists because earlier releases divide the work differently, so all brokers must
+// change at the same time.
 const MergeRangesLevel = 8
 
-// InlineCompressionLevel is the level from which on the inline bytes of a commit may be compressed.
+// InlineCompressionLevel is the first feature level at which the inline bytes of a commit may be compressed.
 const InlineCompressionLevel = 8
 
-// InlineBudgetLevel is the level from which on brokers share Settings.InlineBudgetBytes through their heartbeats.
+// InlineBudgetLevel is the first feature level at which brokers share Settings.InlineBudgetBytes through their heartbeats.
 const InlineBudgetLevel = 8
 
-// RecompressionLevel is the level from which on brokers store record batches with the compression.type of their topic.
+// RecompressionLevel is the first feature level at which brokers store record batches with the compression.type of their topic.
 const RecompressionLevel = 8
 
-// ReclaimLevel is the level from which on the state knows the live bytes of each object, and batches can be moved.
+// ReclaimLevel is the first feature level at which the state knows the live bytes of each object, and batches can be moved.
 const ReclaimLevel = store.UsageLevel
 
-// MigrationLevel is the level that brings copies of the topics of another Kafka cluster.
+// MigrationLevel is the feature level that introduces copies of the topics of another Kafka cluster.
 const MigrationLevel = 8
 
-// ShareGroupsLevel is the level that brings share groups (KIP-932).
+// ShareGroupsLevel is the feature level that introduces share groups (KIP-932).
 const ShareGroupsLevel = 8
 
-// HealthLevel is the level from which on nodes and brokers report their health to the leader, and sick ones hand their work over.
+// HealthLevel is the first feature level at which nodes and brokers report their health to the leader, and unhealthy ones hand
+// their work over.
 const HealthLevel = 9
 
-// SharePinLevel is the level from which on a claim can pin a partition of a share group to its holder, and every node can list
+// SharePinLevel is the first feature level at which a claim can pin a partition of a share group to its holder, and every node can list
 // the groups of one type.
 const SharePinLevel = 9
 
-// GroupPartitionsLevel is the level from which on a migration moves groups by partition, and also share groups.
+// GroupPartitionsLevel is the first feature level at which a migration moves groups by partition, and also share groups.
 const GroupPartitionsLevel = 9
 
-// HoldsLevel is the level from which on a backup can hold its objects.
+// HoldsLevel is the first feature level at which a backup can hold its objects.
 const HoldsLevel = 9
 
-// SchemaIDsLevel is the level from which on the state has the highest id of the schema registry.
+// SchemaIDsLevel is the first feature level at which the state has the highest id of the schema registry.
 const SchemaIDsLevel = 9
 
-// SubjectACLsLevel is the level from which on an ACL can name subjects of the schema registry.
+// SubjectACLsLevel is the first feature level at which an ACL can name subjects of the schema registry.
 const SubjectACLsLevel = 9
 
-// Supported is nil for a level of the state that this release can go on from; the
-// error says what to do about another.
+// Supported returns nil if this release can run a state at the given feature level. Otherwise the error tells the operator what to do.
 func Supported(level uint64) error {
 	if level > FeatureLevel {
-		return fmt.Errorf("the cluster is at feature level %d, this version supports %d: run a newer version on this node", level, FeatureLevel)
+		return fmt.Errorf("the cluster is at feature level %d, this version supports %d: run a newer version on this node",
+			level, FeatureLevel)
 	}
 	return nil
 }
 
-// needsLevel refuses a field that is used while the releases of the cluster's level do not know it.
+// needsLevel returns an UNSUPPORTED_FEATURE_LEVEL error if the request uses a field that the cluster's feature level does not
+// allow yet. An older node would stop on an entry with that field.
 func needsLevel(tx *store.ReadTx, needed uint64, field string, used bool) error {
 	if !used || tx.Meta().FeatureLevel >= needed {
 		return nil
 	}
-	return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d, the cluster is at %d; run cpnode cluster upgrade first", field, needed, tx.Meta().FeatureLevel)
+	return Errorf(UnsupportedFeatureLevel, "%s: requires feature level %d, the cluster is at %d; run cpnode cluster upgrade first",
+		field, needed, tx.Meta().FeatureLevel)
 }
 
-// gated is the Steps of a request that uses a field, or a value of one, which needs a feature level.
-type gated struct {
+// gatedSteps wraps the Steps of a request that uses a field, or a value, which requires a feature level.
+type gatedSteps struct {
 	Steps
 	level uint64
 	field string
 }
 
-// gate returns steps as they are if field is empty.
+// gate returns Steps that reject the request while the cluster is below level. field names the cause in the error. If it is
+// empty, the request uses nothing new, and steps is returned unchanged.
 func gate(steps Steps, level uint64, field string) Steps {
 	if field == "" {
 		return steps
 	}
-	return &gated{steps, level, field}
+	return &gatedSteps{steps, level, field}
 }
 
-func (s *gated) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+// Next rejects the request if the feature level is too low, and otherwise delegates to the wrapped steps.
+func (s *gatedSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if err := needsLevel(tx, s.level, s.field, true); err != nil {
 		return nil, err
 	}

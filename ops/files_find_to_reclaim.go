@@ -21,14 +21,14 @@ type FindFilesToReclaimRequest struct {
 	Shards     int32  `json:"shards" default:"0" min:"0" doc:"0 = all files."`
 }
 
-// FindFilesToReclaimResponse is one page; Next is empty on the last one. A page may be empty and still have a Next.
+// FindFilesToReclaimResponse is one page of the list. Next is empty on the last one. A page may be empty and still have a Next.
 type FindFilesToReclaimResponse struct {
 	Files   []FileToReclaim   `json:"files" doc:"Those that have had dead bytes longest come first."`
 	Next    string            `json:"next"`
 	Storage store.ObjectBytes `json:"storage" doc:"Of all objects."`
 }
 
-// FileToReclaim is one such object.
+// FileToReclaim is an object that has both live and dead bytes.
 type FileToReclaim struct {
 	FileID    int64  `json:"file_id"`
 	ObjectKey string `json:"object_key"`
@@ -37,13 +37,13 @@ type FileToReclaim struct {
 	DeadSince int64  `json:"dead_since" doc:"No byte of it was dead before, in Unix ms."`
 }
 
-// PositionAfter is the After with which a listing goes on behind one of its files.
+// PositionAfter returns the value of FindFilesToReclaimRequest.After that continues a listing after f.
 func PositionAfter(f *FileToReclaim) string { return fmt.Sprintf("%d:%d", f.DeadSince, f.FileID) }
 
-// reclaimPageFiles ends a page.
+// reclaimPageFiles is the maximum number of files in one page.
 const reclaimPageFiles = 256
 
-// Validate checks the class, the shard and the position.
+// Validate checks the class, the shard and the cursor.
 func (r *FindFilesToReclaimRequest) Validate(Limits) error {
 	switch {
 	case r.Class > int32(store.MostlyLive):
@@ -55,6 +55,7 @@ func (r *FindFilesToReclaimRequest) Validate(Limits) error {
 	return err
 }
 
+// after parses the request's cursor into a position in the index of files with dead bytes.
 func (r *FindFilesToReclaimRequest) after() (store.DeadFile, error) {
 	sinceText, idText, _ := strings.Cut(cmp.Or(r.After, "0:0"), ":")
 	since, badSince := strconv.ParseInt(sinceText, 10, 64)
@@ -65,32 +66,33 @@ func (r *FindFilesToReclaimRequest) after() (store.DeadFile, error) {
 	return store.DeadFile{Class: store.DeadClass(r.Class), Since: since, ID: id}, nil
 }
 
-// Query is one forward scan of an index, of lim.AnswerRows rows at most. It reads no batch.
+// Query scans at most lim.AnswerRows rows of the index of files with dead bytes. It reads no batch.
 func (r *FindFilesToReclaimRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	last, err := r.after()
 	if err != nil {
 		return nil, err
 	}
-	answer := &FindFilesToReclaimResponse{Files: []FileToReclaim{}}
+	response := &FindFilesToReclaimResponse{Files: []FileToReclaim{}}
 	read := 0
-	if answer.Storage, err = tx.ObjectBytes(); err != nil {
+	if response.Storage, err = tx.ObjectBytes(); err != nil {
 		return nil, err
 	}
-	return answer, tx.DeadFiles(last, func(d store.DeadFile) (bool, error) {
+	return response, tx.DeadFiles(last, func(d store.DeadFile) (bool, error) {
 		if d.Since >= r.DeadBefore {
 			return false, nil
 		}
-		if read == lim.AnswerRows || len(answer.Files) == reclaimPageFiles {
-			answer.Next = PositionAfter(&FileToReclaim{FileID: int64(last.ID), DeadSince: last.Since})
+		if read == lim.AnswerRows || len(response.Files) == reclaimPageFiles {
+			response.Next = PositionAfter(&FileToReclaim{FileID: int64(last.ID), DeadSince: last.Since})
 			return false, nil
 		}
 		last = d
-		read = read + 1
-		return true, r.list(tx, d, answer)
+		read++
+		return true, r.addIfEligible(tx, d, response)
 	})
 }
 
-func (r *FindFilesToReclaimRequest) list(tx *store.ReadTx, d store.DeadFile, answer *FindFilesToReclaimResponse) error {
+// addIfEligible adds the file to the response if it belongs to the requested shard, and is known to hold record batches.
+func (r *FindFilesToReclaimRequest) addIfEligible(tx *store.ReadTx, d store.DeadFile, response *FindFilesToReclaimResponse) error {
 	if d.ID%uint64(max(r.Shards, 1)) != uint64(r.Shard) {
 		return nil
 	}
@@ -99,6 +101,6 @@ func (r *FindFilesToReclaimRequest) list(tx *store.ReadTx, d store.DeadFile, ans
 		return err
 	}
 	u, _, err := tx.Usage(d.ID)
-	answer.Files = append(answer.Files, FileToReclaim{int64(d.ID), key, u.Size, u.Live, d.Since})
+	response.Files = append(response.Files, FileToReclaim{int64(d.ID), key, u.Size, u.Live, d.Since})
 	return err
 }

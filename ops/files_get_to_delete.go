@@ -9,24 +9,25 @@ type GetFilesToDeleteRequest struct {
 	Limit        int64 `json:"limit" default:"0" min:"0" doc:"0 = only the response size limit applies."`
 }
 
-// GetFilesToDeleteResponse is oldest mark first, then by file id.
+// GetFilesToDeleteResponse lists the files by the time at which they were marked, and then by file id.
 type GetFilesToDeleteResponse struct {
 	Files []FileToDelete `json:"files"`
 }
 
-// FileToDelete is one file whose object may go.
+// FileToDelete is a file whose object may be deleted from the object store.
 type FileToDelete struct {
 	ObjectKey           string `json:"object_key"`
 	MarkedForDeletionAt int64  `json:"marked_for_deletion_at"`
 	Size                int64  `json:"size"`
 }
 
-// Validate has nothing to add to the tags: the limit is cut to what an answer holds.
+// Validate accepts any request. Query caps the limit at the maximum size of a response.
 func (*GetFilesToDeleteRequest) Validate(Limits) error { return nil }
 
-// Query is one forward scan of what it returns. It ends at the first file that was marked after the archive's floor.
+// Query scans only the files that it returns. It stops at the first file that was marked after the archive's floor, because a
+// restore may still need that object.
 func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	files := firstRows[FileToDelete]{limit: int64(pageRows(r.Limit, lim))}
+	files := rowCollector[FileToDelete]{limit: int64(pageRows(r.Limit, lim))}
 	lineage, err := tx.Lineage()
 	if err != nil {
 		return nil, err
@@ -37,7 +38,8 @@ func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 	return &GetFilesToDeleteResponse{Files: orEmpty(files.rows)}, err
 }
 
-// MayDelete reports whether get-files-to-delete would list the file of an object.
+// MayDelete reports whether get-files-to-delete would list the file of an object. It is always false for a restored cluster that
+// has not yet determined who owns its prefix in the object store.
 func MayDelete(tx *store.ReadTx, objectKey string, markedBefore int64) (bool, error) {
 	f, exists, err := tx.FileByKey(objectKey)
 	if err != nil || !exists || f.State != store.FileDeleting || f.MarkedForDeletionAt >= markedBefore {

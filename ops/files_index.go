@@ -8,14 +8,14 @@ type IndexFilesRequest struct {
 	MaxRows int64 `json:"max_rows" default:"2000" min:"0" doc:"How many rows the step reads, about: 1 to 10,000."`
 }
 
-// IndexFilesResponse says whether another step is needed.
+// IndexFilesResponse tells whether another request is needed.
 type IndexFilesResponse struct {
 	UnindexedFiles int64 `json:"unindexed_files" doc:"Before this step."`
 }
 
 const maxIndexRows = 10_000
 
-// Validate bounds the entry.
+// Validate checks MaxRows, which bounds the work of the entry.
 func (r *IndexFilesRequest) Validate(Limits) error {
 	if r.MaxRows < 1 || r.MaxRows > maxIndexRows {
 		return invalid("max_rows", "must be 1 to %d", maxIndexRows)
@@ -23,12 +23,13 @@ func (r *IndexFilesRequest) Validate(Limits) error {
 	return nil
 }
 
-// Begin logs one entry, or none if all files are indexed.
-func (r *IndexFilesRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if all files are indexed.
+func (r *IndexFilesRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *IndexFilesRequest) decide(tx *store.ReadTx, _ int64) (change[*IndexFilesResponse], error) {
+// decide takes one indexing step if any file is not indexed yet.
+func (r *IndexFilesRequest) decide(tx *store.ReadTx, _ int64) (decision[*IndexFilesResponse], error) {
 	bytes, err := tx.ObjectBytes()
-	c := change[*IndexFilesResponse]{answer: &IndexFilesResponse{bytes.Unindexed}}
+	c := decision[*IndexFilesResponse]{result: &IndexFilesResponse{bytes.Unindexed}}
 	if bytes.Unindexed > 0 {
 		c.write = func(tx *store.WriteTx) error { return tx.IndexFiles(r.MaxRows) }
 	}

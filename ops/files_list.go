@@ -15,15 +15,14 @@ type ListFilesRequest struct {
 	State string `json:"state" default:"" oneof:",uploaded,deleting,inline,gathered" doc:"Only files in this state; empty = those with an object: uploaded and deleting."`
 }
 
-// ListFilesResponse is one page; Next is empty on the last one. A page may hold
-// fewer files than asked, or none, and still have a Next: a filter looks at a
-// bounded number of files.
+// ListFilesResponse is one page. Next is empty on the last one. A request scans a bounded number of files, so a filtered page may
+// be short or empty and still have a Next.
 type ListFilesResponse struct {
 	Files []FileInfo `json:"files"`
 	Next  string     `json:"next"`
 }
 
-// FileInfo is one file.
+// FileInfo describes one file: the control plane's record of an object, or of an inline commit.
 type FileInfo struct {
 	FileID              int64  `json:"file_id"`
 	ObjectKey           string `json:"object_key"`
@@ -37,12 +36,13 @@ type FileInfo struct {
 	BatchCount          int64  `json:"batch_count"`
 }
 
-// Validate bounds the page and reads the position.
+// Validate checks the page size and the cursor.
 func (r *ListFilesRequest) Validate(lim Limits) error {
 	_, err := r.after()
 	return cmp.Or(err, checkListLimit(r.Limit, lim))
 }
 
+// after parses the request's cursor, which is a file id. 0 is the start of the list.
 func (r *ListFilesRequest) after() (uint64, error) {
 	if r.After == "" {
 		return 0, nil
@@ -54,36 +54,37 @@ func (r *ListFilesRequest) after() (uint64, error) {
 	return id, nil
 }
 
-// Query is one forward scan, of lim.AnswerRows files at most.
+// Query scans at most lim.AnswerRows files, in order of id.
 func (r *ListFilesRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	after, err := r.after()
 	if err != nil {
 		return nil, err
 	}
-	answer := &ListFilesResponse{Files: []FileInfo{}}
+	response := &ListFilesResponse{Files: []FileInfo{}}
 	rows := listRows(r.Limit, lim)
-	looked := 0
+	scanned := 0
 	last := after
 	err = tx.Files(after, func(f *store.File) bool {
 		wanted := (r.State == "" && f.State.HasObject()) || r.State == f.State.String()
 		switch {
-		case wanted && len(answer.Files) == rows:
-			answer.Next = strconv.FormatInt(answer.Files[rows-1].FileID, 10)
+		case wanted && len(response.Files) == rows:
+			response.Next = strconv.FormatInt(response.Files[rows-1].FileID, 10)
 			return false
-		case looked == lim.AnswerRows:
-			answer.Next = strconv.FormatUint(last, 10)
+		case scanned == lim.AnswerRows:
+			response.Next = strconv.FormatUint(last, 10)
 			return false
 		}
-		looked++
+		scanned++
 		last = f.ID
 		if wanted {
-			answer.Files = append(answer.Files, fileInfo(f))
+			response.Files = append(response.Files, fileInfo(f))
 		}
 		return true
 	})
-	return answer, err
+	return response, err
 }
 
+// fileInfo converts a file's row to its form in responses.
 func fileInfo(f *store.File) FileInfo {
 	info := FileInfo{
 		FileID: int64(f.ID), ObjectKey: f.ObjectKey, Format: f.Format, Reason: f.Reason.String(), State: f.State.String(),

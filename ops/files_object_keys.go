@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// brokerKey is the shape of the keys that cpnode's brokers and their workers give their objects:
+// brokerKey matches the keys that cpnode's brokers and their workers give their objects:
 //
 //	<cluster id>/[merged/|gathered/|compacted/]<start of the process in Unix ms>-<random>/<sequence number>
 var brokerKey = regexp.MustCompile(`^[0-9a-f]{32}/(merged/|gathered/|compacted/)?[0-9]{13}-[0-9a-f]{16}/[0-9]{10}$`)
@@ -16,7 +16,7 @@ var brokerKey = regexp.MustCompile(`^[0-9a-f]{32}/(merged/|gathered/|compacted/)
 // which it was restored. Such objects hold Kafka record batches.
 func IsBrokerKey(objectKey string) bool { return brokerKey.MatchString(objectKey) }
 
-// ClusterOfKey returns the id of the cluster that wrote an object, if IsBrokerKey holds.
+// ClusterOfKey returns the id of the cluster that wrote an object. ok is false unless IsBrokerKey is true for the key.
 func ClusterOfKey(objectKey string) (clusterID string, ok bool) {
 	if !IsBrokerKey(objectKey) {
 		return "", false
@@ -24,6 +24,7 @@ func ClusterOfKey(objectKey string) (clusterID string, ok bool) {
 	return objectKey[:32], true
 }
 
+// clusterID returns this cluster's id in hexadecimal, as it appears in object keys.
 func clusterID(tx *store.ReadTx) string {
 	id := tx.Meta().ClusterID
 	return hex.EncodeToString(id[:])

@@ -9,11 +9,11 @@ import (
 // maxHolds bounds the row of holds. It allows for hourly backups that are each kept for a month.
 const maxHolds = 1000
 
-// UpdateHolds adds a hold on objects, or releases holds, and drops those that have expired. Only leaders propose it. Its
-// response is a HoldsUpdated.
+// UpdateHolds adds or releases holds, which keep the objects that a backup needs from being deleted. It also removes the holds
+// that have expired. Only the leader proposes it. Its response is a HoldsUpdated.
 type UpdateHolds struct {
-	// NowMs is the leader's clock, at which a new hold begins. The state's clock is never behind it, so the hold covers every
-	// later mark, also after a state clock that is ahead has been set back.
+	// NowMs is the leader's clock, and the start of a new hold. The state's clock is never behind it. So the hold covers every
+	// file that is marked for deletion later, even if the state's clock was ahead and is then set back.
 	NowMs int64
 	// Until is the end of a new hold; 0 adds none.
 	Until int64
@@ -22,46 +22,48 @@ type UpdateHolds struct {
 	ReleaseAll bool
 }
 
-// HoldsUpdated is the outcome of UpdateHolds.
+// HoldsUpdated is the response to UpdateHolds.
 type HoldsUpdated struct {
 	Released int64
-	// Full says that the hold was not added, because there are too many.
+	// Full means that the hold was not added, because there are too many.
 	Full bool
 }
 
 // Validate accepts any update.
 func (*UpdateHolds) Validate(Limits) error { return nil }
 
-// Begin logs one entry, or none if nothing would change.
-func (r *UpdateHolds) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *UpdateHolds) Begin(Settings) Steps { return stepsForRequest(r) }
 
-type updateHolds = wholeCommand[UpdateHolds, HoldsUpdated, *UpdateHolds]
+type updateHolds = requestCommand[UpdateHolds, HoldsUpdated, *UpdateHolds]
 
-func (r *UpdateHolds) decide(tx *store.ReadTx, _ int64) (change[HoldsUpdated], error) {
+// decide writes the row of holds if the update changes it.
+func (r *UpdateHolds) decide(tx *store.ReadTx, _ int64) (decision[HoldsUpdated], error) {
 	before, err := tx.Holds()
-	after, answer := r.applyTo(before)
+	after, response := r.applyTo(before)
 	if err != nil || slices.Equal(after, before) {
-		return change[HoldsUpdated]{answer: answer}, err
+		return decision[HoldsUpdated]{result: response}, err
 	}
-	return change[HoldsUpdated]{answer, func(tx *store.WriteTx) error { return tx.SetHolds(after) }}, nil
+	return decision[HoldsUpdated]{response, func(tx *store.WriteTx) error { return tx.SetHolds(after) }}, nil
 }
 
-func (r *UpdateHolds) applyTo(before store.Holds) (after store.Holds, answer HoldsUpdated) {
+// applyTo returns the holds that result from the update, and the response. It does not modify before.
+func (r *UpdateHolds) applyTo(before store.Holds) (after store.Holds, response HoldsUpdated) {
 	for _, h := range before {
 		switch {
-		case h.Until <= r.NowMs:
-		case r.ReleaseAll, h == r.Release && answer.Released == 0: // two backups may have made equal holds
-			answer.Released++
+		case h.Until <= r.NowMs: // expired
+		case r.ReleaseAll, h == r.Release && response.Released == 0: // two backups may have equal holds, so release only one
+			response.Released++
 		default:
 			after = append(after, h)
 		}
 	}
 	if r.Until <= r.NowMs {
-		return after, answer
+		return after, response
 	}
 	if len(after) >= maxHolds {
-		answer.Full = true
-		return after, answer
+		response.Full = true
+		return after, response
 	}
-	return append(after, store.Hold{From: r.NowMs, Until: r.Until}), answer
+	return append(after, store.Hold{From: r.NowMs, Until: r.Until}), response
 }

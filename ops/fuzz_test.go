@@ -101,7 +101,7 @@ func sampleState(t testing.TB) []byte {
 		&registerPartitions{RegisterPartitionsRequest{TopicID: idA, TopicName: "a", Diskless: true, Partitions: []RegisterPartition{{1, []int32{2, 3}}}}, 10},
 		&registerPartitions{RegisterPartitionsRequest{TopicID: idC, TopicName: "c", Config: map[string]string{"remote.storage.enable": "true"},
 			Partitions: []RegisterPartition{{0, []int32{2}}, {1, []int32{2, 3}}, {2, []int32{3}}}}, 10},
-		&wholeCommand[BeginSwitchRequest, *BeginSwitchResponse, *BeginSwitchRequest]{BeginSwitchRequest{idC}}, &someItems[CommitSeal, CommittedSeal, *CommitSeal]{[]CommitSeal{{TopicID: idC, Partition: 1, BrokerID: 2, LeaderEpoch: 1, DisklessStartOffset: 5}}},
+		&requestCommand[BeginSwitchRequest, *BeginSwitchResponse, *BeginSwitchRequest]{BeginSwitchRequest{idC}}, &itemsCommand[CommitSeal, CommittedSeal, *CommitSeal]{[]CommitSeal{{TopicID: idC, Partition: 1, BrokerID: 2, LeaderEpoch: 1, DisklessStartOffset: 5}}},
 	} {
 		require.NoError(t, s.Update(func(tx *store.WriteTx) error {
 			_, err := Apply(tx, Entry{NowMs: 1_600_000_000_000, Command: cmd})
@@ -119,10 +119,10 @@ var idC = store.TopicID{0xc, 15: 3}
 // switchCommands change what sampleState has of a switch.
 func switchCommands() []Command {
 	return []Command{
-		&wholeCommand[AlterPartitionRequest, *AlterPartitionResponse, *AlterPartitionRequest]{AlterPartitionRequest{TopicID: idC, Partition: 1, BrokerID: 2, LeaderEpoch: 1, PartitionEpoch: 2, NewISR: []ISRMember{{2, 1}}}},
-		&someItems[CommitPrefix, CommittedPrefix, *CommitPrefix]{[]CommitPrefix{{idC, 1, 2, 1, 0, 4}}},
-		&someItems[CommitSeal, CommittedSeal, *CommitSeal]{[]CommitSeal{{TopicID: idC, Partition: 0, BrokerID: 2, LeaderEpoch: 1, DisklessStartOffset: 7, ProducerStates: []ProducerState{{ProducerID: 4}}}}},
-		&wholeCommand[OverrideSwitchRequest, *OverrideSwitchResponse, *OverrideSwitchRequest]{OverrideSwitchRequest{TopicID: idC, Partition: 1, SealOffset: 3, LogEndOffset: 9}},
+		&requestCommand[AlterPartitionRequest, *AlterPartitionResponse, *AlterPartitionRequest]{AlterPartitionRequest{TopicID: idC, Partition: 1, BrokerID: 2, LeaderEpoch: 1, PartitionEpoch: 2, NewISR: []ISRMember{{2, 1}}}},
+		&itemsCommand[CommitPrefix, CommittedPrefix, *CommitPrefix]{[]CommitPrefix{{idC, 1, 2, 1, 0, 4}}},
+		&itemsCommand[CommitSeal, CommittedSeal, *CommitSeal]{[]CommitSeal{{TopicID: idC, Partition: 0, BrokerID: 2, LeaderEpoch: 1, DisklessStartOffset: 7, ProducerStates: []ProducerState{{ProducerID: 4}}}}},
+		&requestCommand[OverrideSwitchRequest, *OverrideSwitchResponse, *OverrideSwitchRequest]{OverrideSwitchRequest{TopicID: idC, Partition: 1, SealOffset: 3, LogEndOffset: 9}},
 		&registerBroker{RegisterBrokerRequest{BrokerID: 4, IncarnationID: "k"}, 1},
 	}
 }

@@ -2,7 +2,8 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// groupAt is the row of a group, or why it is not the one with that epoch.
+// groupAt returns the row of a group. The code is NOT_COORDINATOR unless the group exists and has the given group epoch. Every
+// write of a coordinator makes this check, which fences a coordinator that has been replaced.
 func groupAt(tx *store.ReadTx, id string, epoch int64) (store.Group, Code, error) {
 	g, ok, err := tx.Group(id)
 	if err != nil || !ok || g.Epoch != epoch {
@@ -11,22 +12,23 @@ func groupAt(tx *store.ReadTx, id string, epoch int64) (store.Group, Code, error
 	return g, None, nil
 }
 
-// mayCoordinate says whether a broker lives under an epoch, or why not.
-func mayCoordinate(tx *store.ReadTx, id int32, epoch int64) (Code, error) {
-	b, code, err := brokerAt(tx, id, max(0, epoch)) // which no broker has, where anyEpoch is each
+// checkLiveBroker returns None if the broker is registered with the given epoch and is not fenced, and otherwise the error code.
+func checkLiveBroker(tx *store.ReadTx, id int32, epoch int64) (Code, error) {
+	// A negative epoch must not be taken for anyEpoch. No broker has the epoch 0.
+	b, code, err := brokerAt(tx, id, max(0, epoch))
 	if err == nil && code == None && b.Fenced {
 		return BrokerNotAvailable, nil
 	}
 	return code, err
 }
 
-// groupExpired says whether a group has had no members since a time.
+// groupExpired reports whether a group has had no members since before emptyBefore.
 func groupExpired(g *store.Group, emptyBefore int64) bool {
 	return g.Members == 0 && g.EmptySince < emptyBefore
 }
 
-// offsetsIn is the partitions that a group has committed, at most limit of them, which is 1 or more.
-func offsetsIn(tx *store.ReadTx, group uint64, limit int64) (keys []store.LogKey, err error) {
+// committedPartitions returns up to limit partitions for which the group has a committed offset. limit must be at least 1.
+func committedPartitions(tx *store.ReadTx, group uint64, limit int64) (keys []store.LogKey, err error) {
 	err = tx.GroupOffsets(group, store.LogKey{}, func(k store.LogKey, _ *store.GroupOffset) (bool, error) {
 		keys = append(keys, k)
 		return int64(len(keys)) < limit, nil
@@ -34,15 +36,16 @@ func offsetsIn(tx *store.ReadTx, group uint64, limit int64) (keys []store.LogKey
 	return keys, err
 }
 
-// hasOffsets says whether a group has an offset, pending or committed.
+// hasOffsets reports whether a group has any committed or pending offset.
 func hasOffsets(tx *store.ReadTx, group uint64) (bool, error) {
-	if left, err := offsetsIn(tx, group, 1); err != nil || len(left) > 0 {
+	if left, err := committedPartitions(tx, group, 1); err != nil || len(left) > 0 {
 		return true, err
 	}
 	return hasPending(tx, group)
 }
 
-// dropIfEmpty removes a group that has neither offsets nor share partitions, and says whether it did.
+// dropIfEmpty removes a group that has neither offsets nor share partitions, and reports whether it did. A group with more member
+// rows than one call removes also stays, until a later call.
 func dropIfEmpty(tx *store.WriteTx, id string, g store.Group) (bool, error) {
 	if some, err := hasOffsets(&tx.ReadTx, g.ID); err != nil || some {
 		return false, err
@@ -56,25 +59,25 @@ func dropIfEmpty(tx *store.WriteTx, id string, g store.Group) (bool, error) {
 	return true, tx.DropGroup(id, g)
 }
 
-// dropMembers removes MaxMemberStates rows of members at most. An empty group has some only if its coordinator
-// stopped while it changed the group's type.
+// dropMembers removes at most MaxMemberStates member rows of a group, and reports whether more are left. An empty group has such
+// rows only if its coordinator stopped while it was changing the group's type.
 func dropMembers(tx *store.WriteTx, group uint64) (more bool, err error) {
-	members := firstRows[string]{limit: MaxMemberStates}
+	members := rowCollector[string]{limit: MaxMemberStates}
 	if err := tx.GroupMembers(group, "", func(id string, _ []byte) bool { return members.add(id) }); err != nil {
 		return false, err
 	}
 	return members.more, each(members.rows, func(id string) error { return tx.PutGroupMember(group, id, nil) })
 }
 
-// liveTopics says which topics live, and reads the row of one once while it is asked for the
-// same again.
-type liveTopics struct {
-	latest       store.TopicID
-	known, lives bool
-	migration    Migration // of the latest
+// topicCache remembers the topic that was looked up last. Offsets are ordered by topic, so a scan reads each topic's row once.
+type topicCache struct {
+	latest      store.TopicID
+	known, live bool      // it has a row; it is not deleted
+	migration   Migration // zero unless it is being migrated
 }
 
-func (l *liveTopics) read(tx *store.ReadTx, id store.TopicID) (known, lives bool, err error) {
+// lookup reports whether a topic has a row, and whether it is live. A soft-deleted topic is known but not live.
+func (l *topicCache) lookup(tx *store.ReadTx, id store.TopicID) (known, live bool, err error) {
 	if id != l.latest || id.IsZero() {
 		t, ok, err := tx.Topic(id)
 		if err != nil {
@@ -82,8 +85,8 @@ func (l *liveTopics) read(tx *store.ReadTx, id store.TopicID) (known, lives bool
 		}
 		l.latest = id
 		l.known = ok
-		l.lives = ok && !t.Deleted
+		l.live = ok && !t.Deleted
 		l.migration = migrationOf(&t)
 	}
-	return l.known, l.lives, nil
+	return l.known, l.live, nil
 }

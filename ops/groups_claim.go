@@ -18,7 +18,7 @@ type ClaimGroupsRequest struct {
 	Groups []ClaimGroup `json:"groups"`
 }
 
-// ClaimGroup names a broker for one group.
+// ClaimGroup proposes a broker as the coordinator of one group.
 type ClaimGroup struct {
 	GroupID     string `json:"group_id" maxlen:"1024" doc:"The empty string is a valid name, as in Kafka."`
 	BrokerID    int32  `json:"broker_id" min:"0"`
@@ -28,12 +28,12 @@ type ClaimGroup struct {
 	Replaces int64 `json:"replaces,omitzero" default:"0" min:"0" doc:"Take over at this group epoch. Requires feature level 8."`
 }
 
-// ClaimGroupsResponse answers each group in the order of the request.
+// ClaimGroupsResponse has one result for each group, in request order.
 type ClaimGroupsResponse struct {
 	Groups []ClaimedGroup `json:"groups"`
 }
 
-// ClaimedGroup is who coordinates a group; its numbers are -1 when nobody does.
+// ClaimedGroup identifies the coordinator of a group. Its numbers are -1 after an error.
 type ClaimedGroup struct {
 	GroupID     string `json:"group_id"`
 	Error       Code   `json:"error"`
@@ -42,20 +42,20 @@ type ClaimedGroup struct {
 	GroupEpoch  int64  `json:"group_epoch" doc:"Fences the coordinator's writes. Increases with each new coordinator, even if the group was deleted in between."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *ClaimGroupsRequest) Validate(lim Limits) error {
 	return atMost("groups", len(r.Groups), lim.Items)
 }
 
-// Begin logs entries of s.ItemRows groups, and none while all of them are coordinated.
+// Begin returns steps whose entries each hold at most s.ItemRows groups. They log nothing if all groups have a live coordinator.
 func (r *ClaimGroupsRequest) Begin(s Settings) Steps {
 	weigh := func(c *ClaimGroup) int64 { return 1 + textWeight(c.GroupID) }
-	steps := logItems(r.Groups, s.ItemRows, weigh, func(answers []*ClaimedGroup) any {
-		answer := &ClaimGroupsResponse{Groups: make([]ClaimedGroup, len(answers))}
-		for i, a := range answers {
-			answer.Groups[i] = *a
+	steps := stepsForItems(r.Groups, s.ItemRows, weigh, func(results []*ClaimedGroup) any {
+		response := &ClaimGroupsResponse{Groups: make([]ClaimedGroup, len(results))}
+		for i, a := range results {
+			response.Groups[i] = *a
 		}
-		return answer
+		return response
 	})
 	if i := slices.IndexFunc(r.Groups, func(c ClaimGroup) bool { return c.IfExists }); i >= 0 {
 		return gate(steps, GroupLifetimeLevel, fmt.Sprintf("groups[%d].if_exists", i))
@@ -66,33 +66,35 @@ func (r *ClaimGroupsRequest) Begin(s Settings) Steps {
 	return steps
 }
 
-// decide leaves a group to a coordinator that lives, whoever asks, unless the claim names the epoch that it replaces.
-func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (change[*ClaimedGroup], error) {
+// decide keeps a live coordinator, whichever broker asks, unless the claim names the group epoch that it replaces. Otherwise it
+// makes the claiming broker the coordinator, with a new group epoch that fences the previous one.
+func (c *ClaimGroup) decide(tx *store.ReadTx, nowMs int64) (decision[*ClaimedGroup], error) {
 	g, known, err := tx.Group(c.GroupID)
 	if err != nil {
-		return change[*ClaimedGroup]{}, err
+		return decision[*ClaimedGroup]{}, err
 	}
 	if !known && c.IfExists {
-		return change[*ClaimedGroup]{answer: &ClaimedGroup{c.GroupID, GroupIDNotFound, noBroker, -1, -1}}, nil
+		return decision[*ClaimedGroup]{result: &ClaimedGroup{c.GroupID, GroupIDNotFound, noBroker, -1, -1}}, nil
 	}
 	if known && (c.Replaces == 0 || c.Replaces != g.Epoch) {
-		if code, err := mayCoordinate(tx, g.BrokerID, g.BrokerEpoch); err != nil || code == None {
-			return change[*ClaimedGroup]{answer: &ClaimedGroup{c.GroupID, None, g.BrokerID, g.BrokerEpoch, g.Epoch}}, err
+		if code, err := checkLiveBroker(tx, g.BrokerID, g.BrokerEpoch); err != nil || code == None {
+			return decision[*ClaimedGroup]{result: &ClaimedGroup{c.GroupID, None, g.BrokerID, g.BrokerEpoch, g.Epoch}}, err
 		}
 	}
-	if code, err := mayCoordinate(tx, c.BrokerID, c.BrokerEpoch); err != nil || code != None {
-		return change[*ClaimedGroup]{answer: &ClaimedGroup{c.GroupID, code, noBroker, -1, -1}}, err
+	if code, err := checkLiveBroker(tx, c.BrokerID, c.BrokerEpoch); err != nil || code != None {
+		return decision[*ClaimedGroup]{result: &ClaimedGroup{c.GroupID, code, noBroker, -1, -1}}, err
 	}
-	answer := &ClaimedGroup{c.GroupID, None, c.BrokerID, c.BrokerEpoch, 0}
-	return change[*ClaimedGroup]{answer, func(tx *store.WriteTx) error {
+	response := &ClaimedGroup{c.GroupID, None, c.BrokerID, c.BrokerEpoch, 0}
+	return decision[*ClaimedGroup]{response, func(tx *store.WriteTx) error {
 		g.Epoch = tx.NextGroupEpoch()
 		g.BrokerID = c.BrokerID
 		g.BrokerEpoch = c.BrokerEpoch
 		if !known {
+			// Group epochs never repeat, so the first one also serves as a unique id for the group's rows.
 			g.ID = uint64(g.Epoch)
 			g.EmptySince = nowMs
 		}
-		answer.GroupEpoch = g.Epoch
+		response.GroupEpoch = g.Epoch
 		return tx.PutGroup(c.GroupID, g)
 	}}, nil
 }

@@ -10,72 +10,76 @@ type DeleteGroupsRequest struct {
 	Groups []DeleteGroup `json:"groups"`
 }
 
-// DeleteGroup is one of them.
+// DeleteGroup identifies a group to delete, with the group epoch of its coordinator.
 type DeleteGroup struct {
 	GroupID    string `json:"group_id" maxlen:"1024"`
 	GroupEpoch int64  `json:"group_epoch"`
 }
 
-// DeleteGroupsResponse answers each group in the order of the request: NOT_COORDINATOR,
+// DeleteGroupsResponse has one result for each group, in request order: NOT_COORDINATOR,
 // GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP or NONE.
 type DeleteGroupsResponse struct {
 	Errors []Code `json:"errors"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DeleteGroupsRequest) Validate(lim Limits) error {
 	return atMost("groups", len(r.Groups), lim.Items)
 }
 
-// Begin logs entries of s.ExpireRows offsets of one group, with the last of which it goes.
+// Begin returns steps that delete the groups one after another, in entries of at most s.ExpireRows offsets. The entry that
+// removes a group's last offset also removes the group.
 func (r *DeleteGroupsRequest) Begin(s Settings) Steps {
-	return &inTurn[DeleteGroup, Code]{
+	return &perItemSteps[DeleteGroup, Code]{
 		items:   r.Groups,
 		begin:   func(g *DeleteGroup) Steps { return &deleteGroupSteps{command: deleteGroup{*g, s.ExpireRows}} },
-		respond: func(answers []Code) any { return &DeleteGroupsResponse{Errors: answers} },
+		respond: func(results []Code) any { return &DeleteGroupsResponse{Errors: results} },
 	}
 }
 
-// deleteGroupSteps drains one group.
+// deleteGroupSteps repeats the command for one group until the group is gone.
 type deleteGroupSteps struct {
 	command deleteGroup
-	answer  Code
+	code    Code
 }
 
+// Next returns the command if the group may be deleted. Otherwise the error code is the result.
 func (s *deleteGroupSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	_, code, err := s.command.decide(tx)
+	_, code, err := s.command.check(tx)
 	if err != nil || code != None {
-		s.answer = code
+		s.code = code
 		return nil, err
 	}
 	return &s.command, nil
 }
 
 func (s *deleteGroupSteps) Took(result any) bool {
-	r := result.(deletedGroup)
-	s.answer = r.answer
+	r := result.(deleteGroupResult)
+	s.code = r.code
 	return !r.more
 }
 
-func (s *deleteGroupSteps) Answer() any { return s.answer }
+func (s *deleteGroupSteps) Answer() any { return s.code }
 
-// deleteGroup is the logged command.
+// deleteGroup is the log command of delete-groups.
 type deleteGroup struct {
 	group DeleteGroup
 	rows  int64 // offsets that the entry may remove
 }
 
-// deletedGroup is the result of one entry.
-type deletedGroup struct {
-	answer Code
-	more   bool // the group has offsets left
+// deleteGroupResult is the result of one deleteGroup entry.
+type deleteGroupResult struct {
+	code Code
+	more bool // the group still exists, because it has rows left
 }
 
 func (*deleteGroup) Op() string { return "delete-groups" }
 
 func (c *deleteGroup) fields() []any { return append(membersOf(&c.group), &c.rows) }
 
-func (c *deleteGroup) decide(tx *store.ReadTx) (store.Group, Code, error) {
+// check returns the group's row, and None if the caller is its coordinator and it has no members. Every entry checks this again,
+// because a member may join between two of them.
+func (c *deleteGroup) check(tx *store.ReadTx) (store.Group, Code, error) {
 	g, ok, err := tx.Group(c.group.GroupID)
 	switch {
 	case err != nil || !ok:
@@ -88,13 +92,13 @@ func (c *deleteGroup) decide(tx *store.ReadTx) (store.Group, Code, error) {
 	return g, None, nil
 }
 
-// Apply removes offsets of the command's budget, and the group when none are left.
+// Apply removes at most c.rows committed and pending offsets, or share partitions, and then the group if nothing is left of it.
 func (c *deleteGroup) Apply(tx *store.WriteTx, _ int64) (any, error) {
-	g, code, err := c.decide(&tx.ReadTx)
+	g, code, err := c.check(&tx.ReadTx)
 	if err != nil || code != None {
-		return deletedGroup{answer: code}, err
+		return deleteGroupResult{code: code}, err
 	}
-	keys, err := offsetsIn(&tx.ReadTx, g.ID, max(1, c.rows))
+	keys, err := committedPartitions(&tx.ReadTx, g.ID, max(1, c.rows))
 	if err != nil {
 		return nil, err
 	}
@@ -103,19 +107,20 @@ func (c *deleteGroup) Apply(tx *store.WriteTx, _ int64) (any, error) {
 			return nil, err
 		}
 	}
-	pending := firstRows[store.PendingKey]{limit: max(1, c.rows) - int64(len(keys))}
+	pending := rowCollector[store.PendingKey]{limit: max(1, c.rows) - int64(len(keys))}
 	if err := tx.PendingOfGroup(g.ID, pending.add); err != nil {
 		return nil, err
 	}
 	if err := each(pending.rows, tx.DropPendingOffset); err != nil {
 		return nil, err
 	}
-	if keys, err = sharePartitionsIn(&tx.ReadTx, g.ID, max(1, c.rows)); err != nil { // such a group has no offsets
+	// A share group has no offsets, so its partitions get the whole budget.
+	if keys, err = sharePartitionsIn(&tx.ReadTx, g.ID, max(1, c.rows)); err != nil {
 		return nil, err
 	}
 	if err := each(keys, func(k store.LogKey) error { return tx.DropSharePartition(g.ID, k) }); err != nil {
 		return nil, err
 	}
 	gone, err := dropIfEmpty(tx, c.group.GroupID, g)
-	return deletedGroup{None, !gone}, err
+	return deleteGroupResult{None, !gone}, err
 }

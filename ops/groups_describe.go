@@ -10,12 +10,12 @@ type DescribeGroupsRequest struct {
 	GroupIDs []string `json:"group_ids" maxlen:"1024"`
 }
 
-// DescribeGroupsResponse answers each group in the order of the request.
+// DescribeGroupsResponse has one result for each group, in request order.
 type DescribeGroupsResponse struct {
 	Groups []DescribedGroup `json:"groups"`
 }
 
-// DescribedGroup is one group; GROUP_ID_NOT_FOUND: there is none, and the rest says nothing.
+// DescribedGroup is the result for one group. With GROUP_ID_NOT_FOUND, the other fields are meaningless.
 type DescribedGroup struct {
 	Error Code `json:"error"`
 	GroupInfo
@@ -25,7 +25,7 @@ type DescribedGroup struct {
 	Config   map[string]string `json:"config,omitzero"`
 }
 
-// GroupInfo is what the control plane itself knows of a consumer group.
+// GroupInfo holds what the control plane itself knows about a group, as opposed to the coordinator's opaque state.
 type GroupInfo struct {
 	GroupID      string `json:"group_id"`
 	BrokerID     int32  `json:"broker_id" doc:"Its coordinator, which may be fenced by now."`
@@ -38,18 +38,18 @@ type GroupInfo struct {
 	Type         string `json:"type,omitzero" doc:"consumer (KIP-848) or share (KIP-932); absent for a classic group."`
 }
 
-// maxStateBytes bounds what the states of groups take in one answer.
+// maxStateBytes limits the total size of the group states in one response.
 const maxStateBytes = 64 << 20
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DescribeGroupsRequest) Validate(lim Limits) error {
 	return atMost("group_ids", len(r.GroupIDs), lim.Items)
 }
 
-// Query reads three rows a group.
+// Query reads three rows for each group: the group, its config and its state.
 func (r *DescribeGroupsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	size := 0
-	groups, err := answerEach(r.GroupIDs, func(id *string) (DescribedGroup, error) {
+	groups, err := mapItems(r.GroupIDs, func(id *string) (DescribedGroup, error) {
 		g, ok, err := tx.Group(*id)
 		if err != nil || !ok {
 			return DescribedGroup{Error: GroupIDNotFound, GroupInfo: GroupInfo{*id, noBroker, -1, -1, -1, "", -1, -1, ""}}, err
@@ -70,6 +70,7 @@ func (r *DescribeGroupsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	return &DescribeGroupsResponse{Groups: groups}, nil
 }
 
+// groupInfo converts a group's row to its form in responses.
 func groupInfo(id string, g *store.Group) GroupInfo {
 	info := GroupInfo{id, g.BrokerID, g.BrokerEpoch, g.Epoch, g.Generation, g.ProtocolType, g.Members, g.EmptySince, ""}
 	switch {

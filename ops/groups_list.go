@@ -14,13 +14,13 @@ type ListGroupsRequest struct {
 	Type string `json:"type,omitzero" default:"" doc:"Only groups of this type: consumer or share. It requires feature level 9."`
 }
 
-// ListGroupsResponse is one page.
+// ListGroupsResponse is one page of the list.
 type ListGroupsResponse struct {
 	Groups []GroupInfo `json:"groups"`
 	More   bool        `json:"more"`
 }
 
-// Validate bounds the page.
+// Validate checks the type and the page size.
 func (r *ListGroupsRequest) Validate(lim Limits) error {
 	if r.Type != "" && r.Type != ConsumerGroupType && r.Type != ShareGroupType {
 		return invalid("type", "must be %s, %s, or empty for all groups", ConsumerGroupType, ShareGroupType)
@@ -28,13 +28,12 @@ func (r *ListGroupsRequest) Validate(lim Limits) error {
 	return checkListLimit(r.Limit, lim)
 }
 
-// Query is one forward scan, over all groups where those of one broker are few. A page never
-// ends at the group whose id is empty: as a position that is the start.
+// Query reads the page with one forward scan. With a filter that matches few groups, it may scan all of them.
 func (r *ListGroupsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err := needsLevel(tx, SharePinLevel, "type", r.Type != ""); err != nil {
 		return nil, err
 	}
-	answer := &ListGroupsResponse{Groups: []GroupInfo{}}
+	response := &ListGroupsResponse{Groups: []GroupInfo{}}
 	rows := listRows(r.Limit, lim)
 	err := tx.Groups(r.After, func(id string, g *store.Group) (bool, error) {
 		if (id == r.After && id != "") || (r.BrokerID != noBroker && g.BrokerID != r.BrokerID) {
@@ -43,12 +42,13 @@ func (r *ListGroupsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 		if (r.Type == ConsumerGroupType && !g.Consumer) || (r.Type == ShareGroupType && !g.Share) {
 			return true, nil
 		}
-		if n := len(answer.Groups); n >= rows && answer.Groups[n-1].GroupID != "" {
-			answer.More = true
+		// A page must not end at the group whose id is empty, because that cursor would mean the start of the list.
+		if n := len(response.Groups); n >= rows && response.Groups[n-1].GroupID != "" {
+			response.More = true
 			return false, nil
 		}
-		answer.Groups = append(answer.Groups, groupInfo(id, g))
+		response.Groups = append(response.Groups, groupInfo(id, g))
 		return true, nil
 	})
-	return answer, err
+	return response, err
 }

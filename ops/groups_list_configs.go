@@ -13,40 +13,41 @@ type ListGroupConfigsRequest struct {
 	Limit    int64    `json:"limit" default:"1000" min:"0"`
 }
 
-// ListGroupConfigsResponse is one page.
+// ListGroupConfigsResponse is one page of the list.
 type ListGroupConfigsResponse struct {
 	Groups []GroupConfig `json:"groups"`
 	More   bool          `json:"more"`
 }
 
-// GroupConfig is what was set for one group.
+// GroupConfig holds the config keys that are set for one group.
 type GroupConfig struct {
 	GroupID string            `json:"group_id"`
 	Config  map[string]string `json:"config"`
 }
 
-// Validate bounds the page.
+// Validate checks the page size.
 func (r *ListGroupConfigsRequest) Validate(lim Limits) error {
 	return cmp.Or(atMost("group_ids", len(r.GroupIDs), lim.Items), checkListLimit(r.Limit, lim))
 }
 
-// Query reads a row a group.
+// Query reads one row for each group.
 func (r *ListGroupConfigsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	answer := &ListGroupConfigsResponse{Groups: []GroupConfig{}}
+	response := &ListGroupConfigsResponse{Groups: []GroupConfig{}}
 	if len(r.GroupIDs) > 0 {
-		return answer, each(r.GroupIDs, func(id string) error {
+		return response, each(r.GroupIDs, func(id string) error {
 			config, err := tx.GroupConfig(id)
 			if len(config) > 0 {
-				answer.Groups = append(answer.Groups, GroupConfig{id, config})
+				response.Groups = append(response.Groups, GroupConfig{id, config})
 			}
 			return err
 		})
 	}
 	rows := listRows(r.Limit, lim)
-	return answer, tx.GroupConfigs(r.After+"\x00", func(id string, config map[string]string) bool {
-		if answer.More = len(answer.Groups) == rows; !answer.More {
-			answer.Groups = append(answer.Groups, GroupConfig{id, config})
+	// Appending a zero byte gives the smallest id after the cursor.
+	return response, tx.GroupConfigs(r.After+"\x00", func(id string, config map[string]string) bool {
+		if response.More = len(response.Groups) == rows; !response.More {
+			response.Groups = append(response.Groups, GroupConfig{id, config})
 		}
-		return !answer.More
+		return !response.More
 	})
 }

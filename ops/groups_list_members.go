@@ -19,27 +19,28 @@ type ListGroupMembersResponse struct {
 	More    bool          `json:"more"`
 }
 
-// A page of members ends at so many rows or bytes.
+// A page of members ends when it reaches this many rows or bytes.
 const memberPageRows, memberPageBytes = 1000, 4 << 20
 
-// Validate has nothing to check beyond the fields' bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*ListGroupMembersRequest) Validate(Limits) error { return nil }
 
-// Query is one forward scan.
+// Query reads the page with one forward scan.
 func (r *ListGroupMembersRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &ListGroupMembersResponse{Error: GroupIDNotFound, Members: []GroupMember{}}
+	response := &ListGroupMembersResponse{Error: GroupIDNotFound, Members: []GroupMember{}}
 	g, ok, err := tx.Group(r.GroupID)
 	if err != nil || !ok {
-		return answer, err
+		return response, err
 	}
-	answer.Error = None
+	response.Error = None
 	size := 0
+	// Appending a zero byte gives the smallest id after the cursor.
 	err = tx.GroupMembers(g.ID, r.After+"\x00", func(id string, state []byte) bool {
-		if answer.More = len(answer.Members) == memberPageRows || size >= memberPageBytes; !answer.More {
-			answer.Members = append(answer.Members, GroupMember{MemberID: id, State: slices.Clone(state)})
-			size = size + len(state)
+		if response.More = len(response.Members) == memberPageRows || size >= memberPageBytes; !response.More {
+			response.Members = append(response.Members, GroupMember{MemberID: id, State: slices.Clone(state)})
+			size += len(state)
 		}
-		return !answer.More
+		return !response.More
 	})
-	return answer, err
+	return response, err
 }

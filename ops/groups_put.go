@@ -30,7 +30,7 @@ type PutGroupRequest struct {
 	MembersOnly  bool          `json:"members_only,omitzero" default:"false" doc:"Change only the sequence and member_states: a group changes its type in a later write."`
 }
 
-// GroupMember is what a coordinator keeps of one member of a group of the consumer or the share type.
+// GroupMember is the coordinator's stored state for one member of a group of the type consumer or share.
 type GroupMember struct {
 	MemberID string `json:"member_id" maxlen:"1024"`
 	State    Bytes  `json:"state" doc:"Opaque to the control plane; empty removes the member."`
@@ -43,14 +43,16 @@ const ConsumerGroupType = "consumer"
 // MaxMemberStates is how many members one entry writes or removes.
 const MaxMemberStates = 1000
 
-// PutGroupResponse is NOT_COORDINATOR when the group has another epoch, and INVALID_REQUEST
-// when a later generation of this one was kept, or the group has another sequence. It is GROUP_ID_NOT_FOUND when a
-// share group would change its type, or a group that was used would become one.
+// PutGroupResponse has one of these errors, or NONE:
+//
+//   - NOT_COORDINATOR if the group has another epoch.
+//   - INVALID_REQUEST if a later generation of this epoch is stored, or the group has another sequence.
+//   - GROUP_ID_NOT_FOUND if a share group would change its type, or a group that has been used would become a share group.
 type PutGroupResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate bounds the members, which need a sequence.
+// Validate checks the members and the type. A request that uses either must have a sequence.
 func (r *PutGroupRequest) Validate(Limits) error {
 	for i := range r.MemberStates {
 		if r.MemberStates[i].MemberID == "" {
@@ -71,45 +73,48 @@ func (r *PutGroupRequest) Validate(Limits) error {
 	return atMost("member_states", len(r.MemberStates), MaxMemberStates)
 }
 
-// Begin logs one entry.
+// Begin returns steps that log one entry, or none if nothing would change.
 func (r *PutGroupRequest) Begin(Settings) Steps {
 	switch {
 	case r.Sequence == 0:
-		return logWhole(r)
+		return stepsForRequest(r)
 	case r.Type == ShareGroupType:
-		return gate(logWhole(r), ShareGroupsLevel, "type share")
+		return gate(stepsForRequest(r), ShareGroupsLevel, "type share")
 	}
-	return gate(logWhole(r), ConsumerGroupsLevel, "sequence")
+	return gate(stepsForRequest(r), ConsumerGroupsLevel, "sequence")
 }
 
-func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (change[*PutGroupResponse], error) {
+// decide stores the group, unless the request is a retry of the last write, is stale, or would change nothing.
+func (r *PutGroupRequest) decide(tx *store.ReadTx, nowMs int64) (decision[*PutGroupResponse], error) {
 	g, code, err := groupAt(tx, r.GroupID, r.GroupEpoch)
 	repeated := r.Sequence != 0 && r.Sequence == g.Sequence
-	if code == None && !repeated && r.overtaken(&g) {
+	if code == None && !repeated && r.isStale(&g) {
 		code = InvalidRequest
 	}
 	if err == nil && code == None && !repeated {
 		code, err = r.checkType(tx, &g)
 	}
-	answer := &PutGroupResponse{Error: code}
+	response := &PutGroupResponse{Error: code}
 	if err != nil || code != None || repeated {
-		return change[*PutGroupResponse]{answer: answer}, err
+		return decision[*PutGroupResponse]{result: response}, err
 	}
 	state, err := tx.GroupState(g.ID)
-	becomes := r.row(g, nowMs)
-	if err != nil || (becomes == g && bytes.Equal(state, r.State)) {
-		return change[*PutGroupResponse]{answer: answer}, err
+	updated := r.updatedRow(g, nowMs)
+	if err != nil || (updated == g && bytes.Equal(state, r.State)) {
+		return decision[*PutGroupResponse]{result: response}, err
 	}
-	return change[*PutGroupResponse]{answer, func(tx *store.WriteTx) error { return r.write(tx, becomes) }}, nil
+	return decision[*PutGroupResponse]{response, func(tx *store.WriteTx) error { return r.write(tx, updated) }}, nil
 }
 
-// overtaken reports whether the group was written since the coordinator made this request. A write of members
-// changes only some rows, so it must follow exactly the state that the coordinator knows.
-func (r *PutGroupRequest) overtaken(g *store.Group) bool {
+// isStale reports whether the group has been written since the coordinator made this request. A write with a sequence changes
+// only some member rows, so it must directly follow the state that the coordinator knows. A write without one must not have an
+// older generation than one that was stored in the same group epoch.
+func (r *PutGroupRequest) isStale(g *store.Group) bool {
 	return r.Follows != g.Sequence || (r.Sequence == 0 && r.Generation < g.Generation && g.GenerationEpoch == g.Epoch)
 }
 
-// checkType lets only a group that nothing has used become a share group, which it then stays.
+// checkType returns GROUP_ID_NOT_FOUND if the request would turn a share group into another type, or a group that has already
+// been used into a share group.
 func (r *PutGroupRequest) checkType(tx *store.ReadTx, g *store.Group) (Code, error) {
 	if g.Share == (r.Type == ShareGroupType) {
 		return None, nil
@@ -123,9 +128,10 @@ func (r *PutGroupRequest) checkType(tx *store.ReadTx, g *store.Group) (Code, err
 	return None, nil
 }
 
-// row is what becomes of the group's row.
-func (r *PutGroupRequest) row(g store.Group, nowMs int64) store.Group {
-	if g.Sequence = r.Sequence; r.MembersOnly {
+// updatedRow returns the group's row after the write.
+func (r *PutGroupRequest) updatedRow(g store.Group, nowMs int64) store.Group {
+	g.Sequence = r.Sequence
+	if r.MembersOnly {
 		return g
 	}
 	switch {
@@ -143,6 +149,7 @@ func (r *PutGroupRequest) row(g store.Group, nowMs int64) store.Group {
 	return g
 }
 
+// write stores the member rows, the coordinator's state and the group's row g.
 func (r *PutGroupRequest) write(tx *store.WriteTx, g store.Group) error {
 	err := each(r.MemberStates, func(m GroupMember) error {
 		if err := tx.PutGroupMember(g.ID, m.MemberID, m.State); err != nil || !g.Share || len(m.State) == 0 {

@@ -25,12 +25,12 @@ type PutGroupConfigRequest struct {
 	Unset   []string          `json:"unset" default:"[]" doc:"Keys that return to their defaults."`
 }
 
-// PutGroupConfigResponse is the config that results.
+// PutGroupConfigResponse has the group's resulting config.
 type PutGroupConfigResponse struct {
 	Config map[string]string `json:"config"`
 }
 
-// Validate refuses unknown keys, and values of the wrong form.
+// Validate rejects unknown keys and malformed values.
 func (r *PutGroupConfigRequest) Validate(Limits) error {
 	for _, key := range append(slices.Sorted(maps.Keys(r.Config)), r.Unset...) {
 		if !slices.Contains(groupConfigKeys, key) {
@@ -48,27 +48,28 @@ func (r *PutGroupConfigRequest) Validate(Limits) error {
 	return atMost("unset", len(r.Unset), len(groupConfigKeys))
 }
 
-// Begin logs one entry.
+// Begin returns steps that log one entry, or none if nothing would change.
 func (r *PutGroupConfigRequest) Begin(Settings) Steps {
 	for _, key := range shareConfigKeys {
 		if _, set := r.Config[key]; set {
-			return gate(logWhole(r), ShareGroupsLevel, key)
+			return gate(stepsForRequest(r), ShareGroupsLevel, key)
 		}
 	}
-	return logWhole(r)
+	return stepsForRequest(r)
 }
 
-func (r *PutGroupConfigRequest) decide(tx *store.ReadTx, _ int64) (change[*PutGroupConfigResponse], error) {
+// decide removes the unset keys, sets the given ones, and stores the config if that has changed it.
+func (r *PutGroupConfigRequest) decide(tx *store.ReadTx, _ int64) (decision[*PutGroupConfigResponse], error) {
 	present, err := tx.GroupConfig(r.GroupID)
-	becomes := map[string]string{}
-	maps.Copy(becomes, present)
+	updated := map[string]string{}
+	maps.Copy(updated, present)
 	for _, key := range r.Unset {
-		delete(becomes, key)
+		delete(updated, key)
 	}
-	maps.Copy(becomes, r.Config)
-	decided := change[*PutGroupConfigResponse]{answer: &PutGroupConfigResponse{becomes}}
-	if !maps.Equal(present, becomes) {
-		decided.write = func(tx *store.WriteTx) error { return tx.PutGroupConfig(r.GroupID, becomes) }
+	maps.Copy(updated, r.Config)
+	d := decision[*PutGroupConfigResponse]{result: &PutGroupConfigResponse{updated}}
+	if !maps.Equal(present, updated) {
+		d.write = func(tx *store.WriteTx) error { return tx.PutGroupConfig(r.GroupID, updated) }
 	}
-	return decided, err
+	return d, err
 }

@@ -13,7 +13,7 @@ type DeleteRecordsRequest struct {
 	Requests []DeleteRecords `json:"requests"`
 }
 
-// DeleteRecords asks for one partition.
+// DeleteRecords is the part of the request for one partition.
 type DeleteRecords struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
@@ -22,12 +22,12 @@ type DeleteRecords struct {
 	FollowsSource bool `json:"follows_source,omitzero" default:"false" doc:"Offset is the log start at the source of this copy."`
 }
 
-// DeleteRecordsResponse answers each partition in the order of the request.
+// DeleteRecordsResponse has one result for each partition, in request order.
 type DeleteRecordsResponse struct {
 	Responses []DeletedRecords `json:"responses"`
 }
 
-// DeletedRecords is the answer for one partition; LogStartOffset is -1 when it failed.
+// DeletedRecords is the result for one partition. LogStartOffset is -1 after an error.
 type DeletedRecords struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition"`
@@ -35,23 +35,25 @@ type DeletedRecords struct {
 	LogStartOffset int64         `json:"log_start_offset"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DeleteRecordsRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Begin logs entries of s.DeleteRecordsRows logs and batches.
+// Begin returns steps whose entries each touch at most s.DeleteRecordsRows logs and batches. The items are cloned because Took
+// modifies them.
 func (r *DeleteRecordsRequest) Begin(s Settings) Steps {
 	return &deleteRecordsSteps{items: slices.Clone(r.Requests), rows: s.DeleteRecordsRows}
 }
 
-// deleteRecordsSteps holds the items that are not answered yet.
+// deleteRecordsSteps is the Steps of delete-records. Items share entries, and an item with many batches spans several.
 type deleteRecordsSteps struct {
-	items   []DeleteRecords
+	items   []DeleteRecords // those that have no result yet
 	rows    int64
-	answers []DeletedRecords
+	results []DeletedRecords
 }
 
+// Next skips the leading items that change nothing, and returns a command that starts with the first one that does.
 func (s *deleteRecordsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	follows := slices.ContainsFunc(s.items, func(d DeleteRecords) bool { return d.FollowsSource })
 	if err := needsLevel(tx, MigrationLevel, "follows_source", follows); err != nil {
@@ -62,20 +64,22 @@ func (s *deleteRecordsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 		if err != nil {
 			return nil, err
 		}
-		if d.moves {
+		if d.advances {
 			n := min(int64(len(s.items)), s.rows)
 			return &deleteRecords{items: s.items[:n], rows: s.rows}, nil
 		}
-		s.answers = append(s.answers, d.answer)
+		s.results = append(s.results, d.result)
 		s.items = s.items[1:]
 	}
 	return nil, nil
 }
 
 func (s *deleteRecordsSteps) Took(result any) bool {
-	r := result.(recordsDeleted)
-	s.items = s.items[len(r.answers):]
-	s.answers = append(s.answers, r.answers...)
+	r := result.(deleteRecordsResult)
+	s.items = s.items[len(r.results):]
+	s.results = append(s.results, r.results...)
+	// Continue with the resolved offset. Otherwise -1 would mean a new high watermark in each entry, and would delete records
+	// that were produced after the request began.
 	if r.unfinished {
 		s.items[0].Offset = r.target
 	}
@@ -83,40 +87,40 @@ func (s *deleteRecordsSteps) Took(result any) bool {
 }
 
 func (s *deleteRecordsSteps) Answer() any {
-	return &DeleteRecordsResponse{Responses: orEmpty(s.answers)}
+	return &DeleteRecordsResponse{Responses: orEmpty(s.results)}
 }
 
-// deleteRecords is the logged command.
+// deleteRecords is the log command of delete-records.
 type deleteRecords struct {
 	items []DeleteRecords
-	rows  int64 // logs and batches that the entry may take
+	rows  int64 // logs and batches that the entry may touch
 }
 
-// recordsDeleted is its result: the answers of the items that it finished.
-type recordsDeleted struct {
-	answers    []DeletedRecords
-	unfinished bool  // the next item lost some of its batches
-	target     int64 // what that item's offset came to
+// deleteRecordsResult is the result of one deleteRecords entry.
+type deleteRecordsResult struct {
+	results    []DeletedRecords // of the items that the entry has finished
+	unfinished bool             // the next item has batches left to remove
+	target     int64            // that item's offset, with -1 resolved to the high watermark
 }
 
 func (*deleteRecords) Op() string { return "delete-records" }
 
 func (c *deleteRecords) fields() []any { return []any{&c.items, &c.rows} }
 
-// Apply takes rows until the command's budget is spent; the first item always
-// makes progress.
+// Apply processes items until the entry's budget is spent. Each log and each removed batch costs one row. The first item always
+// makes progress, however small the budget is.
 func (c *deleteRecords) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	var result recordsDeleted
-	left := c.rows
+	var result deleteRecordsResult
+	rowsLeft := c.rows
 	for i := range c.items {
-		if i > 0 && left <= 0 {
+		if i > 0 && rowsLeft <= 0 {
 			break
 		}
 		d, err := decideDeleteRecords(&tx.ReadTx, &c.items[i])
 		if err != nil {
 			return nil, err
 		}
-		taken, finished, err := d.apply(tx, nowMs, max(1, left-1))
+		removed, finished, err := d.apply(tx, nowMs, max(1, rowsLeft-1))
 		if err != nil {
 			return nil, err
 		}
@@ -125,24 +129,25 @@ func (c *deleteRecords) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 			result.target = d.target
 			break
 		}
-		left -= 1 + taken
-		result.answers = append(result.answers, d.answer)
+		rowsLeft -= 1 + removed
+		result.results = append(result.results, d.result)
 	}
 	return result, nil
 }
 
-// recordsDecision is what one item comes to.
+// recordsDecision is the effect that one item of delete-records would have.
 type recordsDecision struct {
-	answer DeletedRecords
-	moves  bool
-	key    store.LogKey
-	log    store.Log // when moves
-	target int64     // new log start, when moves
+	result   DeletedRecords
+	advances bool // the log start offset or the remote log start offset advances
+	key      store.LogKey
+	log      store.Log // the log's row; valid if advances is set
+	target   int64     // the new log start offset; valid if advances is set
 }
 
+// decideDeleteRecords checks one item against its log, and resolves its offset.
 func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, error) {
 	d := recordsDecision{
-		answer: DeletedRecords{r.TopicID, r.Partition, UnknownTopicOrPartition, -1},
+		result: DeletedRecords{r.TopicID, r.Partition, UnknownTopicOrPartition, -1},
 		key:    store.LogKey{Topic: r.TopicID, Partition: r.Partition}, target: r.Offset,
 	}
 	l, ok, err := tieredLog(tx, d.key)
@@ -151,35 +156,38 @@ func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, e
 	}
 	allowed := acceptsWrites
 	highest := l.HighWatermark
-	if r.FollowsSource { // retention there may have overtaken the copy
+	// Retention at the source may have overtaken the copy, so the offset may lie beyond the high watermark.
+	if r.FollowsSource {
 		allowed = followsSource
 		highest = maxCopiedOffset
 	}
 	if ok, err := allowed(tx, d.key, &l); err != nil || !ok {
-		d.answer.Error = InvalidRequest
+		d.result.Error = InvalidRequest
 		return d, err
 	}
 	if d.target == -1 {
 		d.target = l.HighWatermark
 	}
 	if d.target < 0 || d.target > highest {
-		d.answer.Error = OffsetOutOfRange
+		d.result.Error = OffsetOutOfRange
 		return d, nil
 	}
-	d.answer.Error = None
-	d.answer.LogStartOffset = max(l.LogStartOffset, d.target)
+	d.result.Error = None
+	d.result.LogStartOffset = max(l.LogStartOffset, d.target)
+	// Find out whether the remote log start offset would advance, but keep its old value: apply advances it entry by entry,
+	// together with the log start offset.
 	remote := l.RemoteLogStartOffset
-	followStart(tx, &l, d.target)
-	d.moves = d.target > l.LogStartOffset || l.RemoteLogStartOffset != remote
+	advanceRemoteStart(tx, &l, d.target)
+	d.advances = d.target > l.LogStartOffset || l.RemoteLogStartOffset != remote
 	l.RemoteLogStartOffset = remote // which follows part by part
 	d.log = l
 	return d, nil
 }
 
-// apply removes at most limit batches below the target. When more are left the
-// log starts at the first of them for now.
-func (d *recordsDecision) apply(tx *store.WriteTx, nowMs, limit int64) (taken int64, finished bool, err error) {
-	if !d.moves {
+// apply removes at most limit batches that lie wholly below the target, and advances the log start offset. If such batches
+// remain, finished is false, and the log starts at the first of them until the next entry.
+func (d *recordsDecision) apply(tx *store.WriteTx, nowMs, limit int64) (removed int64, finished bool, err error) {
+	if !d.advances {
 		return 0, true, nil
 	}
 	below := func(b *store.Batch) bool { return b.LastOffset < d.target }
@@ -196,17 +204,19 @@ func (d *recordsDecision) apply(tx *store.WriteTx, nowMs, limit int64) (taken in
 	if !finished {
 		start = first.BaseOffset
 	}
+	// The new start lies inside the first batch. The batch stays, but its object now holds deleted records.
 	if ok && start > max(first.BaseOffset, d.log.LogStartOffset) {
 		if err := tx.NoteDeletedRecords(&first, nowMs); err != nil {
 			return 0, false, err
 		}
 	}
+	// Only a copy that follows its source can get a start beyond its end.
 	if start > d.log.HighWatermark {
 		if err := skipTo(tx, &d.log, start); err != nil {
 			return 0, false, err
 		}
 	}
 	d.log.LogStartOffset = max(d.log.LogStartOffset, start)
-	followStart(&tx.ReadTx, &d.log, start)
+	advanceRemoteStart(&tx.ReadTx, &d.log, start)
 	return t.Batches, finished, tx.PutLog(d.key, d.log)
 }

@@ -27,7 +27,7 @@ type EnforceRetentionRequest struct {
 	KeepAtLeast          bool               `json:"keep_at_least,omitzero" default:"false" doc:"Treat retention_bytes as the minimum to retain, like Kafka's retention.bytes, rather than the maximum. Requires feature level 7."`
 }
 
-// EnforceRetention asks for one partition.
+// EnforceRetention is the part of the request for one partition.
 type EnforceRetention struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition" min:"0"`
@@ -35,12 +35,12 @@ type EnforceRetention struct {
 	RetentionMs    int64         `json:"retention_ms" doc:"Negative = no time limit."`
 }
 
-// EnforceRetentionResponse answers each partition in the order of the request.
+// EnforceRetentionResponse has one result for each partition, in request order.
 type EnforceRetentionResponse struct {
 	Responses []EnforcedRetention `json:"responses"`
 }
 
-// EnforcedRetention is the answer for one partition; its numbers are -1 when it failed.
+// EnforcedRetention is the result for one partition. Its numbers are -1 after an error.
 type EnforcedRetention struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition"`
@@ -50,91 +50,94 @@ type EnforcedRetention struct {
 	LogStartOffset int64         `json:"log_start_offset"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *EnforceRetentionRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Begin logs entries of one partition and s.RetentionRows batches.
+// Begin returns steps that process the partitions one after another, in entries of at most s.RetentionRows batches.
 func (r *EnforceRetentionRequest) Begin(s Settings) Steps {
-	began := &cutOff{}
-	return &retentionTurns{began, &inTurn[EnforceRetention, EnforcedRetention]{
+	clock := &requestClock{}
+	return &retentionRequestSteps{clock, &perItemSteps[EnforceRetention, EnforcedRetention]{
 		items: r.Requests,
 		begin: func(e *EnforceRetention) Steps {
+			key := store.LogKey{Topic: e.TopicID, Partition: e.Partition}
 			return &retentionSteps{
-				command: retainLog{log: store.LogKey{Topic: e.TopicID, Partition: e.Partition}, bytes: e.RetentionBytes, ms: e.RetentionMs, keepAtLeast: r.KeepAtLeast},
-				began:   began, trimming: trimming{rows: s.RetentionRows, left: budget(r.MaxBatchesPerRequest)},
+				command:      retainLog{log: key, bytes: e.RetentionBytes, ms: e.RetentionMs, keepAtLeast: r.KeepAtLeast},
+				clock:        clock,
+				trimProgress: trimProgress{rowsPerEntry: s.RetentionRows, capLeft: capOrUnlimited(r.MaxBatchesPerRequest)},
 			}
 		},
-		respond: func(answers []EnforcedRetention) any { return &EnforceRetentionResponse{Responses: answers} },
+		respond: func(results []EnforcedRetention) any { return &EnforceRetentionResponse{Responses: results} },
 	}}
 }
 
-// retentionTurns is given the clock of the request for all partitions.
-type retentionTurns struct {
-	*cutOff
-	*inTurn[EnforceRetention, EnforcedRetention]
+// retentionRequestSteps is the Steps of a whole request. It embeds the clock that all partitions share, so that Run passes the
+// proposer's time to it.
+type retentionRequestSteps struct {
+	*requestClock
+	*perItemSteps[EnforceRetention, EnforcedRetention]
 }
 
 // retentionSteps enforces the retention of one partition.
 type retentionSteps struct {
 	command retainLog
-	began   *cutOff
-	trimming
+	clock   *requestClock
+	trimProgress
 }
 
-// Next answers without an entry when the oldest batch stays. Ages are counted by
-// the clock of the request: one of the state's that once was days ahead would make new
-// records look old.
+// Next returns a command if the log's oldest batch has expired. Otherwise the partition needs no entry.
 func (s *retentionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if err := needsLevel(tx, RetentionLevel, "keep_at_least", s.command.keepAtLeast); err != nil {
 		return nil, err
 	}
-	if knowsTiers(tx) && s.began.requested {
-		nowMs = s.began.request
+	// Measure ages by the proposer's clock. The state's clock does not go back by itself, so if a leader was once days ahead, it
+	// would make new records look old enough to delete.
+	if hasTierRules(tx) && s.clock.hasProposerMs {
+		nowMs = s.clock.proposerMs
 	}
-	s.command.asOfMs = s.began.asOf(nowMs)
-	l, ok, leaves, err := s.command.find(tx)
+	s.command.asOfMs = s.clock.asOf(nowMs)
+	l, ok, skip, err := s.command.readLog(tx)
 	if err != nil {
 		return nil, err
 	}
-	if ok && !leaves {
-		due, err := s.command.expired(tx, &l)
+	if ok && !skip {
+		due, err := s.command.hasExpiredBatch(tx, &l)
 		if err != nil {
 			return nil, err
 		}
 		if due {
-			return s.Again(), nil
+			return s.nextWithoutRead(), nil
 		}
 	}
-	s.add(trimmed{exists: ok, logStart: l.LogStartOffset})
+	s.add(trimResult{exists: ok, logStart: l.LogStartOffset})
 	return nil, nil
 }
 
-// Again needs no look: the last part said that batches are left.
-func (s *retentionSteps) Again() Command {
+// nextWithoutRead returns the next command. No read is needed, because the previous result said that expired batches remain.
+func (s *retentionSteps) nextWithoutRead() Command {
 	cmd := s.command
-	cmd.maxBatches = min(s.rows, s.left)
+	cmd.maxBatches = min(s.rowsPerEntry, s.capLeft)
 	return &cmd
 }
 
 func (s *retentionSteps) Answer() any {
 	k := s.command.log
 	t := s.total
-	if code := t.problem(); code != None {
+	if code := t.errorCode(); code != None {
 		return EnforcedRetention{k.Topic, k.Partition, code, -1, -1, -1}
 	}
 	return EnforcedRetention{k.Topic, k.Partition, None, t.batches, t.bytes, t.logStart}
 }
 
-// retainLog is the logged command.
+// retainLog is the log command of enforce-retention. It removes expired batches from the front of one log.
 type retainLog struct {
 	log         store.LogKey
-	bytes       int64
-	ms          int64
-	asOfMs      int64 // the "now" that ms is counted back from
-	maxBatches  int64
-	keepAtLeast bool
+	bytes       int64 // the size limit; negative means none
+	ms          int64 // the age limit; negative means none
+	asOfMs      int64 // the time at which ages are measured
+	maxBatches  int64 // batches that the entry may remove
+	keepAtLeast bool  // bytes is the minimum to retain, and not the maximum
 }
 
 func (*retainLog) Op() string { return "enforce-retention" }
@@ -143,60 +146,65 @@ func (c *retainLog) fields() []any {
 	return []any{&c.log.Topic, &c.log.Partition, &c.bytes, &c.ms, &c.asOfMs, &c.maxBatches, later{&c.keepAtLeast}}
 }
 
-// Apply removes at most maxBatches batches; the log then starts at the first
-// that is left.
+// Apply removes at most maxBatches expired batches, and advances the log start offset to the first remaining batch.
 func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	l, ok, leaves, err := c.find(&tx.ReadTx)
-	if err != nil || !ok || leaves {
-		return trimmed{exists: ok, logStart: l.LogStartOffset}, err
+	l, ok, skip, err := c.readLog(&tx.ReadTx)
+	if err != nil || !ok || skip {
+		return trimResult{exists: ok, logStart: l.LogStartOffset}, err
 	}
-	retained, whole, compacted := l.ByteSize, c.keptWhole(&tx.ReadTx, &l), l.DirtyBytes() < l.ByteSize
+	retained := l.ByteSize // the size of the log from the current batch on
+	whole := c.keptWhole(&tx.ReadTx, &l)
+	compacted := l.DirtyBytes() < l.ByteSize
 	t, err := tx.TrimBatches(&l, nowMs, c.maxBatches, func(b *store.Batch) bool {
-		gone := c.drops(retained, b.Timestamp()) && (whole <= 0 || c.dropsAll(retained, b, compacted))
+		expired := c.exceedsLimits(retained, b.Timestamp()) && (whole <= 0 || c.isWhollyExpired(retained, b, compacted))
 		retained -= b.ByteSize
 		whole--
-		return gone
+		return expired
 	})
 	if err != nil || t.Batches == 0 {
-		return trimmed{exists: true, logStart: l.LogStartOffset}, err
+		return trimResult{exists: true, logStart: l.LogStartOffset}, err
 	}
 	first, err := firstOffset(&tx.ReadTx, &l)
 	if err != nil {
 		return nil, err
 	}
 	l.LogStartOffset = max(l.LogStartOffset, first)
-	followStart(&tx.ReadTx, &l, l.LogStartOffset)
-	more, err := c.expired(&tx.ReadTx, &l)
+	advanceRemoteStart(&tx.ReadTx, &l, l.LogStartOffset)
+	more, err := c.hasExpiredBatch(&tx.ReadTx, &l)
 	if err != nil {
 		return nil, err
 	}
-	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: more}, tx.PutLog(c.log, l)
+	result := trimResult{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: more}
+	return result, tx.PutLog(c.log, l)
 }
 
-// find reads the log. leaves says that it is its leader's to expire, or that a migration needs its records.
-func (c *retainLog) find(tx *store.ReadTx) (l store.Log, ok, leaves bool, err error) {
+// readLog returns the row of the live log. skip means that retention must not touch it: either a migration still needs its
+// records, or it has older records in another tier, which the partition leader must expire first.
+func (c *retainLog) readLog(tx *store.ReadTx) (l store.Log, ok, skip bool, err error) {
 	if l, ok, err = tieredLog(tx, c.log); err != nil || !ok {
 		return l, ok, false, err
 	}
-	if open, err := acceptsWrites(tx, c.log, &l); err != nil || !open {
+	if writable, err := acceptsWrites(tx, c.log, &l); err != nil || !writable {
 		return l, true, true, err
 	}
 	prefix, err := hasClassicPrefix(tx, c.log, &l)
-	return l, true, prefix || (knowsTiers(tx) && olderElsewhere(&l)), err
+	return l, true, prefix || (hasTierRules(tx) && hasOlderRemoteRecords(&l)), err
 }
 
-// expired says whether the oldest batch of the log goes.
-func (c *retainLog) expired(tx *store.ReadTx, l *store.Log) (bool, error) {
-	due := l.Batches() > 0 && c.drops(l.ByteSize, l.EarliestBatchTimestamp)
+// hasExpiredBatch reports whether retention would remove the oldest batch of the log. It reads that batch only if the log's row
+// is not enough to tell.
+func (c *retainLog) hasExpiredBatch(tx *store.ReadTx, l *store.Log) (bool, error) {
+	due := l.Batches() > 0 && c.exceedsLimits(l.ByteSize, l.EarliestBatchTimestamp)
 	if !due || c.keptWhole(tx, l) == 0 {
 		return due, nil
 	}
 	b, ok, err := firstBatch(tx, l)
-	return ok && c.dropsAll(l.ByteSize, &b, l.DirtyBytes() < l.ByteSize), err
+	return ok && c.isWhollyExpired(l.ByteSize, &b, l.DirtyBytes() < l.ByteSize), err
 }
 
-// keptWhole is how many of the oldest batches stay until all of their records are due. Merged ones always do: a
-// gathered one may be larger than what is to be retained, and end with records that nobody has read yet.
+// keptWhole returns how many of the oldest batches may be removed only once all of their records have expired. With keepAtLeast,
+// that applies to all batches. From InlineLevel on it always applies to merged ones: a batch that was gathered from inline
+// records may be larger than the size limit, and may end with records that nobody has read yet.
 func (c *retainLog) keptWhole(tx *store.ReadTx, l *store.Log) int64 {
 	if c.keepAtLeast {
 		return l.Batches()
@@ -207,17 +215,18 @@ func (c *retainLog) keptWhole(tx *store.ReadTx, l *store.Log) int64 {
 	return l.Batches() - l.BatchesOfLevel(0)
 }
 
-// dropsAll says whether even the last byte of a batch is due. One that compaction has left no record of has the time 0,
-// and goes by that of its commit: a consumer may stand in its gap, and would be out of range.
-func (c *retainLog) dropsAll(retained int64, b *store.Batch, compacted bool) bool {
+// isWhollyExpired reports whether even the last byte of b exceeds a limit. retained is the size of the log from b on.
+func (c *retainLog) isWhollyExpired(retained int64, b *store.Batch, compacted bool) bool {
 	timestamp := b.Timestamp()
+	// A batch from which compaction has removed every record has the timestamp 0. Use its append time instead: a consumer may be
+	// positioned in its offsets, and would be out of range if the batch were removed at once.
 	if compacted && timestamp == 0 {
 		timestamp = b.LogAppendTimestamp
 	}
-	return c.drops(retained-b.ByteSize+1, timestamp)
+	return c.exceedsLimits(retained-b.ByteSize+1, timestamp)
 }
 
-// drops says whether a batch goes: retained is the size from it on.
-func (c *retainLog) drops(retained, timestamp int64) bool {
+// exceedsLimits reports whether a batch violates the size limit or the age limit. retained is the size of the log from that batch on.
+func (c *retainLog) exceedsLimits(retained, timestamp int64) bool {
 	return (c.bytes >= 0 && retained > c.bytes) || (c.ms >= 0 && timestamp < c.asOfMs-c.ms)
 }

@@ -2,12 +2,13 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// LogRef names one partition of a topic.
+// LogRef identifies one partition of a topic.
 type LogRef struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
 }
 
+// key returns the store's key of the log.
 func (r LogRef) key() store.LogKey { return store.LogKey{Topic: r.TopicID, Partition: r.Partition} }
 
 // Compare orders logs by topic id, then by partition.
@@ -18,12 +19,12 @@ type GetLogInfoRequest struct {
 	Requests []LogRef `json:"requests"`
 }
 
-// GetLogInfoResponse answers each partition in the order of the request.
+// GetLogInfoResponse has one result for each partition, in request order.
 type GetLogInfoResponse struct {
 	Responses []LogInfo `json:"responses"`
 }
 
-// LogInfo is the state of one log; all numbers are -1 when it does not exist.
+// LogInfo describes one log. Its offsets and size are -1 if the log does not exist.
 type LogInfo struct {
 	TopicID              store.TopicID `json:"topic_id"`
 	Partition            int32         `json:"partition"`
@@ -40,26 +41,27 @@ type LogInfo struct {
 	Copy LogCopy `json:"copy,omitzero" doc:"Only for a log that is or was part of a migration."`
 }
 
-// OlderElsewhere says whether another tier has records that are older than all that
-// diskless storage owns: from TiersLevel on, only the partition's leader expires the log.
+// OlderElsewhere reports whether tiered storage has records that are older than all diskless records of the log. From TiersLevel
+// on, enforce-retention skips such a log, and only the partition leader expires it.
 func (l *LogInfo) OlderElsewhere() bool {
-	return l.Error == None && olderThan(l.RemoteLogStartOffset, l.LogStartOffset, l.DisklessStartOffset)
+	return l.Error == None && remoteStartsEarlier(l.RemoteLogStartOffset, l.LogStartOffset, l.DisklessStartOffset)
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *GetLogInfoRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Query reads one row a partition.
+// Query reads one row for each partition.
 func (r *GetLogInfoRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answers, err := answerEach(r.Requests, func(ref *LogRef) (LogInfo, error) {
+	results, err := mapItems(r.Requests, func(ref *LogRef) (LogInfo, error) {
 		l, ok, err := tieredLog(tx, ref.key())
 		return logInfo(*ref, &l, ok), err
 	})
-	return &GetLogInfoResponse{Responses: answers}, err
+	return &GetLogInfoResponse{Responses: results}, err
 }
 
+// logInfo converts a log's row to its form in responses.
 func logInfo(ref LogRef, l *store.Log, exists bool) LogInfo {
 	if !exists {
 		return LogInfo{ref.TopicID, ref.Partition, UnknownTopicOrPartition, -1, -1, -1, -1, -1, 0, 0, LogCopy{}}

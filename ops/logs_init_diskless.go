@@ -15,7 +15,7 @@ type InitDisklessLogRequest struct {
 	Requests []InitLog `json:"requests"`
 }
 
-// InitLog begins one log at DisklessStartOffset, which becomes its high watermark.
+// InitLog initializes one log at DisklessStartOffset, which becomes its high watermark.
 type InitLog struct {
 	TopicID             store.TopicID   `json:"topic_id"`
 	TopicName           string          `json:"topic_name"`
@@ -25,19 +25,19 @@ type InitLog struct {
 	ProducerStates      []ProducerState `json:"producer_states" default:"[]" doc:"Retained batch metadata, oldest first for each producer."`
 }
 
-// InitDisklessLogResponse answers each partition in the order of the request.
+// InitDisklessLogResponse has one result for each partition, in request order.
 type InitDisklessLogResponse struct {
 	Responses []InitializedLog `json:"responses"`
 }
 
-// InitializedLog is the answer for one partition.
+// InitializedLog is the result for one partition.
 type InitializedLog struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition"`
 	Error     Code          `json:"error"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *InitDisklessLogRequest) Validate(lim Limits) error {
 	for i := range r.Requests {
 		field := fmt.Sprintf("requests[%d].producer_states", i)
@@ -48,26 +48,26 @@ func (r *InitDisklessLogRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
+// maxElements raises the decoder's bound on lists to that of the producer states: see Limits.MaxElements.
 func (*InitDisklessLogRequest) maxElements(lim Limits) int { return lim.ProducerRows }
 
-// Begin logs entries of about s.ItemRows logs and producer states.
+// Begin returns steps whose entries each hold about s.ItemRows logs and producer states.
 func (r *InitDisklessLogRequest) Begin(s Settings) Steps {
 	maxPartitions := int64(s.Limits.Partitions)
-	return &together[InitLog, InitializedLog]{
+	return &sharedEntrySteps[InitLog, InitializedLog]{
 		items: r.Requests, budget: s.ItemRows, weigh: (*InitLog).weight,
 		decide:  (&initLogs{maxPartitions: maxPartitions}).decide,
 		command: func(items []InitLog) Command { return &initLogs{items, maxPartitions} },
-		respond: func(answers []InitializedLog) any { return &InitDisklessLogResponse{Responses: answers} },
+		respond: func(results []InitializedLog) any { return &InitDisklessLogResponse{Responses: results} },
 	}
 }
 
-// weight counts rows, and a name that no topic can have by its length, so that an
-// entry is bounded in bytes too.
+// weight returns the number of rows that the item writes. An overlong name adds to it, so that the entry is also bounded in bytes.
 func (r *InitLog) weight() int64 {
 	return 1 + int64(len(r.ProducerStates)) + textWeight(r.TopicName)
 }
 
-// initLogs is the logged command.
+// initLogs is the log command of init-diskless-log.
 type initLogs struct {
 	items         []InitLog
 	maxPartitions int64
@@ -77,34 +77,35 @@ func (*initLogs) Op() string { return "init-diskless-log" }
 
 func (c *initLogs) fields() []any { return []any{&c.items, &c.maxPartitions} }
 
-// Apply writes the logs and producers of the command. A log that it overwrites
-// has no more producers than the entry that made it.
+// Apply writes the logs and producer states of the command. Overwriting an unused log also removes its producer states, of which
+// there are no more than in the entry that created it.
 func (c *initLogs) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.items, nowMs, c.decide)
+	return applyItems(tx, c.items, nowMs, c.decide)
 }
 
-func (c *initLogs) decide(tx *store.ReadTx, r *InitLog, nowMs int64) (change[InitializedLog], error) {
-	answer := InitializedLog{r.TopicID, r.Partition, InvalidRequest}
+// decide checks one item. Its write also creates the topic if that is unknown.
+func (c *initLogs) decide(tx *store.ReadTx, r *InitLog, nowMs int64) (decision[InitializedLog], error) {
+	result := InitializedLog{r.TopicID, r.Partition, InvalidRequest}
 	if r.LogStartOffset < 0 || r.DisklessStartOffset < r.LogStartOffset || r.Partition < 0 || int64(r.Partition) >= c.maxPartitions {
-		return change[InitializedLog]{answer: answer}, nil
+		return decision[InitializedLog]{result: result}, nil
 	}
 	t, known, err := tx.Topic(r.TopicID)
 	if err != nil {
-		return change[InitializedLog]{}, err
+		return decision[InitializedLog]{}, err
 	}
 	l, exists, err := tx.Log(r.key())
 	if err != nil {
-		return change[InitializedLog]{}, err
+		return decision[InitializedLog]{}, err
 	}
 	if known {
-		answer.Error, err = r.check(tx, &t, &l, exists)
+		result.Error, err = r.check(tx, &t, &l, exists)
 	} else {
-		answer.Error, err = r.checkNew(tx)
+		result.Error, err = r.checkNew(tx)
 	}
-	if err != nil || answer.Error != None {
-		return change[InitializedLog]{answer: answer}, err
+	if err != nil || result.Error != None {
+		return decision[InitializedLog]{result: result}, err
 	}
-	return change[InitializedLog]{answer, func(tx *store.WriteTx) error {
+	return decision[InitializedLog]{result, func(tx *store.WriteTx) error {
 		if !known {
 			if err := tx.PutTopic(r.TopicID, newTopic(r.TopicName, nil, nowMs)); err != nil {
 				return err
@@ -114,20 +115,20 @@ func (c *initLogs) decide(tx *store.ReadTx, r *InitLog, nowMs int64) (change[Ini
 	}}, nil
 }
 
+// key returns the store's key of the log.
 func (r *InitLog) key() store.LogKey { return store.LogKey{Topic: r.TopicID, Partition: r.Partition} }
 
-// checkNew says whether an unknown topic may begin with this log.
+// checkNew returns None if the topic, which does not exist yet, may be created with this log.
 func (r *InitLog) checkNew(tx *store.ReadTx) (Code, error) {
-	refused, err := checkNewTopic(tx, r.TopicID, r.TopicName)
-	if refused != nil {
-		return refused.Code, nil
+	rejection, err := checkNewTopic(tx, r.TopicID, r.TopicName)
+	if rejection != nil {
+		return rejection.Code, nil
 	}
 	return None, err
 }
 
-// check says whether the log of a known topic may begin here: there is none, or one
-// that was created and never used. Where brokers keep a classic prefix, or replicas,
-// only a seal or the registration begins it.
+// check returns None if the log of an existing topic may be initialized: either it does not exist, or it has never been used. If
+// brokers hold replicas or a classic prefix of the partition, only register-partitions or commit-seal may create its log.
 func (r *InitLog) check(tx *store.ReadTx, t *store.Topic, l *store.Log, exists bool) (Code, error) {
 	if t.Deleted {
 		return UnknownTopicOrPartition, nil
@@ -144,8 +145,8 @@ func (r *InitLog) check(tx *store.ReadTx, t *store.Topic, l *store.Log, exists b
 	return AlreadyInitialized, nil
 }
 
-// write creates the log, or overwrites the unused one, of which only the remote
-// log start stays, unless nothing lies there any more.
+// write creates the log, or overwrites the unused log l, and stores the producer states. An overwritten log keeps its remote log
+// start offset, which is raised to the new log start offset if it is lower.
 func (r *InitLog) write(tx *store.WriteTx, l *store.Log, exists bool, nowMs int64) error {
 	if !exists {
 		if err := tx.CreateLog(r.key(), store.NewLog(r.LogStartOffset, r.DisklessStartOffset)); err != nil {
@@ -153,11 +154,11 @@ func (r *InitLog) write(tx *store.WriteTx, l *store.Log, exists bool, nowMs int6
 		}
 		return r.writeProducers(tx, nowMs)
 	}
-	believe(&tx.ReadTx, l)
+	dropInvalidRemoteStart(&tx.ReadTx, l)
 	l.LogStartOffset = r.LogStartOffset
 	l.HighWatermark = r.DisklessStartOffset
 	l.DisklessStartOffset = r.DisklessStartOffset
-	followStart(&tx.ReadTx, l, r.LogStartOffset)
+	advanceRemoteStart(&tx.ReadTx, l, r.LogStartOffset)
 	if err := tx.PutLog(r.key(), *l); err != nil {
 		return err
 	}
@@ -167,7 +168,7 @@ func (r *InitLog) write(tx *store.WriteTx, l *store.Log, exists bool, nowMs int6
 	return r.writeProducers(tx, nowMs)
 }
 
-// writeProducers keeps, for each producer, the newest batches of its highest epoch.
+// writeProducers stores, for each producer in the request, the newest batches of its highest epoch.
 func (r *InitLog) writeProducers(tx *store.WriteTx, nowMs int64) error {
 	l, _, err := tx.Log(r.key())
 	if err != nil {
@@ -181,15 +182,15 @@ func (r *InitLog) writeProducers(tx *store.WriteTx, nowMs int64) error {
 		if !known || s.ProducerEpoch > p.Epoch {
 			p = store.Producer{Epoch: s.ProducerEpoch}
 		}
-		p.Remember(store.ProducerEntry{BaseSequence: s.BaseSequence, LastSequence: s.LastSequence, AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp})
+		p.Remember(s.entry())
 		p.UpdatedAt = nowMs
 		return tx.PutProducer(l.ID, s.ProducerID, p)
 	})
 }
 
-// dropProducers removes at most limit producer states of a log and returns how many.
+// dropProducers removes at most limit producer states of a log, and returns how many it removed.
 func dropProducers(tx *store.WriteTx, logID uint64, limit int64) (int64, error) {
-	ids := firstRows[int64]{limit: limit}
+	ids := rowCollector[int64]{limit: limit}
 	if err := tx.ProducersOfLog(logID, func(id int64, _ *store.Producer) bool { return ids.add(id) }); err != nil {
 		return 0, err
 	}

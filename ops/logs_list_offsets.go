@@ -19,19 +19,19 @@ type ListOffsetsRequest struct {
 	ReadCommitted bool         `json:"read_committed,omitzero" default:"false" doc:"The latest offset is the last stable offset, and nothing from it on is found. Nodes running 0.2.0 or older reject this field."`
 }
 
-// ListOffset asks for one partition.
+// ListOffset is the part of the request for one partition.
 type ListOffset struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
 	Timestamp int64         `json:"timestamp" doc:"Unix ms, or -1 latest, -2 earliest, -3 largest timestamp, -4 earliest local, -5 latest tiered."`
 }
 
-// ListOffsetsResponse answers each partition in the order of the request.
+// ListOffsetsResponse has one result for each partition, in request order.
 type ListOffsetsResponse struct {
 	Responses []ListedOffset `json:"responses"`
 }
 
-// ListedOffset is the answer for one partition; -1 is no such offset.
+// ListedOffset is the result for one partition. Timestamp and Offset are -1 if nothing matches.
 type ListedOffset struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition"`
@@ -52,54 +52,55 @@ const (
 	timestampLatestTiered  = -5
 )
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *ListOffsetsRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Query finds a timestamp by the groups of the log, not by its batches.
+// Query looks up each partition. A search by timestamp uses the store's summaries of groups of batches, and does not scan the log.
 func (r *ListOffsetsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answers, err := answerEach(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx, r.ReadCommitted) })
-	return &ListOffsetsResponse{Responses: answers}, err
+	results, err := mapItems(r.Requests, func(o *ListOffset) (ListedOffset, error) { return o.find(tx, r.ReadCommitted) })
+	return &ListOffsetsResponse{Responses: results}, err
 }
 
-func (r *ListOffset) find(tx *store.ReadTx, committed bool) (ListedOffset, error) {
-	a := ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
+// find returns the offset for one partition. With readCommitted, it finds no batch at or after the last stable offset.
+func (r *ListOffset) find(tx *store.ReadTx, readCommitted bool) (ListedOffset, error) {
+	result := ListedOffset{TopicID: r.TopicID, Partition: r.Partition, Error: None, Timestamp: -1, Offset: -1}
 	l, ok, err := tieredLog(tx, store.LogKey{Topic: r.TopicID, Partition: r.Partition})
 	var b store.Batch
 	switch asked := r.Timestamp; {
 	case !ok:
-		a.Error = UnknownTopicOrPartition
+		result.Error = UnknownTopicOrPartition
 	case asked == timestampLatest:
-		a.Offset = l.HighWatermark
+		result.Offset = l.HighWatermark
 	case asked == timestampEarliest && l.RemoteLogStartOffset != store.Absent:
-		a.Offset = l.RemoteLogStartOffset
+		result.Offset = l.RemoteLogStartOffset
 	case asked == timestampEarliest, asked == timestampEarliestLocal:
-		a.Offset = l.LogStartOffset
-	case asked == timestampLatestTiered: // nothing is tiered as far as this state knows
+		result.Offset = l.LogStartOffset
+	case asked == timestampLatestTiered: // the control plane does not know the highest tiered offset
 	case asked == timestampMax:
 		if b, ok, err = tx.MaxTimestampBatch(&l); ok {
-			a.Timestamp = b.Timestamp()
-			a.Offset = b.LastOffset
+			result.Timestamp = b.Timestamp()
+			result.Offset = b.LastOffset
 		}
 	case asked < 0:
-		a.Error = UnsupportedVersion
+		result.Error = UnsupportedVersion
 	default:
 		if b, ok, err = tx.FirstBatchAtOrAfter(&l, asked); ok {
-			a.Timestamp = b.Timestamp()
-			a.Offset = max(b.BaseOffset, l.LogStartOffset)
+			result.Timestamp = b.Timestamp()
+			result.Offset = max(b.BaseOffset, l.LogStartOffset)
 		}
 	}
-	if committed && a.Error == None {
-		a.LastStableOffset = l.LastStableOffset()
+	if readCommitted && result.Error == None {
+		result.LastStableOffset = l.LastStableOffset()
 		switch {
 		case r.Timestamp == timestampLatest:
-			a.Offset = a.LastStableOffset
-		case ok && b.ID != 0 && max(b.BaseOffset, l.LogStartOffset) >= a.LastStableOffset:
-			a.Timestamp = -1
-			a.Offset = -1
+			result.Offset = result.LastStableOffset
+		case ok && b.ID != 0 && max(b.BaseOffset, l.LogStartOffset) >= result.LastStableOffset:
+			result.Timestamp = -1
+			result.Offset = -1
 		}
 	}
-	a.LeaderEpoch = l.LeaderEpochs().At(a.Offset)
-	return a, err
+	result.LeaderEpoch = l.LeaderEpochs().At(result.Offset)
+	return result, err
 }

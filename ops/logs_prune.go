@@ -2,6 +2,15 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// Pruning removes the metadata of diskless batches that a broker has copied to Kafka's tiered storage, so that their objects can
+// be deleted. Unlike retention it deletes no records: consumers read them from tiered storage afterwards.
+//
+// It has two invariants:
+//
+//   - A batch is pruned only if tiered storage holds all of its records. The broker's report is the only evidence for that, so
+//     pruneLog.decide ignores or rejects reports that cannot be trusted.
+//   - One entry removes at most Settings.PruneRows batches of one partition, so a large backlog never stalls commits.
+
 // PruneDisklessLogsRequest removes batches that have been copied to tiered storage: those that end at or below
 // `highest_remote_offset`, oldest first, up to `max_batches` per partition. The log start offset advances to the first
 // remaining batch, or past the remote offset. If no remote log start offset has been reported, it is set to the old log
@@ -20,19 +29,19 @@ type PruneDisklessLogsRequest struct {
 	MaxBatches int64      `json:"max_batches" min:"0" doc:"Limit per partition; 0 = no limit."`
 }
 
-// PruneLog asks for one partition.
+// PruneLog is the part of the request for one partition.
 type PruneLog struct {
 	TopicID             store.TopicID `json:"topic_id"`
 	Partition           int32         `json:"partition" min:"0"`
 	HighestRemoteOffset int64         `json:"highest_remote_offset" doc:"Last offset in tiered storage, -1 = none."`
 }
 
-// PruneDisklessLogsResponse answers each partition in the order of the request.
+// PruneDisklessLogsResponse has one result for each partition, in request order.
 type PruneDisklessLogsResponse struct {
 	Responses []PrunedLog `json:"responses"`
 }
 
-// PrunedLog is the answer for one partition; its numbers are -1 when it failed.
+// PrunedLog is the result for one partition. Its numbers are -1 after an error.
 type PrunedLog struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	Partition      int32         `json:"partition"`
@@ -44,65 +53,72 @@ type PrunedLog struct {
 	Blocked        bool          `json:"blocked,omitzero" doc:"Nothing is pruned until an operator confirms that remote storage was cleaned: override-switch, remote_cleaned."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *PruneDisklessLogsRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Begin logs entries of one partition and s.PruneRows batches, so that one
-// partition's failure leaves the others done.
+// Begin returns steps that prune the partitions one after another, in entries of at most s.PruneRows batches. If a later entry
+// fails, the partitions before it stay pruned.
 func (r *PruneDisklessLogsRequest) Begin(s Settings) Steps {
-	return &inTurn[PruneLog, PrunedLog]{
+	return &perItemSteps[PruneLog, PrunedLog]{
 		items: r.Requests,
 		begin: func(p *PruneLog) Steps {
-			return &pruneSteps{command: pruneLog{log: store.LogKey{Topic: p.TopicID, Partition: p.Partition}, highestRemote: p.HighestRemoteOffset},
-				noted: s.TierDoubt, trimming: trimming{rows: s.PruneRows, left: budget(r.MaxBatches)}}
+			key := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
+			return &pruneSteps{
+				command:      pruneLog{log: key, highestRemote: p.HighestRemoteOffset},
+				pendingDoubt: s.TierDoubt,
+				trimProgress: trimProgress{rowsPerEntry: s.PruneRows, capLeft: capOrUnlimited(r.MaxBatches)},
+			}
 		},
-		respond: func(answers []PrunedLog) any { return &PruneDisklessLogsResponse{Responses: answers} },
+		respond: func(results []PrunedLog) any { return &PruneDisklessLogsResponse{Responses: results} },
 	}
 }
 
-// pruneSteps prunes one partition.
+// pruneSteps is the Steps for one partition. The embedded trimProgress implements Took, and tracks the client's cap.
 type pruneSteps struct {
-	command pruneLog
-	noted   store.TierDoubt
-	trimming
+	command      pruneLog        // the template for each entry, without maxBatches
+	pendingDoubt store.TierDoubt // a rollback that the leader knows of, but the state may not have recorded yet
+	trimProgress
 }
 
+// Next returns a command if the prune would change the log. Otherwise the partition needs no entry.
 func (s *pruneSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	// The leader keeps logs at any level: an entry does only from TiersLevel on.
-	d, err := s.command.decide(tx, func(l *store.Log) (keeper, error) { return keeperOf(tx, s.command.log, l, s.noted) })
+	// The leader checks for a hold at every feature level, since not proposing an entry is always compatible with older nodes.
+	// Apply may do so only from TiersLevel on.
+	d, err := s.command.decide(tx, func(l *store.Log) (pruneHold, error) { return pruneHoldOf(tx, s.command.log, l, s.pendingDoubt) })
 	if err != nil {
 		return nil, err
 	}
 	if d.changes {
-		return s.Again(), nil
+		return s.nextWithoutRead(), nil
 	}
-	s.add(d.answer)
+	s.add(d.result)
 	return nil, nil
 }
 
-// Again needs no look: the last part said that batches are left.
-func (s *pruneSteps) Again() Command {
+// nextWithoutRead returns the next command, limited by both the entry's budget and the client's cap. No read is needed, because
+// the previous result said that prunable batches remain.
+func (s *pruneSteps) nextWithoutRead() Command {
 	cmd := s.command
-	cmd.maxBatches = min(s.rows, s.left)
+	cmd.maxBatches = min(s.rowsPerEntry, s.capLeft)
 	return &cmd
 }
 
 func (s *pruneSteps) Answer() any {
 	k := s.command.log
 	t := s.total
-	if code := t.problem(); code != None {
+	if code := t.errorCode(); code != None {
 		return PrunedLog{k.Topic, k.Partition, code, -1, -1, -1, false, false}
 	}
 	return PrunedLog{k.Topic, k.Partition, None, t.logStart, t.batches, t.bytes, t.more, t.blocked}
 }
 
-// pruneLog is the logged command.
+// pruneLog is the log command of prune-diskless-logs. It removes batches from the front of one log.
 type pruneLog struct {
 	log           store.LogKey
-	highestRemote int64
-	maxBatches    int64
+	highestRemote int64 // the last offset that the broker reports in tiered storage; -1 means none
+	maxBatches    int64 // batches that the entry may remove
 }
 
 func (*pruneLog) Op() string { return "prune-diskless-logs" }
@@ -111,93 +127,105 @@ func (c *pruneLog) fields() []any {
 	return []any{&c.log.Topic, &c.log.Partition, &c.highestRemote, &c.maxBatches}
 }
 
-// pruneDecision is what a prune comes to on a given state.
+// pruneDecision is the effect that a pruneLog would have on a given state.
 type pruneDecision struct {
-	changes bool
-	log     store.Log // when changes
-	answer  trimmed   // else
+	changes bool       // a batch would be removed, or a start offset would change
+	log     store.Log  // the unmodified row of the log; valid if changes is set
+	result  trimResult // the result if changes is not set
 }
 
-func (c *pruneLog) decide(tx *store.ReadTx, kept func(*store.Log) (keeper, error)) (d pruneDecision, err error) {
+// decide finds out whether the command would change the log. holdOf returns the reasons not to prune it, which the leader and
+// Apply determine differently.
+func (c *pruneLog) decide(tx *store.ReadTx, holdOf func(*store.Log) (pruneHold, error)) (d pruneDecision, err error) {
 	l, ok, err := tieredLog(tx, c.log)
 	if err != nil || !ok {
 		return d, err
 	}
-	k, err := kept(&l)
-	d.answer = trimmed{exists: true, logStart: l.LogStartOffset, blocked: k.blocked}
-	if err != nil || k.keeps() {
+	hold, err := holdOf(&l)
+	d.result = trimResult{exists: true, logStart: l.LogStartOffset, blocked: hold.blocked}
+	if err != nil || hold.isHeld() {
 		return d, err
 	}
-	if knowsTiers(tx) && c.highestRemote >= l.HighWatermark {
-		d.answer.outside = true
+	// Tiered storage cannot hold an offset that has not been assigned yet. Such a report must describe other records, so nothing
+	// may be pruned because of it.
+	if hasTierRules(tx) && c.highestRemote >= l.HighWatermark {
+		d.result.outOfRange = true
 		return d, nil
 	}
-	c = c.stable(&l)
-	first, has, err := firstBatch(tx, &l)
+	c = c.belowLastStable(&l)
+	first, hasFirst, err := firstBatch(tx, &l)
+	// Save the row first: advanceStart modifies l, and is called here only to learn whether it would.
 	d.log = l
-	d.changes = (has && c.covers(&first)) || c.moveStart(tx, &l, &first, has)
+	d.changes = (hasFirst && c.covers(&first)) || c.advanceStart(tx, &l, &first, hasFirst)
 	return d, err
 }
 
-// Apply removes at most maxBatches batches and moves the log start up to what is
-// left. What EARLIEST answers stays: tiered storage still has it.
+// Apply removes at most maxBatches batches that tiered storage holds, and advances the log start offset accordingly. The earliest
+// offset that clients see does not change, because the records can still be read from tiered storage.
 func (c *pruneLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	d, err := c.decide(&tx.ReadTx, func(l *store.Log) (keeper, error) {
-		if !knowsTiers(&tx.ReadTx) {
-			return keeper{}, nil
+	d, err := c.decide(&tx.ReadTx, func(l *store.Log) (pruneHold, error) {
+		// Releases before TiersLevel apply the entry without checking for a hold, and all nodes must compute the same state.
+		if !hasTierRules(&tx.ReadTx) {
+			return pruneHold{}, nil
 		}
-		return keeperOf(&tx.ReadTx, c.log, l, store.TierDoubt{})
+		return pruneHoldOf(&tx.ReadTx, c.log, l, store.TierDoubt{})
 	})
 	if err != nil || !d.changes {
-		return d.answer, err
+		return d.result, err
 	}
 	l := d.log
-	c = c.stable(&l)
+	c = c.belowLastStable(&l)
 	t, err := tx.TrimBatches(&l, nowMs, c.maxBatches, c.covers)
 	if err != nil {
 		return nil, err
 	}
-	first, has, err := firstBatch(&tx.ReadTx, &l)
+	first, hasFirst, err := firstBatch(&tx.ReadTx, &l)
 	if err != nil {
 		return nil, err
 	}
-	c.moveStart(&tx.ReadTx, &l, &first, has)
-	return trimmed{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: has && c.covers(&first)}, tx.PutLog(c.log, l)
+	c.advanceStart(&tx.ReadTx, &l, &first, hasFirst)
+	result := trimResult{exists: true, logStart: l.LogStartOffset, batches: t.Batches, bytes: t.Bytes, more: hasFirst && c.covers(&first)}
+	return result, tx.PutLog(c.log, l)
 }
 
-// stable is the command as far as the last stable offset: tiered storage cannot know how an open transaction ends.
-func (c *pruneLog) stable(l *store.Log) *pruneLog {
+// belowLastStable returns the command with highestRemote lowered to just below the last stable offset of l. The batches of an
+// open transaction must stay, because tiered storage cannot know whether it will commit or abort.
+func (c *pruneLog) belowLastStable(l *store.Log) *pruneLog {
 	if !l.HasOpenTransactions() {
 		return c
 	}
 	return &pruneLog{c.log, min(c.highestRemote, l.LastStableOffset()-1), c.maxBatches}
 }
 
-// covers says whether tiered storage is said to hold the whole batch.
+// covers reports whether tiered storage holds all of b, according to the broker's report.
 func (c *pruneLog) covers(b *store.Batch) bool { return b.LastOffset <= c.highestRemote }
 
-// moveStart moves the start of a log whose first batch is given, and says whether that
-// changed its row. Where tiered storage was never heard of, it begins where the log did.
-func (c *pruneLog) moveStart(tx *store.ReadTx, l *store.Log, first *store.Batch, has bool) bool {
-	start := c.start(tx, l, first, has)
-	moves := start > l.LogStartOffset
-	begins := l.RemoteLogStartOffset == store.Absent && (moves || (knowsTiers(tx) && c.highestRemote >= 0))
-	if begins {
+// advanceStart updates the start offsets in l, and reports whether that changed it. first is the log's oldest batch, if hasFirst
+// is set.
+func (c *pruneLog) advanceStart(tx *store.ReadTx, l *store.Log, first *store.Batch, hasFirst bool) bool {
+	start := c.newLogStart(tx, l, first, hasFirst)
+	advances := start > l.LogStartOffset
+	// If no remote log start offset has been reported, list-offsets returns the log start offset as the earliest one. Record the
+	// old value as the remote start before it advances. Otherwise consumers would skip the records that were just pruned.
+	setsRemoteStart := l.RemoteLogStartOffset == store.Absent && (advances || (hasTierRules(tx) && c.highestRemote >= 0))
+	if setsRemoteStart {
 		l.RemoteLogStartOffset = l.LogStartOffset
 	}
-	if moves {
+	if advances {
 		l.LogStartOffset = start
 	}
-	return moves || begins
+	return advances || setsRemoteStart
 }
 
-// start is where a pruned log begins: at its first batch, and without one behind
-// what tiered storage holds, so that an empty switched log advances to its seal.
-func (c *pruneLog) start(tx *store.ReadTx, l *store.Log, first *store.Batch, has bool) int64 {
+// newLogStart returns the log start offset after pruning. That is normally the base offset of the first remaining batch. A log
+// without batches starts after the last offset in tiered storage, so that an empty switched log advances to its seal.
+func (c *pruneLog) newLogStart(tx *store.ReadTx, l *store.Log, first *store.Batch, hasFirst bool) int64 {
 	switch {
-	case has && knowsTiers(tx): // what lies between may be in neither tier yet
+	case hasFirst && hasTierRules(tx):
+		// The offsets between highestRemote and the first batch may be classic records that are in neither tier yet, so the start
+		// must not pass them.
 		return min(first.BaseOffset, c.highestRemote+1)
-	case has:
+	case hasFirst:
 		return first.BaseOffset
 	case c.highestRemote < l.HighWatermark:
 		return c.highestRemote + 1

@@ -8,6 +8,25 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// The purge removes what a soft delete (topics_delete.go) has left behind: the batches, producer states, aborted transactions and
+// rows of deleted logs. It deletes no objects. A file that loses its last batch is only marked for deletion
+// (files_get_to_delete.go).
+//
+// The store queues deleted logs by the time of their deletion. One request works through that queue in these steps:
+//
+//  1. releaseSteps (topics_release.go) adds the logs of the topics whose time in the trash is over.
+//  2. purgeSteps.setWindow fixes the window: the oldest max_batches logs of the queue. The request touches no others, so it
+//     ends even if more topics are deleted meanwhile.
+//  3. The first phase drops the logs in the window that have no batches. It runs first so that they need not wait behind a
+//     large log, which may use up the cap of many requests.
+//  4. The second phase removes batches, oldest log first, and drops each log that becomes empty.
+//
+// Two limits apply. The cap, which is the client's max_batches, bounds the whole request. The row budget, Settings.PurgeRows,
+// bounds each log entry, and thereby the time for which a commit can be delayed behind it.
+//
+// Every entry leaves a consistent state, and the queue is the only durable record of progress. After a failure or a change of
+// leader, the next request simply starts at the head of the queue again.
+
 // PurgeDeletedLogsRequest removes the data of soft-deleted logs, oldest deletion first. It first removes the empty logs
 // among the oldest `max_batches` logs, then up to `max_batches` batches. A log and its producer state are removed with its
 // last batch, and a topic with its last log. A file with no remaining batches is marked for deletion. If `more_remain` is
@@ -18,7 +37,7 @@ type PurgeDeletedLogsRequest struct {
 	MaxBatches int64 `json:"max_batches" min:"0" doc:"Maximum batches to remove and soft-deleted logs to examine; 0 = no limit."`
 }
 
-// PurgeDeletedLogsResponse counts what went.
+// PurgeDeletedLogsResponse counts what the request has removed, and tells whether more is left.
 type PurgeDeletedLogsResponse struct {
 	BatchesDeleted int64 `json:"batches_deleted"`
 	LogsPurged     int64 `json:"logs_purged"`
@@ -27,117 +46,127 @@ type PurgeDeletedLogsResponse struct {
 	CapReached     bool  `json:"cap_reached" doc:"It remains because max_batches was reached."`
 }
 
-// Validate has nothing to add to the tags.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*PurgeDeletedLogsRequest) Validate(Limits) error { return nil }
 
-// Begin logs entries of s.PurgeRows batches, producer states and logs: first those that
-// release topics from the trash, then those that drop the logs without batches of the
-// window, then the others.
+// Begin returns steps that first release the due topics from the trash, and then purge. Each entry of the purge removes at most
+// s.PurgeRows rows.
 func (r *PurgeDeletedLogsRequest) Begin(s Settings) Steps {
-	return &releaseSteps{purgeSteps: r.steps(s), left: budget(r.MaxBatches)}
+	return &releaseSteps{purgeSteps: r.newPurgeSteps(s), capLeft: capOrUnlimited(r.MaxBatches)}
 }
 
-func (r *PurgeDeletedLogsRequest) steps(s Settings) *purgeSteps {
-	return &purgeSteps{capped: r.MaxBatches > 0, command: purgeLogs{empty: true, after: beforeAllLogs, left: budget(r.MaxBatches), rows: s.PurgeRows}}
+// newPurgeSteps returns the steps of the purge itself, positioned at the start of the first phase.
+func (r *PurgeDeletedLogsRequest) newPurgeSteps(s Settings) *purgeSteps {
+	return &purgeSteps{
+		capped:  r.MaxBatches > 0,
+		command: purgeLogs{empty: true, after: beforeAllLogs, left: capOrUnlimited(r.MaxBatches), rows: s.PurgeRows},
+	}
 }
 
-// purgeSteps carries the window, the budget and the position from part to part.
+// purgeSteps is the Steps of the purge. It exists only in the leader's memory, and carries the progress from one entry to the next.
 type purgeSteps struct {
-	command purgeLogs
-	begun   bool
-	capped  bool
-	full    bool // the last part took as many batches as it might
-	cut     bool // the cap ended the window
-	answer  PurgeDeletedLogsResponse
+	command      purgeLogs // the next command: the phase, the cursor, the window and the rest of the cap
+	hasWindow    bool      // command.end has been determined
+	capped       bool      // the client has set max_batches
+	entryWasFull bool      // the latest entry spent its whole row budget on batches
+	windowCapped bool      // the window ends at the cap, so the queue may continue behind it
+	response     PurgeDeletedLogsResponse
 }
 
+// Next returns the command for the next entry. If the window has no work left that the cap allows, it completes the response instead.
 func (s *purgeSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	if !s.begun {
-		if err := s.begin(tx); err != nil {
+	if !s.hasWindow {
+		if err := s.setWindow(tx); err != nil {
 			return nil, err
 		}
 	}
-	work, err := s.command.findWork(tx)
-	if err == nil && !work && s.command.empty {
+	hasWork, err := s.command.findWork(tx)
+	if err == nil && !hasWork && s.command.empty {
+		// The first phase is complete. The second starts at the head of the queue again.
 		s.command.empty = false
 		s.command.after = beforeAllLogs
-		work, err = s.command.findWork(tx)
+		hasWork, err = s.command.findWork(tx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if work {
+	if hasWork {
+		// Return a copy, because Took modifies s.command.
 		cmd := s.command
 		return &cmd, nil
 	}
-	s.answer.MoreRemain, err = logsToPurge(tx)
-	// Logs that were deleted meanwhile are left too, whatever the cap.
-	s.answer.CapReached = s.answer.MoreRemain && s.capped && (s.cut || s.command.left <= 0)
+	s.response.MoreRemain, err = hasLogsToPurge(tx)
+	// Logs may also remain because they were deleted after the window was fixed. That alone does not mean that the cap was reached.
+	s.response.CapReached = s.response.MoreRemain && s.capped && (s.windowCapped || s.command.left <= 0)
 	return nil, err
 }
 
-// logsToPurge says whether a soft-deleted log is left outside the trash.
-func logsToPurge(tx *store.ReadTx) (some bool, err error) {
+// hasLogsToPurge reports whether any log is queued for the purge. Logs of topics in the trash are not.
+func hasLogsToPurge(tx *store.ReadTx) (found bool, err error) {
 	err = tx.DeletedLogs(nil, func(store.DeletedLog) bool {
-		some = true
+		found = true
 		return false
 	})
-	return some, err
+	return found, err
 }
 
-// begin ends the window at the last of as many logs as batches may go.
-func (s *purgeSteps) begin(tx *store.ReadTx) error {
-	s.begun = true
+// setWindow ends the window at the last queued log, or after as many logs as the cap allows batches. This also bounds the work of
+// a request on empty logs, which use up none of the cap.
+func (s *purgeSteps) setWindow(tx *store.ReadTx) error {
+	s.hasWindow = true
 	s.command.end = beforeAllLogs
 	seen := int64(0)
 	return tx.DeletedLogs(nil, func(d store.DeletedLog) bool {
 		s.command.end = d
 		seen++
-		s.cut = seen == s.command.left
-		return !s.cut
+		s.windowCapped = seen == s.command.left
+		return !s.windowCapped
 	})
 }
 
-// Took is done when no soft-deleted log is left; else Next looks for more to do.
+// Took adds an entry's result to the response, and advances the cursor. The request is complete if the queue is empty. Otherwise
+// nextWithoutRead or Next decides whether it continues.
 func (s *purgeSteps) Took(result any) bool {
-	r := result.(purged)
-	s.answer.BatchesDeleted += r.batches
-	s.answer.LogsPurged += r.logs
-	s.answer.FilesMarked += r.files
+	r := result.(purgeResult)
+	s.response.BatchesDeleted += r.batches
+	s.response.LogsPurged += r.logs
+	s.response.FilesMarked += r.files
 	s.command.left -= r.batches
 	s.command.after = r.after
-	s.full = r.batches == s.command.rows
+	s.entryWasFull = r.batches == s.command.rows
 	return !r.more
 }
 
-// Again goes on behind a part that was full, which left more of the same.
-func (s *purgeSteps) Again() Command {
-	if !s.full || s.command.left <= 0 {
+// nextWithoutRead continues after an entry that spent its whole budget on batches, since more of them probably follow. In all
+// other cases it returns nil, so that Next can change the phase or end the request.
+func (s *purgeSteps) nextWithoutRead() Command {
+	if !s.entryWasFull || s.command.left <= 0 {
 		return nil
 	}
 	cmd := s.command
 	return &cmd
 }
 
-func (s *purgeSteps) Answer() any { return &s.answer }
+func (s *purgeSteps) Answer() any { return &s.response }
 
-// purgeLogs is the logged command: one part of a purge.
+// purgeLogs is the log command of purge-deleted-logs: one bounded part of a purge. It carries all of its limits, so every node
+// removes the same rows.
 type purgeLogs struct {
-	empty bool             // only logs without batches go
-	after store.DeletedLog // resume behind this log
-	end   store.DeletedLog // last log of the window
-	left  int64            // batches left of the client's cap
-	rows  int64            // rows that the entry may take
+	empty bool             // first phase: drop only logs that have no batches
+	after store.DeletedLog // the cursor: the entry starts after this log
+	end   store.DeletedLog // the last log of the window
+	left  int64            // batches that the client's cap still allows to remove
+	rows  int64            // the row budget of this entry
 }
 
-// purged is the result of one part.
-type purged struct {
-	batches, logs, files int64
-	after                store.DeletedLog // last log that is done with
-	more                 bool             // a soft-deleted log is left
+// purgeResult is the result of one purgeLogs entry.
+type purgeResult struct {
+	batches, logs, files int64            // batches removed, logs dropped, and files marked for deletion
+	after                store.DeletedLog // the new cursor: the last log that is finished for this phase
+	more                 bool             // the queue is not empty
 }
 
-// beforeAllLogs is a position before all soft-deleted logs.
+// beforeAllLogs is a cursor that precedes every log in the queue.
 var beforeAllLogs = store.DeletedLog{DeletedAt: math.MinInt64}
 
 func (*purgeLogs) Op() string { return "purge-deleted-logs" }
@@ -147,14 +176,18 @@ func (c *purgeLogs) fields() []any {
 		&c.end.DeletedAt, &c.end.Key.Topic, &c.end.Key.Partition, &c.left, &c.rows}
 }
 
-// findWork moves the position up to a log that the command would change.
+// findWork reports whether the command would change a log in the window. In the first phase it also advances c.after past the
+// logs that still have batches, so that no entry is spent on skipping them.
 func (c *purgeLogs) findWork(tx *store.ReadTx) (found bool, err error) {
 	var logErr error
 	err = tx.DeletedLogs(&c.after, func(d store.DeletedLog) bool {
 		var l store.Log
-		if l, _, logErr = tx.Log(d.Key); logErr != nil || !c.inWindow(d) {
+		l, _, logErr = tx.Log(d.Key)
+		if logErr != nil || !c.inWindow(d) {
 			return false
 		}
+		// An empty log can be dropped in either phase, even if the cap is used up. The second phase works strictly in order, so
+		// its first log decides.
 		found = l.Batches() == 0 || (!c.empty && c.left > 0)
 		if found || !c.empty {
 			return false
@@ -165,77 +198,91 @@ func (c *purgeLogs) findWork(tx *store.ReadTx) (found bool, err error) {
 	return found, errors.Join(err, logErr)
 }
 
+// inWindow reports whether d is at or before the end of the window, in the order of the queue.
 func (c *purgeLogs) inWindow(d store.DeletedLog) bool {
 	return cmp.Or(cmp.Compare(d.DeletedAt, c.end.DeletedAt), d.Key.Compare(c.end.Key)) <= 0
 }
 
-// Apply visits at most rows logs and takes at most rows rows from them.
+// Apply purges the logs after the cursor, in order, until the row budget, the cap or the window ends. It visits at most c.rows
+// logs and removes at most c.rows rows. The result is a purgeResult.
 func (c *purgeLogs) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	result := purged{after: c.after}
-	logs := firstRows[store.DeletedLog]{limit: c.rows}
+	result := purgeResult{after: c.after}
+	// Collect the logs first, because dropping one modifies the queue that is being scanned.
+	logs := rowCollector[store.DeletedLog]{limit: c.rows}
 	err := tx.DeletedLogs(&c.after, func(d store.DeletedLog) bool { return c.inWindow(d) && logs.add(d) })
 	if err != nil {
 		return nil, err
 	}
-	p := purge{tx: tx, cmd: c, nowMs: nowMs, rows: c.rows, result: &result}
+	p := purgeEntry{tx: tx, cmd: c, nowMs: nowMs, rowsLeft: c.rows, result: &result}
 	for _, d := range logs.rows {
-		done, err := p.log(d)
+		done, err := p.purgeLog(d)
 		if err != nil {
 			return nil, err
 		}
+		// The cursor stays before an unfinished log, so that the next entry resumes with it.
 		if !done {
 			break
 		}
 		result.after = d
 	}
-	result.more, err = logsToPurge(&tx.ReadTx)
+	result.more, err = hasLogsToPurge(&tx.ReadTx)
 	return result, err
 }
 
-// purge is one part under way.
-type purge struct {
-	tx     *store.WriteTx
-	cmd    *purgeLogs
-	nowMs  int64
-	rows   int64 // left of the entry
-	result *purged
+// purgeEntry holds the state of one call of purgeLogs.Apply.
+type purgeEntry struct {
+	tx       *store.WriteTx
+	cmd      *purgeLogs
+	nowMs    int64
+	rowsLeft int64 // what is left of the entry's row budget
+	result   *purgeResult
 }
 
-// log purges one log as far as rows and the cap allow, and says whether it is
-// done with: dropped, or not for this phase.
-func (p *purge) log(d store.DeletedLog) (done bool, err error) {
+// purgeLog purges one log as far as the row budget and the cap allow. done means that the cursor may pass the log: it was either
+// dropped, or skipped in the first phase.
+func (p *purgeEntry) purgeLog(d store.DeletedLog) (done bool, err error) {
 	l, _, err := p.tx.Log(d.Key)
-	if err != nil || p.rows <= 0 {
+	if err != nil || p.rowsLeft <= 0 {
 		return false, err
 	}
 	if p.cmd.empty && l.Batches() > 0 {
-		p.rows--
+		// Skipping costs a row too, because the log had to be read.
+		p.rowsLeft--
 		return true, nil
 	}
-	if err := p.trim(d.Key, &l); err != nil || l.Batches() > 0 {
+	// The order matters. Batches, producer states and aborts are found through the log's row, so that row must be removed last.
+	// If the budget ends earlier, the log stays in the queue, and the next entry continues with what is left of it.
+	if err := p.removeBatches(d.Key, &l); err != nil || l.Batches() > 0 {
 		return false, err
 	}
-	dropped, err := dropProducers(p.tx, l.ID, p.rows)
-	if p.rows -= dropped; err == nil {
-		dropped, err = purgeAborts(p.tx, d.Key, &l, p.rows)
-		p.rows -= dropped
-	}
-	if err != nil || p.rows <= 0 {
+	dropped, err := dropProducers(p.tx, l.ID, p.rowsLeft)
+	if err != nil {
 		return false, err
 	}
-	p.rows--
+	p.rowsLeft -= dropped
+	dropped, err = purgeAborts(p.tx, d.Key, &l, p.rowsLeft)
+	if err != nil {
+		return false, err
+	}
+	p.rowsLeft -= dropped
+	// With budget left over, both calls above have removed all of their rows. Without it, some may remain.
+	if p.rowsLeft <= 0 {
+		return false, nil
+	}
+	p.rowsLeft--
 	p.result.logs++
 	return true, p.tx.DropLog(d.Key)
 }
 
-// trim takes the oldest batches of the log.
-func (p *purge) trim(key store.LogKey, l *store.Log) error {
-	limit := min(p.rows, p.cmd.left-p.result.batches)
+// removeBatches removes the oldest batches of l, as many as both the row budget and the cap allow, and stores the updated row.
+// The store marks each file that loses its last batch for deletion.
+func (p *purgeEntry) removeBatches(key store.LogKey, l *store.Log) error {
+	limit := min(p.rowsLeft, p.cmd.left-p.result.batches)
 	t, err := p.tx.TrimBatches(l, p.nowMs, limit, func(*store.Batch) bool { return true })
 	if err != nil || t.Batches == 0 {
 		return err
 	}
-	p.rows -= t.Batches
+	p.rowsLeft -= t.Batches
 	p.result.batches += t.Batches
 	p.result.files += t.FilesMarked
 	return p.tx.PutLog(key, *l)

@@ -8,56 +8,56 @@ type RepairDisklessLogRequest struct {
 	Requests []RepairLog `json:"requests"`
 }
 
-// RepairLog sets it on one existing log.
+// RepairLog sets the first diskless offset of one existing log.
 type RepairLog struct {
 	TopicID             store.TopicID `json:"topic_id"`
 	Partition           int32         `json:"partition" min:"0"`
 	DisklessStartOffset int64         `json:"diskless_start_offset"`
 }
 
-// RepairDisklessLogResponse answers each partition in the order of the request.
+// RepairDisklessLogResponse has one result for each partition, in request order.
 type RepairDisklessLogResponse struct {
 	Responses []RepairedLog `json:"responses"`
 }
 
-// RepairedLog is the answer for one partition.
+// RepairedLog is the result for one partition.
 type RepairedLog struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition"`
 	Error     Code          `json:"error"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *RepairDisklessLogRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Begin logs entries of s.ItemRows partitions.
+// Begin returns steps whose entries each hold at most s.ItemRows partitions.
 func (r *RepairDisklessLogRequest) Begin(s Settings) Steps {
-	return logItems(r.Requests, s.ItemRows, weightOne, func(answers []RepairedLog) any {
-		return &RepairDisklessLogResponse{Responses: answers}
+	return stepsForItems(r.Requests, s.ItemRows, weightOne, func(results []RepairedLog) any {
+		return &RepairDisklessLogResponse{Responses: results}
 	})
 }
 
-// decide refuses a registered partition, whether its log has begun or not. Else it
-// takes any offset that is not negative, also one above the high watermark: it is there
-// to mend what went wrong elsewhere.
-func (r *RepairLog) decide(tx *store.ReadTx, _ int64) (change[RepairedLog], error) {
+// decide accepts any offset that is not negative, even one above the high watermark, because the operation exists to repair
+// mistakes that were made elsewhere.
+func (r *RepairLog) decide(tx *store.ReadTx, _ int64) (decision[RepairedLog], error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
-	answer := RepairedLog{r.TopicID, r.Partition, None}
-	if _, registered, err := tx.Registration(key); err != nil || registered { // override-switch mends that
-		answer.Error = InvalidRequest
-		return change[RepairedLog]{answer: answer}, err
+	result := RepairedLog{r.TopicID, r.Partition, None}
+	// A registered partition is rejected even if it has no log yet. Its start belongs to the seal, which override-switch changes.
+	if _, registered, err := tx.Registration(key); err != nil || registered {
+		result.Error = InvalidRequest
+		return decision[RepairedLog]{result: result}, err
 	}
 	l, ok, err := tx.LiveLog(key)
 	switch {
 	case !ok:
-		answer.Error = UnknownTopicOrPartition
+		result.Error = UnknownTopicOrPartition
 	case r.DisklessStartOffset < 0:
-		answer.Error = InvalidRequest
+		result.Error = InvalidRequest
 	case r.DisklessStartOffset != l.DisklessStartOffset:
 		l.DisklessStartOffset = r.DisklessStartOffset
-		return change[RepairedLog]{answer, putLog(key, l)}, nil
+		return decision[RepairedLog]{result, putLog(key, l)}, nil
 	}
-	return change[RepairedLog]{answer: answer}, err
+	return decision[RepairedLog]{result: result}, err
 }

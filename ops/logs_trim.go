@@ -7,7 +7,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// firstBatch is the oldest retained batch of a log.
+// firstBatch returns the oldest batch of a log, and whether it has one.
 func firstBatch(tx *store.ReadTx, l *store.Log) (store.Batch, bool, error) {
 	c := tx.Batches(l, 0)
 	if !c.Next() {
@@ -16,8 +16,7 @@ func firstBatch(tx *store.ReadTx, l *store.Log) (store.Batch, bool, error) {
 	return *c.Batch(), true, nil
 }
 
-// firstOffset is the base offset of the oldest retained batch, the high
-// watermark when there is none.
+// firstOffset returns the base offset of the oldest batch of a log, or the high watermark if it has none.
 func firstOffset(tx *store.ReadTx, l *store.Log) (int64, error) {
 	b, ok, err := firstBatch(tx, l)
 	if err != nil || !ok {
@@ -26,74 +25,76 @@ func firstOffset(tx *store.ReadTx, l *store.Log) (int64, error) {
 	return b.BaseOffset, nil
 }
 
-// budget is a client's cap, of which 0 means none.
-func budget(limit int64) int64 { return cmp.Or(limit, math.MaxInt64) }
+// capOrUnlimited converts a client's limit, in which 0 means none, to a number that can be counted down.
+func capOrUnlimited(limit int64) int64 { return cmp.Or(limit, math.MaxInt64) }
 
-// trimmed is the result of an entry that cuts one log from the front.
-type trimmed struct {
-	exists   bool // the log was there
-	outside  bool // what was asked cannot be of this log
-	blocked  bool // see keeper
-	logStart int64
-	batches  int64
-	bytes    int64
-	more     bool // batches that should go are left
+// trimResult is the result of an entry that removes batches from the front of one log: pruneLog or retainLog.
+type trimResult struct {
+	exists     bool  // the log exists and is not deleted
+	outOfRange bool  // the requested offset is not below the high watermark
+	blocked    bool  // pruning waits for an operator: see pruneHold
+	logStart   int64 // the log start offset afterwards
+	batches    int64 // batches removed
+	bytes      int64 // their size
+	more       bool  // more batches are ready to be removed
 }
 
-// problem is why the log was left as it is, None when it is not.
-func (t *trimmed) problem() Code {
+// errorCode returns the error to report for the partition, or None.
+func (t *trimResult) errorCode() Code {
 	switch {
 	case !t.exists:
 		return UnknownTopicOrPartition
-	case t.outside:
+	case t.outOfRange:
 		return OffsetOutOfRange
 	}
 	return None
 }
 
-// trimming is what the Steps that cut one log have in common.
-type trimming struct {
-	rows  int64   // of an entry
-	left  int64   // of the client's cap
-	total trimmed // the last result, with the batches and bytes of all
+// trimProgress tracks the entries that trim one log. pruneSteps and retentionSteps embed it.
+type trimProgress struct {
+	rowsPerEntry int64      // batches that one entry may remove
+	capLeft      int64      // batches that the client's cap still allows to remove
+	total        trimResult // the latest result, with batches and bytes summed over all entries
 }
 
-// Took goes on while batches should go and the client's cap allows.
-func (s *trimming) Took(result any) bool {
-	t := result.(trimmed)
-	s.left -= t.batches
+// Took records an entry's result. The partition is finished when no removable batch is left, or the client's cap is used up.
+func (s *trimProgress) Took(result any) bool {
+	t := result.(trimResult)
+	s.capLeft -= t.batches
 	s.add(t)
-	return !t.more || s.left <= 0
+	return !t.more || s.capLeft <= 0
 }
 
-func (s *trimming) add(t trimmed) {
-	t.batches = t.batches + s.total.batches
-	t.bytes = t.bytes + s.total.bytes
+// add makes t the latest result, and carries the sums over to it.
+func (s *trimProgress) add(t trimResult) {
+	t.batches += s.total.batches
+	t.bytes += s.total.bytes
 	s.total = t
 }
 
-// cutOff is the clock at which the first part of an operation began: what is
-// computed from "now" goes by it in all parts.
-type cutOff struct {
-	ms    int64
-	fixed bool
+// requestClock fixes the time for a request that takes several entries. All of them measure ages against the same instant, so the
+// cutoff does not move while the request runs.
+type requestClock struct {
+	startMs    int64 // the time of the first call of asOf
+	hasStartMs bool
 
-	request   int64 // the proposer's own clock, which may be behind the state's
-	requested bool  // it is known
+	proposerMs    int64 // the proposer's clock at the first read; it may be behind the state's
+	hasProposerMs bool
 }
 
-// RequestClock takes the proposer's clock.
-func (c *cutOff) RequestClock(ms int64) {
-	if !c.requested {
-		c.request = ms
-		c.requested = true
+// setProposerClock records the proposer's clock. Only the first call has an effect.
+func (c *requestClock) setProposerClock(ms int64) {
+	if !c.hasProposerMs {
+		c.proposerMs = ms
+		c.hasProposerMs = true
 	}
 }
 
-func (c *cutOff) asOf(nowMs int64) int64 {
-	if !c.fixed {
-		c.ms = nowMs
-		c.fixed = true
+// asOf returns the nowMs of its first call.
+func (c *requestClock) asOf(nowMs int64) int64 {
+	if !c.hasStartMs {
+		c.startMs = nowMs
+		c.hasStartMs = true
 	}
-	return c.ms
+	return c.startMs
 }

@@ -2,14 +2,22 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// A copy is a topic that is migrated from another Kafka cluster, its source. It passes through the states of the switch,
-// with the source in place of the local logs.
+// A copy is a topic that is being migrated from another Kafka cluster, its source. It passes through the states of the switch to
+// diskless (partitions_state.go), with the source in the role of the local logs:
+//
+//   - CLASSIC: the source assigns the offsets, and commit-copy appends its records here. Clients cannot write to the copy.
+//   - SWITCH_PENDING: the partitions are sealed one by one. The switch can still be aborted.
+//   - PREFIX_WAITING_FOR_UPLOAD: all partitions are sealed, and this cluster accepts writes.
+//   - PREFIX_IN_REMOTE_STORAGE: the switch is complete, and update-migration can finish the migration.
+//
+// The invariant is that only one of the two clusters assigns a partition's offsets at any time. A revert, which gives the topic
+// back to the source, therefore rejects writes again.
 
-// MinProducerID is the lowest id that brokers give an idempotent producer. Kafka counts its own from 0, so a copied
-// batch tells by its id whether it was forwarded.
+// MinProducerID is the lowest id that cpnode's brokers assign to an idempotent producer. Kafka counts its own ids from 0, so the
+// producer id of a copied batch shows whether it was forwarded from here.
 const MinProducerID = 1 << 32
 
-// The causes for which a copy stops.
+// The causes for which copying stops.
 const (
 	StopTruncated     = "truncated"      // the source has lost records that were copied
 	StopSourceChanged = "source_changed" // the topic was deleted, or it or its cluster has another id; forwarding stops too
@@ -21,7 +29,7 @@ const (
 
 var stopCauses = []string{StopTruncated, StopSourceChanged, StopGap, StopFormat, StopChecksum, StopFence}
 
-// Migration is where a copy stands. It is zero for other topics, and once the migration is finished.
+// Migration describes the progress of a copy. It is zero for other topics, and once the migration is finished.
 type Migration struct {
 	SourceClusterID string         `json:"source_cluster_id"`
 	SourceTopicID   store.TopicID  `json:"source_topic_id"`
@@ -52,11 +60,12 @@ func (m *Migration) FollowsSource() bool {
 	return m.Unsealed() && !m.Abandoned && !m.Reverting && m.StopCause == ""
 }
 
-// HasSource reports whether the source may still be asked about the topic.
+// HasSource reports whether requests about the topic may still be sent to the source.
 func (m *Migration) HasSource() bool {
 	return m.Active() && !m.Abandoned && m.StopCause != StopSourceChanged
 }
 
+// migrationOf returns the migration of a topic in the form of responses, or the zero value if it has none.
 func migrationOf(t *store.Topic) Migration {
 	m := t.Migration
 	if m == nil {
@@ -70,7 +79,7 @@ func migrationOf(t *store.Topic) Migration {
 	}
 }
 
-// LogCopy is where one partition of a copy stands.
+// LogCopy describes the progress of one partition of a copy.
 type LogCopy struct {
 	SourceLeaderEpoch int32  `json:"source_leader_epoch" doc:"That of the last copied batch; -1 = none."`
 	Seal              int64  `json:"seal" doc:"The first offset that this cluster assigned; -1 = not sealed."`
@@ -80,6 +89,7 @@ type LogCopy struct {
 	RevertProgress    string `json:"revert_progress"`
 }
 
+// copyOf returns the LogCopy of a log, or the zero value if it was never part of a migration.
 func copyOf(l *store.Log) LogCopy {
 	c, ok := l.Copy()
 	if !ok {
@@ -91,7 +101,8 @@ func copyOf(l *store.Log) LogCopy {
 // MigratingMessage explains why a topic does not accept a change.
 const MigratingMessage = "the topic is being migrated: make the change at its source, or run cpnode migrate switch or revert"
 
-// acceptsWrites reports whether clients may change a log. Only that of a copy needs its topic's row.
+// acceptsWrites reports whether clients may change a log. It reads the topic's row only if the log belongs to a copy, which keeps
+// that read out of ordinary commits.
 func acceptsWrites(tx *store.ReadTx, k store.LogKey, l *store.Log) (bool, error) {
 	if _, isCopy := l.Copy(); !isCopy {
 		return true, nil
@@ -100,7 +111,7 @@ func acceptsWrites(tx *store.ReadTx, k store.LogKey, l *store.Log) (bool, error)
 	return t.AcceptsWrites(), err
 }
 
-// followsSource reports whether a log takes records and log starts from its source.
+// followsSource reports whether a log still receives records and log start offsets from its source.
 func followsSource(tx *store.ReadTx, k store.LogKey, l *store.Log) (bool, error) {
 	if c, isCopy := l.Copy(); !isCopy || c.Seal != store.Absent {
 		return false, nil
@@ -109,8 +120,9 @@ func followsSource(tx *store.ReadTx, k store.LogKey, l *store.Log) (bool, error)
 	return t.FollowsSource(), err
 }
 
-// refuseMigrating is the error for a request that deletes a topic which does not accept writes.
-func refuseMigrating(tx *store.ReadTx, ids []store.TopicID) error {
+// rejectMigrating returns an INVALID_REQUEST error if any of the topics does not accept writes because of a migration. It guards
+// the operations that delete topics.
+func rejectMigrating(tx *store.ReadTx, ids []store.TopicID) error {
 	return each(ids, func(id store.TopicID) error {
 		t, _, err := tx.Topic(id)
 		if err != nil || t.AcceptsWrites() {
@@ -120,7 +132,8 @@ func refuseMigrating(tx *store.ReadTx, ids []store.TopicID) error {
 	})
 }
 
-// newLogOf is the row of a new partition of a topic.
+// newLogOf returns the row for a new partition of t. A partition that is added to a sealed copy has no records at the source, so
+// it is sealed at offset 0.
 func newLogOf(t *store.Topic) store.Log {
 	l := store.NewLog(0, 0)
 	switch {
@@ -133,14 +146,15 @@ func newLogOf(t *store.Topic) store.Log {
 	return l
 }
 
-// migratingTopic is a live topic with a migration of its own, which may be changed and put.
+// migratingTopic is a live topic that is being migrated. The embedded Migration is a private copy of the one in row, so a
+// decision may modify it, and then store it with put.
 type migratingTopic struct {
 	store.Migration
 	id  store.TopicID
 	row store.Topic
 }
 
-// findMigrating returns nil for any other topic.
+// findMigrating reads a topic. It returns nil unless the topic is live and is being migrated.
 func findMigrating(tx *store.ReadTx, id store.TopicID) (*migratingTopic, error) {
 	t, ok, err := tx.Topic(id)
 	if err != nil || !ok || t.Deleted || t.Migration == nil {
@@ -149,8 +163,8 @@ func findMigrating(tx *store.ReadTx, id store.TopicID) (*migratingTopic, error) 
 	return &migratingTopic{*t.Migration, id, t}, nil
 }
 
-// changed is the topic's row with the next version of its migration.
-func (t *migratingTopic) changed() *store.Topic {
+// updatedRow returns the topic's row with the modified migration, and with its version incremented.
+func (t *migratingTopic) updatedRow() *store.Topic {
 	row := t.row
 	m := t.Migration
 	m.Version++
@@ -158,7 +172,8 @@ func (t *migratingTopic) changed() *store.Topic {
 	return &row
 }
 
-func (t *migratingTopic) put(tx *store.WriteTx) error { return tx.PutTopic(t.id, *t.changed()) }
+// put stores the modified migration under the next version.
+func (t *migratingTopic) put(tx *store.WriteTx) error { return tx.PutTopic(t.id, *t.updatedRow()) }
 
 // keyedLog is a log's row with its key.
 type keyedLog struct {
@@ -166,8 +181,8 @@ type keyedLog struct {
 	store.Log
 }
 
-// logs returns those of the topic that match. create-topics bounds them.
-func (t *migratingTopic) logs(tx *store.ReadTx, match func(*store.Log) bool) (found []keyedLog, err error) {
+// matchingLogs returns the topic's logs for which match is true. create-topics limits their number.
+func (t *migratingTopic) matchingLogs(tx *store.ReadTx, match func(*store.Log) bool) (found []keyedLog, err error) {
 	err = tx.LogsOfTopic(t.id, -1, func(k store.LogKey, l *store.Log) (bool, error) {
 		if match(l) {
 			found = append(found, keyedLog{k, *l})
@@ -177,8 +192,8 @@ func (t *migratingTopic) logs(tx *store.ReadTx, match func(*store.Log) bool) (fo
 	return found, err
 }
 
-// changeCopy changes and writes the log.
-func (l *keyedLog) changeCopy(tx *store.WriteTx, change func(*store.LogCopy)) error {
+// updateCopy applies change to the log's migration state, and stores the log.
+func (l *keyedLog) updateCopy(tx *store.WriteTx, change func(*store.LogCopy)) error {
 	c, _ := l.Copy()
 	change(&c)
 	l.SetCopy(c)

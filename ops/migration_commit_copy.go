@@ -33,7 +33,7 @@ type CommitCopyRequest struct {
 	Partitions       []CopiedPartition `json:"partitions" doc:"Each is stored whole or not at all."`
 }
 
-// CopiedPartition is a run of record batches without a gap.
+// CopiedPartition is a sequence of copied record batches of one partition, without a gap.
 type CopiedPartition struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
@@ -48,7 +48,7 @@ type CopiedPartition struct {
 	ProducerStates []ProducerState     `json:"producer_states" default:"[]" doc:"The last batches of forwarded producers, oldest first."`
 }
 
-// CopiedRow is whole record batches that follow those of the row before.
+// CopiedRow is one or more whole record batches. Its offsets directly follow those of the previous row.
 type CopiedRow struct {
 	ByteOffset   int64 `json:"byte_offset" min:"0"`
 	ByteSize     int64 `json:"byte_size" min:"1"`
@@ -56,32 +56,32 @@ type CopiedRow struct {
 	MaxTimestamp int64 `json:"max_timestamp"`
 }
 
-// CommitCopyResponse answers each partition in the order of the request.
+// CommitCopyResponse has one result for each partition, in request order.
 type CommitCopyResponse struct {
 	Partitions []CommittedCopy `json:"partitions"`
 }
 
-// CommittedCopy is OFFSET_OUT_OF_RANGE if the rows do not continue the log, as in a repeat; INVALID_REQUEST if the log
-// does not follow a source; POLICY_VIOLATION if it has too many transactions open.
+// CommittedCopy is the result for one partition. The error is OFFSET_OUT_OF_RANGE if the rows do not continue the log, as in a
+// retry. It is INVALID_REQUEST if the log does not follow a source, and POLICY_VIOLATION if it has too many open transactions.
 type CommittedCopy struct {
 	Error         Code  `json:"error"`
 	HighWatermark int64 `json:"high_watermark" doc:"Where the copy continues; -1 for an unknown partition."`
 }
 
-// maxCopiedOffset leaves room for the markers of a forced switch.
+// maxCopiedOffset is the highest offset that can be copied. It leaves room for the markers of a forced switch.
 const maxCopiedOffset = math.MaxInt64 / 2
 
-// Validate refuses what would make the request wrong as a whole.
+// Validate rejects the whole request if its object key is invalid, it is too large, or one of its items is malformed.
 func (r *CommitCopyRequest) Validate(lim Limits) error {
 	rows := 0
 	states := 0
 	for i := range r.Partitions {
 		p := &r.Partitions[i]
-		if field, problem := p.problem(r.FileSize); problem != "" {
+		if field, problem := p.invalidField(r.FileSize); problem != "" {
 			return invalid(fmt.Sprintf("partitions[%d].%s", i, field), "%s", problem)
 		}
-		rows = rows + len(p.Rows)
-		states = states + len(p.Transactions) + len(p.ProducerStates)
+		rows += len(p.Rows)
+		states += len(p.Transactions) + len(p.ProducerStates)
 	}
 	if rows > 0 || r.ObjectKey != "" {
 		if err := checkNewObjectKey(r.ObjectKey, lim); err != nil {
@@ -92,7 +92,8 @@ func (r *CommitCopyRequest) Validate(lim Limits) error {
 		atMost("partitions[].transactions and producer_states", states, lim.Batches))
 }
 
-func (p *CopiedPartition) problem(fileSize int64) (field, problem string) {
+// invalidField returns the first invalid field of p and the rule that it violates, or empty strings.
+func (p *CopiedPartition) invalidField(fileSize int64) (field, problem string) {
 	end := p.BaseOffset
 	for _, row := range p.Rows {
 		switch {
@@ -124,61 +125,64 @@ func (p *CopiedPartition) problem(fileSize int64) (field, problem string) {
 	return "", ""
 }
 
-// Begin logs the commit whole.
+// Begin returns steps that log the commit as one entry.
 func (r *CommitCopyRequest) Begin(Settings) Steps { return &copySteps{command: commitCopy{*r}} }
 
-// copySteps always logs: an object whose rows are all refused needs a file too, so that it is deleted.
+// copySteps always logs its command. Even an object whose rows are all rejected needs a file, so that it gets deleted.
 type copySteps struct {
-	command commitCopy
-	answer  any
+	command  commitCopy
+	response any
 }
 
+// Next always returns the command.
 func (s *copySteps) Next(*store.ReadTx, int64) (Command, error) { return &s.command, nil }
 
 func (s *copySteps) Took(result any) bool {
-	s.answer = result
+	s.response = result
 	return true
 }
 
-func (s *copySteps) Answer() any { return s.answer }
+func (s *copySteps) Answer() any { return s.response }
 
-// commitCopy is the logged command.
+// commitCopy is the log command of commit-copy.
 type commitCopy struct{ request CommitCopyRequest }
 
 func (*commitCopy) Op() string { return "commit-copy" }
 
 func (c *commitCopy) fields() []any { return []any{&c.request} }
 
-// Apply decides each partition on what those before it left. A fence counts for as long as it is stored: records can
-// be copied again, so no clock need be trusted.
+// Apply appends the rows of each partition in order, and records the object as a file.
 func (c *commitCopy) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	r := &c.request
 	w := copyWriter{tx: tx, nowMs: nowMs}
 	if r.ObjectKey != "" {
-		if refusal, err := w.openFile(r); err != nil || refusal != nil {
-			return refusal, err
+		if rejection, err := w.openFile(r); err != nil || rejection != nil {
+			return rejection, err
 		}
 	}
-	answers, err := answerEach(r.Partitions, w.commit)
+	results, err := mapItems(r.Partitions, w.commitPartition)
 	if err == nil && w.file.ID != 0 {
 		err = w.closeFile()
 	}
-	return &CommitCopyResponse{Partitions: answers}, err
+	return &CommitCopyResponse{Partitions: results}, err
 }
 
-// copyWriter writes one commit.
+// copyWriter holds the state of one call of commitCopy.Apply.
 type copyWriter struct {
 	tx       *store.WriteTx
 	nowMs    int64
-	repeated bool       // the object was committed before
-	file     store.File // without an id unless the object is new
+	repeated bool       // the object key was committed before
+	file     store.File // its ID is 0 unless the object is new
 	added    store.NewBatches
 }
 
-func (w *copyWriter) openFile(r *CommitCopyRequest) (refusal *Error, err error) {
+// openFile prepares the file for a new object, or finds that the key was committed before. It rejects a fenced key.
+func (w *copyWriter) openFile(r *CommitCopyRequest) (rejection *Error, err error) {
 	if _, w.repeated, err = w.tx.FileByKey(r.ObjectKey); err != nil || w.repeated {
 		return nil, err
 	}
+	// A fence applies for as long as it is stored, even after its deadline. The records can be copied again under a new key, so
+	// there is no need to trust the clock.
 	if _, fenced, err := w.tx.Fence(r.ObjectKey); err != nil || fenced {
 		return keyFenced(r.ObjectKey), err
 	}
@@ -189,6 +193,7 @@ func (w *copyWriter) openFile(r *CommitCopyRequest) (refusal *Error, err error) 
 	return nil, nil
 }
 
+// closeFile stores the new file. It needs no replay data, because a retry learns the high watermark from the log.
 func (w *copyWriter) closeFile() error {
 	if err := w.tx.CreateFile(w.file, store.Replay{ClockMs: w.nowMs}); err != nil {
 		return err
@@ -196,7 +201,8 @@ func (w *copyWriter) closeFile() error {
 	return w.tx.TrackFile(&w.file, &w.added)
 }
 
-func (w *copyWriter) commit(p *CopiedPartition) (CommittedCopy, error) {
+// commitPartition appends the rows of one partition, if the log follows its source and they continue it.
+func (w *copyWriter) commitPartition(p *CopiedPartition) (CommittedCopy, error) {
 	key := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
 	row, ok, err := w.tx.LiveLog(key)
 	if err != nil || !ok {
@@ -206,7 +212,7 @@ func (w *copyWriter) commit(p *CopiedPartition) (CommittedCopy, error) {
 	switch {
 	case err != nil || !follows:
 		return CommittedCopy{InvalidRequest, row.HighWatermark}, err
-	case w.repeated || !p.continues(&row):
+	case w.repeated || !p.continuesLog(&row):
 		return CommittedCopy{OffsetOutOfRange, row.HighWatermark}, nil
 	case row.OpenTransactions() > MaxCopiedTransactions:
 		return CommittedCopy{PolicyViolation, row.HighWatermark}, nil
@@ -216,9 +222,11 @@ func (w *copyWriter) commit(p *CopiedPartition) (CommittedCopy, error) {
 	return CommittedCopy{None, l.HighWatermark}, err
 }
 
-// continues reports whether the rows follow the log's last. Kafka's log start may lie inside a batch, so the first
-// row after a skip may begin below it.
-func (p *CopiedPartition) continues(l *store.Log) bool {
+// continuesLog reports whether the rows start where l ends.
+//
+// There is one exception. Kafka's log start offset may lie inside a batch, so the first row after the copy has skipped to that
+// offset may begin below the high watermark.
+func (p *CopiedPartition) continuesLog(l *store.Log) bool {
 	if p.BaseOffset >= l.HighWatermark || len(p.Rows) == 0 {
 		return p.BaseOffset == l.HighWatermark
 	}
@@ -226,18 +234,20 @@ func (p *CopiedPartition) continues(l *store.Log) bool {
 	return skipped && p.Rows[0].LastOffset >= l.HighWatermark
 }
 
+// write appends the rows of p to l, applies its transactions and producer states, and stores the log.
 func (w *copyWriter) write(l *keyedLog, p *CopiedPartition) error {
+	// This lowers the high watermark only in the exceptional case of continuesLog.
 	l.HighWatermark = p.BaseOffset
-	if err := each(p.Rows, func(row CopiedRow) error { return w.append(l, row) }); err != nil {
+	if err := each(p.Rows, func(row CopiedRow) error { return w.appendRow(l, row) }); err != nil {
 		return err
 	}
 	if err := each(p.Transactions, func(t CopiedTransaction) error { return t.apply(w.tx, l) }); err != nil {
 		return err
 	}
-	if err := each(p.ProducerStates, func(s ProducerState) error { return w.remember(l.ID, s) }); err != nil {
+	if err := each(p.ProducerStates, func(s ProducerState) error { return w.rememberBatch(l.ID, s) }); err != nil {
 		return err
 	}
-	return l.changeCopy(w.tx, func(c *store.LogCopy) {
+	return l.updateCopy(w.tx, func(c *store.LogCopy) {
 		if p.SourceLeaderEpoch >= 0 {
 			c.SourceLeaderEpoch = p.SourceLeaderEpoch
 		}
@@ -250,8 +260,9 @@ func (w *copyWriter) write(l *keyedLog, p *CopiedPartition) error {
 	})
 }
 
-// append gives every row the type CreateTime: with LogAppendTime, a fetch would stamp its batches again.
-func (w *copyWriter) append(l *keyedLog, row CopiedRow) error {
+// appendRow appends one copied row to l. Its timestamp type is always CreateTime, because with LogAppendTime a fetch would
+// overwrite the source's timestamps.
+func (w *copyWriter) appendRow(l *keyedLog, row CopiedRow) error {
 	w.file.BatchCount++
 	w.added.Add(l.key, row.LastOffset, row.ByteSize)
 	return w.tx.AppendBatch(&l.Log, store.Batch{
@@ -260,8 +271,8 @@ func (w *copyWriter) append(l *keyedLog, row CopiedRow) error {
 	}, row.LastOffset+1-l.HighWatermark)
 }
 
-// remember checks no sequence, since the source has accepted the batch.
-func (w *copyWriter) remember(logID uint64, s ProducerState) error {
+// rememberBatch adds a copied batch to the state of its producer. It checks no sequence, since the source has accepted the batch.
+func (w *copyWriter) rememberBatch(logID uint64, s ProducerState) error {
 	p, known, err := w.tx.Producer(logID, s.ProducerID)
 	if err != nil {
 		return err
@@ -269,10 +280,7 @@ func (w *copyWriter) remember(logID uint64, s ProducerState) error {
 	if !known || p.Epoch != s.ProducerEpoch {
 		p = store.Producer{Epoch: s.ProducerEpoch}
 	}
-	p.Remember(store.ProducerEntry{
-		BaseSequence: s.BaseSequence, LastSequence: s.LastSequence,
-		AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp,
-	})
+	p.Remember(s.entry())
 	p.UpdatedAt = w.nowMs
 	return w.tx.PutProducer(logID, s.ProducerID, p)
 }

@@ -2,14 +2,14 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// MaxCopiedTransactions bounds the transactions that one log of a copy has open, and those that a commit names for it.
+// MaxCopiedTransactions limits both the open transactions of one log of a copy, and those that one commit lists for it.
 const MaxCopiedTransactions = 10_000
 
 // The kinds of CopiedTransaction.
 const (
 	CopiedBegin  = "begin" // a transactional batch with records; ignored while its producer has a transaction open
 	CopiedCommit = "commit"
-	CopiedAbort  = "abort" // like a commit, ignored if its producer has none open
+	CopiedAbort  = "abort" // like a commit, it is ignored if its producer has no open transaction
 )
 
 // CopiedTransaction is a copied batch that opens or ends a transaction in its partition.
@@ -19,7 +19,7 @@ type CopiedTransaction struct {
 	Offset     int64  `json:"offset" min:"0" doc:"The base offset of the batch or marker."`
 }
 
-// apply changes l, which the caller puts.
+// apply opens or ends the transaction in l, and records it if it was aborted. The caller stores l.
 func (t CopiedTransaction) apply(tx *store.WriteTx, l *keyedLog) error {
 	if t.Kind == CopiedBegin {
 		return tx.BeginCopiedTransaction(t.ProducerID, l.key, &l.Log, t.Offset)
@@ -31,14 +31,15 @@ func (t CopiedTransaction) apply(tx *store.WriteTx, l *keyedLog) error {
 	return err
 }
 
-// openProducers returns those of a log's oldest open transactions.
+// openProducers returns the producer ids of up to limit open transactions of l, oldest first.
 func openProducers(tx *store.ReadTx, l *store.Log, limit int64) ([]int64, error) {
-	producers := firstRows[int64]{limit: limit}
+	producers := rowCollector[int64]{limit: limit}
 	err := tx.UnstableOffsets(l, func(id, _ int64) bool { return producers.add(id) })
 	return producers.rows, err
 }
 
-// abortCopiedTransactions appends at most limit abort markers. Their epoch is 0, since consumers go by the producer id.
+// abortCopiedTransactions aborts at most limit open transactions in the given logs, each with a marker of its own. The markers
+// have the producer epoch 0, since consumers match them by producer id only.
 func abortCopiedTransactions(tx *store.WriteTx, logs []keyedLog, limit, nowMs int64) error {
 	return each(logs, func(l keyedLog) error {
 		producers, err := openProducers(&tx.ReadTx, &l.Log, limit)
@@ -48,10 +49,10 @@ func abortCopiedTransactions(tx *store.WriteTx, logs []keyedLog, limit, nowMs in
 		limit -= int64(len(producers))
 		for _, id := range producers {
 			var file markerFile
-			if err := file.append(tx, l.key, &l.Log, nowMs); err != nil {
+			if err := file.appendMarker(tx, l.key, &l.Log, nowMs); err != nil {
 				return err
 			}
-			tx.CreateMarkerFile(file.id, nowMs, marker(store.ProducerEpoch{ID: id}, false, nowMs), file.logs)
+			tx.CreateMarkerFile(file.id, nowMs, encodeMarker(store.ProducerEpoch{ID: id}, false, nowMs), file.logs)
 			if err := (CopiedTransaction{CopiedAbort, id, l.HighWatermark - 1}).apply(tx, &l); err != nil {
 				return err
 			}
@@ -60,8 +61,8 @@ func abortCopiedTransactions(tx *store.WriteTx, logs []keyedLog, limit, nowMs in
 	})
 }
 
-// skipTo continues an empty copy at an offset beyond its end. The markers of its open transactions may lie in between.
-// l is changed; the caller puts it.
+// skipTo moves the end of an empty copy forward to offset, after the source has deleted records that were never copied. It
+// forgets the open transactions, because their markers may have been among those. The caller stores l.
 func skipTo(tx *store.WriteTx, l *store.Log, offset int64) error {
 	producers, err := openProducers(&tx.ReadTx, l, l.OpenTransactions())
 	if err != nil {

@@ -17,7 +17,7 @@ type CopyOffsetsRequest struct {
 	Groups []CopiedGroup `json:"groups"`
 }
 
-// CopiedGroup is one group, which is created if need be.
+// CopiedGroup holds the source's offsets of one group. The group is created if necessary.
 type CopiedGroup struct {
 	GroupID string         `json:"group_id" maxlen:"1024"`
 	Offsets []CopiedOffset `json:"offsets" default:"[]" doc:"Those of topics that are not being migrated are ignored."`
@@ -29,8 +29,8 @@ type CopiedGroup struct {
 	Share       bool            `json:"share,omitzero" default:"false" doc:"It is a share group."`
 }
 
-// CopiedOffset has no leader epoch. The source's epochs mean nothing here, and Java's consumer reads nothing while its
-// committed epoch is above that of Metadata.
+// CopiedOffset is a committed offset from the source. It has no leader epoch: the source's epochs mean nothing here, and the Java
+// consumer reads nothing while its committed epoch is above the one in Metadata.
 type CopiedOffset struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
@@ -38,12 +38,12 @@ type CopiedOffset struct {
 	Metadata  string        `json:"metadata" default:"" maxlen:"4096"`
 }
 
-// CopyOffsetsResponse answers each group in the order of the request.
+// CopyOffsetsResponse has one result for each group, in request order.
 type CopyOffsetsResponse struct {
 	Groups []GroupLocation `json:"groups"`
 }
 
-// GroupLocation says on which side a group is.
+// GroupLocation tells whether a group still commits at the source, or has moved to this cluster.
 type GroupLocation struct {
 	GroupID string `json:"group_id"`
 	Moved   bool   `json:"moved"`
@@ -52,7 +52,7 @@ type GroupLocation struct {
 	Behind    bool `json:"behind,omitzero" doc:"Only with share: the copy has not reached a start offset, so that partition has not moved."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *CopyOffsetsRequest) Validate(lim Limits) error {
 	for i := range r.Groups {
 		g := &r.Groups[i]
@@ -69,10 +69,10 @@ func (r *CopyOffsetsRequest) Validate(lim Limits) error {
 	return atMost("groups", len(r.Groups), lim.Items)
 }
 
-// Begin logs entries of about s.ItemRows offsets, and none while no offset changes. A group is never split.
+// Begin returns steps whose entries each hold about s.ItemRows offsets. They log nothing if no offset changes. A group is never split.
 func (r *CopyOffsetsRequest) Begin(s Settings) Steps {
-	steps := logItems(r.Groups, s.ItemRows, (*CopiedGroup).weight, func(answers []GroupLocation) any {
-		return &CopyOffsetsResponse{Groups: answers}
+	steps := stepsForItems(r.Groups, s.ItemRows, (*CopiedGroup).weight, func(results []GroupLocation) any {
+		return &CopyOffsetsResponse{Groups: results}
 	})
 	for i := range r.Groups {
 		if r.Groups[i].ByPartition {
@@ -82,6 +82,7 @@ func (r *CopyOffsetsRequest) Begin(s Settings) Steps {
 	return steps
 }
 
+// weight returns what the group counts in the budget of an entry.
 func (c *CopiedGroup) weight() int64 {
 	weight := 1 + textWeight(c.GroupID) + int64(len(c.TopicIDs))
 	for i := range c.Offsets {
@@ -90,8 +91,8 @@ func (c *CopiedGroup) weight() int64 {
 	return weight
 }
 
-// copiedOffsetRefreshMs is how often an unchanged offset is written again, so that its retention starts about when its
-// migration ends.
+// copiedOffsetRefreshMs is the interval at which an unchanged offset is written again. That keeps its commit time recent, so its
+// retention starts at about the time when the migration ends.
 const copiedOffsetRefreshMs = 10 * 60 * 1000
 
 // keyedOffset is a group's offset with its partition.
@@ -100,28 +101,30 @@ type keyedOffset struct {
 	row store.GroupOffset
 }
 
-func (c *CopiedGroup) decide(tx *store.ReadTx, nowMs int64) (none change[GroupLocation], err error) {
+// decide stores the changed offsets of one group. Without ByPartition, the group moves to this cluster as a whole.
+func (c *CopiedGroup) decide(tx *store.ReadTx, nowMs int64) (none decision[GroupLocation], err error) {
 	if c.ByPartition {
 		return c.decideByPartition(tx, nowMs)
 	}
 	g, _, err := tx.Group(c.GroupID)
-	if err != nil || g.Share { // the source's group of that name has no place here
-		return change[GroupLocation]{answer: GroupLocation{GroupID: c.GroupID, Moved: true}}, err
+	// If a share group has the name here, the offsets of the source's consumer group cannot be stored.
+	if err != nil || g.Share {
+		return decision[GroupLocation]{result: GroupLocation{GroupID: c.GroupID, Moved: true}}, err
 	}
 	place, err := locateGroup(tx, &g)
 	if err != nil {
 		return none, err
 	}
 	rows, err := c.changedOffsets(tx, g.ID, place, nowMs)
-	result := change[GroupLocation]{answer: GroupLocation{GroupID: c.GroupID, Moved: place.here || c.Move}}
+	d := decision[GroupLocation]{result: GroupLocation{GroupID: c.GroupID, Moved: place.here || c.Move}}
 	if err != nil || len(rows) == 0 {
-		return result, err
+		return d, err
 	}
-	result.write = func(tx *store.WriteTx) error { return putCopiedOffsets(tx, c.GroupID, g, rows, nowMs) }
-	return result, nil
+	d.write = func(tx *store.WriteTx) error { return putCopiedOffsets(tx, c.GroupID, g, rows, nowMs) }
+	return d, nil
 }
 
-// putCopiedOffsets creates the group if g is zero.
+// putCopiedOffsets stores the rows of a group. If g is zero, it first creates the group, without a coordinator.
 func putCopiedOffsets(tx *store.WriteTx, id string, g store.Group, rows []keyedOffset, nowMs int64) error {
 	if g.ID == 0 {
 		epoch := tx.NextGroupEpoch()
@@ -133,12 +136,14 @@ func putCopiedOffsets(tx *store.WriteTx, id string, g store.Group, rows []keyedO
 	return each(rows, func(o keyedOffset) error { return putOffset(tx, g.ID, o.key, o.row) })
 }
 
+// changedOffsets returns the rows to write for the group. A group that is already in use here gets only the offsets that it lacks.
 func (c *CopiedGroup) changedOffsets(tx *store.ReadTx, group uint64, place groupPlace, nowMs int64) (rows []keyedOffset, err error) {
 	epoch := store.EpochFollowing
 	if place.here || c.Move {
 		epoch = store.EpochMoved
 	}
-	if c.Move && place.atSource() { // one row says so, even if the source has no offsets left
+	// Record the move in at least one row, even if the source has no offsets left.
+	if c.Move && place.isAtSource() {
 		place.following.row.GroupEpoch = epoch
 		rows = append(rows, *place.following)
 	}
@@ -160,34 +165,37 @@ func (c *CopiedGroup) changedOffsets(tx *store.ReadTx, group uint64, place group
 	return rows, err
 }
 
+// copiesOffsets reports whether committed offsets of the topic are still taken from its source.
 func copiesOffsets(t *store.Topic) bool {
 	m := migrationOf(t)
 	return !t.Deleted && m.HasSource() && !m.Reverting
 }
 
-// groupPlace follows from a group's offsets. So finish, a forced switch and revert release groups without visiting them,
-// and a group that was given back can be migrated again.
+// groupPlace says in which cluster a group is active. It is derived from the group's offsets, and not stored. So finishing,
+// forcing or reverting a migration releases its groups without visiting them, and a group that was given back can be migrated
+// again.
 type groupPlace struct {
-	here      bool         // it has members, or has moved or committed here
+	here      bool         // it has members here, or has moved or committed here
 	following *keyedOffset // the first offset that still follows the source
 }
 
-func (p groupPlace) atSource() bool { return !p.here && p.following != nil }
+// isAtSource reports whether the group has copied offsets, and has not been used in this cluster.
+func (p groupPlace) isAtSource() bool { return !p.here && p.following != nil }
 
 // maxLocatingRows bounds the offsets that locateGroup reads.
 const maxLocatingRows = 100_000
 
-// locateGroup takes the zero Group for one that does not exist.
+// locateGroup derives the place of a group from its members and offsets. g is zero for a group that does not exist.
 func locateGroup(tx *store.ReadTx, g *store.Group) (place groupPlace, err error) {
 	if here := g.Members > 0 || g.Share; here || g.ID == 0 {
 		return groupPlace{here: here}, nil
 	}
-	var topics liveTopics
+	var topics topicCache
 	left := maxLocatingRows
 	err = tx.GroupOffsets(g.ID, store.LogKey{}, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
-		_, lives, err := topics.read(tx, k.Topic)
+		_, live, err := topics.lookup(tx, k.Topic)
 		switch {
-		case !lives:
+		case !live:
 		case o.GroupEpoch != store.EpochFollowing:
 			place.here = true
 		case place.following == nil && topics.migration.HasSource():
@@ -199,8 +207,9 @@ func locateGroup(tx *store.ReadTx, g *store.Group) (place groupPlace, err error)
 	return place, err
 }
 
-// readableOffset lowers an offset to the seal if it was copied, or committed before the copy had reached it: above the seal,
-// the source's offsets are those of other records.
+// readableOffset returns the offset from which a consumer should continue. An offset that was copied, or was committed before the
+// copy had reached it, is lowered to the seal. Above the seal, this cluster has other records than the source, and the consumer
+// would skip them.
 func readableOffset(tx *store.ReadTx, k store.LogKey, o *store.GroupOffset) (int64, error) {
 	if !o.Copied() && !o.Source.Ahead {
 		return o.Offset, nil

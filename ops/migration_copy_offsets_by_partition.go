@@ -6,47 +6,51 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// With by_partition, each offset of a group is on one side: on that which committed it last. So a group can work here on one
-// topic and at the source on another, and can go back to the source and come again.
+// With by_partition, each offset of a group belongs to the cluster that committed it last. So a group can consume one topic here
+// and another at the source, and can return to the source and move here again.
 
-// maxMovedRows bounds the rows that one move rewrites. The others move with their first commit.
+// maxMovedRows limits the rows that one move rewrites. Any others move with their first commit here.
 const maxMovedRows = 10_000
 
-// partitionCopy decides one group of a request with by_partition.
-type partitionCopy struct {
+// groupCopy holds the state for deciding one group of a request with by_partition.
+type groupCopy struct {
 	*CopiedGroup
 	tx    *store.ReadTx
-	group store.Group // zero if there is none
+	group store.Group // zero if the group does not exist
 	nowMs int64
-	// followed counts the request's partitions that still follow the source afterwards, and moved the others.
+	// followed counts the request's partitions that still follow the source afterwards, and moved counts the others.
 	followed, moved int
 }
 
-func (c *CopiedGroup) decideByPartition(tx *store.ReadTx, nowMs int64) (change[GroupLocation], error) {
+// decideByPartition is decide for a group whose partitions move separately.
+func (c *CopiedGroup) decideByPartition(tx *store.ReadTx, nowMs int64) (decision[GroupLocation], error) {
 	g, _, err := tx.Group(c.GroupID)
 	if err != nil {
-		return change[GroupLocation]{}, err
+		return decision[GroupLocation]{}, err
 	}
-	p := &partitionCopy{CopiedGroup: c, tx: tx, group: g, nowMs: nowMs}
+	p := &groupCopy{CopiedGroup: c, tx: tx, group: g, nowMs: nowMs}
 	switch {
 	case c.Share:
 		return p.decideShares()
 	case g.Share:
-		return p.ofOtherType(), nil
+		return p.typeConflict(), nil
 	}
 	return p.decideOffsets()
 }
 
-// ofOtherType is the outcome for a group whose name a group of another type has here.
-func (p *partitionCopy) ofOtherType() change[GroupLocation] {
-	return change[GroupLocation]{answer: GroupLocation{GroupID: p.GroupID, Moved: true, OtherType: true}}
+// typeConflict returns the decision for a group whose name belongs to a group of another type here. It stores nothing.
+func (p *groupCopy) typeConflict() decision[GroupLocation] {
+	return decision[GroupLocation]{result: GroupLocation{GroupID: p.GroupID, Moved: true, OtherType: true}}
 }
 
-func (p *partitionCopy) location() GroupLocation {
+// location returns the result for the group. It counts as moved if the request moves it, or if it is in use here and none of the
+// request's partitions follows the source.
+func (p *groupCopy) location() GroupLocation {
 	return GroupLocation{GroupID: p.GroupID, Moved: p.Move || (p.followed == 0 && (p.moved > 0 || p.group.Members > 0))}
 }
 
-func (p *partitionCopy) count(follows bool) {
+// countPartition counts one partition as following the source, or as moved.
+func (p *groupCopy) countPartition(follows bool) {
 	if follows {
 		p.followed++
 	} else {
@@ -54,8 +58,8 @@ func (p *partitionCopy) count(follows bool) {
 	}
 }
 
-// eachCopy calls do for the offsets of partitions that are being migrated.
-func (p *partitionCopy) eachCopy(do func(store.LogKey, *store.Log, *CopiedOffset) error) error {
+// eachMigratingOffset calls do for those offsets of the request whose partitions are being migrated.
+func (p *groupCopy) eachMigratingOffset(do func(store.LogKey, *store.Log, *CopiedOffset) error) error {
 	return each(p.Offsets, func(o CopiedOffset) error {
 		k := store.LogKey{Topic: o.TopicID, Partition: o.Partition}
 		t, _, err := p.tx.Topic(k.Topic)
@@ -70,73 +74,85 @@ func (p *partitionCopy) eachCopy(do func(store.LogKey, *store.Log, *CopiedOffset
 	})
 }
 
-func (p *partitionCopy) moves(k store.LogKey) bool { return p.Move && hasTopic(p.TopicIDs, k.Topic) }
+// movesPartition reports whether the request moves the group's offset of partition k to this cluster.
+func (p *groupCopy) movesPartition(k store.LogKey) bool {
+	return p.Move && selectsTopic(p.TopicIDs, k.Topic)
+}
 
-// hasTopic takes an empty list for all topics.
-func hasTopic(topics []store.TopicID, id store.TopicID) bool {
+// selectsTopic reports whether id is among topics. An empty list selects all topics.
+func selectsTopic(topics []store.TopicID, id store.TopicID) bool {
 	return len(topics) == 0 || slices.Contains(topics, id)
 }
 
-// position is how far a group has got here with a partition that has moved.
-type position struct {
-	offset, setAt int64
+// movedPosition is a group's position in this cluster, for a partition that has moved.
+type movedPosition struct {
+	offset, setAt int64 // setAt is when the offset was last set, in Unix ms
 	source        store.SourceOffset
 }
 
-// reconcile reports whether a partition that has moved follows the source again, and else what is known of the source now.
-func (p *partitionCopy) reconcile(here position, l *store.Log, atSource int64) (follows bool, known store.SourceOffset) {
+// reconcile compares a moved partition with the source's current offset, isAtSource. It reports whether the group has gone back to
+// the source, so that the partition must follow it again. Otherwise it returns what is now known about the source's offset.
+func (p *groupCopy) reconcile(here movedPosition, l *store.Log, atSource int64) (follows bool, known store.SourceOffset) {
 	known = here.source
 	seal := copyOf(l).Seal
 	switch {
-	case p.group.Members > 0:
+	case p.group.Members > 0: // the group is active here
 	case seal != store.Absent && here.offset > seal && !known.Ahead: // it has read records that the source lacks
 	case p.AgeMs > 0 && here.setAt > p.nowMs-p.AgeMs: // the source was read before, so the next reading decides
+		// The source was read before the latest commit here, so leave the decision to the next reading.
 		return false, known
 	case atSource != known.Copied && (atSource != known.Seen || atSource > here.offset):
+		// The group has committed at the source since the offset was copied. That commit is either new since the last reading, or
+		// ahead of the position here.
 		return true, known
 	}
 	known.Seen = atSource
 	return false, known
 }
 
+// justCopied returns the tracking state of a row that has just taken offset from the source.
 func justCopied(offset int64) store.SourceOffset {
 	return store.SourceOffset{Tracked: true, Copied: offset, Seen: offset}
 }
 
+// neverCopied returns the tracking state of a row that has never taken an offset from the source.
 func neverCopied() store.SourceOffset { return justCopied(store.Absent) }
 
-func (p *partitionCopy) decideOffsets() (result change[GroupLocation], err error) {
+// decideOffsets returns the decision for a consumer group: it writes the rows that differ from the stored ones.
+func (p *groupCopy) decideOffsets() (d decision[GroupLocation], err error) {
 	var rows []keyedOffset
-	if p.Move && p.group.ID != 0 { // first, so that the source's offsets replace these rows
+	// These rows come first, so that the source's current offsets below overwrite them.
+	if p.Move && p.group.ID != 0 {
 		if rows, err = p.movedOffsets(); err != nil {
-			return result, err
+			return d, err
 		}
 	}
-	err = p.eachCopy(func(k store.LogKey, l *store.Log, o *CopiedOffset) error {
+	err = p.eachMigratingOffset(func(k store.LogKey, l *store.Log, o *CopiedOffset) error {
 		old, exists, err := p.tx.GroupOffset(p.group.ID, k)
 		row := p.nextOffset(old, exists, l, o)
-		if row.GroupEpoch == store.EpochFollowing && p.moves(k) {
+		if row.GroupEpoch == store.EpochFollowing && p.movesPartition(k) {
 			row.GroupEpoch = store.EpochMoved
 			row.CommittedAt = p.nowMs
 		}
-		p.count(row.GroupEpoch == store.EpochFollowing)
+		p.countPartition(row.GroupEpoch == store.EpochFollowing)
 		if !exists || row != old {
 			rows = append(rows, keyedOffset{k, row})
 		}
 		return err
 	})
-	result.answer = p.location()
+	d.result = p.location()
 	if len(rows) > 0 {
-		result.write = func(tx *store.WriteTx) error { return putCopiedOffsets(tx, p.GroupID, p.group, rows, p.nowMs) }
+		d.write = func(tx *store.WriteTx) error { return putCopiedOffsets(tx, p.GroupID, p.group, rows, p.nowMs) }
 	}
-	return result, err
+	return d, err
 }
 
-// movedOffsets also has the partitions of which the source has no offset any more.
-func (p *partitionCopy) movedOffsets() (rows []keyedOffset, err error) {
+// movedOffsets returns the group's stored offsets that the request moves, marked as moved. They include partitions for which the
+// source no longer has an offset.
+func (p *groupCopy) movedOffsets() (rows []keyedOffset, err error) {
 	left := maxLocatingRows
 	err = p.tx.GroupOffsets(p.group.ID, store.LogKey{}, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
-		if o.GroupEpoch == store.EpochFollowing && p.moves(k) {
+		if o.GroupEpoch == store.EpochFollowing && p.movesPartition(k) {
 			row := *o
 			row.GroupEpoch = store.EpochMoved
 			row.CommittedAt = p.nowMs
@@ -148,7 +164,8 @@ func (p *partitionCopy) movedOffsets() (rows []keyedOffset, err error) {
 	return rows, err
 }
 
-func (p *partitionCopy) nextOffset(old store.GroupOffset, exists bool, l *store.Log, o *CopiedOffset) store.GroupOffset {
+// nextOffset returns the row that a partition should have, given its stored row old and the source's offset o.
+func (p *groupCopy) nextOffset(old store.GroupOffset, exists bool, l *store.Log, o *CopiedOffset) store.GroupOffset {
 	copied := store.GroupOffset{
 		Offset: o.Offset, LeaderEpoch: -1, Metadata: o.Metadata, CommittedAt: p.nowMs, GroupEpoch: store.EpochFollowing,
 		Source: justCopied(o.Offset),
@@ -164,10 +181,10 @@ func (p *partitionCopy) nextOffset(old store.GroupOffset, exists bool, l *store.
 	case old.Source.Tracked:
 	case old.Copied():
 		old.Source = justCopied(old.Offset)
-	default: // committed below feature level 9: the group is taken to have come from the source's offset
+	default: // committed below feature level 9: assume that the group came from the source's offset
 		old.Source = justCopied(min(o.Offset, old.Offset))
 	}
-	follows, known := p.reconcile(position{old.Offset, old.CommittedAt, old.Source}, l, o.Offset)
+	follows, known := p.reconcile(movedPosition{old.Offset, old.CommittedAt, old.Source}, l, o.Offset)
 	if follows {
 		return copied
 	}
@@ -175,7 +192,8 @@ func (p *partitionCopy) nextOffset(old store.GroupOffset, exists bool, l *store.
 	return old
 }
 
-// trackCommit returns what the row of a commit keeps of the source: nothing, unless its topic is being migrated.
+// trackCommit returns the tracking state for the row of an offset that is committed here. It is zero unless the topic is being
+// migrated.
 func trackCommit(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, offset int64) (none store.SourceOffset, err error) {
 	if _, isCopy := l.Copy(); !isCopy {
 		return none, nil

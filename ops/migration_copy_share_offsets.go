@@ -2,40 +2,43 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// The start offsets of a share group are copied by the rules of committed offsets. But a row never starts beyond the end of
-// the copy: after a forced switch the offsets there belong to new records.
+// The start offsets of a share group are copied by the same rules as committed offsets, with one addition. A row never starts
+// beyond the end of the copy, because after a forced switch the offsets there belong to new records.
 
-func (p *partitionCopy) decideShares() (result change[GroupLocation], err error) {
+// decideShares returns the decision for a share group. A partition cannot move while the copy has not reached the source's start
+// offset.
+func (p *groupCopy) decideShares() (d decision[GroupLocation], err error) {
 	code, err := (&PutGroupRequest{Type: ShareGroupType}).checkType(p.tx, &p.group)
 	if err != nil || code != None {
-		return p.ofOtherType(), err
+		return p.typeConflict(), err
 	}
 	var rows []shareRow
 	behind := false
-	err = p.eachCopy(func(k store.LogKey, l *store.Log, o *CopiedOffset) error {
+	err = p.eachMigratingOffset(func(k store.LogKey, l *store.Log, o *CopiedOffset) error {
 		old, exists, err := p.tx.SharePartition(p.group.ID, k)
-		old.Runs = append(store.ShareRuns(nil), old.Runs...) // they would not outlive a write
+		old.Runs = append(store.ShareRuns(nil), old.Runs...) // copy them, since the store's bytes do not outlive a write
 		row := p.nextShare(old, exists, l, o.Offset)
 		lags := row.Following && row.StartOffset < o.Offset && copyOf(l).Seal == store.Absent
 		behind = behind || lags
-		row.Following = row.Following && (lags || !p.moves(k))
-		p.count(row.Following)
+		row.Following = row.Following && (lags || !p.movesPartition(k))
+		p.countPartition(row.Following)
 		if !exists || row.StartOffset != old.StartOffset || row.Source != old.Source || row.Following != old.Following {
 			rows = append(rows, shareRow{SharePartition: row, log: k})
 		}
 		return err
 	})
-	result.answer = p.location()
-	result.answer.Behind = behind
-	result.answer.Moved = result.answer.Moved && !behind
+	d.result = p.location()
+	d.result.Behind = behind
+	d.result.Moved = d.result.Moved && !behind
 	if len(rows) > 0 {
-		result.write = func(tx *store.WriteTx) error { return p.putShares(tx, rows) }
+		d.write = func(tx *store.WriteTx) error { return p.putShares(tx, rows) }
 	}
-	return result, err
+	return d, err
 }
 
-// nextShare returns a row without a holder epoch if it starts anew.
-func (p *partitionCopy) nextShare(old store.SharePartition, exists bool, l *store.Log, atSource int64) store.SharePartition {
+// nextShare returns the row that a share partition should have, given its stored row old and the source's start offset. A row
+// that starts anew has no holder epoch yet; putShares assigns one.
+func (p *groupCopy) nextShare(old store.SharePartition, exists bool, l *store.Log, atSource int64) store.SharePartition {
 	end := l.HighWatermark
 	if seal := copyOf(l).Seal; seal != store.Absent {
 		end = seal
@@ -47,7 +50,7 @@ func (p *partitionCopy) nextShare(old store.SharePartition, exists bool, l *stor
 	if !old.Source.Tracked {
 		old.Source = neverCopied()
 	}
-	follows, known := p.reconcile(position{old.StartOffset, old.AdvancedAt, old.Source}, l, atSource)
+	follows, known := p.reconcile(movedPosition{old.StartOffset, old.AdvancedAt, old.Source}, l, atSource)
 	if follows {
 		return copied
 	}
@@ -55,7 +58,8 @@ func (p *partitionCopy) nextShare(old store.SharePartition, exists bool, l *stor
 	return old
 }
 
-func (p *partitionCopy) putShares(tx *store.WriteTx, rows []shareRow) error {
+// putShares stores the rows. It first creates the share group, or turns an unused group into one.
+func (p *groupCopy) putShares(tx *store.WriteTx, rows []shareRow) error {
 	g := p.group
 	if !g.Share {
 		// The new epoch fences a coordinator that has loaded the group while it had no type.

@@ -2,7 +2,7 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// MigratedOffset says on which side a group is with one partition of a topic that is being migrated.
+// MigratedOffset describes a group's position in one partition of a topic that is being migrated, and which cluster it belongs to.
 type MigratedOffset struct {
 	TopicID    store.TopicID `json:"topic_id"`
 	Partition  int32         `json:"partition"`
@@ -14,18 +14,18 @@ type MigratedOffset struct {
 	LastCopied int64         `json:"last_copied" doc:"The source's offset that was last copied; -1 = none; -2 = not recorded."`
 }
 
-// NotRecorded is the MigratedOffset.LastCopied of a group that has moved below feature level 9.
+// NotRecorded is the MigratedOffset.LastCopied of a group that moved before feature level 9.
 const NotRecorded = -2
 
-// MigratedOffsets is where a group is with some partitions.
+// MigratedOffsets describes a group's positions in the requested partitions.
 type MigratedOffsets struct {
 	Members int32            `json:"members" doc:"Here."`
 	Share   bool             `json:"share"`
 	Offsets []MigratedOffset `json:"offsets"`
 }
 
-// migrated reads the partitions that are asked for, or else all of the topics.
-func (q *offsetsQuery) migrated(asked *GroupPartitions) (found MigratedOffsets, err error) {
+// migratedOffsets returns the group's positions in those of the requested partitions that are being migrated.
+func (q *offsetsQuery) migratedOffsets(asked *GroupPartitions) (found MigratedOffsets, err error) {
 	g, known, err := q.tx.Group(asked.GroupID)
 	found = MigratedOffsets{Members: g.Members, Share: g.Share, Offsets: []MigratedOffset{}}
 	if err != nil || !known {
@@ -40,14 +40,14 @@ func (q *offsetsQuery) migrated(asked *GroupPartitions) (found MigratedOffsets, 
 		read = q.migratedStart
 	}
 	err = each(keys, func(k store.LogKey) error {
-		if _, lives, err := q.topics.read(q.tx, k.Topic); err != nil || !lives || !q.topics.migration.Active() {
+		if _, live, err := q.topics.lookup(q.tx, k.Topic); err != nil || !live || !q.topics.migration.Active() {
 			return err
 		}
 		o, exists, err := read(g.ID, k)
 		if err != nil || !exists {
 			return err
 		}
-		if q.left--; q.left < 0 {
+		if q.rowsLeft--; q.rowsLeft < 0 {
 			return errTooManyOffsets
 		}
 		l, _, err := q.tx.LiveLog(k)
@@ -60,16 +60,17 @@ func (q *offsetsQuery) migrated(asked *GroupPartitions) (found MigratedOffsets, 
 	return found, err
 }
 
+// migratedKeys returns the requested partitions, followed by those of the requested topics for which the group has a row.
 func (q *offsetsQuery) migratedKeys(g *store.Group, asked *GroupPartitions) (keys []store.LogKey, err error) {
 	for _, p := range asked.Partitions {
 		keys = append(keys, p.key())
 	}
 	err = each(asked.TopicIDs, func(id store.TopicID) error {
-		return offsetsOrShares(q.tx, g, store.LogKey{Topic: id}, func(k store.LogKey, _ *store.GroupOffset) (bool, error) {
+		return scanOffsetsOrShares(q.tx, g, store.LogKey{Topic: id}, func(k store.LogKey, _ *store.GroupOffset) (bool, error) {
 			if k.Topic != id {
 				return false, nil
 			}
-			if len(keys) >= q.left {
+			if len(keys) >= q.rowsLeft {
 				return false, errTooManyOffsets
 			}
 			keys = append(keys, k)
@@ -79,6 +80,7 @@ func (q *offsetsQuery) migratedKeys(g *store.Group, asked *GroupPartitions) (key
 	return keys, err
 }
 
+// migratedCommit describes the committed offset of a consumer group. The caller fills in the partition and Beyond.
 func (q *offsetsQuery) migratedCommit(group uint64, k store.LogKey) (found MigratedOffset, exists bool, err error) {
 	o, exists, err := q.tx.GroupOffset(group, k)
 	if err != nil || !exists {
@@ -97,6 +99,7 @@ func (q *offsetsQuery) migratedCommit(group uint64, k store.LogKey) (found Migra
 	return found, true, err
 }
 
+// migratedStart describes the start offset of a share group. The caller fills in the partition and Beyond.
 func (q *offsetsQuery) migratedStart(group uint64, k store.LogKey) (found MigratedOffset, exists bool, err error) {
 	p, exists, err := q.tx.SharePartition(group, k)
 	found = MigratedOffset{Offset: p.StartOffset, Follows: p.Following, LastCopied: store.Absent}

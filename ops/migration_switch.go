@@ -2,37 +2,41 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// What the operations of the switch do to a copy. It has no registrations, so its topic's row holds the state.
+// This file implements the operations of the switch for a copy. A copy has no registrations, so its topic's row holds one state
+// for all of its partitions.
 
-func (t *migratingTopic) beginSwitch() (change[*BeginSwitchResponse], error) {
-	begun := change[*BeginSwitchResponse]{answer: &BeginSwitchResponse{Error: None}}
+// beginSwitch starts a new attempt to switch the copy. It changes nothing if the copy is already switching or switched.
+func (t *migratingTopic) beginSwitch() (decision[*BeginSwitchResponse], error) {
+	d := decision[*BeginSwitchResponse]{result: &BeginSwitchResponse{Error: None}}
 	switch {
 	case t.Reverting || (t.Abandoned && t.Stage == store.StageClassic):
-		return notBegun(InvalidRequest, "the topic is being given back to its source")
+		return rejectSwitch(InvalidRequest, "the topic is being given back to its source")
 	case t.Stage == store.StageClassic:
 		t.Stage = store.StageSwitchPending
 		t.Attempt++
-		begun.write = t.put
+		d.write = t.put
 	}
-	return begun, nil
+	return d, nil
 }
 
-// overrideSwitch aborts the switch of the whole topic. No record was written above a seal yet, so the seals can go.
-func (t *migratingTopic) overrideSwitch(r *OverrideSwitchRequest) change[*OverrideSwitchResponse] {
-	result := change[*OverrideSwitchResponse]{answer: &OverrideSwitchResponse{Error: None}}
+// overrideSwitch aborts the switch of the whole topic. That is possible only until the last partition is sealed. Until then the
+// topic accepts no writes, so no record lies above a seal, and the seals can be removed.
+func (t *migratingTopic) overrideSwitch(r *OverrideSwitchRequest) decision[*OverrideSwitchResponse] {
+	d := decision[*OverrideSwitchResponse]{result: &OverrideSwitchResponse{Error: None}}
 	switch {
 	case r.SealOffset != store.NoSwitch:
-		result.answer = refused(InvalidRequest, "seal_offset: the switch of a copy can only be aborted; set it to -1")
+		d.result = rejectOverride(InvalidRequest, "seal_offset: the switch of a copy can only be aborted; set it to -1")
 	case t.Sealed() || t.Abandoned:
-		result.answer = refused(InvalidRequest, "the copy has left its source; run cpnode migrate revert")
+		d.result = rejectOverride(InvalidRequest, "the copy has left its source; run cpnode migrate revert")
 	case t.Stage == store.StageSwitchPending && !r.DryRun:
-		result.write = t.abortSwitch
+		d.write = t.abortSwitch
 	}
-	return result
+	return d
 }
 
+// abortSwitch returns the topic to the state CLASSIC, and removes the seals of its partitions.
 func (t *migratingTopic) abortSwitch(tx *store.WriteTx) error {
-	sealed, err := t.logs(&tx.ReadTx, func(l *store.Log) bool { return copyOf(l).Seal != store.Absent })
+	sealed, err := t.matchingLogs(&tx.ReadTx, func(l *store.Log) bool { return copyOf(l).Seal != store.Absent })
 	if err != nil {
 		return err
 	}
@@ -42,39 +46,45 @@ func (t *migratingTopic) abortSwitch(tx *store.WriteTx) error {
 		return err
 	}
 	return each(sealed, func(l keyedLog) error {
-		return l.changeCopy(tx, func(c *store.LogCopy) { c.Seal = store.Absent })
+		return l.updateCopy(tx, func(c *store.LogCopy) { c.Seal = store.Absent })
 	})
 }
 
-func (t *migratingTopic) commitSeal(tx *store.ReadTx, r *CommitSeal) (change[CommittedSeal], error) {
-	result := change[CommittedSeal]{answer: CommittedSeal{r.TopicID, r.Partition, None}}
+// commitSeal seals one partition of the copy at its high watermark. The attempt number takes the role of the leader epoch, and
+// fences seals from an aborted switch.
+func (t *migratingTopic) commitSeal(tx *store.ReadTx, r *CommitSeal) (decision[CommittedSeal], error) {
+	d := decision[CommittedSeal]{result: CommittedSeal{r.TopicID, r.Partition, None}}
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	l, ok, err := tx.LiveLog(key)
 	switch seal := copyOf(&l).Seal; {
 	case err != nil || !ok:
-		result.answer.Error = UnknownTopicOrPartition
+		d.result.Error = UnknownTopicOrPartition
 	case r.LeaderEpoch < t.Attempt:
-		result.answer.Error = FencedLeaderEpoch
+		d.result.Error = FencedLeaderEpoch
 	case r.LeaderEpoch > t.Attempt:
-		result.answer.Error = NotController
-	case seal != store.Absent && seal == r.DisklessStartOffset:
+		d.result.Error = NotController
+	case seal != store.Absent && seal == r.DisklessStartOffset: // a retry
 	case t.Stage != store.StageSwitchPending || t.Reverting || (t.StopCause != "" && !t.Abandoned):
-		result.answer.Error = InvalidRequest
+		d.result.Error = InvalidRequest
 	case r.DisklessStartOffset != l.HighWatermark || l.HasOpenTransactions():
-		result.answer.Error = InvalidRequest
+		// The seal must be exactly the end of the copied records. An open transaction could never end, since its marker would be
+		// written at the source.
+		d.result.Error = InvalidRequest
 	default:
-		result.write = func(tx *store.WriteTx) error { return t.seal(tx, keyedLog{key, l}) }
+		d.write = func(tx *store.WriteTx) error { return t.seal(tx, keyedLog{key, l}) }
 	}
-	return result, err
+	return d, err
 }
 
+// seal records the seal of one log. With the last log, the whole topic becomes sealed and starts to accept writes.
 func (t *migratingTopic) seal(tx *store.WriteTx, l keyedLog) error {
-	if err := l.changeCopy(tx, func(c *store.LogCopy) { c.Seal = l.HighWatermark }); err != nil {
+	if err := l.updateCopy(tx, func(c *store.LogCopy) { c.Seal = l.HighWatermark }); err != nil {
 		return err
 	}
 	t.SealedLogs++
 	if t.SealedLogs < t.row.Logs {
-		t.row.Migration = &t.Migration // the version stays, since nobody is shown the count
+		// Bypass put, so that the version stays: the count is not visible to clients.
+		t.row.Migration = &t.Migration
 		return tx.PutTopic(t.id, t.row)
 	}
 	t.Stage = store.StagePrefixWaitingForUpload
@@ -83,15 +93,15 @@ func (t *migratingTopic) seal(tx *store.WriteTx, l keyedLog) error {
 	return t.put(tx)
 }
 
-// commitPrefix sets the flag of the whole topic, whichever partition is named.
-func (t *migratingTopic) commitPrefix(r *CommitPrefix) change[CommittedPrefix] {
-	result := change[CommittedPrefix]{answer: CommittedPrefix{r.TopicID, r.Partition, None}}
+// commitPrefix sets the phase flag of the whole sealed topic, whichever partition the request names.
+func (t *migratingTopic) commitPrefix(r *CommitPrefix) decision[CommittedPrefix] {
+	d := decision[CommittedPrefix]{result: CommittedPrefix{r.TopicID, r.Partition, None}}
 	switch {
 	case !t.Sealed():
-		result.answer.Error = InvalidRequest
+		d.result.Error = InvalidRequest
 	case t.Stage == store.StagePrefixWaitingForUpload:
 		t.Stage = store.StagePrefixInRemoteStorage
-		result.write = t.put
+		d.write = t.put
 	}
-	return result
+	return d
 }

@@ -15,7 +15,7 @@ import (
 //   - `stop`, `resume`: ends and continues copying.
 //   - `abandon-source`: in a switch or revert: aborts the copied transactions, and ends copying for good. Repeat it while
 //     `more` is set.
-//   - `begin-revert`, `cancel-revert`: refuses and accepts writes.
+//   - `begin-revert`, `cancel-revert`: makes the topic reject writes, and accept them again.
 //   - `revert-progress`: replaces the progress of partitions, if all have `from`.
 //   - `end-revert`: moves the topic to the trash, if no transaction is open.
 //   - `finish`: forgets the source; needs the flag.
@@ -34,7 +34,7 @@ type UpdateMigrationRequest struct {
 	Control store.MigrationControl `json:"control" default:"{}" doc:"For control."`
 }
 
-// RevertProgress says how far one partition was given back, in a form that only the raft leader reads.
+// RevertProgress records how much of one partition has been copied back to the source. Its format is opaque to all but the Raft leader.
 type RevertProgress struct {
 	Partition int32  `json:"partition" min:"0"`
 	From      string `json:"from" maxlen:"1024" doc:"The progress that this replaces."`
@@ -47,15 +47,15 @@ const (
 	MigrationStop           = "stop"            // ends copying; the first cause stays, unless the source has changed
 	MigrationResume         = "resume"          // undoes a stop
 	MigrationAbandonSource  = "abandon-source"  // aborts the copied transactions, for a forced seal or a revert; see More
-	MigrationBeginRevert    = "begin-revert"    // refuses writes from now on
+	MigrationBeginRevert    = "begin-revert"    // rejects writes from now on
 	MigrationRevertProgress = "revert-progress" // all partitions or none
 	MigrationCancelRevert   = "cancel-revert"   // accepts writes again, and keeps the progress
 	MigrationEndRevert      = "end-revert"      // moves the topic to the trash, as an ordinary one
 	MigrationFinish         = "finish"          // forgets the source
 )
 
-// UpdateMigrationResponse is UNKNOWN_TOPIC_ID if no live topic of that id is being migrated, INVALID_UPDATE_VERSION at
-// another version or progress, and INVALID_REQUEST if the step does not fit the state.
+// UpdateMigrationResponse has the error UNKNOWN_TOPIC_ID if no live topic with that id is being migrated, INVALID_UPDATE_VERSION
+// if the version or the progress differs, and INVALID_REQUEST if the action does not fit the state.
 type UpdateMigrationResponse struct {
 	Error     Code      `json:"error"`
 	Message   string    `json:"message,omitzero" doc:"Human-readable error message."`
@@ -63,12 +63,12 @@ type UpdateMigrationResponse struct {
 	Migration Migration `json:"migration,omitzero" doc:"As the request leaves it."`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *UpdateMigrationResponse) WithoutMessage() any {
 	return &UpdateMigrationResponse{Error: r.Error, More: r.More, Migration: r.Migration}
 }
 
-// Validate checks the action and what goes with it.
+// Validate checks the action and its arguments.
 func (r *UpdateMigrationRequest) Validate(lim Limits) error {
 	switch {
 	case migrationActions[r.Action] == nil:
@@ -79,18 +79,18 @@ func (r *UpdateMigrationRequest) Validate(lim Limits) error {
 	return cmp.Or(checkConfig("control.original", r.Control.Original), atMost("progress", len(r.Progress), lim.Items))
 }
 
-// Begin logs one entry, or none if the step was taken before.
+// Begin returns steps that log one entry, or none if the action has already taken effect.
 func (r *UpdateMigrationRequest) Begin(s Settings) Steps {
-	return &once[*UpdateMigrationResponse]{command: &updateMigration{*r, s.UndeleteWindowMs, abortsPerEntry}}
+	return &singleEntrySteps[*UpdateMigrationResponse]{command: &updateMigration{*r, s.UndeleteWindowMs, abortsPerEntry}}
 }
 
-// abortsPerEntry bounds the markers of one abandon-source.
+// abortsPerEntry limits the markers that one abandon-source writes.
 const abortsPerEntry = 1000
 
-// updateMigration is the logged command.
+// updateMigration is the log command of update-migration.
 type updateMigration struct {
 	request  UpdateMigrationRequest
-	windowMs int64 // of the trash
+	windowMs int64 // how long the topic stays in the trash after end-revert
 	rows     int64 // transactions that the entry may abort
 }
 
@@ -98,14 +98,15 @@ func (*updateMigration) Op() string { return "update-migration" }
 
 func (c *updateMigration) fields() []any { return []any{&c.request, &c.windowMs, &c.rows} }
 
-// Apply touches at most the logs of one topic, which create-topics bounds.
+// Apply executes the action. It touches at most the logs of one topic, whose number create-topics limits.
 func (c *updateMigration) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-type migrationChange = change[*UpdateMigrationResponse]
+type migrationDecision = decision[*UpdateMigrationResponse]
 
-var migrationActions = map[string]func(*migrationStep) (migrationChange, error){
+// migrationActions maps each action to the method that decides it.
+var migrationActions = map[string]func(*migrationStep) (migrationDecision, error){
 	MigrationControl:        (*migrationStep).control,
 	MigrationStop:           (*migrationStep).stop,
 	MigrationResume:         (*migrationStep).resume,
@@ -117,23 +118,24 @@ var migrationActions = map[string]func(*migrationStep) (migrationChange, error){
 	MigrationFinish:         (*migrationStep).finish,
 }
 
-func (c *updateMigration) decide(tx *store.ReadTx, nowMs int64) (migrationChange, error) {
+// decide checks the version of the migration, and then dispatches to the action.
+func (c *updateMigration) decide(tx *store.ReadTx, nowMs int64) (migrationDecision, error) {
 	t, err := findMigrating(tx, c.request.TopicID)
 	if t == nil {
-		return migrationChange{answer: &UpdateMigrationResponse{Error: UnknownTopicID, Message: "no such topic is being migrated"}}, err
+		return migrationDecision{result: &UpdateMigrationResponse{Error: UnknownTopicID, Message: "no such topic is being migrated"}}, err
 	}
 	step := &migrationStep{t, c, tx, nowMs}
 	action := migrationActions[c.request.Action]
 	switch {
 	case action == nil:
-		return step.respond(InvalidRequest, "the action is unknown")
+		return step.unchanged(InvalidRequest, "the action is unknown")
 	case c.request.Version != 0 && c.request.Version != t.Version:
-		return step.respond(InvalidUpdateVersion, "the migration has changed meanwhile")
+		return step.unchanged(InvalidUpdateVersion, "the migration has changed meanwhile")
 	}
 	return action(step)
 }
 
-// migrationStep decides one action.
+// migrationStep holds what the method of an action needs. The method modifies the embedded migration, and returns save or unchanged.
 type migrationStep struct {
 	*migratingTopic
 	*updateMigration
@@ -141,77 +143,83 @@ type migrationStep struct {
 	nowMs int64
 }
 
-// respond changes nothing.
-func (s *migrationStep) respond(code Code, message string) (migrationChange, error) {
-	return migrationChange{answer: &UpdateMigrationResponse{Error: code, Message: message, Migration: migrationOf(&s.row)}}, nil
+// unchanged returns a decision that responds with code and the stored migration, and writes nothing.
+func (s *migrationStep) unchanged(code Code, message string) (migrationDecision, error) {
+	return migrationDecision{result: &UpdateMigrationResponse{Error: code, Message: message, Migration: migrationOf(&s.row)}}, nil
 }
 
-// save writes the migration as the action has left it.
-func (s *migrationStep) save() migrationChange {
-	return migrationChange{&UpdateMigrationResponse{Error: None, Migration: migrationOf(s.changed())}, s.put}
+// save returns a decision that stores the modified migration under the next version.
+func (s *migrationStep) save() migrationDecision {
+	return migrationDecision{&UpdateMigrationResponse{Error: None, Migration: migrationOf(s.updatedRow())}, s.put}
 }
 
-// control always raises the version, so that a new raft leader can shut out its predecessor.
-func (s *migrationStep) control() (migrationChange, error) {
+// control replaces the Raft leader's record. It always increments the version, even if the record is the same, so that a new
+// leader can fence its predecessor.
+func (s *migrationStep) control() (migrationDecision, error) {
 	s.Control = s.request.Control
 	if len(s.Control.Original) == 0 {
-		s.Control.Original = nil // as the row is decoded
+		s.Control.Original = nil // match the form in which the row is decoded
 	}
 	return s.save(), nil
 }
 
-func (s *migrationStep) stop() (migrationChange, error) {
+// stop ends copying. The first cause is kept, except that StopSourceChanged replaces any other, and also applies to a sealed copy.
+func (s *migrationStep) stop() (migrationDecision, error) {
 	switch cause := s.request.Cause; {
 	case s.Sealed() && cause != StopSourceChanged:
-		return s.respond(InvalidRequest, "the copy is sealed")
+		return s.unchanged(InvalidRequest, "the copy is sealed")
 	case s.StopCause == cause || (s.StopCause != "" && cause != StopSourceChanged):
-		return s.respond(None, "")
+		return s.unchanged(None, "")
 	}
 	s.StopCause = s.request.Cause
 	s.StopMessage = s.request.Message
 	return s.save(), nil
 }
 
-func (s *migrationStep) resume() (migrationChange, error) {
+// resume clears the cause of a stop, so that copying continues.
+func (s *migrationStep) resume() (migrationDecision, error) {
 	if s.StopCause == "" {
-		return s.respond(None, "")
+		return s.unchanged(None, "")
 	}
 	s.StopCause = ""
 	s.StopMessage = ""
 	return s.save(), nil
 }
 
-func (s *migrationStep) abandonSource() (migrationChange, error) {
+// abandonSource ends copying for good, and aborts the copied transactions that are still open, at most s.rows in one entry. The
+// response has More set if some remain.
+func (s *migrationStep) abandonSource() (migrationDecision, error) {
 	if s.Stage == store.StageClassic && !s.Reverting {
-		return s.respond(InvalidRequest, "neither a switch nor a revert has begun")
+		return s.unchanged(InvalidRequest, "neither a switch nor a revert has begun")
 	}
-	// After the seal, open transactions are this cluster's own.
-	logs, err := s.logs(s.tx, func(l *store.Log) bool { return !s.Sealed() && l.HasOpenTransactions() })
+	// After the seal, open transactions belong to this cluster's own producers, and must not be aborted.
+	logs, err := s.matchingLogs(s.tx, func(l *store.Log) bool { return !s.Sealed() && l.HasOpenTransactions() })
 	if err != nil {
-		return migrationChange{}, err
+		return migrationDecision{}, err
 	}
 	if s.Abandoned && len(logs) == 0 {
-		return s.respond(None, "")
+		return s.unchanged(None, "")
 	}
 	var open int64
 	for i := range logs {
 		open += logs[i].OpenTransactions()
 	}
 	s.Abandoned = true
-	result := s.save()
-	result.answer.More = open > s.rows
-	result.write = func(tx *store.WriteTx) error {
+	d := s.save()
+	d.result.More = open > s.rows
+	d.write = func(tx *store.WriteTx) error {
 		if err := abortCopiedTransactions(tx, logs, s.rows, s.nowMs); err != nil {
 			return err
 		}
 		return s.put(tx)
 	}
-	return result, nil
+	return d, nil
 }
 
-func (s *migrationStep) beginRevert() (migrationChange, error) {
+// beginRevert makes the topic reject writes, and records the cluster's leader epoch at that point.
+func (s *migrationStep) beginRevert() (migrationDecision, error) {
 	if s.Reverting {
-		return s.respond(None, "")
+		return s.unchanged(None, "")
 	}
 	lineage, err := s.tx.Lineage()
 	s.Reverting = true
@@ -219,9 +227,11 @@ func (s *migrationStep) beginRevert() (migrationChange, error) {
 	return s.save(), err
 }
 
-func (s *migrationStep) revertProgress() (migrationChange, error) {
+// revertProgress replaces the progress of the listed partitions, as a compare-and-swap on all of them or none. A partition that
+// already has the new value is skipped, so a retry succeeds.
+func (s *migrationStep) revertProgress() (migrationDecision, error) {
 	if !s.Reverting {
-		return s.respond(InvalidRequest, "no revert has begun")
+		return s.unchanged(InvalidRequest, "no revert has begun")
 	}
 	var logs []keyedLog
 	for _, p := range s.request.Progress {
@@ -230,46 +240,49 @@ func (s *migrationStep) revertProgress() (migrationChange, error) {
 		c, _ := l.Copy()
 		switch {
 		case err != nil:
-			return migrationChange{}, err
+			return migrationDecision{}, err
 		case !ok:
-			return s.respond(UnknownTopicOrPartition, "the topic lacks a partition")
+			return s.unchanged(UnknownTopicOrPartition, "the topic lacks a partition")
 		case c.RevertProgress == p.To:
 			continue
 		case c.RevertProgress != p.From:
-			return s.respond(InvalidUpdateVersion, "the progress has changed meanwhile")
+			return s.unchanged(InvalidUpdateVersion, "the progress has changed meanwhile")
 		}
 		c.RevertProgress = p.To
 		l.SetCopy(c)
 		logs = append(logs, keyedLog{key, l})
 	}
 	if len(logs) == 0 {
-		return s.respond(None, "")
+		return s.unchanged(None, "")
 	}
-	return migrationChange{&UpdateMigrationResponse{Error: None, Migration: migrationOf(&s.row)}, func(tx *store.WriteTx) error {
+	return migrationDecision{&UpdateMigrationResponse{Error: None, Migration: migrationOf(&s.row)}, func(tx *store.WriteTx) error {
 		return each(logs, func(l keyedLog) error { return tx.PutLog(l.key, l.Log) })
 	}}, nil
 }
 
-func (s *migrationStep) cancelRevert() (migrationChange, error) {
+// cancelRevert makes the topic leave the revert. The recorded progress is kept.
+func (s *migrationStep) cancelRevert() (migrationDecision, error) {
 	if !s.Reverting {
-		return s.respond(None, "")
+		return s.unchanged(None, "")
 	}
 	s.Reverting = false
 	return s.save(), nil
 }
 
-func (s *migrationStep) endRevert() (migrationChange, error) {
-	open, err := s.logs(s.tx, (*store.Log).HasOpenTransactions)
+// endRevert ends the migration, and moves the topic to the trash as an ordinary topic.
+func (s *migrationStep) endRevert() (migrationDecision, error) {
+	open, err := s.matchingLogs(s.tx, (*store.Log).HasOpenTransactions)
 	switch {
 	case err != nil:
-		return migrationChange{}, err
+		return migrationDecision{}, err
 	case !s.Reverting:
-		return s.respond(InvalidRequest, "no revert has begun")
+		return s.unchanged(InvalidRequest, "no revert has begun")
 	case len(open) > 0:
-		return s.respond(InvalidRequest, "a transaction is open")
+		return s.unchanged(InvalidRequest, "a transaction is open")
 	}
-	return migrationChange{&UpdateMigrationResponse{Error: None}, func(tx *store.WriteTx) error {
-		if err := s.forget(tx); err != nil {
+	return migrationDecision{&UpdateMigrationResponse{Error: None}, func(tx *store.WriteTx) error {
+		// Remove the migration first, because trashTopic ignores a topic that does not accept writes.
+		if err := s.removeMigration(tx); err != nil {
 			return err
 		}
 		_, err := (&trashTopic{id: s.id, windowMs: s.windowMs}).Apply(tx, s.nowMs)
@@ -277,14 +290,16 @@ func (s *migrationStep) endRevert() (migrationChange, error) {
 	}}, nil
 }
 
-func (s *migrationStep) finish() (migrationChange, error) {
+// finish ends the migration of a completely switched topic, which becomes an ordinary one.
+func (s *migrationStep) finish() (migrationDecision, error) {
 	if s.Stage != store.StagePrefixInRemoteStorage || s.Reverting {
-		return s.respond(InvalidRequest, "the switch is not complete, or a revert has begun")
+		return s.unchanged(InvalidRequest, "the switch is not complete, or a revert has begun")
 	}
-	return migrationChange{&UpdateMigrationResponse{Error: None}, s.forget}, nil
+	return migrationDecision{&UpdateMigrationResponse{Error: None}, s.removeMigration}, nil
 }
 
-func (s *migrationStep) forget(tx *store.WriteTx) error {
+// removeMigration stores the topic's row without its migration.
+func (s *migrationStep) removeMigration(tx *store.WriteTx) error {
 	s.row.Migration = nil
 	return tx.PutTopic(s.id, s.row)
 }

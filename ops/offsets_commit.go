@@ -34,7 +34,7 @@ type OffsetCommit struct {
 	TransactionNumber int64 `json:"transaction_number,omitzero" default:"0" min:"0" doc:"That of the transaction which was open when the offsets reached their coordinator."`
 }
 
-// CommittedOffset is how far one partition was read.
+// CommittedOffset is a group's position in one partition.
 type CommittedOffset struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition" min:"0"`
@@ -43,26 +43,26 @@ type CommittedOffset struct {
 	Metadata    string        `json:"metadata" default:"" maxlen:"4096"`
 }
 
-// CommitOffsetsResponse answers each commit in the order of the request.
+// CommitOffsetsResponse has one result for each commit, in request order.
 type CommitOffsetsResponse struct {
 	Commits []CommittedOffsets `json:"commits"`
 }
 
-// CommittedOffsets is NOT_COORDINATOR as a whole when the group has another epoch, and GROUP_ID_NOT_FOUND for a share
-// group; in a transaction it may be
-// INVALID_PRODUCER_ID_MAPPING, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or INVALID_COMMIT_OFFSET_SIZE. Else each of
-// its partitions has an error of its own, in the order of the request.
+// CommittedOffsets is the result for one commit. Error applies to the whole commit. It is NOT_COORDINATOR if the group has
+// another epoch, and GROUP_ID_NOT_FOUND for a share group. In a transaction it may also be INVALID_PRODUCER_ID_MAPPING,
+// INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE or INVALID_COMMIT_OFFSET_SIZE. If it is NONE, Errors has one code for each partition,
+// in request order.
 type CommittedOffsets struct {
 	GroupID string `json:"group_id"`
 	Error   Code   `json:"error"`
 	Errors  []Code `json:"errors" doc:"NONE, or UNKNOWN_TOPIC_ID if the topic or partition does not exist."`
 }
 
-// Validate bounds the request: its offsets over all commits, too.
+// Validate checks the transactional ids, and limits the number of offsets both for each commit and in total.
 func (r *CommitOffsetsRequest) Validate(lim Limits) error {
 	offsets := 0
 	for i := range r.Commits {
-		if c := &r.Commits[i]; c.transactional() && !ValidTransactionalID(c.TransactionalID) {
+		if c := &r.Commits[i]; c.isTransactional() && !ValidTransactionalID(c.TransactionalID) {
 			return checkTransactionalID(fmt.Sprintf("commits[%d].transactional_id", i), c.TransactionalID)
 		}
 		n := len(r.Commits[i].Offsets)
@@ -76,48 +76,52 @@ func (r *CommitOffsetsRequest) Validate(lim Limits) error {
 	return atMost("commits", len(r.Commits), lim.Items)
 }
 
-// Begin logs entries of s.ItemRows offsets, of one group or of many: one, unless many came.
+// Begin returns steps whose entries each hold about s.ItemRows offsets, of one group or of several. Most requests take one entry.
 func (r *CommitOffsetsRequest) Begin(s Settings) Steps {
-	items, of := offsetParts(r.Commits, s.ItemRows)
-	steps := gate(&together[OffsetCommit, *CommittedOffsets]{
+	items, commitOf := splitCommits(r.Commits, s.ItemRows)
+	steps := gate(&sharedEntrySteps[OffsetCommit, *CommittedOffsets]{
 		items: items, budget: s.ItemRows, weigh: (*OffsetCommit).weight,
-		decide:  writesOffsets,
+		decide:  previewOffsetCommit,
 		command: func(items []OffsetCommit) Command { return &commitOffsets{items} },
 		respond: func(parts []*CommittedOffsets) any {
-			answer := &CommitOffsetsResponse{Commits: make([]CommittedOffsets, len(r.Commits))}
+			// Put the parts of each split commit together again.
+			response := &CommitOffsetsResponse{Commits: make([]CommittedOffsets, len(r.Commits))}
 			for i, part := range parts {
-				a := &answer.Commits[of[i]]
+				a := &response.Commits[commitOf[i]]
 				if a.Error != "" && a.Error != None {
 					continue
 				}
 				a.GroupID = part.GroupID
 				a.Error = part.Error
 				a.Errors = append(a.Errors, part.Errors...)
-				if a.Error != None { // of the whole, also where the group was taken after the first part
+				// An error of any part fails the whole commit, for example if another broker claimed the group after the first part.
+				if a.Error != None {
 					a.Errors = nil
 				}
 			}
-			return answer
+			return response
 		},
-	}, KafkaLevel, r.newField())
+	}, KafkaLevel, r.firstKafkaLevelField())
 	for i := range r.Commits {
-		if r.Commits[i].numbered() {
+		if r.Commits[i].hasNumber() {
 			return gate(steps, TransactionNumberLevel, fmt.Sprintf("commits[%d].checks_number", i))
 		}
 	}
 	return steps
 }
 
-func (c *OffsetCommit) transactional() bool {
-	return c.TransactionalID != "" || c.ProducerID != 0 || c.ProducerEpoch != 0 || c.AddsGroup || c.numbered()
+// isTransactional reports whether the commit uses any field of transactions.
+func (c *OffsetCommit) isTransactional() bool {
+	return c.TransactionalID != "" || c.ProducerID != 0 || c.ProducerEpoch != 0 || c.AddsGroup || c.hasNumber()
 }
 
-func (c *OffsetCommit) numbered() bool { return c.ChecksNumber || c.TransactionNumber != 0 }
+// hasNumber reports whether the commit uses the fields that name a transaction number.
+func (c *OffsetCommit) hasNumber() bool { return c.ChecksNumber || c.TransactionNumber != 0 }
 
-// newField is the path of the first thing that needs feature level 7; empty if there is none.
-func (r *CommitOffsetsRequest) newField() string {
+// firstKafkaLevelField returns the path of the first field or value that requires feature level 7, or "" if there is none.
+func (r *CommitOffsetsRequest) firstKafkaLevelField() string {
 	for i := range r.Commits {
-		if r.Commits[i].transactional() {
+		if r.Commits[i].isTransactional() {
 			return fmt.Sprintf("commits[%d].transactional_id", i)
 		}
 		for j := range r.Commits[i].Offsets {
@@ -129,11 +133,11 @@ func (r *CommitOffsetsRequest) newField() string {
 	return ""
 }
 
-// offsetParts parts commits that are too large for an entry. The result also says which commit
-// each part is of.
-func offsetParts(commits []OffsetCommit, rows int64) (parts []OffsetCommit, of []int) {
+// splitCommits splits commits that are too large for one entry into parts that weigh about rows. commitOf[i] is the index of the
+// commit to which parts[i] belongs.
+func splitCommits(commits []OffsetCommit, rows int64) (parts []OffsetCommit, commitOf []int) {
 	parts = make([]OffsetCommit, 0, len(commits))
-	of = make([]int, 0, len(commits))
+	commitOf = make([]int, 0, len(commits))
 	for i := range commits {
 		part := commits[i]
 		begin := 0
@@ -142,7 +146,7 @@ func offsetParts(commits []OffsetCommit, rows int64) (parts []OffsetCommit, of [
 			if n > begin && weight >= rows {
 				part.Offsets = commits[i].Offsets[begin:n]
 				parts = append(parts, part)
-				of = append(of, i)
+				commitOf = append(commitOf, i)
 				begin = n
 				weight = 0
 			}
@@ -150,13 +154,15 @@ func offsetParts(commits []OffsetCommit, rows int64) (parts []OffsetCommit, of [
 		}
 		part.Offsets = commits[i].Offsets[begin:]
 		parts = append(parts, part)
-		of = append(of, i)
+		commitOf = append(commitOf, i)
 	}
-	return parts, of
+	return parts, commitOf
 }
 
+// weight returns what the offset counts in the budget of an entry: one row, and more for long metadata.
 func (o *CommittedOffset) weight() int64 { return 1 + textWeight(o.Metadata) }
 
+// weight returns what the commit and all of its offsets count in the budget of an entry.
 func (c *OffsetCommit) weight() int64 {
 	weight := 1 + textWeight(c.GroupID) + textWeight(c.TransactionalID)
 	for i := range c.Offsets {
@@ -165,86 +171,93 @@ func (c *OffsetCommit) weight() int64 {
 	return weight
 }
 
-// commitOffsets is the logged command.
+// commitOffsets is the log command of commit-offsets.
 type commitOffsets struct{ commits []OffsetCommit }
 
 func (*commitOffsets) Op() string { return "commit-offsets" }
 
 func (c *commitOffsets) fields() []any { return []any{&c.commits} }
 
-// Apply writes a row an offset of the command.
+// Apply writes at most one row for each offset of the command.
 func (c *commitOffsets) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return answerEach(c.commits, func(commit *OffsetCommit) (*CommittedOffsets, error) {
-		answer, _, err := commit.carryOut(&tx.ReadTx, tx, nowMs)
-		return answer, err
+	return mapItems(c.commits, func(commit *OffsetCommit) (*CommittedOffsets, error) {
+		response, _, err := commit.execute(&tx.ReadTx, tx, nowMs)
+		return response, err
 	})
 }
 
-// writesOffsets says by reading whether a commit writes a row.
-func writesOffsets(tx *store.ReadTx, c *OffsetCommit, nowMs int64) (change[*CommittedOffsets], error) {
-	answer, changes, err := c.carryOut(tx, nil, nowMs)
-	decided := change[*CommittedOffsets]{answer: answer}
+// previewOffsetCommit finds out, by reading only, whether a commit would write any row.
+func previewOffsetCommit(tx *store.ReadTx, c *OffsetCommit, nowMs int64) (decision[*CommittedOffsets], error) {
+	response, changes, err := c.execute(tx, nil, nowMs)
+	d := decision[*CommittedOffsets]{result: response}
 	if changes {
-		decided.write = func(*store.WriteTx) error { return nil } // Apply does, offset by offset
+		// sharedEntrySteps only tests this for nil. The real writes are done by commitOffsets.Apply.
+		d.write = func(*store.WriteTx) error { return nil }
 	}
-	return decided, err
+	return d, err
 }
 
-// carryOut goes over the offsets in order, each on what the ones before it left. Without a
-// transaction to write it stops at the first that would.
-func (c *OffsetCommit) carryOut(tx *store.ReadTx, to *store.WriteTx, nowMs int64) (answer *CommittedOffsets, changes bool, err error) {
+// execute processes the offsets of the commit in order, and writes them to writeTx. If writeTx is nil it is a dry run: it stops
+// at the first offset that it would write, and returns changes as true.
+func (c *OffsetCommit) execute(
+	tx *store.ReadTx, writeTx *store.WriteTx, nowMs int64,
+) (response *CommittedOffsets, changes bool, err error) {
 	g, code, err := groupAt(tx, c.GroupID, c.GroupEpoch)
 	if code == None && g.Share {
 		code = GroupIDNotFound
 	}
-	answer = &CommittedOffsets{GroupID: c.GroupID, Error: code}
+	response = &CommittedOffsets{GroupID: c.GroupID, Error: code}
 	if err != nil || code != None {
-		return answer, false, err
+		return response, false, err
 	}
-	if c.transactional() {
-		return c.pend(tx, to, g.ID, nowMs)
+	if c.isTransactional() {
+		return c.executeInTransaction(tx, writeTx, g.ID, nowMs)
 	}
-	answer.Errors = make([]Code, len(c.Offsets))
+	response.Errors = make([]Code, len(c.Offsets))
 	for i := range c.Offsets {
 		o := &c.Offsets[i]
 		k := store.LogKey{Topic: o.TopicID, Partition: o.Partition}
-		known, counts, err := c.decideOffset(tx, g.ID, k, o)
-		answer.Errors[i] = None
+		known, mustWrite, err := c.decideOffset(tx, g.ID, k, o)
+		response.Errors[i] = None
 		switch {
 		case err != nil:
 			return nil, false, err
 		case !known:
-			answer.Errors[i] = UnknownTopicID
-		case counts && to == nil:
-			return answer, true, nil
-		case counts:
-			if err := putOffset(to, g.ID, k, c.row(o, nowMs)); err != nil {
+			response.Errors[i] = UnknownTopicID
+		case mustWrite && writeTx == nil:
+			return response, true, nil
+		case mustWrite:
+			if err := putOffset(writeTx, g.ID, k, c.newRow(o, nowMs)); err != nil {
 				return nil, false, err
 			}
 		}
 	}
-	return answer, false, nil
+	return response, false, nil
 }
 
-func (c *OffsetCommit) row(o *CommittedOffset, nowMs int64) store.GroupOffset {
-	return store.GroupOffset{Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata, CommittedAt: nowMs, GroupEpoch: c.GroupEpoch, Sequence: c.Sequence}
+// newRow returns the row for an offset. It records the group epoch and the sequence, which order it against other commits.
+func (c *OffsetCommit) newRow(o *CommittedOffset, nowMs int64) store.GroupOffset {
+	return store.GroupOffset{
+		Offset: o.Offset, LeaderEpoch: o.LeaderEpoch, Metadata: o.Metadata,
+		CommittedAt: nowMs, GroupEpoch: c.GroupEpoch, Sequence: c.Sequence,
+	}
 }
 
-// decideOffset says whether the partition is there, and whether the offset counts: it does not
-// where a later commit wrote the row, or this very one.
-func (c *OffsetCommit) decideOffset(tx *store.ReadTx, group uint64, k store.LogKey, o *CommittedOffset) (known, counts bool, err error) {
+// decideOffset reports whether the partition exists, and whether the offset must be written. It must not be if a later commit of
+// the same group epoch has written the row, and need not be if this commit already has.
+func (c *OffsetCommit) decideOffset(tx *store.ReadTx, group uint64, k store.LogKey, o *CommittedOffset) (known, mustWrite bool, err error) {
 	if known, err = hasPartition(tx, k); err != nil || !known {
 		return false, false, err
 	}
 	row, ok, err := tx.GroupOffset(group, k)
 	if err != nil || !ok || row.GroupEpoch != c.GroupEpoch || row.Sequence != c.Sequence {
+		// A row from another group epoch is always older, since the caller has checked that this commit has the current one.
 		return true, !ok || row.GroupEpoch != c.GroupEpoch || row.Sequence < c.Sequence, err
 	}
 	return true, row.Offset != o.Offset || row.LeaderEpoch != o.LeaderEpoch || row.Metadata != o.Metadata, nil
 }
 
-// hasPartition says whether a live topic has the partition: its log, or of a classic one its
-// registration.
+// hasPartition reports whether k is a partition of a live topic. That has a log or, if it is classic, a registration.
 func hasPartition(tx *store.ReadTx, k store.LogKey) (bool, error) {
 	_, ok, err := tx.LiveLog(k)
 	if err == nil && !ok {

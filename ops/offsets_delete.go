@@ -24,13 +24,13 @@ type DeleteOffsetsRequest struct {
 	Sequence        int64 `json:"sequence,omitzero" default:"0" min:"0" doc:"With committed_before: the group's expected sequence."`
 }
 
-// DeleteOffsetsResponse is NOT_COORDINATOR when the group has another epoch, and INVALID_REQUEST when
-// CommittedBefore has kept an offset. What was not committed is no error.
+// DeleteOffsetsResponse has the error NOT_COORDINATOR if the group has another epoch, and INVALID_REQUEST if CommittedBefore has
+// kept an offset. A partition without an offset is not an error.
 type DeleteOffsetsResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DeleteOffsetsRequest) Validate(lim Limits) error {
 	if r.CommittedBefore == 0 && (r.Generation != 0 || r.Sequence != 0) {
 		return invalid("committed_before", "is required with generation and sequence")
@@ -38,24 +38,24 @@ func (r *DeleteOffsetsRequest) Validate(lim Limits) error {
 	return atMost("partitions", len(r.Partitions), lim.Items)
 }
 
-// Begin logs entries of s.ItemRows partitions.
+// Begin returns steps whose entries each hold at most s.ItemRows partitions.
 func (r *DeleteOffsetsRequest) Begin(s Settings) Steps {
-	of := deleteOffsets{groupID: r.GroupID, epoch: r.GroupEpoch,
+	template := deleteOffsets{groupID: r.GroupID, epoch: r.GroupEpoch,
 		committedBefore: r.CommittedBefore, generation: r.Generation, sequence: r.Sequence}
-	steps := &together[LogRef, Code]{
+	steps := &sharedEntrySteps[LogRef, Code]{
 		items: r.Partitions, budget: s.ItemRows, weigh: weightOne[LogRef],
-		decide: of.decide,
+		decide: template.decide,
 		command: func(items []LogRef) Command {
-			command := of
+			command := template
 			command.partitions = items
 			return &command
 		},
-		respond: func(answers []Code) any {
-			i := slices.IndexFunc(answers, func(c Code) bool { return c != None })
+		respond: func(results []Code) any {
+			i := slices.IndexFunc(results, func(c Code) bool { return c != None })
 			if i < 0 {
 				return &DeleteOffsetsResponse{Error: None}
 			}
-			return &DeleteOffsetsResponse{Error: answers[i]}
+			return &DeleteOffsetsResponse{Error: results[i]}
 		},
 	}
 	if r.CommittedBefore != 0 {
@@ -64,12 +64,13 @@ func (r *DeleteOffsetsRequest) Begin(s Settings) Steps {
 	return steps
 }
 
-// deleteOffsets is the logged command.
+// deleteOffsets is the log command of delete-offsets.
 type deleteOffsets struct {
 	groupID    string
 	epoch      int64
 	partitions []LogRef
 
+	// These make the deletion conditional, unless committedBefore is 0: see DeleteOffsetsRequest.
 	committedBefore int64
 	generation      int32
 	sequence        int64
@@ -81,35 +82,36 @@ func (c *deleteOffsets) fields() []any {
 	return []any{&c.groupID, &c.epoch, &c.partitions, later{&c.committedBefore}, later{&c.generation}, later{&c.sequence}}
 }
 
-// Apply removes a row an item of the command.
+// Apply removes the group's offsets for each partition of the command.
 func (c *deleteOffsets) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.partitions, nowMs, c.decide)
+	return applyItems(tx, c.partitions, nowMs, c.decide)
 }
 
-func (c *deleteOffsets) decide(tx *store.ReadTx, p *LogRef, _ int64) (change[Code], error) {
+// decide removes the committed offset and the pending offsets of one partition.
+func (c *deleteOffsets) decide(tx *store.ReadTx, p *LogRef, _ int64) (decision[Code], error) {
 	g, code, err := groupAt(tx, c.groupID, c.epoch)
 	if err != nil || code != None {
-		return change[Code]{answer: code}, err
+		return decision[Code]{result: code}, err
 	}
 	k := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
-	pending := firstRows[store.PendingKey]{limit: math.MaxInt64} // at most one for each open transaction
+	pending := rowCollector[store.PendingKey]{limit: math.MaxInt64} // at most one for each open transaction
 	if err := tx.PendingOfPartition(g.ID, k, pending.add); err != nil {
-		return change[Code]{}, err
+		return decision[Code]{}, err
 	}
 	o, ok, err := tx.GroupOffset(g.ID, k)
 	if err != nil || (!ok && len(pending.rows) == 0) {
-		return change[Code]{answer: None}, err
+		return decision[Code]{result: None}, err
 	}
-	if c.committedBefore != 0 && (len(pending.rows) > 0 || !c.expired(&g, &o)) {
-		return change[Code]{answer: InvalidRequest}, nil
+	if c.committedBefore != 0 && (len(pending.rows) > 0 || !c.isExpired(&g, &o)) {
+		return decision[Code]{result: InvalidRequest}, nil
 	}
-	return change[Code]{None, func(tx *store.WriteTx) error {
+	return decision[Code]{None, func(tx *store.WriteTx) error {
 		return errors.Join(each(pending.rows, tx.DropPendingOffset), tx.DropGroupOffset(g.ID, k))
 	}}, nil
 }
 
-// expired requires the group as the caller has read it. A member's subscription is stored before it is given partitions,
-// so nobody has begun to read the topic meanwhile.
-func (c *deleteOffsets) expired(g *store.Group, o *store.GroupOffset) bool {
+// isExpired reports whether the offset is old enough, and the group is still as the caller has read it. A member's subscription
+// is stored before it is assigned partitions, so in an unchanged group nobody can have begun to read the topic.
+func (c *deleteOffsets) isExpired(g *store.Group, o *store.GroupOffset) bool {
 	return g.Generation == c.generation && g.Sequence == c.sequence && o.CommittedAt < c.committedBefore
 }

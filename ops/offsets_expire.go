@@ -18,39 +18,40 @@ type ExpireOffsetsRequest struct {
 	MaxRows     int64  `json:"max_rows" min:"0" doc:"Maximum offsets to remove; 0 = no limit."`
 }
 
-// ExpireOffsetsResponse counts what went. Next is where to go on when a bound left some unseen.
+// ExpireOffsetsResponse counts the offsets and groups that were removed. Next is the cursor for the next request, if a limit
+// ended this one early.
 type ExpireOffsetsResponse struct {
 	Offsets int64  `json:"offsets"`
 	Groups  int64  `json:"groups"`
 	Next    string `json:"next"`
 }
 
-// Validate reads the position.
+// Validate checks the cursor.
 func (r *ExpireOffsetsRequest) Validate(Limits) error {
-	_, err := parseOffsetPlace(r.After)
+	_, err := parseOffsetCursor(r.After)
 	return err
 }
 
-// offsetPlace is where a look at offsets goes on: at a partition of a group, or where that is
-// gone, at what follows.
-type offsetPlace struct {
+// offsetCursor is the position at which a scan of offsets continues: a partition of a group or, if that is gone, the next one.
+type offsetCursor struct {
 	log   store.LogKey
 	group string
 }
 
-// String is the position in an answer; the id of a group may hold anything, so it is last.
-func (p offsetPlace) String() string {
+// String formats p as the cursor in a response. The group id may contain any character, so it comes last.
+func (p offsetCursor) String() string {
 	return fmt.Sprintf("%s:%d:%s", p.log.Topic, p.log.Partition, p.group)
 }
 
-func parseOffsetPlace(s string) (p offsetPlace, err error) {
+// parseOffsetCursor parses a cursor. The empty string is the start of the table.
+func parseOffsetCursor(s string) (p offsetCursor, err error) {
 	if s == "" {
 		return p, nil
 	}
 	fields := strings.SplitN(s, ":", 3)
 	if len(fields) == 3 {
 		p.group = fields[2]
-		partition, _ := strconv.ParseInt(fields[1], 10, 32) // compared below
+		partition, _ := strconv.ParseInt(fields[1], 10, 32) // an error makes the comparison below fail
 		p.log.Partition = int32(partition)
 		p.log.Topic, err = store.ParseTopicID(fields[0])
 	}
@@ -60,27 +61,32 @@ func parseOffsetPlace(s string) (p offsetPlace, err error) {
 	return p, nil
 }
 
-// Begin logs entries of s.ExpireRows offsets and groups.
+// Begin returns steps whose entries each remove about s.ExpireRows offsets and groups.
 func (r *ExpireOffsetsRequest) Begin(s Settings) Steps {
-	next, _ := parseOffsetPlace(r.After) // Validate refused any other
-	return &expireOffsetsSteps{emptyBefore: r.EmptyBefore, next: next, left: budget(r.MaxRows), rows: max(1, s.ExpireRows), look: s.Limits.AnswerRows}
+	next, _ := parseOffsetCursor(r.After) // Validate has rejected an invalid cursor
+	return &expireOffsetsSteps{
+		emptyBefore: r.EmptyBefore, next: next,
+		capLeft: capOrUnlimited(r.MaxRows), rowsPerEntry: max(1, s.ExpireRows), scanLeft: s.Limits.AnswerRows,
+	}
 }
 
-// expireOffsetsSteps looks for what has expired by reading: entries hold only that.
+// expireOffsetsSteps scans for expired offsets and groups on the leader, outside the log. Its entries name only those that it has
+// found, so applying them needs no scan.
 type expireOffsetsSteps struct {
-	emptyBefore int64
-	next        offsetPlace // to be looked at
-	unseen      bool        // something may be there
-	left        int64       // of the client's cap
-	look        int         // offsets and groups that may still be looked at
-	rows        int64
-	answer      ExpireOffsetsResponse
+	emptyBefore  int64
+	next         offsetCursor // where the scan continues
+	stopped      bool         // the scan stopped before the end of the table
+	capLeft      int64        // offsets that the client's cap still allows to remove
+	scanLeft     int          // offsets and groups that the request may still scan
+	rowsPerEntry int64        // rows that one entry may remove
+	response     ExpireOffsetsResponse
 }
 
+// Next scans until it has filled an entry or reached a limit, and returns a command if anything has expired.
 func (s *expireOffsetsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	found := expiredSearch{tx: tx, steps: s, room: min(s.rows, s.left)}
-	s.unseen = false
-	if err := tx.Groups(s.next.group, found.group); err != nil {
+	found := expiredOffsetsScan{tx: tx, steps: s, rowsLeft: min(s.rowsPerEntry, s.capLeft)}
+	s.stopped = false
+	if err := tx.Groups(s.next.group, found.scanGroup); err != nil {
 		return nil, err
 	}
 	if len(found.groups) > 0 {
@@ -90,117 +96,126 @@ func (s *expireOffsetsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 }
 
 func (s *expireOffsetsSteps) Took(result any) bool {
-	dropped := result.(droppedOffsets)
-	s.answer.Offsets += dropped.offsets
-	s.answer.Groups += dropped.groups
-	s.left -= dropped.offsets
-	return !s.unseen || s.left <= 0 || s.look <= 0
+	dropped := result.(dropOffsetsResult)
+	s.response.Offsets += dropped.offsets
+	s.response.Groups += dropped.groups
+	s.capLeft -= dropped.offsets
+	return !s.stopped || s.capLeft <= 0 || s.scanLeft <= 0
 }
 
 func (s *expireOffsetsSteps) Answer() any {
-	if s.unseen {
-		s.answer.Next = s.next.String()
+	if s.stopped {
+		s.response.Next = s.next.String()
 	}
-	return &s.answer
+	return &s.response
 }
 
-// expiredGroup is a group with those of its partitions whose offsets have expired; it goes too
-// when it has expired and none are left.
+// expiredGroup is a group with the partitions whose offsets have expired. The group itself is removed too, if it has expired and
+// no offset is left.
 type expiredGroup struct {
 	ID         string
 	Partitions []store.LogKey
 }
 
-// expiredSearch finds what one entry drops.
-type expiredSearch struct {
-	tx     *store.ReadTx
-	steps  *expireOffsetsSteps
-	room   int64 // rows that the entry may still take
-	topics liveTopics
-	groups []expiredGroup
+// expiredOffsetsScan collects the offsets and groups for one entry.
+type expiredOffsetsScan struct {
+	tx       *store.ReadTx
+	steps    *expireOffsetsSteps
+	rowsLeft int64 // rows that the entry can still take
+	topics   topicCache
+	groups   []expiredGroup
 }
 
-// visit counts a row that is looked at, unless the entry or the request has taken enough.
-func (f *expiredSearch) visit(at offsetPlace) bool {
+// visit moves the cursor to a row, and reports whether the scan may examine it. It may not if the entry is full, or the request
+// has reached its scan limit.
+func (f *expiredOffsetsScan) visit(at offsetCursor) bool {
 	f.steps.next = at
-	if f.room <= 0 || f.steps.look <= 0 {
-		f.steps.unseen = true
+	if f.rowsLeft <= 0 || f.steps.scanLeft <= 0 {
+		f.steps.stopped = true
 		return false
 	}
-	f.steps.look--
+	f.steps.scanLeft--
 	return true
 }
 
-func (f *expiredSearch) group(id string, g *store.Group) (bool, error) {
+// scanGroup collects the expired offsets of one group, and reports whether the scan should continue with the next group.
+func (f *expiredOffsetsScan) scanGroup(id string, g *store.Group) (bool, error) {
 	from := store.LogKey{}
 	if id == f.steps.next.group {
 		from = f.steps.next.log
 	}
-	begun := from != store.LogKey{} // and so counted
-	if !begun && !f.visit(offsetPlace{from, id}) {
+	resumed := from != store.LogKey{} // the scan resumes inside the group, which has then been counted already
+	if !resumed && !f.visit(offsetCursor{from, id}) {
 		return false, nil
 	}
 	if pending, err := hasPending(f.tx, g.ID); err != nil || pending {
 		return true, err
 	}
 	found := expiredGroup{ID: id}
-	some := begun
-	err := offsetsOrShares(f.tx, g, from, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
-		some = true
-		if !f.visit(offsetPlace{k, id}) {
+	hasRows := resumed
+	err := scanOffsetsOrShares(f.tx, g, from, func(k store.LogKey, o *store.GroupOffset) (bool, error) {
+		hasRows = true
+		if !f.visit(offsetCursor{k, id}) {
 			return false, nil
 		}
 		expired, err := offsetExpired(f.tx, &f.topics, g, k, o, f.steps.emptyBefore)
 		if expired {
 			found.Partitions = append(found.Partitions, k)
-			f.room--
+			f.rowsLeft--
 		}
 		return err == nil, err
 	})
-	if len(found.Partitions) > 0 || (!some && groupExpired(g, f.steps.emptyBefore)) {
+	if len(found.Partitions) > 0 || (!hasRows && groupExpired(g, f.steps.emptyBefore)) {
 		f.groups = append(f.groups, found)
-		f.room--
+		f.rowsLeft--
 	}
-	return !f.steps.unseen, err
+	return !f.steps.stopped, err
 }
 
-// offsetsOrShares scans a group's offsets, or the partitions of a share group, for which fn gets no offset.
-func offsetsOrShares(tx *store.ReadTx, g *store.Group, from store.LogKey, fn func(store.LogKey, *store.GroupOffset) (bool, error)) error {
+// scanOffsetsOrShares calls fn for a group's committed offsets, starting at from. For a share group it calls fn for its
+// partitions instead, with a nil offset.
+func scanOffsetsOrShares(
+	tx *store.ReadTx, g *store.Group, from store.LogKey, fn func(store.LogKey, *store.GroupOffset) (bool, error),
+) error {
 	if g.Share {
 		return tx.SharePartitions(g.ID, from, func(k store.LogKey, _ *store.SharePartition) (bool, error) { return fn(k, nil) })
 	}
 	return tx.GroupOffsets(g.ID, from, fn)
 }
 
-// offsetExpired says whether nobody will ask for an offset: its topic was purged, or its group
-// has had no members, and it was not committed, since a time.
-func offsetExpired(tx *store.ReadTx, topics *liveTopics, g *store.Group, k store.LogKey, o *store.GroupOffset, emptyBefore int64) (bool, error) {
-	known, _, err := topics.read(tx, k.Topic)
+// offsetExpired reports whether an offset may be removed. That is so if its topic has been purged, or if the group has had no
+// members and has not committed the offset since before emptyBefore. The partitions of a share group expire only with their
+// topic.
+func offsetExpired(
+	tx *store.ReadTx, topics *topicCache, g *store.Group, k store.LogKey, o *store.GroupOffset, emptyBefore int64,
+) (bool, error) {
+	known, _, err := topics.lookup(tx, k.Topic)
 	if g.Share {
 		return err == nil && !known, err
 	}
-	if o.Copied() && topics.migration.Active() { // its group may be at work at the source
+	// The group looks empty here, but may be consuming at the source of the migration.
+	if o.Copied() && topics.migration.Active() {
 		return false, err
 	}
 	return err == nil && (!known || (groupExpired(g, emptyBefore) && o.CommittedAt < emptyBefore)), err
 }
 
-// dropOffsets is the logged command.
+// dropOffsets is the log command of expire-offsets.
 type dropOffsets struct {
 	emptyBefore int64
 	groups      []expiredGroup
 }
 
-// droppedOffsets is the result of one entry.
-type droppedOffsets struct{ offsets, groups int64 }
+// dropOffsetsResult counts what one dropOffsets entry has removed.
+type dropOffsetsResult struct{ offsets, groups int64 }
 
 func (*dropOffsets) Op() string { return "expire-offsets" }
 
 func (c *dropOffsets) fields() []any { return []any{&c.emptyBefore, &c.groups} }
 
-// Apply removes those of the command's offsets and groups that have still expired.
+// Apply removes the listed offsets and groups. It checks each again, because the group may have become active since the scan.
 func (c *dropOffsets) Apply(tx *store.WriteTx, _ int64) (any, error) {
-	var dropped droppedOffsets
+	var dropped dropOffsetsResult
 	err := each(c.groups, func(found expiredGroup) error {
 		g, ok, err := tx.Group(found.ID)
 		if err != nil || !ok {
@@ -209,7 +224,7 @@ func (c *dropOffsets) Apply(tx *store.WriteTx, _ int64) (any, error) {
 		if pending, err := hasPending(&tx.ReadTx, g.ID); err != nil || pending {
 			return err
 		}
-		if err := c.drop(tx, &g, found.Partitions, &dropped); err != nil || !groupExpired(&g, c.emptyBefore) {
+		if err := c.dropExpired(tx, &g, found.Partitions, &dropped); err != nil || !groupExpired(&g, c.emptyBefore) {
 			return err
 		}
 		gone, err := dropIfEmpty(tx, found.ID, g)
@@ -221,8 +236,9 @@ func (c *dropOffsets) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	return dropped, err
 }
 
-func (c *dropOffsets) drop(tx *store.WriteTx, g *store.Group, partitions []store.LogKey, dropped *droppedOffsets) error {
-	var topics liveTopics
+// dropExpired removes those of the group's listed offsets or share partitions that are still expired, and counts them in dropped.
+func (c *dropOffsets) dropExpired(tx *store.WriteTx, g *store.Group, partitions []store.LogKey, dropped *dropOffsetsResult) error {
+	var topics topicCache
 	return each(partitions, func(k store.LogKey) error {
 		o, ok, err := tx.GroupOffset(g.ID, k)
 		remove := tx.DropGroupOffset

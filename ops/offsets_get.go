@@ -24,7 +24,8 @@ type GetOffsetsRequest struct {
 	Migrated bool `json:"migrated,omitzero" default:"false" doc:"Return migrated instead of offsets. Nodes of 0.4.0 reject this field."`
 }
 
-// GroupPartitions names partitions of one group. Neither partitions nor topic names mean each that it has committed.
+// GroupPartitions selects partitions of one group. If it has neither partitions nor topic names, it selects all that the group
+// has committed.
 type GroupPartitions struct {
 	GroupID    string   `json:"group_id" maxlen:"1024"`
 	Partitions []LogRef `json:"partitions" default:"[]"`
@@ -33,12 +34,12 @@ type GroupPartitions struct {
 	TopicIDs []store.TopicID `json:"topic_ids,omitzero" default:"[]" doc:"With migrated: topics of which all partitions are asked for."`
 }
 
-// GetOffsetsResponse answers each group in the order of the request.
+// GetOffsetsResponse has one result for each group, in request order.
 type GetOffsetsResponse struct {
 	Groups []GroupOffsets `json:"groups"`
 }
 
-// GroupOffsets has the partitions that the group has committed, without those of deleted topics.
+// GroupOffsets has the committed offsets of one group, without those of deleted topics.
 type GroupOffsets struct {
 	GroupID  string        `json:"group_id"`
 	Offsets  []GroupOffset `json:"offsets"`
@@ -55,7 +56,7 @@ const (
 	LocationHere   = "here"
 )
 
-// GroupOffset is one partition.
+// GroupOffset is the committed offset of one partition.
 type GroupOffset struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition"`
@@ -65,7 +66,7 @@ type GroupOffset struct {
 	CommittedAt int64         `json:"committed_at" doc:"Unix ms."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *GetOffsetsRequest) Validate(lim Limits) error {
 	for i := range r.Groups {
 		if err := atMost(fmt.Sprintf("groups[%d].partitions", i), len(r.Groups[i].Partitions), lim.Items); err != nil {
@@ -89,8 +90,8 @@ func (r *GetOffsetsRequest) Validate(lim Limits) error {
 	return atMost("groups", len(r.Groups), lim.Items)
 }
 
-// Query reads a row an offset. More than lim.AnswerRows of them are refused: a consumer would
-// take one that was left out for one that was never committed.
+// Query reads one row for each offset. It rejects a request for more than lim.AnswerRows offsets instead of truncating the
+// response, because a consumer would take a missing offset for one that was never committed.
 func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err := needsLevel(tx, GroupLifetimeLevel, "trashed", r.Trashed); err != nil {
 		return nil, err
@@ -98,43 +99,45 @@ func (r *GetOffsetsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err := needsLevel(tx, MigrationLevel, "locate", r.Locate); err != nil {
 		return nil, err
 	}
-	q := offsetsQuery{tx: tx, left: lim.AnswerRows}
-	answer := &GetOffsetsResponse{Groups: make([]GroupOffsets, len(r.Groups))}
+	q := offsetsQuery{tx: tx, rowsLeft: lim.AnswerRows}
+	response := &GetOffsetsResponse{Groups: make([]GroupOffsets, len(r.Groups))}
 	for i := range r.Groups {
 		var err error
-		answer.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: []GroupOffset{}}
+		response.Groups[i] = GroupOffsets{GroupID: r.Groups[i].GroupID, Offsets: []GroupOffset{}}
 		if r.Migrated {
-			answer.Groups[i].Migrated, err = q.migrated(&r.Groups[i])
+			response.Groups[i].Migrated, err = q.migratedOffsets(&r.Groups[i])
 		} else {
-			answer.Groups[i].Offsets, err = q.of(&r.Groups[i])
+			response.Groups[i].Offsets, err = q.committedOffsets(&r.Groups[i])
 		}
 		if err != nil {
 			return nil, err
 		}
 		if r.Locate {
-			if answer.Groups[i].Location, err = q.location(r.Groups[i].GroupID); err != nil {
+			if response.Groups[i].Location, err = q.location(r.Groups[i].GroupID); err != nil {
 				return nil, err
 			}
 		}
 		if r.Trashed {
-			if answer.Groups[i].Withheld, err = q.withheld(&r.Groups[i]); err != nil {
+			if response.Groups[i].Withheld, err = q.withheldTopics(&r.Groups[i]); err != nil {
 				return nil, err
 			}
 		}
 		if r.Pending && tx.Meta().Totals.OpenTransactions > 0 {
-			if answer.Groups[i].Pending, err = q.pending(&r.Groups[i]); err != nil {
+			if response.Groups[i].Pending, err = q.pendingPartitions(&r.Groups[i]); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
-var errTooManyOffsets = Errorf(RequestTooLarge, "groups: too many committed partitions for one response; request fewer groups, or specify partitions")
+var errTooManyOffsets = Errorf(RequestTooLarge,
+	"groups: too many committed partitions for one response; request fewer groups, or specify partitions")
 
-// onlyNames reports whether no partition is asked for.
-func (p *GroupPartitions) onlyNames() bool { return len(p.Partitions) == 0 && len(p.TopicNames) > 0 }
+// hasOnlyNames reports whether p has topic names but no partitions. It then selects no offsets, rather than all.
+func (p *GroupPartitions) hasOnlyNames() bool { return len(p.Partitions) == 0 && len(p.TopicNames) > 0 }
 
+// location returns the value of GroupOffsets.Location for a group.
 func (q *offsetsQuery) location(group string) (string, error) {
 	g, _, err := q.tx.Group(group)
 	if err != nil {
@@ -144,44 +147,46 @@ func (q *offsetsQuery) location(group string) (string, error) {
 	switch {
 	case place.here:
 		return LocationHere, err
-	case place.atSource():
+	case place.isAtSource():
 		return LocationSource, err
 	}
 	return "", err
 }
 
-func (q *offsetsQuery) pending(asked *GroupPartitions) ([]LogRef, error) {
+// pendingPartitions returns those of the requested partitions for which an open transaction holds an offset of the group.
+func (q *offsetsQuery) pendingPartitions(asked *GroupPartitions) ([]LogRef, error) {
 	g, ok, err := q.tx.Group(asked.GroupID)
-	if err != nil || !ok || asked.onlyNames() {
+	if err != nil || !ok || asked.hasOnlyNames() {
 		return nil, err
 	}
-	found, err := pendingPartitions(q.tx, g.ID, asked.Partitions, q.left)
-	if q.left -= len(found); q.left < 0 {
+	found, err := findPendingPartitions(q.tx, g.ID, asked.Partitions, q.rowsLeft)
+	if q.rowsLeft -= len(found); q.rowsLeft < 0 {
 		return nil, errTooManyOffsets
 	}
 	return found, err
 }
 
-// offsetsQuery reads the offsets of several groups.
+// offsetsQuery holds the limit and the caches that the groups of one get-offsets request share.
 type offsetsQuery struct {
-	tx     *store.ReadTx
-	topics liveTopics
-	left   int                        // rows that the answer may still take
-	trash  map[string][]store.TopicID // by name; nil until it is needed
+	tx       *store.ReadTx
+	topics   topicCache
+	rowsLeft int                        // rows that the response can still take
+	trash    map[string][]store.TopicID // the topics in the trash by name; nil until it is needed
 }
 
-func (q *offsetsQuery) of(asked *GroupPartitions) ([]GroupOffset, error) {
+// committedOffsets returns the group's offsets for the requested partitions, without those of deleted topics.
+func (q *offsetsQuery) committedOffsets(asked *GroupPartitions) ([]GroupOffset, error) {
 	offsets := []GroupOffset{}
 	g, ok, err := q.tx.Group(asked.GroupID)
-	if err != nil || !ok || asked.onlyNames() {
+	if err != nil || !ok || asked.hasOnlyNames() {
 		return offsets, err
 	}
 	take := func(k store.LogKey, o *store.GroupOffset) (bool, error) {
-		_, lives, err := q.topics.read(q.tx, k.Topic)
-		if err != nil || !lives {
+		_, live, err := q.topics.lookup(q.tx, k.Topic)
+		if err != nil || !live {
 			return err == nil, err
 		}
-		if q.left--; q.left < 0 {
+		if q.rowsLeft--; q.rowsLeft < 0 {
 			return false, errTooManyOffsets
 		}
 		offset, err := readableOffset(q.tx, k, o)

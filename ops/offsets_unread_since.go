@@ -2,18 +2,19 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// The lag of a group in time is the age of its first unread record. Merged batches and committed offsets each keep a
-// lower bound of the time at which that was appended.
+// A group's lag in time is the age of its first unread record. Merging loses the append times of single batches, so both merged
+// batches and committed offsets store a lower bound for that time.
 
-// noteAppendedFrom has into, which replaces batches from first on, keep the time of their oldest record.
-func noteAppendedFrom(tx *store.ReadTx, l *store.Log, first, into *store.Batch) (err error) {
+// keepAppendedFrom stores the append time of the oldest record of first in into, which replaces the batches from first on.
+func keepAppendedFrom(tx *store.ReadTx, l *store.Log, first, into *store.Batch) (err error) {
 	if tx.Meta().FeatureLevel >= LagLevel {
 		into.AppendedFrom, err = tx.AppendedFrom(l, first)
 	}
 	return err
 }
 
-// putOffset writes a committed offset with the time since which it is unread.
+// putOffset stores a committed offset. It first fills in the derived fields that the feature level has: since when the next
+// record has been unread, and what is known about the source of a migration.
 func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupOffset) error {
 	level := tx.Meta().FeatureLevel
 	if level < LagLevel {
@@ -37,6 +38,8 @@ func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupO
 	return tx.PutGroupOffset(group, k, row)
 }
 
+// unreadSince returns a lower bound for the append time of the record at row.Offset. If the group has not moved backwards, the
+// bound of its previous commit still holds, and may be tighter than that of a merged batch.
 func unreadSince(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, row *store.GroupOffset) (int64, error) {
 	since, err := appendedSinceIn(tx, l, row.Offset, row.CommittedAt)
 	if err != nil || since == row.CommittedAt {
@@ -49,7 +52,8 @@ func unreadSince(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, r
 	return min(since, row.CommittedAt), err // the clock may have been set back
 }
 
-// appendedSince is a time before which the record at an offset was not appended; 0 if the log knows none.
+// appendedSince returns a lower bound for the append time of the record at offset. That is nowMs if the record does not exist
+// yet, and 0 if the log has no batch for it.
 func appendedSince(tx *store.ReadTx, k store.LogKey, offset, nowMs int64) (int64, error) {
 	l, ok, err := tx.LiveLog(k)
 	if err != nil || !ok {
@@ -58,7 +62,7 @@ func appendedSince(tx *store.ReadTx, k store.LogKey, offset, nowMs int64) (int64
 	return appendedSinceIn(tx, &l, offset, nowMs)
 }
 
-// appendedSinceIn is appendedSince for a live log that was read already.
+// appendedSinceIn is like appendedSince, for a live log whose row has already been read.
 func appendedSinceIn(tx *store.ReadTx, l *store.Log, offset, nowMs int64) (int64, error) {
 	if offset >= l.HighWatermark {
 		return nowMs, nil

@@ -7,19 +7,21 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// A topic in the trash keeps its offsets, and get-offsets leaves them out. A consumer that took this for "never
-// committed" would reset its position, and skip records once the topic is back.
+// A topic in the trash keeps its offsets, but get-offsets omits them. A consumer that took this for "never committed" would reset
+// its position, and would skip records once the topic is restored. So the response can name the topics that it withholds.
 
-// withheld names the topics asked for whose offsets the response lacks.
-func (q *offsetsQuery) withheld(asked *GroupPartitions) (names []string, err error) {
+// withheldTopics returns the sorted names of the requested topics for which the group has offsets that the response omits.
+func (q *offsetsQuery) withheldTopics(asked *GroupPartitions) (names []string, err error) {
 	g, ok, err := q.tx.Group(asked.GroupID)
 	if err != nil || !ok {
 		return nil, err
 	}
-	ids, err := q.idsOf(asked.TopicNames)
+	ids, err := q.topicIDsByName(asked.TopicNames)
 	if err != nil {
 		return nil, err
 	}
+	// The first ids come from names, and count even if the topic is live. The rest come from partitions, whose offsets are
+	// omitted only if the topic is in the trash.
 	named := len(ids)
 	for i, p := range asked.Partitions {
 		if i == 0 || p.TopicID != asked.Partitions[i-1].TopicID {
@@ -46,23 +48,24 @@ func (q *offsetsQuery) withheld(asked *GroupPartitions) (names []string, err err
 	return slices.Compact(names), nil
 }
 
-// idsOf returns the topics of these names. One that lives may have been undeleted since the caller looked for it.
-func (q *offsetsQuery) idsOf(names []string) (ids []store.TopicID, err error) {
+// topicIDsByName returns, for each name, the live topic or else all topics in the trash that had it. A live topic is included
+// because it may have been restored since the caller failed to find it.
+func (q *offsetsQuery) topicIDsByName(names []string) (ids []store.TopicID, err error) {
 	for _, name := range names {
 		if CheckTopicName(name) != nil {
 			continue
 		}
-		id, lives, err := q.tx.TopicByName(name)
+		id, live, err := q.tx.TopicByName(name)
 		if err != nil {
 			return nil, err
 		}
 		found := []store.TopicID{id}
-		if !lives {
-			if found, err = q.trashed(name); err != nil {
+		if !live {
+			if found, err = q.trashedTopics(name); err != nil {
 				return nil, err
 			}
 		}
-		if q.left -= len(found); q.left < 0 {
+		if q.rowsLeft -= len(found); q.rowsLeft < 0 {
 			return nil, errTooManyOffsets
 		}
 		ids = append(ids, found...)
@@ -70,8 +73,8 @@ func (q *offsetsQuery) idsOf(names []string) (ids []store.TopicID, err error) {
 	return ids, nil
 }
 
-// trashed returns the topics in the trash that had a name. The trash is read once for a request.
-func (q *offsetsQuery) trashed(name string) ([]store.TopicID, error) {
+// trashedTopics returns the topics in the trash that had the given name. The trash is read once for each request.
+func (q *offsetsQuery) trashedTopics(name string) ([]store.TopicID, error) {
 	if q.trash != nil {
 		return q.trash[name], nil
 	}
@@ -86,6 +89,7 @@ func (q *offsetsQuery) trashed(name string) ([]store.TopicID, error) {
 	return q.trash[name], cmp.Or(err, topicErr)
 }
 
+// hasOffsetsOf reports whether the group has a committed offset for any partition of the topic.
 func hasOffsetsOf(tx *store.ReadTx, group uint64, topic store.TopicID) (found bool, err error) {
 	err = tx.GroupOffsets(group, store.LogKey{Topic: topic}, func(k store.LogKey, _ *store.GroupOffset) (bool, error) {
 		found = k.Topic == topic

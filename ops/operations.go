@@ -75,7 +75,8 @@ func init() {
 		"is-safe-to-delete-file", "Check that an uploaded object is not committed and is safe to delete.",
 		firstLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent),
 		needsSpace, changesObjects, ignoresAges)
-	write[AdvanceCrossTierLogStartRequest, AdvanceCrossTierLogStartResponse, someItems[AdvanceLogStart, CrossTierLogStart, *AdvanceLogStart]](
+	write[AdvanceCrossTierLogStartRequest, AdvanceCrossTierLogStartResponse,
+		itemsCommand[AdvanceLogStart, CrossTierLogStart, *AdvanceLogStart]](
 		"advance-cross-tier-log-start", "Report the lowest offsets in tiered storage.",
 		firstLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent),
 		needsSpace, leavesObjects, ignoresAges)
@@ -83,7 +84,7 @@ func init() {
 		"init-diskless-log", "Initialize the diskless part of logs.",
 		firstLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	write[RepairDisklessLogRequest, RepairDisklessLogResponse, someItems[RepairLog, RepairedLog, *RepairLog]](
+	write[RepairDisklessLogRequest, RepairDisklessLogResponse, itemsCommand[RepairLog, RepairedLog, *RepairLog]](
 		"repair-diskless-log", "Set the first diskless offset of logs.",
 		firstLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
@@ -131,7 +132,7 @@ func init() {
 		"move-batches", "Replace batches with their copies in another object.",
 		ReclaimLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, changesObjects, ignoresAges).background()
-	writeWhole[IndexFilesRequest, IndexFilesResponse](
+	simpleWrite[IndexFilesRequest, IndexFilesResponse](
 		"index-files", "Count the live bytes of older objects.",
 		ReclaimLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges).background()
@@ -141,7 +142,7 @@ func init() {
 		"register-broker", "Register a broker that has started.",
 		switchLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	writeWhole[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse](
+	simpleWrite[RegisterNodeBrokerRequest, RegisterNodeBrokerResponse](
 		"register-node-broker", "Register a node's built-in broker.",
 		GroupsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
@@ -161,27 +162,28 @@ func init() {
 		"register-partitions", "Register partitions that have replicas on brokers.",
 		switchLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	writeWhole[AlterPartitionRequest, AlterPartitionResponse](
+	simpleWrite[AlterPartitionRequest, AlterPartitionResponse](
 		"alter-partition", "Change the ISR of a partition, as its leader.",
 		switchLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[ElectLeaderRequest, ElectLeaderResponse](
+	simpleWrite[ElectLeaderRequest, ElectLeaderResponse](
 		"elect-leader", "Elect a new leader for a partition.",
 		switchLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[BeginSwitchRequest, BeginSwitchResponse](
+	simpleWrite[BeginSwitchRequest, BeginSwitchResponse](
 		"begin-switch", "Start switching a classic topic to diskless.",
 		switchLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	write[CommitSealRequest, CommitSealResponse, someItems[CommitSeal, CommittedSeal, *CommitSeal]](
+	write[CommitSealRequest, CommitSealResponse, itemsCommand[CommitSeal, CommittedSeal, *CommitSeal]](
 		"commit-seal", "Commit the offsets at which partitions become diskless.",
 		switchLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges).sealsLogs()
-	write[CommitPrefixInRemoteStorageRequest, CommitPrefixInRemoteStorageResponse, someItems[CommitPrefix, CommittedPrefix, *CommitPrefix]](
+	write[CommitPrefixInRemoteStorageRequest, CommitPrefixInRemoteStorageResponse,
+		itemsCommand[CommitPrefix, CommittedPrefix, *CommitPrefix]](
 		"commit-prefix-in-remote-storage", "Make the remote copy of classic prefixes authoritative.",
 		switchLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	writeWhole[OverrideSwitchRequest, OverrideSwitchResponse](
+	simpleWrite[OverrideSwitchRequest, OverrideSwitchResponse](
 		"override-switch", "Override the switch state of a partition, as an operator.",
 		switchLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
@@ -194,7 +196,7 @@ func init() {
 		"commit-copy", "Append records that were copied from another cluster.",
 		MigrationLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent),
 		needsSpace, changesObjects, ignoresAges)
-	write[CopyOffsetsRequest, CopyOffsetsResponse, someItems[CopiedGroup, GroupLocation, *CopiedGroup]](
+	write[CopyOffsetsRequest, CopyOffsetsResponse, itemsCommand[CopiedGroup, GroupLocation, *CopiedGroup]](
 		"copy-offsets", "Store offsets that consumer groups have committed in another cluster.",
 		MigrationLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
@@ -204,11 +206,11 @@ func init() {
 		runsWhenFull, leavesObjects, ignoresAges)
 
 	// Consumer groups. Coordinators keep working on a full disk, as long as their groups do not grow: see GrowthOf.
-	write[ClaimGroupsRequest, ClaimGroupsResponse, someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]](
+	write[ClaimGroupsRequest, ClaimGroupsResponse, itemsCommand[ClaimGroup, *ClaimedGroup, *ClaimGroup]](
 		"claim-groups", "Find the coordinators of consumer groups, assigning one where there is none.",
 		GroupsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[PutGroupRequest, PutGroupResponse](
+	simpleWrite[PutGroupRequest, PutGroupResponse](
 		"put-group", "Store the state of a consumer group after a rebalance.",
 		GroupsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
@@ -221,7 +223,7 @@ func init() {
 	read[ListGroupMembersRequest, ListGroupMembersResponse](
 		"list-group-members", "List the stored members of a consumer group.",
 		ConsumerGroupsLevel, policy.Observers)
-	writeWhole[PutGroupConfigRequest, PutGroupConfigResponse](
+	simpleWrite[PutGroupConfigRequest, PutGroupConfigResponse](
 		"put-group-config", "Change the config of a consumer group.",
 		ConsumerGroupsLevel, policy.Write(policy.Brokers, policy.Audited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
@@ -257,7 +259,7 @@ func init() {
 		"claim-share-partitions", "Become the holder of partitions of share groups.",
 		ShareGroupsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	write[PutSharePartitionsRequest, PutSharePartitionsResponse, someItems[sharePut, SharePartitionResult, *sharePut]](
+	write[PutSharePartitionsRequest, PutSharePartitionsResponse, itemsCommand[sharePut, SharePartitionResult, *sharePut]](
 		"put-share-partitions", "Store acknowledgements and delivery counts of share groups.",
 		ShareGroupsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
@@ -272,19 +274,19 @@ func init() {
 		ShareGroupsLevel, policy.Observers)
 
 	// Transactions. One that could not end on a full disk would stall every read_committed consumer.
-	writeWhole[InitProducerRequest, InitProducerResponse](
+	simpleWrite[InitProducerRequest, InitProducerResponse](
 		"init-producer", "Give a transactional id a producer id and a new epoch.",
 		TransactionsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	writeWhole[AddToTransactionRequest, AddToTransactionResponse](
+	simpleWrite[AddToTransactionRequest, AddToTransactionResponse](
 		"add-to-transaction", "Add partitions and consumer groups to a transaction.",
 		TransactionsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	writeWhole[EndTransactionRequest, EndTransactionResponse](
+	simpleWrite[EndTransactionRequest, EndTransactionResponse](
 		"end-transaction", "Commit or abort a transaction.",
 		TransactionsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[AbortTransactionRequest, AbortTransactionResponse](
+	simpleWrite[AbortTransactionRequest, AbortTransactionResponse](
 		"abort-transaction", "Abort a transaction in its producer's place.",
 		TransactionsLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
@@ -304,43 +306,43 @@ func init() {
 		runsWhenFull, leavesObjects, ignoresAges).background()
 
 	// Users and permissions. An administrator must be able to log in, and to lock others out, when the disk is full.
-	writeWhole[PutUserRequest, PutUserResponse](
+	simpleWrite[PutUserRequest, PutUserResponse](
 		"put-user", "Create or update a user.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[DeleteUserRequest, DeleteUserResponse](
+	simpleWrite[DeleteUserRequest, DeleteUserResponse](
 		"delete-user", "Delete a user.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
 	read[ListUsersRequest, ListUsersResponse](
 		"list-users", "List users and their tokens.",
 		AccessLevel, policy.Observers)
-	writeWhole[CreateTokenRequest, CreateTokenResponse](
+	simpleWrite[CreateTokenRequest, CreateTokenResponse](
 		"create-token", "Create a token for a user.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		needsSpace, leavesObjects, ignoresAges)
-	writeWhole[DeleteTokenRequest, DeleteTokenResponse](
+	simpleWrite[DeleteTokenRequest, DeleteTokenResponse](
 		"delete-token", "Revoke a token.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[CreateAclsRequest, CreateAclsResponse](
+	simpleWrite[CreateAclsRequest, CreateAclsResponse](
 		"create-acls", "Create ACLs.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
-	writeWhole[DeleteAclsRequest, DeleteAclsResponse](
+	simpleWrite[DeleteAclsRequest, DeleteAclsResponse](
 		"delete-acls", "Delete ACLs.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
 	read[DescribeAclsRequest, DescribeAclsResponse](
 		"describe-acls", "Describe ACLs.",
 		AccessLevel, policy.Observers)
-	writeWhole[SetAccessRequest, SetAccessResponse](
+	simpleWrite[SetAccessRequest, SetAccessResponse](
 		"set-access", "Enable or disable required authentication on all listeners.",
 		AccessLevel, policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
 
 	// Client quotas. The client that fills the disk must be throttled then, too.
-	writeWhole[AlterQuotaRequest, AlterQuotaResponse](
+	simpleWrite[AlterQuotaRequest, AlterQuotaResponse](
 		"alter-quota", "Set or remove the byte rates of a user or client id.",
 		QuotasLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
@@ -349,7 +351,7 @@ func init() {
 		QuotasLevel, policy.Observers)
 
 	// The schema registry.
-	writeWhole[RecordSchemaIDRequest, RecordSchemaIDResponse](
+	simpleWrite[RecordSchemaIDRequest, RecordSchemaIDResponse](
 		"record-schema-id", "Record an id that the schema registry has given.",
 		SchemaIDsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent),
 		runsWhenFull, leavesObjects, ignoresAges)

@@ -6,47 +6,48 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// noBroker stands where no broker did something.
+// noBroker is the broker id that means "none".
 const noBroker int32 = -1
 
-// partition is a registration with its topic, as an operation on it finds them.
+// partition holds the rows of a registered partition. Its registration records the replicas, ISR, leader and switch state, as
+// Kafka's controller would.
 type partition struct {
-	key     store.LogKey
-	topic   store.Topic
-	reg     store.Registration
-	problem Code // None when there is a registration
+	key         store.LogKey
+	topic       store.Topic
+	reg         store.Registration
+	lookupError Code // None if the partition is registered, and otherwise why it was not found
 }
 
-// findPartition reads a partition of a live topic.
+// findPartition reads a partition of a live topic. If there is none, the result's lookupError says why.
 func findPartition(tx *store.ReadTx, ref LogRef) (partition, error) {
-	p := partition{key: store.LogKey{Topic: ref.TopicID, Partition: ref.Partition}, problem: None}
+	p := partition{key: store.LogKey{Topic: ref.TopicID, Partition: ref.Partition}, lookupError: None}
 	t, ok, err := tx.Topic(ref.TopicID)
 	if err != nil || !ok || t.Deleted {
-		p.problem = UnknownTopicID
+		p.lookupError = UnknownTopicID
 		return p, err
 	}
 	p.topic = t
 	if p.reg, ok, err = tx.Registration(p.key); !ok {
-		p.problem = UnknownTopicOrPartition
+		p.lookupError = UnknownTopicOrPartition
 	}
 	return p, err
 }
 
-// eachPartition calls fn for each registered partition of a live topic, in order,
-// until it returns false.
+// eachPartition calls fn for each registered partition of a live topic, in order, until fn returns false.
 func eachPartition(tx *store.ReadTx, id store.TopicID, fn func(*partition) bool) error {
 	t, ok, err := tx.Topic(id)
 	if err != nil || !ok || t.Deleted {
 		return err
 	}
 	return tx.RegistrationsOfTopic(id, func(k store.LogKey, r *store.Registration) (bool, error) {
-		return fn(&partition{key: k, topic: t, reg: *r, problem: None}), nil
+		return fn(&partition{key: k, topic: t, reg: *r, lookupError: None}), nil
 	})
 }
 
+// state returns the partition's state in the switch to diskless.
 func (p *partition) state() PartitionState { return stateOf(&p.topic, &p.reg) }
 
-// liveBrokers is the brokers that keep replicas and are not fenced, by id.
+// liveBrokers returns the ids of the unfenced brokers that can hold replicas, in ascending order.
 func liveBrokers(tx *store.ReadTx) ([]int32, error) {
 	var live []int32
 	err := tx.Brokers(func(id int32, b *store.Broker) bool {
@@ -58,13 +59,13 @@ func liveBrokers(tx *store.ReadTx) ([]int32, error) {
 	return live, err
 }
 
-// only is those of ids that are in the set, in their order.
-func only(ids, set []int32) []int32 {
+// intersect returns a new slice with those of ids that are also in set, in the order of ids.
+func intersect(ids, set []int32) []int32 {
 	return slices.DeleteFunc(append([]int32{}, ids...), func(id int32) bool { return !slices.Contains(set, id) })
 }
 
-// checkLeader says whether a broker leads the partition under a leader epoch. Where
-// there is no leader, no id that a request may carry is.
+// checkLeader returns None if broker is the partition's leader in the given leader epoch, and otherwise Kafka's error for the
+// mismatch. If the partition has no leader, no broker id matches, not even -1.
 func (p *partition) checkLeader(broker, epoch int32) Code {
 	switch {
 	case epoch > p.reg.LeaderEpoch:
@@ -77,8 +78,8 @@ func (p *partition) checkLeader(broker, epoch int32) Code {
 	return None
 }
 
-// put writes what the registration has become. Every change has its partition epoch,
-// and every change of leader a leader epoch; newEpoch asks for one without that.
+// put stores r as the new registration. As in Kafka, every change increments the partition epoch, and a change of leader also the
+// leader epoch. newEpoch increments the leader epoch even if the leader stays.
 func (p *partition) put(tx *store.WriteTx, r store.Registration, newEpoch bool) error {
 	if newEpoch || r.Leader != p.reg.Leader {
 		r.LeaderEpoch++
@@ -87,10 +88,10 @@ func (p *partition) put(tx *store.WriteTx, r store.Registration, newEpoch bool) 
 	return tx.PutRegistration(p.key, r)
 }
 
-// elect leaves the leader as it is while it is live and in the ISR; else it is the
-// first live member of the ISR, in the order of the replicas, or nobody.
-func elect(tx *store.ReadTx, r *store.Registration) error {
-	live, err := liveOf(tx, r.ISR)
+// electLeader runs a clean election on r. The leader stays if it is live and in the ISR. Otherwise the first live member of the
+// ISR becomes the leader or, if there is none, the partition has no leader. The ISR is in the order of the replicas.
+func electLeader(tx *store.ReadTx, r *store.Registration) error {
+	live, err := filterLive(tx, r.ISR)
 	switch {
 	case err != nil || slices.Contains(live, r.Leader):
 	case len(live) > 0:
@@ -101,9 +102,8 @@ func elect(tx *store.ReadTx, r *store.Registration) error {
 	return err
 }
 
-// liveOf is those of brokers that are registered and keep replicas, and are not fenced, in
-// their order.
-func liveOf(tx *store.ReadTx, ids []int32) ([]int32, error) {
+// filterLive returns those of the brokers that are registered, unfenced and can hold replicas, in their given order.
+func filterLive(tx *store.ReadTx, ids []int32) ([]int32, error) {
 	live := []int32{}
 	for _, id := range ids {
 		b, ok, err := tx.Broker(id)

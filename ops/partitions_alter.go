@@ -24,41 +24,43 @@ type AlterPartitionRequest struct {
 	NewISR         []ISRMember   `json:"new_isr" doc:"The complete ISR, including the leader."`
 }
 
-// ISRMember is a broker under the epoch that the leader knows of it.
+// ISRMember identifies a broker, with the broker epoch that the partition leader knows for it.
 type ISRMember struct {
 	BrokerID    int32 `json:"broker_id"`
 	BrokerEpoch int64 `json:"broker_epoch"`
 }
 
-// AlterPartitionResponse says whether the ISR is now the one asked for.
+// AlterPartitionResponse has the error NONE if the ISR is now the requested one.
 type AlterPartitionResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *AlterPartitionRequest) Validate(lim Limits) error {
 	return atMost("new_isr", len(r.NewISR), lim.Items)
 }
 
-// Begin logs one entry.
-func (r *AlterPartitionRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *AlterPartitionRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *AlterPartitionRequest) decide(tx *store.ReadTx, _ int64) (change[*AlterPartitionResponse], error) {
+// decide replaces the ISR, which it keeps in the order of the replicas, if the request is valid and changes it.
+func (r *AlterPartitionRequest) decide(tx *store.ReadTx, _ int64) (decision[*AlterPartitionResponse], error) {
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	if err != nil {
-		return change[*AlterPartitionResponse]{}, err
+		return decision[*AlterPartitionResponse]{}, err
 	}
 	code, err := r.check(tx, &p)
-	answer := &AlterPartitionResponse{Error: code}
+	response := &AlterPartitionResponse{Error: code}
 	reg := p.reg
-	reg.ISR = only(reg.Replicas, r.members())
+	reg.ISR = intersect(reg.Replicas, r.memberIDs())
 	if err != nil || code != None || slices.Equal(reg.ISR, p.reg.ISR) {
-		return change[*AlterPartitionResponse]{answer: answer}, err
+		return decision[*AlterPartitionResponse]{result: response}, err
 	}
-	return change[*AlterPartitionResponse]{answer, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
+	return decision[*AlterPartitionResponse]{response, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
 }
 
-func (r *AlterPartitionRequest) members() []int32 {
+// memberIDs returns the broker ids of the requested ISR.
+func (r *AlterPartitionRequest) memberIDs() []int32 {
 	ids := make([]int32, len(r.NewISR))
 	for i, m := range r.NewISR {
 		ids[i] = m.BrokerID
@@ -66,9 +68,10 @@ func (r *AlterPartitionRequest) members() []int32 {
 	return ids
 }
 
+// check returns the first error that applies, in the order that the request's comment documents, or None.
 func (r *AlterPartitionRequest) check(tx *store.ReadTx, p *partition) (Code, error) {
-	if p.problem != None {
-		return p.problem, nil
+	if p.lookupError != None {
+		return p.lookupError, nil
 	}
 	if code := p.checkLeader(r.BrokerID, r.LeaderEpoch); code != None {
 		return code, nil
@@ -76,21 +79,21 @@ func (r *AlterPartitionRequest) check(tx *store.ReadTx, p *partition) (Code, err
 	switch {
 	case r.PartitionEpoch != p.reg.PartitionEpoch:
 		return InvalidUpdateVersion, nil
-	case p.state().Diskless(): // whose ISR is every live replica
+	case p.state().Diskless(): // its ISR is always the set of live replicas
 		return InvalidRequest, nil
 	}
-	if eligible, err := r.eligible(tx, p); err != nil || !eligible {
+	if eligible, err := r.allEligible(tx, p); err != nil || !eligible {
 		return IneligibleReplica, err
 	}
-	if ids := r.members(); !distinct(ids) || !slices.Contains(ids, p.reg.Leader) {
+	if ids := r.memberIDs(); !isNonEmptySet(ids) || !slices.Contains(ids, p.reg.Leader) {
 		return InvalidRequest, nil
 	}
 	return None, nil
 }
 
-// eligible says whether every member is a live replica under its present epoch. A
-// broker that was away since the leader saw it may have lost what it had.
-func (r *AlterPartitionRequest) eligible(tx *store.ReadTx, p *partition) (bool, error) {
+// allEligible reports whether every requested member is a live replica with the given broker epoch. A broker that has restarted
+// since the leader saw it in sync has a new epoch, and may have lost records.
+func (r *AlterPartitionRequest) allEligible(tx *store.ReadTx, p *partition) (bool, error) {
 	for _, m := range r.NewISR {
 		b, ok, err := tx.Broker(m.BrokerID)
 		if err != nil || !ok || !b.KeepsReplicas() || b.Epoch != m.BrokerEpoch || !slices.Contains(p.reg.Replicas, m.BrokerID) {

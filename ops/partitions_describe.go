@@ -23,13 +23,13 @@ type DescribePartitionsRequest struct {
 	Requests []LogRef `json:"requests"`
 }
 
-// DescribePartitionsResponse answers each partition in the order of the request.
+// DescribePartitionsResponse has one result for each partition, in request order.
 type DescribePartitionsResponse struct {
 	Responses []DescribedPartition `json:"responses"`
 }
 
-// DescribedPartition is one registration. When it does not exist, numbers are -1 and
-// lists empty; Blocked is that of the log all the same.
+// DescribedPartition describes the registration of one partition. If there is none, the numbers are -1 and the lists are empty,
+// but Blocked still describes the log.
 type DescribedPartition struct {
 	TopicID   store.TopicID  `json:"topic_id"`
 	Partition int32          `json:"partition"`
@@ -51,20 +51,20 @@ type DescribedPartition struct {
 	Blocked                      bool            `json:"blocked,omitzero" doc:"Nothing of the diskless log is pruned until an operator confirms that remote storage was cleaned: override-switch, remote_cleaned."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DescribePartitionsRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Query reads the brokers once, and a few rows a partition. It stops at
-// lim.AnswerRows producers over all partitions, without an error.
+// Query reads the brokers once, and a few rows for each partition. It returns at most lim.AnswerRows producer states over all
+// partitions, and omits the rest without an error.
 func (r *DescribePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	live, err := liveBrokers(tx)
 	if err != nil {
 		return nil, err
 	}
 	left := lim.AnswerRows
-	answers, err := answerEach(r.Requests, func(ref *LogRef) (DescribedPartition, error) {
+	results, err := mapItems(r.Requests, func(ref *LogRef) (DescribedPartition, error) {
 		p, err := findPartition(tx, *ref)
 		if err != nil {
 			return DescribedPartition{}, err
@@ -74,38 +74,44 @@ func (r *DescribePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, er
 		left -= len(d.ProducerStates)
 		return d, err
 	})
-	return &DescribePartitionsResponse{Responses: answers}, err
+	return &DescribePartitionsResponse{Responses: results}, err
 }
 
+// describe converts the partition to its form in the response. live holds the ids of all live brokers.
 func (p *partition) describe(tx *store.ReadTx, live []int32) (DescribedPartition, error) {
 	d := DescribedPartition{
-		TopicID: p.key.Topic, Partition: p.key.Partition, Error: p.problem,
+		TopicID: p.key.Topic, Partition: p.key.Partition, Error: p.lookupError,
 		Replicas: []int32{}, ISR: []int32{}, Leader: -1, LeaderEpoch: -1, PartitionEpoch: -1,
 		ClassicToDisklessStartOffset: -1, DisklessLeaderEpoch: -1, ProducerStates: []ProducerState{}, AdvertisedReplicas: []int32{},
 	}
 	var err error
-	if d.Blocked, err = blocked(tx, p.key); err != nil || p.problem != None {
+	if d.Blocked, err = isPruneBlocked(tx, p.key); err != nil || p.lookupError != None {
 		return d, err
 	}
 	r := &p.reg
-	d.TopicName, d.State, d.Replicas, d.ISR = p.topic.Name, p.state(), r.Replicas, orEmpty(r.ISR)
+	d.TopicName = p.topic.Name
+	d.State = p.state()
+	d.Replicas = r.Replicas
+	d.ISR = orEmpty(r.ISR)
 	d.Leader = r.Leader
 	d.LeaderEpoch = r.LeaderEpoch
 	d.PartitionEpoch = r.PartitionEpoch
 	d.ClassicToDisklessStartOffset = r.ClassicToDisklessStartOffset
 	d.ClassicPrefixInRemoteStorage = r.ClassicPrefixInRemoteStorage
 	d.DisklessLeaderEpoch = r.DisklessLeaderEpoch
-	d.AdvertisedReplicas = p.advertised(live)
+	d.AdvertisedReplicas = p.advertisedReplicas(live)
 	producers, err := p.sealProducers(tx)
 	for _, s := range producers {
-		d.ProducerStates = append(d.ProducerStates, ProducerState{ProducerID: s.ProducerID, ProducerEpoch: s.Epoch, BaseSequence: s.BaseSequence,
-			LastSequence: s.LastSequence, AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp})
+		d.ProducerStates = append(d.ProducerStates, ProducerState{
+			ProducerID: s.ProducerID, ProducerEpoch: s.Epoch, BaseSequence: s.BaseSequence, LastSequence: s.LastSequence,
+			AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp,
+		})
 	}
 	return d, err
 }
 
-// sealProducers is what the seal brought, until the log has forgotten every producer: nobody
-// can go on from it then, and it may be megabytes.
+// sealProducers returns the producer states that were recorded with the seal. It returns none once all producers of the log have
+// expired: no producer can continue from them then, and they may take megabytes.
 func (p *partition) sealProducers(tx *store.ReadTx) ([]store.SealProducer, error) {
 	l, ok, err := tx.Log(p.key)
 	if err != nil || !ok {
@@ -122,16 +128,15 @@ func (p *partition) sealProducers(tx *store.ReadTx) ([]store.SealProducer, error
 	return tx.SealProducers(p.key)
 }
 
-// advertised is the replicas that clients are told of: those that can answer for what
-// they ask.
-func (p *partition) advertised(live []int32) []int32 {
+// advertisedReplicas returns the replicas to report to clients: those that can serve reads of the partition in its current state.
+func (p *partition) advertisedReplicas(live []int32) []int32 {
 	switch state := p.state(); {
 	case state == StateClassic:
 		return orEmpty(p.reg.ISR)
 	case state.ClassicPrefixOnlyOnLocalDisks():
-		return only(p.reg.ISR, live)
+		return intersect(p.reg.ISR, live)
 	case state == StateBornDiskless && !topicconfig.RemoteStorageEnable.Of(p.topic.Config):
 		return orEmpty(live)
 	}
-	return only(p.reg.Replicas, live)
+	return intersect(p.reg.Replicas, live)
 }

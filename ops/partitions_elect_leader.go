@@ -21,7 +21,7 @@ type ElectLeaderRequest struct {
 	Election  string        `json:"election" oneof:"preferred,unclean" doc:"preferred: the first replica. unclean: a live replica that may lack records, as a last resort."`
 }
 
-// ElectLeaderResponse says whether the partition has another leader now.
+// ElectLeaderResponse has the error NONE if the partition now has a new leader.
 type ElectLeaderResponse struct {
 	Error Code `json:"error"`
 }
@@ -32,16 +32,17 @@ const (
 	ElectionUnclean   = "unclean"
 )
 
-// Validate has nothing to check beyond the fields' bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*ElectLeaderRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry.
-func (r *ElectLeaderRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *ElectLeaderRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (change[*ElectLeaderResponse], error) {
+// decide runs the requested kind of election, and stores the registration if it succeeds.
+func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (decision[*ElectLeaderResponse], error) {
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	reg := p.reg
-	code := p.problem
+	code := p.lookupError
 	switch {
 	case err != nil || code != None:
 	case r.Election == ElectionUnclean:
@@ -49,20 +50,20 @@ func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (change[*ElectLea
 	default:
 		code, err = p.electPreferred(tx, &reg)
 	}
-	answer := &ElectLeaderResponse{Error: code}
+	response := &ElectLeaderResponse{Error: code}
 	if err != nil || code != None {
-		return change[*ElectLeaderResponse]{answer: answer}, err
+		return decision[*ElectLeaderResponse]{result: response}, err
 	}
-	return change[*ElectLeaderResponse]{answer, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
+	return decision[*ElectLeaderResponse]{response, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
 }
 
-// electPreferred makes the first replica the leader.
+// electPreferred makes the first replica the leader in r, provided that it is live and in the ISR.
 func (p *partition) electPreferred(tx *store.ReadTx, r *store.Registration) (Code, error) {
 	preferred := r.Replicas[0]
 	if r.Leader == preferred {
 		return ElectionNotNeeded, nil
 	}
-	live, err := liveOf(tx, r.ISR)
+	live, err := filterLive(tx, r.ISR)
 	if err != nil || !slices.Contains(live, preferred) {
 		return PreferredLeaderNotAvailable, err
 	}
@@ -70,15 +71,13 @@ func (p *partition) electPreferred(tx *store.ReadTx, r *store.Registration) (Cod
 	return None, nil
 }
 
-// electUnclean makes the first live replica the leader, and the ISR of a partition
-// that it may lack records of, where no member of the ISR lives. While nothing but local
-// disks holds the prefix it never does, and of a classic partition only where the topic
-// allows it.
+// electUnclean finds a leader for a partition that has none, and updates r. If no member of the ISR is live, it takes the first
+// live replica, which may lack records, and makes that the only member.
 func (p *partition) electUnclean(tx *store.ReadTx, r *store.Registration) (Code, error) {
 	if r.Leader != store.NoLeader {
 		return ElectionNotNeeded, nil
 	}
-	live, err := liveOf(tx, r.Replicas)
+	live, err := filterLive(tx, r.Replicas)
 	if err != nil || len(live) == 0 || !p.mayElectUnclean() {
 		return EligibleLeadersNotAvailable, err
 	}
@@ -87,16 +86,20 @@ func (p *partition) electUnclean(tx *store.ReadTx, r *store.Registration) (Code,
 		r.Leader = live[0]
 		return None, nil
 	}
-	// Of the ISR, one may live that the walk of its broker has not come by yet.
-	if err := elect(tx, r); err != nil || r.Leader != store.NoLeader {
+	// Prefer a clean election. A member of the ISR may have been unfenced, while the walk over its partitions has not reached this one.
+	if err := electLeader(tx, r); err != nil || r.Leader != store.NoLeader {
 		return None, err
 	}
 	r.ISR = live[:1]
 	r.Leader = live[0]
-	r.TwoLineages = knowsTiers(tx)
+	// The new leader may reuse offsets that remote storage already lists with other records. This mark keeps the partition from
+	// being switched until an operator has cleaned those up.
+	r.TwoLineages = hasTierRules(tx)
 	return None, nil
 }
 
+// mayElectUnclean reports whether a replica outside the ISR may become the leader. That is never allowed while only local disks
+// hold the prefix of a switching partition, and always for a diskless one. For a classic partition, the topic's config decides.
 func (p *partition) mayElectUnclean() bool {
 	if p.state().ClassicPrefixOnlyOnLocalDisks() {
 		return false

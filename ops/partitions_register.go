@@ -34,18 +34,18 @@ type RegisterPartition struct {
 	Replicas  []int32 `json:"replicas" min:"0" doc:"Broker ids, the preferred leader first."`
 }
 
-// RegisterPartitionsResponse says whether all of it was done; Message says why not.
+// RegisterPartitionsResponse has the error NONE if the whole request was applied. Otherwise Message gives the reason.
 type RegisterPartitionsResponse struct {
 	Error   Code   `json:"error"`
 	Message string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *RegisterPartitionsResponse) WithoutMessage() any {
 	return &RegisterPartitionsResponse{Error: r.Error}
 }
 
-// Validate bounds the request and checks the config.
+// Validate checks the size of the request and its config.
 func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 	for i := range r.Partitions {
 		if err := atMost(fmt.Sprintf("partitions[%d].replicas", i), len(r.Partitions[i].Replicas), lim.Items); err != nil {
@@ -55,14 +55,14 @@ func (r *RegisterPartitionsRequest) Validate(lim Limits) error {
 	return cmp.Or(checkConfig("config", r.Config), atMost("partitions", len(r.Partitions), lim.Items))
 }
 
-// Begin logs one entry, all or nothing.
+// Begin returns steps that log the request as one atomic entry.
 func (r *RegisterPartitionsRequest) Begin(s Settings) Steps {
-	steps := &once[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}
+	steps := &singleEntrySteps[*RegisterPartitionsResponse]{command: &registerPartitions{*r, int64(s.Limits.Partitions)}}
 	level, setting := topicconfig.NeededLevel(r.Config)
 	return gate(steps, level, setting)
 }
 
-// registerPartitions is the logged command.
+// registerPartitions is the log command of register-partitions.
 type registerPartitions struct {
 	request       RegisterPartitionsRequest
 	maxPartitions int64
@@ -72,36 +72,39 @@ func (*registerPartitions) Op() string { return "register-partitions" }
 
 func (c *registerPartitions) fields() []any { return append(membersOf(&c.request), &c.maxPartitions) }
 
-// Apply writes at most a row for each partition of the command, and its log.
+// Apply writes the topic's row, and at most one registration and one log for each partition of the command.
 func (c *registerPartitions) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-func (c *registerPartitions) decide(tx *store.ReadTx, nowMs int64) (change[*RegisterPartitionsResponse], error) {
+// decide checks the topic and all partitions before anything is written, so that the request is atomic.
+func (c *registerPartitions) decide(tx *store.ReadTx, nowMs int64) (decision[*RegisterPartitionsResponse], error) {
 	t, known, err := tx.Topic(c.request.TopicID)
 	if err != nil {
-		return change[*RegisterPartitionsResponse]{}, err
+		return decision[*RegisterPartitionsResponse]{}, err
 	}
-	if refusal, err := c.check(tx, &t, known); err != nil || refusal != nil {
-		return change[*RegisterPartitionsResponse]{answer: refusal}, err
+	if rejection, err := c.check(tx, &t, known); err != nil || rejection != nil {
+		return decision[*RegisterPartitionsResponse]{result: rejection}, err
 	}
 	done := &RegisterPartitionsResponse{Error: None}
-	missing, refusal, err := c.missing(tx)
-	if err != nil || refusal != nil {
-		return change[*RegisterPartitionsResponse]{answer: refusal}, err
+	missing, rejection, err := c.missingPartitions(tx)
+	if err != nil || rejection != nil {
+		return decision[*RegisterPartitionsResponse]{result: rejection}, err
 	}
 	config, configured := mergedConfig(t.Config, c.request.Config)
+	// A topic is never created without partitions, and an unchanged one is not rewritten.
 	if len(missing) == 0 && (!known || !configured) {
-		return change[*RegisterPartitionsResponse]{answer: done}, nil
+		return decision[*RegisterPartitionsResponse]{result: done}, nil
 	}
 	if !known {
 		t = newTopic(c.request.TopicName, config, nowMs)
 		t.Origin = c.origin()
 	}
-	configure(&t, config)
-	return change[*RegisterPartitionsResponse]{done, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
+	replaceConfig(&t, config)
+	return decision[*RegisterPartitionsResponse]{done, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
 }
 
+// origin returns the origin that the request asks for.
 func (c *registerPartitions) origin() store.Origin {
 	if c.request.Diskless {
 		return store.OriginDiskless
@@ -109,51 +112,53 @@ func (c *registerPartitions) origin() store.Origin {
 	return store.OriginClassic
 }
 
-// refused is the answer with a reason for people.
-func (c *registerPartitions) refused(code Code, format string, args ...any) *RegisterPartitionsResponse {
+// reject returns a response with an error code and a formatted message.
+func (c *registerPartitions) reject(code Code, format string, args ...any) *RegisterPartitionsResponse {
 	return &RegisterPartitionsResponse{Error: code, Message: fmt.Sprintf(format, args...)}
 }
 
-// check looks at the topic and its config; nil when they allow it.
+// check returns a rejection if the request does not match the topic, or cannot create it. Otherwise it returns nil.
 func (c *registerPartitions) check(tx *store.ReadTx, t *store.Topic, known bool) (*RegisterPartitionsResponse, error) {
 	r := &c.request
 	if !known {
-		refused, err := checkNewTopic(tx, r.TopicID, r.TopicName)
-		if err != nil || refused == nil {
+		rejection, err := checkNewTopic(tx, r.TopicID, r.TopicName)
+		if err != nil || rejection == nil {
 			return nil, err
 		}
-		return c.refused(refused.Code, "no new topic can have this id and name"), nil
+		return c.reject(rejection.Code, "no new topic can have this id and name"), nil
 	}
-	if refused := checkKnownTopic(t, r.TopicName, c.origin(), r.Config); refused != nil {
-		return c.refused(refused.Code, "%s", refused.Message), nil
+	if rejection := checkKnownTopic(t, r.TopicName, c.origin(), r.Config); rejection != nil {
+		return c.reject(rejection.Code, "%s", rejection.Message), nil
 	}
 	return c.checkUnclean(tx)
 }
 
-// checkUnclean keeps unclean election off while it could lose the only copy of a prefix.
-func (c *registerPartitions) checkUnclean(tx *store.ReadTx) (refusal *RegisterPartitionsResponse, err error) {
+// checkUnclean rejects enabling unclean election while that could lose the only copy of a classic prefix.
+func (c *registerPartitions) checkUnclean(tx *store.ReadTx) (rejection *RegisterPartitionsResponse, err error) {
 	if !topicconfig.UncleanLeaderElection.Of(c.request.Config) {
 		return nil, nil
 	}
 	err = eachPartition(tx, c.request.TopicID, func(p *partition) bool {
 		if p.state().ClassicPrefixOnlyOnLocalDisks() {
-			refusal = c.refused(InvalidRequest, "partition %d: its prefix is only on local disks, so no leader may be elected without it", p.key.Partition)
+			rejection = c.reject(InvalidRequest,
+				"partition %d: its prefix is only on local disks, so no leader may be elected without it", p.key.Partition)
 		}
-		return refusal == nil
+		return rejection == nil
 	})
-	return refusal, err
+	return rejection, err
 }
 
-// missing is the asked partitions that are not registered, or why they cannot be.
-func (c *registerPartitions) missing(tx *store.ReadTx) (missing []*RegisterPartition, refusal *RegisterPartitionsResponse, err error) {
+// missingPartitions returns the requested partitions that are not registered yet, or a rejection if any partition is invalid.
+func (c *registerPartitions) missingPartitions(tx *store.ReadTx) ([]*RegisterPartition, *RegisterPartitionsResponse, error) {
+	var missing []*RegisterPartition
 	seen := map[int32]bool{}
 	for i := range c.request.Partitions {
 		asked := &c.request.Partitions[i]
 		switch {
 		case asked.Partition < 0 || int64(asked.Partition) >= c.maxPartitions || seen[asked.Partition]:
-			return nil, c.refused(InvalidRequest, "partition %d: is listed twice, or not below %d", asked.Partition, c.maxPartitions), nil
-		case !distinct(asked.Replicas):
-			return nil, c.refused(InvalidRequest, "partition %d: has no replicas, or a duplicate replica", asked.Partition), nil
+			return nil, c.reject(InvalidRequest, "partition %d: is listed twice, or not below %d", asked.Partition, c.maxPartitions), nil
+		case !isNonEmptySet(asked.Replicas):
+			return nil, c.reject(InvalidRequest, "partition %d: has no replicas, or a duplicate replica", asked.Partition), nil
 		}
 		seen[asked.Partition] = true
 		r, exists, err := tx.Registration(store.LogKey{Topic: c.request.TopicID, Partition: asked.Partition})
@@ -161,18 +166,18 @@ func (c *registerPartitions) missing(tx *store.ReadTx) (missing []*RegisterParti
 		case err != nil:
 			return nil, nil, err
 		case !exists:
-			if refusal, err := c.checkReplicas(tx, asked); err != nil || refusal != nil {
-				return nil, refusal, err
+			if rejection, err := c.checkReplicas(tx, asked); err != nil || rejection != nil {
+				return nil, rejection, err
 			}
 			missing = append(missing, asked)
 		case !slices.Equal(r.Replicas, asked.Replicas):
-			return nil, c.refused(InvalidRequest, "partition %d: has the replicas %v", asked.Partition, r.Replicas), nil
+			return nil, c.reject(InvalidRequest, "partition %d: has the replicas %v", asked.Partition, r.Replicas), nil
 		}
 	}
 	return missing, nil, nil
 }
 
-// checkReplicas refuses brokers that are nodes of the control plane, which keep none.
+// checkReplicas rejects replicas on cpnode's own brokers, which have no local logs.
 func (c *registerPartitions) checkReplicas(tx *store.ReadTx, asked *RegisterPartition) (*RegisterPartitionsResponse, error) {
 	for _, id := range asked.Replicas {
 		b, _, err := tx.Broker(id)
@@ -180,18 +185,20 @@ func (c *registerPartitions) checkReplicas(tx *store.ReadTx, asked *RegisterPart
 			return nil, err
 		}
 		if b.NodeID != "" {
-			return c.refused(InvalidRequest, "partition %d: broker %d is node %s of the control plane, which keeps no replicas", asked.Partition, id, b.NodeID), nil
+			return c.reject(InvalidRequest,
+				"partition %d: broker %d is node %s of the control plane, which keeps no replicas", asked.Partition, id, b.NodeID), nil
 		}
 	}
 	return nil, nil
 }
 
-// distinct says whether ids are some, and none of them twice.
-func distinct(ids []int32) bool {
+// isNonEmptySet reports whether ids has at least one element and no duplicates.
+func isNonEmptySet(ids []int32) bool {
 	sorted := slices.Sorted(slices.Values(ids))
 	return len(ids) > 0 && len(slices.Compact(sorted)) == len(ids)
 }
 
+// write stores the topic's row and registers the missing partitions.
 func (c *registerPartitions) write(tx *store.WriteTx, t store.Topic, missing []*RegisterPartition) error {
 	if err := tx.PutTopic(c.request.TopicID, t); err != nil {
 		return err
@@ -199,21 +206,25 @@ func (c *registerPartitions) write(tx *store.WriteTx, t store.Topic, missing []*
 	return each(missing, func(asked *RegisterPartition) error { return c.register(tx, asked) })
 }
 
-// register writes a partition whose ISR is its live replicas.
+// register stores a new partition with its live replicas as the ISR, and elects its leader. For a diskless topic it also creates
+// the log, unless that exists.
 func (c *registerPartitions) register(tx *store.WriteTx, asked *RegisterPartition) (err error) {
 	key := store.LogKey{Topic: c.request.TopicID, Partition: asked.Partition}
 	r := store.Registration{
-		Replicas: asked.Replicas, ClassicToDisklessStartOffset: store.NoSwitch, DisklessLeaderEpoch: -1, SealedBy: noBroker, Leader: store.NoLeader,
+		Replicas: asked.Replicas, Leader: store.NoLeader,
+		ClassicToDisklessStartOffset: store.NoSwitch, DisklessLeaderEpoch: -1, SealedBy: noBroker,
 	}
-	if r.ISR, err = liveOf(&tx.ReadTx, r.Replicas); err != nil {
+	if r.ISR, err = filterLive(&tx.ReadTx, r.Replicas); err != nil {
 		return err
 	}
-	if err := elect(&tx.ReadTx, &r); err != nil {
+	if err := electLeader(&tx.ReadTx, &r); err != nil {
 		return err
 	}
-	if _, exists, err := tx.Log(key); err != nil {
+	_, exists, err := tx.Log(key)
+	if err != nil {
 		return err
-	} else if c.request.Diskless && !exists {
+	}
+	if c.request.Diskless && !exists {
 		if err := tx.CreateLog(key, store.NewLog(0, 0)); err != nil {
 			return err
 		}

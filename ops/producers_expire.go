@@ -16,28 +16,29 @@ type ExpireProducersRequest struct {
 	MaxRows    int64  `json:"max_rows" min:"0" doc:"Maximum producers to remove; 0 = no limit."`
 }
 
-// ExpireProducersResponse counts the producers removed. Next is where to go on
-// when the cap, or the bound of what one request looks at, left some unseen.
+// ExpireProducersResponse has the number of producers that were removed. Next is the cursor for the next request, if the cap or
+// the scan limit ended this one early.
 type ExpireProducersResponse struct {
 	Removed int64  `json:"removed"`
 	Next    string `json:"next"`
 }
 
-// Validate reads the position.
+// Validate checks the cursor.
 func (r *ExpireProducersRequest) Validate(Limits) error {
 	_, err := parseProducerRef(r.After)
 	return err
 }
 
-// producerRef names one producer state; its order is that of the store.
+// producerRef identifies the state of one producer in one log. The store orders producer states by these two fields.
 type producerRef struct {
 	LogID      uint64
 	ProducerID int64
 }
 
-// String is the position in an answer.
+// String formats p as the cursor in a response.
 func (p producerRef) String() string { return fmt.Sprintf("%d:%d", p.LogID, p.ProducerID) }
 
+// parseProducerRef parses a cursor. The empty string is the start of the table.
 func parseProducerRef(s string) (producerRef, error) {
 	var p producerRef
 	if s == "" {
@@ -49,34 +50,39 @@ func parseProducerRef(s string) (producerRef, error) {
 	return p, nil
 }
 
-// Begin logs entries of s.ExpireRows producers.
+// Begin returns steps whose entries each remove at most s.ExpireRows producers.
 func (r *ExpireProducersRequest) Begin(s Settings) Steps {
-	after, _ := parseProducerRef(r.After) // Validate refused any other
-	return &expireProducersSteps{idleBefore: r.IdleBefore, after: after, left: budget(r.MaxRows), rows: s.ExpireRows, look: s.Limits.AnswerRows}
+	after, _ := parseProducerRef(r.After) // Validate has rejected an invalid cursor
+	return &expireProducersSteps{
+		idleBefore: r.IdleBefore, after: after,
+		capLeft: capOrUnlimited(r.MaxRows), rowsPerEntry: s.ExpireRows, scanLeft: s.Limits.AnswerRows,
+	}
 }
 
-// expireProducersSteps looks for idle producers by reading: entries hold only those.
+// expireProducersSteps scans for idle producers on the leader, outside the log. Its entries name only those that it has found, so
+// applying them needs no scan.
 type expireProducersSteps struct {
-	idleBefore int64
-	after      producerRef // last one looked at
-	unseen     bool        // producers follow it
-	left       int64       // of the client's cap
-	look       int         // producers that may still be looked at
-	rows       int64
-	answer     ExpireProducersResponse
+	idleBefore   int64
+	after        producerRef // the last producer that was scanned
+	stopped      bool        // the scan stopped before the end of the table
+	capLeft      int64       // producers that the client's cap still allows to remove
+	scanLeft     int         // producers that the request may still scan
+	rowsPerEntry int64       // producers that one entry may remove
+	response     ExpireProducersResponse
 }
 
+// Next scans until it has filled an entry or reached a limit, and returns a command if it found an idle producer.
 func (s *expireProducersSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	var idle []producerRef
 	var failure error
-	limit := min(s.rows, s.left)
-	s.unseen = false
+	limit := min(s.rowsPerEntry, s.capLeft)
+	s.stopped = false
 	err := tx.Producers(s.after.LogID, s.after.ProducerID, func(logID uint64, id int64, p *store.Producer) bool {
-		if s.look == 0 || int64(len(idle)) >= limit {
-			s.unseen = true
+		if s.scanLeft == 0 || int64(len(idle)) >= limit {
+			s.stopped = true
 			return false
 		}
-		s.look--
+		s.scanLeft--
 		s.after = producerRef{logID, id}
 		var expired bool
 		if expired, failure = producerExpired(tx, s.after, p, s.idleBefore); expired {
@@ -92,19 +98,20 @@ func (s *expireProducersSteps) Next(tx *store.ReadTx, _ int64) (Command, error) 
 
 func (s *expireProducersSteps) Took(result any) bool {
 	removed := result.(int64)
-	s.answer.Removed += removed
-	s.left -= removed
-	return !s.unseen || s.left <= 0 || s.look <= 0
+	s.response.Removed += removed
+	s.capLeft -= removed
+	return !s.stopped || s.capLeft <= 0 || s.scanLeft <= 0
 }
 
 func (s *expireProducersSteps) Answer() any {
-	if s.unseen {
-		s.answer.Next = s.after.String()
+	if s.stopped {
+		s.response.Next = s.after.String()
 	}
-	return &s.answer
+	return &s.response
 }
 
-// producerExpired spares a producer whose open transaction has the partition.
+// producerExpired reports whether a producer has been idle since before idleBefore. A producer whose open transaction includes
+// the partition never expires.
 func producerExpired(tx *store.ReadTx, ref producerRef, p *store.Producer, idleBefore int64) (bool, error) {
 	if p.UpdatedAt >= idleBefore {
 		return false, nil
@@ -113,7 +120,7 @@ func producerExpired(tx *store.ReadTx, ref producerRef, p *store.Producer, idleB
 	return err == nil && !open, err
 }
 
-// dropIdleProducers is the logged command.
+// dropIdleProducers is the log command of expire-producers.
 type dropIdleProducers struct {
 	idleBefore int64
 	producers  []producerRef
@@ -123,7 +130,7 @@ func (*dropIdleProducers) Op() string { return "expire-producers" }
 
 func (c *dropIdleProducers) fields() []any { return []any{&c.idleBefore, &c.producers} }
 
-// Apply removes those of the command's producers that are still idle.
+// Apply removes the listed producers that are still idle. It checks each again, because it may have committed a batch since the scan.
 func (c *dropIdleProducers) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	removed := int64(0)
 	err := each(c.producers, func(ref producerRef) error {

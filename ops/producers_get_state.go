@@ -12,12 +12,12 @@ type GetProducerStateRequest struct {
 	Requests []LogRef `json:"requests"`
 }
 
-// GetProducerStateResponse answers each partition in the order of the request.
+// GetProducerStateResponse has one result for each partition, in request order.
 type GetProducerStateResponse struct {
 	Responses []ProducerStates `json:"responses"`
 }
 
-// ProducerStates is the answer for one partition: by producer id, oldest batch first.
+// ProducerStates is the result for one partition. Entries are ordered by producer id, and then oldest batch first.
 type ProducerStates struct {
 	TopicID   store.TopicID   `json:"topic_id"`
 	Partition int32           `json:"partition"`
@@ -27,13 +27,13 @@ type ProducerStates struct {
 	Transactions []OpenTransaction `json:"transactions,omitzero" doc:"The open transactions that have written here, oldest first."`
 }
 
-// OpenTransaction is where a producer's open transaction begins in a partition.
+// OpenTransaction is the first offset of a producer's open transaction in a partition.
 type OpenTransaction struct {
 	ProducerID  int64 `json:"producer_id"`
 	FirstOffset int64 `json:"first_offset"`
 }
 
-// ProducerState is one remembered batch of a producer.
+// ProducerState describes one of the recent batches of an idempotent producer, which are kept to detect duplicates.
 type ProducerState struct {
 	ProducerID        int64 `json:"producer_id" min:"0"`
 	ProducerEpoch     int16 `json:"producer_epoch" min:"0"`
@@ -43,15 +43,23 @@ type ProducerState struct {
 	BatchMaxTimestamp int64 `json:"batch_max_timestamp"`
 }
 
-// Validate bounds the request.
+// entry returns the batch in the form in which a producer's row stores it.
+func (s ProducerState) entry() store.ProducerEntry {
+	return store.ProducerEntry{
+		BaseSequence: s.BaseSequence, LastSequence: s.LastSequence,
+		AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp,
+	}
+}
+
+// Validate checks the size of the request against the limits.
 func (r *GetProducerStateRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Query stops at lim.AnswerRows entries over all partitions, without an error.
+// Query returns at most lim.AnswerRows entries over all partitions. It omits the rest without an error.
 func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	left := lim.AnswerRows
-	answers, err := answerEach(r.Requests, func(ref *LogRef) (ProducerStates, error) {
+	results, err := mapItems(r.Requests, func(ref *LogRef) (ProducerStates, error) {
 		entries := []ProducerState{}
 		l, ok, err := tx.LiveLog(ref.key())
 		if err != nil || !ok {
@@ -65,7 +73,9 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 			return left > 0
 		})
 		var open []OpenTransaction
-		most := len(entries) + left // each has an entry, unless it was copied or the limit was reached
+		// An open transaction normally belongs to a producer that is already counted in entries. Only the excess, from copied
+		// transactions or a truncated list, is charged to the limit.
+		most := len(entries) + left
 		err = errors.Join(err, tx.UnstableOffsets(&l, func(id, first int64) bool {
 			if len(open) < most {
 				open = append(open, OpenTransaction{id, first})
@@ -75,5 +85,5 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 		left -= max(0, len(open)-len(entries))
 		return ProducerStates{ref.TopicID, ref.Partition, None, entries, open}, err
 	})
-	return &GetProducerStateResponse{Responses: answers}, err
+	return &GetProducerStateResponse{Responses: results}, err
 }

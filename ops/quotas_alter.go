@@ -2,14 +2,14 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// maxQuotas bounds the entities with a quota, all of which each broker holds in memory. Apply goes by it, so only a new
-// feature level changes it.
+// maxQuotas limits the number of entities with a quota, because each broker holds all of them in memory. Apply enforces it, so
+// changing it requires a new feature level.
 const maxQuotas = 10_000
 
 // RemoveQuota is the rate that removes a limit.
 const RemoveQuota = -1
 
-// QuotaEntity is whom a quota applies to: a user, a client id, or both.
+// QuotaEntity identifies the clients to which a quota applies: by user, by client id, or by both.
 type QuotaEntity struct {
 	User            string `json:"user" default:"" maxlen:"512" doc:"User name or certificate subject; ANONYMOUS for clients that do not authenticate."`
 	ClientID        string `json:"client_id" default:"" maxlen:"512"`
@@ -24,13 +24,13 @@ type AlterQuotaRequest struct {
 	ConsumerByteRate int64       `json:"consumer_byte_rate" default:"0" min:"-1" doc:"Bytes per second; 0 leaves the limit unchanged, -1 removes it."`
 }
 
-// AlterQuotaResponse is POLICY_VIOLATION where there would be too many quotas.
+// AlterQuotaResponse has the error POLICY_VIOLATION if there would be too many quotas.
 type AlterQuotaResponse struct {
 	Error   Code   `json:"error"`
 	Message string `json:"message,omitzero" default:"" doc:"Human-readable error message."`
 }
 
-// Validate wants an entity that clients can match.
+// Validate requires an entity that clients can match.
 func (r *AlterQuotaRequest) Validate(Limits) error {
 	switch e := r.Entity; {
 	case e == QuotaEntity{}:
@@ -43,29 +43,34 @@ func (r *AlterQuotaRequest) Validate(Limits) error {
 	return nil
 }
 
-// Begin logs one entry at most.
-func (r *AlterQuotaRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *AlterQuotaRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *AlterQuotaRequest) decide(tx *store.ReadTx, _ int64) (out change[*AlterQuotaResponse], err error) {
+// decide stores the entity's new rates if they differ. The limit on quotas applies only to an entity that has none yet.
+func (r *AlterQuotaRequest) decide(tx *store.ReadTx, _ int64) (out decision[*AlterQuotaResponse], err error) {
 	entity := store.QuotaEntity(r.Entity)
 	old, err := tx.Quota(entity)
 	if err != nil {
 		return out, err
 	}
 	totals, err := tx.QuotaTotals()
-	quota := store.Quota{ProducerByteRate: alteredRate(old.ProducerByteRate, r.ProducerByteRate), ConsumerByteRate: alteredRate(old.ConsumerByteRate, r.ConsumerByteRate)}
-	out.answer = &AlterQuotaResponse{Error: None}
+	quota := store.Quota{
+		ProducerByteRate: alteredRate(old.ProducerByteRate, r.ProducerByteRate),
+		ConsumerByteRate: alteredRate(old.ConsumerByteRate, r.ConsumerByteRate),
+	}
+	out.result = &AlterQuotaResponse{Error: None}
 	switch {
 	case quota == old:
 	case old == store.Quota{} && totals.Entities >= maxQuotas:
-		refused := Errorf(PolicyViolation, "the limit of %d quotas is reached: remove some, or use a default quota", maxQuotas)
-		out.answer = &AlterQuotaResponse{refused.Code, refused.Message}
+		rejection := Errorf(PolicyViolation, "the limit of %d quotas is reached: remove some, or use a default quota", maxQuotas)
+		out.result = &AlterQuotaResponse{rejection.Code, rejection.Message}
 	default:
 		out.write = func(tx *store.WriteTx) error { return tx.PutQuota(entity, quota) }
 	}
 	return out, err
 }
 
+// alteredRate returns the rate to store. A requested rate of 0 keeps the old one. RemoveQuota gives 0, which means no limit.
 func alteredRate(old, asked int64) int64 {
 	if asked == 0 {
 		return old

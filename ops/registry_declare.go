@@ -76,7 +76,7 @@ func read[Req, Resp any, R queryPointer[Req]](name, summary string, level uint64
 func write[Req, Resp, Cmd any, R requestPointer[Req], C commandPointer[Cmd]](
 	name, summary string, level uint64, p policy.Policy, disk diskUse, objects objectUse, ages ageUse,
 ) *Operation {
-	_, handlesDoubt := any(R(new(Req))).(aged)
+	_, handlesDoubt := any(R(new(Req))).(ageDependent)
 	if handlesDoubt != (ages == usesAges) {
 		panic("operation " + name + ": a request must have a variant for KeepAges exactly if it is registered with usesAges")
 	}
@@ -93,11 +93,11 @@ func write[Req, Resp, Cmd any, R requestPointer[Req], C commandPointer[Cmd]](
 	})
 }
 
-// writeWhole registers a write whose request is also its command: see logWhole.
-func writeWhole[Req, Resp any, R requestPointer[Req], P decider[Req, *Resp]](
+// simpleWrite registers a write whose request is also its command: see stepsForRequest.
+func simpleWrite[Req, Resp any, R requestPointer[Req], P decider[Req, *Resp]](
 	name, summary string, level uint64, p policy.Policy, disk diskUse, objects objectUse, ages ageUse,
 ) *Operation {
-	return write[Req, Resp, wholeCommand[Req, *Resp, P], R](name, summary, level, p, disk, objects, ages)
+	return write[Req, Resp, requestCommand[Req, *Resp, P], R](name, summary, level, p, disk, objects, ages)
 }
 
 // internal registers a command that only nodes propose.

@@ -8,20 +8,21 @@ type RecordSchemaIDRequest struct {
 	ID int32 `json:"id" min:"0" doc:"An id that is not above the highest changes nothing."`
 }
 
-// RecordSchemaIDResponse has the state as the request leaves it.
+// RecordSchemaIDResponse has the highest schema id after the request.
 type RecordSchemaIDResponse struct {
 	HighestID int32 `json:"highest_id"`
 }
 
-// Validate has nothing to check.
+// Validate accepts any request.
 func (*RecordSchemaIDRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry at most.
-func (r *RecordSchemaIDRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *RecordSchemaIDRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *RecordSchemaIDRequest) decide(tx *store.ReadTx, _ int64) (out change[*RecordSchemaIDResponse], err error) {
+// decide stores the id if it is higher than the highest so far.
+func (r *RecordSchemaIDRequest) decide(tx *store.ReadTx, _ int64) (out decision[*RecordSchemaIDResponse], err error) {
 	highest, err := tx.HighestSchemaID()
-	out.answer = &RecordSchemaIDResponse{max(highest, r.ID)}
+	out.result = &RecordSchemaIDResponse{max(highest, r.ID)}
 	if r.ID > highest {
 		out.write = func(tx *store.WriteTx) error { return tx.SetHighestSchemaID(r.ID) }
 	}

@@ -2,21 +2,21 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// Limits bound requests and answers; each is a config key.
+// Limits bounds the size of requests, responses and log entries. Each field has a configuration key.
 type Limits struct {
-	Batches        int // of a commit
-	Items          int // of a request
-	Partitions     int // of a topic
-	ObjectKey      int // bytes
-	AnswerRows     int // of an answer, also where a limit of 0 means none
-	EntryBytes     int // of an encoded log entry
-	SealEntryBytes int // of one of commit-seal
-	RequestBytes   int // of a request body
-	ProducerRows   int // of an init-diskless-log item
-	ListedMaximum  int // rows of a list that has a limit
+	Batches        int // record batches in one commit
+	Items          int // items in one request
+	Partitions     int // partitions of one topic
+	ObjectKey      int // bytes of an object key
+	AnswerRows     int // rows in one response, even if the request sets no limit
+	EntryBytes     int // bytes of an encoded log entry
+	SealEntryBytes int // bytes of an encoded commit-seal entry
+	RequestBytes   int // bytes of a request body
+	ProducerRows   int // producer states in one item of init-diskless-log
+	ListedMaximum  int // rows in one page of a list whose request sets a limit
 }
 
-// DefaultLimits are those of docs/http-api.md.
+// DefaultLimits returns the limits that docs/http-api.md documents.
 func DefaultLimits() Limits {
 	return Limits{
 		Batches: 10_000, Items: 10_000, Partitions: 10_000, ObjectKey: 1024, AnswerRows: 100_000,
@@ -24,26 +24,30 @@ func DefaultLimits() Limits {
 	}
 }
 
-// MaxElements is how many elements any one list of a request may have, of whatever kind:
-// with more it need not be decoded. Validate bounds each list for itself.
+// MaxElements returns an upper bound for the length of any list in r. The decoder uses it to reject an oversized request early.
+// Validate then checks each list against its own limit.
 func (l Limits) MaxElements(r Request) int {
-	most := max(l.Items, l.Batches)
+	limit := max(l.Items, l.Batches)
 	if longer, ok := r.(interface{ maxElements(l Limits) int }); ok {
-		return max(most, longer.maxElements(l))
+		return max(limit, longer.maxElements(l))
 	}
-	return most
+	return limit
 }
 
-// Settings are what of the node's configuration goes into log entries, so that
-// all nodes apply them alike, whatever their own configuration says.
+// Settings is the part of a node's configuration that affects writes. The leader copies the values into the commands, so all
+// nodes apply an entry identically, even if they are configured differently.
 type Settings struct {
-	Limits                  Limits
-	Coalesce                bool
-	ReplayRetentionMs       int64
+	Limits Limits
+	// Coalesce stores record batches of one partition that are adjacent in their object as one row.
+	Coalesce bool
+	// ReplayRetentionMs is how long a repeated commit gets the original response.
+	ReplayRetentionMs int64
+	// ForgottenKeyRetentionMs is how long delete-files fences a key, and how long the row of a flushed inline file is kept.
 	ForgottenKeyRetentionMs int64
-	ObjectFenceRetentionMs  int64
-	// Rows (batches, producer states and logs removed or rewritten) that one
-	// entry may take, so that none stalls commits.
+	// ObjectFenceRetentionMs is how long is-safe-to-delete-file fences a key.
+	ObjectFenceRetentionMs int64
+	// The following fields limit the rows (batches, producer states and logs) that one entry of each kind of maintenance may
+	// remove or rewrite. Entries are applied one at a time, so a large one would delay all commits behind it.
 	PurgeRows         int64
 	PruneRows         int64
 	RetentionRows     int64
@@ -54,31 +58,31 @@ type Settings struct {
 	// advance-cross-tier-log-start, init-diskless-log, repair-diskless-log and
 	// delete-files.
 	ItemRows int64
-	// BrokerRows bounds the entries of fence-broker, unfence-broker, register-broker
-	// and broker-heartbeat in partitions.
+	// BrokerRows is the number of partitions that one entry of fence-broker, unfence-broker, register-broker or broker-heartbeat
+	// may visit.
 	BrokerRows int64
 	// EventHistory is how many events the state keeps for watchers.
 	EventHistory int64
-	// BrokerSessionMs is after how long a silent broker is fenced.
+	// BrokerSessionMs is the time without a heartbeat after which a broker is fenced.
 	BrokerSessionMs int64
-	// TierDoubt is what a node knows of a state that was set back: prune-diskless-logs
-	// goes by it until the state says so itself.
+	// TierDoubt is the node's own note that its state was rolled back. prune-diskless-logs honours it until the rollback has been
+	// recorded in the state: see DoubtTiers.
 	TierDoubt store.TierDoubt
-	// UndeleteWindowMs is how long trash-topics keeps a topic from the purge.
+	// UndeleteWindowMs is how long a topic that trash-topics has deleted stays restorable.
 	UndeleteWindowMs int64
-	// InlineBytes bounds what commits may have brought along and nobody has gathered yet. It is 0,
-	// which refuses all, until somebody sets it who runs a merge.Gatherer.
+	// InlineBytes limits the total size of the inline records that have not been flushed to the object store yet. The default of
+	// 0 rejects all inline commits. Set it only if a merge.Gatherer runs, since nothing else flushes them.
 	InlineBytes int64
-	// InlineBudgetBytes a second are what all brokers together send through the log for producers that are held back; 0 is no
-	// bound. The leader divides them in its responses to heartbeats.
+	// InlineBudgetBytes is the rate, in bytes per second, at which all brokers together may send the records of held-back
+	// producers through the Raft log; 0 means no limit. The leader assigns each broker its share in the response to a heartbeat.
 	InlineBudgetBytes int64
-	// Compaction says whether create-topics marks topics for compaction, and passes begin.
+	// Compaction enables log compaction: create-topics marks topics for it, and begin-compaction starts passes.
 	Compaction bool
-	// NewTopics is what create-topics copies into a topic that it creates.
+	// NewTopics holds the defaults that create-topics copies into the config of a new topic.
 	NewTopics TopicDefaults
 }
 
-// DefaultSettings are those of docs/configuration.md.
+// DefaultSettings returns the settings that docs/configuration.md documents.
 func DefaultSettings() Settings {
 	return Settings{
 		Limits: DefaultLimits(), Coalesce: true,

@@ -9,18 +9,18 @@ import (
 // ShareGroupType is the type of a group whose members share partitions, and acknowledge each record (KIP-932).
 const ShareGroupType = "share"
 
-// MaxShareRuns bounds the runs of one row.
+// MaxShareRuns is the maximum number of runs in the row of one share partition.
 const MaxShareRuns = 20_001
 
-// SharePartition names the row of a share group for one partition.
+// SharePartition identifies the state of a share group for one partition.
 type SharePartition struct {
 	GroupID   string        `json:"group_id" maxlen:"1024"`
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition" min:"0"`
 }
 
-// ShareRun is consecutive offsets in the same state. The runs of a row are ascending, disjoint, and at or above its
-// start offset. An offset in no run is available, and was never delivered.
+// ShareRun is a range of consecutive offsets with the same delivery state. The runs of a row are ascending, disjoint, and at or
+// above its start offset. An offset that is in no run is available, and has never been delivered.
 type ShareRun struct {
 	FirstOffset   int64 `json:"first_offset"`
 	LastOffset    int64 `json:"last_offset"`
@@ -28,15 +28,15 @@ type ShareRun struct {
 	Finished      bool  `json:"finished" default:"false" doc:"The records are never delivered again."`
 }
 
-// shareRow is a stored row with its place.
+// shareRow is the stored row of a share partition, with its key.
 type shareRow struct {
 	store.SharePartition
 	group uint64
 	log   store.LogKey
 }
 
-// row finds nothing while the partition's topic is deleted.
-func (p *SharePartition) row(tx *store.ReadTx) (r shareRow, ok bool, err error) {
+// readRow returns the row of the share partition. ok is false if there is none, or while its topic is deleted.
+func (p *SharePartition) readRow(tx *store.ReadTx) (r shareRow, ok bool, err error) {
 	g, ok, err := tx.Group(p.GroupID)
 	if err != nil || !ok {
 		return r, false, err
@@ -50,7 +50,8 @@ func (p *SharePartition) row(tx *store.ReadTx) (r shareRow, ok bool, err error) 
 	return r, ok, err
 }
 
-// SharePin is the registration of a holder that no other broker can replace while it is in service.
+// SharePin identifies the broker that has pinned a share partition. No other broker can claim the partition while that one is
+// live with this epoch.
 type SharePin struct {
 	BrokerID    int32 `json:"broker_id"`
 	BrokerEpoch int64 `json:"broker_epoch"`
@@ -59,19 +60,20 @@ type SharePin struct {
 // Excludes reports whether the pin is that of another broker. The zero value excludes none.
 func (p SharePin) Excludes(brokerID int32) bool { return p != SharePin{} && p.BrokerID != brokerID }
 
-// pin is zero if the row has none, or its broker is no longer in service.
-func (r *shareRow) pin(tx *store.ReadTx) (SharePin, error) {
+// livePin returns the row's pin. It returns the zero value if there is none, or if its broker is no longer live with that epoch.
+func (r *shareRow) livePin(tx *store.ReadTx) (SharePin, error) {
 	if r.PinnedEpoch == 0 {
 		return SharePin{}, nil
 	}
-	code, err := mayCoordinate(tx, r.PinnedID, r.PinnedEpoch)
+	code, err := checkLiveBroker(tx, r.PinnedID, r.PinnedEpoch)
 	if err != nil || code != None {
 		return SharePin{}, err
 	}
 	return SharePin{r.PinnedID, r.PinnedEpoch}, nil
 }
 
-// put writes the row with a start offset, which may be its present one.
+// put stores the row with the given start offset. If that differs from the current one, it also updates the times from which the
+// group's lag is computed.
 func (r shareRow) put(tx *store.WriteTx, start, nowMs int64) error {
 	if start != r.StartOffset {
 		since, err := appendedSince(&tx.ReadTx, r.log, start, nowMs)
@@ -85,7 +87,8 @@ func (r shareRow) put(tx *store.WriteTx, start, nowMs int64) error {
 	return tx.PutSharePartition(r.group, r.log, r.SharePartition)
 }
 
-func (r *shareRow) runs() []ShareRun {
+// decodeRuns returns the row's runs in the form of responses.
+func (r *shareRow) decodeRuns() []ShareRun {
 	runs := []ShareRun{}
 	for run := range r.Runs.From(r.StartOffset) {
 		runs = append(runs, ShareRun(run))
@@ -93,7 +96,7 @@ func (r *shareRow) runs() []ShareRun {
 	return runs
 }
 
-// packRuns encodes runs as a row has them, if they are valid for it.
+// packRuns encodes runs in their stored form. ok is false if they are not valid for a row with the given start offset.
 func packRuns(start int64, runs []ShareRun) (packed store.ShareRuns, ok bool) {
 	if start < 0 || len(runs) > MaxShareRuns {
 		return nil, false
@@ -109,9 +112,9 @@ func packRuns(start int64, runs []ShareRun) (packed store.ShareRuns, ok bool) {
 	return packed, true
 }
 
-// sharePartitionsIn is the partitions for which a group has rows, at most limit of them.
+// sharePartitionsIn returns up to limit partitions for which the group has a share row.
 func sharePartitionsIn(tx *store.ReadTx, group uint64, limit int64) ([]store.LogKey, error) {
-	keys := firstRows[store.LogKey]{limit: limit}
+	keys := rowCollector[store.LogKey]{limit: limit}
 	err := tx.SharePartitions(group, store.LogKey{}, func(k store.LogKey, _ *store.SharePartition) (bool, error) {
 		return keys.add(k), nil
 	})

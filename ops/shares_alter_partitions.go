@@ -23,20 +23,20 @@ const (
 	ShareDelete = "delete"
 )
 
-// AlterSharePartition is one row.
+// AlterSharePartition identifies one partition, with the start offset for a create or a reset.
 type AlterSharePartition struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	Partition   int32         `json:"partition" min:"0"`
 	StartOffset int64         `json:"start_offset" default:"-1" min:"-1" doc:"-1 leaves it to the next claim."`
 }
 
-// AlterSharePartitionsResponse answers each partition in the order of the request: NOT_COORDINATOR, GROUP_ID_NOT_FOUND for
+// AlterSharePartitionsResponse has one result for each partition, in request order: NOT_COORDINATOR, GROUP_ID_NOT_FOUND for
 // a group of another type, NON_EMPTY_GROUP, UNKNOWN_TOPIC_OR_PARTITION or NONE.
 type AlterSharePartitionsResponse struct {
 	Errors []Code `json:"errors"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *AlterSharePartitionsRequest) Validate(lim Limits) error {
 	if !slices.Contains([]string{ShareCreate, ShareReset, ShareDelete}, r.Action) {
 		return invalid("action", "must be %s, %s or %s", ShareCreate, ShareReset, ShareDelete)
@@ -44,52 +44,55 @@ func (r *AlterSharePartitionsRequest) Validate(lim Limits) error {
 	return atMost("partitions", len(r.Partitions), lim.Items)
 }
 
-// Begin logs entries of s.ItemRows partitions.
+// Begin returns steps whose entries each hold at most s.ItemRows partitions.
 func (r *AlterSharePartitionsRequest) Begin(s Settings) Steps {
-	return &together[AlterSharePartition, Code]{
-		items: r.Partitions, budget: s.ItemRows, weigh: weightOne[AlterSharePartition], decide: r.decideOne,
+	return &sharedEntrySteps[AlterSharePartition, Code]{
+		items: r.Partitions, budget: s.ItemRows, weigh: weightOne[AlterSharePartition], decide: r.decideItem,
 		command: func(items []AlterSharePartition) Command {
 			return &alterSharePartitions{AlterSharePartitionsRequest{r.GroupID, r.GroupEpoch, r.Action, items}}
 		},
-		respond: func(answers []Code) any { return &AlterSharePartitionsResponse{Errors: answers} },
+		respond: func(results []Code) any { return &AlterSharePartitionsResponse{Errors: results} },
 	}
 }
 
-// alterSharePartitions is the logged command.
+// alterSharePartitions is the log command of alter-share-partitions.
 type alterSharePartitions struct{ request AlterSharePartitionsRequest }
 
 func (*alterSharePartitions) Op() string { return "alter-share-partitions" }
 
 func (c *alterSharePartitions) fields() []any { return membersOf(&c.request) }
 
-// Apply writes or removes a row an item of the command.
+// Apply writes or removes at most one row for each item of the command.
 func (c *alterSharePartitions) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.request.Partitions, nowMs, c.request.decideOne)
+	return applyItems(tx, c.request.Partitions, nowMs, c.request.decideItem)
 }
 
-func (r *AlterSharePartitionsRequest) decideOne(tx *store.ReadTx, p *AlterSharePartition, nowMs int64) (change[Code], error) {
-	g, code, err := r.group(tx)
+// decideItem creates, resets or deletes the row of one partition.
+func (r *AlterSharePartitionsRequest) decideItem(tx *store.ReadTx, p *AlterSharePartition, nowMs int64) (decision[Code], error) {
+	g, code, err := r.checkGroup(tx)
 	if err != nil || code != None {
-		return change[Code]{answer: code}, err
+		return decision[Code]{result: code}, err
 	}
 	k := store.LogKey{Topic: p.TopicID, Partition: p.Partition}
 	if known, err := hasPartition(tx, k); err != nil || !known {
-		return change[Code]{answer: UnknownTopicOrPartition}, err
+		return decision[Code]{result: UnknownTopicOrPartition}, err
 	}
 	old, exists, err := tx.SharePartition(g.ID, k)
 	switch {
 	case err != nil || (r.Action == ShareCreate && exists) || (r.Action == ShareDelete && !exists):
-		return change[Code]{answer: None}, err
+		return decision[Code]{result: None}, err
 	case r.Action == ShareDelete:
-		return change[Code]{None, func(tx *store.WriteTx) error { return tx.DropSharePartition(g.ID, k) }}, nil
+		return decision[Code]{None, func(tx *store.WriteTx) error { return tx.DropSharePartition(g.ID, k) }}, nil
 	}
-	return change[Code]{None, func(tx *store.WriteTx) error {
+	return decision[Code]{None, func(tx *store.WriteTx) error {
+		// The new holder epoch fences the current holder, whose next write would otherwise undo a reset.
 		row := shareRow{store.SharePartition{HolderEpoch: tx.NextGroupEpoch(), StartOffset: -1, Source: old.Source}, g.ID, k}
 		return row.put(tx, max(-1, p.StartOffset), nowMs)
 	}}, nil
 }
 
-func (r *AlterSharePartitionsRequest) group(tx *store.ReadTx) (store.Group, Code, error) {
+// checkGroup returns the group's row, and None if the caller coordinates it, it is a share group, and the action is allowed now.
+func (r *AlterSharePartitionsRequest) checkGroup(tx *store.ReadTx) (store.Group, Code, error) {
 	g, code, err := groupAt(tx, r.GroupID, r.GroupEpoch)
 	switch {
 	case err != nil || code != None:
@@ -101,10 +104,10 @@ func (r *AlterSharePartitionsRequest) group(tx *store.ReadTx) (store.Group, Code
 	return g, code, err
 }
 
-// shareRowBytes is about the size of a row without runs.
+// shareRowBytes is the approximate size of a row without runs.
 const shareRowBytes = 64
 
-// growth counts the rows that are missing.
+// growth estimates the size of the rows that the command would create.
 func (c *alterSharePartitions) growth(tx *store.ReadTx) (growth Growth, err error) {
 	g, _, err := tx.Group(c.request.GroupID)
 	if err != nil || c.request.Action == ShareDelete {

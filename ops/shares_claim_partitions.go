@@ -15,19 +15,20 @@ type ClaimSharePartitionsRequest struct {
 	Pin bool `json:"pin,omitzero" default:"false"`
 }
 
-// ClaimSharePartition is one of them.
+// ClaimSharePartition is one share partition to claim.
 type ClaimSharePartition struct {
 	SharePartition
 	StartOffset int64 `json:"start_offset" default:"-1" min:"-1" doc:"Applies only to a row without a start offset, which requires it."`
 }
 
-// ClaimSharePartitionsResponse answers each partition in the order of the request.
+// ClaimSharePartitionsResponse has one result for each partition, in request order.
 type ClaimSharePartitionsResponse struct {
 	Partitions []ClaimedSharePartition `json:"partitions"`
 }
 
-// ClaimedSharePartition is a row whose sequence is now 0. Its error is UNKNOWN_TOPIC_OR_PARTITION without a row or a live
-// topic, INVALID_REQUEST if a start offset is required, or says why the broker may not claim.
+// ClaimedSharePartition is the state of a claimed partition, whose sequence is now 0. The error is UNKNOWN_TOPIC_OR_PARTITION if
+// there is no row or no live topic, and INVALID_REQUEST if a start offset is required. Other errors say why the broker may not
+// claim it.
 type ClaimedSharePartition struct {
 	Error       Code       `json:"error"`
 	HolderEpoch int64      `json:"holder_epoch"`
@@ -36,29 +37,29 @@ type ClaimedSharePartition struct {
 	Runs        []ShareRun `json:"runs"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *ClaimSharePartitionsRequest) Validate(lim Limits) error {
 	return atMost("partitions", len(r.Partitions), lim.Items)
 }
 
-// claimWeight counts a claim as several rows, because it reads and writes runs that the entry does not have.
+// claimWeight counts a claim as several rows, because it reads and rewrites runs that are not part of the entry.
 const claimWeight = 5
 
-// Begin logs entries of s.ItemRows/claimWeight partitions.
+// Begin returns steps whose entries each hold at most s.ItemRows/claimWeight partitions.
 func (r *ClaimSharePartitionsRequest) Begin(s Settings) Steps {
-	by := claimSharePartitions{brokerID: r.BrokerID, brokerEpoch: r.BrokerEpoch, pin: r.Pin}
-	steps := &together[ClaimSharePartition, *ClaimedSharePartition]{
-		items: r.Partitions, budget: s.ItemRows, decide: by.decide,
+	template := claimSharePartitions{brokerID: r.BrokerID, brokerEpoch: r.BrokerEpoch, pin: r.Pin}
+	steps := &sharedEntrySteps[ClaimSharePartition, *ClaimedSharePartition]{
+		items: r.Partitions, budget: s.ItemRows, decide: template.decide,
 		weigh: func(c *ClaimSharePartition) int64 { return claimWeight + textWeight(c.GroupID) },
 		command: func(items []ClaimSharePartition) Command {
 			return &claimSharePartitions{r.BrokerID, r.BrokerEpoch, items, r.Pin}
 		},
-		respond: func(answers []*ClaimedSharePartition) any {
-			answer := &ClaimSharePartitionsResponse{Partitions: make([]ClaimedSharePartition, len(answers))}
-			for i, a := range answers {
-				answer.Partitions[i] = *a
+		respond: func(results []*ClaimedSharePartition) any {
+			response := &ClaimSharePartitionsResponse{Partitions: make([]ClaimedSharePartition, len(results))}
+			for i, a := range results {
+				response.Partitions[i] = *a
 			}
-			return answer
+			return response
 		},
 	}
 	if r.Pin {
@@ -67,7 +68,7 @@ func (r *ClaimSharePartitionsRequest) Begin(s Settings) Steps {
 	return steps
 }
 
-// claimSharePartitions is the logged command.
+// claimSharePartitions is the log command of claim-share-partitions.
 type claimSharePartitions struct {
 	brokerID    int32
 	brokerEpoch int64
@@ -81,29 +82,31 @@ func (c *claimSharePartitions) fields() []any {
 	return []any{&c.brokerID, &c.brokerEpoch, &c.partitions, later{&c.pin}}
 }
 
-// Apply writes a row an item of the command.
+// Apply writes at most one row for each item of the command.
 func (c *claimSharePartitions) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyTogether(tx, c.partitions, nowMs, c.decide)
+	return applyItems(tx, c.partitions, nowMs, c.decide)
 }
 
-func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, nowMs int64) (change[*ClaimedSharePartition], error) {
-	refuse := func(code Code, err error) (change[*ClaimedSharePartition], error) {
-		return change[*ClaimedSharePartition]{answer: &ClaimedSharePartition{code, -1, -1, -1, []ShareRun{}}}, err
+// decide makes the broker the holder of one partition, with a new holder epoch that fences the previous holder.
+func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, nowMs int64) (decision[*ClaimedSharePartition], error) {
+	reject := func(code Code, err error) (decision[*ClaimedSharePartition], error) {
+		return decision[*ClaimedSharePartition]{result: &ClaimedSharePartition{code, -1, -1, -1, []ShareRun{}}}, err
 	}
-	if code, err := mayCoordinate(tx, c.brokerID, c.brokerEpoch); err != nil || code != None {
-		return refuse(code, err)
+	if code, err := checkLiveBroker(tx, c.brokerID, c.brokerEpoch); err != nil || code != None {
+		return reject(code, err)
 	}
-	row, ok, err := p.row(tx)
+	row, ok, err := p.readRow(tx)
 	if err != nil || !ok {
-		return refuse(UnknownTopicOrPartition, err)
+		return reject(UnknownTopicOrPartition, err)
 	}
-	pin, err := row.pin(tx)
+	pin, err := row.livePin(tx)
 	if err != nil || pin.Excludes(c.brokerID) {
-		return refuse(FencedStateEpoch, err)
+		return reject(FencedStateEpoch, err)
 	}
 	row.PinnedID = 0
 	row.PinnedEpoch = 0
-	row.Following = false // a copied start offset must not replace what the holder stores
+	// From now on, a start offset that a migration copies must not replace what the holder stores.
+	row.Following = false
 	if c.pin {
 		row.PinnedID = c.brokerID
 		row.PinnedEpoch = c.brokerEpoch
@@ -113,15 +116,15 @@ func (c *claimSharePartitions) decide(tx *store.ReadTx, p *ClaimSharePartition, 
 		start = p.StartOffset
 	}
 	if start < 0 {
-		return refuse(InvalidRequest, nil)
+		return reject(InvalidRequest, nil)
 	}
 	lineage, err := tx.Lineage()
-	answer := &ClaimedSharePartition{Error: None, LeaderEpoch: lineage.LeaderEpoch, StartOffset: start}
-	return change[*ClaimedSharePartition]{answer, func(tx *store.WriteTx) error {
+	response := &ClaimedSharePartition{Error: None, LeaderEpoch: lineage.LeaderEpoch, StartOffset: start}
+	return decision[*ClaimedSharePartition]{response, func(tx *store.WriteTx) error {
 		row.HolderEpoch = tx.NextGroupEpoch()
 		row.Sequence = 0
-		answer.Runs = row.runs()
-		answer.HolderEpoch = row.HolderEpoch
+		response.Runs = row.decodeRuns()
+		response.HolderEpoch = row.HolderEpoch
 		return row.put(tx, start, nowMs)
 	}}, err
 }

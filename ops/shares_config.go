@@ -28,25 +28,26 @@ var shareConfigKeys = []string{
 	ShareLockDuration, ShareRenew, ShareSessionTimeout,
 }
 
-// OffsetReset is where a share group begins a partition. The zero value is latest.
+// OffsetReset says where a share group starts to read a partition. The zero value means the latest offset.
 type OffsetReset struct {
-	// Earliest is the log start.
+	// Earliest selects the log start offset.
 	Earliest bool
-	// ByDuration is the first record that is at most Duration old.
+	// ByDuration selects the first record that is at most Duration old.
 	ByDuration bool
 	Duration   time.Duration
 }
 
-// isoDuration is the part of ISO 8601 that Java's Duration has, without negative numbers.
+// isoDuration matches the subset of ISO 8601 that Java's Duration accepts, without negative numbers.
 var isoDuration = regexp.MustCompile(`(?i)^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:[.,]\d{0,9})?)S)?)?$`)
 
-// ParseOffsetReset reads a value of share.auto.offset.reset.
+// ParseOffsetReset parses a value of share.auto.offset.reset.
 func ParseOffsetReset(value string) (OffsetReset, error) {
 	if value == "latest" || value == "earliest" {
 		return OffsetReset{Earliest: value == "earliest"}, nil
 	}
 	text, named := strings.CutPrefix(value, "by_duration:")
 	parts := isoDuration.FindStringSubmatch(text)
+	// The pattern also matches a duration that ends in P or T without any number, which is not valid.
 	if !named || parts == nil || len(value) > 64 || strings.ContainsAny(text[len(text)-1:], "PpTt") {
 		return OffsetReset{}, errors.New("must be latest, earliest, or by_duration: and an ISO 8601 duration, such as by_duration:PT1H")
 	}
@@ -59,19 +60,20 @@ func ParseOffsetReset(value string) (OffsetReset, error) {
 	return OffsetReset{ByDuration: true, Duration: time.Duration(min(seconds, float64(longest)) * float64(time.Second))}, nil
 }
 
-// CheckGroupConfig returns what is wrong with the form of a value of a known key. Bounds are the brokers' to check.
+// CheckGroupConfig returns an error if value is malformed for key, which must be a known key. It does not check bounds, which
+// depend on the brokers' configuration.
 func CheckGroupConfig(key, value string) (err error) {
 	switch key {
 	case ShareAutoOffsetReset:
 		_, err = ParseOffsetReset(value)
 	case ShareIsolationLevel:
-		err = either(value, "read_committed", "read_uncommitted")
+		err = checkEither(value, "read_committed", "read_uncommitted")
 	case ShareRenew:
-		err = either(value, "true", "false")
+		err = checkEither(value, "true", "false")
 	case ShareDeliveryLimit, ShareMaxLocks:
-		err = wholeNumber(value, "a number")
+		err = checkWholeNumber(value, "a number")
 	default:
-		err = wholeNumber(value, "a number of milliseconds")
+		err = checkWholeNumber(value, "a number of milliseconds")
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %.100q %w", key, value, err)
@@ -79,14 +81,16 @@ func CheckGroupConfig(key, value string) (err error) {
 	return nil
 }
 
-func either(value, one, other string) error {
+// checkEither returns an error unless value is one of the two given strings.
+func checkEither(value, one, other string) error {
 	if value != one && value != other {
 		return fmt.Errorf("must be %s or %s", one, other)
 	}
 	return nil
 }
 
-func wholeNumber(value, what string) error {
+// checkWholeNumber returns an error unless value is a non-negative 32-bit integer in canonical form. what describes it in the error.
+func checkWholeNumber(value, what string) error {
 	if n, err := strconv.ParseInt(value, 10, 32); err != nil || n < 0 || strconv.FormatInt(n, 10) != value {
 		return errors.New("must be " + what)
 	}

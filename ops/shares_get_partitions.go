@@ -10,13 +10,14 @@ type GetSharePartitionsRequest struct {
 	WithBrokers bool `json:"with_brokers,omitzero" default:"false" doc:"Also list the brokers, which determine the holders."`
 }
 
-// GetSharePartitionsResponse answers each partition in the order of the request.
+// GetSharePartitionsResponse has one result for each partition, in request order.
 type GetSharePartitionsResponse struct {
 	Partitions []SharePartitionState `json:"partitions"`
 	Brokers    []WatchedBroker       `json:"brokers,omitzero" doc:"Only with with_brokers: those of nodes, and those without disks."`
 }
 
-// SharePartitionState is one row; UNKNOWN_TOPIC_OR_PARTITION: there is none, or its topic is deleted.
+// SharePartitionState is the row of one share partition. The error is UNKNOWN_TOPIC_OR_PARTITION if there is none, or its topic
+// is deleted.
 type SharePartitionState struct {
 	Error       Code       `json:"error"`
 	HolderEpoch int64      `json:"holder_epoch"`
@@ -26,23 +27,24 @@ type SharePartitionState struct {
 	Pin         SharePin   `json:"pin,omitzero" doc:"The holder, if it has pinned the partition and is in service."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *GetSharePartitionsRequest) Validate(lim Limits) error {
 	return atMost("partitions", len(r.Partitions), lim.Items)
 }
 
-// Query reads up to four rows a partition.
+// Query reads a few rows for each partition. It rejects a request whose runs exceed the size of a response, but the runs of a
+// single partition always fit.
 func (r *GetSharePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	left := max(lim.AnswerRows, MaxShareRuns)
-	states, err := answerEach(r.Partitions, func(p *SharePartition) (SharePartitionState, error) {
-		row, ok, err := p.row(tx)
+	states, err := mapItems(r.Partitions, func(p *SharePartition) (SharePartitionState, error) {
+		row, ok, err := p.readRow(tx)
 		if err != nil || !ok {
 			return SharePartitionState{UnknownTopicOrPartition, -1, -1, -1, nil, SharePin{}}, err
 		}
-		pin, err := row.pin(tx)
+		pin, err := row.livePin(tx)
 		state := SharePartitionState{None, row.HolderEpoch, row.Sequence, row.StartOffset, nil, pin}
 		if r.WithRuns {
-			state.Runs = row.runs()
+			state.Runs = row.decodeRuns()
 		}
 		if left -= len(state.Runs); left < 0 {
 			err = Errorf(RequestTooLarge, "partitions: too many runs for one response; request fewer partitions")

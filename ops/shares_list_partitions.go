@@ -10,14 +10,14 @@ type ListSharePartitionsRequest struct {
 	Limit   int64  `json:"limit" default:"1000" min:"0"`
 }
 
-// ListSharePartitionsResponse is one page.
+// ListSharePartitionsResponse is one page of the list.
 type ListSharePartitionsResponse struct {
 	Error      Code          `json:"error" doc:"NONE, or GROUP_ID_NOT_FOUND if there is no such share group."`
 	Partitions []ShareOffset `json:"partitions"`
 	Next       string        `json:"next" doc:"Empty after the last page."`
 }
 
-// ShareOffset is how far a share group has got with one partition.
+// ShareOffset is the progress of a share group in one partition.
 type ShareOffset struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	TopicName   string        `json:"topic_name"`
@@ -26,37 +26,38 @@ type ShareOffset struct {
 	Lag         int64         `json:"lag" doc:"Unfinished offsets below the high watermark; -1 until the first claim."`
 }
 
-// Validate reads the position.
+// Validate checks the cursor.
 func (r *ListSharePartitionsRequest) Validate(lim Limits) error {
-	if _, err := parseOffsetPlace(r.After); err != nil {
+	if _, err := parseOffsetCursor(r.After); err != nil {
 		return err
 	}
 	return checkListLimit(r.Limit, lim)
 }
 
-// Query is one forward scan.
+// Query reads the page with one forward scan.
 func (r *ListSharePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	answer := &ListSharePartitionsResponse{Error: GroupIDNotFound, Partitions: []ShareOffset{}}
+	response := &ListSharePartitionsResponse{Error: GroupIDNotFound, Partitions: []ShareOffset{}}
 	g, _, err := tx.Group(r.GroupID)
 	if err != nil || !g.Share {
-		return answer, err
+		return response, err
 	}
-	answer.Error = None
-	from, _ := parseOffsetPlace(r.After) // Validate refused any other
+	response.Error = None
+	from, _ := parseOffsetCursor(r.After) // Validate has rejected an invalid cursor
 	rows := listRows(r.Limit, lim)
-	return answer, tx.SharePartitions(g.ID, from.log, func(k store.LogKey, p *store.SharePartition) (bool, error) {
-		if len(answer.Partitions) == rows {
-			answer.Next = offsetPlace{log: k}.String()
+	return response, tx.SharePartitions(g.ID, from.log, func(k store.LogKey, p *store.SharePartition) (bool, error) {
+		if len(response.Partitions) == rows {
+			response.Next = offsetCursor{log: k}.String()
 			return false, nil
 		}
 		offset, live, err := shareOffset(tx, k, p)
 		if live {
-			answer.Partitions = append(answer.Partitions, offset)
+			response.Partitions = append(response.Partitions, offset)
 		}
 		return true, err
 	})
 }
 
+// shareOffset returns the start offset and lag of a share partition. live is false if its log is missing or deleted.
 func shareOffset(tx *store.ReadTx, k store.LogKey, p *store.SharePartition) (offset ShareOffset, live bool, err error) {
 	l, live, err := tx.LiveLog(k)
 	if err != nil || !live {

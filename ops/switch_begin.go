@@ -20,68 +20,70 @@ type BeginSwitchRequest struct {
 	TopicID store.TopicID `json:"topic_id"`
 }
 
-// BeginSwitchResponse says whether every partition is in the switch now; Message says
-// why not, and names the partition.
+// BeginSwitchResponse has the error NONE if all partitions are now switching or switched. Otherwise Message gives the reason, and
+// names the partition.
 type BeginSwitchResponse struct {
 	Error   Code   `json:"error"`
 	Message string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *BeginSwitchResponse) WithoutMessage() any { return &BeginSwitchResponse{Error: r.Error} }
 
-// Validate has nothing to check beyond the field's bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*BeginSwitchRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry for the whole topic, whose registrations register-partitions bounds.
-func (r *BeginSwitchRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry for the whole topic. register-partitions limits its number of partitions.
+func (r *BeginSwitchRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *BeginSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*BeginSwitchResponse], error) {
+// decide starts the switch for all classic partitions of the topic, or for none.
+func (r *BeginSwitchRequest) decide(tx *store.ReadTx, _ int64) (decision[*BeginSwitchResponse], error) {
 	t, ok, err := tx.Topic(r.TopicID)
 	switch {
 	case err != nil:
-		return change[*BeginSwitchResponse]{}, err
+		return decision[*BeginSwitchResponse]{}, err
 	case !ok || t.Deleted:
-		return notBegun(UnknownTopicID, "there is no such topic")
+		return rejectSwitch(UnknownTopicID, "there is no such topic")
 	case t.Migration != nil:
 		return (&migratingTopic{*t.Migration, r.TopicID, t}).beginSwitch()
 	case t.Origin != store.OriginClassic:
-		return notBegun(InvalidRequest, "the topic was born diskless")
+		return rejectSwitch(InvalidRequest, "the topic was born diskless")
 	case t.Registrations == 0:
-		return notBegun(InvalidRequest, "the topic has no partitions")
+		return rejectSwitch(InvalidRequest, "the topic has no partitions")
 	}
-	classic, problem, err := r.classic(tx)
+	classic, problem, err := r.classicPartitions(tx)
 	switch {
 	case err != nil:
-		return change[*BeginSwitchResponse]{}, err
-	case len(classic) == 0: // all are in the switch
-		return change[*BeginSwitchResponse]{answer: &BeginSwitchResponse{Error: None}}, nil
+		return decision[*BeginSwitchResponse]{}, err
+	case len(classic) == 0: // all partitions are already switching or switched
+		return decision[*BeginSwitchResponse]{result: &BeginSwitchResponse{Error: None}}, nil
 	case topicconfig.UncleanLeaderElection.Of(t.Config):
-		return notBegun(InvalidRequest, "the topic allows unclean election, which could lose the prefix")
+		return rejectSwitch(InvalidRequest, "the topic allows unclean election, which could lose the prefix")
 	case !topicconfig.RemoteStorageEnable.Of(t.Config):
-		return notBegun(InvalidRequest, "the topic has no remote storage to keep the prefix")
+		return rejectSwitch(InvalidRequest, "the topic has no remote storage to keep the prefix")
 	case problem != "":
-		return notBegun(InvalidRequest, problem)
+		return rejectSwitch(InvalidRequest, problem)
 	}
-	return change[*BeginSwitchResponse]{&BeginSwitchResponse{Error: None}, func(tx *store.WriteTx) error {
+	return decision[*BeginSwitchResponse]{&BeginSwitchResponse{Error: None}, func(tx *store.WriteTx) error {
 		return r.write(tx, classic)
 	}}, nil
 }
 
-func notBegun(code Code, why string) (change[*BeginSwitchResponse], error) {
-	return change[*BeginSwitchResponse]{answer: &BeginSwitchResponse{Error: code, Message: why}}, nil
+// rejectSwitch returns a decision that reports an error and changes nothing.
+func rejectSwitch(code Code, why string) (decision[*BeginSwitchResponse], error) {
+	return decision[*BeginSwitchResponse]{result: &BeginSwitchResponse{Error: code, Message: why}}, nil
 }
 
-// classic is the partitions that are not in the switch yet, and what is wrong with the
-// first that cannot be.
-func (r *BeginSwitchRequest) classic(tx *store.ReadTx) (all []partition, problem string, err error) {
+// classicPartitions returns the partitions that are still in the state CLASSIC. problem describes the first of them that cannot
+// be switched, and is empty if all can.
+func (r *BeginSwitchRequest) classicPartitions(tx *store.ReadTx) (all []partition, problem string, err error) {
 	err = eachPartition(tx, r.TopicID, func(p *partition) bool {
 		if p.state() != StateClassic {
 			return true
 		}
 		all = append(all, *p)
 		switch {
-		case problem != "":
+		case problem != "": // keep the first problem
 		case p.reg.Leader == store.NoLeader:
 			problem = fmt.Sprintf("partition %d has no leader", p.key.Partition)
 		case p.reg.TwoLineages:
@@ -95,6 +97,7 @@ func (r *BeginSwitchRequest) classic(tx *store.ReadTx) (all []partition, problem
 	return all, problem, err
 }
 
+// write moves the partitions to SWITCH_PENDING, each with a new leader epoch, and sets diskless.enable.
 func (r *BeginSwitchRequest) write(tx *store.WriteTx, classic []partition) error {
 	for i := range classic {
 		reg := classic[i].reg
@@ -106,7 +109,7 @@ func (r *BeginSwitchRequest) write(tx *store.WriteTx, classic []partition) error
 	return setConfig(tx, r.TopicID, topicconfig.DisklessEnable.Name, "true")
 }
 
-// setConfig sets one key of a topic's config.
+// setConfig sets one key of a topic's config, unless it already has that value.
 func setConfig(tx *store.WriteTx, id store.TopicID, key, value string) error {
 	t, _, err := tx.Topic(id)
 	if err != nil {

@@ -14,7 +14,7 @@ type CommitSealRequest struct {
 	Requests []CommitSeal `json:"requests"`
 }
 
-// CommitSeal is what the leader of one partition found when it had sealed its log.
+// CommitSeal is a partition leader's report of its local log after it has stopped appending to it. The end of that log is the seal.
 type CommitSeal struct {
 	TopicID             store.TopicID   `json:"topic_id"`
 	Partition           int32           `json:"partition" min:"0"`
@@ -25,67 +25,70 @@ type CommitSeal struct {
 	ProducerStates      []ProducerState `json:"producer_states" default:"[]" doc:"Retained batch metadata, oldest first for each producer."`
 }
 
-// CommitSealResponse answers each partition in the order of the request.
+// CommitSealResponse has one result for each partition, in request order.
 type CommitSealResponse struct {
 	Responses []CommittedSeal `json:"responses"`
 }
 
-// CommittedSeal is the answer for one partition.
+// CommittedSeal is the result for one partition.
 type CommittedSeal struct {
 	TopicID   store.TopicID `json:"topic_id"`
 	Partition int32         `json:"partition"`
 	Error     Code          `json:"error"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *CommitSealRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// maxElements: the producers of a partition are bounded by the entry that must hold them
-// all, and not by their number.
+// maxElements raises the decoder's bound on lists. All producer states of a partition must be in one entry, so the size of that
+// entry limits them, and not a fixed count.
 func (*CommitSealRequest) maxElements(lim Limits) int { return lim.SealEntryBytes / leastProducerBytes }
 
-// leastProducerBytes is what a producer state takes in an entry: an array of six integers.
+// leastProducerBytes is the minimum size of an encoded producer state: an array of six integers.
 const leastProducerBytes = 7
 
-// Begin logs entries of about s.ItemRows logs and producer states; the producers of one
-// partition are never split.
+// Begin returns steps whose entries each hold about s.ItemRows logs and producer states. The producer states of one partition are
+// never split.
 func (r *CommitSealRequest) Begin(s Settings) Steps {
 	weigh := func(r *CommitSeal) int64 { return 1 + int64(len(r.ProducerStates)) }
-	return logItems(r.Requests, s.ItemRows, weigh, func(answers []CommittedSeal) any {
-		return &CommitSealResponse{Responses: answers}
+	return stepsForItems(r.Requests, s.ItemRows, weigh, func(results []CommittedSeal) any {
+		return &CommitSealResponse{Responses: results}
 	})
 }
 
-func (r *CommitSeal) decide(tx *store.ReadTx, nowMs int64) (change[CommittedSeal], error) {
+// decide seals one partition, if the report comes from its current leader and a switch is pending.
+func (r *CommitSeal) decide(tx *store.ReadTx, nowMs int64) (decision[CommittedSeal], error) {
 	switch t, err := findMigrating(tx, r.TopicID); {
 	case err != nil:
-		return change[CommittedSeal]{}, err
+		return decision[CommittedSeal]{}, err
 	case t != nil:
 		return t.commitSeal(tx, r)
 	}
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
-	answer := CommittedSeal{r.TopicID, r.Partition, p.problem}
-	if err != nil || p.problem != None || r.is(&p.reg) {
-		return change[CommittedSeal]{answer: answer}, err
+	result := CommittedSeal{r.TopicID, r.Partition, p.lookupError}
+	if err != nil || p.lookupError != None || r.isRetryOf(&p.reg) {
+		return decision[CommittedSeal]{result: result}, err
 	}
-	if answer.Error = r.check(&p); answer.Error != None {
-		return change[CommittedSeal]{answer: answer}, nil
+	if result.Error = r.check(&p); result.Error != None {
+		return decision[CommittedSeal]{result: result}, nil
 	}
 	if _, exists, err := tx.Log(p.key); err != nil || exists {
-		answer.Error = AlreadyInitialized
-		return change[CommittedSeal]{answer: answer}, err
+		result.Error = AlreadyInitialized
+		return decision[CommittedSeal]{result: result}, err
 	}
-	return change[CommittedSeal]{answer, func(tx *store.WriteTx) error { return r.write(tx, &p, nowMs) }}, nil
+	return decision[CommittedSeal]{result, func(tx *store.WriteTx) error { return r.write(tx, &p, nowMs) }}, nil
 }
 
-// is says whether this is the seal that was committed, whoever leads by now.
-func (r *CommitSeal) is(reg *store.Registration) bool {
+// isRetryOf reports whether reg already has exactly this seal, from the same broker and leader epoch. The leader may have changed
+// since.
+func (r *CommitSeal) isRetryOf(reg *store.Registration) bool {
 	return reg.ClassicToDisklessStartOffset >= 0 && reg.ClassicToDisklessStartOffset == r.DisklessStartOffset &&
 		reg.SealedBy == r.BrokerID && r.BrokerID != noBroker && reg.DisklessLeaderEpoch == r.LeaderEpoch
 }
 
+// check returns None if the report comes from the current leader, has valid offsets, and the partition is waiting for its seal.
 func (r *CommitSeal) check(p *partition) Code {
 	if code := p.checkLeader(r.BrokerID, r.LeaderEpoch); code != None {
 		return code
@@ -96,8 +99,8 @@ func (r *CommitSeal) check(p *partition) Code {
 	return None
 }
 
-// write commits the seal and begins the diskless log. In one entry: between the two,
-// nobody would own the offsets from the seal on.
+// write records the seal and creates the diskless log that starts there. Both must happen in one entry: in between, neither the
+// classic log nor the diskless one would own the offsets from the seal on.
 func (r *CommitSeal) write(tx *store.WriteTx, p *partition, nowMs int64) error {
 	reg := p.reg
 	reg.ClassicToDisklessStartOffset = r.DisklessStartOffset
@@ -114,11 +117,11 @@ func (r *CommitSeal) write(tx *store.WriteTx, p *partition, nowMs int64) error {
 	return log.write(tx, nil, false, nowMs)
 }
 
+// sealProducers converts the producer states of a request to the form in which they are stored with the seal.
 func sealProducers(states []ProducerState) []store.SealProducer {
 	all := make([]store.SealProducer, len(states))
 	for i, s := range states {
-		all[i] = store.SealProducer{ProducerID: s.ProducerID, Epoch: s.ProducerEpoch, ProducerEntry: store.ProducerEntry{
-			BaseSequence: s.BaseSequence, LastSequence: s.LastSequence, AssignedOffset: s.AssignedOffset, BatchMaxTimestamp: s.BatchMaxTimestamp}}
+		all[i] = store.SealProducer{ProducerID: s.ProducerID, Epoch: s.ProducerEpoch, ProducerEntry: s.entry()}
 	}
 	return all
 }

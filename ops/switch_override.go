@@ -33,32 +33,33 @@ type OverrideSwitchRequest struct {
 	RemoteCleaned       bool          `json:"remote_cleaned,omitzero" default:"false" doc:"Confirms that remote storage now contains only the log's own records, so pruning may resume. The seal is unchanged: seal_offset must be -1 or the seal. Valid for any log, including topics created as diskless."`
 }
 
-// OverrideSwitchResponse says what was done, or would be.
+// OverrideSwitchResponse is the result of the override or, for a dry run, what it would be.
 type OverrideSwitchResponse struct {
 	Error      Code          `json:"error"`
 	Message    string        `json:"message,omitzero" doc:"Human-readable error message."`
 	Unreadable []OffsetRange `json:"unreadable,omitzero" doc:"For a dry run: the classic records that would become unreadable."`
 }
 
-// OffsetRange is the offsets [From, To).
+// OffsetRange is the half-open range of offsets [From, To).
 type OffsetRange struct {
 	From int64 `json:"from_offset"`
 	To   int64 `json:"to_offset"`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *OverrideSwitchResponse) WithoutMessage() any {
 	return &OverrideSwitchResponse{Error: r.Error, Unreadable: r.Unreadable}
 }
 
-// Validate has nothing to check beyond the fields' bounds.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*OverrideSwitchRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry, or none for a dry run.
+// Begin returns steps that log one entry, or none for a dry run.
 func (r *OverrideSwitchRequest) Begin(s Settings) Steps {
-	steps := logWhole(r)
+	steps := stepsForRequest(r)
 	steps.guard = func(tx *store.ReadTx) error {
-		if r.RemoteCleaned && knowsTiers(tx) && s.TierDoubt.Index > tx.Meta().Doubt.Index { // what comes would undo it
+		// The leader is about to record a rollback (DoubtTiers), which would invalidate a confirmation that is logged before it.
+		if r.RemoteCleaned && hasTierRules(tx) && s.TierDoubt.Index > tx.Meta().Doubt.Index {
 			return Errorf(NoLeader, "the leader has not recorded the state rollback yet; try again shortly")
 		}
 		return needsLevel(tx, TiersLevel, "remote_cleaned", r.RemoteCleaned)
@@ -66,41 +67,43 @@ func (r *OverrideSwitchRequest) Begin(s Settings) Steps {
 	return steps
 }
 
-func (r *OverrideSwitchRequest) decide(tx *store.ReadTx, _ int64) (change[*OverrideSwitchResponse], error) {
+// decide dispatches to the three kinds of override: confirming that remote storage was cleaned, aborting the switch of a migrated
+// topic, and changing the seal of a registered partition.
+func (r *OverrideSwitchRequest) decide(tx *store.ReadTx, _ int64) (decision[*OverrideSwitchResponse], error) {
 	if r.RemoteCleaned {
 		return r.decideCleaned(tx)
 	}
 	switch t, err := findMigrating(tx, r.TopicID); {
 	case err != nil:
-		return change[*OverrideSwitchResponse]{}, err
+		return decision[*OverrideSwitchResponse]{}, err
 	case t != nil:
 		return t.overrideSwitch(r), nil
 	}
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
 	if err != nil {
-		return change[*OverrideSwitchResponse]{}, err
+		return decision[*OverrideSwitchResponse]{}, err
 	}
-	answer := r.check(&p)
-	if answer.Error != None || r.DryRun {
-		return change[*OverrideSwitchResponse]{answer: answer}, nil
+	response := r.check(&p)
+	if response.Error != None || r.DryRun {
+		return decision[*OverrideSwitchResponse]{result: response}, nil
 	}
 	producers, err := tx.SealProducers(p.key)
 	if err != nil {
-		return change[*OverrideSwitchResponse]{}, err
+		return decision[*OverrideSwitchResponse]{}, err
 	}
 	if !r.ClearProducerStates {
 		producers = nil
 	}
-	reg, changes := r.altered(p.reg)
+	reg, changes := r.applyTo(p.reg)
 	if !changes && len(producers) == 0 {
-		return change[*OverrideSwitchResponse]{answer: answer}, nil
+		return decision[*OverrideSwitchResponse]{result: response}, nil
 	}
-	return change[*OverrideSwitchResponse]{answer, func(tx *store.WriteTx) error { return r.write(tx, &p, reg, producers) }}, nil
+	return decision[*OverrideSwitchResponse]{response, func(tx *store.WriteTx) error { return r.write(tx, &p, reg, producers) }}, nil
 }
 
-// decideCleaned lets a log be pruned again, and a classic one be switched, where something
-// keeps it from that.
-func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*OverrideSwitchResponse], err error) {
+// decideCleaned handles remote_cleaned. It lifts the block on pruning the diskless log, and clears the mark of an unclean
+// election that keeps a classic partition from being switched.
+func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none decision[*OverrideSwitchResponse], err error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	l, ok, err := tx.LiveLog(key)
 	if err != nil {
@@ -110,27 +113,28 @@ func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*Ov
 	if err != nil {
 		return none, err
 	}
-	answer := &OverrideSwitchResponse{Error: None}
+	response := &OverrideSwitchResponse{Error: None}
 	switch {
 	case !ok && !reg.TwoLineages:
-		answer = refused(UnknownTopicOrPartition, "the partition has neither a diskless log nor an unclean election")
+		response = rejectOverride(UnknownTopicOrPartition, "the partition has neither a diskless log nor an unclean election")
 	case r.SealOffset != store.NoSwitch && !(registered && r.SealOffset == reg.ClassicToDisklessStartOffset):
-		answer = refused(InvalidRequest, "seal_offset: the seal cannot be changed with remote_cleaned; set it to -1")
+		response = rejectOverride(InvalidRequest, "seal_offset: the seal cannot be changed with remote_cleaned; set it to -1")
 	case r.ClearProducerStates:
-		answer = refused(InvalidRequest, "clear_producer_states: cannot be combined with remote_cleaned; send separate requests")
+		response = rejectOverride(InvalidRequest, "clear_producer_states: cannot be combined with remote_cleaned; send separate requests")
 	}
-	if answer.Error != None || r.DryRun {
-		return change[*OverrideSwitchResponse]{answer: answer}, nil
+	if response.Error != None || r.DryRun {
+		return decision[*OverrideSwitchResponse]{result: response}, nil
 	}
-	var kept keeper
+	var hold pruneHold
 	if ok {
-		kept, err = keeperOf(tx, key, &l, store.TierDoubt{})
+		hold, err = pruneHoldOf(tx, key, &l, store.TierDoubt{})
 	}
-	if err != nil || (!kept.blocked && !reg.TwoLineages) {
-		return change[*OverrideSwitchResponse]{answer: answer}, err
+	if err != nil || (!hold.blocked && !reg.TwoLineages) {
+		return decision[*OverrideSwitchResponse]{result: response}, err
 	}
-	return change[*OverrideSwitchResponse]{answer, func(tx *store.WriteTx) error {
-		if kept.blocked {
+	return decision[*OverrideSwitchResponse]{response, func(tx *store.WriteTx) error {
+		if hold.blocked {
+			// The confirmation covers the rollbacks recorded so far. A later one has a higher index, and blocks the log again.
 			l.RemoteCleaned = tx.Meta().Doubt.Index + 1
 			if err := tx.PutLog(key, l); err != nil || !reg.TwoLineages {
 				return err
@@ -142,44 +146,48 @@ func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none change[*Ov
 	}}, nil
 }
 
-func refused(code Code, format string, args ...any) *OverrideSwitchResponse {
+// rejectOverride returns a response with an error code and a formatted message.
+func rejectOverride(code Code, format string, args ...any) *OverrideSwitchResponse {
 	return &OverrideSwitchResponse{Error: code, Message: fmt.Sprintf(format, args...)}
 }
 
+// check returns the response to an override of the seal. Its error is None if the override is allowed.
 func (r *OverrideSwitchRequest) check(p *partition) *OverrideSwitchResponse {
 	old := p.reg.ClassicToDisklessStartOffset
 	switch {
-	case p.problem != None:
-		return refused(p.problem, "there is no such partition")
+	case p.lookupError != None:
+		return rejectOverride(p.lookupError, "there is no such partition")
 	case p.topic.Origin != store.OriginClassic:
-		return refused(InvalidRequest, "the topic was born diskless")
+		return rejectOverride(InvalidRequest, "the topic was born diskless")
 	case !topicconfig.DisklessEnable.Of(p.topic.Config):
-		return refused(InvalidRequest, "the topic is not in a switch: diskless.enable is not true")
-	case topicconfig.UncleanLeaderElection.Of(p.topic.Config) && r.SealOffset != store.NoSwitch: // an abort endangers nothing
-		return refused(InvalidRequest, "the topic allows unclean election, which could lose the prefix")
+		return rejectOverride(InvalidRequest, "the topic is not in a switch: diskless.enable is not true")
+	case topicconfig.UncleanLeaderElection.Of(p.topic.Config) && r.SealOffset != store.NoSwitch:
+		// Aborting the switch is still allowed, because it puts no records at risk.
+		return rejectOverride(InvalidRequest, "the topic allows unclean election, which could lose the prefix")
 	case r.SealOffset < store.SwitchPending:
-		return refused(InvalidRequest, "seal_offset: must be an offset, -1 or -2")
+		return rejectOverride(InvalidRequest, "seal_offset: must be an offset, -1 or -2")
 	case r.SealOffset < 0 && old >= 0:
-		return refused(InvalidRequest, "the partition is sealed at %d; a seal can only be moved down", old)
+		return rejectOverride(InvalidRequest, "the partition is sealed at %d; a seal can only be moved down", old)
 	case r.SealOffset < 0:
 		return &OverrideSwitchResponse{Error: None}
 	case p.reg.ClassicPrefixInRemoteStorage:
-		return refused(InvalidRequest, "the prefix below %d is in remote storage, where it stays", old)
+		return rejectOverride(InvalidRequest, "the prefix below %d is in remote storage, where it stays", old)
 	case r.LogStartOffset < 0 || r.SealOffset < r.LogStartOffset || r.SealOffset > r.LogEndOffset:
-		return refused(InvalidRequest, "seal_offset: must be between log_start_offset and log_end_offset")
+		return rejectOverride(InvalidRequest, "seal_offset: must be between log_start_offset and log_end_offset")
 	case old >= 0 && r.SealOffset > old:
-		return refused(InvalidRequest, "the partition is sealed at %d; a seal can only be moved down", old)
+		// The offsets from the old seal on belong to the diskless log.
+		return rejectOverride(InvalidRequest, "the partition is sealed at %d; a seal can only be moved down", old)
 	}
-	answer := &OverrideSwitchResponse{Error: None}
+	response := &OverrideSwitchResponse{Error: None}
 	if r.DryRun {
-		answer.Unreadable = r.loses(old)
+		response.Unreadable = r.unreadableRange(old)
 	}
-	return answer
+	return response
 }
 
-// loses says which classic records a seal makes unreadable: those from it on, up to
-// where they end or the seal before.
-func (r *OverrideSwitchRequest) loses(old int64) []OffsetRange {
+// unreadableRange returns the classic records that the requested seal would hide. They reach from that seal to the end of the
+// classic log, or to the old seal if that is lower.
+func (r *OverrideSwitchRequest) unreadableRange(old int64) []OffsetRange {
 	end := r.LogEndOffset
 	if old >= 0 {
 		end = min(end, old)
@@ -190,9 +198,9 @@ func (r *OverrideSwitchRequest) loses(old int64) []OffsetRange {
 	return []OffsetRange{{r.SealOffset, end}}
 }
 
-// altered is a registration as asked for, and whether that changes anything. Arming
-// again does: its new leader epoch has brokers begin again.
-func (r *OverrideSwitchRequest) altered(reg store.Registration) (store.Registration, bool) {
+// applyTo returns reg with the requested seal, and reports whether it must be written. Restarting a pending switch counts as a
+// change, because the new leader epoch makes the brokers start over.
+func (r *OverrideSwitchRequest) applyTo(reg store.Registration) (store.Registration, bool) {
 	asked := r.SealOffset
 	old := reg.ClassicToDisklessStartOffset
 	if asked == old {
@@ -202,12 +210,13 @@ func (r *OverrideSwitchRequest) altered(reg store.Registration) (store.Registrat
 		reg.DisklessLeaderEpoch = reg.LeaderEpoch
 	}
 	reg.ClassicToDisklessStartOffset = asked
-	reg.SealedBy = noBroker // a retry of the leader's own seal is not this one
+	// This marks the seal as an operator's, so a retry of the leader's own commit-seal does not match it.
+	reg.SealedBy = noBroker
 	return reg, true
 }
 
-// write puts what the registration has become, forgets the producers that an earlier
-// seal came with, and has the log or the topic follow.
+// write stores the changed registration. For a seal, it also removes the producer states in forget and moves the start of the
+// diskless log. Without a seal, it raises the leader epoch, and resets diskless.enable if no partition is switching any more.
 func (r *OverrideSwitchRequest) write(tx *store.WriteTx, p *partition, reg store.Registration, forget []store.SealProducer) error {
 	sealed := reg.ClassicToDisklessStartOffset >= 0
 	if err := p.put(tx, reg, !sealed); err != nil {
@@ -222,7 +231,7 @@ func (r *OverrideSwitchRequest) write(tx *store.WriteTx, p *partition, reg store
 	return r.writeLog(tx, p.key)
 }
 
-// writeLog has the diskless log begin at the seal: where one is, only that changes.
+// writeLog makes the diskless log start at the seal, and creates it if necessary. An existing log keeps its high watermark.
 func (r *OverrideSwitchRequest) writeLog(tx *store.WriteTx, key store.LogKey) error {
 	l, exists, err := tx.Log(key)
 	if err != nil {
@@ -232,11 +241,12 @@ func (r *OverrideSwitchRequest) writeLog(tx *store.WriteTx, key store.LogKey) er
 		return tx.CreateLog(key, store.NewLog(r.LogStartOffset, r.SealOffset))
 	}
 	l.DisklessStartOffset = r.SealOffset
-	l.RemoteCleaned = 0 // more of the classic log lies above the seal now
+	// More classic records may lie above the seal now, so an earlier confirmation that remote storage is clean no longer holds.
+	l.RemoteCleaned = 0
 	return tx.PutLog(key, l)
 }
 
-// forgetSealProducers removes the producers that a seal came with, from the log too.
+// forgetSealProducers removes the producer states that were recorded with a seal, both from the seal and from the diskless log.
 func forgetSealProducers(tx *store.WriteTx, key store.LogKey, producers []store.SealProducer) error {
 	if len(producers) == 0 {
 		return nil
@@ -253,7 +263,7 @@ func forgetSealProducers(tx *store.WriteTx, key store.LogKey, producers []store.
 	return tx.PutSealProducers(key, nil)
 }
 
-// leaveSwitch makes a topic without partitions in the switch a classic one again.
+// leaveSwitch sets diskless.enable to false if all partitions of the topic are in the state CLASSIC.
 func leaveSwitch(tx *store.WriteTx, id store.TopicID) error {
 	switched := false
 	err := eachPartition(&tx.ReadTx, id, func(p *partition) bool {

@@ -2,49 +2,50 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// What the state believes of tiered storage, from TiersLevel on. Brokers report it, and
-// a report may be wrong, late, or of another log: none may take records away that lie
-// nowhere else, nor have EARLIEST name offsets that nobody has.
+// This file holds the rules for Kafka's tiered storage, which apply from TiersLevel on. The control plane cannot see that
+// storage, and knows it only from brokers' reports. A report may be wrong, late, or about another log's records. Two invariants
+// must hold anyway: no report removes records that exist nowhere else, and none makes list-offsets return an earliest offset that
+// no tier has.
 
-// knowsTiers says whether the state has these rules.
-func knowsTiers(tx *store.ReadTx) bool { return tx.Meta().FeatureLevel >= TiersLevel }
+// hasTierRules reports whether the cluster's feature level enables the rules in this file.
+func hasTierRules(tx *store.ReadTx) bool { return tx.Meta().FeatureLevel >= TiersLevel }
 
-// tieredLog is the row of a live log with what may be believed of tiered storage.
+// tieredLog returns the row of a live log, without a remote log start offset that is impossible: see dropInvalidRemoteStart.
 func tieredLog(tx *store.ReadTx, key store.LogKey) (store.Log, bool, error) {
 	l, ok, err := tx.LiveLog(key)
-	believe(tx, &l)
+	dropInvalidRemoteStart(tx, &l)
 	return l, ok, err
 }
 
-// believe forgets a remote log start that cannot be: lower levels took any, and one above
-// the end would hide all records for ever.
-func believe(tx *store.ReadTx, l *store.Log) {
-	if knowsTiers(tx) && l.RemoteLogStartOffset > l.HighWatermark {
+// dropInvalidRemoteStart clears the remote log start offset in l if it is above the high watermark. Lower feature levels accepted
+// any value, and since the offset only increases, such a one would hide all records for ever.
+func dropInvalidRemoteStart(tx *store.ReadTx, l *store.Log) {
+	if hasTierRules(tx) && l.RemoteLogStartOffset > l.HighWatermark {
 		l.RemoteLogStartOffset = store.Absent
 	}
 }
 
-// followStart moves a known remote log start along with what was deleted in every tier:
-// nothing below the offset is left anywhere.
-func followStart(tx *store.ReadTx, l *store.Log, offset int64) {
-	if knowsTiers(tx) && l.RemoteLogStartOffset != store.Absent {
+// advanceRemoteStart raises a known remote log start offset in l to offset. Callers use it when the records below offset are
+// deleted in every tier.
+func advanceRemoteStart(tx *store.ReadTx, l *store.Log, offset int64) {
+	if hasTierRules(tx) && l.RemoteLogStartOffset != store.Absent {
 		l.RemoteLogStartOffset = max(l.RemoteLogStartOffset, offset)
 	}
 }
 
-// olderElsewhere says whether a log has records in another tier that are older than all
-// that diskless storage owns. Only its leader, which sees all tiers, can expire those
-// first.
-func olderElsewhere(l *store.Log) bool {
-	return olderThan(l.RemoteLogStartOffset, l.LogStartOffset, l.DisklessStartOffset)
+// hasOlderRemoteRecords reports whether tiered storage has records that are older than all diskless records of l. Retention must
+// remove the oldest records first, so only the partition leader, which sees all tiers, may expire such a log.
+func hasOlderRemoteRecords(l *store.Log) bool {
+	return remoteStartsEarlier(l.RemoteLogStartOffset, l.LogStartOffset, l.DisklessStartOffset)
 }
 
-func olderThan(remote, logStart, disklessStart int64) bool {
+// remoteStartsEarlier reports whether a known remote log start offset lies below the diskless part of the log.
+func remoteStartsEarlier(remote, logStart, disklessStart int64) bool {
 	return remote != store.Absent && remote < max(logStart, disklessStart)
 }
 
-// hasClassicPrefix says whether a switched log begins below its seal though no remote log start says so yet.
-// Expiring a diskless batch would move the log start over that prefix.
+// hasClassicPrefix reports whether a switched log starts below its seal, although no remote log start offset has been reported.
+// Expiring a diskless batch would move the log start offset past that prefix, and so delete it unchecked.
 func hasClassicPrefix(tx *store.ReadTx, key store.LogKey, l *store.Log) (bool, error) {
 	if tx.Meta().FeatureLevel < RetentionLevel || l.RemoteLogStartOffset != store.Absent || l.LogStartOffset >= l.DisklessStartOffset {
 		return false, nil
@@ -53,55 +54,57 @@ func hasClassicPrefix(tx *store.ReadTx, key store.LogKey, l *store.Log) (bool, e
 	return registered && l.LogStartOffset < r.ClassicToDisklessStartOffset, err
 }
 
-// keeper says why a log must not be pruned now, whatever tiered storage is said to hold.
-type keeper struct {
-	// early: the prefix is still being uploaded. What tiered storage has of it says nothing
-	// of diskless records.
-	early bool
-	// blocked: what it lists may be other records than the log's, under the same offsets,
-	// which no offset tells: those above an operator's seal, or of a time that the state has
-	// lost. An operator ends it, see override-switch.
+// pruneHold lists the reasons why a log must not be pruned now, whatever a broker reports about tiered storage.
+type pruneHold struct {
+	// prefixNotUploaded means that the classic prefix is still being uploaded. The offsets in tiered storage then say nothing
+	// about diskless records.
+	prefixNotUploaded bool
+	// blocked means that tiered storage may have different records at the log's offsets, which no report of an offset would
+	// reveal. They may be classic records above an operator's seal, or records from a period that a rollback of the state has
+	// lost. An operator lifts this with remote_cleaned of override-switch.
 	blocked bool
 }
 
-func (k keeper) keeps() bool { return k.early || k.blocked }
+// isHeld reports whether there is any reason not to prune.
+func (k pruneHold) isHeld() bool { return k.prefixNotUploaded || k.blocked }
 
-// keeperOf reads two rows besides the log's. noted is what the leader knows of a state
-// that was set back and does not say so yet.
-func keeperOf(tx *store.ReadTx, key store.LogKey, l *store.Log, noted store.TierDoubt) (k keeper, err error) {
+// pruneHoldOf returns the reasons not to prune l. It reads the rows of the topic and the registration. pendingDoubt is a rollback
+// that the leader knows of but may not have recorded in the state yet. It must be zero in Apply, which may not depend on one
+// node's knowledge.
+func pruneHoldOf(tx *store.ReadTx, key store.LogKey, l *store.Log, pendingDoubt store.TierDoubt) (hold pruneHold, err error) {
 	t, _, err := tx.Topic(key.Topic)
 	if err != nil {
-		return k, err
+		return hold, err
 	}
-	k.blocked = tx.Meta().Doubt.Concerns(t.CreatedAt, l)
-	if noted.Index > tx.Meta().Doubt.Index {
-		k.blocked = k.blocked || noted.Concerns(t.CreatedAt, l)
+	hold.blocked = tx.Meta().Doubt.Concerns(t.CreatedAt, l)
+	if pendingDoubt.Index > tx.Meta().Doubt.Index {
+		hold.blocked = hold.blocked || pendingDoubt.Concerns(t.CreatedAt, l)
 	}
 	if t.Origin != store.OriginClassic {
-		return k, nil
+		return hold, nil
 	}
 	r, registered, err := tx.Registration(key)
 	if registered {
-		k.early = stateOf(&t, &r).ClassicPrefixOnlyOnLocalDisks()
-		k.blocked = k.blocked || (sealedByOperator(&r) && l.RemoteCleaned == 0)
+		hold.prefixNotUploaded = stateOf(&t, &r).ClassicPrefixOnlyOnLocalDisks()
+		hold.blocked = hold.blocked || (sealedByOperator(&r) && l.RemoteCleaned == 0)
 	}
-	return k, err
+	return hold, err
 }
 
-// sealedByOperator says whether nobody asked the leader what lies above the seal.
+// sealedByOperator reports whether the seal was set by override-switch. The leader's log may then have records above it.
 func sealedByOperator(r *store.Registration) bool {
 	return r.ClassicToDisklessStartOffset >= 0 && r.SealedBy == noBroker
 }
 
-// blocked says whether a log waits for an operator, as answers show it from TiersLevel on.
-func blocked(tx *store.ReadTx, key store.LogKey) (bool, error) {
-	if !knowsTiers(tx) {
+// isPruneBlocked reports whether pruning of a log waits for an operator, as responses show it. It is always false below TiersLevel.
+func isPruneBlocked(tx *store.ReadTx, key store.LogKey) (bool, error) {
+	if !hasTierRules(tx) {
 		return false, nil
 	}
 	l, ok, err := tx.LiveLog(key)
 	if err != nil || !ok {
 		return false, err
 	}
-	k, err := keeperOf(tx, key, &l, store.TierDoubt{})
-	return k.blocked, err
+	hold, err := pruneHoldOf(tx, key, &l, store.TierDoubt{})
+	return hold.blocked, err
 }

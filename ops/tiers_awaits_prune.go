@@ -2,8 +2,8 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// AwaitsPrune says whether a log of a topic has batches that are to be pruned once tiered storage
-// holds them, and whether that waits for an operator too.
+// AwaitsPrune reports whether a log has batches that are to be pruned once tiered storage holds them. forOperator means that
+// pruning is also blocked until an operator confirms that remote storage was cleaned.
 func AwaitsPrune(tx *store.ReadTx, t *store.Topic, key store.LogKey, l *store.Log) (waits, forOperator bool, err error) {
 	if l.Deleted || l.Batches() == 0 {
 		return false, false, nil
@@ -21,6 +21,6 @@ func AwaitsPrune(tx *store.ReadTx, t *store.Topic, key store.LogKey, l *store.Lo
 	if !ConsolidationActiveFor(state, t.Config) {
 		return false, false, nil
 	}
-	forOperator, err = blocked(tx, key)
+	forOperator, err = isPruneBlocked(tx, key)
 	return true, forOperator, err
 }

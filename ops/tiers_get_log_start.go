@@ -7,13 +7,13 @@ type GetCrossTierLogStartRequest struct {
 	Requests []LogRef `json:"requests"`
 }
 
-// GetCrossTierLogStartResponse answers each partition in the order of the request.
+// GetCrossTierLogStartResponse has one result for each partition, in request order.
 type GetCrossTierLogStartResponse struct {
 	Responses []CrossTierLogStart `json:"responses"`
 }
 
-// CrossTierLogStart is the answer for one partition. The offset is -1 when it was
-// never reported; it never falls back to the log start.
+// CrossTierLogStart is the result for one partition. The offset is -1 if it was never reported; it does not fall back to the log
+// start offset.
 type CrossTierLogStart struct {
 	TopicID              store.TopicID `json:"topic_id"`
 	Partition            int32         `json:"partition"`
@@ -21,20 +21,21 @@ type CrossTierLogStart struct {
 	RemoteLogStartOffset int64         `json:"remote_log_start_offset"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *GetCrossTierLogStartRequest) Validate(lim Limits) error {
 	return atMost("requests", len(r.Requests), lim.Items)
 }
 
-// Query reads one row a partition.
+// Query reads one row for each partition.
 func (r *GetCrossTierLogStartRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answers, err := answerEach(r.Requests, func(ref *LogRef) (CrossTierLogStart, error) {
+	results, err := mapItems(r.Requests, func(ref *LogRef) (CrossTierLogStart, error) {
 		l, ok, err := tieredLog(tx, ref.key())
 		return crossTierLogStart(ref.TopicID, ref.Partition, &l, ok), err
 	})
-	return &GetCrossTierLogStartResponse{Responses: answers}, err
+	return &GetCrossTierLogStartResponse{Responses: results}, err
 }
 
+// crossTierLogStart returns the result for a log, or UNKNOWN_TOPIC_OR_PARTITION if it does not exist.
 func crossTierLogStart(id store.TopicID, partition int32, l *store.Log, exists bool) CrossTierLogStart {
 	if !exists {
 		return CrossTierLogStart{id, partition, UnknownTopicOrPartition, -1}

@@ -58,6 +58,7 @@ func CleanTopicConfig(written map[string]string) map[string]string {
 	return clean
 }
 
+// canonicalValue returns the stored spelling of a value of the given kind. It leaves an invalid number for checkConfig to reject.
 func canonicalValue(kind topicconfig.Kind, value string) string {
 	switch kind {
 	case topicconfig.Boolean:

@@ -25,7 +25,7 @@ type CreateTopicsRequest struct {
 	Topics []CreateTopic `json:"topics"`
 }
 
-// CreateTopic asks for the partitions [FirstPartition, NumPartitions) of a topic.
+// CreateTopic requests the partitions [FirstPartition, NumPartitions) of one topic.
 type CreateTopic struct {
 	TopicID        store.TopicID     `json:"topic_id"`
 	TopicName      string            `json:"topic_name"`
@@ -42,15 +42,15 @@ type CreateTopic struct {
 	SourceTopicID store.TopicID `json:"source_topic_id,omitzero" default:"" doc:"The topic's id in the source cluster."`
 }
 
+// isCopy reports whether the topic is to be a copy of a topic in another cluster: see migration.go.
 func (t CreateTopic) isCopy() bool { return t.SourceClusterID != "" }
 
-// CreateTopicsResponse answers each topic in the order of the request.
+// CreateTopicsResponse has one result for each topic, in request order.
 type CreateTopicsResponse struct {
 	Topics []CreatedTopic `json:"topics"`
 }
 
-// CreatedTopic is the answer to one topic; when it failed PartitionsCreated is -1, and
-// Message says why.
+// CreatedTopic is the result for one topic. After an error, PartitionsCreated is -1 and Message gives the reason.
 type CreatedTopic struct {
 	TopicID           store.TopicID `json:"topic_id"`
 	Error             Code          `json:"error"`
@@ -58,7 +58,7 @@ type CreatedTopic struct {
 	Message           string        `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *CreateTopicsResponse) WithoutMessage() any {
 	plain := &CreateTopicsResponse{Topics: slices.Clone(r.Topics)}
 	for i := range plain.Topics {
@@ -67,41 +67,46 @@ func (r *CreateTopicsResponse) WithoutMessage() any {
 	return plain
 }
 
-// Validate bounds the request and checks the config.
+// Validate checks the size of the request and the config of each topic.
 func (r *CreateTopicsRequest) Validate(lim Limits) error {
 	for i := range r.Topics {
-		if t := &r.Topics[i]; (!t.isCopy() && !t.SourceTopicID.IsZero()) || (t.isCopy() && t.FirstPartition != 0) {
+		t := &r.Topics[i]
+		lacksSourceCluster := !t.isCopy() && !t.SourceTopicID.IsZero()
+		if lacksSourceCluster || (t.isCopy() && t.FirstPartition != 0) {
 			return invalid(fmt.Sprintf("topics[%d]", i), "a copy needs source_cluster_id, and first_partition 0")
 		}
-		if err := checkConfig(fmt.Sprintf("topics[%d].config", i), r.Topics[i].Config); err != nil {
+		if err := checkConfig(fmt.Sprintf("topics[%d].config", i), t.Config); err != nil {
 			return err
 		}
-		if err := checkUnset(fmt.Sprintf("topics[%d].unset", i), r.Topics[i].Unset, r.Topics[i].Config); err != nil {
+		if err := checkUnset(fmt.Sprintf("topics[%d].unset", i), t.Unset, t.Config); err != nil {
 			return err
 		}
 	}
 	return atMost("topics", len(r.Topics), lim.Items)
 }
 
-// Begin logs one entry a topic, all or nothing.
+// Begin returns steps that log one entry for each topic, so that each topic is created atomically.
 func (r *CreateTopicsRequest) Begin(s Settings) Steps {
-	steps := gate(&inTurn[CreateTopic, CreatedTopic]{
+	steps := gate(&perItemSteps[CreateTopic, CreatedTopic]{
 		items: r.Topics,
 		begin: func(t *CreateTopic) Steps {
 			command := &createTopic{topic: *t, maxPartitions: int64(s.Limits.Partitions)}
 			if len(t.Unset) == 0 {
-				command.topic.Unset = nil // so that it is not logged: earlier releases do not know the field
+				// Only a nil slice is left out of the entry, and earlier releases do not know this field.
+				command.topic.Unset = nil
 			}
-			return &once[CreatedTopic]{command: command, guard: func(tx *store.ReadTx) error {
-				command.marks = s.Compaction && tx.Meta().FeatureLevel >= CompactionLevel && (t.Compact || HasCleanupPolicy(t.Config, "compact"))
+			// This guard rejects nothing. It fills in the fields that may be logged only from a certain feature level on.
+			return &singleEntrySteps[CreatedTopic]{command: command, guard: func(tx *store.ReadTx) error {
+				wantsCompaction := t.Compact || HasCleanupPolicy(t.Config, "compact")
+				command.marks = s.Compaction && tx.Meta().FeatureLevel >= CompactionLevel && wantsCompaction
 				if tx.Meta().FeatureLevel >= TopicDefaultsLevel && !t.isCopy() {
 					command.defaults = s.NewTopics.Config()
 				}
 				return nil
 			}}
 		},
-		respond: func(answers []CreatedTopic) any { return &CreateTopicsResponse{Topics: answers} },
-	}, KafkaLevel, r.laterField())
+		respond: func(results []CreatedTopic) any { return &CreateTopicsResponse{Topics: results} },
+	}, KafkaLevel, r.firstKafkaLevelField())
 	steps = r.gateConfigs(steps)
 	if i := slices.IndexFunc(r.Topics, CreateTopic.isCopy); i >= 0 {
 		return gate(steps, MigrationLevel, fmt.Sprintf("topics[%d].source_cluster_id", i))
@@ -112,7 +117,7 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 	return steps
 }
 
-// gateConfigs makes steps fail below the highest feature level that the config of a topic needs.
+// gateConfigs makes steps reject the request below the highest feature level that any of its configs requires.
 func (r *CreateTopicsRequest) gateConfigs(steps Steps) Steps {
 	var highest uint64
 	var field string
@@ -125,8 +130,8 @@ func (r *CreateTopicsRequest) gateConfigs(steps Steps) Steps {
 	return gate(steps, highest, field)
 }
 
-// laterField is the path of the first field that needs KafkaLevel; empty if there is none.
-func (r *CreateTopicsRequest) laterField() string {
+// firstKafkaLevelField returns the path of the first field that requires KafkaLevel, or "" if there is none.
+func (r *CreateTopicsRequest) firstKafkaLevelField() string {
 	for i := range r.Topics {
 		if len(r.Topics[i].Unset) > 0 {
 			return fmt.Sprintf("topics[%d].unset", i)
@@ -138,12 +143,12 @@ func (r *CreateTopicsRequest) laterField() string {
 	return ""
 }
 
-// createTopic is the logged command.
+// createTopic is the log command of create-topics.
 type createTopic struct {
 	topic         CreateTopic
 	maxPartitions int64
-	marks         bool              // the topic may get the mark of compaction
-	defaults      map[string]string // for a topic that is new when the entry is applied, and for keys that are unset
+	marks         bool              // the topic may be marked for compaction
+	defaults      map[string]string // used if the topic is new when the entry is applied, and for keys that are unset
 }
 
 func (*createTopic) Op() string { return "create-topics" }
@@ -155,40 +160,43 @@ func (c *createTopic) fields() []any {
 		later{&t.SourceClusterID}, later{&t.SourceTopicID}}
 }
 
-// Apply creates the partitions that are missing, at most maxPartitions.
+// Apply creates the topic's missing partitions, of which there are at most maxPartitions, and updates its config.
 func (c *createTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (change[CreatedTopic], error) {
+// decide checks the request against the topic's row, and finds the partitions and config changes to write.
+func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (decision[CreatedTopic], error) {
 	t, known, err := tx.Topic(c.topic.TopicID)
 	if err != nil {
-		return change[CreatedTopic]{}, err
+		return decision[CreatedTopic]{}, err
 	}
-	switch refused, err := c.check(tx, &t, known); {
+	switch rejection, err := c.check(tx, &t, known); {
 	case err != nil:
-		return change[CreatedTopic]{}, err
-	case refused != nil:
-		return c.refuse(refused), nil
+		return decision[CreatedTopic]{}, err
+	case rejection != nil:
+		return c.reject(rejection), nil
 	}
-	missing, err := c.missing(tx)
+	missing, err := c.missingPartitions(tx)
 	if err != nil {
-		return change[CreatedTopic]{}, err
+		return decision[CreatedTopic]{}, err
 	}
-	answer := CreatedTopic{TopicID: c.topic.TopicID, Error: None, PartitionsCreated: int64(len(missing))}
+	result := CreatedTopic{TopicID: c.topic.TopicID, Error: None, PartitionsCreated: int64(len(missing))}
 	if !known {
 		t = c.topic.newRow(nowMs)
 	}
-	configured, refused := c.configure(&t, known, tx.Meta().FeatureLevel, nowMs)
-	if refused != nil {
-		return c.refuse(refused), nil
+	configured, rejection := c.configure(&t, known, tx.Meta().FeatureLevel, nowMs)
+	if rejection != nil {
+		return c.reject(rejection), nil
 	}
+	// A topic is never created without partitions, and an unchanged one is not rewritten.
 	if len(missing) == 0 && (!known || !configured) {
-		return change[CreatedTopic]{answer: answer}, nil
+		return decision[CreatedTopic]{result: result}, nil
 	}
-	return change[CreatedTopic]{answer, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
+	return decision[CreatedTopic]{result, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
 }
 
+// newRow returns the row of the new topic, without its config.
 func (t CreateTopic) newRow(nowMs int64) store.Topic {
 	row := newTopic(t.TopicName, nil, nowMs)
 	row.ReplicationFactor = t.ReplicationFactor
@@ -199,24 +207,28 @@ func (t CreateTopic) newRow(nowMs int64) store.Topic {
 	return row
 }
 
-func (c *createTopic) refuse(reason *Error) change[CreatedTopic] {
-	return change[CreatedTopic]{answer: CreatedTopic{c.topic.TopicID, reason.Code, -1, reason.Message}}
+// reject returns a decision that reports the error and changes nothing.
+func (c *createTopic) reject(reason *Error) decision[CreatedTopic] {
+	return decision[CreatedTopic]{result: CreatedTopic{c.topic.TopicID, reason.Code, -1, reason.Message}}
 }
 
-// configure gives t its config and, if its policy gains compact or the request says so, the mark of compaction.
-func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs int64) (changed bool, refused *Error) {
+// configure applies the requested config to t, and reports whether that changed it. It also marks t for compaction if its
+// cleanup.policy gains compact, or if the request asks for that explicitly.
+func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs int64) (changed bool, rejection *Error) {
 	given := c.topic.Config
 	unset := c.topic.Unset
 	inherited := t.Inherited
 	switch {
 	case known && len(t.Defaults) > 0:
-		given, unset = inherit(t, &c.topic, c.defaults)
+		// The topic tracks which of its keys are inherited from defaults, and that must be kept up to date.
+		given, unset = updateInherited(t, &c.topic, c.defaults)
 	case !known && level >= InheritedConfigLevel && takesDefaults(given, c.defaults):
 		t.Inherited = InheritedKeys(given, c.defaults)
 		t.Defaults = c.defaults
 		given = WithDefaults(given, c.defaults)
 		unset = nil
 	case !known:
+		// The defaults, if any apply, become ordinary config values.
 		given = WithDefaults(given, c.defaults)
 	}
 	config, changed := mergedConfig(t.Config, given, unset...)
@@ -224,18 +236,20 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	changes := func(key topicconfig.Typed[int64]) bool { return config[key.Name] != t.Config[key.Name] }
 	lagsChange := changes(topicconfig.MinCompactionLagMs) || changes(topicconfig.MaxCompactionLagMs)
 	if lagsChange && level >= CompactionLevel {
-		if refused := CheckCompactionLags(config); refused != nil {
-			return false, refused
+		if rejection := CheckCompactionLags(config); rejection != nil {
+			return false, rejection
 		}
 	}
 	wasCompact := HasCleanupPolicy(t.Config, "compact")
-	configure(t, config)
-	reason := cannotCompact(t)
+	replaceConfig(t, config)
+	reason := whyNotCompactable(t)
 	if reason == "" && !c.marks {
 		reason = "compaction.enable is false on the leader"
 	}
+	// A topic that had cleanup.policy=compact without the mark has kept all of its records so far. An unrelated config change
+	// must not start to remove them, so such a topic is marked only on request.
 	switch {
-	case t.CompactedSince != 0:
+	case t.CompactedSince != 0: // already marked
 	case reason == "" && (c.topic.Compact || !wasCompact):
 		t.CompactedSince = max(nowMs, 1)
 		changed = true
@@ -245,7 +259,7 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	return changed, nil
 }
 
-// check says why the topic is refused, nil when it is not.
+// check returns the reason to reject the topic, or nil. t is its row if known is true.
 func (c *createTopic) check(tx *store.ReadTx, t *store.Topic, known bool) (*Error, error) {
 	r := &c.topic
 	switch {
@@ -266,8 +280,8 @@ func (c *createTopic) check(tx *store.ReadTx, t *store.Topic, known bool) (*Erro
 	return checkKnownTopic(t, r.TopicName, store.OriginDiskless, r.Config), nil
 }
 
-// missing is the asked partitions that have no log.
-func (c *createTopic) missing(tx *store.ReadTx) ([]int32, error) {
+// missingPartitions returns the requested partitions that have no log yet, in ascending order.
+func (c *createTopic) missingPartitions(tx *store.ReadTx) ([]int32, error) {
 	var missing []int32
 	next := c.topic.FirstPartition
 	err := tx.LogsOfTopic(c.topic.TopicID, next-1, func(k store.LogKey, _ *store.Log) (bool, error) {
@@ -283,8 +297,8 @@ func (c *createTopic) missing(tx *store.ReadTx) ([]int32, error) {
 	return missing, err
 }
 
-// mergedConfig is a topic's config with the given keys set and others unset, and whether that
-// changes it. The config of a row is never changed in place.
+// mergedConfig returns old with the given keys set and those in unset removed, and reports whether the result differs. It never
+// modifies old, which belongs to a stored row.
 func mergedConfig(old, given map[string]string, unset ...string) (merged map[string]string, changed bool) {
 	if len(given)+len(unset) == 0 {
 		return old, false
@@ -298,6 +312,7 @@ func mergedConfig(old, given map[string]string, unset ...string) (merged map[str
 	return merged, !maps.Equal(merged, old)
 }
 
+// write stores the topic's row and creates an empty log for each missing partition.
 func (c *createTopic) write(tx *store.WriteTx, t store.Topic, missing []int32) error {
 	if err := tx.PutTopic(c.topic.TopicID, t); err != nil {
 		return err

@@ -9,13 +9,13 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// TopicDefaults are copied into the config of a topic when create-topics creates it, from TopicDefaultsLevel on.
-// A value below 1 means no limit, and is not copied.
+// TopicDefaults holds the retention that create-topics copies into the config of a new topic, from TopicDefaultsLevel on. A value
+// below 1 means no limit, and is not copied.
 type TopicDefaults struct {
 	RetentionMs, RetentionBytes int64
 }
 
-// Config has the defaults as topic configs; nil without any.
+// Config returns the defaults as topic configs, or nil if there are none.
 func (d TopicDefaults) Config() map[string]string {
 	if d.RetentionMs < 1 && d.RetentionBytes < 1 {
 		return nil
@@ -30,8 +30,9 @@ func (d TopicDefaults) Config() map[string]string {
 	return config
 }
 
-// WithDefaults is the config of a new topic. One whose cleanup.policy lacks delete gets no retention: it would have no
-// effect until somebody added delete, and then remove records by a limit that nobody chose for them.
+// WithDefaults returns the config of a new topic, with defaults for the keys that it does not set. A topic whose cleanup.policy
+// lacks delete gets no default retention. That would have no effect until somebody added delete, and would then remove records by
+// a limit that nobody had chosen for them.
 func WithDefaults(config, defaults map[string]string) map[string]string {
 	if !takesDefaults(config, defaults) {
 		return config
@@ -41,11 +42,12 @@ func WithDefaults(config, defaults map[string]string) map[string]string {
 	return merged
 }
 
+// takesDefaults reports whether a new topic with this config gets the default retention.
 func takesDefaults(config, defaults map[string]string) bool {
 	return len(defaults) > 0 && HasCleanupPolicy(config, topicconfig.PolicyDelete)
 }
 
-// InheritedKeys are the keys that WithDefaults adds to a config, in order.
+// InheritedKeys returns the keys that WithDefaults adds to config, in sorted order.
 func InheritedKeys(config, defaults map[string]string) (keys []string) {
 	for _, key := range slices.Sorted(maps.Keys(defaults)) {
 		if _, own := config[key]; !own && takesDefaults(config, defaults) {
@@ -55,28 +57,31 @@ func InheritedKeys(config, defaults map[string]string) (keys []string) {
 	return keys
 }
 
-// inherit notes in t which keys a change leaves at their defaults, and returns the keys to set and to unset for that.
+// updateInherited applies a config change to t.Defaults and t.Inherited, and returns the keys to set and to unset in t.Config.
+// current holds the cluster's current defaults.
 //
-// A key that is unset goes back to the default that the topic was created with, or to the present one if that keeps
-// more. So neither an upgrade nor a changed default shortens the retention of a topic.
-func inherit(t *store.Topic, change *CreateTopic, present map[string]string) (set map[string]string, unset []string) {
+// A key that is unset returns to the default with which the topic was created, or to the current default if that retains more. So
+// neither an upgrade nor a changed default ever shortens the retention of an existing topic.
+func updateInherited(t *store.Topic, request *CreateTopic, current map[string]string) (set map[string]string, unset []string) {
 	defaults := map[string]string{}
 	var inherited []string
 	set = map[string]string{}
-	unset = slices.Clone(change.Unset)
-	maps.Copy(set, change.Config)
+	unset = slices.Clone(request.Unset)
+	maps.Copy(set, request.Config)
 	for _, key := range slices.Sorted(maps.Keys(t.Defaults)) {
 		_, sets := set[key]
 		inherits := !sets && slices.Contains(t.Inherited, key)
 		value := t.Defaults[key]
 		if !inherits && slices.Contains(unset, key) {
-			if present[key] == "" { // no limit
+			// The current default is no limit, which retains the most. The key stays unset and loses its stored default.
+			if current[key] == "" {
 				continue
 			}
-			value = largerLimit(value, present[key])
+			value = largerLimit(value, current[key])
 			inherits = true
 		}
-		if defaults[key] = value; inherits {
+		defaults[key] = value
+		if inherits {
 			inherited = append(inherited, key)
 			set[key] = value
 			unset = slices.DeleteFunc(unset, func(k string) bool { return k == key })
@@ -87,7 +92,7 @@ func inherit(t *store.Topic, change *CreateTopic, present map[string]string) (se
 	return set, unset
 }
 
-// largerLimit takes values of TopicDefaults.Config, which are positive integers.
+// largerLimit returns the larger of two values of TopicDefaults.Config, which are positive decimal integers.
 func largerLimit(a, b string) string {
 	x, _ := strconv.ParseInt(a, 10, 64)
 	y, _ := strconv.ParseInt(b, 10, 64)

@@ -2,6 +2,20 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// Deleting a topic takes two steps, because a topic may have millions of batches, and removing them in one log entry would block
+// all commits in the meantime. The soft delete in this file only marks the topic and its logs as deleted, which hides them from
+// clients at once. The purge (logs_purge.go) then removes the batches in small entries.
+//
+// A topic passes through these states:
+//
+//	live     -> deleted   delete-topics, or a trash-topics that is permanent
+//	live     -> in trash  trash-topics (topics_trash.go)
+//	in trash -> live      undelete-topic (topics_undelete.go)
+//	in trash -> deleted   release-topics at its purge time (topics_release.go), or trash-topics with "now"
+//	deleted  -> gone      purge-deleted-logs, when it removes the topic's last log
+//
+// The purge sees only the logs of topics in the state "deleted", and no transition leads back from there.
+
 // DeleteTopicsRequest soft-deletes topics, at a cost that does not depend on their size. Their logs are hidden from
 // clients, and their names can be reused. purge-deleted-logs removes the data. Unknown ids are ignored. `logs_deleted`
 // counts the logs that were live.
@@ -9,50 +23,56 @@ type DeleteTopicsRequest struct {
 	TopicIDs []store.TopicID `json:"topic_ids" doc:"Unknown IDs are ignored."`
 }
 
-// DeleteTopicsResponse counts the logs that were live before.
+// DeleteTopicsResponse has the number of live logs that the request has deleted.
 type DeleteTopicsResponse struct {
 	LogsDeleted int64 `json:"logs_deleted"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DeleteTopicsRequest) Validate(lim Limits) error {
 	return atMost("topic_ids", len(r.TopicIDs), lim.Items)
 }
 
-// Begin logs one entry a live topic.
+// Begin returns steps that log one entry for each live topic. The request is rejected if a migration protects one of the topics.
 func (r *DeleteTopicsRequest) Begin(Settings) Steps {
-	return &inTurn[store.TopicID, int64]{
+	return &perItemSteps[store.TopicID, int64]{
 		items: r.TopicIDs,
-		guard: refuseMigrating,
-		begin: func(id *store.TopicID) Steps { return &once[int64]{command: &deleteTopic{id: *id}} },
+		guard: rejectMigrating,
+		begin: func(id *store.TopicID) Steps { return &singleEntrySteps[int64]{command: &deleteTopic{id: *id}} },
 		respond: func(deleted []int64) any {
-			answer := &DeleteTopicsResponse{}
+			response := &DeleteTopicsResponse{}
 			for _, n := range deleted {
-				answer.LogsDeleted += n
+				response.LogsDeleted += n
 			}
-			return answer
+			return response
 		},
 	}
 }
 
-// deleteTopic is the logged command.
+// deleteTopic is the log command of delete-topics. It soft-deletes one topic.
 type deleteTopic struct{ id store.TopicID }
 
 func (*deleteTopic) Op() string { return "delete-topics" }
 
 func (c *deleteTopic) fields() []any { return []any{&c.id} }
 
-// Apply stamps the topic's logs, which create-topics bounds. It touches no batch.
+// Apply marks the topic and its logs as deleted, frees its name, and queues the logs for the purge. It touches no batch, so its
+// cost depends only on the number of partitions, which create-topics limits. The result is the number of logs, as an int64.
 func (c *deleteTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-func (c *deleteTopic) decide(tx *store.ReadTx, nowMs int64) (change[int64], error) {
+// decide returns the number of logs to delete. It ignores a topic that is unknown or already deleted, which makes retries harmless.
+func (c *deleteTopic) decide(tx *store.ReadTx, nowMs int64) (decision[int64], error) {
 	t, ok, err := tx.Topic(c.id)
-	if err != nil || !ok || t.Deleted || !t.AcceptsWrites() {
-		return change[int64]{}, err
+	if err != nil {
+		return decision[int64]{}, err
 	}
-	return change[int64]{t.Logs, func(tx *store.WriteTx) error {
+	// The guard in Begin has checked for a migration on the leader, but a revert may have begun between that read and this entry.
+	if !ok || t.Deleted || !t.AcceptsWrites() {
+		return decision[int64]{}, nil
+	}
+	return decision[int64]{t.Logs, func(tx *store.WriteTx) error {
 		_, err := tx.SoftDeleteTopic(c.id, nowMs)
 		return err
 	}}, nil

@@ -11,15 +11,15 @@ type DescribeTopicRequest struct {
 	TopicName string        `json:"topic_name" default:"" doc:"Finds live topics only."`
 }
 
-// DescribeTopicResponse is the topic with its logs, by partition. The logs of a
-// soft-deleted topic are UNKNOWN_TOPIC_OR_PARTITION, as get-log-info answers them.
+// DescribeTopicResponse has the topic and its logs, ordered by partition. The logs of a soft-deleted topic have the error
+// UNKNOWN_TOPIC_OR_PARTITION, as in get-log-info.
 type DescribeTopicResponse struct {
 	Error Code `json:"error"`
 	TopicInfo
 	Logs []LogInfo `json:"logs"`
 }
 
-// Validate wants exactly one of the two.
+// Validate requires exactly one of the topic's id and name.
 func (r *DescribeTopicRequest) Validate(Limits) error {
 	if r.TopicID.IsZero() == (r.TopicName == "") {
 		return invalid("topic_id", "exactly one of topic_id and topic_name is required")
@@ -27,11 +27,12 @@ func (r *DescribeTopicRequest) Validate(Limits) error {
 	return nil
 }
 
-// Query reads one topic and its logs, whose number create-topics bounds.
+// Query reads one topic and its logs. create-topics limits their number.
 func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err error) {
 	id := r.TopicID
 	if r.TopicName != "" {
-		if id, _, err = tx.TopicByName(r.TopicName); err != nil { // without one it is the zero id, which is no topic
+		// An unknown name yields the zero id, which no topic has.
+		if id, _, err = tx.TopicByName(r.TopicName); err != nil {
 			return nil, err
 		}
 	}
@@ -43,16 +44,16 @@ func (r *DescribeTopicRequest) Query(tx *store.ReadTx, _ Limits) (_ any, err err
 		return &DescribeTopicResponse{Error: UnknownTopicOrPartition, Logs: []LogInfo{},
 			TopicInfo: TopicInfo{TopicID: r.TopicID, TopicName: r.TopicName, Partitions: -1, DeletedAt: -1}}, nil
 	}
-	answer := &DescribeTopicResponse{Error: None, TopicInfo: topicInfo(id, &t), Logs: []LogInfo{}}
+	response := &DescribeTopicResponse{Error: None, TopicInfo: topicInfo(id, &t), Logs: []LogInfo{}}
 	err = tx.LogsOfTopic(id, -1, func(k store.LogKey, l *store.Log) (bool, error) {
-		believe(tx, l)
+		dropInvalidRemoteStart(tx, l)
 		info := logInfo(LogRef{k.Topic, k.Partition}, l, !l.Deleted)
 		if t.CompactedSince != 0 && !l.Deleted {
 			info.CompactedAt = l.Compaction().CompactedAt
 			info.DirtyBytes = l.DirtyBytes()
 		}
-		answer.Logs = append(answer.Logs, info)
+		response.Logs = append(response.Logs, info)
 		return true, nil
 	})
-	return answer, err
+	return response, err
 }

@@ -13,23 +13,23 @@ type FindTopicsRequest struct {
 	TopicIDs   []store.TopicID `json:"topic_ids" default:"[]"`
 }
 
-// FindTopicsResponse has the topics in the order of the request, those with names first.
+// FindTopicsResponse has the topics in request order, first those found by name and then those found by id.
 type FindTopicsResponse struct {
 	Topics []TopicInfo `json:"topics"`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *FindTopicsRequest) Validate(lim Limits) error {
 	return cmp.Or(atMost("topic_names", len(r.TopicNames), lim.Items), atMost("topic_ids", len(r.TopicIDs), lim.Items))
 }
 
-// Query reads a row a topic, and one more for its name.
+// Query reads one row for each topic, and one more if it is looked up by name.
 func (r *FindTopicsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
-	answer := &FindTopicsResponse{Topics: []TopicInfo{}}
+	response := &FindTopicsResponse{Topics: []TopicInfo{}}
 	byID := func(id store.TopicID) error {
 		t, found, err := tx.Topic(id)
 		if found && !t.Deleted {
-			answer.Topics = append(answer.Topics, topicInfo(id, &t))
+			response.Topics = append(response.Topics, topicInfo(id, &t))
 		}
 		return err
 	}
@@ -43,5 +43,5 @@ func (r *FindTopicsRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
 	if err := each(r.TopicNames, byName); err != nil {
 		return nil, err
 	}
-	return answer, each(r.TopicIDs, byID)
+	return response, each(r.TopicIDs, byID)
 }

@@ -17,13 +17,13 @@ type ListTopicsRequest struct {
 	AuthorizedOnly bool `json:"authorized_only,omitzero" default:"false" doc:"List what the caller may describe, instead of refusing."`
 }
 
-// ListTopicsResponse is one page; Next is empty on the last one.
+// ListTopicsResponse is one page of the list. Next is empty on the last one.
 type ListTopicsResponse struct {
 	Topics []TopicInfo `json:"topics"`
 	Next   string      `json:"next"`
 }
 
-// TopicInfo is one topic; Partitions and DeletedAt are -1 when there is none.
+// TopicInfo describes one topic. Partitions and DeletedAt are -1 if the topic does not exist.
 type TopicInfo struct {
 	TopicID    store.TopicID     `json:"topic_id"`
 	TopicName  string            `json:"topic_name"`
@@ -43,12 +43,13 @@ type TopicInfo struct {
 	Migration Migration `json:"migration,omitzero" doc:"Only for a copy, until its migration is finished."`
 }
 
-// Validate bounds the page and reads the position.
+// Validate checks the page size and the cursor.
 func (r *ListTopicsRequest) Validate(lim Limits) error {
 	_, err := r.after()
 	return cmp.Or(err, checkListLimit(r.Limit, lim))
 }
 
+// after parses the request's cursor. The zero id is the start of the list.
 func (r *ListTopicsRequest) after() (store.TopicID, error) {
 	if r.After == "" {
 		return store.TopicID{}, nil
@@ -60,10 +61,11 @@ func (r *ListTopicsRequest) after() (store.TopicID, error) {
 	return id, nil
 }
 
-// defaultListRows is the limit of a list that names none. It is always taken: where
-// ListedMaximum is smaller, pages are.
+// defaultListRows is the page size of a list request that sets no limit. This value is always accepted. If Limits.ListedMaximum
+// is smaller, the pages are shorter instead.
 const defaultListRows = 1000
 
+// checkListLimit returns an INVALID_REQUEST error if the requested page size is too large.
 func checkListLimit(limit int64, lim Limits) error {
 	if most := int64(max(lim.ListedMaximum, defaultListRows)); limit > most {
 		return invalid("limit", "must be <= %d", most)
@@ -71,7 +73,7 @@ func checkListLimit(limit int64, lim Limits) error {
 	return nil
 }
 
-// listRows is how many rows a page of a list takes.
+// listRows returns the page size of a list. It is like pageRows, but also caps an explicit limit at lim.ListedMaximum.
 func listRows(limit int64, lim Limits) int {
 	if limit == 0 {
 		return pageRows(limit, lim)
@@ -79,7 +81,7 @@ func listRows(limit int64, lim Limits) int {
 	return min(pageRows(limit, lim), lim.ListedMaximum)
 }
 
-// pageRows is how many rows a page takes.
+// pageRows returns the requested number of rows, capped at lim.AnswerRows. A limit of 0 requests the maximum.
 func pageRows(limit int64, lim Limits) int {
 	if limit == 0 {
 		return lim.AnswerRows
@@ -87,29 +89,32 @@ func pageRows(limit int64, lim Limits) int {
 	return int(min(limit, int64(lim.AnswerRows)))
 }
 
-// Query is one forward scan of the page.
+// Query reads the page with one forward scan.
 func (r *ListTopicsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	after, err := r.after()
 	if err != nil {
 		return nil, err
 	}
-	answer := &ListTopicsResponse{Topics: []TopicInfo{}}
+	response := &ListTopicsResponse{Topics: []TopicInfo{}}
 	rows := listRows(r.Limit, lim)
 	err = tx.Topics(after, func(id store.TopicID, t *store.Topic) (bool, error) {
-		if len(answer.Topics) == rows {
-			answer.Next = answer.Topics[rows-1].TopicID.String()
+		if len(response.Topics) == rows {
+			response.Next = response.Topics[rows-1].TopicID.String()
 			return false, nil
 		}
-		answer.Topics = append(answer.Topics, topicInfo(id, t))
+		response.Topics = append(response.Topics, topicInfo(id, t))
 		return true, nil
 	})
-	return answer, err
+	return response, err
 }
 
+// topicInfo converts a topic's row to its form in responses.
 func topicInfo(id store.TopicID, t *store.Topic) TopicInfo {
-	info := TopicInfo{TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1, Config: t.Config,
-		CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited, ReplicationFactor: t.ReplicationFactor}
-	info.Migration = migrationOf(t)
+	info := TopicInfo{
+		TopicID: id, TopicName: t.Name, Origin: t.Origin.String(), Partitions: max(t.Logs, t.Registrations), DeletedAt: -1,
+		Config: t.Config, CompactedSince: t.CompactedSince, Defaults: t.Defaults, Inherited: t.Inherited,
+		ReplicationFactor: t.ReplicationFactor, Migration: migrationOf(t),
+	}
 	if t.Deleted {
 		info.DeletedAt = t.DeletedAt
 		info.PurgeAt = t.PurgeAt

@@ -2,24 +2,29 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// releaseTopics is the logged command with which a purge begins: it takes topics whose purge time
-// has come out of the trash. An undelete is before it in the log or behind it, and so never finds
-// a topic of which a part is gone.
+// releaseTopics is the log command with which a purge begins. It takes the topics whose purge time has come out of the trash,
+// which makes their deletion permanent, and queues their logs for the purge.
+//
+// A topic is released as a whole in one entry, and the purge touches only released topics. An undelete-topic is therefore either
+// before that entry in the log, and restores all of the topic's data, or after it, and fails. It can never restore a topic that
+// is partly purged.
 type releaseTopics struct {
-	asOfMs int64
-	logs   int64 // no further topic is taken once so many logs were
+	asOfMs int64 // topics whose purge time is at or before this time are released
+	logs   int64 // no further topic is released once this many logs have been
 }
 
-// released is the result: how many logs went to the purge.
-type released int64
+// releasedLogs is the result of releaseTopics: the number of logs that it has queued for the purge.
+type releasedLogs int64
 
 func (*releaseTopics) Op() string { return "release-topics" }
 
 func (c *releaseTopics) fields() []any { return []any{&c.asOfMs, &c.logs} }
 
-// Apply rewrites fewer than c.logs logs, and those of one more topic, which create-topics bounds.
+// Apply releases the due topics, earliest purge time first. A topic cannot be split, so the last one may exceed c.logs by its
+// number of partitions, which create-topics limits.
 func (c *releaseTopics) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	due, err := dueTopics(&tx.ReadTx, c.asOfMs, c.logs) // each has a log at least
+	// Every topic in the trash has at least one log, so c.logs topics are enough to use up the budget.
+	due, err := dueTopics(&tx.ReadTx, c.asOfMs, c.logs)
 	if err != nil {
 		return nil, err
 	}
@@ -34,10 +39,10 @@ func (c *releaseTopics) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 		}
 		logs += t.Logs
 	}
-	return released(logs), nil
+	return releasedLogs(logs), nil
 }
 
-// dueTopics is the first topics in the trash whose purge time has come.
+// dueTopics returns up to limit topics in the trash whose purge time is at or before asOfMs, earliest first.
 func dueTopics(tx *store.ReadTx, asOfMs, limit int64) (due []store.TopicID, err error) {
 	err = tx.Trash(func(id store.TopicID, purgeAt int64) bool {
 		if purgeAt > asOfMs {
@@ -49,38 +54,43 @@ func dueTopics(tx *store.ReadTx, asOfMs, limit int64) (due []store.TopicID, err 
 	return due, err
 }
 
-// releaseSteps releases the topics that are due, and then purges.
+// releaseSteps is the Steps of purge-deleted-logs. It first releases the due topics from the trash, and then delegates to purgeSteps.
 type releaseSteps struct {
 	*purgeSteps
-	left int64 // of the client's cap, in logs
-	more bool  // the cap left a topic that is due
+	capLeft      int64 // logs that the client's cap still allows to release
+	hasDueTopics bool  // the latest read found a due topic in the trash
 }
 
+// Next returns a releaseTopics command while topics are due and the cap allows it, and after that the commands of the purge.
 func (s *releaseSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
-	if !s.begun {
+	// Releasing ends once the purge has fixed its window, which would not include logs that are released later.
+	if !s.hasWindow {
 		due, err := dueTopics(tx, nowMs, 1)
 		if err != nil {
 			return nil, err
 		}
-		if s.more = len(due) > 0; s.more && s.left > 0 {
-			return &releaseTopics{asOfMs: nowMs, logs: min(s.left, s.command.rows)}, nil
+		s.hasDueTopics = len(due) > 0
+		if s.hasDueTopics && s.capLeft > 0 {
+			return &releaseTopics{asOfMs: nowMs, logs: min(s.capLeft, s.command.rows)}, nil
 		}
 	}
 	return s.purgeSteps.Next(tx, nowMs)
 }
 
+// Took records the result of either kind of command. A release never completes the request, because the purge follows.
 func (s *releaseSteps) Took(result any) bool {
-	if logs, ok := result.(released); ok {
-		s.left -= int64(logs)
+	if logs, ok := result.(releasedLogs); ok {
+		s.capLeft -= int64(logs)
 		return false
 	}
 	return s.purgeSteps.Took(result)
 }
 
+// Answer returns the response of the purge. A due topic that the cap has left in the trash counts as remaining work.
 func (s *releaseSteps) Answer() any {
-	if s.more {
-		s.answer.MoreRemain = true
-		s.answer.CapReached = true
+	if s.hasDueTopics {
+		s.response.MoreRemain = true
+		s.response.CapReached = true
 	}
-	return &s.answer
+	return &s.response
 }

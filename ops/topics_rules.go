@@ -8,27 +8,26 @@ import (
 
 const maxTopicName = 249
 
-// legalName is Kafka's rule for topic names.
-func legalName(name string) bool {
+// isLegalTopicName reports whether name satisfies Kafka's rule for topic names.
+func isLegalTopicName(name string) bool {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 	return name != "" && name != "." && name != ".." && len(name) <= maxTopicName && strings.Trim(name, letters) == ""
 }
 
-// CheckTopicName says why no topic can have a name; nil if one can.
+// CheckTopicName returns an INVALID_REQUEST error if name is not a legal topic name, and otherwise nil.
 func CheckTopicName(name string) *Error {
-	if legalName(name) {
+	if isLegalTopicName(name) {
 		return nil
 	}
 	return Errorf(InvalidRequest, "the name must be 1 to %d letters, digits, '.', '_' and '-', and not . or ..", maxTopicName)
 }
 
-// checkNewTopic says why a topic id that has no row cannot appear under a name, nil
-// when it can.
-func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (refused *Error, err error) {
+// checkNewTopic returns the reason why a topic with this id cannot be created or restored under name, or nil if it can.
+func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (rejection *Error, err error) {
 	switch {
 	case id.IsZero():
 		return Errorf(InvalidRequest, "the zero UUID is not a topic"), nil
-	case !legalName(name):
+	case !isLegalTopicName(name):
 		return CheckTopicName(name), nil
 	}
 	other, taken, err := tx.TopicByName(name)
@@ -38,8 +37,8 @@ func checkNewTopic(tx *store.ReadTx, id store.TopicID, name string) (refused *Er
 	return Errorf(TopicAlreadyExists, "the name is already used by topic %s", other), nil
 }
 
-// checkKnownTopic says why a topic that has a row cannot be made, or given partitions,
-// as one of this name, origin and config; nil when it can.
+// checkKnownTopic returns the reason why the existing topic t does not match a request to create or extend a topic with this
+// name, origin and config, or nil if it matches.
 func checkKnownTopic(t *store.Topic, name string, origin store.Origin, config map[string]string) *Error {
 	switch {
 	case t.Deleted:
@@ -57,7 +56,7 @@ func checkKnownTopic(t *store.Topic, name string, origin store.Origin, config ma
 	return nil
 }
 
-// newTopic is the row of a topic that first appears.
+// newTopic returns the row of a new diskless topic.
 func newTopic(name string, config map[string]string, nowMs int64) store.Topic {
 	return store.Topic{Name: name, Origin: store.OriginDiskless, CreatedAt: nowMs, Config: config}
 }

@@ -12,83 +12,94 @@ type TrashTopicsRequest struct {
 	DryRun   bool            `json:"dry_run" default:"false" doc:"Dry run: change nothing."`
 }
 
-// TrashTopicsResponse answers each topic in the order of the request.
+// TrashTopicsResponse has one result for each topic, in request order.
 type TrashTopicsResponse struct {
 	Topics []TrashedTopic `json:"topics"`
 }
 
-// TrashedTopic is the answer to one topic.
+// TrashedTopic is the result for one topic.
 type TrashedTopic struct {
 	TopicID     store.TopicID `json:"topic_id"`
 	LogsDeleted int64         `json:"logs_deleted" doc:"Logs that were live."`
 	PurgeAt     int64         `json:"purge_at,omitzero" doc:"Unix ms until which it can be restored; absent = permanently deleted."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *TrashTopicsRequest) Validate(lim Limits) error {
 	return atMost("topic_ids", len(r.TopicIDs), lim.Items)
 }
 
-// Begin logs one entry for each topic that changes.
+// Begin returns steps that log one entry for each topic that changes. The request is rejected if a migration protects one of the
+// topics.
 func (r *TrashTopicsRequest) Begin(s Settings) Steps {
-	return &inTurn[store.TopicID, TrashedTopic]{
+	return &perItemSteps[store.TopicID, TrashedTopic]{
 		items: r.TopicIDs,
-		guard: refuseMigrating,
+		guard: rejectMigrating,
 		begin: func(id *store.TopicID) Steps {
 			cmd := &trashTopic{id: *id, windowMs: s.UndeleteWindowMs, now: r.Now}
 			if r.DryRun {
-				return &once[TrashedTopic]{command: dryTrash{cmd}}
+				return &singleEntrySteps[TrashedTopic]{command: dryRunTrash{cmd}}
 			}
-			return &once[TrashedTopic]{command: cmd}
+			return &singleEntrySteps[TrashedTopic]{command: cmd}
 		},
-		respond: func(answers []TrashedTopic) any { return &TrashTopicsResponse{Topics: answers} },
+		respond: func(results []TrashedTopic) any { return &TrashTopicsResponse{Topics: results} },
 	}
 }
 
-// trashTopic is the logged command.
+// trashTopic is the log command of trash-topics. It soft-deletes one topic, restorably if possible. topics_delete.go lists the
+// states of a topic.
 type trashTopic struct {
 	id       store.TopicID
-	windowMs int64
-	now      bool
+	windowMs int64 // how long the topic stays restorable
+	now      bool  // delete permanently, even if the topic is already in the trash
 }
 
 func (*trashTopic) Op() string { return "trash-topics" }
 
 func (c *trashTopic) fields() []any { return []any{&c.id, &c.windowMs, &c.now} }
 
-// Apply stamps the topic's logs, which create-topics bounds. It touches no batch.
+// Apply marks the topic and its logs as deleted. It touches no batch, so its cost depends only on the number of partitions, which
+// create-topics limits.
 func (c *trashTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (change[TrashedTopic], error) {
+// decide chooses between moving the topic to the trash, deleting it permanently, and leaving it as it is.
+func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopic], error) {
 	t, ok, err := tx.Topic(c.id)
 	purgeAt := nowMs + c.windowMs
 	switch {
 	case err != nil || !ok || !t.AcceptsWrites():
-		return change[TrashedTopic]{answer: TrashedTopic{TopicID: c.id}}, err
+		// The topic is unknown, or a migration protects it.
+		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id}}, err
 	case t.InTrash() && c.now:
-		return change[TrashedTopic]{TrashedTopic{TopicID: c.id}, func(tx *store.WriteTx) error {
+		return decision[TrashedTopic]{TrashedTopic{TopicID: c.id}, func(tx *store.WriteTx) error {
 			return tx.ReleaseTopic(c.id, t, nowMs)
 		}}, nil
 	case t.Deleted:
-		return change[TrashedTopic]{answer: TrashedTopic{TopicID: c.id, PurgeAt: t.PurgeAt}}, nil
+		// A repeated request does not extend the time in the trash.
+		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id, PurgeAt: t.PurgeAt}}, nil
 	case c.now || purgeAt <= nowMs || t.Registrations > 0 || t.Logs == 0:
-		final, err := (&deleteTopic{c.id}).decide(tx, nowMs)
-		return change[TrashedTopic]{TrashedTopic{TopicID: c.id, LogsDeleted: final.answer}, final.write}, err
+		// The deletion is permanent if the request says so or the window is 0. It is also permanent for a topic with registered
+		// partitions or without logs, because the trash preserves only logs, and not registrations.
+		permanent, err := (&deleteTopic{c.id}).decide(tx, nowMs)
+		return decision[TrashedTopic]{TrashedTopic{TopicID: c.id, LogsDeleted: permanent.result}, permanent.write}, err
 	}
-	return change[TrashedTopic]{TrashedTopic{c.id, t.Logs, purgeAt}, func(tx *store.WriteTx) error {
+	return decision[TrashedTopic]{TrashedTopic{c.id, t.Logs, purgeAt}, func(tx *store.WriteTx) error {
 		return tx.TrashTopic(c.id, t, nowMs, purgeAt)
 	}}, nil
 }
 
-// dryTrash has the answer of its command and nothing to write, so it is never logged.
-type dryTrash struct{ *trashTopic }
+// dryRunTrash computes the result of a trashTopic but has nothing to write, so it is never logged.
+type dryRunTrash struct{ *trashTopic }
 
-func (c dryTrash) decide(tx *store.ReadTx, nowMs int64) (change[TrashedTopic], error) {
-	if level := tx.Meta().FeatureLevel; level < UndeleteLevel { // as the proposer would refuse the entry
-		return change[TrashedTopic]{}, Errorf(UnsupportedFeatureLevel, "%s requires feature level %d, the cluster is at %d", c.Op(), UndeleteLevel, level)
+// decide returns the result of the real command, without its write.
+func (c dryRunTrash) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopic], error) {
+	// The proposer checks the feature level only for commands that it logs, so a dry run must do that itself.
+	if level := tx.Meta().FeatureLevel; level < UndeleteLevel {
+		return decision[TrashedTopic]{}, Errorf(UnsupportedFeatureLevel,
+			"%s requires feature level %d, the cluster is at %d", c.Op(), UndeleteLevel, level)
 	}
-	decided, err := c.trashTopic.decide(tx, nowMs)
-	return change[TrashedTopic]{answer: decided.answer}, err
+	d, err := c.trashTopic.decide(tx, nowMs)
+	return decision[TrashedTopic]{result: d.result}, err
 }

@@ -15,63 +15,66 @@ type UndeleteTopicRequest struct {
 	TopicName string        `json:"topic_name" default:"" doc:"Name to restore it under; empty = its previous name."`
 }
 
-// UndeleteTopicResponse counts the logs that came back, or says why none did.
+// UndeleteTopicResponse has the number of restored logs, or the reason why the topic was not restored.
 type UndeleteTopicResponse struct {
 	Error        Code   `json:"error"`
 	LogsRestored int64  `json:"logs_restored"`
 	Message      string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
-// WithoutMessage is the answer as a trace has it.
+// WithoutMessage returns a copy of the response without its human-readable text, which traces do not record.
 func (r *UndeleteTopicResponse) WithoutMessage() any {
 	return &UndeleteTopicResponse{Error: r.Error, LogsRestored: r.LogsRestored}
 }
 
-// Validate has nothing to add to the tags: an illegal name is answered as create-topics answers it.
+// Validate accepts any request. An illegal name is reported in the response, as create-topics does.
 func (*UndeleteTopicRequest) Validate(Limits) error { return nil }
 
-// Begin logs one entry.
+// Begin returns steps that log one entry, or none if nothing would change.
 func (r *UndeleteTopicRequest) Begin(Settings) Steps {
-	return &once[*UndeleteTopicResponse]{command: &undeleteTopic{id: r.TopicID, name: r.TopicName}}
+	return &singleEntrySteps[*UndeleteTopicResponse]{command: &undeleteTopic{id: r.TopicID, name: r.TopicName}}
 }
 
-// undeleteTopic is the logged command.
+// undeleteTopic is the log command of undelete-topic.
 type undeleteTopic struct {
 	id   store.TopicID
-	name string
+	name string // empty means the name that the topic had
 }
 
 func (*undeleteTopic) Op() string { return "undelete-topic" }
 
 func (c *undeleteTopic) fields() []any { return []any{&c.id, &c.name} }
 
-// Apply rewrites the topic's logs, which create-topics bounds. It touches no batch.
+// Apply marks the topic and its logs as live again. It touches no batch, so its cost depends only on the number of partitions,
+// which create-topics limits.
 func (c *undeleteTopic) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-// decide reads no clock: a topic that is still in the trash is whole, also after its purge time.
-func (c *undeleteTopic) decide(tx *store.ReadTx, _ int64) (change[*UndeleteTopicResponse], error) {
-	type undeleted = change[*UndeleteTopicResponse]
+// decide ignores the clock. A topic that is still in the trash has all of its data, even after its purge time, because only
+// releaseTopics hands it to the purge.
+func (c *undeleteTopic) decide(tx *store.ReadTx, _ int64) (decision[*UndeleteTopicResponse], error) {
+	type undeleted = decision[*UndeleteTopicResponse]
 	t, known, err := tx.Topic(c.id)
 	if err != nil {
 		return undeleted{}, err
 	}
 	name := cmp.Or(c.name, t.Name)
-	switch refused, err := c.check(tx, &t, known, name); {
+	switch rejection, err := c.check(tx, &t, known, name); {
 	case err != nil:
 		return undeleted{}, err
-	case refused != nil:
-		return undeleted{answer: &UndeleteTopicResponse{Error: refused.Code, Message: refused.Message}}, nil
+	case rejection != nil:
+		return undeleted{result: &UndeleteTopicResponse{Error: rejection.Code, Message: rejection.Message}}, nil
 	case !t.Deleted:
-		return undeleted{answer: &UndeleteTopicResponse{Error: None}}, nil
+		// The topic is already live under this name, as after a retry.
+		return undeleted{result: &UndeleteTopicResponse{Error: None}}, nil
 	}
 	return undeleted{&UndeleteTopicResponse{Error: None, LogsRestored: t.Logs}, func(tx *store.WriteTx) error {
 		return tx.UndeleteTopic(c.id, t, name)
 	}}, nil
 }
 
-// check says why the topic cannot live under the name, nil when it can or does.
+// check returns the reason why the topic cannot be restored under name. It returns nil if it can, or is already live under that name.
 func (c *undeleteTopic) check(tx *store.ReadTx, t *store.Topic, known bool, name string) (*Error, error) {
 	switch {
 	case !known:

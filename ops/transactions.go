@@ -9,19 +9,31 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// The limits of a transaction. They bound the entry that ends it.
+// Each transactional id has one row, store.Transaction, with its current producer id and epoch, and one of these states:
+//
+//	any other  -> open                add-to-transaction, or a batch or offset commit of transaction version 2
+//	open       -> committed, aborted  end-transaction
+//	open       -> revoked             abort-transaction, for example after a timeout
+//	any        -> empty               init-producer, which aborts an open transaction
+//
+// Kafka's PrepareCommit and PrepareAbort do not exist. All partitions and groups are in one state machine, so a single log entry
+// writes all markers and settles all offsets (transactions_markers.go).
+
+// The limits of a transaction. They bound the work of the single entry that ends it.
 const (
 	MaxTransactionalIDBytes  = 1024
 	MaxTransactionPartitions = 10_000
-	// MaxTransactionOffsets counts long metadata as commit-offsets does. It also bounds the groups that are added.
+	// MaxTransactionOffsets limits the pending offsets, of which one with long metadata counts as several, as in commit-offsets.
+	// It also limits the number of added groups.
 	MaxTransactionOffsets = 10_000
 )
 
-// ValidTransactionalID reports whether the control plane accepts an id.
+// ValidTransactionalID reports whether id is 1 to MaxTransactionalIDBytes bytes of valid UTF-8.
 func ValidTransactionalID(id string) bool {
 	return id != "" && len(id) <= MaxTransactionalIDBytes && utf8.ValidString(id)
 }
 
+// checkTransactionalID returns an INVALID_REQUEST error for field unless id is valid.
 func checkTransactionalID(field, id string) error {
 	if !ValidTransactionalID(id) {
 		return invalid(field, "must be 1 to %d bytes of UTF-8", MaxTransactionalIDBytes)
@@ -29,7 +41,8 @@ func checkTransactionalID(field, id string) error {
 	return nil
 }
 
-// transactionOf reads the row of a transactional id. The code is None only for its present producer.
+// transactionOf returns the row of a transactional id. The code is None only if producer is its current producer id and epoch. It
+// is PRODUCER_FENCED for another epoch or the previous producer, and otherwise INVALID_PRODUCER_ID_MAPPING.
 func transactionOf(tx *store.ReadTx, id string, producer store.ProducerEpoch) (store.Transaction, Code, error) {
 	t, ok, err := tx.Transaction(id)
 	switch {
@@ -43,8 +56,8 @@ func transactionOf(tx *store.ReadTx, id string, producer store.ProducerEpoch) (s
 	return t, InvalidProducerIDMapping, nil
 }
 
-// opened returns the row with a transaction open, before something is added to it.
-func opened(t store.Transaction, nowMs int64) store.Transaction {
+// withOpenTransaction returns t with an open transaction, which it starts if there is none. Callers then add something to it.
+func withOpenTransaction(t store.Transaction, nowMs int64) store.Transaction {
 	if !t.Open() {
 		t.State = store.TransactionOpen
 		t.StartedAt = nowMs
@@ -53,27 +66,35 @@ func opened(t store.Transaction, nowMs int64) store.Transaction {
 	return t
 }
 
-// closed returns the row after its transaction has ended within the epoch.
-func closed(t store.Transaction, state store.TransactionState, nowMs int64) store.Transaction {
-	return store.Transaction{Producer: t.Producer, Previous: t.Previous, State: state, Number: t.Number + 1, TimeoutMs: t.TimeoutMs, UpdatedAt: nowMs}
+// withEndedTransaction returns the row after the transaction of t has ended in the given state. The producer keeps its epoch, and
+// the next transaction gets the next number.
+func withEndedTransaction(t store.Transaction, state store.TransactionState, nowMs int64) store.Transaction {
+	return store.Transaction{
+		Producer: t.Producer, Previous: t.Previous, State: state, Number: t.Number + 1, TimeoutMs: t.TimeoutMs, UpdatedAt: nowMs,
+	}
 }
 
-// lastProducerEpoch leaves one epoch above it for the markers that fence it.
+// lastProducerEpoch is the highest epoch that a producer gets. It leaves one epoch above for the markers that fence it.
 const lastProducerEpoch = math.MaxInt16 - 1
 
-// raised is closed with the next epoch.
-func raised(tx *store.ReadTx, id string, t store.Transaction, state store.TransactionState, nowMs int64) (next store.Transaction, err error) {
-	next = closed(t, state, nowMs)
+// withNextEpoch is like withEndedTransaction, but also bumps the producer's epoch, which fences the old one. If the epochs are
+// exhausted, it assigns a new producer id.
+func withNextEpoch(tx *store.ReadTx, id string, t store.Transaction, state store.TransactionState, nowMs int64) (store.Transaction, error) {
+	var err error
+	next := withEndedTransaction(t, state, nowMs)
 	next.Number = 0
 	next.Previous = t.Producer
-	if next.Producer.Epoch++; next.Producer.Epoch > lastProducerEpoch {
+	next.Producer.Epoch++
+	if next.Producer.Epoch > lastProducerEpoch {
 		next.Producer, err = newProducer(tx, id, t.Producer.ID, nowMs)
 	}
 	return next, err
 }
 
-// newProducer derives a producer id of 62 bits, like those that brokers draw for idempotent producers. A counter would
-// give out again, after a restore, ids that producers of the lost part of the log still use.
+// newProducer returns a new producer id with epoch 0. The id has 62 bits, like those that brokers draw for idempotent producers.
+//
+// It is a hash, because Apply must be deterministic. A counter would be too, but after a restore it would assign ids again that
+// producers from the lost part of the log still use.
 func newProducer(tx *store.ReadTx, id string, previous, nowMs int64) (store.ProducerEpoch, error) {
 	lineage, err := tx.Lineage()
 	seed := []byte(id)
@@ -84,9 +105,11 @@ func newProducer(tx *store.ReadTx, id string, previous, nowMs int64) (store.Prod
 	return store.ProducerEpoch{ID: int64(binary.BigEndian.Uint64(sum[:]) >> 2)}, err
 }
 
-// FenceTransactions aborts the open transactions of a restored state, and gives each transactional id a new producer id.
-// A surviving producer would otherwise commit the part of its transaction that the state holds. It changes about
-// limit rows from an id on, and returns the id to go on from, or nil after the last. No log entry is involved.
+// FenceTransactions aborts the open transactions of a restored state, and gives each transactional id a new producer id. A
+// surviving producer could otherwise commit a transaction of which the state has only a part.
+//
+// It changes about limit rows, starting at the id from, and returns the id to continue with, or nil after the last. It writes to
+// the state directly, without a log entry.
 func FenceTransactions(tx *store.WriteTx, from string, limit int64) (next *string, err error) {
 	var ids []string
 	var rows []store.Transaction
@@ -95,14 +118,16 @@ func FenceTransactions(tx *store.WriteTx, from string, limit int64) (next *strin
 			next = &id
 			return false
 		}
-		ids, rows, limit = append(ids, id), append(rows, *t), limit-1-t.Partitions-t.Groups-t.Offsets
+		ids = append(ids, id)
+		rows = append(rows, *t)
+		limit -= 1 + t.Partitions + t.Groups + t.Offsets
 		return true
 	})
 	nowMs := tx.Meta().LastClockMs
 	for i := 0; i < len(ids) && err == nil; i++ {
 		fenced := store.Transaction{Previous: store.NoProducer, TimeoutMs: rows[i].TimeoutMs, UpdatedAt: nowMs}
 		if fenced.Producer, err = newProducer(&tx.ReadTx, ids[i], rows[i].Producer.ID, nowMs); err == nil {
-			err = ending{id: ids[i], from: rows[i], to: fenced, nowMs: nowMs}.write(tx)
+			err = transactionEnd{id: ids[i], from: rows[i], to: fenced, nowMs: nowMs}.write(tx)
 		}
 	}
 	return next, err

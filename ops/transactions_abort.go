@@ -14,29 +14,31 @@ type AbortTransactionRequest struct {
 	TimedOut        bool   `json:"timed_out" default:"false" doc:"Count it as timed out in the metrics."`
 }
 
-// AbortTransactionResponse is NONE, TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if that transaction is not open.
+// AbortTransactionResponse has the error NONE, TRANSACTIONAL_ID_NOT_FOUND, or INVALID_TXN_STATE if that transaction is not open.
 type AbortTransactionResponse struct {
 	Error Code `json:"error"`
 }
 
-// Validate checks the id.
+// Validate checks the transactional id.
 func (r *AbortTransactionRequest) Validate(Limits) error {
 	return checkTransactionalID("transactional_id", r.TransactionalID)
 }
 
-// Begin logs one entry.
-func (r *AbortTransactionRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *AbortTransactionRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *AbortTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[*AbortTransactionResponse], error) {
-	type aborted = change[*AbortTransactionResponse]
+// decide aborts the open transaction, and bumps the epoch so that its producer cannot add to it or commit it.
+func (r *AbortTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (decision[*AbortTransactionResponse], error) {
+	type aborted = decision[*AbortTransactionResponse]
 	t, ok, err := tx.Transaction(r.TransactionalID)
 	named := t.Producer == store.ProducerEpoch{ID: r.ProducerID, Epoch: r.ProducerEpoch} && t.Number == r.Number
 	switch {
 	case err != nil || !ok:
-		return aborted{answer: &AbortTransactionResponse{TransactionalIDNotFound}}, err
+		return aborted{result: &AbortTransactionResponse{TransactionalIDNotFound}}, err
 	case !t.Open() || (r.ProducerID != noProducer && !named):
-		return aborted{answer: &AbortTransactionResponse{InvalidTxnState}}, nil
+		return aborted{result: &AbortTransactionResponse{InvalidTxnState}}, nil
 	}
-	next, err := raised(tx, r.TransactionalID, t, store.TransactionRevoked, nowMs)
-	return aborted{&AbortTransactionResponse{None}, ending{id: r.TransactionalID, from: t, to: next, timedOut: r.TimedOut, nowMs: nowMs}.write}, err
+	next, err := withNextEpoch(tx, r.TransactionalID, t, store.TransactionRevoked, nowMs)
+	end := transactionEnd{id: r.TransactionalID, from: t, to: next, timedOut: r.TimedOut, nowMs: nowMs}
+	return aborted{&AbortTransactionResponse{None}, end.write}, err
 }

@@ -19,9 +19,9 @@ type AddToTransactionRequest struct {
 	GroupIDs        []string `json:"group_ids" default:"[]"`
 }
 
-// AddToTransactionResponse is NONE, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, POLICY_VIOLATION for too many
-// partitions, INVALID_COMMIT_OFFSET_SIZE for too many groups, or OPERATION_NOT_ATTEMPTED if a partition is unknown or
-// being migrated.
+// AddToTransactionResponse has the error NONE, INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, POLICY_VIOLATION for too many
+// partitions, INVALID_COMMIT_OFFSET_SIZE for too many groups, or OPERATION_NOT_ATTEMPTED if a partition is unknown or being
+// migrated.
 type AddToTransactionResponse struct {
 	Error  Code   `json:"error"`
 	Errors []Code `json:"errors,omitzero" doc:"Only with OPERATION_NOT_ATTEMPTED: the error of each partition."`
@@ -30,7 +30,7 @@ type AddToTransactionResponse struct {
 
 const maxGroupIDBytes = 1024
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *AddToTransactionRequest) Validate(lim Limits) error {
 	if i := slices.IndexFunc(r.GroupIDs, func(id string) bool { return len(id) > maxGroupIDBytes }); i >= 0 {
 		return invalid(fmt.Sprintf("group_ids[%d]", i), "must be at most %d bytes", maxGroupIDBytes)
@@ -39,31 +39,32 @@ func (r *AddToTransactionRequest) Validate(lim Limits) error {
 		atMost("partitions", len(r.Partitions), lim.Items), atMost("group_ids", len(r.GroupIDs), lim.Items))
 }
 
-// Begin logs one entry, unless all was added before.
-func (r *AddToTransactionRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if the open transaction already has all partitions and groups.
+func (r *AddToTransactionRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *AddToTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[*AddToTransactionResponse], error) {
-	type added = change[*AddToTransactionResponse]
+// decide adds all new partitions and groups, or none if a check fails.
+func (r *AddToTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (decision[*AddToTransactionResponse], error) {
+	type added = decision[*AddToTransactionResponse]
 	logs, failures, err := r.newLogs(tx)
 	if err != nil || failures != nil {
-		return added{answer: &AddToTransactionResponse{Error: OperationNotAttempted, Errors: failures}}, err
+		return added{result: &AddToTransactionResponse{Error: OperationNotAttempted, Errors: failures}}, err
 	}
 	t, code, err := transactionOf(tx, r.TransactionalID, store.ProducerEpoch{ID: r.ProducerID, Epoch: r.ProducerEpoch})
 	if err != nil || code != None {
-		return added{answer: &AddToTransactionResponse{Error: code}}, err
+		return added{result: &AddToTransactionResponse{Error: code}}, err
 	}
 	groups, err := r.newGroups(tx)
-	next := opened(t, nowMs)
+	next := withOpenTransaction(t, nowMs)
 	next.Partitions = next.Partitions + int64(len(logs))
 	next.Groups = next.Groups + int64(len(groups))
-	answer := &AddToTransactionResponse{Error: None, Number: t.Number}
+	response := &AddToTransactionResponse{Error: None, Number: t.Number}
 	switch {
 	case next.Partitions > MaxTransactionPartitions:
-		answer = &AddToTransactionResponse{Error: PolicyViolation}
+		response = &AddToTransactionResponse{Error: PolicyViolation}
 	case next.Groups > MaxTransactionOffsets:
-		answer = &AddToTransactionResponse{Error: InvalidCommitOffsetSize}
+		response = &AddToTransactionResponse{Error: InvalidCommitOffsetSize}
 	case !t.Open() || len(logs)+len(groups) > 0:
-		return added{answer, func(tx *store.WriteTx) error {
+		return added{response, func(tx *store.WriteTx) error {
 			for _, l := range logs {
 				tx.AddTransactionLog(r.ProducerID, l.Key, l.LogID)
 			}
@@ -73,17 +74,19 @@ func (r *AddToTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (change[
 			return tx.PutTransaction(r.TransactionalID, next)
 		}}, err
 	}
-	return added{answer: answer}, err
+	return added{result: response}, err
 }
 
-// newLogs returns the partitions that the transaction lacks, each once. failures is nil unless one is unknown.
+// newLogs returns the requested partitions that the transaction does not have yet, without duplicates. If any partition is
+// unknown or being migrated, failures has one error code for each requested partition. Otherwise it is nil.
 func (r *AddToTransactionRequest) newLogs(tx *store.ReadTx) (logs []store.TransactionLog, failures []Code, err error) {
 	for i, p := range r.Partitions {
 		l, ok, err := tx.LiveLog(p.key())
 		if err != nil {
 			return nil, nil, err
 		}
-		open, err := acceptsWrites(tx, p.key(), &l) // or its marker would take an offset of the source
+		// A copy that is not sealed must not join a transaction, because the marker would take an offset that belongs to the source.
+		open, err := acceptsWrites(tx, p.key(), &l)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -97,9 +100,11 @@ func (r *AddToTransactionRequest) newLogs(tx *store.ReadTx) (logs []store.Transa
 			}
 			continue
 		}
-		if _, has, err := tx.TransactionLog(r.ProducerID, l.ID); err != nil {
+		_, has, err := tx.TransactionLog(r.ProducerID, l.ID)
+		if err != nil {
 			return nil, nil, err
-		} else if !has {
+		}
+		if !has {
 			logs = append(logs, store.TransactionLog{LogID: l.ID, Key: p.key()})
 		}
 	}
@@ -107,6 +112,7 @@ func (r *AddToTransactionRequest) newLogs(tx *store.ReadTx) (logs []store.Transa
 	return slices.Compact(logs), failures, nil
 }
 
+// newGroups returns the requested groups that the transaction does not have yet, sorted and without duplicates.
 func (r *AddToTransactionRequest) newGroups(tx *store.ReadTx) (groups []string, err error) {
 	err = each(slices.Compact(slices.Sorted(slices.Values(r.GroupIDs))), func(group string) error {
 		has, err := tx.HasTransactionGroup(r.ProducerID, group)

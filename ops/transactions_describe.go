@@ -16,12 +16,12 @@ type DescribeTransactionsRequest struct {
 	Partitions       []LogRef `json:"partitions,omitzero" default:"[]" doc:"Only with brief: each is listed if the open transaction has it."`
 }
 
-// DescribeTransactionsResponse answers each id in the order of the request.
+// DescribeTransactionsResponse has one result for each id, in request order.
 type DescribeTransactionsResponse struct {
 	Transactions []DescribedTransaction `json:"transactions"`
 }
 
-// DescribedTransaction is NONE or TRANSACTIONAL_ID_NOT_FOUND.
+// DescribedTransaction is the result for one id. The error is NONE or TRANSACTIONAL_ID_NOT_FOUND.
 type DescribedTransaction struct {
 	Error       Code                   `json:"error"`
 	Transaction TransactionInfo        `json:"transaction"`
@@ -36,7 +36,7 @@ type TransactionPartition struct {
 	FirstOffset int64         `json:"first_offset" doc:"-1 until the transaction has written there."`
 }
 
-// Validate bounds the request.
+// Validate checks the size of the request against the limits.
 func (r *DescribeTransactionsRequest) Validate(lim Limits) (err error) {
 	for i := 0; i < len(r.TransactionalIDs) && err == nil; i++ {
 		if id := r.TransactionalIDs[i]; !ValidTransactionalID(id) {
@@ -49,13 +49,13 @@ func (r *DescribeTransactionsRequest) Validate(lim Limits) (err error) {
 	return cmp.Or(err, atMost("transactional_ids", len(r.TransactionalIDs), lim.Items), atMost("partitions", len(r.Partitions), lim.Items))
 }
 
-// Query refuses more than lim.AnswerRows partitions.
+// Query describes each id. It rejects a request that would list more than lim.AnswerRows partitions in total.
 func (r *DescribeTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	if err := needsLevel(tx, TransactionNumberLevel, "brief", r.Brief); err != nil {
 		return nil, err
 	}
 	left := int64(lim.AnswerRows)
-	answers, err := answerEach(r.TransactionalIDs, func(id *string) (d DescribedTransaction, _ error) {
+	results, err := mapItems(r.TransactionalIDs, func(id *string) (d DescribedTransaction, _ error) {
 		t, ok, err := tx.Transaction(*id)
 		if err != nil || !ok {
 			missing := TransactionInfo{TransactionalID: *id, ProducerID: noProducer, ProducerEpoch: noProducer, StartedAt: store.Absent}
@@ -68,18 +68,18 @@ func (r *DescribeTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, 
 		if left -= rows; left < 0 {
 			return d, Errorf(RequestTooLarge, "transactional_ids: too many partitions for one response; request fewer ids")
 		}
-		logs, err := r.logsOf(tx, t.Producer.ID)
+		logs, err := r.requestedLogs(tx, t.Producer.ID)
 		if err != nil {
 			return d, err
 		}
 		partitions, err := transactionPartitions(tx, logs)
 		return DescribedTransaction{None, transactionInfo(*id, &t), orEmpty(partitions)}, err
 	})
-	return &DescribeTransactionsResponse{Transactions: answers}, err
+	return &DescribeTransactionsResponse{Transactions: results}, err
 }
 
-// logsOf returns the parts of a producer's open transaction that the request asks for.
-func (r *DescribeTransactionsRequest) logsOf(tx *store.ReadTx, producerID int64) (logs []store.TransactionLog, err error) {
+// requestedLogs returns the partitions of a producer's open transaction: all of them or, with Brief, those that the request names.
+func (r *DescribeTransactionsRequest) requestedLogs(tx *store.ReadTx, producerID int64) (logs []store.TransactionLog, err error) {
 	if !r.Brief {
 		return tx.TransactionLogs(producerID)
 	}
@@ -97,6 +97,7 @@ func (r *DescribeTransactionsRequest) logsOf(tx *store.ReadTx, producerID int64)
 	return logs, err
 }
 
+// transactionPartitions converts the partitions of a transaction to their form in the response. It omits logs that were deleted.
 func transactionPartitions(tx *store.ReadTx, logs []store.TransactionLog) (all []TransactionPartition, err error) {
 	var topicID store.TopicID
 	var topic store.Topic

@@ -11,22 +11,23 @@ type ExpireTransactionsRequest struct {
 	MaxRows    int64  `json:"max_rows" min:"0" doc:"Maximum ids to remove; 0 = no limit."`
 }
 
-// ExpireTransactionsResponse counts the ids removed. Next is where to go on when a bound left some unseen.
+// ExpireTransactionsResponse has the number of ids that were removed. Next is the cursor for the next request, if a limit ended
+// this one early.
 type ExpireTransactionsResponse struct {
 	Removed int64  `json:"removed"`
 	Next    string `json:"next"`
 }
 
-// Validate has nothing to add to the tags.
+// Validate returns nil, because the struct tags express all rules of the request.
 func (*ExpireTransactionsRequest) Validate(Limits) error { return nil }
 
-// Begin logs entries of s.ExpireRows ids.
+// Begin returns steps that scan the transactional ids, and remove at most s.ExpireRows idle ones in each entry.
 func (r *ExpireTransactionsRequest) Begin(s Settings) Steps {
-	return &sweep[string]{
-		next: r.After, rows: s.ExpireRows, left: budget(r.MaxRows), look: s.Limits.AnswerRows,
-		walk: func(tx *store.ReadTx, s *sweep[string]) error {
+	return &sweepSteps[string]{
+		next: r.After, rowsPerEntry: s.ExpireRows, capLeft: capOrUnlimited(r.MaxRows), scanLeft: s.Limits.AnswerRows,
+		scan: func(tx *store.ReadTx, s *sweepSteps[string]) error {
 			return tx.Transactions(s.next, func(id string, t *store.Transaction) bool {
-				return s.visit(id) && (!idleSince(t, r.IdleBefore) || s.take(id))
+				return s.visit(id) && (!isIdle(t, r.IdleBefore) || s.take(id))
 			})
 		},
 		command: func(ids []string) Command { return &dropTransactions{r.IdleBefore, ids} },
@@ -34,9 +35,10 @@ func (r *ExpireTransactionsRequest) Begin(s Settings) Steps {
 	}
 }
 
-func idleSince(t *store.Transaction, before int64) bool { return !t.Open() && t.UpdatedAt < before }
+// isIdle reports whether a transactional id has no open transaction, and was last used before the given time.
+func isIdle(t *store.Transaction, before int64) bool { return !t.Open() && t.UpdatedAt < before }
 
-// dropTransactions is the logged command.
+// dropTransactions is the log command of expire-transactions.
 type dropTransactions struct {
 	idleBefore int64
 	ids        []string
@@ -46,12 +48,12 @@ func (*dropTransactions) Op() string { return "expire-transactions" }
 
 func (c *dropTransactions) fields() []any { return []any{&c.idleBefore, &c.ids} }
 
-// Apply removes those of the command's ids that are still idle.
+// Apply removes the listed ids that are still idle. It checks each again, because it may have been used since the scan.
 func (c *dropTransactions) Apply(tx *store.WriteTx, _ int64) (any, error) {
 	removed := int64(0)
 	err := each(c.ids, func(id string) error {
 		t, ok, err := tx.Transaction(id)
-		if err != nil || !ok || !idleSince(&t, c.idleBefore) {
+		if err != nil || !ok || !isIdle(&t, c.idleBefore) {
 			return err
 		}
 		removed++

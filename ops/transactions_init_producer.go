@@ -3,7 +3,7 @@ package ops
 import "github.com/cpnode/cpnode/store"
 
 // InitProducerRequest gives a transactional id's producer a new epoch, and aborts its open transaction. After epoch 32766
-// comes a new producer id. A producer that goes on after an error names its `producer_id` and `producer_epoch`: the pair
+// comes a new producer id. A producer that continues after an error names its `producer_id` and `producer_epoch`: the pair
 // before the current one gets the current one, and older ones are fenced. A request that names none fences all earlier
 // producers.
 //
@@ -20,14 +20,14 @@ type InitProducerRequest struct {
 	ProducerEpoch   int16  `json:"producer_epoch" default:"-1" min:"-1"`
 }
 
-// InitProducerResponse has the id and epoch to use, or -1 with PRODUCER_FENCED.
+// InitProducerResponse has the producer id and epoch to use. Both are -1 with PRODUCER_FENCED.
 type InitProducerResponse struct {
 	Error         Code  `json:"error"`
 	ProducerID    int64 `json:"producer_id"`
 	ProducerEpoch int16 `json:"producer_epoch"`
 }
 
-// Validate checks the id, and that producer id and epoch come together.
+// Validate checks the transactional id, and that the producer id and epoch are either both given or both absent.
 func (r *InitProducerRequest) Validate(Limits) error {
 	if (r.ProducerID < 0) != (r.ProducerEpoch < 0) {
 		return invalid("producer_epoch", "must be given together with producer_id")
@@ -35,11 +35,12 @@ func (r *InitProducerRequest) Validate(Limits) error {
 	return checkTransactionalID("transactional_id", r.TransactionalID)
 }
 
-// Begin logs one entry.
-func (r *InitProducerRequest) Begin(Settings) Steps { return logWhole(r) }
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *InitProducerRequest) Begin(Settings) Steps { return stepsForRequest(r) }
 
-func (r *InitProducerRequest) decide(tx *store.ReadTx, nowMs int64) (change[*InitProducerResponse], error) {
-	type initialized = change[*InitProducerResponse]
+// decide creates the transactional id, or bumps its epoch and aborts its open transaction.
+func (r *InitProducerRequest) decide(tx *store.ReadTx, nowMs int64) (decision[*InitProducerResponse], error) {
+	type initialized = decision[*InitProducerResponse]
 	named := store.ProducerEpoch{ID: r.ProducerID, Epoch: r.ProducerEpoch}
 	t, exists, err := tx.Transaction(r.TransactionalID)
 	next := store.Transaction{UpdatedAt: nowMs}
@@ -48,13 +49,14 @@ func (r *InitProducerRequest) decide(tx *store.ReadTx, nowMs int64) (change[*Ini
 	case !exists:
 		next.Producer, err = newProducer(tx, r.TransactionalID, named.ID, nowMs)
 	case named == store.NoProducer || named == t.Producer:
-		next, err = raised(tx, r.TransactionalID, t, store.TransactionEmpty, nowMs)
-	case named == t.Previous: // a repeat, or a producer whose transaction timed out
-		return initialized{answer: &InitProducerResponse{None, t.Producer.ID, t.Producer.Epoch}}, nil
+		next, err = withNextEpoch(tx, r.TransactionalID, t, store.TransactionEmpty, nowMs)
+	case named == t.Previous: // a retry, or a producer whose transaction has timed out
+		return initialized{result: &InitProducerResponse{None, t.Producer.ID, t.Producer.Epoch}}, nil
 	default:
-		return initialized{answer: &InitProducerResponse{ProducerFenced, noProducer, noProducer}}, nil
+		return initialized{result: &InitProducerResponse{ProducerFenced, noProducer, noProducer}}, nil
 	}
 	next.Previous = named
 	next.TimeoutMs = r.TimeoutMs
-	return initialized{&InitProducerResponse{None, next.Producer.ID, next.Producer.Epoch}, ending{id: r.TransactionalID, from: t, to: next, nowMs: nowMs}.write}, err
+	end := transactionEnd{id: r.TransactionalID, from: t, to: next, nowMs: nowMs}
+	return initialized{&InitProducerResponse{None, next.Producer.ID, next.Producer.Epoch}, end.write}, err
 }

@@ -16,7 +16,7 @@ type ListTransactionsRequest struct {
 	Open  bool   `json:"open" default:"false" doc:"Only open transactions, oldest first."`
 }
 
-// ListTransactionsResponse is one page; Next is empty on the last one.
+// ListTransactionsResponse is one page of the list. Next is empty on the last one.
 type ListTransactionsResponse struct {
 	Transactions []TransactionInfo `json:"transactions"`
 	Next         string            `json:"next"`
@@ -35,7 +35,7 @@ type TransactionInfo struct {
 	Partitions      int64  `json:"partitions" doc:"How many the open transaction has."`
 }
 
-// The states of a transactional id, by Kafka's names. An end is one step, so Kafka's others never occur.
+// The states of a transactional id, with Kafka's names. A transaction ends in one step, so Kafka's other states never occur.
 const (
 	TransactionEmpty          = "Empty"
 	TransactionOngoing        = "Ongoing"
@@ -43,15 +43,20 @@ const (
 	TransactionCompleteAbort  = "CompleteAbort"
 )
 
+// transactionStates maps the stored states to Kafka's names.
 var transactionStates = [...]string{
-	store.TransactionEmpty: TransactionEmpty, store.TransactionOpen: TransactionOngoing, store.TransactionCommitted: TransactionCompleteCommit,
-	store.TransactionAborted: TransactionCompleteAbort, store.TransactionRevoked: TransactionCompleteAbort,
+	store.TransactionEmpty:     TransactionEmpty,
+	store.TransactionOpen:      TransactionOngoing,
+	store.TransactionCommitted: TransactionCompleteCommit,
+	store.TransactionAborted:   TransactionCompleteAbort,
+	store.TransactionRevoked:   TransactionCompleteAbort,
 }
 
+// transactionInfo converts the row of a transactional id to its form in responses.
 func transactionInfo(id string, t *store.Transaction) TransactionInfo {
 	info := TransactionInfo{
-		TransactionalID: id, State: transactionStates[t.State], ProducerID: t.Producer.ID, ProducerEpoch: t.Producer.Epoch, Number: t.Number,
-		TimeoutMs: t.TimeoutMs, StartedAt: store.Absent, UpdatedAt: t.UpdatedAt, Partitions: t.Partitions,
+		TransactionalID: id, State: transactionStates[t.State], ProducerID: t.Producer.ID, ProducerEpoch: t.Producer.Epoch,
+		Number: t.Number, TimeoutMs: t.TimeoutMs, StartedAt: store.Absent, UpdatedAt: t.UpdatedAt, Partitions: t.Partitions,
 	}
 	if t.Open() {
 		info.StartedAt = t.StartedAt
@@ -59,14 +64,15 @@ func transactionInfo(id string, t *store.Transaction) TransactionInfo {
 	return info
 }
 
-// Validate bounds the page and reads the position.
+// Validate checks the page size and the cursor.
 func (r *ListTransactionsRequest) Validate(lim Limits) error {
-	_, _, err := r.position()
+	_, _, err := r.parseCursor()
 	return cmp.Or(err, checkListLimit(r.Limit, lim))
 }
 
-// position is the first transaction of the page: its id, which for open ones follows their start time and a colon.
-func (r *ListTransactionsRequest) position() (startedAt int64, id string, err error) {
+// parseCursor returns the first transaction of the page. The cursor is its id. In a list of open transactions, the id is preceded
+// by the start time and a colon.
+func (r *ListTransactionsRequest) parseCursor() (startedAt int64, id string, err error) {
 	if !r.Open || r.After == "" {
 		return math.MinInt64, r.After, nil
 	}
@@ -79,25 +85,25 @@ func (r *ListTransactionsRequest) position() (startedAt int64, id string, err er
 
 // Query reads only the rows that it returns.
 func (r *ListTransactionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
-	startedAt, from, err := r.position()
+	startedAt, from, err := r.parseCursor()
 	if err != nil {
 		return nil, err
 	}
-	answer := &ListTransactionsResponse{Transactions: []TransactionInfo{}}
+	response := &ListTransactionsResponse{Transactions: []TransactionInfo{}}
 	rows := listRows(r.Limit, lim)
 	list := func(id string, t *store.Transaction) bool {
 		switch {
-		case len(answer.Transactions) < rows:
-			answer.Transactions = append(answer.Transactions, transactionInfo(id, t))
+		case len(response.Transactions) < rows:
+			response.Transactions = append(response.Transactions, transactionInfo(id, t))
 		case r.Open:
-			answer.Next = strconv.FormatInt(t.StartedAt, 10) + ":" + id
+			response.Next = strconv.FormatInt(t.StartedAt, 10) + ":" + id
 		default:
-			answer.Next = id
+			response.Next = id
 		}
-		return answer.Next == ""
+		return response.Next == ""
 	}
 	if r.Open {
-		return answer, tx.OpenTransactionsFrom(startedAt, from, list)
+		return response, tx.OpenTransactionsFrom(startedAt, from, list)
 	}
-	return answer, tx.Transactions(from, list)
+	return response, tx.Transactions(from, list)
 }

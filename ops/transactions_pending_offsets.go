@@ -8,36 +8,41 @@ import (
 
 // The offsets of a transactional commit-offsets are pending until their transaction ends.
 
-// committedLater reports whether a coordinator took the commit of a after that of b.
+// committedLater reports whether a coordinator accepted the commit of a after that of b.
 func committedLater(a, b *store.GroupOffset) bool {
 	return cmp.Or(cmp.Compare(a.GroupEpoch, b.GroupEpoch), cmp.Compare(a.Sequence, b.Sequence)) > 0
 }
 
-// pendingRow is an offset that a commit is about to write.
+// pendingRow is a pending offset that a commit is about to write.
 type pendingRow struct {
 	key    store.PendingKey
 	offset store.GroupOffset
 }
 
-// pend is carryOut for a commit in a transaction. It writes all of its offsets or none.
-func (c *OffsetCommit) pend(tx *store.ReadTx, to *store.WriteTx, group uint64, nowMs int64) (answer *CommittedOffsets, changes bool, err error) {
-	t, code, err := c.transaction(tx)
+// executeInTransaction is OffsetCommit.execute for a commit in a transaction. It stores the offsets as pending ones. It checks
+// all of them first, so that it writes none if they exceed the transaction's limit.
+func (c *OffsetCommit) executeInTransaction(
+	tx *store.ReadTx, writeTx *store.WriteTx, group uint64, nowMs int64,
+) (response *CommittedOffsets, changes bool, err error) {
+	t, code, err := c.checkTransaction(tx)
 	if err != nil || code != None {
 		return &CommittedOffsets{GroupID: c.GroupID, Error: code}, false, err
 	}
-	t = opened(t, nowMs)
+	t = withOpenTransaction(t, nowMs)
 	var rows []pendingRow
-	codes, err := answerEach(c.Offsets, func(o *CommittedOffset) (Code, error) {
+	codes, err := mapItems(c.Offsets, func(o *CommittedOffset) (Code, error) {
 		k := store.PendingKey{Group: group, Log: store.LogKey{Topic: o.TopicID, Partition: o.Partition}, ProducerID: c.ProducerID}
 		if known, err := hasPartition(tx, k.Log); err != nil || !known {
 			return UnknownTopicID, err
 		}
-		row := c.row(o, 0) // it gets the time of the end
+		row := c.newRow(o, 0) // commitPending sets the time when the transaction ends
 		old, ok, err := tx.PendingOffset(k)
 		switch {
 		case !ok:
 			t.Offsets += o.weight()
 		case committedLater(&old, &row), old == row && len(rows) == 0:
+			// The stored offset is newer, or this is a retry. An equal row is skipped only while nothing is planned, because an
+			// earlier item of this commit may overwrite the same partition.
 			return None, nil
 		default:
 			t.Offsets += max(0, textWeight(row.Metadata)-textWeight(old.Metadata))
@@ -48,18 +53,18 @@ func (c *OffsetCommit) pend(tx *store.ReadTx, to *store.WriteTx, group uint64, n
 	if err != nil || t.Offsets > MaxTransactionOffsets {
 		return &CommittedOffsets{GroupID: c.GroupID, Error: InvalidCommitOffsetSize}, false, err
 	}
-	answer = &CommittedOffsets{GroupID: c.GroupID, Error: None, Errors: codes}
-	if to == nil || len(rows) == 0 {
-		return answer, len(rows) > 0, nil
+	response = &CommittedOffsets{GroupID: c.GroupID, Error: None, Errors: codes}
+	if writeTx == nil || len(rows) == 0 {
+		return response, len(rows) > 0, nil
 	}
-	if err := to.PutTransaction(c.TransactionalID, t); err != nil {
+	if err := writeTx.PutTransaction(c.TransactionalID, t); err != nil {
 		return nil, false, err
 	}
-	return answer, false, each(rows, func(r pendingRow) error { return to.PutPendingOffset(r.key, r.offset) })
+	return response, false, each(rows, func(r pendingRow) error { return writeTx.PutPendingOffset(r.key, r.offset) })
 }
 
-// transaction returns the row of the commit's transactional id, or why the commit cannot join its transaction.
-func (c *OffsetCommit) transaction(tx *store.ReadTx) (store.Transaction, Code, error) {
+// checkTransaction returns the row of the commit's transactional id. The code is None if the commit may join its transaction.
+func (c *OffsetCommit) checkTransaction(tx *store.ReadTx) (store.Transaction, Code, error) {
 	t, code, err := transactionOf(tx, c.TransactionalID, store.ProducerEpoch{ID: c.ProducerID, Epoch: c.ProducerEpoch})
 	switch {
 	case code == ProducerFenced:
@@ -77,19 +82,19 @@ func (c *OffsetCommit) transaction(tx *store.ReadTx) (store.Transaction, Code, e
 
 // hasPending reports whether an open transaction holds an offset of a group.
 func hasPending(tx *store.ReadTx, group uint64) (bool, error) {
-	var found firstRows[store.PendingKey]
+	var found rowCollector[store.PendingKey]
 	err := tx.PendingOfGroup(group, found.add)
 	return found.more, err
 }
 
-// pendingPartitions returns those of a group's partitions that have a pending offset, or all that have if none is named.
-// It stops once it has more than most.
-func pendingPartitions(tx *store.ReadTx, group uint64, named []LogRef, most int) (found []LogRef, err error) {
+// findPendingPartitions returns those of the named partitions for which the group has a pending offset. If none is named, it
+// returns all such partitions, but stops once it has found more than limit.
+func findPendingPartitions(tx *store.ReadTx, group uint64, named []LogRef, limit int) (found []LogRef, err error) {
 	add := func(k store.PendingKey) bool {
 		if p := (LogRef{k.Log.Topic, k.Log.Partition}); len(found) == 0 || found[len(found)-1] != p {
 			found = append(found, p)
 		}
-		return len(named) == 0 && len(found) <= most
+		return len(named) == 0 && len(found) <= limit
 	}
 	if len(named) == 0 {
 		err = tx.PendingOfGroup(group, add)

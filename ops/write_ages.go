@@ -7,113 +7,134 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// aged is a write that goes by how old something in the state is.
-type aged interface {
+// ageDependent is a write whose effect depends on the age of something in the state, such as retention or the end of a fence.
+//
+// A clock that jumps forward makes everything look old, and such a write would then delete data that must be kept. So each of
+// them has a conservative variant, which the leader proposes while it does not trust the clocks.
+type ageDependent interface {
 	Write
-	// keeping is the write without that: what may be too old stays, and what may have
-	// ended still holds.
-	keeping(*Settings) Write
+	// withoutAgeChecks returns the conservative variant of the write: nothing is deleted because of its age, and nothing that has
+	// a deadline is treated as expired. It may change the settings for that purpose.
+	withoutAgeChecks(*Settings) Write
 }
 
-// GoesByAge says whether a write goes by how old something in the state is.
+// GoesByAge reports whether the effect of w depends on the age of something in the state.
 func GoesByAge(w Write) bool {
-	_, yes := w.(aged)
+	_, yes := w.(ageDependent)
 	return yes
 }
 
-// KeepAges is what to propose in place of a write, and with which settings, while nobody can
-// tell how old things are, because a clock was or may be wrong.
+// KeepAges returns the write and the settings to use instead of w and s while ages are unreliable, because a clock was or may be
+// wrong. The returned write deletes nothing because of its age. A write that does not depend on ages is returned unchanged.
 func KeepAges(w Write, s Settings) (Write, Settings) {
-	if a, ok := w.(aged); ok {
-		return a.keeping(&s), s
+	if a, ok := w.(ageDependent); ok {
+		return a.withoutAgeChecks(&s), s
 	}
 	return w, s
 }
 
-// keeping goes by size, and by a time of 0, which takes all.
-func (r *EnforceRetentionRequest) keeping(*Settings) Write {
-	kept := *r
-	kept.Requests = make([]EnforceRetention, len(r.Requests))
+// withoutAgeChecks disables time-based retention. Size-based retention still applies. So does a retention time of 0, which is
+// meant to remove all records, whatever their age.
+func (r *EnforceRetentionRequest) withoutAgeChecks(*Settings) Write {
+	bySize := *r
+	bySize.Requests = make([]EnforceRetention, len(r.Requests))
 	for i, e := range r.Requests {
 		if e.RetentionMs > 0 {
 			e.RetentionMs = -1
 		}
-		kept.Requests[i] = e
+		bySize.Requests[i] = e
 	}
-	return &kept
+	return &bySize
 }
 
-func (r *ExpireProducersRequest) keeping(*Settings) Write {
-	return nothing{r, &ExpireProducersResponse{}}
+// withoutAgeChecks expires no producer.
+func (r *ExpireProducersRequest) withoutAgeChecks(*Settings) Write {
+	return noopWrite{r, &ExpireProducersResponse{}}
 }
 
-func (r *ExpireTransactionsRequest) keeping(*Settings) Write {
-	return nothing{r, &ExpireTransactionsResponse{}}
+// withoutAgeChecks expires no transactional id.
+func (r *ExpireTransactionsRequest) withoutAgeChecks(*Settings) Write {
+	return noopWrite{r, &ExpireTransactionsResponse{}}
 }
 
-func (r *ExpireOffsetsRequest) keeping(*Settings) Write { return nothing{r, &ExpireOffsetsResponse{}} }
+// withoutAgeChecks expires no offset.
+func (r *ExpireOffsetsRequest) withoutAgeChecks(*Settings) Write {
+	return noopWrite{r, &ExpireOffsetsResponse{}}
+}
 
-func (r *DeleteOffsetsRequest) keeping(*Settings) Write {
+// withoutAgeChecks rejects a deletion that is conditional on the time of the commit. An unconditional one runs as usual.
+func (r *DeleteOffsetsRequest) withoutAgeChecks(*Settings) Write {
 	if r.CommittedBefore == 0 {
 		return r
 	}
-	return nothing{r, &DeleteOffsetsResponse{Error: InvalidRequest}}
+	return noopWrite{r, &DeleteOffsetsResponse{Error: InvalidRequest}}
 }
 
-func (r *ExpireFencesRequest) keeping(*Settings) Write { return nothing{r, &ExpireFencesResponse{}} }
-
-func (r *ExpireReplaysRequest) keeping(*Settings) Write {
-	return nothing{r, &ExpireReplaysResponse{}}
+// withoutAgeChecks removes no fence.
+func (r *ExpireFencesRequest) withoutAgeChecks(*Settings) Write {
+	return noopWrite{r, &ExpireFencesResponse{}}
 }
 
-func (r *ExpireGatheredRequest) keeping(*Settings) Write {
-	return nothing{r, &ExpireGatheredResponse{}}
+// withoutAgeChecks removes no cached commit response.
+func (r *ExpireReplaysRequest) withoutAgeChecks(*Settings) Write {
+	return noopWrite{r, &ExpireReplaysResponse{}}
 }
 
-func (r *PurgeDeletedLogsRequest) keeping(*Settings) Write { return finalPurge{r} }
+// withoutAgeChecks removes no inline file.
+func (r *ExpireGatheredRequest) withoutAgeChecks(*Settings) Write {
+	return noopWrite{r, &ExpireGatheredResponse{}}
+}
 
-// finalPurge purges what was deleted for good.
-type finalPurge struct{ *PurgeDeletedLogsRequest }
+// withoutAgeChecks purges only topics whose deletion is already permanent. Topics in the trash stay restorable.
+func (r *PurgeDeletedLogsRequest) withoutAgeChecks(*Settings) Write { return purgeWithoutRelease{r} }
 
-// Begin leaves the trash alone.
-func (r finalPurge) Begin(s Settings) Steps { return r.steps(s) }
+// purgeWithoutRelease is a purge that releases no topic from the trash.
+type purgeWithoutRelease struct{ *PurgeDeletedLogsRequest }
 
-// nothing is a request that finds nothing to do.
-type nothing struct {
+// Begin returns the steps of the purge without the releaseSteps that normally precede them.
+func (r purgeWithoutRelease) Begin(s Settings) Steps { return r.newPurgeSteps(s) }
+
+// noopWrite is a write that changes nothing and has a fixed response. It is its own Steps.
+type noopWrite struct {
 	Request
-	answer any
+	response any
 }
 
-// Begin logs nothing.
-func (n nothing) Begin(Settings) Steps { return n }
+// Begin returns steps that propose no entry.
+func (n noopWrite) Begin(Settings) Steps { return n }
 
-func (n nothing) Next(*store.ReadTx, int64) (Command, error) { return nil, nil }
-func (n nothing) Took(any) bool                              { return true }
-func (n nothing) Answer() any                                { return n.answer }
+func (n noopWrite) Next(*store.ReadTx, int64) (Command, error) { return nil, nil }
+func (n noopWrite) Took(any) bool                              { return true }
+func (n noopWrite) Answer() any                                { return n.response }
 
-// keeping answers a commit again however long ago it was, and takes every fence for one that
-// holds.
-func (r *CommitFileRequest) keeping(s *Settings) Write {
+// withoutAgeChecks treats a repeated commit as a retry however old the original is, and treats every stored fence as still in
+// force. Otherwise a clock that is ahead could reject a valid retry, or accept an object that has been deleted.
+func (r *CommitFileRequest) withoutAgeChecks(s *Settings) Write {
 	s.ReplayRetentionMs = math.MaxInt64
-	return fencedCommit{r}
+	return strictFenceCommit{r}
 }
 
-type fencedCommit struct{ *CommitFileRequest }
+// strictFenceCommit is a commit for which fences do not expire.
+type strictFenceCommit struct{ *CommitFileRequest }
 
-// Begin looks for a fence first. One that comes after that is new, and holds by any clock.
-func (r fencedCommit) Begin(s Settings) Steps {
-	if len(r.Batches) == 0 { // it makes no file
+// Begin adds a check for a fence before the commit is proposed. A fence that is written between this check and the commit's entry
+// is new, so commitFile.Apply finds it unexpired by any clock.
+func (r strictFenceCommit) Begin(s Settings) Steps {
+	// A commit without batches creates no file, so a fence does not concern it.
+	if len(r.Batches) == 0 {
 		return r.CommitFileRequest.Begin(s)
 	}
-	return &fencedSteps{r.CommitFileRequest.Begin(s), r.ObjectKey}
+	return &strictFenceSteps{r.CommitFileRequest.Begin(s), r.ObjectKey}
 }
 
-type fencedSteps struct {
+// strictFenceSteps rejects a commit if its object key has a fence, expired or not.
+type strictFenceSteps struct {
 	Steps
 	key string
 }
 
-func (s *fencedSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+// Next rejects a fenced key that has no file. If the file exists, the wrapped steps treat the request as a retry or a conflict.
+func (s *strictFenceSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	_, fenced, err := tx.Fence(s.key)
 	if err != nil {
 		return nil, err

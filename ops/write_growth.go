@@ -2,23 +2,25 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// Growth is what a command adds to the state although its operation runs when the disk is full.
+// Growth describes what a command would add to the state. A node whose disk is almost full uses it to limit operations that are
+// registered with runsWhenFull, but that clients could use to consume more space.
 type Growth struct {
-	// NewGroup says that it creates a consumer group.
+	// NewGroup means that the command creates a consumer group.
 	NewGroup bool
-	// Bytes is about how much a consumer group grows; negative if it shrinks.
+	// Bytes is the approximate growth of a group in bytes. It is negative if the group shrinks.
 	Bytes int64
 }
 
-// GrowthOf is zero for all commands but those by which clients can make the state grow without a limit.
+// GrowthOf estimates how much cmd would grow the state. The result is zero except for the commands with which clients can grow
+// the state without a limit: claim-groups, put-group and alter-share-partitions.
 func GrowthOf(cmd Command, read Reader) (growth Growth, err error) {
 	switch c := cmd.(type) {
-	case *someItems[ClaimGroup, *ClaimedGroup, *ClaimGroup]:
+	case *itemsCommand[ClaimGroup, *ClaimedGroup, *ClaimGroup]:
 		err = read(func(tx *store.ReadTx) (err error) {
 			growth.NewGroup, err = createsGroup(tx, c.items)
 			return err
 		})
-	case *wholeCommand[PutGroupRequest, *PutGroupResponse, *PutGroupRequest]:
+	case *requestCommand[PutGroupRequest, *PutGroupResponse, *PutGroupRequest]:
 		err = read(func(tx *store.ReadTx) (err error) {
 			growth, err = c.request.growth(tx)
 			return err
@@ -32,6 +34,7 @@ func GrowthOf(cmd Command, read Reader) (growth Growth, err error) {
 	return growth, err
 }
 
+// createsGroup reports whether any of the claims would create a group.
 func createsGroup(tx *store.ReadTx, claims []ClaimGroup) (bool, error) {
 	for _, c := range claims {
 		if _, known, err := tx.Group(c.GroupID); err != nil || (!known && !c.IfExists) {
@@ -41,6 +44,7 @@ func createsGroup(tx *store.ReadTx, claims []ClaimGroup) (bool, error) {
 	return false, nil
 }
 
+// growth returns the difference in size between the group and member states in the request and the stored ones that they replace.
 func (r *PutGroupRequest) growth(tx *store.ReadTx) (Growth, error) {
 	g, _, err := tx.Group(r.GroupID)
 	if err != nil {
@@ -54,6 +58,7 @@ func (r *PutGroupRequest) growth(tx *store.ReadTx) (Growth, error) {
 	for i := 0; i < len(r.MemberStates) && err == nil; i++ {
 		m := &r.MemberStates[i]
 		bytes += memberBytes(m.MemberID, m.State)
+		// The scan starts at the member's id and stops after one row, so it is a point lookup.
 		err = tx.GroupMembers(g.ID, m.MemberID, func(id string, state []byte) bool {
 			if id == m.MemberID {
 				bytes -= memberBytes(id, state)
@@ -64,6 +69,7 @@ func (r *PutGroupRequest) growth(tx *store.ReadTx) (Growth, error) {
 	return Growth{Bytes: int64(bytes)}, err
 }
 
+// memberBytes returns the approximate size of a member's row. An empty state removes the row.
 func memberBytes(id string, state []byte) int {
 	if len(state) == 0 {
 		return 0

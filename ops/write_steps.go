@@ -2,200 +2,211 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// change is what a command, or one item of it, comes to on a given state: its
-// answer and how to write it. It is decided by reading alone, by Steps to find
-// that nothing would change and by Apply before it writes.
-type change[A any] struct {
-	answer A
-	write  func(*store.WriteTx) error // nil: the state stays as it is
+// decision is the effect that a command, or one item of it, would have on a given state: its result, and a function that writes it.
+//
+// A decision is computed by reading only, and usually twice. Steps.Next computes it on the leader, to avoid a log entry if
+// nothing would change. Command.Apply computes it again on the state at the entry, and then writes. Since both use the same
+// function, a command that lost a race returns what a read at that point would have returned.
+type decision[A any] struct {
+	result A
+	write  func(*store.WriteTx) error // nil if the state does not change
 }
 
-func (c change[A]) apply(tx *store.WriteTx) (A, error) {
+// apply performs the write, if there is one, and returns the result.
+func (c decision[A]) apply(tx *store.WriteTx) (A, error) {
 	if c.write == nil {
-		return c.answer, nil
+		return c.result, nil
 	}
-	return c.answer, c.write(tx)
+	return c.result, c.write(tx)
 }
 
-// decided is a command that is one change.
-type decided[A any] interface {
+// decidingCommand is a command whose whole effect is one decision.
+type decidingCommand[A any] interface {
 	Command
-	decide(tx *store.ReadTx, nowMs int64) (change[A], error)
+	decide(tx *store.ReadTx, nowMs int64) (decision[A], error)
 }
 
-func applyDecided[A any](cmd decided[A], tx *store.WriteTx, nowMs int64) (any, error) {
-	c, err := cmd.decide(&tx.ReadTx, nowMs)
+// decideAndApply implements Command.Apply for a decidingCommand.
+func decideAndApply[A any](cmd decidingCommand[A], tx *store.WriteTx, nowMs int64) (any, error) {
+	d, err := cmd.decide(&tx.ReadTx, nowMs)
 	if err != nil {
 		return nil, err
 	}
-	return c.apply(tx)
+	return d.apply(tx)
 }
 
-// once is the Steps of a write that is one entry, or none when nothing would
-// change.
-type once[A any] struct {
-	command decided[A]
-	guard   func(*store.ReadTx) error // may refuse the request before it is decided; nil for none
-	answer  A
+// singleEntrySteps is the Steps of a write that needs one log entry, or none if it would not change the state.
+type singleEntrySteps[A any] struct {
+	command decidingCommand[A]
+	guard   func(*store.ReadTx) error // optional; runs on the leader before decide, and may reject the request
+	result  A
 }
 
-func (s *once[A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+// Next returns the command if it would change the state. Otherwise the result of the decision is the response.
+func (s *singleEntrySteps[A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	if s.guard != nil {
 		if err := s.guard(tx); err != nil {
 			return nil, err
 		}
 	}
-	c, err := s.command.decide(tx, nowMs)
-	if err != nil || c.write != nil {
+	d, err := s.command.decide(tx, nowMs)
+	if err != nil || d.write != nil {
 		return s.command, err
 	}
-	s.answer = c.answer
+	s.result = d.result
 	return nil, nil
 }
 
-func (s *once[A]) Took(result any) bool {
-	s.answer = result.(A)
+func (s *singleEntrySteps[A]) Took(result any) bool {
+	s.result = result.(A)
 	return true
 }
 
-func (s *once[A]) Answer() any { return s.answer }
+func (s *singleEntrySteps[A]) Answer() any { return s.result }
 
-// inTurn is the Steps of a write that carries out its items one after the other,
-// each by entries of its own.
-type inTurn[R, A any] struct {
-	items   []R
-	guard   func(*store.ReadTx, []R) error // may refuse the request before its first item; nil for none
-	begin   func(*R) Steps
-	respond func([]A) any
+// perItemSteps is the Steps of a write that executes its items one after another, each with log entries of its own. R is the type
+// of an item, and A the type of its result.
+type perItemSteps[R, A any] struct {
+	items   []R                            // those that are not finished yet
+	guard   func(*store.ReadTx, []R) error // optional; may reject the request until its first item is finished
+	begin   func(*R) Steps                 // returns the steps of one item
+	respond func([]A) any                  // builds the response from the results of all items
 
-	present Steps // of items[0], nil before it began
-	answers []A
+	current Steps // the steps of items[0]; nil until it has been started
+	results []A
 }
 
-func (s *inTurn[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
-	if s.guard != nil && len(s.answers) == 0 {
+// Next returns the next command of the first unfinished item. Items that need no entry are finished on the way.
+func (s *perItemSteps[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+	if s.guard != nil && len(s.results) == 0 {
 		if err := s.guard(tx, s.items); err != nil {
 			return nil, err
 		}
 	}
 	for len(s.items) > 0 {
-		if s.present == nil {
-			s.present = s.begin(&s.items[0])
+		if s.current == nil {
+			s.current = s.begin(&s.items[0])
 		}
-		if cmd, err := s.present.Next(tx, nowMs); cmd != nil || err != nil {
+		if cmd, err := s.current.Next(tx, nowMs); cmd != nil || err != nil {
 			return cmd, err
 		}
-		s.finish()
+		s.finishItem()
 	}
 	return nil, nil
 }
 
-func (s *inTurn[R, A]) finish() {
-	s.answers = append(s.answers, s.present.Answer().(A))
+// finishItem records the result of the current item and moves on to the next.
+func (s *perItemSteps[R, A]) finishItem() {
+	s.results = append(s.results, s.current.Answer().(A))
 	s.items = s.items[1:]
-	s.present = nil
+	s.current = nil
 }
 
-func (s *inTurn[R, A]) Took(result any) bool {
-	if s.present.Took(result) {
-		s.finish()
+func (s *perItemSteps[R, A]) Took(result any) bool {
+	if s.current.Took(result) {
+		s.finishItem()
 	}
 	return len(s.items) == 0
 }
 
-func (s *inTurn[R, A]) Again() Command {
-	if next, ok := s.present.(sequel); ok {
-		return next.Again()
+// nextWithoutRead delegates to the steps of the current item. A new item always starts with a read.
+func (s *perItemSteps[R, A]) nextWithoutRead() Command {
+	if next, ok := s.current.(continuer); ok {
+		return next.nextWithoutRead()
 	}
 	return nil
 }
 
-func (s *inTurn[R, A]) Answer() any { return s.respond(orEmpty(s.answers)) }
+func (s *perItemSteps[R, A]) Answer() any { return s.respond(orEmpty(s.results)) }
 
-// together is the Steps of a write whose items share entries. An entry takes
-// items until their weights, each at least 1, pass the budget.
-type together[R, A any] struct {
-	items   []R
+// sharedEntrySteps is the Steps of a write that packs several items into each log entry. An entry takes items until the sum of
+// their weights, each at least 1, reaches the budget. R is the type of an item, and A the type of its result.
+type sharedEntrySteps[R, A any] struct {
+	items   []R // those that have no result yet
 	budget  int64
 	weigh   func(*R) int64
-	decide  func(*store.ReadTx, *R, int64) (change[A], error)
+	decide  func(*store.ReadTx, *R, int64) (decision[A], error)
 	command func([]R) Command
 	respond func([]A) any
 
-	answers []A
+	results []A
 }
 
-func (s *together[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
+// Next returns a command for the next group of items in which at least one changes the state. Groups that change nothing get
+// their results from the read.
+func (s *sharedEntrySteps[R, A]) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	for len(s.items) > 0 {
-		n := s.fitting()
-		answers, changes, err := s.read(tx, s.items[:n], nowMs)
+		n := s.nextEntrySize()
+		results, changes, err := s.decideByReading(tx, s.items[:n], nowMs)
 		if err != nil {
 			return nil, err
 		}
 		if changes {
 			return s.command(s.items[:n]), nil
 		}
-		s.Took(answers)
+		s.Took(results)
 	}
 	return nil, nil
 }
 
-// fitting is how many items the next entry takes.
-func (s *together[R, A]) fitting() int {
-	n := 0
+// nextEntrySize returns the number of items in the next entry. It is at least 1, so that an item above the budget still makes progress.
+func (s *sharedEntrySteps[R, A]) nextEntrySize() int {
+	count := 0
 	weight := int64(0)
-	for n < len(s.items) && (n == 0 || weight < s.budget) {
-		weight += s.weigh(&s.items[n])
-		n++
+	for count < len(s.items) && (count == 0 || weight < s.budget) {
+		weight += s.weigh(&s.items[count])
+		count++
 	}
-	return n
+	return count
 }
 
-// read answers items that change nothing, or says that one would.
-func (s *together[R, A]) read(tx *store.ReadTx, items []R, nowMs int64) (answers []A, changes bool, err error) {
-	answers = make([]A, len(items))
+// decideByReading returns the results of items if none of them would change the state. It stops at the first that would, because
+// the decisions of the later ones may depend on that write.
+func (s *sharedEntrySteps[R, A]) decideByReading(tx *store.ReadTx, items []R, nowMs int64) (results []A, changes bool, err error) {
+	results = make([]A, len(items))
 	for i := range items {
-		c, err := s.decide(tx, &items[i], nowMs)
-		if err != nil || c.write != nil {
+		d, err := s.decide(tx, &items[i], nowMs)
+		if err != nil || d.write != nil {
 			return nil, true, err
 		}
-		answers[i] = c.answer
+		results[i] = d.result
 	}
-	return answers, false, nil
+	return results, false, nil
 }
 
-func (s *together[R, A]) Took(result any) bool {
-	answers := result.([]A)
-	s.answers = append(s.answers, answers...)
-	s.items = s.items[len(answers):]
+func (s *sharedEntrySteps[R, A]) Took(result any) bool {
+	results := result.([]A)
+	s.results = append(s.results, results...)
+	s.items = s.items[len(results):]
 	return len(s.items) == 0
 }
 
-func (s *together[R, A]) Answer() any { return s.respond(orEmpty(s.answers)) }
+func (s *sharedEntrySteps[R, A]) Answer() any { return s.respond(orEmpty(s.results)) }
 
-// applyTogether carries out the items of one entry in order, each decided on
-// what the ones before it left.
-func applyTogether[R, A any](tx *store.WriteTx, items []R, nowMs int64, decide func(*store.ReadTx, *R, int64) (change[A], error)) (any, error) {
-	return answerEach(items, func(item *R) (A, error) {
-		c, err := decide(&tx.ReadTx, item, nowMs)
+// applyItems decides and writes the items of one entry in order, so that each sees the writes of those before it. It returns
+// their results as a []A.
+func applyItems[R, A any](
+	tx *store.WriteTx, items []R, nowMs int64, decide func(*store.ReadTx, *R, int64) (decision[A], error),
+) (any, error) {
+	return mapItems(items, func(item *R) (A, error) {
+		d, err := decide(&tx.ReadTx, item, nowMs)
 		if err != nil {
-			return c.answer, err
+			return d.result, err
 		}
-		return c.apply(tx)
+		return d.apply(tx)
 	})
 }
 
-// weightOne counts every item alike.
+// weightOne gives every item the weight of one row.
 func weightOne[R any](*R) int64 { return 1 }
 
-// textWeight counts a text that may be long by its length, so that entries are
-// bounded in bytes too.
+// textWeight returns the additional weight of a string that may be long. It bounds entries in bytes as well as in rows.
 func textWeight(s string) int64 { return int64(len(s) / weightBytes) }
 
-// weightBytes weigh as much as a row.
+// weightBytes is the number of bytes that count as one row in the budget of an entry.
 const weightBytes = 256
 
-// orEmpty is the list, which an answer never leaves nil.
+// orEmpty replaces a nil slice by an empty one. Lists in responses are never nil.
 func orEmpty[A any](list []A) []A {
 	if list == nil {
 		return []A{}
@@ -203,7 +214,7 @@ func orEmpty[A any](list []A) []A {
 	return list
 }
 
-// each calls do for the items in order, up to the first error.
+// each calls do for the items in order, and stops at the first error.
 func each[T any](items []T, do func(T) error) error {
 	for _, item := range items {
 		if err := do(item); err != nil {
@@ -213,24 +224,24 @@ func each[T any](items []T, do func(T) error) error {
 	return nil
 }
 
-// answerEach answers the items in order, up to the first error.
-func answerEach[R, A any](items []R, answer func(*R) (A, error)) (answers []A, err error) {
-	answers = make([]A, len(items))
+// mapItems calls fn for the items in order and returns the results. It stops at the first error.
+func mapItems[R, A any](items []R, fn func(*R) (A, error)) (results []A, err error) {
+	results = make([]A, len(items))
 	for i := 0; i < len(items) && err == nil; i++ {
-		answers[i], err = answer(&items[i])
+		results[i], err = fn(&items[i])
 	}
-	return answers, err
+	return results, err
 }
 
-// firstRows collects what a scan finds, up to a limit.
-type firstRows[T any] struct {
+// rowCollector collects the rows of a scan, up to a limit. With a limit of 0 it only finds out whether there is any row.
+type rowCollector[T any] struct {
 	limit int64
 	rows  []T
-	more  bool // one beyond the limit was found
+	more  bool // the scan found a row beyond the limit
 }
 
-// add says whether the scan is to go on.
-func (f *firstRows[T]) add(row T) bool {
+// add collects row unless the limit is reached, and reports whether the scan should continue.
+func (f *rowCollector[T]) add(row T) bool {
 	if f.more = int64(len(f.rows)) >= f.limit; !f.more {
 		f.rows = append(f.rows, row)
 	}

@@ -2,59 +2,67 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// sweep is the Steps of an operation that walks a table by reading, and logs only the rows that are to go. The result of
-// its command is how many went.
-type sweep[T any] struct {
-	// walk goes on from s.next. It calls s.visit for each position, and s.take for each row there that is to go.
-	walk    func(tx *store.ReadTx, s *sweep[T]) error
+// sweepSteps is the Steps of an operation that removes rare rows from a large table. The leader scans the table outside the log,
+// and proposes only the rows that it finds, so the cost of Apply does not depend on the size of the table. The result of each
+// command is the number of rows that it removed, as an int64.
+type sweepSteps[T any] struct {
+	// scan continues at s.next. It must call s.visit for each position, and s.take for each row there that should be removed, and
+	// must stop when either returns false.
+	scan    func(tx *store.ReadTx, s *sweepSteps[T]) error
 	command func([]T) Command
 	respond func(removed int64, next string) any
 
-	next string // the position to look at
-	rows int64  // of an entry
-	left int64  // of the client's cap
-	look int    // positions that may still be looked at
+	next         string // the position at which the scan continues
+	rowsPerEntry int64  // the maximum number of rows in one entry
+	capLeft      int64  // rows that the client's limit still allows to remove
+	scanLeft     int    // positions that the request may still scan
 
-	found   []T
-	stopped bool // the walk has not reached the end
-	removed int64
+	found   []T   // the rows for the next entry
+	stopped bool  // the scan stopped before the end of the table
+	removed int64 // summed over all entries
 }
 
-func (s *sweep[T]) full() bool { return int64(len(s.found)) >= min(max(s.rows, 1), s.left) }
+// isEntryFull reports whether the next entry has as many rows as its own limit or the client's allows.
+func (s *sweepSteps[T]) isEntryFull() bool {
+	return int64(len(s.found)) >= min(max(s.rowsPerEntry, 1), s.capLeft)
+}
 
-// visit reports whether the walk may look at a position.
-func (s *sweep[T]) visit(position string) bool {
-	s.stopped = s.full() || s.look <= 0
+// visit moves the cursor to a position, and reports whether the scan may examine it.
+func (s *sweepSteps[T]) visit(position string) bool {
+	s.stopped = s.isEntryFull() || s.scanLeft <= 0
 	s.next = position
-	s.look--
+	s.scanLeft--
 	return !s.stopped
 }
 
-// take reports whether the entry had room for a row.
-func (s *sweep[T]) take(row T) bool {
-	if s.stopped = s.full(); !s.stopped {
+// take adds a row to the next entry, and reports whether there was room for it.
+func (s *sweepSteps[T]) take(row T) bool {
+	if s.stopped = s.isEntryFull(); !s.stopped {
 		s.found = append(s.found, row)
 	}
 	return !s.stopped
 }
 
-func (s *sweep[T]) Next(tx *store.ReadTx, _ int64) (Command, error) {
+// Next scans until it has filled an entry or reached a limit, and returns a command if it found any row.
+func (s *sweepSteps[T]) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	s.found = nil
 	s.stopped = false
-	if err := s.walk(tx, s); err != nil || len(s.found) == 0 {
+	if err := s.scan(tx, s); err != nil || len(s.found) == 0 {
 		return nil, err
 	}
 	return s.command(s.found), nil
 }
 
-func (s *sweep[T]) Took(result any) bool {
+// Took ends the request at the end of the table, or when the client's limit or the scan limit is used up.
+func (s *sweepSteps[T]) Took(result any) bool {
 	removed := result.(int64)
-	s.removed = s.removed + removed
-	s.left = s.left - removed
-	return !s.stopped || s.left <= 0 || s.look <= 0
+	s.removed += removed
+	s.capLeft -= removed
+	return !s.stopped || s.capLeft <= 0 || s.scanLeft <= 0
 }
 
-func (s *sweep[T]) Answer() any {
+// Answer returns the response, with an empty cursor if the scan reached the end of the table.
+func (s *sweepSteps[T]) Answer() any {
 	if !s.stopped {
 		s.next = ""
 	}

@@ -26,15 +26,16 @@ var clusterBugs = []mutation.Row{
 	{"stale read that does not wait for min_index", "raftnode/view.go",
 		"n.fsm.Wait(ctx, least)", "n.fsm.Wait(ctx, min(least, 1))", faults(6, checker.CheckMinIndex)},
 	{"producer's batch accepted twice", "ops/commit_plan.go",
-		`		if e := remembered(s, b); e != nil {
-			return outcomeDuplicate, e, nil
-		}
-		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
-		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && ` +
-			`!part.skipsLostBatches(s, b) {`,
+		"\t\tif e := findDuplicate(s, b); e != nil {\n" +
+			"\t\t\treturn outcomeDuplicate, e, nil\n" +
+			"\t\t}\n" +
+			"\t\tif s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && " +
+			"!part.skipsLostBatches(s, b) {",
+		"\t\tif s.Count > 0 && findDuplicate(s, b) == nil && b.BaseSequence != " +
+			"nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {",
 		faults(20, checker.CheckRetries)},
 	{"producer's batch forgotten", "ops/commit_plan.go",
-		"if e := remembered(s, b); e != nil {", "if e := remembered(s, b); e != nil && e.BaseSequence < 0 {",
+		"if e := findDuplicate(s, b); e != nil {", "if e := findDuplicate(s, b); e != nil && e.BaseSequence < 0 {",
 		faults(20, checker.CheckAnswers)},
 	{"delete-records answered and not done", "ops/logs_delete_records.go",
 		"d.log.LogStartOffset = max(d.log.LogStartOffset, start)",
@@ -78,12 +79,13 @@ var clusterBugs = []mutation.Row{
 `,
 		kafka(10, checker.CheckSent)},
 	{"Kafka producer's batch accepted twice", "ops/commit_plan.go",
-		`		if e := remembered(s, b); e != nil {
-			return outcomeDuplicate, e, nil
-		}
-		if s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {`,
-		`		if s.Count > 0 && remembered(s, b) == nil && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && ` +
-			`!part.skipsLostBatches(s, b) {`,
+		"\t\tif e := findDuplicate(s, b); e != nil {\n" +
+			"\t\t\treturn outcomeDuplicate, e, nil\n" +
+			"\t\t}\n" +
+			"\t\tif s.Count > 0 && b.BaseSequence != nextSequence(s.Entries[s.Count-1].LastSequence) && " +
+			"!part.skipsLostBatches(s, b) {",
+		"\t\tif s.Count > 0 && findDuplicate(s, b) == nil && b.BaseSequence != " +
+			"nextSequence(s.Entries[s.Count-1].LastSequence) && !part.skipsLostBatches(s, b) {",
 		kafka(30, checker.CheckOnce)},
 	{"idempotent producers share the id that they name", "broker/init_producer_id.go",
 		"	var id [8]byte\n",
@@ -253,8 +255,8 @@ func (c *cache) spansOf(cursors []*cursor) []*span {
 	{"txn: no cut inside a row", "broker/internal/read/isolation.go",
 		"return b.offset < p.end()", "return b.offset < p.highWatermark", transactions("merge", verify.OpenRead)},
 	{"txn: no marker in the trash", "ops/transactions_markers.go",
-		"kept, err = topicKept(&tx.ReadTx, p.Key.Topic)",
-		"_, err = topicKept(&tx.ReadTx, p.Key.Topic)", transactions("trash", verify.LostWrite)},
+		"kept, err = isLiveOrInTrash(&tx.ReadTx, p.Key.Topic)",
+		"_, err = isLiveOrInTrash(&tx.ReadTx, p.Key.Topic)", transactions("trash", verify.LostWrite)},
 	{"txn: require_stable is ignored", "ops/offsets_get.go",
 		"if r.Pending && tx.Meta().Totals.OpenTransactions > 0 {", "if r.Pending && tx.Meta().Totals.OpenTransactions < 0 {",
 		transactions("pending-offsets", verify.Duplicate)},

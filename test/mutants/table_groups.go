@@ -32,7 +32,7 @@ var groupMutations = []mutation.Row{
 		"if b.BaseSequence != 0 && !b.BeginsProducer {",
 		test("./ops", "TestBeginsProducer")},
 	{"lag: merged batch forgets its oldest record", "ops/batches_merge_apply.go",
-		"noteAppendedFrom(tx, &l, &first, &m.into)", "noteAppendedFrom(tx, &l, &m.into, &first)",
+		"keepAppendedFrom(tx, &l, &first, &m.into)", "keepAppendedFrom(tx, &l, &m.into, &first)",
 		test("./api/survey", "TestMergingHidesNoLag")},
 	{"lag: commit forgets what it knew", "ops/offsets_unread_since.go",
 		"ok && before.Offset <= row.Offset", "ok && before.Offset < row.Offset", test("./api/survey", "TestMergingHidesNoLag")},

@@ -9,5 +9,5 @@ var trashMutations = []mutation.Row{
 	{"topic brought back over another of its name", "ops/topics_undelete.go",
 		"return checkNewTopic(tx, c.id, name)", "return nil, nil", test("./ops", "TestUndeleteUnderAnotherName")},
 	{"topic purged by a clock in doubt", "ops/write_ages.go",
-		"return finalPurge{r}", "return r", test("./ops", "TestTrashStaysWhileAgesAreUnknown")},
+		"return purgeWithoutRelease{r}", "return r", test("./ops", "TestTrashStaysWhileAgesAreUnknown")},
 }

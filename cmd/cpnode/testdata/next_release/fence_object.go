@@ -25,7 +25,7 @@ func init() {
 func (*FenceObjectRequest) Validate(Limits) error { return nil }
 
 func (r *FenceObjectRequest) Begin(Settings) Steps {
-	return &once[*FenceObjectResponse]{command: &fenceObject{key: r.ObjectKey}}
+	return &singleEntrySteps[*FenceObjectResponse]{command: &fenceObject{key: r.ObjectKey}}
 }
 
 type fenceObject struct{ key string }
@@ -35,10 +35,10 @@ func (*fenceObject) Op() string { return "fence-object" }
 func (c *fenceObject) fields() []any { return []any{&c.key} }
 
 func (c *fenceObject) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
-	return applyDecided(c, tx, nowMs)
+	return decideAndApply(c, tx, nowMs)
 }
 
-func (c *fenceObject) decide(_ *store.ReadTx, nowMs int64) (change[*FenceObjectResponse], error) {
+func (c *fenceObject) decide(_ *store.ReadTx, nowMs int64) (decision[*FenceObjectResponse], error) {
 	until := nowMs + 60_000
-	return change[*FenceObjectResponse]{&FenceObjectResponse{until}, func(tx *store.WriteTx) error { return tx.PutFence(c.key, until) }}, nil
+	return decision[*FenceObjectResponse]{&FenceObjectResponse{until}, func(tx *store.WriteTx) error { return tx.PutFence(c.key, until) }}, nil
 }

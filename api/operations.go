@@ -501,7 +501,7 @@ func (o Operations) InitDisklessLog(ctx context.Context, r *ops.InitDisklessLogR
 }
 
 // InitProducer gives a transactional id's producer a new epoch, and aborts its open transaction. After epoch 32766
-// comes a new producer id. A producer that goes on after an error names its `producer_id` and `producer_epoch`: the pair
+// comes a new producer id. A producer that continues after an error names its `producer_id` and `producer_epoch`: the pair
 // before the current one gets the current one, and older ones are fenced. A request that names none fences all earlier
 // producers.
 // See [ops.InitProducerRequest].
@@ -632,8 +632,9 @@ func (o Operations) PutGroupConfig(ctx context.Context, r *ops.PutGroupConfigReq
 	return do[ops.PutGroupConfigResponse](ctx, o.by, "put-group-config", r, opts)
 }
 
-// PutSharePartitions replaces rows of share groups for their holder: each whose epochs match, and whose sequence
-// precedes the request's. A repeat changes nothing, and a row that is refused fails no other. A row has up to 20,001 runs.
+// PutSharePartitions replaces rows of share groups for their holder. A row is replaced if its epochs match, and its
+// sequence precedes the request's. A retry changes nothing, and a rejected row does not affect the others. A row has up to
+// 20,001 runs.
 func (o Operations) PutSharePartitions(ctx context.Context, r *ops.PutSharePartitionsRequest, opts ...Option) (*ops.PutSharePartitionsResponse, error) {
 	return do[ops.PutSharePartitionsResponse](ctx, o.by, "put-share-partitions", r, opts)
 }

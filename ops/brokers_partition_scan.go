@@ -178,6 +178,7 @@ func (s *walkSteps) continueWalk(tx *store.ReadTx) (Command, error) {
 	return &advanceBroker{s.id, s.rows}, nil
 }
 
+// Took ends the request once the broker command is done and the walk has no partitions left.
 func (s *walkSteps) Took(result any) bool {
 	w := result.(walkResult)
 	if w.commandDone {

@@ -81,6 +81,7 @@ func (s *expireSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	return cmd, nil
 }
 
+// Took ends the request when no expired row is left, or the cap is used up.
 func (s *expireSteps) Took(result any) bool {
 	r := result.(expiryResult)
 	s.removed += r.removed

@@ -74,6 +74,7 @@ func (s *deleteRecordsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	return nil, nil
 }
 
+// Took records the results of the items that an entry has finished, and keeps the others for the next entry.
 func (s *deleteRecordsSteps) Took(result any) bool {
 	r := result.(deleteRecordsResult)
 	s.items = s.items[len(r.results):]

@@ -121,13 +121,18 @@ func (s *retentionSteps) nextWithoutRead() Command {
 	return &cmd
 }
 
+// Answer returns the EnforcedRetention for the partition, summed over its entries.
 func (s *retentionSteps) Answer() any {
 	k := s.command.log
 	t := s.total
 	if code := t.errorCode(); code != None {
-		return EnforcedRetention{k.Topic, k.Partition, code, -1, -1, -1}
+		return EnforcedRetention{
+			TopicID: k.Topic, Partition: k.Partition, Error: code, BatchesDeleted: -1, BytesDeleted: -1, LogStartOffset: -1,
+		}
 	}
-	return EnforcedRetention{k.Topic, k.Partition, None, t.batches, t.bytes, t.logStart}
+	return EnforcedRetention{
+		TopicID: k.Topic, Partition: k.Partition, Error: None, BatchesDeleted: t.batches, BytesDeleted: t.bytes, LogStartOffset: t.logStart,
+	}
 }
 
 // retainLog is the log command of enforce-retention. It removes expired batches from the front of one log.

@@ -105,13 +105,17 @@ func (s *pruneSteps) nextWithoutRead() Command {
 	return &cmd
 }
 
+// Answer returns the PrunedLog for the partition, summed over its entries.
 func (s *pruneSteps) Answer() any {
 	k := s.command.log
 	t := s.total
 	if code := t.errorCode(); code != None {
-		return PrunedLog{k.Topic, k.Partition, code, -1, -1, -1, false, false}
+		return PrunedLog{TopicID: k.Topic, Partition: k.Partition, Error: code, LogStartOffset: -1, BatchesDeleted: -1, BytesDeleted: -1}
 	}
-	return PrunedLog{k.Topic, k.Partition, None, t.logStart, t.batches, t.bytes, t.more, t.blocked}
+	return PrunedLog{
+		TopicID: k.Topic, Partition: k.Partition, Error: None, LogStartOffset: t.logStart,
+		BatchesDeleted: t.batches, BytesDeleted: t.bytes, MoreRemain: t.more, Blocked: t.blocked,
+	}
 }
 
 // pruneLog is the log command of prune-diskless-logs. It removes batches from the front of one log.
@@ -142,9 +146,12 @@ func (c *pruneLog) decide(tx *store.ReadTx, holdOf func(*store.Log) (pruneHold, 
 		return d, err
 	}
 	hold, err := holdOf(&l)
-	d.result = trimResult{exists: true, logStart: l.LogStartOffset, blocked: hold.blocked}
-	if err != nil || hold.isHeld() {
+	if err != nil {
 		return d, err
+	}
+	d.result = trimResult{exists: true, logStart: l.LogStartOffset, blocked: hold.blocked}
+	if hold.isHeld() {
+		return d, nil
 	}
 	// Tiered storage cannot hold an offset that has not been assigned yet. Such a report must describe other records, so nothing
 	// may be pruned because of it.
@@ -154,10 +161,13 @@ func (c *pruneLog) decide(tx *store.ReadTx, holdOf func(*store.Log) (pruneHold, 
 	}
 	c = c.belowLastStable(&l)
 	first, hasFirst, err := firstBatch(tx, &l)
+	if err != nil {
+		return d, err
+	}
 	// Save the row first: advanceStart modifies l, and is called here only to learn whether it would.
 	d.log = l
 	d.changes = (hasFirst && c.covers(&first)) || c.advanceStart(tx, &l, &first, hasFirst)
-	return d, err
+	return d, nil
 }
 
 // Apply removes at most maxBatches batches that tiered storage holds, and advances the log start offset accordingly. The earliest

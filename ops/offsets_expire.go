@@ -95,6 +95,7 @@ func (s *expireOffsetsSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
 	return nil, nil
 }
 
+// Took ends the request at the end of the table, or when the client's cap or the scan limit is used up.
 func (s *expireOffsetsSteps) Took(result any) bool {
 	dropped := result.(dropOffsetsResult)
 	s.response.Offsets += dropped.offsets

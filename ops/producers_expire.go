@@ -96,6 +96,7 @@ func (s *expireProducersSteps) Next(tx *store.ReadTx, _ int64) (Command, error) 
 	return &dropIdleProducers{idleBefore: s.idleBefore, producers: idle}, nil
 }
 
+// Took ends the request at the end of the table, or when the client's cap or the scan limit is used up.
 func (s *expireProducersSteps) Took(result any) bool {
 	removed := result.(int64)
 	s.response.Removed += removed

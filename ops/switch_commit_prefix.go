@@ -68,7 +68,7 @@ func (r *CommitPrefix) decide(tx *store.ReadTx, _ int64) (decision[CommittedPref
 		return t.commitPrefix(r), nil
 	}
 	p, err := findPartition(tx, LogRef{r.TopicID, r.Partition})
-	result := CommittedPrefix{r.TopicID, r.Partition, p.lookupError}
+	result := CommittedPrefix{TopicID: r.TopicID, Partition: r.Partition, Error: p.lookupError}
 	// A flag that is already set is a success for any caller. Setting it has raised the leader epoch, so the retry of a request
 	// whose response was lost would otherwise be rejected as fenced.
 	if err != nil || p.lookupError != None || p.reg.ClassicPrefixInRemoteStorage {
@@ -89,7 +89,7 @@ func (r *CommitPrefix) decide(tx *store.ReadTx, _ int64) (decision[CommittedPref
 		return decision[CommittedPrefix]{}, err
 	}
 	// The leader epoch rises even if the leader stays. That fences the requests which were made under the rules of the previous phase.
-	return decision[CommittedPrefix]{result, func(tx *store.WriteTx) error { return p.put(tx, reg, true) }}, nil
+	return decision[CommittedPrefix]{result: result, write: func(tx *store.WriteTx) error { return p.put(tx, reg, true) }}, nil
 }
 
 // check returns None if the report comes from the current leader, and justifies setting the flag.

@@ -72,7 +72,7 @@ func (c *deleteTopic) decide(tx *store.ReadTx, nowMs int64) (decision[int64], er
 	if !ok || t.Deleted || !t.AcceptsWrites() {
 		return decision[int64]{}, nil
 	}
-	return decision[int64]{t.Logs, func(tx *store.WriteTx) error {
+	return decision[int64]{result: t.Logs, write: func(tx *store.WriteTx) error {
 		_, err := tx.SoftDeleteTopic(c.id, nowMs)
 		return err
 	}}, nil

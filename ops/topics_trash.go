@@ -73,7 +73,7 @@ func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopi
 		// The topic is unknown, or a migration protects it.
 		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id}}, err
 	case t.InTrash() && c.now:
-		return decision[TrashedTopic]{TrashedTopic{TopicID: c.id}, func(tx *store.WriteTx) error {
+		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id}, write: func(tx *store.WriteTx) error {
 			return tx.ReleaseTopic(c.id, t, nowMs)
 		}}, nil
 	case t.Deleted:
@@ -83,9 +83,10 @@ func (c *trashTopic) decide(tx *store.ReadTx, nowMs int64) (decision[TrashedTopi
 		// The deletion is permanent if the request says so or the window is 0. It is also permanent for a topic with registered
 		// partitions or without logs, because the trash preserves only logs, and not registrations.
 		permanent, err := (&deleteTopic{c.id}).decide(tx, nowMs)
-		return decision[TrashedTopic]{TrashedTopic{TopicID: c.id, LogsDeleted: permanent.result}, permanent.write}, err
+		return decision[TrashedTopic]{result: TrashedTopic{TopicID: c.id, LogsDeleted: permanent.result}, write: permanent.write}, err
 	}
-	return decision[TrashedTopic]{TrashedTopic{c.id, t.Logs, purgeAt}, func(tx *store.WriteTx) error {
+	result := TrashedTopic{TopicID: c.id, LogsDeleted: t.Logs, PurgeAt: purgeAt}
+	return decision[TrashedTopic]{result: result, write: func(tx *store.WriteTx) error {
 		return tx.TrashTopic(c.id, t, nowMs, purgeAt)
 	}}, nil
 }

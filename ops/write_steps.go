@@ -102,6 +102,7 @@ func (s *perItemSteps[R, A]) finishItem() {
 	s.current = nil
 }
 
+// Took passes the result to the current item, and reports whether all items are finished.
 func (s *perItemSteps[R, A]) Took(result any) bool {
 	if s.current.Took(result) {
 		s.finishItem()
@@ -174,6 +175,7 @@ func (s *sharedEntrySteps[R, A]) decideByReading(tx *store.ReadTx, items []R, no
 	return results, false, nil
 }
 
+// Took records the results of the items in one entry, and reports whether all items are finished.
 func (s *sharedEntrySteps[R, A]) Took(result any) bool {
 	results := result.([]A)
 	s.results = append(s.results, results...)

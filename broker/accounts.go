@@ -1,25 +1,12 @@
 package broker
 
 import (
-	"context"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 )
-
-// Accounts is the optional part of a ControlPlane through which Kafka's tools change users and ACLs.
-type Accounts interface {
-	Guarded
-	ListUsers(context.Context, *ops.ListUsersRequest, ...api.Option) (*ops.ListUsersResponse, error)
-	PutUser(context.Context, *ops.PutUserRequest, ...api.Option) (*ops.PutUserResponse, error)
-	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)
-	CreateAcls(context.Context, *ops.CreateAclsRequest, ...api.Option) (*ops.CreateAclsResponse, error)
-	DeleteAcls(context.Context, *ops.DeleteAclsRequest, ...api.Option) (*ops.DeleteAclsResponse, error)
-}
 
 // accounts returns nil and the error if the client lacks the permission, or the control plane lacks Accounts.
 func (b *Broker) accounts(c *call) (Accounts, itemStatus) {
@@ -34,11 +21,11 @@ func (b *Broker) accounts(c *call) (Accounts, itemStatus) {
 
 // accessChangeStatus returns the status of a change of users or ACLs. Nodes that lag are only logged, since Kafka's responses have no
 // field for them.
-func (b *Broker) accessChangeStatus(answer interface{ Change() *ops.AccessChange }, err error) itemStatus {
+func (b *Broker) accessChangeStatus(result interface{ Change() *ops.AccessChange }, err error) itemStatus {
 	if err != nil {
 		return planeErrorStatus(err)
 	}
-	change := answer.Change()
+	change := result.Change()
 	if change.Error != ops.None {
 		return itemStatus{errcode.Of(change.Error), &change.Message}
 	}

@@ -57,17 +57,3 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 	}
 	return response
 }
-
-// transactionPartition resolves a partition, with the error codes that transactional producers expect.
-func (b *Broker) transactionPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (ops.LogRef, int16) {
-	info, code := b.partition(ctx, c, name, id, partition)
-	switch {
-	case info != nil:
-		return ops.LogRef{TopicID: info.TopicID, Partition: partition}, 0
-	case code == kerr.NotLeaderForPartition.Code: // the lookup failed
-		code = kerr.CoordinatorNotAvailable.Code
-	case code == kerr.UnknownTopicID.Code && (c.Key() != int16(kmsg.TxnOffsetCommit) || c.GetVersion() < txnOffsetCommitByID):
-		code = kerr.UnknownTopicOrPartition.Code // an empty name
-	}
-	return ops.LogRef{}, code
-}

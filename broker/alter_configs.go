@@ -12,15 +12,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-type configOp = kmsg.IncrementalAlterConfigsRequestResourceConfig
-
-// configChange is what a request asks for one resource.
-type configChange struct {
-	configResource
-	ops      []configOp
-	replaces bool // keys that ops do not name go back to their defaults
-}
-
 // incrementalAlterConfigs changes the config of topics and groups, key by key.
 func (b *Broker) incrementalAlterConfigs(
 	ctx context.Context, c *call, r *kmsg.IncrementalAlterConfigsRequest,
@@ -67,22 +58,6 @@ func (b *Broker) changeConfigs(ctx context.Context, c *call, changes []configCha
 		}
 	}
 	return statuses
-}
-
-// check validates what does not depend on the type of the resource.
-func (change *configChange) check() itemStatus {
-	twice := repeated(change.ops, func(op *configOp) string { return op.Name })
-	for _, op := range change.ops {
-		switch {
-		case twice[op.Name]:
-			return errorStatus(kerr.InvalidRequest, op.Name+": duplicate config key")
-		case op.Value == nil && op.Op != kmsg.IncrementalAlterConfigOpDelete:
-			return errorStatus(kerr.InvalidRequest, op.Name+": the value is null")
-		case op.Op < kmsg.IncrementalAlterConfigOpSet || op.Op > kmsg.IncrementalAlterConfigOpSubtract:
-			return errorStatus(kerr.InvalidRequest, op.Name+": the operation must be SET, DELETE, APPEND or SUBTRACT")
-		}
-	}
-	return itemStatus{}
 }
 
 func (change *configChange) checkForTopic() itemStatus {
@@ -182,7 +157,7 @@ func changedList(list, given string, appends bool) string {
 	words := split(list)
 	named := split(given)
 	if appends {
-		return strings.Join(distinct(append(words, named...), itself), ",")
+		return strings.Join(distinct(append(words, named...), identity), ",")
 	}
 	slices.Sort(named)
 	return strings.Join(slices.DeleteFunc(words, func(w string) bool { _, found := slices.BinarySearch(named, w); return found }), ",")

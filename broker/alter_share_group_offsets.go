@@ -21,7 +21,7 @@ func (b *Broker) alterShareGroupOffsets(
 	response := &kmsg.AlterShareGroupOffsetsResponse{Topics: make([]kmsg.AlterShareGroupOffsetsResponseTopic, len(r.Topics))}
 	var starts []ops.AlterSharePartition
 	var names []string
-	var answers []*int16
+	var results []*int16
 	for i, asked := range r.Topics {
 		topic := &response.Topics[i]
 		topic.Topic = asked.Topic
@@ -43,16 +43,16 @@ func (b *Broker) alterShareGroupOffsets(
 				start := ops.AlterSharePartition{TopicID: info.TopicID, Partition: to.Partition, StartOffset: to.StartOffset}
 				starts = append(starts, start)
 				names = append(names, asked.Topic)
-				answers = append(answers, &p.ErrorCode)
+				results = append(results, &p.ErrorCode)
 			}
 		}
 	}
 	code, each := b.groups.ResetShareOffsets(ctx, r.GroupID, starts)
 	for i, to := range starts {
 		if code == 0 {
-			*answers[i] = each[i]
+			*results[i] = each[i]
 		}
-		c.audit(cmp.Or(code, *answers[i]), "group %q, topic %q, partition %d, offset %d", r.GroupID, names[i], to.Partition, to.StartOffset)
+		c.audit(cmp.Or(code, *results[i]), "group %q, topic %q, partition %d, offset %d", r.GroupID, names[i], to.Partition, to.StartOffset)
 	}
 	if code != 0 {
 		return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: shareAdminMessage(r.GroupID, code)}

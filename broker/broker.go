@@ -97,10 +97,10 @@ func (b *Broker) isClosing() bool {
 }
 
 // isLeaving reports whether the broker has left service of its own accord: for good by Drain, or for a while by Withdraw.
-func (b *Broker) isLeaving() bool { return b.draining() || b.brokers.Suspended() }
+func (b *Broker) isLeaving() bool { return b.isDraining() || b.brokers.Suspended() }
 
-// draining reports whether Drain has begun.
-func (b *Broker) draining() bool { return b.drainBegan.Load() != nil }
+// isDraining reports whether Drain has begun.
+func (b *Broker) isDraining() bool { return b.drainBegan.Load() != nil }
 
 // drainElapsed reports whether that fraction of the drain time has passed. The broker must be draining.
 func (b *Broker) drainElapsed(fraction float64) bool {

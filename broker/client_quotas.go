@@ -9,18 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/ops"
 )
-
-// QuotaPlane is the optional part of a ControlPlane that stores client quotas.
-type QuotaPlane interface {
-	AlterQuota(context.Context, *ops.AlterQuotaRequest, ...api.Option) (*ops.AlterQuotaResponse, error)
-	ListQuotas(context.Context, *ops.ListQuotasRequest, ...api.Option) (*ops.ListQuotasResponse, error)
-	// QuotaVersion is that of ListQuotas, without a call to a node.
-	QuotaVersion() int64
-}
 
 // Kafka's entity types and quota keys.
 const (
@@ -67,11 +58,11 @@ func (b *Broker) alterQuota(ctx context.Context, change *ops.AlterQuotaRequest, 
 	case validateOnly:
 		return itemStatus{}
 	}
-	switch answer, err := b.plane.AlterQuota(ctx, change); {
+	switch result, err := b.plane.AlterQuota(ctx, change); {
 	case err != nil:
 		return planeErrorStatus(err)
-	case answer.Error != ops.None:
-		return itemStatus{errcode.Of(answer.Error), &answer.Message}
+	case result.Error != ops.None:
+		return itemStatus{errcode.Of(result.Error), &result.Message}
 	}
 	return itemStatus{}
 }
@@ -140,14 +131,14 @@ type (
 func (b *Broker) describeClientQuotas(
 	ctx context.Context, c *call, r *kmsg.DescribeClientQuotasRequest,
 ) *kmsg.DescribeClientQuotasResponse {
-	refuse := func(v itemStatus) *kmsg.DescribeClientQuotasResponse {
+	reject := func(v itemStatus) *kmsg.DescribeClientQuotasResponse {
 		return &kmsg.DescribeClientQuotasResponse{ErrorCode: v.code, ErrorMessage: v.message}
 	}
 	if !c.mayCluster() {
-		return refuse(itemStatus{clusterDenied, c.denialMessage()})
+		return reject(itemStatus{clusterDenied, c.denialMessage()})
 	}
 	if v := checkQuotaFilters(r.Components); v.code != 0 {
-		return refuse(v)
+		return reject(v)
 	}
 	response := &kmsg.DescribeClientQuotasResponse{Entries: []quotaEntry{}} // the Java client rejects null
 	if !b.planeHas.quotas || b.featureLevel() < ops.QuotasLevel {
@@ -155,7 +146,7 @@ func (b *Broker) describeClientQuotas(
 	}
 	listed, err := b.plane.ListQuotas(ctx, &ops.ListQuotasRequest{})
 	if err != nil {
-		return refuse(planeErrorStatus(err))
+		return reject(planeErrorStatus(err))
 	}
 	for _, q := range listed.Quotas {
 		if entry := describeQuota(q); matchesQuota(entry.Entity, r) {

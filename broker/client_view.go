@@ -3,23 +3,19 @@ package broker
 import (
 	"context"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 )
 
-// viewOf is the brokers in service as a client sees them, by its listener and its zone.
+// viewOf returns the brokers in service as a client sees them, by its listener and its zone.
 func (b *Broker) viewOf(ctx context.Context, c *call) *cluster.View {
 	return cluster.NewView(b.brokers.List(ctx), c.conn.listener, c.clientID, c.conn.zone)
 }
 
-// cachedView is a view with what it was made from.
-type cachedView struct {
-	*cluster.View
-	version  uint64
-	clientID string
-}
-
-// recentViewOf is viewOf for every Produce and Fetch. It is made anew when the brokers have changed.
+// recentViewOf is viewOf for every Produce and Fetch. The connection caches the view until the brokers or the client ID change.
 func (b *Broker) recentViewOf(ctx context.Context, c *call) *cluster.View {
 	version := b.brokers.Membership().Version
 	cached := c.conn.view.Load()
@@ -45,8 +41,8 @@ func (b *Broker) hasOwnAddress(c *call, other *cluster.Broker) bool {
 	return other != nil && other.Endpoint == b.brokers.Endpoint(c.conn.listener)
 }
 
-// locate tells whether the records of a request cross zones. rack is a consumer's client.rack.
-func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Client {
+// trafficClient returns the sender with its zone, and with whether its records cross zones. rack is the client.rack of a consumer.
+func (b *Broker) trafficClient(ctx context.Context, c *call, rack string) traffic.Client {
 	if c.conn.local {
 		return traffic.Client{ID: c.clientID, Zone: b.config.Rack}
 	}
@@ -63,4 +59,25 @@ func (b *Broker) locate(ctx context.Context, c *call, rack string) traffic.Clien
 		client.Locality = traffic.UnknownZone
 	}
 	return client
+}
+
+// relocationFor returns the partitions that the client should take elsewhere. A library that may not tolerate that is left alone.
+func (b *Broker) relocationFor(ctx context.Context, c *call) redirect.Relocation {
+	relocatable := c.conn.library().IsRelocatable()
+	if c.Key() == int16(kmsg.Produce) {
+		relocatable = c.conn.library().RelocatesProducer(c.GetVersion())
+	}
+	if !relocatable && b.brokers.InService() { // a client cannot stay with a broker that leaves
+		return redirect.Relocation{}
+	}
+	view := b.viewOf(ctx, c)
+	id, _ := b.brokers.Self()
+	self := view.All.ByID(id)
+	switch {
+	case self != nil:
+		return redirect.Relocation{Leaders: view.Leaders, Here: self.Endpoint}
+	case b.isDraining():
+		return redirect.Relocation{Leaders: view.Leaders}
+	}
+	return redirect.Relocation{}
 }

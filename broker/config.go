@@ -153,6 +153,7 @@ func DefaultConfig() Config {
 const (
 	defaultMaxTransactionTimeout = 15 * time.Minute
 	defaultInlineRate            = 384 << 10
+	defaultMaxShareSessions      = 2000 // as in Kafka
 	// DefaultInlineBudget is what a negative Config.InlineBudgetBytes stands for.
 	DefaultInlineBudget = 16 << 20
 )
@@ -247,4 +248,12 @@ func (c *Config) Validate() error {
 		return fmt.Errorf("ClusterID: is required")
 	}
 	return nil
+}
+
+func (c *Config) consumerGroups() *group.ConsumerConfig {
+	return new(cmp.Or(c.ConsumerGroups, group.DefaultConsumerConfig()))
+}
+
+func (c *Config) shareGroups() *group.ShareConfig {
+	return new(cmp.Or(c.ShareGroups, group.DefaultShareConfig()))
 }

@@ -6,9 +6,11 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/clientconn"
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/link"
 	"github.com/cpnode/cpnode/broker/internal/migration"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/broker/internal/share"
 	"github.com/cpnode/cpnode/broker/internal/write"
 )
@@ -33,7 +35,7 @@ type connection struct {
 	upstream     *migration.Producer // nil until a batch is forwarded to the source of a migration; the writer takes its throttle time
 	shares       *share.Connection   // nil before the first request of a share consumer
 	transactions transactionNumbers
-	redirects    producerRedirects
+	redirects    redirect.Producers
 	forwarder    forwarder
 	admitted     bool // see resetsNewConnection
 	usesLeader   bool // the client has produced or fetched
@@ -44,7 +46,7 @@ type connection struct {
 
 	// Only the writer uses these.
 	consumer        *read.Consumer // nil before the first Fetch
-	fetchMembership membershipCursor
+	fetchMembership redirect.Cursor
 
 	// Any goroutine may use these.
 	view            atomic.Pointer[cachedView]
@@ -96,4 +98,21 @@ func (c *connection) release() {
 	if c.shares != nil {
 		c.shares.Close()
 	}
+}
+
+// forwarder holds a client connection's routes and links to coordinators. Only the connection's reader uses it, except for stale.
+type forwarder struct {
+	routes  map[string]int32 // the coordinator of each group
+	version uint64           // of the membership that the routes were found in
+	stale   atomic.Bool      // a response has said NOT_COORDINATOR
+	links   link.Set
+	// unreachable is set when no link can be made to a coordinator in service.
+	unreachable bool
+}
+
+// cachedView is a view with what it was made from.
+type cachedView struct {
+	*cluster.View
+	version  uint64
+	clientID string
 }

@@ -12,9 +12,9 @@ import (
 func (b *Broker) consumerGroupDescribe(
 	ctx context.Context, c *call, r *kmsg.ConsumerGroupDescribeRequest,
 ) *kmsg.ConsumerGroupDescribeResponse {
-	allowed, denied := c.splitGroups(distinct(r.Groups, itself))
+	allowed, denied := c.splitGroups(distinct(r.Groups, identity))
 	response := kmsg.NewPtrConsumerGroupDescribeResponse()
-	refuse := func(id string, code int16, why *string) {
+	reject := func(id string, code int16, why *string) {
 		g := kmsg.NewConsumerGroupDescribeResponseGroup()
 		g.Group = id
 		g.ErrorCode = code
@@ -23,16 +23,16 @@ func (b *Broker) consumerGroupDescribe(
 	}
 	for _, g := range b.groups.DescribeConsumers(ctx, allowed) {
 		if slices.ContainsFunc(g.Members, func(m kmsg.ConsumerGroupDescribeResponseGroupMember) bool { return !c.seesMember(ctx, &m) }) {
-			refuse(g.Group, topicDenied, message("the group has topics that "+c.user.Principal()+" may not describe"))
+			reject(g.Group, topicDenied, message("the group has topics that "+c.user.Principal()+" may not describe"))
 			continue
 		}
 		if r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-			g.AuthorizedOperations = c.operations(ops.ResourceGroup, g.Group)
+			g.AuthorizedOperations = c.authorizedOperations(ops.ResourceGroup, g.Group)
 		}
 		response.Groups = append(response.Groups, g)
 	}
 	for _, id := range denied {
-		refuse(id, groupDenied, nil)
+		reject(id, groupDenied, nil)
 	}
 	return response
 }

@@ -184,12 +184,12 @@ func newTopicID() (id store.TopicID) {
 // putTopic creates a topic, or gives one more partitions or another config. The handler ends with awaitWrites.
 func (b *Broker) putTopic(ctx context.Context, c *call, t ops.CreateTopic) itemStatus {
 	var done api.Info
-	answer, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t}}, api.Observe(&done))
+	result, err := b.plane.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{t}}, api.Observe(&done))
 	if err != nil {
 		return planeErrorStatus(err)
 	}
 	c.written = max(c.written, done.Index)
-	if a := &answer.Topics[0]; a.Error != ops.None {
+	if a := &result.Topics[0]; a.Error != ops.None {
 		return itemStatus{errcode.Of(a.Error), &a.Message}
 	}
 	return itemStatus{}

@@ -2,12 +2,14 @@ package broker
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -75,11 +77,21 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 		t.Topic = &known.TopicName
 		t.TopicID = known.TopicID
 		var done api.Info
-		if err := b.discard(ctx, known.TopicID, &done); err != nil {
+		if err := b.trashTopic(ctx, known.TopicID, &done); err != nil {
 			t.ErrorCode = planeErrorCode(err)
 		}
 		c.written = max(c.written, done.Index)
 		c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
 	}
 	return t
+}
+
+// trashTopic moves a topic to the trash, or deletes it permanently if the cluster has no trash yet. done receives the log index.
+func (b *Broker) trashTopic(ctx context.Context, id store.TopicID, done *api.Info) error {
+	ids := []store.TopicID{id}
+	_, err := b.plane.TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: ids}, api.Observe(done))
+	if errors.Is(err, &ops.Error{Code: ops.UnsupportedFeatureLevel}) {
+		_, err = b.plane.DeleteTopics(ctx, &ops.DeleteTopicsRequest{TopicIDs: ids}, api.Observe(done))
+	}
+	return err
 }

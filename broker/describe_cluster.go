@@ -28,7 +28,7 @@ func (b *Broker) describeCluster(ctx context.Context, c *call, r *kmsg.DescribeC
 		return response
 	}
 	if r.IncludeClusterAuthorizedOperations {
-		response.ClusterAuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
+		response.ClusterAuthorizedOperations = c.authorizedOperations(ops.ResourceCluster, ops.ClusterName)
 	}
 	brokers := b.viewOf(ctx, c).Listed
 	response.ClusterID = b.config.ClusterID

@@ -15,11 +15,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-type (
-	configEntry   = kmsg.DescribeConfigsResponseResourceConfig
-	configSynonym = kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
-)
-
 var topicKeyNames = slices.Sorted(maps.Keys(topicKeys))
 
 var configTypes = map[ops.ConfigKind]kmsg.ConfigType{

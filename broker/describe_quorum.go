@@ -13,11 +13,6 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 )
 
-// quorumPlane is the optional part of a ControlPlane that shows its Raft group to Kafka's tools.
-type quorumPlane interface {
-	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
-}
-
 // quorumTopic is Kafka's name for the log of its controllers.
 const quorumTopic = "__cluster_metadata"
 

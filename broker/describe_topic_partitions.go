@@ -39,7 +39,7 @@ func (b *Broker) describeTopicPartitions(
 		begin = *r.Cursor
 	}
 	if len(r.Topics) == 0 {
-		for _, info := range b.seenTopics(ctx, c) {
+		for _, info := range b.visibleTopics(ctx, c) {
 			if info.TopicName >= begin.Topic && !page.add(&info, begin) {
 				break
 			}
@@ -108,7 +108,7 @@ func (d *describedPage) add(info *ops.TopicInfo, begin kmsg.DescribeTopicPartiti
 	t.Topic = known.Topic
 	t.TopicID = known.TopicID
 	t.IsInternal = known.IsInternal
-	t.AuthorizedOperations = d.call.operations(ops.ResourceTopic, info.TopicName)
+	t.AuthorizedOperations = d.call.authorizedOperations(ops.ResourceTopic, info.TopicName)
 	for i := range known.Partitions {
 		from := &known.Partitions[i]
 		if info.TopicName == begin.Topic && from.Partition < begin.Partition {

@@ -17,7 +17,7 @@ func (b *Broker) describeTransactions(
 	ctx context.Context, c *call, r *kmsg.DescribeTransactionsRequest,
 ) *kmsg.DescribeTransactionsResponse {
 	response := kmsg.NewPtrDescribeTransactionsResponse()
-	ids := distinct(r.TransactionalIDs, itself)
+	ids := distinct(r.TransactionalIDs, identity)
 	response.TransactionStates = make([]transactionState, len(ids))
 	var batch partitionBatch[string, transactionState]
 	for i, id := range ids {

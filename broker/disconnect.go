@@ -25,7 +25,7 @@ func (c *connection) StaysConnected() bool { return c.library().IsKafkaGo() || c
 // It knows one broker there, so it does not retry FindCoordinator on a closed connection, and it never retries AddOffsetsToTxn,
 // TxnOffsetCommit or EndTxn. One of these may follow any response and any pause, also the end of a transaction.
 func (c *connection) movesAtProduce() bool {
-	return c.transacts.Load() && c.broker.draining() && c.isBalanced()
+	return c.transacts.Load() && c.broker.isDraining() && c.isBalanced()
 }
 
 // moveTransactionalProducer precedes each request. It disconnects the producer of movesAtProduce while that waits for the response to

@@ -10,13 +10,14 @@
 //	connection.go, call.go               what handlers know of one connection, and of one request
 //	permissions.go                       authorization and the audit log
 //	forward*.go                          which requests go to another broker, and when
-//	redirects.go, drain.go, disconnect*  moving clients to other brokers
+//	drain.go, disconnect*.go             moving clients to other brokers
 //	plane*.go, migration.go              the interfaces to the control plane and to migrations
 //
 // The handlers are thin. The work is done in these packages, none of which knows the Broker:
 //
 //	internal/clientconn  one client's connection: frames, logins, throttling, disconnections
 //	internal/clientlib   which library a client uses, and what that tolerates
+//	internal/redirect    moves producers and consumers to new leaders
 //	internal/link        the links over which brokers forward requests
 //	internal/write       buffers record batches, uploads them as objects and commits them
 //	internal/read        fetch sessions, wake-ups, the cache of objects, lookups by time

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
@@ -92,6 +90,7 @@ func (b *Broker) awaitStandby(ctx context.Context) bool {
 // needsOvertime reports whether a client would come to harm if the broker closed before the client has left by itself.
 func (c *connection) needsOvertime() bool { return c.ProducesWithoutAcks() || c.awaitsHeartbeat.Load() }
 
+// eachKept calls do for each connection whose client is served instead of being redirected.
 func (b *Broker) eachKept(do func(*connection)) {
 	for _, c := range b.openConnections() {
 		if c.kept.Load() {
@@ -100,6 +99,8 @@ func (b *Broker) eachKept(do func(*connection)) {
 	}
 }
 
+// awaitDrained waits until done is true, or the drain has lost its purpose: ctx has ended, no other broker is left, or Close was
+// called.
 func (b *Broker) awaitDrained(ctx context.Context, done func() bool) {
 	for !done() && ctx.Err() == nil && b.brokers.HasOthers(ctx) && !b.isClosing() {
 		sleep.For(ctx, drainPoll)
@@ -124,46 +125,4 @@ func (b *Broker) resignGroups() {
 	ctx, cancel := context.WithTimeout(b.ctx, resignTimeout)
 	defer cancel()
 	b.groups.Resign(ctx)
-}
-
-// keepsConsumer reports whether a draining broker serves a fetch instead of redirecting it.
-func (b *Broker) keepsConsumer(c *call) bool {
-	if !b.draining() {
-		return false
-	}
-	if c.conn.library().TakesFetchRedirect(c.GetVersion()) {
-		return b.behindBalancer(c)
-	}
-	c.conn.kept.Store(true)
-	return true
-}
-
-// dismissesMember reports whether a broker that is leaving responds to a request with NOT_COORDINATOR instead of forwarding it.
-//
-// Behind a load balancer, kafka-go then opens a new connection, so it is dismissed once that leads elsewhere. kafkajs keeps its
-// connection, and is dismissed once before it is disconnected: that may fail a request, and its consumer crashes at the sixth
-// failure since it last rejoined.
-func (b *Broker) dismissesMember(c *call) bool {
-	library := c.conn.library()
-	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !library.MovesAtHeartbeat(c.GetVersion()) {
-		return false
-	}
-	switch {
-	case !b.behindBalancer(c):
-		return true
-	case !b.draining(): // it is sick, and closes the connection
-		return false
-	case library.IsKafkaGo():
-		return b.drainElapsed(balancerNoticesAfter)
-	case library.IsSarama() || c.conn.dismissed:
-		return false
-	}
-	c.conn.dismissed = true
-	return true
-}
-
-// keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
-// kafkajs does not retry AddOffsetsToTxn, and looks for its coordinator before each request anyway.
-func (b *Broker) keepsTransactions(c *call) bool {
-	return b.draining() && (b.behindBalancer(c) || !c.conn.library().IsRelocatable())
 }

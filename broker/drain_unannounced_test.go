@@ -40,7 +40,7 @@ func TestADrainThatWasNotAnnouncedBeginsLater(t *testing.T) {
 		defer close(drained)
 		b.Drain(ctx)
 	}()
-	until(t, "the drain is postponed", func() bool { return b.draining() && !b.drainBegan.Load().Before(earliest) })
+	until(t, "the drain is postponed", func() bool { return b.isDraining() && !b.drainBegan.Load().Before(earliest) })
 	cancel()
 	<-drained
 }

@@ -12,7 +12,7 @@ import (
 // fetch begins when the connection's earlier responses are sent, so that no more than one waits in memory.
 func (b *Broker) fetch(ctx context.Context, c *call, r *kmsg.FetchRequest) func() kmsg.Response {
 	return func() kmsg.Response {
-		if b.draining() {
+		if b.isDraining() {
 			r.MaxWaitMillis = min(r.MaxWaitMillis, int32(drainFetchWait.Milliseconds()))
 		}
 		first := c.conn.consumer == nil

@@ -36,28 +36,32 @@ func (f fetchClient) AccessVersion() uint64 {
 	return f.call.guard.Version()
 }
 
+// InTheWay reports whether the request holds memory while other requests wait for some.
 func (f fetchClient) InTheWay() bool { return f.call.lease.Pooled() && f.broker.memory.Contended() }
 
 func (f fetchClient) Leaders(ctx context.Context) cluster.Leaders {
 	return f.broker.leadersFor(ctx, f.call)
 }
 
+// Stays reports whether the consumer is served here instead of being redirected.
 func (f fetchClient) Stays() bool { return f.call.conn.local || f.broker.keepsConsumer(f.call) }
 
+// Relocation returns a function that tells which partitions the consumer is to fetch elsewhere, once after each change of the
+// brokers. Otherwise it returns nil.
 func (f fetchClient) Relocation(ctx context.Context) func(*ops.TopicInfo, int32) bool {
 	if f.Stays() {
 		return nil
 	}
-	if _, settled := f.call.conn.fetchMembership.advance(f.broker.brokers.Membership()); !settled {
+	if _, settled := f.call.conn.fetchMembership.Advance(f.broker.brokers.Membership()); !settled {
 		return nil
 	}
 	relocation := f.broker.relocationFor(ctx, f.call)
 	view := f.broker.viewOf(ctx, f.call)
 	return func(topic *ops.TopicInfo, partition int32) bool {
-		moves := relocation.moves(topic, partition)
+		moves := relocation.Moves(topic, partition)
 		// Also if the leader stays: older Java clients ignore a preferred replica until an error makes them ask for metadata.
-		if replica := f.preferredReplica(view, topic, partition); replica != nil && relocation.leaders != nil {
-			moves = replica.Endpoint != relocation.here
+		if replica := f.preferredReplica(view, topic, partition); replica != nil && relocation.Leaders != nil {
+			moves = replica.Endpoint != relocation.Here
 		}
 		if moves {
 			f.broker.metrics.fetchRedirects.Inc()
@@ -88,7 +92,7 @@ func (f fetchClient) PreferredReplicas(ctx context.Context) func(*ops.TopicInfo,
 
 // Counter implements read.Client.
 func (f fetchClient) Counter(ctx context.Context) func(*ops.TopicInfo, int) {
-	client := f.broker.locate(ctx, f.call, f.rack)
+	client := f.broker.trafficClient(ctx, f.call, f.rack)
 	return func(topic *ops.TopicInfo, bytes int) {
 		f.broker.byTopic.Fetched(topic.TopicName, bytes)
 		if client.Locality != traffic.Local {
@@ -99,3 +103,15 @@ func (f fetchClient) Counter(ctx context.Context) func(*ops.TopicInfo, int) {
 
 // Peer implements share.Client.
 func (f fetchClient) Peer() share.Peer { return f.broker.sharePeer(f.call) }
+
+// keepsConsumer reports whether a draining broker serves a fetch instead of redirecting it.
+func (b *Broker) keepsConsumer(c *call) bool {
+	if !b.isDraining() {
+		return false
+	}
+	if c.conn.library().TakesFetchRedirect(c.GetVersion()) {
+		return b.behindBalancer(c)
+	}
+	c.conn.kept.Store(true)
+	return true
+}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/broker/internal/split"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
@@ -77,7 +78,7 @@ const unlistedID = math.MaxInt32
 // promptsMetadata reports whether a draining broker names the coordinator by an unknown ID, once, which makes kafkajs ask for
 // metadata. Its transactional producer asks a random broker of its list before each step, and fails if it draws gone ones too often.
 func (b *Broker) promptsMetadata(c *call) bool {
-	if c.conn.prompted || !b.draining() || b.behindBalancer(c) || !c.conn.library().IsKafkajsTransaction(c.Request) {
+	if c.conn.prompted || !b.isDraining() || b.behindBalancer(c) || !c.conn.library().IsKafkajsTransaction(c.Request) {
 		return false
 	}
 	c.conn.prompted = true
@@ -117,7 +118,7 @@ func (b *Broker) spreadTransactions(view *cluster.View, ids []*coordinator) {
 // claimSettledGroups is locateGroups, repeated for a moment while this broker and the control plane disagree about a broker
 // that joins or leaves, since some libraries take an error badly. It returns the view that has the coordinators.
 func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) *cluster.View {
-	giveUp := time.Now().Add(redirectAfter)
+	giveUp := time.Now().Add(redirect.SettleTime)
 	for {
 		b.locateGroups(ctx, c, view, groups)
 		unsettled := slices.ContainsFunc(groups, func(g *coordinator) bool { return g.ErrorCode != 0 && g.ErrorMessage == nil })

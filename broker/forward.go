@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -13,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/link"
+	"github.com/cpnode/cpnode/internal/sleep"
 )
 
 // Brokers that advertise the same address are behind a load balancer, so a client reaches any of them. Any can serve its
@@ -23,16 +22,6 @@ import (
 
 // maxRoutes bounds the groups whose coordinators a connection remembers.
 const maxRoutes = 256
-
-// forwarder holds a client connection's routes and links to coordinators. Only the connection's reader uses it, except for stale.
-type forwarder struct {
-	routes  map[string]int32 // the coordinator of each group
-	version uint64           // of the membership that the routes were found in
-	stale   atomic.Bool      // a response has said NOT_COORDINATOR
-	links   link.Set
-	// unreachable is set when no link can be made to a coordinator in service.
-	unreachable bool
-}
 
 // route serves a request here, or where its groups are coordinated.
 func (b *Broker) route(ctx context.Context, c *call) func() kmsg.Response {
@@ -88,7 +77,7 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 	if b.brokers.InService() || !b.behindBalancer(c) {
 		return false
 	}
-	if !b.draining() {
+	if !b.isDraining() {
 		return true
 	}
 	// kafkajs may send another heartbeat before it rejoins, and must not be disconnected on the FindCoordinator that follows.
@@ -103,7 +92,7 @@ const here = -1
 // byCoordinator divides the groups of a request among the brokers that are to serve them. This one takes those that have an
 // error, and those whose coordinator the client is to find by itself.
 func (b *Broker) byCoordinator(ctx context.Context, c *call, view *cluster.View) map[int32][]string {
-	ids := distinct(slices.Clone(c.api.routing.groups(c.Request)), itself)
+	ids := distinct(slices.Clone(c.api.routing.groups(c.Request)), identity)
 	if len(ids) == 0 {
 		return map[int32][]string{here: nil}
 	}
@@ -162,7 +151,7 @@ func (b *Broker) serveAt(ctx context.Context, c *call, to *cluster.Broker) func(
 		if b.behindBalancer(c) && c.conn.forwarder.unreachable { // the client's next connection may lead to the coordinator
 			c.conn.DisconnectAfterResponse()
 		}
-		if b.draining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
+		if b.isDraining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
 			c.conn.transacts.Store(false) // kafkajs would repeat its TxnOffsetCommit here, and never come to a Produce
 			c.conn.DisconnectUnlessUsed(sharedAddressGrace)
 		}
@@ -181,3 +170,64 @@ func (b *Broker) serveAt(ctx context.Context, c *call, to *cluster.Broker) func(
 // No response can direct the client to another broker there, but the load balancer does when it reconnects. A connection
 // is never ended before its first real request: clients take that for a wrong security protocol, and give up.
 const sharedAddressGrace = 5 * time.Millisecond
+
+// followGroup serves a request about one group, and repeats it while the group is between two coordinators.
+//
+// NOT_COORDINATOR means that a request has had no effect. It waits for each response before the connection's next request is read,
+// as Apache Kafka does, because a commit that is repeated must not overwrite a later one.
+func (b *Broker) followGroup(ctx context.Context, c *call) kmsg.Response {
+	id := c.api.routing.groups(c.Request)[0]
+	forwarder := &c.conn.forwarder
+	forwarder.unreachable = false
+	patience := followFor
+	if c.isFragileRejoin() {
+		patience = followRejoinFor
+	}
+	var began time.Time
+	for {
+		response := b.serveOnce(ctx, c, id)
+		mayMove := b.followsGroup(c, id) || (b.behindBalancer(c) && b.brokers.InService())
+		if response == nil || !mayMove || forwarder.unreachable || !hasError(response, kerr.NotCoordinator) {
+			return response
+		}
+		if began.IsZero() { // a JoinGroup may have waited for long
+			began = time.Now()
+		}
+		waited := time.Since(began)
+		if waited > patience || sleep.For(ctx, followPause+waited/16) != nil {
+			return response
+		}
+	}
+}
+
+// serveOnce makes one attempt of followGroup, here or at the coordinator, and waits for the response.
+func (b *Broker) serveOnce(ctx context.Context, c *call, id string) kmsg.Response {
+	if b.behindBalancer(c) || b.followsGroup(c, id) {
+		return b.serveByCoordinator(ctx, c)()
+	}
+	return c.api.handle(b, ctx, c)()
+}
+
+// dismissesMember reports whether a broker that is leaving responds to a request with NOT_COORDINATOR instead of forwarding it.
+//
+// Behind a load balancer, kafka-go then opens a new connection, so it is dismissed once that leads elsewhere. kafkajs keeps its
+// connection, and is dismissed once before it is disconnected: that may fail a request, and its consumer crashes at the sixth
+// failure since it last rejoined.
+func (b *Broker) dismissesMember(c *call) bool {
+	library := c.conn.library()
+	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !library.MovesAtHeartbeat(c.GetVersion()) {
+		return false
+	}
+	switch {
+	case !b.behindBalancer(c):
+		return true
+	case !b.isDraining(): // it is sick, and closes the connection
+		return false
+	case library.IsKafkaGo():
+		return b.drainElapsed(balancerNoticesAfter)
+	case library.IsSarama() || c.conn.dismissed:
+		return false
+	}
+	c.conn.dismissed = true
+	return true
+}

@@ -1,14 +1,11 @@
 package broker
 
 import (
-	"context"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
-	"github.com/cpnode/cpnode/internal/sleep"
 )
 
 // In Apache Kafka a group keeps its coordinator when brokers are added, and some libraries pass NOT_COORDINATOR on to the
@@ -51,40 +48,4 @@ func (c *call) isKafkajsOffsetsOfTransaction() bool {
 func (c *call) isFragileRejoin() bool {
 	join, ok := c.Request.(*kmsg.JoinGroupRequest)
 	return ok && join.MemberID != "" && c.conn.library().IsKafkaGo()
-}
-
-// followGroup serves a request about one group, and repeats it while the group is between two coordinators.
-//
-// NOT_COORDINATOR means that a request has had no effect. It waits for each response before the connection's next request is read,
-// as Apache Kafka does, because a commit that is repeated must not overwrite a later one.
-func (b *Broker) followGroup(ctx context.Context, c *call) kmsg.Response {
-	id := c.api.routing.groups(c.Request)[0]
-	forwarder := &c.conn.forwarder
-	forwarder.unreachable = false
-	patience := followFor
-	if c.isFragileRejoin() {
-		patience = followRejoinFor
-	}
-	var began time.Time
-	for {
-		response := b.serveOnce(ctx, c, id)
-		mayMove := b.followsGroup(c, id) || (b.behindBalancer(c) && b.brokers.InService())
-		if response == nil || !mayMove || forwarder.unreachable || !hasError(response, kerr.NotCoordinator) {
-			return response
-		}
-		if began.IsZero() { // a JoinGroup may have waited for long
-			began = time.Now()
-		}
-		waited := time.Since(began)
-		if waited > patience || sleep.For(ctx, followPause+waited/16) != nil {
-			return response
-		}
-	}
-}
-
-func (b *Broker) serveOnce(ctx context.Context, c *call, id string) kmsg.Response {
-	if b.behindBalancer(c) || b.followsGroup(c, id) {
-		return b.serveByCoordinator(ctx, c)()
-	}
-	return c.api.handle(b, ctx, c)()
 }

@@ -12,24 +12,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// groupConfigPlane is a ControlPlane that keeps the configs of groups.
-type groupConfigPlane interface {
-	ListGroupConfigs(context.Context, *ops.ListGroupConfigsRequest, ...api.Option) (*ops.ListGroupConfigsResponse, error)
-	PutGroupConfig(context.Context, *ops.PutGroupConfigRequest, ...api.Option) (*ops.PutGroupConfigResponse, error)
-}
-
 // hasGroupConfigs reports whether groups can have configs, none of which concern classic groups.
 func (b *Broker) hasGroupConfigs() bool {
 	return b.planeHas.groupConfigs && b.groups.ServesConsumerType()
-}
-
-func (c *Config) consumerGroups() *group.ConsumerConfig {
-	return new(cmp.Or(c.ConsumerGroups, group.DefaultConsumerConfig()))
 }
 
 // groupConfig is what was set for a group, which need not exist.

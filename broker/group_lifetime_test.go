@@ -104,7 +104,7 @@ func TestOffsetsOfATrashedTopicAreWithheld(t *testing.T) {
 	require.NoError(t, err)
 	trash := func() {
 		var done api.Info
-		require.NoError(t, b.discard(t.Context(), id, &done))
+		require.NoError(t, b.trashTopic(t.Context(), id, &done))
 		b.topics.Await(t.Context(), done)
 	}
 	trash()

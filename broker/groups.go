@@ -57,7 +57,7 @@ func (b *Broker) leaveGroup(ctx context.Context, c *call, r *kmsg.LeaveGroupRequ
 
 func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGroupsRequest) *kmsg.DescribeGroupsResponse {
 	var denied []string
-	r.Groups, denied = c.splitGroups(distinct(r.Groups, itself))
+	r.Groups, denied = c.splitGroups(distinct(r.Groups, identity))
 	response := b.groups.Describe(ctx, r)
 	for i := range response.Groups {
 		g := &response.Groups[i]
@@ -66,7 +66,7 @@ func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGr
 			c.reserve(ctx, 1, len(m.ClientID)+len(m.ProtocolMetadata)+len(m.MemberAssignment))
 		}
 		if r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-			g.AuthorizedOperations = c.operations(ops.ResourceGroup, g.Group)
+			g.AuthorizedOperations = c.authorizedOperations(ops.ResourceGroup, g.Group)
 		}
 	}
 	for _, id := range denied {
@@ -80,7 +80,7 @@ func (b *Broker) describeGroups(ctx context.Context, c *call, r *kmsg.DescribeGr
 
 func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroupsRequest) *kmsg.DeleteGroupsResponse {
 	var denied []string
-	r.Groups, denied = c.splitGroups(distinct(r.Groups, itself))
+	r.Groups, denied = c.splitGroups(distinct(r.Groups, identity))
 	response := b.groups.Delete(ctx, r)
 	for _, g := range response.Groups {
 		c.audit(g.ErrorCode, "group %q", g.Group)
@@ -92,7 +92,7 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 }
 
 func (b *Broker) listGroups(ctx context.Context, c *call, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
-	c.lists(c.api.needs.group.Group)
+	c.recordListing(c.api.needs.group.Group)
 	response := b.listGroupsOfAddress(ctx, c, r)
 	response.Groups = slices.DeleteFunc(response.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.seesGroup(g.Group) })
 	c.reserve(ctx, len(response.Groups), 0)

@@ -9,8 +9,8 @@ import (
 
 // These requests have no meaning here. They are served so that a tool can say why, and what to do instead.
 
-// refuse returns the error for such a request.
-func (c *call) refuse(why string) itemStatus {
+// rejectInapplicable returns the error for such a request. Only a client with the permission on the cluster is told why.
+func (c *call) rejectInapplicable(why string) itemStatus {
 	if !c.mayCluster() {
 		return itemStatus{clusterDenied, c.denialMessage()}
 	}
@@ -18,11 +18,11 @@ func (c *call) refuse(why string) itemStatus {
 }
 
 func (b *Broker) updateFeatures(_ context.Context, c *call, _ *kmsg.UpdateFeaturesRequest) *kmsg.UpdateFeaturesResponse {
-	v := c.refuse("all features follow " + featureName + "; raise it with cpnode cluster upgrade")
+	v := c.rejectInapplicable("all features follow " + featureName + "; raise it with cpnode cluster upgrade")
 	return &kmsg.UpdateFeaturesResponse{ErrorCode: v.code, ErrorMessage: v.message}
 }
 
 func (b *Broker) unregisterBroker(_ context.Context, c *call, _ *kmsg.UnregisterBrokerRequest) *kmsg.UnregisterBrokerResponse {
-	v := c.refuse("a broker leaves the metadata when it stops; remove its node with cpnode cluster remove")
+	v := c.rejectInapplicable("a broker leaves the metadata when it stops; remove its node with cpnode cluster remove")
 	return &kmsg.UnregisterBrokerResponse{ErrorCode: v.code, ErrorMessage: v.message}
 }

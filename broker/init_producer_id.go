@@ -42,21 +42,21 @@ func (b *Broker) initProducerID(ctx context.Context, c *call, r *kmsg.InitProduc
 
 // initTransactionalProducer aborts the open transaction of a transactional ID, and fences its earlier producers.
 func (b *Broker) initTransactionalProducer(ctx context.Context, c *call, r *kmsg.InitProducerIDRequest) *kmsg.InitProducerIDResponse {
-	refuse := func(code int16) *kmsg.InitProducerIDResponse {
+	reject := func(code int16) *kmsg.InitProducerIDResponse {
 		return &kmsg.InitProducerIDResponse{ErrorCode: code, ProducerID: -1, ProducerEpoch: -1}
 	}
 	switch code := b.admitTransaction(c, *r.TransactionalID); {
 	case code != 0:
-		return refuse(code)
+		return reject(code)
 	case (r.ProducerID == -1) != (r.ProducerEpoch == -1) || r.ProducerID < -1 || r.ProducerEpoch < -1:
-		return refuse(kerr.InvalidRequest.Code)
+		return reject(kerr.InvalidRequest.Code)
 	case r.TransactionTimeoutMillis < 1 || int64(r.TransactionTimeoutMillis) > b.config.maxTransactionTimeout().Milliseconds():
 		b.produceErrors.Say("transaction timeout", func() {
 			b.logger.Warn("kafka: a producer's transaction.timeout.ms is not between 1 and transaction.max.timeout.ms",
 				"transactional_id", *r.TransactionalID,
 				"requested_ms", r.TransactionTimeoutMillis, "max_ms", b.config.maxTransactionTimeout().Milliseconds())
 		})
-		return refuse(kerr.InvalidTransactionTimeout.Code)
+		return reject(kerr.InvalidTransactionTimeout.Code)
 	}
 	producer, err := b.plane.InitProducer(ctx, &ops.InitProducerRequest{
 		TransactionalID: *r.TransactionalID,
@@ -66,9 +66,9 @@ func (b *Broker) initTransactionalProducer(ctx context.Context, c *call, r *kmsg
 	})
 	switch {
 	case err != nil:
-		return refuse(b.transactionFailure(c, err))
+		return reject(b.transactionFailure(c, err))
 	case producer.Error != ops.None:
-		return refuse(c.transactionCode(producer.Error))
+		return reject(c.transactionCode(producer.Error))
 	}
 	return &kmsg.InitProducerIDResponse{ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch}
 }

@@ -24,7 +24,7 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 	response.Topics = make([]kmsg.ListOffsetsResponseTopic, len(r.Topics))
 	pending := b.migrations.NewLookups()
 	var lookups []*read.Lookup
-	var answers []*kmsg.ListOffsetsResponseTopicPartition
+	var results []*kmsg.ListOffsetsResponseTopicPartition
 	repeated := repeatedPartitions(r)
 	epoch := b.leaderEpoch()
 	for i := range r.Topics {
@@ -42,39 +42,39 @@ func (b *Broker) listOffsets(ctx context.Context, c *call, r *kmsg.ListOffsetsRe
 			}
 		}
 		for j, p := range asked.Partitions {
-			answer := &topic.Partitions[j]
-			*answer = kmsg.NewListOffsetsResponseTopicPartition()
-			answer.Partition = p.Partition
-			answer.Offset = -1
-			answer.Timestamp = -1
-			answer.LeaderEpoch = -1
+			result := &topic.Partitions[j]
+			*result = kmsg.NewListOffsetsResponseTopicPartition()
+			result.Partition = p.Partition
+			result.Offset = -1
+			result.Timestamp = -1
+			result.LeaderEpoch = -1
 			switch since, known := specialTimestamps[p.Timestamp]; {
 			case code == topicDenied:
-				answer.ErrorCode = code
+				result.ErrorCode = code
 			case repeated[namedPartition{asked.Topic, p.Partition}]:
-				answer.ErrorCode = kerr.InvalidRequest.Code
+				result.ErrorCode = kerr.InvalidRequest.Code
 			case p.Timestamp < 0 && (!known || r.Version < since):
-				answer.ErrorCode = kerr.UnsupportedVersion.Code
+				result.ErrorCode = kerr.UnsupportedVersion.Code
 			case info == nil:
-				answer.ErrorCode = code
+				result.ErrorCode = code
 			case p.Partition < 0 || int64(p.Partition) >= info.Partitions:
-				answer.ErrorCode = kerr.UnknownTopicOrPartition.Code
+				result.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			case read.Fence(p.CurrentLeaderEpoch, epoch) != 0:
-				answer.ErrorCode = read.Fence(p.CurrentLeaderEpoch, epoch)
+				result.ErrorCode = read.Fence(p.CurrentLeaderEpoch, epoch)
 			case p.Timestamp != earliestPendingUpload:
 				lookups = append(lookups, pending.Add(info, p.Partition, p.Timestamp))
-				answers = append(answers, answer)
+				results = append(results, result)
 			}
 		}
 	}
 	pending.Resolve(ctx, r.IsolationLevel)
 	for i, l := range lookups {
 		b.topics.Invalidate(l.Log.TopicID, l.Code)
-		answers[i].Offset = l.Offset
-		answers[i].Timestamp = l.Timestamp
-		answers[i].ErrorCode = l.Code
+		results[i].Offset = l.Offset
+		results[i].Timestamp = l.Timestamp
+		results[i].ErrorCode = l.Code
 		if l.Offset >= 0 {
-			answers[i].LeaderEpoch = l.LeaderEpoch
+			results[i].LeaderEpoch = l.LeaderEpoch
 		}
 	}
 	return response

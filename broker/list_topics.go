@@ -33,9 +33,9 @@ func (b *Broker) listTopics(ctx context.Context, c *call) (all []ops.TopicInfo, 
 	}
 }
 
-// seenTopics is those of listTopics that a client may know of.
-func (b *Broker) seenTopics(ctx context.Context, c *call) []ops.TopicInfo {
-	c.lists(c.api.needs.topic.Topic)
+// visibleTopics returns those of listTopics that the client may describe. If they cannot be listed, it closes the connection.
+func (b *Broker) visibleTopics(ctx context.Context, c *call) []ops.TopicInfo {
+	c.recordListing(c.api.needs.topic.Topic)
 	all, err := b.listTopics(ctx, c)
 	if err != nil { // the client would believe an empty list
 		c.conn.Close()

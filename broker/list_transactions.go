@@ -19,7 +19,7 @@ var transactionStates = []string{ops.TransactionEmpty, ops.TransactionOngoing, o
 // listTransactions lists the transactional IDs that FindCoordinator assigns to this broker's address. Clients ask all brokers.
 func (b *Broker) listTransactions(ctx context.Context, c *call, r *kmsg.ListTransactionsRequest) *kmsg.ListTransactionsResponse {
 	response := kmsg.NewPtrListTransactionsResponse()
-	c.lists(c.api.needs.transaction.TransactionalID)
+	c.recordListing(c.api.needs.transaction.TransactionalID)
 	filter, ok := newTransactionFilter(ctx, c, r)
 	response.UnknownStateFilters = filter.unknownStates
 	view := b.viewOf(ctx, c)
@@ -89,7 +89,7 @@ func newTransactionFilter(ctx context.Context, c *call, r *kmsg.ListTransactions
 	f = transactionFilter{
 		states: map[string]bool{}, producers: map[int64]bool{}, durationMs: r.DurationFilterMillis, nowMs: time.Now().UnixMilli(),
 	}
-	for _, state := range distinct(r.StateFilters, itself) {
+	for _, state := range distinct(r.StateFilters, identity) {
 		f.states[state] = true
 		if !slices.Contains(transactionStates, state) {
 			f.unknownStates = append(f.unknownStates, state)

@@ -64,7 +64,7 @@ func (b *Broker) addListener(l net.Listener) bool {
 	b.firstListener.Do(func() {
 		b.running.Go(func() { b.balancer.RunAdoptions(b.ctx) })
 		b.running.Go(func() { b.balancer.RunHandovers(b.ctx) })
-		b.running.Go(func() { b.shedSharedAddresses(b.ctx) })
+		b.running.Go(func() { b.shedConnections(b.ctx) })
 	})
 	return true
 }

@@ -28,7 +28,7 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 		response.Brokers = append(response.Brokers, m)
 	}
 	if r.Topics == nil || (r.Version == 0 && len(r.Topics) == 0) {
-		for _, info := range b.seenTopics(ctx, c) {
+		for _, info := range b.visibleTopics(ctx, c) {
 			c.reserve(ctx, int(info.Partitions), 0)
 			response.Topics = append(response.Topics, topicMetadata(view, b.leaderEpoch(), &info))
 		}
@@ -47,12 +47,6 @@ func (b *Broker) metadata(ctx context.Context, c *call, r *kmsg.MetadataRequest)
 	return response
 }
 
-// topicKey identifies a topic in a request.
-type topicKey struct {
-	name string
-	id   store.TopicID
-}
-
 // topicNamed is the name or else the id.
 func topicNamed(t *kmsg.MetadataRequestTopic) topicKey {
 	if name := text(t.Topic); name != "" {
@@ -64,11 +58,11 @@ func topicNamed(t *kmsg.MetadataRequestTopic) topicKey {
 // addOperations says what the client may do, if it asks.
 func (c *call) addOperations(r *kmsg.MetadataRequest, response *kmsg.MetadataResponse) {
 	if r.IncludeClusterAuthorizedOperations {
-		response.AuthorizedOperations = c.operations(ops.ResourceCluster, ops.ClusterName)
+		response.AuthorizedOperations = c.authorizedOperations(ops.ResourceCluster, ops.ClusterName)
 	}
 	for i := range response.Topics {
 		if t := &response.Topics[i]; r.IncludeTopicAuthorizedOperations && t.Topic != nil && t.ErrorCode != topicDenied {
-			t.AuthorizedOperations = c.operations(ops.ResourceTopic, *t.Topic)
+			t.AuthorizedOperations = c.authorizedOperations(ops.ResourceTopic, *t.Topic)
 		}
 	}
 }
@@ -84,27 +78,27 @@ func controller(brokers []cluster.Broker) int32 {
 func (b *Broker) describeTopic(ctx context.Context, c *call, r *kmsg.MetadataRequestTopic, create bool,
 	view *cluster.View) kmsg.MetadataResponseTopic {
 	name := text(r.Topic)
-	create = create && !c.reserved(access.Create.Topic(name)) // it would get the default retention
+	create = create && !c.isReserved(access.Create.Topic(name)) // it would get the default retention
 	t, err := b.topic(ctx, c, name, store.TopicID(r.TopicID), 0)
 	if t == nil && err == nil && r.Topic != nil && store.TopicID(r.TopicID).IsZero() {
 		switch {
 		case create && !c.mayCreate(name):
-			return missing(r, topicDenied)
+			return topicWithError(r, topicDenied)
 		case ops.CheckTopicName(name) != nil:
-			return missing(r, kerr.InvalidTopicException.Code)
+			return topicWithError(r, kerr.InvalidTopicException.Code)
 		case create:
 			t, err = b.autoCreate(ctx, c, name)
 		}
 	}
 	switch {
 	case errors.Is(err, kerr.TopicAuthorizationFailed):
-		return missing(r, topicDenied)
+		return topicWithError(r, topicDenied)
 	case err != nil:
-		return missing(r, kerr.LeaderNotAvailable.Code) // retriable
+		return topicWithError(r, kerr.LeaderNotAvailable.Code) // retriable
 	case t == nil && name == "":
-		return missing(r, kerr.UnknownTopicID.Code)
+		return topicWithError(r, kerr.UnknownTopicID.Code)
 	case t == nil:
-		return missing(r, kerr.UnknownTopicOrPartition.Code)
+		return topicWithError(r, kerr.UnknownTopicOrPartition.Code)
 	}
 	c.reserve(ctx, int(t.Partitions), 0)
 	return topicMetadata(view, b.leaderEpoch(), t)
@@ -125,7 +119,8 @@ func (b *Broker) autoCreate(ctx context.Context, c *call, name string) (*ops.Top
 	return b.topics.Find(ctx, name, store.TopicID{}, 0)
 }
 
-func missing(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
+// topicWithError returns the response for a topic that cannot be described.
+func topicWithError(r *kmsg.MetadataRequestTopic, code int16) kmsg.MetadataResponseTopic {
 	t := kmsg.NewMetadataResponseTopic()
 	t.ErrorCode = code
 	t.Topic = r.Topic

@@ -22,7 +22,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 		WithoutEpoch: r.Version < commitsByEpoch,
 	}
 	allowed := c.mayGroup(r.Group)
-	var answers []*int16 // of the offsets in commit
+	var results []*int16 // of the offsets in commit
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked := &r.Topics[i]
@@ -46,7 +46,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 			if info != nil {
 				offset.TopicID = info.TopicID
 				commit.Offsets = append(commit.Offsets, offset)
-				answers = append(answers, &p.ErrorCode)
+				results = append(results, &p.ErrorCode)
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 		if code == kerr.CoordinatorNotAvailable.Code && c.conn.library().RestartsOnUnavailableCoordinator(r.Version) {
 			code = kerr.RebalanceInProgress.Code
 		}
-		for i, to := range answers {
+		for i, to := range results {
 			*to = code
 			if code == 0 {
 				*to = each[i]
@@ -82,18 +82,3 @@ func (b *Broker) commitOffsets(ctx context.Context, commit group.Commit) (wait f
 
 // commitsByEpoch is the version from which on a member of the consumer protocol may commit.
 const commitsByEpoch = 9
-
-// namesTopicsByID is the version from which on OffsetCommit and OffsetFetch do.
-const namesTopicsByID = 10
-
-// offsetPartition resolves a partition, with the error codes that clients expect of a group coordinator.
-func (b *Broker) offsetPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
-	info, code := b.partition(ctx, c, name, id, partition)
-	switch {
-	case code == kerr.NotLeaderForPartition.Code: // the lookup failed
-		code = kerr.CoordinatorLoadInProgress.Code
-	case code == kerr.UnknownTopicID.Code && c.GetVersion() < namesTopicsByID: // an empty name
-		code = kerr.UnknownTopicOrPartition.Code
-	}
-	return info, code
-}

@@ -20,7 +20,7 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 		return response
 	}
 	var offsets []group.Offset
-	var answers []*int16
+	var results []*int16
 	response.Topics = make([]kmsg.OffsetDeleteResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked := &r.Topics[i]
@@ -38,13 +38,13 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 			if info != nil {
 				offsets = append(offsets,
 					group.Offset{Topic: asked.Topic, LogRef: ops.LogRef{TopicID: info.TopicID, Partition: p.Partition}})
-				answers = append(answers, &p.ErrorCode)
+				results = append(results, &p.ErrorCode)
 			}
 		}
 	}
 	code, each := b.groups.DeleteOffsets(ctx, r.Group, offsets)
 	response.ErrorCode = code
-	for i, to := range answers {
+	for i, to := range results {
 		*to = each[i]
 		c.audit(cmp.Or(code, each[i]), "group %q, topic %q, partition %d", r.Group, offsets[i].Topic, offsets[i].Partition)
 	}

@@ -32,14 +32,14 @@ func (b *Broker) offsetFetch(ctx context.Context, c *call, r *kmsg.OffsetFetchRe
 	for _, t := range r.Topics {
 		one.Topics = append(one.Topics, kmsg.OffsetFetchRequestGroupTopic{Topic: t.Topic, Partitions: t.Partitions})
 	}
-	answer := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one}, stable)[0]
-	response.ErrorCode = answer.ErrorCode
-	if r.Version < 2 && answer.ErrorCode != 0 { // it has no code for the whole
+	result := b.fetchOffsets(ctx, c, []kmsg.OffsetFetchRequestGroup{one}, stable)[0]
+	response.ErrorCode = result.ErrorCode
+	if r.Version < 2 && result.ErrorCode != 0 { // it has no code for the whole
 		for i := range one.Topics {
-			answer.Topics = append(answer.Topics, withoutOffsets(&one.Topics[i], answer.ErrorCode))
+			result.Topics = append(result.Topics, withoutOffsets(&one.Topics[i], result.ErrorCode))
 		}
 	}
-	for _, t := range answer.Topics {
+	for _, t := range result.Topics {
 		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
 		for _, p := range t.Partitions {
 			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseTopicPartition(p))

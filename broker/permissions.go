@@ -11,9 +11,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Guarded is the optional part of a ControlPlane for authentication and authorization. Without it every client may do everything.
-type Guarded interface{ Guard() *access.Guard }
-
 // needs is the permissions that a request requires, as in Apache Kafka. Most denials are for one item, in a form that depends
 // on the request. So its handler checks them with mayTopic, mayGroup and the like, which read this entry of the API table.
 type needs struct {
@@ -30,7 +27,8 @@ func (c *call) allows(right access.Right) bool {
 	return right.Operation != "" && (c.guard == nil || c.guard.Allows(c.user, right))
 }
 
-// may is allows for what the client explicitly requested: a denial is logged, and so is what an anonymous client uses.
+// may is allows for a resource that the client has named: a denial is logged, and so is each permission that an anonymous client
+// uses.
 func (c *call) may(right access.Right) bool {
 	if c.guard == nil || right.Operation == "" || right == c.lastAsked { // one log entry for all partitions of a topic
 		return c.allows(right)
@@ -39,21 +37,23 @@ func (c *call) may(right access.Right) bool {
 	return c.guard.Authorize(c.user, right) == nil
 }
 
-func (c *call) anonymous() bool { return c.user == nil || c.user.Kind == access.Anonymous }
+func (c *call) isAnonymous() bool { return c.user == nil || c.user.Kind == access.Anonymous }
 
-// mayAll is false for an anonymous client, so that `cpnode access status` shows the narrower permission.
-func (c *call) mayAll() bool { return !c.anonymous() && c.allows(c.api.needs.orCluster.Cluster()) }
+// mayAll reports whether the client has the permission on the cluster that implies the request's on all topics or groups. It is
+// false for an anonymous client, so that `cpnode access status` shows the narrower permission.
+func (c *call) mayAll() bool { return !c.isAnonymous() && c.allows(c.api.needs.orCluster.Cluster()) }
 
+// mayTopic reports whether the client has the request's permission on a topic. A reserved topic also needs ALTER on the cluster.
 func (c *call) mayTopic(name string) bool {
 	right := c.api.needs.topic.Topic(name)
-	if c.reserved(right) && !c.may(access.Alter.Cluster()) {
+	if c.isReserved(right) && !c.may(access.Alter.Cluster()) {
 		return false
 	}
 	return c.mayAll() || c.may(right)
 }
 
-// reserved reports whether a right changes the topic that the process keeps for itself.
-func (c *call) reserved(right access.Right) bool { return c.guard != nil && c.guard.Reserves(right) }
+// isReserved reports whether a permission would change the topic that the process keeps for itself.
+func (c *call) isReserved(right access.Right) bool { return c.guard != nil && c.guard.Reserves(right) }
 
 func (c *call) mayGroup(id string) bool { return c.mayAll() || c.may(c.api.needs.group.Group(id)) }
 func (c *call) mayCluster() bool        { return c.may(c.api.needs.cluster.Cluster()) }
@@ -72,16 +72,16 @@ func (c *call) seesTopic(name string) bool {
 }
 func (c *call) seesGroup(id string) bool { return c.mayAll() || c.allows(c.api.needs.group.Group(id)) }
 
-// lists makes `cpnode access status` show an anonymous client that only lists resources.
-func (c *call) lists(right func(name string) access.Right) {
-	if c.anonymous() {
+// recordListing makes `cpnode access status` show an anonymous client that only lists resources.
+func (c *call) recordListing(right func(name string) access.Right) {
+	if c.isAnonymous() {
 		c.may(right(ops.Wildcard))
 	}
 }
 
-// mayCreate is for a topic that is made because a client asks for its metadata.
+// mayCreate reports whether the client may have a topic created by asking for its metadata.
 func (c *call) mayCreate(topic string) bool {
-	return (!c.anonymous() && c.allows(access.Create.Cluster())) || c.may(access.Create.Topic(topic))
+	return (!c.isAnonymous() && c.allows(access.Create.Cluster())) || c.may(access.Create.Topic(topic))
 }
 
 func (c *call) maySomeTopic() bool {
@@ -148,8 +148,8 @@ var operationsOn = map[string][]access.Operation{
 	},
 }
 
-// operations has a bit for each thing that the client may do with a resource; none unless it may describe it.
-func (c *call) operations(resourceType, name string) (bits int32) {
+// authorizedOperations returns a bit for each operation that the client may perform on a resource, or 0 if it may not describe it.
+func (c *call) authorizedOperations(resourceType, name string) (bits int32) {
 	right := access.Right{Operation: access.Describe, ResourceType: resourceType, Name: name}
 	if !c.allows(right) {
 		return 0

@@ -1,12 +1,14 @@
 package broker
 
 import (
-	"cmp"
 	"context"
 	"iter"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/read"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -70,39 +72,72 @@ type migrationPlane interface {
 	FindTopics(context.Context, *ops.FindTopicsRequest, ...api.Option) (*ops.FindTopicsResponse, error)
 }
 
-// readsInline reports whether every node understands requests for inline records.
-func (b *Broker) readsInline() bool { return b.planeHas.inline && b.featureLevel() >= ops.InlineLevel }
-
-// inlinePlane is nil if the broker writes objects only.
-func (b *Broker) inlinePlane() InlinePlane {
-	if !b.planeHas.inline {
-		return nil
-	}
-	return b.plane
+// Accounts is the optional part of a ControlPlane through which Kafka's tools change users and ACLs.
+type Accounts interface {
+	Guarded
+	ListUsers(context.Context, *ops.ListUsersRequest, ...api.Option) (*ops.ListUsersResponse, error)
+	PutUser(context.Context, *ops.PutUserRequest, ...api.Option) (*ops.PutUserResponse, error)
+	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)
+	CreateAcls(context.Context, *ops.CreateAclsRequest, ...api.Option) (*ops.CreateAclsResponse, error)
+	DeleteAcls(context.Context, *ops.DeleteAclsRequest, ...api.Option) (*ops.DeleteAclsResponse, error)
 }
 
-// planeLimits are what the control plane accepts in one request.
-func (b *Broker) planeLimits() ops.Limits {
-	return cmp.Or(b.plane.Settings().Limits, ops.DefaultLimits())
+// Guarded is the optional part of a ControlPlane for authentication and authorization. Without it every client may do everything.
+type Guarded interface{ Guard() *access.Guard }
+
+// QuotaPlane is the optional part of a ControlPlane that stores client quotas.
+type QuotaPlane interface {
+	AlterQuota(context.Context, *ops.AlterQuotaRequest, ...api.Option) (*ops.AlterQuotaResponse, error)
+	ListQuotas(context.Context, *ops.ListQuotasRequest, ...api.Option) (*ops.ListQuotasResponse, error)
+	// QuotaVersion is that of ListQuotas, without a call to a node.
+	QuotaVersion() int64
 }
 
-// topicDefaults are the configs that a new topic gets, if the leader is configured like this broker's node.
-func (b *Broker) topicDefaults() map[string]string {
-	if b.featureLevel() < ops.TopicDefaultsLevel {
-		return nil
-	}
-	return b.plane.Settings().NewTopics.Config()
+// TransactionPlane is a ControlPlane that supports transactions. With any other, a broker refuses them.
+type TransactionPlane interface {
+	FeatureLevel() uint64
+	InitProducer(context.Context, *ops.InitProducerRequest, ...api.Option) (*ops.InitProducerResponse, error)
+	AddToTransaction(context.Context, *ops.AddToTransactionRequest, ...api.Option) (*ops.AddToTransactionResponse, error)
+	EndTransaction(context.Context, *ops.EndTransactionRequest, ...api.Option) (*ops.EndTransactionResponse, error)
+	DescribeTransactions(context.Context, *ops.DescribeTransactionsRequest, ...api.Option) (*ops.DescribeTransactionsResponse, error)
+	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
 }
 
-// featureLevel is the cluster's; 0 if the control plane does not tell.
-func (b *Broker) featureLevel() uint64 { return b.plane.FeatureLevel() }
+// Trash is the optional part of a ControlPlane with which deleted topics can be undeleted.
+type Trash interface {
+	TrashTopics(context.Context, *ops.TrashTopicsRequest, ...api.Option) (*ops.TrashTopicsResponse, error)
+}
 
-// leaderEpoch is the current epoch of all partitions. Only a restore or a recovery raises it: a change of leader moves
-// no records.
-func (b *Broker) leaderEpoch() int32 { return b.plane.LeaderEpoch() }
+// quorumPlane is the optional part of a ControlPlane that shows its Raft group to Kafka's tools.
+type quorumPlane interface {
+	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
+}
 
-// readOnly is why the cluster accepts no records, or nil.
-func (b *Broker) readOnly() error { return b.plane.ReadOnly() }
+// groupConfigPlane is a ControlPlane that keeps the configs of groups.
+type groupConfigPlane interface {
+	ListGroupConfigs(context.Context, *ops.ListGroupConfigsRequest, ...api.Option) (*ops.ListGroupConfigsResponse, error)
+	PutGroupConfig(context.Context, *ops.PutGroupConfigRequest, ...api.Option) (*ops.PutGroupConfigResponse, error)
+}
 
-// readsTransactions reports whether every node understands requests for last stable offsets.
-func (b *Broker) readsTransactions() bool { return b.featureLevel() >= ops.TransactionsLevel }
+// sharePlane is what a broker needs to serve share groups (KIP-932).
+type sharePlane interface {
+	ClaimSharePartitions(context.Context, *ops.ClaimSharePartitionsRequest, ...api.Option) (*ops.ClaimSharePartitionsResponse, error)
+	PutSharePartitions(context.Context, *ops.PutSharePartitionsRequest, ...api.Option) (*ops.PutSharePartitionsResponse, error)
+	GetSharePartitions(context.Context, *ops.GetSharePartitionsRequest, ...api.Option) (*ops.GetSharePartitionsResponse, error)
+	ListSharePartitions(context.Context, *ops.ListSharePartitionsRequest, ...api.Option) (*ops.ListSharePartitionsResponse, error)
+	AlterSharePartitions(context.Context, *ops.AlterSharePartitionsRequest, ...api.Option) (*ops.AlterSharePartitionsResponse, error)
+	cluster.ShareClientsPlane
+}
+
+// planeFeatures tells which optional parts the caller's ControlPlane has. A part that is false here has no fallback:
+// a handler checks it, and rejects the request instead of calling the plane.
+type planeFeatures struct {
+	transactions, quotas, accounts, quorum, groupConfigs, inline, migration, shares bool
+
+	// A plane on a node has the state at hand and reports changes of all logs.
+	logWatcher read.LogWatcher
+	// A stateless plane reports changes of the logs that it is asked for, and topics are looked up on demand.
+	stateless   bool
+	logFollower read.LogFollower
+	topicFinder cluster.TopicFinder
+}

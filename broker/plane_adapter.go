@@ -13,19 +13,6 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// planeFeatures tells which optional parts the caller's ControlPlane has. A part that is false here has no fallback:
-// a handler checks it, and rejects the request instead of calling the plane.
-type planeFeatures struct {
-	transactions, quotas, accounts, quorum, groupConfigs, inline, migration, shares bool
-
-	// A plane on a node has the state at hand and reports changes of all logs.
-	logWatcher read.LogWatcher
-	// A stateless plane reports changes of the logs that it is asked for, and topics are looked up on demand.
-	stateless   bool
-	logFollower read.LogFollower
-	topicFinder cluster.TopicFinder
-}
-
 // planeAdapter makes a fullPlane of any ControlPlane. The embedded interfaces are nil where planeFeatures is false.
 type planeAdapter struct {
 	ControlPlane

@@ -2,14 +2,11 @@ package broker
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -30,25 +27,6 @@ const (
 	produceAddsPartition = 12
 )
 
-// produceCall is the state of one Produce request until its response.
-type produceCall struct {
-	broker    *Broker
-	call      *call
-	request   *kmsg.ProduceRequest
-	response  *kmsg.ProduceResponse
-	client    traffic.Client
-	deadline  time.Time
-	rejection *batchError // of all batches
-
-	batches      []*write.Batch
-	forwarded    []*write.Batch // to the source of a migration
-	pending      sync.WaitGroup // batches without a result
-	mayNotRetry  bool           // a batch was accepted from a producer that is not idempotent
-	explained    int
-	recompressed int64           // bytes of memory for batches with another codec
-	leaders      cluster.Leaders // nil until a batch is redirected
-}
-
 // produce validates the batches of a request, and responds when each of them is committed or has failed.
 func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) func() kmsg.Response {
 	timeout := min(max(time.Duration(r.TimeoutMillis)*time.Millisecond, minProduceTimeout), maxProduceTimeout)
@@ -60,9 +38,9 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		// With acks=0 the mute alone holds the client back.
 		p.response.ThrottleMillis = c.conn.Charge(q, c.size, b.metrics.produceThrottled)
 	}
-	p.client = b.locate(ctx, c, "")
+	p.client = b.trafficClient(ctx, c, "")
 	p.rejection = p.checkTransaction()
-	c.conn.redirects.update(ctx, b, c)
+	p.updateRedirects(ctx)
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked := &r.Topics[i]
@@ -125,7 +103,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	switch {
 	case p.rejection != nil:
 		return nil, p.rejection
-	case !b.brokers.InService() && !b.draining() && (p.request.Acks != 0 || !b.isClosing()): // with acks=0 nobody would resend
+	case !b.brokers.InService() && !b.isDraining() && (p.request.Acks != 0 || !b.isClosing()): // with acks=0 nobody would resend
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
 		return nil, &batchError{code: kerr.RequestTimedOut.Code}
@@ -297,7 +275,7 @@ func (p *produceCall) respond() kmsg.Response {
 	if len(p.forwarded) > 0 {
 		p.response.ThrottleMillis = max(p.response.ThrottleMillis, p.call.conn.upstream.TakeThrottle())
 	}
-	if p.mayNotRetry && p.broker.draining() {
+	if p.mayNotRetry && p.broker.isDraining() {
 		p.moveByDisconnect()
 	}
 	if p.request.Acks != 0 {

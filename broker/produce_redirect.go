@@ -7,10 +7,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// This file moves producers to other brokers: after a change of the brokers (see redirects.go), and during a drain.
+// This file moves producers to other brokers: after a change of the brokers (see package redirect), and during a drain.
 
 const (
 	// drainThrottle is the throttle time sent to a producer, so that it has no request in flight when it is disconnected.
@@ -20,6 +21,14 @@ const (
 	// acceptProduceFraction is the fraction of the drain time during which producers that may not retry are served.
 	acceptProduceFraction = 0.5
 )
+
+// updateRedirects precedes the batches of a request, and finds out whether the brokers have changed.
+func (p *produceCall) updateRedirects(ctx context.Context) {
+	b := p.broker
+	conn := p.call.conn
+	relocate := func() redirect.Relocation { return b.relocationFor(ctx, p.call) }
+	conn.redirects.Update(b.brokers.Membership(), conn.library().IsFranzGo(), b.isDraining(), relocate)
+}
 
 // shouldRedirect reports whether a batch is rejected so that its producer goes to another broker. A draining broker
 // keeps the producers that it does not know. It also accepts the batches of known ones that may not retry, and moves those with
@@ -31,15 +40,15 @@ func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, reco
 	switch {
 	case p.request.Acks == 0 || conn.local:
 		return false
-	case !b.draining() || b.brokers.InService():
-		return conn.redirects.rejects(topic, partition, records)
+	case !b.isDraining() || b.brokers.InService():
+		return conn.redirects.Rejects(topic, partition, records)
 	case b.behindBalancer(p.call) || !conn.library().TakesProduceRedirect():
 		conn.kept.Store(true)
 		return false
 	case records.ProducerID() < 0:
 		return b.drainElapsed(acceptProduceFraction) && !conn.library().IsFranzGo() // franz-go refreshes metadata when it cannot connect
 	case conn.library().IsFranzGo():
-		return conn.redirects.rejects(topic, partition, records)
+		return conn.redirects.Rejects(topic, partition, records)
 	}
 	return true
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -23,7 +24,7 @@ func (b *countedBroker) join(t *testing.T, advertised string, adjust ...func(*Co
 	}
 	serveBeside(t, b.embedded, b.bucket, config)
 	require.Eventually(t, func() bool {
-		return len(b.brokers.List(t.Context())) == 2 && time.Since(b.brokers.Membership().Since) > redirectAfter
+		return len(b.brokers.List(t.Context())) == 2 && time.Since(b.brokers.Membership().Since) > redirect.SettleTime
 	}, patience, 10*time.Millisecond)
 	self, _ := b.brokers.Self()
 	for _, p := range dialLine(t, b.addr).ask(&kmsg.MetadataRequest{Version: 9}).(*kmsg.MetadataResponse).Topics[0].Partitions {
@@ -146,7 +147,7 @@ func TestBatchBehindARedirectedOneIsRejectedAfterAnotherChange(t *testing.T) {
 	require.NoError(t, err)
 	until(t, "the change has settled", func() bool {
 		now := b.brokers.Membership()
-		return now.Version > before && time.Since(now.Since) > redirectAfter
+		return now.Version > before && time.Since(now.Since) > redirect.SettleTime
 	})
 	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(sequenced(moved, 7, 1)))
 }

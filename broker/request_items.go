@@ -53,8 +53,8 @@ func repeated[T any, K comparable](items []T, key func(*T) K) map[K]bool {
 	return again
 }
 
-// itself is the key of a plain value.
-func itself[T any](v *T) T { return *v }
+// identity is the key function for values that are their own keys.
+func identity[T any](v *T) T { return *v }
 
 // seenLogs are the partitions that a request has named so far.
 type seenLogs map[ops.LogRef]struct{}

@@ -35,14 +35,15 @@ func (b *Broker) Rejoin() {
 	b.brokers.Resume()
 }
 
-// shedInterval is how often a broker that is out of service closes the connections of shared addresses.
+// shedInterval is how often a broker that is out of service disconnects clients.
 const shedInterval = time.Second
 
-// shedSharedAddresses runs until ctx ends. Behind a load balancer an error brings a client back to the same connection, so
-// only the end of that connection takes it from a broker that is out of service to another one.
-func (b *Broker) shedSharedAddresses(ctx context.Context) {
+// shedConnections runs until ctx ends. While the broker is out of service, it disconnects the clients that came through a load
+// balancer: an error would bring them back to the same connection, so only its end takes them to another broker. It also closes
+// stuck fetches.
+func (b *Broker) shedConnections(ctx context.Context) {
 	for wasOut := false; sleep.For(ctx, shedInterval) == nil; {
-		isOut := !b.brokers.InService() && !b.draining()
+		isOut := !b.brokers.InService() && !b.isDraining()
 		if isOut && (wasOut || b.brokers.Suspended()) {
 			for _, c := range b.openConnections() {
 				if c.isBalanced() {

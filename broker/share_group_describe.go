@@ -10,9 +10,9 @@ import (
 )
 
 func (b *Broker) shareGroupDescribe(ctx context.Context, c *call, r *kmsg.ShareGroupDescribeRequest) *kmsg.ShareGroupDescribeResponse {
-	allowed, denied := c.splitGroups(distinct(r.GroupIDs, itself))
+	allowed, denied := c.splitGroups(distinct(r.GroupIDs, identity))
 	response := kmsg.NewPtrShareGroupDescribeResponse()
-	refuse := func(id string, code int16, why *string) {
+	reject := func(id string, code int16, why *string) {
 		g := kmsg.NewShareGroupDescribeResponseGroup()
 		g.GroupID = id
 		g.ErrorCode = code
@@ -21,16 +21,16 @@ func (b *Broker) shareGroupDescribe(ctx context.Context, c *call, r *kmsg.ShareG
 	}
 	for _, g := range b.groups.DescribeShares(ctx, allowed) {
 		if slices.ContainsFunc(g.Members, func(m kmsg.ShareGroupDescribeResponseGroupMember) bool { return !c.seesShareMember(ctx, &m) }) {
-			refuse(g.GroupID, topicDenied, message("the group has topics that "+c.user.Principal()+" may not describe"))
+			reject(g.GroupID, topicDenied, message("the group has topics that "+c.user.Principal()+" may not describe"))
 			continue
 		}
 		if r.IncludeAuthorizedOperations && g.ErrorCode == 0 {
-			g.AuthorizedOperations = c.operations(ops.ResourceGroup, g.GroupID)
+			g.AuthorizedOperations = c.authorizedOperations(ops.ResourceGroup, g.GroupID)
 		}
 		response.Groups = append(response.Groups, g)
 	}
 	for _, id := range denied {
-		refuse(id, groupDenied, nil)
+		reject(id, groupDenied, nil)
 	}
 	return response
 }

@@ -11,9 +11,6 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// defaultMaxShareSessions is Kafka's.
-const defaultMaxShareSessions = 2000
-
 func (b *Broker) newHolder() *share.Holder {
 	return share.New(b.plane, b.reader, share.Config{
 		MaxSessions: cmp.Or(b.config.MaxShareSessions, defaultMaxShareSessions),

@@ -62,7 +62,7 @@ func (b *Broker) finishConnections() (err error) {
 
 // isServedDuringDrain reports whether the broker drains, and serves this client although it is out of service.
 func (c *connection) isServedDuringDrain() bool {
-	return c.broker.draining() && (c.kept.Load() || !c.library().IsRelocatable())
+	return c.broker.isDraining() && (c.kept.Load() || !c.library().IsRelocatable())
 }
 
 // awaitFinished waits until no more requests are read from the connections that match, at most clientconn.MaxFinishTime.

@@ -176,7 +176,7 @@ func (b *Broker) serviceChanged(self cluster.Broker, in bool) {
 	switch {
 	case in:
 		b.writer.Resume()
-	case !b.isClosing() && !b.draining(): // a broker that shuts down still commits its pending batches
+	case !b.isClosing() && !b.isDraining(): // a broker that shuts down still commits its pending batches
 		b.writer.Suspend()
 	}
 }

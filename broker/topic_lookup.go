@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -42,4 +43,43 @@ func (b *Broker) partition(ctx context.Context, c *call, name string, id store.T
 // currentTopic is a linearizable lookup, for requests that change a topic or show its config. It checks no permission.
 func (b *Broker) currentTopic(ctx context.Context, c *call, name string, id store.TopicID) (*ops.TopicInfo, error) {
 	return c.lookup.Current(ctx, b.topics, name, id)
+}
+
+// transactionPartition resolves a partition, with the error codes that transactional producers expect.
+func (b *Broker) transactionPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (ops.LogRef, int16) {
+	info, code := b.partition(ctx, c, name, id, partition)
+	switch {
+	case info != nil:
+		return ops.LogRef{TopicID: info.TopicID, Partition: partition}, 0
+	case code == kerr.NotLeaderForPartition.Code: // the lookup failed
+		code = kerr.CoordinatorNotAvailable.Code
+	case code == kerr.UnknownTopicID.Code && (c.Key() != int16(kmsg.TxnOffsetCommit) || c.GetVersion() < txnOffsetCommitByID):
+		code = kerr.UnknownTopicOrPartition.Code // an empty name
+	}
+	return ops.LogRef{}, code
+}
+
+// txnOffsetCommitByID is the first version of TxnOffsetCommit that names topics by ID. Its clients also know GROUP_ID_NOT_FOUND and
+// STALE_MEMBER_EPOCH.
+const txnOffsetCommitByID = 6
+
+// namesTopicsByID is the first version of OffsetCommit and OffsetFetch that names topics by ID.
+const namesTopicsByID = 10
+
+// offsetPartition resolves a partition, with the error codes that clients expect of a group coordinator.
+func (b *Broker) offsetPartition(ctx context.Context, c *call, name string, id store.TopicID, partition int32) (*ops.TopicInfo, int16) {
+	info, code := b.partition(ctx, c, name, id, partition)
+	switch {
+	case code == kerr.NotLeaderForPartition.Code: // the lookup failed
+		code = kerr.CoordinatorLoadInProgress.Code
+	case code == kerr.UnknownTopicID.Code && c.GetVersion() < namesTopicsByID: // an empty name
+		code = kerr.UnknownTopicOrPartition.Code
+	}
+	return info, code
+}
+
+// topicKey identifies a topic in a request.
+type topicKey struct {
+	name string
+	id   store.TopicID
 }

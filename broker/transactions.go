@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
@@ -16,16 +15,6 @@ import (
 
 // A broker keeps no transaction state: every broker in service accepts the requests of any transactional ID, and the
 // control plane decides.
-
-// TransactionPlane is a ControlPlane that supports transactions. With any other, a broker refuses them.
-type TransactionPlane interface {
-	FeatureLevel() uint64
-	InitProducer(context.Context, *ops.InitProducerRequest, ...api.Option) (*ops.InitProducerResponse, error)
-	AddToTransaction(context.Context, *ops.AddToTransactionRequest, ...api.Option) (*ops.AddToTransactionResponse, error)
-	EndTransaction(context.Context, *ops.EndTransactionRequest, ...api.Option) (*ops.EndTransactionResponse, error)
-	DescribeTransactions(context.Context, *ops.DescribeTransactionsRequest, ...api.Option) (*ops.DescribeTransactionsResponse, error)
-	ListTransactions(context.Context, *ops.ListTransactionsRequest, ...api.Option) (*ops.ListTransactionsResponse, error)
-}
 
 // supportsTransactions reports whether every node understands requests about transactions.
 func (b *Broker) supportsTransactions() bool {
@@ -135,4 +124,10 @@ func (b *Broker) addToTransaction(ctx context.Context, c *call, r *ops.AddToTran
 		c.conn.transactions.learn(r.ProducerID, r.ProducerEpoch, added.Number)
 	}
 	return c.transactionCode(added.Error), added.Errors
+}
+
+// keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
+// kafkajs does not retry AddOffsetsToTxn, and looks for its coordinator before each request anyway.
+func (b *Broker) keepsTransactions(c *call) bool {
+	return b.isDraining() && (b.behindBalancer(c) || !c.conn.library().IsRelocatable())
 }

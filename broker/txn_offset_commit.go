@@ -16,7 +16,6 @@ const (
 	txnOffsetCommitKnowsLoading = 2 // older clients do not retry COORDINATOR_LOAD_IN_PROGRESS
 	txnOffsetCommitAbortable    = 4 // the only one that is told TRANSACTION_ABORTABLE
 	txnOffsetCommitAddsGroup    = 5 // transaction version 2 (KIP-890)
-	txnOffsetCommitByID         = 6 // it also knows GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH
 )
 
 // txnOffsetCommit stores offsets that take effect when their transaction commits. It shares the queue of the group's

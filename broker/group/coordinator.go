@@ -92,9 +92,12 @@ type Coordinator struct {
 	// commitLinger is how long offset commits are batched.
 	commitLinger time.Duration
 
-	changing sync.Mutex // held by Serve and Leave
-	mu       sync.Mutex
-	term     *term // nil: this broker coordinates nothing
+	// changing is held for a whole Serve or Leave, and guards sequence and writes. It is taken before mu and before the lock of a
+	// term.
+	changing sync.Mutex
+	// mu guards term. No other lock of this package is taken while it is held.
+	mu   sync.Mutex
+	term *term // nil: this broker coordinates nothing
 	// sequence and writes are the sequence numbers of the last commit and the last write of earlier terms. They carry over,
 	// because a later term may serve a group under the same epoch.
 	sequence, writes int64
@@ -110,6 +113,8 @@ type term struct {
 	running         sync.WaitGroup
 	deadlineChanged chan struct{} // signalled when the earliest timer has moved forward
 
+	// mu guards the fields below, and all groups of the term with their members. It is released for calls to the control plane and
+	// for the computation of a target, so a group must be checked for having been dropped afterwards.
 	mu        sync.Mutex
 	ended     bool
 	resigning bool // Resign was called

@@ -50,7 +50,8 @@ type Merger struct {
 	lag       lag
 	swapIndex atomic.Uint64 // of the log, at the last swap
 
-	mu        sync.Mutex // held by a cycle
+	// mu guards the fields below. It is held for a whole cycle, and so is taken before the locks of the pipeline and the transfer.
+	mu        sync.Mutex
 	buffer    buffer
 	takeover  takeover
 	stalls    map[partitionRange]stall

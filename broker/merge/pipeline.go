@@ -35,8 +35,9 @@ type pipeline struct {
 	ended     chan struct{}
 
 	held []*object // the caller's once ended is closed
-	mu   sync.Mutex
-	err  error // the first
+	// mu guards err. No other lock of this package is taken while it is held.
+	mu  sync.Mutex
+	err error // the first
 }
 
 func (c *cycle) newPipeline(ctx context.Context, hold bool) *pipeline {

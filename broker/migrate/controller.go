@@ -56,9 +56,13 @@ type Controller struct {
 	copies copies.Set // as the watch has them, while Run runs
 	view   view
 
-	starting sync.Mutex // a repeated start must find the copies of the first
-	fencing  sync.Mutex // orders this leader's requests that set or lift fences
-	sealing  sync.Mutex // a cancellation comes before all seals of a switch, or after them
+	// starting is held for a whole Start, because a repeated start must find the copies of the first. Like the next two, it guards
+	// no field, and is taken before the locks of copies and view.
+	starting sync.Mutex
+	// fencing orders this leader's requests that set or lift fences, each with the read of the state that justifies it.
+	fencing sync.Mutex
+	// sealing makes a cancellation come before all seals of a switch, or after them.
+	sealing sync.Mutex
 }
 
 var _ api.Migrator = (*Controller)(nil)

@@ -24,6 +24,7 @@ type observation struct {
 
 // view is what the leader knows beyond the state. The next leader finds it out again.
 type view struct {
+	// mu guards the fields below. No other lock of this package is taken while it is held.
 	mu           sync.Mutex
 	observations map[store.TopicID]observation
 	groups       []groupcopy.Group

@@ -6,7 +6,7 @@ import "github.com/cpnode/cpnode/test/mutation"
 var drainMutations = []mutation.Row{
 	{"drain: a group that was handed over is not followed", "broker/internal/handover/balancer.go",
 		"b.handedOver.add(id)", "_ = id", test("./broker", "TestHandoverFailsNoRequestOfAnUnknownLibrary")},
-	{"drain: a commit of kafka-go gets NOT_COORDINATOR", "broker/drain.go",
+	{"drain: a commit of kafka-go gets NOT_COORDINATOR", "broker/forward.go",
 		" || c.Key() != int16(kmsg.Heartbeat) || ", " || c.Key() == int16(kmsg.JoinGroup) || ",
 		test("./broker", "TestDrainMovesKafkaGoByAHeartbeatAlone")},
 	{"drain: a stored commit gets NOT_COORDINATOR", "broker/group/commits.go",

@@ -48,6 +48,7 @@ type Registry struct {
 	incarnation string
 	membership  atomic.Pointer[Membership]
 
+	// mu guards the fields up to sessionTimer. It is taken after lifecycle and notifying, and is not held while changed is called.
 	mu           sync.Mutex
 	others       map[int32]Broker // the brokers in service according to this node's state; may include this one
 	rebuilding   map[int32]Broker // replaces others when a reset of the watch ends; nil outside a reset
@@ -58,7 +59,8 @@ type Registry struct {
 	known        chan struct{} // closed when self and others are known
 	sessionTimer *time.Timer   // fires at sessionEnd
 
-	lifecycle        sync.Mutex         // held by Start, Suspend, Resume and Leave, and taken before mu; it guards the next three
+	// lifecycle is held by Start, Suspend, Resume and Leave, and guards ctx, stop and left. It is taken before the other two locks.
+	lifecycle        sync.Mutex
 	ctx              context.Context    // of Start; nil before
 	stop             context.CancelFunc // ends the registration loop; nil while none runs
 	left             bool
@@ -66,9 +68,11 @@ type Registry struct {
 	suspended        atomic.Bool
 	registeredBefore bool // for the registration loop alone
 
-	notifying         sync.Mutex // held while changed is called
-	notifiedInService bool       // the argument of the last call of changed
-	notifiedEpoch     int64      // the epoch at that call: a broker that served unregistered gets one without leaving service
+	// notifying guards the fields below. It is held while changed is called, so that the calls keep their order, and is taken before
+	// mu.
+	notifying         sync.Mutex
+	notifiedInService bool  // the argument of the last call of changed
+	notifiedEpoch     int64 // the epoch at that call: a broker that served unregistered gets one without leaving service
 }
 
 // NewRegistry returns a registry in which this broker is out of service until Start. addr gives its advertised

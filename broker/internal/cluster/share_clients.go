@@ -23,7 +23,8 @@ type ShareClients struct {
 	plane ShareClientsPlane
 	known atomic.Pointer[clientSet]
 
-	mu       sync.Mutex // held while the ids are read
+	// mu guards failedAt. It is held while the IDs are read, so that concurrent callers share one read. Reading known needs no lock.
+	mu       sync.Mutex
 	failedAt time.Time
 }
 

@@ -28,6 +28,7 @@ type Topics struct {
 	finder TopicFinder // may be nil
 	loads  singleflight.Group
 
+	// mu guards the fields below. It is not held during a call to the control plane.
 	mu     sync.RWMutex
 	byName map[string]*ops.TopicInfo
 	byID   map[store.TopicID]*ops.TopicInfo

@@ -29,6 +29,7 @@ type Hedger struct {
 	roundTripBytes float64 // bytes that take as long to transfer as one round trip
 	hedged         prometheus.Counter
 
+	// mu guards the fields below. IsPaused is called without it.
 	mu sync.Mutex
 	// Moving averages as for TCP's timeout (RFC 6298), scaled to a request without bytes.
 	mean, deviation time.Duration

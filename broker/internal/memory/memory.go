@@ -38,6 +38,7 @@ const (
 type Pool struct {
 	limit int64
 
+	// mu guards the fields below, and what each lease holds by class. No other lock of this package is taken while it is held.
 	mu        sync.Mutex
 	held      [classes]int64
 	queues    [classes][]*waiter // first come, first served

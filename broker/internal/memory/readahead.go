@@ -17,7 +17,8 @@ type ReadAhead struct {
 	source io.Reader
 	pool   *Pool
 
-	mu      sync.Mutex // guards all below
+	// mu guards the fields below. It is taken before the pool's lock, and is not held while the source is read.
+	mu      sync.Mutex
 	changed *sync.Cond
 	chunks  []chunk
 	err     error // that the background read has met, and Read has not returned yet

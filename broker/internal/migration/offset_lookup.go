@@ -25,7 +25,7 @@ func (s *Service) NewLookups() Lookups { return Lookups{service: s} }
 // Add adds the lookup of a timestamp of ListOffsets. The returned value has its result after Resolve.
 func (l *Lookups) Add(topic *ops.TopicInfo, partition int32, timestamp int64) *read.Lookup {
 	lookup := &read.Lookup{Log: ops.LogRef{TopicID: topic.TopicID, Partition: partition}, Time: timestamp}
-	if upstream.Answers(&topic.Migration, timestamp) && l.service.mayUseSource() {
+	if upstream.IsAtSource(&topic.Migration, timestamp) && l.service.mayUseSource() {
 		lookup.LeaderEpoch = l.service.plane.LeaderEpoch()
 		l.atSource = append(l.atSource, upstream.Lookup{Lookup: lookup, Topic: topic.TopicName})
 	} else {

@@ -36,6 +36,8 @@ type Limiter struct {
 	rules atomic.Pointer[map[ops.QuotaEntity]*rule] // nil without quotas
 	seed  maphash.Seed
 
+	// mu guards buckets and the shared bucket of each rule, and orders the replacements of rules. No other lock of this package is
+	// taken while it is held.
 	mu      sync.Mutex
 	buckets map[bucketKey]bucket
 }

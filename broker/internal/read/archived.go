@@ -15,6 +15,7 @@ const (
 
 // archivedObjects remembers the objects that the store has refused because of their storage class.
 type archivedObjects struct {
+	// mu guards byKey. No other lock of this package is taken while it is held.
 	mu    sync.Mutex
 	byKey map[string]archivedObject
 }

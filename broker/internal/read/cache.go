@@ -90,6 +90,7 @@ type cache struct {
 	metrics  *metrics
 	loads    sync.WaitGroup
 
+	// mu guards the fields below, and the state and pins of all extents. It is not held during a read from the object store.
 	mu           sync.Mutex
 	tail, replay cachePool
 	// objects has the extents of each key by offset. None contains another. The slices are replaced, never changed.

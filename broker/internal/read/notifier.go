@@ -32,6 +32,7 @@ func (w coarseWatcher) WatchLogs(ctx context.Context) iter.Seq[api.LogChanges] {
 
 // notifier tells sessions which of their partitions have changed. The cost of a change depends only on its subscribers.
 type notifier struct {
+	// mu guards subscribers, lastLeft and the inboxes of all sessions. It is taken before the lock of tails.
 	mu          sync.Mutex
 	subscribers map[ops.LogRef][]*partition
 	tails       *tails        // is told which logs have subscribers; nil in a node

@@ -20,11 +20,13 @@ type readAhead struct {
 	reader *Reader
 	ready  chan struct{} // signalled when an extent is done
 
-	mu        sync.Mutex // held during a request, to keep expire out
-	ahead     int64      // bytes to read beyond a response
-	pinned    []*span    // by the present request
-	held      []*extent  // from earlier plans
-	replaying bool       // it is counted in reader.replays
+	// mu guards the fields below. It is held for a whole request, to keep expire out, and so is taken before the locks of the
+	// notifier, the tails and the cache.
+	mu        sync.Mutex
+	ahead     int64     // bytes to read beyond a response
+	pinned    []*span   // by the present request
+	held      []*extent // from earlier plans
+	replaying bool      // it is counted in reader.replays
 	expiry    *time.Timer
 }
 

@@ -38,6 +38,8 @@ type tails struct {
 	subscription *api.LogSubscription
 	maxItems     int
 
+	// mu guards the fields below, and the logs and tails in them. It is taken after the notifier's lock, and is not held during a
+	// lookup.
 	mu       sync.Mutex
 	logs     map[ops.LogRef]*followedLog
 	queues   [2]lookupQueue // for read_uncommitted and read_committed

@@ -22,6 +22,7 @@ var (
 	ordinaryDecoders = sync.Pool{New: func() any { return new(decoder) }}
 
 	// One decoder serves all larger windows, one at a time. The garbage collector may free it while it is idle.
+	// The lock guards the pointer, and is held for as long as the decoder is in use.
 	largeDecoderMu sync.Mutex
 	largeDecoder   weak.Pointer[decoder]
 )

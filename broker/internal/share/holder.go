@@ -78,6 +78,8 @@ type Holder struct {
 	stop    context.CancelFunc
 	running sync.WaitGroup
 
+	// mu guards the fields below, all groups with their members and partitions, and the queues of writer and unpinner. It is taken
+	// after the unpinner's order, and is not held during a call to the control plane or a read of records.
 	mu             sync.Mutex
 	self           identity
 	leaving        bool // HandOver was called

@@ -27,7 +27,8 @@ const (
 // that have changed.
 type roster struct {
 	known atomic.Pointer[members]
-	mu    sync.Mutex // held during a refresh
+	// mu is held during a refresh, so that concurrent callers share one. Reading known needs no lock.
+	mu sync.Mutex
 }
 
 // members is one state of a roster. It is never changed.

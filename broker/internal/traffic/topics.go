@@ -30,6 +30,7 @@ var (
 type Topics struct {
 	clock clockwork.Clock
 
+	// mu guards the fields below and the counts in the rows. No other lock of this package is taken while it is held.
 	mu    sync.Mutex
 	rows  map[string]*topicRow // the empty name has the topics that found no room
 	swept time.Time

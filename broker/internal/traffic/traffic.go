@@ -49,6 +49,7 @@ type Meter struct {
 	clock  clockwork.Clock
 	series *prometheus.CounterVec
 
+	// mu guards both generations of tables. No other lock of this package is taken while it is held.
 	mu                sync.Mutex
 	previous, current *tables
 }

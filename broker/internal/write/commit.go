@@ -23,6 +23,7 @@ type committer struct {
 	ctx    context.Context
 	stop   context.CancelFunc
 
+	// mu guards outOfOrder. It is not held during a commit, but the Done of a batch may be called with it.
 	mu sync.Mutex
 	// outOfOrder records when a batch was first rejected for an out-of-order sequence.
 	outOfOrder map[sequenceKey]time.Time

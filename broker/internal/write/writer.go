@@ -45,6 +45,8 @@ type Writer struct {
 	inline    *inlinePath
 	turn      chan struct{} // has an element while a sender has the turn of AwaitRoom
 
+	// mu guards the fields below. It is taken before the lock of the uploader's window, and is not held during an upload or a
+	// commit.
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
 	endSession context.CancelFunc

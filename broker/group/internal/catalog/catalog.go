@@ -34,10 +34,12 @@ type Entry struct {
 
 // Catalog may be used from any goroutine.
 type Catalog struct {
-	plane   Plane
+	plane Plane
+	// loading is held while the topics are listed, so that concurrent callers share one listing. It is taken before mu.
 	loading sync.Mutex
 	changes chan struct{}
 
+	// mu guards the fields below and the content of the table. It is not held during a call to the control plane.
 	mu      sync.Mutex
 	table   *table // nil until it is needed
 	changed map[string]bool

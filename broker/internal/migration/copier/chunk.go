@@ -26,7 +26,7 @@ type position struct {
 
 	atEnd     bool      // as of the latest response
 	atEndAt   time.Time // unlike caughtUpAt, it is not set when a copy begins
-	inBacklog bool      // in the fetch that is under way
+	inBacklog bool      // in the fetch that is in progress
 }
 
 func positionOf(l *ops.LogInfo) position {
@@ -61,14 +61,17 @@ func (c *chunk) items() int {
 	return 1 + c.bytes/rowBytes + len(c.commit.Transactions) + len(c.commit.ProducerStates)
 }
 
-func (p *partition) stopFor(cause, format string, args ...any) *ops.UpdateMigrationRequest {
+// stopRequest returns the request that stops the copy of the partition's topic.
+func (p *partition) stopRequest(cause, format string, args ...any) *ops.UpdateMigrationRequest {
 	message := fmt.Sprintf("partition %d: %s", p.log.Partition, fmt.Sprintf(format, args...))
 	return &ops.UpdateMigrationRequest{TopicID: p.log.TopicID, Action: ops.MigrationStop, Cause: cause, Message: message}
 }
 
+// truncated returns a chunk that stops the copy, because the source's log now ends at end.
 func (p *partition) truncated(end int64) *chunk {
 	c := p.newChunk()
-	c.stop = p.stopFor(ops.StopTruncated, "it is copied up to offset %d, and the source's log was truncated to %d or below", p.next, end)
+	c.stop = p.stopRequest(ops.StopTruncated,
+		"it is copied up to offset %d, and the source's log was truncated to %d or below", p.next, end)
 	return c
 }
 
@@ -97,15 +100,15 @@ func (c *chunk) addFirst(batches []byte, now time.Time) (rest []byte, ok bool) {
 	b, rest, ok := recordbatch.Cut(batches)
 	switch {
 	case recordbatch.OtherFormat(batches):
-		c.stop = p.stopFor(ops.StopFormat, "offset %d has message format 0 or 1", p.next)
+		c.stop = p.stopRequest(ops.StopFormat, "offset %d has message format 0 or 1", p.next)
 	case !ok:
 	case !b.Intact() || b.LastDelta() < 0 || b.BaseOffset() < 0 || b.BaseOffset()-p.next > maxGap:
-		c.stop = p.stopFor(ops.StopChecksum, "the record batch at offset %d is corrupt", p.next)
+		c.stop = p.stopRequest(ops.StopChecksum, "the record batch at offset %d is corrupt", p.next)
 	case b.BaseOffset()+int64(b.LastDelta()) < p.next: // tiered storage may begin a response early
 	case b.BaseOffset() < p.next && (p.next != p.logStart || !p.caughtUpAt.IsZero()):
-		c.stop = p.stopFor(ops.StopTruncated, "the source has another record batch than was copied at offset %d", b.BaseOffset())
+		c.stop = p.stopRequest(ops.StopTruncated, "the source has another record batch than was copied at offset %d", b.BaseOffset())
 	case p.mayHaveMissed(b, now):
-		c.stop = p.stopFor(ops.StopGap,
+		c.stop = p.stopRequest(ops.StopGap,
 			"offset %d was compacted while the copy lagged for longer than delete.retention.ms; raise that at the source", p.next)
 	default:
 		c.add(b)
@@ -128,22 +131,23 @@ func (p *partition) deleteRetentionMs() int64 {
 	return topicconfig.DeleteRetentionMs.Of(p.topic.Load().Config)
 }
 
+// add appends a record batch, after empty ones for the offsets that the source skips before it.
 func (c *chunk) add(b recordbatch.Batch) {
 	p := c.partition
 	c.commit.BaseOffset = min(c.commit.BaseOffset, b.BaseOffset()) // the log start may lie inside the first batch
 	for gap := recordbatch.AppendGap(nil, b.BaseOffset()-p.next); len(gap) > 0; gap = gap[recordbatch.HeaderBytes:] {
 		c.batches = append(c.batches, gap[:recordbatch.HeaderBytes])
-		c.bytes = c.bytes + recordbatch.HeaderBytes
+		c.bytes += recordbatch.HeaderBytes
 	}
 	stored := withoutDeleted(b, p.next)
 	c.batches = append(c.batches, stored)
-	c.bytes = c.bytes + len(stored)
+	c.bytes += len(stored)
 	p.next = b.BaseOffset() + int64(b.LastDelta()) + 1
 	p.epoch = max(-1, b.LeaderEpoch())
 	c.commit.SourceLeaderEpoch = p.epoch
-	c.noteProducer(b)
+	c.recordProducer(b)
 	if b.ProducerID() >= 0 {
-		c.noteTransaction(b)
+		c.recordTransaction(b)
 	}
 }
 
@@ -160,8 +164,9 @@ func withoutDeleted(b recordbatch.Batch, logStart int64) recordbatch.Batch {
 	return kept
 }
 
-// noteProducer notes a batch that was not forwarded, and keeps what makes the retry of a forwarded one a duplicate after the seal.
-func (c *chunk) noteProducer(b recordbatch.Batch) {
+// recordProducer marks the commit if a batch was written to the source directly. For a forwarded batch it keeps the producer state
+// that makes a retry after the seal a duplicate.
+func (c *chunk) recordProducer(b recordbatch.Batch) {
 	switch {
 	case b.IsControl(), b.IsMarkedForwarded():
 	case b.ProducerID() < ops.MinProducerID:
@@ -175,8 +180,9 @@ func (c *chunk) noteProducer(b recordbatch.Batch) {
 	}
 }
 
-// noteTransaction ignores an empty batch, which compaction has left only for its producer's state.
-func (c *chunk) noteTransaction(b recordbatch.Batch) {
+// recordTransaction adds the beginning or the end of a transaction to the commit. It ignores an empty batch, which compaction has
+// left only for its producer's state.
+func (c *chunk) recordTransaction(b recordbatch.Batch) {
 	kind := ops.CopiedBegin
 	if b.IsControl() {
 		kind = markerKind(b)
@@ -223,7 +229,8 @@ func (c *chunk) complete(fetched *kmsg.FetchResponseTopicPartition, now time.Tim
 			p.recordedAt = now
 		}
 	}
-	return c.commits() || c.logStart > 0 || c.stop != nil
+	return c.needsCommit() || c.logStart > 0 || c.stop != nil
 }
 
-func (c *chunk) commits() bool { return c.bytes > 0 || c.commit.CaughtUp }
+// needsCommit reports whether the chunk has records, or must record that the copy has caught up.
+func (c *chunk) needsCommit() bool { return c.bytes > 0 || c.commit.CaughtUp }

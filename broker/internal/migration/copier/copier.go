@@ -62,10 +62,10 @@ type Config struct {
 // requestTimeout bounds a request to the source or the control plane.
 const requestTimeout = 30 * time.Second
 
-// assignBackoff spaces the looks for partitions that are not being copied.
+// assignBackoff spaces the searches for partitions that are not being copied.
 var assignBackoff = backoff.Policy{First: 250 * time.Millisecond, Max: 2 * time.Second}
 
-// Copier is one broker's.
+// Copier copies the partitions that one broker leads.
 type Copier struct {
 	config  Config
 	plane   Plane
@@ -74,6 +74,7 @@ type Copier struct {
 	pacer   pacer
 	running sync.WaitGroup
 
+	// mu guards the two maps. No other lock of this package is taken while it is held.
 	mu         sync.Mutex
 	partitions map[ops.LogRef]*partition
 	fetching   map[int32]bool // the source's brokers that have a fetcher
@@ -105,7 +106,7 @@ func (c *Copier) Run(ctx context.Context) {
 	for failures := 0; ctx.Err() == nil; {
 		changed := c.config.Copies.Changed()
 		copies := slices.DeleteFunc(c.config.Copies.All(), func(t ops.TopicInfo) bool { return !t.Migration.FollowsSource() })
-		if err := c.resume(ctx, c.unassigned(c.share(ctx, copies))); err != nil {
+		if err := c.resume(ctx, c.unassigned(c.ownPartitions(ctx, copies))); err != nil {
 			c.warn(ctx, err)
 			failures++
 		} else {
@@ -126,11 +127,12 @@ func (c *Copier) warn(ctx context.Context, err error) {
 	}
 }
 
-// share is some partitions with their topics.
-type share map[ops.LogRef]*ops.TopicInfo
+// partitionSet is some partitions with their topics.
+type partitionSet map[ops.LogRef]*ops.TopicInfo
 
-func (c *Copier) share(ctx context.Context, copies []ops.TopicInfo) share {
-	own := share{}
+// ownPartitions returns the partitions of the copies that this broker leads.
+func (c *Copier) ownPartitions(ctx context.Context, copies []ops.TopicInfo) partitionSet {
+	own := partitionSet{}
 	if len(copies) == 0 {
 		return own
 	}
@@ -146,8 +148,9 @@ func (c *Copier) share(ctx context.Context, copies []ops.TopicInfo) share {
 	return own
 }
 
-// unassigned drops the partitions outside the share, and returns those of it that can begin.
-func (c *Copier) unassigned(own share) share {
+// unassigned drops the partitions that this broker no longer leads, and returns those of own that are not being copied. A dropped
+// partition begins again only when its chunks have left the pipeline, because it continues from what they have committed.
+func (c *Copier) unassigned(own partitionSet) partitionSet {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for log, p := range c.partitions {
@@ -165,8 +168,9 @@ func (c *Copier) unassigned(own share) share {
 	return own
 }
 
-// resume assigns the partitions that have a leader, and explains one that has none.
-func (c *Copier) resume(ctx context.Context, wanted share) error {
+// resume reads from the state where each partition continues, and gives it to the fetcher of its leader at the source. The error
+// explains one of the partitions that could not begin.
+func (c *Copier) resume(ctx context.Context, wanted partitionSet) error {
 	if len(wanted) == 0 {
 		return nil
 	}
@@ -185,7 +189,7 @@ func (c *Copier) resume(ctx context.Context, wanted share) error {
 			switch {
 			case l.Error != ops.None || l.Copy.Seal != store.Absent:
 			case p.leaderEpoch < l.Copy.SourceLeaderEpoch: // a former leader's log would look truncated
-				problem = p.explain(errors.New("the source names a leader of an earlier epoch"))
+				problem = p.wrapError(errors.New("the source names a leader of an earlier epoch"))
 			default:
 				p.position = positionOf(l)
 				ready = append(ready, p)
@@ -196,12 +200,14 @@ func (c *Copier) resume(ctx context.Context, wanted share) error {
 	return problem
 }
 
-func (p *partition) explain(err error) error {
+// wrapError adds the name of the partition to an error.
+func (p *partition) wrapError(err error) error {
 	return fmt.Errorf("%s-%d: %w", p.topic.Load().TopicName, p.log.Partition, err)
 }
 
-// findLeaders leaves out a topic that has another id. The raft leader stops its copy.
-func (c *Copier) findLeaders(ctx context.Context, wanted share) (found map[ops.LogRef]*partition, problem error) {
+// findLeaders asks the source for the leaders of the partitions. It leaves out a topic that has another ID there; the Raft leader
+// stops that copy.
+func (c *Copier) findLeaders(ctx context.Context, wanted partitionSet) (found map[ops.LogRef]*partition, problem error) {
 	request := kmsg.NewPtrMetadataRequest()
 	topics := map[string]*ops.TopicInfo{}
 	for _, t := range wanted {
@@ -243,6 +249,7 @@ func (c *Copier) findLeaders(ctx context.Context, wanted share) (found map[ops.L
 	return found, problem
 }
 
+// assign registers partitions, and starts a fetcher for each of their leaders that has none.
 func (c *Copier) assign(ctx context.Context, partitions []*partition) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -30,10 +30,11 @@ const (
 // fetcher fetches the partitions that one broker of the source leads.
 type fetcher struct {
 	*Copier
-	leader int32
-	turns  turns
+	leader     int32
+	fetchOrder fetchOrder
 }
 
+// run fetches until the leader has no partitions left. After an error it drops them all.
 func (f *fetcher) run(ctx context.Context) {
 	for {
 		partitions, fetchers := f.ledBy(f.leader)
@@ -41,13 +42,14 @@ func (f *fetcher) run(ctx context.Context) {
 			return
 		}
 		maxBytes := f.pacer.burst(max(fetchBytes/fetchers, minFetchBytes))
-		if err := cmp.Or(f.fetch(ctx, f.turns.order(partitions, time.Now()), maxBytes), ctx.Err()); err != nil {
+		if err := cmp.Or(f.fetch(ctx, f.fetchOrder.order(partitions, time.Now()), maxBytes), ctx.Err()); err != nil {
 			f.warn(ctx, err)
 			drop(partitions...)
 		}
 	}
 }
 
+// drop ends the attempts to copy the partitions. The Copier begins them again from the state.
 func drop(partitions ...*partition) {
 	for _, p := range partitions {
 		p.dropped.Store(true)
@@ -95,6 +97,7 @@ func fetchRequest(partitions []*partition, maxBytes int) *kmsg.FetchRequest {
 	return request
 }
 
+// fetch sends one Fetch request, passes its records to the pipeline, and then pauses for as long as the rate limit demands.
 func (f *fetcher) fetch(ctx context.Context, partitions []*partition, maxBytes int) error {
 	response, err := fetchRequest(partitions, maxBytes).RequestWith(ctx, f)
 	switch {
@@ -117,7 +120,7 @@ func (f *fetcher) fetch(ctx context.Context, partitions []*partition, maxBytes i
 			case fetched.ErrorCode == kerr.OffsetOutOfRange.Code:
 				outOfRange = append(outOfRange, p)
 			default:
-				bytes += f.take(ctx, p, fetched)
+				bytes += f.handlePartition(ctx, p, fetched)
 				behind = behind || p.next < fetched.HighWatermark
 			}
 		}
@@ -127,14 +130,14 @@ func (f *fetcher) fetch(ctx context.Context, partitions []*partition, maxBytes i
 		pause = max(pause, tailPause)
 	}
 	sleep.For(ctx, pause)
-	return f.relocate(ctx, outOfRange)
+	return f.resolveOutOfRange(ctx, outOfRange)
 }
 
-// take passes on one partition of a response, and returns the bytes of its batches.
-func (f *fetcher) take(ctx context.Context, p *partition, fetched *kmsg.FetchResponseTopicPartition) (bytes int) {
+// handlePartition passes one partition of a response to the pipeline, and returns the bytes of its record batches.
+func (f *fetcher) handlePartition(ctx context.Context, p *partition, fetched *kmsg.FetchResponseTopicPartition) (bytes int) {
 	switch end := fetched.DivergingEpoch.EndOffset; {
 	case fetched.ErrorCode != 0:
-		f.warn(ctx, p.explain(kerr.ErrorForCode(fetched.ErrorCode)))
+		f.warn(ctx, p.wrapError(kerr.ErrorForCode(fetched.ErrorCode)))
 		drop(p)
 	case end >= 0:
 		f.send(ctx, p.truncated(end))
@@ -143,12 +146,12 @@ func (f *fetcher) take(ctx context.Context, p *partition, fetched *kmsg.FetchRes
 			bytes += c.bytes
 			f.send(ctx, c)
 		}
-		f.turns.note(p, bytes, fetched.HighWatermark, time.Now())
+		f.fetchOrder.record(p, bytes, fetched.HighWatermark, time.Now())
 	}
 	return bytes
 }
 
-// send waits while the pipeline is full.
+// send passes a chunk to the pipeline, and waits while that is full.
 func (f *fetcher) send(ctx context.Context, c *chunk) {
 	c.partition.pending.Add(1)
 	if c.stop != nil {
@@ -160,8 +163,9 @@ func (f *fetcher) send(ctx context.Context, c *chunk) {
 	}
 }
 
-// relocate finds out on which side of the source's logs the partitions are.
-func (f *fetcher) relocate(ctx context.Context, partitions []*partition) error {
+// resolveOutOfRange handles the partitions that got OFFSET_OUT_OF_RANGE. If the source has deleted the next records, the copy skips
+// them. If the source's log ends before the copy, it was truncated, and the copy stops.
+func (f *fetcher) resolveOutOfRange(ctx context.Context, partitions []*partition) error {
 	if len(partitions) == 0 {
 		return nil
 	}
@@ -178,12 +182,13 @@ func (f *fetcher) relocate(ctx context.Context, partitions []*partition) error {
 		case known && end < p.next:
 			f.send(ctx, p.truncated(end))
 		default:
-			f.warn(ctx, p.explain(kerr.OffsetOutOfRange))
+			f.warn(ctx, p.wrapError(kerr.OffsetOutOfRange))
 		}
 	}
 	return err
 }
 
+// skip moves the copy's log start up to the source's, and reports the records that were never copied.
 func (f *fetcher) skip(ctx context.Context, p *partition, logStart int64) {
 	if p.next > 0 || !p.caughtUpAt.IsZero() { // otherwise the copy just begins there
 		f.metrics.skipped.Add(float64(logStart - p.next))
@@ -195,7 +200,7 @@ func (f *fetcher) skip(ctx context.Context, p *partition, logStart int64) {
 	f.send(ctx, c)
 }
 
-// listOffsets leaves out the partitions that have an error.
+// listOffsets asks the leader for an offset of each partition, and leaves out those that have an error.
 func (f *fetcher) listOffsets(ctx context.Context, partitions []*partition, timestamp int64) (map[*partition]int64, error) {
 	request := kmsg.NewPtrListOffsetsRequest()
 	for i, p := range partitions {
@@ -222,10 +227,11 @@ func (f *fetcher) listOffsets(ctx context.Context, partitions []*partition, time
 	return offsets, nil
 }
 
-// pacer holds the fetchers of a broker to a rate.
+// pacer limits the bytes per second that all fetchers of a broker read together.
 type pacer struct {
 	rate int64 // bytes a second; 0 is no limit
 
+	// mu guards paidUntil. No other lock of this package is taken while it is held.
 	mu        sync.Mutex
 	paidUntil time.Time
 }

@@ -32,8 +32,8 @@ func newObject() *object {
 
 // add joins the chunks of a partition, so that they share a row.
 func (o *object) add(next *chunk) {
-	o.items = o.items + next.items()
-	o.bytes = o.bytes + next.bytes
+	o.items += next.items()
+	o.bytes += next.bytes
 	c := o.byPartition[next.partition]
 	if c == nil {
 		o.chunks = append(o.chunks, next)
@@ -43,7 +43,7 @@ func (o *object) add(next *chunk) {
 	o.items--
 	c.partition.pending.Add(-1)
 	c.batches = append(c.batches, next.batches...)
-	c.bytes = c.bytes + next.bytes
+	c.bytes += next.bytes
 	c.logStart = max(c.logStart, next.logStart)
 	c.stop = cmp.Or(c.stop, next.stop)
 
@@ -62,7 +62,7 @@ func (o *object) build() (content []byte, atTail bool) {
 	content = make([]byte, 0, o.bytes)
 	atTail = true
 	for _, c := range o.chunks {
-		if c.commits() {
+		if c.needsCommit() {
 			content = c.appendRows(content)
 			atTail = atTail && c.commit.CaughtUp
 			c.commit.ProducerStates = latestStates(c.commit.ProducerStates)
@@ -98,7 +98,7 @@ func (c *chunk) appendRows(content []byte) []byte {
 	return content
 }
 
-// latestStates drops those that the state would forget at once.
+// latestStates keeps the last states of each producer, as many as the control plane remembers.
 func latestStates(states []ops.ProducerState) []ops.ProducerState {
 	following := map[int64]int{}
 	for _, s := range states {

@@ -21,6 +21,8 @@ func (c *Copier) maxItems() int {
 	return max(2, min(limits.Items, limits.Batches, limits.EntryBytes/64, ops.MaxCopiedTransactions)/3)
 }
 
+// startPipeline starts two goroutines. One fills objects and starts their uploads, and the other commits them in the order in which
+// they were filled, since the state accepts the offsets of a partition only in order.
 func (c *Copier) startPipeline(ctx context.Context) {
 	objects := make(chan *object, parallelUploads-1)
 	c.running.Go(func() {
@@ -69,14 +71,15 @@ func (c *Copier) upload(ctx context.Context, o *object) (err error) {
 	return err
 }
 
-// finish leaves an object whose commit fails to the deletion of orphans.
+// finish waits for the upload of an object, and commits it. After a failure it drops all its partitions, and leaves the object to
+// the deletion of orphans.
 func (c *Copier) finish(ctx context.Context, o *object) {
 	err := <-o.uploaded
 	if err == nil {
 		committing, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		if err = c.commit(committing, o); err == nil {
-			err = cmp.Or(c.moveLogStarts(committing, o.chunks), c.stop(committing, o.chunks))
+			err = cmp.Or(c.moveLogStarts(committing, o.chunks), c.stopCopies(committing, o.chunks))
 		}
 	}
 	if err != nil {
@@ -90,6 +93,7 @@ func (c *Copier) finish(ctx context.Context, o *object) {
 	}
 }
 
+// commit commits the records of an object, and drops each partition that the state rejects.
 func (c *Copier) commit(ctx context.Context, o *object) error {
 	if len(o.request.Partitions) == 0 {
 		return nil
@@ -99,13 +103,13 @@ func (c *Copier) commit(ctx context.Context, o *object) error {
 	if err != nil {
 		return err
 	}
-	for i, sent := range slices.DeleteFunc(slices.Clone(o.chunks), func(c *chunk) bool { return !c.commits() }) {
+	for i, sent := range slices.DeleteFunc(slices.Clone(o.chunks), func(c *chunk) bool { return !c.needsCommit() }) {
 		switch response.Partitions[i].Error {
 		case ops.None:
 			c.metrics.copied.Add(float64(sent.bytes))
 			continue
 		case ops.PolicyViolation:
-			sent.stop = sent.partition.stopFor(ops.StopFormat, "over %d transactions are open", ops.MaxCopiedTransactions)
+			sent.stop = sent.partition.stopRequest(ops.StopFormat, "over %d transactions are open", ops.MaxCopiedTransactions)
 		default: // another broker was first, or the migration has moved on
 			sent.stop = nil
 		}
@@ -115,6 +119,7 @@ func (c *Copier) commit(ctx context.Context, o *object) error {
 	return nil
 }
 
+// moveLogStarts deletes the records that the source has deleted.
 func (c *Copier) moveLogStarts(ctx context.Context, chunks []*chunk) (err error) {
 	request := &ops.DeleteRecordsRequest{}
 	for _, done := range chunks {
@@ -130,7 +135,8 @@ func (c *Copier) moveLogStarts(ctx context.Context, chunks []*chunk) (err error)
 	return err
 }
 
-func (c *Copier) stop(ctx context.Context, chunks []*chunk) error {
+// stopCopies stops the copies whose chunks ask for that.
+func (c *Copier) stopCopies(ctx context.Context, chunks []*chunk) error {
 	for _, done := range chunks {
 		if done.stop == nil {
 			continue

@@ -88,7 +88,7 @@ type offset struct {
 	metadata  string
 }
 
-// Copier is safe for concurrent use.
+// Copier reads the source's groups, and stores their offsets in this cluster. It is safe for concurrent use.
 type Copier struct {
 	plane  Plane
 	source *source.Source
@@ -118,7 +118,7 @@ func (c *Copier) Offsets(ctx context.Context, id string, share bool, topic strin
 		groups[0].Protocol = ops.ShareGroupType
 	}
 	err = r.fetchOffsets(ctx, groups)
-	return groups[0].Offsets(topic), cmp.Or(err, groups[0].obstacle([]string{topic}))
+	return groups[0].Offsets(topic), cmp.Or(err, groups[0].checkFinal([]string{topic}))
 }
 
 // CommittedTopics returns, in order, the topics of which a consumer group has offsets at the source.
@@ -132,7 +132,7 @@ func (c *Copier) CommittedTopics(ctx context.Context, id string) ([]string, erro
 	return groups[0].Topics, err
 }
 
-// Copy is Read, and also stores the offsets. One coordinator that is away does not hold back the groups of the others.
+// Copy is Read, and also stores the offsets. One coordinator that is unavailable does not hold back the groups of the others.
 func (c *Copier) Copy(ctx context.Context, topics []ops.TopicInfo) ([]Group, error) {
 	r, err := c.connect(ctx)
 	if err != nil {
@@ -157,7 +157,8 @@ const (
 	MoveShares             // is Move for a share group
 )
 
-// Take reads one group again. A group of that name that reads none of the topics is another one, whatever its members.
+// Take reads one group from the source again, stores its offsets of the topics, and does what step says. A group of that name that
+// reads none of the topics is taken for an unrelated one, whatever members it has.
 func (c *Copier) Take(ctx context.Context, step Step, id string, topics []ops.TopicInfo) error {
 	r, err := c.connect(ctx)
 	if err != nil {
@@ -180,7 +181,7 @@ func (c *Copier) Take(ctx context.Context, step Step, id string, topics []ops.To
 		return err
 	}
 	var moving []store.TopicID
-	obstacle := groups[0].obstacle(copies.names())
+	obstacle := groups[0].checkFinal(copies.names())
 	if step >= Move && obstacle == nil {
 		moving = slices.Collect(maps.Values(copies))
 	}
@@ -212,8 +213,8 @@ func (c *Copier) AwaitPeers(ctx context.Context, id, protocol string, topics []o
 	return nil
 }
 
-// obstacle says why the offsets that were read may not be the group's last.
-func (g *Group) obstacle(sortedTopics []string) error {
+// checkFinal returns why the offsets that were read may not be the group's last ones at the source, or nil.
+func (g *Group) checkFinal(sortedTopics []string) error {
 	switch {
 	case g.Denied:
 		return ErrDenied
@@ -242,7 +243,8 @@ const (
 	MaxNamedTopics = 1000
 )
 
-// store sets what the state says of the groups, and moves them with some topics.
+// store writes the groups' offsets of the copies to the state, and moves the groups here for the topics in moving. It fills in the
+// fields of each group that the responses tell.
 func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies copies, moving []store.TopicID) error {
 	byPartition := c.plane.FeatureLevel() >= ops.GroupPartitionsLevel
 	var parts []ops.CopiedGroup
@@ -277,7 +279,8 @@ func (c *Copier) store(ctx context.Context, r *reader, groups []Group, copies co
 	return nil
 }
 
-// parts splits a large group. Committed offsets move with the last part, once all are current; start offsets move with their own.
+// parts splits the offsets of a group into requests. Committed offsets move with the last part, once all are current; start offsets
+// move with their own.
 func (g *Group) parts(copies copies, moving []store.TopicID, byPartition bool) (parts []ops.CopiedGroup) {
 	for offsets, last := g.offsetsIn(copies), false; !last; {
 		n := min(len(offsets), offsetsPerRequest)

@@ -18,7 +18,8 @@ func (r *reader) countMembers(ctx context.Context, groups []Group) error {
 	return cmp.Or(r.countConsumers(ctx, others), r.countShareMembers(ctx, shares))
 }
 
-// countConsumers asks in each group protocol, since to its request the groups of the others do not exist.
+// countConsumers counts the members of groups that are not share groups. It asks with the request of each group protocol, because
+// each request shows the groups of the other protocols as empty.
 func (r *reader) countConsumers(ctx context.Context, groups map[string]*Group) error {
 	if len(groups) == 0 {
 		return nil
@@ -67,6 +68,7 @@ func Assignment(encoded []byte) (topics []string) {
 	return topics
 }
 
+// memberCount adds the members in several responses to their groups.
 type memberCount struct {
 	groups map[string]*Group
 	err    error // the first of a group

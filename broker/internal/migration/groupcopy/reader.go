@@ -30,6 +30,7 @@ type reader struct {
 	began     time.Time // before anything was read
 }
 
+// connect returns a reader that knows the ID of the cluster which migration.source.file names now.
 func (c *Copier) connect(ctx context.Context) (*reader, error) {
 	if c.source == nil {
 		return nil, errors.New("migration.source.file is not set")
@@ -50,7 +51,8 @@ type copies map[string]store.TopicID
 
 func (c copies) names() []string { return slices.Sorted(maps.Keys(c)) }
 
-// copiesAmong fails if the file names another cluster, which would report every group as empty.
+// copiesAmong returns those of the topics that have a source. It fails if migration.source.file names another cluster, which would
+// report every group as empty.
 func (r *reader) copiesAmong(topics []ops.TopicInfo) (copies, error) {
 	found := copies{}
 	for i := range topics {
@@ -65,6 +67,7 @@ func (r *reader) copiesAmong(topics []ops.TopicInfo) (copies, error) {
 	return found, nil
 }
 
+// groupsOf implements Copier.Read.
 func (r *reader) groupsOf(ctx context.Context, topics []string) (found []Group, err error) {
 	topics = slices.Sorted(slices.Values(topics))
 	all, err := r.list(ctx)
@@ -75,7 +78,7 @@ func (r *reader) groupsOf(ctx context.Context, topics []string) (found []Group, 
 	return found, cmp.Or(err, r.checkSeesAll(ctx))
 }
 
-// checkSeesAll needs the permission describe on the cluster, with which alone Kafka lists every group.
+// checkSeesAll returns ErrHidden unless the user may describe the cluster, since only then does Kafka list every group.
 func (r *reader) checkSeesAll(ctx context.Context) error {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true

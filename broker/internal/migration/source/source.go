@@ -20,17 +20,18 @@ import (
 	"github.com/cpnode/cpnode/internal/properties"
 )
 
-// checkInterval is the least time between two looks at the files.
+// checkInterval is the least time between two checks of the files for changes.
 const checkInterval = time.Second
 
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("the connection to the source is closed")
 
-// Source is safe for concurrent use.
+// Source is the client of the source cluster, with its settings. It is safe for concurrent use.
 type Source struct {
 	path   string
 	logger *slog.Logger
 
+	// mu guards the fields below. It is held while the files are read, but not during a request to the source.
 	mu        sync.Mutex
 	checkedAt time.Time
 	stores    []string // the files that the file at path names
@@ -82,7 +83,8 @@ func (s *Source) closeClient() {
 	}
 }
 
-// refresh keeps the last valid settings if the files have become invalid, since they may be half written.
+// refresh reads the files again if they have changed. It keeps the last valid settings if the files have become invalid, since they
+// may be half written.
 func (s *Source) refresh() error {
 	if errors.Is(s.err, ErrClosed) || time.Since(s.checkedAt) < checkInterval {
 		return s.err

@@ -20,11 +20,13 @@ const pollInterval = 20 * time.Millisecond
 // confirmations are the batches that the source has accepted. This broker's view of a topic may be old, so the source
 // may have appended them above a seal. One linearizable read decides for all that have arrived.
 type confirmations struct {
+	// mu guards the fields below. No other lock of this package is taken while it is held.
 	mu      sync.Mutex
 	arrived []*batch
 	running bool
 }
 
+// confirm queues batches that the source has accepted, and starts confirmAll unless it is running.
 func (f *Forwarder) confirm(ctx context.Context, batches []*batch) {
 	c := &f.accepted
 	c.mu.Lock()
@@ -46,6 +48,8 @@ func (c *confirmations) take(waiting []*batch) []*batch {
 	return waiting
 }
 
+// confirmAll completes the queued batches, and returns when none is left. It reads the state again for those that are undecided,
+// until their deadlines.
 func (f *Forwarder) confirmAll(ctx context.Context) {
 	var undecided []*batch
 	for batches := f.accepted.take(nil); len(batches) > 0; batches = f.accepted.take(undecided) {
@@ -73,7 +77,8 @@ type copyState struct {
 	migrations map[store.TopicID]ops.Migration
 }
 
-// readState reads the logs first: if the migration is not abandoned afterwards, all that they had is the source's.
+// readState reads the logs of the undecided batches, and then the migrations of all. The order matters: if a migration is not
+// abandoned in the later read, all records of the earlier one came from the source.
 func (f *Forwarder) readState(ctx context.Context, undecided, all []*batch) (state copyState, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
@@ -99,7 +104,7 @@ func logsOf(batches []*batch) []ops.LogRef {
 	return logs
 }
 
-// readMigrations is linearizable.
+// readMigrations reads the migrations of the topics of some logs, linearizably.
 func (f *Forwarder) readMigrations(ctx context.Context, logs []ops.LogRef) (map[store.TopicID]ops.Migration, error) {
 	migrations := map[store.TopicID]ops.Migration{}
 	var ids []store.TopicID
@@ -121,7 +126,7 @@ func (f *Forwarder) readMigrations(ctx context.Context, logs []ops.LogRef) (map[
 	return migrations, nil
 }
 
-// decide returns a batch's result, unless that depends on a switch that is under way.
+// decide returns a batch's result, unless that depends on a switch that is in progress.
 func (s copyState) decide(b *batch) (result write.Result, decided bool) {
 	m := s.migrations[b.Log.TopicID]
 	switch {

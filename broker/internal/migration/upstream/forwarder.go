@@ -74,7 +74,7 @@ func (f *Forwarder) Flush(ctx context.Context) {
 	}
 }
 
-// batch is a record batch on its way through the source.
+// batch is a record batch that is being forwarded to the source.
 type batch struct {
 	*write.Batch
 	received time.Time

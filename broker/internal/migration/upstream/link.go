@@ -70,7 +70,7 @@ func (l *link) produce(ctx context.Context, round []*batch) (throttleMs int32, e
 	patient := !slices.ContainsFunc(round, func(b *batch) bool { return !b.Unacknowledged })
 	var lookupErr error
 	if slices.ContainsFunc(round, l.lacksLeader) {
-		lookupErr = l.ask(ctx, anyBroker, patient, func(ctx context.Context) error { return l.findLeaders(ctx, round) })
+		lookupErr = l.request(ctx, anyBroker, patient, func(ctx context.Context) error { return l.findLeaders(ctx, round) })
 	}
 	requests := map[int32]*produceRequest{}
 	for _, b := range round {
@@ -82,7 +82,7 @@ func (l *link) produce(ctx context.Context, round []*batch) (throttleMs int32, e
 	var sending errgroup.Group
 	for leader, r := range requests {
 		sending.Go(func() error {
-			return l.ask(ctx, leader, patient, func(ctx context.Context) error { return r.send(ctx, l.client.Broker(int(leader))) })
+			return l.request(ctx, leader, patient, func(ctx context.Context) error { return r.send(ctx, l.client.Broker(int(leader))) })
 		})
 	}
 	err = sending.Wait()
@@ -97,8 +97,8 @@ func (l *link) produce(ctx context.Context, round []*batch) (throttleMs int32, e
 	return throttleMs, cmp.Or(lookupErr, err)
 }
 
-// ask sends a request to a broker. Unless it is patient, it gives up on one that is silent.
-func (l *link) ask(ctx context.Context, broker int32, patient bool, send func(context.Context) error) error {
+// request calls send for a broker. Unless it is patient, it gives up on a broker that is silent.
+func (l *link) request(ctx context.Context, broker int32, patient bool, send func(context.Context) error) error {
 	switch {
 	case patient:
 		return send(ctx)
@@ -119,7 +119,7 @@ func (l *link) lacksLeader(b *batch) bool {
 	return !known
 }
 
-// findLeaders looks up those that are not known. It finds none for another topic of the same name.
+// findLeaders asks the source for the leaders that are not known. It finds none if a topic there has the copy's name but another ID.
 func (l *link) findLeaders(ctx context.Context, round []*batch) error {
 	request := kmsg.NewPtrMetadataRequest()
 	topics := map[string]*ops.TopicInfo{}
@@ -131,20 +131,20 @@ func (l *link) findLeaders(ctx context.Context, round []*batch) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	response, err := lookUp(ctx, l.client, request)
+	response, err := requestMetadata(ctx, l.client, request)
 	if err != nil {
 		return err
 	}
 	for i := range response.Topics {
 		if t := &response.Topics[i]; t.Topic != nil && topics[*t.Topic] != nil {
-			err = cmp.Or(err, l.noteLeaders(topics[*t.Topic], response.ClusterID, t))
+			err = cmp.Or(err, l.recordLeaders(topics[*t.Topic], response.ClusterID, t))
 		}
 	}
 	return err
 }
 
-// lookUp returns when ctx ends, which the client does not while it waits for the handshake of a new connection.
-func lookUp(ctx context.Context, client *kgo.Client, request *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
+// requestMetadata returns when ctx ends, which the client itself does not while it waits for the handshake of a new connection.
+func requestMetadata(ctx context.Context, client *kgo.Client, request *kmsg.MetadataRequest) (*kmsg.MetadataResponse, error) {
 	var response *kmsg.MetadataResponse
 	done := make(chan error, 1)
 	go func() {
@@ -160,7 +160,7 @@ func lookUp(ctx context.Context, client *kgo.Client, request *kmsg.MetadataReque
 	}
 }
 
-func (l *link) noteLeaders(topic *ops.TopicInfo, clusterID *string, found *kmsg.MetadataResponseTopic) error {
+func (l *link) recordLeaders(topic *ops.TopicInfo, clusterID *string, found *kmsg.MetadataResponseTopic) error {
 	if err := source.CheckTopic(topic, clusterID, found); err != nil {
 		return err
 	}

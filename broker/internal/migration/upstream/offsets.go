@@ -25,9 +25,9 @@ type Lookup struct {
 	Topic string
 }
 
-// Answers reports whether the source, and not the copy, has the result of a lookup. A copy's end lags behind the writes
-// that were acknowledged; its start is its own.
-func Answers(m *ops.Migration, timestamp int64) bool {
+// IsAtSource reports whether the source, and not the copy, has the result of a lookup. A copy's end lags behind the writes that were
+// acknowledged; its start is its own.
+func IsAtSource(m *ops.Migration, timestamp int64) bool {
 	return m.Unsealed() && m.HasSource() && (timestamp >= Latest || timestamp == read.MaxTimestamp)
 }
 
@@ -50,7 +50,7 @@ func (f *Forwarder) Offsets(ctx context.Context, lookups []Lookup, isolation int
 		switch m := migrations[l.Log.TopicID]; {
 		case err != nil:
 			l.fail()
-		case !Answers(&m, l.Time) || l.Code == kerr.UnsupportedVersion.Code:
+		case !IsAtSource(&m, l.Time) || l.Code == kerr.UnsupportedVersion.Code:
 			*l.Lookup = read.Lookup{Log: l.Log, Time: l.Time}
 			left = append(left, l.Lookup)
 		}

@@ -25,6 +25,7 @@ type Producer struct {
 	link      link
 	sending   sync.WaitGroup
 
+	// mu guards the fields below. It is not held during a request to the source.
 	mu         sync.Mutex
 	queue      []*batch
 	running    bool
@@ -87,19 +88,19 @@ func (p *Producer) nextRound() (round []*batch) {
 		}
 		taken[b.Log] = true
 		round = append(round, b)
-		bytes = bytes + len(b.Records)
+		bytes += len(b.Records)
 		return true
 	})
 	p.running = len(round) > 0
 	return round
 }
 
-// admit completes a batch that must not be sent.
+// admit reports whether a batch may be sent to the source. If not, it completes the batch with a retriable error.
 func (p *Producer) admit(ctx context.Context, b *batch) bool {
 	f := p.forwarder
 	b.topic = f.config.Topic(ctx, b.Log.TopicID)
 	switch {
-	case b.topic == nil || !forwards(&b.topic.Migration) || time.Now().After(b.Deadline):
+	case b.topic == nil || !forwardsWrites(&b.topic.Migration) || time.Now().After(b.Deadline):
 		f.sequences.failed(b)
 	case f.sequences.admit(b):
 		b.Records.MarkForwarded()
@@ -109,10 +110,12 @@ func (p *Producer) admit(ctx context.Context, b *batch) bool {
 	return false
 }
 
-func forwards(m *ops.Migration) bool {
+// forwardsWrites reports whether the source takes the writes to a topic now.
+func forwardsWrites(m *ops.Migration) bool {
 	return m.State == ops.StateClassic && m.HasSource() && !m.Reverting
 }
 
+// send sends one round, completes the batches that have failed, and queues the others for their confirmation.
 func (p *Producer) send(ctx context.Context, round []*batch) {
 	f := p.forwarder
 	throttleMs, err := p.link.produce(ctx, round)

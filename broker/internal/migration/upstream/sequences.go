@@ -10,7 +10,7 @@ import (
 
 const (
 	// inFlightTime is how long after a failure a producer's later batches count as sent without knowledge of it. They
-	// cannot be refused for ever, because another broker may have taken the one that failed.
+	// cannot be rejected for ever, because another broker may have taken the one that failed.
 	inFlightTime = 2 * time.Second
 	// maxProducers bounds each of the two generations of producers that are remembered.
 	maxProducers = 100_000
@@ -18,8 +18,9 @@ const (
 )
 
 // sequences decides which batches of idempotent producers may be sent. Kafka lets an unknown producer begin at any
-// sequence, and then refuses the earlier ones for good. So a batch is sent only when those before it are settled.
+// sequence, and then rejects the earlier ones for good. So a batch is sent only when those before it are settled.
 type sequences struct {
+	// mu guards both generations of producers, and their states. No other lock of this package is taken while it is held.
 	mu            sync.Mutex
 	recent, older map[producerKey]*producerState
 }
@@ -32,7 +33,7 @@ type producerKey struct {
 
 type producerState struct {
 	next     int32 // after the latest batch that the source accepted from this broker
-	refused  int32 // the sequence that was refused once for not following that
+	rejected int32 // the sequence that was rejected once for not following that
 	failed   int32 // the lowest sequence that got an error lately
 	failedAt time.Time
 }
@@ -54,7 +55,7 @@ func (s *sequences) update(b *batch, fn func(p *producerState, sequence int32)) 
 	p := s.recent[key]
 	if p == nil {
 		if p = s.older[key]; p == nil {
-			p = &producerState{next: noSequence, refused: noSequence}
+			p = &producerState{next: noSequence, rejected: noSequence}
 		}
 		if s.recent == nil || len(s.recent) >= maxProducers {
 			s.older = s.recent
@@ -65,8 +66,8 @@ func (s *sequences) update(b *batch, fn func(p *producerState, sequence int32)) 
 	fn(p, b.Records.Sequence())
 }
 
-// admit refuses a batch behind one that failed. It also refuses, once, a batch whose predecessors may be in flight at
-// another broker: clients repeat a batch only when those before it are settled.
+// admit reports whether a batch may be sent. It rejects a batch behind one that failed. It also rejects, once, a batch whose
+// predecessors may be in flight at another broker: clients repeat a batch only when those before it are settled.
 func (s *sequences) admit(b *batch) bool {
 	admitted := true
 	s.update(b, func(p *producerState, sequence int32) {
@@ -74,9 +75,9 @@ func (s *sequences) admit(b *batch) bool {
 		switch {
 		case p.followsFailure(b):
 			admitted = false
-		case !follows && sequence != p.refused:
+		case !follows && sequence != p.rejected:
 			admitted = false
-			p.refused = sequence
+			p.rejected = sequence
 			p.failed = sequence
 			p.failedAt = time.Now()
 		}
@@ -84,10 +85,12 @@ func (s *sequences) admit(b *batch) bool {
 	return admitted
 }
 
+// followsFailure reports whether a batch was probably sent before its producer learned that an earlier one has failed.
 func (p *producerState) followsFailure(b *batch) bool {
 	return ahead(b.Records.Sequence(), p.failed) && b.received.Before(p.failedAt.Add(inFlightTime))
 }
 
+// failed records that a batch has got an error.
 func (s *sequences) failed(b *batch) {
 	s.update(b, func(p *producerState, sequence int32) {
 		if !p.followsFailure(b) {
@@ -97,6 +100,7 @@ func (s *sequences) failed(b *batch) {
 	})
 }
 
+// accepted records that the source has appended a batch.
 func (s *sequences) accepted(b *batch) {
 	s.update(b, func(p *producerState, sequence int32) {
 		if next := (sequence + b.Records.Count()) & math.MaxInt32; p.next == noSequence || ahead(next, p.next) {

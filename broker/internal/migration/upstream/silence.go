@@ -31,6 +31,7 @@ var errSilent = errors.New("the source does not respond")
 type silence struct {
 	source *source.Source
 
+	// mu guards probes and the neededAt of each. It is not held during a probe.
 	mu     sync.Mutex
 	probes map[int32]*probe
 }
@@ -63,8 +64,8 @@ func (s *silence) watch(ctx context.Context, broker int32) (_ context.Context, s
 	watched, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(suspectAfter, func() {
 		for ; watched.Err() == nil; sleep.For(watched, suspectAfter) {
-			s.suspect(ctx, anyBroker) // or the next round would wait again, for its leaders
-			p := s.suspect(ctx, broker)
+			s.startProbe(ctx, anyBroker) // or the next round would wait again, for its leaders
+			p := s.startProbe(ctx, broker)
 			select {
 			case <-p.silent:
 				cancel(errSilent)
@@ -79,7 +80,8 @@ func (s *silence) watch(ctx context.Context, broker int32) (_ context.Context, s
 	}
 }
 
-func (s *silence) suspect(ctx context.Context, broker int32) *probe {
+// startProbe returns the probe of a broker, and starts it if there is none.
+func (s *silence) startProbe(ctx context.Context, broker int32) *probe {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.probes == nil {
@@ -92,6 +94,7 @@ func (s *silence) suspect(ctx context.Context, broker int32) *probe {
 	return s.probes[broker]
 }
 
+// run repeats a probe until the broker responds, or nobody has asked about it for probeLifetime.
 func (s *silence) run(ctx context.Context, broker int32, p *probe) {
 	timer := time.AfterFunc(silentAfter, func() { close(p.silent) })
 	for needed := true; needed && s.timesOut(ctx, broker); {
@@ -106,7 +109,7 @@ func (s *silence) run(ctx context.Context, broker int32, p *probe) {
 	close(p.ended)
 }
 
-// timesOut sends one probe. A broker that fails at once holds nobody up.
+// timesOut sends one probe, and reports whether it has failed slowly. A broker that fails at once holds nobody up.
 func (s *silence) timesOut(ctx context.Context, broker int32) bool {
 	client, err := s.source.Client()
 	if err != nil {

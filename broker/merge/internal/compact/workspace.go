@@ -115,6 +115,7 @@ type rateLimiter struct {
 	clock clockwork.Clock
 	rate  int64 // bytes a second; 0: any
 
+	// mu guards nextAt. It is not held during the pause.
 	mu     sync.Mutex
 	nextAt time.Time // from when on the next bytes may go
 }

@@ -9,6 +9,7 @@ import (
 
 // Body is the content of an object, read straight from where its rows lie in the buffer.
 type Body struct {
+	// mu guards the fields below. ReadAt holds it while it copies, so no read of the buffer is in progress after release.
 	mu     sync.RWMutex
 	parts  [][]byte
 	starts []int64 // of the parts, in the object

@@ -85,6 +85,7 @@ type Transfer struct {
 	StallAfter      time.Duration
 	link            *downlink.Link
 
+	// mu guards the fields below. It is not held during a request to the object store.
 	mu      sync.Mutex
 	reads   int64 // that succeeded
 	failing map[string]failures

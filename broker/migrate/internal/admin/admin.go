@@ -188,7 +188,7 @@ type share map[*Topic][]int32
 
 // askLeaders sends each leader the request for its share, all at once. It passes the responses to take one at a time.
 func askLeaders[Response kmsg.Response](ctx context.Context, c *Cluster, build func(share) kmsg.Request, take func(share, Response)) {
-	var mu sync.Mutex
+	var mu sync.Mutex // keeps the calls of build, take and fail apart, since shares have topics in common
 	var requests sync.WaitGroup
 	for leader, share := range c.shares() {
 		requests.Go(func() {

@@ -10,7 +10,7 @@ import (
 )
 
 func TestBacklogAndTailDoNotStarveEachOther(t *testing.T) {
-	var turns turns
+	var turns fetchOrder
 	partitions := make([]*partition, 4)
 	for i := range partitions {
 		partitions[i] = &partition{log: ops.LogRef{Partition: int32(i)}}
@@ -22,17 +22,17 @@ func TestBacklogAndTailDoNotStarveEachOther(t *testing.T) {
 		return indexes
 	}
 	const far = 1000
-	turns.note(partitions[3], 0, 0, now)
+	turns.record(partitions[3], 0, 0, now)
 	require.Equal(t, []int32{3, 1, 2, 0}, order(now))
-	turns.note(partitions[3], 1, 1, now) // a moment behind
-	turns.note(partitions[1], 1, far, now)
+	turns.record(partitions[3], 1, 1, now) // a moment behind
+	turns.record(partitions[1], 1, far, now)
 	require.Equal(t, []int32{3, 2, 0, 1}, order(now))
 
-	turns.note(partitions[3], 1, 1, now)
+	turns.record(partitions[3], 1, 1, now)
 	require.Equal(t, []int32{2, 0, 1, 3}, order(now), "the backlog got nothing")
 	require.Equal(t, []int32{3, 2, 0, 1}, order(now))
-	turns.note(partitions[2], 1, far, now)
+	turns.record(partitions[2], 1, far, now)
 	require.Equal(t, []int32{3, 0, 1, 2}, order(now))
-	turns.note(partitions[0], 1, far, now)
+	turns.record(partitions[0], 1, far, now)
 	require.Equal(t, []int32{1, 2, 3, 0}, order(now.Add(tailTime)), "it has a backlog of its own")
 }

@@ -1,0 +1,44 @@
+package broker
+
+import (
+	"cmp"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// featureLevel returns the cluster's feature level, or 0 if the control plane does not report one.
+func (b *Broker) featureLevel() uint64 { return b.plane.FeatureLevel() }
+
+// leaderEpoch is the current epoch of all partitions. Only a restore or a recovery raises it: a change of leader moves
+// no records.
+func (b *Broker) leaderEpoch() int32 { return b.plane.LeaderEpoch() }
+
+// readOnly returns why the cluster accepts no records, or nil.
+func (b *Broker) readOnly() error { return b.plane.ReadOnly() }
+
+// planeLimits are what the control plane accepts in one request.
+func (b *Broker) planeLimits() ops.Limits {
+	return cmp.Or(b.plane.Settings().Limits, ops.DefaultLimits())
+}
+
+// topicDefaults are the configs that a new topic gets, if the leader is configured like this broker's node.
+func (b *Broker) topicDefaults() map[string]string {
+	if b.featureLevel() < ops.TopicDefaultsLevel {
+		return nil
+	}
+	return b.plane.Settings().NewTopics.Config()
+}
+
+// readsInline reports whether every node understands requests for inline records.
+func (b *Broker) readsInline() bool { return b.planeHas.inline && b.featureLevel() >= ops.InlineLevel }
+
+// readsTransactions reports whether every node understands requests for last stable offsets.
+func (b *Broker) readsTransactions() bool { return b.featureLevel() >= ops.TransactionsLevel }
+
+// inlinePlane is nil if the broker writes objects only.
+func (b *Broker) inlinePlane() InlinePlane {
+	if !b.planeHas.inline {
+		return nil
+	}
+	return b.plane
+}

@@ -1,0 +1,31 @@
+package broker
+
+import (
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/cluster"
+	"github.com/cpnode/cpnode/broker/internal/traffic"
+	"github.com/cpnode/cpnode/broker/internal/write"
+)
+
+// produceCall is the state of one Produce request until its response.
+type produceCall struct {
+	broker    *Broker
+	call      *call
+	request   *kmsg.ProduceRequest
+	response  *kmsg.ProduceResponse
+	client    traffic.Client
+	deadline  time.Time
+	rejection *batchError // of all batches
+
+	batches      []*write.Batch
+	forwarded    []*write.Batch // to the source of a migration
+	pending      sync.WaitGroup // batches without a result
+	mayNotRetry  bool           // a batch was accepted from a producer that is not idempotent
+	explained    int
+	recompressed int64           // bytes of memory for batches with another codec
+	leaders      cluster.Leaders // nil until a batch is redirected
+}

@@ -31,7 +31,8 @@ race:
 	$(RACE) $(PACKAGES)
 
 # Where goroutines meet and a run is short: what the gate takes.
-RACY := ./api ./archive ./broker ./broker/group ./broker/internal/read ./broker/internal/write ./broker/merge/... ./fsm ./pruner ./purger \
+RACY := ./api ./archive ./broker ./broker/group ./broker/internal/clientconn ./broker/internal/link \
+	./broker/internal/read ./broker/internal/write ./broker/merge/... ./fsm ./pruner ./purger \
 	./raftnode/peer ./server ./sessions ./switch ./worker
 
 race-some:

@@ -140,8 +140,8 @@ func TestAccessInACluster(t *testing.T) {
 			forwardVersion:    {Kind: access.Node},                                  // from a node that knows of no users
 			forwardWithCaller: {Kind: access.ByPassword, Name: "ada", Created: 999}, // from one that knows another ada
 		} {
-			call := &wireCall{op: leader.embedded.operations["list-topics"], by: by, body: []byte(`{}`)}
-			a, err := parseAnswer(leader.embedded.answerForwarded(ctx, appendCall(nil, version, call)))
+			call := &wireCall{op: leader.embedded.operations["list-topics"], identity: by, body: []byte(`{}`)}
+			a, err := parseResponse(leader.embedded.serveForwarded(ctx, appendCall(nil, version, call)))
 			require.NoError(t, err)
 			require.Equal(t, ops.Unauthenticated, a.code)
 		}

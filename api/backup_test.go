@@ -124,7 +124,7 @@ func TestBackupCutShortIsRefused(t *testing.T) {
 func TestRefusedBackupIsNotHiddenByADeadEndpoint(t *testing.T) {
 	t.Parallel()
 	busy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		send(w, wire.JSON, failed(wire.JSON, nil, ops.Errorf(ops.Overloaded, "two backups are under way")))
+		send(w, wire.JSON, errorResponse(wire.JSON, nil, ops.Errorf(ops.Overloaded, "two backups are under way")))
 	}))
 	defer busy.Close()
 	for _, endpoints := range [][]string{{busy.URL, deadEndpoint(t)}, {deadEndpoint(t), busy.URL}} {

@@ -11,25 +11,25 @@ import (
 
 //go:generate go run ./internal/methods
 
-// Operations are the methods of [Embedded] and [Client], which differ only in how
-// a call is carried out.
+// Operations has a method for each operation of the control plane. [Embedded], [Client] and [Remote] embed it, and differ only in how
+// they execute a call.
 type Operations struct{ by caller }
 
-// caller carries out one call. Its answer is what the operation's NewResponse
-// makes.
+// caller executes one call. Its response has the type that the operation's NewResponse returns.
 type caller interface {
 	do(ctx context.Context, op string, req ops.Request, opts []Option) (any, error)
 }
 
-func do[Response any](ctx context.Context, by caller, op string, req ops.Request, opts []Option) (*Response, error) {
-	answer, err := by.do(ctx, op, req, opts)
+// do is the body of every generated method: it executes the call, and gives the response its type.
+func do[Response any](ctx context.Context, identity caller, op string, req ops.Request, opts []Option) (*Response, error) {
+	response, err := identity.do(ctx, op, req, opts)
 	if err != nil {
 		return nil, err
 	}
-	return answer.(*Response), nil
+	return response.(*Response), nil
 }
 
-// Option changes how one call is carried out.
+// Option changes how one call is executed.
 type Option func(*callOptions)
 
 type callOptions struct {
@@ -37,37 +37,37 @@ type callOptions struct {
 	info *Info
 }
 
-// Info is what is known about an answer besides its content.
+// Info is the metadata of a response.
 type Info struct {
-	// Leader is the id of the node that the answering one takes for the leader.
+	// Leader is the id of the node that the responding node considers the leader.
 	Leader string
-	// Index is that of a write's last log entry, 0 for a read and for a write that
-	// had nothing to change. [MinIndex] makes stale reads wait for it.
+	// Index is the Raft index of a write's last log entry. It is 0 for a read, and for a write that had nothing to change. Pass it to
+	// [MinIndex] to make a stale read see the write.
 	Index uint64
-	// AppliedIndex is that of the state that a read saw.
+	// AppliedIndex is the Raft index of the state that a read saw.
 	AppliedIndex uint64
-	// Staleness is how old that state was at most, raftnode.Unknown when the node
-	// had not heard from a leader. 0 for a linearizable read.
+	// Staleness is an upper bound on the age of that state. It is raftnode.Unknown if the node had not heard from a leader, and 0 for a
+	// linearizable read.
 	Staleness time.Duration
 }
 
-// Stale answers a read from the state of the node that is asked, without asking
-// the others.
+// Stale serves a read from the local state of the node that receives it, without contacting the leader.
 func Stale() Option { return func(o *callOptions) { o.read.Level = raftnode.Stale } }
 
-// MinIndex makes a stale read wait until the state holds the entry at that index:
-// the Info.Index of a write lets a read on any node see it.
+// MinIndex makes a stale read wait until the node has applied the log entry at that index. With the Info.Index of a write, a read on
+// any node sees that write.
 func MinIndex(index uint64) Option { return func(o *callOptions) { o.read.MinIndex = index } }
 
-// MaxStaleness makes a stale read wait until the state is no older. Whole
-// milliseconds, rounded up; 0 is no bound.
+// MaxStaleness makes a stale read wait until the node's state is at most that old. The age is rounded up to whole milliseconds, and 0
+// means no bound.
 func MaxStaleness(age time.Duration) Option {
 	return func(o *callOptions) { o.read.MaxStaleness = age }
 }
 
-// Observe fills in info once the call has been answered.
+// Observe fills in info when the call returns.
 func Observe(info *Info) Option { return func(o *callOptions) { o.info = info } }
 
+// optionsOf applies the options of a call, and rejects those that do not fit its operation.
 func optionsOf(v *verb, opts []Option) (callOptions, error) {
 	var o callOptions
 	for _, set := range opts {
@@ -85,6 +85,5 @@ func optionsOf(v *verb, opts []Option) (callOptions, error) {
 	return o, nil
 }
 
-// Status is the HTTP status that answers with an error code: 500 for one that this
-// release does not know.
+// Status returns the HTTP status of a response with an error code. It is 500 for a code that this release does not know.
 func Status(code ops.Code) int { return protocol.Status(code) }

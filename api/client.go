@@ -19,37 +19,37 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// ClientConfig says how to reach a cluster. Endpoints is all that it needs.
+// ClientConfig says how to reach a cluster. Only Endpoints is required.
 type ClientConfig struct {
-	// Endpoints are the URLs of nodes, http://host:port or https://host:port. Any node
-	// answers any call; stale reads go to the first that answers.
+	// Endpoints are the URLs of nodes, http://host:port or https://host:port. Any node accepts any call. Stale reads go to the first
+	// one that responds.
 	Endpoints []string
-	// User and Password, or else Token, say who calls; without them it is the client's certificate, or nobody.
+	// User and Password, or else Token, authenticate the caller. Without them the caller is the subject of the client's certificate, or
+	// anonymous.
 	User, Password, Token string
 	// CurrentSecret, unless nil, is called for each request, and replaces the Password or the Token that is set.
 	CurrentSecret func() string
-	// Format of bodies; the zero value is JSON, [DefaultClientConfig] msgpack.
+	// Format is the encoding of bodies. The zero value is JSON; [DefaultClientConfig] uses msgpack.
 	Format wire.Format
-	// AttemptTimeout bounds the wait for one node's answer. It should exceed the
-	// 10 s that a node waits for an outcome. What is safe to repeat is asked of another
-	// node as well after a second.
+	// AttemptTimeout bounds the wait for one node's response. It should exceed the 10 s for which a node waits for the outcome of a
+	// write. A read or an idempotent write that has no response after a second is also sent to another node.
 	AttemptTimeout time.Duration
 	// RetryFor is how long after it has begun a call may start another attempt. Unless it is 0, a call that has reached
 	// no node still tries each endpoint once. The call's context bounds all of it.
 	RetryFor time.Duration
-	// MaxAnswerBytes bounds an answer's body.
+	// MaxAnswerBytes bounds the body of a response.
 	MaxAnswerBytes int64
-	// HTTP makes the requests; nil is a client of its own with enough idle
-	// connections for many concurrent calls. Only that one sends concurrent commits together.
+	// HTTP sends the requests. If it is nil, the Client creates one with enough idle connections for many concurrent calls. Only then
+	// does it combine concurrent commits into one request.
 	HTTP *http.Client
-	// TLS has the authorities to trust and the certificate to show at endpoints with
-	// https://; nil trusts the system's authorities and shows none.
+	// TLS has the CAs to trust and the certificate to present at endpoints with https://. If it is nil, the client trusts the system's
+	// CAs and presents no certificate.
 	TLS *tls.Config
 	// CurrentRootCAs, unless nil, is called for each new connection, and replaces the RootCAs of TLS.
 	CurrentRootCAs func() *x509.CertPool
 }
 
-// DefaultClientConfig is a client of these endpoints.
+// DefaultClientConfig returns the default configuration for these endpoints.
 func DefaultClientConfig(endpoints ...string) ClientConfig {
 	return ClientConfig{
 		Endpoints: endpoints, Format: wire.Msgpack,
@@ -57,7 +57,7 @@ func DefaultClientConfig(endpoints ...string) ClientConfig {
 	}
 }
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field.
 func (c *ClientConfig) Validate() error {
 	if len(c.Endpoints) == 0 {
 		return configerr.Errorf("Endpoints", "at least one is required")
@@ -83,46 +83,47 @@ func (c *ClientConfig) Validate() error {
 	return nil
 }
 
-// Client is the control plane over HTTP. It may be used from any goroutine. It
-// tries again what is safe to try again, on one node after the other, and learns
-// which of them leads, which saves the hop from a follower.
+// Client calls the control plane over HTTP. It is safe for concurrent use. It retries the calls that are safe to retry, on one node
+// after the other. It also learns which node is the leader, which saves the hop through a follower.
 type Client struct {
 	Operations
-	config     ClientConfig
-	http       *http.Client
-	route      *router
-	pin        *pin        // nil but for a Remote
-	rack       string      // of a Remote
+	config ClientConfig
+	http   *http.Client
+	route  *router
+	// pin is nil unless the Client belongs to a Remote.
+	pin *pin
+	// rack is the zone of that Remote.
+	rack       string
 	coalescers []coalescer // by endpoint
 	paths      pathChecks
-	silence    time.Duration // tests lengthen it
-	// doubled calls ask more than one node at this moment.
-	doubled atomic.Int32
+	// silence is defaultSilence, except in tests.
+	silence time.Duration
+	// hedged counts the calls that are waiting for more than one node at this moment.
+	hedged atomic.Int32
 }
 
 var _ ControlPlane = (*Client)(nil)
 
 const (
-	// maxIdleConns is how many concurrent calls to one node find a connection.
+	// maxIdleConns is how many concurrent calls to one node can reuse a connection.
 	maxIdleConns = 256
-	// dialTimeout is how long a node that does not even refuse holds up a call.
+	// dialTimeout bounds the delay from a node that neither accepts nor refuses a connection.
 	dialTimeout = 2 * time.Second
 )
 
-// NewClient reaches the cluster at the endpoints. It connects when it is first
-// called.
+// NewClient returns a client of the cluster at the configured endpoints. It connects at its first call.
 func NewClient(config ClientConfig) (*Client, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
 	}
-	c := clientOver(config, config.HTTP)
+	c := newClientWith(config, config.HTTP)
 	if c.http == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConns = 0
 		transport.MaxIdleConnsPerHost = maxIdleConns
 		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
-		// the latter for the way through a proxy
 		transport.DialTLSContext = c.dialTLS
+		// net/http does not use DialTLSContext for a connection through a proxy.
 		transport.TLSClientConfig = config.TLS.Clone()
 		c.http = &http.Client{
 			Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -131,7 +132,8 @@ func NewClient(config ClientConfig) (*Client, error) {
 	return c, nil
 }
 
-func clientOver(config ClientConfig, http *http.Client) *Client {
+// newClientWith returns a client that sends its requests with the given HTTP client.
+func newClientWith(config ClientConfig, http *http.Client) *Client {
 	c := &Client{config: config, http: http, route: newRouter(config.Endpoints),
 		coalescers: make([]coalescer, len(config.Endpoints)), silence: defaultSilence}
 	c.Operations = Operations{c}
@@ -140,7 +142,7 @@ func clientOver(config ClientConfig, http *http.Client) *Client {
 	return c
 }
 
-// Close lets go of idle connections.
+// Close closes the idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // call is one call, with its request encoded once for all attempts.
@@ -159,30 +161,33 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 	if err != nil {
 		return nil, err
 	}
-	answer, info, err := c.call(ctx, v, req, o.read)
+	response, info, err := c.call(ctx, v, req, o.read)
 	if o.info != nil {
 		*o.info = info
 	}
-	return answer, err
+	return response, err
 }
 
-// call carries out one call, in as many attempts as it takes and is safe. What must not be sent twice would wait for a
-// frozen node, so a client that has not heard of any node finds one that answers first.
+// call executes one call, in as many attempts as are needed and safe.
 func (c *Client) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (_ any, _ Info, err error) {
 	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale, fenced: isFenced(req)}
 	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
 	r := retries{client: c, call: &cl, began: time.Now()}
-	if c.config.RetryFor > 0 && !r.repeatable() && !c.route.heard() {
+	// A write that is not idempotent can be sent only once, and would wait for its whole timeout at a frozen node. So a client that has
+	// had no response yet first finds a live node with a read, which may be hedged.
+	if c.config.RetryFor > 0 && !r.isIdempotent() && !c.route.hasHeardFromNode() {
 		if _, err := c.ClusterStatus(ctx, &ClusterStatusRequest{}, Stale()); errors.Is(err, ErrNoAnswer) {
-			return nil, Info{}, err // nothing was done
+			// The write has not been sent.
+			return nil, Info{}, err
 		}
 	}
 	return r.run(ctx)
 }
 
-// encodeRequest allocates the body once, at its size. It is not reused: an attempt may outlast its call.
+// encodeRequest returns a body that is allocated once, at its final size. The body is not pooled, because a hedged attempt may still
+// read it after its call has returned.
 func encodeRequest(f wire.Format, req ops.Request) (_ []byte, err error) {
 	b := bufferPool.Get().(*buffers)
 	defer b.release()

@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// attempt asks one node once.
+// attempt sends a call to one node, once.
 func (c *Client) attempt(ctx context.Context, endpoint int, cl *call) (any, Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.config.AttemptTimeout)
 	defer cancel()
@@ -27,31 +27,32 @@ func (c *Client) attempt(ctx context.Context, endpoint int, cl *call) (any, Info
 	}
 	resp, err := c.roundTrip(req)
 	if err != nil {
-		c.lost(ctx, endpoint)
-		return nil, Info{}, unansweredError(cl, err)
+		c.noteNoResponse(ctx, endpoint)
+		return nil, Info{}, noResponseError(cl, err)
 	}
 	defer resp.Body.Close()
 	body, err := c.readBody(resp)
 	if err != nil {
-		c.lost(ctx, endpoint)
-		return nil, Info{}, unansweredError(cl, err)
+		c.noteNoResponse(ctx, endpoint)
+		return nil, Info{}, noResponseError(cl, err)
 	}
-	if err := c.pin.check(resp, endpoint); err != nil {
-		c.route.lost(endpoint)
+	if err := c.pin.checkResponse(resp, endpoint); err != nil {
+		c.route.markUnresponsive(endpoint)
 		return nil, Info{}, ops.Errorf(ops.NoLeader, "%v", err)
 	}
-	c.route.learn(endpoint, resp.Header.Get(protocol.HeaderNode), resp.Header.Get(protocol.HeaderLeader))
-	return c.answer(cl, resp, body)
+	c.route.recordResponse(endpoint, resp.Header.Get(protocol.HeaderNode), resp.Header.Get(protocol.HeaderLeader))
+	return c.decodeResponse(cl, resp, body)
 }
 
-// lost takes in that an endpoint did not answer, unless nobody waited any more. That it let a
-// caller's time pass says as much as a broken connection.
-func (c *Client) lost(ctx context.Context, endpoint int) {
+// noteNoResponse tells the router that an endpoint did not respond. An expired deadline counts like a broken connection. A cancellation
+// does not, because it says nothing about the node.
+func (c *Client) noteNoResponse(ctx context.Context, endpoint int) {
 	if !errors.Is(ctx.Err(), context.Canceled) {
-		c.route.lost(endpoint)
+		c.route.markUnresponsive(endpoint)
 	}
 }
 
+// request builds the HTTP request of one attempt.
 func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Request, error) {
 	target := strings.TrimRight(c.config.Endpoints[endpoint], "/") + protocol.OperationPath + cl.verb.name
 	if cl.query != "" {
@@ -62,12 +63,13 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 		return nil, err
 	}
 	mediaType := protocol.MediaTypes[c.config.Format]
-	req.Header["Content-Type"], req.Header["Accept"] = []string{mediaType}, []string{mediaType}
+	req.Header["Content-Type"] = []string{mediaType}
+	req.Header["Accept"] = []string{mediaType}
 	c.addCredentials(req)
 	c.acceptCompressed(req, cl)
-	c.pin.mark(req)
+	c.pin.addClusterID(req)
 	if cl.verb.write {
-		c.pin.stamp(req, endpoint)
+		c.pin.addSendTime(req, endpoint)
 	}
 	return req, nil
 }
@@ -88,6 +90,7 @@ func (c *Client) secret(configured string) string {
 	return configured
 }
 
+// readBody returns the decompressed body of a response, which must not exceed MaxAnswerBytes.
 func (c *Client) readBody(resp *http.Response) ([]byte, error) {
 	var body bytes.Buffer
 	if resp.ContentLength > c.config.MaxAnswerBytes {
@@ -103,19 +106,19 @@ func (c *Client) readBody(resp *http.Response) ([]byte, error) {
 	return decompressResponse(resp, body.Bytes())
 }
 
-// answer is what a node's answer says. An answer that is not a node's, such as a
-// proxy's, says nothing about what was done.
-func (c *Client) answer(cl *call, resp *http.Response, body []byte) (any, Info, error) {
+// decodeResponse returns the result that a node's response contains. A response that does not come from a node, such as a proxy's error
+// page, counts as none: it does not tell whether the call was executed.
+func (c *Client) decodeResponse(cl *call, resp *http.Response, body []byte) (any, Info, error) {
 	format, ok := protocol.FormatOf(resp.Header.Get("Content-Type"))
 	if !ok || resp.Header.Get(protocol.HeaderNode) == "" {
 		return nil, Info{},
-			unansweredError(cl, fmt.Errorf("status %d from %s, which is not a cpnode server", resp.StatusCode, resp.Request.URL.Host))
+			noResponseError(cl, fmt.Errorf("status %d from %s, which is not a cpnode server", resp.StatusCode, resp.Request.URL.Host))
 	}
-	answer, err := cl.verb.decodeAnswer(format, resp.StatusCode != http.StatusOK, body)
-	return answer, infoOf(resp.Header), err
+	response, err := cl.verb.decodeResponse(format, resp.StatusCode != http.StatusOK, body)
+	return response, infoOf(resp.Header), err
 }
 
-// infoOf reads what the headers say; what is missing or makes no sense is zero.
+// infoOf reads the metadata in a response's headers. A value that is missing or malformed becomes zero.
 func infoOf(h http.Header) Info {
 	info := Info{Leader: h.Get(protocol.HeaderLeader)}
 	info.Index, _ = strconv.ParseUint(h.Get(protocol.HeaderIndex), 10, 64)
@@ -128,37 +131,40 @@ func infoOf(h http.Header) Info {
 	return info
 }
 
-// unreached says that no connection was made, to the node or to the proxy on the way.
-func unreached(err error) bool {
+// isConnectFailure reports whether an attempt failed before a connection to the node or its proxy was established. The request was then
+// certainly not executed.
+func isConnectFailure(err error) bool {
 	var dial *net.OpError
-	return refusedTLS(err) || (errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect"))
+	return isTLSFailure(err) || (errors.As(err, &dial) && (dial.Op == "dial" || dial.Op == "proxyconnect"))
 }
 
-// unansweredError is the error of an attempt without an answer. A node may have carried it out, unless no connection
-// was made.
-func unansweredError(cl *call, err error) error {
-	if cl.verb.write && !unreached(err) {
+// noResponseError returns the error of an attempt that got no response. A write may still have been executed, so its outcome is unknown
+// unless no connection was established.
+func noResponseError(cl *call, err error) error {
+	if cl.verb.write && !isConnectFailure(err) {
 		return &NoAnswerError{ops.OutcomeUnknown, err}
 	}
 	return &NoAnswerError{ops.NoLeader, err}
 }
 
-// ErrNoAnswer: no node has answered. Such an error is also an *ops.Error, whose code says
-// whether something may have been done, and wraps the error of the connection.
+// ErrNoAnswer: no node has responded. Such an error is also an *ops.Error, whose code tells whether the call may have been executed,
+// and it wraps the error of the connection.
 var ErrNoAnswer = errors.New("no response")
 
-// NoAnswerError is an [ErrNoAnswer] with its parts.
+// NoAnswerError is an [ErrNoAnswer] with its details.
 type NoAnswerError struct {
-	Code  ops.Code // OUTCOME_UNKNOWN where something may have been done, else NO_LEADER
-	Cause error    // of the connection, or of the call's context
+	// Code is OUTCOME_UNKNOWN if the call may have been executed, and otherwise NO_LEADER.
+	Code ops.Code
+	// Cause is the error of the connection, or of the call's context.
+	Cause error
 }
 
-// Error is the code, and why there was no answer.
+// Error returns the code, and why there was no response.
 func (e *NoAnswerError) Error() string {
 	return fmt.Sprintf("%s: %v: %v", e.Code, ErrNoAnswer, e.Cause)
 }
 
-// Unwrap is all that the error is.
+// Unwrap lets errors.Is match the code, ErrNoAnswer and the cause.
 func (e *NoAnswerError) Unwrap() []error {
 	return []error{&ops.Error{Code: e.Code, Message: ErrNoAnswer.Error()}, ErrNoAnswer, e.Cause}
 }

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// brokersPatience is how long one node may take to list the brokers, which needs no leader.
-const brokersPatience = 3 * time.Second
+// listBrokersTimeout bounds the wait for one node's list of brokers, which it can give without a leader.
+const listBrokersTimeout = 3 * time.Second
 
-// Brokers lists the Kafka brokers as the first of the endpoints knows them that knows any. Every user may ask.
+// Brokers returns the Kafka brokers, as listed by the first endpoint that knows any. It requires a login, but no permission.
 func (c *Client) Brokers(ctx context.Context) ([]BrokerStatus, error) {
 	var failure error
-	answered := false
+	responded := false
 	for _, endpoint := range c.config.Endpoints {
 		var list brokerList
-		page, err := c.openStream(ctx, endpoint, brokersPath, brokersPatience)
+		page, err := c.openStream(ctx, endpoint, brokersPath, listBrokersTimeout)
 		if err == nil {
 			err = errors.Join(json.NewDecoder(io.LimitReader(page.Body, c.config.MaxAnswerBytes)).Decode(&list), page.Body.Close())
 		}
@@ -27,12 +27,13 @@ func (c *Client) Brokers(ctx context.Context) ([]BrokerStatus, error) {
 		case err == nil && len(list.Brokers) > 0:
 			return list.Brokers, nil
 		case err == nil:
-			answered = true
-		case failure == nil || !unreached(err): // which says more
+			responded = true
+		// The error of a node that was reached is more useful than a failure to connect.
+		case failure == nil || !isConnectFailure(err):
 			failure = err
 		}
 	}
-	if answered {
+	if responded {
 		return nil, nil
 	}
 	return nil, failure

@@ -13,62 +13,70 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A request over HTTP costs more than the commit in it. So only a few are under way to one node, and the commits that
-// come meanwhile share the next. To its caller that is an attempt like any other, with its own retries.
+// An HTTP request costs more than the commit that it carries. So the client keeps only a few commit requests in flight to each node,
+// and the commits that arrive meanwhile share the next request. For its caller, a shared request is an attempt like any other, with its
+// own retries.
 const (
 	maxCommitRequests = 4
-	// coalesceAbove is how many commits may be under way without any waiting: so few are held up by the disk, not by HTTP.
+	// coalesceAbove is how many commits may be in flight before any is queued. With so few, the disk is the bottleneck and not HTTP, so
+	// queueing would only add latency.
 	coalesceAbove = 8
-	// coalesceMaxBytes is the largest body that waits for others: for larger ones the request hardly counts.
+	// coalesceMaxBytes is the largest body that is queued. For a larger one, the overhead of a request is negligible.
 	coalesceMaxBytes = 16 << 10
-	// coalescePause is how long a node is sent single commits after it has refused several, as older releases do.
+	// coalescePause is how long a node gets only single commits after it has rejected a combined request, as older releases do.
 	coalescePause = time.Minute
 )
 
 // coalescer combines concurrent commits to one endpoint into fewer requests.
 type coalescer struct {
+	// commits counts those that are queued or in flight.
 	commits atomic.Int32
 
+	// mu guards the fields below. No other lock is taken while it is held.
 	mu       sync.Mutex
 	requests int // in flight
 	waiting  []*queuedCommit
-	refused  time.Time
+	// rejectedAt is when the node last rejected a combined request.
+	rejectedAt time.Time
 }
 
 // queuedCommit is an attempt that shares a request.
 type queuedCommit struct {
 	ctx  context.Context
 	body []byte
-	done chan outcome // of one element; closed where the attempt must go alone
+	// done gets one outcome, or is closed if the commit must be sent on its own.
+	done chan outcome
 }
 
-// ask is attempt, but for commits, which may go together. An HTTP client of the caller's sees each call by itself.
-func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, error) {
+// attemptCoalescing is attempt, except that a small commit may share its request with others. That is off if the caller has supplied
+// the HTTP client, which then expects to see each call as its own request.
+func (c *Client) attemptCoalescing(ctx context.Context, endpoint int, cl *call) (any, Info, error) {
 	if cl.verb.name != commitFileName || len(cl.body) > coalesceMaxBytes || c.config.HTTP != nil {
 		return c.attempt(ctx, endpoint, cl)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.config.AttemptTimeout)
 	defer cancel()
-	g := &c.coalescers[endpoint]
-	g.commits.Add(1)
-	defer g.commits.Add(-1)
-	r := g.enter(ctx, cl.body)
-	if r == nil {
+	coalescer := &c.coalescers[endpoint]
+	coalescer.commits.Add(1)
+	defer coalescer.commits.Add(-1)
+	queued := coalescer.enter(ctx, cl.body)
+	if queued == nil {
 		defer c.finishRequest(endpoint)
 		return c.attempt(ctx, endpoint, cl)
 	}
 	select {
-	case o, answered := <-r.done:
-		if !answered {
+	case o, responded := <-queued.done:
+		if !responded {
 			return c.attempt(ctx, endpoint, cl)
 		}
-		return o.answer, o.info, o.err
+		return o.response, o.info, o.err
 	case <-ctx.Done():
-		c.lost(ctx, endpoint)
-		if g.withdraw(r) {
+		c.noteNoResponse(ctx, endpoint)
+		// A commit that never left the queue has certainly not been executed. Once it was sent, its outcome is unknown.
+		if coalescer.withdraw(queued) {
 			return nil, Info{}, &NoAnswerError{ops.NoLeader, ctx.Err()}
 		}
-		return nil, Info{}, unansweredError(cl, ctx.Err())
+		return nil, Info{}, noResponseError(cl, ctx.Err())
 	}
 }
 
@@ -76,7 +84,9 @@ func (c *Client) ask(ctx context.Context, endpoint int, cl *call) (any, Info, er
 func (g *coalescer) enter(ctx context.Context, body []byte) *queuedCommit {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.requests < maxCommitRequests || (len(g.waiting) == 0 && g.commits.Load() <= coalesceAbove) || time.Since(g.refused) < coalescePause {
+	lightLoad := len(g.waiting) == 0 && g.commits.Load() <= coalesceAbove
+	paused := time.Since(g.rejectedAt) < coalescePause
+	if g.requests < maxCommitRequests || lightLoad || paused {
 		g.requests++
 		return nil
 	}
@@ -85,7 +95,7 @@ func (g *coalescer) enter(ctx context.Context, body []byte) *queuedCommit {
 	return r
 }
 
-// withdraw says whether the commit was not sent, and now never will be.
+// withdraw removes a commit from the queue, and reports whether it was still there. If so, it is never sent.
 func (g *coalescer) withdraw(r *queuedCommit) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -102,7 +112,8 @@ func (c *Client) finishRequest(endpoint int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.requests--
-	for (len(g.waiting) > 0 && g.requests < maxCommitRequests) || len(g.waiting) >= maxFilesAtOnce { // a full request waits for nothing
+	// A request that is full is sent even beyond maxCommitRequests, since waiting could add nothing to it.
+	for (len(g.waiting) > 0 && g.requests < maxCommitRequests) || len(g.waiting) >= maxFilesAtOnce {
 		queued := slices.Clone(g.waiting[:min(len(g.waiting), maxFilesAtOnce)])
 		g.waiting = slices.Delete(g.waiting, 0, len(queued))
 		g.requests++
@@ -113,7 +124,8 @@ func (c *Client) finishRequest(endpoint int) {
 	}
 }
 
-// sendCoalesced makes one request, which ends when nobody waits for it any more.
+// sendCoalesced sends the queued commits as one commit-files request, and gives each its own outcome. The request is canceled only when
+// all of its callers have given up, so that one caller's deadline does not fail the others.
 func (c *Client) sendCoalesced(endpoint int, queued []*queuedCommit) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -128,9 +140,9 @@ func (c *Client) sendCoalesced(endpoint int, queued []*queuedCommit) {
 		})()
 	}
 	cl := &call{verb: verbs[commitFilesName], body: wire.JoinList(c.config.Format, "files", bodies)}
-	answer, info, err := c.attempt(ctx, endpoint, cl)
-	if err == nil && len(answer.(*CommitFilesResponse).Files) != len(queued) {
-		err = unansweredError(cl, errors.New("the response has a different number of files than the request"))
+	response, info, err := c.attempt(ctx, endpoint, cl)
+	if err == nil && len(response.(*CommitFilesResponse).Files) != len(queued) {
+		err = noResponseError(cl, errors.New("the response has a different number of files than the request"))
 	}
 	alone := c.coalescers[endpoint].needsSingleCommits(err)
 	for i, r := range queued {
@@ -140,18 +152,19 @@ func (c *Client) sendCoalesced(endpoint int, queued []*queuedCommit) {
 		case err != nil:
 			r.done <- outcome{info: info, err: err}
 		default:
-			r.done <- answer.(*CommitFilesResponse).Files[i].outcome(info)
+			r.done <- response.(*CommitFilesResponse).Files[i].outcome(info)
 		}
 	}
 }
 
-// needsSingleCommits says whether nothing was done, for a reason that need not hold for each commit by itself.
+// needsSingleCommits reports whether a combined request was rejected as a whole, for a reason that may not apply to each of its
+// commits. None was executed then, so each can be sent on its own.
 func (g *coalescer) needsSingleCommits(err error) bool {
 	switch protocol.CodeOf(err) {
 	case ops.UnknownOperation, ops.UnsupportedFeatureLevel, ops.RequestTooLarge:
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		g.refused = time.Now()
+		g.rejectedAt = time.Now()
 		return true
 	case ops.InvalidRequest:
 		return true
@@ -164,5 +177,5 @@ func (f *CommittedFile) outcome(info Info) outcome {
 		return outcome{info: info, err: &ops.Error{Code: f.Error, Message: f.Message}}
 	}
 	info.Index = uint64(f.Index)
-	return outcome{answer: &f.CommitFileResponse, info: info}
+	return outcome{response: &f.CommitFileResponse, info: info}
 }

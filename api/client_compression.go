@@ -8,7 +8,8 @@ import (
 	"github.com/cpnode/cpnode/internal/compression"
 )
 
-// acceptCompressed is for the requests of a Remote. Nodes of earlier releases ignore both headers.
+// acceptCompressed asks for a compressed response to a Remote's find-batches, which can carry inline records. It also names the
+// broker's zone, because only traffic between zones is billed. Nodes of earlier releases ignore both headers.
 func (c *Client) acceptCompressed(req *http.Request, cl *call) {
 	if c.pin == nil || cl.verb.name != findBatchesName {
 		return

@@ -13,17 +13,19 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// pathState is what a check of the path to an endpoint has found.
+// pathState is the result of checking the network path to an endpoint.
 type pathState int
 
 const (
 	notCutOff    pathState = iota // the endpoint responds, or no other way to the leader works either
-	nodeCutOff                    // it does not respond, while the leader responds through another endpoint
-	leaderCutOff                  // likewise, and it is the leader's own
+	nodeCutOff                    // the endpoint does not respond, while the leader responds through another endpoint
+	leaderCutOff                  // the same, and the endpoint is the leader's own
 )
 
-// pathChecks has one check of an endpoint in progress at a time, which all calls share.
+// pathChecks runs at most one check of each endpoint at a time. All calls share its result, so a broken path does not multiply the load
+// on the other nodes.
 type pathChecks struct {
+	// mu guards both maps, which are by endpoint. No other lock is taken while it is held.
 	mu      sync.Mutex
 	running map[int]*pathCheck // by endpoint
 	last    map[int]pathState
@@ -34,7 +36,7 @@ type pathCheck struct {
 	state pathState // set before done is closed
 }
 
-// awaitPath returns notCutOff once ctx has ended.
+// awaitPath checks the path to an endpoint, and waits for the result. It returns notCutOff if ctx ends first.
 func (c *Client) awaitPath(ctx context.Context, endpoint int) pathState {
 	check, _ := c.startPathCheck(endpoint)
 	if wake.Wait(ctx, check.done) != nil {
@@ -43,7 +45,7 @@ func (c *Client) awaitPath(ctx context.Context, endpoint int) pathState {
 	return check.state
 }
 
-// startPathCheck returns the check in progress, and the result of the one before.
+// startPathCheck starts a check of an endpoint unless one is in progress. It returns that check, and the result of the previous one.
 func (c *Client) startPathCheck(endpoint int) (*pathCheck, pathState) {
 	p := &c.paths
 	p.mu.Lock()
@@ -74,8 +76,11 @@ func (c *Client) cutOffLeader() string {
 	return ""
 }
 
-// checkPath races a stale read at the endpoint against linearizable reads at the others. A leader that is merely slow wins
-// that race, because the direct read costs it less and saves a hop. It gets twice the time, and the usual silence on top.
+// checkPath races a stale read at the endpoint against linearizable reads through the other endpoints. The path counts as broken only
+// if the leader responds through another endpoint while the direct read stays silent.
+//
+// A leader that is merely slow wins that race, because the direct read costs it less and saves a hop. To be sure, the direct read gets
+// twice the time that the detour took, and c.silence on top.
 func (c *Client) checkPath(endpoint int) pathState {
 	ctx, cancel := context.WithTimeout(context.Background(), c.config.AttemptTimeout)
 	defer cancel()
@@ -89,14 +94,14 @@ func (c *Client) checkPath(endpoint int) pathState {
 	if sleep.For(ctx, time.Since(began)+c.silence) != nil || leader == "" {
 		return notCutOff
 	}
-	c.route.lost(endpoint)
+	c.route.markUnresponsive(endpoint)
 	if leader == c.route.nodeAt(endpoint) {
 		return leaderCutOff
 	}
 	return nodeCutOff
 }
 
-// pingLeaderAround returns the id of the leader that responds through any other endpoint; empty if none does.
+// pingLeaderAround returns the id of the leader if it responds through any endpoint but the avoided one, and otherwise "".
 func (c *Client) pingLeaderAround(ctx context.Context, avoided int) string {
 	leaders := make(chan string, len(c.config.Endpoints))
 	for endpoint := range c.config.Endpoints {
@@ -118,7 +123,7 @@ func (c *Client) pingLeaderAround(ctx context.Context, avoided int) string {
 	return ""
 }
 
-// ping makes the cheapest read there is.
+// ping sends the cheapest read there is: a get-log-info of no logs.
 func (c *Client) ping(ctx context.Context, endpoint int, level raftnode.Level) (Info, error) {
 	body, err := encodeRequest(c.config.Format, &ops.GetLogInfoRequest{})
 	if err != nil {

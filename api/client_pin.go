@@ -11,8 +11,9 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 )
 
-// pin ties a Client to one cluster. A nil pin does nothing.
+// pin ties the Client of a Remote to one cluster, and stamps its writes with their time. pin.go says why. A nil pin does nothing.
 type pin struct {
+	// mu guards the fields below. No other lock is taken while it is held.
 	mu      sync.Mutex
 	cluster string
 	clocks  map[int]nodeClock // by endpoint
@@ -27,22 +28,24 @@ func (p *pin) clusterID() string {
 	return p.cluster
 }
 
-// fix names the cluster, unless that was done.
-func (p *pin) fix(cluster string) {
+// setCluster sets the cluster's id. Only the first call has an effect.
+func (p *pin) setCluster(cluster string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.cluster = cmp.Or(p.cluster, cluster)
 }
 
-// mark names the cluster in the query, because earlier releases refuse an unknown parameter and ignore a header.
-func (p *pin) mark(req *http.Request) {
+// addClusterID adds the cluster's id to a request. It goes into the query, because a node of an earlier release rejects an unknown
+// parameter, whereas it would ignore a header and execute the call.
+func (p *pin) addClusterID(req *http.Request) {
 	if cluster := p.clusterID(); cluster != "" {
 		req.URL.RawQuery = strings.TrimSuffix(protocol.ParamCluster+"="+cluster+"&"+req.URL.RawQuery, "&")
 	}
 }
 
-// stamp names the time by the clock of the node that last answered at the endpoint.
-func (p *pin) stamp(req *http.Request, endpoint int) {
+// addSendTime adds the current time to a request, by the clock of the node that last responded at the endpoint. The node rejects a
+// write that has taken longer than maxTransit.
+func (p *pin) addSendTime(req *http.Request, endpoint int) {
 	if p == nil {
 		return
 	}
@@ -53,14 +56,15 @@ func (p *pin) stamp(req *http.Request, endpoint int) {
 	}
 }
 
-// Why a node is none for a Remote.
+// The reasons for which a Remote cannot use a node.
 var (
 	errOtherCluster = errors.New("the control plane is of another cluster")
 	errTooOld       = errors.New("the control plane is too old")
 )
 
-// check returns an error for the answer of a node that is not of the cluster. Such a node has done nothing.
-func (p *pin) check(resp *http.Response, endpoint int) error {
+// checkResponse returns an error if a response comes from a node outside the pinned cluster, which has then not executed the call.
+// Otherwise it records the node's clock for addSendTime.
+func (p *pin) checkResponse(resp *http.Response, endpoint int) error {
 	own := p.clusterID()
 	theirs := resp.Header.Get(protocol.HeaderCluster)
 	host := resp.Request.URL.Host

@@ -15,174 +15,183 @@ import (
 // retryBackoff spaces the attempts of a call, a watch or a feed.
 var retryBackoff = backoff.Policy{First: 20 * time.Millisecond, Max: time.Second}
 
-// defaultSilence is how long a node may say nothing before another one is asked as well: a frozen node
-// takes a request and never answers. It is a small part of a broker's session.
+// defaultSilence is how long an attempt may go without a response before the call is hedged, that is, also sent to another node. A
+// frozen node accepts a request and never responds. The value is a small fraction of a broker's session timeout.
 const defaultSilence = time.Second
 
-// maxDoubled calls of a client ask more than one node at a time: a cluster that is merely slow
-// must not get all of its load twice. The others look again after doubledLook.
+// At most maxHedged calls of a client wait for more than one node at a time, so that a cluster that is merely slow does not get all of
+// its load twice. The other calls check again after hedgeRecheck.
 const (
-	maxDoubled  = 16
-	doubledLook = 50 * time.Millisecond
+	maxHedged    = 16
+	hedgeRecheck = 50 * time.Millisecond
 )
 
-// retries are the attempts of one call. Where it may be repeated, each endpoint can have one at a
-// time, and the first answer counts.
+// retries drives the attempts of one call. If the call is idempotent, each endpoint can have one attempt in flight, and the first
+// response wins. Otherwise only one attempt is in flight at a time. Only the goroutine of run touches the fields.
 type retries struct {
 	client *Client
 	call   *call
 	began  time.Time
 
-	asked   []time.Time // by endpoint: since when an attempt is under way, else zero
-	open    int         // how many are
-	last    int         // endpoint of the one that began last
-	doubled bool        // counted among the client's doubled calls
-	ended   chan outcome
-	// unknown is the latest attempt that may have taken effect. A later one that
-	// was refused does not undo it.
+	// sentAt has, by endpoint, when its attempt in flight began. It is zero if there is none.
+	sentAt []time.Time
+	// inFlight counts those attempts.
+	inFlight int
+	// last is the endpoint of the latest attempt.
+	last int
+	// hedged means that the call counts in Client.hedged.
+	hedged   bool
+	outcomes chan outcome
+	// unknown is the error of the latest attempt that may have taken effect. A later attempt that was rejected does not undo that.
 	unknown error
-	// answered is the latest error of an endpoint that was reached, and may still be.
-	// That another one was not says less.
-	answered   error
-	answeredBy int // endpoint
-	failed     error
-	refused    refusals
+	// nodeErr is the latest error from a node that was reached, and has not been found unreachable since. It is more useful to the
+	// caller than a failure to connect to another node.
+	nodeErr error
+	// nodeErrEndpoint is the endpoint of that node.
+	nodeErrEndpoint int
+	// lastErr is the error of the latest attempt that failed.
+	lastErr     error
+	tlsFailures tlsFailures
 }
 
-// outcome is how an attempt ended.
+// outcome is the result of one attempt.
 type outcome struct {
 	endpoint int
-	answer   any
+	response any
 	info     Info
 	err      error
 }
 
-// run tries until an attempt is answered, or may not be repeated, or time is up.
+// run makes attempts until one succeeds, its error must not be retried, or the time is up.
 func (r *retries) run(ctx context.Context) (any, Info, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, Info{}, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer r.settle()
+	defer r.releaseHedge()
 	endpoints := len(r.client.config.Endpoints)
-	r.asked = make([]time.Time, endpoints)
-	r.ended = make(chan outcome, endpoints)
-	r.begin(ctx, r.client.route.first(r.call.stale))
-	next := time.NewTimer(r.client.silence)
+	r.sentAt = make([]time.Time, endpoints)
+	r.outcomes = make(chan outcome, endpoints)
+	r.startAttempt(ctx, r.client.route.first(r.call.stale))
+	timer := time.NewTimer(r.client.silence)
 	retry := 0
-	defer next.Stop()
+	defer timer.Stop()
 	for {
 		select {
-		case o := <-r.ended:
-			if r.unknown != nil && rejectsOffsets(o.answer) {
+		case o := <-r.outcomes:
+			// The retry may have been rejected only because the first attempt was applied, so the outcome stays unknown.
+			if r.unknown != nil && rejectsOffsets(o.response) {
 				return nil, o.info, r.unknown
 			}
 			if o.err == nil {
-				return o.answer, o.info, nil
+				return o.response, o.info, nil
 			}
-			r.note(&o)
-			again := !r.refused.all(o.endpoint, endpoints, o.err) && r.again(o.err)
+			r.recordFailure(&o)
+			retriable := !r.tlsFailures.recordAndCheckAll(o.endpoint, endpoints, o.err) && r.shouldRetry(o.err)
 			// A node that never took the request may have used up the time, as a frozen one does in the TLS handshake.
 			// Nothing was sent yet, so each of the other nodes is still asked once.
-			untried := unreached(o.err) && r.unknown == nil && retry < endpoints-1 && r.client.config.RetryFor > 0
-			if again && ctx.Err() == nil && (untried || r.inTime(retryBackoff.Ceiling(retry))) {
-				next.Reset(retryBackoff.Delay(retry))
+			untried := isConnectFailure(o.err) && r.unknown == nil && retry < endpoints-1 && r.client.config.RetryFor > 0
+			if retriable && ctx.Err() == nil && (untried || r.inTime(retryBackoff.Ceiling(retry))) {
+				timer.Reset(retryBackoff.Delay(retry))
 				retry++
-			} else if !again || r.open == 0 {
-				return nil, o.info, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, o.err)))
+			} else if !retriable || r.inFlight == 0 {
+				return nil, o.info, r.finalError(withContextError(ctx, cmp.Or(r.nodeErr, r.tlsFailures.last, o.err)))
 			}
-		case <-next.C:
+		case <-timer.C:
 			if r.wasSuspended() {
-				return nil, Info{}, r.giveUp(unansweredError(r.call, errors.New("the clock has jumped past the time for retries")))
+				return nil, Info{}, r.finalError(noResponseError(r.call, errors.New("the clock has jumped past the time for retries")))
 			}
-			next.Reset(r.another(ctx))
-		case <-r.resting(ctx):
-			return nil, Info{}, r.giveUp(endedBy(ctx, cmp.Or(r.answered, r.refused.last, r.failed)))
+			timer.Reset(r.startNextAttempt(ctx))
+		case <-r.doneIfIdle(ctx):
+			return nil, Info{}, r.finalError(withContextError(ctx, cmp.Or(r.nodeErr, r.tlsFailures.last, r.lastErr)))
 		}
 	}
 }
 
-// begin asks an endpoint that is not being asked.
-func (r *retries) begin(ctx context.Context, endpoint int) {
+// startAttempt sends the call to an endpoint that has no attempt in flight.
+func (r *retries) startAttempt(ctx context.Context, endpoint int) {
 	r.last = endpoint
-	r.asked[endpoint] = time.Now()
-	r.open++
-	ask := r.client.ask
-	if r.client.pin != nil && !r.repeatable() { // only the writes of a Remote are rejected when they are delayed
-		ask = r.client.attemptUnlessCutOff
+	r.sentAt[endpoint] = time.Now()
+	r.inFlight++
+	attempt := r.client.attemptCoalescing
+	// Only the writes of a Remote carry their time and are rejected if they are delayed, so only those can be abandoned safely.
+	if r.client.pin != nil && !r.isIdempotent() {
+		attempt = r.client.attemptUnlessCutOff
 	}
 	go func() {
-		answer, info, err := ask(ctx, endpoint, r.call)
-		r.ended <- outcome{endpoint, answer, info, err}
+		response, info, err := attempt(ctx, endpoint, r.call)
+		r.outcomes <- outcome{endpoint, response, info, err}
 	}()
 }
 
-// note takes in how an attempt failed.
-func (r *retries) note(o *outcome) {
-	r.failed = o.err
-	r.asked[o.endpoint] = time.Time{}
-	r.open--
+// recordFailure records that an attempt has failed.
+func (r *retries) recordFailure(o *outcome) {
+	r.lastErr = o.err
+	r.sentAt[o.endpoint] = time.Time{}
+	r.inFlight--
 	if errors.Is(o.err, &ops.Error{Code: ops.OutcomeUnknown}) {
 		r.unknown = o.err
 	}
 	switch {
-	case !unreached(o.err):
-		r.answered = o.err
-		r.answeredBy = o.endpoint
-	case o.endpoint == r.answeredBy:
-		r.answered = nil
+	case !isConnectFailure(o.err):
+		r.nodeErr = o.err
+		r.nodeErrEndpoint = o.endpoint
+	case o.endpoint == r.nodeErrEndpoint:
+		r.nodeErr = nil
 	}
 }
 
-// another begins the next attempt, or one beside those that are silent, where that is safe. It
-// returns after what time to come back.
-func (r *retries) another(ctx context.Context) time.Duration {
-	if r.open > 0 {
-		for endpoint, since := range r.asked {
+// startNextAttempt starts a retry or, where that is safe, a hedged attempt beside the silent ones. It returns how long run should wait
+// before it calls again.
+func (r *retries) startNextAttempt(ctx context.Context) time.Duration {
+	if r.inFlight > 0 {
+		for endpoint, since := range r.sentAt {
 			if !since.IsZero() && time.Since(since) >= r.client.silence {
-				r.client.route.lost(endpoint) // until it answers
+				// Other calls avoid the endpoint until it responds.
+				r.client.route.markUnresponsive(endpoint)
 			}
 		}
-		if r.client.config.RetryFor == 0 || !r.repeatable() {
+		if r.client.config.RetryFor == 0 || !r.isIdempotent() {
 			return r.client.config.AttemptTimeout
 		}
-		if !r.double() {
-			return doubledLook
+		if !r.tryHedge() {
+			return hedgeRecheck
 		}
 	}
-	if endpoint, ok := r.client.route.after(r.last, r.call.stale, r.asked); ok {
-		r.begin(ctx, endpoint)
+	if endpoint, ok := r.client.route.after(r.last, r.call.stale, r.sentAt); ok {
+		r.startAttempt(ctx, endpoint)
 	}
 	return r.client.silence
 }
 
-// double counts the call among those that ask more than one node.
-func (r *retries) double() bool {
-	if !r.doubled {
-		if r.doubled = r.client.doubled.Add(1) <= maxDoubled; !r.doubled {
-			r.client.doubled.Add(-1)
+// tryHedge counts the call among the client's hedged calls, and reports whether there was room for it.
+func (r *retries) tryHedge() bool {
+	if !r.hedged {
+		if r.hedged = r.client.hedged.Add(1) <= maxHedged; !r.hedged {
+			r.client.hedged.Add(-1)
 		}
 	}
-	return r.doubled
+	return r.hedged
 }
 
-// settle ends what double began.
-func (r *retries) settle() {
-	if r.doubled {
-		r.client.doubled.Add(-1)
+// releaseHedge undoes tryHedge.
+func (r *retries) releaseHedge() {
+	if r.hedged {
+		r.client.hedged.Add(-1)
 	}
 }
 
-// resting is the end of ctx while no attempt is under way, which would end with it.
-func (r *retries) resting(ctx context.Context) <-chan struct{} {
-	if r.open > 0 {
+// doneIfIdle returns ctx.Done() only while no attempt is in flight. An attempt ends with ctx by itself, and run must see its outcome to
+// know whether a write may have been executed.
+func (r *retries) doneIfIdle(ctx context.Context) <-chan struct{} {
+	if r.inFlight > 0 {
 		return nil
 	}
 	return ctx.Done()
 }
 
-// inTime says whether an attempt may begin after a pause.
+// inTime reports whether an attempt that starts after the pause would still be within RetryFor.
 func (r *retries) inTime(pause time.Duration) bool {
 	return time.Since(r.began)+pause <= r.client.config.RetryFor
 }
@@ -193,27 +202,29 @@ func (r *retries) wasSuspended() bool {
 	return time.Since(r.began.Round(0))-time.Since(r.began) > time.Minute
 }
 
-// repeatable says whether more than one node may carry out the call.
-func (r *retries) repeatable() bool { return r.call.verb.idempotent }
+// isIdempotent reports whether the call may be executed more than once.
+func (r *retries) isIdempotent() bool { return r.call.verb.idempotent }
 
-// again says whether another attempt is safe, and may be answered otherwise.
-func (r *retries) again(err error) bool {
+// shouldRetry reports whether another attempt is safe, and could have a different result.
+func (r *retries) shouldRetry(err error) bool {
 	var e *ops.Error
 	if !errors.As(err, &e) {
 		return false
 	}
 	if e.Code == ops.OutcomeUnknown {
-		return r.repeatable() || (r.call.fenced && errors.Is(err, errCutOff))
+		return r.isIdempotent() || (r.call.fenced && errors.Is(err, errCutOff))
 	}
 	return protocol.Errors[e.Code].Elsewhere
 }
 
-// giveUp is the error of a call whose last attempt ended with err. One that may
-// have taken effect still may, unless the object key is refused: then its entry is
-// refused too, if it comes. Refused bytes say nothing of it: there may be room by then.
-func (r *retries) giveUp(err error) error {
+// finalError returns the error of a call whose last attempt ended with err.
+//
+// If an earlier attempt may have taken effect, the result must be OUTCOME_UNKNOWN, whatever err is: a caller that took the commit for
+// rejected would delete an object that is in use. The exception is a rejected object key, because the earlier attempt is rejected for
+// the same reason. Rejected inline bytes are no exception, since there may be room for them by then.
+func (r *retries) finalError(err error) error {
 	code := protocol.CodeOf(err)
-	if r.unknown == nil && r.open > 0 && r.call.verb.name == commitFileName && code != ops.InvalidRequest {
+	if r.unknown == nil && r.inFlight > 0 && r.call.verb.name == commitFileName && code != ops.InvalidRequest {
 		r.unknown = ops.Errorf(ops.OutcomeUnknown, "the request was also sent to another node, which has not responded")
 	}
 	if r.unknown == nil || errors.Is(err, r.unknown) || code == ops.ObjectKeyConflict || code == ops.ObjectKeyFenced {
@@ -222,8 +233,8 @@ func (r *retries) giveUp(err error) error {
 	return fmt.Errorf("%w; then: %s", r.unknown, err.Error())
 }
 
-// endedBy is err, and the end of the call's context where that was the reason.
-func endedBy(ctx context.Context, err error) error {
+// withContextError adds the error of ctx to err, if ctx has ended and err does not say so already.
+func withContextError(ctx context.Context, err error) error {
 	if ctx.Err() == nil || errors.Is(err, ctx.Err()) {
 		return err
 	}

@@ -6,62 +6,69 @@ import (
 	"time"
 )
 
-// forgiven is how long an endpoint that gave no answer is asked last.
-const forgiven = 10 * time.Second
+// avoidFor is how long stale reads avoid an endpoint that did not respond.
+const avoidFor = 10 * time.Second
 
-// router chooses the endpoint to ask: for a stale read the first one that answers, else that
-// of the leader. Which node an endpoint is shows in its answers.
+// router chooses the endpoint for an attempt: for a stale read the first that responds, and otherwise the leader's. It learns from the
+// headers of responses which node is behind each endpoint, and which node leads.
 type router struct {
+	// mu guards all fields. No other lock is taken while it is held.
 	mu       sync.Mutex
 	leaderID string
-	nodes    []string    // ids by endpoint, empty until it has answered
-	failed   []bool      // by endpoint: it did not answer under this leader
-	lostAt   []time.Time // by endpoint: when it did not answer, zero since it has
-	next     int         // the endpoint that leads, or is asked to find out
-	home     int         // the endpoint that stale reads try first
+	// nodes has the node's id by endpoint. It is empty until the endpoint has responded.
+	nodes []string
+	// failed marks the endpoints that have not responded since the leader last changed.
+	failed []bool
+	// unresponsiveAt has, by endpoint, when it last failed to respond. It is zero once it has responded again.
+	unresponsiveAt []time.Time
+	// next is the leader's endpoint, or the one to try next in order to find the leader.
+	next int
+	// preferred is the endpoint that stale reads try first.
+	preferred int
 }
 
 func newRouter(endpoints []string) *router {
 	n := len(endpoints)
-	return &router{nodes: make([]string, n), failed: make([]bool, n), lostAt: make([]time.Time, n)}
+	return &router{nodes: make([]string, n), failed: make([]bool, n), unresponsiveAt: make([]time.Time, n)}
 }
 
-// first is the endpoint that a call begins with.
+// first returns the endpoint for the first attempt of a call.
 func (r *router) first(stale bool) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !stale {
 		return r.next
 	}
-	for i := range r.lostAt {
-		endpoint := (r.home + i) % len(r.lostAt)
-		at := r.lostAt[endpoint]
+	for i := range r.unresponsiveAt {
+		endpoint := (r.preferred + i) % len(r.unresponsiveAt)
+		at := r.unresponsiveAt[endpoint]
 		if at.IsZero() {
 			return endpoint
 		}
-		if time.Since(at) > forgiven { // one call finds out, and the others do not wait with it
-			r.lostAt[endpoint] = time.Now()
+		// One call probes the endpoint. Renewing the time keeps the others from waiting there with it.
+		if time.Since(at) > avoidFor {
+			r.unresponsiveAt[endpoint] = time.Now()
 			return endpoint
 		}
 	}
-	return r.home
+	return r.preferred
 }
 
-// prefer has stale reads begin with an endpoint.
+// prefer makes stale reads begin with an endpoint.
 func (r *router) prefer(endpoint int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.home = endpoint
+	r.preferred = endpoint
 }
 
-// after is the endpoint to ask after or beside the last one, and none of those that are being
-// asked: ok is false where all are. Calls that come later do not begin with the last one.
-func (r *router) after(last int, stale bool, asked []time.Time) (endpoint int, ok bool) {
+// after returns the endpoint for the attempt that follows or hedges the one at last. Among those with no attempt in flight, it takes
+// the one whose last failure is longest ago. ok is false if all have one. Later calls no longer begin with last.
+func (r *router) after(last int, stale bool, sentAt []time.Time) (endpoint int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i := range r.nodes {
 		candidate := (last + 1 + i) % len(r.nodes)
-		if asked[candidate].IsZero() && (!ok || r.lostAt[candidate].Before(r.lostAt[endpoint])) {
+		if sentAt[candidate].IsZero() && (!ok || r.unresponsiveAt[candidate].Before(r.unresponsiveAt[endpoint])) {
 			endpoint = candidate
 			ok = true
 		}
@@ -72,21 +79,21 @@ func (r *router) after(last int, stale bool, asked []time.Time) (endpoint int, o
 	return endpoint, ok
 }
 
-// heard says whether a node has answered, or there is only one to ask.
-func (r *router) heard() bool {
+// hasHeardFromNode reports whether any node has responded. It is also true for a single endpoint, where there is no choice to make.
+func (r *router) hasHeardFromNode() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.nodes) == 1 || slices.ContainsFunc(r.nodes, func(id string) bool { return id != "" })
 }
 
-// nodeAt is the id of the node at the endpoint; empty until it has answered.
+// nodeAt returns the id of the node at an endpoint, or "" if that has never responded.
 func (r *router) nodeAt(endpoint int) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.nodes[endpoint]
 }
 
-// avoidedLeader is the leader's endpoint, if that has failed to answer and has not answered since.
+// avoidedLeader returns the leader's endpoint, if that has failed to respond and has not responded since.
 func (r *router) avoidedLeader() (endpoint int, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -94,26 +101,28 @@ func (r *router) avoidedLeader() (endpoint int, ok bool) {
 	return endpoint, r.leaderID != "" && endpoint >= 0 && r.failed[endpoint]
 }
 
-// lost takes in that the endpoint did not answer.
-func (r *router) lost(endpoint int) {
+// markUnresponsive records that an endpoint did not respond, and steers later calls away from it.
+func (r *router) markUnresponsive(endpoint int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.failed[endpoint], r.lostAt[endpoint] = true, time.Now()
+	r.failed[endpoint] = true
+	r.unresponsiveAt[endpoint] = time.Now()
 	for i := 1; r.failed[r.next] && i < len(r.nodes); i++ {
 		r.next = (r.next + 1) % len(r.nodes)
 	}
 }
 
-// learn takes in that the endpoint is this node, which takes that one for the
-// leader. While it is not known where the leader is, an endpoint that has neither
-// answered nor failed is asked next.
-func (r *router) learn(endpoint int, node, leader string) {
+// recordResponse records which node has responded at an endpoint, and which node that considers the leader. If the leader's endpoint is
+// not known yet, the next call tries one that has neither responded nor failed.
+func (r *router) recordResponse(endpoint int, node, leader string) {
 	if node == "" {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.nodes[endpoint], r.failed[endpoint], r.lostAt[endpoint] = node, false, time.Time{}
+	r.nodes[endpoint] = node
+	r.failed[endpoint] = false
+	r.unresponsiveAt[endpoint] = time.Time{}
 	if leader == "" {
 		return
 	}

@@ -18,15 +18,14 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Backup copies the state of one node, the first of the endpoints that answers, to w
-// and checks that it arrives whole. show, unless nil, is told how much of how
-// much has arrived. After an error w holds a part that must not be used.
+// Backup copies the state of the first node that responds to w, and verifies that it has arrived whole. If show is not nil, it is
+// called with the progress in bytes. After an error, w holds a partial copy that must not be used.
 func (c *Client) Backup(ctx context.Context, w io.Writer, show func(done, total int64)) (store.StreamInfo, error) {
 	return c.BackupSince(ctx, 0, w, show)
 }
 
-// BackupSince is Backup of a node whose state holds the log entry at index: the Info.Index of a write, or the
-// Info.AppliedIndex of a read.
+// BackupSince is Backup from a node that has applied the log entry at index, such as the Info.Index of a write or the Info.AppliedIndex
+// of a read.
 func (c *Client) BackupSince(ctx context.Context, index uint64, w io.Writer, show func(done, total int64)) (store.StreamInfo, error) {
 	path := protocol.BackupPath
 	if index > 0 {
@@ -42,20 +41,21 @@ func (c *Client) BackupSince(ctx context.Context, index uint64, w io.Writer, sho
 		info, err := store.CopyStream(w, &progress.Reader{From: stream.Body, Total: stream.ContentLength, Show: show})
 		return info, errors.Join(err, stream.Body.Close())
 	}
-	if reached := slices.DeleteFunc(slices.Clone(errs), unreached); len(reached) > 0 {
-		errs = reached // which says more
+	// The errors of nodes that were reached are more useful than failures to connect.
+	if reached := slices.DeleteFunc(slices.Clone(errs), isConnectFailure); len(reached) > 0 {
+		errs = reached
 	}
 	return store.StreamInfo{}, errors.Join(errs...)
 }
 
-// maxRefusalBytes bounds an error object in place of a stream.
-const maxRefusalBytes = 256 << 10
+// maxErrorBodyBytes bounds the error object that a node sends instead of a stream.
+const maxErrorBodyBytes = 256 << 10
 
-// openStream gets an answer that is read as it comes. It is cut off when nothing comes
-// for stall.
+// openStream sends a GET, and returns the response so that its body can be read as it arrives. The request is canceled when nothing
+// arrives for the duration stall.
 func (c *Client) openStream(ctx context.Context, endpoint, path string, stall time.Duration) (*http.Response, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	watched := &watchedBody{stall: stall, watch: time.AfterFunc(min(stall, c.config.AttemptTimeout), cancel), cancel: cancel}
+	watched := &idleTimeoutBody{stall: stall, timer: time.AfterFunc(min(stall, c.config.AttemptTimeout), cancel), cancel: cancel}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(endpoint, "/")+path, nil)
 	if err != nil {
 		watched.stop()
@@ -67,11 +67,12 @@ func (c *Client) openStream(ctx context.Context, endpoint, path string, stall ti
 		watched.stop()
 		return nil, &NoAnswerError{ops.NoLeader, err}
 	}
-	watched.body, resp.Body = resp.Body, watched
+	watched.body = resp.Body
+	resp.Body = watched
 	if resp.StatusCode == http.StatusOK {
 		return resp, nil
 	}
-	text, err := io.ReadAll(io.LimitReader(resp.Body, maxRefusalBytes))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxErrorBodyBytes))
 	err = errors.Join(err, resp.Body.Close())
 	if e, ok := protocol.DecodeError(wire.JSON, text); ok && err == nil {
 		return nil, e
@@ -79,26 +80,27 @@ func (c *Client) openStream(ctx context.Context, endpoint, path string, stall ti
 	return nil, errors.Join(err, fmt.Errorf("status %d from %s", resp.StatusCode, endpoint))
 }
 
-// watchedBody ends a body that stands still.
-type watchedBody struct {
-	body   io.ReadCloser
-	stall  time.Duration // that ends it
-	watch  *time.Timer
+// idleTimeoutBody is a response body that cancels its request if a read gets nothing for too long.
+type idleTimeoutBody struct {
+	body io.ReadCloser
+	// stall is that duration.
+	stall  time.Duration
+	timer  *time.Timer
 	cancel context.CancelFunc
 }
 
-func (b *watchedBody) Read(p []byte) (int, error) {
-	b.watch.Reset(b.stall)
+func (b *idleTimeoutBody) Read(p []byte) (int, error) {
+	b.timer.Reset(b.stall)
 	return b.body.Read(p)
 }
 
-// Close lets go of the connection.
-func (b *watchedBody) Close() error {
+// Close releases the connection.
+func (b *idleTimeoutBody) Close() error {
 	b.stop()
 	return b.body.Close()
 }
 
-func (b *watchedBody) stop() {
-	b.watch.Stop()
+func (b *idleTimeoutBody) stop() {
+	b.timer.Stop()
 	b.cancel()
 }

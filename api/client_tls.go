@@ -14,29 +14,29 @@ import (
 	"time"
 )
 
-// A client and a node do not agree on TLS. Nothing was done. A call ends with such an error as soon as every endpoint
-// has given one; it is an [ErrNoAnswer] too.
+// These errors mean that a client and a node could not agree on TLS, so the call was not executed. A call fails with one as soon as
+// every endpoint has given such an error. Each is also an [ErrNoAnswer].
 var (
-	// ErrNodeCertificate: the client refuses the node's certificate. It wraps the error of crypto/x509.
+	// ErrNodeCertificate: the client rejects the node's certificate. It wraps the error of crypto/x509.
 	ErrNodeCertificate = errors.New("the node's certificate failed verification")
-	// ErrClientCertificate: the node refuses the client's certificate, or wants one.
+	// ErrClientCertificate: the node rejects the client's certificate, or requires one.
 	ErrClientCertificate = errors.New("the node requires a valid client certificate signed by a CA that it trusts")
 	// ErrScheme: the endpoint says http:// for a TLS port, or https:// for a plain one.
 	ErrScheme = errors.New("the endpoint has the wrong scheme")
 )
 
-// handshakeTimeout is how long a node that takes a connection and says nothing holds up a call.
+// handshakeTimeout bounds the delay from a node that accepts a connection and then stays silent, as a frozen process does.
 const handshakeTimeout = 5 * time.Second
 
-func refusedTLS(err error) bool {
+func isTLSFailure(err error) bool {
 	return errors.Is(err, ErrNodeCertificate) || errors.Is(err, ErrClientCertificate) || errors.Is(err, ErrScheme)
 }
 
-// roundTrip makes a request, and names what went wrong with TLS.
+// roundTrip sends a request, and turns failures of TLS into the errors above.
 func (c *Client) roundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
-		return nil, nameRefusal(req.URL.Host, err)
+		return nil, classifyTLSError(req.URL.Host, err)
 	}
 	if resp.StatusCode == http.StatusUpgradeRequired && resp.TLS == nil {
 		resp.Body.Close()
@@ -45,7 +45,8 @@ func (c *Client) roundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-func nameRefusal(host string, err error) error {
+// classifyTLSError wraps err in one of the errors above if it is a failure of TLS, and otherwise returns it unchanged.
+func classifyTLSError(host string, err error) error {
 	if failed, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Errorf("%s: %w: %w", host, ErrNodeCertificate, failed.Err)
 	}
@@ -60,7 +61,8 @@ func nameRefusal(host string, err error) error {
 	return err
 }
 
-// dialTLS counts the handshake as a part of dialing, since no call was sent when it fails.
+// dialTLS connects and does the TLS handshake. It reports a failed handshake as a dial error, so that isConnectFailure knows that no
+// request was sent.
 func (c *Client) dialTLS(ctx context.Context, network, addr string) (net.Conn, error) {
 	raw, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, addr)
 	if err != nil {
@@ -85,6 +87,7 @@ func (c *Client) currentTLS() *tls.Config {
 	return config
 }
 
+// handshake does the client's side of TLS. If the node has asked for a certificate, it also waits for the node's verdict on it.
 func handshake(ctx context.Context, raw net.Conn, addr string, given *tls.Config) (*tls.Conn, error) {
 	host, _, _ := net.SplitHostPort(addr) // it was dialed
 	config := given.Clone()
@@ -102,8 +105,8 @@ func handshake(ctx context.Context, raw net.Conn, addr string, given *tls.Config
 	return conn, confirmCertificateAccepted(conn, addr)
 }
 
-// certificateFor shows a certificate even where none fits. crypto/tls would show none then, and a node that does not
-// insist would take the client for anonymous without saying why.
+// certificateFor chooses the certificate to present, and returns one even if none fits the node's request. crypto/tls would then
+// present none, and a node that does not require one would treat the client as anonymous without saying why.
 func certificateFor(request *tls.CertificateRequestInfo, config *tls.Config) (*tls.Certificate, error) {
 	if config.GetClientCertificate != nil {
 		return config.GetClientCertificate(request)
@@ -117,8 +120,8 @@ func certificateFor(request *tls.CertificateRequestInfo, config *tls.Config) (*t
 	return chosen, nil
 }
 
-// confirmCertificateAccepted asks something harmless. In TLS 1.3 a client learns only with the first answer that its certificate was
-// refused, and a write that was under way by then could end with an unknown outcome.
+// confirmCertificateAccepted sends a harmless request. In TLS 1.3, a client learns only with the first response that its certificate
+// was rejected. If that first request were a write, its outcome would be unknown.
 func confirmCertificateAccepted(conn *tls.Conn, addr string) error {
 	if _, err := fmt.Fprintf(conn, "HEAD /livez HTTP/1.1\r\nHost: %s\r\n\r\n", addr); err != nil {
 		return err
@@ -130,23 +133,23 @@ func confirmCertificateAccepted(conn *tls.Conn, addr string) error {
 	return resp.Body.Close()
 }
 
-// refusals are the endpoints that did not agree on TLS during one call. One node's certificate may have ended while the
-// others serve.
-type refusals struct {
-	by   map[int]bool
-	last error
+// tlsFailures tracks the endpoints that could not agree on TLS during one call. One such failure does not end the call, because a
+// single node's certificate may have expired while the others work.
+type tlsFailures struct {
+	endpoints map[int]bool
+	last      error
 }
 
-// all takes in how an endpoint failed, and says whether all of so many have refused.
-func (r *refusals) all(endpoint, endpoints int, err error) bool {
-	if !refusedTLS(err) {
-		delete(r.by, endpoint)
+// recordAndCheckAll records the error of an attempt, and reports whether the latest attempts at all endpoints have failed at TLS.
+func (r *tlsFailures) recordAndCheckAll(endpoint, endpoints int, err error) bool {
+	if !isTLSFailure(err) {
+		delete(r.endpoints, endpoint)
 		return false
 	}
-	if r.by == nil {
-		r.by = map[int]bool{}
+	if r.endpoints == nil {
+		r.endpoints = map[int]bool{}
 	}
-	r.by[endpoint] = true
+	r.endpoints[endpoint] = true
 	r.last = err
-	return len(r.by) == endpoints
+	return len(r.endpoints) == endpoints
 }

@@ -17,105 +17,110 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Watch follows topics, brokers and partition registrations as [Embedded.Watch] does,
-// over HTTP. When a connection ends it goes on after the last event, at the next
-// endpoint. A reset that was cut short begins anew. The sequence ends with an error:
-// ctx's, a refusal that another node would repeat, or the last failure when no node was
+// Watch follows topics, brokers and partition registrations as [Embedded.Watch] does, over HTTP. When a connection ends, it continues
+// at the next endpoint after the last event that it has yielded. A reset that was interrupted starts again.
+//
+// The sequence always ends with an error: that of ctx, a rejection that every node would repeat, or the last failure if no node was
 // reached for RetryFor.
 func (c *Client) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error] {
 	return func(yield func(ops.WatchEvent, error) bool) {
-		w := clientWatch{client: c, from: from, reached: time.Now(), yield: yield}
+		w := clientWatch{client: c, from: from, reachedAt: time.Now(), yield: yield}
 		if err := w.run(ctx); err != nil {
 			yield(ops.WatchEvent{}, err)
 		}
 	}
 }
 
-// clientWatch is one watch over all of its connections.
+// clientWatch is the state of one Watch across its connections.
 type clientWatch struct {
-	client  *Client
-	from    uint64 // index of the last event after which to go on
-	reached time.Time
-	garbled int // events in a row that could not be read
-	yield   func(ops.WatchEvent, error) bool
+	client *Client
+	// from is the index after which the next connection continues.
+	from uint64
+	// reachedAt is when a connection was last open.
+	reachedAt time.Time
+	// undecodable counts the consecutive events that could not be decoded.
+	undecodable int
+	yield       func(ops.WatchEvent, error) bool
 }
 
-// errGarbled is wrapped by the error of an event that cannot be read: cut by a lost
-// connection, or for good.
-var errGarbled = errors.New("watch: cannot decode an event")
+// errUndecodable is wrapped by the error of an event that cannot be decoded. A lost connection may have truncated it, or the node may
+// always send it so.
+var errUndecodable = errors.New("watch: cannot decode an event")
 
-// mostGarbled ends a watch whose next event cannot be read, however often it is sent.
-const mostGarbled = 3
+// maxUndecodable ends a watch whose next event cannot be decoded, however often it is sent.
+const maxUndecodable = 3
 
-// errEnough is the end of a watch whose consumer wants no more.
-var errEnough = errors.New("the consumer stopped the watch")
+// errConsumerStopped ends a watch whose consumer has left its loop.
+var errConsumerStopped = errors.New("the consumer stopped the watch")
 
+// run connects to one endpoint after the other, until the watch has to end.
 func (w *clientWatch) run(ctx context.Context) error {
 	retry := 0
-	var refused refusals
+	var failures tlsFailures
 	for endpoint := 0; ; endpoint = (endpoint + 1) % len(w.client.config.Endpoints) {
-		before := w.reached
-		err := w.connection(ctx, w.client.config.Endpoints[endpoint])
+		before := w.reachedAt
+		err := w.readConnection(ctx, w.client.config.Endpoints[endpoint])
 		switch {
-		case errors.Is(err, errEnough):
+		case errors.Is(err, errConsumerStopped):
 			return nil
 		case ctx.Err() != nil:
-			return endedBy(ctx, err)
-		case refused.all(endpoint, len(w.client.config.Endpoints), err):
+			return withContextError(ctx, err)
+		case failures.recordAndCheckAll(endpoint, len(w.client.config.Endpoints), err):
 			return err
-		case final(err) || w.garbled == mostGarbled || time.Since(w.reached) > w.client.config.RetryFor:
+		case isPermanent(err) || w.undecodable == maxUndecodable || time.Since(w.reachedAt) > w.client.config.RetryFor:
 			return err
 		}
-		if w.reached != before {
+		if w.reachedAt != before {
 			retry = 0
 		}
 		if retryBackoff.Wait(ctx, retry) != nil {
-			return endedBy(ctx, err)
+			return withContextError(ctx, err)
 		}
 		retry++
 	}
 }
 
-// final says whether every node would answer so, at any time.
-func final(err error) bool {
+// isPermanent reports whether every node would return this error, at any time.
+func isPermanent(err error) bool {
 	kind, known := protocol.Errors[protocol.CodeOf(err)]
 	return known && kind.Status < 500 && !kind.Elsewhere
 }
 
-// connection reads the events of one connection until it ends.
-func (w *clientWatch) connection(ctx context.Context, endpoint string) error {
+// readConnection opens one connection, and yields its events until it ends.
+func (w *clientWatch) readConnection(ctx context.Context, endpoint string) error {
 	path := protocol.WatchPath + "?" + protocol.ParamFromIndex + "=" + strconv.FormatUint(w.from, 10)
-	resp, err := w.client.openStream(ctx, endpoint, path, missedBeats*protocol.WatchHeartbeat)
+	resp, err := w.client.openStream(ctx, endpoint, path, missedHeartbeats*protocol.WatchHeartbeat)
 	if err != nil {
 		return err
 	}
-	resp.Body.(*watchedBody).stall = missedBeats * heartbeatOf(resp.Header)
+	resp.Body.(*idleTimeoutBody).stall = missedHeartbeats * heartbeatOf(resp.Header)
 	defer resp.Body.Close()
-	defer func() { w.reached = time.Now() }()
+	defer func() { w.reachedAt = time.Now() }()
 	lines := bufio.NewScanner(resp.Body)
 	lines.Buffer(nil, int(w.client.config.MaxAnswerBytes))
 	for {
 		event, err := readEvent(lines)
-		if errors.Is(err, errGarbled) {
-			w.garbled++
+		if errors.Is(err, errUndecodable) {
+			w.undecodable++
 		}
 		if err != nil {
 			return err
 		}
-		w.garbled = 0
+		w.undecodable = 0
+		// The position does not advance within a reset. Otherwise a reconnection would skip the rows that were still to come.
 		if event.Kind == ops.WatchChange || event.Kind == ops.WatchResetEnd {
 			w.from = uint64(event.Index)
 		}
 		if !w.yield(event, nil) {
-			return errEnough
+			return errConsumerStopped
 		}
 	}
 }
 
-// missedBeats after which a node is taken for frozen.
-const missedBeats = 3
+// missedHeartbeats is how many heartbeats a node may miss before it counts as frozen.
+const missedHeartbeats = 3
 
-// heartbeatOf is how often a watch says that it lives. Nodes up to commit c86baf2 do not tell.
+// heartbeatOf returns the interval at which a node sends heartbeats on a watch. The oldest nodes do not announce it.
 func heartbeatOf(h http.Header) time.Duration {
 	if ms, err := strconv.Atoi(h.Get(protocol.HeaderHeartbeat)); err == nil && ms > 0 {
 		return time.Duration(ms) * time.Millisecond
@@ -123,7 +128,7 @@ func heartbeatOf(h http.Header) time.Duration {
 	return 15 * time.Second
 }
 
-// readEvent reads the next event, past comments. A stream that ends is io.EOF.
+// readEvent reads the next server-sent event, and skips comments. It returns io.EOF at the end of the stream.
 func readEvent(lines *bufio.Scanner) (event ops.WatchEvent, err error) {
 	for lines.Scan() {
 		name, value, _ := bytes.Cut(lines.Bytes(), []byte(": "))
@@ -133,7 +138,7 @@ func readEvent(lines *bufio.Scanner) (event ops.WatchEvent, err error) {
 		case "data":
 			kind := event.Kind
 			if err := wire.DecodeAnswer(wire.JSON, value, &event); err != nil {
-				return event, fmt.Errorf("%w: %w", errGarbled, err)
+				return event, fmt.Errorf("%w: %w", errUndecodable, err)
 			}
 			event.Kind = kind
 		case "":
@@ -143,7 +148,7 @@ func readEvent(lines *bufio.Scanner) (event ops.WatchEvent, err error) {
 		}
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
-		return event, fmt.Errorf("%w: %w", errGarbled, lines.Err())
+		return event, fmt.Errorf("%w: %w", errUndecodable, lines.Err())
 	}
 	return event, errors.Join(lines.Err(), io.EOF)
 }

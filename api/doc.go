@@ -1,16 +1,14 @@
-// Package api gives the operations of a node to those who use them: in process
-// ([Embedded]), over HTTP ([Server], and [Client] on the other side), and to the
-// other nodes of the cluster, which forward what only the leader may answer.
+// Package api makes the operations of a node available: in process ([Embedded]), over HTTP ([Server] and [Client]), and to the other
+// nodes of the cluster, which forward the calls that only the leader may execute.
 //
-// [ControlPlane] is the one interface of all of them: a method an operation. Its
-// errors are *ops.Error, to be told apart by code:
+// All of them implement [ControlPlane], which has a method for each operation. Its errors are *ops.Error, and are told apart by code:
 //
 //	errors.Is(err, &ops.Error{Code: ops.ObjectKeyFenced})
 //
-// except that a call whose context ended before anything was done answers that
-// context's error. What happened to single items is in the answers.
+// The exception is a call whose context ended before anything was executed, which returns the context's error. The errors of single
+// items, such as one partition of many, are in the response.
 //
-// Requests are strict and answers are tolerant, on every way in: see package wire.
+// Requests are decoded strictly and responses leniently, whichever way they come: see package wire.
 //
 // # Files
 //
@@ -25,9 +23,9 @@
 // The other files are shared:
 //
 //	operations.go     [ControlPlane], [Admin] and a method for each operation; generated
-//	verbs.go          the table of operations, by their names on the wire
+//	verbs.go          the table of verbs: everything that can be called by name, with its policy and handler
 //	calls.go          the options of a call
-//	permissions.go    the permissions that each operation needs
+//	permissions.go    the ACL operations behind each role, and those on topics that can replace them
 //	op_*.go           operations that package ops does not have: request, response and handler
 //	feed_frame.go     the frames between a Server and a Remote
 //	forward_frame.go  the frames of a call that a follower forwards

@@ -57,23 +57,23 @@ type Node interface {
 
 var _ Node = (*raftnode.Node)(nil)
 
-// EmbeddedConfig says how to give access to a node. The zero value will do, but
-// for Limits that the node has changed.
+// EmbeddedConfig configures an Embedded. The zero value is valid.
 type EmbeddedConfig struct {
-	// Limits bound requests and answers; zero is those of the node's Settings, which they must be.
+	// Limits bound requests and responses. The zero value stands for those of the node's Settings, and any other must equal those.
 	Limits ops.Limits
-	// RequestMemory bounds the memory of requests that come over HTTP or from other nodes, each counted as four times
-	// its body, while they are read and carried out. Beyond it they are answered OVERLOADED. 0 is DefaultRequestMemory.
+	// RequestMemory bounds the memory of the requests that come over HTTP or from other nodes. Each counts as four times its body while
+	// it is read and executed, and those beyond the bound get OVERLOADED. 0 is DefaultRequestMemory.
 	RequestMemory int64
-	// Logger takes faults of the node; nil drops them.
+	// Logger gets unexpected errors and audit lines. If it is nil, they are dropped.
 	Logger *slog.Logger
-	// Registerer takes the metrics; nil keeps none.
+	// Registerer gets the metrics. If it is nil, none are registered.
 	Registerer prometheus.Registerer
-	// Clock is what the sessions of brokers are measured by; nil is the real one.
+	// Clock times the sessions of brokers. If it is nil, the real clock does.
 	Clock clockwork.Clock
 	// SuperUsers may do everything: User:NAME, several with semicolons between them, as in Kafka.
 	SuperUsers string
-	// Rack is the node's zone, whose brokers without disks prefer it; empty is that of the node's own broker.
+	// Rack is the node's zone, so that brokers without disks in that zone prefer it. If it is empty, that of the node's own broker
+	// applies.
 	Rack string
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
 	OAuth *oauth.Verifier
@@ -82,18 +82,20 @@ type EmbeddedConfig struct {
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
 const DefaultRequestMemory = 512 << 20
 
-// Embedded is the control plane in the process of one of its nodes. It may be used
-// from any goroutine. What only the leader may answer is forwarded to it, so any
-// node will do.
+// Embedded is the control plane within the process of one of its nodes. It is safe for concurrent use. It forwards writes and
+// linearizable reads to the leader, so it works on any node.
 type Embedded struct {
 	Operations
-	node       Node
-	optional   optionalMethods
-	id         string          // of the node
-	self       access.Identity // of calls of this process
-	guard      *access.Guard
-	limits     ops.Limits
-	memory     *budget.Budget // of requests
+	node     Node
+	optional optionalMethods
+	// id is the node's.
+	id string
+	// self is the identity of the calls that this process makes.
+	self   access.Identity
+	guard  *access.Guard
+	limits ops.Limits
+	// memory is the budget of EmbeddedConfig.RequestMemory.
+	memory     *budget.Budget
 	logger     *slog.Logger
 	metrics    *metrics
 	operations map[string]*operation
@@ -105,17 +107,18 @@ type Embedded struct {
 	workers    atomic.Pointer[Workers]
 	usage      atomic.Pointer[func() console.Usage]
 	rack       string
-	cluster    atomic.Pointer[string] // its id, once there is one
-	strangers  fedStrangers
-	compressor compression.Compressor // of responses
+	// cluster caches the cluster's id, once the node has one.
+	cluster     atomic.Pointer[string]
+	feedClients feedAnonymousClients
+	// compressor compresses responses.
+	compressor compression.Compressor
 }
 
-// Moved returns a channel that is closed once stale reads of this node may see something new.
-// To wait for a record, call Moved first, then read; if the record is not there, wait for the
-// channel and begin again.
+// Moved returns a channel that is closed once stale reads of this node may see something new. To wait for a record, call Moved before
+// the read, so that no change is missed in between. If the record is not there, wait for the channel and repeat.
 func (e *Embedded) Moved() <-chan struct{} { return e.node.Moved() }
 
-// clusterID is empty until the node is part of a cluster.
+// clusterID returns "" until the node is part of a cluster.
 func (e *Embedded) clusterID() string {
 	if id := e.cluster.Load(); id != nil {
 		return *id
@@ -127,7 +130,7 @@ func (e *Embedded) clusterID() string {
 	return id
 }
 
-// operation is a verb with what is counted of it.
+// operation is a verb together with its metrics.
 type operation struct {
 	*verb
 	requestMetrics
@@ -135,8 +138,8 @@ type operation struct {
 
 var _ ControlPlane = (*Embedded)(nil)
 
-// NewEmbedded gives access to node. It also answers what other nodes forward to this one,
-// and keeps the sessions of brokers while this node leads. So make exactly one for each node.
+// NewEmbedded returns the control plane of node. It also serves the calls that other nodes forward to this one, and tracks the sessions
+// of brokers while this node leads. So create exactly one for each node.
 func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	config.Limits = cmp.Or(config.Limits, node.Settings().Limits, ops.DefaultLimits())
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
@@ -153,70 +156,72 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {
-		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.of(name)}
+		e.operations[name] = &operation{verb: v, requestMetrics: e.metrics.forOperation(name)}
 	}
 	e.surveyor = newSurveyor(node)
 	if config.Registerer != nil {
 		leads := func() bool { return node.LeaderID() == e.id }
 		config.Registerer.MustRegister(e.surveyor.LagMetrics(leads), e.surveyor.TopicMetrics(leads))
 	}
-	e.backups = e.metrics.of(protocol.BackupName)
+	e.backups = e.metrics.forOperation(protocol.BackupName)
 	e.watches = newWatchMetrics(e.metrics, config.Registerer)
 	e.sessions = sessions.New(node, sessions.Config{Timeout: time.Duration(node.Settings().BrokerSessionMs) * time.Millisecond,
 		InlineBudgetBytes: node.Settings().InlineBudgetBytes, Clock: config.Clock, Logger: config.Logger, Registerer: config.Registerer})
 	node.WhileLeading(e.sessions.Run)
 	e.Operations = Operations{e}
-	node.HandleForwarded(e.answerForwarded)
-	node.HandleNotes(e.note)
+	node.HandleForwarded(e.serveForwarded)
+	node.HandleNotes(e.encodeNote)
 	return e
 }
 
-// do carries out a call of this process.
+// do executes a call with the identity of this process, which has every permission.
 func (e *Embedded) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
 	return e.doAs(ctx, &e.self, name, req, opts)
 }
 
-func (e *Embedded) doAs(ctx context.Context, by *access.Identity, name string, req ops.Request, opts []Option) (any, error) {
+// doAs executes an in-process call on behalf of a caller, and counts it in the metrics.
+func (e *Embedded) doAs(ctx context.Context, identity *access.Identity, name string, req ops.Request, opts []Option) (any, error) {
 	op := e.operations[name]
 	started := time.Now()
 	e.metrics.inFlight.Inc()
 	defer e.metrics.inFlight.Dec()
 	o, err := optionsOf(op.verb, opts)
-	var answer any
+	var response any
 	var info Info
 	if err == nil {
-		answer, info, err = e.check(ctx, by, op, req, o.read)
+		response, info, err = e.dispatch(ctx, identity, op, req, o.read)
 	}
-	op.done(started, protocol.CodeOf(err))
+	op.observe(started, protocol.CodeOf(err))
 	if o.info != nil {
 		info.Leader = e.node.LeaderID()
 		*o.info = info
 	}
-	return answer, err
+	return response, err
 }
 
-// check holds a request that was built in Go to the rules that one from a client
-// is held to, and carries it out, here or on the leader.
-func (e *Embedded) check(
-	ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions,
+// dispatch checks a request that was built in Go against the same field rules as a decoded one. It then executes it on this node, or
+// forwards it to the leader.
+func (e *Embedded) dispatch(
+	ctx context.Context, identity *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions,
 ) (any, Info, error) {
 	if err := wire.Check(req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
-	if !e.elsewhere(op, read) {
-		answer, info, err := e.run(ctx, by, op, req, read)
-		if !moved(op, read, err) {
-			return answer, info, e.answerTo(ctx, op, err)
+	if !e.mustForward(op, read) {
+		response, info, err := e.run(ctx, identity, op, req, read)
+		// If this node has lost leadership meanwhile, nothing was executed, and the call goes on to the new leader.
+		if !leaderChanged(op, read, err) {
+			return response, info, e.errorForCaller(ctx, op, err)
 		}
 	}
-	answer, info, err := e.askLeader(ctx, by, op, req)
-	return answer, info, e.answerTo(ctx, op, err)
+	response, info, err := e.forwardRequest(ctx, identity, op, req)
+	return response, info, e.errorForCaller(ctx, op, err)
 }
 
-// answerTo is what a caller of this process gets for err. Its own context's stays as it is.
-func (e *Embedded) answerTo(ctx context.Context, op *operation, err error) error {
+// errorForCaller converts err into the *ops.Error that an in-process caller gets. The error of the caller's own context stays as it is.
+func (e *Embedded) errorForCaller(ctx context.Context, op *operation, err error) error {
 	if err == nil || errors.Is(err, ctx.Err()) {
 		return err
 	}
-	return e.explain(op, err)
+	return e.toOpsError(op, err)
 }

@@ -13,70 +13,77 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Guard says who clients are and what they may do. Calls of this process may do everything, so a broker asks it first.
+// Guard authenticates and authorizes clients. Calls from this process bypass access control, so a broker must check with the guard
+// before it calls on a client's behalf.
 func (e *Embedded) Guard() *access.Guard { return e.guard }
 
-// meets says whether a caller has one of the rights on the cluster.
-func (e *Embedded) meets(by *access.Identity, n need) bool {
-	return slices.ContainsFunc(n, func(o access.Operation) bool { return e.guard.Allows(by, o.Cluster()) })
+// hasClusterPermission reports whether a caller is allowed at least one of the operations on the cluster.
+func (e *Embedded) hasClusterPermission(identity *access.Identity, n need) bool {
+	return slices.ContainsFunc(n, func(o access.Operation) bool { return e.guard.Allows(identity, o.Cluster()) })
 }
 
-// demand refuses a caller who has none of them.
-func (e *Embedded) demand(by *access.Identity, n need) error {
-	if by.Kind != access.Anonymous && e.meets(by, n[1:]) {
+// requireClusterPermission returns an error unless the caller is allowed at least one of the operations on the cluster. The guard logs
+// and counts the denial under the first of them.
+func (e *Embedded) requireClusterPermission(identity *access.Identity, n need) error {
+	if identity.Kind != access.Anonymous && e.hasClusterPermission(identity, n[1:]) {
 		return nil
 	}
-	return e.guard.Authorize(by, n[0].Cluster())
+	return e.guard.Authorize(identity, n[0].Cluster())
 }
 
-// authorize refuses a request that its caller may not make.
-func (e *Embedded) authorize(ctx context.Context, by *access.Identity, op *operation, req ops.Request) error {
-	if listsOwnTopics(by, req) {
-		return e.guard.Check(by)
+// authorize returns an error if the caller may not make a request. A permission on the cluster suffices. Without one, some requests are
+// allowed by permissions on each of their topics.
+func (e *Embedded) authorize(ctx context.Context, identity *access.Identity, op *operation, req ops.Request) error {
+	if listsOwnTopics(identity, req) {
+		return e.guard.Check(identity)
 	}
-	var topics []topicRight
-	// Of a client without a user the least right is noted that would do, where a look at the state does not matter.
-	if !e.meets(by, op.need) || (by.Kind == access.Anonymous && op.audited) {
-		topics = topicRights(req)
+	var topics []topicPermission
+	// While access control is off, the guard records which permissions anonymous clients would need. For their changes it should record
+	// the narrower ones on topics, which is worth a read of the state only for such rare requests.
+	if !e.hasClusterPermission(identity, op.need) || (identity.Kind == access.Anonymous && op.audited) {
+		topics = topicPermissions(req)
 	}
 	if len(topics) == 0 {
-		return e.demand(by, op.need)
+		return e.requireClusterPermission(identity, op.need)
 	}
-	rights, err := e.nameTopics(ctx, topics)
-	for _, r := range rights {
-		if r.Operation == access.Create && e.createsAnyTopic(by) && !e.guard.Reserves(r.Right) {
+	permissions, err := e.resolveTopicNames(ctx, topics)
+	for _, r := range permissions {
+		if r.Operation == access.Create && e.mayCreateAnyTopic(identity) && !e.guard.Reserves(r.Right) {
 			continue
 		}
-		if err := e.guard.Authorize(by, r.Right); err != nil {
-			if e.guard.Reserves(r.Right) && e.guard.Allows(by, access.Describe.Topic(r.Name)) {
+		if err := e.guard.Authorize(identity, r.Right); err != nil {
+			if e.guard.Reserves(r.Right) && e.guard.Allows(identity, access.Describe.Topic(r.Name)) {
 				return err // the missing permission may be the cluster's, and the caller knows the name
 			}
-			return r.hideName(by, err)
+			return r.hideName(identity, err)
 		}
 	}
 	return err
 }
 
-func (e *Embedded) createsAnyTopic(by *access.Identity) bool {
-	return by.Kind != access.Anonymous && e.guard.Allows(by, access.Create.Cluster())
+// mayCreateAnyTopic reports whether a caller has Kafka's permission Create on the cluster.
+func (e *Embedded) mayCreateAnyTopic(identity *access.Identity) bool {
+	return identity.Kind != access.Anonymous && e.guard.Allows(identity, access.Create.Cluster())
 }
 
-// namedRight is a topicRight with the topic's name.
-type namedRight struct {
+// namedPermission is a topicPermission whose topic has been resolved to its name.
+type namedPermission struct {
 	access.Right
-	byID store.TopicID // zero where the caller gave the name
+	// byID is the id by which the caller named the topic. It is zero if the caller gave the name.
+	byID store.TopicID
 }
 
-// hideName keeps a refusal from telling what an id stands for, or whether it does.
-func (r *namedRight) hideName(by *access.Identity, err error) error {
+// hideName rewrites a denial so that it does not reveal the name behind a topic's id, or whether the topic exists.
+func (r *namedPermission) hideName(identity *access.Identity, err error) error {
 	if r.byID.IsZero() || protocol.CodeOf(err) != ops.Unauthorized {
 		return err
 	}
-	return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s on TOPIC %s", by.Principal(), r.Operation, r.byID)
+	return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s on TOPIC %s", identity.Principal(), r.Operation, r.byID)
 }
 
-// nameTopics looks up the names that ACLs go by. An unknown id has the empty one, which only * covers.
-func (e *Embedded) nameTopics(ctx context.Context, topics []topicRight) (rights []namedRight, err error) {
+// resolveTopicNames looks up the names of topics, since ACLs refer to names. An unknown id gets the empty name, which only the wildcard
+// ACL matches.
+func (e *Embedded) resolveTopicNames(ctx context.Context, topics []topicPermission) (permissions []namedPermission, err error) {
 	_, err = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
 		for _, t := range topics {
 			topic, exists, err := tx.Topic(t.id)
@@ -84,73 +91,77 @@ func (e *Embedded) nameTopics(ctx context.Context, topics []topicRight) (rights 
 			case err != nil:
 				return err
 			case !exists && t.name != "":
-				rights = append(rights, namedRight{Right: t.operation.Topic(t.name)})
-			case t.operation == access.Create: // of one that exists: it adds partitions and sets configs
-				rights = append(rights, namedRight{access.Alter.Topic(topic.Name), t.id},
-					namedRight{access.AlterConfigs.Topic(topic.Name), t.id})
+				permissions = append(permissions, namedPermission{Right: t.operation.Topic(t.name)})
+			// For an existing topic, create-topics adds partitions and sets configs.
+			case t.operation == access.Create:
+				permissions = append(permissions, namedPermission{access.Alter.Topic(topic.Name), t.id},
+					namedPermission{access.AlterConfigs.Topic(topic.Name), t.id})
 			default:
-				rights = append(rights, namedRight{t.operation.Topic(topic.Name), t.id})
+				permissions = append(permissions, namedPermission{t.operation.Topic(topic.Name), t.id})
 			}
 		}
 		return nil
 	})
-	return rights, err
+	return permissions, err
 }
 
-// run carries out a decoded request on this node, if it is valid and its caller may make it.
+// run validates and authorizes a decoded request, executes it on this node, and writes its audit line.
 func (e *Embedded) run(
-	ctx context.Context, by *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions,
+	ctx context.Context, identity *access.Identity, op *operation, req ops.Request, read raftnode.ReadOptions,
 ) (any, Info, error) {
 	if err := req.Validate(e.limits); err != nil {
 		return nil, Info{}, err
 	}
 	version := e.node.AccessVersion()
-	if err := e.authorize(ctx, by, op, req); err != nil {
+	if err := e.authorize(ctx, identity, op, req); err != nil {
 		return nil, Info{}, err
 	}
 	if read.Level == raftnode.Stale {
 		e.noteReader(req)
 	}
-	answer, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, by), e, req, read)
+	response, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, identity), e, req, read)
 	if !op.write && err == nil && e.node.AccessVersion() != version {
-		// The read may have waited for a newer state, such as the first one of a wiped node.
-		err = e.authorize(ctx, by, op, req)
+		// The read may have waited for a newer state with other ACLs, such as the first state of a wiped node. Its result must not
+		// reach a caller whom that state denies.
+		err = e.authorize(ctx, identity, op, req)
 	}
-	// A node's own broker audits its clients itself.
-	if op.audited && (by.Kind != access.Node || op.admin) && !moved(op, read, err) {
-		e.audit(by, op.name, req, answer, err)
+	// A node's own broker audits its clients itself. A call that goes on to the new leader is audited there.
+	if op.audited && (identity.Kind != access.Node || op.admin) && !leaderChanged(op, read, err) {
+		e.audit(identity, op.name, req, response, err)
 	}
-	return answer, info, err
+	return response, info, err
 }
 
 type callerKey struct{}
 
-// callerOf is who asked for the verb that runs with ctx.
+// callerOf returns the identity for which run is executing a verb with ctx.
 func callerOf(ctx context.Context) *access.Identity { return ctx.Value(callerKey{}).(*access.Identity) }
 
-// accessChange is the answer to a change of users or rights.
+// accessChange is implemented by the responses to changes of users or permissions.
 type accessChange interface{ Change() *ops.AccessChange }
 
-// runAccessChange answers once the change holds on every node that can be reached.
+// runAccessChange executes a change of users or permissions, and responds only once every reachable node enforces it. Otherwise a
+// revoked password would still work for a moment after the command had succeeded.
 func runAccessChange(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
-	if user, ok := req.(*ops.PutUserRequest); ok { // nothing below the log can draw a secret
+	// Applying an entry must be deterministic, so the proposer draws the random secret.
+	if user, ok := req.(*ops.PutUserRequest); ok {
 		keyed := *user
 		req = &keyed
 		keyed.DecoyKey = rand.Text()
 	}
-	answer, info, err := runWrite(ctx, e, req, read)
+	response, info, err := runWrite(ctx, e, req, read)
 	if err == nil {
-		answer.(accessChange).Change().Behind = e.node.AwaitEverywhere(ctx)
+		response.(accessChange).Change().Behind = e.node.AwaitEverywhere(ctx)
 	}
-	return answer, info, err
+	return response, info, err
 }
 
-// audit leaves a line about what was asked for and what came of it.
-func (e *Embedded) audit(by *access.Identity, verb string, req ops.Request, answer any, err error) {
+// audit logs a request, without its secrets, and its outcome.
+func (e *Embedded) audit(identity *access.Identity, verb string, req ops.Request, response any, err error) {
 	outcome := outcomeOK
 	if err != nil {
 		outcome = err.Error()
-	} else if c, ok := answer.(accessChange); ok && c.Change().Error != ops.None {
+	} else if c, ok := response.(accessChange); ok && c.Change().Error != ops.None {
 		outcome = string(c.Change().Error)
 	}
 	req, _ = ops.WithoutSecrets(req)
@@ -158,15 +169,16 @@ func (e *Embedded) audit(by *access.Identity, verb string, req ops.Request, answ
 	if err != nil {
 		request = []byte(err.Error())
 	}
-	e.guard.Audit(by, verb, string(request), outcome)
+	e.guard.Audit(identity, verb, string(request), outcome)
 }
 
-// retriableIfStale turns a refusal into advice to ask elsewhere while this node may lack the newest users and rights.
+// retriableIfStale replaces a denial by an error that makes the client try another node, if this node may lack the newest users and
+// ACLs.
 func (e *Embedded) retriableIfStale(err error) error {
 	if e.node.Ready() != nil {
-		return errUnsure
+		return errCannotVerify
 	}
 	return err
 }
 
-var errUnsure = ops.Errorf(ops.NoLeader, "this node is not ready and cannot verify these credentials")
+var errCannotVerify = ops.Errorf(ops.NoLeader, "this node is not ready and cannot verify these credentials")

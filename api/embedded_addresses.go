@@ -11,20 +11,23 @@ import (
 // has clients at the same listener and does reach itself there.
 
 const (
-	// missedAfter is how long clients must have been sent to a broker.
+	// missedAfter is how long clients must have been sent to a broker, without one arriving, before its address is suspected.
 	missedAfter = 10 * time.Second
-	// evidenceTTL is longer than the pause between the Metadata requests of a client that cannot reach a leader, and much
-	// shorter than that of one which is content.
+	// evidenceTTL is how long a report counts. It is longer than the pause between the Metadata requests of a client that cannot reach
+	// a leader, and much shorter than that of a client that has no problem.
 	evidenceTTL = 15 * time.Second
 	// maxAddressEvidence bounds each map of an addressBoard.
 	maxAddressEvidence = 4 * maxHealthReports
 )
 
-// addressBoard combines the AddressReports of all brokers.
+// addressBoard combines the AddressReports of all brokers, on the leader, to find advertised addresses that clients cannot reach.
 type addressBoard struct {
-	mu        sync.Mutex
+	// mu guards all fields. No other lock is taken while it is held.
+	mu sync.Mutex
+	// referrals has how long clients have been sent to each broker's listener.
 	referrals map[brokerListener]period
-	// These are by listener: when a broker seemed to miss its clients, and when one with clients reached itself.
+	// These are by listener. suspected has when a broker seemed to miss its clients, and dialable when a broker with clients reached
+	// itself.
 	suspected, dialable map[string]period
 	sweptAt             time.Time
 }
@@ -39,6 +42,7 @@ type period struct{ first, last time.Time }
 
 func (p period) isCurrent() bool { return time.Since(p.last) < evidenceTTL }
 
+// extendPeriod records that key was reported now. A new key is dropped if the map is full.
 func extendPeriod[K comparable](periods map[K]period, key K) {
 	p, known := periods[key]
 	if !known && len(periods) >= maxAddressEvidence {
@@ -55,7 +59,8 @@ func dropEndedPeriods[K comparable](periods map[K]period) {
 	maps.DeleteFunc(periods, func(_ K, p period) bool { return !p.isCurrent() })
 }
 
-// add returns the listeners for ReportHealthResponse.
+// add records a broker's report. It returns the listeners at which the broker should test its own address, and those at which clients
+// seem unable to reach it.
 func (b *addressBoard) add(r *ReportHealthRequest) (dial, missed []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -68,7 +73,8 @@ func (b *addressBoard) add(r *ReportHealthRequest) (dial, missed []string) {
 			extendPeriod(b.dialable, a.Listener)
 		}
 		referred := b.referrals[brokerListener{r.BrokerID, a.Listener}]
-		if !a.HasClients && !a.LeadsHere && referred.isCurrent() && referred.last.Sub(referred.first) >= missedAfter {
+		referredForLong := referred.isCurrent() && referred.last.Sub(referred.first) >= missedAfter
+		if referredForLong && !a.HasClients && !a.LeadsHere {
 			extendPeriod(b.suspected, a.Listener)
 			if b.dialable[a.Listener].isCurrent() {
 				missed = append(missed, a.Listener)
@@ -81,6 +87,7 @@ func (b *addressBoard) add(r *ReportHealthRequest) (dial, missed []string) {
 	return dial, missed
 }
 
+// sweep creates the maps at the first use, and drops expired evidence from time to time.
 func (b *addressBoard) sweep() {
 	if b.referrals == nil {
 		b.referrals = map[brokerListener]period{}

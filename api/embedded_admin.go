@@ -15,61 +15,60 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// adminVerbs is the table of calls about the cluster and the workers of its leader.
+// adminVerbs is the table of the administrative calls: those about the cluster, and about the workers of its leader.
 var adminVerbs = []*verb{
-	direct("cluster-status", "Get the status of the cluster members.", false,
+	adminVerb("cluster-status", "Get the status of the cluster members.", false,
 		policy.Read(policy.Observers), clusterStatus),
-	nodeQuery("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.",
+	adminQuery("cluster-health", "Check the health of the cluster, with the cause and remedy of each problem.",
 		policy.Observers, clusterHealth),
-	nodeQuery("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.",
+	adminQuery("get-overview", "Rank groups by lag and topics by size, and list the cleanup backlog.",
 		policy.Observers, getOverview),
-	nodeQuery("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.",
+	adminQuery("get-cost", "Estimate the bill of the next 30 days, by cause and by topic.",
 		policy.Observers, getCost),
-	nodeQuery("get-group-lag", "Get the lag of a consumer group, by partition.",
+	adminQuery("get-group-lag", "Get the lag of a consumer group, by partition.",
 		policy.Observers, getGroupLag),
-	direct("cluster-join", "Add a node to the cluster.", true,
+	adminVerb("cluster-join", "Add a node to the cluster.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
 			instance, err := e.node.Join(ctx, raftnode.Peer{ID: r.NodeID, Addr: r.RaftAddr})
 			return &ClusterJoinResponse{instance}, err
 		}),
-	direct("cluster-remove", "Remove a node from the cluster permanently.", true,
+	adminVerb("cluster-remove", "Remove a node from the cluster permanently.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), clusterRemove),
-	direct("cluster-transfer", "Transfer leadership to another node.", true,
+	adminVerb("cluster-transfer", "Transfer leadership to another node.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterTransferRequest) (*ClusterTransferResponse, error) {
 			err := e.node.Transfer(ctx, r.NodeID)
 			return &ClusterTransferResponse{e.node.LeaderID()}, err
 		}),
-	direct("cluster-upgrade", "Raise the feature level of the cluster.", true,
+	adminVerb("cluster-upgrade", "Raise the feature level of the cluster.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
 			from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
 			return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 		}),
-	nodeQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.",
+	adminQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.",
 		policy.Observers, accessStatus),
-	direct("archive-claim", "Take the object store prefix over, and end its other owners.", true,
+	adminVerb("archive-claim", "Take the object store prefix over, and end its other owners.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), archiveClaim),
-	direct("archive-abandon", "Give up the archive of the state in the object store.", true,
+	adminVerb("archive-abandon", "Give up the archive of the state in the object store.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), archiveAbandon),
-	direct("hold-objects", "Keep the objects of a backup.", true,
+	adminVerb("hold-objects", "Keep the objects of a backup.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), holdObjects),
-	direct("release-objects", "End holds on objects early.", true,
+	adminVerb("release-objects", "End holds on objects early.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), releaseObjects),
-	direct(commitFilesName, "Commit several objects, each independently.", true,
+	adminVerb(commitFilesName, "Commit several objects, each independently.", true,
 		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), commitFiles),
-	direct("run-worker", "Run one cycle of a background worker now.", true,
+	adminVerb("run-worker", "Run one cycle of a background worker now.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), runWorker),
-	direct("report-health", "Report the health of a node or a broker to the leader.", true,
+	adminVerb("report-health", "Report the health of a node or a broker to the leader.", true,
 		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), reportHealth),
-	direct("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true,
+	adminVerb("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true,
 		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), reportRemoteOffsets),
 }
 
-// direct is a verb that is no log entry of its own, by the types of its request and
-// answer.
-func direct[Req, Resp any, R interface {
+// adminVerb returns a verb that is executed by calling a function on the leader. write says whether it may change something.
+func adminVerb[Req, Resp any, R interface {
 	*Req
 	ops.Request
 }](name, summary string, write bool, p policy.Policy, call func(context.Context, *Embedded, R) (*Resp, error)) *verb {
@@ -77,21 +76,23 @@ func direct[Req, Resp any, R interface {
 		name: name, summary: summary, write: write, admin: true,
 		newRequest: func() ops.Request { return R(new(Req)) }, newResponse: func() any { return new(Resp) },
 		run: func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
+			// Only cluster-status is a read among these verbs, and writes accept no read options.
 			if read.Level == raftnode.Stale {
-				return e.ownStatus(read)
+				return e.localStatus(read)
 			}
-			answer, err := call(ctx, e, req.(R))
-			return answer, Info{AppliedIndex: e.node.Status().AppliedIndex}, err
+			response, err := call(ctx, e, req.(R))
+			return response, Info{AppliedIndex: e.node.Status().AppliedIndex}, err
 		},
 	})
 }
 
+// clusterStatus combines the leader's view of the members with the status of brokers, merging and the archive.
 func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*ClusterStatusResponse, error) {
 	s, err := e.node.Cluster(ctx)
 	if err != nil {
 		return nil, err
 	}
-	answer := &ClusterStatusResponse{
+	response := &ClusterStatusResponse{
 		Complete: true, ClusterID: s.ClusterID, LeaderID: s.LeaderID, Term: int64(s.Term),
 		ConfigurationIndex: int64(s.ConfigurationIndex), FeatureLevel: int64(s.FeatureLevel), FailuresTolerated: int64(s.FailuresTolerated),
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(),
@@ -100,25 +101,25 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	}
 	// Errors are ignored, because the members matter most when the state cannot be read.
 	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 {
-		answer.Brokers = brokers
+		response.Brokers = brokers
 	}
 	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
-		answer.Storage, err = tx.ObjectBytes()
+		response.Storage, err = tx.ObjectBytes()
 		return err
 	})
-	answer.MergeLagMs = e.sessions.MergeLagMs()
-	answer.HeldBack = e.sessions.HeldBack()
-	answer.BrokerProblems = e.health.problems()
-	answer.TimedOutBrokers = e.timedOutBrokers()
+	response.MergeLagMs = e.sessions.MergeLagMs()
+	response.HeldBack = e.sessions.HeldBack()
+	response.BrokerProblems = e.health.problems()
+	response.TimedOutBrokers = e.timedOutBrokers()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
-		answer.MergeLagMs = max(answer.MergeLagMs, w.MergeLag().Milliseconds())
+		response.MergeLagMs = max(response.MergeLagMs, w.MergeLag().Milliseconds())
 	}
 	if w := e.workers.Load(); w != nil && w.Archive.Status != nil {
-		answer.Archive = w.Archive.Status()
+		response.Archive = w.Archive.Status()
 	}
-	answer.Archive.InheritedHoldUntil = e.inheritedHoldUntil(ctx)
+	response.Archive.InheritedHoldUntil = e.inheritedHoldUntil(ctx)
 	for i, m := range s.Members {
-		answer.Members[i] = MemberStatus{
+		response.Members[i] = MemberStatus{
 			NodeID: m.ID, Instance: m.Instance, RaftAddr: m.Addr, HTTPAddr: m.HTTPAddr,
 			HTTPSAddr: m.HTTPSAddr, Role: m.Role, Leader: m.Leader, Reachable: m.Reachable,
 			LastContactMs: protocol.Millis(m.LastContact), LastIndex: int64(m.LastIndex),
@@ -128,10 +129,11 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 			StoreProblem: m.Store.Problem, StoreMarker: markerOf(m.Store),
 		}
 	}
-	return answer, nil
+	return response, nil
 }
 
-// markerOf is empty for a node with the wrong store, which must not lead brokers there.
+// markerOf returns the token by which a broker can verify that it has the same object store as a node. It is empty if the node has the
+// wrong store, since brokers must not be led there.
 func markerOf(r raftnode.StoreReport) string {
 	if r.Mismatch {
 		return ""
@@ -139,13 +141,13 @@ func markerOf(r raftnode.StoreReport) string {
 	return r.Token
 }
 
-// ownStatus is what this node knows without asking anybody.
-func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
+// localStatus returns the cluster's status as far as this node knows it, without contacting another node. What it does not know is -1.
+func (e *Embedded) localStatus(read raftnode.ReadOptions) (any, Info, error) {
 	if read.MinIndex > 0 || read.MaxStaleness > 0 {
 		return nil, Info{}, ops.Errorf(ops.InvalidRequest, "min_index, max_staleness_ms: apply only to reads of the state")
 	}
 	s := e.node.Status()
-	answer := &ClusterStatusResponse{
+	response := &ClusterStatusResponse{
 		ClusterID: s.ClusterID, LeaderID: s.LeaderID, Term: int64(s.Term),
 		ConfigurationIndex: -1, FeatureLevel: int64(e.node.FeatureLevel()), FailuresTolerated: -1,
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(),
@@ -154,7 +156,8 @@ func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
 	}
 	peers := s.Peers
 	if !slices.ContainsFunc(peers, func(p raftnode.Peer) bool { return p.ID == s.NodeID }) {
-		peers = append(peers, raftnode.Peer{ID: s.NodeID}) // not yet a member, or no longer
+		// The node is not a member yet, or no longer.
+		peers = append(peers, raftnode.Peer{ID: s.NodeID})
 	}
 	for _, p := range peers {
 		m := MemberStatus{NodeID: p.ID, RaftAddr: p.Addr, Leader: p.ID == s.LeaderID,
@@ -169,27 +172,27 @@ func (e *Embedded) ownStatus(read raftnode.ReadOptions) (any, Info, error) {
 			if err := e.node.Ready(); err != nil {
 				m.Problem = err.Error()
 			}
-			if node, ok := e.node.(*raftnode.Node); ok && markerOf(node.StoreReport()) != "" {
-				m.Instance = node.Instance()
-				m.StoreMarker = markerOf(node.StoreReport())
+			if marker := markerOf(e.optional.storeReport()); marker != "" {
+				m.Instance = e.optional.instance()
+				m.StoreMarker = marker
 			}
 		}
-		answer.Members = append(answer.Members, m)
+		response.Members = append(response.Members, m)
 	}
-	return answer, Info{AppliedIndex: s.AppliedIndex}, nil
+	return response, Info{AppliedIndex: s.AppliedIndex}, nil
 }
 
-// Workers are the background workers beside a node.
+// Workers connects the API to the background workers of a node.
 type Workers struct {
-	// RunOnce carries out one cycle now, by the worker's name, and says what it did.
-	// Errors that are no *ops.Error are answered as INTERNAL and logged.
+	// RunOnce has, by the worker's name, a function that runs one cycle now and returns its totals. An error that is not an *ops.Error
+	// is logged, and returned as INTERNAL.
 	RunOnce map[string]func(context.Context) ([]WorkerTotal, error)
-	// ReportRemoteOffsets takes the last offsets that tiered storage holds. complete is
-	// false when there was no room for some. Where nil, such reports are refused.
+	// ReportRemoteOffsets receives the last offsets that tiered storage holds. complete is false if it had no room for some. If the
+	// function is nil, such reports are rejected.
 	ReportRemoteOffsets func([]ops.PruneLog) (complete bool)
-	// ReportLogStarts takes the first offsets that tiered storage holds; the same.
+	// ReportLogStarts is the same for the first offsets that tiered storage holds.
 	ReportLogStarts func([]ops.AdvanceLogStart) (complete bool)
-	// MergeLag is how far merging is behind, for the cluster's status; nil where nothing merges.
+	// MergeLag returns how far merging is behind, for the cluster's status. It is nil if the node does not merge.
 	MergeLag func() time.Duration
 	// Archive is the node's archiver.
 	Archive ArchiveHooks
@@ -199,12 +202,11 @@ type Workers struct {
 	Deletion DeletionHooks
 }
 
-// SetWorkers makes the node's workers known, whose calls this is for. Before, and
-// without any, calls about them are refused.
+// SetWorkers connects the node's workers. Until it is called, calls about workers are rejected.
 func (e *Embedded) SetWorkers(w Workers) { e.workers.Store(&w) }
 
-// ownWorkers are those of this node, which must lead.
-func (e *Embedded) ownWorkers() (*Workers, error) {
+// leaderWorkers returns this node's workers, or ErrNotLeader if it is not the leader.
+func (e *Embedded) leaderWorkers() (*Workers, error) {
 	if leader := e.node.LeaderID(); leader != e.id {
 		return nil, raftnode.ErrNotLeader
 	}
@@ -215,8 +217,9 @@ func (e *Embedded) ownWorkers() (*Workers, error) {
 	return w, nil
 }
 
+// runWorker runs one cycle of a worker on the leader.
 func runWorker(ctx context.Context, e *Embedded, r *RunWorkerRequest) (*RunWorkerResponse, error) {
-	w, err := e.ownWorkers()
+	w, err := e.leaderWorkers()
 	if err != nil {
 		return nil, err
 	}
@@ -226,23 +229,25 @@ func runWorker(ctx context.Context, e *Embedded, r *RunWorkerRequest) (*RunWorke
 		return nil, ops.Errorf(ops.InvalidRequest, "worker: %q is not one of %s", r.Worker, strings.Join(names, ", "))
 	}
 	totals, err := run(ctx)
-	answer := &RunWorkerResponse{Totals: totals, Error: ops.None}
+	response := &RunWorkerResponse{Totals: totals, Error: ops.None}
 	if err == nil {
-		return answer, nil
+		return response, nil
 	}
+	// A cycle that failed after it had done some work gets a response with both the totals and the error.
 	if !slices.ContainsFunc(totals, func(t WorkerTotal) bool { return t.Value != 0 }) {
 		return nil, err
 	}
-	answer.Message = err.Error()
-	answer.Error = ops.Internal
+	response.Message = err.Error()
+	response.Error = ops.Internal
 	if e, ok := errors.AsType[*ops.Error](err); ok {
-		answer.Error = e.Code
+		response.Error = e.Code
 	}
-	return answer, nil
+	return response, nil
 }
 
+// reportRemoteOffsets passes a broker's report about tiered storage to the leader's workers.
 func reportRemoteOffsets(_ context.Context, e *Embedded, r *ReportRemoteOffsetsRequest) (*ReportRemoteOffsetsResponse, error) {
-	w, err := e.ownWorkers()
+	w, err := e.leaderWorkers()
 	if err != nil {
 		return nil, err
 	}

@@ -13,21 +13,23 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// maxFeedLogs bounds the subscriptions of one feed, at about 16 MiB. A broker that wants more is told of all logs.
+// maxFeedLogs bounds the subscriptions of one feed, at about 16 MiB. A broker that subscribes to more is notified of all logs.
 const maxFeedLogs = 1 << 18
 
-// feed is a node's side of one broker's feed. Between two frames it keeps only positions and the subscriptions, so a
-// slow broker gets larger frames, or a reset, and delays nobody. It is for one goroutine.
+// feed is a node's side of one broker's feed. Between two frames it keeps only positions and the subscriptions, and queues nothing. So
+// a slow broker gets larger frames, or a reset, and delays nobody. It is not safe for concurrent use.
 type feed struct {
 	embedded *Embedded
 	events   *ops.WatchCursor // nil before the first frame
 	facts    feedFacts
-	version  uint64 // of users and ACLs
-	changes  raftnode.LogChanges
+	// accessVersion is that of the users and ACLs that were last sent.
+	accessVersion uint64
+	changes       raftnode.LogChanges
 	// logs are the subscriptions, each with the number of the last frame that named it; nil beyond maxFeedLogs.
 	logs   map[ops.LogRef]uint64
 	frames uint64
-	// added are subscriptions that the next frame names: they may have changed since the broker looked.
+	// added are new subscriptions. The next frame lists them as changed, because a commit may have come between the broker's read and
+	// its subscription.
 	added []ops.LogRef
 	// more is set when events are left for the next frame.
 	more bool
@@ -35,6 +37,7 @@ type feed struct {
 
 func (e *Embedded) newFeed() *feed { return &feed{embedded: e, logs: map[ops.LogRef]uint64{}} }
 
+// subscribe applies the changes of subscriptions in a broker's frame.
 func (f *feed) subscribe(r *brokerFrame) {
 	for _, log := range r.Unsubscribe {
 		delete(f.logs, log)
@@ -50,21 +53,27 @@ func (f *feed) subscribe(r *brokerFrame) {
 	f.added = append(f.added, r.Subscribe...)
 }
 
-// next is what has changed since the frame before; the first one waits for a state that has minIndex.
-func (f *feed) next(ctx context.Context, minIndex uint64) (frame feedFrame, err error) {
+// nextFrame returns what has changed since the previous frame. If it has to read the state, it waits until that includes minIndex.
+func (f *feed) nextFrame(ctx context.Context, minIndex uint64) (frame feedFrame, err error) {
 	node := f.embedded.node
 	first := f.events == nil
 	f.addLogs(&frame)
 	facts := feedFacts{
-		node.FeatureLevel(), node.LeaderID() == f.embedded.id, node.Settings(), f.embedded.lineage(), f.embedded.QuotaVersion(),
-		f.embedded.ShareClientsVersion(),
+		FeatureLevel:        node.FeatureLevel(),
+		Leads:               node.LeaderID() == f.embedded.id,
+		Settings:            node.Settings(),
+		Lineage:             f.embedded.lineage(),
+		QuotaVersion:        f.embedded.QuotaVersion(),
+		ShareClientsVersion: f.embedded.ShareClientsVersion(),
 	}
+	// The archive's floor changes often, and means nothing to a broker.
 	facts.Lineage.Floor = 0
-	if first || facts != f.facts { // the floor moves often, and means nothing to a broker
+	if first || facts != f.facts {
 		f.facts = facts
 		frame.Facts = jsonText(facts)
 	}
-	if !first && !f.more && node.AccessVersion() == f.version && node.Events() == f.events.Seq() {
+	// Most frames follow a commit, which changes neither topics nor ACLs, and need no read transaction.
+	if !first && !f.more && node.AccessVersion() == f.accessVersion && node.Events() == f.events.Seq() {
 		return frame, nil
 	}
 	_, err = node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: minIndex}, func(tx *store.ReadTx) error {
@@ -78,9 +87,10 @@ func jsonText(v any) string {
 	return string(text)
 }
 
+// addLogs adds the subscribed logs that have changed to a frame, each of them once.
 func (f *feed) addLogs(frame *feedFrame) {
 	f.changes = f.embedded.logChanges(f.changes)
-	f.frames = f.frames + 1
+	f.frames++
 	frame.LogsIndex = int64(f.changes.Index)
 	frame.AllLogs = f.changes.Reset
 	frame.Logs = f.added
@@ -97,19 +107,21 @@ func (f *feed) addLogs(frame *feedFrame) {
 	}
 }
 
+// addAccess adds all users and ACLs to the first frame, and to each frame after they have changed.
 func (f *feed) addAccess(tx *store.ReadTx, frame *feedFrame, first bool) error {
 	row, err := tx.Access()
-	if err != nil || (!first && row.Version == f.version) {
+	if err != nil || (!first && row.Version == f.accessVersion) {
 		return err
 	}
 	snapshot, err := f.embedded.guard.Snapshot(tx)
-	f.version = row.Version
+	f.accessVersion = row.Version
 	frame.Access = jsonText(snapshot)
 	frame.AccessIndex = int64(tx.Meta().AppliedIndex)
 	return err
 }
 
-// addEvents begins at the present state, with its brokers and none of its topics.
+// addEvents adds the changes of topics and brokers to a frame. At the start, and when the history has been trimmed past the cursor, it
+// sends a reset with the current brokers. Topics are not listed, since a broker looks them up when it needs them.
 func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 	if f.events == nil || f.events.Lost(tx) {
 		brokers, err := ops.LiveBrokers(tx)
@@ -131,13 +143,13 @@ func (f *feed) addEvents(tx *store.ReadTx, frame *feedFrame) (err error) {
 	return err
 }
 
-// QuotaVersion is the version that a stale ListQuotas would return, at the cost of an atomic load.
+// QuotaVersion returns the version that a stale ListQuotas would return, at the cost of an atomic load.
 func (e *Embedded) QuotaVersion() int64 { return e.optional.quotaVersion() }
 
-// ShareClientsVersion is the version that a stale ListShareClients would return, at the cost of an atomic load.
+// ShareClientsVersion returns the version that a stale ListShareClients would return, at the cost of an atomic load.
 func (e *Embedded) ShareClientsVersion() int64 { return e.optional.shareClientsVersion() }
 
-// zone is the configured rack of this node, or else that with which its broker has registered.
+// zone returns the configured rack of this node, or else that with which its broker has registered.
 func (e *Embedded) zone(ctx context.Context) (rack string, err error) {
 	if e.rack != "" {
 		return e.rack, nil
@@ -153,18 +165,19 @@ func (e *Embedded) zone(ctx context.Context) (rack string, err error) {
 	return rack, err
 }
 
-// fedStrangers are the anonymous clients of the brokers that this node feeds.
-type fedStrangers struct {
+// feedAnonymousClients holds the anonymous clients that brokers without disks have reported through their feeds.
+type feedAnonymousClients struct {
+	// mu guards byFeed. No other lock is taken while it is held.
 	mu     sync.Mutex
-	byFeed map[*feed]note
+	byFeed map[*feed]anonymousClients
 }
 
-// set forgets a feed for an empty note.
-func (s *fedStrangers) set(f *feed, n note) {
+// set replaces the report of a feed. An empty one removes the feed.
+func (s *feedAnonymousClients) set(f *feed, n anonymousClients) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.byFeed == nil {
-		s.byFeed = map[*feed]note{}
+		s.byFeed = map[*feed]anonymousClients{}
 	}
 	s.byFeed[f] = n
 	if len(n.Strangers) == 0 {
@@ -172,15 +185,15 @@ func (s *fedStrangers) set(f *feed, n note) {
 	}
 }
 
-// addTo keeps a note within the size of one node's.
-func (s *fedStrangers) addTo(n *note) {
+// addTo merges the brokers' reports into this node's, and truncates the result to the size that one node may send.
+func (s *feedAnonymousClients) addTo(n *anonymousClients) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, fed := range s.byFeed {
 		n.Strangers = slices.Concat(n.Strangers, fed.Strangers)
 		n.More = n.More || fed.More
 	}
-	if n.Strangers = sumStrangers(n.Strangers); len(n.Strangers) > access.MaxStrangers {
+	if n.Strangers = mergeAnonymousClients(n.Strangers); len(n.Strangers) > access.MaxStrangers {
 		n.Strangers = n.Strangers[:access.MaxStrangers]
 		n.More = true
 	}

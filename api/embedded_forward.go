@@ -11,48 +11,49 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// forLeader says whether a call is the leader's to answer.
-func forLeader(op *operation, read raftnode.ReadOptions) bool {
+// needsLeader reports whether only the leader may execute a call: a write, or a linearizable read.
+func needsLeader(op *operation, read raftnode.ReadOptions) bool {
 	return op.write || read.Level != raftnode.Stale
 }
 
-// elsewhere says whether a call is the leader's to answer, and that is not this node.
-func (e *Embedded) elsewhere(op *operation, read raftnode.ReadOptions) bool {
-	return forLeader(op, read) && e.node.LeaderID() != e.id
+// mustForward reports whether a call needs the leader, and this node is not the leader.
+func (e *Embedded) mustForward(op *operation, read raftnode.ReadOptions) bool {
+	return needsLeader(op, read) && e.node.LeaderID() != e.id
 }
 
-// moved says whether a call was refused since this node does not lead any more, or is being
-// stopped. Then nothing was done, and the next leader may be asked.
-func moved(op *operation, read raftnode.ReadOptions, err error) bool {
-	return forLeader(op, read) && (errors.Is(err, raftnode.ErrNotLeader) || errors.Is(err, &ops.Error{Code: ops.ShuttingDown}))
+// leaderChanged reports whether a call was rejected because this node has lost leadership or is shutting down. The call was then not
+// executed, and may be forwarded to the next leader.
+func leaderChanged(op *operation, read raftnode.ReadOptions, err error) bool {
+	return needsLeader(op, read) && (errors.Is(err, raftnode.ErrNotLeader) || errors.Is(err, &ops.Error{Code: ops.ShuttingDown}))
 }
 
-// askLeader has the leader carry out a decoded request.
-func (e *Embedded) askLeader(ctx context.Context, by *access.Identity, op *operation, req ops.Request) (any, Info, error) {
+// forwardRequest encodes a request, forwards it to the leader, and decodes the response.
+func (e *Embedded) forwardRequest(ctx context.Context, identity *access.Identity, op *operation, req ops.Request) (any, Info, error) {
 	format := wire.Msgpack
-	if e.node.FeatureLevel() >= feedLevel { // every leader reads it
+	// From that level on, every possible leader can decode the faster format.
+	if e.node.FeatureLevel() >= feedLevel {
 		format = wire.MsgpackRaw
 	}
 	body, err := wire.Append(format, nil, req)
 	if err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}
-	a, err := e.forward(ctx, &wireCall{op: op, by: by, in: format, out: format, body: body})
+	a, err := e.forward(ctx, &wireCall{op: op, identity: identity, in: format, out: format, body: body})
 	if err != nil {
 		return nil, Info{}, err
 	}
-	answer, err := op.decodeAnswer(format, a.code != "", a.body)
-	return answer, a.info, err
+	response, err := op.decodeResponse(format, a.code != "", a.body)
+	return response, a.info, err
 }
 
-// forward asks the leader. If that goes away with the answer to a read, the next one is asked.
-// The leader never forwards: one hop at most.
-func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireAnswer, error) {
+// forward sends an encoded call to the leader. The leader never forwards, so a call takes one hop at most.
+func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, error) {
 	version := byte(forwardWithCaller)
-	if e.node.FeatureLevel() < ops.AccessLevel { // the leader may be of a release without users
+	// The leader may run a release without users, and would execute anything. So this node checks the permission.
+	if e.node.FeatureLevel() < ops.AccessLevel {
 		version = forwardVersion
-		if err := e.demand(c.by, c.op.need); err != nil {
-			return wireAnswer{}, e.retriableIfStale(err)
+		if err := e.requireClusterPermission(c.identity, c.op.need); err != nil {
+			return wireResponse{}, e.retriableIfStale(err)
 		}
 	}
 	if c.op.name == findBatchesName && e.node.FeatureLevel() >= ops.InlineCompressionLevel {
@@ -61,52 +62,55 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireAnswer, error)
 	const roomForHead = 128
 	call := appendCall(make([]byte, 0, roomForHead+len(c.body)), version, c)
 	a, err := e.forwardOnce(ctx, call)
+	// The leader failed before it responded. A read can safely be sent to the next one, but a write cannot.
 	if !c.op.write && errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) && ctx.Err() == nil {
 		a, err = e.forwardOnce(ctx, call)
 	}
-	if a.code == ops.Unauthenticated && e.node.AccessVersion() == 0 { // the leader has users, and this node is behind
-		return wireAnswer{}, errUnsure
+	// The leader has users, and this node is too far behind to know any. It could not have verified the caller's credentials.
+	if a.code == ops.Unauthenticated && e.node.AccessVersion() == 0 {
+		return wireResponse{}, errCannotVerify
 	}
 	return a, err
 }
 
-func (e *Embedded) forwardOnce(ctx context.Context, call []byte) (wireAnswer, error) {
+func (e *Embedded) forwardOnce(ctx context.Context, call []byte) (wireResponse, error) {
 	e.metrics.sent.Inc()
 	frame, err := e.node.Forward(ctx, call)
 	if err != nil {
-		return wireAnswer{}, err
+		return wireResponse{}, err
 	}
-	a, err := parseAnswer(frame)
+	a, err := parseResponse(frame)
 	if err != nil {
 		return a, ops.Errorf(ops.OutcomeUnknown, "the leader's response: %v", err)
 	}
 	return a, nil
 }
 
-// answerForwarded answers another node's frame, with nil where the next leader is to do it.
-func (e *Embedded) answerForwarded(ctx context.Context, frame []byte) []byte {
+// serveForwarded executes a call that another node has forwarded, and returns the response's frame. It returns nil if this node is no
+// longer the leader, which makes the sender try the next one.
+func (e *Embedded) serveForwarded(ctx context.Context, frame []byte) []byte {
 	e.metrics.served.Inc()
 	name, c, err := parseCall(frame)
 	if err != nil {
-		return appendAnswer(failed(wire.JSON, nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%v", err)))
+		return appendResponse(errorResponse(wire.JSON, nil, ops.Errorf(ops.UnsupportedFeatureLevel, "%v", err)))
 	}
 	var ok bool
 	if c.op, ok = e.operations[name]; !ok {
-		// The node that forwards knows it: it is of a newer release.
-		refused := ops.Errorf(ops.UnsupportedFeatureLevel, "the leader, %s, runs an older version that does not support %s", e.id, name)
-		return appendAnswer(failed(c.out, nil, refused))
+		// The forwarding node knows the operation, so it runs a newer release.
+		unsupported := ops.Errorf(ops.UnsupportedFeatureLevel, "the leader, %s, runs an older version that does not support %s", e.id, name)
+		return appendResponse(errorResponse(c.out, nil, unsupported))
 	}
 	memory := e.memory.Part()
 	defer memory.Release()
 	if err := memory.Take(int64(len(frame))); err != nil {
-		return appendAnswer(failed(c.out, nil, ops.Errorf(ops.Overloaded, "on the leader, %s: %v", e.id, err)))
+		return appendResponse(errorResponse(c.out, nil, ops.Errorf(ops.Overloaded, "on the leader, %s: %v", e.id, err)))
 	}
 	a := e.executeCall(ctx, &c, nil)
-	if a.moved {
+	if a.leaderChanged {
 		return nil
 	}
 	if c.acceptsCompressed {
 		e.compress(&a)
 	}
-	return appendAnswer(a)
+	return appendResponse(a)
 }

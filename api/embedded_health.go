@@ -15,7 +15,8 @@ import (
 const (
 	// healthReportTTL is three times the interval at which a healthy process reports.
 	healthReportTTL = 6 * time.Second
-	// uploadedTTL is how long a report proves that the PUTs of its process succeed. One that is asked reports more often.
+	// uploadedTTL is how long a report proves that the PUTs of its process succeed. A process that is asked to probe reports more often
+	// than that.
 	uploadedTTL = 2 * time.Second
 	// standbyTTL is four times the interval at which a broker reports while it is withdrawn.
 	standbyTTL = 2 * time.Second
@@ -23,14 +24,17 @@ const (
 	maxHealthReports = 4096
 )
 
-// healthBoard has the latest report of each process. Reports expire, so those of an earlier leadership do not count.
+// healthBoard holds, on the leader, the latest health report of each node and broker. It lets a sick process find out whether others
+// are healthy, so that it leaves service only if its problem is its own, and not one of the whole object store. Reports expire, so
+// those from an earlier term as leader do not count.
 type healthBoard struct {
+	// mu guards the fields up to addresses, which has its own lock. Neither is held while the other is taken.
 	mu      sync.Mutex
 	reports map[reporter]healthReport
 	sweptAt time.Time
 	// askedAt is when a process last had work to hand over.
 	askedAt time.Time
-	// starvedAt and uploadedLargeAt are when any process last reported that.
+	// starvedAt and uploadedLargeAt are when any process last reported that its large PUTs fail, and that one has succeeded.
 	starvedAt, uploadedLargeAt time.Time
 	// standbyAt is when a broker last reported that it is withdrawn.
 	standbyAt time.Time
@@ -38,7 +42,7 @@ type healthBoard struct {
 	addresses addressBoard
 }
 
-// reporter has the broker's id, because several brokers without disks may have one name.
+// reporter identifies a process. It includes the broker's id, because several brokers without disks may have one name.
 type reporter struct {
 	name     string
 	isNode   bool
@@ -50,8 +54,8 @@ type healthReport struct {
 	at time.Time
 }
 
-// isSpared reports whether a process is free of what ails another, so that it can take that one's work.
-func (r *healthReport) isSpared(sick *ReportHealthRequest) bool {
+// canTakeOverFrom reports whether a process is free of the sick one's problem, so that it can take over that one's work.
+func (r *healthReport) canTakeOverFrom(sick *ReportHealthRequest) bool {
 	switch {
 	case r.Cause == CauseStaleState || r.Withdrawn:
 		return false
@@ -63,7 +67,8 @@ func (r *healthReport) isSpared(sick *ReportHealthRequest) bool {
 	return r.Cause != CauseObjectStore && r.Uploaded && time.Since(r.at) < uploadedTTL
 }
 
-// add reports whether some process waits for the others to try a PUT.
+// add stores a report. It returns whether the process should probe the object store, because another one wants to hand its work over
+// and needs fresh proof of a healthy successor.
 func (b *healthBoard) add(r *ReportHealthRequest) (probe bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -88,9 +93,9 @@ func (b *healthBoard) add(r *ReportHealthRequest) (probe bool) {
 	return now.Sub(b.askedAt) < uploadedTTL
 }
 
-// compare reports whether a process should try a large PUT. A starved one tries only after another has succeeded, since in an
-// overload that all share its probes would take the link from the records.
-func (b *healthBoard) compare(r *ReportHealthRequest) (probeLarge bool) {
+// shouldProbeLarge records a report's results for large PUTs, and returns whether the process should try one. A process whose large
+// PUTs fail tries only after another has succeeded. In an overload that all share, its probes would take bandwidth from the records.
+func (b *healthBoard) shouldProbeLarge(r *ReportHealthRequest) (probeLarge bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if r.Starved {
@@ -104,7 +109,8 @@ func (b *healthBoard) compare(r *ReportHealthRequest) (probeLarge bool) {
 	return time.Since(b.starvedAt) < uploadedTTL && time.Since(b.uploadedLargeAt) >= uploadedTTL
 }
 
-// hasStandby reports whether a withdrawn broker waits to return. One that is stopping reports no broker id.
+// hasStandby records whether the reporter is withdrawn, and tells one that is in service whether a withdrawn broker is waiting to
+// return. A broker that is stopping reports no id, and does not count.
 func (b *healthBoard) hasStandby(r *ReportHealthRequest) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -114,6 +120,7 @@ func (b *healthBoard) hasStandby(r *ReportHealthRequest) bool {
 	return !r.Withdrawn && time.Since(b.standbyAt) < standbyTTL
 }
 
+// current returns the reports that have not expired.
 func (b *healthBoard) current() (all []healthReport) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -125,6 +132,7 @@ func (b *healthBoard) current() (all []healthReport) {
 	return all
 }
 
+// problems returns the current reports that name a problem, ordered by name.
 func (b *healthBoard) problems() (all []BrokerProblem) {
 	for _, r := range b.current() {
 		if r.Cause != "" {
@@ -135,13 +143,15 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 	return all
 }
 
-// reportHealth costs a healthy process one update of a map. A process that reports nothing is never a successor.
+// reportHealth stores a report, which costs one update of a map. For a process that wants to hand its work over, it also looks for a
+// successor for its clients and for leadership. A process that reports nothing is never a successor.
 func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
-	// A leader whose disk hangs has given up before it knows its successor, and could not have a broker fenced.
+	// A leader whose disk hangs has stopped leading before it knows its successor. It could not have a broker fenced, so it must not
+	// take reports.
 	if e.node.LeaderID() != e.id || !e.optional.leading() {
 		return nil, raftnode.ErrNotLeader
 	}
-	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.compare(r), HasStandby: e.health.hasStandby(r)}
+	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.shouldProbeLarge(r), HasStandby: e.health.hasStandby(r)}
 	response.Dial, response.Missed = e.health.addresses.add(r)
 	if !r.HandsOver && !r.Withdrawn {
 		return response, nil
@@ -157,8 +167,9 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 		}
 	}
 	response.Needed = len(substitutes) == 0
-	for _, other := range e.health.current() { // in no fixed order, so a node that cannot lead is not named every time
-		if !other.isSpared(r) {
+	// The order is random, so a node that fails to become the leader is not named every time.
+	for _, other := range e.health.current() {
+		if !other.canTakeOverFrom(r) {
 			continue
 		}
 		if substitutes[other.BrokerID] {
@@ -171,6 +182,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 	return response, nil
 }
 
+// hasListeners reports whether a broker has all of the named listeners, and can thus serve the clients of one that has those.
 func (b *BrokerStatus) hasListeners(names []string) bool {
 	for _, name := range names {
 		if !slices.ContainsFunc(b.Listeners, func(l ops.Listener) bool { return l.Name == name }) {

@@ -72,15 +72,15 @@ func TestAStarvedProcessProbesOnlyAfterAnotherHasSucceeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var board healthBoard
 		starved := &ReportHealthRequest{Starved: true}
-		require.False(t, board.compare(&ReportHealthRequest{}), "all are well")
-		require.False(t, board.compare(starved))
-		require.False(t, board.compare(starved), "all may be starved")
-		require.True(t, board.compare(&ReportHealthRequest{}))
-		require.False(t, board.compare(&ReportHealthRequest{UploadedLarge: true}))
-		require.False(t, board.compare(&ReportHealthRequest{}), "one success is enough")
-		require.True(t, board.compare(starved))
+		require.False(t, board.shouldProbeLarge(&ReportHealthRequest{}), "all are well")
+		require.False(t, board.shouldProbeLarge(starved))
+		require.False(t, board.shouldProbeLarge(starved), "all may be starved")
+		require.True(t, board.shouldProbeLarge(&ReportHealthRequest{}))
+		require.False(t, board.shouldProbeLarge(&ReportHealthRequest{UploadedLarge: true}))
+		require.False(t, board.shouldProbeLarge(&ReportHealthRequest{}), "one success is enough")
+		require.True(t, board.shouldProbeLarge(starved))
 		time.Sleep(uploadedTTL)
-		require.False(t, board.compare(starved))
+		require.False(t, board.shouldProbeLarge(starved))
 	})
 }
 
@@ -110,9 +110,9 @@ func TestAWithdrawnBrokerIsAStandby(t *testing.T) {
 
 func TestOnlyAnUnthrottledProcessSucceedsAThrottledOne(t *testing.T) {
 	other := &healthReport{ReportHealthRequest{Cause: CauseObjectStoreThrottled, Uploaded: true}, time.Now()}
-	require.True(t, other.isSpared(&ReportHealthRequest{Cause: CauseObjectStore}))
+	require.True(t, other.canTakeOverFrom(&ReportHealthRequest{Cause: CauseObjectStore}))
 	refused := &ReportHealthRequest{Cause: CauseObjectStore, Refused: true}
-	require.False(t, other.isSpared(refused))
+	require.False(t, other.canTakeOverFrom(refused))
 	other.Cause, other.Unthrottled = "", true
-	require.True(t, other.isSpared(refused))
+	require.True(t, other.canTakeOverFrom(refused))
 }

@@ -10,25 +10,26 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 )
 
-// SetSurveySources gives the lag of consumer groups what only the packages above this one can read.
+// SetSurveySources supplies the sources that the lag of consumer groups needs, and that only packages above this one can read.
 func (e *Embedded) SetSurveySources(sources survey.Sources) { e.surveyor.SetSources(sources) }
 
-// RunSurveyor keeps the history for the web UI, and uses the survey's source of records, until ctx ends. produces
-// returns the Produce requests of this node's broker.
+// RunSurveyor records the history for the web UI until ctx ends, and lets the survey use its source of records. produces returns the
+// latency of the Produce requests at this node's broker.
 func (e *Embedded) RunSurveyor(ctx context.Context, produces func() survey.Latency) {
 	e.surveyor.Run(ctx, func(ctx context.Context) survey.Traffic {
 		return survey.Traffic{FetchedBytesPerSecond: e.fetchRate(ctx), Produces: produces(), Commits: e.commitLatency()}
 	})
 }
 
-// fetchRate sums the nodes and brokers that respond.
+// fetchRate returns the sum of the fetch rates of all nodes and brokers that respond.
 func (e *Embedded) fetchRate(ctx context.Context) (bytesPerSecond float64) {
 	add := func(u *console.Usage) {
 		if u != nil && u.Recent.Ms > 0 {
 			bytesPerSecond += float64(u.Recent.FetchedBytes) * 1000 / float64(u.Recent.Ms)
 		}
 	}
-	c, _ := e.describeCluster(ctx) // it has the nodes even if the state cannot be read
+	// The result has the nodes even if the state cannot be read.
+	c, _ := e.describeCluster(ctx)
 	for _, n := range c.Nodes {
 		add(n.Usage)
 	}
@@ -40,6 +41,7 @@ func (e *Embedded) fetchRate(ctx context.Context) (bytesPerSecond float64) {
 	return bytesPerSecond
 }
 
+// commitLatency reads the count and total duration of this node's commit-file calls from their metric.
 func (e *Embedded) commitLatency() survey.Latency {
 	var m dto.Metric
 	histogram, ok := e.operations["commit-file"].duration.(prometheus.Metric)

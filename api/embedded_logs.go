@@ -9,9 +9,9 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// LogChanges names partitions for which find-batches may answer differently than before.
+// LogChanges names the partitions for which find-batches may return something new.
 type LogChanges struct {
-	// Index is that of a state which has the changes. A reader of another node passes it to MinIndex.
+	// Index is the Raft index of a state that includes the changes. To read them at another node, pass it to MinIndex.
 	Index uint64
 	// Logs may name a partition more than once. The slice is reused for the next event.
 	Logs []ops.LogRef
@@ -44,7 +44,8 @@ func (e *Embedded) logChanges(last raftnode.LogChanges) raftnode.LogChanges {
 	return e.optional.logChanges(last.Position, last.Logs[:0])
 }
 
-// noteReader keeps the state as fresh for who polls the logs as for who waits for them.
+// noteReader tells the node that a client reads its logs, so that the leader sends it commits at once. A client that polls then sees
+// records as early as one that waits in WatchLogs.
 func (e *Embedded) noteReader(req ops.Request) {
 	switch req.(type) {
 	case *ops.FindBatchesRequest, *ops.ListOffsetsRequest:

@@ -21,8 +21,8 @@ const (
 	unknownName = "unknown"
 )
 
-// metrics count calls where they come in: over HTTP or in process. What a node
-// answers for another is counted by the other one.
+// metrics count each call at the node where it arrives, over HTTP or in process. A forwarded call is thus counted once, by the node
+// that forwards it.
 type metrics struct {
 	requests     *prometheus.CounterVec
 	durations    *prometheus.HistogramVec
@@ -54,25 +54,26 @@ func newMetrics(r prometheus.Registerer, memory *budget.Budget) *metrics {
 	return m
 }
 
-// requestMetrics are those of one operation, found once.
+// requestMetrics are the metrics of one operation. They are resolved once, so that a call does not look up labels.
 type requestMetrics struct {
-	ok       prometheus.Counter
-	refused  *prometheus.CounterVec // by outcome
-	duration prometheus.Observer
-	success  prometheus.Gauge // when the last one was
+	ok        prometheus.Counter
+	byOutcome *prometheus.CounterVec // by outcome
+	duration  prometheus.Observer
+	// success is the time of the last successful call.
+	success prometheus.Gauge
 }
 
-func (m *metrics) of(operation string) requestMetrics {
-	refused := m.requests.MustCurryWith(prometheus.Labels{"operation": operation})
+// forOperation returns the metrics of one operation.
+func (m *metrics) forOperation(operation string) requestMetrics {
+	byOutcome := m.requests.MustCurryWith(prometheus.Labels{"operation": operation})
 	return requestMetrics{
-		ok: refused.WithLabelValues(outcomeOK), refused: refused,
+		ok: byOutcome.WithLabelValues(outcomeOK), byOutcome: byOutcome,
 		duration: m.durations.WithLabelValues(operation), success: m.successes.WithLabelValues(operation),
 	}
 }
 
-// done counts one request; code is empty when it was carried out. A leader of a
-// later release may have codes that are not known here.
-func (m *requestMetrics) done(started time.Time, code ops.Code) {
+// observe counts one finished request. code is empty if it has succeeded.
+func (m *requestMetrics) observe(started time.Time, code ops.Code) {
 	now := time.Now()
 	m.duration.Observe(now.Sub(started).Seconds())
 	if code == "" {
@@ -80,8 +81,9 @@ func (m *requestMetrics) done(started time.Time, code ops.Code) {
 		m.success.Set(float64(now.UnixMilli()) / 1000)
 		return
 	}
+	// A leader of a later release may return codes that this one does not know. They share a label, which bounds the series.
 	if _, known := protocol.Errors[code]; !known {
 		code = unknownName
 	}
-	m.refused.WithLabelValues(string(code)).Inc()
+	m.byOutcome.WithLabelValues(string(code)).Inc()
 }

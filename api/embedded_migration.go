@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// Migrator carries out the verbs of a migration on the leader. Package broker/migrate implements it.
+// Migrator executes the verbs of a migration on the leader. Package broker/migrate implements it.
 type Migrator interface {
 	Plan(context.Context, *PlanMigrationRequest) (*PlanMigrationResponse, error)
 	Start(context.Context, *StartMigrationRequest) (*StartMigrationResponse, error)
@@ -23,32 +23,34 @@ type Migrator interface {
 	Finish(context.Context, *FinishMigrationRequest) (*FinishMigrationResponse, error)
 }
 
-// migrationTimeout is below a client's default AttemptTimeout, so that it learns why the source was slow.
+// migrationTimeout is below a client's default AttemptTimeout, so that the client learns why the source was slow before it gives up.
 const migrationTimeout = 12 * time.Second
 
-// migrationVerbs count as writes if they contact the source: a client sends a slow read to other nodes as well.
+// migrationVerbs count as writes if they contact the source, even if they change nothing. A client would hedge a slow read, and
+// multiply the load on the source.
 var migrationVerbs = []*verb{
-	direct("plan-migration", "Report what migrating topics from the source cluster involves.", true,
+	adminVerb("plan-migration", "Report what migrating topics from the source cluster involves.", true,
 		policy.Write(policy.Administrators, policy.NotAudited, policy.NotIdempotent), byMigrator(Migrator.Plan)),
-	direct("start-migration", "Start copying topics from the source cluster.", true,
+	adminVerb("start-migration", "Start copying topics from the source cluster.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Start)),
-	nodeQuery("migration-status", "Get the state, lag and groups of the topics that are being migrated.",
+	adminQuery("migration-status", "Get the state, lag and groups of the topics that are being migrated.",
 		policy.Observers, migrationStatus),
-	direct("verify-migration", "Compare the records of a copied partition with the source's.", true,
+	adminVerb("verify-migration", "Compare the records of a copied partition with the source's.", true,
 		policy.Write(policy.Administrators, policy.NotAudited, policy.NotIdempotent), byMigrator(Migrator.Verify)),
-	direct("switch-migration", "Fence topics at the source cluster, and seal their copies.", true,
+	adminVerb("switch-migration", "Fence topics at the source cluster, and seal their copies.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Switch)),
-	direct("revert-migration", "Give a topic back to the source cluster.", true,
+	adminVerb("revert-migration", "Give a topic back to the source cluster.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Revert)),
-	direct("finish-migration", "Forget the source of switched topics.", true,
+	adminVerb("finish-migration", "Forget the source of switched topics.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), byMigrator(Migrator.Finish)),
 }
 
+// byMigrator turns a method of Migrator into the handler of a verb.
 func byMigrator[Req, Resp any](
 	method func(Migrator, context.Context, *Req) (*Resp, error),
 ) func(context.Context, *Embedded, *Req) (*Resp, error) {
 	return func(ctx context.Context, e *Embedded, r *Req) (*Resp, error) {
-		w, err := e.ownWorkers()
+		w, err := e.leaderWorkers()
 		if err != nil {
 			return nil, err
 		}
@@ -58,7 +60,8 @@ func byMigrator[Req, Resp any](
 		ctx, cancel := context.WithTimeout(ctx, migrationTimeout)
 		defer cancel()
 		response, err := method(w.Migrator, ctx, r)
-		if err != nil && !errors.As(err, new(*ops.Error)) { // a failure of the source, which the operator must see
+		// This is a failure of the source. The operator must see its text, which INTERNAL would hide.
+		if err != nil && !errors.As(err, new(*ops.Error)) {
 			return nil, ops.Errorf(ops.InvalidRequest, "%v", err)
 		}
 		return response, err
@@ -68,7 +71,7 @@ func byMigrator[Req, Resp any](
 // migrationStatus asks the leader even for a stale read, since no other node follows the source.
 func migrationStatus(
 	ctx context.Context, e *Embedded, r *MigrationStatusRequest, read raftnode.ReadOptions,
-) (status *MigrationStatusResponse, saw raftnode.ReadInfo, err error) {
+) (status *MigrationStatusResponse, readInfo raftnode.ReadInfo, err error) {
 	if read.Level == raftnode.Stale {
 		status, err = e.MigrationStatus(ctx, r)
 	} else {

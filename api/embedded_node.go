@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"log/slog"
 	"time"
 
@@ -21,6 +22,9 @@ type optionalMethods struct {
 	noteReader          func()
 	quotaVersion        func() int64
 	shareClientsVersion func() int64
+	retire              func(ctx context.Context, id string, force bool) (drained bool, err error)
+	storeReport         func() raftnode.StoreReport
+	instance            func() string
 }
 
 // fallbacksFor returns what Embedded does without each method.
@@ -39,6 +43,9 @@ func fallbacksFor(node Node) optionalMethods {
 		noteReader:          func() {},
 		quotaVersion:        func() int64 { return 0 },
 		shareClientsVersion: func() int64 { return 0 },
+		retire:              func(context.Context, string, bool) (bool, error) { return true, nil },
+		storeReport:         func() raftnode.StoreReport { return raftnode.StoreReport{} },
+		instance:            func() string { return "" },
 	}
 }
 
@@ -73,10 +80,26 @@ func findOptionalMethods(node Node, logger *slog.Logger) optionalMethods {
 	if n, ok := optional.As[interface{ ShareClientsVersion() int64 }](check, "noticing new share consumers (ShareClientsVersion)"); ok {
 		methods.shareClientsVersion = n.ShareClientsVersion
 	}
+	if n, ok := optional.As[retirer](check, "draining a node's broker before its removal (Retire)"); ok {
+		methods.retire = n.Retire
+	}
+	if n, ok := optional.As[storeReporter](check, "letting brokers compare their object store (StoreReport, Instance)"); ok {
+		methods.storeReport = n.StoreReport
+		methods.instance = n.Instance
+	}
 	check.Report(logger, "api: the node lacks methods, so these features are disabled; a wrapper keeps them by embedding *raftnode.Node")
 	return methods
 }
 
 type logChangeSource interface {
 	LogChanges(position uint64, buf []store.LogKey) raftnode.LogChanges
+}
+
+type retirer interface {
+	Retire(ctx context.Context, id string, force bool) (drained bool, err error)
+}
+
+type storeReporter interface {
+	StoreReport() raftnode.StoreReport
+	Instance() string
 }

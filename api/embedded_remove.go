@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/raftnode"
 )
 
 const (
@@ -14,7 +13,8 @@ const (
 	drainPoll    = 100 * time.Millisecond
 )
 
-// clusterRemove drains the node's broker first, because a removed node gets no more of the state, and can only fail its clients.
+// clusterRemove removes a node from the Raft configuration. It drains the node's broker first, because a removed node gets no more log
+// entries, and could only fail its clients.
 func clusterRemove(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*ClusterRemoveResponse, error) {
 	drained, err := e.awaitDrain(ctx, r)
 	if err != nil {
@@ -26,13 +26,10 @@ func clusterRemove(ctx context.Context, e *Embedded, r *ClusterRemoveRequest) (*
 	return &ClusterRemoveResponse{NodeID: r.NodeID}, e.node.Remove(ctx, r.NodeID, r.Force)
 }
 
+// awaitDrain asks the node's broker to drain, and polls until it has, or until maxDrainWait has passed.
 func (e *Embedded) awaitDrain(ctx context.Context, r *ClusterRemoveRequest) (drained bool, err error) {
-	node, ok := e.node.(*raftnode.Node)
-	if !ok {
-		return true, nil
-	}
 	for began := time.Now(); ; {
-		drained, err = node.Retire(ctx, r.NodeID, r.Force)
+		drained, err = e.optional.retire(ctx, r.NodeID, r.Force)
 		if drained || err != nil || time.Since(began) >= maxDrainWait {
 			return drained, err
 		}

@@ -15,19 +15,21 @@ import (
 
 // Usage stays in memory: a node has its own, and the leader that of the brokers without disks, from their heartbeats.
 
-// A note must fit into one message between nodes, so it has the reports of about 150 brokers.
-const maxUsageBytes, leastUsageBytes = 96 << 10, 600
+// Usage is kept only in memory. Each node has its own, and the leader also has that of the brokers without disks, from their
+// heartbeats. A node's note must fit into one message between nodes, which leaves room for the reports of about 150 brokers.
+const maxUsageBytes, minUsageBytes = 96 << 10, 600
 
-// usageNote is a node's part of it.
+// usageNote is the part of a node's note that has its usage.
 type usageNote struct {
 	Zone    string                   `json:"zone,omitempty"`
 	Usage   *console.Usage           `json:"usage,omitempty"`
 	Brokers map[int32]*console.Usage `json:"brokers,omitempty"`
 }
 
-// ReportUsage has the web UI of every node show the result of usage for this one.
+// ReportUsage sets the function that returns this node's usage, which the web UI of every node shows.
 func (e *Embedded) ReportUsage(usage func() console.Usage) { e.usage.Store(&usage) }
 
+// usageNote returns this node's usage, and that of as many brokers without disks as fit into maxUsageBytes.
 func (e *Embedded) usageNote() usageNote {
 	n := usageNote{Zone: e.rack, Brokers: map[int32]*console.Usage{}}
 	if usage := e.usage.Load(); usage != nil {
@@ -40,19 +42,22 @@ func (e *Embedded) usageNote() usageNote {
 		if json.Unmarshal([]byte(reports[id]), usage) != nil {
 			continue
 		}
-		if len(reports[id]) > maxUsageBytes/len(reports) && usage.Flows != nil { // in a large cluster the totals matter more
+		// In a large cluster, the totals of all brokers matter more than the details of some.
+		if len(reports[id]) > maxUsageBytes/len(reports) && usage.Flows != nil {
 			usage.Flows.Topics = nil
 			usage.Flows.Clients = nil
 		}
 		text, _ := json.Marshal(usage) // strings and numbers
-		if room -= max(len(text), leastUsageBytes); room >= 0 {
+		room -= max(len(text), minUsageBytes)
+		if room >= 0 {
 			n.Brokers[id] = usage
 		}
 	}
 	return n
 }
 
-// describeCluster needs no leader. The usage of what does not answer is left out.
+// describeCluster lists the nodes and brokers with their usage. It needs no leader. A node that does not respond is listed without
+// usage.
 func (e *Embedded) describeCluster(ctx context.Context) (*console.Cluster, error) {
 	c := &console.Cluster{Brokers: []console.Broker{}}
 	ofNodes := map[string]*console.Usage{}

@@ -13,13 +13,12 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Watch follows the topics, brokers and partition registrations as this node's state has
-// them: every change with an index above from, once and in the order of the log. Where
-// those are not kept any more it begins with a reset and the present rows; it may do so
-// again later, when the state jumps. The sequence ends with an error: ctx's,
-// or an *ops.Error of a node that stops. Between two events nothing is kept but a
-// position, so a consumer may take its time; one that falls behind the history sees a
-// reset.
+// Watch follows the topics, brokers and partition registrations in this node's state. It yields every change with an index above from,
+// once and in the order of the log. If those changes are no longer retained, it begins with a reset and the current rows. Another reset
+// follows if the state is replaced, or if the consumer falls behind the retained history.
+//
+// Nothing but a position is kept between two events, so a consumer may take its time. The sequence ends with an error: that of ctx, or
+// an *ops.Error if the node stops.
 func (e *Embedded) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEvent, error] {
 	return func(yield func(ops.WatchEvent, error) bool) {
 		w := e.newWatcher(from)
@@ -42,13 +41,15 @@ func (e *Embedded) Watch(ctx context.Context, from uint64) iter.Seq2[ops.WatchEv
 	}
 }
 
-// watcher is one subscriber. Each read of the state is short and bounded, and over
-// before anything is done with what it has read.
+// watcher is the position of one subscriber. Each of its read transactions is short and bounded, and ends before the events are
+// delivered, so a slow subscriber cannot hold one open.
 type watcher struct {
 	embedded *Embedded
 	cursor   *ops.WatchCursor
-	more     bool   // the state that was read last has more
-	behind   uint64 // events that came since the first read and are still to be read
+	// more means that the last read left events unread.
+	more bool
+	// behind counts the unread events that have arrived since the first read.
+	behind uint64
 }
 
 func (e *Embedded) newWatcher(from uint64) *watcher {
@@ -58,7 +59,7 @@ func (e *Embedded) newWatcher(from uint64) *watcher {
 
 func (w *watcher) close() { w.embedded.watches.subscribers.Dec() }
 
-// next reads what is next in the present state, if anything.
+// next returns the next events in the current state, if there are any. It does not wait.
 func (w *watcher) next(ctx context.Context) (events []ops.WatchEvent, err error) {
 	_, err = w.embedded.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
 		w.behind = w.cursor.Behind(tx)
@@ -69,7 +70,7 @@ func (w *watcher) next(ctx context.Context) (events []ops.WatchEvent, err error)
 	return events, err
 }
 
-// wait returns when next may have something.
+// wait blocks until next may return something.
 func (w *watcher) wait(ctx context.Context) error {
 	if w.more {
 		return ctx.Err()
@@ -96,7 +97,7 @@ func newWatchMetrics(m *metrics, r prometheus.Registerer) *watchMetrics {
 			Help: "Events read for watches, by kind: change, reset, rows or reset-end."}, []string{"kind"}),
 		closed: promauto.With(r).NewCounter(prometheus.CounterOpts{Name: "cpnode_watch_closed_behind_total",
 			Help: "Watches closed because their client lagged too far."}),
-		requests: m.of(protocol.WatchName),
+		requests: m.forOperation(protocol.WatchName),
 	}
 	for _, kind := range []string{ops.WatchChange, ops.WatchReset, ops.WatchRows, ops.WatchResetEnd} {
 		w.events.WithLabelValues(kind)

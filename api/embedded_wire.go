@@ -12,75 +12,79 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// wireCall is a call in the bytes of a client.
+// wireCall is a call whose body is still encoded, as it has come from a client or another node. in and out are the formats of the
+// request and the response.
 type wireCall struct {
-	op      *operation
-	by      *access.Identity
-	in, out wire.Format
-	read    raftnode.ReadOptions
-	body    []byte
+	op       *operation
+	identity *access.Identity
+	in, out  wire.Format
+	read     raftnode.ReadOptions
+	body     []byte
 	// acceptsCompressed is set by a node that forwards the call.
 	acceptsCompressed bool
 }
 
-// wireAnswer is an answer in bytes: of the response, or of the error object.
-type wireAnswer struct {
-	code       ops.Code // empty when the call was carried out
-	info       Info
-	body       []byte
-	compressed bool // the body
-	// moved: see there.
-	moved bool
+// wireResponse is an encoded response or error object.
+type wireResponse struct {
+	// code is empty if the call has succeeded.
+	code ops.Code
+	info Info
+	body []byte
+	// compressed means that body is compressed.
+	compressed bool
+	// leaderChanged means that the call was not executed, and may go to the next leader.
+	leaderChanged bool
 }
 
-// executeCall runs a call on this node, and appends its answer to dst.
-func (e *Embedded) executeCall(ctx context.Context, c *wireCall, dst []byte) (a wireAnswer) {
-	defer e.recoverPanic(c.op, func(fault *ops.Error) { a = failed(c.out, dst, fault) })
+// executeCall decodes a call, executes it on this node, and appends its encoded response to dst.
+func (e *Embedded) executeCall(ctx context.Context, c *wireCall, dst []byte) (a wireResponse) {
+	defer e.recoverPanic(c.op, func(fault *ops.Error) { a = errorResponse(c.out, dst, fault) })
 	req := c.op.newRequest()
 	if err := wire.Decode(c.in, c.body, req, wire.Limits{MaxItems: e.limits.MaxElements(req)}); err != nil {
-		return failed(c.out, dst, protocol.RefusedField(err))
+		return errorResponse(c.out, dst, protocol.RefusedField(err))
 	}
-	answer, info, err := e.run(ctx, c.by, c.op, req, c.read)
+	response, info, err := e.run(ctx, c.identity, c.op, req, c.read)
 	if err == nil {
 		a.info = info
-		a.body, err = wire.Append(c.out, dst, answer)
+		a.body, err = wire.Append(c.out, dst, response)
 	}
 	if err != nil {
-		a = failed(c.out, dst, e.explain(c.op, err))
-		a.moved = moved(c.op, c.read, err)
+		a = errorResponse(c.out, dst, e.toOpsError(c.op, err))
+		a.leaderChanged = leaderChanged(c.op, c.read, err)
 	}
 	return a
 }
 
-// recoverPanic is deferred. It makes an answer of a panic.
-func (e *Embedded) recoverPanic(op *operation, answer func(*ops.Error)) {
+// recoverPanic must be deferred. It logs a panic and turns it into an INTERNAL error, so that one request cannot stop the process.
+func (e *Embedded) recoverPanic(op *operation, response func(*ops.Error)) {
 	if fault := recover(); fault != nil {
 		e.logger.Error("an operation panicked", "operation", op.name, "panic", fault, "stack", string(debug.Stack()))
-		answer(ops.Errorf(ops.Internal, "internal error; see this node's log"))
+		response(ops.Errorf(ops.Internal, "internal error; see this node's log"))
 	}
 }
 
-// explain is the answer for err. What nobody foresaw is logged, here and once.
-// Where no leader is known the node says why, such as that it was removed.
-func (e *Embedded) explain(op *operation, err error) *ops.Error {
+// toOpsError converts err into the error that the caller gets. An unexpected error is logged, here and only here. If no leader is
+// known, the error says why this node is not ready, such as that it was removed.
+func (e *Embedded) toOpsError(op *operation, err error) *ops.Error {
 	if errors.Is(err, raftnode.ErrNotLeader) && e.node.LeaderID() == "" {
-		if why := e.node.Ready(); why != nil {
-			err = ops.Errorf(ops.NoLeader, "%v", why)
+		if notReady := e.node.Ready(); notReady != nil {
+			err = ops.Errorf(ops.NoLeader, "%v", notReady)
 		}
 	}
-	answer, ok := protocol.ErrorFor(err)
+	response, ok := protocol.ErrorFor(err)
 	if !ok {
 		e.logger.Error("an operation failed", "operation", op.name, "error", err)
 	}
-	return answer
+	return response
 }
 
-func failed(f wire.Format, dst []byte, e *ops.Error) wireAnswer {
-	return wireAnswer{code: e.Code, body: protocol.AppendError(f, dst, e)}
+// errorResponse encodes an error as a response, appending to dst.
+func errorResponse(f wire.Format, dst []byte, e *ops.Error) wireResponse {
+	return wireResponse{code: e.Code, body: protocol.AppendError(f, dst, e)}
 }
 
-// compress replaces the body of a response where that pays.
-func (e *Embedded) compress(a *wireAnswer) {
+// compress replaces the body of a response by its compressed form, if that is worth it.
+func (e *Embedded) compress(a *wireResponse) {
 	if body, ok := e.compressor.Compress(a.body); ok {
 		a.body = body
 		a.compressed = true

@@ -11,40 +11,41 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// What one node forwards to another. The call:
+// This file has the frames with which a follower forwards a call to the leader. The call is:
 //
-//	| version 1 | format of the body 1 | format of the answer 1 | length 1 | operation | body |
+//	| version 1 | format of the body 1 | format of the response 1 | length 1 | operation | body |
 //
 // From ops.AccessLevel on the call has version 2, and the caller between operation and body. A call of version 1 is
-// anonymous: a node that is behind, and knows nothing of users yet, cannot lend its own rights to a client.
-// Version 3, from ops.InlineCompressionLevel on, is version 2 that accepts an answer of version 2, whose body is compressed.
+// anonymous: a node that is behind, and knows nothing of users yet, cannot lend its own permissions to a client.
+// Version 3, from ops.InlineCompressionLevel on, is version 2 that accepts a response of version 2, whose body is compressed.
 //
-// The answer, from its end, so that the body is encoded in place:
+// The response is parsed from its end, so that its body can be encoded in place:
 //
-//	| body | error code, empty when carried out | index 8 | applied index 8 | length of the code 1 | version 1 |
+//	| body | error code, empty on success | index 8 | applied index 8 | length of the code 1 | version 1 |
 //
-// Only what must be linearizable is forwarded, so there are no read options.
+// Only writes and linearizable reads are forwarded, so there are no read options.
 const (
-	forwardVersion           = 1
-	forwardWithCaller        = 2
-	forwardAcceptsCompressed = 3
-	forwardCompressedAnswer  = 2
-	forwardCallHead          = 4
-	forwardAnswerTrail       = 18
+	forwardVersion            = 1
+	forwardWithCaller         = 2
+	forwardAcceptsCompressed  = 3
+	forwardCompressedResponse = 2
+	forwardCallHead           = 4
+	forwardResponseTrailer    = 18
 )
 
 var errForwardFrame = errors.New("forwarded frame is truncated or has an unsupported version")
 
+// appendCall encodes a forwarded call.
 func appendCall(dst []byte, version byte, c *wireCall) []byte {
 	dst = append(dst, version, byte(c.in), byte(c.out), byte(len(c.op.name)))
 	dst = append(dst, c.op.name...)
 	if version >= forwardWithCaller {
-		dst = appendCaller(dst, c.by)
+		dst = appendCaller(dst, c.identity)
 	}
 	return append(dst, c.body...)
 }
 
-// parseCall reads a call; op is its operation, which this release may not know.
+// parseCall decodes a forwarded call. It returns the operation by name, because this release may not know it.
 func parseCall(frame []byte) (op string, c wireCall, err error) {
 	if len(frame) < forwardCallHead || frame[0] < forwardVersion || frame[0] > forwardAcceptsCompressed ||
 		len(frame) < forwardCallHead+int(frame[3]) {
@@ -56,39 +57,40 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 		return "", c, errForwardFrame
 	}
 	name := frame[forwardCallHead:][:frame[3]]
-	c.by = &access.Identity{Port: access.PortHTTP}
+	c.identity = &access.Identity{Port: access.PortHTTP}
 	c.body = frame[forwardCallHead+len(name):]
 	c.acceptsCompressed = frame[0] == forwardAcceptsCompressed
 	if frame[0] >= forwardWithCaller {
-		c.body, err = parseCaller(c.body, c.by)
+		c.body, err = parseCaller(c.body, c.identity)
 	}
 	return string(name), c, err
 }
 
-// appendCaller writes | kind 1 | created 8 | password set 8 |, then name, address and hash of the token, each behind
-// its length as a varint.
-func appendCaller(dst []byte, by *access.Identity) []byte {
-	kind := by.Kind
-	if kind == access.ByOAuth { // to the leader both are a verified name without a stored user, and every release knows this one
+// appendCaller encodes the caller's identity: | kind 1 | created 8 | password set 8 |, and then the name, the address and the hash of
+// the token, each after its length as a varint.
+func appendCaller(dst []byte, identity *access.Identity) []byte {
+	kind := identity.Kind
+	// To the leader, both kinds are a verified name without a stored user, and every release knows the second.
+	if kind == access.ByOAuth {
 		kind = access.ByCertificate
 	}
 	dst = append(dst, byte(kind))
-	dst = binary.BigEndian.AppendUint64(dst, by.Created)
-	dst = binary.BigEndian.AppendUint64(dst, by.PasswordSet)
-	for _, text := range [...]string{by.Name, string(by.Host.AsSlice()), by.TokenHash} {
+	dst = binary.BigEndian.AppendUint64(dst, identity.Created)
+	dst = binary.BigEndian.AppendUint64(dst, identity.PasswordSet)
+	for _, text := range [...]string{identity.Name, string(identity.Host.AsSlice()), identity.TokenHash} {
 		dst = append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 	}
 	return dst
 }
 
-func parseCaller(frame []byte, by *access.Identity) (rest []byte, err error) {
+func parseCaller(frame []byte, identity *access.Identity) (rest []byte, err error) {
 	const fixed = 17
 	if len(frame) < fixed || access.Kind(frame[0]) > access.Node {
 		return nil, errForwardFrame
 	}
-	by.Kind = access.Kind(frame[0])
-	by.Created = binary.BigEndian.Uint64(frame[1:])
-	by.PasswordSet = binary.BigEndian.Uint64(frame[9:])
+	identity.Kind = access.Kind(frame[0])
+	identity.Created = binary.BigEndian.Uint64(frame[1:])
+	identity.PasswordSet = binary.BigEndian.Uint64(frame[9:])
 	rest = frame[fixed:]
 	var texts [3][]byte
 	for i := range texts {
@@ -99,25 +101,28 @@ func parseCaller(frame []byte, by *access.Identity) (rest []byte, err error) {
 		texts[i] = rest[n:][:length]
 		rest = rest[n:][length:]
 	}
-	by.Name = string(texts[0])
-	by.TokenHash = string(texts[2])
-	by.Host, _ = netip.AddrFromSlice(texts[1]) // the owner and the node have none
+	identity.Name = string(texts[0])
+	identity.TokenHash = string(texts[2])
+	// The local owner and a node have no address.
+	identity.Host, _ = netip.AddrFromSlice(texts[1])
 	return rest, nil
 }
 
-func appendAnswer(a wireAnswer) []byte {
+// appendResponse encodes the response to a forwarded call, by appending its trailer to its body.
+func appendResponse(a wireResponse) []byte {
 	dst := append(a.body, a.code...)
 	dst = binary.BigEndian.AppendUint64(dst, a.info.Index)
 	dst = binary.BigEndian.AppendUint64(dst, a.info.AppliedIndex)
 	if a.compressed {
-		return append(dst, byte(len(a.code)), forwardCompressedAnswer)
+		return append(dst, byte(len(a.code)), forwardCompressedResponse)
 	}
 	return append(dst, byte(len(a.code)), forwardVersion)
 }
 
-func parseAnswer(frame []byte) (a wireAnswer, err error) {
-	rest := len(frame) - forwardAnswerTrail
-	if rest < 0 || (frame[len(frame)-1] != forwardVersion && frame[len(frame)-1] != forwardCompressedAnswer) {
+// parseResponse decodes the response to a forwarded call, and decompresses its body.
+func parseResponse(frame []byte) (a wireResponse, err error) {
+	rest := len(frame) - forwardResponseTrailer
+	if rest < 0 || (frame[len(frame)-1] != forwardVersion && frame[len(frame)-1] != forwardCompressedResponse) {
 		return a, errForwardFrame
 	}
 	trail := frame[rest:]
@@ -125,11 +130,11 @@ func parseAnswer(frame []byte) (a wireAnswer, err error) {
 	if rest < 0 {
 		return a, errForwardFrame
 	}
-	a.code = ops.Code(frame[rest : len(frame)-forwardAnswerTrail])
+	a.code = ops.Code(frame[rest : len(frame)-forwardResponseTrailer])
 	a.body = frame[:rest]
 	a.info.Index = binary.BigEndian.Uint64(trail)
 	a.info.AppliedIndex = binary.BigEndian.Uint64(trail[8:])
-	if frame[len(frame)-1] == forwardCompressedAnswer {
+	if frame[len(frame)-1] == forwardCompressedResponse {
 		a.body, err = compression.DecompressFrame(a.body)
 	}
 	return a, err

@@ -177,7 +177,7 @@ func TestForwardedCallGoesNoFurther(t *testing.T) {
 	t.Parallel()
 	follower := three(t, nil)[1]
 	frame := appendCall(nil, forwardVersion, &wireCall{op: follower.embedded.operations["list-topics"], body: []byte(`{}`)})
-	answer := follower.embedded.answerForwarded(t.Context(), frame)
+	answer := follower.embedded.serveForwarded(t.Context(), frame)
 	require.Nil(t, answer)
 }
 
@@ -188,7 +188,7 @@ func TestForwardedCallsHaveABudget(t *testing.T) {
 	ask := func(bytes int) ops.Code {
 		frame := appendCall(nil, forwardVersion,
 			&wireCall{op: e.operations["list-topics"], body: []byte(strings.Repeat(" ", bytes) + "{}")})
-		a, err := parseAnswer(e.answerForwarded(t.Context(), frame))
+		a, err := parseResponse(e.serveForwarded(t.Context(), frame))
 		require.NoError(t, err)
 		return a.code
 	}
@@ -205,16 +205,16 @@ func TestForwardedCallOfAnotherRelease(t *testing.T) {
 	t.Parallel()
 	e := single(t, nil).embedded
 	frame := appendCall(nil, forwardVersion, &wireCall{op: &operation{verb: &verb{name: "of-tomorrow"}}, out: wire.Msgpack})
-	a, err := parseAnswer(e.answerForwarded(t.Context(), frame))
+	a, err := parseResponse(e.serveForwarded(t.Context(), frame))
 	require.NoError(t, err)
 	require.Equal(t, ops.UnsupportedFeatureLevel, a.code)
 	frame[0] = forwardAcceptsCompressed + 1
-	a, err = parseAnswer(e.answerForwarded(t.Context(), frame))
+	a, err = parseResponse(e.serveForwarded(t.Context(), frame))
 	require.NoError(t, err)
 	require.Equal(t, ops.UnsupportedFeatureLevel, a.code)
-	frame = appendAnswer(a)
-	frame[len(frame)-1] = forwardCompressedAnswer + 1
-	_, err = parseAnswer(frame)
+	frame = appendResponse(a)
+	frame[len(frame)-1] = forwardCompressedResponse + 1
+	_, err = parseResponse(frame)
 	require.ErrorIs(t, err, errForwardFrame)
 }
 
@@ -237,10 +237,10 @@ func TestWithoutMajorityThereIsNoLeader(t *testing.T) {
 // FuzzFrames holds frames to their round trip; what is not a frame is refused.
 func FuzzFrames(f *testing.F) {
 	f.Add(appendCall(nil, forwardWithCaller,
-		&wireCall{op: &operation{verb: &verb{name: "x"}}, by: &access.Identity{Kind: access.ByToken, Name: "ada"}}))
+		&wireCall{op: &operation{verb: &verb{name: "x"}}, identity: &access.Identity{Kind: access.ByToken, Name: "ada"}}))
 	f.Add(appendCall(nil, forwardVersion,
 		&wireCall{op: &operation{verb: &verb{name: "commit-file"}}, in: wire.Msgpack, body: []byte("body")}))
-	f.Add(appendAnswer(wireAnswer{code: ops.NoLeader, info: Info{Index: 1 << 60, AppliedIndex: 7}, body: []byte("body")}))
+	f.Add(appendResponse(wireResponse{code: ops.NoLeader, info: Info{Index: 1 << 60, AppliedIndex: 7}, body: []byte("body")}))
 	f.Fuzz(func(t *testing.T, frame []byte) {
 		if name, c, err := parseCall(frame); err == nil {
 			c.op = &operation{verb: &verb{name: name}}
@@ -249,9 +249,9 @@ func FuzzFrames(f *testing.F) {
 			again.op = c.op
 			require.Equal(t, c, again)
 		}
-		if a, err := parseAnswer(frame); err == nil {
+		if a, err := parseResponse(frame); err == nil {
 			a.body = append([]byte(nil), a.body...)
-			require.Equal(t, frame, appendAnswer(a))
+			require.Equal(t, frame, appendResponse(a))
 		}
 	})
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// AccessStatusRequest asks whether access is on, and whom it would shut out.
+// AccessStatusRequest returns whether access control is on, and which anonymous clients it would lock out.
 type AccessStatusRequest struct{}
 
-// AccessStatusResponse has the clients without a user that the nodes have let in since their starts.
+// AccessStatusResponse lists the anonymous clients that the nodes have admitted since they started.
 type AccessStatusResponse struct {
 	On        bool              `json:"on"`
 	Users     int64             `json:"users"`
@@ -27,43 +27,46 @@ type AccessStatusResponse struct {
 // Validate has nothing to check.
 func (*AccessStatusRequest) Validate(ops.Limits) error { return nil }
 
-// note is what one node tells the others that is not in the state.
-type note struct {
+// anonymousClients is the part of a node's note that lists its anonymous clients. A note is what a node tells the others about itself
+// outside the Raft log.
+type anonymousClients struct {
 	Strangers []access.Stranger `json:"strangers"`
 	More      bool              `json:"more"`
 }
 
-func (e *Embedded) note() json.RawMessage {
-	var n note
+// encodeNote returns this node's note.
+func (e *Embedded) encodeNote() json.RawMessage {
+	var n anonymousClients
 	n.Strangers, n.More = e.guard.Strangers()
-	e.strangers.addTo(&n)
+	e.feedClients.addTo(&n)
 	text, _ := json.Marshal(struct {
-		note
+		anonymousClients
 		usageNote
 	}{n, e.usageNote()}) // strings and numbers
 	return text
 }
 
+// accessStatus collects the anonymous clients from the notes of all nodes.
 func accessStatus(
 	ctx context.Context, e *Embedded, _ *AccessStatusRequest, _ raftnode.ReadOptions,
 ) (*AccessStatusResponse, raftnode.ReadInfo, error) {
-	answer := &AccessStatusResponse{}
-	answer.On, answer.Users, answer.ACLs = e.guard.Summary()
+	response := &AccessStatusResponse{}
+	response.On, response.Users, response.ACLs = e.guard.Summary()
 	for node, text := range e.node.Notes(ctx) {
-		var n note
+		var n anonymousClients
 		if json.Unmarshal(text, &n) != nil {
-			answer.Silent = append(answer.Silent, node)
+			response.Silent = append(response.Silent, node)
 		}
-		answer.Anonymous = append(answer.Anonymous, n.Strangers...)
-		answer.More = answer.More || n.More
+		response.Anonymous = append(response.Anonymous, n.Strangers...)
+		response.More = response.More || n.More
 	}
-	slices.Sort(answer.Silent)
-	answer.Anonymous = sumStrangers(answer.Anonymous)
-	return answer, raftnode.ReadInfo{AppliedIndex: e.node.Status().AppliedIndex}, nil
+	slices.Sort(response.Silent)
+	response.Anonymous = mergeAnonymousClients(response.Anonymous)
+	return response, raftnode.ReadInfo{AppliedIndex: e.node.Status().AppliedIndex}, nil
 }
 
-// sumStrangers sorts them, and makes one of those that several nodes have seen.
-func sumStrangers(all []access.Stranger) (sums []access.Stranger) {
+// mergeAnonymousClients sorts the entries, and merges those for the same client and permission, as different nodes report them.
+func mergeAnonymousClients(all []access.Stranger) (sums []access.Stranger) {
 	order := func(a, b access.Stranger) int {
 		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Right, b.Right))
 	}

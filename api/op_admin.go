@@ -11,8 +11,8 @@ var _, _ Admin = (*Embedded)(nil), (*Client)(nil)
 // node that is asked, and needs no leader.
 type ClusterStatusRequest struct{}
 
-// ClusterStatusResponse is the cluster as its leader sees it, or as one node does,
-// which is among the members even while it is none.
+// ClusterStatusResponse is the cluster as its leader sees it or, for a stale read, as one node does. That node lists itself among the
+// members even while it is not one.
 type ClusterStatusResponse struct {
 	Complete           bool                   `json:"complete" doc:"True if the leader polled all members; otherwise this is one node's local view."`
 	ClusterID          string                 `json:"cluster_id" doc:"Empty until the cluster is formed."`
@@ -64,7 +64,7 @@ type ClusterJoinRequest struct {
 	RaftAddr string `json:"raft_addr" doc:"The node's raft address, host:port."`
 }
 
-// ClusterJoinResponse names the directory that was added. To add a member again is no error.
+// ClusterJoinResponse identifies the data directory that was added.
 type ClusterJoinResponse struct {
 	Instance string `json:"instance"`
 }
@@ -88,7 +88,7 @@ type ClusterTransferRequest struct {
 	NodeID string `json:"node_id" default:"" doc:"The next leader; empty: any voter that is up to date."`
 }
 
-// ClusterTransferResponse names the leader as far as it is known by now.
+// ClusterTransferResponse names the leader, if one is known yet.
 type ClusterTransferResponse struct {
 	LeaderID string `json:"leader_id"`
 }
@@ -110,15 +110,15 @@ type RunWorkerRequest struct {
 	Worker string `json:"worker" doc:"Worker name, such as topic-purger; the error for an unknown name lists the valid ones."`
 }
 
-// RunWorkerResponse is what the cycle did, also when it failed after it had done
-// something; one that did nothing and failed is an error.
+// RunWorkerResponse has the totals of the cycle, even if that failed after it had done some work. A cycle that failed before doing any
+// returns an error instead.
 type RunWorkerResponse struct {
 	Totals  []WorkerTotal `json:"totals"`
 	Error   ops.Code      `json:"error" doc:"NONE, or why the cycle ended early; the totals count the work done either way."`
 	Message string        `json:"message" doc:"Human-readable error message; empty for NONE."`
 }
 
-// WorkerTotal is one number of a cycle; 1 stands for yes.
+// WorkerTotal is one count of a cycle. A flag is 1 for true.
 type WorkerTotal struct {
 	Name  string `json:"name"`
 	Value int64  `json:"value"`
@@ -131,7 +131,7 @@ type ReportRemoteOffsetsRequest struct {
 	LogStarts []ops.AdvanceLogStart `json:"log_starts" default:"[]" doc:"For advance-cross-tier-log-start, batched briefly; offsets at or below those already reported are ignored."`
 }
 
-// ReportRemoteOffsetsResponse says whether all was taken.
+// ReportRemoteOffsetsResponse says whether the leader had room for the whole report.
 type ReportRemoteOffsetsResponse struct {
 	Complete bool `json:"complete" doc:"False if the leader's queue was full for some partitions."`
 }
@@ -139,16 +139,16 @@ type ReportRemoteOffsetsResponse struct {
 // Validate has nothing to check.
 func (*ClusterStatusRequest) Validate(ops.Limits) error { return nil }
 
-// Validate refuses what names nothing; the node that leads checks the rest.
+// Validate requires both fields. The leader checks their values.
 func (r *ClusterJoinRequest) Validate(ops.Limits) error {
-	if err := given("node_id", r.NodeID); err != nil {
+	if err := requireField("node_id", r.NodeID); err != nil {
 		return err
 	}
-	return given("raft_addr", r.RaftAddr)
+	return requireField("raft_addr", r.RaftAddr)
 }
 
-// Validate refuses what names nothing.
-func (r *ClusterRemoveRequest) Validate(ops.Limits) error { return given("node_id", r.NodeID) }
+// Validate requires the node's id.
+func (r *ClusterRemoveRequest) Validate(ops.Limits) error { return requireField("node_id", r.NodeID) }
 
 // Validate has nothing to check.
 func (*ClusterTransferRequest) Validate(ops.Limits) error { return nil }
@@ -156,8 +156,8 @@ func (*ClusterTransferRequest) Validate(ops.Limits) error { return nil }
 // Validate has nothing to check.
 func (*ClusterUpgradeRequest) Validate(ops.Limits) error { return nil }
 
-// Validate refuses what names nothing.
-func (r *RunWorkerRequest) Validate(ops.Limits) error { return given("worker", r.Worker) }
+// Validate requires the worker's name.
+func (r *RunWorkerRequest) Validate(ops.Limits) error { return requireField("worker", r.Worker) }
 
 // Validate bounds the number of partitions.
 func (r *ReportRemoteOffsetsRequest) Validate(l ops.Limits) error {
@@ -167,7 +167,7 @@ func (r *ReportRemoteOffsetsRequest) Validate(l ops.Limits) error {
 	return nil
 }
 
-func given(field, value string) error {
+func requireField(field, value string) error {
 	if value == "" {
 		return ops.Errorf(ops.InvalidRequest, "%s: is required", field)
 	}

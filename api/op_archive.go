@@ -67,6 +67,7 @@ func (*ArchiveClaimRequest) Validate(ops.Limits) error { return nil }
 // Validate has nothing to check.
 func (*ArchiveAbandonRequest) Validate(ops.Limits) error { return nil }
 
+// archiveClaim makes this cluster the owner of its prefix, after the check that the store has its objects.
 func archiveClaim(ctx context.Context, e *Embedded, r *ArchiveClaimRequest) (*ArchiveClaimResponse, error) {
 	hooks, err := e.archiveHooks()
 	if err != nil {
@@ -91,8 +92,9 @@ func archiveAbandon(ctx context.Context, e *Embedded, _ *ArchiveAbandonRequest) 
 	return &ArchiveAbandonResponse{hooks.Status()}, err
 }
 
+// archiveHooks returns the archiver of this node, which must be the leader.
 func (e *Embedded) archiveHooks() (*ArchiveHooks, error) {
-	w, err := e.ownWorkers()
+	w, err := e.leaderWorkers()
 	if err != nil {
 		return nil, err
 	}
@@ -103,8 +105,8 @@ func (e *Embedded) archiveHooks() (*ArchiveHooks, error) {
 	return &w.Archive, nil
 }
 
-// ReadOnly returns why this cluster accepts no records, or nil if it does. It reads no state, so a broker can ask
-// before each upload.
+// ReadOnly returns why this cluster accepts no records, or nil if it does. It opens no transaction, so a broker can call it before each
+// upload.
 func (e *Embedded) ReadOnly() error { return ops.NotOwner(e.lineage()) }
 
 // LeaderEpoch returns the leader epoch that the latest restore or recovery began in all partitions, or 0. It reads no
@@ -116,6 +118,7 @@ func (e *Embedded) lineage() store.Lineage { return e.optional.lineage() }
 // archiveLagLimit is twelve default intervals, and the threshold of the alert.
 const archiveLagLimit = time.Minute
 
+// findings returns what the archive's status means for an operator.
 func (a *ArchiveStatus) findings() (found []Finding) {
 	switch lag := time.Duration(a.LagMs) * time.Millisecond; {
 	case a.State == "ended":

@@ -38,7 +38,8 @@ type brokerList struct {
 	Brokers []BrokerStatus `json:"brokers"`
 }
 
-// brokers are those of this node's state, by id. The endpoints of brokers that a program registered may mean anything.
+// brokers lists cpnode's own brokers in this node's state, by id. It omits those that an embedding program has registered, whose
+// endpoints may have any format.
 func (e *Embedded) brokers(ctx context.Context) ([]BrokerStatus, error) {
 	all := []BrokerStatus{}
 	_, err := e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {

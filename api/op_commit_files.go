@@ -15,12 +15,12 @@ type CommitFilesRequest struct {
 	Files []ops.CommitFileRequest `json:"files" doc:"At most 64."`
 }
 
-// CommitFilesResponse answers in the order of the request.
+// CommitFilesResponse has a result for each file, in the order of the request.
 type CommitFilesResponse struct {
 	Files []CommittedFile `json:"files"`
 }
 
-// CommittedFile is what commit-file would have answered.
+// CommittedFile is the response or the error that commit-file would have returned.
 type CommittedFile struct {
 	Error   ops.Code `json:"error" doc:"NONE, or the code of the error object."`
 	Message string   `json:"message,omitzero" default:""`
@@ -34,7 +34,7 @@ const (
 	maxFilesAtOnce  = 64
 )
 
-// Validate bounds their number. What is wrong with one of them is in its answer.
+// Validate bounds the number of files. Each file is validated on its own, and an invalid one fails alone.
 func (r *CommitFilesRequest) Validate(ops.Limits) error {
 	if len(r.Files) > maxFilesAtOnce {
 		return ops.Errorf(ops.RequestTooLarge, "files: %d elements, the limit is %d", len(r.Files), maxFilesAtOnce)
@@ -42,31 +42,32 @@ func (r *CommitFilesRequest) Validate(ops.Limits) error {
 	return nil
 }
 
-// commitFiles proposes all at once, so that they share the log's sync.
+// commitFiles proposes all files concurrently, so that their entries share one sync of the Raft log.
 func commitFiles(ctx context.Context, e *Embedded, r *CommitFilesRequest) (*CommitFilesResponse, error) {
-	answer := &CommitFilesResponse{Files: make([]CommittedFile, len(r.Files))}
+	response := &CommitFilesResponse{Files: make([]CommittedFile, len(r.Files))}
 	var all sync.WaitGroup
 	for i := range r.Files {
-		all.Go(func() { answer.Files[i] = e.commitOne(ctx, &r.Files[i]) })
+		all.Go(func() { response.Files[i] = e.commitOne(ctx, &r.Files[i]) })
 	}
 	all.Wait()
-	return answer, nil
+	return response, nil
 }
 
-// commitOne counts as a commit-file of the same caller: a node that has lost the lead may go by old rights.
+// commitOne executes one file as a commit-file of the same caller, with its own authorization and metrics. It does not use this node's
+// identity, because a node that has just lost leadership may have admitted the caller by outdated ACLs.
 func (e *Embedded) commitOne(ctx context.Context, r *ops.CommitFileRequest) (file CommittedFile) {
 	op := e.operations[commitFileName]
 	started := time.Now()
 	defer e.recoverPanic(op, func(fault *ops.Error) { file = CommittedFile{Error: fault.Code, Message: fault.Message} })
-	answer, info, err := e.run(ctx, callerOf(ctx), op, r, raftnode.ReadOptions{})
-	if moved(op, raftnode.ReadOptions{}, err) {
-		answer, info, err = e.askLeader(ctx, callerOf(ctx), op, r)
+	response, info, err := e.run(ctx, callerOf(ctx), op, r, raftnode.ReadOptions{})
+	if leaderChanged(op, raftnode.ReadOptions{}, err) {
+		response, info, err = e.forwardRequest(ctx, callerOf(ctx), op, r)
 	}
 	if err != nil {
-		refused := e.explain(op, err)
-		op.done(started, refused.Code)
-		return CommittedFile{Error: refused.Code, Message: refused.Message}
+		rejection := e.toOpsError(op, err)
+		op.observe(started, rejection.Code)
+		return CommittedFile{Error: rejection.Code, Message: rejection.Message}
 	}
-	op.done(started, "")
-	return CommittedFile{Error: ops.None, Index: int64(info.Index), CommitFileResponse: *answer.(*ops.CommitFileResponse)}
+	op.observe(started, "")
+	return CommittedFile{Error: ops.None, Index: int64(info.Index), CommitFileResponse: *response.(*ops.CommitFileResponse)}
 }

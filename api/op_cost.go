@@ -27,16 +27,16 @@ type GetCostRequest struct {
 // GetCostResponse is an estimate from the reports of all nodes and brokers, and the node's last survey of its state.
 type GetCostResponse struct{ cost.Estimate }
 
-// Validate reads the prices.
+// Validate checks the prices and the limit.
 func (r *GetCostRequest) Validate(ops.Limits) error {
 	_, err := r.prices()
-	return cmp.Or(err, checkRows(r.Limit))
+	return cmp.Or(err, checkLimit(r.Limit))
 }
 
 // maxPrice keeps every amount finite.
 const maxPrice = 1e6
 
-// prices is nil if the request has none.
+// prices returns the list prices with those of the request in their place, or nil if the request has none.
 func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
 	p := cost.ListPrices()
 	for _, field := range []struct {
@@ -59,14 +59,15 @@ func (r *GetCostRequest) prices() (given *cost.Prices, _ error) {
 	return given, nil
 }
 
+// getCost estimates the bill from the last survey of the state, and the usage that nodes and brokers report.
 func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.ReadOptions) (*GetCostResponse, raftnode.ReadInfo, error) {
-	overview, saw, err := getOverview(ctx, e, &GetOverviewRequest{Limit: survey.MaxRows}, read)
+	overview, readInfo, err := getOverview(ctx, e, &GetOverviewRequest{Limit: survey.MaxRows}, read)
 	if err != nil {
-		return nil, saw, err
+		return nil, readInfo, err
 	}
 	processes, err := e.describeCluster(ctx)
 	if err != nil {
-		return nil, saw, err
+		return nil, readInfo, err
 	}
 	var objects store.ObjectBytes
 	_, err = e.node.View(ctx, read, func(tx *store.ReadTx) (err error) {
@@ -74,12 +75,12 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 		return err
 	})
 	if err != nil {
-		return nil, saw, err
+		return nil, readInfo, err
 	}
 	e.surveyor.AverageRates(&overview.Overview, console.LongPeriod)
 	prices, err := r.prices()
 	c := cost.Cluster{
 		Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting,
 	}
-	return &GetCostResponse{c.Estimate(prices, int(r.Limit))}, saw, err
+	return &GetCostResponse{c.Estimate(prices, int(r.Limit))}, readInfo, err
 }

@@ -11,7 +11,7 @@ import (
 // Severity says how much a finding matters.
 type Severity string
 
-// From the least to the worst.
+// The severities, from the least to the worst.
 const (
 	Healthy  Severity = "healthy"  // worth knowing, and nothing is wrong
 	Degraded Severity = "degraded" // the cluster works, and somebody should look
@@ -30,11 +30,11 @@ type Finding struct {
 // mergeBehindAfter is many times what a takeover from a stuck broker takes.
 const mergeBehindAfter = 5 * time.Minute
 
-// Findings is what the status means for an operator, the worst first. `cpnode cluster status`
-// and the page both show these. A status that is not complete counts as one that no leader gave.
+// Findings returns what the status means for an operator, the worst first. `cpnode cluster status` and the web UI both show these. A
+// status that is not Complete is taken to mean that no leader has responded.
 func (s *ClusterStatusResponse) Findings() []Finding {
 	if !s.Complete {
-		return []Finding{s.withoutLeader()}
+		return []Finding{s.noLeaderFinding()}
 	}
 	found := append([]Finding{}, append(s.storeFindings(), s.Archive.findings()...)...)
 	found = s.addBrokerProblems(found)
@@ -62,7 +62,8 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	return found
 }
 
-// storeFindings is one finding for the cluster if the object store fails on every node, and else one for each node.
+// storeFindings returns one finding for the cluster if the object store fails on every reachable node, and otherwise one for each node
+// on which it fails.
 func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 	const cure = "Run `cpnode store check` with that node's settings, and compare them with those of the other nodes."
 	reachable := 0
@@ -82,7 +83,8 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 	return found
 }
 
-// addBrokerProblems leaves out what the findings about the object store say already.
+// addBrokerProblems adds the problems that brokers have reported. It keeps only one finding for a node whose object store fails: the
+// broker's if that is out of service, and otherwise the node's.
 func (s *ClusterStatusResponse) addBrokerProblems(found []Finding) []Finding {
 	for _, p := range s.BrokerProblems {
 		hasProblem := func(m MemberStatus) bool { return m.NodeID == p.Name && m.Reachable && m.StoreProblem != "" }
@@ -107,10 +109,10 @@ func (b *TimedOutBroker) finding() Finding {
 		"If it should be running, check its process, its `/readyz` and its connection to the nodes. It returns by itself."}
 }
 
-// remedy is the title and the cure of the problems that contain a text.
+// remedy has the title and the cure for the problems whose text contains a phrase.
 type remedy struct{ problem, title, cure string }
 
-// remedies go by the words of raftnode, since a leader of an earlier release sends nothing else.
+// remedies match the texts of raftnode's errors, since a leader of an earlier release sends no code.
 var remedies = []remedy{
 	{"does not keep up", "is lagging", "Check its disk and network. Do not stop another node until it has caught up."},
 	{"cannot connect to the leader", "cannot connect to the leader", "Check the firewall and the network between it and the leader."},
@@ -133,8 +135,8 @@ var remedies = []remedy{
 	{"was removed", "was removed from the cluster", "Stop it. It can rejoin only with an empty data directory."},
 }
 
-// remedied is the finding of a member whose problem has a known cure.
-func (m *MemberStatus) remedied(severity Severity) (Finding, bool) {
+// knownProblemFinding returns the finding for a member whose problem is among the remedies.
+func (m *MemberStatus) knownProblemFinding(severity Severity) (Finding, bool) {
 	for _, r := range remedies {
 		if m.Reachable && strings.Contains(m.Problem, r.problem) {
 			return Finding{severity, m.NodeID, "node " + m.NodeID + " " + r.title, m.Problem, r.cure}, true
@@ -143,12 +145,13 @@ func (m *MemberStatus) remedied(severity Severity) (Finding, bool) {
 	return Finding{}, false
 }
 
+// finding describes a member that is unreachable or has a problem.
 func (m *MemberStatus) finding() Finding {
 	if strings.HasPrefix(m.Problem, "its raft port is unreachable") {
 		return Finding{Degraded, m.NodeID, "node " + m.NodeID + " cannot be reached at its raft port", m.Problem,
 			"Check the firewall, and any proxy, between the other nodes and its raft address."}
 	}
-	if f, ok := m.remedied(Degraded); ok {
+	if f, ok := m.knownProblemFinding(Degraded); ok {
 		return f
 	}
 	if m.Reachable {
@@ -156,7 +159,8 @@ func (m *MemberStatus) finding() Finding {
 			"Check its log, and restart it if it has stopped."}
 	}
 	cause := "it has not responded to the leader"
-	if m.Problem != "" { // by itself an error of the connection, such as a time-out, does not say what is wrong
+	// The error of a connection, such as a timeout, would not say by itself what is wrong.
+	if m.Problem != "" {
 		cause += ": " + m.Problem
 	}
 	return Finding{Degraded, m.NodeID, "node " + m.NodeID + " is unreachable", cause,
@@ -164,13 +168,13 @@ func (m *MemberStatus) finding() Finding {
 			"If it is permanently lost, run `cpnode cluster remove " + m.NodeID + "` and add a new node."}
 }
 
-// withoutLeader is what one node can say that has no answer from a leader.
-func (s *ClusterStatusResponse) withoutLeader() Finding {
+// noLeaderFinding returns the most specific finding that a node can give when no leader has responded.
+func (s *ClusterStatusResponse) noLeaderFinding() Finding {
 	f := Finding{Down, "", "no leader", "the leader is unreachable",
 		"An election takes a few seconds. If this persists, start the nodes that are down, or restore network connectivity " +
 			"between them. If a majority has lost its data, see `cpnode recover --help`."}
 	for _, m := range s.Members {
-		if own, ok := m.remedied(Down); ok {
+		if own, ok := m.knownProblemFinding(Down); ok {
 			return own
 		}
 		f.Cause = cmp.Or(m.Problem, f.Cause)

@@ -53,7 +53,7 @@ func (r *HoldObjectsRequest) Validate(ops.Limits) error {
 	return nil
 }
 
-// Validate demands either one hold or all.
+// Validate requires that the request names either one hold or all.
 func (r *ReleaseObjectsRequest) Validate(ops.Limits) error {
 	if r.All == (r.HeldUntil != 0) {
 		return ops.Errorf(ops.InvalidRequest, "all: set either this, or held_from and held_until")
@@ -61,6 +61,8 @@ func (r *ReleaseObjectsRequest) Validate(ops.Limits) error {
 	return nil
 }
 
+// holdObjects creates a hold, and returns until when a backup that is taken now stays complete. With a KeepMs of 0 it only returns that
+// time.
 func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*HoldObjectsResponse, error) {
 	if e.node.LeaderID() != e.id {
 		return nil, raftnode.ErrNotLeader
@@ -92,18 +94,20 @@ func holdObjects(ctx context.Context, e *Embedded, r *HoldObjectsRequest) (*Hold
 	return response, err
 }
 
-// deletedByAnother reports whether another cluster owns the prefix, or may: it knows nothing of this cluster's holds.
+// deletedByAnother reports whether another cluster owns the object store's prefix, or may own it. That cluster deletes objects without
+// knowing of this one's holds.
 func deletedByAnother(l store.Lineage) bool {
 	return ops.NotOwner(l) != nil || l.Unclaimed() || l.Archive == store.ArchiveRestored
 }
 
-// inheritedHoldUntil is the end of the last active hold that may be of the cluster that this one was restored from, or 0.
-// That cluster's later backups refer to objects that this state does not know. A state that cannot be read gives 0, but
-// then it fences no orphan either.
+// inheritedHoldUntil returns the end of the last active hold that this cluster may have inherited in a restore, or 0. Until then
+// orphans must stay, because the later backups of the original cluster refer to objects that this state does not know. It also returns
+// 0 if the state cannot be read, which is safe: no orphan can be fenced then either.
 func (e *Embedded) inheritedHoldUntil(ctx context.Context) (until int64) {
 	lineage := e.lineage()
 	now := e.nowMs()
-	if lineage.LeaderEpoch == 0 { // never restored
+	// The cluster was never restored.
+	if lineage.LeaderEpoch == 0 {
 		return 0
 	}
 	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
@@ -118,6 +122,7 @@ func (e *Embedded) inheritedHoldUntil(ctx context.Context) (until int64) {
 	return until
 }
 
+// checkHold rejects a hold that this cluster could not honor, or that would keep deleted records beyond the erasure bound.
 func checkHold(keepMs int64, longest time.Duration, lineage store.Lineage) error {
 	switch {
 	case deletedByAnother(lineage):
@@ -136,6 +141,7 @@ func releaseObjects(ctx context.Context, e *Embedded, r *ReleaseObjectsRequest) 
 	return &ReleaseObjectsResponse{updated.Released}, err
 }
 
+// updateHolds proposes a change of the holds.
 func (e *Embedded) updateHolds(ctx context.Context, update ops.UpdateHolds) (ops.HoldsUpdated, error) {
 	if level := e.node.FeatureLevel(); level < ops.HoldsLevel {
 		return ops.HoldsUpdated{}, ops.Errorf(ops.UnsupportedFeatureLevel,
@@ -146,7 +152,7 @@ func (e *Embedded) updateHolds(ctx context.Context, update ops.UpdateHolds) (ops
 	return updated, err
 }
 
-// nowMs is the clock with which the node stamps its entries.
+// nowMs returns the time by the clock with which the node stamps its log entries.
 func (e *Embedded) nowMs() int64 { return e.optional.now().UnixMilli() }
 
 // unheldFiles is get-files-to-delete without the files that are held. Whether a hold has ended depends on the clock, which

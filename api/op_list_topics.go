@@ -9,28 +9,32 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// listsOwnTopics reports whether a request needs no permission of a user, because runListTopics filters its response.
-// It is asked for explicitly: a worker or `cpnode apply` must never take a partial list for the whole.
-func listsOwnTopics(by *access.Identity, req ops.Request) bool {
+// listsOwnTopics reports whether a request is a user's list-topics with authorized_only. It needs no permission, because runListTopics
+// filters its response. The filter must be requested explicitly: a worker or `cpnode apply` must never mistake a partial list for the
+// whole.
+func listsOwnTopics(identity *access.Identity, req ops.Request) bool {
 	r, ok := req.(*ops.ListTopicsRequest)
-	return ok && r.AuthorizedOnly && by.Kind != access.Anonymous
+	return ok && r.AuthorizedOnly && identity.Kind != access.Anonymous
 }
 
-// runListTopics leaves out the topics that a caller without a permission on the cluster may not describe. It fills the
-// page, so that not even Next tells of them. It filters outside the read transaction, since the guard may open its own.
+// runListTopics executes list-topics. With authorized_only, a caller who has no permission on the cluster gets only the topics that it
+// may describe.
+//
+// It then reads on until the page is full, so that not even Next reveals the id of a hidden topic. It filters outside the read
+// transaction, because the guard may open one of its own.
 func runListTopics(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	r := req.(*ops.ListTopicsRequest)
-	if !r.AuthorizedOnly || e.meets(callerOf(ctx), forObservers) {
+	if !r.AuthorizedOnly || e.hasClusterPermission(callerOf(ctx), forObservers) {
 		return runQuery(ctx, e, req, read)
 	}
 	rows := min(cmp.Or(int(r.Limit), e.limits.AnswerRows), e.limits.AnswerRows)
 	visible := &ops.ListTopicsResponse{Topics: []ops.TopicInfo{}}
 	for after := r.After; ; {
-		answer, info, err := runQuery(ctx, e, &ops.ListTopicsRequest{After: after}, read)
+		response, info, err := runQuery(ctx, e, &ops.ListTopicsRequest{After: after}, read)
 		if err != nil {
 			return nil, info, err
 		}
-		page := answer.(*ops.ListTopicsResponse)
+		page := response.(*ops.ListTopicsResponse)
 		for _, t := range page.Topics {
 			if !e.guard.Allows(callerOf(ctx), access.Describe.Topic(t.TopicName)) {
 				continue
@@ -39,7 +43,8 @@ func runListTopics(ctx context.Context, e *Embedded, req ops.Request, read raftn
 				visible.Next = visible.Topics[rows-1].TopicID.String()
 				return visible, info, nil
 			}
-			t.Migration = ops.Migration{} // which describe-topic does not show either
+			// describe-topic does not show this to such a caller either.
+			t.Migration = ops.Migration{}
 			visible.Topics = append(visible.Topics, t)
 		}
 		after = page.Next

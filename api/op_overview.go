@@ -67,21 +67,23 @@ func (r *GetOverviewRequest) Validate(ops.Limits) error {
 	if r.Sort != "" && !survey.IsSortKey(r.Sort) {
 		return ops.Errorf(ops.InvalidRequest, "sort: must be name, rate, bytes, partitions, records, lag_ms, lag_records or members")
 	}
-	return checkRows(r.Limit)
+	return checkLimit(r.Limit)
 }
 
 // Validate bounds the page.
-func (r *GetGroupLagRequest) Validate(ops.Limits) error { return checkRows(r.Limit) }
+func (r *GetGroupLagRequest) Validate(ops.Limits) error { return checkLimit(r.Limit) }
 
-func checkRows(limit int64) error {
+// checkLimit bounds the number of rows that a request asks for.
+func checkLimit(limit int64) error {
 	if limit > survey.MaxRows {
 		return ops.Errorf(ops.InvalidRequest, "limit: must be <= %d", survey.MaxRows)
 	}
 	return nil
 }
 
-// nodeQuery is a read that needs more than the state, such as the time.
-func nodeQuery[Req, Resp any, R interface {
+// adminQuery returns a verb for a read that needs more than the state, such as the time or the reports of other nodes. Unlike that of
+// adminVerb, its handler gets the read options, and may run on a follower.
+func adminQuery[Req, Resp any, R interface {
 	*Req
 	ops.Request
 }](
@@ -92,33 +94,34 @@ func nodeQuery[Req, Resp any, R interface {
 		name: name, summary: summary, admin: true,
 		newRequest: func() ops.Request { return R(new(Req)) }, newResponse: func() any { return new(Resp) },
 		run: func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
-			answer, saw, err := call(ctx, e, req.(R), read)
-			return answer, Info{AppliedIndex: saw.AppliedIndex, Staleness: saw.Staleness}, err
+			response, readInfo, err := call(ctx, e, req.(R), read)
+			return response, Info{AppliedIndex: readInfo.AppliedIndex, Staleness: readInfo.Staleness}, err
 		},
 	})
 }
 
-// leaderPatience is how long cluster-health waits for a leader, which answers from memory.
-const leaderPatience = 2 * time.Second
+// leaderStatusTimeout is how long cluster-health waits for the leader, which responds from memory.
+const leaderStatusTimeout = 2 * time.Second
 
+// clusterHealth derives findings from the leader's status, or from this node's own if the leader does not respond.
 func clusterHealth(
 	ctx context.Context, e *Embedded, _ *ClusterHealthRequest, read raftnode.ReadOptions,
 ) (*ClusterHealthResponse, raftnode.ReadInfo, error) {
-	ctx, cancel := context.WithTimeout(ctx, leaderPatience)
+	ctx, cancel := context.WithTimeout(ctx, leaderStatusTimeout)
 	defer cancel()
-	status, unanswered := e.ClusterStatus(ctx, &ClusterStatusRequest{})
-	own, info, err := e.ownStatus(read)
+	status, leaderErr := e.ClusterStatus(ctx, &ClusterStatusRequest{})
+	own, info, err := e.localStatus(read)
 	if err != nil {
 		return nil, raftnode.ReadInfo{}, err
 	}
-	if unanswered != nil {
+	if leaderErr != nil {
 		status = own.(*ClusterStatusResponse)
 	}
-	answer := &ClusterHealthResponse{NodeID: e.id, Verdict: Healthy, Findings: status.Findings(), Status: *status}
-	if len(answer.Findings) > 0 {
-		answer.Verdict = answer.Findings[0].Severity
+	response := &ClusterHealthResponse{NodeID: e.id, Verdict: Healthy, Findings: status.Findings(), Status: *status}
+	if len(response.Findings) > 0 {
+		response.Verdict = response.Findings[0].Severity
 	}
-	return answer, raftnode.ReadInfo{AppliedIndex: info.AppliedIndex}, nil
+	return response, raftnode.ReadInfo{AppliedIndex: info.AppliedIndex}, nil
 }
 
 func newSurveyor(node Node) *survey.Surveyor {
@@ -128,51 +131,54 @@ func newSurveyor(node Node) *survey.Surveyor {
 	})
 }
 
-// SetSchedule says when the workers clean up, so that get-overview can tell what waits from what
-// is late. Without it nothing is late.
+// SetSchedule says when the workers clean up, so that get-overview can tell pending cleanup from overdue cleanup. Without it, nothing
+// counts as overdue.
 func (e *Embedded) SetSchedule(s survey.Schedule) { e.surveyor.SetSchedule(s) }
 
+// getOverview returns a selection from this node's last survey of its state.
 func getOverview(
 	ctx context.Context, e *Embedded, r *GetOverviewRequest, read raftnode.ReadOptions,
 ) (*GetOverviewResponse, raftnode.ReadInfo, error) {
-	// A node that may not be read says so, whatever it remembers; and the answer tells how stale it is.
-	saw, err := e.node.View(ctx, read, func(*store.ReadTx) error { return nil })
+	// The survey is in memory. This empty read makes a node whose state is unusable fail, and gives the response its staleness.
+	readInfo, err := e.node.View(ctx, read, func(*store.ReadTx) error { return nil })
 	if err != nil {
-		return nil, saw, err
+		return nil, readInfo, err
 	}
 	last, err := e.surveyor.Latest()
 	if err != nil {
-		return nil, saw, err
+		return nil, readInfo, err
 	}
-	return &GetOverviewResponse{time.Now().UnixMilli(), last.SelectSorted(int(r.Limit), r.Match, r.Topic, r.Sort, r.Descending)}, saw, nil
+	selected := last.SelectSorted(int(r.Limit), r.Match, r.Topic, r.Sort, r.Descending)
+	return &GetOverviewResponse{time.Now().UnixMilli(), selected}, readInfo, nil
 }
 
+// getGroupLag reads one page of a group's lag from the state, and adds the group's summary from the last survey.
 func getGroupLag(
 	ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions,
 ) (*GetGroupLagResponse, raftnode.ReadInfo, error) {
-	answer := &GetGroupLagResponse{Error: ops.GroupIDNotFound, NowMs: time.Now().UnixMilli()}
-	saw, err := e.node.View(ctx, read, func(tx *store.ReadTx) error {
+	response := &GetGroupLagResponse{Error: ops.GroupIDNotFound, NowMs: time.Now().UnixMilli()}
+	readInfo, err := e.node.View(ctx, read, func(tx *store.ReadTx) error {
 		g, ok, err := tx.Group(r.GroupID)
 		if err != nil || !ok {
 			return err
 		}
-		answer.Error = ops.None
+		response.Error = ops.None
 		from := store.LogKey{Topic: r.FromTopicID, Partition: r.FromPartition}
 		rows := int(r.Limit)
-		next, err := e.surveyor.Lags(tx, r.GroupID, &g, from, &rows, answer.NowMs, func(p survey.PartitionLag) {
-			answer.Partitions = append(answer.Partitions, p)
+		next, err := e.surveyor.Lags(tx, r.GroupID, &g, from, &rows, response.NowMs, func(p survey.PartitionLag) {
+			response.Partitions = append(response.Partitions, p)
 		})
 		if next != nil {
-			answer.Next = []ops.LogRef{{TopicID: next.Topic, Partition: next.Partition}}
+			response.Next = []ops.LogRef{{TopicID: next.Topic, Partition: next.Partition}}
 		}
 		return err
 	})
-	if err != nil || answer.Error != ops.None {
-		return answer, saw, err
+	if err != nil || response.Error != ops.None {
+		return response, readInfo, err
 	}
 	last, err := e.surveyor.Latest()
 	if g, ok := last.Group(r.GroupID); ok {
-		answer.Summary = []survey.GroupLag{g}
+		response.Summary = []survey.GroupLag{g}
 	}
-	return answer, saw, err
+	return response, readInfo, err
 }

@@ -74,7 +74,7 @@ type BrokerProblem struct {
 	Withdrawn bool   `json:"withdrawn" doc:"Its broker has left service, and the others serve its clients."`
 }
 
-// Validate wants a name, and a cause that this release knows.
+// Validate requires a name, and a cause that this release knows.
 func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	const maxListeners = 64
 	causes := []string{
@@ -90,9 +90,10 @@ func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	if len(r.Addresses) > maxListeners {
 		return ops.Errorf(ops.RequestTooLarge, "addresses: %d elements, the limit is %d", len(r.Addresses), maxListeners)
 	}
-	return given("name", r.Name)
+	return requireField("name", r.Name)
 }
 
+// finding describes a reported problem for an operator.
 func (p *BrokerProblem) finding() Finding {
 	f := Finding{Severity: Degraded, Title: "broker " + p.Name, Cause: p.Detail}
 	if p.IsNode {

@@ -29,9 +29,8 @@ var openAPIDocument struct {
 	json []byte
 }
 
-// OpenAPI is the OpenAPI 3.1 document of every operation and page, in JSON. It is
-// built from the registry, the types that requests and answers are made of, and
-// recorded examples. The bytes are shared: they must not be changed.
+// OpenAPI returns the OpenAPI 3.1 document of every operation and page, in JSON. It is built from the table of verbs, the Go types of
+// requests and responses, and recorded examples. The bytes are shared, and must not be modified.
 func OpenAPI() []byte {
 	openAPIDocument.once.Do(func() {
 		var operations []reference.Operation

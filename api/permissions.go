@@ -27,45 +27,49 @@ var (
 	}
 )
 
-// topicRight is an operation on a topic that a request gives by id, by name, or by both where it may be new.
-type topicRight struct {
+// topicPermission is an ACL operation on a topic. A request names the topic by id or by name, or by both if it may create it.
+type topicPermission struct {
 	operation access.Operation
 	id        store.TopicID
 	name      string
 }
 
-// topicRights are those that will do in place of a right on the cluster, none for most requests. They are the ones
-// that Kafka's port asks for.
-func topicRights(req ops.Request) []topicRight {
+// topicPermissions returns the permissions on topics that together can replace the request's permission on the cluster. They are those
+// that the same change needs through the Kafka protocol. Most requests have none.
+func topicPermissions(req ops.Request) []topicPermission {
 	switch r := req.(type) {
 	case *ops.CreateTopicsRequest:
 		if slices.ContainsFunc(r.Topics, func(t ops.CreateTopic) bool { return t.SourceClusterID != "" }) {
 			return nil // a copy reads the source with the cluster's credentials
 		}
-		return each(r.Topics, func(t ops.CreateTopic) topicRight { return topicRight{access.Create, t.TopicID, t.TopicName} })
+		return each(r.Topics, func(t ops.CreateTopic) topicPermission { return topicPermission{access.Create, t.TopicID, t.TopicName} })
 	case *ops.DeleteTopicsRequest:
-		return each(r.TopicIDs, func(id store.TopicID) topicRight { return topicRight{operation: access.Delete, id: id} })
+		return each(r.TopicIDs, func(id store.TopicID) topicPermission { return topicPermission{operation: access.Delete, id: id} })
 	case *ops.TrashTopicsRequest:
-		return topicRights(&ops.DeleteTopicsRequest{TopicIDs: r.TopicIDs})
+		return topicPermissions(&ops.DeleteTopicsRequest{TopicIDs: r.TopicIDs})
 	case *ops.DeleteRecordsRequest:
 		if slices.ContainsFunc(r.Requests, func(d ops.DeleteRecords) bool { return d.FollowsSource }) {
 			return nil
 		}
-		return each(r.Requests, func(d ops.DeleteRecords) topicRight { return topicRight{operation: access.Delete, id: d.TopicID} })
+		return each(r.Requests, func(d ops.DeleteRecords) topicPermission {
+			return topicPermission{operation: access.Delete, id: d.TopicID}
+		})
 	case *ops.DescribeTopicRequest:
-		return []topicRight{{access.Describe, r.TopicID, r.TopicName}}
+		return []topicPermission{{access.Describe, r.TopicID, r.TopicName}}
 	case *ops.ListOffsetsRequest:
-		return each(r.Requests, func(l ops.ListOffset) topicRight { return topicRight{operation: access.Describe, id: l.TopicID} })
+		return each(r.Requests, func(l ops.ListOffset) topicPermission {
+			return topicPermission{operation: access.Describe, id: l.TopicID}
+		})
 	case *ops.GetLogInfoRequest:
-		return each(r.Requests, func(l ops.LogRef) topicRight { return topicRight{operation: access.Describe, id: l.TopicID} })
+		return each(r.Requests, func(l ops.LogRef) topicPermission { return topicPermission{operation: access.Describe, id: l.TopicID} })
 	}
 	return nil
 }
 
-func each[T any](items []T, right func(T) topicRight) []topicRight {
-	rights := make([]topicRight, len(items))
+func each[T any](items []T, permission func(T) topicPermission) []topicPermission {
+	permissions := make([]topicPermission, len(items))
 	for i, item := range items {
-		rights[i] = right(item)
+		permissions[i] = permission(item)
 	}
-	return slices.Compact(rights)
+	return slices.Compact(permissions)
 }

@@ -20,11 +20,11 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// RemoteConfig configures a Remote. The zero value will do.
+// RemoteConfig configures a Remote. The zero value is valid.
 type RemoteConfig struct {
-	// Logger takes changes of the connection, refused clients and audit lines; nil drops them.
+	// Logger gets changes of the connection, rejected clients and audit lines. If it is nil, they are dropped.
 	Logger *slog.Logger
-	// Registerer takes the metrics; nil keeps none.
+	// Registerer gets the metrics. If it is nil, none are registered.
 	Registerer prometheus.Registerer
 	// Rack is the broker's zone: a node in it is preferred, even the leader.
 	Rack string
@@ -32,11 +32,11 @@ type RemoteConfig struct {
 	OAuth *oauth.Verifier
 }
 
-// Remote is the control plane for a Kafka broker that is no node. It holds no copy of the state: one node, in its zone
-// if possible, streams to it what has changed, and answers its stale reads. Those see at least all that the Remote has
-// been told of, and its own commits. It may be used from any goroutine.
+// Remote is the control plane for a Kafka broker that runs without a node. It holds no copy of the state. One node, in the broker's
+// zone if possible, streams changes to it, which is called the feed, and serves its stale reads. Those reads see at least every change
+// that the feed has reported, and the Remote's own commits. It is safe for concurrent use.
 //
-// Its client's principal needs ALTER and CLUSTER_ACTION on the cluster.
+// The principal of its client needs ALTER and CLUSTER_ACTION on the cluster.
 type Remote struct {
 	Operations
 	client  *Client
@@ -44,20 +44,27 @@ type Remote struct {
 	metrics *remoteMetrics
 	mirror  *access.Mirror
 
-	facts    atomic.Pointer[feedFacts]
-	floor    atomic.Uint64 // the index that stale reads must see
-	mergeLag atomic.Pointer[func() time.Duration]
-	usage    atomic.Pointer[func() console.Usage]
-	barriers barriers
-	watchers remoteWatchers
-	logs     remoteLogs
-	moved    wake.All
+	facts atomic.Pointer[feedFacts]
+	// minReadIndex is the Raft index that every stale read must see. It never falls, so reads are monotonic even if they go to
+	// different nodes.
+	minReadIndex atomic.Uint64
+	mergeLag     atomic.Pointer[func() time.Duration]
+	usage        atomic.Pointer[func() console.Usage]
+	readIndex    readIndexBatcher
+	watchers     remoteWatchers
+	logs         remoteLogs
+	moved        wake.All
 
-	mu          sync.Mutex
-	problem     error    // nil while it is ready
-	fed         bool     // a feed is open
-	accessIndex uint64   // of the guard's rules
-	changed     wake.All // when one of the two has
+	// mu guards the fields below it. No other lock is taken while it is held, except that inside changed.
+	mu sync.Mutex
+	// problem is the result of Ready.
+	problem error
+	// hasFeed means that a feed is open.
+	hasFeed bool
+	// accessIndex is the Raft index of the users and ACLs that the guard has.
+	accessIndex uint64
+	// changed is woken when one of those three changes.
+	changed wake.All
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -74,7 +81,7 @@ func NewRemote(client *Client, config RemoteConfig) *Remote {
 	own := client.config
 	own.Format = wire.MsgpackRaw
 	own.RetryFor = min(own.RetryFor, remoteRetryFor)
-	r := &Remote{client: clientOver(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
+	r := &Remote{client: newClientWith(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
 	r.Operations = Operations{r}
 	r.client.pin = &pin{clocks: map[int]nodeClock{}}
 	r.client.rack = config.Rack
@@ -87,7 +94,7 @@ func NewRemote(client *Client, config RemoteConfig) *Remote {
 	return r
 }
 
-// Close ends the feed. Close the broker first: it cannot leave the cluster afterwards.
+// Close ends the feed. Close the broker first, because it cannot leave the cluster afterwards.
 func (r *Remote) Close() {
 	r.stop()
 	r.running.Wait()
@@ -97,17 +104,17 @@ func (r *Remote) Close() {
 	r.problem = errors.New("the connection to the control plane is closed")
 }
 
-// Ready is nil while a node feeds this Remote. Otherwise it says why none does, and what to do about it.
+// Ready returns nil while a node feeds this Remote. Otherwise the error says why none does, and what to do about it.
 func (r *Remote) Ready() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.problem
 }
 
-// ClusterID is empty until the first contact, and never changes after it: nodes of another cluster refuse every call.
+// ClusterID returns "" until the first contact with a node. It never changes after that: nodes of another cluster reject every call.
 func (r *Remote) ClusterID() string { return r.client.pin.clusterID() }
 
-// Lineage is the cluster's, without the floor of its archive.
+// Lineage returns the cluster's lineage, without the floor of its archive.
 func (r *Remote) Lineage() store.Lineage { return r.facts.Load().Lineage }
 
 // ReadOnly returns why the cluster accepts no records, or nil if it does.
@@ -116,43 +123,43 @@ func (r *Remote) ReadOnly() error { return ops.NotOwner(r.Lineage()) }
 // LeaderEpoch is [Embedded.LeaderEpoch].
 func (r *Remote) LeaderEpoch() int32 { return r.Lineage().LeaderEpoch }
 
-// FeatureLevel is the cluster's; 0 until the Remote was ready.
+// FeatureLevel returns the cluster's feature level, or 0 until the Remote has been ready.
 func (r *Remote) FeatureLevel() uint64 { return r.facts.Load().FeatureLevel }
 
 // QuotaVersion is [Embedded.QuotaVersion] of the node that feeds the Remote.
 func (r *Remote) QuotaVersion() int64 { return r.facts.Load().QuotaVersion }
 
-// ShareClientsVersion is that of ListShareClients at the node that is followed.
+// ShareClientsVersion is [Embedded.ShareClientsVersion] of the node that feeds the Remote.
 func (r *Remote) ShareClientsVersion() int64 { return r.facts.Load().ShareClientsVersion }
 
-// Settings are those of the node that feeds the Remote; the defaults until it was ready.
+// Settings returns those of the node that feeds the Remote, or the defaults until the Remote has been ready.
 func (r *Remote) Settings() ops.Settings { return r.facts.Load().Settings }
 
-// Guard decides by the cluster's users and ACLs, and the super users of the node that feeds the Remote. It lets nobody
-// in while it does not know them: see [access.Mirror].
+// Guard authenticates and authorizes clients by the cluster's users and ACLs, and by the super users of the node that feeds the Remote.
+// It admits nobody while it does not know those: see [access.Mirror].
 func (r *Remote) Guard() *access.Guard { return r.mirror.Guard() }
 
-// Moved returns a channel that is closed once the feed has told of a change. See [Remote.FollowLogs] for which.
+// Moved returns a channel that is closed when the feed next reports a change. [Remote.FollowLogs] tells which logs have changed.
 func (r *Remote) Moved() <-chan struct{} { return r.moved.Next() }
 
-// Stateless says that this control plane has no local state, so that Watch does not begin with the topics.
+// Stateless reports that this control plane has no local state, so that Watch does not begin with the topics.
 func (*Remote) Stateless() bool { return true }
 
 // ReportMergeLag has each heartbeat carry the result of lag to the leader, for the cluster's health.
 func (r *Remote) ReportMergeLag(lag func() time.Duration) { r.mergeLag.Store(&lag) }
 
-// raiseFloor has all later stale reads see the entry at index.
-func (r *Remote) raiseFloor(index uint64) {
-	for old := r.floor.Load(); old < index && !r.floor.CompareAndSwap(old, index); {
-		old = r.floor.Load()
+// raiseMinReadIndex makes all later stale reads see the log entry at index.
+func (r *Remote) raiseMinReadIndex(index uint64) {
+	for old := r.minReadIndex.Load(); old < index && !r.minReadIndex.CompareAndSwap(old, index); {
+		old = r.minReadIndex.Load()
 	}
 }
 
-// await returns once holds, which is called under mu, is true, or with the error of ctx.
-func (r *Remote) await(ctx context.Context, holds func() bool) error {
+// await blocks until the condition is true, or returns the error of ctx. It calls the condition with mu held.
+func (r *Remote) await(ctx context.Context, condition func() bool) error {
 	for {
 		r.mu.Lock()
-		done := holds()
+		done := condition()
 		changed := r.changed.Next()
 		r.mu.Unlock()
 		if done {
@@ -164,8 +171,8 @@ func (r *Remote) await(ctx context.Context, holds func() bool) error {
 	}
 }
 
-// change changes what mu guards.
-func (r *Remote) change(fn func()) {
+// update runs fn with mu held, and wakes the callers of await.
+func (r *Remote) update(fn func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fn()

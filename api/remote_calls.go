@@ -12,7 +12,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// do carries out one call of a Remote.
+// do executes one call of a Remote.
 func (r *Remote) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
 	v := verbs[name]
 	o, err := optionsOf(v, opts)
@@ -22,19 +22,20 @@ func (r *Remote) do(ctx context.Context, name string, req ops.Request, opts []Op
 	if r.ClusterID() == "" {
 		return nil, ops.Errorf(ops.NoLeader, "%v", r.Ready())
 	}
-	var answer any
+	var response any
 	var info Info
 	if v.write {
-		answer, info, err = r.write(ctx, v, req)
+		response, info, err = r.write(ctx, v, req)
 	} else {
-		answer, info, err = r.read(ctx, v, req, o.read)
+		response, info, err = r.read(ctx, v, req, o.read)
 	}
 	if o.info != nil {
 		*o.info = info
 	}
-	return answer, err
+	return response, err
 }
 
+// call counts a call in the metrics, and sends it.
 func (r *Remote) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	kind := read.Level.String()
 	if v.write {
@@ -44,33 +45,37 @@ func (r *Remote) call(ctx context.Context, v *verb, req ops.Request, read raftno
 	return r.client.call(ctx, v, req, read)
 }
 
-func (r *Remote) write(ctx context.Context, v *verb, req ops.Request) (answer any, info Info, err error) {
+// write sends a write. Before it returns, it makes the write visible to this broker's later stale reads, waiting fetches and access
+// checks, as it would be on a broker inside a node.
+func (r *Remote) write(ctx context.Context, v *verb, req ops.Request) (response any, info Info, err error) {
 	if beat, ok := req.(*ops.BrokerHeartbeatRequest); ok {
-		if req, err = r.heartbeat(ctx, *beat); err != nil {
+		if req, err = r.completeHeartbeat(ctx, *beat); err != nil {
 			return nil, info, err
 		}
 	}
 	if report, ok := req.(*ReportHealthRequest); ok {
 		req = r.withLeaderPath(*report)
 	}
-	if answer, info, err = r.call(ctx, v, req, raftnode.ReadOptions{}); err != nil || info.Index == 0 {
-		return answer, info, err
+	if response, info, err = r.call(ctx, v, req, raftnode.ReadOptions{}); err != nil || info.Index == 0 {
+		return response, info, err
 	}
-	if v.name != "commit-offsets" { // frequent, and read only linearizably: fetches need not wait for it
-		r.raiseFloor(info.Index)
+	// Offset commits are frequent, and are only ever read linearizably, so fetches need not wait for a follower to apply them.
+	if v.name != "commit-offsets" {
+		r.raiseMinReadIndex(info.Index)
 	}
 	if logs := logsChangedBy(req); len(logs) > 0 {
 		r.logs.notify(LogChanges{Index: info.Index, Logs: logs})
 	}
-	if change, ok := answer.(accessChange); ok && change.Change().Error == ops.None {
+	if change, ok := response.(accessChange); ok && change.Change().Error == ops.None {
 		r.awaitAccess(ctx, info.Index)
 	}
-	return answer, info, nil
+	return response, info, nil
 }
 
-// heartbeat waits for a feed. A broker without one learns of no commit, so it must drop out of service.
-func (r *Remote) heartbeat(ctx context.Context, beat ops.BrokerHeartbeatRequest) (ops.Request, error) {
-	if r.await(ctx, func() bool { return r.fed }) != nil {
+// completeHeartbeat waits for a feed, and adds the broker's reports to a heartbeat. A broker without a feed would miss the commits of
+// others, so its heartbeats must fail until it is fenced.
+func (r *Remote) completeHeartbeat(ctx context.Context, beat ops.BrokerHeartbeatRequest) (ops.Request, error) {
+	if r.await(ctx, func() bool { return r.hasFeed }) != nil {
 		return nil, ops.Errorf(ops.NoLeader, "no node streams changes to this broker")
 	}
 	if lag := r.mergeLag.Load(); lag != nil {
@@ -89,13 +94,13 @@ func (r *Remote) withLeaderPath(report ReportHealthRequest) *ReportHealthRequest
 	return &report
 }
 
-// hostOf leaves out any credentials in the URL.
+// hostOf returns the host and port of an endpoint, and thus omits any credentials in its URL.
 func hostOf(endpoint string) string {
 	u, _ := url.Parse(endpoint) // the configuration was validated
 	return u.Host
 }
 
-// logsChangedBy are those whose readers must see a write before the feed tells of it.
+// logsChangedBy returns the logs whose waiting fetches must be woken by a write, without waiting for the feed to report it.
 func logsChangedBy(req ops.Request) []ops.LogRef {
 	var logs []ops.LogRef
 	switch r := req.(type) {
@@ -115,25 +120,28 @@ func logsChangedBy(req ops.Request) []ops.LogRef {
 	return logs
 }
 
-// awaitAccess lets who has changed users or ACLs through this broker find them enforced by it. It waits as long as the
-// leader does for a node.
+// awaitAccess waits until this broker enforces the users and ACLs as of index, so that a client that has changed them here sees the
+// effect at once. It waits as long as the leader waits for a node.
 func (r *Remote) awaitAccess(ctx context.Context, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	_ = r.await(ctx, func() bool { return r.accessIndex >= index }) // the change is made all the same
+	// A timeout is no error, since the change has been made.
+	_ = r.await(ctx, func() bool { return r.accessIndex >= index })
 }
 
-// maxLeaderReads bounds the reads with policy.Policy.SharesReadIndex that are at the leader at a time. The others share one
-// call for the leader's index, and read a follower's state that has it: that is as linearizable.
+// maxLeaderReads bounds the reads with policy.Policy.SharesReadIndex that this broker has at the leader at a time.
 const maxLeaderReads = 2
 
+// read sends a read, and keeps the broker's stale reads monotonic.
 func (r *Remote) read(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	if read.Level == raftnode.Linearizable && v.sharesReadIndex {
-		if r.barriers.direct.Add(1) <= maxLeaderReads {
-			defer r.barriers.direct.Add(-1)
+		if r.readIndex.direct.Add(1) <= maxLeaderReads {
+			defer r.readIndex.direct.Add(-1)
 			return r.call(ctx, v, req, read)
 		}
-		r.barriers.direct.Add(-1)
+		r.readIndex.direct.Add(-1)
+		// This is Raft's ReadIndex: a state that has applied the leader's index, as of a moment after the call began, contains every
+		// write that was acknowledged before the call. So the stale read is linearizable, and a follower does the work.
 		index, err := r.leaderIndex(ctx)
 		if err != nil {
 			return nil, Info{}, err
@@ -143,60 +151,68 @@ func (r *Remote) read(ctx context.Context, v *verb, req ops.Request, read raftno
 	if read.Level == raftnode.Linearizable || v.admin {
 		return r.call(ctx, v, req, read)
 	}
-	read.MinIndex = max(read.MinIndex, r.floor.Load())
-	answer, info, err := r.call(ctx, v, req, read)
-	r.raiseFloor(info.AppliedIndex) // the next read may be of another node
-	return answer, info, err
+	read.MinIndex = max(read.MinIndex, r.minReadIndex.Load())
+	response, info, err := r.call(ctx, v, req, read)
+	// The next read may go to another node, and must not see an older state.
+	r.raiseMinReadIndex(info.AppliedIndex)
+	return response, info, err
 }
 
-// barriers are the calls for the leader's index, of which one is under way at a time.
-type barriers struct {
-	direct atomic.Int32 // reads at the leader
+// readIndexBatcher lets concurrent reads share requests for the leader's index. One request is in flight at a time.
+type readIndexBatcher struct {
+	// direct counts the reads that were sent to the leader itself.
+	direct atomic.Int32
 
-	mu     sync.Mutex
-	next   *barrier // not sent yet: only such a one sees all that came before its callers
-	asking bool
+	// mu guards the fields below. No other lock is taken while it is held.
+	mu sync.Mutex
+	// next is the request that has not been sent yet. A caller must never join the one in flight: the leader may have served that
+	// before a write that was acknowledged before the caller began.
+	next *readIndexRequest
+	// sending means that the goroutine of sendReadIndexRequests is running.
+	sending bool
 }
 
-type barrier struct {
+// readIndexRequest is one request for the leader's index. index and err are set before done is closed.
+type readIndexRequest struct {
 	done  chan struct{}
 	index uint64
 	err   error
 }
 
-// leaderIndex is that of a state which has every write that was answered before the call.
+// leaderIndex returns a Raft index that includes every write that was acknowledged before the call.
 func (r *Remote) leaderIndex(ctx context.Context) (uint64, error) {
-	bs := &r.barriers
-	bs.mu.Lock()
-	if bs.next == nil {
-		bs.next = &barrier{done: make(chan struct{})}
+	batcher := &r.readIndex
+	batcher.mu.Lock()
+	if batcher.next == nil {
+		batcher.next = &readIndexRequest{done: make(chan struct{})}
 	}
-	b := bs.next
-	if !bs.asking {
-		bs.asking = true
-		go r.askBarriers()
+	request := batcher.next
+	if !batcher.sending {
+		batcher.sending = true
+		go r.sendReadIndexRequests()
 	}
-	bs.mu.Unlock()
-	if err := wake.Wait(ctx, b.done); err != nil {
+	batcher.mu.Unlock()
+	if err := wake.Wait(ctx, request.done); err != nil {
 		return 0, err
 	}
-	return b.index, b.err
+	return request.index, request.err
 }
 
-// askBarriers ends when nobody waits, or soon after Close.
-func (r *Remote) askBarriers() {
-	for bs := &r.barriers; ; {
-		bs.mu.Lock()
-		b := bs.next
-		bs.next = nil
-		bs.asking = b != nil
-		bs.mu.Unlock()
-		if b == nil {
+// sendReadIndexRequests sends one request after the other. It returns when no caller is waiting; after Close, the requests fail at
+// once.
+func (r *Remote) sendReadIndexRequests() {
+	for batcher := &r.readIndex; ; {
+		batcher.mu.Lock()
+		request := batcher.next
+		batcher.next = nil
+		batcher.sending = request != nil
+		batcher.mu.Unlock()
+		if request == nil {
 			return
 		}
 		_, info, err := r.call(r.ctx, verbs["get-log-info"], &ops.GetLogInfoRequest{}, raftnode.ReadOptions{})
-		b.index = info.AppliedIndex
-		b.err = err
-		close(b.done)
+		request.index = info.AppliedIndex
+		request.err = err
+		close(request.done)
 	}
 }

@@ -21,19 +21,19 @@ import (
 )
 
 const (
-	// feedStall is the silence after which a node is taken for frozen.
-	feedStall = missedBeats * feedBeat
-	// chooseAgainEvery is about how often a Remote that is fed by the leader, or from another zone, looks for a better node.
-	chooseAgainEvery = 5 * time.Second
-	// strangersEvery is how often anonymous clients are reported.
-	strangersEvery = 2 * time.Second
+	// feedTimeout is the silence after which the node of a feed counts as frozen.
+	feedTimeout = missedHeartbeats * feedHeartbeat
+	// reselectInterval is about how often a Remote looks for a better node, if it is fed by the leader or from another zone.
+	reselectInterval = 5 * time.Second
+	// anonymousReportInterval is how often the broker reports its anonymous clients to the node.
+	anonymousReportInterval = 2 * time.Second
 )
 
 // run keeps a feed open until ctx ends.
 func (r *Remote) run(ctx context.Context) {
 	for retry := 0; ; retry++ {
 		began := time.Now()
-		o, err := r.choose(ctx)
+		o, err := r.chooseNode(ctx)
 		if err == nil {
 			err = r.follow(ctx, o)
 		}
@@ -41,7 +41,7 @@ func (r *Remote) run(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			r.fail(err)
+			r.setProblem(err)
 		} else if time.Since(began) > retryBackoff.Max {
 			retry = 0
 		}
@@ -49,54 +49,57 @@ func (r *Remote) run(ctx context.Context) {
 	}
 }
 
-// fail takes in why no node feeds the Remote.
-func (r *Remote) fail(err error) {
-	if errors.Is(err, errCredentials) || errors.Is(err, errPermission) { // access may have been turned on just now
+// setProblem records why no node feeds the Remote, and logs it if it is a new kind of problem.
+func (r *Remote) setProblem(err error) {
+	// Access control may have been enabled just now. The cached rules could admit anybody, so they are dropped at once.
+	if errors.Is(err, errCredentials) || errors.Is(err, errPermission) {
 		r.mirror.Revoke()
 	}
 	if before := r.Ready(); before == nil || rankOf(before) != rankOf(err) {
 		r.config.Logger.Warn("this broker has no control plane; retrying", "reason", err)
 	}
-	r.change(func() { r.problem = err })
+	r.update(func() { r.problem = err })
 }
 
-// follow reads one feed until it ends, and returns an error if it never began.
+// follow opens a feed at the chosen node, and reads it until it ends. It returns an error only if the feed never began.
 func (r *Remote) follow(ctx context.Context, o offer) error {
-	r.client.pin.fix(o.ClusterID)
+	r.client.pin.setCluster(o.ClusterID)
 	ctx, cancel := context.WithCancel(ctx)
-	var helpers sync.WaitGroup
-	defer helpers.Wait()
+	var goroutines sync.WaitGroup
+	defer goroutines.Wait()
 	defer cancel()
-	stall := time.AfterFunc(feedStall, cancel)
+	stall := time.AfterFunc(feedTimeout, cancel)
 	defer stall.Stop()
 	requests, out := io.Pipe()
 	context.AfterFunc(ctx, func() { _ = out.Close() }) // it never fails
-	query := protocol.QueryOf(raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: r.floor.Load()})
+	// The node must have applied all that this broker has seen, or the feed would bring back older brokers and ACLs.
+	query := protocol.QueryOf(raftnode.ReadOptions{Level: raftnode.Stale, MinIndex: r.minReadIndex.Load()})
 	resp, err := r.requestFeed(ctx, o.endpoint, http.MethodPost, query, requests)
 	if err != nil {
 		return err
 	}
 	defer resp.Body.Close()
-	in := bufio.NewReader(&watchedBody{body: resp.Body, stall: feedStall, watch: stall})
+	in := bufio.NewReader(&idleTimeoutBody{body: resp.Body, stall: feedTimeout, timer: stall})
 	r.client.route.prefer(o.endpoint)
-	if err := r.takeFrame(in); err != nil {
+	if err := r.readAndApplyFrame(in); err != nil {
 		return fmt.Errorf("%w: the feed of %s did not begin: %w", errNotReady, resp.Request.URL.Host, err)
 	}
 	r.metrics.feeds.Inc()
 	r.config.Logger.Info("following the control plane", "node", resp.Header.Get(protocol.HeaderNode), "cluster", o.ClusterID)
-	r.change(func() {
+	r.update(func() {
 		r.problem = nil
-		r.fed = true
+		r.hasFeed = true
 	})
-	defer r.change(func() { r.fed = false })
-	for _, help := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitCheaperNode(ctx, o) }} {
-		helpers.Go(func() {
+	defer r.update(func() { r.hasFeed = false })
+	// Either goroutine ends the feed by returning.
+	for _, task := range []func(){func() { r.sendRequests(ctx, out) }, func() { r.awaitCheaperNode(ctx, o) }} {
+		goroutines.Go(func() {
 			defer cancel()
-			help()
+			task()
 		})
 	}
 	for err == nil {
-		err = r.takeFrame(in)
+		err = r.readAndApplyFrame(in)
 	}
 	r.config.Logger.Debug("the feed of the control plane has ended", "error", err)
 	return nil
@@ -104,12 +107,12 @@ func (r *Remote) follow(ctx context.Context, o offer) error {
 
 // awaitCheaperNode returns when a node with a lower cost than the present one would feed this Remote, or when ctx ends.
 func (r *Remote) awaitCheaperNode(ctx context.Context, present offer) {
-	for sleep.For(ctx, backoff.Jitter(chooseAgainEvery)) == nil {
+	for sleep.For(ctx, backoff.Jitter(reselectInterval)) == nil {
 		present.Leads = r.facts.Load().Leads
 		if r.costOf(present) == 0 || len(r.client.config.Endpoints) == 1 {
 			continue
 		}
-		if o, err := r.choose(ctx); err == nil && r.costOf(o) < r.costOf(present) {
+		if o, err := r.chooseNode(ctx); err == nil && r.costOf(o) < r.costOf(present) {
 			return
 		}
 	}
@@ -117,7 +120,7 @@ func (r *Remote) awaitCheaperNode(ctx context.Context, present offer) {
 
 // sendRequests sends all subscriptions, and then their changes, until the feed ends.
 func (r *Remote) sendRequests(ctx context.Context, out io.Writer) {
-	report := time.NewTicker(strangersEvery)
+	report := time.NewTicker(anonymousReportInterval)
 	defer report.Stop()
 	r.logs.resend()
 	var buf []byte
@@ -125,7 +128,7 @@ func (r *Remote) sendRequests(ctx context.Context, out io.Writer) {
 		var request brokerFrame
 		select {
 		case <-r.logs.pending:
-			request.Subscribe, request.Unsubscribe = r.logs.take(logsPerBrokerFrame)
+			request.Subscribe, request.Unsubscribe = r.logs.takeUnsent(logsPerBrokerFrame)
 		case <-report.C:
 			request.Strangers, request.MoreStrangers = r.Guard().Strangers()
 		case <-ctx.Done():
@@ -137,25 +140,27 @@ func (r *Remote) sendRequests(ctx context.Context, out io.Writer) {
 	}
 }
 
-// takeFrame reads and applies one frame. The floor rises before anybody is told of a change.
-func (r *Remote) takeFrame(in io.Reader) error {
+// readAndApplyFrame reads one frame of the feed, and applies it.
+func (r *Remote) readAndApplyFrame(in io.Reader) error {
 	var frame feedFrame
 	body, err := readFrame(in, r.client.config.MaxAnswerBytes)
 	if err == nil {
 		err = wire.DecodeAnswer(wire.Msgpack, body, &frame)
 	}
 	if err == nil {
-		err = r.takeRules(&frame)
+		err = r.applyFactsAndAccess(&frame)
 	}
 	if err != nil {
 		return err
 	}
+	// The minimum index of reads rises before anybody is told of a change. Otherwise a fetch that is woken could read from a node that
+	// lacks the change, and go back to sleep with records waiting.
 	if n := len(frame.Events); n > 0 {
-		r.raiseFloor(uint64(frame.Events[n-1].Index))
+		r.raiseMinReadIndex(uint64(frame.Events[n-1].Index))
 		r.watchers.add(frame.Events, frame.Reset)
 	}
 	if len(frame.Logs) > 0 || frame.AllLogs {
-		r.raiseFloor(uint64(frame.LogsIndex))
+		r.raiseMinReadIndex(uint64(frame.LogsIndex))
 		r.logs.notify(LogChanges{Index: uint64(frame.LogsIndex), Logs: frame.Logs, Reset: frame.AllLogs})
 	}
 	if !frame.empty() {
@@ -164,8 +169,8 @@ func (r *Remote) takeFrame(in io.Reader) error {
 	return nil
 }
 
-// takeRules takes the facts, users and ACLs of a frame. Without any, it confirms those that are known for a session.
-func (r *Remote) takeRules(frame *feedFrame) error {
+// applyFactsAndAccess applies the cluster's facts, users and ACLs in a frame.
+func (r *Remote) applyFactsAndAccess(frame *feedFrame) error {
 	if frame.Facts != "" {
 		facts := &feedFacts{Settings: ops.DefaultSettings()}
 		if err := json.Unmarshal([]byte(frame.Facts), facts); err != nil {
@@ -173,7 +178,9 @@ func (r *Remote) takeRules(frame *feedFrame) error {
 		}
 		r.facts.Store(facts)
 	}
-	until := time.Now().Add(max(time.Duration(r.Settings().BrokerSessionMs)*time.Millisecond, feedStall+feedBeat))
+	// Users and ACLs are a lease, which every frame renews. A broker that has lost its feed thus stops admitting clients by rules that
+	// may have been revoked.
+	until := time.Now().Add(max(time.Duration(r.Settings().BrokerSessionMs)*time.Millisecond, feedTimeout+feedHeartbeat))
 	if frame.Access == "" {
 		r.mirror.Confirm(until)
 		return nil
@@ -185,7 +192,8 @@ func (r *Remote) takeRules(frame *feedFrame) error {
 	if err := r.mirror.Set(&snapshot, until); err != nil {
 		return err
 	}
-	r.raiseFloor(uint64(frame.AccessIndex)) // so that the next feed brings no older rules
-	r.change(func() { r.accessIndex = uint64(frame.AccessIndex) })
+	// The next feed must not bring older rules.
+	r.raiseMinReadIndex(uint64(frame.AccessIndex))
+	r.update(func() { r.accessIndex = uint64(frame.AccessIndex) })
 	return nil
 }

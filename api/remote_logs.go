@@ -8,11 +8,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// LogSubscription is the partitions that one reader of a Remote follows. It may be used from any goroutine.
+// LogSubscription is the set of partitions that one reader of a Remote follows. It is safe for concurrent use.
 type LogSubscription struct {
 	all    *remoteLogs
 	notify func(LogChanges)
-	logs   map[ops.LogRef]struct{} // needs the mu of all
+	// logs is guarded by all.mu.
+	logs map[ops.LogRef]struct{}
 }
 
 // FollowLogs calls notify with the changes of the partitions that are added to the subscription, and maybe of others.
@@ -32,7 +33,7 @@ func (s *LogSubscription) Add(log ops.LogRef) {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
 	s.logs[log] = struct{}{}
-	s.all.touch(log)
+	s.all.markUnsent(log)
 }
 
 // Remove stops following a partition.
@@ -40,7 +41,7 @@ func (s *LogSubscription) Remove(log ops.LogRef) {
 	s.all.mu.Lock()
 	defer s.all.mu.Unlock()
 	delete(s.logs, log)
-	s.all.touch(log)
+	s.all.markUnsent(log)
 }
 
 // Close removes all partitions. A notification that has begun may still arrive.
@@ -49,16 +50,19 @@ func (s *LogSubscription) Close() {
 	defer s.all.mu.Unlock()
 	s.all.subscriptions = slices.DeleteFunc(slices.Clone(s.all.subscriptions), func(other *LogSubscription) bool { return other == s })
 	for log := range s.logs {
-		s.all.touch(log)
+		s.all.markUnsent(log)
 	}
 }
 
-// remoteLogs are the subscriptions of a Remote, and what the node has yet to be told of them.
+// remoteLogs holds the subscriptions of a Remote, and the changes of them that have not been sent to the feed's node yet.
 type remoteLogs struct {
-	mu            sync.Mutex
-	subscriptions []*LogSubscription // replaced, never changed in place
+	// mu guards subscriptions, unsent, and the logs of each subscription. It is not held while a subscriber is notified.
+	mu sync.Mutex
+	// subscriptions is copied on write, so that notify can use it without the lock.
+	subscriptions []*LogSubscription
 	unsent        map[ops.LogRef]struct{}
-	pending       chan struct{} // there may be unsent ones
+	// pending signals that unsent may not be empty.
+	pending chan struct{}
 }
 
 func (l *remoteLogs) init() {
@@ -66,30 +70,30 @@ func (l *remoteLogs) init() {
 	l.pending = make(chan struct{}, 1)
 }
 
-// touch needs mu.
-func (l *remoteLogs) touch(log ops.LogRef) {
+// markUnsent records that a partition was added to or removed from a subscription. The caller holds mu.
+func (l *remoteLogs) markUnsent(log ops.LogRef) {
 	l.unsent[log] = struct{}{}
 	wake.One(l.pending)
 }
 
-// resend is for a new feed, which knows no subscription.
+// resend marks all subscribed partitions as unsent, for a new feed, whose node knows none of them.
 func (l *remoteLogs) resend() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	clear(l.unsent)
 	for _, s := range l.subscriptions {
 		for log := range s.logs {
-			l.touch(log)
+			l.markUnsent(log)
 		}
 	}
 }
 
-// take returns at most so many changes.
-func (l *remoteLogs) take(most int) (subscribe, unsubscribe []ops.LogRef) {
+// takeUnsent removes up to limit unsent partitions, and returns them by whether any subscription still has them.
+func (l *remoteLogs) takeUnsent(limit int) (subscribe, unsubscribe []ops.LogRef) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for log := range l.unsent {
-		if len(subscribe)+len(unsubscribe) == most {
+		if len(subscribe)+len(unsubscribe) == limit {
 			wake.One(l.pending)
 			break
 		}
@@ -103,6 +107,7 @@ func (l *remoteLogs) take(most int) (subscribe, unsubscribe []ops.LogRef) {
 	return subscribe, unsubscribe
 }
 
+// notify passes changes to every subscriber.
 func (l *remoteLogs) notify(changes LogChanges) {
 	l.mu.Lock()
 	subscriptions := l.subscriptions

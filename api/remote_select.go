@@ -19,20 +19,20 @@ import (
 )
 
 const (
-	// offerTimeout bounds the wait for any offer, and offerGrace that for better ones after the first.
+	// offerTimeout bounds the wait for any offer. offerGrace bounds the wait for better ones after the first.
 	offerTimeout, offerGrace = 3 * time.Second, 150 * time.Millisecond
 )
 
-// offer is what an endpoint has answered.
+// offer is the response of one endpoint to the question whether its node can feed this Remote.
 type offer struct {
 	feedOffer
 	endpoint int
 	err      error
 }
 
-// choose asks all endpoints at once, and takes any of the nodes with the lowest cost: brokers that start together spread
-// over them.
-func (r *Remote) choose(ctx context.Context) (offer, error) {
+// chooseNode asks all endpoints at once, and picks one of the nodes with the lowest cost. It picks at random, so that brokers that
+// start together spread over the nodes.
+func (r *Remote) chooseNode(ctx context.Context) (offer, error) {
 	var good []offer
 	var errs []error
 	for _, o := range r.collectOffers(ctx) {
@@ -54,7 +54,8 @@ func (r *Remote) choose(ctx context.Context) (offer, error) {
 	return slices.MinFunc(good, func(a, b offer) int { return cmp.Compare(r.costOf(a), r.costOf(b)) }), nil
 }
 
-// costOf puts the zone first: inline records from another one are billed, while the leader only takes its share of the reads.
+// costOf ranks a node; lower is better. Another zone weighs more than being the leader: inline records that cross zones are billed,
+// whereas the leader only gets some more reads.
 func (r *Remote) costOf(o offer) (cost int) {
 	if o.Leads {
 		cost++
@@ -65,23 +66,23 @@ func (r *Remote) costOf(o offer) (cost int) {
 	return cost
 }
 
-// collectOffers returns at least one.
+// collectOffers asks all endpoints at once. It returns at least one result, which may be an error.
 func (r *Remote) collectOffers(ctx context.Context) (offers []offer) {
 	ctx, cancel := context.WithTimeout(ctx, offerTimeout)
 	defer cancel()
 	endpoints := len(r.client.config.Endpoints)
-	answers := make(chan offer, endpoints)
+	results := make(chan offer, endpoints)
 	for endpoint := range endpoints {
 		go func() {
 			o := offer{endpoint: endpoint}
-			o.feedOffer, o.err = r.askOffer(ctx, endpoint)
-			answers <- o
+			o.feedOffer, o.err = r.requestOffer(ctx, endpoint)
+			results <- o
 		}()
 	}
 	var grace <-chan time.Time
 	for len(offers) < endpoints {
 		select {
-		case o := <-answers:
+		case o := <-results:
 			offers = append(offers, o)
 			if o.err == nil && grace == nil {
 				grace = time.After(offerGrace)
@@ -93,13 +94,14 @@ func (r *Remote) collectOffers(ctx context.Context) (offers []offer) {
 	return offers
 }
 
-func (r *Remote) askOffer(ctx context.Context, endpoint int) (o feedOffer, err error) {
+// requestOffer asks one endpoint, and rejects a cluster whose feature level is too low.
+func (r *Remote) requestOffer(ctx context.Context, endpoint int) (o feedOffer, err error) {
 	resp, err := r.requestFeed(ctx, endpoint, http.MethodGet, "", nil)
 	if err != nil {
 		return o, err
 	}
 	defer resp.Body.Close()
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxRefusalBytes)).Decode(&o); err != nil || o.ClusterID == "" {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxErrorBodyBytes)).Decode(&o); err != nil || o.ClusterID == "" {
 		return o, fmt.Errorf("%w: the response of %s cannot be read", errUnreachable, resp.Request.URL.Host)
 	}
 	if o.FeatureLevel < feedLevel {
@@ -109,7 +111,7 @@ func (r *Remote) askOffer(ctx context.Context, endpoint int) (o feedOffer, err e
 	return o, nil
 }
 
-// Why a node does not feed a Remote, beside errOtherCluster and errTooOld.
+// The reasons for which a node does not feed a Remote, besides errOtherCluster and errTooOld.
 var (
 	errCredentials = errors.New("the control plane rejects this broker's credentials")
 	errPermission  = errors.New("this broker lacks a permission")
@@ -117,33 +119,35 @@ var (
 	errUnreachable = errors.New("the control plane is unreachable")
 )
 
-// problems are in the order of how much they say, where endpoints differ.
+// problems are ordered by how useful they are to an operator. If the endpoints fail in different ways, the first is reported.
 var problems = []error{errCredentials, errPermission, errTooOld, errOtherCluster,
 	errNotReady, ErrClientCertificate, ErrNodeCertificate, ErrScheme, errUnreachable}
 
+// rankOf returns the position of an error in problems, or -1.
 func rankOf(err error) int {
 	return slices.IndexFunc(problems, func(problem error) bool { return errors.Is(err, problem) })
 }
 
-// requestFeed returns a response of status 200, or an error for the operator that is one of the problems.
+// requestFeed sends a request to the feed's path. It returns a response with status 200, or an error for the operator that wraps one of
+// the problems.
 func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query string, body io.Reader) (*http.Response, error) {
 	c := r.client
 	req, err := http.NewRequestWithContext(ctx, method, strings.TrimRight(c.config.Endpoints[endpoint], "/")+protocol.FeedPath, body)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
-	// or a refusal would wait for the end of the body
 	req.URL.RawQuery = query
+	// If the connection were to be reused, the server would wait for the end of the endless body before it sent a rejection.
 	req.Close = body != nil
 	c.addCredentials(req)
-	c.pin.mark(req)
+	c.pin.addClusterID(req)
 	resp, err := c.roundTrip(req)
 	if err != nil {
-		c.lost(ctx, endpoint)
+		c.noteNoResponse(ctx, endpoint)
 		return nil, fmt.Errorf("%w: %w; check the endpoints, and that the nodes are running", errUnreachable, err)
 	}
-	if err = c.pin.check(resp, endpoint); err == nil {
-		err = feedRefusal(resp)
+	if err = c.pin.checkResponse(resp, endpoint); err == nil {
+		err = feedError(resp)
 	} else if rankOf(err) < 0 {
 		err = fmt.Errorf("%w: %w", errNotReady, err)
 	}
@@ -151,12 +155,12 @@ func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query st
 		resp.Body.Close()
 		return nil, err
 	}
-	c.route.learn(endpoint, resp.Header.Get(protocol.HeaderNode), resp.Header.Get(protocol.HeaderLeader))
+	c.route.recordResponse(endpoint, resp.Header.Get(protocol.HeaderNode), resp.Header.Get(protocol.HeaderLeader))
 	return resp, nil
 }
 
-// feedRefusal is nil for a node's answer of status 200.
-func feedRefusal(resp *http.Response) error {
+// feedError returns nil for a node's response with status 200, and otherwise an error that wraps one of the problems.
+func feedError(resp *http.Response) error {
 	host := resp.Request.URL.Host
 	if resp.Header.Get(protocol.HeaderNode) == "" {
 		return fmt.Errorf("%w: status %d from %s, which is not a cpnode server; check the endpoints", errUnreachable, resp.StatusCode, host)
@@ -164,17 +168,18 @@ func feedRefusal(resp *http.Response) error {
 	if resp.StatusCode == http.StatusOK {
 		return nil
 	}
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxRefusalBytes)) // a part does not decode
-	refusal, ok := protocol.DecodeError(wire.JSON, text)
+	// A body that is read only in part fails to decode below.
+	text, _ := io.ReadAll(io.LimitReader(resp.Body, maxErrorBodyBytes))
+	rejection, ok := protocol.DecodeError(wire.JSON, text)
 	switch {
 	case !ok:
 		return fmt.Errorf("%w: status %d from %s", errNotReady, resp.StatusCode, host)
-	case refusal.Code == ops.UnknownOperation:
+	case rejection.Code == ops.UnknownOperation:
 		return tooOldNode(host)
-	case refusal.Code == ops.Unauthenticated:
-		return fmt.Errorf("%w: %s: %s; give the broker a valid token or client certificate", errCredentials, host, refusal.Message)
-	case refusal.Code == ops.Unauthorized:
-		return fmt.Errorf("%w: %s; allow its principal ALTER and CLUSTER_ACTION on the cluster", errPermission, refusal.Message)
+	case rejection.Code == ops.Unauthenticated:
+		return fmt.Errorf("%w: %s: %s; give the broker a valid token or client certificate", errCredentials, host, rejection.Message)
+	case rejection.Code == ops.Unauthorized:
+		return fmt.Errorf("%w: %s; allow its principal ALTER and CLUSTER_ACTION on the cluster", errPermission, rejection.Message)
 	}
-	return fmt.Errorf("%w: %s: %s", errNotReady, host, refusal.Message)
+	return fmt.Errorf("%w: %s: %s", errNotReady, host, rejection.Message)
 }

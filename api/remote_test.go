@@ -63,7 +63,7 @@ func earlierRelease(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == protocol.FeedPath {
 		refusal = ops.Errorf(ops.UnknownOperation, "no such route")
 	}
-	send(w, wire.JSON, failed(wire.JSON, nil, refusal))
+	send(w, wire.JSON, errorResponse(wire.JSON, nil, refusal))
 }
 
 func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
@@ -202,7 +202,7 @@ func TestFeedNamesSubscribedLogsOnce(t *testing.T) {
 			require.NoError(t, err)
 		}
 		eventually(t, "the changes are visible", func() bool { return s.node.LogChanges(0, nil).Index >= done.Index })
-		frame, err := f.next(t.Context(), 0)
+		frame, err := f.nextFrame(t.Context(), 0)
 		require.NoError(t, err)
 		return frame
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Watch follows the brokers in service, and the changes of topics from now on, whatever the index. It begins with a
-// reset whose rows are those brokers and no topic; so it does again after a reconnection, or when the consumer has fallen
-// far behind. The sequence ends with the error of ctx.
+// Watch follows the brokers in service, and the changes of topics from now on. It ignores the index. It begins with a reset, whose rows
+// are those brokers and no topics. Another reset follows a reconnection, or when the consumer has fallen far behind. The sequence ends
+// with the error of ctx.
 func (r *Remote) Watch(ctx context.Context, _ uint64) iter.Seq2[ops.WatchEvent, error] {
 	return func(yield func(ops.WatchEvent, error) bool) {
 		for position := uint64(0); ; {
@@ -34,17 +34,22 @@ func (r *Remote) Watch(ctx context.Context, _ uint64) iter.Seq2[ops.WatchEvent, 
 // keptEvents is how far a consumer of Remote.Watch may fall behind.
 const keptEvents = 256
 
-// remoteWatchers holds what the consumers of Remote.Watch read.
+// remoteWatchers buffers the feed's events for the consumers of Remote.Watch. Each consumer has its own position, so a slow one delays
+// nobody.
 type remoteWatchers struct {
-	mu      sync.Mutex
-	brokers map[int32]ops.WatchedBroker // in service; nil before the first feed
+	// mu guards all fields.
+	mu sync.Mutex
+	// brokers are those in service. The map is nil before the first feed.
+	brokers map[int32]ops.WatchedBroker
 	index   int64
-	events  []ops.WatchEvent // the latest, never changed in place
-	next    uint64           // the position after them
-	grown   wake.All
+	// events are the latest ones. They are never changed in place, because consumers read them without the lock.
+	events []ops.WatchEvent
+	// next is the position after the last event.
+	next  uint64
+	grown wake.All
 }
 
-// add takes the events of a frame. With reset, the first one has all brokers.
+// add appends the events of a frame. With reset, the first event lists all brokers.
 func (w *remoteWatchers) add(events []ops.WatchEvent, reset bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -54,23 +59,26 @@ func (w *remoteWatchers) add(events []ops.WatchEvent, reset bool) {
 	for _, event := range events {
 		for _, b := range event.Brokers {
 			w.brokers[b.BrokerID] = b
-			if b.Fenced && (b.Transient || b.NodeID == "") { // a node keeps its id
+			// A fenced broker is forgotten, unless it belongs to a node and will thus return with the same id.
+			if b.Fenced && (b.Transient || b.NodeID == "") {
 				delete(w.brokers, b.BrokerID)
 			}
 		}
 		event.Kind = ops.WatchChange
 		w.events = append(w.events, event)
 		w.index = event.Index
-		w.next = w.next + 1
+		w.next++
 	}
 	w.events = w.events[max(len(w.events)-keptEvents, 0):]
 	if reset {
-		w.events = nil // so every consumer has missed something
+		// Every consumer now finds that it has missed events, and gets a reset.
+		w.events = nil
 	}
 	w.grown.Wake()
 }
 
-// since returns the events after a position, which it advances; more is closed when there are others.
+// since returns the events after a position, and advances that. If some are no longer buffered, it returns a reset instead. more is
+// closed when there are further events.
 func (w *remoteWatchers) since(position *uint64) (events []ops.WatchEvent, more <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -21,13 +21,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ServerConfig says how to serve a node over HTTP. The zero value will do.
+// ServerConfig configures the HTTP server of a node. The zero value is valid.
 type ServerConfig struct {
 	// Version is the release, for /version.
 	Version string
-	// Gatherer is what /metrics shows; nil is nothing.
+	// Gatherer supplies /metrics. If it is nil, that route does not exist.
 	Gatherer prometheus.Gatherer
-	// Access says which listeners ask for a user, and where passwords are taken.
+	// Access says which listeners require a login, and on which passwords are accepted.
 	Access access.Policy
 	// AllowedHosts are the names by which a listener on loopback may be called, besides addresses, localhost and
 	// this machine's name, with commas between them; * is any.
@@ -45,17 +45,20 @@ type Server struct {
 	readiness func() error     // for /readyz
 	routes    map[string]route // by path
 	http      *http.Server
-	hosts     hosts
+	hosts     allowedHosts
 	clock     nodeClock
-	sites     *http.CrossOriginProtection // browsers of people who can reach the node also run the pages of others
-	// closing ends when Shutdown begins, and with it the watches.
-	closing   context.Context
-	heartbeat time.Duration // of watches
-	maxBehind uint64        // of their clients, in events
+	// sites rejects cross-origin requests. The browser of anybody who can reach the node also runs the pages of other sites.
+	sites *http.CrossOriginProtection
+	// closing is canceled when Shutdown begins, which ends the watches and feeds.
+	closing context.Context
+	// heartbeat is the interval of a watch's heartbeats.
+	heartbeat time.Duration
+	// maxBehind is how many events the client of a watch may lag.
+	maxBehind uint64
 }
 
-// What a connection may take. Answers wait for an outcome for 10 s and for a
-// confirmation for 5 s; a body of 8 MiB takes a slow client a while.
+// The limits of a connection. A write waits up to 10 s for its outcome, and a read 5 s for the leader's confirmation. A slow client
+// needs a while for a body of 8 MiB.
 const (
 	headerTimeout  = 10 * time.Second
 	readTimeout    = time.Minute
@@ -75,7 +78,7 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 	closing, end := context.WithCancel(context.Background())
 	s.closing = closing
 	s.clock = newNodeClock()
-	s.hosts = newHosts(strings.Split(config.AllowedHosts, ","))
+	s.hosts = newAllowedHosts(strings.Split(config.AllowedHosts, ","))
 	s.routes = s.makeRoutes()
 	s.http = newHTTPServer(s, e.guard)
 	s.http.RegisterOnShutdown(end)
@@ -98,12 +101,13 @@ func newHTTPServer(h http.Handler, guard *access.Guard) *http.Server {
 	return &http.Server{
 		Handler: h, Protocols: &protocols, HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams},
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout,
-		IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytes, BaseContext: withEntrance,
-		ConnState: connlimit.HTTP, // who waits for an answer need not make room for others
+		IdleTimeout: idleTimeout, MaxHeaderBytes: headerBytes, BaseContext: withListener,
+		// This keeps a connection that waits for a response from being evicted for a new one.
+		ConnState: connlimit.HTTP,
 	}
 }
 
-// Serve answers on l until Shutdown, after which it returns nil.
+// Serve accepts connections on l until Shutdown, after which it returns nil.
 func (s *Server) Serve(l net.Listener) error { return serveUntilShutdown(s.http, l) }
 
 func serveUntilShutdown(server *http.Server, l net.Listener) error {
@@ -113,8 +117,8 @@ func serveUntilShutdown(server *http.Server, l net.Listener) error {
 	return nil
 }
 
-// Shutdown takes no more connections, ends watches, and waits until what is being answered has
-// been, or ctx ends: then it cuts the rest off and returns ctx's error.
+// Shutdown stops accepting connections, ends watches, and waits for the requests in progress. If ctx ends first, it closes their
+// connections and returns the error of ctx.
 func (s *Server) Shutdown(ctx context.Context) error { return shutDown(ctx, s.http) }
 
 func shutDown(ctx context.Context, server *http.Server) error {
@@ -125,12 +129,13 @@ func shutDown(ctx context.Context, server *http.Server) error {
 	return nil
 }
 
-// route is what answers on one path.
+// route is the handler of one path, with the methods that it accepts.
 type route struct {
 	methods []string
 	serve   http.HandlerFunc
 }
 
+// makeRoutes returns the routes of all pages, verbs and calls of the web UI, by path.
 func (s *Server) makeRoutes() map[string]route {
 	routes := map[string]route{}
 	for _, p := range pages() {
@@ -145,46 +150,46 @@ func (s *Server) makeRoutes() map[string]route {
 	}
 	for name, op := range s.embedded.operations {
 		routes[protocol.OperationPath+name] = route{
-			[]string{http.MethodPost}, func(w http.ResponseWriter, r *http.Request) { s.operation(w, r, op) },
+			[]string{http.MethodPost}, func(w http.ResponseWriter, r *http.Request) { s.serveOperation(w, r, op) },
 		}
 	}
 	s.addConsoleRoutes(routes)
 	return routes
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP checks a request's cluster, host, method and origin, and passes it to its route.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.setCommon(w.Header())
 	rt, ok := s.routeFor(r)
 	switch foreign := s.checkCluster(w, r); {
 	case foreign != nil:
-		s.refuse(w, r, foreign)
+		s.reject(w, r, foreign)
 	case !s.hosts.allow(r):
-		s.refuse(w, r, errHost(r))
+		s.reject(w, r, errHost(r))
 	case !ok && serveUI(w, r):
 	case !ok:
-		s.refuse(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes",
+		s.reject(w, r, ops.Errorf(ops.UnknownOperation, "no such route %q; /openapi.json lists the routes",
 			strings.TrimPrefix(r.URL.Path, protocol.OperationPath)))
 	case !slices.Contains(rt.methods, r.Method):
 		w.Header().Set("Allow", strings.Join(rt.methods, ", "))
-		s.refuse(w, r, ops.Errorf(ops.MethodNotAllowed, "%s accepts only %s", r.URL.Path, strings.Join(rt.methods, " or ")))
+		s.reject(w, r, ops.Errorf(ops.MethodNotAllowed, "%s accepts only %s", r.URL.Path, strings.Join(rt.methods, " or ")))
 	case s.sites.Check(r) != nil:
-		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "Origin: cross-origin requests are not allowed: %s", r.Header.Get("Origin")))
+		s.reject(w, r, ops.Errorf(ops.InvalidRequest, "Origin: cross-origin requests are not allowed: %s", r.Header.Get("Origin")))
 	default:
 		rt.serve(w, r)
 	}
 }
 
-// refuse answers what reaches no operation, in the format that Accept likes where
-// it can be told.
-func (s *Server) refuse(w http.ResponseWriter, r *http.Request, err error) {
+// reject responds with an error to a request that has reached no operation, and counts it.
+func (s *Server) reject(w http.ResponseWriter, r *http.Request, err error) {
 	e, _ := protocol.ErrorFor(err)
 	s.embedded.metrics.requests.WithLabelValues(unknownName, string(e.Code)).Inc()
-	sendRefusal(w, r, e)
+	sendError(w, r, e)
 }
 
-func sendRefusal(w http.ResponseWriter, r *http.Request, e *ops.Error) {
+// sendError writes an error object, in the format that the request accepts, or else in JSON.
+func sendError(w http.ResponseWriter, r *http.Request, e *ops.Error) {
 	out, _ := protocol.AnswerFormat(r.Header, wire.JSON)
-	challenge(w, r, e.Code)
-	send(w, out, failed(out, nil, e))
+	addChallenge(w, r, e.Code)
+	send(w, out, errorResponse(out, nil, e))
 }

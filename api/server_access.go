@@ -11,74 +11,78 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ServeOwner is Serve for a listener that only the owner of the node's data directory can reach. Its clients may do
-// everything.
+// ServeOwner is Serve for a listener that only the owner of the node's data directory can reach. Its clients have every permission.
 func (s *Server) ServeOwner(l net.Listener) error { return s.Serve(ownerListener{l}) }
 
 type ownerListener struct{ net.Listener }
 
-// entranceKey finds the entrance in the context of a request.
-type entranceKey struct{}
+// listenerKey is the key of the listenerInfo in a request's context.
+type listenerKey struct{}
 
-// entrance is the listener that a request came by.
-type entrance struct {
+// listenerInfo describes the listener on which a request has arrived.
+type listenerInfo struct {
 	addr  net.Addr
 	owner bool
 }
 
-func withEntrance(l net.Listener) context.Context {
+func withListener(l net.Listener) context.Context {
 	_, owner := l.(ownerListener)
-	return context.WithValue(context.Background(), entranceKey{}, entrance{l.Addr(), owner})
+	return context.WithValue(context.Background(), listenerKey{}, listenerInfo{l.Addr(), owner})
 }
 
-// entranceOf is the zero one where another server calls ServeHTTP.
-func entranceOf(r *http.Request) entrance {
-	e, _ := r.Context().Value(entranceKey{}).(entrance)
+// listenerOf returns the zero value if the request comes from an embedder's own server, which calls ServeHTTP.
+func listenerOf(r *http.Request) listenerInfo {
+	e, _ := r.Context().Value(listenerKey{}).(listenerInfo)
 	return e
 }
 
 func (s *Server) peerOf(r *http.Request) access.Peer { return s.config.peerOf(r) }
 
 func (c *ServerConfig) peerOf(r *http.Request) access.Peer {
-	return c.Access.Peer(access.PortHTTP, entranceOf(r).addr, r.RemoteAddr, r.TLS)
+	return c.Access.Peer(access.PortHTTP, listenerOf(r).addr, r.RemoteAddr, r.TLS)
 }
 
-// logIn says who asks.
+// logIn authenticates a request.
 func (s *Server) logIn(r *http.Request) (*access.Identity, error) {
-	if entranceOf(r).owner {
+	if listenerOf(r).owner {
 		return &access.Identity{Kind: access.Owner, Name: s.embedded.id, Port: access.PortHTTP}, nil
 	}
-	return logInAt(s.embedded.guard, s.peerOf(r), r)
+	return authenticate(s.embedded.guard, s.peerOf(r), r)
 }
 
-func logInAt(guard *access.Guard, peer access.Peer, r *http.Request) (*access.Identity, error) {
-	// Where there never was a user, credentials are meant for a proxy on the way. Those of OAuth need no user.
-	isOAuth := guard.AcceptsOAuth() && oauth.IsJWT(bearer(r))
-	if !hasCredentials(r) || (!isOAuth && guard.Version() == 0 && !guard.Asks(peer)) {
+// authenticate identifies the caller by a password, a token or a client certificate, or as anonymous.
+func authenticate(guard *access.Guard, peer access.Peer, r *http.Request) (*access.Identity, error) {
+	// In a cluster that has never had a user, credentials must be meant for a proxy in front of it, and are ignored. An OAuth token is
+	// the exception, since it needs no stored user.
+	isOAuth := guard.AcceptsOAuth() && oauth.IsJWT(bearerToken(r))
+	meantForProxy := !isOAuth && guard.Version() == 0 && !guard.Asks(peer)
+	if !hasCredentials(r) || meantForProxy {
 		return guard.Unnamed(peer)
 	}
 	if name, password, ok := r.BasicAuth(); ok {
 		return guard.Password(r.Context(), peer, name, password)
 	}
-	return guard.Token(r.Context(), peer, bearer(r))
+	return guard.Token(r.Context(), peer, bearerToken(r))
 }
 
-// identify is logIn for clients that can ask another node.
+// identify is logIn for clients that can retry at another node. If this node is not ready, it may lack a new user, so a failed login
+// gets a retriable error. The web UI cannot go elsewhere, and gets the real one.
 func (s *Server) identify(r *http.Request) (*access.Identity, error) {
-	by, err := s.logIn(r)
-	if err != nil && hasCredentials(r) && !fromScript(r) {
+	identity, err := s.logIn(r)
+	if err != nil && hasCredentials(r) && !isFromWebUI(r) {
 		err = s.embedded.retriableIfStale(err)
 	}
-	return by, err
+	return identity, err
 }
 
 func hasCredentials(r *http.Request) bool { return len(r.Header["Authorization"]) > 0 }
 
-// fromScript says whether a page in a browser asks, which has a login form of its own.
-// Browsers say so themselves (Sec-Fetch-Dest) only over TLS and loopback.
-func fromScript(r *http.Request) bool { return r.Header.Get("X-Cpnode-Page") != "" }
+// isFromWebUI reports whether the web UI's script has sent the request. That has a login form of its own. Sec-Fetch-Dest would tell the
+// same, but browsers send it only over TLS and loopback.
+func isFromWebUI(r *http.Request) bool { return r.Header.Get("X-Cpnode-Page") != "" }
 
-func bearer(r *http.Request) string {
+// bearerToken returns the token in the Authorization header, or "".
+func bearerToken(r *http.Request) string {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		return ""
@@ -86,35 +90,36 @@ func bearer(r *http.Request) string {
 	return strings.TrimSpace(token)
 }
 
-// challenge says how to log in, with an answer that asks for it.
-func challenge(w http.ResponseWriter, r *http.Request, code ops.Code) {
+// addChallenge adds the WWW-Authenticate headers to a response that requires a login.
+func addChallenge(w http.ResponseWriter, r *http.Request, code ops.Code) {
 	if code != ops.Unauthenticated {
 		return
 	}
-	if !fromScript(r) && r.URL.Path != sessionPath { // a browser would open a dialog over the page
+	// For Basic, a browser would open its own dialog over the web UI.
+	if !isFromWebUI(r) && r.URL.Path != sessionPath {
 		w.Header().Add("WWW-Authenticate", `Basic realm="cpnode", charset="UTF-8"`)
 	}
 	w.Header().Add("WWW-Authenticate", `Bearer realm="cpnode"`)
 }
 
-// admit says who asks for a page. It answers those who may not have it, and returns nil then.
+// admit authenticates a request, and checks its permission unless n is nil. If either fails, it sends the error and returns nil.
 func (s *Server) admit(w http.ResponseWriter, r *http.Request, n need) *access.Identity {
-	by, err := s.identify(r)
+	identity, err := s.identify(r)
 	if err == nil && n != nil {
-		err = s.embedded.demand(by, n)
+		err = s.embedded.requireClusterPermission(identity, n)
 	}
 	if err != nil {
-		s.refuse(w, r, err)
+		s.reject(w, r, err)
 		return nil
 	}
-	return by
+	return identity
 }
 
-// mayObserve says whether a page that answers anybody may also give reasons. Probes are no failed logins.
+// mayObserve reports whether a public page may show the caller details. A probe without credentials is not counted as a failed login.
 func (s *Server) mayObserve(r *http.Request) bool {
-	if !hasCredentials(r) && !entranceOf(r).owner && s.embedded.guard.Asks(s.peerOf(r)) {
+	if !hasCredentials(r) && !listenerOf(r).owner && s.embedded.guard.Asks(s.peerOf(r)) {
 		return false
 	}
-	by, err := s.logIn(r)
-	return err == nil && s.embedded.meets(by, forObservers)
+	identity, err := s.logIn(r)
+	return err == nil && s.embedded.hasClusterPermission(identity, forObservers)
 }

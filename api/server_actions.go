@@ -16,42 +16,45 @@ func (s *Server) isAction(r *http.Request) bool {
 	return s.config.Console != nil && s.config.Console.Act != nil && strings.HasPrefix(r.URL.Path, actionsPath)
 }
 
+// serveAction serves a change that the web UI previews or makes.
 func (s *Server) serveAction(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	// A browser adds its cached password or its certificate to the requests of any site. No form and no request without a
-	// preflight can carry this header, so this holds also where a proxy or an old browser leaves out Origin.
-	if !fromScript(r) {
-		s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "X-Cpnode-Page: is missing: only the web UI of this node calls this route"))
+	// This prevents cross-site request forgery. A browser adds its cached password or its certificate to the requests of any site. But
+	// a form cannot set this header, and a script needs a preflight for it. So the check also holds if a proxy or an old browser omits
+	// Origin.
+	if !isFromWebUI(r) {
+		s.reject(w, r, ops.Errorf(ops.InvalidRequest, "X-Cpnode-Page: is missing: only the web UI of this node calls this route"))
 		return
 	}
-	if by := s.admit(w, r, nil); by != nil {
-		response, err := s.act(w, r, by)
+	if identity := s.admit(w, r, nil); identity != nil {
+		response, err := s.runAction(w, r, identity)
 		s.sendToConsole(w, r, response, err)
 	}
 }
 
-func (s *Server) act(w http.ResponseWriter, r *http.Request, by *access.Identity) (any, error) {
-	if err := s.hosts.checkChange(r, by); err != nil {
+// runAction reads the body of an action, and runs it with the user's permissions.
+func (s *Server) runAction(w http.ResponseWriter, r *http.Request, identity *access.Identity) (any, error) {
+	if err := s.hosts.checkChange(r, identity); err != nil {
 		return nil, err
 	}
 	b := bufferPool.Get().(*buffers)
 	b.memory = s.embedded.memory.Part()
 	defer b.release()
-	body, refused := s.readBody(w, r, b)
-	if refused != nil {
-		return nil, refused
+	body, rejection := s.readBody(w, r, b)
+	if rejection != nil {
+		return nil, rejection
 	}
-	plane := &Operations{delegate{s.embedded, by}}
-	return s.config.Console.Act(r.Context(), by, plane, strings.TrimPrefix(r.URL.Path, actionsPath), body)
+	plane := &Operations{userCaller{s.embedded, identity}}
+	return s.config.Console.Act(r.Context(), identity, plane, strings.TrimPrefix(r.URL.Path, actionsPath), body)
 }
 
-// delegate makes calls in this process for a user, with the checks and the audit lines of that user's HTTP requests.
-type delegate struct {
+// userCaller makes in-process calls on behalf of a user, with the same permission checks and audit lines as that user's HTTP requests.
+type userCaller struct {
 	embedded *Embedded
 	user     *access.Identity
 }
 
-func (d delegate) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
+func (d userCaller) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
 	return d.embedded.doAs(ctx, d.user, name, req, opts)
 }

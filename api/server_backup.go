@@ -19,8 +19,8 @@ const (
 	backupPart      = 256 << 10
 )
 
-// openBackup is the state of this node, as good as a read's query asks; without one as it is.
-func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Backup, error) {
+// openBackup opens a snapshot of this node's state. If the request has read options, it first waits until the state satisfies them.
+func (s *Server) openBackup(r *http.Request, identity *access.Identity) (*raftnode.Backup, error) {
 	var asked raftnode.ReadInfo
 	if r.URL.RawQuery != "" {
 		read, err := protocol.ParseQuery(r.URL.RawQuery, false)
@@ -35,7 +35,8 @@ func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Bac
 	if err != nil {
 		return nil, err
 	}
-	err = s.embedded.demand(by, forAdministrators) // by the state that was waited for
+	// The wait may have brought newer ACLs, so the permission is checked again.
+	err = s.embedded.requireClusterPermission(identity, forAdministrators)
 	if err == nil && b.Index() < asked.AppliedIndex {
 		err = ops.Errorf(ops.StorageFull, "the state file has no space for the newest entries; a stale backup omits them")
 	}
@@ -43,26 +44,27 @@ func (s *Server) openBackup(r *http.Request, by *access.Identity) (*raftnode.Bac
 		b.Release()
 		return nil, err
 	}
-	s.embedded.guard.Audit(by, protocol.BackupName, r.URL.RawQuery, outcomeOK)
+	s.embedded.guard.Audit(identity, protocol.BackupName, r.URL.RawQuery, outcomeOK)
 	return b, nil
 }
 
-// backup streams the state of this node. A stream that is cut short shows: its
-// length is announced, and its end has a count and a hash.
+// backup streams the state of this node. The client can detect a truncated stream, because its length is announced, and it ends with a
+// count and a hash.
 func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
-	by := s.admit(w, r, forAdministrators) // it holds the hashes of passwords
-	if by == nil {
+	// The state contains the hashes of passwords.
+	identity := s.admit(w, r, forAdministrators)
+	if identity == nil {
 		return
 	}
-	b, err := s.openBackup(r, by)
+	b, err := s.openBackup(r, identity)
 	if err != nil {
-		e, foreseen := protocol.ErrorFor(err)
-		if !foreseen {
+		e, expected := protocol.ErrorFor(err)
+		if !expected {
 			s.embedded.logger.Error("a backup failed", "error", err)
 		}
 		out, _ := protocol.AnswerFormat(r.Header, wire.JSON)
-		s.embedded.backups.done(time.Now(), e.Code)
-		send(w, out, failed(out, nil, e))
+		s.embedded.backups.observe(time.Now(), e.Code)
+		send(w, out, errorResponse(out, nil, e))
 		return
 	}
 	defer b.Release()
@@ -73,22 +75,25 @@ func (s *Server) backup(w http.ResponseWriter, r *http.Request) {
 	h.Set(protocol.HeaderAppliedIndex, strconv.FormatUint(b.Index(), 10))
 	if _, err := b.WriteTo(&deadlineWriter{w, http.NewResponseController(w), protocol.BackupStall}); err != nil {
 		s.embedded.logger.Warn("a backup was interrupted", "error", err)
-		s.embedded.backups.done(started, ops.OutcomeUnknown)
-		panic(http.ErrAbortHandler) // the connection too, so that the reader knows
+		s.embedded.backups.observe(started, ops.OutcomeUnknown)
+		// The status has been sent, so only a broken connection can tell the client.
+		panic(http.ErrAbortHandler)
 	}
-	s.embedded.backups.done(started, "")
+	s.embedded.backups.observe(started, "")
 }
 
-// deadlineWriter gives each part of an answer its own time.
+// deadlineWriter writes a long response in parts, each with its own deadline. A client that keeps reading can take any time in all, and
+// one that stops is disconnected.
 type deadlineWriter struct {
-	to       io.Writer
-	control  *http.ResponseController
-	patience time.Duration // for one part, and until the next
+	to      io.Writer
+	control *http.ResponseController
+	// timeout is the time for one part, including the pause before the next.
+	timeout time.Duration
 }
 
 func (p *deadlineWriter) Write(b []byte) (n int, err error) {
 	for err == nil && n < len(b) {
-		if err = p.control.SetWriteDeadline(time.Now().Add(p.patience)); err != nil {
+		if err = p.control.SetWriteDeadline(time.Now().Add(p.timeout)); err != nil {
 			return n, err
 		}
 		var wrote int

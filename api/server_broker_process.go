@@ -20,31 +20,32 @@ type BrokerServer struct {
 	remote *Remote
 	ready  func() error
 	config ServerConfig
-	hosts  hosts
+	hosts  allowedHosts
 	http   *http.Server
 }
 
-// NewBrokerServer serves the probes of the broker that uses remote. ready says why it is not.
+// NewBrokerServer returns the server of the broker that uses remote. ready returns why that is not ready, or nil.
 func NewBrokerServer(remote *Remote, ready func() error, config ServerConfig) *BrokerServer {
-	s := &BrokerServer{remote: remote, ready: ready, config: config, hosts: newHosts(strings.Split(config.AllowedHosts, ","))}
+	s := &BrokerServer{remote: remote, ready: ready, config: config, hosts: newAllowedHosts(strings.Split(config.AllowedHosts, ","))}
 	s.http = newHTTPServer(s, s.remote.Guard())
 	return s
 }
 
-// Serve answers on l until Shutdown, after which it returns nil.
+// Serve accepts connections on l until Shutdown, after which it returns nil.
 func (s *BrokerServer) Serve(l net.Listener) error { return serveUntilShutdown(s.http, l) }
 
 // Shutdown is as for Server.
 func (s *BrokerServer) Shutdown(ctx context.Context) error { return shutDown(ctx, s.http) }
 
-// ServeHTTP answers one request.
+// ServeHTTP serves one request.
 func (s *BrokerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err := s.route(w, r); err != nil {
 		e, _ := protocol.ErrorFor(err)
-		sendRefusal(w, r, e)
+		sendError(w, r, e)
 	}
 }
 
+// route serves a request, or returns the error to send.
 func (s *BrokerServer) route(w http.ResponseWriter, r *http.Request) error {
 	switch path := r.URL.Path; {
 	case !s.hosts.allow(r):
@@ -68,13 +69,15 @@ func (s *BrokerServer) route(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
+// readiness returns the result of /readyz. Only an observer is told why the broker is not ready.
 func (s *BrokerServer) readiness(r *http.Request) health {
 	err := s.ready()
 	if err == nil {
 		return health{OK: true}
 	}
 	guard := s.remote.Guard()
-	probe := guard.Current() && !hasCredentials(r) && guard.Asks(s.config.peerOf(r)) // which is no failed login
+	// A probe without credentials must not count as a failed login.
+	probe := guard.Current() && !hasCredentials(r) && guard.Asks(s.config.peerOf(r))
 	switch {
 	case !probe && s.admitObserver(r) == nil:
 		return health{Reason: err.Error()}
@@ -86,8 +89,8 @@ func (s *BrokerServer) readiness(r *http.Request) health {
 
 var errNoRules = ops.Errorf(ops.NoLeader, "this broker has no control plane, and cannot verify credentials; its log says why")
 
-// admitObserver refuses a client that may not see reasons and metrics. Before its first contact a broker has nothing of
-// its cluster's to show, like a node with an empty state.
+// admitObserver returns an error for a client that may not see details and metrics. Before its first contact with the cluster, a broker
+// has nothing of that to reveal, so it admits anybody unless the listener requires a login.
 func (s *BrokerServer) admitObserver(r *http.Request) error {
 	peer := s.config.peerOf(r)
 	guard := s.remote.Guard()
@@ -97,9 +100,9 @@ func (s *BrokerServer) admitObserver(r *http.Request) error {
 	if !guard.Current() {
 		return errNoRules
 	}
-	by, err := logInAt(guard, peer, r)
-	if err != nil || slices.ContainsFunc(forObservers, func(o access.Operation) bool { return guard.Allows(by, o.Cluster()) }) {
+	identity, err := authenticate(guard, peer, r)
+	if err != nil || slices.ContainsFunc(forObservers, func(o access.Operation) bool { return guard.Allows(identity, o.Cluster()) }) {
 		return err
 	}
-	return guard.Authorize(by, forObservers[0].Cluster())
+	return guard.Authorize(identity, forObservers[0].Cluster())
 }

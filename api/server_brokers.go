@@ -8,7 +8,7 @@ func (s *Server) listBrokers(w http.ResponseWriter, r *http.Request) {
 	}
 	all, err := s.embedded.brokers(r.Context())
 	if err != nil {
-		s.refuse(w, r, err)
+		s.reject(w, r, err)
 		return
 	}
 	sendJSON(w, http.StatusOK, brokerList{all})

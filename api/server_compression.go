@@ -9,11 +9,12 @@ import (
 	"github.com/cpnode/cpnode/internal/compression"
 )
 
-// responseCompressors work at a time, which bounds the cores that brokers in other zones can take from a node.
+// responseCompressors is how many responses are compressed at a time. It bounds the cores that brokers in other zones can take from a
+// node.
 const responseCompressors = 4
 
-// compressResponse compresses the response to a client that accepts it, unless that is in this node's zone.
-func (s *Server) compressResponse(w http.ResponseWriter, r *http.Request, c *wireCall, a *wireAnswer) {
+// compressResponse compresses a find-batches response if the client accepts that and is in another zone, where traffic is billed.
+func (s *Server) compressResponse(w http.ResponseWriter, r *http.Request, c *wireCall, a *wireResponse) {
 	e := s.embedded
 	if c.op.name != findBatchesName || !acceptsCompressed(r.Header) {
 		return

@@ -20,13 +20,13 @@ type Console struct {
 	Configs func(context.Context, *console.Subject) ([]console.Config, error)
 	// Schemas may be nil.
 	Schemas ConsoleSchemas
-	// Act previews or makes the change of a name. It must check permissions itself, or use plane, whose calls are the
-	// user's. It may be nil.
+	// Act previews or makes the named change. It must check permissions itself, or use plane, which calls on behalf of the user. It may
+	// be nil.
 	Act func(ctx context.Context, by *access.Identity, plane *Operations, name string, body []byte) (any, error)
 }
 
 const (
-	// consolePath has the routes of package console. They take POST, to which the check of Origin applies.
+	// consolePath is the prefix of the web UI's routes. They all use POST, so that the check of Origin applies to them.
 	consolePath = "/ui/api/"
 	// maxConsoleBody has room for a range of each partition.
 	maxConsoleBody = 128 << 10
@@ -55,32 +55,34 @@ func (s *Server) addConsoleRoutes(routes map[string]route) {
 	}
 }
 
+// consoleRoute returns a route that authenticates the caller, checks n unless it is nil, decodes the JSON body and passes it to call.
 func consoleRoute[Req any](s *Server, n need, call func(context.Context, *access.Identity, *Req) (any, error)) route {
 	return route{[]string{http.MethodPost}, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("X-Content-Type-Options", "nosniff")
-		by := s.admit(w, r, n)
-		if by == nil {
+		identity := s.admit(w, r, n)
+		if identity == nil {
 			return
 		}
 		request := new(Req)
 		decoder := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxConsoleBody))
 		decoder.DisallowUnknownFields()
 		if err := decoder.Decode(request); err != nil {
-			s.refuse(w, r, ops.Errorf(ops.InvalidRequest, "body: %v", err))
+			s.reject(w, r, ops.Errorf(ops.InvalidRequest, "body: %v", err))
 			return
 		}
-		response, err := call(r.Context(), by, request)
+		response, err := call(r.Context(), identity, request)
 		s.sendToConsole(w, r, response, err)
 	}}
 }
 
+// sendToConsole sends the result of a web UI's call, and logs an unexpected error.
 func (s *Server) sendToConsole(w http.ResponseWriter, r *http.Request, response any, err error) {
 	if err != nil {
-		if _, foreseen := protocol.ErrorFor(err); !foreseen {
+		if _, expected := protocol.ErrorFor(err); !expected {
 			s.embedded.logger.Error("a request of the web UI failed", "path", r.URL.Path, "error", err)
 		}
-		s.refuse(w, r, err)
+		s.reject(w, r, err)
 		return
 	}
 	// A client that does not read must not hold a page of records for long.
@@ -88,23 +90,25 @@ func (s *Server) sendToConsole(w http.ResponseWriter, r *http.Request, response 
 	sendJSON(w, http.StatusOK, response)
 }
 
-// records needs what a Fetch needs. No permission on the cluster will do.
-func (s *Server) records(ctx context.Context, by *access.Identity, r *console.RecordsRequest) (any, error) {
+// records returns a page of a topic's records. Like a Fetch, it requires Read on the topic, which no permission on the cluster
+// replaces.
+func (s *Server) records(ctx context.Context, identity *access.Identity, r *console.RecordsRequest) (any, error) {
 	if err := r.Validate(); err != nil {
 		return nil, err
 	}
 	guard := s.embedded.guard
-	right := access.Read.Topic(r.Topic)
+	permission := access.Read.Topic(r.Topic)
 	version := guard.Version()
-	if err := guard.Authorize(by, right); err != nil {
+	if err := guard.Authorize(identity, permission); err != nil {
 		return nil, err
 	}
 	if schemas := s.config.Console.Schemas; schemas != nil {
-		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, by, r, page) }
+		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, identity, r, page) }
 	}
 	page, err := s.config.Console.Records(ctx, r)
-	if err == nil && guard.Version() != version { // the records may be of a newer state than the permission
-		err = guard.Authorize(by, right)
+	// The records may come from a newer state, in which the permission has been revoked.
+	if err == nil && guard.Version() != version {
+		err = guard.Authorize(identity, permission)
 	}
 	if err == nil && r.Decode != nil {
 		r.Decode(page)

@@ -16,28 +16,28 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// buffers are the bodies of one exchange, kept for the next.
+// buffers hold the request body and response body of one call. They are pooled.
 type buffers struct {
 	in, out []byte
-	memory  budget.Part // of the exchange under way
+	// memory is the call's share of the budget for requests.
+	memory budget.Part
 }
 
-// keptBytes is the largest buffer that is kept: a rare large body must not stay in
-// memory for ever.
-const keptBytes = 256 << 10
+// maxPooledBytes is the largest buffer that is reused, so that a rare large body does not stay in memory for good.
+const maxPooledBytes = 256 << 10
 
 var bufferPool = sync.Pool{New: func() any { return new(buffers) }}
 
 func (b *buffers) release() {
 	b.memory.Release()
-	if cap(b.in) > keptBytes || cap(b.out) > keptBytes {
+	if cap(b.in) > maxPooledBytes || cap(b.out) > maxPooledBytes {
 		return
 	}
 	bufferPool.Put(b)
 }
 
-// operation answers a request for one operation.
-func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation) {
+// serveOperation serves one call of an operation.
+func (s *Server) serveOperation(w http.ResponseWriter, r *http.Request, op *operation) {
 	started := time.Now()
 	m := s.embedded.metrics
 	m.inFlight.Inc()
@@ -46,69 +46,72 @@ func (s *Server) operation(w http.ResponseWriter, r *http.Request, op *operation
 	b.memory = s.embedded.memory.Part()
 	defer b.release()
 	c := wireCall{op: op}
-	a := s.answer(w, r, &c, b)
-	op.done(started, a.code)
+	a := s.respond(w, r, &c, b)
+	op.observe(started, a.code)
 	s.setLeader(w.Header()) // the call may have waited through an election
 	setInfo(w.Header(), &c, a)
 	if len(w.Header()[protocol.HeaderCluster]) > 0 {
 		w.Header().Set(protocol.HeaderClock, s.clock.now())
 	}
-	challenge(w, r, a.code)
+	addChallenge(w, r, a.code)
 	s.compressResponse(w, r, &c, &a)
 	send(w, c.out, a)
 }
 
-// answer reads the request into c, and carries it out here or on the leader.
-func (s *Server) answer(w http.ResponseWriter, r *http.Request, c *wireCall, b *buffers) wireAnswer {
-	if refused := s.parse(w, r, c, b); refused != nil {
-		return failed(c.out, b.out[:0], refused)
+// respond parses the request into c, and executes it on this node or forwards it to the leader. A forwarded body is passed on without
+// being decoded.
+func (s *Server) respond(w http.ResponseWriter, r *http.Request, c *wireCall, b *buffers) wireResponse {
+	if rejection := s.parse(w, r, c, b); rejection != nil {
+		return errorResponse(c.out, b.out[:0], rejection)
 	}
-	if !s.embedded.elsewhere(c.op, c.read) {
+	if !s.embedded.mustForward(c.op, c.read) {
 		a := s.embedded.executeCall(r.Context(), c, b.out[:0])
 		b.out = a.body
-		if !a.moved {
+		if !a.leaderChanged {
 			return a
 		}
 	}
 	a, err := s.embedded.forward(r.Context(), c)
 	if err != nil {
-		return failed(c.out, b.out[:0], s.embedded.explain(c.op, err))
+		return errorResponse(c.out, b.out[:0], s.embedded.toOpsError(c.op, err))
 	}
 	return a
 }
 
-// parse takes a request apart, up to the fields in its body. The formats come
-// first: they are those of a refusal too.
-func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *buffers) (refused *ops.Error) {
-	var refusedAccept *ops.Error
-	c.in, refused = protocol.BodyFormat(r.Header)
-	c.out, refusedAccept = protocol.AnswerFormat(r.Header, c.in)
-	if refused = cmp.Or(refused, refusedAccept); refused != nil {
-		return refused
+// parse fills c from the request's headers, query and body, and authenticates the caller. It leaves the body undecoded. The formats
+// come first, because an error must be sent in the right one too.
+func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *buffers) (rejection *ops.Error) {
+	var acceptErr *ops.Error
+	c.in, rejection = protocol.BodyFormat(r.Header)
+	c.out, acceptErr = protocol.AnswerFormat(r.Header, c.in)
+	if rejection = cmp.Or(rejection, acceptErr); rejection != nil {
+		return rejection
 	}
 	var err error
-	if c.by, err = s.identify(r); err == nil { // before the body takes memory
+	// The login comes before the body is read, so that an unauthenticated client cannot use up the budget for requests.
+	if c.identity, err = s.identify(r); err == nil {
 		c.read, err = protocol.ParseQuery(r.URL.RawQuery, c.op.write)
 	}
 	if err == nil && (c.op.write || c.op.audited) {
-		err = s.hosts.checkChange(r, c.by)
+		err = s.hosts.checkChange(r, c.identity)
 	}
 	if err != nil {
-		refused, _ = protocol.ErrorFor(err)
-		return refused
+		rejection, _ = protocol.ErrorFor(err)
+		return rejection
 	}
-	if c.body, refused = s.readBody(w, r, b); refused != nil {
-		return refused
+	if c.body, rejection = s.readBody(w, r, b); rejection != nil {
+		return rejection
 	}
 	if c.in == wire.JSON {
 		if c.body, err = textfile.Text(c.body); err != nil {
 			return ops.Errorf(ops.InvalidRequest, "body: %v", err)
 		}
 	}
-	return s.refuseDelayed(r)
+	return s.rejectDelayed(r)
 }
 
-func (s *Server) readBody(w http.ResponseWriter, r *http.Request, b *buffers) (body []byte, refused *ops.Error) {
+// readBody reads a request's body into b, within the limit for one request and the budget for all.
+func (s *Server) readBody(w http.ResponseWriter, r *http.Request, b *buffers) (body []byte, rejection *ops.Error) {
 	limit := int64(s.embedded.limits.RequestBytes)
 	err := error(&http.MaxBytesError{Limit: limit})
 	if r.ContentLength <= limit {
@@ -126,7 +129,8 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request, b *buffers) (b
 	return nil, ops.Errorf(ops.InvalidRequest, "body: %v", err)
 }
 
-func setInfo(h http.Header, c *wireCall, a wireAnswer) {
+// setInfo sets the headers from which a client fills its Info.
+func setInfo(h http.Header, c *wireCall, a wireResponse) {
 	switch {
 	case c.op.write:
 		if a.info.Index > 0 {
@@ -138,11 +142,11 @@ func setInfo(h http.Header, c *wireCall, a wireAnswer) {
 	}
 }
 
-// retryAfter is the shortest time that the header can say.
+// retryAfter is one second, the shortest time that the header can express.
 const retryAfter = "1"
 
-// send writes an answer with its status.
-func send(w http.ResponseWriter, f wire.Format, a wireAnswer) {
+// send writes a response with its status.
+func send(w http.ResponseWriter, f wire.Format, a wireResponse) {
 	h := w.Header()
 	status := http.StatusOK
 	if a.code != "" {
@@ -168,7 +172,7 @@ func (s *Server) setLeader(h http.Header) {
 	}
 }
 
-// setCommon sets what every answer carries.
+// setCommon sets the headers that every response has.
 func (s *Server) setCommon(h http.Header) {
 	s.setLeader(h)
 	h.Set(protocol.HeaderNode, s.embedded.id)

@@ -17,36 +17,38 @@ import (
 const (
 	// maxFeedStaleness is how old a node's state may be for it to feed brokers.
 	maxFeedStaleness = 5 * time.Second
-	// unfitBeats in a row end a feed: one may be an election.
-	unfitBeats = 2
+	// maxUnfitHeartbeats ends a feed if the node is not ready at that many heartbeats in a row. A single one may be just an election.
+	maxUnfitHeartbeats = 2
 )
 
-// brokerFeed answers GET with this node's offer, and POST with the feed.
+// brokerFeed responds to GET with this node's offer, and to POST with the feed.
 func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
-	if r.Method == http.MethodPost { // or a refusal would wait for the end of the body
+	// Otherwise net/http would wait for the end of the endless body before it sent a rejection.
+	if r.Method == http.MethodPost {
 		w.Header().Set("Connection", "close")
 	}
-	// The feed has the verifiers of all users, which otherwise only a backup shows.
-	by := s.admit(w, r, forBrokers)
-	if by == nil {
+	// The feed has the password verifiers of all users, which otherwise only a backup shows. So it needs both permissions.
+	identity := s.admit(w, r, forBrokers)
+	if identity == nil {
 		return
 	}
-	err := s.embedded.demand(by, forAdministrators)
+	err := s.embedded.requireClusterPermission(identity, forAdministrators)
 	if err == nil {
 		err = s.checkCanFeed()
 	}
 	switch {
 	case err != nil:
 	case r.Method == http.MethodPost:
-		err = s.serveFeed(w, r, by)
+		err = s.serveFeed(w, r, identity)
 	default:
 		err = s.offerFeed(w, r)
 	}
 	if err != nil {
-		s.refuse(w, r, err)
+		s.reject(w, r, err)
 	}
 }
 
+// checkCanFeed returns an error if this node's state is too old to feed a broker.
 func (s *Server) checkCanFeed() error {
 	if s.embedded.optional.staleness() > maxFeedStaleness && s.embedded.node.Ready() == nil {
 		return ops.Errorf(ops.NoLeader, "this node's state is more than %s old", maxFeedStaleness)
@@ -63,8 +65,8 @@ func (s *Server) offerFeed(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// serveFeed returns an error only before the answer has begun.
-func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, by *access.Identity) error {
+// serveFeed streams the feed until it ends. It returns an error only before the response has begun.
+func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, identity *access.Identity) error {
 	read, err := protocol.ParseQuery(r.URL.RawQuery, false)
 	if err != nil {
 		return err
@@ -75,11 +77,14 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, by *access.Id
 	e := s.embedded
 	control := http.NewResponseController(w)
 	stream := feedStream{server: s, feed: e.newFeed(), requests: make(chan *brokerFrame),
-		out:     deadlineWriter{w, control, protocol.WatchStall},
-		allowed: func() bool { return e.meets(by, forBrokers) && e.meets(by, forAdministrators) }}
-	first, err := stream.feed.next(ctx, read.MinIndex)
-	if err == nil { // by the state that was waited for
-		err = errors.Join(e.demand(by, forBrokers), e.demand(by, forAdministrators),
+		out: deadlineWriter{w, control, protocol.WatchStall},
+		allowed: func() bool {
+			return e.hasClusterPermission(identity, forBrokers) && e.hasClusterPermission(identity, forAdministrators)
+		}}
+	first, err := stream.feed.nextFrame(ctx, read.MinIndex)
+	if err == nil {
+		// The wait may have brought newer ACLs, so the permissions are checked again.
+		err = errors.Join(e.requireClusterPermission(identity, forBrokers), e.requireClusterPermission(identity, forAdministrators),
 			control.EnableFullDuplex(), control.SetReadDeadline(time.Time{}))
 	}
 	if err != nil {
@@ -95,12 +100,14 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, by *access.Id
 	})
 	e.logger.Debug("a broker feed ended", "error", stream.run(ctx, &first))
 	cancel()
-	_ = control.SetReadDeadline(time.Now()) // ends the read; it fails if the connection has ended
+	// This interrupts the reading goroutine. It fails only if the connection has ended, which does the same.
+	_ = control.SetReadDeadline(time.Now())
 	reading.Wait()
 	return nil
 }
 
-// feedStream is the connection of a feed.
+// feedStream is the connection of a feed. One goroutine runs read, and passes the broker's frames through requests to the one that runs
+// run. Only that one changes feed.
 type feedStream struct {
 	server   *Server
 	feed     *feed
@@ -108,21 +115,23 @@ type feedStream struct {
 	requests chan *brokerFrame
 	out      deadlineWriter
 	buf      []byte
-	unfit    int // beats in a row
+	// unfit counts the consecutive heartbeats at which the node was not ready.
+	unfit int
 }
 
-// read takes the broker's frames until one is missing or malformed.
+// read receives the broker's frames until the body ends or one is malformed.
 func (s *feedStream) read(ctx context.Context, body io.Reader) {
-	strangers := &s.server.embedded.strangers
-	defer strangers.set(s.feed, note{})
+	strangers := &s.server.embedded.feedClients
+	defer strangers.set(s.feed, anonymousClients{})
 	for {
 		request := &brokerFrame{}
 		frame, err := readFrame(body, maxBrokerFrameBytes)
-		if err != nil || wire.DecodeAnswer(wire.Msgpack, frame, request) != nil { // a newer broker may say more
+		// The lenient decoder is used, because a newer broker may send more fields.
+		if err != nil || wire.DecodeAnswer(wire.Msgpack, frame, request) != nil {
 			return
 		}
 		if len(request.Strangers) > 0 {
-			strangers.set(s.feed, note{request.Strangers, request.MoreStrangers})
+			strangers.set(s.feed, anonymousClients{request.Strangers, request.MoreStrangers})
 		}
 		select {
 		case s.requests <- request:
@@ -132,16 +141,17 @@ func (s *feedStream) read(ctx context.Context, body io.Reader) {
 	}
 }
 
-// run sends frames until the broker goes or loses its permissions, or another node serves it better.
+// run sends frames until the broker disconnects or loses its permissions, or this node becomes too stale.
 func (s *feedStream) run(ctx context.Context, first *feedFrame) error {
-	beats := time.NewTicker(feedBeat)
+	beats := time.NewTicker(feedHeartbeat)
 	defer beats.Stop()
 	beat := false
 	err := s.send(first)
 	for err == nil {
+		// The channel is taken before the state is read, so a change in between is not missed.
 		moved := s.server.embedded.node.Moved()
 		var frame feedFrame
-		if frame, err = s.feed.next(ctx, 0); err != nil {
+		if frame, err = s.feed.nextFrame(ctx, 0); err != nil {
 			break
 		}
 		if beat || !frame.empty() {
@@ -154,7 +164,8 @@ func (s *feedStream) run(ctx context.Context, first *feedFrame) error {
 	return err
 }
 
-// send asks for the permissions after the frame was read, so that none goes out that is newer than their revocation.
+// send writes a frame. It checks the permissions after the frame was read from the state, so a broker never gets anything that is newer
+// than their revocation.
 func (s *feedStream) send(frame *feedFrame) (err error) {
 	if !s.allowed() {
 		return errors.New("the broker has lost its permissions")
@@ -165,7 +176,7 @@ func (s *feedStream) send(frame *feedFrame) (err error) {
 	return s.out.control.Flush()
 }
 
-// wait returns when there may be something to send, and says whether a heartbeat is due.
+// wait blocks until there may be something to send, and reports whether a heartbeat is due.
 func (s *feedStream) wait(ctx context.Context, moved <-chan struct{}, beats <-chan time.Time) (beat bool, err error) {
 	select {
 	case <-moved:
@@ -175,9 +186,13 @@ func (s *feedStream) wait(ctx context.Context, moved <-chan struct{}, beats <-ch
 	case <-ctx.Done():
 		return false, ctx.Err()
 	case <-beats:
-		if err = s.server.checkCanFeed(); err == nil {
+		err := s.server.checkCanFeed()
+		if err == nil {
 			s.unfit = 0
-		} else if s.unfit++; s.unfit >= unfitBeats {
+			return true, nil
+		}
+		s.unfit++
+		if s.unfit >= maxUnfitHeartbeats {
 			return false, err
 		}
 		return true, nil

@@ -24,7 +24,7 @@ type GuardedServer struct {
 	guard   *access.Guard
 	service GuardedService
 	config  ServerConfig
-	hosts   hosts
+	hosts   allowedHosts
 	sites   *http.CrossOriginProtection
 	http    *http.Server
 }
@@ -33,7 +33,7 @@ type GuardedServer struct {
 func NewGuardedServer(guard *access.Guard, service GuardedService, config ServerConfig) *GuardedServer {
 	s := &GuardedServer{
 		guard: guard, service: service, config: config,
-		hosts: newHosts(strings.Split(config.AllowedHosts, ",")), sites: http.NewCrossOriginProtection(),
+		hosts: newAllowedHosts(strings.Split(config.AllowedHosts, ",")), sites: http.NewCrossOriginProtection(),
 	}
 	s.http = newHTTPServer(s, guard)
 	return s
@@ -49,13 +49,14 @@ func (s *GuardedServer) Shutdown(ctx context.Context) error { return shutDown(ct
 func (s *GuardedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	caller, err := s.admit(r)
 	if err != nil {
-		challenge(w, r, protocol.CodeOf(err))
+		addChallenge(w, r, protocol.CodeOf(err))
 		s.service.WriteError(w, err)
 		return
 	}
 	s.service.Handler(caller).ServeHTTP(w, r)
 }
 
+// admit checks a request's host and origin, and authenticates its caller.
 func (s *GuardedServer) admit(r *http.Request) (*access.Identity, error) {
 	switch {
 	case !s.hosts.allow(r):
@@ -65,9 +66,9 @@ func (s *GuardedServer) admit(r *http.Request) (*access.Identity, error) {
 	case !s.guard.Current():
 		return nil, errNoRules
 	}
-	by, err := logInAt(s.guard, s.config.peerOf(r), r)
+	identity, err := authenticate(s.guard, s.config.peerOf(r), r)
 	if err != nil {
 		return nil, err
 	}
-	return by, s.hosts.checkChange(r, by)
+	return identity, s.hosts.checkChange(r, identity)
 }

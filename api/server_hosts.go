@@ -11,14 +11,15 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// hosts are the names by which a listener on loopback may be called. Any web page can point a name of its own at
-// 127.0.0.1, and the browser would let it read the answers.
-type hosts map[string]bool
+// allowedHosts are the names by which a listener on loopback may be called. They prevent DNS rebinding: any web page can point a name
+// of its own at 127.0.0.1, and the browser would then let it read the responses.
+type allowedHosts map[string]bool
 
-func newHosts(allowed []string) hosts {
-	machine, _ := os.Hostname() // without one, the empty name of HTTP/1.0 is there twice
+func newAllowedHosts(allowed []string) allowedHosts {
+	// The empty name is for HTTP/1.0, which has no Host header. If the machine has no name, that is merely added twice.
+	machine, _ := os.Hostname()
 	short, _, _ := strings.Cut(machine, ".")
-	h := hosts{}
+	h := allowedHosts{}
 	for _, name := range append([]string{"", "localhost", machine, short}, allowed...) {
 		h[hostName(strings.TrimSpace(name))] = true
 	}
@@ -29,24 +30,27 @@ func hostName(hostport string) string {
 	return strings.ToLower(strings.TrimSuffix((&url.URL{Host: hostport}).Hostname(), "."))
 }
 
-// allow also takes any name over TLS, where the certificate has vouched for it.
-func (h hosts) allow(r *http.Request) bool {
-	return r.TLS != nil || !access.OnLoopback(entranceOf(r).addr) || h.knows(r)
+// allow reports whether a request may be served at all. Any name is accepted beyond loopback, and over TLS, where the certificate
+// vouches for it.
+func (h allowedHosts) allow(r *http.Request) bool {
+	return r.TLS != nil || !access.OnLoopback(listenerOf(r).addr) || h.contains(r)
 }
 
-// checkChange is allow for a request that changes something, on any listener. One beyond loopback may admit clients
-// without a login, as that of a container whose port is published does, and a web page can point its name at that too.
-// Programs may call it by any name, and are told from browsers by the Origin that those send with every change. A user
-// may too, since a page of another name has no credentials.
-func (h hosts) checkChange(r *http.Request, by *access.Identity) error {
+// checkChange applies the list of names to a browser's anonymous changes on every listener. One beyond loopback may admit anonymous
+// clients, as in a container with a published port, and a web page can point its name at that too.
+//
+// Programs may use any name. They differ from browsers in sending no Origin. A user who has logged in may too, since the browser gives
+// a page of another name no credentials.
+func (h allowedHosts) checkChange(r *http.Request, identity *access.Identity) error {
 	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
-	if reads || r.TLS != nil || by.Kind != access.Anonymous || r.Header.Get("Origin") == "" || h.knows(r) {
+	if reads || r.TLS != nil || identity.Kind != access.Anonymous || r.Header.Get("Origin") == "" || h.contains(r) {
 		return nil
 	}
 	return errHost(r)
 }
 
-func (h hosts) knows(r *http.Request) bool {
+// contains reports whether a request's host is an allowed name, or an IP address, which cannot be rebound.
+func (h allowedHosts) contains(r *http.Request) bool {
 	name := hostName(r.Host)
 	if h[name] || h["*"] {
 		return true

@@ -16,11 +16,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// page is a path that answers GET.
+// page is a route that serves GET, with its description for the OpenAPI document.
 type page struct {
 	reference.Page
-	serve   func(*Server, http.ResponseWriter, *http.Request)
-	streams bool // so nobody asks for its head alone
+	serve func(*Server, http.ResponseWriter, *http.Request)
+	// streams marks a response that is a stream, for which HEAD is not allowed.
+	streams bool
 }
 
 func pages() []page {
@@ -61,7 +62,7 @@ func pages() []page {
 	}
 }
 
-// metricsPath is there only where the server has a Gatherer.
+// metricsPath is served only if the server has a Gatherer.
 const metricsPath = "/metrics"
 
 func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) {
@@ -70,19 +71,18 @@ func (s *Server) showMetrics(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// health is the answer of /livez and /readyz.
+// health is the response of /livez and /readyz.
 type health struct {
 	OK     bool   `json:"ok"`
 	Reason string `json:"reason,omitempty"`
 }
 
-// live answers as long as the process does: a node that only waits for the others
-// must not be restarted for it.
+// live succeeds as long as the process runs. A node that is only waiting for the others must not be restarted for that.
 func (s *Server) live(w http.ResponseWriter, r *http.Request) {
 	sendHealth(w, r, health{OK: true})
 }
 
-// ready says whether this node should be sent requests, and why not.
+// ready reports whether this node should get requests. Only an observer is told why not.
 func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	h := health{OK: true}
 	if err := s.readiness(); err != nil {
@@ -94,8 +94,7 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 	sendHealth(w, r, h)
 }
 
-// sendHealth answers in JSON where that is asked for, else in text for people and
-// probes.
+// sendHealth responds in JSON if the request accepts that, and otherwise in text, for people and probes.
 func sendHealth(w http.ResponseWriter, r *http.Request, h health) {
 	status := http.StatusOK
 	if !h.OK {
@@ -111,7 +110,7 @@ func sendHealth(w http.ResponseWriter, r *http.Request, h health) {
 	_, _ = w.Write([]byte(cmp.Or(h.Reason, "ok") + "\n"))
 }
 
-// version is the answer of /version.
+// version is the response of /version.
 type version struct {
 	Version      string `json:"version"`
 	Go           string `json:"go"`

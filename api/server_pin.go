@@ -11,23 +11,28 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// maxTransit is how long a write may be on its way to a node. With the 10 s that a node waits for an outcome it is below
-// the time after which the caller gives up, and may send a later write that this one must not overwrite.
+// maxTransit is how long a Remote's write may take to reach a node. Together with the 10 s for which a node waits for an outcome, it is
+// below the caller's AttemptTimeout. So by the time that the caller gives up and sends a later write, this one has been applied or
+// never will be, and cannot overwrite the later one.
 const maxTransit = 4 * time.Second
 
-// refuseDelayed refuses a request that names the time of its sending on this server's clock, if that is long ago.
-func (s *Server) refuseDelayed(r *http.Request) *ops.Error {
+// rejectDelayed rejects a request whose send time, by this server's clock, is more than maxTransit ago.
+func (s *Server) rejectDelayed(r *http.Request) *ops.Error {
 	sent := r.Header.Get(protocol.HeaderClock)
 	if sent == "" {
 		return nil
 	}
-	if c := clockOf(sent); c.id == s.clock.id && c.origin.Sub(s.clock.origin) > maxTransit {
+	// A reading that has aged in transit makes the clock seem to have started later, by just the time in transit.
+	// A reading of another server's clock, as after a restart, cannot be compared and is ignored.
+	reading := clockOf(sent)
+	transit := reading.origin.Sub(s.clock.origin)
+	if reading.id == s.clock.id && transit > maxTransit {
 		return ops.Errorf(ops.NoLeader, "the request took more than %s to reach this node; nothing was proposed", maxTransit)
 	}
 	return nil
 }
 
-// checkCluster takes the cluster's id out of a request's query, and refuses that of another cluster.
+// checkCluster removes the cluster's id from a request's query, and rejects the request if that is not this node's cluster.
 func (s *Server) checkCluster(w http.ResponseWriter, r *http.Request) error {
 	const prefix = protocol.ParamCluster + "="
 	if !strings.Contains(r.URL.RawQuery, prefix) {

@@ -26,18 +26,18 @@ type ConsoleSchemas interface {
 func (s *Server) addSchemaRoutes(routes map[string]route) {
 	schemas := s.config.Console.Schemas
 	routes[consolePath+"subjects"] = consoleRoute(s, nil,
-		func(ctx context.Context, by *access.Identity, r *console.SchemaSubjectsRequest) (any, error) {
+		func(ctx context.Context, identity *access.Identity, r *console.SchemaSubjectsRequest) (any, error) {
 			if schemas == nil {
 				return &console.SchemaSubjects{Subjects: []console.SchemaVersion{}}, nil
 			}
-			return schemas.Subjects(ctx, by, r)
+			return schemas.Subjects(ctx, identity, r)
 		})
 	routes[consolePath+"subject"] = consoleRoute(s, nil,
-		func(ctx context.Context, by *access.Identity, r *console.SchemaSubjectRequest) (any, error) {
+		func(ctx context.Context, identity *access.Identity, r *console.SchemaSubjectRequest) (any, error) {
 			if schemas == nil {
 				return nil, ops.Errorf(ops.InvalidRequest, "this node knows no schema registry")
 			}
-			return schemas.Subject(ctx, by, r)
+			return schemas.Subject(ctx, identity, r)
 		})
 }
 
@@ -56,14 +56,14 @@ func (s *Server) routeFor(r *http.Request) (route, bool) {
 func (s *Server) serveSchemaRegistry(w http.ResponseWriter, r *http.Request) {
 	// A schema is a client's text, and this origin holds the web UI's session.
 	w.Header().Set("X-Content-Type-Options", "nosniff")
-	by, err := s.identify(r)
+	identity, err := s.identify(r)
 	if err == nil {
-		err = s.hosts.checkChange(r, by)
+		err = s.hosts.checkChange(r, identity)
 	}
 	if err != nil {
-		challenge(w, r, protocol.CodeOf(err))
+		addChallenge(w, r, protocol.CodeOf(err))
 		s.config.SchemaRegistry.WriteError(w, err)
 		return
 	}
-	http.StripPrefix(SchemaRegistryPath, s.config.SchemaRegistry.Handler(by)).ServeHTTP(w, r)
+	http.StripPrefix(SchemaRegistryPath, s.config.SchemaRegistry.Handler(identity)).ServeHTTP(w, r)
 }

@@ -15,29 +15,30 @@ type session struct {
 	ExpiresAt int64  `json:"expires_at,omitempty"`
 }
 
-// session says who asks (GET), logs in (POST) or logs out (DELETE).
+// session returns the caller (GET), logs in (POST) or logs out (DELETE).
 func (s *Server) session(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	if r.Method == http.MethodDelete {
-		s.embedded.guard.CloseSession(bearer(r))
+		s.embedded.guard.CloseSession(bearerToken(r))
 		sendJSON(w, http.StatusOK, struct{}{})
 		return
 	}
-	by, err := s.sessionUser(r)
+	identity, err := s.sessionUser(r)
 	if err != nil {
-		s.refuse(w, r, err)
+		s.reject(w, r, err)
 		return
 	}
-	answer := session{User: by.Principal()}
+	response := session{User: identity.Principal()}
 	if r.Method == http.MethodPost {
-		token, ends := s.embedded.guard.OpenSession(by)
-		answer.Token = token
-		answer.ExpiresAt = ends.UnixMilli()
+		token, ends := s.embedded.guard.OpenSession(identity)
+		response.Token = token
+		response.ExpiresAt = ends.UnixMilli()
 	}
-	sendJSON(w, http.StatusOK, answer)
+	sendJSON(w, http.StatusOK, response)
 }
 
-// sessionUser takes only a password for a new session: a session that could open another would never end.
+// sessionUser authenticates a request for the session's route. A new session requires a password, because a session that could open
+// another would never expire.
 func (s *Server) sessionUser(r *http.Request) (*access.Identity, error) {
 	if r.Method != http.MethodPost {
 		return s.logIn(r)

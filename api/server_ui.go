@@ -20,13 +20,13 @@ var uiTypes = map[string]string{
 	".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 }
 
-// uiPolicy lets the page load its own files and ask its own node. With trusted types and no policy
+// uiPolicy lets the page load its own files and call its own node. With trusted types and no policy
 // for them, the browser refuses to turn any string into markup.
 const uiPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// serveUI answers a request for the page, and says whether it was one. Anybody may have the
-// files: they say nothing of the cluster.
+// serveUI serves a request for a file of the web UI, and reports whether it was one. The files need no login, since they reveal nothing
+// about the cluster.
 func serveUI(w http.ResponseWriter, r *http.Request) bool {
 	switch at := r.URL.Path; {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
@@ -43,7 +43,7 @@ func serveUI(w http.ResponseWriter, r *http.Request) bool {
 	}
 }
 
-// redirectTo keeps the address relative, as all of the page's are: a proxy may serve it below a prefix.
+// redirectTo sends a relative address, like all of the web UI's, because a proxy may serve it below a prefix.
 func redirectTo(w http.ResponseWriter, address string) bool {
 	w.Header().Set("Location", address)
 	w.WriteHeader(http.StatusFound)

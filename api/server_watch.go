@@ -17,16 +17,16 @@ import (
 
 const (
 	watchMediaType = "text/event-stream"
-	// maxBehind is how many events a client may be behind those that came since it
-	// connected. It comes back and goes on where it was.
+	// maxBehind is how many of the events since its connection a client may lag. Beyond that it is disconnected, and can resume where
+	// it was.
 	maxBehind = 10_000
 )
 
-// watch streams changes as server-sent events until the client goes, is too far behind,
-// or the node stops or loses its leader: another one serves the client better then.
+// watch streams changes as server-sent events. It ends if the client disconnects, lags too far or loses its permission. It also ends if
+// the node stops or loses its leader, so that the client moves to a node that still gets changes.
 func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
-	by := s.admit(w, r, forObservers)
-	if by == nil {
+	identity := s.admit(w, r, forObservers)
+	if identity == nil {
 		return
 	}
 	started := time.Now()
@@ -34,7 +34,7 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(s.closing, cancel)()
-	allowed := func() bool { return s.embedded.meets(by, forObservers) }
+	allowed := func() bool { return s.embedded.hasClusterPermission(identity, forObservers) }
 	defer s.embedded.guard.Watch(allowed, cancel)()
 	from, err := watchFrom(r)
 	if err == nil {
@@ -47,19 +47,19 @@ func (s *Server) watch(w http.ResponseWriter, r *http.Request) {
 		events, err = watcher.next(ctx)
 	}
 	if err != nil {
-		e, foreseen := protocol.ErrorFor(err)
-		if !foreseen {
+		e, expected := protocol.ErrorFor(err)
+		if !expected {
 			s.embedded.logger.Error("a watch failed", "error", err)
 		}
-		m.requests.done(started, e.Code)
-		send(w, wire.JSON, failed(wire.JSON, nil, e))
+		m.requests.observe(started, e.Code)
+		send(w, wire.JSON, errorResponse(wire.JSON, nil, e))
 		return
 	}
-	m.requests.done(started, "")
+	m.requests.observe(started, "")
 	s.stream(ctx, w, watcher, events, allowed)
 }
 
-// stream sends events, and all that follow while the client is allowed them.
+// stream sends the first events, and then all that follow, for as long as the client has its permission.
 func (s *Server) stream(ctx context.Context, w http.ResponseWriter, watcher *watcher, events []ops.WatchEvent, allowed func() bool) {
 	stream, err := s.openEventStream(w)
 	for err == nil && allowed() {
@@ -78,8 +78,7 @@ func (s *Server) stream(ctx context.Context, w http.ResponseWriter, watcher *wat
 	s.embedded.logger.Debug("a watch ended", "error", err)
 }
 
-// awaitEvents returns when there may be more to send, and says until then that the
-// stream lives.
+// awaitEvents blocks until there may be more events. Meanwhile it sends heartbeats, and fails if the node is no longer ready.
 func (s *Server) awaitEvents(ctx context.Context, stream *eventStream, watcher *watcher) error {
 	for {
 		beat, cancel := context.WithTimeout(ctx, s.heartbeat)
@@ -94,15 +93,15 @@ func (s *Server) awaitEvents(ctx context.Context, stream *eventStream, watcher *
 	}
 }
 
-// checkCanWatch refuses watches on a node that may not hear of changes.
+// checkCanWatch returns an error if this node is not ready, and might thus miss changes.
 func (s *Server) checkCanWatch() error {
-	if why := s.embedded.node.Ready(); why != nil {
-		return ops.Errorf(ops.NoLeader, "this node is not ready: %v", why)
+	if notReady := s.embedded.node.Ready(); notReady != nil {
+		return ops.Errorf(ops.NoLeader, "this node is not ready: %v", notReady)
 	}
 	return nil
 }
 
-// watchFrom is the index after which a request wants changes, 0 unless it says.
+// watchFrom returns the index after which a request wants changes, which is 0 by default.
 func watchFrom(r *http.Request) (from uint64, err error) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -134,8 +133,7 @@ type eventStream struct {
 	buf []byte
 }
 
-// openEventStream begins the answer. Each write has a time of its own, in place of that
-// for a whole answer.
+// openEventStream begins the response. Each write then has its own deadline, instead of one for the whole response.
 func (s *Server) openEventStream(w http.ResponseWriter) (*eventStream, error) {
 	stream := &eventStream{deadlineWriter: deadlineWriter{w, http.NewResponseController(w), s.heartbeat + protocol.WatchStall}}
 	h := w.Header()
@@ -146,7 +144,7 @@ func (s *Server) openEventStream(w http.ResponseWriter) (*eventStream, error) {
 	return stream, stream.comment("")
 }
 
-// send writes events. Those after which a client can go on by their index carry it.
+// send writes events. Those after which a client can resume carry their index as their id.
 func (s *eventStream) send(events []ops.WatchEvent) error {
 	for i := range events {
 		e := &events[i]
@@ -166,7 +164,7 @@ func (s *eventStream) send(events []ops.WatchEvent) error {
 	return s.control.Flush()
 }
 
-// comment writes what clients skip.
+// comment writes a comment line, which clients skip. An empty one is a heartbeat.
 func (s *eventStream) comment(text string) error {
 	_, err := io.WriteString(s, ": "+text+"\n\n")
 	return errors.Join(err, s.control.Flush())

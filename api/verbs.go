@@ -14,28 +14,30 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// verb is what answers POST /v1/<name>: an operation of the registry, or a call
-// about the cluster itself or its workers, which is no log entry of its own.
+// verb is anything that can be called as POST /v1/<name>. It is an operation that package ops has registered, or an administrative call
+// about the cluster or its workers, which has no log entry of its own.
 type verb struct {
 	name, summary string
-	// write may change something: it takes no read options.
+	// write means that the verb may change something. It then accepts no read options.
 	write bool
-	admin bool // about the cluster or its workers
+	// admin marks an administrative call.
+	admin bool
 	// These four come from the verb's policy: see withPolicy.
 	need            need
 	audited         bool
 	idempotent      bool
 	sharesReadIndex bool
-	// newRequest and newResponse make what bodies are decoded into.
+	// newRequest and newResponse return the values into which bodies are decoded.
 	newRequest  func() ops.Request
 	newResponse func() any
-	// run carries out a request that was found valid, on this node.
+	// run executes a validated and authorized request on this node.
 	run func(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (answer any, info Info, err error)
 }
 
-// verbs are all of them, by name.
+// verbs has all verbs by name.
 var verbs = makeVerbs()
 
+// makeVerbs builds the table. Most operations are simply proposed or queried, and a few get a handler of their own.
 func makeVerbs() map[string]*verb {
 	all := map[string]*verb{}
 	for _, op := range ops.All() {
@@ -74,53 +76,55 @@ func withPolicy(p policy.Policy, v verb) *verb {
 	return &v
 }
 
-// allVerbs is every verb, by name.
+// allVerbs returns all verbs, ordered by name.
 func allVerbs() []*verb {
 	return slices.SortedFunc(maps.Values(verbs), func(a, b *verb) int { return cmp.Compare(a.name, b.name) })
 }
 
+// runWrite proposes a write to the Raft log, and waits until it is applied.
 func runWrite(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.ReadOptions) (any, Info, error) {
 	result, err := e.node.Propose(ctx, req.(ops.Write))
 	return result.Answer, Info{Index: result.Index}, err
 }
 
-// runHeartbeat asks the node's sessions, which log what is to be logged.
+// runHeartbeat passes a heartbeat to the leader's in-memory sessions. They propose a log entry only if the broker's state changes.
 func runHeartbeat(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.ReadOptions) (any, Info, error) {
-	answer, index, err := e.sessions.Heartbeat(ctx, req.(*ops.BrokerHeartbeatRequest))
-	return answer, Info{Index: index}, err
+	response, index, err := e.sessions.Heartbeat(ctx, req.(*ops.BrokerHeartbeatRequest))
+	return response, Info{Index: index}, err
 }
 
-// runFilesToDelete finds no file while the node cannot tell how long ago files were marked:
-// who asks deletes their objects. It also leaves out the files that a backup holds.
+// runFilesToDelete is get-files-to-delete with two safeguards that a query of the state cannot apply, because they read the clock. The
+// caller deletes the objects of the files that are listed. So none is listed while the node cannot trust the age of their marks, and
+// none that a backup holds.
 func runFilesToDelete(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	r := *req.(*ops.GetFilesToDeleteRequest)
 	r.MarkedBefore = e.optional.markedBefore(r.MarkedBefore)
 	return runQuery(ctx, e, &unheldFiles{r, e.nowMs()}, read)
 }
 
-func runQuery(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (answer any, info Info, err error) {
-	saw, err := e.node.View(ctx, read, func(tx *store.ReadTx) error {
-		answer, err = req.(ops.Query).Query(tx, e.limits)
+// runQuery executes a read on this node's state, once that is as fresh as the options demand.
+func runQuery(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (response any, info Info, err error) {
+	readInfo, err := e.node.View(ctx, read, func(tx *store.ReadTx) error {
+		response, err = req.(ops.Query).Query(tx, e.limits)
 		return err
 	})
-	return answer, Info{AppliedIndex: saw.AppliedIndex, Staleness: saw.Staleness}, err
+	return response, Info{AppliedIndex: readInfo.AppliedIndex, Staleness: readInfo.Staleness}, err
 }
 
-// decodeAnswer reads the body of an answer: the response, or what the error object
-// says. A body that cannot be read may be the answer to a write that was carried
-// out.
-func (v *verb) decodeAnswer(f wire.Format, refused bool, body []byte) (any, error) {
-	if refused {
+// decodeResponse decodes the body of a response, or of an error object if isError is set. A body that cannot be decoded gives
+// OUTCOME_UNKNOWN, because it may be the response to a write that was executed.
+func (v *verb) decodeResponse(f wire.Format, isError bool, body []byte) (any, error) {
+	if isError {
 		if e, ok := protocol.DecodeError(f, body); ok {
 			return nil, e
 		}
 		return nil, ops.Errorf(ops.OutcomeUnknown, "cannot decode the error response")
 	}
-	answer := v.newResponse()
-	if err := wire.DecodeAnswer(f, body, answer); err != nil {
+	response := v.newResponse()
+	if err := wire.DecodeAnswer(f, body, response); err != nil {
 		return nil, ops.Errorf(ops.OutcomeUnknown, "cannot decode the response: %v", err)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // Of all responses only those of find-batches carry inline records, so only they are compressed on their way to another

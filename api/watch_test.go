@@ -394,9 +394,9 @@ func TestClientWatchOfGarbledEvents(t *testing.T) {
 			indexes = append(indexes, int64(event.Index))
 		}
 	}
-	require.ErrorIs(t, ended, errGarbled)
+	require.ErrorIs(t, ended, errUndecodable)
 	require.Equal(t, []int64{5}, indexes)
-	require.Equal(t, 2+mostGarbled, requests)
+	require.Equal(t, 2+maxUndecodable, requests)
 }
 
 func TestClientWatchGoesOn(t *testing.T) {
@@ -413,7 +413,7 @@ func TestClientWatchGoesOn(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		if len(requests) == len(answers) {
-			send(w, wire.JSON, failed(wire.JSON, nil, ops.Errorf(ops.Unauthorized, "enough")))
+			send(w, wire.JSON, errorResponse(wire.JSON, nil, ops.Errorf(ops.Unauthorized, "enough")))
 			return
 		}
 		_, _ = io.WriteString(w, answers[len(requests)])

@@ -7,7 +7,7 @@ var remoteMutations = []mutation.Row{
 	{"transient broker: commits to another cluster", "api/server_pin.go",
 		"	if foreign {", "	if foreign && false {", test("./broker", "TestRemoteBrokerNeverCommitsToAnotherCluster")},
 	{"transient broker: reads without its own commits", "api/remote_calls.go",
-		"max(read.MinIndex, r.floor.Load())", "max(read.MinIndex, 1)", test("./api", "TestStaleReadsOfARemoteWaitForItsCommits")},
+		"max(read.MinIndex, r.minReadIndex.Load())", "max(read.MinIndex, 1)", test("./api", "TestStaleReadsOfARemoteWaitForItsCommits")},
 	{"transient broker: is fed after its revocation", "api/server_feed.go",
 		"if !s.allowed() {", "if !s.allowed() && false {", test("./api", "TestOnlyAdministratorsAreFed")},
 	{"transient broker: keeps outdated rules", "access/mirror.go",

@@ -167,13 +167,13 @@ type readIndexBatcher struct {
 	mu sync.Mutex
 	// next is the request that has not been sent yet. A caller must never join the one in flight: the leader may have served that
 	// before a write that was acknowledged before the caller began.
-	next *readIndexRequest
+	next *readIndexCall
 	// sending means that the goroutine of sendReadIndexRequests is running.
 	sending bool
 }
 
-// readIndexRequest is one request for the leader's index. index and err are set before done is closed.
-type readIndexRequest struct {
+// readIndexCall is one request for the leader's index. index and err are set before done is closed.
+type readIndexCall struct {
 	done  chan struct{}
 	index uint64
 	err   error
@@ -184,7 +184,7 @@ func (r *Remote) leaderIndex(ctx context.Context) (uint64, error) {
 	batcher := &r.readIndex
 	batcher.mu.Lock()
 	if batcher.next == nil {
-		batcher.next = &readIndexRequest{done: make(chan struct{})}
+		batcher.next = &readIndexCall{done: make(chan struct{})}
 	}
 	request := batcher.next
 	if !batcher.sending {

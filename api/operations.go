@@ -719,7 +719,7 @@ func (o Operations) UpdateMigration(ctx context.Context, r *ops.UpdateMigrationR
 	return do[ops.UpdateMigrationResponse](ctx, o.by, "update-migration", r, opts)
 }
 
-// AccessStatus asks whether access is on, and whom it would shut out.
+// AccessStatus returns whether access control is on, and which anonymous clients it would lock out.
 func (o Operations) AccessStatus(ctx context.Context, r *AccessStatusRequest, opts ...Option) (*AccessStatusResponse, error) {
 	return do[AccessStatusResponse](ctx, o.by, "access-status", r, opts)
 }

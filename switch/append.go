@@ -7,33 +7,36 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Append writes a batch of a producer to the local log of the leader, and returns the first
-// of its offsets. It is committed when the high watermark has passed it. ErrSealed once the
-// switch has begun, ErrNotLeaderOrFollower, ErrOffline, or a storage error.
+// Append writes a producer's batch to the leader's local log, and returns the batch's base offset. The batch is committed
+// once the high watermark has passed it. Append returns ErrSealed once the switch has begun. It can also return
+// ErrNotLeaderOrFollower, ErrOffline, or a storage error.
 func (g *Gate) Append(ref ops.LogRef, records int32, payload []byte) (base int64, err error) {
-	err = g.write(ref, func(p *partition) error {
-		if !p.leads(g.config.BrokerID) {
+	err = g.withSharedLock(ref, func(p *partition) error {
+		if !p.isLeader(g.config.BrokerID) {
 			return ErrNotLeaderOrFollower
 		}
 		if base, err = p.log.Append(p.reg.LeaderEpoch, records, payload); err != nil {
 			return err
 		}
-		return g.advance(p)
+		return g.advanceHighWatermark(p)
 	})
 	return base, err
 }
 
-// AppendFetched writes what the classic fetcher has read from the leader in leaderEpoch, and
-// raises the high watermark to the leader's. ErrFencedLeaderEpoch when the role has changed
-// since the fetch began; ErrNotAboveSeal for records that the seal leaves to diskless storage.
+// AppendFetched writes batches that the classic fetcher has read from the leader in leaderEpoch, and raises the high
+// watermark to the leader's. It returns ErrFencedLeaderEpoch if the role has changed since the fetch began, and
+// ErrNotAboveSeal if the batches extend past the seal, into offsets that diskless storage owns.
 func (g *Gate) AppendFetched(ref ops.LogRef, leaderEpoch int32, batches []Batch, highWatermark int64) error {
-	return g.write(ref, func(p *partition) error {
-		if p.leads(g.config.BrokerID) || p.reg.LeaderEpoch != leaderEpoch {
+	return g.withSharedLock(ref, func(p *partition) error {
+		// A response from a previous leader may hold records that the current leader does not have. Appending them would
+		// make this replica diverge.
+		if p.isLeader(g.config.BrokerID) || p.reg.LeaderEpoch != leaderEpoch {
 			return ErrFencedLeaderEpoch
 		}
 		if n := len(batches); n > 0 {
 			if p.reg.Sealed() && batches[n-1].NextOffset() > p.reg.Seal() {
-				return fmt.Errorf("%w: a classic batch ends at %d, the seal is %d", ErrNotAboveSeal, batches[n-1].NextOffset(), p.reg.Seal())
+				end := batches[n-1].NextOffset()
+				return fmt.Errorf("%w: a classic batch ends at %d, the seal is %d", ErrNotAboveSeal, end, p.reg.Seal())
 			}
 			if err := p.log.AppendBatches(batches); err != nil {
 				return err
@@ -43,11 +46,11 @@ func (g *Gate) AppendFetched(ref ops.LogRef, leaderEpoch int32, batches []Batch,
 	})
 }
 
-// AppendConsolidated writes diskless records to the local log, in the epoch that tells them
-// from classic ones. ErrFencedLeaderEpoch when consolidation is not active, ErrNotAboveSeal
-// for offsets that are not diskless storage's.
+// AppendConsolidated writes diskless records to the local log, and marks them with the leader epoch that distinguishes them
+// from classic records. It returns ErrFencedLeaderEpoch if consolidation is not active, and ErrNotAboveSeal if a batch
+// begins below the seal.
 func (g *Gate) AppendConsolidated(ref ops.LogRef, batches []Batch) error {
-	return g.write(ref, func(p *partition) error {
+	return g.withSharedLock(ref, func(p *partition) error {
 		if !p.reg.ConsolidationActive() {
 			return ErrFencedLeaderEpoch
 		}
@@ -62,28 +65,32 @@ func (g *Gate) AppendConsolidated(ref ops.LogRef, batches []Batch) error {
 		if err := p.log.AppendBatches(marked); err != nil {
 			return err
 		}
+		// Diskless storage has already committed these records, so they need no acknowledgement from the ISR.
 		return p.log.SetHighWatermark(p.log.EndOffset())
 	})
 }
 
-// WithLog calls fn with the log that this broker holds of the partition now, which no move
-// and no deletion changes meanwhile: for retention and to find what is to be uploaded. What
-// fn reads is for remote storage, never for a client or a follower. fn must not call the
-// gate, and keeps role changes of the partition waiting.
+// WithLog calls fn with the partition's current local log. No directory move or deletion changes the log while fn runs.
+// Brokers use it for retention and to find segments to upload.
+//
+// Records that fn reads may go to remote storage only, never to a client or a follower, because they bypass the checks of
+// Read. fn must not call the gate. Role changes of the partition wait until it returns.
 func (g *Gate) WithLog(ref ops.LogRef, fn func(LocalLog) error) error {
-	return g.write(ref, func(p *partition) error { return fn(p.log) })
+	return g.withSharedLock(ref, func(p *partition) error { return fn(p.log) })
 }
 
-// write runs fn with the lock of the log held shared: the role does not change meanwhile.
-func (g *Gate) write(ref ops.LogRef, fn func(*partition) error) error {
-	p, err := g.find(ref)
+// withSharedLock runs fn with the log lock held shared, so that the role cannot change meanwhile, and then wakes waiting
+// reads. It returns an error without calling fn if the partition is unknown, has no registration or local log, or is
+// offline.
+func (g *Gate) withSharedLock(ref ops.LogRef, fn func(*partition) error) error {
+	p, err := g.findPartition(ref)
 	if err != nil {
 		return err
 	}
 	defer p.changed.Wake()
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	if err := p.usable(); err != nil {
+	if err := p.checkOnline(); err != nil {
 		return err
 	}
 	if p.log == nil {
@@ -92,40 +99,41 @@ func (g *Gate) write(ref ops.LogRef, fn func(*partition) error) error {
 	return fn(p)
 }
 
-// advance raises the high watermark of a partition that this broker leads, and tells those
-// that wait for it. The caller holds mu of p.
-func (g *Gate) advance(p *partition) error {
+// advanceHighWatermark raises the high watermark of a partition that this broker leads. If the high watermark moved, it
+// wakes waiting reads. The caller holds p.mu.
+func (g *Gate) advanceHighWatermark(p *partition) error {
 	before := p.log.HighWatermark()
-	if err := p.advance(g.config.BrokerID); err != nil {
+	if err := p.advanceHighWatermark(g.config.BrokerID); err != nil {
 		return err
 	}
 	if p.log.HighWatermark() == before {
 		return nil
 	}
 	p.changed.Wake()
+	// The seal can be committed as soon as the high watermark reaches the log end. The partition accepts no writes until
+	// then, so do not wait for the next tick.
 	if p.reg.Pending() {
-		g.hurry()
+		g.wakeCommitLoop()
 	}
 	return nil
 }
 
-// TruncateFollower removes what a follower has from offset on, because the leader in
-// leaderEpoch has something else there. ErrFencedLeaderEpoch as of AppendFetched.
+// TruncateFollower removes a follower's records from offset on, because they diverge from the log of the leader in
+// leaderEpoch. It returns ErrFencedLeaderEpoch if this broker leads or the leader epoch has changed.
 func (g *Gate) TruncateFollower(ref ops.LogRef, leaderEpoch int32, offset int64) error {
-	return g.alone(ref, func(p *partition) error {
-		if p.leads(g.config.BrokerID) || p.reg.LeaderEpoch != leaderEpoch {
+	return g.withExclusiveLock(ref, func(p *partition) error {
+		if p.isLeader(g.config.BrokerID) || p.reg.LeaderEpoch != leaderEpoch {
 			return ErrFencedLeaderEpoch
 		}
 		return p.truncate(offset)
 	})
 }
 
-// Rebuild restarts at the seal the log of a leader that is short of it while the prefix is in
-// remote storage: logStart and epochs are what remote storage says of the prefix. It is the
-// first step of a consolidation that was started with rebuild. Where there is nothing to
-// rebuild, it changes nothing.
+// Rebuild restarts a leader's log at the seal, if the log ends below the seal and the prefix is in remote storage. Otherwise
+// it changes nothing. logStart and epochs describe the prefix as remote storage has it. Rebuild is the first step of a
+// consolidation that Fetchers.StartConsolidation started with rebuild set.
 func (g *Gate) Rebuild(ref ops.LogRef, logStart int64, epochs []EpochStart) error {
-	return g.alone(ref, func(p *partition) error {
+	return g.withExclusiveLock(ref, func(p *partition) error {
 		if p.reg.State != ops.StatePrefixInRemoteStorage || p.log.EndOffset() >= p.reg.Seal() {
 			return nil
 		}
@@ -136,21 +144,22 @@ func (g *Gate) Rebuild(ref ops.LogRef, logStart int64, epochs []EpochStart) erro
 	})
 }
 
-// alone runs fn with the lock of the log held alone.
-func (g *Gate) alone(ref ops.LogRef, fn func(*partition) error) error {
-	p, err := g.find(ref)
+// withExclusiveLock is like withSharedLock, but holds the log lock exclusively, so fn may remove records or replace the log.
+// It refreshes the partition's metrics afterwards.
+func (g *Gate) withExclusiveLock(ref ops.LogRef, fn func(*partition) error) error {
+	p, err := g.findPartition(ref)
 	if err != nil {
 		return err
 	}
 	defer p.changed.Wake()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if err := p.usable(); err != nil {
+	if err := p.checkOnline(); err != nil {
 		return err
 	}
 	if p.log == nil {
 		return ErrNotLeaderOrFollower
 	}
-	defer p.measure()
+	defer p.updateMetrics()
 	return fn(p)
 }

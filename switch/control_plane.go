@@ -7,11 +7,12 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ControlPlane is what the gate asks of the control plane. Both *api.Embedded and
-// *api.Client are one.
+// ControlPlane holds the control plane operations that the gate calls. Both *api.Embedded and *api.Client implement it.
 type ControlPlane interface {
 	CommitSeal(context.Context, *ops.CommitSealRequest, ...api.Option) (*ops.CommitSealResponse, error)
-	CommitPrefixInRemoteStorage(context.Context, *ops.CommitPrefixInRemoteStorageRequest, ...api.Option) (*ops.CommitPrefixInRemoteStorageResponse, error)
+	CommitPrefixInRemoteStorage(
+		context.Context, *ops.CommitPrefixInRemoteStorageRequest, ...api.Option,
+	) (*ops.CommitPrefixInRemoteStorageResponse, error)
 	AlterPartition(context.Context, *ops.AlterPartitionRequest, ...api.Option) (*ops.AlterPartitionResponse, error)
 }
 
@@ -20,9 +21,9 @@ var (
 	_ ControlPlane = (*api.Client)(nil)
 )
 
-// Brokers says what the control plane knows of brokers. It is asked under locks, answers from
-// memory and does not call the gate.
+// Brokers provides the control plane's view of the brokers. The gate calls it with locks held, so it must respond from
+// memory and must not call the gate.
 type Brokers interface {
-	// Epoch is the present epoch of a broker, and whether it is registered and not fenced.
+	// Epoch returns a broker's current epoch, and whether the broker is registered and not fenced.
 	Epoch(broker int32) (epoch int64, alive bool)
 }

@@ -6,9 +6,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// deletePrefixes deletes what is queued, until the gate is closed. It takes no lock of a
-// role, so it waits for no fetcher and holds none up.
-func (g *Gate) deletePrefixes() {
+// deleteLoop deletes the local prefixes of the queued partitions until the gate is closed. It never takes partition.roleMu,
+// so it does not wait for a fetcher to stop.
+func (g *Gate) deleteLoop() {
 	ticker := g.clock.NewTicker(g.config.Interval)
 	defer ticker.Stop()
 	for {
@@ -18,87 +18,91 @@ func (g *Gate) deletePrefixes() {
 			return
 		case <-g.deletions.kick:
 		case <-ticker.Chan():
-			g.deletions.wake()
+			g.deletions.releaseDelayed()
 		}
 	}
 }
 
-// deletePass tries each partition that is queued once.
+// deletePass makes one attempt to delete the local prefix of each partition that is ready in the queue.
 func (g *Gate) deletePass() {
-	for _, ref := range g.deletions.take() {
+	for _, ref := range g.deletions.takeReady() {
 		if g.ctx.Err() != nil {
 			return
 		}
-		p, err := g.find(ref)
+		p, err := g.findPartition(ref)
 		if err != nil {
 			continue
 		}
 		again, err := g.deletePrefix(p)
 		switch {
-		case err != nil: // whoever handles it decides what becomes of the disk, and of the partition
+		case err != nil:
+			// The deletion is not retried here. The failure handler decides what happens to the disk and the partition.
 			g.logger.Error("deleting the classic prefix failed", "topic", ref.TopicID.String(), "partition", ref.Partition, "error", err)
 			g.deps.Failures.LogDirFailed(ref, err)
 		case again:
-			g.deletions.retry(ref)
+			g.deletions.retryLater(ref)
 		}
 	}
 }
 
-// deletePrefix deletes the local segments of the prefix that this broker knows to be in
-// remote storage. again: others are left, which are not known to be there yet.
+// deletePrefix deletes the local segments of the prefix that this broker knows to be in remote storage. again reports that
+// segments remain which a later attempt may be able to delete.
 func (g *Gate) deletePrefix(p *partition) (again bool, err error) {
 	highest := g.deps.Remote.HighestOffset(p.ref)
 	copying := g.deps.Remote.Copying(p.ref)
-	at(g.hooks.deleting)
+	runHook(g.hooks.deleting)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// Before the phase flag, the local logs may hold the only copy of the prefix. The state and p.log are read under the
+	// exclusive lock, because a directory move may have replaced the log since the partition was queued.
 	if p.log == nil || p.reg == nil || p.reg.State != ops.StatePrefixInRemoteStorage {
 		return false, nil
 	}
-	defer p.measure()
+	defer p.updateMetrics()
 	seal := p.reg.Seal()
-	if p.keepsPrefix(copying) {
-		g.warnKept(p)
+	if p.mustKeepPrefix(copying) {
+		g.warnPrefixKept(p)
 		return holdsPrefix(p.log, seal), nil
 	}
-	p.kept = false
-	if err := deleteCovered(p.log, seal, highest); err != nil {
+	p.warnedPrefixKept = false
+	if err := deleteUploadedPrefix(p.log, seal, highest); err != nil {
 		return false, err
 	}
-	if spansSeal(p.log, seal) {
-		g.warnSpans(p)
+	if firstSegmentSpansSeal(p.log, seal) {
+		g.warnSegmentSpansSeal(p)
 		return false, nil
 	}
 	return holdsPrefix(p.log, seal), nil
 }
 
-// keepsPrefix says whether no local segment of the prefix may go: remote storage is off for the
-// topic, or copying to it is for this broker.
-func (p *partition) keepsPrefix(copying bool) bool {
+// mustKeepPrefix reports whether all local segments of the prefix must be kept, because remote storage is disabled for the
+// topic, or because this broker does not copy to it.
+func (p *partition) mustKeepPrefix(copying bool) bool {
 	return !copying || !ops.ConsolidationEnabledFor(p.reg.TopicConfig)
 }
 
-// deleteCovered deletes each segment that lies wholly below the seal and is covered by the
-// highest remote offset. The active segment cannot be deleted, so one that holds the end of
-// the prefix is closed first.
-func deleteCovered(log LocalLog, seal, highest int64) error {
+// deleteUploadedPrefix deletes every segment that lies entirely below the seal and ends at or before highest, the last
+// offset in remote storage. The active segment cannot be deleted, so it is rolled first if it holds records of the prefix.
+func deleteUploadedPrefix(log LocalLog, seal, highest int64) error {
 	segments := log.Segments()
 	if active := segments[len(segments)-1]; active.Base < seal && active.Base < active.End {
 		if err := log.Roll(); err != nil {
 			return err
 		}
 	}
+	// Both bounds are needed. Segments from the seal on hold consolidated records, which are not part of the prefix.
+	// Segments past highest are not listed in this broker's remote storage metadata, which can lag behind the phase flag.
 	return log.DeleteBelow(min(seal, highest+1))
 }
 
-// holdsPrefix says whether a log holds any record below the seal.
+// holdsPrefix reports whether the log holds any record below the seal.
 func holdsPrefix(log LocalLog, seal int64) bool {
 	return slices.ContainsFunc(log.Segments(), func(s Segment) bool { return s.Base < seal && s.Base < s.End })
 }
 
-// spansSeal says whether all that a log holds below the seal is in the segment that goes on
-// above it: nothing is left that can be deleted.
-func spansSeal(log LocalLog, seal int64) bool {
+// firstSegmentSpansSeal reports whether the first non-empty segment has records on both sides of the seal. If so, no more of
+// the prefix can be deleted.
+func firstSegmentSpansSeal(log LocalLog, seal int64) bool {
 	for _, s := range log.Segments() {
 		if s.Base < s.End {
 			return s.Base < seal && s.End > seal
@@ -107,19 +111,22 @@ func spansSeal(log LocalLog, seal int64) bool {
 	return false
 }
 
-// warnKept and warnSpans log once that a prefix stays, until that has changed.
-func (g *Gate) warnKept(p *partition) {
-	if !p.kept && holdsPrefix(p.log, p.reg.Seal()) {
+// warnPrefixKept logs that the local prefix cannot be deleted. It logs once, until deletion is allowed again. The caller
+// holds p.mu exclusively.
+func (g *Gate) warnPrefixKept(p *partition) {
+	if !p.warnedPrefixKept && holdsPrefix(p.log, p.reg.Seal()) {
 		g.logger.Warn("the local classic prefix is kept: remote storage or remote copy is disabled",
 			"topic", p.ref.TopicID.String(), "partition", p.ref.Partition)
 	}
-	p.kept = true
+	p.warnedPrefixKept = true
 }
 
-func (g *Gate) warnSpans(p *partition) {
-	if !p.spans {
+// warnSegmentSpansSeal logs, once for each partition, that a segment with records of the prefix is left to retention. The
+// caller holds p.mu exclusively.
+func (g *Gate) warnSegmentSpansSeal(p *partition) {
+	if !p.warnedSpansSeal {
 		g.logger.Warn("a local segment that spans the seal is left to retention; it is not read below the seal",
 			"topic", p.ref.TopicID.String(), "partition", p.ref.Partition)
 	}
-	p.spans = true
+	p.warnedSpansSeal = true
 }

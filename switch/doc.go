@@ -1,38 +1,58 @@
-// Package switchover is the gate that one broker runs over its local logs, so that a
-// classic partition can become a diskless one while it is written and read. It is
-// written against the interfaces in this package; switch/segmentlog is a log that is one.
+// Package switchover implements the gate, a layer that one broker runs over its local logs so that a classic partition can
+// become a diskless one while clients produce and consume. The gate depends only on the interfaces in this package. Package
+// switch/segmentlog implements LocalLog, and switch/remotestore implements RemoteLog.
 //
-// Until the phase flag is committed (commit-prefix-in-remote-storage), the local logs of
-// the ISR hold the only complete copy of the classic prefix; from then on only the remote
-// copy is trusted, and no record of the prefix is read from a local log any more.
+// # Terms
+//
+//	seal            the first offset that diskless storage owns
+//	classic prefix  the records below the seal, which were written to local logs
+//	remote storage  tiered storage, to which the leader uploads closed segments
+//	phase flag      the Raft log entry (commit-prefix-in-remote-storage) that declares the upload of the prefix complete
+//	consolidation   copying diskless records to the local log, from where they are uploaded to remote storage
+//	registration    the control plane's view of a partition: its state, leader, ISR, epochs and seal
+//	role            leader or follower
+//	future log      the destination of a move to another log directory, as in Kafka
+//
+// # States of a partition
+//
+// The control plane owns the state, and the broker passes each change to Gate.Apply. A switch passes through these states:
+//
+//  1. CLASSIC. The partition is replicated as in Kafka, until an operator begins the switch.
+//  2. SWITCH_PENDING. The local logs reject producers. When the high watermark reaches the log end offset, the leader
+//     commits that offset as the seal.
+//  3. PREFIX_WAITING_FOR_UPLOAD. New records go to diskless storage. The local logs of the ISR hold the only complete copy
+//     of the prefix. When remote storage has all of it, the leader commits the phase flag.
+//  4. PREFIX_IN_REMOTE_STORAGE. Only the remote copy of the prefix is trusted. No record of the prefix is read from a local
+//     log any more, and the gate deletes the local segments.
+//
+// A BORN_DISKLESS partition was created diskless and has no prefix.
 //
 // # What a broker tells the gate
 //
-//   - Open: the local log that it holds of a partition. Apply: what the control plane says
-//     of a partition, at the start and at each change; the phase flag is one of them.
-//   - Append, AppendFetched, AppendConsolidated, TruncateFollower, Rebuild: all that is
-//     written. Read: all that is read, by consumers and by followers.
-//   - LeavesClassic and Evicted: the classic fetcher has come to the seal.
-//   - StartMove and MoveStep: a directory move. Remove: the partition is gone.
+//   - Open hands over the local log of a partition. Apply passes its registration, at startup and after each change,
+//     including the phase flag.
+//   - Append, AppendFetched, AppendConsolidated, TruncateFollower and Rebuild carry all writes. Read carries all reads, by
+//     consumers and by followers.
+//   - The classic (replica) fetcher calls LeavesClassic and Evicted when it reaches the seal.
+//   - StartMove and MoveStep move a partition to another directory. Remove drops a deleted partition.
 //
-// The rest, which is time, the gate sees to by itself between Start and Close: deletion of
-// prefixes, commits of seals, flags and ISRs.
+// Between Start and Close, the gate does the background work itself: it deletes prefixes, and commits seals, phase flags and
+// ISR changes.
 //
 // # Locks
 //
-// Taken in this order, and never in another:
+// The locks are always taken in this order:
 //
-//  1. partition.role, held over a whole change of role. Fetchers are called under it.
-//  2. partition.mu, the lock of the log: shared to read, to append and to copy; alone to
-//     take a role, to truncate, to delete the prefix and to promote a future log. LocalLog
-//     is called under it, and neither the network nor a fetcher waits for anything under it.
-//  3. progress.mu, under which the high watermark is raised.
-//  4. queue.mu, Gate.mu and the lock in partition.changed, under which nothing is called.
+//  1. partition.roleMu is held for a whole role change. The methods of Fetchers are called under it.
+//  2. partition.mu is the log lock. It is held shared to read, append and copy, and exclusively to take a role, truncate,
+//     delete the prefix and promote a future log. LocalLog is called under it. Its holder never waits for the network or for
+//     a fetcher.
+//  3. followerProgress.mu is held while the high watermark is raised.
+//  4. queue.mu, Gate.mu and the lock in partition.changed are leaves: nothing is called under them.
 //
-// Reads, appends, fetches, deletions and moves never take the first. So a fetcher that is
-// being stopped can finish what it is at, a disk that hangs in the deletion of one prefix
-// holds up that partition alone, and its error, which goes to the LogDirFailureHandler
-// without any lock, cannot meet a change of role half-way. What the gate does for many
-// partitions on one goroutine waits for none of these two: a commit passes over a partition
-// whose log is locked.
+// Reads, appends, fetches, deletions and moves never take roleMu. A fetcher can therefore finish its fetch while a role
+// change waits for it to stop. A disk that hangs during the deletion of a prefix blocks the reads and role changes of that
+// partition only. The error of a deletion goes to the LogDirFailureHandler with no lock held, so the handler cannot deadlock
+// with a role change. The commit loop serves all partitions on one goroutine, so it waits for neither of the first two
+// locks: it skips a partition whose log is locked exclusively.
 package switchover

@@ -7,26 +7,28 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Errors of the gate's methods, for errors.Is.
+// The methods of Gate return these errors, possibly wrapped. Test for them with errors.Is.
 var (
-	// ErrUnknownPartition: the gate was not told of the partition, or it was removed.
+	// ErrUnknownPartition means that the partition was never passed to Open or Apply, or was removed.
 	ErrUnknownPartition = errors.New("switchover: unknown partition")
-	// ErrNotLeaderOrFollower: this broker cannot serve that now; the client is to ask again,
-	// after a look at who leads.
+	// ErrNotLeaderOrFollower means that this broker cannot serve the request now. The client should refresh its metadata and
+	// retry.
 	ErrNotLeaderOrFollower = errors.New("switchover: not leader or follower")
-	// ErrOffline: wrapped in an error that gives the reason, which is also ErrNotLeaderOrFollower.
+	// ErrOffline means that this broker does not serve the partition. The returned error gives the reason, and also matches
+	// ErrNotLeaderOrFollower.
 	ErrOffline = errors.New("switchover: partition is offline")
-	// ErrFencedLeaderEpoch: the caller's leader epoch is not that of the partition.
+	// ErrFencedLeaderEpoch means that the caller's leader epoch is not the partition's current one.
 	ErrFencedLeaderEpoch = errors.New("switchover: leader epoch is not the current one")
-	// ErrOffsetOutOfRange: below the log start or beyond the end.
+	// ErrOffsetOutOfRange means that the offset is below the log start offset or above the log end offset.
 	ErrOffsetOutOfRange = errors.New("switchover: offset out of range")
-	// ErrClosed: the gate was closed.
+	// ErrClosed means that the gate was closed.
 	ErrClosed = errors.New("switchover: closed")
-	// ErrNotAboveSeal: consolidated records begin at the seal, classic ones end there.
+	// ErrNotAboveSeal means that records are on the wrong side of the seal: consolidated records below it, or classic
+	// records at or above it.
 	ErrNotAboveSeal = errors.New("switchover: records are on the wrong side of the seal")
 )
 
-// offlineError is ErrOffline and ErrNotLeaderOrFollower.
+// offlineError says why a partition is offline. It matches both ErrOffline and ErrNotLeaderOrFollower.
 type offlineError struct {
 	ref    ops.LogRef
 	reason string

@@ -7,7 +7,7 @@ import (
 )
 
 // RegisterMetrics registers the metrics of a gate that was made without.
-func (g *Gate) RegisterMetrics(r prometheus.Registerer) { g.register(r) }
+func (g *Gate) RegisterMetrics(r prometheus.Registerer) { g.registerMetrics(r) }
 
 // BeforeRead sets what runs in a read, under the lock of the log.
 func (g *Gate) BeforeRead(fn func()) { g.hooks.reading = fn }
@@ -27,20 +27,20 @@ func (g *Gate) BeforePromotion(fn func()) { g.hooks.promoting = fn }
 // DeletePass is one turn of the goroutine that deletes; retry says whether the interval is over.
 func (g *Gate) DeletePass(retry bool) {
 	if retry {
-		g.deletions.wake()
+		g.deletions.releaseDelayed()
 	}
 	g.deletePass()
 }
 
 // RevisitPass is one turn of the goroutine that takes roles anew.
-func (g *Gate) RevisitPass() { g.revisitPass() }
+func (g *Gate) RevisitPass() { g.reapplyPass() }
 
 // CommitPass is one turn of the goroutine that commits.
 func (g *Gate) CommitPass() { g.commitPass() }
 
 // Locked says whether somebody holds the log of a partition alone, or waits to.
 func (g *Gate) Locked(ref ops.LogRef) bool {
-	p, err := g.find(ref)
+	p, err := g.findPartition(ref)
 	if err != nil || !p.mu.TryRLock() {
 		return err == nil
 	}

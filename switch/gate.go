@@ -18,22 +18,21 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Config is how one broker's gate behaves.
+// Config configures one broker's gate.
 type Config struct {
 	BrokerID int32
-	// Interval is between two tries to delete a prefix.
+	// Interval is the time between two attempts to delete a local prefix.
 	Interval time.Duration
-	// RetryInitial is between two looks at what is to be committed, and the pause after the
-	// first refused commit of a partition, which doubles up to RetryMax.
+	// RetryInitial is the time between two checks for due commits. It is also the backoff after a partition's first failed
+	// commit, which doubles with each failure up to RetryMax.
 	RetryInitial, RetryMax time.Duration
-	// CommitTimeout bounds one call of the control plane.
+	// CommitTimeout limits one call to the control plane.
 	CommitTimeout time.Duration
-	// ReplicaLagMax is how long a follower may be behind the leader's end before it is
-	// taken out of the ISR.
+	// ReplicaLagMax is how long a follower may stay behind the leader's log end before it is removed from the ISR.
 	ReplicaLagMax time.Duration
 }
 
-// DefaultConfig is what a broker runs with.
+// DefaultConfig returns the default configuration for a broker.
 func DefaultConfig(brokerID int32) Config {
 	return Config{
 		BrokerID: brokerID, Interval: time.Second, RetryInitial: 100 * time.Millisecond, RetryMax: 10 * time.Second,
@@ -41,7 +40,7 @@ func DefaultConfig(brokerID int32) Config {
 	}
 }
 
-// Validate names the first field that is wrong.
+// Validate returns an error that names the first invalid field, or nil.
 func (c *Config) Validate() error {
 	if c.RetryMax < c.RetryInitial {
 		return configerr.Errorf("RetryMax", "must be at least RetryInitial")
@@ -55,8 +54,8 @@ func (c *Config) Validate() error {
 	)
 }
 
-// Deps are the broker's parts that the gate works with. Clock, Logger and Registerer may be
-// nil: the real clock, no lines, no metrics.
+// Deps holds the parts of the broker that the gate calls. Clock, Logger and Registerer may be nil, which means the real
+// clock, no logging and no metrics.
 type Deps struct {
 	Remote       RemoteLog
 	Diskless     DisklessLog
@@ -70,44 +69,45 @@ type Deps struct {
 	Registerer   prometheus.Registerer
 }
 
-// Gate is one broker's. All methods may be called from any goroutine; those of one
-// partition that change its role take turns.
+// Gate controls all access to one broker's local logs. It is safe for concurrent use. Role changes of the same partition are
+// serialized.
 type Gate struct {
 	config Config
 	deps   Deps
 	clock  clockwork.Clock
 	logger *slog.Logger
 
-	mu         sync.RWMutex // guards the map, and nothing else is locked under it
+	// mu guards the partitions map, but not the partitions in it. No other lock is taken under it.
+	mu         sync.RWMutex
 	partitions map[ops.LogRef]*partition
 
-	deletions *queue // of prefixes
-	revisits  *queue // of roles
-	kick      chan struct{}
+	deletions     *queue        // partitions whose local prefix is to be deleted
+	roleReapplies *queue        // partitions whose current role is to be applied again
+	commitWake    chan struct{} // wakes the commit loop
 
-	run   sync.WaitGroup
-	ctx   context.Context
-	end   context.CancelFunc
-	begin sync.Once
-	hooks hooks
+	loops     sync.WaitGroup
+	ctx       context.Context
+	cancel    context.CancelFunc
+	startOnce sync.Once
+	hooks     hooks
 }
 
-// hooks let tests stop a goroutine at a named place; nil ones do nothing.
+// hooks let tests pause a goroutine at a named point. They are nil in production.
 type hooks struct {
-	reading   func() // the local log is about to be read, under the lock of the log
-	parked    func() // a read waits for more, without any lock
-	woken     func() // a parked read goes on, without any lock
-	deleting  func() // a prefix is about to be deleted, before any lock
-	promoting func() // a future log is caught up, before any lock
+	reading   func() // runs before the local log is read, under the log lock
+	parked    func() // runs before a read waits for more records, with no lock held
+	woken     func() // runs when a waiting read resumes, with no lock held
+	deleting  func() // runs before the deletion of a prefix takes the log lock
+	promoting func() // runs before the promotion of a future log takes the log lock
 }
 
-func at(hook func()) {
+func runHook(hook func()) {
 	if hook != nil {
 		hook()
 	}
 }
 
-// New makes a gate that does nothing by itself until Start. config must be valid.
+// New returns a gate. It does no background work until Start is called. config must be valid.
 func New(config Config, deps Deps) *Gate {
 	if deps.Clock == nil {
 		deps.Clock = clockwork.NewRealClock()
@@ -117,35 +117,36 @@ func New(config Config, deps Deps) *Gate {
 	}
 	g := &Gate{
 		config: config, deps: deps, clock: deps.Clock, logger: deps.Logger,
-		partitions: map[ops.LogRef]*partition{}, deletions: newQueue(), revisits: newQueue(), kick: make(chan struct{}, 1),
+		partitions: map[ops.LogRef]*partition{}, deletions: newQueue(), roleReapplies: newQueue(), commitWake: make(chan struct{}, 1),
 	}
-	g.ctx, g.end = context.WithCancel(context.Background())
-	g.register(deps.Registerer)
+	g.ctx, g.cancel = context.WithCancel(context.Background())
+	g.registerMetrics(deps.Registerer)
 	return g
 }
 
-// Start begins the goroutines of the gate: one deletes prefixes, one asks the control plane
-// for what is due, one takes roles anew where a fetcher has let go. None waits for another.
+// Start starts the gate's three independent goroutines. One deletes local prefixes. One commits seals, phase flags and ISR
+// changes. One applies a partition's role again after the classic fetcher has dropped the partition.
 func (g *Gate) Start() {
-	g.begin.Do(func() {
-		g.run.Go(g.deletePrefixes)
-		g.run.Go(g.revisitRoles)
-		g.run.Go(g.commitWhatIsDue)
+	g.startOnce.Do(func() {
+		g.loops.Go(g.deleteLoop)
+		g.loops.Go(g.reapplyLoop)
+		g.loops.Go(g.commitLoop)
 	})
 }
 
-// Close ends parked reads and the goroutines of the gate, and waits for the latter. It
-// closes no log. Closing again does nothing.
+// Close fails waiting reads with ErrClosed, stops the gate's goroutines, and waits for the goroutines to exit. It does not
+// close any log. It is idempotent.
 func (g *Gate) Close() {
-	g.end()
-	g.begin.Do(func() {})
-	g.run.Wait()
+	g.cancel()
+	// Use up the Once, so that a later or concurrent Start cannot add a goroutine during Wait.
+	g.startOnce.Do(func() {})
+	g.loops.Wait()
 }
 
-// Open gives the gate the log that this broker holds of a partition, before the first Apply
-// of it. The log stays the broker's to close, after Remove or Close.
+// Open hands this broker's local log of a partition to the gate. Call it before the first Apply for the partition. The
+// broker remains responsible for closing the log, after Remove or Close.
 func (g *Gate) Open(ref ops.LogRef, log LocalLog) error {
-	p := g.obtain(ref)
+	p := g.findOrAddPartition(ref)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.log != nil {
@@ -155,49 +156,50 @@ func (g *Gate) Open(ref ops.LogRef, log LocalLog) error {
 	return nil
 }
 
-// Remove forgets a partition, after its fetchers have stopped, and returns its logs, of which
-// future is nil but during a directory move; both are the caller's to close.
+// Remove stops a partition's fetchers, drops the partition from the gate, and returns its logs, which the caller must close.
+// future is nil unless a directory move is in progress.
 func (g *Gate) Remove(ref ops.LogRef) (log, future LocalLog, err error) {
-	p, err := g.find(ref)
+	p, err := g.findPartition(ref)
 	if err != nil {
 		return nil, nil, err
 	}
-	p.role.Lock()
-	defer p.role.Unlock()
+	p.roleMu.Lock()
+	defer p.roleMu.Unlock()
 	g.deps.Fetchers.StopClassic(ref)
 	g.deps.Fetchers.StopConsolidation(ref)
 	g.mu.Lock()
 	delete(g.partitions, ref)
 	g.mu.Unlock()
-	log, future = p.remove()
+	log, future = p.detachLogs()
 	p.changed.Wake()
 	return log, future, nil
 }
 
-// Status is what an operator wants to know of one partition on this broker.
+// Status describes one partition on this broker, for operators.
 type Status struct {
 	State  ops.PartitionState
 	Leader bool // this broker leads
 	// Offline says why the partition is not served here, "" if it is.
 	Offline string
-	// Offsets of the local log; all 0 when the broker holds none.
+	// These are the offsets of the local log. They are all 0 if the broker has no replica.
 	LogStart, LocalLogStart, HighWatermark, End int64
-	// DeletionQueued: local segments of the prefix wait to be deleted.
+	// DeletionQueued reports whether the partition is queued for the deletion of its local prefix.
 	DeletionQueued bool
 }
 
-// Status describes a partition. ErrUnknownPartition.
+// Status returns the status of a partition, or ErrUnknownPartition.
 func (g *Gate) Status(ref ops.LogRef) (Status, error) {
-	p, err := g.find(ref)
+	p, err := g.findPartition(ref)
 	if err != nil {
 		return Status{}, err
 	}
 	s := p.status(g.config.BrokerID)
-	s.DeletionQueued = g.deletions.holds(ref)
+	s.DeletionQueued = g.deletions.contains(ref)
 	return s, nil
 }
 
-func (g *Gate) find(ref ops.LogRef) (*partition, error) {
+// findPartition returns a partition that the gate knows, or ErrUnknownPartition.
+func (g *Gate) findPartition(ref ops.LogRef) (*partition, error) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	if p, ok := g.partitions[ref]; ok {
@@ -206,7 +208,8 @@ func (g *Gate) find(ref ops.LogRef) (*partition, error) {
 	return nil, fmt.Errorf("%w: %s-%d", ErrUnknownPartition, ref.TopicID, ref.Partition)
 }
 
-func (g *Gate) obtain(ref ops.LogRef) *partition {
+// findOrAddPartition returns a partition, and adds an empty one if the gate does not know it yet.
+func (g *Gate) findOrAddPartition(ref ops.LogRef) *partition {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p, ok := g.partitions[ref]
@@ -217,12 +220,12 @@ func (g *Gate) obtain(ref ops.LogRef) *partition {
 	return p
 }
 
-// all are the partitions of this moment.
-func (g *Gate) all() []*partition {
+// allPartitions returns a snapshot of the set of partitions, in no particular order.
+func (g *Gate) allPartitions() []*partition {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	return slices.Collect(maps.Values(g.partitions))
 }
 
-// hurry has what is due committed soon, without waiting for the interval.
-func (g *Gate) hurry() { wake.One(g.kick) }
+// wakeCommitLoop makes the commit loop run a pass without waiting for its next tick. It never blocks.
+func (g *Gate) wakeCommitLoop() { wake.One(g.commitWake) }

@@ -6,76 +6,82 @@ import (
 	"time"
 )
 
-// progress is what a leader knows of its followers in the present leader epoch, and decides
-// by: what is committed, and who belongs into the ISR. Both are decided under its lock, so
-// that nobody joins the ISR below a high watermark that was just raised. It is taken with
-// the lock of the log held, and calls the log.
-type progress struct {
-	mu        sync.Mutex
-	began     time.Time // when this broker took the epoch
-	start     int64     // end of the log at that time
-	followers map[int32]follower
-	proposed  []int32 // brokers of ISRs that were asked for: one may be the ISR already
+// followerProgress is what a leader knows about its followers in the current leader epoch. The leader derives the high
+// watermark and the ISR from it.
+type followerProgress struct {
+	// mu guards the fields below. The high watermark and the proposed ISR are both decided under it, so that no replica
+	// joins the ISR below a high watermark that was just raised. It is taken with partition.mu held, and LocalLog and
+	// Brokers are called under it.
+	mu               sync.Mutex
+	epochStartTime   time.Time // when this broker applied the leader epoch
+	epochStartOffset int64     // the log end offset at that time
+	followers        map[int32]follower
+	proposed         []int32 // the members of all requested ISRs that the control plane may have applied
 }
 
-// follower is what the last fetch of a replica said.
+// follower records the last fetch of one replica.
 type follower struct {
 	brokerEpoch int64
-	offset      int64 // it has everything below
-	end         int64 // of the leader's log at that time
+	offset      int64 // the fetch offset; the replica has all records below it
+	leaderEnd   int64 // the leader's log end offset at that fetch
 	fetchedAt   time.Time
-	caughtUpAt  time.Time // the last time at which it had all that the leader had
+	caughtUpAt  time.Time // the last time that the replica had all of the leader's records
 }
 
-// reset is for a new leader epoch.
-func (p *progress) reset(end int64, now time.Time) {
+// reset discards all progress at the start of a new leader epoch, because earlier fetch offsets may refer to a different
+// log. end is the current log end offset.
+func (p *followerProgress) reset(end int64, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.began = now
-	p.start = end
+	p.epochStartTime = now
+	p.epochStartOffset = end
 	p.followers = map[int32]follower{}
 	p.proposed = nil
 }
 
-// settle says that no proposed ISR can become the ISR any more, but by a new registration.
-func (p *progress) settle() {
+// clearProposed forgets the proposed ISR members. Call it only when no earlier request can still change the ISR.
+func (p *followerProgress) clearProposed() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.proposed = nil
 }
 
-// fetched notes a fetch. A follower at the end is caught up; one that now is where the end
-// was at its last fetch was caught up then.
-func (p *progress) fetched(replica int32, brokerEpoch, offset, end int64, now time.Time) {
+// recordFetch records that a replica fetched at offset while the leader's log ended at end.
+func (p *followerProgress) recordFetch(replica int32, brokerEpoch, offset, end int64, now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	f, known := p.followers[replica]
 	if !known || f.brokerEpoch != brokerEpoch {
+		// A broker that has registered again may have lost records, so its earlier progress does not count.
 		f = follower{brokerEpoch: brokerEpoch}
 	}
 	switch {
 	case offset >= end:
 		f.caughtUpAt = now
-	case known && offset >= f.end:
+	case known && offset >= f.leaderEnd:
+		// The replica has reached the log end as of its previous fetch, so it was caught up as of then. Without this case, a
+		// follower of a busy partition might never count as caught up.
 		f.caughtUpAt = f.fetchedAt
 	}
 	f.offset = offset
-	f.end = end
+	f.leaderEnd = end
 	f.fetchedAt = now
 	p.followers[replica] = f
 }
 
-// advance raises the high watermark to what all of the ISR hold, and of those that may have
-// joined it. Nothing is known of a member before its first fetch in this epoch.
-func (p *progress) advance(log LocalLog, reg *Registration, me int32) error {
+// advanceHighWatermark raises the high watermark to the lowest offset that all current and proposed ISR members have
+// reached. It does nothing until each of them has fetched in this leader epoch.
+func (p *followerProgress) advanceHighWatermark(log LocalLog, reg *Registration, leaderID int32) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	committed := log.EndOffset()
+	// Every replica that can be elected must have every committed record. A proposed member counts too, because the control
+	// plane may have added it to the ISR before this broker sees the new registration.
 	for _, members := range [][]int32{reg.ISR, p.proposed} {
 		for _, id := range members {
 			f, known := p.followers[id]
 			switch {
-			case id == me:
+			case id == leaderID:
 			case !known:
 				return nil
 			default:
@@ -89,22 +95,23 @@ func (p *progress) advance(log LocalLog, reg *Registration, me int32) error {
 	return log.SetHighWatermark(committed)
 }
 
-// wanted is the ISR that a leader asks for, in replica order, and notes it as proposed if it
-// is another than the present one; nil: it is not.
-func (p *progress) wanted(log LocalLog, reg *Registration, me int32, brokers Brokers, now time.Time, lagMax time.Duration) []int32 {
+// proposeISR returns the ISR that the leader should request, in replica order, and records its members as proposed. It
+// returns nil if the current ISR needs no change.
+func (p *followerProgress) proposeISR(log LocalLog, reg *Registration, leaderID int32, brokers Brokers,
+	now time.Time, lagMax time.Duration) []int32 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var isr []int32
 	for _, id := range reg.Replicas {
 		f, known := p.followers[id]
 		switch {
-		case id == me,
-			reg.inSync(id) && p.stays(reg, f, known, now, lagMax),
-			!reg.inSync(id) && known && p.joins(log, reg, id, f, brokers, now, lagMax):
+		case id == leaderID,
+			reg.inISR(id) && p.staysInISR(reg, f, known, now, lagMax),
+			!reg.inISR(id) && known && p.canJoinISR(log, reg, id, f, brokers, now, lagMax):
 			isr = append(isr, id)
 		}
 	}
-	if len(isr) == len(reg.ISR) && !slices.ContainsFunc(isr, func(id int32) bool { return !reg.inSync(id) }) {
+	if len(isr) == len(reg.ISR) && !slices.ContainsFunc(isr, func(id int32) bool { return !reg.inISR(id) }) {
 		return nil
 	}
 	for _, id := range isr {
@@ -115,26 +122,29 @@ func (p *progress) wanted(log LocalLog, reg *Registration, me int32, brokers Bro
 	return isr
 }
 
-// stays says whether a member of the ISR remains one. After the seal nothing is appended that
-// it could miss, and its copy of the prefix may be the last: one that is at the seal leaves
-// only when the control plane fences it, however long it is silent. A member that has not
-// been heard of in this epoch is at the seal, since that is what its membership says.
-func (p *progress) stays(reg *Registration, f follower, known bool, now time.Time, lagMax time.Duration) bool {
+// staysInISR reports whether a current member remains in the ISR. known says whether it has fetched in this leader epoch.
+// Lag is counted from the start of the epoch at the earliest.
+func (p *followerProgress) staysInISR(reg *Registration, f follower, known bool, now time.Time, lagMax time.Duration) bool {
+	// After the seal, no classic record is appended that a member could miss, and its copy of the prefix may be the last
+	// one. A member that has reached the seal therefore stays however long it is silent, until the control plane fences it.
+	// A member that has not fetched in this epoch is at the seal too, because the seal was committed only when the whole ISR
+	// had reached it.
 	if reg.Sealed() && (!known || f.offset >= reg.Seal()) {
 		return true
 	}
 	since := f.caughtUpAt
-	if since.Before(p.began) {
-		since = p.began
+	if since.Before(p.epochStartTime) {
+		since = p.epochStartTime
 	}
 	return now.Sub(since) <= lagMax
 }
 
-// joins says whether a replica may be asked into the ISR: the broker that fetched is the one
-// that is registered, and it holds all that is committed, which after the seal is the whole
-// prefix.
-func (p *progress) joins(log LocalLog, reg *Registration, id int32, f follower, brokers Brokers, now time.Time, lagMax time.Duration) bool {
+// canJoinISR reports whether a replica may be added to the ISR. Its last fetch must be recent, and must come from the
+// broker's current, unfenced registration. The replica must also have every record that may be committed: up to the high
+// watermark, up to the start of this leader epoch, and after the seal the whole prefix.
+func (p *followerProgress) canJoinISR(log LocalLog, reg *Registration, id int32, f follower, brokers Brokers,
+	now time.Time, lagMax time.Duration) bool {
 	epoch, alive := brokers.Epoch(id)
 	return alive && epoch == f.brokerEpoch && now.Sub(f.fetchedAt) <= lagMax &&
-		f.offset >= log.HighWatermark() && f.offset >= p.start && f.offset >= reg.Seal()
+		f.offset >= log.HighWatermark() && f.offset >= p.epochStartOffset && f.offset >= reg.Seal()
 }

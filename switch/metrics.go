@@ -6,14 +6,14 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// states are the values of the label of the partitions metric.
+// states lists the values of the "state" label of cpnode_switch_gate_partitions.
 var states = []ops.PartitionState{
 	ops.StateClassic, ops.StateSwitchPending, ops.StatePrefixWaitingForUpload, ops.StatePrefixInRemoteStorage, ops.StateBornDiskless,
 }
 
-// register makes the metrics of the gate. They are read when they are collected, without a
-// wait for any disk; none has a label per partition.
-func (g *Gate) register(registerer prometheus.Registerer) {
+// registerMetrics registers the gate's gauges. They are computed at collection time and take no log lock, so a scrape never
+// waits for a disk. None has a label for each partition.
+func (g *Gate) registerMetrics(registerer prometheus.Registerer) {
 	if registerer == nil {
 		return
 	}
@@ -24,22 +24,27 @@ func (g *Gate) register(registerer prometheus.Registerer) {
 	gauge("deletions_queued", "Partitions whose local classic prefix is awaiting deletion on this broker.", nil,
 		func() float64 { return float64(g.deletions.len()) })
 	gauge("local_prefix_bytes", "Bytes of local segments that begin below a committed seal.", nil,
-		func() float64 { return g.sum(func(p *partition) int64 { return p.prefixBytes.Load() }) })
+		func() float64 { return g.sumOverPartitions(func(p *partition) int64 { return p.prefixBytes.Load() }) })
 	for _, state := range states {
-		gauge("gate_partitions", "Partitions on this broker, by the location of their classic prefix.", prometheus.Labels{"state": string(state)},
-			func() float64 { return g.sum(func(p *partition) int64 { return p.isIn(state) }) })
+		gauge("gate_partitions", "Partitions on this broker, by the location of their classic prefix.",
+			prometheus.Labels{"state": string(state)},
+			func() float64 {
+				return g.sumOverPartitions(func(p *partition) int64 { return p.countIfInState(state) })
+			})
 	}
 }
 
-func (g *Gate) sum(of func(*partition) int64) float64 {
+// sumOverPartitions returns the sum of a value over all partitions.
+func (g *Gate) sumOverPartitions(of func(*partition) int64) float64 {
 	n := int64(0)
-	for _, p := range g.all() {
+	for _, p := range g.allPartitions() {
 		n += of(p)
 	}
 	return float64(n)
 }
 
-func (p *partition) isIn(state ops.PartitionState) int64 {
+// countIfInState returns 1 if the partition is in the given state, and 0 otherwise.
+func (p *partition) countIfInState(state ops.PartitionState) int64 {
 	if s := p.state.Load(); s != nil && *s == state {
 		return 1
 	}

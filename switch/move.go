@@ -7,24 +7,24 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ErrNoMove: the partition is in no directory move, or in one already.
+// ErrNoMove means that the partition has no directory move in progress or, from StartMove, that it already has one.
 var ErrNoMove = errors.New("switchover: no such directory move")
 
-// MoveState is how far a step of a directory move got.
+// MoveState is the outcome of one step of a directory move.
 type MoveState int
 
-// The states: while it is copying the next step follows at once, while it waits after a
-// pause. Promoted ends the move.
+// After MoveCopying, the caller runs the next step at once. After MoveWaiting, it runs the next step after a pause.
+// MovePromoted ends the move.
 const (
 	MoveCopying MoveState = iota
 	MoveWaiting
 	MovePromoted
 )
 
-// StartMove begins to move a partition to another directory: future is an empty log there,
-// which MoveStep fills. It is the gate's until the move ends.
+// StartMove begins to move a partition to another log directory. future is an empty log in that directory, which MoveStep
+// fills. The gate owns it until the move ends.
 func (g *Gate) StartMove(ref ops.LogRef, future LocalLog) error {
-	return g.alone(ref, func(p *partition) error {
+	return g.withExclusiveLock(ref, func(p *partition) error {
 		if p.future != nil {
 			return fmt.Errorf("%w: %s-%d is already being moved", ErrNoMove, ref.TopicID, ref.Partition)
 		}
@@ -33,9 +33,9 @@ func (g *Gate) StartMove(ref ops.LogRef, future LocalLog) error {
 	})
 }
 
-// CancelMove ends a move that was not promoted; the future log is the caller's to remove.
+// CancelMove ends a move whose future log has not been promoted, and returns that log for the caller to remove.
 func (g *Gate) CancelMove(ref ops.LogRef) (future LocalLog, err error) {
-	err = g.alone(ref, func(p *partition) error {
+	err = g.withExclusiveLock(ref, func(p *partition) error {
 		if p.future == nil {
 			return ErrNoMove
 		}
@@ -46,14 +46,16 @@ func (g *Gate) CancelMove(ref ops.LogRef) (future LocalLog, err error) {
 	return future, err
 }
 
-// MoveStep copies about maxBytes to the future log, or, when it has all that the current log
-// has, promotes it: from then on it is the partition's log, and the one it replaced is the
-// caller's to close and remove. A future log that holds a record of a prefix that is in
-// remote storage waits: it is never promoted, whatever the current log holds by then. Steps
-// of one partition come one at a time. Storage errors are those of either log.
+// MoveStep copies about maxBytes to the future log. If the future log has caught up, MoveStep promotes it instead: it
+// becomes the partition's log, and the caller must close and remove the replaced one.
+//
+// Once the prefix is in remote storage, a future log that still holds a record of the prefix is not promoted, whatever the
+// current log holds. MoveStep then returns MoveWaiting.
+//
+// Calls for one partition must not overlap. A storage error may come from either log.
 func (g *Gate) MoveStep(ref ops.LogRef, maxBytes int) (state MoveState, replaced LocalLog, err error) {
 	copied := false
-	err = g.write(ref, func(p *partition) (err error) {
+	err = g.withSharedLock(ref, func(p *partition) (err error) {
 		copied, err = p.copyToFuture(maxBytes)
 		return err
 	})
@@ -62,15 +64,15 @@ func (g *Gate) MoveStep(ref ops.LogRef, maxBytes int) (state MoveState, replaced
 	}
 	highest := g.deps.Remote.HighestOffset(ref)
 	copying := g.deps.Remote.Copying(ref)
-	at(g.hooks.promoting)
-	err = g.alone(ref, func(p *partition) (err error) {
-		state, replaced, err = p.promote(highest, copying)
+	runHook(g.hooks.promoting)
+	err = g.withExclusiveLock(ref, func(p *partition) (err error) {
+		state, replaced, err = p.promoteFuture(highest, copying)
 		return err
 	})
 	return state, replaced, err
 }
 
-// copyToFuture copies what is next. The caller holds mu shared.
+// copyToFuture copies the next batches to the future log, and reports whether it made progress. The caller holds mu shared.
 func (p *partition) copyToFuture(maxBytes int) (copied bool, err error) {
 	if p.future == nil {
 		return false, ErrNoMove
@@ -78,11 +80,12 @@ func (p *partition) copyToFuture(maxBytes int) (copied bool, err error) {
 	from := p.future.EndOffset()
 	limit := p.log.EndOffset()
 	if start := p.log.LocalLogStartOffset(); from < start {
-		base, err := firstOffset(p.log)
+		base, err := firstBatchOffset(p.log)
 		if err != nil {
 			return false, err
 		}
-		if from < base { // what the current log does not hold any more, or never held, is skipped
+		if from < base {
+			// The current log does not hold these offsets, so the future log skips them.
 			return true, p.future.RestartAt(base, min(base, p.log.LogStartOffset()), p.log.Epochs())
 		}
 		from = start
@@ -93,7 +96,8 @@ func (p *partition) copyToFuture(maxBytes int) (copied bool, err error) {
 	if seal := p.reg.Seal(); from < seal {
 		limit = min(limit, seal)
 	} else if from == seal {
-		// A segment of the future log that held both sides of the seal could not be deleted.
+		// Start a new segment at the seal. A segment with records on both sides could not be deleted with the prefix, and
+		// would block the promotion.
 		if err := p.future.Roll(); err != nil {
 			return false, err
 		}
@@ -108,8 +112,9 @@ func (p *partition) copyToFuture(maxBytes int) (copied bool, err error) {
 	return true, p.future.AppendBatches(batches)
 }
 
-// firstOffset is where the first batch of a log begins, which may be before the local log start.
-func firstOffset(log LocalLog) (int64, error) {
+// firstBatchOffset returns the base offset of the log's first batch, which may be below the local log start offset. For an
+// empty log it returns the local log start offset.
+func firstBatchOffset(log LocalLog) (int64, error) {
 	start := log.LocalLogStartOffset()
 	first, err := log.Read(start, log.EndOffset(), 1)
 	if err != nil || len(first) == 0 {
@@ -118,18 +123,22 @@ func firstOffset(log LocalLog) (int64, error) {
 	return first[0].BaseOffset, nil
 }
 
-// promote swaps the logs if the future one has all that the current one has, and no prefix
-// that may not be read locally. The caller holds mu alone.
-func (p *partition) promote(highest int64, copying bool) (MoveState, LocalLog, error) {
+// promoteFuture replaces the current log with the future log, and returns the replaced log. It does so only if the future
+// log has caught up, and holds no records of a prefix that is in remote storage. highest and copying come from RemoteLog.
+// The caller holds mu exclusively.
+func (p *partition) promoteFuture(highest int64, copying bool) (MoveState, LocalLog, error) {
 	switch {
 	case p.future == nil:
 		return MoveCopying, nil, ErrNoMove
 	case p.future.EndOffset() < p.log.EndOffset():
+		// Records were appended after the last copy, before the exclusive lock was taken.
 		return MoveCopying, nil, nil
 	}
+	// The future log may have copied the prefix before the current log's copy was deleted. Promoting it would bring back
+	// records that are no longer trusted, with no deletion queued for them.
 	if p.reg.State == ops.StatePrefixInRemoteStorage {
-		if !p.keepsPrefix(copying) {
-			if err := deleteCovered(p.future, p.reg.Seal(), highest); err != nil {
+		if !p.mustKeepPrefix(copying) {
+			if err := deleteUploadedPrefix(p.future, p.reg.Seal(), highest); err != nil {
 				return MoveWaiting, nil, err
 			}
 		}
@@ -137,7 +146,7 @@ func (p *partition) promote(highest int64, copying bool) (MoveState, LocalLog, e
 			return MoveWaiting, nil, nil
 		}
 	}
-	if err := p.readyFuture(); err != nil {
+	if err := p.copyStateToFuture(); err != nil {
 		return MoveWaiting, nil, err
 	}
 	replaced := p.log
@@ -146,8 +155,9 @@ func (p *partition) promote(highest int64, copying bool) (MoveState, LocalLog, e
 	return MovePromoted, replaced, nil
 }
 
-// readyFuture gives the future log what was not copied with the records.
-func (p *partition) readyFuture() error {
+// copyStateToFuture gives the future log the state that is not copied with the records: the high watermark, the log start
+// offset, and whether the log is sealed.
+func (p *partition) copyStateToFuture() error {
 	if err := p.future.SetHighWatermark(p.log.HighWatermark()); err != nil {
 		return err
 	}

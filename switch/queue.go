@@ -7,25 +7,25 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// queue is a set of partitions that wait for something to be done: at once, or once more
-// after a pause. Its lock is the last one taken.
+// queue is a set of partitions that await background work, either at once or at the next retry interval.
 type queue struct {
-	mu    sync.Mutex
-	ready map[ops.LogRef]struct{}
-	again map[ops.LogRef]struct{} // tried, and waiting for the next interval
-	kick  chan struct{}
+	// mu guards ready and delayed. No other lock is taken under it.
+	mu      sync.Mutex
+	ready   map[ops.LogRef]struct{}
+	delayed map[ops.LogRef]struct{} // already attempted, and waiting for the next interval
+	kick    chan struct{}           // wakes the goroutine that serves the queue
 }
 
 func newQueue() *queue {
-	return &queue{ready: map[ops.LogRef]struct{}{}, again: map[ops.LogRef]struct{}{}, kick: make(chan struct{}, 1)}
+	return &queue{ready: map[ops.LogRef]struct{}{}, delayed: map[ops.LogRef]struct{}{}, kick: make(chan struct{}, 1)}
 }
 
-// add queues a partition for now, unless it waits for its next try, and says whether it was
-// not queued before.
+// add marks a partition as ready, and reports whether it was not queued before. A partition that awaits a retry stays
+// delayed, so that frequent calls cannot cause a busy loop.
 func (q *queue) add(ref ops.LogRef) (added bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if _, waits := q.again[ref]; waits {
+	if _, waits := q.delayed[ref]; waits {
 		return false
 	}
 	_, ready := q.ready[ref]
@@ -34,26 +34,26 @@ func (q *queue) add(ref ops.LogRef) (added bool) {
 	return !ready
 }
 
-// retry queues a partition for the next interval.
-func (q *queue) retry(ref ops.LogRef) {
+// retryLater queues a partition for the next interval.
+func (q *queue) retryLater(ref ops.LogRef) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.again[ref] = struct{}{}
+	q.delayed[ref] = struct{}{}
 }
 
-// wake makes those that wait for the next interval ready.
-func (q *queue) wake() {
+// releaseDelayed marks all delayed partitions as ready.
+func (q *queue) releaseDelayed() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for ref := range q.again {
+	for ref := range q.delayed {
 		q.ready[ref] = struct{}{}
 	}
-	clear(q.again)
+	clear(q.delayed)
 }
 
-// take empties the queue of those that are ready. Whoever is added from then on is there
-// next time, so nothing that happens during the work is missed.
-func (q *queue) take() []ops.LogRef {
+// takeReady removes and returns the ready partitions. A partition that is added while the caller works on them is returned
+// by the next call, so no event is missed.
+func (q *queue) takeReady() []ops.LogRef {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	refs := make([]ops.LogRef, 0, len(q.ready))
@@ -64,19 +64,21 @@ func (q *queue) take() []ops.LogRef {
 	return refs
 }
 
-func (q *queue) holds(ref ops.LogRef) bool {
+// contains reports whether a partition is ready or delayed.
+func (q *queue) contains(ref ops.LogRef) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	_, ready := q.ready[ref]
-	_, again := q.again[ref]
+	_, again := q.delayed[ref]
 	return ready || again
 }
 
+// len returns the number of distinct partitions that are ready or delayed.
 func (q *queue) len() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	n := len(q.ready)
-	for ref := range q.again {
+	for ref := range q.delayed {
 		if _, both := q.ready[ref]; !both {
 			n++
 		}

@@ -2,16 +2,16 @@ package switchover
 
 import "github.com/cpnode/cpnode/ops"
 
-// SetLogStart says that no tier holds anything below offset any more. The leader calls it after
-// retention or a delete of records. Local segments wholly below the offset are deleted, and a
-// consolidated log that ends below it continues there. A lower offset changes nothing.
+// SetLogStart raises the log start offset, below which no tier holds records any more. The leader calls it after retention
+// or DeleteRecords. It deletes the local segments that lie entirely below offset. A consolidated log that ends below offset
+// restarts there. An offset at or below the current log start offset changes nothing.
 func (g *Gate) SetLogStart(ref ops.LogRef, offset int64) error {
-	return g.alone(ref, func(p *partition) error {
+	return g.withExclusiveLock(ref, func(p *partition) error {
 		switch {
 		case offset <= p.log.LogStartOffset():
 			return nil
 		case p.reg.State.Diskless() && offset > p.log.EndOffset():
-			// What consolidation would copy next has expired.
+			// The records that consolidation would copy next have expired, so the log skips them.
 			before := []EpochStart{{Epoch: p.reg.consolidationEpoch(), Start: max(p.reg.Seal(), 0)}}
 			return p.log.RestartAt(offset, offset, before)
 		}
@@ -22,14 +22,14 @@ func (g *Gate) SetLogStart(ref ops.LogRef, offset int64) error {
 	})
 }
 
-// DropTiered deletes the local segments of a diskless partition that this broker's metadata
-// lists in remote storage, and that lie wholly below offset. From then on they are read there.
-// While nothing is copied to remote storage, all stay.
+// DropTiered applies local retention to a diskless partition. It deletes the local segments that lie entirely below offset
+// and that this broker's metadata lists in remote storage. Their records are then read from remote storage. It deletes
+// nothing while copying to remote storage is disabled.
 func (g *Gate) DropTiered(ref ops.LogRef, offset int64) error {
 	highest := g.deps.Remote.HighestOffset(ref)
 	copying := g.deps.Remote.Copying(ref)
-	return g.alone(ref, func(p *partition) error {
-		if !p.reg.State.Diskless() || p.keepsPrefix(copying) {
+	return g.withExclusiveLock(ref, func(p *partition) error {
+		if !p.reg.State.Diskless() || p.mustKeepPrefix(copying) {
 			return nil // the local copies of a prefix may be the only ones
 		}
 		return p.log.DeleteBelow(min(offset, highest+1))

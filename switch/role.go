@@ -7,125 +7,138 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Apply carries out what the control plane says of a partition: at the start as it is then,
-// and at every change of its registration or its topic's config, in log order. A broker that
-// starts must not apply what it has missed: a role of the past would be taken with the log of
-// today, and might take for committed what is not. A registration that is older than what was
-// applied is ignored; the same one again runs everything anew and changes nothing.
+// Apply makes this broker take the role that reg gives it. Call it at startup with the current registration, and then in log
+// order for every change to the registration or to the topic's config.
 //
-// When it returns, the role is taken (or given up) and fetchers are started and stopped. It
-// may wait for a read or a deletion of this partition, and for fetches under way: a broker
-// that applies the changes of many partitions does it on more than one goroutine. Storage
-// errors go to the LogDirFailureHandler, and leave the partition offline. A partition that
-// this broker holds no log of may be applied too, to be read from other tiers.
+// A starting broker must not replay the registrations that it missed. It would take a past role with today's log, and could
+// treat uncommitted records as committed. Apply ignores a registration that is older than the last one applied. Applying the
+// same one again is harmless.
+//
+// When Apply returns, the role has changed and the fetchers have been started or stopped. It may wait for a read, a deletion
+// or a fetch of this partition, so a broker should apply the changes of many partitions on several goroutines. A storage
+// error goes to the LogDirFailureHandler, and leaves the partition offline.
+//
+// A broker may also apply a partition of which it has no local log, in order to read it from the other tiers.
 func (g *Gate) Apply(reg Registration) {
-	p := g.obtain(reg.Ref())
+	p := g.findOrAddPartition(reg.Ref())
 	g.changeRole(p, &reg)
 }
 
-// Evicted says that the classic fetcher has let go of a partition at the seal. It takes
-// neither the lock of the role nor that of the log, so a fetcher may call it while a change
-// of role waits for that fetcher.
+// Evicted tells the gate that the classic fetcher has dropped a partition at the seal. It takes neither the role lock nor
+// the log lock, so a fetcher may call it while a role change waits for that fetcher.
 func (g *Gate) Evicted(ref ops.LogRef) {
 	g.deletions.add(ref)
-	g.revisits.add(ref)
+	g.roleReapplies.add(ref)
 }
 
-// revisitRoles takes roles anew where a fetcher has let go, until the gate is closed: there
-// consolidation may begin. It is a goroutine of its own because it waits for locks of roles.
-func (g *Gate) revisitRoles() {
+// reapplyLoop applies the current role again for each partition that was passed to Evicted, so that consolidation can begin.
+// It runs until the gate is closed, on a goroutine of its own because it waits for role locks.
+func (g *Gate) reapplyLoop() {
 	for {
 		select {
 		case <-g.ctx.Done():
 			return
-		case <-g.revisits.kick:
-			g.revisitPass()
+		case <-g.roleReapplies.kick:
+			g.reapplyPass()
 		}
 	}
 }
 
-func (g *Gate) revisitPass() {
-	for _, ref := range g.revisits.take() {
-		if p, err := g.find(ref); err == nil {
+// reapplyPass applies the current role again for each queued partition.
+func (g *Gate) reapplyPass() {
+	for _, ref := range g.roleReapplies.takeReady() {
+		if p, err := g.findPartition(ref); err == nil {
 			g.changeRole(p, nil)
 		}
 	}
 }
 
-// LeavesClassic says whether the classic fetcher is to let go of a partition, after which it
-// calls Evicted: it is at the seal, and the ISR counts on it or needs it no more.
+// LeavesClassic reports whether the classic fetcher should drop a partition, and then call Evicted. That is so when the
+// replica has reached the seal, and either is in the ISR or is no longer needed there. It is also so if the gate has no log
+// or registration for the partition.
 func (g *Gate) LeavesClassic(ref ops.LogRef) bool {
-	p, err := g.find(ref)
+	p, err := g.findPartition(ref)
 	if err != nil {
 		return true
 	}
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	return p.reg == nil || p.log == nil || p.leavesClassic(g.config.BrokerID)
+	return p.reg == nil || p.log == nil || p.isClassicFetchDone(g.config.BrokerID)
 }
 
-// changeRole takes the role that reg gives this broker; nil: the present one once more.
+// changeRole takes the role that reg gives this broker, or the current role again if reg is nil. After the locks are
+// released, it reports any storage error, and wakes the reads and background work that depend on the role.
 func (g *Gate) changeRole(p *partition, reg *Registration) {
-	if err := g.changeRoleLocked(p, reg); err != nil {
+	if err := g.takeRoleAndUpdateFetchers(p, reg); err != nil {
 		g.deps.Failures.LogDirFailed(p.ref, err)
 	}
 	p.changed.Wake()
 	if s := p.state.Load(); s != nil && *s == ops.StatePrefixInRemoteStorage {
 		g.deletions.add(p.ref)
 	}
-	g.hurry()
+	g.wakeCommitLoop()
 }
 
-func (g *Gate) changeRoleLocked(p *partition, reg *Registration) error {
-	p.role.Lock()
-	defer p.role.Unlock()
-	fetch, err := p.take(reg, g.config.BrokerID, g.clock.Now())
-	if fetch != nil {
-		g.carryOut(p.ref, fetch)
+// takeRoleAndUpdateFetchers is the part of a role change that holds p.roleMu.
+func (g *Gate) takeRoleAndUpdateFetchers(p *partition, reg *Registration) error {
+	p.roleMu.Lock()
+	defer p.roleMu.Unlock()
+	plan, err := p.takeRole(reg, g.config.BrokerID, g.clock.Now())
+	// takeRole has released the log lock by now. Stopping a fetcher may wait for its append, which needs that lock, so doing
+	// it any earlier could deadlock.
+	if plan != nil {
+		g.updateFetchers(p.ref, plan)
 	}
-	g.reportOffline(p)
+	g.logOfflineChange(p)
 	return err
 }
 
-// reportOffline logs once why a partition is not served here, and once that it is again. The
-// caller holds role.
-func (g *Gate) reportOffline(p *partition) {
+// logOfflineChange logs when a partition goes offline, when the reason changes, and when it is online again. The caller
+// holds p.roleMu.
+func (g *Gate) logOfflineChange(p *partition) {
 	reason := p.status(g.config.BrokerID).Offline
-	if reason == p.reported {
+	if reason == p.loggedOfflineReason {
 		return
 	}
-	p.reported = reason
-	where := []any{"topic", p.ref.TopicID.String(), "partition", p.ref.Partition}
+	p.loggedOfflineReason = reason
+	attrs := []any{"topic", p.ref.TopicID.String(), "partition", p.ref.Partition}
 	if reason == "" {
-		g.logger.Info("the partition is online again", where...)
+		g.logger.Info("the partition is online again", attrs...)
 		return
 	}
-	g.logger.Error("the partition is offline on this broker", append(where, "reason", reason)...)
+	g.logger.Error("the partition is offline on this broker", append(attrs, "reason", reason)...)
 }
 
-// fetching is what the fetchers are to do for a partition.
-type fetching struct {
-	classic, consolidation, rebuild bool
-	leader, epoch                   int32
+// fetchPlan says which fetchers should run for a partition.
+type fetchPlan struct {
+	classic       bool  // replicate from the leader
+	consolidation bool  // copy diskless records to the local log
+	rebuild       bool  // restart the log at the seal before consolidating
+	leader, epoch int32 // the leader and leader epoch for the classic fetcher
 }
 
-func (g *Gate) carryOut(ref ops.LogRef, f *fetching) {
-	if !f.classic {
+// updateFetchers starts and stops a partition's fetchers according to the plan. It stops the unwanted fetcher before it
+// starts the other, because both append to the same log.
+func (g *Gate) updateFetchers(ref ops.LogRef, plan *fetchPlan) {
+	if !plan.classic {
 		g.deps.Fetchers.StopClassic(ref)
 	}
-	if f.consolidation {
-		g.deps.Fetchers.StartConsolidation(ref, f.rebuild)
+	if plan.consolidation {
+		g.deps.Fetchers.StartConsolidation(ref, plan.rebuild)
 	} else {
 		g.deps.Fetchers.StopConsolidation(ref)
 	}
-	if f.classic {
-		g.deps.Fetchers.StartClassic(ref, f.leader, f.epoch)
+	if plan.classic {
+		g.deps.Fetchers.StartClassic(ref, plan.leader, plan.epoch)
 	}
 }
 
-// take makes the log ready for the role, and only then takes it: appends and reads wait
-// meanwhile. nil is returned where nothing is to be fetched differently.
-func (p *partition) take(reg *Registration, me int32, now time.Time) (*fetching, error) {
+// takeRole prepares the local log for the role in reg, and then installs reg. If reg is nil, it applies the current
+// registration again. It holds the log lock exclusively, so no append or read sees the new role with an unprepared log.
+//
+// It returns the fetchers that should run, or nil if they need no change. After a storage error, the registration is still
+// installed, and the partition is offline.
+func (p *partition) takeRole(reg *Registration, brokerID int32, now time.Time) (*fetchPlan, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
@@ -133,72 +146,78 @@ func (p *partition) take(reg *Registration, me int32, now time.Time) (*fetching,
 		return nil, nil
 	case reg == nil:
 		reg = p.reg
-	case p.reg != nil && !reg.follows(p.reg):
+	case p.reg != nil && !reg.isAtLeastAsNewAs(p.reg):
 		return nil, nil
 	}
-	defer p.measure()
+	defer p.updateMetrics()
 	if p.log == nil {
 		p.reg = reg
 		return nil, nil
 	}
-	err := p.prepare(reg, me)
+	err := p.prepareLog(reg, brokerID)
 	switch {
 	case p.reg == nil || p.reg.LeaderEpoch != reg.LeaderEpoch:
 		p.progress.reset(p.log.EndOffset(), now)
 	case p.reg.PartitionEpoch != reg.PartitionEpoch:
-		p.progress.settle()
+		// Earlier ISR requests carry the old partition epoch, so the control plane can no longer apply them.
+		p.progress.clearProposed()
 	}
 	p.reg = reg
 	if err == nil {
-		err = p.advance(me) // what is committed depends on who is in the ISR
+		err = p.advanceHighWatermark(brokerID) // a smaller ISR may allow a higher high watermark
 	}
-	p.offline = ""
+	p.offlineReason = ""
 	switch {
 	case err != nil:
-		p.offline = "its log directory failed: " + err.Error()
-	case reg.Leader == me:
-		p.offline = reg.cannotLead(p.log.EndOffset())
+		p.offlineReason = "its log directory failed: " + err.Error()
+	case reg.Leader == brokerID:
+		p.offlineReason = reg.leaderOfflineReason(p.log.EndOffset())
 	}
-	return p.fetching(me), err
+	return p.planFetchers(brokerID), err
 }
 
-// prepare brings the local log to where the registration wants it.
-func (p *partition) prepare(reg *Registration, me int32) error {
-	leads := reg.Leader == me
+// prepareLog brings the local log into the condition that reg requires. It seals or unseals the log, truncates it to a
+// committed seal, and rolls the active segment where the prefix ends. The caller holds mu exclusively.
+func (p *partition) prepareLog(reg *Registration, brokerID int32) error {
+	leads := reg.Leader == brokerID
 	if reg.State == ops.StateClassic {
 		return p.log.Unseal()
 	}
+	// A log is always opened unsealed, so every role change seals it again. Otherwise a restarted leader could append
+	// classic records at offsets that diskless storage owns.
 	if err := p.log.Seal(); err != nil {
 		return err
 	}
 	if reg.Sealed() {
-		if err := p.cutAtSeal(reg, leads || (reg.State.ClassicPrefixWaitingForUpload() && reg.inSync(me))); err != nil {
+		if err := p.truncateToSeal(reg, leads || (reg.State.ClassicPrefixWaitingForUpload() && reg.inISR(brokerID))); err != nil {
 			return err
 		}
 	}
-	// Only closed segments are tiered: without the first, the tail of an idle topic never is.
-	if (leads && reg.State.ClassicPrefixOnlyOnLocalDisks()) || reg.wouldConsolidateBehindPrefix(p.log) {
+	// Only closed segments are uploaded, and a sealed log gets no produced records that would make it roll. The leader must
+	// therefore roll it, or the end of the prefix would never reach remote storage.
+	if (leads && reg.State.ClassicPrefixOnlyOnLocalDisks()) || reg.prefixEndsInActiveSegment(p.log) {
 		return p.log.Roll()
 	}
 	return nil
 }
 
-// wouldConsolidateBehindPrefix says whether the first consolidated record would come into the
-// segment with the end of the prefix, and keep that from being deleted.
-func (r *Registration) wouldConsolidateBehindPrefix(log LocalLog) bool {
+// prefixEndsInActiveSegment reports whether the prefix is in remote storage and the non-empty active segment ends exactly at
+// the seal. The first consolidated record would then go into that segment, and prevent its deletion.
+func (r *Registration) prefixEndsInActiveSegment(log LocalLog) bool {
 	segments := log.Segments()
 	active := segments[len(segments)-1]
 	return r.State == ops.StatePrefixInRemoteStorage && active.End == r.Seal() && active.Base < active.End
 }
 
-// cutAtSeal removes what the log has at or above the seal of classic records: they were
-// never committed. What consolidation wrote there stays, since the control plane may have
-// pruned it already. holdsPrefix says that this broker had all of the prefix when the seal was
-// committed, or has caught up since: what its log has below the seal is committed. A follower
-// learns that here too: its classic fetcher has stopped, and consumers read from it.
-func (p *partition) cutAtSeal(reg *Registration, holdsPrefix bool) error {
+// truncateToSeal removes classic records at or above the seal, which were never committed. It keeps consolidated records,
+// because the control plane may already have pruned them from diskless storage.
+//
+// holdsPrefix says that this broker had the whole prefix when the seal was committed, or has caught up since. Its records
+// below the seal are then committed, and its high watermark is raised to the seal. A follower needs this too, because
+// consumers read from it, and its stopped classic fetcher no longer brings it the leader's high watermark.
+func (p *partition) truncateToSeal(reg *Registration, holdsPrefix bool) error {
 	if p.log.EndOffset() > reg.Seal() {
-		consolidated, err := consolidatedFrom(p.log, reg)
+		consolidated, err := isConsolidatedFromSeal(p.log, reg)
 		if err == nil && !consolidated {
 			err = p.truncate(reg.Seal())
 		}
@@ -212,7 +231,8 @@ func (p *partition) cutAtSeal(reg *Registration, holdsPrefix bool) error {
 	return nil
 }
 
-// truncate cuts the log, and with it a copy under way. The caller holds mu alone.
+// truncate truncates the log, and the future log if a directory move is in progress, so that a promotion cannot bring the
+// removed records back. The caller holds mu exclusively.
 func (p *partition) truncate(offset int64) error {
 	if p.future != nil {
 		if err := p.future.Truncate(offset); err != nil {
@@ -222,25 +242,24 @@ func (p *partition) truncate(offset int64) error {
 	return p.log.Truncate(offset)
 }
 
-// consolidatedFrom says whether all that the log holds from the seal on, or from where the log
-// begins if that is later, was consolidated: every epoch range there is the epoch of that, and
-// the first record is none of a producer. The epoch does not tell where an operator has sealed
-// a partition that was classic: its leader wrote in the very epoch that the seal then has.
-func consolidatedFrom(log LocalLog, reg *Registration) (bool, error) {
+// isConsolidatedFromSeal reports whether all local records at or above the seal were written by consolidation. They must all
+// have the consolidation epoch, and the first batch must be of kind Consolidated. The epoch alone is not enough: if an
+// operator sealed a classic partition directly, its leader wrote classic records in that same epoch.
+func isConsolidatedFromSeal(log LocalLog, reg *Registration) (bool, error) {
 	from := max(reg.Seal(), log.LocalLogStartOffset())
-	if !inEpochFrom(log.Epochs(), from, reg.consolidationEpoch()) {
+	if !allInEpochFrom(log.Epochs(), from, reg.consolidationEpoch()) {
 		return false, nil
 	}
 	first, err := log.Read(from, log.EndOffset(), 1)
 	return len(first) == 0 || first[0].Kind == Consolidated, err
 }
 
-// inEpochFrom says whether an offset and all behind it are of one epoch.
-func inEpochFrom(epochs []EpochStart, offset int64, epoch int32) bool {
+// allInEpochFrom reports whether the epoch cache assigns offset, and every later offset, to the given epoch.
+func allInEpochFrom(epochs []EpochStart, offset int64, epoch int32) bool {
 	covered := false
 	for i, e := range epochs {
 		if i+1 < len(epochs) && epochs[i+1].Start <= offset {
-			continue // ends before
+			continue // this epoch ends at or before offset
 		}
 		if e.Epoch != epoch {
 			return false
@@ -250,8 +269,9 @@ func inEpochFrom(epochs []EpochStart, offset int64, epoch int32) bool {
 	return covered
 }
 
-// cannotLead says why a leader whose log ends at end cannot serve the partition, or "".
-func (r *Registration) cannotLead(end int64) string {
+// leaderOfflineReason returns why a leader whose log ends at end cannot serve the partition, or "" if it can. A leader that
+// lacks part of the prefix can serve only if the prefix is in remote storage, from which its log can be rebuilt.
+func (r *Registration) leaderOfflineReason(end int64) string {
 	switch {
 	case !r.Sealed() || end >= r.Seal():
 		return ""
@@ -265,26 +285,33 @@ func (r *Registration) cannotLead(end int64) string {
 	return ""
 }
 
-// leavesClassic: at the seal a follower has all that the classic fetcher can bring. One that
-// is still short of it when the prefix is in remote storage gets nothing more: it serves
-// nothing from its own log, and is rebuilt when it leads. While
-// the prefix is only on local disks it goes on fetching until it is in the ISR, since it is
-// the fetch at the seal that brings it there. The caller holds mu.
-func (p *partition) leavesClassic(me int32) bool {
+// isClassicFetchDone reports whether this replica has no more need of the classic fetcher. The caller holds mu.
+//
+// A follower at the seal has all classic records. While the prefix is only on local disks, it still keeps fetching until it
+// is in the ISR, because its fetch at the seal is what makes the leader add it.
+//
+// A follower that is still below the seal when the prefix is in remote storage gets no more records. It serves nothing from
+// its own log, and is rebuilt if it becomes the leader.
+func (p *partition) isClassicFetchDone(brokerID int32) bool {
 	r := p.reg
-	return r.State == ops.StateBornDiskless || (r.Sealed() && p.log.EndOffset() >= r.Seal() && (r.State == ops.StatePrefixInRemoteStorage || r.inSync(me)))
+	if r.State == ops.StateBornDiskless {
+		return true
+	}
+	reachedSeal := r.Sealed() && p.log.EndOffset() >= r.Seal()
+	return reachedSeal && (r.State == ops.StatePrefixInRemoteStorage || r.inISR(brokerID))
 }
 
-// fetching says what is to be fetched in the present role. The caller holds mu.
-func (p *partition) fetching(me int32) *fetching {
+// planFetchers returns the fetchers that the current role needs. A log that ends below the seal cannot take consolidated
+// records without a gap, so only a leader consolidates it, after a rebuild. The caller holds mu.
+func (p *partition) planFetchers(brokerID int32) *fetchPlan {
 	r := p.reg
-	leads := p.reg.Leader == me
-	short := p.log.EndOffset() < r.Seal()
-	online := p.offline == ""
-	return &fetching{
+	leads := p.reg.Leader == brokerID
+	belowSeal := p.log.EndOffset() < r.Seal()
+	online := p.offlineReason == ""
+	return &fetchPlan{
 		leader: r.Leader, epoch: r.LeaderEpoch,
-		classic:       online && !leads && r.Leader >= 0 && !p.leavesClassic(me),
-		consolidation: online && r.ConsolidationActive() && (!short || leads),
-		rebuild:       short && leads,
+		classic:       online && !leads && r.Leader >= 0 && !p.isClassicFetchDone(brokerID),
+		consolidation: online && r.ConsolidationActive() && (!belowSeal || leads),
+		rebuild:       belowSeal && leads,
 	}
 }

@@ -1,13 +1,12 @@
-// Package remotestore is remote storage of rolled segments in a directory, which stands for
-// a bucket that all brokers share.
+// Package remotestore implements remote (tiered) storage for rolled segments in a directory, which stands in for a bucket
+// that all brokers share.
 //
-// Store is that directory: segments are uploaded, listed, read and deleted. View is what one
-// broker knows of it: the listing as of its last refresh. Two brokers may see different
-// highest offsets at the same moment, and each may delete locally only what its own view
-// covers.
+// A Store uploads, lists, reads and deletes the segments in that directory. A View is one broker's cached listing of a
+// Store, as of its last refresh. Two brokers may see different highest offsets at the same moment, and each may delete only
+// those local segments that its own view covers.
 //
-// A store that keeps no bytes (OpenWithoutBytes) lists what was uploaded and has none of it:
-// whoever deletes local segments relying on it loses them, which tests want to see.
+// A store from OpenWithoutBytes lists uploaded segments but discards their data. Tests use it to show that a broker which
+// relies on it loses records.
 //
-// All methods may be called concurrently, and by several processes on one directory.
+// All methods are safe for concurrent use, and several processes may share one directory.
 package remotestore

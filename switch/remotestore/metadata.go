@@ -10,27 +10,27 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// Segment is one uploaded segment. It is listed from the moment its metadata has its name,
-// which is after its bytes are on disk.
+// Segment describes one uploaded segment. It is listed once its metadata file has its final name, which happens only after
+// its data is durable.
 type Segment struct {
 	switchover.Segment
-	// Epochs are those of its records, the first beginning at its base.
+	// Epochs lists the leader epochs of the segment's records. The first entry starts at Base.
 	Epochs []switchover.EpochStart
-	// index has the place of a batch every indexInterval bytes, so that a read does not pass
-	// over all that is before.
+	// index holds the base offset and file position of one batch for about every indexInterval bytes, so that a read need
+	// not scan the file from its start.
 	index [][2]int64
 }
 
-// indexInterval bytes, about, are passed over to reach a batch.
+// indexInterval is the approximate distance between two index entries, in bytes.
 const indexInterval = 64 << 10
 
 const (
 	metadataVersion = 1
 	metadataSuffix  = ".json"
-	bytesSuffix     = ".log"
+	dataSuffix      = ".log"
 )
 
-// metadata is the file of a Segment.
+// metadata is the JSON content of a segment's metadata file.
 type metadata struct {
 	Version int        `json:"version"`
 	Base    int64      `json:"base"`
@@ -40,10 +40,11 @@ type metadata struct {
 	Index   [][2]int64 `json:"index"`  // base offset, position
 }
 
-// name is that of the segment's files, without suffix.
-func (s Segment) name() string { return fmt.Sprintf("%020d-%020d", s.Base, s.End) }
+// baseName returns the name of the segment's files without their suffix.
+func (s Segment) baseName() string { return fmt.Sprintf("%020d-%020d", s.Base, s.End) }
 
-func (s Segment) encode() ([]byte, error) {
+// encodeMetadata returns the content of the segment's metadata file.
+func (s Segment) encodeMetadata() ([]byte, error) {
 	m := metadata{Version: metadataVersion, Base: s.Base, End: s.End, Bytes: s.Bytes, Epochs: [][2]int64{}, Index: s.index}
 	for _, e := range s.Epochs {
 		m.Epochs = append(m.Epochs, [2]int64{int64(e.Epoch), e.Start})
@@ -51,9 +52,9 @@ func (s Segment) encode() ([]byte, error) {
 	return json.Marshal(m)
 }
 
-// decode reads the metadata in the file called name. What it covers is deleted elsewhere, so
-// it must agree with its name.
-func decode(name string, b []byte) (Segment, error) {
+// decodeMetadata parses b, the content of the metadata file called name. Brokers delete local segments on the strength of
+// this metadata, so it returns ErrDamaged unless the offsets agree with the file name.
+func decodeMetadata(name string, b []byte) (Segment, error) {
 	var m metadata
 	if err := json.Unmarshal(b, &m); err != nil {
 		return Segment{}, fmt.Errorf("%s: %w: %w", name, ErrDamaged, err)
@@ -62,20 +63,20 @@ func decode(name string, b []byte) (Segment, error) {
 	for _, e := range m.Epochs {
 		s.Epochs = append(s.Epochs, switchover.EpochStart{Epoch: int32(e[0]), Start: e[1]})
 	}
-	if m.Version != metadataVersion || s.name()+metadataSuffix != name || m.Base >= m.End {
+	if m.Version != metadataVersion || s.baseName()+metadataSuffix != name || m.Base >= m.End {
 		return Segment{}, fmt.Errorf("%s: %w: not the metadata of that segment", name, ErrDamaged)
 	}
 	return s, nil
 }
 
-// same says whether two uploads of one range have the same records: then their epochs are
-// the same, and so their bytes.
-func (s Segment) same(other Segment) bool {
+// hasSameRecords reports whether two uploads hold the same records. It compares their offsets, sizes and leader epochs:
+// replicas that agree on the epoch of an offset also agree on its record.
+func (s Segment) hasSameRecords(other Segment) bool {
 	return s.Segment == other.Segment && slices.Equal(s.Epochs, other.Epochs)
 }
 
-// floor is the position of the last indexed batch that does not begin behind offset.
-func (s Segment) floor(offset int64) int64 {
+// floorPosition returns the file position of the last indexed batch that begins at or before offset, or 0 if there is none.
+func (s Segment) floorPosition(offset int64) int64 {
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i][0] > offset })
 	if i == 0 {
 		return 0
@@ -83,5 +84,5 @@ func (s Segment) floor(offset int64) int64 {
 	return s.index[i-1][1]
 }
 
-// isMetadata tells the metadata of a segment from other files.
+// isMetadata reports whether name is the name of a metadata file.
 func isMetadata(name string) bool { return strings.HasSuffix(name, metadataSuffix) }

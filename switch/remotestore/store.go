@@ -18,25 +18,24 @@ import (
 )
 
 var (
-	// ErrNotListed: no segment that is listed holds the offset.
+	// ErrNotListed means that no listed segment holds the offset.
 	ErrNotListed = errors.New("offset is not in a listed remote segment")
-	// ErrLost: a segment is listed, and its bytes are not there.
+	// ErrLost means that a segment is listed, but its data is missing.
 	ErrLost = errors.New("remote segment is listed, but its data is missing")
-	// ErrDamaged: metadata cannot be read.
+	// ErrDamaged means that a metadata file is corrupt.
 	ErrDamaged = errors.New("remote metadata is corrupt")
-	// ErrConflict: the range was uploaded before, with other records.
+	// ErrConflict means that the same offset range was already uploaded with different records.
 	ErrConflict = errors.New("range was uploaded with different records")
 )
 
-// Store is a directory with a directory for each partition, and in it two files for each
-// segment: its bytes, and its metadata.
+// Store is remote storage in a directory. It has a subdirectory for each partition, which holds a data file and a metadata
+// file for each segment.
 type Store struct {
-	root      *os.Root
-	forgetful bool
+	root        *os.Root
+	discardData bool // set by OpenWithoutBytes
 }
 
-// Open opens the store in dir, which must exist: a disk that is not mounted must not look
-// like an empty store.
+// Open opens the store in dir. The directory must exist, so that an unmounted disk is not mistaken for an empty store.
 func Open(dir string) (*Store, error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
@@ -45,25 +44,26 @@ func Open(dir string) (*Store, error) {
 	return &Store{root: root}, nil
 }
 
-// OpenWithoutBytes opens a store that lists what was uploaded and keeps none of it. For tests
-// of what must fail then.
+// OpenWithoutBytes opens a store that lists uploaded segments but discards their data. It is for tests that must detect such
+// a loss.
 func OpenWithoutBytes(dir string) (*Store, error) {
 	s, err := Open(dir)
-	if err == nil {
-		s.forgetful = true
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	s.discardData = true
+	return s, nil
 }
 
 // Close closes the directory.
 func (s *Store) Close() error { return s.root.Close() }
 
-func directory(p ops.LogRef) string { return fmt.Sprintf("%s-%d", p.TopicID, p.Partition) }
+func partitionDir(p ops.LogRef) string { return fmt.Sprintf("%s-%d", p.TopicID, p.Partition) }
 
-// List is the segments of a partition, by base offset, then end. None for a partition
-// that has none.
+// List returns a partition's segments, sorted by base offset and then by end offset. A partition without segments is not an
+// error.
 func (s *Store) List(ctx context.Context, p ops.LogRef) ([]Segment, error) {
-	entries, err := fs.ReadDir(s.root.FS(), directory(p))
+	entries, err := fs.ReadDir(s.root.FS(), partitionDir(p))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list remote segments: %w", err)
 	}
@@ -72,7 +72,7 @@ func (s *Store) List(ctx context.Context, p ops.LogRef) ([]Segment, error) {
 		if !isMetadata(entry.Name()) {
 			continue
 		}
-		segment, err := s.metadata(p, entry.Name())
+		segment, err := s.readMetadata(p, entry.Name())
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return nil, err
 		}
@@ -84,28 +84,30 @@ func (s *Store) List(ctx context.Context, p ops.LogRef) ([]Segment, error) {
 	return segments, nil
 }
 
-// metadata reads a metadata file; nil if it is not there.
-func (s *Store) metadata(p ops.LogRef, name string) (*Segment, error) {
-	b, err := s.root.ReadFile(path.Join(directory(p), name))
+// readMetadata reads one metadata file of a partition. It returns nil if the file does not exist.
+func (s *Store) readMetadata(p ops.LogRef, name string) (*Segment, error) {
+	b, err := s.root.ReadFile(path.Join(partitionDir(p), name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read remote metadata: %w", err)
 	}
-	segment, err := decode(name, b)
+	segment, err := decodeMetadata(name, b)
 	if err != nil {
 		return nil, err
 	}
 	return &segment, nil
 }
 
-// Read returns whole, checked batches of a listed segment, the first being the one that owns
-// offset, which the segment holds; at least one, and more while maxBytes of payload and the
-// segment allow. Errors: ErrLost, and of package segmentlog ErrCorrupt and ErrStorage, which
-// here is the store's and not the local disk's.
+// Read returns whole, verified batches of a listed segment, starting with the one that contains offset. The segment must
+// hold that offset. Read returns at least one batch, and more while their payloads fit into maxBytes and the segment
+// continues.
+//
+// It can fail with ErrLost, segmentlog.ErrCorrupt or segmentlog.ErrStorage. The last two then refer to this store, not to
+// the broker's local disk.
 func (s *Store) Read(ctx context.Context, p ops.LogRef, segment Segment, offset int64, maxBytes int) ([]switchover.Batch, error) {
-	name := path.Join(directory(p), segment.name()+bytesSuffix)
+	name := path.Join(partitionDir(p), segment.baseName()+dataSuffix)
 	f, err := s.root.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: %w", name, ErrLost)
@@ -113,7 +115,7 @@ func (s *Store) Read(ctx context.Context, p ops.LogRef, segment Segment, offset 
 	if err != nil {
 		return nil, fmt.Errorf("read remote segment: %w", err)
 	}
-	from := segment.floor(offset)
+	from := segment.floorPosition(offset)
 	r := segmentlog.NewReader(name, io.NewSectionReader(f, from, segment.Bytes-from), from)
 	batches, err := r.From(offset, math.MaxInt64, maxBytes)
 	if errors.Is(err, io.EOF) {
@@ -122,11 +124,11 @@ func (s *Store) Read(ctx context.Context, p ops.LogRef, segment Segment, offset 
 	return batches, errors.Join(err, f.Close(), ctx.Err())
 }
 
-// Delete deletes a segment: first its metadata, so that nobody lists bytes that are gone.
-// Deleting what is not there is fine.
+// Delete deletes a segment. It removes the metadata first, so that no listing includes a segment whose data is gone.
+// Deleting a missing segment is not an error.
 func (s *Store) Delete(ctx context.Context, p ops.LogRef, segment Segment) error {
-	for _, suffix := range []string{metadataSuffix, bytesSuffix} {
-		err := s.root.Remove(path.Join(directory(p), segment.name()+suffix))
+	for _, suffix := range []string{metadataSuffix, dataSuffix} {
+		err := s.root.Remove(path.Join(partitionDir(p), segment.baseName()+suffix))
 		if errors.Is(err, fs.ErrNotExist) {
 			err = nil
 		}

@@ -10,11 +10,12 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// View is what one broker knows of a store: the listing of each partition as of its last
-// Refresh. Only Refresh and Read ask the store.
+// View is one broker's cached listing of a store. It holds each partition's segments as of its last Refresh. Only Refresh
+// and Read access the store.
 type View struct {
 	store *Store
 
+	// mu guards listed and copying. It is never held during I/O, and no other lock is taken under it.
 	mu      sync.RWMutex
 	listed  map[ops.LogRef][]Segment
 	copying bool
@@ -22,12 +23,12 @@ type View struct {
 
 var _ switchover.RemoteLog = (*View)(nil)
 
-// NewView knows of no segment yet.
+// NewView returns a view that lists no segments until Refresh is called.
 func NewView(store *Store) *View {
 	return &View{store: store, listed: map[ops.LogRef][]Segment{}, copying: true}
 }
 
-// Refresh lists a partition anew. After an error the view is as before.
+// Refresh reloads a partition's listing from the store. After an error, the view is unchanged.
 func (v *View) Refresh(ctx context.Context, p ops.LogRef) error {
 	segments, err := v.store.List(ctx, p)
 	if err != nil {
@@ -39,23 +40,23 @@ func (v *View) Refresh(ctx context.Context, p ops.LogRef) error {
 	return nil
 }
 
-// Forget drops what is known of a partition that this broker has no more.
+// Forget drops the listing of a partition that this broker no longer has.
 func (v *View) Forget(p ops.LogRef) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.listed, p)
 }
 
-// Segments are the listed segments of a partition, by base offset.
+// Segments returns the listed segments of a partition, sorted by base offset.
 func (v *View) Segments(p ops.LogRef) []Segment {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return slices.Clone(v.listed[p])
 }
 
-// HighestOffset is the last offset that is listed without a gap from the first segment on,
-// -1 if none is. What lies behind a gap does not count: it must not make anyone delete what
-// the gap is missing.
+// HighestOffset returns the last offset that is listed without a gap from the first segment on, or -1 if no segment is
+// listed. Segments after a gap do not count, because brokers delete local records up to this offset, and would lose those in
+// the gap.
 func (v *View) HighestOffset(p ops.LogRef) int64 {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
@@ -73,15 +74,14 @@ func (v *View) HighestOffset(p ops.LogRef) int64 {
 	return end - 1
 }
 
-// Copying says whether segments of the partition are being copied. It is so for all
-// partitions or none.
+// Copying reports whether segments are being copied to the store. The result is the same for all partitions.
 func (v *View) Copying(ops.LogRef) bool {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	return v.copying
 }
 
-// SetCopying says what Copying answers; it is true at first.
+// SetCopying sets the result of Copying, which is initially true.
 func (v *View) SetCopying(copying bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -91,15 +91,15 @@ func (v *View) SetCopying(copying bool) {
 // Read returns batches from a listed segment that holds offset, as Store.Read does. If none
 // does, the error is ErrNotListed.
 func (v *View) Read(ctx context.Context, p ops.LogRef, offset int64, maxBytes int) ([]switchover.Batch, error) {
-	segment, err := v.owner(p, offset)
+	segment, err := v.findSegment(p, offset)
 	if err != nil {
 		return nil, err
 	}
 	return v.store.Read(ctx, p, segment, offset, maxBytes)
 }
 
-// owner is the first listed segment that holds offset.
-func (v *View) owner(p ops.LogRef, offset int64) (Segment, error) {
+// findSegment returns the first listed segment that holds offset, or ErrNotListed.
+func (v *View) findSegment(p ops.LogRef, offset int64) (Segment, error) {
 	v.mu.RLock()
 	defer v.mu.RUnlock()
 	for _, s := range v.listed[p] {
@@ -107,5 +107,5 @@ func (v *View) owner(p ops.LogRef, offset int64) (Segment, error) {
 			return s, nil
 		}
 	}
-	return Segment{}, fmt.Errorf("%s: offset %d: %w", directory(p), offset, ErrNotListed)
+	return Segment{}, fmt.Errorf("%s: offset %d: %w", partitionDir(p), offset, ErrNotListed)
 }

@@ -7,12 +7,12 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// Append gives a classic batch the next offsets and writes it, for a leader. It returns the
-// first of them. The batch is on disk for good after the next Flush or Roll. Errors:
-// ErrSealed, ErrInvalidBatch, ErrStorage, ErrClosed; after each the log is as before.
+// Append assigns the next offsets to a classic batch, writes it, and returns its base offset. It is called on the leader.
+// The batch is durable after the next Flush or Roll. Append can fail with switchover.ErrSealed, ErrInvalidBatch, ErrStorage
+// or ErrClosed, and then adds no records.
 func (l *Log) Append(epoch, records int32, payload []byte) (int64, error) {
-	l.write.Lock()
-	defer l.write.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
 	if l.sealed {
 		return 0, fmt.Errorf("%s: %w", l.name, switchover.ErrSealed)
 	}
@@ -25,21 +25,22 @@ func (l *Log) Append(epoch, records int32, payload []byte) (int64, error) {
 	return b.BaseOffset, nil
 }
 
-// AppendBatches writes batches that have offsets, all or none: fetched from a leader, or
-// consolidated from diskless storage. The first begins at the end of the log, each at the
-// end of the one before. A sealed log takes them. Errors: as for Append.
+// AppendBatches writes batches that already have offsets, because they were fetched from a leader or consolidated from
+// diskless storage. It writes all of them or none. The first must begin at the log end offset, and they must be contiguous.
+// A sealed log accepts them. The other errors are those of Append.
 func (l *Log) AppendBatches(batches []switchover.Batch) error {
-	l.write.Lock()
-	defer l.write.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
 	return l.append(batches)
 }
 
-// append writes batches to one segment. Log.write is held.
+// append writes all batches to one segment, and rolls first if they do not fit into the active one. Readers see the batches
+// only after the write has succeeded. The caller holds writeMu.
 func (l *Log) append(batches []switchover.Batch) error {
-	if err := l.usable(); err != nil {
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
-	grown, err := l.follow(batches)
+	newEpochs, err := l.validateAppend(batches)
 	if err != nil {
 		return fmt.Errorf("%s: %w", l.name, err)
 	}
@@ -55,97 +56,101 @@ func (l *Log) append(batches []switchover.Batch) error {
 	if err := l.writeFrames(l.active(), frames); err != nil {
 		return err
 	}
-	l.state.Lock()
-	defer l.state.Unlock()
-	l.epochs = grown
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
+	l.epochs = newEpochs
 	for _, b := range batches {
 		l.active().add(b)
 	}
 	return nil
 }
 
-// follow checks that batches continue the log, and returns the epochs that it then has.
-func (l *Log) follow(batches []switchover.Batch) (epochs, error) {
+// validateAppend checks that the batches are valid and continue the log without a gap. It returns the epoch cache as it will
+// be after the append, and changes nothing.
+func (l *Log) validateAppend(batches []switchover.Batch) (epochs, error) {
 	next := l.active().next
-	grown := l.epochs
+	newEpochs := l.epochs
 	for _, b := range batches {
 		err := checkBatch(b)
 		if err == nil && b.BaseOffset != next {
-			err = invalid("base offset %d, expected %d", b.BaseOffset, next)
+			err = invalidBatchError("base offset %d, expected %d", b.BaseOffset, next)
 		}
 		if err == nil {
-			grown, err = grown.put(b.LeaderEpoch, b.BaseOffset)
+			newEpochs, err = newEpochs.withBatch(b.LeaderEpoch, b.BaseOffset)
 		}
 		if err != nil {
 			return nil, err
 		}
 		next = b.NextOffset()
 	}
-	return grown, nil
+	return newEpochs, nil
 }
 
-// writeFrames writes behind the segment's end. If that fails, half a write does not stay: a
-// later, shorter one would leave its rest, which might be read as batches.
+// writeFrames writes encoded batches at the end of a segment.
 func (l *Log) writeFrames(s *segment, frames []byte) error {
 	name := l.path(segmentName(s.base))
 	_, err := s.file.WriteAt(frames, s.size)
 	if err == nil {
 		return nil
 	}
-	err = storage("append to", name, err)
-	if undo := s.file.Truncate(s.size); undo != nil {
-		return l.fail(errors.Join(err, storage("cut", name, undo)))
+	err = storageError("append to", name, err)
+	// Remove a partial write. Otherwise a later, shorter append would leave its tail in the file, and recovery might read
+	// that as batches.
+	if truncateErr := s.file.Truncate(s.size); truncateErr != nil {
+		return l.markFailed(errors.Join(err, storageError("cut", name, truncateErr)))
 	}
 	return err
 }
 
-// Flush puts all that was appended on disk for good, and the offsets and epochs as they
-// are. Errors: ErrStorage, ErrClosed.
+// Flush makes all appended records durable, together with the current offsets and epochs. It can fail with ErrStorage or
+// ErrClosed.
 func (l *Log) Flush() error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	return l.flush()
 }
 
-// flush is Flush with Log.write held. After a sync that failed, nobody knows what is on
-// disk, and another sync would not tell.
+// flush implements Flush. The caller holds writeMu.
 func (l *Log) flush() error {
 	if s := l.active(); l.flushed < s.next {
 		if err := s.file.Sync(); err != nil {
-			return l.fail(storage("sync", l.path(segmentName(s.base)), err))
+			// After a failed sync, the content of the disk is unknown, and a second sync could succeed without writing the
+			// lost pages. The log therefore accepts no more changes.
+			return l.markFailed(storageError("sync", l.path(segmentName(s.base)), err))
 		}
 		l.flushed = s.next
 	}
-	return l.save()
+	return l.saveCheckpoint()
 }
 
-// Roll flushes the log and begins a new active segment at its end. An empty active segment
-// stays. Errors: ErrStorage, ErrClosed.
+// Roll flushes the log and starts a new active segment at its end. It keeps an active segment that is empty. It can fail
+// with ErrStorage or ErrClosed.
 func (l *Log) Roll() error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	return l.roll()
 }
 
-// roll is Roll with Log.write held. The epochs are on disk before the new segment, since
-// only the active segment is read for them when the log is opened.
+// roll implements Roll. The caller holds writeMu.
 func (l *Log) roll() error {
 	end := l.active().next
+	// The records and the epoch cache must be durable before the new segment exists, because Open recovers only the active
+	// segment.
 	if err := l.flush(); err != nil || l.active().size == 0 {
 		return err
 	}
 	s, err := l.createSegment(end)
 	if err != nil {
-		return l.fail(err)
+		return l.markFailed(err)
 	}
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	l.segments = append(l.segments, s)
 	return nil
 }

@@ -12,24 +12,24 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// checkpoint is what the segments alone do not say. It is a file of two lines: this as
-// JSON, and the CRC-32C of the first line in hex.
+// checkpoint holds the state that cannot be derived from the segments. Its file has two lines: this struct as JSON, and the
+// CRC-32C of the first line in hex.
 type checkpoint struct {
 	Version       int   `json:"version"`
 	LogStart      int64 `json:"log_start"`
 	LocalLogStart int64 `json:"local_log_start"`
-	// Flushed: all records below are on disk for good. Damage below is an error, damage above
-	// is the torn end of a log whose machine or process died.
+	// Flushed is the recovery point: all records below it are durable. Damage below it is corruption. Damage above it is a
+	// torn write from a crash.
 	Flushed       int64 `json:"flushed"`
 	HighWatermark int64 `json:"high_watermark"`
-	// Epochs are pairs of an epoch and its start, those of deleted segments too.
+	// Epochs holds pairs of a leader epoch and its start offset, including those of deleted segments.
 	Epochs [][2]int64 `json:"epochs"`
 }
 
 const (
-	checkpointName    = "checkpoint"
-	checkpointBeside  = "checkpoint.tmp"
-	checkpointVersion = 1
+	checkpointName     = "checkpoint"
+	checkpointTempName = "checkpoint.tmp"
+	checkpointVersion  = 1
 )
 
 func encodeCheckpoint(c checkpoint) ([]byte, error) {
@@ -40,8 +40,8 @@ func encodeCheckpoint(c checkpoint) ([]byte, error) {
 	return fmt.Appendf(nil, "%s\n%08x\n", line, crc32.Checksum(line, castagnoli)), nil
 }
 
-// decodeCheckpoint is the checkpoint in b, or why there is none.
-func decodeCheckpoint(b []byte) (c checkpoint, why string) {
+// decodeCheckpoint parses the content of a checkpoint file. problem says why b is invalid, and is "" if it is valid.
+func decodeCheckpoint(b []byte) (c checkpoint, problem string) {
 	line, crc, _ := bytes.Cut(b, []byte{'\n'})
 	if fmt.Sprintf("%08x\n", crc32.Checksum(line, castagnoli)) != string(crc) {
 		return c, "checksum mismatch"
@@ -55,38 +55,40 @@ func decodeCheckpoint(b []byte) (c checkpoint, why string) {
 	return c, ""
 }
 
-// readCheckpoint is the checkpoint of a directory, nil if it has none.
+// readCheckpoint returns the log's checkpoint, or nil if the file does not exist.
 func (l *Log) readCheckpoint() (*checkpoint, error) {
 	b, err := l.root.ReadFile(checkpointName)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, storage("read", l.path(checkpointName), err)
+		return nil, storageError("read", l.path(checkpointName), err)
 	}
-	c, why := decodeCheckpoint(b)
-	if why != "" {
-		return nil, corrupt(l.path(checkpointName), 0, why)
+	c, problem := decodeCheckpoint(b)
+	if problem != "" {
+		return nil, corruptError(l.path(checkpointName), 0, problem)
 	}
 	return &c, nil
 }
 
-// save puts the offsets as they are now on disk, if they differ from what is there. The
-// file is replaced as a whole. Log.write is held.
-func (l *Log) save() error {
-	b, err := encodeCheckpoint(l.checkpoint())
-	if err != nil || bytes.Equal(b, l.saved) {
+// saveCheckpoint writes the current offsets and epochs to the checkpoint file, unless they are unchanged. The caller holds
+// writeMu.
+func (l *Log) saveCheckpoint() error {
+	b, err := encodeCheckpoint(l.currentCheckpoint())
+	if err != nil || bytes.Equal(b, l.savedCheckpoint) {
 		return err
 	}
 	if err := l.replaceCheckpoint(b); err != nil {
-		return storage("write", l.path(checkpointName), err)
+		return storageError("write", l.path(checkpointName), err)
 	}
-	l.saved = b
+	l.savedCheckpoint = b
 	return nil
 }
 
+// replaceCheckpoint replaces the checkpoint file atomically and durably, so a crash leaves either the old content or the
+// new.
 func (l *Log) replaceCheckpoint(b []byte) error {
-	f, err := l.root.OpenFile(checkpointBeside, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := l.root.OpenFile(checkpointTempName, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
@@ -97,16 +99,16 @@ func (l *Log) replaceCheckpoint(b []byte) error {
 	if err = errors.Join(err, f.Close()); err != nil {
 		return err
 	}
-	if err := l.root.Rename(checkpointBeside, checkpointName); err != nil {
+	if err := l.root.Rename(checkpointTempName, checkpointName); err != nil {
 		return err
 	}
 	return l.dir.Sync()
 }
 
-// checkpoint is what is to be saved now.
-func (l *Log) checkpoint() checkpoint {
-	l.state.RLock()
-	defer l.state.RUnlock()
+// currentCheckpoint returns the log's current state as a checkpoint. The caller holds writeMu.
+func (l *Log) currentCheckpoint() checkpoint {
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	c := checkpoint{
 		Version: checkpointVersion, LogStart: l.logStart, LocalLogStart: l.localStart,
 		Flushed: l.flushed, HighWatermark: l.highWatermark, Epochs: [][2]int64{},
@@ -117,8 +119,8 @@ func (l *Log) checkpoint() checkpoint {
 	return c
 }
 
-// restore takes the offsets over from a checkpoint.
-func (l *Log) restore(c checkpoint) {
+// restoreCheckpoint initializes the offsets and epochs from a checkpoint, during Open.
+func (l *Log) restoreCheckpoint(c checkpoint) {
 	l.logStart = c.LogStart
 	l.localStart = c.LocalLogStart
 	l.flushed = c.Flushed

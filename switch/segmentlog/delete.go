@@ -8,33 +8,37 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// DeleteBelow deletes every segment with End <= offset but the active one. First the local
-// log start advances, on disk too, then the files go, the oldest first. Log start and
-// epochs stay; the high watermark is raised to the local log start, since only what was
-// committed may be deleted, even if this replica has not heard so. After ErrStorage it may be
-// repeated; after a crash Open finishes what was begun. Errors: ErrStorage, ErrClosed.
+// DeleteBelow deletes every segment with End <= offset except the active one, oldest first, and advances the local log
+// start. The log start and the epochs do not change. The high watermark rises to the local log start, because only committed
+// records may be deleted, even if this replica has not yet learned of the commit.
+//
+// It can fail with ErrStorage, after which it may be retried, or with ErrClosed. After a crash, Open finishes the deletion.
 func (l *Log) DeleteBelow(offset int64) error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
-	if l.doom(offset); len(l.doomed) == 0 {
-		return nil // and nothing to put on disk: the gate asks again and again
+	l.detachSegmentsBelow(offset)
+	if len(l.pendingDeletes) == 0 {
+		return nil // the gate calls this repeatedly, so skip the checkpoint
 	}
-	if err := l.save(); err != nil {
+	// The new local log start must be durable before the first file is removed. Otherwise Open could find no segment for the
+	// checkpoint's start offset, and would report corruption.
+	if err := l.saveCheckpoint(); err != nil {
 		return err
 	}
 	if l.config.BeforeUnlink != nil {
 		l.config.BeforeUnlink()
 	}
-	return l.unlink()
+	return l.removePendingFiles()
 }
 
-// doom takes segments out of the log, so that no read finds them.
-func (l *Log) doom(offset int64) {
-	l.state.Lock()
-	defer l.state.Unlock()
+// detachSegmentsBelow moves the inactive segments that end at or before offset to pendingDeletes, where no read finds them,
+// and advances the local log start. The caller holds writeMu.
+func (l *Log) detachSegmentsBelow(offset int64) {
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	n := 0
 	for n < len(l.segments)-1 && l.segments[n].next <= offset {
 		n++
@@ -42,60 +46,61 @@ func (l *Log) doom(offset int64) {
 	if n == 0 {
 		return
 	}
-	l.doomed = append(l.doomed, l.segments[:n]...)
+	l.pendingDeletes = append(l.pendingDeletes, l.segments[:n]...)
 	l.segments = l.segments[n:]
 	l.localStart = max(l.localStart, l.segments[0].base)
 	l.highWatermark = max(l.highWatermark, l.localStart)
 	l.generation++
 }
 
-// unlink deletes the files of the doomed segments.
-func (l *Log) unlink() error {
-	for len(l.doomed) > 0 {
-		if err := l.removeFile(l.doomed[0]); err != nil {
+// removePendingFiles deletes the files of pendingDeletes, oldest first. After an error, the rest stay pending for a retry.
+func (l *Log) removePendingFiles() error {
+	for len(l.pendingDeletes) > 0 {
+		if err := l.removeFile(l.pendingDeletes[0]); err != nil {
 			return err
 		}
-		l.doomed = l.doomed[1:]
+		l.pendingDeletes = l.pendingDeletes[1:]
 	}
 	return nil
 }
 
-// removeFile deletes the file of a segment that the log does not have any more. One that is
-// gone already is fine. A read under way keeps its bytes.
+// removeFile deletes and closes the file of a segment that is no longer part of the log. A missing file is not an error. A
+// concurrent read of the segment notices the new generation, and starts over.
 func (l *Log) removeFile(s *segment) error {
 	name := segmentName(s.base)
 	if err := l.root.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return storage("remove", l.path(name), err)
+		return storageError("remove", l.path(name), err)
 	}
-	_ = s.file.Close() // nothing of it is wanted any more
+	_ = s.file.Close() // the file is deleted, so an error does not matter
 	return nil
 }
 
-// SetLogStart moves the log start up to offset, and the local log start if it is below: the
-// records before are wanted no more. Files go with the next DeleteBelow. A lower offset is
-// ignored; one above the high watermark is switchover.ErrBeyondEnd. Other errors:
-// ErrStorage, ErrClosed.
+// SetLogStart raises the log start to offset, and the local log start too if that is lower. The next DeleteBelow removes the
+// files. It ignores a lower offset, and returns switchover.ErrBeyondEnd for one above the high watermark. It can also fail
+// with ErrStorage or ErrClosed.
 func (l *Log) SetLogStart(offset int64) error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	switch {
 	case offset > l.HighWatermark():
 		return fmt.Errorf("%s: log start %d, above the high watermark: %w", l.Dir(), offset, switchover.ErrBeyondEnd)
 	case offset > l.flushed:
-		if err := l.flush(); err != nil { // or a crash could leave an end below the start
+		// Sync the records first, or a crash could leave a log that ends below its start.
+		if err := l.flush(); err != nil {
 			return err
 		}
 	}
 	l.raiseLogStart(offset)
-	return l.save()
+	return l.saveCheckpoint()
 }
 
+// raiseLogStart applies a higher log start in memory, and trims the epoch cache to it. The caller holds writeMu.
 func (l *Log) raiseLogStart(offset int64) {
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	if offset <= l.logStart {
 		return
 	}

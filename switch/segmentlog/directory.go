@@ -11,12 +11,12 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// SegmentFile is a rolled segment, open to be copied. It stays readable when the log
-// deletes the segment. It is to be closed.
+// SegmentFile is a rolled segment that is open for copying. It stays readable even if the log deletes the segment. The
+// caller must close it.
 type SegmentFile struct {
 	io.Reader
 	switchover.Segment
-	// Epochs are those of the segment's records, the first of them beginning at its base.
+	// Epochs lists the leader epochs of the segment's records. The first entry starts at Base.
 	Epochs []switchover.EpochStart
 	file   *os.File
 }
@@ -24,14 +24,13 @@ type SegmentFile struct {
 // Close closes the file.
 func (f *SegmentFile) Close() error { return f.file.Close() }
 
-// OpenSegment opens the segment whose first record has the offset base, to be uploaded. One
-// that the log does not have, or that is active, is switchover.ErrNotLocal. The records must
-// be below the high watermark: others may be truncated while they are read. Other errors:
-// ErrStorage, ErrClosed.
+// OpenSegment opens the rolled segment with the given base offset, for an upload. The caller must ensure that its records
+// are below the high watermark, because others could be truncated during the read. It returns switchover.ErrNotLocal if the
+// segment is missing or active. It can also fail with ErrStorage or ErrClosed.
 func (l *Log) OpenSegment(base int64) (*SegmentFile, error) {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return nil, err
 	}
 	for _, s := range l.segments[:len(l.segments)-1] {
@@ -42,10 +41,12 @@ func (l *Log) OpenSegment(base int64) (*SegmentFile, error) {
 	return nil, fmt.Errorf("%s: no rolled segment at %d: %w", l.name, base, switchover.ErrNotLocal)
 }
 
+// openSegment opens a separate descriptor for the segment, which stays valid when the log closes its own. The caller holds
+// writeMu.
 func (l *Log) openSegment(s *segment) (*SegmentFile, error) {
 	f, err := l.root.Open(segmentName(s.base))
 	if err != nil {
-		return nil, storage("open", l.path(segmentName(s.base)), err)
+		return nil, storageError("open", l.path(segmentName(s.base)), err)
 	}
 	return &SegmentFile{
 		Reader:  f,
@@ -55,38 +56,37 @@ func (l *Log) openSegment(s *segment) (*SegmentFile, error) {
 	}, nil
 }
 
-// Rename gives the directory another name on the same file system, while the log stays
-// open: how a future log takes the place of the one it was filled from. dir must not exist,
-// or be empty. Errors: ErrStorage, after which the log has the name that Dir says; ErrClosed.
+// Rename moves the log's directory to dir on the same file system, while the log stays open. A broker uses it to put a
+// future log in the place of the log that it replaces. dir must be missing or empty. Rename can fail with ErrClosed or
+// ErrStorage. After ErrStorage, Dir returns the directory's actual name.
 func (l *Log) Rename(dir string) error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	old := l.name
 	if err := os.Rename(old, dir); err != nil {
-		return storage("rename", old, err)
+		return storageError("rename", old, err)
 	}
-	l.state.Lock()
+	l.stateMu.Lock()
 	l.name = dir
-	l.state.Unlock()
+	l.stateMu.Unlock()
 	err := errors.Join(durable.Sync(durable.Machine, filepath.Dir(dir)), durable.Sync(durable.Machine, filepath.Dir(old)))
-	return storage("rename", old, err)
+	return storageError("rename", old, err)
 }
 
-// Remove closes the log and deletes its directory. It may be repeated. The error is
-// ErrStorage.
+// Remove closes the log and deletes its directory. It is idempotent, and can fail with ErrStorage.
 func (l *Log) Remove() error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); !errors.Is(err, ErrClosed) {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); !errors.Is(err, ErrClosed) {
 		if err := l.closeFiles(); err != nil {
-			return storage("close", l.name, err)
+			return storageError("close", l.name, err)
 		}
 	}
 	if err := os.RemoveAll(l.name); err != nil {
-		return storage("remove", l.name, err)
+		return storageError("remove", l.name, err)
 	}
-	return storage("remove", l.name, durable.Sync(durable.Machine, filepath.Dir(l.name)))
+	return storageError("remove", l.name, durable.Sync(durable.Machine, filepath.Dir(l.name)))
 }

@@ -1,41 +1,37 @@
-// Package segmentlog is the log of one partition on real files: a directory of segments
-// that hold record batches, and a checkpoint with the offsets and the leader-epoch cache.
+// Package segmentlog stores the log of one partition in a directory. The directory holds segments of record batches, and a
+// checkpoint with the offsets and the leader epoch cache.
 //
-// A Log is the switchover.LocalLog that ships with the gate: what a broker has on its disk
-// of a classic partition, of the prefix of one that was switched, and of the records that
-// consolidation brings from diskless storage.
+// Log implements switchover.LocalLog. It holds a broker's replica of a classic partition, the prefix of a switched
+// partition, and the records that consolidation copies from diskless storage.
 //
 // # Offsets
 //
 //	log start <= local log start <= high watermark <= end
 //
-// What is between log start and local log start is in remote storage. There are no holes
-// between local log start and end.
+// The records between the log start and the local log start are in remote storage. There are no gaps between the local log
+// start and the end.
 //
-// # Batches are whole
+// # Batches are never split
 //
-// A batch is the unit of everything: it is appended, read, checked and cut as a whole. A
-// read at an offset inside of a batch returns it from its beginning. Truncation to an
-// offset inside of a batch removes all of it, so that the end is then below what was asked
-// for. A local log start may lie inside of a batch, after SetLogStart.
+// A batch is appended, read, verified and truncated as a whole. A read at an offset inside a batch returns the whole batch.
+// A truncation to an offset inside a batch removes the whole batch, so the log then ends below the requested offset. After
+// SetLogStart, the local log start may lie inside a batch.
 //
 // # Locks
 //
-// Two, always taken in this order, and nothing of the caller's runs under the second:
+// A Log has two locks, which are always taken in this order:
 //
-//   - Log.write is held by one change at a time, from its beginning to its end, over its
-//     disk writes: append, roll, flush, truncate, delete, moving a start, seal, rename,
-//     close. So no classic append is under way when Seal returns. It also guards what only
-//     changes use. Config.BeforeUnlink runs under it.
-//   - Log.state guards what readers see: the list of segments with their sizes and
-//     indexes, the offsets, the epochs. It is held for a look or an assignment, never
-//     over I/O.
+//  1. Log.writeMu serializes changes, and is held across their disk writes: append, roll, flush, truncate, delete, raising
+//     the log start, seal, rename and close. No classic append is therefore in progress when Seal returns. It also guards
+//     the fields that only changes use. Config.BeforeUnlink runs under it.
+//  2. Log.stateMu guards what readers see: the segments with their sizes and indexes, the offsets, and the epochs. It is
+//     held only briefly, never during a read or write of a file, and no code of the caller runs under it.
 //
-// A read takes Log.state for a look, reads the file without a lock, and looks again: if in
-// between anything was truncated, deleted, or a start moved (Log.generation), it begins
-// anew. So it waits for no disk write and holds none up, and never returns bytes of a file
-// that was deleted, or cut and written again, meanwhile.
+// Reads are optimistic. A read locates its file range under Log.stateMu, reads the file with no lock held, and then checks
+// Log.generation. If the log was truncated, a segment was deleted, or a start offset moved in the meantime, the read starts
+// over. Reads and disk writes thus never wait for each other, and a read never returns bytes from a file that was deleted,
+// or truncated and rewritten, while it ran.
 //
-// All methods may be called concurrently. One directory is opened once at a time; seeing to
-// that is the caller's, who locks the disk that it is on.
+// All methods of Log are safe for concurrent use. The caller must ensure that only one Log has a directory open at a time,
+// for example by locking the disk that it is on.
 package segmentlog

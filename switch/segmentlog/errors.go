@@ -5,34 +5,33 @@ import (
 	"fmt"
 )
 
-// Every error of this package is one of these or of switchover's, for errors.Is; its text
-// names the directory or file.
+// The methods of Log wrap these errors, or those of package switchover, and name the directory or file. Test for them with
+// errors.Is.
 var (
-	// ErrStorage: the disk failed. Whoever sees it tells the handler of failed log
-	// directories. It wraps the error of the system.
+	// ErrStorage means that the disk failed. It wraps the error of the operating system. The caller should report it to the
+	// handler of failed log directories.
 	ErrStorage = errors.New("storage failed")
-	// ErrCorrupt: what was on disk for good is not what was written. The text names file and
-	// position.
+	// ErrCorrupt means that durable data differs from what was written. The message names the file and the position.
 	ErrCorrupt = errors.New("corrupt")
-	// ErrClosed: the log was closed or removed.
+	// ErrClosed means that the log was closed or removed.
 	ErrClosed = errors.New("log is closed")
-	// ErrInvalidBatch: a batch has a field that cannot be, or does not follow what is there:
-	// its offset is not the end, or its epoch is below that of the records before it.
+	// ErrInvalidBatch means that a batch has an invalid field, does not begin at the log end offset, or has a lower leader
+	// epoch than the records before it.
 	ErrInvalidBatch = errors.New("invalid batch")
 )
 
-func invalid(format string, args ...any) error {
+func invalidBatchError(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrInvalidBatch, fmt.Sprintf(format, args...))
 }
 
-// storage marks an error of the system; nil stays nil.
-func storage(doing, name string, err error) error {
+// storageError wraps an error of the operating system in ErrStorage. It returns nil if err is nil.
+func storageError(operation, name string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%s %s: %w: %w", doing, name, ErrStorage, err)
+	return fmt.Errorf("%s %s: %w: %w", operation, name, ErrStorage, err)
 }
 
-func corrupt(name string, position int64, why string) error {
-	return fmt.Errorf("%s at byte %d: %w: %s", name, position, ErrCorrupt, why)
+func corruptError(name string, position int64, problem string) error {
+	return fmt.Errorf("%s at byte %d: %w: %s", name, position, ErrCorrupt, problem)
 }

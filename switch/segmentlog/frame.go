@@ -8,15 +8,15 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// MaxPayload is the most bytes that the payload of one batch may have. It bounds what a
-// damaged length can make a reader allocate.
+// MaxPayload is the largest payload of one batch, in bytes. It limits what a corrupt length field can make a reader
+// allocate.
 const MaxPayload = 16 << 20
 
-// One batch in a segment, numbers big-endian:
+// A frame is the encoding of one batch in a segment. Sizes are in bytes, and numbers are big-endian:
 //
 //	crc 4 | length 4 | version 1 | kind 1 | leader epoch 4 | base offset 8 | records 4 | payload
 //
-// The CRC-32C covers all that is behind it. Length is the payload's.
+// The CRC-32C covers everything after it. The length is that of the payload.
 const (
 	crcSize      = 4
 	headerSize   = 26
@@ -25,10 +25,10 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// FrameSize is how many bytes a batch takes in a segment.
+// FrameSize returns the number of bytes that a batch occupies in a segment.
 func FrameSize(b switchover.Batch) int64 { return headerSize + int64(len(b.Payload)) }
 
-// AppendFrame appends the batch to dst as a segment holds it.
+// AppendFrame appends the batch to dst in the format of a segment, and returns the extended slice.
 func AppendFrame(dst []byte, b switchover.Batch) []byte {
 	start := len(dst)
 	dst = append(dst, make([]byte, crcSize)...)
@@ -42,15 +42,16 @@ func AppendFrame(dst []byte, b switchover.Batch) []byte {
 	return dst
 }
 
-// header is the part of a frame that says how long it is.
+// header is the decoded fixed-size part of a frame.
 type header struct {
 	crc    uint32
 	length int              // of the payload, at most MaxPayload
 	batch  switchover.Batch // without payload
 }
 
-// decodeHeader reads the headerSize bytes of a header; why says what keeps them from being one.
-func decodeHeader(b []byte) (h header, why string) {
+// decodeHeader parses the headerSize bytes of a frame header. problem says why they are invalid, and is "" if they are
+// valid. It does not verify the checksum, which also covers the payload.
+func decodeHeader(b []byte) (h header, problem string) {
 	length := binary.BigEndian.Uint32(b[4:])
 	if b[8] != frameVersion {
 		return header{}, "unknown batch version"
@@ -70,19 +71,19 @@ func decodeHeader(b []byte) (h header, why string) {
 	return h, ""
 }
 
-// checkBatch is ErrInvalidBatch for what no segment may hold.
+// checkBatch returns ErrInvalidBatch if a field of the batch is out of range.
 func checkBatch(b switchover.Batch) error {
 	switch {
 	case b.Kind != switchover.Classic && b.Kind != switchover.Consolidated:
-		return invalid("kind %d", b.Kind)
+		return invalidBatchError("kind %d", b.Kind)
 	case b.Records < 1:
-		return invalid("%d records", b.Records)
+		return invalidBatchError("%d records", b.Records)
 	case b.BaseOffset < 0 || b.BaseOffset > math.MaxInt64-int64(b.Records):
-		return invalid("base offset %d", b.BaseOffset)
+		return invalidBatchError("base offset %d", b.BaseOffset)
 	case b.LeaderEpoch < 0:
-		return invalid("leader epoch %d", b.LeaderEpoch)
+		return invalidBatchError("leader epoch %d", b.LeaderEpoch)
 	case len(b.Payload) > MaxPayload:
-		return invalid("%d bytes of payload, more than %d", len(b.Payload), MaxPayload)
+		return invalidBatchError("%d bytes of payload, more than %d", len(b.Payload), MaxPayload)
 	}
 	return nil
 }

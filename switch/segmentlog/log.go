@@ -11,20 +11,20 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// Config is what Open is given beside the directory.
+// Config configures a Log.
 type Config struct {
-	// SegmentBytes is the size in bytes above which a segment does not grow: the append that
-	// would make it larger begins a new one. One append is never divided.
+	// SegmentBytes is the size limit of a segment. An append that would exceed it starts a new segment. One append is never
+	// split, even if it is larger than the limit.
 	SegmentBytes int64
-	// BeforeUnlink, if not nil, is called by DeleteBelow when the local log start has advanced
-	// on disk and no file has vanished yet. For tests; it may read the log and not change it.
+	// BeforeUnlink is an optional hook for tests. DeleteBelow calls it after the new local log start is durable and before
+	// any file is removed. It may read the log, but must not change it.
 	BeforeUnlink func()
 }
 
-// DefaultConfig is what a broker runs with.
+// DefaultConfig returns the default configuration for a broker.
 func DefaultConfig() Config { return Config{SegmentBytes: 256 << 20} }
 
-// Validate names the field that is wrong.
+// Validate returns an error that names the invalid field, or nil.
 func (c Config) Validate() error {
 	if c.SegmentBytes < 1 {
 		return fmt.Errorf("SegmentBytes: %d, must be positive", c.SegmentBytes)
@@ -32,21 +32,23 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Log is the log of one partition in a directory. See the package for its offsets and its
-// locks.
+// Log is the log of one partition in a directory. The package comment describes its offsets and locks.
 type Log struct {
 	config Config
-	root   *os.Root // what the directory holds, also after Rename
+	root   *os.Root // opens files in the directory, even after Rename
 	dir    *os.File // the directory itself, to sync it
 
-	write   sync.Mutex
-	flushed int64      // records below are on disk for good
-	saved   []byte     // the checkpoint as it is on disk
-	doomed  []*segment // out of the log, their files still to be deleted
-	broken  error      // disk and memory may differ: nothing is changed any more
-	cut     int64      // bytes of the torn end that Open removed
+	// writeMu serializes all changes that touch the disk, and guards the fields of this group. It is taken before stateMu.
+	writeMu         sync.Mutex
+	flushed         int64      // the recovery point: records below it are durable
+	savedCheckpoint []byte     // the checkpoint as it is on disk
+	pendingDeletes  []*segment // segments that have left the log, but whose files still exist
+	failure         error      // set once disk and memory may differ; later changes fail with it
+	tornBytes       int64      // bytes of the torn end that Open removed
 
-	state         sync.RWMutex
+	// stateMu guards the fields of this group, which readers use. Except for the high watermark and the segments' indexes,
+	// they change only with writeMu held too, so the holder of writeMu may read them without stateMu.
+	stateMu       sync.RWMutex
 	name          string     // the directory's path
 	segments      []*segment // in offset order, at least one; the last is active
 	logStart      int64
@@ -55,73 +57,73 @@ type Log struct {
 	epochs        epochs
 	sealed        bool
 	closed        bool
-	generation    uint64 // of what readers may have seen and is gone
+	generation    uint64 // incremented whenever records that a read may have located become invalid
 }
 
 var _ switchover.LocalLog = (*Log)(nil)
 
 func (l *Log) active() *segment { return l.segments[len(l.segments)-1] }
 
-// LogStartOffset is the first offset that the partition still has anywhere.
+// LogStartOffset returns the partition's first offset that still exists in any tier.
 func (l *Log) LogStartOffset() int64 {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.logStart
 }
 
-// LocalLogStartOffset is the first offset that this log has.
+// LocalLogStartOffset returns the first offset in this log.
 func (l *Log) LocalLogStartOffset() int64 {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.localStart
 }
 
-// EndOffset is the offset that the next record gets.
+// EndOffset returns the offset of the next record to be appended.
 func (l *Log) EndOffset() int64 {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.active().next
 }
 
-// HighWatermark is the offset below which consumers read. After a crash it may be older
-// than it was: it is put on disk with each Flush, Roll and Close, as all other offsets.
+// HighWatermark returns the offset below which consumers may read. It is saved with the checkpoint, for example by Flush,
+// Roll and Close, so it may be lower after a crash.
 func (l *Log) HighWatermark() int64 {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.highWatermark
 }
 
-// SetHighWatermark raises the high watermark to offset, at most to the end. A lower offset
-// is ignored. The error is ErrClosed.
+// SetHighWatermark raises the high watermark to offset, at most to the log end offset. It ignores a lower offset. It can
+// fail only with ErrClosed.
 func (l *Log) SetHighWatermark(offset int64) error {
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	l.highWatermark = max(l.highWatermark, min(offset, l.active().next))
 	return l.closedError()
 }
 
-// Epochs is the leader-epoch cache in offset order, from the log start on. It is the
-// caller's.
+// Epochs returns a copy of the leader epoch cache in offset order, from the log start on.
 func (l *Log) Epochs() []switchover.EpochStart {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return slices.Clone(l.epochs)
 }
 
-// EndOfEpoch is the largest epoch of this log that is not above the given one, and the
-// offset behind its last record: what a follower whose last epoch is the given one truncates
-// to. -1, -1 if the log ends with a lower epoch. If it begins with a higher one, the answer
-// is the given epoch and the first offset that is known.
+// EndOfEpoch returns this log's largest epoch that is not above the given one, and the offset that follows that epoch's last
+// record. A follower whose last epoch is the given one truncates to that offset.
+//
+// It returns -1, -1 if the log has no epoch or ends with a lower one. If the log begins with a higher epoch, it returns the
+// given epoch and the first known offset.
 func (l *Log) EndOfEpoch(epoch int32) (int32, int64) {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.epochs.endOf(epoch, l.active().next)
 }
 
-// Segments are the files in offset order, the active one last.
+// Segments returns the segments in offset order. The last one is active.
 func (l *Log) Segments() []switchover.Segment {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	all := make([]switchover.Segment, len(l.segments))
 	for i, s := range l.segments {
 		all[i] = switchover.Segment{Base: s.base, End: s.next, Bytes: s.size}
@@ -129,37 +131,37 @@ func (l *Log) Segments() []switchover.Segment {
 	return all
 }
 
-// Seal makes Append fail with ErrSealed; when it returns, none is under way. It is not
-// kept on disk, because the partition's registration says it again at each start. The
-// error is ErrClosed.
+// Seal makes Append fail with switchover.ErrSealed. When it returns, no Append is in progress. The seal is not stored on
+// disk, because the gate restores it from the partition's registration at each start. Seal can fail only with ErrClosed.
 func (l *Log) Seal() error { return l.setSealed(true) }
 
-// Unseal lets Append work again. The error is ErrClosed.
+// Unseal makes Append work again. It can fail only with ErrClosed.
 func (l *Log) Unseal() error { return l.setSealed(false) }
 
+// setSealed takes writeMu as well as stateMu, in order to wait for an append that has already passed its check of sealed.
 func (l *Log) setSealed(sealed bool) error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	l.sealed = sealed
 	return l.closedError()
 }
 
-// CutBytes is how many bytes of a torn end Open removed.
-func (l *Log) CutBytes() int64 { return l.cut }
+// CutBytes returns the size of the torn write that Open removed from the end of the log, or 0.
+func (l *Log) CutBytes() int64 { return l.tornBytes }
 
-// Dir is the path of the log's directory.
+// Dir returns the path of the log's directory.
 func (l *Log) Dir() string {
-	l.state.RLock()
-	defer l.state.RUnlock()
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.name
 }
 
-// path is the full path of a file, for errors.
+// path returns the full path of a file, for error messages. It takes stateMu, so the caller must not hold that.
 func (l *Log) path(name string) string { return filepath.Join(l.Dir(), name) }
 
-// closedError is ErrClosed if the log is. Log.state is held.
+// closedError returns ErrClosed if the log is closed. The caller holds stateMu.
 func (l *Log) closedError() error {
 	if l.closed {
 		return fmt.Errorf("%s: %w", l.name, ErrClosed)
@@ -167,25 +169,25 @@ func (l *Log) closedError() error {
 	return nil
 }
 
-// usable is the error of every change to a log that is closed or broken. Log.write is held.
-func (l *Log) usable() error {
-	l.state.RLock()
-	defer l.state.RUnlock()
-	return errors.Join(l.closedError(), l.broken)
+// checkWritable returns an error if the log is closed or has failed. The caller holds writeMu.
+func (l *Log) checkWritable() error {
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
+	return errors.Join(l.closedError(), l.failure)
 }
 
-// fail keeps an error after which disk and memory may differ. Log.write is held.
-func (l *Log) fail(err error) error {
-	l.broken = err
+// markFailed records and returns an error after which disk and memory may differ. The log rejects changes until it is opened
+// again. The caller holds writeMu.
+func (l *Log) markFailed(err error) error {
+	l.failure = err
 	return err
 }
 
-// Close flushes the log and closes its files. A read under way ends with its records or
-// ErrClosed. Closing again does nothing.
+// Close flushes the log and closes its files. A read in progress returns its records or ErrClosed. Close is idempotent.
 func (l *Log) Close() error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	err := l.usable()
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	err := l.checkWritable()
 	if err == nil {
 		err = l.flush()
 	}
@@ -195,14 +197,14 @@ func (l *Log) Close() error {
 	return errors.Join(err, l.closeFiles())
 }
 
-// closeFiles closes what is open. Log.write is held.
+// closeFiles marks the log as closed, and closes all of its files. The caller holds writeMu.
 func (l *Log) closeFiles() error {
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	l.closed = true
 	l.generation++
 	var errs []error
-	for _, s := range slices.Concat(l.segments, l.doomed) {
+	for _, s := range slices.Concat(l.segments, l.pendingDeletes) {
 		errs = append(errs, s.file.Close())
 	}
 	return errors.Join(append(errs, l.dir.Close(), l.root.Close())...)

@@ -11,11 +11,11 @@ import (
 	"github.com/cpnode/cpnode/internal/durable"
 )
 
-// Open opens the log in dir, which is made if it does not exist; a new log begins at
-// offset 0. The end of the newest segment is checked, and cut where it is torn if that was
-// never flushed; damage below what was flushed is ErrCorrupt. Older segments, which are
-// flushed before the next one is begun, are checked as they are read. What an interrupted
-// change left over is removed.
+// Open opens the log in dir, and creates the directory if necessary. A new log begins at offset 0.
+//
+// Open verifies the newest segment. It truncates a torn write above the recovery point, and returns ErrCorrupt for damage
+// below it. Older segments were flushed before their successors were created, and are verified only when they are read. Open
+// also removes the files that an interrupted deletion left behind.
 func Open(dir string, config Config) (*Log, error) {
 	if err := config.Validate(); err != nil {
 		return nil, err
@@ -26,23 +26,24 @@ func Open(dir string, config Config) (*Log, error) {
 		err = l.load()
 	}
 	if err != nil {
-		return nil, errors.Join(err, l.abandon())
+		return nil, errors.Join(err, l.closeAfterFailedOpen())
 	}
 	return l, nil
 }
 
+// openDirectory creates the log's directory if necessary, and opens l.root and l.dir.
 func (l *Log) openDirectory() (err error) {
 	if err = durable.Make(durable.Machine, l.name); err != nil {
-		return storage("make", l.name, err)
+		return storageError("make", l.name, err)
 	}
 	if l.root, err = os.OpenRoot(l.name); err == nil {
 		l.dir, err = l.root.Open(".")
 	}
-	return storage("open", l.name, err)
+	return storageError("open", l.name, err)
 }
 
-// abandon closes what a failed Open opened.
-func (l *Log) abandon() error {
+// closeAfterFailedOpen closes the files that Open had opened before it failed.
+func (l *Log) closeAfterFailedOpen() error {
 	var errs []error
 	for _, s := range l.segments {
 		errs = append(errs, s.file.Close())
@@ -56,7 +57,7 @@ func (l *Log) abandon() error {
 	return errors.Join(errs...)
 }
 
-// load reads what the directory holds. Nobody else sees the log yet.
+// load restores the log from its directory. The log is not shared yet, so load does not take writeMu.
 func (l *Log) load() error {
 	bases, err := l.listSegments()
 	if err != nil {
@@ -68,18 +69,19 @@ func (l *Log) load() error {
 	}
 	switch {
 	case c != nil:
-		l.restore(*c)
+		l.restoreCheckpoint(*c)
 	case len(bases) > 0:
-		return corrupt(l.path(checkpointName), 0, "missing beside segments")
+		return corruptError(l.path(checkpointName), 0, "missing beside segments")
 	default:
-		if err := l.save(); err != nil { // before the first segment
+		// A new log writes its checkpoint before its first segment, so segments without a checkpoint always mean corruption.
+		if err := l.saveCheckpoint(); err != nil {
 			return err
 		}
 	}
-	if bases, err = l.removeLeftovers(bases); err != nil {
+	if bases, err = l.finishDeletion(bases); err != nil {
 		return err
 	}
-	if err := l.checkFirst(bases); err != nil {
+	if err := l.checkFirstSegment(bases); err != nil {
 		return err
 	}
 	if err := l.openSegments(bases); err != nil {
@@ -88,11 +90,11 @@ func (l *Log) load() error {
 	return l.recover()
 }
 
-// listSegments are the base offsets of the segments, ascending.
+// listSegments returns the base offsets of the segment files in ascending order.
 func (l *Log) listSegments() ([]int64, error) {
 	entries, err := fs.ReadDir(l.root.FS(), ".")
 	if err != nil {
-		return nil, storage("list", l.name, err)
+		return nil, storageError("list", l.name, err)
 	}
 	var bases []int64
 	for _, entry := range entries {
@@ -104,28 +106,30 @@ func (l *Log) listSegments() ([]int64, error) {
 	return bases, nil
 }
 
-// removeLeftovers finishes a deletion: it removes the segments wholly below the local log
-// start, and returns the others.
-func (l *Log) removeLeftovers(bases []int64) ([]int64, error) {
+// finishDeletion completes an interrupted DeleteBelow. It removes the segments that lie entirely below the local log start,
+// and returns the base offsets of the others.
+func (l *Log) finishDeletion(bases []int64) ([]int64, error) {
 	for len(bases) > 1 && bases[1] <= l.localStart {
 		if err := l.root.Remove(segmentName(bases[0])); err != nil {
-			return nil, storage("remove", l.path(segmentName(bases[0])), err)
+			return nil, storageError("remove", l.path(segmentName(bases[0])), err)
 		}
 		bases = bases[1:]
 	}
 	return bases, nil
 }
 
-// checkFirst sees whether the segments begin where they should.
-func (l *Log) checkFirst(bases []int64) error {
+// checkFirstSegment returns ErrCorrupt if the first segment begins above the local log start, which means that a file is
+// missing.
+func (l *Log) checkFirstSegment(bases []int64) error {
 	if len(bases) > 0 && bases[0] > l.localStart {
-		return corrupt(l.path(segmentName(bases[0])), 0, fmt.Sprintf("the log begins at offset %d, and no segment holds it", l.localStart))
+		problem := fmt.Sprintf("the log begins at offset %d, and no segment holds it", l.localStart)
+		return corruptError(l.path(segmentName(bases[0])), 0, problem)
 	}
 	return nil
 }
 
-// openSegments opens the files. With none, the log is new, or was emptied to begin
-// elsewhere and no more.
+// openSegments opens the segment files. If there are none, the log is new or a crash interrupted RestartAt, and it creates
+// an empty segment at the local log start.
 func (l *Log) openSegments(bases []int64) error {
 	if len(bases) == 0 {
 		s, err := l.createSegment(l.localStart)
@@ -138,13 +142,13 @@ func (l *Log) openSegments(bases []int64) error {
 		name := segmentName(base)
 		f, err := l.root.OpenFile(name, os.O_RDWR, 0)
 		if err != nil {
-			return storage("open", l.path(name), err)
+			return storageError("open", l.path(name), err)
 		}
 		s := &segment{base: base, file: f}
 		l.segments = append(l.segments, s)
 		info, err := f.Stat()
 		if err != nil {
-			return storage("stat", l.path(name), err)
+			return storageError("stat", l.path(name), err)
 		}
 		s.size = info.Size()
 		if i+1 < len(bases) {
@@ -154,12 +158,12 @@ func (l *Log) openSegments(bases []int64) error {
 	return nil
 }
 
-// recover reads the active segment, cuts a torn end, and sets right what the checkpoint
-// says of records that are no more.
+// recover scans the active segment and truncates a torn write. It then trims the epochs and the high watermark, because the
+// checkpoint may refer to unflushed records that a crash has lost.
 func (l *Log) recover() error {
 	s := l.active()
 	l.flushed = max(l.flushed, s.base)
-	if err := l.readActive(s); err != nil {
+	if err := l.scanActiveSegment(s); err != nil {
 		return err
 	}
 	l.epochs = l.epochs.within(l.logStart, s.next)
@@ -167,8 +171,9 @@ func (l *Log) recover() error {
 	return l.flush()
 }
 
-// readActive builds the index of the active segment and learns the epochs of its batches.
-func (l *Log) readActive(s *segment) error {
+// scanActiveSegment verifies every batch of the active segment, and rebuilds the segment's index, its end offset and its
+// entries in the epoch cache.
+func (l *Log) scanActiveSegment(s *segment) error {
 	name := l.path(segmentName(s.base))
 	length := s.size
 	r := NewReader(name, io.NewSectionReader(s.file, 0, length), 0)
@@ -180,44 +185,44 @@ func (l *Log) readActive(s *segment) error {
 	for {
 		b, err := r.Next()
 		if err != nil {
-			return l.cutTorn(s, length, err)
+			return l.truncateTornTail(s, length, err)
 		}
 		known := l.epochs.before(b.BaseOffset + 1)
-		if l.epochs, err = known.put(b.LeaderEpoch, b.BaseOffset); err != nil {
-			return corrupt(name, s.size, err.Error())
+		if l.epochs, err = known.withBatch(b.LeaderEpoch, b.BaseOffset); err != nil {
+			return corruptError(name, s.size, err.Error())
 		}
 		s.add(b)
 	}
 }
 
-// cutTorn ends the active segment where reading it ended with err, if nothing that was
-// flushed lies behind. What is cut cannot come back with a later crash: it is synced.
-func (l *Log) cutTorn(s *segment, length int64, err error) error {
+// truncateTornTail handles err, which ended the scan of the active segment, whose file has length bytes. If the scan stopped
+// below the recovery point, durable records are lost, and it returns an error. Damage above the recovery point is a torn
+// write. It truncates that and syncs the file, so that a later crash cannot bring the bytes back.
+func (l *Log) truncateTornTail(s *segment, length int64, err error) error {
 	name := l.path(segmentName(s.base))
-	clean := errors.Is(err, io.EOF)
-	lost := s.next < l.flushed
+	atEOF := errors.Is(err, io.EOF)
+	lostFlushedRecords := s.next < l.flushed
 	switch {
-	case clean && lost:
-		return corrupt(name, s.size, fmt.Sprintf("the file ends before offset %d, which was flushed", l.flushed))
-	case clean:
+	case atEOF && lostFlushedRecords:
+		return corruptError(name, s.size, fmt.Sprintf("the file ends before offset %d, which was flushed", l.flushed))
+	case atEOF:
 		return nil
-	case lost || !errors.Is(err, ErrCorrupt):
+	case lostFlushedRecords || !errors.Is(err, ErrCorrupt):
 		return err
 	}
-	l.cut = length - s.size
-	return storage("cut", name, errors.Join(s.file.Truncate(s.size), s.file.Sync()))
+	l.tornBytes = length - s.size
+	return storageError("cut", name, errors.Join(s.file.Truncate(s.size), s.file.Sync()))
 }
 
-// createSegment makes the file of a segment that begins at base. Both it and its name are
-// on disk when it returns.
+// createSegment creates an empty segment that begins at base. Its directory entry is durable when createSegment returns.
 func (l *Log) createSegment(base int64) (*segment, error) {
 	name := segmentName(base)
 	f, err := l.root.OpenFile(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return nil, storage("create", l.path(name), err)
+		return nil, storageError("create", l.path(name), err)
 	}
 	if err := l.dir.Sync(); err != nil {
-		return nil, errors.Join(storage("sync", l.path(name), err), f.Close())
+		return nil, errors.Join(storageError("sync", l.path(name), err), f.Close())
 	}
 	return &segment{base: base, next: base, file: f, indexed: true}, nil
 }

@@ -8,85 +8,90 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// Read returns whole, checked batches in order, the first of which owns offset: those with
-// NextOffset() <= limit, at least one, and more while maxBytes of payload allow and the
-// segment goes on. None at limit or the end. What is returned is the caller's.
+// Read returns whole, verified batches in order, starting with the one that contains offset. It returns only batches with
+// NextOffset() <= limit. Of those it returns at least one, and more while their payloads fit into maxBytes and the segment
+// continues. It returns none at limit or at the log end offset. The caller owns the result.
 //
-// Errors: switchover.ErrNotLocal below the local log start, switchover.ErrBeyondEnd above
-// the end, ErrCorrupt, ErrStorage, ErrClosed.
+// Read returns switchover.ErrNotLocal below the local log start, and switchover.ErrBeyondEnd above the end. It can also fail
+// with ErrCorrupt, ErrStorage or ErrClosed.
 func (l *Log) Read(offset, limit int64, maxBytes int) ([]switchover.Batch, error) {
-	p, err := l.find(offset)
+	p, err := l.locate(offset)
 	if err != nil || p.seg == nil {
 		return nil, err
 	}
 	return l.finishRead(p, offset, limit, maxBytes)
 }
 
-// finishRead is Read for a place that was found; it begins anew if what was there is gone.
-func (l *Log) finishRead(p place, offset, limit int64, maxBytes int) ([]switchover.Batch, error) {
+// finishRead reads the batches in a located file range, with no lock held. If the log's generation has changed meanwhile,
+// the file may have been deleted or rewritten, so it discards the result, including any error, and starts over.
+func (l *Log) finishRead(p fileRange, offset, limit int64, maxBytes int) ([]switchover.Batch, error) {
 	batches, err := p.read(offset, limit, maxBytes)
-	if l.unchanged(p) {
+	if l.isRangeValid(p) {
 		return batches, err
 	}
 	return l.Read(offset, limit, maxBytes)
 }
 
-// find is the place to read offset at; one without a segment for the end of the log.
-func (l *Log) find(offset int64) (place, error) {
+// locate returns the file range in which to look for offset, and first builds the segment's index if it has none. At the log
+// end offset, the range has a nil segment.
+func (l *Log) locate(offset int64) (fileRange, error) {
 	for {
-		p, indexed, err := l.look(offset)
+		p, indexed, err := l.lookupRange(offset)
 		if err != nil || p.seg == nil || indexed {
 			return p, err
 		}
-		l.index(p)
+		l.buildIndex(p)
 	}
 }
 
-// look is find for a segment that has its index; of another it is the whole file.
-func (l *Log) look(offset int64) (p place, indexed bool, err error) {
-	l.state.RLock()
-	defer l.state.RUnlock()
+// lookupRange returns the file range for offset according to the segment's current index. If the segment has no index yet,
+// indexed is false and the range is the whole file.
+func (l *Log) lookupRange(offset int64) (p fileRange, indexed bool, err error) {
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	if err := l.closedError(); err != nil {
-		return place{}, false, err
+		return fileRange{}, false, err
 	}
 	switch end := l.active().next; {
 	case offset < l.localStart:
-		return place{}, false, fmt.Errorf("%s: offset %d, local log start %d: %w", l.name, offset, l.localStart, switchover.ErrNotLocal)
+		return fileRange{}, false, fmt.Errorf("%s: offset %d, local log start %d: %w", l.name, offset, l.localStart, switchover.ErrNotLocal)
 	case offset > end:
-		return place{}, false, fmt.Errorf("%s: offset %d, end %d: %w", l.name, offset, end, switchover.ErrBeyondEnd)
+		return fileRange{}, false, fmt.Errorf("%s: offset %d, end %d: %w", l.name, offset, end, switchover.ErrBeyondEnd)
 	case offset == end:
-		return place{}, false, nil
+		return fileRange{}, false, nil
 	}
-	s := l.owner(offset)
-	return l.placeIn(s, s.floor(offset)), s.indexed, nil
+	s := l.segmentFor(offset)
+	return l.rangeFrom(s, s.floorPosition(offset)), s.indexed, nil
 }
 
-// owner is the segment that holds offset, which is at least the local log start and below
-// the end. Log.state is held.
-func (l *Log) owner(offset int64) *segment {
+// segmentFor returns the segment that holds offset, which must be at least the local log start and below the end. The caller
+// holds stateMu.
+func (l *Log) segmentFor(offset int64) *segment {
 	i := sort.Search(len(l.segments), func(i int) bool { return l.segments[i].next > offset })
 	return l.segments[i]
 }
 
-// placeIn is the segment from a position on. Log.state is held.
-func (l *Log) placeIn(s *segment, from int64) place {
-	return place{seg: s, name: filepath.Join(l.name, segmentName(s.base)), from: from, to: s.size, end: s.next, generation: l.generation}
+// rangeFrom returns the range of a segment from the file position from to its current end. The caller holds stateMu.
+func (l *Log) rangeFrom(s *segment, from int64) fileRange {
+	name := filepath.Join(l.name, segmentName(s.base))
+	return fileRange{seg: s, name: name, from: from, to: s.size, end: s.next, generation: l.generation}
 }
 
-// index builds the index of a place that is a whole segment.
-func (l *Log) index(p place) {
+// buildIndex scans a whole segment with no lock held, and installs its index. It discards the index if the generation has
+// changed, because the segment may have been truncated during the scan.
+func (l *Log) buildIndex(p fileRange) {
 	index := p.scanIndex()
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	if l.generation == p.generation {
 		p.seg.index = index
 		p.seg.indexed = true
 	}
 }
 
-// unchanged is whether nothing that readers may have seen is gone since find.
-func (l *Log) unchanged(p place) bool {
-	l.state.RLock()
-	defer l.state.RUnlock()
+// isRangeValid reports whether the log still has the generation in which the range was located.
+func (l *Log) isRangeValid(p fileRange) bool {
+	l.stateMu.RLock()
+	defer l.stateMu.RUnlock()
 	return l.generation == p.generation
 }

@@ -9,51 +9,51 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// Reader decodes the batches of a segment, one after the other, and checks each. Not for
-// concurrent use.
+// Reader decodes and verifies the batches of a segment in order. It is not safe for concurrent use.
 type Reader struct {
-	name     string
-	r        *bufio.Reader
-	position int64 // in the file, of the next frame
-	next     int64 // base offset that the next batch must have, -1 for any
-	bytes    [headerSize]byte
+	name      string
+	r         *bufio.Reader
+	position  int64 // file position of the next frame
+	next      int64 // base offset that the next batch must have, -1 for any
+	headerBuf [headerSize]byte
 }
 
-// readAhead is the buffer of a Reader in bytes.
+// readAhead is the size of a Reader's buffer in bytes.
 const readAhead = 16 << 10
 
-// NewReader reads r, whose first byte is at the given position of the file name, and the
-// first of a batch. Errors name both.
+// NewReader returns a Reader for r, which must begin at a batch boundary. name is the file's name, and position is where r
+// begins in that file. Error messages include both.
 func NewReader(name string, r io.Reader, position int64) *Reader {
 	return &Reader{name: name, r: bufio.NewReaderSize(r, readAhead), position: position, next: -1}
 }
 
-// Position is where in the file the next batch begins, in bytes.
+// Position returns the file position of the next batch, in bytes.
 func (r *Reader) Position() int64 { return r.position }
 
-// Next is the next batch. Its payload is the caller's. The error is io.EOF behind the last
-// batch, ErrCorrupt if the bytes are no batch, end within one, or do not follow the batch
-// before, and ErrStorage if they cannot be read; after it the reader is of no more use.
+// Next returns the next batch, whose payload the caller owns. It returns io.EOF after the last batch, and ErrStorage if the
+// file cannot be read. It returns ErrCorrupt if a batch is invalid, incomplete, or does not continue the previous one. The
+// Reader must not be used after an error.
 func (r *Reader) Next() (switchover.Batch, error) {
-	h, err := r.header()
+	h, err := r.readHeader()
 	if err != nil {
 		return switchover.Batch{}, err
 	}
-	return r.payload(h)
+	return r.readPayload(h)
 }
 
-// From is the batches from the one that owns offset on, while NextOffset() <= limit: at least
-// one, and more while maxBytes of payload allow. Those before it are passed over unchecked. An
-// error behind some of them is left to the next read. Errors are as of Next: io.EOF if there is
-// no batch that owns offset.
+// From returns batches with NextOffset() <= limit, starting with the one that contains offset. Of those it returns at least
+// one, and more while their payloads fit into maxBytes. It skips earlier batches without verifying their checksums.
+//
+// If an error occurs after some batches were read, From returns those batches and leaves the error to the next read. The
+// errors are those of Next; io.EOF means that no batch contains offset.
 func (r *Reader) From(offset, limit int64, maxBytes int) (batches []switchover.Batch, err error) {
 	h, err := r.seek(offset)
 	for err == nil && h.batch.NextOffset() <= limit && (len(batches) == 0 || h.length <= maxBytes) {
 		var b switchover.Batch
-		if b, err = r.payload(h); err == nil {
+		if b, err = r.readPayload(h); err == nil {
 			batches = append(batches, b)
 			maxBytes -= h.length
-			h, err = r.header()
+			h, err = r.readHeader()
 		}
 	}
 	if len(batches) > 0 {
@@ -62,62 +62,64 @@ func (r *Reader) From(offset, limit int64, maxBytes int) (batches []switchover.B
 	return nil, err
 }
 
-// seek passes over batches, without checking them, to the header of the one that owns offset.
-// Errors are as of Next.
+// seek skips batches, without verifying their checksums, and returns the header of the one that contains offset. The errors
+// are those of Next.
 func (r *Reader) seek(offset int64) (header, error) {
 	for {
-		h, err := r.header()
+		h, err := r.readHeader()
 		if err != nil || h.batch.NextOffset() > offset {
 			return h, err
 		}
-		if err := r.skip(h); err != nil {
+		if err := r.skipPayload(h); err != nil {
 			return header{}, err
 		}
 	}
 }
 
-// header reads the next header and leaves the payload to payload or skip.
-func (r *Reader) header() (header, error) {
-	if _, err := io.ReadFull(r.r, r.bytes[:]); err != nil {
-		return header{}, r.failed(err)
+// readHeader reads and validates the next frame header. The caller must then call readPayload or skipPayload.
+func (r *Reader) readHeader() (header, error) {
+	if _, err := io.ReadFull(r.r, r.headerBuf[:]); err != nil {
+		return header{}, r.classifyError(err)
 	}
-	h, why := decodeHeader(r.bytes[:])
-	if why == "" && r.next >= 0 && h.batch.BaseOffset != r.next {
-		why = "the batch does not follow the one before"
+	h, problem := decodeHeader(r.headerBuf[:])
+	if problem == "" && r.next >= 0 && h.batch.BaseOffset != r.next {
+		problem = "the batch does not follow the one before"
 	}
-	if why != "" {
-		return header{}, corrupt(r.name, r.position, why)
+	if problem != "" {
+		return header{}, corruptError(r.name, r.position, problem)
 	}
 	return h, nil
 }
 
-func (r *Reader) payload(h header) (switchover.Batch, error) {
+// readPayload reads the payload that follows h, verifies the frame's checksum, and returns the batch.
+func (r *Reader) readPayload(h header) (switchover.Batch, error) {
 	h.batch.Payload = make([]byte, h.length)
 	if _, err := io.ReadFull(r.r, h.batch.Payload); err != nil {
-		return switchover.Batch{}, r.failed(noEOF(err))
+		return switchover.Batch{}, r.classifyError(noEOF(err))
 	}
-	crc := crc32.Update(crc32.Checksum(r.bytes[crcSize:], castagnoli), castagnoli, h.batch.Payload)
+	crc := crc32.Update(crc32.Checksum(r.headerBuf[crcSize:], castagnoli), castagnoli, h.batch.Payload)
 	if crc != h.crc {
-		return switchover.Batch{}, corrupt(r.name, r.position, "batch checksum mismatch")
+		return switchover.Batch{}, corruptError(r.name, r.position, "batch checksum mismatch")
 	}
-	r.passed(h)
+	r.advancePast(h)
 	return h.batch, nil
 }
 
-func (r *Reader) skip(h header) error {
+func (r *Reader) skipPayload(h header) error {
 	if _, err := r.r.Discard(h.length); err != nil {
-		return r.failed(noEOF(err))
+		return r.classifyError(noEOF(err))
 	}
-	r.passed(h)
+	r.advancePast(h)
 	return nil
 }
 
-func (r *Reader) passed(h header) {
+// advancePast moves the reader's position and expected offset past the frame of h.
+func (r *Reader) advancePast(h header) {
 	r.position += headerSize + int64(h.length)
 	r.next = h.batch.NextOffset()
 }
 
-// noEOF makes an end of file within a frame one that is not expected.
+// noEOF converts io.EOF to io.ErrUnexpectedEOF, for reads inside a frame.
 func noEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.ErrUnexpectedEOF
@@ -125,12 +127,13 @@ func noEOF(err error) error {
 	return err
 }
 
-func (r *Reader) failed(err error) error {
+// classifyError converts an error of the underlying reader to ErrCorrupt, io.EOF or ErrStorage.
+func (r *Reader) classifyError(err error) error {
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return corrupt(r.name, r.position, "the file ends within a batch")
+		return corruptError(r.name, r.position, "the file ends within a batch")
 	case errors.Is(err, io.EOF):
 		return io.EOF
 	}
-	return storage("read", r.name, err)
+	return storageError("read", r.name, err)
 }

@@ -12,44 +12,44 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// segment is one file of a log: batches that follow each other. Its name is the offset of
-// its first record. All but base and file, which never change, is guarded by Log.state.
+// segment is one file of a log, which holds consecutive batches and is named after its base offset. base and file never
+// change. Log.stateMu guards the other fields.
 type segment struct {
 	base int64
 	file *os.File
-	next int64 // offset behind its last record
-	size int64 // bytes up to there; the file may be longer while an append is under way
-	// index has the position of a batch every indexInterval bytes or so. That of a segment
-	// that was not active since the log was opened is built when it is first read.
+	next int64 // the offset that follows its last record
+	size int64 // the size of its batches; the file may be longer while an append is in progress
+	// index holds the position of one batch for about every indexInterval bytes. For a segment that has not been active
+	// since Open, it is built on the first read, which sets indexed.
 	index   []indexEntry
 	indexed bool
 }
 
 type indexEntry struct{ offset, position int64 }
 
-// indexInterval bytes, about, are passed over to reach a batch.
+// indexInterval is the approximate distance between two index entries, in bytes.
 const indexInterval = 4 << 10
 
 const segmentSuffix = ".log"
 
-// segmentName is the name of the file whose first record has the offset base.
+// segmentName returns the file name of the segment with the given base offset.
 func segmentName(base int64) string { return fmt.Sprintf("%020d%s", base, segmentSuffix) }
 
-// parseSegmentName is the offset in a segment's name; false for the name of anything else.
+// parseSegmentName returns the base offset in a segment's file name, and false for any other name.
 func parseSegmentName(name string) (int64, bool) {
 	digits, found := strings.CutSuffix(name, segmentSuffix)
 	base, err := strconv.ParseInt(digits, 10, 64)
 	return base, found && err == nil && segmentName(base) == name
 }
 
-// add counts a batch that stands behind the others. Its place enters the index if the last
-// entry is far away.
+// add updates the segment's index, end offset and size for a batch that was written at its end.
 func (s *segment) add(b switchover.Batch) {
 	s.index = appendIndex(s.index, b.BaseOffset, s.size)
 	s.next = b.NextOffset()
 	s.size += FrameSize(b)
 }
 
+// appendIndex adds an entry to a sparse index, unless the last entry is less than indexInterval bytes before it.
 func appendIndex(index []indexEntry, offset, position int64) []indexEntry {
 	if n := len(index); n > 0 && position-index[n-1].position < indexInterval {
 		return index
@@ -57,8 +57,8 @@ func appendIndex(index []indexEntry, offset, position int64) []indexEntry {
 	return append(index, indexEntry{offset, position})
 }
 
-// floor is the position of the last indexed batch that does not begin behind offset.
-func (s *segment) floor(offset int64) int64 {
+// floorPosition returns the file position of the last indexed batch that begins at or before offset, or 0 if there is none.
+func (s *segment) floorPosition(offset int64) int64 {
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].offset > offset })
 	if i == 0 {
 		return 0
@@ -66,61 +66,62 @@ func (s *segment) floor(offset int64) int64 {
 	return s.index[i-1].position
 }
 
-// cut forgets the batches from position on, the first of which begins at next.
-func (s *segment) cut(next, position int64) {
+// dropFrom drops the batches from position on, in memory only. next is the base offset of the first dropped batch.
+func (s *segment) dropFrom(next, position int64) {
 	s.next = next
 	s.size = position
 	i := sort.Search(len(s.index), func(i int) bool { return s.index[i].position >= position })
 	s.index = s.index[:i:i]
 }
 
-// place is a part of a segment's file, as it was at a moment.
-type place struct {
+// fileRange is a range of bytes in a segment's file. It is valid only while the log has the same generation.
+type fileRange struct {
 	seg        *segment
 	name       string
-	from, to   int64 // bytes; a batch begins at from
-	end        int64 // offset behind the last record before to
+	from, to   int64 // file positions; a batch begins at from
+	end        int64 // the offset that follows the range's last record
 	generation uint64
 }
 
-func (p place) reader() *Reader {
+func (p fileRange) reader() *Reader {
 	return NewReader(p.name, io.NewSectionReader(p.seg.file, p.from, p.to-p.from), p.from)
 }
 
-// seek is where the batch that owns offset begins, and its base offset.
-func (p place) seek(offset int64) (position, base int64, err error) {
+// seek returns the file position and base offset of the batch that contains offset.
+func (p fileRange) seek(offset int64) (position, base int64, err error) {
 	r := p.reader()
 	h, err := r.seek(offset)
-	return r.Position(), h.batch.BaseOffset, p.short(r, err)
+	return r.Position(), h.batch.BaseOffset, p.eofAsCorrupt(r, err)
 }
 
-// read returns the batches from the one that owns offset on, as Log.Read does.
-func (p place) read(offset, limit int64, maxBytes int) ([]switchover.Batch, error) {
+// read returns batches starting with the one that contains offset, as Log.Read does.
+func (p fileRange) read(offset, limit int64, maxBytes int) ([]switchover.Batch, error) {
 	r := p.reader()
 	batches, err := r.From(offset, limit, maxBytes)
-	return batches, p.short(r, err)
+	return batches, p.eofAsCorrupt(r, err)
 }
 
-// short makes the end of the file an error of a file that lacks what it should hold.
-func (p place) short(r *Reader, err error) error {
+// eofAsCorrupt converts io.EOF to ErrCorrupt, because the range is known to hold the requested offset. It returns other
+// errors unchanged.
+func (p fileRange) eofAsCorrupt(r *Reader, err error) error {
 	if errors.Is(err, io.EOF) {
-		return corrupt(p.name, r.Position(), fmt.Sprintf("the file ends before offset %d", p.end))
+		return corruptError(p.name, r.Position(), fmt.Sprintf("the file ends before offset %d", p.end))
 	}
 	return err
 }
 
-// scanIndex is the index of the place's batches. It ends at damage: what reads there finds
-// it again, and says so.
-func (p place) scanIndex() []indexEntry {
+// scanIndex builds a sparse index from the frame headers in the range. It stops silently at damage, because a read that
+// reaches the damage reports it.
+func (p fileRange) scanIndex() []indexEntry {
 	var index []indexEntry
 	r := p.reader()
 	for {
-		h, err := r.header()
+		h, err := r.readHeader()
 		if err != nil {
 			return index
 		}
 		index = appendIndex(index, h.batch.BaseOffset, r.Position())
-		if r.skip(h) != nil {
+		if r.skipPayload(h) != nil {
 			return index
 		}
 	}

@@ -7,14 +7,13 @@ import (
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
-// Truncate removes the records from offset on, and the epochs that began there. A batch
-// that offset is inside of goes whole. An offset at or above the end changes nothing; one
-// below the local log start empties the log, which goes on at offset. What is removed does
-// not come back after a crash. Errors: ErrStorage, ErrCorrupt, ErrClosed.
+// Truncate durably removes the records from offset on, and the epochs that begin among them. If offset is inside a batch,
+// the whole batch is removed. An offset at or above the end changes nothing. An offset below the local log start empties the
+// log, which then continues at offset. Truncate can fail with ErrStorage, ErrCorrupt or ErrClosed.
 func (l *Log) Truncate(offset int64) error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	if offset = max(offset, 0); offset >= l.active().next {
@@ -23,65 +22,66 @@ func (l *Log) Truncate(offset int64) error {
 	if offset < l.localStart {
 		return l.restartAt(offset, min(l.logStart, offset), l.epochs)
 	}
-	p, err := l.boundary(offset)
+	p, err := l.findTruncationPoint(offset)
 	if err != nil {
 		return err
 	}
 	return l.truncate(p)
 }
 
-// boundary is where the batch that owns offset begins: from is its position, end its offset.
-func (l *Log) boundary(offset int64) (place, error) {
-	l.state.RLock()
-	s := l.owner(offset)
-	p := l.placeIn(s, s.floor(offset))
-	l.state.RUnlock()
+// findTruncationPoint locates the start of the batch that contains offset. In the result, from is the batch's file position,
+// and end is its base offset, which becomes the log end offset.
+func (l *Log) findTruncationPoint(offset int64) (fileRange, error) {
+	l.stateMu.RLock()
+	s := l.segmentFor(offset)
+	p := l.rangeFrom(s, s.floorPosition(offset))
+	l.stateMu.RUnlock()
 	from, base, err := p.seek(offset)
 	p.from = from
 	p.end = base
 	return p, err
 }
 
-// truncate ends the log where p begins. Log.write is held. The checkpoint comes first: it
-// must not promise records that a crash finds removed. Then the files go from the newest on,
-// so that a crash leaves no hole.
-func (l *Log) truncate(p place) error {
+// truncate ends the log at p, a result of findTruncationPoint. The caller holds writeMu.
+func (l *Log) truncate(p fileRange) error {
+	// The lower recovery point must be durable before any record is removed, or Open would report the missing records as
+	// corruption after a crash. The files are then removed newest first, so that a crash leaves no gap.
 	l.flushed = min(l.flushed, p.end)
-	gone := l.publishEnd(p)
-	err := l.save()
+	removed := l.truncateInMemory(p)
+	err := l.saveCheckpoint()
 	if err == nil {
-		err = l.removeFiles(gone)
+		err = l.removeFiles(removed)
 	}
 	if err == nil {
-		err = storage("truncate", p.name, errors.Join(p.seg.file.Truncate(p.from), p.seg.file.Sync(), l.dir.Sync()))
+		err = storageError("truncate", p.name, errors.Join(p.seg.file.Truncate(p.from), p.seg.file.Sync(), l.dir.Sync()))
 	}
 	if err != nil {
-		return l.fail(err)
+		return l.markFailed(err)
 	}
 	l.flushed = p.end
 	return nil
 }
 
-// publishEnd lets readers see the new end, and returns the segments behind it.
-func (l *Log) publishEnd(p place) []*segment {
-	l.state.Lock()
-	defer l.state.Unlock()
+// truncateInMemory makes the new log end visible to readers, and returns the later segments, whose files the caller must
+// remove.
+func (l *Log) truncateInMemory(p fileRange) []*segment {
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	keep := slices.Index(l.segments, p.seg) + 1
-	gone := slices.Clone(l.segments[keep:])
+	removed := slices.Clone(l.segments[keep:])
 	l.segments = l.segments[:keep:keep]
-	p.seg.cut(p.end, p.from)
+	p.seg.dropFrom(p.end, p.from)
 	l.epochs = l.epochs.before(p.end)
 	l.logStart = min(l.logStart, p.end)
 	l.localStart = min(l.localStart, p.end)
 	l.highWatermark = min(l.highWatermark, p.end)
 	l.generation++
-	return gone
+	return removed
 }
 
-// removeFiles deletes the files of segments that the log does not have any more, the newest
-// first.
-func (l *Log) removeFiles(gone []*segment) error {
-	for _, s := range slices.Backward(gone) {
+// removeFiles deletes the files of segments that are no longer part of the log, newest first.
+func (l *Log) removeFiles(segments []*segment) error {
+	for _, s := range slices.Backward(segments) {
 		if err := l.removeFile(s); err != nil {
 			return err
 		}
@@ -89,63 +89,68 @@ func (l *Log) removeFiles(gone []*segment) error {
 	return nil
 }
 
-// RestartAt drops all local records: the log goes on at offset, with what it is told of the
-// part before, which is elsewhere. Epochs that begin at offset or later are left out, as
-// they begin with their first record. A crash leaves the log as before, shorter, or as it
-// is to be. Errors: ErrStorage, ErrInvalidBatch for a log start above offset, ErrClosed.
+// RestartAt drops all local records, and makes the log continue at offset. logStart and epochStarts describe the earlier
+// records in other tiers. Epochs that begin at or after offset are dropped, because an epoch is added with its first record.
+//
+// A crash leaves the log unchanged, shortened, or restarted. RestartAt returns ErrInvalidBatch if logStart is negative or
+// above offset. It can also fail with ErrStorage or ErrClosed.
 func (l *Log) RestartAt(offset, logStart int64, epochStarts []switchover.EpochStart) error {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if err := l.usable(); err != nil {
+	l.writeMu.Lock()
+	defer l.writeMu.Unlock()
+	if err := l.checkWritable(); err != nil {
 		return err
 	}
 	return l.restartAt(offset, logStart, slices.Clone(epochStarts))
 }
 
-// restartAt is RestartAt with Log.write held. It first takes back the promise of what was
-// flushed, and empties the log; only a checkpoint without segments may begin elsewhere.
+// restartAt implements RestartAt. The caller holds writeMu.
 func (l *Log) restartAt(offset, logStart int64, starts epochs) error {
 	if logStart > offset || logStart < 0 {
-		return invalid("log start %d, to restart at %d", logStart, offset)
+		return invalidBatchError("log start %d, to restart at %d", logStart, offset)
 	}
+	// Lower the recovery point first, so that Open accepts a log from which only some segments were removed.
 	l.flushed = min(l.flushed, l.localStart)
-	err := l.save()
+	err := l.saveCheckpoint()
 	if err == nil {
-		err = l.empty(offset, logStart, starts)
+		err = l.replaceAllSegments(offset, logStart, starts)
 	}
 	if err != nil {
-		return l.fail(err)
+		return l.markFailed(err)
 	}
 	return nil
 }
 
-func (l *Log) empty(offset, logStart int64, starts epochs) error {
-	l.state.Lock()
-	gone := slices.Concat(l.doomed, l.segments)
-	l.doomed = nil
+// replaceAllSegments replaces all segments with an empty one at offset. Until its file exists, readers see a placeholder
+// segment that has no records. The caller holds writeMu.
+func (l *Log) replaceAllSegments(offset, logStart int64, starts epochs) error {
+	l.stateMu.Lock()
+	removed := slices.Concat(l.pendingDeletes, l.segments)
+	l.pendingDeletes = nil
 	l.segments = []*segment{{base: offset, next: offset, indexed: true}}
 	l.logStart = logStart
 	l.localStart = offset
 	l.highWatermark = offset
 	l.epochs = starts.within(logStart, offset)
 	l.generation++
-	l.state.Unlock()
-	if err := l.removeFiles(gone); err != nil {
+	l.stateMu.Unlock()
+	if err := l.removeFiles(removed); err != nil {
 		return err
 	}
 	if err := l.dir.Sync(); err != nil {
-		return storage("sync", l.path("."), err)
+		return storageError("sync", l.path("."), err)
 	}
+	// The checkpoint may name the new start only now that the old files are durably gone. Otherwise Open could combine it
+	// with old segments.
 	l.flushed = offset
-	if err := l.save(); err != nil {
+	if err := l.saveCheckpoint(); err != nil {
 		return err
 	}
 	s, err := l.createSegment(offset)
 	if err != nil {
 		return err
 	}
-	l.state.Lock()
-	defer l.state.Unlock()
+	l.stateMu.Lock()
+	defer l.stateMu.Unlock()
 	l.segments = []*segment{s}
 	return nil
 }

@@ -1,8 +1,9 @@
-// Package sessions keeps, on the node that leads, which brokers are alive.
+// Package sessions tracks, on the Raft leader, which brokers are alive.
 //
-// A broker's heartbeat is answered from memory as long as nothing has changed; the log
-// sees it only when it unfences the broker. A broker that is silent for the session
-// timeout is fenced by an entry. A node that begins to lead knows nothing of when
-// brokers were last heard, so every session begins anew. A leader that has been deposed
-// and does not know it yet may answer a heartbeat once more; it cannot fence.
+// The leader responds to a broker's heartbeat from memory as long as Node.Events shows no change. A heartbeat
+// reaches the Raft log only when it unfences the broker. A broker that sends no heartbeat for the session timeout is fenced
+// by a log entry.
+//
+// A new leader does not know when the last heartbeats arrived, so it starts every session afresh. A deposed leader that has
+// not noticed yet may respond to one more heartbeat, but it cannot fence a broker, because that needs a committed entry.
 package sessions

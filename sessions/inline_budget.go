@@ -8,19 +8,24 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A broker's share of the inline budget follows from the latest heartbeats of the others alone. So nothing is logged, and a
-// new leader knows all after one round of them. Until a broker's next heartbeat the shares may add up to more than the budget.
+// The inline budget limits the record bytes per second that all brokers together send through the Raft log. A broker's share
+// is computed from the latest heartbeats alone. Nothing is logged, and a new leader has all it needs after one round of
+// heartbeats. Until each broker's next heartbeat, the shares may add up to more than the budget.
 
-// demandLasts is a few heartbeats of a broker with a demand. One that has crashed holds its share no longer.
-const demandLasts = 2 * time.Second
+// demandTTL is how long a reported demand counts. It spans a few heartbeats of a broker with a demand, so a crashed broker
+// soon loses its share.
+const demandTTL = 2 * time.Second
 
-// inlineUse is in bytes a second.
+// inlineUse is one broker's claim on the inline budget, in bytes per second.
 type inlineUse struct {
 	demand int64
-	// unasked is what a broker of an earlier release sends through the log. It takes no share, so the others make room.
-	unasked int64
+	// unbudgeted is what a broker of an earlier release sends through the log. Such a broker does not request a share, so
+	// its rate is subtracted from the budget of the others.
+	unbudgeted int64
 }
 
+// inlineUseOf extracts a broker's claim from its heartbeat. If the broker states no demand, the rates of the held-back
+// producers that it reports count as unbudgeted use.
 func inlineUseOf(r *ops.BrokerHeartbeatRequest) inlineUse {
 	use := inlineUse{demand: r.InlineDemand}
 	var reported []ops.HeldBackProducer
@@ -28,12 +33,14 @@ func inlineUseOf(r *ops.BrokerHeartbeatRequest) inlineUse {
 		return use
 	}
 	for _, p := range reported {
-		use.unasked += max(p.BytesPerSecond, 0)
+		use.unbudgeted += max(p.BytesPerSecond, 0)
 	}
 	return use
 }
 
-// inlineShare is the most that a broker may use while every other one gets its demand or as much. It is 0 for no bound.
+// inlineShare returns the bytes per second that the sender of r may send inline, by max-min fairness: every other broker
+// gets either its whole demand or an equal share. It returns 0, which means no limit, if there is no budget or the broker
+// has no demand.
 func (s *Sessions) inlineShare(r *ops.BrokerHeartbeatRequest) int64 {
 	left := s.config.InlineBudgetBytes
 	if r.InlineDemand == 0 || left == 0 {
@@ -43,8 +50,8 @@ func (s *Sessions) inlineShare(r *ops.BrokerHeartbeatRequest) int64 {
 	defer s.mu.Unlock()
 	var demands []int64
 	for id, other := range s.brokers {
-		left -= min(other.inline.unasked, left)
-		if id != r.BrokerID && other.inline.demand > 0 && s.config.Clock.Since(other.heard) < demandLasts {
+		left -= min(other.inline.unbudgeted, left)
+		if id != r.BrokerID && other.inline.demand > 0 && s.config.Clock.Since(other.lastHeartbeat) < demandTTL {
 			demands = append(demands, other.inline.demand)
 		}
 	}
@@ -52,8 +59,10 @@ func (s *Sessions) inlineShare(r *ops.BrokerHeartbeatRequest) int64 {
 	sharers := int64(len(demands) + 1)
 	for _, demand := range demands {
 		if demand < left/sharers {
-			left, sharers = left-demand, sharers-1
+			// This broker needs less than an equal share, so the others divide what it leaves.
+			left -= demand
+			sharers--
 		}
 	}
-	return max(left/sharers, 1)
+	return max(left/sharers, 1) // 0 would mean no limit
 }

@@ -17,70 +17,77 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Node is what sessions need of the node that they are kept on.
+// Node is the part of a Raft node that Sessions uses.
 type Node interface {
 	Propose(ctx context.Context, w ops.Write) (raftnode.Result, error)
 	View(ctx context.Context, o raftnode.ReadOptions, fn func(*store.ReadTx) error) (raftnode.ReadInfo, error)
-	// Events is a number that grows with every change of a broker that was answered.
+	// Events returns a counter that increases with every acknowledged change to a broker. Other changes may increase it too.
 	Events() uint64
 }
 
-// leader is a Node that knows whether it can still lead. The context of Run does not end while the node's disk hangs,
-// although the others have long elected another leader.
-type leader interface{ Leading() bool }
+// leadershipChecker is an optional ability of a Node: it reports whether the node can still act as the leader. The context
+// of Run is not enough, because it does not end while the node's disk hangs, even if the other nodes have long elected a new
+// leader.
+type leadershipChecker interface{ Leading() bool }
 
-var _ leader = (*raftnode.Node)(nil)
+var _ leadershipChecker = (*raftnode.Node)(nil)
 
-// Config says how sessions are kept. Timeout is all that it needs.
+// Config configures Sessions. Only Timeout is required.
 type Config struct {
-	// Timeout is the silence after which a broker is fenced.
+	// Timeout is how long a broker may go without a heartbeat before it is fenced.
 	Timeout time.Duration
-	// InlineBudgetBytes a second are divided among the brokers that ask for them; 0 is no bound.
+	// InlineBudgetBytes is the rate, in bytes per second, that is divided among the brokers that send records through the
+	// Raft log. 0 means no limit.
 	InlineBudgetBytes int64
-	// Clock is what silence is measured by; nil is the real one.
+	// Clock measures the time between heartbeats. If it is nil, the real clock is used.
 	Clock clockwork.Clock
-	// Logger takes a line for each broker that is fenced; nil drops them.
+	// Logger receives a line for each broker that is fenced. It may be nil.
 	Logger *slog.Logger
-	// Registerer takes the metrics; nil keeps none.
+	// Registerer receives the metrics. It may be nil.
 	Registerer prometheus.Registerer
 }
 
-// looksPerTimeout is how often in a timeout the sessions are looked at: one ends at most
-// a tenth of the timeout late.
-const looksPerTimeout = 10
+// checksPerTimeout is how often the sessions are checked within one timeout. A session thus expires at most a tenth of the
+// timeout late.
+const checksPerTimeout = 10
 
-// Sessions are those of all brokers. They may be used from any goroutine.
+// Sessions tracks the sessions of all brokers. It is safe for concurrent use.
 type Sessions struct {
 	node    Node
-	leader  leader // nil if the node is none
+	leader  leadershipChecker // nil if the node does not implement it
 	config  Config
 	metrics *metrics
 
+	// mu guards brokers and lost. It may be taken inside a read transaction, and is never held while calling Node.View or
+	// Node.Propose.
 	mu      sync.Mutex
-	brokers map[int32]session // of brokers that are not fenced; nil while the node does not lead
-	lost    []lostBroker
+	brokers map[int32]session // the sessions of unfenced brokers; nil unless Run is running
+	lost    []lostBroker      // oldest first
 }
 
-// session is what is known of one broker.
+// session is the leader's in-memory state for one broker.
 type session struct {
-	epoch int64
-	heard time.Time
-	// events is the node's number at which the broker was seen unfenced under its
-	// epoch: it still is while the number stays.
+	epoch         int64
+	lastHeartbeat time.Time
+	// events is the value of Node.Events at which the broker was last confirmed to be unfenced with this epoch. While that
+	// counter is unchanged, the confirmation still holds.
 	events uint64
-	// These are what its last heartbeat reported.
+	// The remaining fields are copied from the broker's last heartbeat.
 	mergeLagMs int64
 	heldBack   string
 	usage      string
 	inline     inlineUse
 }
 
-// report takes in what a heartbeat reports.
-func (s *session) report(r *ops.BrokerHeartbeatRequest) {
-	s.mergeLagMs, s.heldBack, s.usage, s.inline = r.MergeLagMs, r.HeldBack, r.Usage, inlineUseOf(r)
+// recordReport stores the statistics that a heartbeat carries.
+func (s *session) recordReport(r *ops.BrokerHeartbeatRequest) {
+	s.mergeLagMs = r.MergeLagMs
+	s.heldBack = r.HeldBack
+	s.usage = r.Usage
+	s.inline = inlineUseOf(r)
 }
 
-// New keeps sessions on node, while Run runs.
+// New returns the session tracker for node. It keeps sessions only while Run is running.
 func New(node Node, config Config) *Sessions {
 	if config.Clock == nil {
 		config.Clock = clockwork.NewRealClock()
@@ -89,60 +96,73 @@ func New(node Node, config Config) *Sessions {
 		config.Logger = slog.New(slog.DiscardHandler)
 	}
 	s := &Sessions{node: node, config: config}
-	s.leader, _ = node.(leader)
+	s.leader, _ = node.(leadershipChecker)
 	s.metrics = newMetrics(s, config.Registerer)
 	return s
 }
 
-// Heartbeat answers a broker that says that it is alive. Index is that of the entry that
-// unfenced it, if that was needed. Errors are those of the node's Propose.
-func (s *Sessions) Heartbeat(ctx context.Context, r *ops.BrokerHeartbeatRequest) (answer *ops.BrokerHeartbeatResponse, index uint64, err error) {
-	if s.hear(r) && s.leads() {
+// Heartbeat handles a broker's heartbeat. index is that of the log entry that unfenced the broker, if one was needed. The
+// errors are those of Node.Propose.
+func (s *Sessions) Heartbeat(
+	ctx context.Context, r *ops.BrokerHeartbeatRequest,
+) (response *ops.BrokerHeartbeatResponse, index uint64, err error) {
+	if s.renewSession(r) && s.isLeader() {
 		s.metrics.memory.Inc()
-		answer = &ops.BrokerHeartbeatResponse{Error: ops.None, SessionMs: s.config.Timeout.Milliseconds(), InlineShare: s.inlineShare(r)}
-		return answer, 0, nil
+		response = &ops.BrokerHeartbeatResponse{
+			Error:       ops.None,
+			SessionMs:   s.config.Timeout.Milliseconds(),
+			InlineShare: s.inlineShare(r),
+		}
+		return response, 0, nil
 	}
 	s.metrics.state.Inc()
-	seen := session{epoch: r.BrokerEpoch, events: s.node.Events()} // before it is asked: what changes meanwhile counts
-	seen.report(r)
+	// Read the event counter before Propose checks the state. If the broker is fenced in between, the stored counter is then
+	// out of date, and the next heartbeat checks the state again. In the other order, a fenced broker could keep getting
+	// successful responses from memory.
+	confirmed := session{epoch: r.BrokerEpoch, events: s.node.Events()}
+	confirmed.recordReport(r)
 	result, err := s.node.Propose(ctx, r)
 	if err != nil {
 		return nil, 0, err
 	}
-	answer = result.Answer.(*ops.BrokerHeartbeatResponse)
-	if answer.Error == ops.None {
-		answer.SessionMs, answer.InlineShare = s.config.Timeout.Milliseconds(), s.inlineShare(r)
-		s.remember(r.BrokerID, seen)
+	response = result.Answer.(*ops.BrokerHeartbeatResponse)
+	if response.Error == ops.None {
+		response.SessionMs = s.config.Timeout.Milliseconds()
+		response.InlineShare = s.inlineShare(r)
+		s.storeSession(r.BrokerID, confirmed)
 	}
-	return answer, result.Index, nil
+	return response, result.Index, nil
 }
 
-func (s *Sessions) leads() bool { return s.leader == nil || s.leader.Leading() }
+// isLeader reports whether the node can still act as the leader. It assumes so if the node cannot tell.
+func (s *Sessions) isLeader() bool { return s.leader == nil || s.leader.Leading() }
 
-// hear takes a heartbeat in, and says whether nothing else is to be done.
-func (s *Sessions) hear(r *ops.BrokerHeartbeatRequest) bool {
+// renewSession renews the sender's session, if it has one with the same broker epoch. It reports whether the heartbeat can
+// be acknowledged from memory, which requires that Node.Events has not changed since the session was last confirmed.
+func (s *Sessions) renewSession(r *ops.BrokerHeartbeatRequest) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	known, ok := s.brokers[r.BrokerID]
 	if !ok || known.epoch != r.BrokerEpoch {
 		return false
 	}
-	known.heard = s.config.Clock.Now()
-	known.report(r)
+	known.lastHeartbeat = s.config.Clock.Now()
+	known.recordReport(r)
 	s.brokers[r.BrokerID] = known
 	return known.events == s.node.Events()
 }
 
-func (s *Sessions) remember(id int32, seen session) {
+// storeSession saves a session that was just confirmed against the state. It does nothing if Run is not running.
+func (s *Sessions) storeSession(id int32, confirmed session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.brokers != nil {
-		seen.heard = s.config.Clock.Now()
-		s.brokers[id] = seen
+		confirmed.lastHeartbeat = s.config.Clock.Now()
+		s.brokers[id] = confirmed
 	}
 }
 
-// MergeLagMs is the longest that a broker in service reports; 0 unless this node leads.
+// MergeLagMs returns the longest merge lag that an unfenced broker reports. It returns 0 unless this node is the leader.
 func (s *Sessions) MergeLagMs() (longest int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,7 +172,8 @@ func (s *Sessions) MergeLagMs() (longest int64) {
 	return longest
 }
 
-// HeldBack is the busiest producers that brokers in service report; none unless this node leads.
+// HeldBack returns the busiest of the held-back producers that unfenced brokers report. It returns none unless this node is
+// the leader.
 func (s *Sessions) HeldBack() (all []ops.HeldBackProducer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -165,7 +186,8 @@ func (s *Sessions) HeldBack() (all []ops.HeldBackProducer) {
 	return ops.BusiestHeldBack(all)
 }
 
-// Usage is what brokers in service report as theirs, by id; none unless this node leads.
+// Usage returns the last usage report of each unfenced broker, by broker id. The map is empty unless this node is the
+// leader.
 func (s *Sessions) Usage() map[int32]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -178,15 +200,15 @@ func (s *Sessions) Usage() map[int32]string {
 	return all
 }
 
-// Run keeps sessions until ctx ends. The node must lead, and its state must hold all
-// that was committed before.
+// Run tracks sessions, and fences brokers whose sessions expire, until ctx ends. The node must be the leader, and must have
+// applied all entries that were committed before.
 func (s *Sessions) Run(ctx context.Context) {
 	s.reset(map[int32]session{})
 	defer s.reset(nil)
-	ticker := s.config.Clock.NewTicker(max(s.config.Timeout/looksPerTimeout, time.Millisecond))
+	ticker := s.config.Clock.NewTicker(max(s.config.Timeout/checksPerTimeout, time.Millisecond))
 	defer ticker.Stop()
 	for {
-		if err := s.look(ctx); err != nil && ctx.Err() == nil {
+		if err := s.fenceExpired(ctx); err != nil && ctx.Err() == nil {
 			s.config.Logger.Warn("cannot check broker sessions; retrying", "error", err)
 		}
 		select {
@@ -200,57 +222,65 @@ func (s *Sessions) Run(ctx context.Context) {
 func (s *Sessions) reset(brokers map[int32]session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.brokers, s.lost = brokers, nil
+	s.brokers = brokers
+	s.lost = nil
 }
 
-// look fences the brokers whose sessions have ended.
-func (s *Sessions) look(ctx context.Context) error {
-	if !s.leads() {
+// fenceExpired fences the brokers whose sessions have expired. It stops at the first error, and leaves the rest to the next
+// check.
+func (s *Sessions) fenceExpired(ctx context.Context) error {
+	if !s.isLeader() {
 		return nil
 	}
-	var silent []ops.FenceSilentBroker
+	var expired []ops.FenceSilentBroker
 	_, err := s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
-		if err := s.forgetLost(tx); err != nil {
+		if err := s.pruneLost(tx); err != nil {
 			return err
 		}
-		silent, err = s.silent(tx)
+		expired, err = s.reconcileSessions(tx)
 		return err
 	})
-	for i := range silent {
+	for i := range expired {
 		if err == nil {
-			err = s.fence(ctx, &silent[i])
+			err = s.fence(ctx, &expired[i])
 		}
 	}
 	return err
 }
 
-// silent is the brokers whose sessions have ended. Those of brokers that are not fenced
-// and have none begin.
-func (s *Sessions) silent(tx *store.ReadTx) (ended []ops.FenceSilentBroker, err error) {
+// reconcileSessions compares the sessions with the brokers in the state, and returns a fencing request for each expired
+// session. It starts a session for each unfenced broker that has none for its current epoch, and drops those of fenced or
+// removed brokers.
+func (s *Sessions) reconcileSessions(tx *store.ReadTx) (expired []ops.FenceSilentBroker, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, live := s.config.Clock.Now(), map[int32]bool{}
+	now := s.config.Clock.Now()
+	live := map[int32]bool{}
 	err = tx.Brokers(func(id int32, b *store.Broker) bool {
 		known, ok := s.brokers[id]
-		switch live[id] = !b.Fenced; {
+		live[id] = !b.Fenced
+		switch {
 		case b.Fenced:
 		case !ok || known.epoch != b.Epoch:
-			s.brokers[id] = session{epoch: b.Epoch, heard: now}
-		case now.Sub(known.heard) > s.config.Timeout:
-			ended = append(ended, ops.FenceSilentBroker{BrokerID: id, BrokerEpoch: b.Epoch})
+			s.brokers[id] = session{epoch: b.Epoch, lastHeartbeat: now}
+		case now.Sub(known.lastHeartbeat) > s.config.Timeout:
+			expired = append(expired, ops.FenceSilentBroker{BrokerID: id, BrokerEpoch: b.Epoch})
 		}
 		return true
 	})
-	if err == nil { // the row of a transient broker is gone
+	// Fencing removes the row of a transient broker, so a session may have no row at all. After a failed scan, live is
+	// incomplete and must not be used.
+	if err == nil {
 		maps.DeleteFunc(s.brokers, func(id int32, _ session) bool { return !live[id] })
 	}
-	return ended, err
+	return expired, err
 }
 
-// fence fences a broker that is silent, unless it was heard since.
+// fence proposes the fencing of a broker whose session has expired. It checks the session again first, because a heartbeat
+// may have arrived while other brokers were being fenced.
 func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
 	s.mu.Lock()
-	silence := s.config.Clock.Since(s.brokers[f.BrokerID].heard)
+	silence := s.config.Clock.Since(s.brokers[f.BrokerID].lastHeartbeat)
 	s.mu.Unlock()
 	if silence <= s.config.Timeout {
 		return nil
@@ -265,7 +295,7 @@ func (s *Sessions) fence(ctx context.Context, f *ops.FenceSilentBroker) error {
 	s.config.Logger.Info("fenced a broker whose session timed out", "broker", f.BrokerID, "epoch", f.BrokerEpoch, "silence", silence)
 	s.metrics.expired.Inc()
 	if lost != nil {
-		s.noteLost(*lost)
+		s.recordLost(*lost)
 	}
 	return nil
 }

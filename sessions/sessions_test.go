@@ -162,10 +162,10 @@ func TestSessionsOfEpochs(t *testing.T) {
 	c.register(1, "b")
 	c.propose(&ops.UnfenceBrokerRequest{BrokerID: 1})
 	c.clock.Advance(2 * timeout)
-	require.NoError(t, c.look(t.Context()))
+	require.NoError(t, c.fenceExpired(t.Context()))
 	require.False(t, c.broker(1).Fenced)
 	c.clock.Advance(2 * timeout)
-	require.NoError(t, c.look(t.Context()))
+	require.NoError(t, c.fenceExpired(t.Context()))
 	require.True(t, c.broker(1).Fenced)
 }
 
@@ -216,10 +216,10 @@ func TestNewLeaderBeginsAnew(t *testing.T) {
 	defer c.lead()()
 	require.Eventually(t, func() bool { return c.sessionOf(1).epoch == epoch }, time.Minute, time.Millisecond, "its session has begun")
 	c.clock.Advance(timeout - time.Second)
-	require.NoError(t, c.look(t.Context()))
+	require.NoError(t, c.fenceExpired(t.Context()))
 	require.False(t, c.broker(1).Fenced)
 	c.clock.Advance(2 * time.Second)
-	require.NoError(t, c.look(t.Context()))
+	require.NoError(t, c.fenceExpired(t.Context()))
 	require.True(t, c.broker(1).Fenced)
 }
 

@@ -9,31 +9,33 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Fencing removes the registration of a broker without disks, so the state cannot tell one that is lost from one that has left.
-// The leader remembers the lost ones for a while.
+// Fencing removes the registration of a broker without disks, so the state cannot distinguish one that timed out from one that
+// shut down cleanly. The leader therefore remembers up to maxTimedOut of the former, each for timedOutFor.
 
 const (
 	timedOutFor = 10 * time.Minute
 	maxTimedOut = 100
 )
 
-// TimedOut is a broker without disks whose session has timed out.
+// TimedOut describes a broker without disks whose session has timed out.
 type TimedOut struct {
 	BrokerID int32
 	Name     string
 	Ago      time.Duration
 }
 
+// lostBroker records the timeout of a broker without disks.
 type lostBroker struct {
 	id   int32
 	name string
 	at   time.Time
-	// lastEpoch is the highest of all brokers at that time. Several may have one name, so only a later one counts as its return.
+	// lastEpoch is the highest epoch of any broker at that time. Several brokers may share a name, so only one with a higher
+	// epoch counts as this broker's return.
 	lastEpoch int64
 }
 
-// TimedOut is the latest brokers without disks that were fenced for their silence in the last ten minutes, unless one with the
-// same name has registered since. The oldest is first. There are none unless this node leads.
+// TimedOut returns the most recent brokers without disks whose sessions timed out in the last ten minutes, oldest first. It
+// omits a broker if one with the same name has registered since. It returns none unless this node is the leader.
 func (s *Sessions) TimedOut() (all []TimedOut) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -43,14 +45,16 @@ func (s *Sessions) TimedOut() (all []TimedOut) {
 	return all
 }
 
-// describeLost must precede the fencing. It returns nil for a broker that keeps its registration.
+// describeLost builds the record of a broker's timeout. It must run before the fencing, which removes the registration. It
+// returns nil for a broker that keeps its registration when it is fenced.
 func (s *Sessions) describeLost(ctx context.Context, id int32) (lost *lostBroker, err error) {
 	found := lostBroker{id: id, at: s.config.Clock.Now()}
 	_, err = s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
 		return tx.Brokers(func(other int32, b *store.Broker) bool {
 			found.lastEpoch = max(found.lastEpoch, b.Epoch)
 			if other == id && b.Transient {
-				found.name, lost = b.NodeID, &found
+				found.name = b.NodeID
+				lost = &found
 			}
 			return true
 		})
@@ -58,7 +62,8 @@ func (s *Sessions) describeLost(ctx context.Context, id int32) (lost *lostBroker
 	return lost, err
 }
 
-func (s *Sessions) noteLost(b lostBroker) {
+// recordLost remembers a timed-out broker, and drops the oldest record if there are more than maxTimedOut.
+func (s *Sessions) recordLost(b lostBroker) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lost = append(s.lost, b)
@@ -67,8 +72,8 @@ func (s *Sessions) noteLost(b lostBroker) {
 	}
 }
 
-// forgetLost drops the brokers that have returned, or were lost long ago.
-func (s *Sessions) forgetLost(tx *store.ReadTx) error {
+// pruneLost drops the records of brokers that have registered again, or that timed out more than timedOutFor ago.
+func (s *Sessions) pruneLost(tx *store.ReadTx) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.lost = slices.DeleteFunc(s.lost, func(l lostBroker) bool { return s.config.Clock.Since(l.at) > timedOutFor })

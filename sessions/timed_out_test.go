@@ -21,7 +21,7 @@ func (c *cluster) registerTransient(name, incarnation string) *ops.RegisterNodeB
 func (c *cluster) lookAfter(d time.Duration) {
 	c.t.Helper()
 	c.clock.Advance(d)
-	require.NoError(c.t, c.look(c.t.Context()))
+	require.NoError(c.t, c.fenceExpired(c.t.Context()))
 }
 
 func TestTimedOutBrokersAreRemembered(t *testing.T) {

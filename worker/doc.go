@@ -1,5 +1,4 @@
-// Package worker is what background workers have in common: cycles that do not overlap
-// and are counted, the pauses between them, and metrics under the worker's name. A
-// worker reads the time, waits and draws random numbers only by what it is given, so
-// its tests need not wait.
+// Package worker holds what all background workers share. It runs a worker's cycles one at a time, waits between them, backs
+// off after failures, and keeps metrics under the worker's name. A worker reads the time, sleeps and draws random numbers
+// only through its Deps, so its tests need not wait.
 package worker

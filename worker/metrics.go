@@ -2,32 +2,33 @@ package worker
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// Metrics makes and registers the metrics of one worker, named cpnode_<prefix>_<name>.
+// Metrics creates and registers the metrics of one worker. They are named cpnode_<prefix>_<name>.
 type Metrics struct {
 	Prefix string
-	// Labels tell workers apart that share a prefix.
+	// Labels distinguish workers that share a prefix.
 	Labels prometheus.Labels
-	// Registerer takes what is made; nil: nothing does.
+	// Registerer receives the metrics. If it is nil, they are not registered.
 	Registerer prometheus.Registerer
 }
 
-// Counter makes a counter.
+// Counter creates and registers a counter.
 func (m Metrics) Counter(name, help string) prometheus.Counter {
 	return register(m, prometheus.NewCounter(prometheus.CounterOpts{Name: m.name(name), Help: help, ConstLabels: m.Labels}))
 }
 
-// Gauge makes a gauge.
+// Gauge creates and registers a gauge.
 func (m Metrics) Gauge(name, help string) prometheus.Gauge {
 	return register(m, prometheus.NewGauge(prometheus.GaugeOpts{Name: m.name(name), Help: help, ConstLabels: m.Labels}))
 }
 
-// GaugeFunc makes a gauge that is read when it is collected.
+// GaugeFunc creates and registers a gauge that calls read at collection time.
 func (m Metrics) GaugeFunc(name, help string, read func() float64) {
 	register(m, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: m.name(name), Help: help, ConstLabels: m.Labels}, read))
 }
 
 func (m Metrics) histogram(name, help string, buckets []float64) prometheus.Histogram {
-	return register(m, prometheus.NewHistogram(prometheus.HistogramOpts{Name: m.name(name), Help: help, Buckets: buckets, ConstLabels: m.Labels}))
+	opts := prometheus.HistogramOpts{Name: m.name(name), Help: help, Buckets: buckets, ConstLabels: m.Labels}
+	return register(m, prometheus.NewHistogram(opts))
 }
 
 func (m Metrics) name(suffix string) string { return "cpnode_" + m.Prefix + "_" + suffix }
@@ -39,11 +40,11 @@ func register[C prometheus.Collector](m Metrics, c C) C {
 	return c
 }
 
-// cycleSeconds run from a cycle that finds nothing (a read) to one that lasts its
-// interval.
+// cycleSeconds holds the buckets for cycle durations. They range from 1 ms, for a cycle that finds no work in a single read,
+// to about a minute, for one that lasts its whole interval.
 var cycleSeconds = prometheus.ExponentialBuckets(0.001, 3, 11)
 
-// cycleMetrics are those that every worker has.
+// cycleMetrics holds the metrics that every worker has.
 type cycleMetrics struct {
 	cycles, errors, unavailable prometheus.Counter
 	duration                    prometheus.Histogram
@@ -57,6 +58,7 @@ func newCycleMetrics(m Metrics) *cycleMetrics {
 		unavailable: m.Counter("unavailable_total", "Cycles that found the control plane unavailable."),
 		duration:    m.histogram("cycle_duration_seconds", "Duration of successful cycles.", cycleSeconds),
 		backoff:     m.Gauge("backoff_seconds", "Backoff before the next cycle after a failure; 0 while cycles succeed."),
-		lastSuccess: m.Gauge("last_success_timestamp_seconds", "Time of the last successful cycle on this node, in Unix time; 0 if there was none."),
+		lastSuccess: m.Gauge("last_success_timestamp_seconds",
+			"Time of the last successful cycle on this node, in Unix time; 0 if there was none."),
 	}
 }

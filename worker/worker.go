@@ -14,35 +14,36 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Deps are what every worker is given. The zero value will do.
+// Deps holds the dependencies of a worker. The zero value is valid.
 type Deps struct {
-	// Clock is what a worker waits by and reads the time from; nil is the real one.
+	// Clock is used to read the time and to sleep. If it is nil, the real clock is used.
 	Clock clockwork.Clock
-	// KnowsAge says whether what is as old as span by the clock truly is; nil: always. Who
-	// runs workers on a node gives them the node's.
+	// KnowsAge reports whether the clock can be trusted for an age of span: whether something that appears to be that old
+	// really is. If it is nil, the clock is always trusted. Workers that run on a node should be given the node's check.
 	KnowsAge func(span time.Duration) bool
-	// Random draws from [0, 1), from any goroutine; nil is math/rand's.
+	// Random returns a number in [0, 1), and must be safe for concurrent use. If it is nil, math/rand is used.
 	Random func() float64
-	// Logger takes a line for each change of a worker's state, and for each cycle
-	// that did something; nil drops them.
+	// Logger receives a line for each change of the worker's state, and for each cycle that did some work. If it is nil,
+	// nothing is logged.
 	Logger *slog.Logger
-	// Registerer takes the metrics; nil keeps none. A worker registers when it is
-	// made, so it is made once and runs as often as its node leads.
+	// Registerer receives the metrics, and may be nil. A worker registers its metrics when it is created, so create it once,
+	// and run it each time its node becomes the leader.
 	Registerer prometheus.Registerer
 }
 
-// Worker carries out cycles. It is made once, and may be used from any goroutine.
+// Worker runs the cycles of one background task. It is safe for concurrent use. Its exported fields are those of Deps, with
+// defaults filled in.
 type Worker struct {
 	Clock    clockwork.Clock
 	KnowsAge func(span time.Duration) bool
 	Random   func() float64
 	Logger   *slog.Logger
 	metrics  *cycleMetrics
-	turn     chan struct{} // holds a token while no cycle is under way
+	// cycleToken holds a token while no cycle is in progress. It acts as a mutex whose wait a context can cancel.
+	cycleToken chan struct{}
 }
 
-// New makes a worker whose log lines carry name, and whose cycles are counted under
-// the metrics' prefix.
+// New returns a worker whose log lines carry name, and whose cycle metrics use the prefix of m.
 func New(name string, m Metrics, d Deps) *Worker {
 	if d.Clock == nil {
 		d.Clock = clockwork.NewRealClock()
@@ -56,17 +57,24 @@ func New(name string, m Metrics, d Deps) *Worker {
 	if d.Logger == nil {
 		d.Logger = slog.New(slog.DiscardHandler)
 	}
-	w := &Worker{Clock: d.Clock, KnowsAge: d.KnowsAge, Random: d.Random, Logger: d.Logger.With("worker", name), metrics: newCycleMetrics(m), turn: make(chan struct{}, 1)}
-	w.turn <- struct{}{}
+	w := &Worker{
+		Clock:      d.Clock,
+		KnowsAge:   d.KnowsAge,
+		Random:     d.Random,
+		Logger:     d.Logger.With("worker", name),
+		metrics:    newCycleMetrics(m),
+		cycleToken: make(chan struct{}, 1),
+	}
+	w.cycleToken <- struct{}{}
 	return w
 }
 
-// Once carries out one cycle, after one that is under way, and counts it. A cycle that
-// was stopped, or that found the control plane unavailable, has not failed.
+// Once waits for any cycle in progress, runs one cycle, updates the metrics, and returns the cycle's error. A cycle that was
+// canceled, or that found the control plane unavailable, is not counted as failed.
 func (w *Worker) Once(ctx context.Context, cycle func(context.Context) error) error {
 	select {
-	case <-w.turn:
-		defer func() { w.turn <- struct{}{} }()
+	case <-w.cycleToken:
+		defer func() { w.cycleToken <- struct{}{} }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -86,54 +94,55 @@ func (w *Worker) Once(ctx context.Context, cycle func(context.Context) error) er
 	return err
 }
 
-// Unavailable says whether an error is that of a control plane that cannot answer now,
-// and not of what it was asked.
+// Unavailable reports whether err means that the control plane cannot respond at the moment, rather than that the request
+// was wrong.
 func Unavailable(err error) bool {
 	return ops.HasCode(err, ops.NoLeader, ops.ShuttingDown, ops.OutcomeUnknown, ops.NotCaughtUp, ops.Overloaded)
 }
 
-// Repeat calls step, which carries out a cycle by Once and says how long to wait for
-// the next, at once and until ctx ends. After an error the wait is that of the backoff.
+// Repeat calls step immediately, and then repeatedly until ctx ends. step should run one cycle with Once, and return the
+// time to wait before the next. After an error, Repeat uses exponential backoff instead of that time.
 func (w *Worker) Repeat(ctx context.Context, step func() (time.Duration, error)) {
 	defer w.metrics.backoff.Set(0)
-	var t troubles
+	var streak failureStreak
 	for ctx.Err() == nil {
 		wait, err := step()
 		if ctx.Err() != nil {
 			return
 		}
-		_ = sleep.By(ctx, w.Clock, w.pause(&t, wait, err))
+		_ = sleep.By(ctx, w.Clock, w.nextWait(&streak, wait, err))
 	}
 }
 
-// troubles are the failures since the last cycle that succeeded.
-type troubles struct {
+// failureStreak describes the consecutive failures since the last successful cycle.
+type failureStreak struct {
 	failures    int
-	unavailable bool
+	unavailable bool // the last failure was an unavailable control plane
 }
 
-// pause is the wait after a cycle. Log lines say when the failures begin, become
-// another kind, and end.
-func (w *Worker) pause(t *troubles, wait time.Duration, err error) time.Duration {
+// nextWait records a cycle's outcome in streak, and returns the time until the next cycle: wait after a success, and a
+// jittered backoff after a failure. It logs when the failures begin, change their kind, or end. Repeated failures are logged
+// only at debug level.
+func (w *Worker) nextWait(streak *failureStreak, wait time.Duration, err error) time.Duration {
 	if err == nil {
-		if t.failures > 0 {
-			w.Logger.Info("worker recovered", "failures", t.failures)
+		if streak.failures > 0 {
+			w.Logger.Info("worker recovered", "failures", streak.failures)
 		}
-		*t = troubles{}
+		*streak = failureStreak{}
 		w.metrics.backoff.Set(0)
 		return wait
 	}
-	away := Unavailable(err)
+	unavailable := Unavailable(err)
 	switch {
-	case t.failures > 0 && away == t.unavailable:
-		w.Logger.Debug("worker is still failing", "failures", t.failures, "error", err)
-	case away:
+	case streak.failures > 0 && unavailable == streak.unavailable:
+		w.Logger.Debug("worker is still failing", "failures", streak.failures, "error", err)
+	case unavailable:
 		w.Logger.Info("the control plane is unavailable", "error", err)
 	default:
 		w.Logger.Warn("worker failed; retrying", "error", err)
 	}
-	wait = backoff.JitterBy(cycleBackoff.Ceiling(t.failures), w.Random())
-	*t = troubles{t.failures + 1, away}
+	wait = backoff.JitterBy(cycleBackoff.Ceiling(streak.failures), w.Random())
+	*streak = failureStreak{streak.failures + 1, unavailable}
 	w.metrics.backoff.Set(wait.Seconds())
 	return wait
 }

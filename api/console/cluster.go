@@ -11,7 +11,7 @@ type GroupRequest struct {
 	GroupID string `json:"group_id"`
 }
 
-// Group is a consumer group as the state has it. State is empty if there is no such group.
+// Group describes a consumer group as the replicated state has it. State is empty if the group does not exist.
 type Group struct {
 	Type         string `json:"type"`
 	State        string `json:"state"`
@@ -19,12 +19,12 @@ type Group struct {
 	Assignor     string `json:"assignor"`
 	Epoch        int32  `json:"epoch"`
 	BrokerID     int32  `json:"broker_id"`
-	// Members may be fewer than MemberCount.
+	// Members may list fewer members than MemberCount.
 	Members     []Member `json:"members"`
 	MemberCount int      `json:"member_count"`
 }
 
-// Member is a consumer, with its partitions by topic.
+// Member describes one consumer of a group, with its assigned partitions by topic.
 type Member struct {
 	ID         string       `json:"id"`
 	InstanceID string       `json:"instance_id"`
@@ -33,13 +33,13 @@ type Member struct {
 	Assigned   []Assignment `json:"assigned"`
 }
 
-// Assignment is partitions of one topic.
+// Assignment lists a member's partitions of one topic.
 type Assignment struct {
 	Topic      string  `json:"topic"`
 	Partitions []int32 `json:"partitions"`
 }
 
-// Cluster is the brokers and nodes, with what each has done of late.
+// Cluster lists the brokers and nodes, with the recent activity of each.
 type Cluster struct {
 	Brokers []Broker `json:"brokers"`
 	Nodes   []Node   `json:"nodes"`
@@ -48,13 +48,14 @@ type Cluster struct {
 // Broker is a registered broker.
 type Broker struct {
 	ID int32 `json:"id"`
-	// Name is the id of its node, or the name of a broker without disks; empty for a broker of another program.
+	// Name is the id of the broker's node, or the name of a broker without disks. It is empty for a broker of another
+	// program.
 	Name      string         `json:"name"`
 	Diskless  bool           `json:"diskless"`
 	Zone      string         `json:"zone"`
 	Fenced    bool           `json:"fenced"`
 	Listeners []ops.Listener `json:"listeners"`
-	// Usage is that of its process; nil if it has not reported.
+	// Usage is the activity of the broker's process, or nil if it has not reported.
 	Usage *Usage `json:"usage"`
 }
 
@@ -65,9 +66,9 @@ type Node struct {
 	Usage *Usage `json:"usage"`
 }
 
-// Usage is what one process has done.
+// Usage reports the activity of one process.
 type Usage struct {
-	// Store is the kind of its object store, such as s3; none without one.
+	// Store is the kind of the process's object store, such as "s3", or "none".
 	Store        string `json:"store"`
 	StoreProblem string `json:"store_problem,omitempty"`
 	Connections  int64  `json:"connections"`
@@ -80,13 +81,14 @@ type Usage struct {
 	Source *Source `json:"source,omitempty"`
 }
 
-// Source is the cluster that a process migrates from, or why it cannot reach it. It is empty before the first attempt.
+// Source identifies the cluster that a process migrates from, or says why it is unreachable. It is empty before the first
+// attempt.
 type Source struct {
 	ClusterID string `json:"cluster_id,omitempty"`
 	Problem   string `json:"problem,omitempty"`
 }
 
-// Counts are what was counted within Ms.
+// Counts holds the bytes and object store requests of a period of Ms milliseconds.
 type Counts struct {
 	Ms            int64    `json:"ms"`
 	ProducedBytes int64    `json:"produced_bytes"`
@@ -98,12 +100,13 @@ type Counts struct {
 	Delete        Requests `json:"delete"`
 }
 
-// Requests are those of one kind to the object store. Micros is the sum of their durations.
+// Requests counts the object store requests of one kind. Micros is the sum of their durations.
 type Requests struct {
 	Count  int64 `json:"count"`
 	Failed int64 `json:"failed"`
 	Micros int64 `json:"micros"`
 }
 
-// LongPeriod is the longest time that Usage.Long covers. It evens out merging and archiving.
+// LongPeriod is the longest time that Usage.Long covers. It is long enough to average out the bursts of merging and
+// archiving.
 const LongPeriod = 15 * time.Minute

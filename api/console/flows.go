@@ -2,26 +2,28 @@ package console
 
 import "github.com/cpnode/cpnode/store"
 
-// Flows are the bytes of records that one broker has moved within Ms, by what they cost.
+// Flows reports the record bytes that one broker has moved in a period of Ms milliseconds, by the kind of cost that they
+// cause.
 type Flows struct {
 	Ms    int64 `json:"ms"`
 	Total Flow  `json:"total"`
-	// Topics and Clients are only those that cost most.
+	// Topics and Clients list only the most expensive ones.
 	Topics  []TopicFlow  `json:"topics,omitempty"`
 	Clients []ClientFlow `json:"clients,omitempty"`
 }
 
-// Flow is bytes.
+// Flow counts record bytes by the path that they took.
 type Flow struct {
-	// Bucket went into objects, and Log through the log, after compression.
+	// Bucket counts the bytes written to objects, and Log those sent through the Raft log, both after compression.
 	Bucket int64 `json:"bucket,omitempty"`
 	Log    int64 `json:"log,omitempty"`
-	// CrossZone and UnknownZone were produced or fetched by clients in another zone, or in one that is not known.
+	// CrossZone counts the bytes that clients in another zone produced or fetched, and UnknownZone those of clients whose
+	// zone is unknown.
 	CrossZone   int64 `json:"cross,omitempty"`
 	UnknownZone int64 `json:"unknown,omitempty"`
 }
 
-// Add sums two flows.
+// Add adds the counts of more to f.
 func (f *Flow) Add(more Flow) {
 	f.Bucket += more.Bucket
 	f.Log += more.Log
@@ -35,10 +37,10 @@ type TopicFlow struct {
 	Flow
 }
 
-// ClientFlow is the bytes of a client ID that was not in the broker's zone, or may not have been.
+// ClientFlow counts the bytes of one client ID whose zone is unknown or differs from the broker's.
 type ClientFlow struct {
 	ClientID string `json:"id"`
-	Zone     string `json:"zone,omitempty"` // empty: unknown
+	Zone     string `json:"zone,omitempty"` // empty if unknown
 	Produced int64  `json:"produced,omitempty"`
 	Fetched  int64  `json:"fetched,omitempty"`
 }

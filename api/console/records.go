@@ -8,13 +8,13 @@ import (
 
 // The bounds of a RecordsRequest.
 const (
-	// MaxPartitions are merged into one page.
+	// MaxPartitions is the most partitions that are merged into one page.
 	MaxPartitions = 1000
-	// MaxRecords are in a page.
+	// MaxRecords is the most records in a page.
 	MaxRecords = 500
 	// MaxFieldBytes bounds Limit times FieldBytes.
 	MaxFieldBytes = 1 << 20
-	// minFieldBytes leaves the key of a transaction marker whole.
+	// minFieldBytes is the size of a transaction marker's key, which must not be truncated.
 	minFieldBytes = 4
 	// MaxFilterBytes bounds the text of a filter.
 	MaxFilterBytes = 1024
@@ -23,33 +23,33 @@ const (
 // RecordsRequest asks for a page of a topic's records, merged by timestamp and in order within each partition.
 type RecordsRequest struct {
 	Topic string `json:"topic"`
-	// Partition is nil for all.
+	// Partition selects one partition, or all if it is nil.
 	Partition *int32 `json:"partition"`
 	// Backward reads from the newest record to the oldest.
 	Backward bool `json:"backward"`
-	// Offset is where each partition is read forward from.
+	// Offset is the offset at which a forward read starts in each partition.
 	Offset int64 `json:"offset"`
 	// Since leaves out records with an earlier timestamp, in Unix ms.
 	Since int64 `json:"since"`
-	// Ranges replace the start: they are Rest or Newer of an earlier page.
+	// Ranges continues from an earlier page, in place of the start position. Pass that page's Rest or Newer.
 	Ranges []Range `json:"ranges"`
 	// Filter is text that a key, value or header must contain, as it is stored or decoded. The case of ASCII letters is ignored.
 	Filter string `json:"filter"`
 	Limit  int    `json:"limit"`
-	// FieldBytes is where a key, a value, and all headers of a record together are cut.
+	// FieldBytes is the size to which a record's key, its value, and all its headers together are each truncated.
 	FieldBytes int `json:"field_bytes"`
 	// Decode sets Decoded in the records of a page, for the filter. The server provides it if it knows a registry.
 	Decode func(*RecordsPage) `json:"-"`
 }
 
-// Range is offsets of a partition from From up to, but without, To. A To of -1 is the end of the log.
+// Range is the offsets [From, To) of a partition. A To of -1 means the end of the log.
 type Range struct {
 	Partition int32 `json:"partition"`
 	From      int64 `json:"from"`
 	To        int64 `json:"to"`
 }
 
-// Validate bounds the request.
+// Validate checks that the request names a topic and stays within the limits.
 func (r *RecordsRequest) Validate() error {
 	switch {
 	case r.Topic == "":
@@ -66,32 +66,33 @@ func (r *RecordsRequest) Validate() error {
 	return nil
 }
 
-// RecordsPage is what one request has found.
+// RecordsPage is the response to a RecordsRequest.
 type RecordsPage struct {
 	Records []Record `json:"records"`
-	// Rest is what is left to read in the same direction; empty at the end.
+	// Rest lists the ranges that remain to be read in the same direction. It is empty at the end.
 	Rest []Range `json:"rest"`
-	// Newer is what will be appended to the partitions.
+	// Newer lists the ranges in which future records will be appended.
 	Newer []Range `json:"newer"`
 	// Scanned counts the offsets that the page covers, and Left those of Rest.
 	Scanned int64 `json:"scanned"`
 	Left    int64 `json:"left"`
-	// Limited says that a bound on the work ended the scan. Rest may then hold records that sort before the last one.
+	// Limited reports that the scan stopped at a limit on its work. Rest may then hold records that sort before the page's
+	// last one.
 	Limited bool `json:"limited"`
-	// Problem is why the scan could not go on.
+	// Problem says why the scan could not continue.
 	Problem string `json:"problem,omitempty"`
 }
 
-// The kinds of a Record. Most have none.
+// These are the values of Record.Kind. It is empty for an ordinary record.
 const (
-	KindAborted    = "aborted"    // its transaction was
-	KindUnstable   = "unstable"   // it is of a transaction, and not below the last stable offset
-	KindCommit     = "commit"     // a marker
-	KindAbort      = "abort"      // a marker
-	KindUnreadable = "unreadable" // it stands for all offsets up to LastOffset
+	KindAborted    = "aborted"    // the record's transaction was aborted
+	KindUnstable   = "unstable"   // a transactional record at or above the last stable offset
+	KindCommit     = "commit"     // a commit marker
+	KindAbort      = "abort"      // an abort marker
+	KindUnreadable = "unreadable" // a placeholder for the unreadable offsets up to LastOffset
 )
 
-// Record is the beginning of each field of a record.
+// Record is one record, with its key, value and headers truncated to the request's FieldBytes.
 type Record struct {
 	Partition   int32    `json:"partition"`
 	Offset      int64    `json:"offset"`
@@ -104,10 +105,10 @@ type Record struct {
 	Headers     []Header `json:"headers,omitempty"`
 	HeaderCount int64    `json:"header_count"`
 	Codec       string   `json:"codec"`
-	ProducerID  int64    `json:"producer_id,string"` // too large for a number of JavaScript
+	ProducerID  int64    `json:"producer_id,string"` // a string, because a JavaScript number may not hold it
 }
 
-// Field is the first bytes of a field. Size is that of the whole, and -1 for null.
+// Field holds the first bytes of a key, a value or a header. Size is the full size, or -1 for null.
 type Field struct {
 	Bytes []byte `json:"bytes,omitempty"`
 	Size  int64  `json:"size"`

@@ -1,36 +1,36 @@
 package console
 
-// Decoded is a key or a value that names a schema: its JSON, or why there is none.
+// Decoded is a key or value that refers to a schema, converted to JSON. Problem says why, if it could not be converted.
 type Decoded struct {
-	// JSON is cut as the field is.
+	// JSON is truncated to the same size as the field itself.
 	JSON    Field  `json:"json"`
 	Problem string `json:"problem,omitempty"`
 	ID      int    `json:"id"`
 	Type    string `json:"type"`
-	// Subject is empty if the user may describe none that has the schema.
+	// Subject is empty if the user has no permission to describe any subject that has the schema.
 	Subject string `json:"subject"`
 	Version int    `json:"version"`
 }
 
 // SchemaSubjectsRequest asks for the subjects of the schema registry that the user may describe.
 type SchemaSubjectsRequest struct {
-	// Match is text that a name must contain, in any case.
+	// Match is text that a subject's name must contain, ignoring case.
 	Match string `json:"match"`
 }
 
-// SchemaSubjects are the first subjects by name, each with its latest version.
+// SchemaSubjects lists the first matching subjects in name order, each with its latest version.
 type SchemaSubjects struct {
 	// Enabled is false if the node knows no registry.
 	Enabled  bool            `json:"enabled"`
 	Subjects []SchemaVersion `json:"subjects"`
-	// Total counts all that match.
+	// Total counts all matching subjects, including those that are not listed.
 	Total int `json:"total"`
 }
 
 // SchemaSubjectRequest asks for a version of a subject, and for another to compare it with.
 type SchemaSubjectRequest struct {
 	Subject string `json:"subject"`
-	// Version is 0 for the latest, and Against for the one before Version.
+	// A Version of 0 means the latest version. An Against of 0 means the version before Version.
 	Version int `json:"version"`
 	Against int `json:"against"`
 }
@@ -55,7 +55,7 @@ type SchemaVersion struct {
 	References []SchemaReference `json:"references,omitempty"`
 }
 
-// SchemaReference is a version that a schema uses under a name.
+// SchemaReference identifies a version of another schema that a schema imports under Name.
 type SchemaReference struct {
 	Name    string `json:"name"`
 	Subject string `json:"subject"`

@@ -8,10 +8,11 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 )
 
-// maxClients are listed in an estimate.
+// maxClients is the most clients that an estimate lists.
 const maxClients = 20
 
-// Client is a client ID whose records cross zones, or may.
+// Client describes a client ID whose records cross zones, or whose zone is unknown. Cure is advice on how to avoid that
+// traffic.
 type Client struct {
 	ClientID         string `json:"client_id" doc:"Empty also for the clients that a broker had no room to tell apart."`
 	Zone             string `json:"zone" doc:"Empty if it is unknown."`
@@ -23,27 +24,33 @@ type Client struct {
 
 type clientKey struct{ id, zone string }
 
+// clientRates holds one client's bytes per second, summed over all brokers. crossZone is the part that is estimated to cross
+// zones.
 type clientRates struct {
 	clientKey
-	produced, fetched, crossing float64
-	cure                        string
+	produced, fetched, crossZone float64
+	advice                       string
 }
 
-func (c *Cluster) addClient(r *rates, at process, f console.ClientFlow, ms int64, elsewhere float64) {
+// addClient adds to r the traffic f, which a broker reported for one client over ms milliseconds. crossZoneShare is the
+// fraction that is assumed to cross zones if the client's zone is unknown.
+func (c *Cluster) addClient(r *rates, broker process, f console.ClientFlow, ms int64, crossZoneShare float64) {
 	key := clientKey{f.ClientID, f.Zone}
 	if r.clients[key] == nil {
-		r.clients[key] = &clientRates{clientKey: key, cure: c.cure(f.Zone, at.zone)}
+		r.clients[key] = &clientRates{clientKey: key, advice: c.zoneAdvice(f.Zone, broker.zone)}
 	}
+	// A broker reports a client with a known zone only if that zone differs from its own.
 	if f.Zone != "" {
-		elsewhere = 1
+		crossZoneShare = 1
 	}
-	own := r.clients[key]
-	own.produced += perSecond(f.Produced, ms)
-	own.fetched += perSecond(f.Fetched, ms)
-	own.crossing += elsewhere * perSecond(f.Produced+f.Fetched, ms)
+	client := r.clients[key]
+	client.produced += perSecond(f.Produced, ms)
+	client.fetched += perSecond(f.Fetched, ms)
+	client.crossZone += crossZoneShare * perSecond(f.Produced+f.Fetched, ms)
 }
 
-func (c *Cluster) cure(clientZone, brokerZone string) string {
+// zoneAdvice returns advice on how to keep a client's traffic within its zone.
+func (c *Cluster) zoneAdvice(clientZone, brokerZone string) string {
 	switch {
 	case brokerZone == "":
 		return "Give every broker its `broker.rack`."
@@ -55,13 +62,21 @@ func (c *Cluster) cure(clientZone, brokerZone string) string {
 	return "Wait for its next metadata refresh. If it stays, give its zone an address of its own, and tell its zone by its subnet."
 }
 
+// busiestClients returns up to maxClients clients, those with the most cross-zone traffic first.
 func (r *rates) busiestClients(prices Prices) []Client {
 	sorted := slices.SortedFunc(maps.Values(r.clients), func(a, b *clientRates) int {
-		return cmp.Or(cmp.Compare(b.crossing, a.crossing), cmp.Compare(a.id, b.id), cmp.Compare(a.zone, b.zone))
+		return cmp.Or(cmp.Compare(b.crossZone, a.crossZone), cmp.Compare(a.id, b.id), cmp.Compare(a.zone, b.zone))
 	})
 	all := []Client{}
 	for _, c := range sorted[:min(len(sorted), maxClients)] {
-		all = append(all, Client{c.id, c.zone, rough(c.produced), rough(c.fetched), cents(prices.OfZones(c.crossing)), c.cure})
+		all = append(all, Client{
+			ClientID:         c.id,
+			Zone:             c.zone,
+			ProducePerSecond: roundToTwoDigits(c.produced),
+			FetchPerSecond:   roundToTwoDigits(c.fetched),
+			Cents:            cents(prices.OfZones(c.crossZone)),
+			Cure:             c.advice,
+		})
 	}
 	return all
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/api/survey"
 )
 
-// Estimate is the next 30 days without machines, if the present rates last. Amounts are rounded to two digits, so parts may
-// not add up.
+// Estimate is the projected cost of the next 30 days at the current rates, excluding machines. Amounts are rounded to two
+// significant digits, so the parts may not add up to the total.
 type Estimate struct {
 	Ready      bool  `json:"ready" doc:"false while the first overview scan is running; the other fields are not yet valid."`
 	Priced     bool  `json:"priced" doc:"false if records are kept in a directory or in memory, and no price was given. All cents are 0 then."`
@@ -23,7 +23,7 @@ type Estimate struct {
 	Clients []Client `json:"clients" doc:"Those that move most between zones, or whose zone is unknown."`
 }
 
-// Bill is an amount by its causes.
+// Bill is a total cost, and its breakdown by cause.
 type Bill struct {
 	Cents        int64 `json:"cents"`
 	StorageCents int64 `json:"storage_cents"`
@@ -54,12 +54,12 @@ type Topic struct {
 	Bill           Bill   `json:"bill"`
 }
 
-// Cluster is what an estimate is made from.
+// Cluster holds the input of an estimate.
 type Cluster struct {
 	console.Cluster
 	LeaderID string
 	Overview survey.Overview
-	// DeadBytes are in objects, and belong to no topic any more.
+	// DeadBytes counts the bytes that are still stored in objects, but no longer belong to any topic.
 	DeadBytes int64
 }
 
@@ -72,11 +72,12 @@ func (d dollars) bill() Bill {
 	return Bill{cents(d.total()), cents(d.storage), cents(d.requests), cents(d.zones)}
 }
 
-func cents(dollars float64) int64 { return rough(100 * dollars) }
+func cents(dollars float64) int64 { return roundToTwoDigits(100 * dollars) }
 
-// rough keeps two digits: rates of a few minutes say no more about a month.
-func rough(n float64) int64 {
-	const most = 1 << 53 // that JavaScript reads exactly
+// roundToTwoDigits rounds n to an integer with two significant digits, because rates that were measured over a few minutes
+// predict a month no better. It returns 0 for a negative number or NaN.
+func roundToTwoDigits(n float64) int64 {
+	const most = 1 << 53 // JavaScript represents integers exactly up to here
 	if !(n >= 0.5) {
 		return 0
 	}
@@ -84,9 +85,10 @@ func rough(n float64) int64 {
 	return int64(min(math.Round(n/unit)*unit, most))
 }
 
-// Estimate prices the cluster, and lists up to limit topics. Without prices it takes the list prices, if the store has any.
+// Estimate computes the cluster's cost, and lists the most expensive topics, up to limit. If given is nil, it uses
+// ListPrices, unless no process has an object store that charges for its use; then all prices are 0.
 func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
-	r := c.measure()
+	r := c.sumRates()
 	prices := *cmp.Or(given, new(ListPrices()))
 	e := Estimate{Ready: c.Overview.SurveyedAt >= 0, Priced: given != nil || r.billed, MeasuredMs: r.measuredMs, Silent: r.silent}
 	if !e.Priced {
@@ -96,30 +98,32 @@ func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
 	dead := float64(c.DeadBytes)
 	month := Month.Seconds()
 	e.Items = []Item{
-		{Storage, "Records", rough(stored), cents(prices.OfStorage(stored))},
-		{Storage, "Dead bytes not yet deleted", rough(dead), cents(prices.OfStorage(dead))},
-		{Requests, "PUT and LIST requests", rough(r.puts * month), cents(prices.OfRequests(r.puts, 0))},
-		{Requests, "GET requests", rough(r.gets * month), cents(prices.OfRequests(0, r.gets))},
-		{Zones, "Records through the log", rough(r.total.log * month), cents(prices.OfZones(r.total.log))},
-		{Zones, "Clients in another zone", rough(r.total.cross * month), cents(prices.OfZones(r.total.cross))},
-		{Zones, "Clients of unknown zone", rough(r.total.unknown * month), cents(prices.OfZones(r.total.unknown))},
+		{Storage, "Records", roundToTwoDigits(stored), cents(prices.OfStorage(stored))},
+		{Storage, "Dead bytes not yet deleted", roundToTwoDigits(dead), cents(prices.OfStorage(dead))},
+		{Requests, "PUT and LIST requests", roundToTwoDigits(r.puts * month), cents(prices.OfRequests(r.puts, 0))},
+		{Requests, "GET requests", roundToTwoDigits(r.gets * month), cents(prices.OfRequests(0, r.gets))},
+		{Zones, "Records through the log", roundToTwoDigits(r.total.log * month), cents(prices.OfZones(r.total.log))},
+		{Zones, "Clients in another zone", roundToTwoDigits(r.total.cross * month), cents(prices.OfZones(r.total.cross))},
+		{Zones, "Clients of unknown zone", roundToTwoDigits(r.total.unknown * month), cents(prices.OfZones(r.total.unknown))},
 	}
 	all := dollars{prices.OfStorage(stored + dead), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
 	e.Bill = all.bill()
-	e.Topics = c.topics(r, prices, all.requests, limit)
+	e.Topics = c.topicCosts(r, prices, all.requests, limit)
 	e.Clients = r.busiestClients(prices)
 	return e
 }
 
-// topics charges each topic its own storage and traffic between zones. Objects are shared, so requests are divided by the
-// bytes written. Brokers name only their busiest topics: the others divide the remaining traffic by what they write.
-func (c *Cluster) topics(r *rates, prices Prices, requests float64, limit int) []Topic {
+// topicCosts returns the most expensive topics, up to limit. Each topic is charged for its own storage and cross-zone
+// traffic. Topics share objects, so requests, the total cost of all requests, is divided in proportion to the bytes written.
+func (c *Cluster) topicCosts(r *rates, prices Prices, requests float64, limit int) []Topic {
+	// Brokers report only their busiest topics individually. The remaining traffic is divided among the other topics in
+	// proportion to their write rates.
 	rest := r.total
 	restWritten := float64(c.Overview.BytesPerSecond)
 	for _, t := range c.Overview.Topics {
 		if own, named := r.topics[t.TopicID]; named {
-			rest = rest.plus(own, -1)
-			restWritten = restWritten - float64(t.BytesPerSecond)
+			rest = rest.plusScaled(own, -1)
+			restWritten -= float64(t.BytesPerSecond)
 		}
 	}
 	exact := map[string]float64{}
@@ -127,18 +131,20 @@ func (c *Cluster) topics(r *rates, prices Prices, requests float64, limit int) [
 	for _, t := range c.Overview.Topics {
 		own, named := r.topics[t.TopicID]
 		if !named {
-			own = flow{}.plus(rest, share(float64(t.BytesPerSecond), restWritten))
+			own = flow{}.plusScaled(rest, ratio(float64(t.BytesPerSecond), restWritten))
 		}
 		d := dollars{
-			prices.OfStorage(float64(t.MonthBytes)), requests * share(own.written, r.total.written), prices.OfZones(own.betweenZones()),
+			prices.OfStorage(float64(t.MonthBytes)), requests * ratio(own.written, r.total.written), prices.OfZones(own.betweenZones()),
 		}
-		exact[t.TopicName], all = d.total(), append(all, Topic{t.TopicName, t.BytesPerSecond, t.MonthBytes, d.bill()})
+		exact[t.TopicName] = d.total()
+		all = append(all, Topic{t.TopicName, t.BytesPerSecond, t.MonthBytes, d.bill()})
 	}
 	slices.SortStableFunc(all, func(a, b Topic) int { return cmp.Compare(exact[b.TopicName], exact[a.TopicName]) })
 	return all[:min(len(all), limit)]
 }
 
-func share(part, whole float64) float64 {
+// ratio returns part/whole, or 0 if whole is not positive.
+func ratio(part, whole float64) float64 {
 	if whole <= 0 {
 		return 0
 	}

@@ -64,6 +64,6 @@ func TestDeadBytesAreBilledToNoTopic(t *testing.T) {
 
 func TestRough(t *testing.T) {
 	for n, want := range map[float64]int64{-1: 0, 0.4: 0, 7.5: 8, 99.6: 100, 1249: 1200, 1e300: 1 << 53} {
-		require.Equal(t, want, rough(n), n)
+		require.Equal(t, want, roundToTwoDigits(n), n)
 	}
 }

@@ -7,23 +7,26 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// rates are what all processes do in a second.
+// rates holds the activity of all processes together, per second.
 type rates struct {
-	billed             bool // the object store is one that has prices
-	measuredMs, silent int64
-	puts, gets         float64
-	total              flow
-	topics             map[store.TopicID]flow
-	clients            map[clientKey]*clientRates
+	billed     bool  // some process uses an object store that charges for its use
+	measuredMs int64 // the longest period that a report covers
+	silent     int64 // the number of processes that have not reported
+	puts, gets float64
+	total      flow
+	topics     map[store.TopicID]flow
+	clients    map[clientKey]*clientRates
 }
 
-// flow is bytes a second: those written, and those that cross zones, by their cause.
+// flow holds rates in bytes per second. written is all produced bytes. The others are cross-zone traffic by its cause:
+// replication of the Raft log, clients in another zone, and clients whose zone is unknown.
 type flow struct{ written, log, cross, unknown float64 }
 
 func (f flow) betweenZones() float64 { return f.log + f.cross + f.unknown }
 
-func (f flow) plus(more flow, times float64) flow {
-	return flow{f.written + times*more.written, f.log + times*more.log, f.cross + times*more.cross, f.unknown + times*more.unknown}
+// plusScaled returns f + factor*more. A factor of -1 subtracts.
+func (f flow) plusScaled(more flow, factor float64) flow {
+	return flow{f.written + factor*more.written, f.log + factor*more.log, f.cross + factor*more.cross, f.unknown + factor*more.unknown}
 }
 
 // process is a node, or a broker without disks.
@@ -32,7 +35,7 @@ type process struct {
 	usage      *console.Usage
 }
 
-// processes begins with the nodes.
+// processes returns all nodes, followed by the brokers without disks. A node that has no zone gets the zone of its broker.
 func (c *Cluster) processes() (all []process) {
 	for _, n := range c.Nodes {
 		all = append(all, process{n.ID, n.Zone, n.Usage})
@@ -49,7 +52,8 @@ func (c *Cluster) processes() (all []process) {
 	return all
 }
 
-func (c *Cluster) measure() *rates {
+// sumRates adds up the usage reports of all processes, and converts them to rates.
+func (c *Cluster) sumRates() *rates {
 	r := &rates{topics: map[store.TopicID]flow{}, clients: map[clientKey]*clientRates{}}
 	all := c.processes()
 	for _, p := range all {
@@ -67,30 +71,33 @@ func (c *Cluster) measure() *rates {
 	return r
 }
 
-func perSecond(n, ms int64) float64 { return share(1000*float64(n), float64(ms)) }
+func perSecond(n, ms int64) float64 { return ratio(1000*float64(n), float64(ms)) }
 
+// addFlows adds one process's record traffic to r, in total, by topic and by client. crossings is the number of zone
+// boundaries that each byte crosses which this process sends through the Raft log.
 func (c *Cluster) addFlows(r *rates, p process, crossings float64) {
 	flows := p.usage.Flows
 	long := p.usage.Long
-	if flows == nil { // release 0.3.0
+	if flows == nil {
+		// Release 0.3.0 reports no flows, so derive the totals from its counts.
 		flows = &console.Flows{Ms: long.Ms, Total: console.Flow{Bucket: long.ProducedBytes - long.InlineBytes, Log: long.InlineBytes}}
 	}
-	elsewhere := c.shareElsewhere(p.zone)
+	crossZoneShare := c.assumedCrossZoneShare(p.zone)
 	rate := func(f console.Flow) flow {
 		return flow{written: perSecond(f.Bucket+f.Log, flows.Ms), log: crossings * perSecond(f.Log, flows.Ms),
-			cross: perSecond(f.CrossZone, flows.Ms), unknown: elsewhere * perSecond(f.UnknownZone, flows.Ms)}
+			cross: perSecond(f.CrossZone, flows.Ms), unknown: crossZoneShare * perSecond(f.UnknownZone, flows.Ms)}
 	}
-	r.total = r.total.plus(rate(flows.Total), 1)
+	r.total = r.total.plusScaled(rate(flows.Total), 1)
 	for _, t := range flows.Topics {
-		r.topics[t.TopicID] = r.topics[t.TopicID].plus(rate(t.Flow), 1)
+		r.topics[t.TopicID] = r.topics[t.TopicID].plusScaled(rate(t.Flow), 1)
 	}
 	for _, client := range flows.Clients {
-		c.addClient(r, p, client, flows.Ms, elsewhere)
+		c.addClient(r, p, client, flows.Ms, crossZoneShare)
 	}
 }
 
-// logCrossings is how often a byte in the log crosses zones: from its writer to the leader, and on to the other nodes. What
-// has no zone is taken to have one of its own.
+// logCrossings returns how many times a byte in the Raft log crosses a zone boundary, on its way from the writer to the
+// leader and from there to the other nodes. A process without a zone is assumed to be in a zone of its own.
 func (c *Cluster) logCrossings(nodes []process, writer process) (crossings float64) {
 	if len(nodes) == 0 {
 		return 0
@@ -104,9 +111,9 @@ func (c *Cluster) logCrossings(nodes []process, writer process) (crossings float
 	return crossings
 }
 
-// shareElsewhere is the part of the clients of unknown zone that is taken to be in another one: they are spread like the
-// brokers, or over three zones if the broker has none.
-func (c *Cluster) shareElsewhere(zone string) float64 {
+// assumedCrossZoneShare estimates the fraction of the clients of unknown zone that are outside a broker's zone. It assumes
+// that they are distributed like the unfenced brokers, or evenly over three zones if the broker has no zone.
+func (c *Cluster) assumedCrossZoneShare(zone string) float64 {
 	if zone == "" {
 		return 2.0 / 3
 	}
@@ -119,5 +126,5 @@ func (c *Cluster) shareElsewhere(zone string) float64 {
 			others++
 		}
 	}
-	return share(others, all)
+	return ratio(others, all)
 }

@@ -15,7 +15,7 @@ const (
 	maxForecast = 1 << 53
 )
 
-// retention is what bounds the growth of a topic. Negative numbers bound nothing.
+// retention holds the settings that limit a topic's growth. A negative number means no limit.
 type retention struct {
 	ms, bytesPerPartition int64
 	compacted             bool
@@ -30,7 +30,8 @@ func retentionOf(t *store.Topic) retention {
 	return r
 }
 
-// forecast works out each topic's rate in bytes, and its mean size over the next month if that rate lasts.
+// forecast estimates each topic's write rate in bytes, from its record rate and its mean record size. It then projects the
+// topic's mean size over the next month at that rate.
 func (o *Overview) forecast() {
 	for i := range o.Topics {
 		t := &o.Topics[i]
@@ -41,7 +42,8 @@ func (o *Overview) forecast() {
 	}
 }
 
-// forecastTopic sets a topic's mean size by its rate, and adds both to the totals.
+// forecastTopic sets a topic's MonthBytes to the mean of its projected sizes in the middle of each day. It adds that and the
+// topic's rate to the overview's totals.
 func (o *Overview) forecastTopic(t *TopicSize) {
 	var sum float64
 	for day := range forecastDays {
@@ -52,8 +54,9 @@ func (o *Overview) forecastTopic(t *TopicSize) {
 	o.MonthBytes = min(o.MonthBytes+t.MonthBytes, maxForecast)
 }
 
-// AverageRates repeats the forecast of an overview of this surveyor with each topic's mean rate over the last period. The
-// overview's own rates are of a few seconds, so a pause of the producers would pass for the whole month.
+// AverageRates recomputes the forecast in o, an overview from this surveyor, with each topic's mean rate over the last
+// period. The overview's own rates cover only a few seconds, so a short pause of the producers would be projected onto the
+// whole month.
 func (s *Surveyor) AverageRates(o *Overview, period time.Duration) {
 	for i := range o.Topics {
 		t := &o.Topics[i]
@@ -64,7 +67,8 @@ func (s *Surveyor) AverageRates(o *Overview, period time.Duration) {
 	}
 }
 
-// sizeAfter takes the present records to be spread evenly over the topic's age. A compacted topic is taken to have all its keys.
+// sizeAfter returns the topic's projected size in bytes, ms milliseconds from now. ageMs is the topic's current age. A
+// compacted topic is assumed to have all its keys already, so its size stays the same.
 func (t *TopicSize) sizeAfter(ms, ageMs float64) float64 {
 	size := float64(t.Bytes)
 	keptMs := math.Inf(1)
@@ -73,6 +77,8 @@ func (t *TopicSize) sizeAfter(ms, ageMs float64) float64 {
 	}
 	if t.retention.ms >= 0 {
 		keptMs = float64(t.retention.ms)
+		// Keep the fraction of today's records that will not have expired by then. They are assumed to be spread evenly over
+		// the topic's age or its retention time, whichever is shorter.
 		size *= min(max(keptMs-ms, 0)/max(min(ageMs, keptMs), 1), 1)
 	}
 	size += float64(t.BytesPerSecond) / 1000 * min(ms, keptMs)

@@ -9,25 +9,30 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Many clients commit the offset after their last record, and so never pass a transaction marker or an aborted
-// transaction at the end of a log. Such a gap is no lag in time. The state identifies a marker only until it is flushed
-// to an object, so a node remembers the gaps that it has seen, and reads the records where it suspects one.
+// A gap is a run of offsets that holds only transaction markers and aborted records, which consumers never receive. Many
+// clients commit the offset after the last record that they received, so they never move past a gap at the end of a log.
+// Such a gap must not count as time lag, or an idle group would appear to fall further and further behind.
+//
+// The state identifies a marker only until it is flushed to an object. A node therefore caches the gaps that it has seen,
+// and reads the records from the object store where it suspects one.
 
 const (
-	// standstillMs is how long a group must be behind at one offset before the records there are read. Consumers that
-	// are running commit more often, so they cost no request to the object store.
-	standstillMs = 60_000
-	// maxMarkers bounds the markers that one query skips, and the lag in records that may be nothing but markers.
+	// stalledAfterMs is how long a group must lag at the same offset before the records there are read. Running consumers
+	// commit more often than that, so they cause no requests to the object store.
+	stalledAfterMs = 60_000
+	// maxMarkers limits the markers that one query skips. A lag of at most this many offsets is suspected to be only
+	// markers.
 	maxMarkers = 32
 	// maxGaps bounds the pairs of a group and a partition that are remembered, at about 150 bytes each.
 	maxGaps = 100_000
 	// gapRetentionMs is how long a gap is remembered after the last query that passed it.
 	gapRetentionMs = 15 * 60_000
-	// maxGapPages bounds the reads for one gap before the others have their turn.
+	// maxGapPages limits the pages that are read for one gap at a time, so that a long gap does not delay the others.
 	maxGapPages = 16
 )
 
-// skipMarkers returns the first offset, from one on, that the state does not identify as a marker.
+// skipMarkers returns the first offset at or after offset that the state does not identify as a transaction marker. It skips
+// at most maxMarkers.
 func skipMarkers(tx *store.ReadTx, l *store.Log, offset int64) (int64, error) {
 	for range maxMarkers {
 		batches := tx.Batches(l, offset)
@@ -47,10 +52,11 @@ func skipMarkers(tx *store.ReadTx, l *store.Log, offset int64) (int64, error) {
 	return offset, nil
 }
 
-// gapIsLikely reports whether the rest of a log, from an offset on, may be markers and aborted records alone.
+// gapIsLikely reports whether the log from offset on may hold only markers and aborted records. That is so if few offsets
+// remain, or if an aborted transaction is nearby.
 func gapIsLikely(tx *store.ReadTx, k store.LogKey, l *store.Log, offset int64) (bool, error) {
 	switch {
-	case offset < max(l.LogStartOffset, l.DisklessStartOffset): // it is in another tier
+	case offset < max(l.LogStartOffset, l.DisklessStartOffset): // the offset is in another tier
 		return false, nil
 	case l.HighWatermark-offset <= maxMarkers:
 		return true, nil
@@ -61,6 +67,7 @@ func gapIsLikely(tx *store.ReadTx, k store.LogKey, l *store.Log, offset int64) (
 	return len(aborts) > 0, err
 }
 
+// gapKey identifies a group and a partition by their numeric ids in the state.
 type gapKey struct{ group, log uint64 }
 
 // position is the first offset that a group has not consumed in a partition.
@@ -71,25 +78,28 @@ type position struct {
 	offset    int64
 }
 
-// gap is the offsets from a position up to end, none of which has a record to consume. It may be empty.
+// gap is the offsets from a group's position up to end, none of which holds a record for the consumer. It may be empty. Its
+// times are in Unix ms.
 type gap struct {
 	position
-	end    int64
-	closed bool  // there is a record at end
-	wanted bool  // the records at end are to be read
-	since  int64 // when the position was first seen
-	usedAt int64
-	readAt int64 // of the last read that did not advance end
+	end       int64
+	closed    bool  // a consumable record is at end, so the gap cannot grow
+	needsRead bool  // readGaps should read the records at end
+	since     int64 // when the position was first seen
+	usedAt    int64 // when a lag query last used the gap
+	readAt    int64 // when a read last failed to advance end
 }
 
-// gaps is safe for concurrent use. The zero value is empty.
-type gaps struct {
+// gapCache holds at most one gap for each group and partition. It is safe for concurrent use, and its zero value is empty.
+type gapCache struct {
+	// mu guards the map and the gaps in it. It is never held during I/O, and no other lock is taken under it.
 	mu  sync.Mutex
 	all map[gapKey]*gap
 }
 
-// end returns where the gap at a position ends, as far as that is known.
-func (g *gaps) end(at position, nowMs int64) int64 {
+// knownEnd returns the offset up to which the gap at a position is known to reach, or the position's own offset if no gap is
+// cached.
+func (g *gapCache) knownEnd(at position, nowMs int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	known := g.all[at.gapKey]
@@ -100,24 +110,26 @@ func (g *gaps) end(at position, nowMs int64) int64 {
 	return known.end
 }
 
-// extend notes that the gap at a position reaches end.
-func (g *gaps) extend(at position, end, nowMs int64) {
+// extend records that the gap at a position reaches at least to end.
+func (g *gapCache) extend(at position, end, nowMs int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	known := g.entry(at, nowMs)
+	known := g.findOrAdd(at, nowMs)
 	known.end = max(known.end, end)
 }
 
-// suspect asks for the records at the end of a gap to be read, once the group has stood still.
-func (g *gaps) suspect(at position, committedAt, nowMs int64) {
+// requestRead marks a gap for readGaps, if the group has been stalled there for stalledAfterMs. It does not mark a closed
+// gap, or one that was read without progress within that time.
+func (g *gapCache) requestRead(at position, committedAt, nowMs int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	known := g.entry(at, nowMs)
-	known.wanted = !known.closed && nowMs-max(min(known.since, committedAt), known.readAt) >= standstillMs
+	known := g.findOrAdd(at, nowMs)
+	known.needsRead = !known.closed && nowMs-max(min(known.since, committedAt), known.readAt) >= stalledAfterMs
 }
 
-// entry returns the gap at a position. If there is no room, changes to it are lost.
-func (g *gaps) entry(at position, nowMs int64) *gap {
+// findOrAdd returns the gap at a position, and replaces a gap at the group's previous position. If the cache is full, it
+// returns a new gap without storing it, so changes to that gap are lost. The caller holds mu.
+func (g *gapCache) findOrAdd(at position, nowMs int64) *gap {
 	known := g.all[at.gapKey]
 	if known != nil && known.offset == at.offset {
 		return known
@@ -132,21 +144,21 @@ func (g *gaps) entry(at position, nowMs int64) *gap {
 	return fresh
 }
 
-// due drops the gaps that nobody has used of late, and returns copies of those that are to be read.
-func (g *gaps) due(nowMs int64) (wanted []gap) {
+// dueReads evicts the gaps that no query has used for gapRetentionMs, and returns copies of those that should be read.
+func (g *gapCache) dueReads(nowMs int64) (wanted []gap) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	maps.DeleteFunc(g.all, func(_ gapKey, known *gap) bool { return nowMs-known.usedAt > gapRetentionMs })
 	for _, known := range g.all {
-		if known.wanted {
+		if known.needsRead {
 			wanted = append(wanted, *known)
 		}
 	}
 	return wanted
 }
 
-// finishRead stores what was read, unless the group has moved on.
-func (g *gaps) finishRead(read *gap, nowMs int64) {
+// finishRead stores the result of reading a copy from dueReads, unless the group's position has changed in the meantime.
+func (g *gapCache) finishRead(read *gap, nowMs int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	known := g.all[read.gapKey]
@@ -158,23 +170,24 @@ func (g *gaps) finishRead(read *gap, nowMs int64) {
 	}
 	known.end = max(known.end, read.end)
 	known.closed = read.closed
-	known.wanted = false
+	known.needsRead = false
 }
 
 // readGaps reads the suspected gaps, one at a time.
 func (s *Surveyor) readGaps(ctx context.Context) {
 	records := s.currentSources().Records
-	for _, wanted := range s.gaps.due(s.clock.Now().UnixMilli()) {
+	for _, wanted := range s.gaps.dueReads(s.clock.Now().UnixMilli()) {
 		if records == nil || ctx.Err() != nil {
 			return
 		}
-		wanted.read(ctx, records)
+		wanted.scanRecords(ctx, records)
 		s.gaps.finishRead(&wanted, s.clock.Now().UnixMilli())
 	}
 }
 
-// read advances end. After a failure the lag stays an upper bound, and the read is repeated a minute later.
-func (g *gap) read(ctx context.Context, records RecordReader) {
+// scanRecords reads the records from end on, and advances end to the first one that a consumer may receive. The page size
+// starts at 1 and doubles. After a failure, the reported lag remains an upper bound, and the read is retried a minute later.
+func (g *gap) scanRecords(ctx context.Context, records RecordReader) {
 	const fieldBytes = 4 // the key of a marker
 	for i := range maxGapPages {
 		page, err := records(ctx, &console.RecordsRequest{
@@ -185,7 +198,7 @@ func (g *gap) read(ctx context.Context, records RecordReader) {
 		}
 		for _, r := range page.Records {
 			if r.Kind != console.KindCommit && r.Kind != console.KindAbort && r.Kind != console.KindAborted {
-				// which may yet be aborted
+				// The gap ends here for now. An unstable record may still be aborted, so it does not close the gap.
 				g.end = max(g.end, r.Offset)
 				g.closed = r.Kind != console.KindUnstable
 				return

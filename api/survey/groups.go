@@ -22,15 +22,16 @@ type GroupLag struct {
 	RecordsRead    int64  `json:"records_read" doc:"Within window_ms; -1 when the group or some of its partitions are new."`
 	CommittedAt    int64  `json:"committed_at" doc:"Unix ms of its last commit; -1 if there is none."`
 
-	commits int64 // partitions with a commit
-	read    int64 // the sum of its offsets
-	topics  []string
-	lags    []topicLag // of those
+	commits   int64 // partitions with a commit
+	offsetSum int64 // the sum of its committed offsets
+	topics    []string
+	lags      []topicLag // the lag in each of topics
 }
 
 // topicLag is how far a group is behind in one topic.
 type topicLag struct{ records, ms int64 }
 
+// add adds one partition's lag to the group's totals. The partitions of a topic must be added consecutively.
 func (g *GroupLag) add(p PartitionLag) {
 	g.Partitions++
 	if p.Offset >= 0 {
@@ -38,7 +39,7 @@ func (g *GroupLag) add(p PartitionLag) {
 	}
 	g.Estimated = g.Estimated || p.Estimated
 	g.LagRecords += p.LagRecords
-	g.read += min(max(0, p.Offset), p.HighWatermark) // a client may commit any number
+	g.offsetSum += min(max(0, p.Offset), p.HighWatermark) // a client may commit any number
 	g.CommittedAt = max(g.CommittedAt, p.CommittedAt)
 	if p.LagMs > g.LagMs {
 		g.LagMs = p.LagMs
@@ -50,36 +51,38 @@ func (g *GroupLag) add(p PartitionLag) {
 		g.lags = append(g.lags, topicLag{})
 	}
 	lag := &g.lags[len(g.lags)-1]
-	lag.records = lag.records + p.LagRecords
+	lag.records += p.LagRecords
 	lag.ms = max(lag.ms, p.LagMs)
 }
 
-func (w *walk) groups() error {
+// scanGroups computes the lag of every group, and sorts the groups by it, highest first. One group may span several
+// transactions.
+func (sc *scan) scanGroups() error {
 	var from string
 	var sum GroupLag
-	var next *store.LogKey // within sum's group, if the last transaction ended there
-	all := &w.found.all
-	err := w.inSteps(func(tx *store.ReadTx) error {
+	var next *store.LogKey // where to resume, if the last transaction ended inside sum's group
+	all := &sc.result.all
+	err := sc.inTransactions(func(tx *store.ReadTx) error {
 		return tx.Groups(from, func(id string, g *store.Group) (_ bool, err error) {
 			if next == nil || sum.GroupID != id {
 				sum = GroupLag{GroupID: id, Members: g.Members, EmptySince: g.EmptySince, RecordsRead: unknown, CommittedAt: unknown}
 				next = &store.LogKey{}
 			}
 			from = id
-			if next, err = w.lags(tx, id, g, *next, &w.left, w.now(), sum.add); err != nil || next != nil {
+			if next, err = sc.lags(tx, id, g, *next, &sc.rowsLeft, sc.now(), sum.add); err != nil || next != nil {
 				return false, err
 			}
 			all.Groups = append(all.Groups, sum)
-			from = id + "\x00"
-			w.left -= int(g.Members) // each was decoded for its assignment
-			return w.spend(), nil
+			from = id + "\x00"            // the smallest id after this one
+			sc.rowsLeft -= int(g.Members) // each member's row was decoded to get its assignment
+			return sc.spendRow(), nil
 		})
 	})
 	slices.SortFunc(all.Groups, func(a, b GroupLag) int {
 		return cmp.Or(cmp.Compare(b.LagMs, a.LagMs), cmp.Compare(b.LagRecords, a.LagRecords), cmp.Compare(a.GroupID, b.GroupID))
 	})
 	for i := range all.Groups {
-		w.found.groups[all.Groups[i].GroupID] = i
+		sc.result.groups[all.Groups[i].GroupID] = i
 	}
 	all.GroupCount = int64(len(all.Groups))
 	return err

@@ -28,7 +28,7 @@ type state struct {
 }
 
 func newState(t testing.TB) *state {
-	s := &state{t: t, store: storetest.Open(t), clock: clockwork.NewFakeClockAt(time.UnixMilli(1_700_000_000_000)), last: noSurvey()}
+	s := &state{t: t, store: storetest.Open(t), clock: clockwork.NewFakeClockAt(time.UnixMilli(1_700_000_000_000)), last: emptySurvey()}
 	s.surveyor = New(s.read)
 	s.surveyor.clock = s.clock
 	s.do(&ops.RaiseFeatureLevel{Level: ops.FeatureLevel})
@@ -102,9 +102,9 @@ func (s *state) consume(group, topic string, offsets ...int64) {
 }
 
 func (s *state) walk(rows int) *Survey {
-	w := &walk{read: s.read, clock: s.clock, schedule: s.schedule, lags: s.surveyor.Lags, rows: rows, before: s.last}
+	w := &scan{read: s.read, clock: s.clock, schedule: s.schedule, lags: s.surveyor.Lags, rowsPerTx: rows, previous: s.last}
 	require.NoError(s.t, w.run())
-	return w.found
+	return w.result
 }
 
 // after lets time pass and surveys. Wherever transactions end, the result must be the same.

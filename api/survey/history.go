@@ -11,11 +11,11 @@ import (
 const (
 	historyStep   = 30 * time.Second
 	historyPoints = int(time.Hour / historyStep)
-	// maxHistories is how many topics, and how many groups, have a history: under 2 KB each.
+	// maxHistories limits the topics, and separately the groups, that have a history. Each history takes under 2 KB.
 	maxHistories = 2000
 )
 
-// point is the values of one step; negative ones are unknown.
+// point holds the three values of one time step. A negative value means unknown.
 type point [3]float32
 
 var unknownPoint = point{unknown, unknown, unknown}
@@ -27,7 +27,7 @@ var (
 	groupSeries   = [...]string{"lag_ms", "lag_records", "records_out"}
 )
 
-// series is the points of the last hour, oldest first.
+// series holds the points of the last hour, oldest first.
 type series [historyPoints]point
 
 func newSeries() *series {
@@ -36,6 +36,7 @@ func newSeries() *series {
 	return s
 }
 
+// push drops the oldest steps points, and appends as many copies of p.
 func (s *series) push(p point, steps int) {
 	for i := copy(s[:], s[steps:]); i < historyPoints; i++ {
 		s[i] = p
@@ -48,10 +49,12 @@ type namedPoint struct {
 	point
 }
 
-// seriesByName holds at most maxHistories. One that has a place keeps it for as long as its name exists.
+// seriesByName holds the series of at most maxHistories topics or groups. A series is never evicted while its topic or group
+// exists.
 type seriesByName map[string]*series
 
-// push gives free places to the first of points.
+// push appends each point to the series of its name, and drops the series whose names are not in points. While there is
+// room, it starts a series for each new name, in the order of points.
 func (all seriesByName) push(points []namedPoint, steps int) {
 	gone := maps.Clone(all)
 	for _, p := range points {
@@ -71,13 +74,15 @@ func (all seriesByName) push(points []namedPoint, steps int) {
 
 // history is the last hour of the cluster, its topics and its groups. It is safe for concurrent use.
 type history struct {
+	// mu guards all fields, and the series that they point to. No other lock is taken under it.
 	mu             sync.Mutex
 	endMs          int64
 	cluster        *series // nil before the first step
 	topics, groups seriesByName
 }
 
-// add appends the same values for each of the steps that o covers.
+// add appends a point for the cluster, and for each topic and group in o. If steps is more than 1, it repeats each point
+// that often.
 func (h *history) add(o *Overview, cluster point, steps int) {
 	perSecond := func(n int64) float32 {
 		if n < 0 || o.WindowMs <= 0 {
@@ -89,7 +94,7 @@ func (h *history) add(o *Overview, cluster point, steps int) {
 	groups := make([]namedPoint, len(o.Groups))
 	for i, t := range o.Topics {
 		records := perSecond(t.RecordsWritten)
-		bytes := min(records, 0)
+		bytes := min(records, 0) // unknown if the record rate is unknown, and otherwise 0
 		if records > 0 {
 			bytes = float32(t.BytesPerSecond)
 		}
@@ -112,8 +117,8 @@ func (h *history) add(o *Overview, cluster point, steps int) {
 	h.groups.push(groups, steps)
 }
 
-// meanRate is the bytes a second that a topic got in the period before now, as far as its history reaches. Its present rate
-// stands in for the time since the last step.
+// meanRate returns a topic's mean write rate, in bytes per second, over the period before nowMs, as far as its history
+// reaches. The topic's current rate is used for the time since the last step.
 func (h *history) meanRate(t *TopicSize, nowMs int64, period time.Duration) int64 {
 	const bytesIn = 1 // in topicSeries
 	h.mu.Lock()
@@ -137,7 +142,8 @@ func (h *history) meanRate(t *TopicSize, nowMs int64, period time.Duration) int6
 	return int64(sum / steps)
 }
 
-// History returns the last hour of a topic, of a group, or else of the cluster. It is empty unless Run is running.
+// History returns the last hour of the topic or group that r names, or of the cluster if r names neither. The history is
+// recorded only while Run is running.
 func (s *Surveyor) History(r *console.Subject) *console.History {
 	h := &s.history
 	h.mu.Lock()

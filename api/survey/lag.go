@@ -7,8 +7,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// PartitionLag is how far a group is behind in one partition. Of a share group, Offset is the start offset, and LagRecords
-// counts the unfinished offsets after it.
+// PartitionLag describes how far a group is behind in one partition. For a share group, Offset is the start offset, and
+// LagRecords counts the unfinished offsets after it.
 type PartitionLag struct {
 	TopicName     string `json:"topic_name"`
 	Partition     int32  `json:"partition"`
@@ -20,24 +20,25 @@ type PartitionLag struct {
 	CommittedAt   int64  `json:"committed_at" doc:"Unix ms; -1 without a commit."`
 }
 
-// Lags calls fn for the live partitions of the topics in which a group has committed, from a key on. It counts rows
-// down for each partition, and returns where to go on if they were too few. [Surveyor.Lags] also knows the group's
-// assignments, and the transaction markers that have left the state.
+// Lags calls fn with a group's lag in each live partition of the topics in which it has committed, starting at from. It
+// decrements *rows for each partition. If *rows runs out, it returns the key at which to resume, and otherwise nil.
+// [Surveyor.Lags] also takes into account the group's assignments, and transaction markers that were flushed to objects.
 func Lags(
 	tx *store.ReadTx, group uint64, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
 ) (next *store.LogKey, err error) {
-	q := lagQuery{tx: tx, group: group, gaps: new(gaps), rows: rows, nowMs: nowMs, fn: fn}
+	q := lagQuery{tx: tx, group: group, gaps: new(gapCache), rows: rows, nowMs: nowMs, fn: fn}
 	return q.run(from)
 }
 
-// Lags is like the function [Lags], and also covers the topics that are assigned to the members of the group. While a share
-// group has an assignment, it lags in no other topic: its rows never expire, so a topic that it has dropped would lag for ever.
+// Lags is like the function [Lags], but also covers the topics that are assigned to the group's members. For a share group
+// that has an assignment, it covers only the assigned topics. The rows of a share group never expire, so a topic that it has
+// unsubscribed from would otherwise lag for ever.
 func (s *Surveyor) Lags(
 	tx *store.ReadTx, id string, g *store.Group, from store.LogKey, rows *int, nowMs int64, fn func(PartitionLag),
 ) (next *store.LogKey, err error) {
 	q := lagQuery{tx: tx, group: g.ID, share: g.Share, gaps: &s.gaps, rows: rows, nowMs: nowMs, fn: fn}
 	if assigned := s.currentSources().AssignedTopics; assigned != nil && g.Members > 0 {
-		if err := q.assign(assigned(tx, id)); err != nil {
+		if err := q.setAssignedTopics(assigned(tx, id)); err != nil {
 			return nil, err
 		}
 	}
@@ -50,13 +51,14 @@ type lagQuery struct {
 	group    uint64
 	share    bool
 	assigned []store.TopicID // sorted
-	gaps     *gaps
+	gaps     *gapCache
 	rows     *int
 	nowMs    int64
 	fn       func(PartitionLag)
 }
 
-func (q *lagQuery) assign(topics []string) error {
+// setAssignedTopics resolves topic names to ids, and stores them sorted in q.assigned. It skips unknown topics.
+func (q *lagQuery) setAssignedTopics(topics []string) error {
 	for _, name := range topics {
 		id, ok, err := q.tx.TopicByName(name)
 		if err != nil {
@@ -70,26 +72,28 @@ func (q *lagQuery) assign(topics []string) error {
 	return nil
 }
 
+// run reports the lag of the group's partitions in key order, starting at from. It returns the key at which to resume if the
+// row budget runs out, and otherwise nil.
 func (q *lagQuery) run(from store.LogKey) (*store.LogKey, error) {
 	for more := true; more; {
-		topic, ok, err := q.topicFrom(from.Topic)
+		topic, ok, err := q.firstTopicFrom(from.Topic)
 		if err != nil || !ok {
 			return nil, err
 		}
 		if topic != from.Topic {
 			from = store.LogKey{Topic: topic}
 		}
-		if next, err := q.partitions(from); err != nil || next != nil {
+		if next, err := q.reportTopic(from); err != nil || next != nil {
 			return next, err
 		}
 		from.Partition = 0
-		from.Topic, more = successor(topic)
+		from.Topic, more = nextTopicID(topic)
 	}
 	return nil, nil
 }
 
-// successor returns the next higher id, unless id is the highest.
-func successor(id store.TopicID) (store.TopicID, bool) {
+// nextTopicID returns id plus one. It returns false if id is the highest possible id.
+func nextTopicID(id store.TopicID) (store.TopicID, bool) {
 	for i := range slices.Backward(id[:]) {
 		id[i]++
 		if id[i] != 0 {
@@ -99,8 +103,8 @@ func successor(id store.TopicID) (store.TopicID, bool) {
 	return id, false
 }
 
-// topicFrom returns the first topic, from an id on, in which the group has a commit or an assignment.
-func (q *lagQuery) topicFrom(from store.TopicID) (topic store.TopicID, ok bool, err error) {
+// firstTopicFrom returns the topic with the lowest id at or after from in which the group has a commit or an assignment.
+func (q *lagQuery) firstTopicFrom(from store.TopicID) (topic store.TopicID, ok bool, err error) {
 	first := func(k store.LogKey) (bool, error) {
 		topic = k.Topic
 		ok = true
@@ -120,8 +124,9 @@ func (q *lagQuery) topicFrom(from store.TopicID) (topic store.TopicID, ok bool, 
 	return topic, ok, err
 }
 
-// partitions covers the rest of one topic. A topic that is deleted or has no logs costs one row.
-func (q *lagQuery) partitions(from store.LogKey) (next *store.LogKey, err error) {
+// reportTopic reports the lag of one topic's partitions, starting at from. It returns the key at which to resume if the row
+// budget runs out.
+func (q *lagQuery) reportTopic(from store.LogKey) (next *store.LogKey, err error) {
 	if *q.rows == 0 {
 		return &from, nil
 	}
@@ -134,16 +139,18 @@ func (q *lagQuery) partitions(from store.LogKey) (next *store.LogKey, err error)
 				return false, nil
 			}
 			*q.rows--
-			return true, q.partition(&t, k, l)
+			return true, q.reportPartition(&t, k, l)
 		})
 	}
+	// A topic that is deleted or has no logs still costs one row, so that the work of a transaction stays bounded.
 	*q.rows = min(*q.rows, before-1)
 	return next, err
 }
 
-func (q *lagQuery) partition(t *store.Topic, k store.LogKey, l *store.Log) error {
+// reportPartition calls q.fn with the group's lag in one partition, unless its log is deleted.
+func (q *lagQuery) reportPartition(t *store.Topic, k store.LogKey, l *store.Log) error {
 	if q.share {
-		return q.sharePartition(t, k, l)
+		return q.reportSharePartition(t, k, l)
 	}
 	o, committed, err := q.tx.GroupOffset(q.group, k)
 	if err != nil || l.Deleted {
@@ -155,16 +162,17 @@ func (q *lagQuery) partition(t *store.Topic, k store.LogKey, l *store.Log) error
 	p := PartitionLag{
 		TopicName: t.Name, Partition: k.Partition, Offset: o.Offset, HighWatermark: l.HighWatermark, CommittedAt: o.CommittedAt,
 	}
-	if err := q.measure(&p, t, k, l, &o); err != nil {
+	if err := q.measureLag(&p, t, k, l, &o); err != nil {
 		return err
 	}
 	q.fn(p)
 	return nil
 }
 
-// sharePartition takes the start offset for a commit, and leaves out the records after it that are finished. A partition
-// without one has no lag, since it starts at its end by default.
-func (q *lagQuery) sharePartition(t *store.Topic, k store.LogKey, l *store.Log) error {
+// reportSharePartition is reportPartition for a share group. It treats the start offset as the committed offset, and does
+// not count the finished records after it. A partition without a start offset has no lag, because by default the group
+// starts at its end.
+func (q *lagQuery) reportSharePartition(t *store.Topic, k store.LogKey, l *store.Log) error {
 	row, ok, err := q.tx.SharePartition(q.group, k)
 	if err != nil || l.Deleted {
 		return err
@@ -175,7 +183,7 @@ func (q *lagQuery) sharePartition(t *store.Topic, k store.LogKey, l *store.Log) 
 		p.CommittedAt = row.AdvancedAt
 	}
 	if lag := row.Lag(l); ok && lag > 0 {
-		if err := q.measure(&p, t, k, l, &store.GroupOffset{CommittedAt: row.AdvancedAt, UnreadSince: row.UnreadSince}); err != nil {
+		if err := q.measureLag(&p, t, k, l, &store.GroupOffset{CommittedAt: row.AdvancedAt, UnreadSince: row.UnreadSince}); err != nil {
 			return err
 		}
 		p.LagRecords = lag
@@ -184,8 +192,9 @@ func (q *lagQuery) sharePartition(t *store.Topic, k store.LogKey, l *store.Log) 
 	return nil
 }
 
-// measure goes by the cluster's clock, since producers may put any time into their records.
-func (q *lagQuery) measure(p *PartitionLag, t *store.Topic, k store.LogKey, l *store.Log, o *store.GroupOffset) error {
+// measureLag sets the lag fields of p from p.Offset. The time lag is based on the append times of the cluster's clock,
+// because producers may put any timestamp into their records.
+func (q *lagQuery) measureLag(p *PartitionLag, t *store.Topic, k store.LogKey, l *store.Log, o *store.GroupOffset) error {
 	start := l.LogStartOffset
 	if l.RemoteLogStartOffset != store.Absent {
 		start = min(start, l.RemoteLogStartOffset)
@@ -195,8 +204,10 @@ func (q *lagQuery) measure(p *PartitionLag, t *store.Topic, k store.LogKey, l *s
 		return nil
 	}
 	p.LagRecords = l.HighWatermark - unread
+	// Markers and aborted records do not count as time lag. Skip those that the cache knows, and then those that the state
+	// still identifies.
 	at := position{gapKey{q.group, l.ID}, t.Name, k.Partition, unread}
-	known := q.gaps.end(at, q.nowMs)
+	known := q.gaps.knownEnd(at, q.nowMs)
 	first, err := skipMarkers(q.tx, l, known)
 	if err != nil {
 		return err
@@ -207,31 +218,34 @@ func (q *lagQuery) measure(p *PartitionLag, t *store.Topic, k store.LogKey, l *s
 	if first >= l.HighWatermark {
 		return nil
 	}
-	earliest, latest, err := appendedBetween(q.tx, l, first)
+	earliest, latest, err := appendTimeBounds(q.tx, l, first)
 	if earliest == 0 {
 		earliest = t.CreatedAt
 	}
+	// The append time may be known only as an interval. Using its start makes the lag an upper bound, which Estimated flags.
 	earliest = min(max(earliest, o.UnreadSince), latest, q.nowMs)
 	p.LagMs = q.nowMs - earliest
 	p.Estimated = earliest < latest && earliest < q.nowMs
-	if err != nil || p.LagMs < standstillMs {
+	if err != nil || p.LagMs < stalledAfterMs {
 		return err
 	}
 	likely, err := gapIsLikely(q.tx, k, l, first)
 	if likely {
-		q.gaps.suspect(at, o.CommittedAt, q.nowMs)
+		q.gaps.requestRead(at, o.CommittedAt, q.nowMs)
 	}
 	return err
 }
 
-// appendedBetween bounds the time at which a record was appended; earliest is 0 if the log does not tell.
-func appendedBetween(tx *store.ReadTx, l *store.Log, offset int64) (earliest, latest int64, err error) {
+// appendTimeBounds returns the earliest and latest time, in Unix ms, at which the record at offset can have been appended.
+// They can differ, because a merged batch does not keep the append time of each record. earliest is 0 if the log gives no
+// lower bound.
+func appendTimeBounds(tx *store.ReadTx, l *store.Log, offset int64) (earliest, latest int64, err error) {
 	batches := tx.Batches(l, offset)
 	if !batches.Next() {
 		return 0, math.MaxInt64, batches.Err()
 	}
 	b := *batches.Batch()
-	if offset < b.BaseOffset { // it is in another tier
+	if offset < b.BaseOffset { // the record is in another tier
 		return 0, b.LogAppendTimestamp, nil
 	}
 	if earliest, err = tx.AppendedFrom(l, &b); err != nil || earliest != 0 {
@@ -240,6 +254,7 @@ func appendedBetween(tx *store.ReadTx, l *store.Log, offset int64) (earliest, la
 		}
 		return earliest, b.LogAppendTimestamp, err
 	}
+	// The batch has no lower bound of its own, but it was not appended before the previous batch.
 	if batches = tx.Batches(l, max(0, b.BaseOffset-1)); batches.Next() && batches.Batch().ID != b.ID {
 		earliest = batches.Batch().LogAppendTimestamp
 	}

@@ -11,10 +11,10 @@ import (
 )
 
 const (
-	// MaxLagSeries is how many pairs of a group and a topic have metrics.
+	// MaxLagSeries is the most pairs of a group and a topic that have lag metrics.
 	MaxLagSeries = 2000
-	// scrapePatience is how long a scrape waits for the walk that it started.
-	scrapePatience = 2 * time.Second
+	// scrapeWait is how long a scrape waits for a scan that it has started.
+	scrapeWait = 2 * time.Second
 )
 
 var (
@@ -29,8 +29,8 @@ var (
 		"Pairs of a group and a topic that have no lag metrics because 2,000 others come first.", nil, nil)
 )
 
-// LagMetrics exports the lag of consumer groups while exports returns true: one node does, so that the bound on the
-// series holds for the cluster.
+// LagMetrics returns a collector that exports the lag of consumer groups while exports returns true. Only one node should
+// export at a time, so that MaxLagSeries limits the series of the whole cluster.
 func (s *Surveyor) LagMetrics(exports func() bool) prometheus.Collector {
 	return &lagCollector{s, exports, MaxLagSeries}
 }
@@ -51,7 +51,7 @@ func (*lagCollector) Describe(to chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value float64, labels ...string) {
-		for i, name := range labels { // clients choose group ids
+		for i, name := range labels { // clients choose group ids, so they may not be valid label values
 			labels[i] = safetext.Name(name)
 		}
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
@@ -59,7 +59,7 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	var pairs []lagPair
 	var ageMs int64
 	if c.exports() {
-		last, _ := c.surveyor.scraped() // after a failed walk the time lag goes on growing
+		last, _ := c.surveyor.latestForScrape() // after a failed scan, the previous survey is used
 		pairs = last.lagPairs()
 		ageMs = max(0, c.surveyor.clock.Now().UnixMilli()-last.all.SurveyedAt)
 	}
@@ -67,7 +67,8 @@ func (c *lagCollector) Collect(to chan<- prometheus.Metric) {
 	counted := map[*GroupLag]bool{}
 	for _, p := range pairs[:min(len(pairs), c.limit)] {
 		if p.ms > 0 {
-			p.ms += ageMs // it may have stood still since
+			// Assume that the group has not advanced since the survey. The lag thus keeps growing while scans fail.
+			p.ms += ageMs
 		}
 		gauge(lagRecords, float64(p.records), p.group.GroupID, p.topic)
 		gauge(lagSeconds, float64(p.ms)/1000, p.group.GroupID, p.topic)
@@ -84,13 +85,16 @@ type lagPair struct {
 	topicLag
 }
 
-// lagPairs has the highest lag first. Groups without members come last: their lag grows until they expire.
+// lagPairs returns the lag of each group in each of its topics, highest first. Groups without members come last, because
+// their lag grows until they expire, and would displace the active groups.
 func (s *Survey) lagPairs() (pairs []lagPair) {
 	for i := range s.all.Groups {
 		g := &s.all.Groups[i]
 		seen := make(map[string]bool, len(g.topics))
 		for j, topic := range g.topics {
-			if !seen[topic] { // between the transactions of a walk a topic may be replaced by another of its name
+			// A topic may be deleted and created again between two transactions of a scan. Its name then appears twice, but
+			// Prometheus rejects duplicate series.
+			if !seen[topic] {
 				pairs = append(pairs, lagPair{g, topic, g.lags[j]})
 				seen[topic] = true
 			}

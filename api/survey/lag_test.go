@@ -82,7 +82,7 @@ func TestLagMetrics(t *testing.T) {
 	s.consume("both", "b", 7)
 	s.consume("done", "a", 10, 10)
 	leads := true
-	c := &lagCollector{&Surveyor{read: s.read, clock: s.clock, last: noSurvey()}, func() bool { return leads }, 2}
+	c := &lagCollector{&Surveyor{read: s.read, clock: s.clock, last: emptySurvey()}, func() bool { return leads }, 2}
 	series := func(want string, names ...string) {
 		t.Helper()
 		found, err := testutil.CollectAndFormat(c, expfmt.TypeTextPlain, names...)
@@ -120,7 +120,7 @@ func TestGroupIDsAreEscapedInLabels(t *testing.T) {
 	s.create("a", 1)
 	s.produce("a", 1)
 	s.consume("g\x1b[2J\n", "a", 1)
-	c := &lagCollector{&Surveyor{read: s.read, clock: s.clock, last: noSurvey()}, func() bool { return true }, 2}
+	c := &lagCollector{&Surveyor{read: s.read, clock: s.clock, last: emptySurvey()}, func() bool { return true }, 2}
 	found, err := testutil.CollectAndFormat(c, expfmt.TypeTextPlain, "cpnode_consumer_group_members")
 	require.NoError(t, err)
 	require.Contains(t, string(found), `{group="\"g\\x1b[2J\\n\""}`)

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The ascending orders by key. A key that a list lacks leaves it as it is.
+// These maps hold the ascending comparison for each sort key. A list whose map lacks the key keeps its default order.
 var (
 	topicOrders = map[string]func(a, b TopicSize) int{
 		"name":       func(a, b TopicSize) int { return cmp.Compare(a.TopicName, b.TopicName) },
@@ -26,15 +26,16 @@ var (
 // IsSortKey reports whether SelectSorted orders topics or groups by key.
 func IsSortKey(key string) bool { return topicOrders[key] != nil || groupOrders[key] != nil }
 
-// SelectSorted is like Select, after all topics and groups were sorted by a key.
+// SelectSorted is like Select, but first sorts all topics and groups by key.
 func (s *Survey) SelectSorted(limit int, match, topic, key string, descending bool) Overview {
 	ordered := Survey{all: s.all}
-	ordered.all.Topics = sorted(s.all.Topics, topicOrders[key], descending)
-	ordered.all.Groups = sorted(s.all.Groups, groupOrders[key], descending)
+	ordered.all.Topics = sortedCopy(s.all.Topics, topicOrders[key], descending)
+	ordered.all.Groups = sortedCopy(s.all.Groups, groupOrders[key], descending)
 	return ordered.Select(limit, match, topic)
 }
 
-func sorted[T any](rows []T, order func(a, b T) int, descending bool) []T {
+// sortedCopy returns a sorted copy of rows, or rows itself if order is nil.
+func sortedCopy[T any](rows []T, order func(a, b T) int, descending bool) []T {
 	switch {
 	case order == nil:
 		return rows

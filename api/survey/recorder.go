@@ -10,13 +10,14 @@ import (
 const (
 	// trafficInterval is the period that the brokers' reports cover.
 	trafficInterval = 10 * time.Second
-	// recorderRest is how many times as long as a walk took the recorder rests after it, since nobody has asked for it.
-	recorderRest = 99
+	// recorderPauseFactor is the recorder's pause after a scan, as a multiple of the scan's duration. No caller has asked
+	// for these scans, so they may take only 1% of the time.
+	recorderPauseFactor = 99
 )
 
-// Traffic is what the history needs beyond the state.
+// Traffic holds the inputs of the history that are not in the state.
 type Traffic struct {
-	// FetchedBytesPerSecond is that of all brokers in the last 10 s.
+	// FetchedBytesPerSecond is the fetch rate of all brokers in the last 10 s.
 	FetchedBytesPerSecond float64
 	// Produces counts this node's Produce requests since its start, and Commits its commit-file requests.
 	Produces, Commits Latency
@@ -28,7 +29,8 @@ type Latency struct {
 	Seconds float64
 }
 
-// meanSince is unknown without a request.
+// meanSince returns the mean duration, in seconds, of the requests since the earlier reading before. It returns unknown if
+// there were none.
 func (l Latency) meanSince(before Latency) float32 {
 	if l.Count <= before.Count {
 		return unknown
@@ -36,18 +38,20 @@ func (l Latency) meanSince(before Latency) float32 {
 	return float32((l.Seconds - before.Seconds) / float64(l.Count-before.Count))
 }
 
-// recorder fills the history. It has its own walks, so that they never stand in for one that a caller asks for.
+// recorder fills the history. It runs scans of its own, so that their results never replace a scan that a caller has
+// requested. Only the goroutine of Surveyor.Run uses it.
 type recorder struct {
-	surveyor *Surveyor
-	read     func(func(*store.ReadTx) error) error
-	before   *Survey // only its marks
-	recorded time.Time
-	rested   time.Time
+	surveyor      *Surveyor
+	read          func(func(*store.ReadTx) error) error
+	previous      *Survey   // holds only the baselines of the previous scan
+	recordedUntil time.Time // the end of the last recorded step
+	nextScanAt    time.Time // the earliest time of the next scan
 
-	// Of the ticks since the last point:
-	began   Traffic
-	fetched float64
-	ticks   int
+	// These fields cover the ticks since the last point: the counters at their start, the sum of their fetch rates, and
+	// their number.
+	startTraffic Traffic
+	fetchRateSum float64
+	ticks        int
 }
 
 func newRecorder(ctx context.Context, s *Surveyor) *recorder {
@@ -58,39 +62,43 @@ func newRecorder(ctx context.Context, s *Surveyor) *recorder {
 		return s.read(fn)
 	}
 	// The first tick records a point.
-	return &recorder{surveyor: s, read: read, before: noSurvey(), recorded: s.clock.Now().Add(trafficInterval - historyStep)}
+	return &recorder{surveyor: s, read: read, previous: emptySurvey(), recordedUntil: s.clock.Now().Add(trafficInterval - historyStep)}
 }
 
-// tick adds the steps that are over. If a walk fails or must wait, the next one covers its steps.
+// tick accumulates one traffic sample. If a history step has ended, it scans the state and records a point. If the scan
+// fails or must wait, the next scan fills in the missed steps.
 func (r *recorder) tick(t Traffic) {
 	now := r.surveyor.clock.Now()
 	s := r.surveyor
-	r.fetched += t.FetchedBytesPerSecond
+	r.fetchRateSum += t.FetchedBytesPerSecond
 	r.ticks++
-	steps := int((now.Sub(r.recorded) + trafficInterval/2) / historyStep)
-	if steps < 1 || now.Before(r.rested) {
+	steps := int((now.Sub(r.recordedUntil) + trafficInterval/2) / historyStep)
+	if steps < 1 || now.Before(r.nextScanAt) {
 		return
 	}
-	w := &walk{read: r.read, clock: s.clock, lags: s.Lags, rows: MaxRows, before: r.before}
-	if w.run() != nil { // the node cannot be read, which its health reports
+	sc := &scan{read: r.read, clock: s.clock, lags: s.Lags, rowsPerTx: MaxRows, previous: r.previous}
+	if sc.run() != nil { // the state is unreadable, which the node's health check reports
 		return
 	}
-	latency := t.Produces.meanSince(r.began.Produces)
+	// If this node served no Produce request, use the latency of its commit-file requests instead.
+	latency := t.Produces.meanSince(r.startTraffic.Produces)
 	if latency < 0 {
-		latency = t.Commits.meanSince(r.began.Commits)
+		latency = t.Commits.meanSince(r.startTraffic.Commits)
 	}
-	o := &w.found.all
-	s.history.add(o, point{o.bytesInWithin(time.Duration(steps) * historyStep), float32(r.fetched / float64(r.ticks)), latency}, steps)
-	r.recorded = r.recorded.Add(time.Duration(steps) * historyStep)
-	r.before = &Survey{marks: w.found.marks}
-	r.rested = now.Add(recorderRest * s.clock.Since(now))
-	r.began = t
-	r.fetched = 0
+	o := &sc.result.all
+	writeRate := o.recentWriteRate(time.Duration(steps) * historyStep)
+	fetchRate := float32(r.fetchRateSum / float64(r.ticks))
+	s.history.add(o, point{writeRate, fetchRate, latency}, steps)
+	r.recordedUntil = r.recordedUntil.Add(time.Duration(steps) * historyStep)
+	r.previous = &Survey{baselines: sc.result.baselines}
+	r.nextScanAt = now.Add(recorderPauseFactor * s.clock.Since(now))
+	r.startTraffic = t
+	r.fetchRateSum = 0
 	r.ticks = 0
 }
 
-// bytesInWithin is the mean rate of the last slots of BytesWritten.
-func (o *Overview) bytesInWithin(d time.Duration) float32 {
+// recentWriteRate returns the mean bytes per second of the slots of BytesWritten that cover the last d.
+func (o *Overview) recentWriteRate(d time.Duration) float32 {
 	last := o.BytesWritten[max(0, len(o.BytesWritten)-int(d.Milliseconds()/slotMs)):]
 	var sum int64
 	for _, bytes := range last {

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// unknown is a number or a time that cannot be told.
+// unknown is the value of a number or a time that cannot be determined.
 const unknown = -1
 
-// Overview is the whole cluster, as far as one node's state has come.
+// Overview summarizes the whole cluster, as seen in one node's state.
 type Overview struct {
 	SurveyedAt int64 `json:"surveyed_at" doc:"Unix ms when the overview scan started; -1 while the first scan is running, and the other fields are not yet valid."`
 	TookMs     int64 `json:"took_ms"`
@@ -30,25 +30,25 @@ type Overview struct {
 	Waiting []Backlog   `json:"waiting" doc:"One of each kind."`
 }
 
-// Survey is the result of one walk. It never changes.
+// Survey is the result of one scan of the state. It is immutable.
 type Survey struct {
-	all    Overview
-	groups map[string]int // places in all.Groups
-	marks  []*mark        // oldest first
-	// switching is when each topic that is being switched was first seen so.
+	all       Overview
+	groups    map[string]int // indexes into all.Groups, by group id
+	baselines []*baseline    // oldest first
+	// switching holds, for each topic that is being switched to diskless, when a scan first saw that.
 	switching map[string]int64
 }
 
-func noSurvey() *Survey { return &Survey{all: Overview{SurveyedAt: unknown}} }
+func emptySurvey() *Survey { return &Survey{all: Overview{SurveyedAt: unknown}} }
 
-// Select is the survey with at most limit rows in each list. Topics and groups have match in their
-// names; if topic is given, they are that topic and its readers.
+// Select returns the overview with at most limit rows in each list. It includes only topics and groups whose names contain
+// match. If topic is not empty, it includes only that topic and the groups that consume it.
 func (s *Survey) Select(limit int, match, topic string) Overview {
 	o := s.all
-	o.Topics = first(o.Topics, limit, func(t *TopicSize) bool {
+	o.Topics = firstMatching(o.Topics, limit, func(t *TopicSize) bool {
 		return strings.Contains(t.TopicName, match) && (topic == "" || t.TopicName == topic)
 	})
-	o.Groups = first(o.Groups, limit, func(g *GroupLag) bool {
+	o.Groups = firstMatching(o.Groups, limit, func(g *GroupLag) bool {
 		return strings.Contains(g.GroupID, match) && (topic == "" || slices.Contains(g.topics, topic))
 	})
 	o.BytesWritten = slices.Clone(o.BytesWritten)
@@ -59,7 +59,7 @@ func (s *Survey) Select(limit int, match, topic string) Overview {
 	return o
 }
 
-// Group is the row of one group.
+// Group returns the lag of one group, and false if the survey does not have it.
 func (s *Survey) Group(id string) (GroupLag, bool) {
 	i, ok := s.groups[id]
 	if !ok {
@@ -68,7 +68,8 @@ func (s *Survey) Group(id string) (GroupLag, bool) {
 	return s.all.Groups[i], true
 }
 
-func first[T any](all []T, limit int, wanted func(*T) bool) (found []T) {
+// firstMatching returns the first elements for which wanted is true, up to limit.
+func firstMatching[T any](all []T, limit int, wanted func(*T) bool) (found []T) {
 	for i := 0; i < len(all) && len(found) < limit; i++ {
 		if wanted(&all[i]) {
 			found = append(found, all[i])

@@ -71,7 +71,7 @@ func TestTrendsAndRates(t *testing.T) {
 	}
 	require.Zero(t, o.RecordsWritten)
 	require.Equal(t, make([]int64, slots), o.BytesWritten)
-	require.Len(t, s.last.marks, 3)
+	require.Len(t, s.last.baselines, 3)
 }
 
 func TestWhatWaitsBecomesLate(t *testing.T) {
@@ -146,17 +146,17 @@ func TestSurveyorRestsAndForgets(t *testing.T) {
 	s.create("a", 1)
 	again, _ := surveyor.Latest()
 	require.Same(t, first, again)
-	s.clock.Advance(leastRest)
+	s.clock.Advance(minPause)
 	next, _ := surveyor.Latest()
 	require.EqualValues(t, 1, next.all.TopicCount)
 
 	broken = errors.New("closed")
-	s.clock.Advance(leastRest)
+	s.clock.Advance(minPause)
 	_, err = surveyor.Latest()
 	require.ErrorIs(t, err, broken)
 
 	reads := s.reads.Load()
-	s.clock.Advance(forgetAfter)
+	s.clock.Advance(idleTimeout)
 	require.Eventually(t, func() bool {
 		surveyor.mu.Lock()
 		defer surveyor.mu.Unlock()
@@ -173,7 +173,7 @@ func TestNobodyWaitsForALongWalk(t *testing.T) {
 		return err == nil && last.Select(1, "", "").SurveyedAt != unknown
 	}
 	require.False(t, surveyed())
-	require.Nil(t, surveyor.start(), "one walk at a time")
+	require.Nil(t, surveyor.startScanIfDue(), "one walk at a time")
 	close(goOn)
 	require.Eventually(t, surveyed, time.Minute, time.Millisecond)
 }

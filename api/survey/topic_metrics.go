@@ -2,7 +2,7 @@ package survey
 
 import "github.com/prometheus/client_golang/prometheus"
 
-// MaxTopicSeries is how many topics have metrics of their size.
+// MaxTopicSeries is the most topics that have size metrics of their own.
 const MaxTopicSeries = 1000
 
 var (
@@ -35,8 +35,8 @@ func (c *topicCollector) Collect(to chan<- prometheus.Metric) {
 	if !c.exports() {
 		return
 	}
-	last, _ := c.surveyor.scraped() // after a failed walk the one before holds
-	// Summed by name, because between the transactions of a walk a topic may be replaced by another of its name.
+	last, _ := c.surveyor.latestForScrape() // after a failed scan, the previous survey is used
+	// Sum by name, because a topic may be deleted and created again between two transactions of a scan, and so appear twice.
 	sums := map[string]TopicSize{}
 	for i, t := range last.all.Topics {
 		if i >= c.limit {

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// TopicSize is one live topic.
+// TopicSize describes the size and write rate of one live topic.
 type TopicSize struct {
 	TopicID        store.TopicID `json:"topic_id"`
 	TopicName      string        `json:"topic_name"`
@@ -19,57 +19,61 @@ type TopicSize struct {
 	BytesPerSecond int64         `json:"bytes_per_second,omitzero" doc:"An estimate: the rate of records_written times the mean size of a stored record."`
 	MonthBytes     int64         `json:"month_bytes,omitzero" doc:"Its mean size over the next 30 days, at that rate and with its retention."`
 
-	written   int64 // ever
+	written   int64 // all offsets that were ever assigned in diskless storage
 	createdAt int64
 	retention retention
 }
 
-// topicSum is a topic that is being walked, perhaps over several transactions.
-type topicSum struct {
+// topicTotals accumulates one topic during a scan, which may take several transactions.
+type topicTotals struct {
 	TopicSize
-	nextLog, nextRegistration int32
+	nextLog, nextRegistration int32 // the partitions at which the next transaction resumes
 	purgeFrom                 int64 // when its logs were deleted, or left the trash
 	prune                     WaitingItem
-	switching                 int64 // partitions
+	switching                 int64 // partitions that are being switched to diskless
 }
 
-func (w *walk) topics() error {
+// scanTopics sums up every topic, and sorts the live ones by size, largest first.
+func (sc *scan) scanTopics() error {
 	var after store.TopicID
-	var sum topicSum
-	err := w.inSteps(func(tx *store.ReadTx) error {
+	var sum topicTotals
+	err := sc.inTransactions(func(tx *store.ReadTx) error {
 		return tx.Topics(after, func(id store.TopicID, t *store.Topic) (bool, error) {
 			if sum.TopicID != id {
-				sum = topicSum{TopicSize: TopicSize{TopicID: id, createdAt: t.CreatedAt}}
+				sum = topicTotals{TopicSize: TopicSize{TopicID: id, createdAt: t.CreatedAt}}
 			}
-			if err := w.logs(tx, t, &sum); err != nil || w.left == 0 {
+			if err := sc.sumLogs(tx, t, &sum); err != nil || sc.rowsLeft == 0 {
 				return false, err
 			}
-			if err := w.registrations(tx, t, &sum); err != nil || w.left == 0 {
+			if err := sc.countSwitchingPartitions(tx, t, &sum); err != nil || sc.rowsLeft == 0 {
 				return false, err
 			}
-			w.addTopic(t, &sum)
+			sc.addTopic(t, &sum)
 			after = id
-			return w.spend(), nil
+			return sc.spendRow(), nil
 		})
 	})
-	slices.SortFunc(w.found.all.Topics, func(a, b TopicSize) int {
+	slices.SortFunc(sc.result.all.Topics, func(a, b TopicSize) int {
 		return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.TopicName, b.TopicName))
 	})
 	return err
 }
 
-func (w *walk) logs(tx *store.ReadTx, t *store.Topic, sum *topicSum) error {
+// sumLogs adds the topic's partitions to sum, from sum.nextLog on, until the transaction's row budget runs out.
+func (sc *scan) sumLogs(tx *store.ReadTx, t *store.Topic, sum *topicTotals) error {
 	return tx.LogsOfTopic(sum.TopicID, sum.nextLog-1, func(k store.LogKey, l *store.Log) (bool, error) {
 		sum.nextLog = k.Partition + 1
 		sum.purgeFrom = l.DeletedAt
 		sum.Bytes += l.ByteSize
 		sum.Records += l.HighWatermark - max(l.LogStartOffset, l.DisklessStartOffset)
 		sum.written += l.HighWatermark - l.DisklessStartOffset
-		return w.spend(), sum.prune.addUnpruned(tx, t, k, l)
+		return sc.spendRow(), sum.prune.addUnpruned(tx, t, k, l)
 	})
 }
 
-func (w *walk) registrations(tx *store.ReadTx, t *store.Topic, sum *topicSum) error {
+// countSwitchingPartitions counts the partitions of a classic topic whose switch has begun and whose prefix is still only on
+// local disks. It resumes at sum.nextRegistration, and stops when the row budget runs out.
+func (sc *scan) countSwitchingPartitions(tx *store.ReadTx, t *store.Topic, sum *topicTotals) error {
 	if t.Origin != store.OriginClassic {
 		return nil
 	}
@@ -82,19 +86,20 @@ func (w *walk) registrations(tx *store.ReadTx, t *store.Topic, sum *topicSum) er
 			if ops.PartitionStates[r.Stage(t.Origin)].ClassicPrefixOnlyOnLocalDisks() {
 				sum.switching++
 			}
-			return w.spend(), nil
+			return sc.spendRow(), nil
 		})
 }
 
-func (w *walk) addTopic(t *store.Topic, sum *topicSum) {
+// addTopic adds a completely scanned topic to the backlogs and, unless it is deleted, to the overview.
+func (sc *scan) addTopic(t *store.Topic, sum *topicTotals) {
 	sum.retention = retentionOf(t)
 	sum.Partitions = max(t.Logs, t.Registrations)
 	sum.TopicName = t.Name
-	w.addWaiting(t, sum)
+	sc.addToBacklogs(t, sum)
 	if t.Deleted {
 		return
 	}
-	all := &w.found.all
+	all := &sc.result.all
 	all.Topics = append(all.Topics, sum.TopicSize)
 	all.TopicCount++
 	all.PartitionCount += sum.Partitions

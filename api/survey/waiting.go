@@ -11,16 +11,16 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// Schedule is when the leader's workers clean up, by this node's configuration.
+// Schedule describes when the leader's cleanup workers run, according to this node's configuration.
 type Schedule struct{ Purge, Clean Pace }
 
-// Pace is that of one worker; the zero value is a worker that does not run.
+// Pace is the timing of one worker. The zero value means that the worker does not run.
 type Pace struct {
-	Grace    time.Duration // how long it leaves its work alone on purpose
-	Interval time.Duration // between its cycles
+	Grace    time.Duration // how long the worker deliberately waits before it processes an item
+	Interval time.Duration // the time between its cycles
 }
 
-// Backlog is what waits for one kind of work.
+// Backlog lists the items that await one kind of work.
 type Backlog struct {
 	Kind  string        `json:"kind" doc:"purge: deleted topics. clean: objects without batches. prune: topics whose batches await tiered storage. switch: topics that are becoming diskless. transaction: open transactions; listed only if there are any."`
 	Count int64         `json:"count"`
@@ -28,7 +28,7 @@ type Backlog struct {
 	Items []WaitingItem `json:"items" doc:"Overdue items first, then the oldest."`
 }
 
-// WaitingItem is a topic, an object or a transaction that waits.
+// WaitingItem is a topic, an object or a transaction in a Backlog.
 type WaitingItem struct {
 	Name       string `json:"name" doc:"An object is identified by its file ID; its key is visible to brokers only."`
 	Partitions int64  `json:"partitions" doc:"Pending partitions; 0 for an object."`
@@ -38,15 +38,17 @@ type WaitingItem struct {
 	Late       bool   `json:"late" doc:"Overdue by ten minutes plus two cycles of its worker, or its pruning needs operator action."`
 }
 
-// slack covers a change of leader, and the wait for clocks after a start.
-const slack = 10 * time.Minute
+// lateSlack is the extra time before an item counts as late. It allows for a leader change, and for the wait until clocks
+// are trusted after a start.
+const lateSlack = 10 * time.Minute
 
-// withDueTime sets when an item is due, given the time from which the worker may process it.
+// withDueTime returns item with DueAt and Late set. fromMs is the start of its grace period. If the worker does not run,
+// DueAt is unknown.
 func (p Pace) withDueTime(item WaitingItem, fromMs, nowMs int64) WaitingItem {
 	item.DueAt = unknown
 	if p.Interval > 0 {
 		item.DueAt = fromMs + p.Grace.Milliseconds()
-		item.Late = nowMs > item.DueAt+(2*p.Interval+slack).Milliseconds()
+		item.Late = nowMs > item.DueAt+(2*p.Interval+lateSlack).Milliseconds()
 	}
 	return item
 }
@@ -57,8 +59,8 @@ func (b *Backlog) add(item WaitingItem) {
 	b.Items = append(b.Items, item)
 }
 
-// as names the backlog and puts it in order.
-func (b *Backlog) as(kind string) Backlog {
+// finish sorts the backlog, with late items first and then by age, and returns it with the given kind.
+func (b *Backlog) finish(kind string) Backlog {
 	slices.SortStableFunc(b.Items, func(x, y WaitingItem) int {
 		switch {
 		case x.Late == y.Late:
@@ -72,24 +74,26 @@ func (b *Backlog) as(kind string) Backlog {
 	return *b
 }
 
-func (w *walk) addWaiting(t *store.Topic, sum *topicSum) {
+// addToBacklogs adds a deleted topic to the purge backlog, and a live one to the prune and switch backlogs if it has such
+// work pending.
+func (sc *scan) addToBacklogs(t *store.Topic, sum *topicTotals) {
 	if t.Deleted {
 		item := WaitingItem{Name: t.Name, Partitions: t.Logs, Bytes: sum.Bytes, Since: t.DeletedAt}
-		w.purge.add(w.schedule.Purge.withDueTime(item, max(t.PurgeAt, sum.purgeFrom), w.now()))
+		sc.purge.add(sc.schedule.Purge.withDueTime(item, max(t.PurgeAt, sum.purgeFrom), sc.now()))
 		return
 	}
 	if sum.prune.Partitions > 0 {
-		w.prune.add(sum.prune)
+		sc.prune.add(sum.prune)
 	}
 	if sum.switching > 0 {
-		since := cmp.Or(w.before.switching[t.Name], w.now())
-		w.found.switching[t.Name] = since
-		w.switching.add(WaitingItem{Name: t.Name, Partitions: sum.switching, Bytes: unknown, Since: since, DueAt: unknown})
+		since := cmp.Or(sc.previous.switching[t.Name], sc.now())
+		sc.result.switching[t.Name] = since
+		sc.switching.add(WaitingItem{Name: t.Name, Partitions: sum.switching, Bytes: unknown, Since: since, DueAt: unknown})
 	}
 }
 
-// addUnpruned counts a log whose batches are to go once tiered storage has them. How much it has
-// already, only the leader knows.
+// addUnpruned adds a partition to a topic's prune item, if it has batches that will be pruned once they are in tiered
+// storage. It counts the whole log, because only the leader knows how much tiered storage already has.
 func (item *WaitingItem) addUnpruned(tx *store.ReadTx, t *store.Topic, k store.LogKey, l *store.Log) error {
 	waits, blocked, err := ops.AwaitsPrune(tx, t, k, l)
 	if err != nil || !waits {
@@ -110,34 +114,36 @@ func (item *WaitingItem) addUnpruned(tx *store.ReadTx, t *store.Topic, k store.L
 	return nil
 }
 
-// files reads the oldest alone: the state has them in that order, and their number.
-func (w *walk) files() error {
-	return w.read(func(tx *store.ReadTx) error {
+// scanDeletingFiles fills the backlog of objects that await deletion. It reads only the oldest MaxRows, because the state
+// keeps them in that order, and has their total count.
+func (sc *scan) scanDeletingFiles() error {
+	return sc.read(func(tx *store.ReadTx) error {
 		holds, err := tx.Holds()
 		if err != nil {
 			return err
 		}
 		err = tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
 			item := WaitingItem{Name: fmt.Sprint("file ", f.ID), Bytes: f.Size, Since: f.MarkedForDeletionAt}
-			from := max(item.Since, holds.Until(item.Since)-w.schedule.Clean.Grace.Milliseconds()) // a held file is not late
-			w.clean.add(w.schedule.Clean.withDueTime(item, from, w.now()))
-			return w.clean.Count < MaxRows
+			from := max(item.Since, holds.Until(item.Since)-sc.schedule.Clean.Grace.Milliseconds()) // a held file is not late
+			sc.clean.add(sc.schedule.Clean.withDueTime(item, from, sc.now()))
+			return sc.clean.Count < MaxRows
 		})
-		w.clean.Count = tx.Meta().Totals.FilesDeleting
+		sc.clean.Count = tx.Meta().Totals.FilesDeleting
 		return err
 	})
 }
 
-// transactions reads the oldest alone, like files.
-func (w *walk) transactions() error {
-	return w.read(func(tx *store.ReadTx) error {
+// scanOpenTransactions fills the backlog of open transactions, each of which is due at its timeout. Like scanDeletingFiles,
+// it reads only the oldest MaxRows.
+func (sc *scan) scanOpenTransactions() error {
+	return sc.read(func(tx *store.ReadTx) error {
 		err := tx.OpenTransactions(func(id string, t *store.Transaction) bool {
 			item := WaitingItem{Name: id, Partitions: t.Partitions, Bytes: unknown, Since: t.StartedAt}
-			w.open.add(Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}.withDueTime(item,
-				item.Since, w.now()))
-			return w.open.Count < MaxRows
+			pace := Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}
+			sc.open.add(pace.withDueTime(item, item.Since, sc.now()))
+			return sc.open.Count < MaxRows
 		})
-		w.open.Count = tx.Meta().Totals.OpenTransactions
+		sc.open.Count = tx.Meta().Totals.OpenTransactions
 		return err
 	})
 }

@@ -23,14 +23,14 @@ const adminIntroduction = `
 These have no log entries of their own. Any node accepts them, and the leader responds.
 `
 
-// page is the reference of all operations, by name.
-func page(operations, admin []method) []byte {
+// renderPage returns the content of docs/operations.md, the reference of all operations.
+func renderPage(operations, admin []method) []byte {
 	levels := map[string]uint64{}
 	for _, op := range ops.All() {
 		levels[op.Name] = op.FeatureLevel
 	}
 	out := bytes.NewBufferString(introduction)
-	out.WriteString(writeProperties())
+	out.WriteString(writePropertiesTable())
 	for _, m := range operations {
 		out.WriteString(m.section())
 		if level := levels[m.Operation()]; level > 1 {
@@ -44,9 +44,9 @@ func page(operations, admin []method) []byte {
 	return out.Bytes()
 }
 
-// writeProperties is the table of what each write declares in ops/operations.go. Since a test compares the page with the code, a
-// change of a declaration shows in its commit as a change of the manual.
-func writeProperties() string {
+// writePropertiesTable returns a Markdown table of the properties that each write declares in ops/operations.go. A test
+// compares the page with the code, so a changed declaration also appears in its commit as a change of the manual.
+func writePropertiesTable() string {
 	var table strings.Builder
 	table.WriteString(`
 The table shows which writes are audited, which the Go client sends again after an unknown outcome, and which still run when a
@@ -55,7 +55,7 @@ node's disk is full or the cluster is [read-only](disaster-recovery.md). [Access
 | write | audited | retried | full disk | read-only cluster |
 | --- | --- | --- | --- | --- |
 `)
-	word := func(holds bool, text string) string {
+	cell := func(holds bool, text string) string {
 		if holds {
 			return text
 		}
@@ -66,16 +66,17 @@ node's disk is full or the cluster is [read-only](disaster-recovery.md). [Access
 			continue
 		}
 		runsReadOnly := ops.WriteRefusal(store.Lineage{Archive: store.ArchiveReadOnly}, op) == nil
-		fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", op.Name, word(op.Policy().Audit == policy.Audited, "yes"),
-			word(op.Policy().Retry == policy.Idempotent, "yes"), word(op.RunsWhenFull, "runs"), word(runsReadOnly, "runs"))
+		fmt.Fprintf(&table, "| `%s` | %s | %s | %s | %s |\n", op.Name, cell(op.Policy().Audit == policy.Audited, "yes"),
+			cell(op.Policy().Retry == policy.Idempotent, "yes"), cell(op.RunsWhenFull, "runs"), cell(runsReadOnly, "runs"))
 	}
 	return table.String()
 }
 
-// listItem is where gofmt begins one.
+// listItem matches the start of a list item in a comment, which gofmt indents.
 var listItem = regexp.MustCompile(`(?m)^ +(- |\d\. )`)
 
-// section turns "CommitFileRequest assigns offsets" into "Assigns offsets", under the operation's name.
+// section returns the operation's section of the page. Its text is the request type's comment without the subject:
+// "CommitFileRequest assigns offsets" becomes "Assigns offsets".
 func (m *method) section() string {
 	text := strings.TrimPrefix(m.Text, m.Name+"Request ")
 	return fmt.Sprintf("\n## %s\n\n%s%s", m.Operation(), strings.ToUpper(text[:1]), listItem.ReplaceAllString(text[1:], "$1"))

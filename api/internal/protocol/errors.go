@@ -11,16 +11,15 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// ErrorKind is what server and client know of an error code.
+// ErrorKind holds the properties of an error code that the server and the client share.
 type ErrorKind struct {
 	Status int
-	// Elsewhere: nothing was done, and another node or a later moment may well do
-	// it.
+	// Elsewhere means that the request had no effect, and may succeed on another node or at a later time.
 	Elsewhere bool
-	Meaning   string // for the reference
+	Meaning   string // the description in the API reference
 }
 
-// Errors is every code that answers a whole request.
+// Errors lists every code with which a whole request can fail, as opposed to one of its items.
 var Errors = map[ops.Code]ErrorKind{
 	ops.InvalidRequest:   {Status: http.StatusBadRequest, Meaning: "The request is malformed; the message names the field."},
 	ops.Unauthenticated:  {Status: http.StatusUnauthorized, Meaning: "The credentials are missing or invalid."},
@@ -65,8 +64,7 @@ var Errors = map[ops.Code]ErrorKind{
 	ops.NotCaughtUp: {Status: http.StatusGatewayTimeout, Meaning: "The node's state did not reach the requested freshness in time."},
 }
 
-// Status is the HTTP status that answers with an error code: 500 for one that this
-// release does not know.
+// Status returns the HTTP status for an error code, or 500 for a code that this release does not know.
 func Status(code ops.Code) int {
 	if kind, ok := Errors[code]; ok {
 		return kind.Status
@@ -74,7 +72,7 @@ func Status(code ops.Code) int {
 	return http.StatusInternalServerError
 }
 
-// ErrorType is the type of the body of every answer but 200.
+// ErrorType is the type of the body of every response whose status is not 200.
 var ErrorType = reflect.TypeFor[errorObject]()
 
 type errorObject struct {
@@ -86,17 +84,17 @@ type errorBody struct {
 	Message string   `json:"message" doc:"Human-readable error message."`
 }
 
-// AppendError appends the body of an answer with that error.
+// AppendError appends the body of an error response to dst, in the format f.
 func AppendError(f wire.Format, dst []byte, e *ops.Error) []byte {
 	object := errorObject{errorBody{Code: e.Code, Message: strings.ToValidUTF8(e.Message, "?")}}
 	dst, err := wire.Append(f, dst, &object)
 	if err != nil {
-		panic(err) // two valid strings
+		panic(err) // encoding two valid strings cannot fail
 	}
 	return dst
 }
 
-// DecodeError reads an error object; ok says whether body is one.
+// DecodeError parses the body of an error response. ok is false if body is not an error object.
 func DecodeError(f wire.Format, body []byte) (e *ops.Error, ok bool) {
 	var object errorObject
 	if err := wire.DecodeAnswer(f, body, &object); err != nil || object.Error.Code == "" {
@@ -105,7 +103,7 @@ func DecodeError(f wire.Format, body []byte) (e *ops.Error, ok bool) {
 	return &ops.Error{Code: object.Error.Code, Message: object.Error.Message}, true
 }
 
-// RefusedField is the answer to a request that the codec refuses.
+// RefusedField converts the codec's error for a request body into the error that the client receives.
 func RefusedField(err error) *ops.Error {
 	code := ops.InvalidRequest
 	if errors.Is(err, wire.ErrTooLarge) {
@@ -114,9 +112,11 @@ func RefusedField(err error) *ops.Error {
 	return &ops.Error{Code: code, Message: err.Error()}
 }
 
-// ErrorFor is the error object for err. Contexts end before anything was proposed
-// when the client or the node goes; the former does not hear it. ok is false for an
-// error that nobody foresaw: its text is for the log, not for clients.
+// ErrorFor converts err into the error that the client receives. ok is false for an unexpected error, whose text belongs in
+// the node's log and is hidden from the client.
+//
+// A context error means that the client disconnected or the node began to shut down before anything was proposed. Only in
+// the second case does the client see the response, so the code is ShuttingDown.
 func ErrorFor(err error) (e *ops.Error, ok bool) {
 	switch {
 	case errors.As(err, &e):
@@ -127,7 +127,7 @@ func ErrorFor(err error) (e *ops.Error, ok bool) {
 	return ops.Errorf(ops.Internal, "internal error; see this node's log"), false
 }
 
-// CodeOf is the code of an error, empty for none.
+// CodeOf returns the code that ErrorFor assigns to err, or "" if err is nil.
 func CodeOf(err error) ops.Code {
 	if err == nil {
 		return ""

@@ -15,7 +15,7 @@ var MediaTypes = [...]string{
 	wire.JSON: "application/json", wire.Msgpack: "application/msgpack", wire.MsgpackRaw: "application/vnd.cpnode.raw+msgpack",
 }
 
-// FormatOf is the format of that media type, which has no parameters.
+// FormatOf returns the format for a media type without parameters, and false if there is none.
 func FormatOf(mediaType string) (wire.Format, bool) {
 	for f, name := range MediaTypes {
 		if mediaType == name {
@@ -25,17 +25,18 @@ func FormatOf(mediaType string) (wire.Format, bool) {
 	return 0, false
 }
 
-// undeclared is what curl says of a body that nobody gave a type.
-const undeclared = "application/x-www-form-urlencoded"
+// curlDefaultType is the Content-Type that curl sends if the user gives none. It is treated as JSON.
+const curlDefaultType = "application/x-www-form-urlencoded"
 
-// BodyFormat is the format of a request's body: JSON unless it says otherwise.
+// BodyFormat returns the format of a request's body, which is JSON by default. It rejects an unsupported Content-Type,
+// charset or Content-Encoding.
 func BodyFormat(h http.Header) (wire.Format, *ops.Error) {
 	contentType := h.Get("Content-Type")
-	if contentType == "" || contentType == undeclared {
-		return wire.JSON, encodingRefused(h)
+	if contentType == "" || contentType == curlDefaultType {
+		return wire.JSON, checkContentEncoding(h)
 	}
 	if f, ok := FormatOf(contentType); ok {
-		return f, encodingRefused(h)
+		return f, checkContentEncoding(h)
 	}
 	mediaType, params, err := mime.ParseMediaType(contentType)
 	f, ok := FormatOf(mediaType)
@@ -44,18 +45,19 @@ func BodyFormat(h http.Header) (wire.Format, *ops.Error) {
 		return wire.JSON, ops.Errorf(ops.UnsupportedMediaType, "Content-Type: %q is neither %s nor %s",
 			contentType, MediaTypes[wire.JSON], MediaTypes[wire.Msgpack])
 	}
-	return f, encodingRefused(h)
+	return f, checkContentEncoding(h)
 }
 
-func encodingRefused(h http.Header) *ops.Error {
+// checkContentEncoding rejects a request whose body is compressed or otherwise encoded.
+func checkContentEncoding(h http.Header) *ops.Error {
 	if coding := h.Get("Content-Encoding"); coding != "" && coding != "identity" {
 		return ops.Errorf(ops.UnsupportedMediaType, "Content-Encoding: %q is not supported", coding)
 	}
 	return nil
 }
 
-// AnswerFormat is the format that Accept likes best, the request's own where it
-// has no opinion.
+// AnswerFormat returns the format of the response: the supported one with the highest quality in the Accept header. If there
+// is no such header, or a wildcard wins, it returns body, the format of the request.
 func AnswerFormat(h http.Header, body wire.Format) (wire.Format, *ops.Error) {
 	accept := h["Accept"]
 	if len(accept) == 0 {
@@ -69,7 +71,7 @@ func AnswerFormat(h http.Header, body wire.Format) (wire.Format, *ops.Error) {
 	best := body
 	quality := 0.0
 	for part := range strings.SplitSeq(strings.Join(accept, ","), ",") {
-		if f, q := accepted(part, body); q > quality {
+		if f, q := parseAcceptEntry(part, body); q > quality {
 			best = f
 			quality = q
 		}
@@ -80,9 +82,9 @@ func AnswerFormat(h http.Header, body wire.Format) (wire.Format, *ops.Error) {
 	return best, nil
 }
 
-// accepted is what one part of Accept stands for, and how much it is liked: 0 for
-// none of the formats.
-func accepted(part string, body wire.Format) (wire.Format, float64) {
+// parseAcceptEntry returns the format and the quality of one entry of an Accept header. A wildcard selects body. The quality
+// is 0 if the entry is malformed or names no supported format.
+func parseAcceptEntry(part string, body wire.Format) (wire.Format, float64) {
 	mediaType, params, err := mime.ParseMediaType(part)
 	if err != nil {
 		return body, 0

@@ -1,7 +1,7 @@
-// Package protocol is what a node, its clients and the reference must agree on beside the bodies: paths, headers and
-// query parameters, media types, and the error object with the status of each code. Bodies are package wire's.
+// Package protocol defines the parts of the HTTP API that nodes, clients and the API reference share: paths, headers, query
+// parameters, media types, and the error object with the status of each code. Package wire encodes the bodies.
 //
-// A client of one release speaks with nodes of others, so nothing here is ever renamed.
+// A client of one release talks to nodes of other releases, so no name on the wire may ever change.
 package protocol
 
 import "time"
@@ -16,7 +16,7 @@ const (
 	FeedPath      = OperationPath + "broker-feed"
 )
 
-// The headers of answers, in the form in which net/http keeps them.
+// These are the response headers, in the canonical form of net/http.
 const (
 	HeaderLeader       = "X-Cpnode-Leader"
 	HeaderNode         = "X-Cpnode-Node"
@@ -24,11 +24,12 @@ const (
 	HeaderAppliedIndex = "X-Cpnode-Applied-Index"
 	HeaderStaleness    = "X-Cpnode-Staleness-Ms"
 	HeaderFeatureLevel = "X-Cpnode-Feature-Level"
-	HeaderHeartbeat    = "X-Cpnode-Heartbeat-Ms" // how long a watch is silent at most
+	HeaderHeartbeat    = "X-Cpnode-Heartbeat-Ms" // the longest time between two messages of a watch
 )
 
-// A request that names a cluster in ParamCluster is refused by the nodes of any other. Its answer names the node's cluster,
-// and the time on the node's clock. A write that names such a time is refused if that is long ago.
+// A request that names a cluster in ParamCluster is rejected by the nodes of any other cluster. The response carries the
+// node's cluster in HeaderCluster, and the time on the node's clock in HeaderClock. A write that carries such a time is
+// rejected if that time is long past.
 const (
 	ParamCluster  = "cluster_id"
 	HeaderCluster = "X-Cpnode-Cluster"
@@ -38,23 +39,24 @@ const (
 // HeaderRack is the zone of a caller, percent-encoded. A node in the same zone does not compress its response.
 const HeaderRack = "X-Cpnode-Rack"
 
-// A watch begins after the index in its query parameter; the header, which a client that comes back sends, wins over it.
+// A watch begins after the index in ParamFromIndex. HeaderLastEventID, which a reconnecting client sends, takes precedence.
 const (
 	ParamFromIndex    = "from_index"
 	HeaderLastEventID = "Last-Event-ID"
 )
 
 const (
-	// WatchHeartbeat is how long a watch is silent at most.
+	// WatchHeartbeat is the longest time between two messages of a watch.
 	WatchHeartbeat = 2 * time.Second
 	// WatchStall is how long a write to a watch may take beyond a heartbeat.
 	WatchStall = 30 * time.Second
-	// BackupStall is how long one part of a backup may be on its way: a reader that is slower holds up what the state
-	// frees.
+	// BackupStall is how long the transfer of one part of a backup may take. A slower reader would keep the state from
+	// reusing the space that it frees.
 	BackupStall = 30 * time.Second
 )
 
-// Millis rounds up, so that a state is never said to be newer than it is; an age that is not known stays -1.
+// Millis converts an age to milliseconds. It rounds up, so that a state is never reported as fresher than it is. A negative
+// age means unknown, and becomes -1.
 func Millis(age time.Duration) int64 {
 	if age < 0 {
 		return -1

@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode"
 )
 
-// The query parameters of reads, and the values of the first.
+// These are the query parameters of reads, and the values of ParamConsistency.
 const (
 	ParamConsistency  = "consistency"
 	ParamMinIndex     = "min_index"
@@ -21,10 +21,11 @@ const (
 	Stale        = "stale"
 )
 
-// MaxStalenessMs is about a century, far from where a duration overflows.
+// MaxStalenessMs is the largest value of ParamMaxStaleness. It is about 140 years, which still fits into a time.Duration.
 const MaxStalenessMs = 1 << 42
 
-// ParseQuery reads the options of a read from a request's query. A write has none.
+// ParseQuery parses the read options in a request's query string. It rejects unknown and repeated parameters, and any
+// parameter of a write.
 func ParseQuery(query string, write bool) (o raftnode.ReadOptions, err error) {
 	if query == "" {
 		return o, nil
@@ -33,6 +34,7 @@ func ParseQuery(query string, write bool) (o raftnode.ReadOptions, err error) {
 	if err != nil {
 		return o, ops.Errorf(ops.InvalidRequest, "query: %v", err)
 	}
+	// Sort the names, so that a query with several mistakes always gets the same error.
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if len(values[name]) > 1 {
 			return o, ops.Errorf(ops.InvalidRequest, "%s: is specified twice", name)
@@ -44,7 +46,7 @@ func ParseQuery(query string, write bool) (o raftnode.ReadOptions, err error) {
 			return o, err
 		}
 	}
-	return o, onlyStale(o, values)
+	return o, checkStaleOnlyParams(o, values)
 }
 
 func setParam(o *raftnode.ReadOptions, name, value string) error {
@@ -76,7 +78,8 @@ func setParam(o *raftnode.ReadOptions, name, value string) error {
 	return nil
 }
 
-func onlyStale(o raftnode.ReadOptions, values url.Values) error {
+// checkStaleOnlyParams rejects the parameters that apply only to stale reads, if the read is not stale.
+func checkStaleOnlyParams(o raftnode.ReadOptions, values url.Values) error {
 	for _, name := range []string{ParamMaxStaleness, ParamMinIndex} {
 		if values.Has(name) && o.Level != raftnode.Stale {
 			return ops.Errorf(ops.InvalidRequest, "%s: applies only to %s=%s", name, ParamConsistency, Stale)
@@ -85,7 +88,7 @@ func onlyStale(o raftnode.ReadOptions, values url.Values) error {
 	return nil
 }
 
-// QueryOf is what ParseQuery reads.
+// QueryOf encodes read options as a query string. It is the inverse of ParseQuery.
 func QueryOf(o raftnode.ReadOptions) string {
 	if o.Level != raftnode.Stale {
 		return ""

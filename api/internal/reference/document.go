@@ -1,5 +1,5 @@
-// Package reference writes the OpenAPI document from the types that requests and answers are made of, recorded
-// examples, and what package protocol has.
+// Package reference generates the OpenAPI document from the request and response types, from recorded examples, and from the
+// definitions in package protocol.
 package reference
 
 import (
@@ -19,12 +19,12 @@ import (
 type Operation struct {
 	Name, Summary string
 	Write         bool
-	Admin         bool         // about the cluster or its workers: of the read options it takes consistency alone
+	Admin         bool         // concerns the cluster or its workers; consistency is its only read option
 	Request       reflect.Type // structs with the tags of package wire
 	Answer        reflect.Type
 }
 
-// Document is the OpenAPI 3.1 document of operations and pages, in JSON. Examples are by the names of operations.
+// Document returns the OpenAPI 3.1 document for the operations and pages, as JSON. examples is keyed by operation name.
 func Document(operations []Operation, pages []Page, examples map[string]Example) []byte {
 	components := wire.NewComponents()
 	paths := object{}
@@ -32,7 +32,7 @@ func Document(operations []Operation, pages []Page, examples map[string]Example)
 		paths[protocol.OperationPath+o.Name] = object{"post": o.describe(components, examples[o.Name])}
 	}
 	for i := range pages {
-		paths[pages[i].Path] = pages[i].methods(components)
+		paths[pages[i].Path] = pages[i].pathItem(components)
 	}
 	document := object{
 		"openapi": "3.1.0",
@@ -43,7 +43,7 @@ func Document(operations []Operation, pages []Page, examples map[string]Example)
 				"The version is the highest feature level of this release."},
 		"paths":    paths,
 		"security": []object{{}, {"password": []string{}}, {"token": []string{}}, {"certificate": []string{}}},
-		"components": object{"schemas": components.Schemas, "parameters": queryParameters(), "headers": answerHeaders(),
+		"components": object{"schemas": components.Schemas, "parameters": queryParameters(), "headers": responseHeaders(),
 			"responses": errorResponses(components), "securitySchemes": object{
 				"password": object{"type": "http", "scheme": "basic"},
 				"token":    object{"type": "http", "scheme": "bearer"}, "certificate": object{"type": "mutualTLS"},
@@ -56,11 +56,12 @@ func Document(operations []Operation, pages []Page, examples map[string]Example)
 	return out
 }
 
-// object is one of the document; encoding/json writes its members by name.
+// object is a JSON object of the document. encoding/json sorts its members by name, so the output is deterministic.
 type object = map[string]any
 
 func ref(kind, name string) object { return object{"$ref": "#/components/" + kind + "/" + name} }
 
+// describe returns the OpenAPI operation object for o, and adds the schemas of its bodies to components.
 func (o *Operation) describe(components *wire.Components, recorded Example) object {
 	request := components.Request(o.Request)
 	response := components.Answer(o.Answer)
@@ -77,10 +78,10 @@ func (o *Operation) describe(components *wire.Components, recorded Example) obje
 		options = options[:min(1, len(options))]
 	}
 	responses := object{"200": object{"description": "Executed; individual items may still report errors.",
-		"headers": headerRefs(headers...), "content": content(response, recorded.Response)}}
-	addRefusals(responses)
+		"headers": headerRefs(headers...), "content": bodyContent(response, recorded.Response)}}
+	addErrorResponses(responses)
 	described := object{"operationId": o.Name, "summary": o.Summary, "tags": []string{kind},
-		"requestBody": object{"required": true, "content": content(request, recorded.Request)}, "responses": responses}
+		"requestBody": object{"required": true, "content": bodyContent(request, recorded.Request)}, "responses": responses}
 	if len(options) > 0 {
 		described["parameters"] = parameterRefs(options)
 	}
@@ -95,8 +96,8 @@ func parameterRefs(names []string) []object {
 	return refs
 }
 
-// content is a body in both formats. The example is of the JSON.
-func content(schema *wire.Schema, example json.RawMessage) object {
+// bodyContent describes a body in both JSON and msgpack. Only JSON has an example.
+func bodyContent(schema *wire.Schema, example json.RawMessage) object {
 	return object{
 		protocol.MediaTypes[wire.JSON]:    object{"schema": schema, "example": example},
 		protocol.MediaTypes[wire.Msgpack]: object{"schema": schema},
@@ -127,8 +128,7 @@ func queryParameters() object {
 	}
 }
 
-// headerMeanings are the headers of answers; the integer ones are all but the two
-// that name nodes.
+// headerMeanings describes the response headers. All are integers, except the two that hold node ids.
 var headerMeanings = map[string]string{
 	protocol.HeaderLeader:       "ID of the leader, as known to the responding node.",
 	protocol.HeaderNode:         "ID of the responding node.",
@@ -138,7 +138,7 @@ var headerMeanings = map[string]string{
 	protocol.HeaderStaleness:    "Maximum staleness of that state, in milliseconds; -1 if the node has had no contact with a leader.",
 }
 
-func answerHeaders() object {
+func responseHeaders() object {
 	headers := object{}
 	for name, meaning := range headerMeanings {
 		kind := "integer"
@@ -150,7 +150,7 @@ func answerHeaders() object {
 	return headers
 }
 
-// headerRefs are those of every answer, and more.
+// headerRefs returns references to the given headers, and to those that every response has.
 func headerRefs(more ...string) object {
 	headers := object{}
 	for _, name := range append(more, protocol.HeaderLeader, protocol.HeaderNode, protocol.HeaderFeatureLevel) {
@@ -159,17 +159,17 @@ func headerRefs(more ...string) object {
 	return headers
 }
 
-// addRefusals adds the answers with error objects.
-func addRefusals(responses object) {
+// addErrorResponses adds a reference to the error response of each status in protocol.Errors.
+func addErrorResponses(responses object) {
 	for _, kind := range protocol.Errors {
 		responses[strconv.Itoa(kind.Status)] = ref("responses", ResponseName(kind.Status))
 	}
 }
 
-// ResponseName is the name under which the document has the answers of a status other than 200.
+// ResponseName returns the name of the document's response component for an error status.
 func ResponseName(status int) string { return "Error" + strconv.Itoa(status) }
 
-// errorResponses describes the answers of each status other than 200.
+// errorResponses returns a response component for each error status, which lists the codes that use that status.
 func errorResponses(components *wire.Components) object {
 	schema := components.Answer(protocol.ErrorType)
 	byStatus := map[int][]string{}

@@ -7,14 +7,15 @@ import (
 	"fmt"
 )
 
-// Example is one recorded operation.
+// Example is the recorded request and response of one operation.
 type Example struct {
 	Op       string          `json:"op"`
 	Request  json.RawMessage `json:"request"`
 	Response json.RawMessage `json:"response"`
 }
 
-// Examples reads traces, as cpnode replay takes them, by operation: the first line of each is its example.
+// Examples parses traces in the format of `cpnode replay`, and returns the first example of each operation, by name. It
+// panics if a line is not valid JSON.
 func Examples(traces ...[]byte) map[string]Example {
 	byName := map[string]Example{}
 	for _, trace := range traces {
@@ -23,7 +24,7 @@ func Examples(traces ...[]byte) map[string]Example {
 			if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 				panic(fmt.Sprintf("openapi: examples: %v", err))
 			}
-			if _, later := byName[e.Op]; !later {
+			if _, seen := byName[e.Op]; !seen {
 				byName[e.Op] = e
 			}
 		}

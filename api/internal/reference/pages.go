@@ -8,28 +8,30 @@ import (
 	"github.com/cpnode/cpnode/api/wire"
 )
 
-// Page is a path that answers GET.
+// Page describes a path that is fetched with GET, as opposed to an operation.
 type Page struct {
 	Path, Summary, MediaType string
-	NotReady                 bool // may answer 503, with why not in its own media type
-	Refuses                  bool // is refused with error objects, as operations are
+	NotReady                 bool // may respond with 503, and give the reason in its own media type
+	Refuses                  bool // reports failures as error objects, as operations do
 	Parameters               []string
-	Item                     reflect.Type      // of what it streams as events, in JSON
-	Also                     map[string]string // other methods that it takes, with their summaries
+	Item                     reflect.Type      // the type of the JSON events that it streams, if any
+	Also                     map[string]string // other HTTP methods that it accepts, with their summaries
 }
 
-// methods describes all that the path takes.
-func (p *Page) methods(components *wire.Components) object {
+// pathItem returns the OpenAPI path item, which describes each HTTP method of the page.
+func (p *Page) pathItem(components *wire.Components) object {
 	all := object{"get": p.describe(components)}
 	for method, summary := range p.Also {
 		name := strings.ToLower(method)
 		described := p.describe(components)
-		described["operationId"], described["summary"] = name+"-"+path.Base(p.Path), summary
+		described["operationId"] = name + "-" + path.Base(p.Path)
+		described["summary"] = summary
 		all[name] = described
 	}
 	return all
 }
 
+// describe returns the OpenAPI operation object for a GET of the page.
 func (p *Page) describe(components *wire.Components) object {
 	body := object{}
 	description := "Success."
@@ -37,13 +39,13 @@ func (p *Page) describe(components *wire.Components) object {
 		body["schema"] = components.Answer(p.Item)
 		description = "A stream of events; the schema is that of the data of each."
 	}
-	answer := object{"description": description, "content": object{p.MediaType: body}}
-	responses := object{"200": answer}
+	success := object{"description": description, "content": object{p.MediaType: body}}
+	responses := object{"200": success}
 	if p.NotReady {
 		responses["503"] = object{"description": "Unavailable; the body gives the reason.", "content": object{p.MediaType: object{}}}
 	}
 	if p.Refuses {
-		addRefusals(responses)
+		addErrorResponses(responses)
 	}
 	described := object{"operationId": path.Base(p.Path), "summary": p.Summary, "tags": []string{"page"}, "responses": responses}
 	if len(p.Parameters) > 0 {

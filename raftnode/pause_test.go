@@ -226,13 +226,16 @@ func TestReadsAfterPauses(t *testing.T) {
 			}
 		})
 	}
-	for range *pauseRounds {
+	// A busy machine manages few reads in a round, so the rounds go on until there have been enough to mean something.
+	enoughReads := int64(10 * *pauseRounds)
+	rounds := 0
+	for ; rounds < *pauseRounds || (p.reads.Load() <= enoughReads && rounds < 10**pauseRounds); rounds++ {
 		leader = p.round(t, leader)
 	}
 	cancel()
 	readers.Wait()
-	t.Logf("%d pauses: %d of %d reads were stale", *pauseRounds, p.stale.Load(), p.reads.Load())
-	require.Greater(t, p.reads.Load(), int64(10**pauseRounds), "the least that a busy machine manages")
+	t.Logf("%d pauses: %d of %d reads were stale", rounds, p.stale.Load(), p.reads.Load())
+	require.Greater(t, p.reads.Load(), enoughReads)
 	if !*pauseVerify {
 		require.Zero(t, p.stale.Load())
 	}

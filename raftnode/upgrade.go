@@ -31,7 +31,11 @@ func (n *Node) Upgrade(ctx context.Context, level uint64) (from, to uint64, err 
 	// Invariant: every member supports the cluster's level, or it would stop at the first entry that it cannot apply.
 	// The membership lock keeps an older node from joining between the check and the commit.
 	err = n.members.withMembershipLock(ctx, func(ctx context.Context) error {
-		if blockers := n.members.upgradeBlockers(ctx, level); len(blockers) > 0 {
+		blockers, err := n.members.upgradeBlockers(ctx, level)
+		if err != nil {
+			return err
+		}
+		if len(blockers) > 0 {
 			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: %s", level, strings.Join(blockers, "; "))
 		}
 		r, err := n.Propose(ctx, &ops.RaiseFeatureLevel{Level: level})
@@ -47,11 +51,13 @@ func (n *Node) Upgrade(ctx context.Context, level uint64) (from, to uint64, err 
 }
 
 // upgradeBlockers polls all members, and returns a message for each one that does not respond or does not support level.
-// It returns nil if this node loses leadership; the proposal then fails instead.
-func (m *members) upgradeBlockers(ctx context.Context, level uint64) (blockers []string) {
+// It fails if this node loses leadership meanwhile: it could be elected again before its proposal, which would then raise the
+// level although no member has been checked.
+func (m *members) upgradeBlockers(ctx context.Context, level uint64) (blockers []string, err error) {
 	m.pollUntil(ctx, upgradeWait, func(since time.Time) bool {
 		blockers = nil
 		if m.leadership.activeTerm() == nil {
+			err = ErrNotLeader
 			return true
 		}
 		all := true
@@ -67,7 +73,7 @@ func (m *members) upgradeBlockers(ctx context.Context, level uint64) (blockers [
 		}
 		return all
 	})
-	return blockers
+	return blockers, err
 }
 
 // supportedLevel returns the highest feature level that a member supports. responded is false unless the member has

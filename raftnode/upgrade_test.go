@@ -71,6 +71,8 @@ func TestUpgradeAsksTheMembersNow(t *testing.T) {
 	name := c.configs[other].NodeID
 	_, _, err := c.nodes[other].Upgrade(t.Context(), 0)
 	require.ErrorIs(t, err, ErrNotLeader)
+	_, err = c.nodes[other].members.upgradeBlockers(t.Context(), ops.FeatureLevel)
+	require.ErrorIs(t, err, ErrNotLeader, "a node that has lost leadership has checked nobody")
 
 	c.become(other, levelBefore)
 	require.Equal(t, fmt.Sprintf("UNSUPPORTED_FEATURE_LEVEL: level %d: %s runs a version that supports feature level %d; upgrade it first",

@@ -1,6 +1,6 @@
 // Command linerules checks the rules for lines of Go code that `make lint` adds to golangci-lint:
 //
-//   - A line has at most 140 columns. A tab counts as four.
+//   - A line has at most 140 columns. A tab counts as four. A struct tag cannot be wrapped, so its line is exempt.
 //   - The header of an if statement assigns only what its condition tests.
 //   - A statement assigns the results of one expression. A swap and the clauses of a for loop are exempt.
 //   - An expression that mixes && and || has parentheses.

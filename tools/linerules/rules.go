@@ -29,7 +29,7 @@ func checkFile(path string) ([]finding, error) {
 		return nil, err
 	}
 	var findings []finding
-	inRawString := map[int]bool{} // these lines cannot be wrapped
+	unwrappable := map[int]bool{}       // the lines within a raw string, and those with a struct tag
 	inLoopHeader := map[ast.Stmt]bool{} // a for clause has room for only one statement
 	for node := range ast.Preorder(file) {
 		first := positions.Position(node.Pos()).Line
@@ -49,15 +49,19 @@ func checkFile(path string) ([]finding, error) {
 			if !testsItsHeader(node) {
 				findings = append(findings, finding{first, "the condition does not test what the if header does; move that to its own line"})
 			}
+		case *ast.Field:
+			if node.Tag != nil {
+				unwrappable[positions.Position(node.Tag.Pos()).Line] = true
+			}
 		case *ast.BasicLit:
 			for i := range strings.Count(node.Value, "\n") {
-				inRawString[first+i+1] = true
+				unwrappable[first+i+1] = true
 			}
 		}
 	}
 	for i, line := range strings.Split(string(source), "\n") {
 		columns := utf8.RuneCountInString(line) + (tabColumns-1)*strings.Count(line, "\t")
-		if columns > maxColumns && !inRawString[i+1] {
+		if columns > maxColumns && !unwrappable[i+1] {
 			findings = append(findings, finding{i + 1, fmt.Sprintf("the line has %d columns, more than %d", columns, maxColumns)})
 		}
 	}

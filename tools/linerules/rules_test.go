@@ -24,6 +24,7 @@ func TestRules(t *testing.T) {
 		{"141 columns", "//" + strings.Repeat("x", 135), 1},
 		{"columns are not bytes", "//" + strings.Repeat("µ", 134), 0},
 		{"inside a raw string", "_ = `\n" + strings.Repeat("x", 200) + "\n`", 0},
+		{"a struct tag", "type s struct{ f int `doc:\"" + strings.Repeat("x", 200) + "\"` }", 0},
 		{"no header", "if a {}", 0},
 		{"one of two results", "if v, ok := m[k]; ok {}", 0},
 		{"a field of the result", "if r := g(); r.ok {}", 0},

@@ -3,13 +3,13 @@ package broker
 import (
 	"context"
 	"log/slog"
-	"strings"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -38,55 +38,36 @@ type planeAdapter struct {
 // wrapper that embeds the interface ControlPlane hides all other methods without an error from the compiler.
 func adaptPlane(plane ControlPlane, logger *slog.Logger) (fullPlane, planeFeatures) {
 	a := &planeAdapter{ControlPlane: plane}
-	check := &planeCheck{plane: plane}
+	check := optional.NewCheck(plane)
 	var has planeFeatures
-	a.guarded, _ = optional[Guarded](check, "authentication and authorization (broker.Guarded)")
-	a.Accounts, has.accounts = optional[Accounts](check, "managing users and ACLs (broker.Accounts)")
-	a.TransactionPlane, has.transactions = optional[TransactionPlane](check, "transactions (broker.TransactionPlane)")
-	a.QuotaPlane, has.quotas = optional[QuotaPlane](check, "client quotas (broker.QuotaPlane)")
-	a.InlinePlane, has.inline = optional[InlinePlane](check, "inline records (broker.InlinePlane)")
-	a.Trash, _ = optional[Trash](check, "undeleting topics (broker.Trash)")
-	_, _ = optional[group.ConsumerPlane](check, "the consumer group protocol (group.ConsumerPlane)") // group.New decides
-	a.groupConfigPlane, has.groupConfigs = optional[groupConfigPlane](check, "group configs (ListGroupConfigs, PutGroupConfig)")
-	a.migrationPlane, has.migration = optional[migrationPlane](check, "migration (CommitCopy, CopyOffsets, UpdateMigration, FindTopics)")
-	a.sharePlane, has.shares = optional[sharePlane](check, "share groups (ClaimSharePartitions and the other Share methods)")
-	a.quorumPlane, has.quorum = optional[quorumPlane](check, "describing the quorum (ClusterStatus)")
-	a.level, _ = optional[interface{ FeatureLevel() uint64 }](check, "whatever requires a feature level (FeatureLevel)")
-	a.settings, _ = optional[interface{ Settings() ops.Settings }](check, "configured limits and topic defaults (Settings)")
-	a.epoch, _ = optional[interface{ LeaderEpoch() int32 }](check, "leader epochs after a restore (LeaderEpoch)")
-	a.readOnly, _ = optional[interface{ ReadOnly() error }](check, "early rejection of writes to a read-only cluster (ReadOnly)")
+	a.guarded, _ = optional.As[Guarded](check, "authentication and authorization (broker.Guarded)")
+	a.Accounts, has.accounts = optional.As[Accounts](check, "managing users and ACLs (broker.Accounts)")
+	a.TransactionPlane, has.transactions = optional.As[TransactionPlane](check, "transactions (broker.TransactionPlane)")
+	a.QuotaPlane, has.quotas = optional.As[QuotaPlane](check, "client quotas (broker.QuotaPlane)")
+	a.InlinePlane, has.inline = optional.As[InlinePlane](check, "inline records (broker.InlinePlane)")
+	a.Trash, _ = optional.As[Trash](check, "undeleting topics (broker.Trash)")
+	_, _ = optional.As[group.ConsumerPlane](check, "the consumer group protocol (group.ConsumerPlane)") // group.New decides
+	a.groupConfigPlane, has.groupConfigs = optional.As[groupConfigPlane](check, "group configs (ListGroupConfigs, PutGroupConfig)")
+	a.migrationPlane, has.migration = optional.As[migrationPlane](check,
+		"migration (CommitCopy, CopyOffsets, UpdateMigration, FindTopics)")
+	a.sharePlane, has.shares = optional.As[sharePlane](check, "share groups (ClaimSharePartitions and the other Share methods)")
+	a.quorumPlane, has.quorum = optional.As[quorumPlane](check, "describing the quorum (ClusterStatus)")
+	a.level, _ = optional.As[interface{ FeatureLevel() uint64 }](check, "whatever requires a feature level (FeatureLevel)")
+	a.settings, _ = optional.As[interface{ Settings() ops.Settings }](check, "configured limits and topic defaults (Settings)")
+	a.epoch, _ = optional.As[interface{ LeaderEpoch() int32 }](check, "leader epochs after a restore (LeaderEpoch)")
+	a.readOnly, _ = optional.As[interface{ ReadOnly() error }](check,
+		"early rejection of writes to a read-only cluster (ReadOnly)")
 
 	if has.logFollower, _ = plane.(read.LogFollower); has.logFollower == nil {
-		has.logWatcher, _ = optional[read.LogWatcher](check, "waking fetches by partition (WatchLogs or FollowLogs)")
+		has.logWatcher, _ = optional.As[read.LogWatcher](check, "waking fetches by partition (WatchLogs or FollowLogs)")
 	}
 	if remote, ok := plane.(interface{ Stateless() bool }); ok && remote.Stateless() {
 		has.stateless = true
-		has.topicFinder, _ = optional[cluster.TopicFinder](check, "looking up many topics at once (FindTopics)")
+		has.topicFinder, _ = optional.As[cluster.TopicFinder](check, "looking up many topics at once (FindTopics)")
 	}
-	check.report(logger)
+	check.Report(logger, "kafka: the control plane lacks methods, so these features are disabled; "+
+		"a wrapper keeps them by embedding *api.Embedded or *api.Remote")
 	return a, has
-}
-
-// planeCheck collects the features that a plane lacks.
-type planeCheck struct {
-	plane   ControlPlane
-	missing []string
-}
-
-// optional returns the plane as a T, or else notes that the feature is missing.
-func optional[T any](c *planeCheck, feature string) (T, bool) {
-	part, ok := c.plane.(T)
-	if !ok {
-		c.missing = append(c.missing, feature)
-	}
-	return part, ok
-}
-
-func (c *planeCheck) report(logger *slog.Logger) {
-	if len(c.missing) > 0 {
-		logger.Warn("kafka: the control plane lacks methods, so these features are disabled; "+
-			"a wrapper keeps them by embedding *api.Embedded or *api.Remote", "disabled", strings.Join(c.missing, "; "))
-	}
 }
 
 // Guard falls back to nil: every client may do everything.

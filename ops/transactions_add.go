@@ -55,8 +55,8 @@ func (r *AddToTransactionRequest) decide(tx *store.ReadTx, nowMs int64) (decisio
 	}
 	groups, err := r.newGroups(tx)
 	next := withOpenTransaction(t, nowMs)
-	next.Partitions = next.Partitions + int64(len(logs))
-	next.Groups = next.Groups + int64(len(groups))
+	next.Partitions += int64(len(logs))
+	next.Groups += int64(len(groups))
 	response := &AddToTransactionResponse{Error: None, Number: t.Number}
 	switch {
 	case next.Partitions > MaxTransactionPartitions:

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -97,8 +98,8 @@ var (
 // If plane has the further methods of *api.Embedded, it also expires the offsets of topics to which a group with members no
 // longer subscribes, OffsetsRetention after their commit; otherwise it logs a warning. config must be valid.
 func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worker.Deps) *Expirer {
-	check := &planeCheck{plane: plane}
-	subscriptions := optional[subscriptionsPlane](check,
+	check := optional.NewCheck(plane)
+	subscriptions, _ := optional.As[subscriptionsPlane](check,
 		"expiring the offsets of unsubscribed topics (ListGroups, GetOffsets, DeleteOffsets, Settings and others)")
 	e := newExpirer("offset-expirer", "offsets", config.ExpireOffsetsInterval, deps, func(now time.Time) expireStep {
 		r := ops.ExpireOffsetsRequest{EmptyBefore: now.Add(-config.OffsetsRetention).UnixMilli(), MaxRows: config.ExpireMaxRows}
@@ -116,7 +117,7 @@ func NewOffsetExpirer(plane ExpireOffsetsControlPlane, config Config, deps worke
 		unsubscribed := &unsubscribedExpiry{plane: subscriptions, committedBefore: r.EmptyBefore}
 		return chainSteps(ofEmptyGroups, unsubscribed.expirePage)
 	})
-	check.report(e.worker.Logger)
+	check.Report(e.worker.Logger, missingMethods)
 	return e
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/optional"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -66,10 +67,11 @@ func NewRetentionEnforcer(plane RetentionControlPlane, config Config, deps worke
 		bytes:   m.Counter("deleted_bytes_total", "Size of batches removed."),
 	}
 	m.GaugeFunc("schedule_lag_seconds", "How long the most overdue partition has waited for retention; 0 if none is overdue.", e.lagSeconds)
-	check := &planeCheck{plane: plane}
-	e.levels = optional[featureLevelReader](check, "avoiding a rejected request for each check below feature level 7 (FeatureLevel)")
-	e.logs = optional[logReader](check, "the metric of partitions with older records in another tier (GetLogInfo)")
-	check.report(e.worker.Logger)
+	check := optional.NewCheck(plane)
+	e.levels, _ = optional.As[featureLevelReader](check,
+		"avoiding a rejected request for each check below feature level 7 (FeatureLevel)")
+	e.logs, _ = optional.As[logReader](check, "the metric of partitions with older records in another tier (GetLogInfo)")
+	check.Report(e.worker.Logger, missingMethods)
 	return e
 }
 

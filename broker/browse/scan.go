@@ -183,14 +183,14 @@ func (s *scan) afford(r *row) bool {
 		return false
 	case r.inline():
 		r.content = []byte(r.Bytes)
-		s.left.read = s.left.read - r.ByteSize
+		s.left.read -= r.ByteSize
 	case s.objects == nil:
 		r.err = errNoStore
 	case s.left.gets == 0:
 		return false
 	default:
-		s.left.gets = s.left.gets - 1
-		s.left.read = s.left.read - r.ByteSize
+		s.left.gets--
+		s.left.read -= r.ByteSize
 	}
 	s.left.rows--
 	return true

@@ -36,7 +36,7 @@ func (g *group) record(c *change, then func(code int16)) {
 		c.then = append(c.then, then)
 	}
 	g.writes.changes = append(g.writes.changes, c)
-	g.writes.bytes = g.writes.bytes + c.bytes
+	g.writes.bytes += c.bytes
 	g.startStoring()
 }
 
@@ -82,7 +82,7 @@ func (g *group) takeChanges() *groupWrite {
 	taken := &groupWrite{changes: slices.Clone(s.changes[:n]), request: &ops.PutGroupRequest{GroupID: g.id, GroupEpoch: g.epoch}}
 	clear(s.changes[:n])
 	s.changes = s.changes[n:]
-	s.bytes = s.bytes - bytes
+	s.bytes -= bytes
 	r := taken.request
 	last := taken.changes[n-1]
 	r.MembersOnly = last.staged

@@ -333,8 +333,8 @@ func (t *term) nextCommits() []*commitPart {
 		default:
 			c.inFlight = append(c.inFlight, p)
 			sending[p.group.id] = true
-			size = size + p.bytes
-			offsets = offsets + len(p.indexes)
+			size += p.bytes
+			offsets += len(p.indexes)
 		}
 	}
 	if c.peek() != nil {

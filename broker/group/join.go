@@ -171,8 +171,8 @@ func (g *group) fits(j *joinRequest) bool {
 	size, outline := j.size()
 	if m != nil {
 		was, wasOutline := m.size()
-		size = size - was
-		outline = outline - wasOutline
+		size -= was
+		outline -= wasOutline
 	}
 	if g.bytes+size > maxGroupBytes || g.outlineBytes+outline > g.term.maxStateBytes() {
 		g.log().Warn("kafka: rejected a member: its consumer group would be too large", "member", j.MemberID, "client", j.client.ID,

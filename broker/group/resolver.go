@@ -18,8 +18,7 @@ type resolver struct {
 
 // confirm asks the control plane about each held partition that the catalog lacks: its watch may lag.
 func (r *resolver) confirm(ctx context.Context, members []jobMember) error {
-	// how many partitions each topic must have
-	held := map[store.TopicID]int32{}
+	held := map[store.TopicID]int32{} // how many partitions each topic must have
 	var names []string
 	for i := range members {
 		for t, partitions := range members[i].row.Assigned.Topics() {

@@ -76,7 +76,7 @@ func (j *job) hasRoom(r *run, window int64) bool {
 
 func (j *job) add(r run, keys map[int64]string) {
 	j.runs = append(j.runs, r)
-	j.rows = j.rows + len(r.rows)
+	j.rows += len(r.rows)
 	if r.inPlace {
 		return
 	}
@@ -122,8 +122,8 @@ func firstRun(rows []rewrite.Row) run {
 	n := 1
 	bytes := rows[0].ByteSize
 	for n < min(len(rows), ops.MaxReplaced) && rows[n].Magic == rows[0].Magic && bytes+rows[n].ByteSize <= rewrite.RowBytes {
-		bytes = bytes + rows[n].ByteSize
-		n = n + 1
+		bytes += rows[n].ByteSize
+		n++
 	}
 	return run{rows: rows[:n], bytes: bytes}
 }

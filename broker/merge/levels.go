@@ -105,7 +105,7 @@ func (c *cycle) summarize(ctx context.Context, r ops.FindBatchesToMergeRequest) 
 		}
 		if p.Count >= drainRows/2 && worthDraining(r.Level, p) {
 			s.longest = max(s.longest, p.Count)
-			s.draining = s.draining + 1
+			s.draining++
 		}
 	})
 	return s, err

@@ -76,14 +76,14 @@ type Totals struct {
 }
 
 func (t *Totals) add(more Totals) {
-	t.Objects = t.Objects + more.Objects
-	t.Bytes = t.Bytes + more.Bytes
-	t.Replaced = t.Replaced + more.Replaced
-	t.Merged = t.Merged + more.Merged
-	t.Refused = t.Refused + more.Refused
-	t.Damaged = t.Damaged + more.Damaged
-	t.Moved = t.Moved + more.Moved
-	t.MovedBytes = t.MovedBytes + more.MovedBytes
+	t.Objects += more.Objects
+	t.Bytes += more.Bytes
+	t.Replaced += more.Replaced
+	t.Merged += more.Merged
+	t.Refused += more.Refused
+	t.Damaged += more.Damaged
+	t.Moved += more.Moved
+	t.MovedBytes += more.MovedBytes
 }
 
 // New makes a Merger for all partitions, of which one in a cluster is enough. It does nothing

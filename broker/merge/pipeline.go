@@ -194,8 +194,8 @@ func (c *cycle) recordSwap(o *object, response *ops.MergeBatchesResponse) (used 
 		}
 		c.swapped++
 		if b.ByteOffset != rewrite.None {
-			t.Merged = t.Merged + 1
-			t.Replaced = t.Replaced + b.Replaced
+			t.Merged++
+			t.Replaced += b.Replaced
 			t.Objects = 1
 			t.Bytes = o.request.FileSize
 		} else if damage := o.damage[i]; damage != nil {

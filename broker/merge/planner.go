@@ -139,9 +139,8 @@ func (c *cycle) findOldest(ctx context.Context, self string) (oldest map[partiti
 func (m *Merger) listRange(ctx context.Context, s partitionRange, upTo int64, partitions int) (b backlog, err error) {
 	depth := min(max(backlogRows*int(s.of)/max(partitions, 1), 2*sweepFiles), backlogFiles)
 	r := s.narrow(ops.FindBatchesToMergeRequest{MaxTimestamp: upTo, MaxBatchesPerPartition: int64(depth)})
-	// of later files, not all rows are listed
 	files := map[int64]sourceFile{}
-	known := int64(math.MaxInt64)
+	known := int64(math.MaxInt64) // of later files, not all rows are listed
 	err = m.partitions(ctx, r, func(p *ops.PartitionToMerge) {
 		for i := range p.Batches {
 			row := &p.Batches[i]

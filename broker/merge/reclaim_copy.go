@@ -147,7 +147,7 @@ func (r *reclaim) commit(ctx context.Context, o *object) error {
 	var t Totals
 	for _, b := range response.Batches {
 		if b.Error == ops.None {
-			t.Moved = t.Moved + 1
+			t.Moved++
 			t.MovedBytes = request.FileSize
 		}
 	}

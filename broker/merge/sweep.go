@@ -120,8 +120,8 @@ func (m *Merger) nextWindow(files []sourceFile) int {
 		if n > 0 && (bytes >= even || bytes+f.size > m.sizes.window || rows+f.rows > rewrite.JobRows || n == windowFiles) {
 			return n
 		}
-		bytes = bytes + f.size
-		rows = rows + f.rows
+		bytes += f.size
+		rows += f.rows
 	}
 	return len(files)
 }

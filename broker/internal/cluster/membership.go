@@ -83,7 +83,7 @@ func (r *Registry) HasPeerKey(key string) bool {
 func (r *Registry) noteMembership() {
 	now := r.Membership()
 	if ids := slices.Sorted(maps.Keys(r.others)); !slices.Equal(ids, now.ids) {
-		now.Version = now.Version + 1
+		now.Version++
 		now.Since = time.Now()
 		now.ids = ids
 		now.joined = now.joinTimes(ids)

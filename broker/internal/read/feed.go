@@ -271,7 +271,7 @@ func (f *Feed) take(maxBytes int64) (portions []Portion, taken int64) {
 		}
 		portion, bytes := f.takeFrom(p, min(int64(p.maxBytes), maxBytes-taken))
 		portions = append(portions, portion)
-		taken = taken + bytes
+		taken += bytes
 		p.active = false
 		p.waiting = time.Time{}
 		return true
@@ -294,7 +294,7 @@ func (f *Feed) takeFrom(p *partition, maxBytes int64) (portion Portion, bytes in
 				}
 				portion.Batches = append(portion.Batches, p.deliverable(b))
 				p.offset = b.next()
-				bytes = bytes + int64(len(b.Batch))
+				bytes += int64(len(b.Batch))
 				return true
 			})
 		}

@@ -214,8 +214,8 @@ func (f *fetch) lookUpRows(partitions []*partition) {
 	held := f.rows
 	f.epoch = f.reader.config.LeaderEpoch()
 	for _, p := range partitions {
-		f.available = f.available - p.available()
-		f.rows = f.rows - int64(len(p.rows))
+		f.available -= p.available()
+		f.rows -= int64(len(p.rows))
 		if info, code := f.resolve(p); info == nil {
 			p.fail(code)
 		} else {
@@ -240,8 +240,8 @@ func (f *fetch) lookUpRows(partitions []*partition) {
 			continue
 		}
 		available := p.available()
-		f.available = f.available + available
-		f.rows = f.rows + int64(len(p.rows))
+		f.available += available
+		f.rows += int64(len(p.rows))
 		f.satisfied = f.satisfied || p.code != 0 || p.diverging != nil || p.hasMore() || available > int64(p.maxBytes)
 		// A client that does not advance past an empty batch gets it again only after max.wait, so it does not spin.
 		f.satisfied = f.satisfied || (p.endsInGap(p.offset) && !p.gap.sent)
@@ -279,7 +279,7 @@ func (f *fetch) read() {
 		if len(p.rows) == 0 {
 			continue
 		}
-		wanted = wanted + min(p.available(), int64(p.maxBytes))
+		wanted += min(p.available(), int64(p.maxBytes))
 		cursors = append(cursors, &p.cursor)
 		if !p.waiting.IsZero() && f.began.Sub(p.waiting) >= starveAfter {
 			starved = append(starved, &p.cursor)
@@ -346,7 +346,7 @@ func progress(spans []*span, responseBytes int64) (ready int64, sendable, pendin
 	var planned int64
 	for _, s := range spans {
 		if s.done {
-			ready = ready + s.wanted
+			ready += s.wanted
 			sendable = sendable || s.head
 		}
 		pending = pending || (!s.done && planned < responseBytes)
@@ -389,7 +389,7 @@ func (f *fetch) fill() (sent int64, behind bool) {
 		}
 		next := f.fillPartition(p, min(limit-sent, int64(p.maxBytes)), sent == 0)
 		behind = behind || (p.code == 0 && next < p.end())
-		sent = sent + int64(p.size)
+		sent += int64(p.size)
 	}
 	return sent, behind
 }
@@ -452,7 +452,7 @@ func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64
 
 func (p *partition) add(b placedBatch) {
 	p.batches = append(p.batches, b)
-	p.size = p.size + len(b.Batch)
+	p.size += len(b.Batch)
 }
 
 // reportReadError logs a row that cannot be read, and returns a retriable error code for the client.

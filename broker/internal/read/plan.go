@@ -132,9 +132,9 @@ func (s *span) add(r placedRow) {
 		s.rank = r.rank
 	}
 	r.span = s
-	s.wanted = s.wanted + r.wanted
+	s.wanted += r.wanted
 	s.head = s.head || r.head
-	s.unsent = s.unsent + 1
+	s.unsent++
 }
 
 // reaches reports whether extending the span to a later row is cheaper than a separate GET.

@@ -82,7 +82,7 @@ func (r *Response) Append(b []byte) {
 			r.chunks = append(r.chunks, chunks.Get().(*chunk))
 		}
 		n := copy(r.chunks[len(r.chunks)-1][r.size%chunkBytes:], b)
-		r.size = r.size + n
+		r.size += n
 		b = b[n:]
 	}
 }

@@ -91,6 +91,6 @@ func validPrefix(content []byte) (size int, records int64) {
 			return size, records
 		}
 		records = records + int64(b.LastDelta()) + 1
-		size = size + len(b)
+		size += len(b)
 	}
 }

@@ -160,7 +160,7 @@ func (s *session) put(topics []kmsg.FetchRequestTopic, named func(*partition)) {
 			p := t.partitions[asked.Partition]
 			if p == nil {
 				p = &partition{topic: t, index: asked.Partition, sentHighWatermark: -1}
-				s.bytes = s.bytes + entryBytes
+				s.bytes += entryBytes
 				t.partitions[p.index] = p
 				p.inbox = &s.inbox
 				s.activate(p)
@@ -208,7 +208,7 @@ func (s *session) forget(topics []kmsg.FetchRequestForgottenTopic) {
 func (s *session) remove(p *partition) {
 	s.reader.notifier.unsubscribe(p)
 	p.removed = true
-	s.bytes = s.bytes - entryBytes
+	s.bytes -= entryBytes
 	delete(p.topic.partitions, p.index)
 	if len(p.topic.partitions) == 0 {
 		delete(s.topics, p.topic.topicKey)

@@ -129,7 +129,7 @@ func (t *tail) collect(found *ops.FoundBatches, offset int64, maxRows int, bytes
 				return false
 			default:
 				found.Batches = append(found.Batches, *r)
-				bytes = bytes - r.ByteSize
+				bytes -= r.ByteSize
 				if len(found.Batches) >= maxRows || bytes <= 0 {
 					return true
 				}

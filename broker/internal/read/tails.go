@@ -337,7 +337,7 @@ func (ts *tails) extendTails(ctx context.Context, outdated []*tail, requests []o
 	for i, t := range outdated {
 		if c := t.extend(requests[i].StartingOffset, &response.Responses[i], max(info.AppliedIndex, minIndex)); c != nil {
 			ts.segments = append(ts.segments, c)
-			ts.bytes = ts.bytes + c.bytes
+			ts.bytes += c.bytes
 		}
 	}
 	ts.trim(time.Now())

@@ -56,7 +56,7 @@ func (w *Builder) Add(r *Record) {
 	var room [maxRecordStart]byte
 	start := binary.AppendVarint(binary.AppendVarint(room[:1], r.Timestamp-w.firstTime), r.Offset-w.base)
 	w.records = append(append(binary.AppendVarint(w.records, int64(len(start)+len(r.fields))), start...), r.fields...)
-	w.count = w.count + 1
+	w.count++
 	w.last = r.Offset
 	w.maxTimestamp = max(w.maxTimestamp, r.Timestamp)
 }

@@ -137,8 +137,8 @@ func (p *Previewer) readField(r *reader, end int64, keep int) Head {
 			break
 		}
 		part := r.chunk[r.at:][:min(left, int64(len(r.chunk)-r.at), searchStep)]
-		r.at = r.at + len(part)
-		left = left - int64(len(part))
+		r.at += len(part)
+		left -= int64(len(part))
 		p.kept = append(p.kept, part[:min(len(part), at+keep-len(p.kept))]...)
 		p.search(part)
 	}

@@ -87,8 +87,8 @@ func (r *reader) skipChunks(n int64) {
 			return
 		}
 		step := min(n, int64(len(r.chunk)-r.at))
-		r.at = r.at + int(step)
-		n = n - step
+		r.at += int(step)
+		n -= step
 	}
 }
 

@@ -96,9 +96,8 @@ func (r *reader) commonRecord() (s recordStart, keyless, ok bool) {
 		n := unzigzag(u)
 		switch numbers[i] = n; {
 		case i == length:
-			// the attributes follow
 			end = at + int(n)
-			at = at + 1
+			at++ // skips the attributes
 		case i >= keyLength:
 			at += int(max(n, 0))
 		}

@@ -134,8 +134,8 @@ func (q *acquirer) add(batch *read.FeedBatch, first, records int64) {
 	if batch != q.batch {
 		q.batch = batch
 		q.batches = append(q.batches, batch.Bytes)
-		q.bytes = q.bytes + len(batch.Bytes)
-		a.bytes = a.bytes - int64(len(batch.Bytes))
+		q.bytes += len(batch.Bytes)
+		a.bytes -= int64(len(batch.Bytes))
 		a.used = true
 	}
 	if q.retries != noLimit {

@@ -115,7 +115,7 @@ func (w *writer) take() ([]*partition, *ops.PutSharePartitionsRequest) {
 		}
 		partitions = append(partitions, p)
 		request.Partitions = append(request.Partitions, row)
-		runs = runs + len(row.Runs)
+		runs += len(row.Runs)
 	}
 	if len(w.queue) > 0 {
 		wake.One(w.wake)

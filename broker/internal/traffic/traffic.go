@@ -185,8 +185,8 @@ func (m *Meter) Report() *console.Flows {
 		}
 		for c, row := range t.clients {
 			sum := row.ClientFlow
-			sum.Produced = sum.Produced + clients[c].Produced
-			sum.Fetched = sum.Fetched + clients[c].Fetched
+			sum.Produced += clients[c].Produced
+			sum.Fetched += clients[c].Fetched
 			clients[c] = sum
 		}
 	}

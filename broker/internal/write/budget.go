@@ -46,7 +46,7 @@ func (b *budget) spend(s *Sender, bytes int, now time.Time) (delay time.Duration
 	}
 	if s.counted != b.second {
 		s.counted = b.second
-		b.senders = b.senders + 1
+		b.senders++
 	}
 	b.paidUntil = now.Add(b.debt(now) + b.cost(bytes))
 	b.demand.add(bytes, b.debt(now) > 0, now)

@@ -23,7 +23,7 @@ type demand struct {
 const demandTTL = (rateSeconds + 1) * time.Second
 
 func (d *demand) add(bytes int, exhausted bool, now time.Time) {
-	d.bytes = d.bytes + int64(bytes)
+	d.bytes += int64(bytes)
 	d.exhausted = d.exhausted || exhausted
 	d.lastSpent = now
 }

@@ -43,7 +43,7 @@ func (r *rate) remove(part *rate, now time.Time) {
 	part.add(0, now)
 	r.add(0, now)
 	for i, bytes := range part.bytes {
-		r.sum = r.sum - bytes
+		r.sum -= bytes
 		r.bytes[i] = r.bytes[i] - bytes
 	}
 	*part = rate{}

@@ -71,7 +71,7 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 		return
 	case len(p.inObjects) == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
 		if w.addInline(q, b) {
-			p.inline = p.inline + 1
+			p.inline++
 			p.queue = q
 			if b.forceInline && b.Latency != ops.LatencyLow {
 				w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)

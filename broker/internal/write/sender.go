@@ -202,7 +202,7 @@ func (s *Sender) advance(r requestSummary, now time.Time) (ended round) {
 	s.round.requests++
 	s.round.last = r.bytes
 	s.round.largest = max(s.round.largest, r.bytes)
-	s.round.bytes = s.round.bytes + r.bytes
+	s.round.bytes += r.bytes
 	s.round.lastBatches = r.batches
 	return ended
 }

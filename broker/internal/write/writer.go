@@ -89,8 +89,8 @@ func (w *Writer) hasRoom(o *object, b *Batch, maxBytes int) bool {
 }
 
 func (o *object) add(b *Batch) {
-	o.weight = o.weight + b.weight()
-	o.bytes = o.bytes + len(b.Records)
+	o.weight += b.weight()
+	o.bytes += len(b.Records)
 	o.batches = append(o.batches, b)
 }
 
@@ -207,8 +207,8 @@ func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int
 		r.large = r.large || (cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1)
 		r.transactional = r.transactional || b.TransactionalID != ""
 		if w.inline.canForceInline(b) {
-			r.bytes = r.bytes + len(b.Records)
-			r.batches = r.batches + 1
+			r.bytes += len(b.Records)
+			r.batches++
 		}
 	}
 	return r, bytes

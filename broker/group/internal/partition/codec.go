@@ -34,8 +34,8 @@ func (s Set) Within(bytes int) Set {
 	for t, partitions := range s.Topics() {
 		bytes -= 2 * (topicBytes + len(t.Name))
 		fit := min(len(partitions), max(0, bytes)/partitionBytes)
-		n = n + fit
-		bytes = bytes - len(partitions)*partitionBytes
+		n += fit
+		bytes -= len(partitions) * partitionBytes
 	}
 	return s[:n:n]
 }

@@ -177,7 +177,7 @@ func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err er
 		}
 		slices.SortStableFunc(due, func(a, b ops.LogToCompact) int { return cmp.Compare(a.DueSince, b.DueSince) })
 		due = due[:min(len(due), maxDue)]
-		dirty = dirty + page.DirtyBytes
+		dirty += page.DirtyBytes
 		r.After = page.Next
 	}
 	c.dueSince.Store(since)
@@ -190,8 +190,8 @@ func (c *Compactor) findDue(ctx context.Context) (due []ops.LogToCompact, err er
 func (c *Compactor) groupSize(due []ops.LogToCompact) int {
 	var bytes, rows int64
 	for n, l := range due {
-		bytes = bytes + l.ByteSize
-		rows = rows + l.Batches
+		bytes += l.ByteSize
+		rows += l.Batches
 		if n > 0 &&
 			(n == ops.MaxPassesAtOnce || bytes > windowsAtOnce*c.sizes.window || rows > rewrite.JobRows) {
 			return n

@@ -91,12 +91,12 @@ func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) 
 		o.epoch = epoch
 	}
 	if r != o.lastRow {
-		o.piece.Replaced = o.piece.Replaced + 1
+		o.piece.Replaced++
 		o.lastRow = r
 	}
 	o.piece.EndOffset = f.end
-	o.piece.ReplacedBytes = o.piece.ReplacedBytes + int64(len(f.Batch))
-	o.removed = o.removed + int64(f.removed)
+	o.piece.ReplacedBytes += int64(len(f.Batch))
+	o.removed += int64(f.removed)
 	o.recordTimes(r, f)
 	if f.verbatim {
 		o.copyBatch(f)
@@ -163,7 +163,7 @@ func (o *output) recordTimes(r *sourceRow, f *filtered) {
 			o.rowTime = r.LogAppendTimestamp
 		}
 	}
-	o.rowRecords = o.rowRecords + f.count
+	o.rowRecords += f.count
 	o.latestTime = max(o.latestTime, f.maxTime)
 	o.times.records = max(o.times.records, f.maxTime)
 	if f.maxTime == recordbatch.NoTimestamp {

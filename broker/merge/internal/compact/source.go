@@ -96,7 +96,7 @@ func (s *source) preload(ctx context.Context, passes []*pass) (loaded []*pass, e
 		case err != nil || w.end() < p.EndOffset || w.bytes > room:
 			others = append(others, p)
 		default:
-			room = room - w.bytes
+			room -= w.bytes
 			windows = append(windows, w)
 			loaded = append(loaded, p)
 			p.loaded = w
@@ -240,9 +240,8 @@ func (s *source) windowOf(found *ops.FoundBatches, to, bytes int64) *window {
 	for _, a := range found.Aborted {
 		w.aborted[a.ProducerID] = append(w.aborted[a.ProducerID], a)
 	}
-	// markers have no key
 	prefix := s.prefix()
-	foreign := map[string]bool{"": false}
+	foreign := map[string]bool{"": false} // markers have no key
 	for i := range found.Batches {
 		b := &found.Batches[i]
 		if b.BaseOffset >= to || (i > 0 && b.ByteSize > bytes-w.bytes) {

@@ -96,10 +96,10 @@ func (u *uploads) await() error {
 	u.inFlight = nil
 	t := u.totals
 	more := result.totals
-	t.Passes = t.Passes + more.Passes
-	t.Removed = t.Removed + more.Removed
-	t.Objects = t.Objects + more.Objects
-	t.Bytes = t.Bytes + more.Bytes
+	t.Passes += more.Passes
+	t.Removed += more.Removed
+	t.Objects += more.Objects
+	t.Bytes += more.Bytes
 	return result.err
 }
 

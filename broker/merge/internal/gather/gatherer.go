@@ -260,13 +260,13 @@ func (g *Gatherer) recordSwap(next *gatheredObject, response *ops.MergeBatchesRe
 			replaced += b.Replaced
 		}
 	}
-	t.Replaced = t.Replaced + replaced
-	t.Refused = t.Refused + refused
+	t.Replaced += replaced
+	t.Refused += refused
 	g.replaced.Add(float64(replaced))
 	g.refused.Add(float64(refused))
 	if replaced > 0 {
-		t.Objects = t.Objects + 1
-		t.Bytes = t.Bytes + int64(len(next.body))
+		t.Objects++
+		t.Bytes += int64(len(next.body))
 		g.written.Inc()
 		g.bytes.Add(float64(len(next.body)))
 	}

@@ -49,8 +49,8 @@ func (g *gatheredObject) fill(tx *store.ReadTx, before *roundProgress) (objects 
 		for _, k := range logs {
 			upTo[k] = f.ID
 		}
-		size = size + f.Size
-		files = files + 1
+		size += f.Size
+		files++
 		before.file = f.ID
 		return size < g.maxBytes && files < maxFilesPerObject && len(upTo) < g.maxBatches
 	})
@@ -156,8 +156,8 @@ func (g *gatheredObject) addToRequest(k store.LogKey, b *store.Batch, at int64) 
 		last := &g.batches[n-1]
 		if last.TopicID == k.Topic && last.Partition == k.Partition && last.ByteOffset != rewrite.None &&
 			last.ByteOffset+last.ByteSize == at && last.Replaced < ops.MaxReplaced {
-			last.Replaced = last.Replaced + 1
-			last.ByteSize = last.ByteSize + b.ByteSize
+			last.Replaced++
+			last.ByteSize += b.ByteSize
 			return
 		}
 	}

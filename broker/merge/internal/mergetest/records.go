@@ -193,7 +193,7 @@ func (w *World) Send(s SendOptions, records ...Record) []Record {
 		batch = batch.From(p.ProducerID, p.ProducerEpoch, p.sequence)
 		batch.TransactionalID = s.Transaction
 		batch.AddsPartition = true
-		p.sequence = p.sequence + int32(len(records))
+		p.sequence += int32(len(records))
 	}
 	if s.AppendTime {
 		batch.TimestampType = store.TimestampTypeLogAppend

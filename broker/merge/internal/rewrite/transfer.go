@@ -72,7 +72,7 @@ func coalesce(rows []*Row, keys map[int64]string, gap, maxBytes int64) (extents 
 		}
 		e.rows = rows[:n]
 		rows = rows[n:]
-		bytes = bytes + e.Size()
+		bytes += e.Size()
 		extents = append(extents, e)
 	}
 	return extents, bytes
@@ -278,7 +278,7 @@ func (r *Transfer) recordFailure(key string) bool {
 	}
 	f, known := r.failing[key]
 	if !known || r.reads > f.reads {
-		f.jobs = f.jobs + 1
+		f.jobs++
 		f.reads = r.reads
 	}
 	f.total++

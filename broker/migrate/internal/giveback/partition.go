@@ -174,7 +174,7 @@ func (p *partition) build(ctx context.Context, cursor *records.Cursor) (b record
 		renumbered := r.Record
 		renumbered.Offset = count
 		p.builder.Add(&renumbered)
-		count = count + 1
+		count++
 		end = r.Offset + 1
 		return true
 	})

@@ -89,9 +89,8 @@ func (b batch) fill(header *kmsg.RecordBatch) {
 	header.PartitionLeaderEpoch = 5
 	header.Attributes = b.attributes
 	header.ProducerID = b.producer
-	// an empty batch keeps the latter
 	header.FirstTimestamp = b.timeOf(b.first)
-	header.MaxTimestamp = b.timeOf(b.last)
+	header.MaxTimestamp = b.timeOf(b.last) // an empty batch keeps this one
 	if b.attributes&deleteHorizon != 0 {
 		header.FirstTimestamp = 1 << 41
 	}

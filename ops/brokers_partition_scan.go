@@ -41,6 +41,7 @@ type walkResult struct {
 	code        Code
 	epoch       int64
 	commandDone bool // the brokerCommand was executed or rejected; false for advanceBroker
+	unchanged   bool // the brokerCommand changed nothing, so the entry did not look at the walk, and more says nothing
 	more        bool // the walk has partitions left
 }
 
@@ -51,13 +52,13 @@ func applyBroker(tx *store.WriteTx, cmd brokerCommand, id int32, rows int64) (an
 		return walkResult{}, err
 	}
 	if !c.changes {
-		return walkResult{code: c.code, epoch: c.epoch, commandDone: true}, nil
+		return walkResult{code: c.code, epoch: c.epoch, commandDone: true, unchanged: true}, nil
 	}
 	if c.newEpoch {
 		c.newRow.Epoch = tx.NextBrokerEpoch()
 	}
 	more, err := advanceWalk(tx, id, c.newRow, rows)
-	return walkResult{c.code, c.newRow.Epoch, true, more}, err
+	return walkResult{code: c.code, epoch: c.newRow.Epoch, commandDone: true, more: more}, err
 }
 
 // advanceWalk stores b as the broker's row, continues its walk for at most rows partitions, and stores the new cursor. It reports
@@ -178,12 +179,17 @@ func (s *walkSteps) continueWalk(tx *store.ReadTx) (Command, error) {
 	return &advanceBroker{s.id, s.rows}, nil
 }
 
-// Took ends the request once the broker command is done and the walk has no partitions left.
+// Took implements Steps: it records the result of the latest entry, and reports whether the request is complete. That is so once the
+// broker command has been executed or rejected, and the walk that the request must finish has no partitions left.
 func (s *walkSteps) Took(result any) bool {
 	w := result.(walkResult)
 	if w.commandDone {
 		s.command = nil
 		s.outcome = w
+	}
+	// Another request may have made the same change between Next and this entry, and its walk may be unfinished. Next finds out.
+	if w.unchanged && s.finishWalk {
+		return false
 	}
 	return s.command == nil && !w.more
 }

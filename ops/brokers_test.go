@@ -191,6 +191,27 @@ func TestBrokerCommandsRace(t *testing.T) {
 	require.Equal(t, digest, n.recount())
 }
 
+// A request whose entry finds that another request has just made the same change still responds only after all partitions are
+// updated.
+func TestRequestThatLosesARaceFinishesTheWalk(t *testing.T) {
+	n := newNode(t, rows(2))
+	n.play(startMs, append(liveBrokers(2), partitions(9, "1, 2", ""))...)
+	for _, w := range []ops.Write{&ops.FenceBrokerRequest{BrokerID: 1}, &ops.UnfenceBrokerRequest{BrokerID: 1}} {
+		raced := false
+		_, err := ops.Run(w, n.settings, n.store.View, func() int64 { return 6000 }, func(cmd ops.Command) (any, error) {
+			if !raced {
+				raced = true
+				n.interrupted(w, 1)
+				require.Equal(t, []int32{1}, n.unfinished())
+			}
+			return n.propose(cmd, 6000)
+		})
+		require.NoError(t, err)
+		require.Empty(t, n.unfinished(), "%T", w)
+		n.is(8, ops.StateClassic, 2, 1, 1, 2)
+	}
+}
+
 // Thousands of partitions: the walk takes each entry's budget, and no more.
 func TestFenceOfManyPartitions(t *testing.T) {
 	const count = 5000

@@ -36,6 +36,7 @@ type backlog struct {
 // noTime is the value of a timestamp of pending work when no work is known to be pending.
 const noTime = -1
 
+// newBacklog registers the metrics of the work that a worker has left pending, and returns an empty backlog.
 func newBacklog(m worker.Metrics, clock clockwork.Clock) *backlog {
 	b := &backlog{
 		saturated: m.Counter("saturated_cycles_total", "Cycles that reached their limit and left work pending."),

@@ -17,8 +17,11 @@ import (
 	"github.com/cpnode/cpnode/worker"
 )
 
-// FileForgetter is the part of the control plane that the FileCleaner uses: it lists the files that are marked for
-// deletion, and removes ("forgets") their rows. *api.Embedded and *api.Client implement it.
+// FileForgetter is the part of the control plane that the FileCleaner uses: it lists the files that are marked for deletion, and
+// removes ("forgets") their rows. *api.Embedded and *api.Client implement it.
+//
+// GetFilesToDelete decides which objects may be deleted, so a wrapper that must keep further objects filters its response. The
+// package comment lists the safeguards.
 type FileForgetter interface {
 	GetFilesToDelete(context.Context, *ops.GetFilesToDeleteRequest, ...api.Option) (*ops.GetFilesToDeleteResponse, error)
 	ListFiles(context.Context, *ops.ListFilesRequest, ...api.Option) (*ops.ListFilesResponse, error)
@@ -40,8 +43,8 @@ type FileCleanerConfig struct {
 	// BatchFiles is how many objects are deleted before their file rows are removed. It bounds the deletions that are
 	// repeated after the node dies between those two steps.
 	BatchFiles int
-	// RoundFiles is how many files are listed and held in memory at a time. PassedOver bounds how many more are listed
-	// only to be skipped, because their deletion failed before.
+	// RoundFiles is how many files are listed and held in memory at a time. PassedOver is a limit too: the maximum number of further
+	// files that are listed only to be skipped, because their deletion failed before.
 	RoundFiles, PassedOver int64
 }
 
@@ -97,7 +100,7 @@ type CleanTotals struct {
 	ObjectsDeleted int64 `json:"objects_deleted" doc:"Objects whose deletion the object store confirmed."`
 	BytesDeleted   int64 `json:"bytes_deleted"`
 	FilesForgotten int64 `json:"files_forgotten"`
-	ObjectsFailed  int64 `json:"objects_failed" doc:"Objects whose deletion was not confirmed; they are retried in the next cycle."`
+	ObjectsFailed  int64 `json:"objects_failed" doc:"Objects whose deletion was not confirmed; they are retried after the other due files."`
 	CapReached     bool  `json:"cap_reached" doc:"More files were due than one cycle can process."`
 
 	oldestPendingMs int64 // when the oldest file that is due but not deleted was marked, or noTime
@@ -124,8 +127,9 @@ func NewFileCleaner(config FileCleanerConfig, plane FileForgetter, objects objec
 	}
 }
 
-// Run runs a cycle immediately and then every interval, until ctx ends. The next cycle comes sooner after one that
-// failed or left due files. Run returns only after the cycle in progress, which ctx also cancels, has ended.
+// Run runs a cycle immediately and then every interval, until ctx ends. The next cycle comes sooner after one that left due files.
+// After a failure it waits for a backoff instead, which grows from 100 ms to a minute. Run returns only after the cycle in progress,
+// which ctx also cancels, has ended.
 func (c *FileCleaner) Run(ctx context.Context) {
 	defer c.backlog.reset()
 	c.worker.Repeat(ctx, func() (time.Duration, error) {

@@ -289,6 +289,33 @@ func TestFileCleanerBlockedBeyondAList(t *testing.T) {
 	require.Empty(t, keysOf(t, objects))
 }
 
+// TestFileCleanerByIDRespectsHolds: a cleaner that lists by id, on a plain control plane, keeps the objects that a backup holds.
+func TestFileCleanerByIDRespectsHolds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	objects := objectstore.NewMemory(nil)
+	w.marked(objects, 3)
+	w.clock.Advance(time.Second)
+	w.create(2)
+	w.commit(objects, "held", 2)
+	_, err := w.HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: time.Hour.Milliseconds()})
+	require.NoError(t, err)
+	w.delete(2)
+	_, err = w.PurgeDeletedLogs(t.Context(), &ops.PurgeDeletedLogsRequest{})
+	require.NoError(t, err)
+
+	c := w.cleaner(objects, nil)
+	cleanByID := func(after time.Duration) []string {
+		w.clock.Advance(after)
+		c.queue.afterID = firstID
+		_, err := c.RunOnce(t.Context())
+		require.NoError(t, err)
+		return keysOf(t, objects)
+	}
+	require.Equal(t, []string{"held"}, cleanByID(10*time.Minute))
+	require.Empty(t, cleanByID(time.Hour))
+}
+
 // smallAnswers is a control plane whose answers hold 8 rows.
 type smallAnswers struct{ *world }
 

@@ -25,7 +25,8 @@ var (
 	_ clusterStatusReader = (*api.Client)(nil)
 )
 
-// nestedClaim matches the claim of a cluster whose object.store.prefix lies below ours: its prefix, and its id.
+// nestedClaim matches the claim of a cluster whose object.store.prefix lies below ours: its prefix, and its id. A claim is the
+// object by which a cluster records that it owns a prefix.
 var nestedClaim = regexp.MustCompile(`^(.+)` + regexp.QuoteMeta(ops.ArchivePrefix) + `owners/\d{10}-([0-9a-f]{32})$`)
 
 // maxNeighbours bounds finder.neighbours.

@@ -60,6 +60,10 @@ func (q *deletionQueue) list(ctx context.Context, markedBefore, limit int64) (du
 
 // listByID pages through the marked files after afterID until it has found more than limit due ones or reaches the end.
 func (q *deletionQueue) listByID(ctx context.Context, markedBefore, limit int64) (dueFiles, error) {
+	isDeletable, err := q.deletableFilter(ctx, markedBefore)
+	if err != nil {
+		return dueFiles{}, err
+	}
 	d := dueFiles{oldestSkippedMs: noTime, ids: []int64{}}
 	for after := q.afterID; after != "" && int64(len(d.files)) <= limit; {
 		page, err := q.plane.ListFiles(ctx, &ops.ListFilesRequest{After: after, State: stateDeleting})
@@ -67,7 +71,7 @@ func (q *deletionQueue) listByID(ctx context.Context, markedBefore, limit int64)
 			return dueFiles{}, err
 		}
 		for _, f := range page.Files {
-			if f.MarkedForDeletionAt < markedBefore {
+			if f.MarkedForDeletionAt < markedBefore && isDeletable(f.ObjectKey) {
 				file := ops.FileToDelete{ObjectKey: f.ObjectKey, MarkedForDeletionAt: f.MarkedForDeletionAt, Size: f.Size}
 				d.files = append(d.files, file)
 				d.ids = append(d.ids, f.FileID)
@@ -77,6 +81,30 @@ func (q *deletionQueue) listByID(ctx context.Context, markedBefore, limit int64)
 	}
 	d.truncate(limit)
 	return d, nil
+}
+
+// deletableLister is the optional method of a FileForgetter whose ListFiles returns only files that GetFilesToDelete would
+// list too. The control plane that package server gives to the cleaner has it.
+type deletableLister interface{ ListsOnlyDeletableFiles() }
+
+// deletableFilter returns a function that reports whether the object of a file that ListFiles has returned may be deleted.
+//
+// Invariant: listing by id deletes nothing that listing by age would keep. ListFiles also returns the marked files that a backup
+// holds, that the archive needs, or that belong to another cluster. So unless the control plane filters that list itself, a
+// file must also appear in GetFilesToDelete. The price is that files beyond one full response wait for older ones to be deleted.
+func (q *deletionQueue) deletableFilter(ctx context.Context, markedBefore int64) (func(objectKey string) bool, error) {
+	if _, filters := q.plane.(deletableLister); filters {
+		return func(string) bool { return true }, nil
+	}
+	response, err := q.plane.GetFilesToDelete(ctx, &ops.GetFilesToDeleteRequest{MarkedBefore: markedBefore})
+	if err != nil {
+		return nil, err
+	}
+	deletable := make(map[string]bool, len(response.Files))
+	for _, f := range response.Files {
+		deletable[f.ObjectKey] = true
+	}
+	return func(objectKey string) bool { return deletable[objectKey] }, nil
 }
 
 // stateDeleting is the state of a file that has lost its last batch and is marked for deletion.

@@ -72,8 +72,9 @@ func NewTopicPurger(config TopicPurgerConfig, plane LogPurger, state StateReader
 	}
 }
 
-// Run runs a cycle immediately and then every interval, until ctx ends. The next cycle comes sooner after one that
-// failed or reached its cap. Run returns only after the cycle in progress, which ctx also cancels, has ended.
+// Run runs a cycle immediately and then every interval, until ctx ends. The next cycle comes sooner after one that reached its cap.
+// After a failure it waits for a backoff instead, which grows from 100 ms to a minute. Run returns only after the cycle in progress,
+// which ctx also cancels, has ended.
 func (p *TopicPurger) Run(ctx context.Context) {
 	defer p.backlog.reset()
 	p.worker.Repeat(ctx, func() (time.Duration, error) {

@@ -132,7 +132,8 @@ func archiveError(err error) error {
 	return ops.Errorf(ops.Internal, "archive: %v", err)
 }
 
-// window is how long the objects of deleted records are kept.
+// window returns how long the objects of deleted records are kept: the file cleaner's grace period, or the time for which the
+// archive can restore past states, if the cluster owns an archive and that is longer.
 func (s *Server) window() time.Duration {
 	if s.node.Lineage().Archive == store.ArchiveOwned {
 		return max(s.config.FileCleaner.Retention, s.config.ArchiveWindow)

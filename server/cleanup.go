@@ -13,7 +13,11 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// cleanup is the control plane as the file cleaner sees it.
+// cleanup is the control plane that the file cleaner is given. It is a safety layer: it removes from the cleaner's listings the
+// files whose objects must stay for reasons that only the server knows. The comment of package purger lists all such safeguards.
+//
+// The window (Server.window) is the time for which the objects of deleted records are kept. The archive's floor is the oldest log
+// index to which the cluster can be restored; an object is kept until no state from the floor on refers to it.
 type cleanup struct {
 	*api.Embedded
 	server  *Server
@@ -21,12 +25,15 @@ type cleanup struct {
 	lines   lograte.Lines
 }
 
-// GetFilesToDelete raises the archive's floor as far as the window allows, and leaves out the files whose objects are
-// not this cluster's to delete.
+// GetFilesToDelete returns the files that were marked for deletion before the window, except those whose objects may belong to
+// another cluster. It first raises the archive's floor to the start of the window, since no file is listed until the floor has
+// passed it.
 func (c *cleanup) GetFilesToDelete(
 	ctx context.Context, r *ops.GetFilesToDeleteRequest, opts ...api.Option,
 ) (*ops.GetFilesToDeleteResponse, error) {
-	s, request := c.server, *r
+	s := c.server
+	request := *r
+	// The cleaner has already subtracted its own grace period, Retention, so only the rest of the window is subtracted here.
 	request.MarkedBefore -= (s.window() - s.config.FileCleaner.Retention).Milliseconds()
 	if s.archiver != nil {
 		if s.node.Lineage().Archive == store.ArchiveRestored { // the objects may belong to an owner that is not yet known
@@ -40,7 +47,9 @@ func (c *cleanup) GetFilesToDelete(
 	if err != nil {
 		return nil, err
 	}
-	if s.knowsOfCopy() { // another leader may have reset the verdict
+	// This node has seen evidence that two copies of the cluster have run (high_water.go). An operator may have resolved that
+	// through another leader since, so the object store is read again.
+	if s.knowsOfCopy() {
 		if err := s.checkNoCopy(ctx); err != nil {
 			return nil, ops.Errorf(ops.Internal, "no objects are deleted: %v", err)
 		}
@@ -61,10 +70,41 @@ func (c *cleanup) GetFilesToDelete(
 	return response, nil
 }
 
-// spared returns the test for files that stay. The cluster that this one was restored from may still be running.
+// ListFiles returns only files that GetFilesToDelete would list too. The file cleaner uses this list instead when too many deletions
+// fail, and must still respect the holds of backups, the window and the archive's floor.
+func (c *cleanup) ListFiles(ctx context.Context, r *ops.ListFilesRequest, opts ...api.Option) (*ops.ListFilesResponse, error) {
+	response, err := c.Embedded.ListFiles(ctx, r, opts...)
+	if err != nil {
+		return nil, err
+	}
+	now := c.server.node.Now()
+	spared := c.spared()
+	before := c.server.node.MarkedBefore(now.Add(-c.server.window()).UnixMilli())
+	deletable := map[string]bool{}
+	err = c.server.viewState(ctx, func(tx *store.ReadTx) error {
+		holds, err := tx.Holds()
+		before = holds.Limit(before, now.UnixMilli())
+		for i := 0; i < len(response.Files) && err == nil; i++ {
+			key := response.Files[i].ObjectKey
+			deletable[key], err = ops.MayDelete(tx, key, before)
+		}
+		return err
+	})
+	response.Files = slices.DeleteFunc(response.Files, func(f ops.FileInfo) bool {
+		return !deletable[f.ObjectKey] || spared(ops.FileToDelete{ObjectKey: f.ObjectKey})
+	})
+	return response, err
+}
+
+// ListsOnlyDeletableFiles tells the file cleaner that ListFiles applies those checks, so that it need not repeat them.
+func (*cleanup) ListsOnlyDeletableFiles() {}
+
+// spared returns a function that reports whether a file's object must be kept because another cluster wrote it. The cluster that
+// this one was restored from may still be running, and may still refer to the object.
 func (c *cleanup) spared() func(ops.FileToDelete) bool {
 	s := c.server
-	own, inherits := s.node.Status().ClusterID, s.node.Lineage().Inherits
+	own := s.node.Status().ClusterID
+	inherits := s.node.Lineage().Inherits
 	return func(f ops.FileToDelete) bool {
 		if s.config.PrivateObjects {
 			return !strings.HasPrefix(f.ObjectKey, broker.ObjectPrefix(own))

@@ -15,10 +15,20 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// highWaterPoll is how soon the first commit after a pause is marked. Later ones wait for the archive's interval.
+// This file keeps two copies of one cluster from deleting each other's objects. A copy here is a cluster that was started from
+// copied data directories, such as a disk snapshot. It has the same cluster id, so it would take the original's later objects for
+// orphans.
+//
+// The high-water mark, or the mark, is an object that names the cluster's newest file. It is unrelated to Kafka's high watermark. A
+// leader whose state lacks that file is an old copy, and writes a second object, the verdict, which stops all deletion until an
+// operator runs cpnode archive claim. See package highwater.
+
+// highWaterPoll is how soon the mark is updated after the first commit that follows a pause. Later updates wait for the archive's
+// interval.
 const highWaterPoll = 100 * time.Millisecond
 
-// startHighWater keeps the mark that lets an erasure bound delete orphans without an archive.
+// startHighWater prepares the check for copies. If reclaim.max.dead.age.ms is set, it also has the leader keep the mark up to date:
+// that key requires orphans to be deleted, and without an archive only the mark shows that this is safe.
 func (w *workerSet) startHighWater() {
 	if !w.config.durableStore() {
 		return
@@ -50,12 +60,14 @@ func (s *Server) writesArchive() bool {
 	return s.config.archives() && s.node.FeatureLevel() >= ops.ArchiveLevel && s.node.Lineage().Archive != store.ArchiveAbandoned
 }
 
+// needsHighWater reports whether the mark must be maintained, which is so if the cluster has no archive that would reveal a copy.
 func (s *Server) needsHighWater() bool {
 	state := s.node.Lineage().Archive
 	return !s.writesArchive() && (state == store.ArchiveNone || state == store.ArchiveAbandoned)
 }
 
-// keepHighWater compares the mark with the state at once, before the file ids of an old copy pass it, and then after commits.
+// keepHighWater updates the mark after commits, until ctx ends. It first compares the mark with the state at once, because an old
+// copy can be recognized only until its own file ids have passed the mark.
 func (s *Server) keepHighWater(ctx context.Context) {
 	lines := lograte.Lines{For: time.Hour}
 	var marked uint64
@@ -74,7 +86,7 @@ func (s *Server) keepHighWater(ctx context.Context) {
 	}
 }
 
-// newestFile is 0 if the state cannot be read. The next attempt to move the mark then says why.
+// newestFile returns the id of the newest file, or 0 if the state cannot be read. The next update of the mark then reports why.
 func (s *Server) newestFile(ctx context.Context) (id uint64) {
 	_ = s.viewState(ctx, func(tx *store.ReadTx) error {
 		id = tx.Meta().LastFileID
@@ -92,8 +104,9 @@ func (s *Server) warnOfHighWater(err error) {
 	}
 }
 
-// checkNoCopy precedes each deletion: what one copy has merged or expired, the other may still need. A verdict counts also if the
-// bound was removed or the archive enabled since.
+// checkNoCopy returns an error if two copies of the cluster have run, or if that cannot be checked. It precedes each deletion,
+// because what one copy has merged or expired, the other may still need. A verdict also counts if reclaim.max.dead.age.ms has since
+// been unset, or the archive enabled.
 func (s *Server) checkNoCopy(ctx context.Context) error {
 	if s.highWater == nil {
 		return nil
@@ -101,7 +114,8 @@ func (s *Server) checkNoCopy(ctx context.Context) error {
 	return s.highWater.Check(ctx)
 }
 
-// unlessCopied returns the file cleaner's store. A check that fails counts there as a failed deletion, which is retried.
+// unlessCopied returns the object store that the file cleaner is given. It is a safety layer, which runs checkNoCopy before each
+// request. The cleaner treats a failed check as a failed deletion, and retries it.
 func (s *Server) unlessCopied() objectstore.Store {
 	return objectstore.Intercept(s.guarded, func(ctx context.Context, _ objectstore.Request, do func() error) error {
 		if err := s.checkNoCopy(ctx); err != nil {
@@ -111,9 +125,11 @@ func (s *Server) unlessCopied() objectstore.Store {
 	})
 }
 
+// knowsOfCopy reports whether this node has found that two copies of the cluster have run. It makes no request.
 func (s *Server) knowsOfCopy() bool { return s.highWater != nil && s.highWater.Copied() }
 
-// reportCopy adds the mark's verdict to the status. An owner is not reported as forked, since a claim alone is the cure.
+// reportCopy adds to the status that two copies have run, if so. A cluster that owns the archive is not reported as forked, because
+// cpnode archive claim alone resolves its problem.
 func (s *Server) reportCopy(status *api.ArchiveStatus) {
 	if s.knowsOfCopy() && !status.Forked {
 		status.Problem = highwater.ErrCopied.Error()
@@ -121,7 +137,8 @@ func (s *Server) reportCopy(status *api.ArchiveStatus) {
 	}
 }
 
-// resetHighWater follows a claim, by which the operator has chosen this state.
+// resetHighWater removes the verdict, if there is one. It is called after cpnode archive claim, with which the operator has chosen
+// this copy.
 func (s *Server) resetHighWater(ctx context.Context) error {
 	err := s.highWater.Check(ctx)
 	if errors.Is(err, highwater.ErrCopied) {

@@ -125,6 +125,7 @@ func (w *workerSet) startObjectWorkers() {
 	}
 	c := &w.config
 	w.node.WhileLeading(w.stepDownOnMismatch)
+	// w.cleanup and w.unlessCopied wrap the control plane and the object store in safeguards: see the comment of package purger.
 	onLeader(w, fileCleaner, purger.NewFileCleaner(c.FileCleaner, w.cleanup, w.unlessCopied(), w.deps), cleanTotals)
 	onLeader(w, orphanScanner, w.newOrphanScanner(), scanTotals)
 	onLeader(w, gatherer, merge.NewGatherer(c.Gather, w.plane, w.viewState, w.guarded, w.objectPrefix, w.deps), gatherTotals)

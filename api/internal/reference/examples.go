@@ -1,7 +1,6 @@
 package reference
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -19,9 +18,9 @@ type Example struct {
 func Examples(traces ...[]byte) map[string]Example {
 	byName := map[string]Example{}
 	for _, trace := range traces {
-		for lines := bufio.NewScanner(bytes.NewReader(trace)); lines.Scan(); {
+		for line := range bytes.Lines(trace) {
 			var e Example
-			if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
+			if err := json.Unmarshal(line, &e); err != nil {
 				panic(fmt.Sprintf("openapi: examples: %v", err))
 			}
 			if _, seen := byName[e.Op]; !seen {

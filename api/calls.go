@@ -15,14 +15,15 @@ import (
 // they execute a call.
 type Operations struct{ by caller }
 
-// caller executes one call. Its response has the type that the operation's NewResponse returns.
+// caller executes one call. Embedded, Client and Remote provide the implementations; the first leads to Embedded.run, in
+// embedded_access.go. The response has the type that the operation's NewResponse returns.
 type caller interface {
 	do(ctx context.Context, op string, req ops.Request, opts []Option) (any, error)
 }
 
 // do is the body of every generated method: it executes the call, and gives the response its type.
-func do[Response any](ctx context.Context, identity caller, op string, req ops.Request, opts []Option) (*Response, error) {
-	response, err := identity.do(ctx, op, req, opts)
+func do[Response any](ctx context.Context, by caller, op string, req ops.Request, opts []Option) (*Response, error) {
+	response, err := by.do(ctx, op, req, opts)
 	if err != nil {
 		return nil, err
 	}

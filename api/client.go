@@ -151,10 +151,13 @@ type call struct {
 	query string
 	stale bool
 	body  []byte
-	// fenced says that the write may be repeated once its first attempt was cut off. See isFenced.
-	fenced bool
+	// repeatable says that the write may be sent again after its first attempt was cut off, because the control plane rejects
+	// duplicates of it. See isFenced.
+	repeatable bool
 }
 
+// do implements caller: it applies the options, executes the named operation over HTTP, and stores the response's Info if an option
+// asks for it.
 func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Option) (any, error) {
 	v := verbs[name]
 	o, err := optionsOf(v, opts)
@@ -170,7 +173,7 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 
 // call executes one call, in as many attempts as are needed and safe.
 func (c *Client) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (_ any, _ Info, err error) {
-	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale, fenced: isFenced(req)}
+	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale, repeatable: isFenced(req)}
 	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}

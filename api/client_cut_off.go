@@ -52,8 +52,8 @@ func (c *Client) attemptUnlessCutOff(ctx context.Context, endpoint int, cl *call
 	// any order. Any other is abandoned only after maxTransit, by when the leader has either proposed it or would reject it as delayed.
 	// It is never abandoned at a follower, which could still forward it later.
 	delay := c.silence
-	isLost := func(path pathState) bool { return path == leaderCutOff || (path == nodeCutOff && cl.fenced) }
-	if !cl.fenced {
+	isLost := func(path pathState) bool { return path == leaderCutOff || (path == nodeCutOff && cl.repeatable) }
+	if !cl.repeatable {
 		delay += maxTransit
 	}
 	overdue := time.AfterFunc(delay, func() {

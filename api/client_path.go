@@ -123,7 +123,8 @@ func (c *Client) pingLeaderAround(ctx context.Context, avoided int) string {
 	return ""
 }
 
-// ping sends the cheapest read there is: a get-log-info of no logs.
+// ping checks that an endpoint serves reads at the given level, and returns the response's Info, which names the leader. It sends
+// the cheapest read there is: a get-log-info of no logs.
 func (c *Client) ping(ctx context.Context, endpoint int, level raftnode.Level) (Info, error) {
 	body, err := encodeRequest(c.config.Format, &ops.GetLogInfoRequest{})
 	if err != nil {

@@ -212,7 +212,7 @@ func (r *retries) shouldRetry(err error) bool {
 		return false
 	}
 	if e.Code == ops.OutcomeUnknown {
-		return r.isIdempotent() || (r.call.fenced && errors.Is(err, errCutOff))
+		return r.isIdempotent() || (r.call.repeatable && errors.Is(err, errCutOff))
 	}
 	return protocol.Errors[e.Code].Elsewhere
 }
@@ -224,6 +224,7 @@ func (r *retries) shouldRetry(err error) bool {
 // the same reason. Rejected inline bytes are no exception, since there may be room for them by then.
 func (r *retries) finalError(err error) error {
 	code := protocol.CodeOf(err)
+	// A hedged attempt of a commit is still in flight, and may yet take effect, unless the request itself is invalid.
 	if r.unknown == nil && r.inFlight > 0 && r.call.verb.name == commitFileName && code != ops.InvalidRequest {
 		r.unknown = ops.Errorf(ops.OutcomeUnknown, "the request was also sent to another node, which has not responded")
 	}

@@ -1,7 +1,8 @@
 // Package api makes the operations of a node available: in process ([Embedded]), over HTTP ([Server] and [Client]), and to the other
 // nodes of the cluster, which forward the calls that only the leader may execute.
 //
-// All of them implement [ControlPlane], which has a method for each operation. Its errors are *ops.Error, and are told apart by code:
+// [Embedded], [Client] and [Remote] implement [ControlPlane], which has a method for each operation. Its errors are *ops.Error, and
+// are told apart by code:
 //
 //	errors.Is(err, &ops.Error{Code: ops.ObjectKeyFenced})
 //
@@ -9,6 +10,23 @@
 // items, such as one partition of many, are in the response.
 //
 // Requests are decoded strictly and responses leniently, whichever way they come: see package wire.
+//
+// # Terms
+//
+//	verb           anything that can be called by name: an operation of package ops, or one of this package
+//	feed           the stream of frames by which a node tells a broker without a disk of changes
+//	facts          the part of a feed with the settings, feature level, lineage and versions, and whether the node leads
+//	strangers      a broker's anonymous clients
+//	sick           of a process: it cannot use the object store, or its state is stale
+//	withdrawn      of a broker: it has left service because it is sick
+//	starved        of a process: its large transfers to the object store do not get through
+//	copy           a topic that is being migrated from another Kafka cluster; it is sealed once it has replaced its source
+//	archive        the Raft log and the state as kept in the object store, from which the cluster can be restored
+//	floor          the oldest log index to which the archive can restore
+//	claim          of the archive: a cluster's record that it owns a prefix of the object store
+//	lineage        the row that records whether the state was restored, and who owns the archive: see store.Lineage
+//	hold           a period during which the objects that a backup refers to are not deleted
+//	erasure bound  reclaim.max.dead.age.ms, the time within which deleted records must be physically gone
 //
 // # Files
 //

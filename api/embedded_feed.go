@@ -66,7 +66,7 @@ func (f *feed) nextFrame(ctx context.Context, minIndex uint64) (frame feedFrame,
 		QuotaVersion:        f.embedded.QuotaVersion(),
 		ShareClientsVersion: f.embedded.ShareClientsVersion(),
 	}
-	// The archive's floor changes often, and means nothing to a broker.
+	// The archive's floor, the oldest log index that can be restored, changes often, and means nothing to a broker.
 	facts.Lineage.Floor = 0
 	if first || facts != f.facts {
 		f.facts = facts

@@ -73,6 +73,8 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, erro
 	return a, err
 }
 
+// forwardOnce sends an encoded call to the leader, without retries, and returns its response. A response that cannot be parsed gives
+// OUTCOME_UNKNOWN, because the call may have been executed.
 func (e *Embedded) forwardOnce(ctx context.Context, call []byte) (wireResponse, error) {
 	e.metrics.sent.Inc()
 	frame, err := e.node.Forward(ctx, call)

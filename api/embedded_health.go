@@ -34,7 +34,8 @@ type healthBoard struct {
 	sweptAt time.Time
 	// askedAt is when a process last had work to hand over.
 	askedAt time.Time
-	// starvedAt and uploadedLargeAt are when any process last reported that its large PUTs fail, and that one has succeeded.
+	// starvedAt and uploadedLargeAt are when any process last reported that its large PUTs fail (it is "starved"), and that a large
+	// PUT has succeeded.
 	starvedAt, uploadedLargeAt time.Time
 	// standbyAt is when a broker last reported that it is withdrawn.
 	standbyAt time.Time
@@ -54,16 +55,22 @@ type healthReport struct {
 	at time.Time
 }
 
-// canTakeOverFrom reports whether a process is free of the sick one's problem, so that it can take over that one's work.
+// canTakeOverFrom reports whether the process that sent r is free of the sick one's problem, so that it can take over that one's
+// work. A process is sick if it cannot use the object store, or if its state is stale.
 func (r *healthReport) canTakeOverFrom(sick *ReportHealthRequest) bool {
 	switch {
 	case r.Cause == CauseStaleState || r.Withdrawn:
+		// The process has a stale state itself, or has left service.
 		return false
 	case sick.Cause == CauseStaleState:
+		// A stale state is a local problem, so any process in service with a fresh state will do, even if its PUTs fail.
 		return true
 	case sick.Refused && !r.Unthrottled:
+		// The object store throttles or ignores the sick process (Refused), and probably all others too. A successor must then
+		// have had several PUTs succeed with none throttled (Unthrottled).
 		return false
 	}
+	// Otherwise one recent successful PUT shows that the object store works for this process.
 	return r.Cause != CauseObjectStore && r.Uploaded && time.Since(r.at) < uploadedTTL
 }
 

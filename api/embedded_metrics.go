@@ -31,6 +31,7 @@ type metrics struct {
 	sent, served prometheus.Counter
 }
 
+// newMetrics creates the metrics of requests, and registers them with r. memory is the budget whose use is reported.
 func newMetrics(r prometheus.Registerer, memory *budget.Budget) *metrics {
 	with := promauto.With(r)
 	m := &metrics{

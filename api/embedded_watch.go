@@ -87,6 +87,7 @@ type watchMetrics struct {
 	requests    requestMetrics
 }
 
+// newWatchMetrics creates the metrics of watches and feeds, and registers them with r. Each kind of event starts with a series at 0.
 func newWatchMetrics(m *metrics, r prometheus.Registerer) *watchMetrics {
 	w := &watchMetrics{
 		subscribers: promauto.With(r).NewGauge(prometheus.GaugeOpts{Name: "cpnode_watch_subscribers",

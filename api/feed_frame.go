@@ -58,6 +58,7 @@ type feedFrame struct {
 	LogsIndex int64        `json:"logs_index,omitzero"`
 }
 
+// empty reports whether the frame carries no change, and so is only a heartbeat.
 func (f *feedFrame) empty() bool {
 	return f.Facts == "" && f.Access == "" && len(f.Events) == 0 && len(f.Logs) == 0 && !f.AllLogs
 }

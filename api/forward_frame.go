@@ -47,6 +47,7 @@ func appendCall(dst []byte, version byte, c *wireCall) []byte {
 
 // parseCall decodes a forwarded call. It returns the operation by name, because this release may not know it.
 func parseCall(frame []byte) (op string, c wireCall, err error) {
+	// The frame must have a whole head, a known version in its first byte, and the operation's name, whose length is in its fourth.
 	if len(frame) < forwardCallHead || frame[0] < forwardVersion || frame[0] > forwardAcceptsCompressed ||
 		len(frame) < forwardCallHead+int(frame[3]) {
 		return "", c, errForwardFrame
@@ -83,6 +84,8 @@ func appendCaller(dst []byte, identity *access.Identity) []byte {
 	return dst
 }
 
+// parseCaller decodes the identity of a forwarded call's client into identity, and returns the rest of the frame. The encoding is
+// the kind in one byte, two 8-byte integers, and then the name, the host and the token hash, each preceded by its length.
 func parseCaller(frame []byte, identity *access.Identity) (rest []byte, err error) {
 	const fixed = 17
 	if len(frame) < fixed || access.Kind(frame[0]) > access.Node {

@@ -29,7 +29,8 @@ type ArchiveStatus struct {
 type ArchiveHooks struct {
 	Status         func() ArchiveStatus
 	Claim, Abandon func(context.Context) error
-	// CheckClaim, if set, is called before Claim. It looks up the state's objects, and rejects a claim on the wrong store.
+	// CheckClaim, if set, is called before Claim, which makes this cluster the owner of its object store prefix. CheckClaim looks up
+	// the state's objects, and rejects a claim on the wrong store.
 	CheckClaim func(context.Context, *ArchiveClaimRequest) (ClaimedObjects, error)
 }
 

@@ -13,7 +13,8 @@ import (
 type DeletionHooks struct {
 	// Grace returns how long the node keeps an object that no batch refers to.
 	Grace func() time.Duration
-	// LongestHold is the longest hold that the erasure bound allows; 0 means that there is no bound.
+	// LongestHold is the longest time for which a backup may keep objects from being deleted; 0 means that there is no limit. It
+	// follows from the erasure bound, reclaim.max.dead.age.ms: the time within which deleted records must be physically gone.
 	LongestHold time.Duration
 }
 
@@ -122,7 +123,8 @@ func (e *Embedded) inheritedHoldUntil(ctx context.Context) (until int64) {
 	return until
 }
 
-// checkHold rejects a hold that this cluster could not honor, or that would keep deleted records beyond the erasure bound.
+// checkHold rejects a hold that this cluster could not honor, or that would keep deleted records for longer than
+// reclaim.max.dead.age.ms.
 func checkHold(keepMs int64, longest time.Duration, lineage store.Lineage) error {
 	switch {
 	case deletedByAnother(lineage):
@@ -135,6 +137,7 @@ func checkHold(keepMs int64, longest time.Duration, lineage store.Lineage) error
 	return nil
 }
 
+// releaseObjects ends one hold or all of them, and returns how many it ended.
 func releaseObjects(ctx context.Context, e *Embedded, r *ReleaseObjectsRequest) (*ReleaseObjectsResponse, error) {
 	hold := store.Hold{From: r.HeldFrom, Until: r.HeldUntil}
 	updated, err := e.updateHolds(ctx, ops.UpdateHolds{NowMs: e.nowMs(), Release: hold, ReleaseAll: r.All})

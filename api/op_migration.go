@@ -2,6 +2,9 @@ package api
 
 import "github.com/cpnode/cpnode/ops"
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. A copy is sealed once this cluster
+// assigns its offsets in place of the source. See ops/migration.go.
+
 // PlanMigrationRequest reports what migrating some topics from the source cluster involves. It changes nothing. In all
 // steps of a migration a failure of the source is `INVALID_REQUEST`, and each may be repeated.
 type PlanMigrationRequest struct {

@@ -40,7 +40,7 @@ type ReportHealthResponse struct {
 	HasSuccessor bool   `json:"has_successor" doc:"Another broker in service has all its listeners, and is spared by its cause."`
 	Needed       bool   `json:"needed" doc:"No other broker in service has all its listeners."`
 	HasStandby   bool   `json:"has_standby" doc:"A sick broker has left service, and would return if it were needed."`
-	NextLeader   string `json:"next_leader" doc:"Another node whose PUTs succeed; empty if none is known."`
+	NextLeader   string `json:"next_leader" doc:"Another node that is free of the reported problem; empty if none is known."`
 	Probe        bool   `json:"probe" doc:"Another process waits to hear whether this one's PUTs succeed."`
 	ProbeLarge   bool   `json:"probe_large" doc:"It should try a large PUT, to compare a starved process with one that is not."`
 

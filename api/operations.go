@@ -375,9 +375,9 @@ func (o Operations) ExpireGathered(ctx context.Context, r *ops.ExpireGatheredReq
 }
 
 // ExpireOffsets removes the offsets of purged topics, and of groups that have had no members and no commits since
-// `empty_before`. A group is removed with its last offset. One with pending offsets keeps all, and a share group's
-// partitions go only with their topics. A request scans at most 100,000 groups and offsets; `next` is the cursor for the
-// next request. The leader runs this every 10 minutes (`offsets.retention.minutes`).
+// `empty_before`. A group that has been idle for that long is removed with its last offset. One with pending offsets keeps all, and
+// a share group's partitions go only with their topics. A request scans at most 100,000 groups and offsets; `next` is the cursor for
+// the next request. The leader runs this every 10 minutes (`offsets.retention.minutes`).
 func (o Operations) ExpireOffsets(ctx context.Context, r *ops.ExpireOffsetsRequest, opts ...Option) (*ops.ExpireOffsetsResponse, error) {
 	return do[ops.ExpireOffsetsResponse](ctx, o.by, "expire-offsets", r, opts)
 }

@@ -40,7 +40,7 @@ func topicPermissions(req ops.Request) []topicPermission {
 	switch r := req.(type) {
 	case *ops.CreateTopicsRequest:
 		if slices.ContainsFunc(r.Topics, func(t ops.CreateTopic) bool { return t.SourceClusterID != "" }) {
-			return nil // a copy reads the source with the cluster's credentials
+			return nil // a migration reads the source cluster with the cluster's credentials
 		}
 		return each(r.Topics, func(t ops.CreateTopic) topicPermission { return topicPermission{access.Create, t.TopicID, t.TopicName} })
 	case *ops.DeleteTopicsRequest:

@@ -114,7 +114,8 @@ func (r *Remote) Ready() error {
 // ClusterID returns "" until the first contact with a node. It never changes after that: nodes of another cluster reject every call.
 func (r *Remote) ClusterID() string { return r.client.pin.clusterID() }
 
-// Lineage returns the cluster's lineage, without the floor of its archive.
+// Lineage returns the row that records whether the cluster was restored and who owns the archive. Its Floor is always 0, because the
+// feed omits it.
 func (r *Remote) Lineage() store.Lineage { return r.facts.Load().Lineage }
 
 // ReadOnly returns why the cluster accepts no records, or nil if it does.

@@ -130,6 +130,7 @@ func (r *Remote) sendRequests(ctx context.Context, out io.Writer) {
 		case <-r.logs.pending:
 			request.Subscribe, request.Unsubscribe = r.logs.takeUnsent(logsPerBrokerFrame)
 		case <-report.C:
+			// Report this broker's anonymous clients ("strangers") to the node.
 			request.Strangers, request.MoreStrangers = r.Guard().Strangers()
 		case <-ctx.Done():
 			return
@@ -169,7 +170,8 @@ func (r *Remote) readAndApplyFrame(in io.Reader) error {
 	return nil
 }
 
-// applyFactsAndAccess applies the cluster's facts, users and ACLs in a frame.
+// applyFactsAndAccess stores the frame's facts (the settings, feature level, lineage and versions, and whether the feeding node
+// leads) and its users and ACLs, if it has them. Every frame, even an empty one, renews the lease on the users and ACLs.
 func (r *Remote) applyFactsAndAccess(frame *feedFrame) error {
 	if frame.Facts != "" {
 		facts := &feedFacts{Settings: ops.DefaultSettings()}

@@ -10,6 +10,7 @@ type remoteMetrics struct {
 	feeds prometheus.Counter
 }
 
+// newRemoteMetrics creates and registers the metrics of a broker without a disk. The gauges read r at each scrape.
 func newRemoteMetrics(registerer prometheus.Registerer, r *Remote) *remoteMetrics {
 	with := promauto.With(registerer)
 	with.NewGaugeFunc(prometheus.GaugeOpts{Name: "cpnode_remote_ready", Help: "1 while a node streams changes to this broker."},

@@ -94,7 +94,8 @@ func (r *Remote) collectOffers(ctx context.Context) (offers []offer) {
 	return offers
 }
 
-// requestOffer asks one endpoint, and rejects a cluster whose feature level is too low.
+// requestOffer returns an endpoint's description of itself, by which a broker chooses the node that feeds it. It returns an error if
+// the cluster's feature level is too low for brokers without disks.
 func (r *Remote) requestOffer(ctx context.Context, endpoint int) (o feedOffer, err error) {
 	resp, err := r.requestFeed(ctx, endpoint, http.MethodGet, "", nil)
 	if err != nil {

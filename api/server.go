@@ -89,6 +89,8 @@ func NewServer(e *Embedded, config ServerConfig) *Server {
 // serve. It must be called before Serve.
 func (s *Server) ReadyWhen(ready func() error) { s.readiness = ready }
 
+// newHTTPServer returns a server for h with the API's timeouts and limits. It speaks HTTP/1 and HTTP/2, also without TLS, and allows
+// larger headers if guard accepts OAuth tokens.
 func newHTTPServer(h http.Handler, guard *access.Guard) *http.Server {
 	headerBytes := maxHeaderBytes
 	if guard.AcceptsOAuth() {

@@ -91,6 +91,7 @@ type deadlineWriter struct {
 	timeout time.Duration
 }
 
+// Write writes b in pieces of at most backupPart bytes, and renews the connection's write deadline before each.
 func (p *deadlineWriter) Write(b []byte) (n int, err error) {
 	for err == nil && n < len(b) {
 		if err = p.control.SetWriteDeadline(time.Now().Add(p.timeout)); err != nil {

@@ -2,6 +2,7 @@ package api
 
 import "net/http"
 
+// listBrokers responds with the Kafka brokers and their listeners. It requires authentication, but no permission.
 func (s *Server) listBrokers(w http.ResponseWriter, r *http.Request) {
 	if s.admit(w, r, nil) == nil {
 		return

@@ -32,6 +32,8 @@ const (
 	maxConsoleBody = 128 << 10
 )
 
+// addConsoleRoutes adds the routes from which the web UI reads. Those for records, schemas, groups and configs exist only if the
+// server has a Console.
 func (s *Server) addConsoleRoutes(routes map[string]route) {
 	routes[consolePath+"cluster"] = consoleRoute(s, forObservers, func(ctx context.Context, _ *access.Identity, _ *struct{}) (any, error) {
 		return s.embedded.describeCluster(ctx)

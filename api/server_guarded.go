@@ -29,7 +29,8 @@ type GuardedServer struct {
 	http    *http.Server
 }
 
-// NewGuardedServer uses only Access and AllowedHosts of config.
+// NewGuardedServer returns an HTTP server for service, whose callers guard authenticates. It uses only Access and AllowedHosts of
+// config.
 func NewGuardedServer(guard *access.Guard, service GuardedService, config ServerConfig) *GuardedServer {
 	s := &GuardedServer{
 		guard: guard, service: service, config: config,

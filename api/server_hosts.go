@@ -15,6 +15,8 @@ import (
 // of its own at 127.0.0.1, and the browser would then let it read the responses.
 type allowedHosts map[string]bool
 
+// newAllowedHosts returns the accepted values of the Host header: the given names, localhost, and this machine's full and short
+// name.
 func newAllowedHosts(allowed []string) allowedHosts {
 	// The empty name is for HTTP/1.0, which has no Host header. If the machine has no name, that is merely added twice.
 	machine, _ := os.Hostname()

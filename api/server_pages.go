@@ -24,6 +24,7 @@ type page struct {
 	streams bool
 }
 
+// pages returns the routes that are not operations, each with its description for the API reference and its handler.
 func pages() []page {
 	return []page{
 		{reference.Page{Path: "/livez", Summary: "Liveness: whether the process is running.", MediaType: "text/plain"},

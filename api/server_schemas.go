@@ -23,6 +23,8 @@ type ConsoleSchemas interface {
 	Subject(ctx context.Context, by *access.Identity, r *console.SchemaSubjectRequest) (*console.SchemaSubject, error)
 }
 
+// addSchemaRoutes adds the web UI's routes that list the schema registry's subjects and describe one. Without a registry, the list
+// is empty.
 func (s *Server) addSchemaRoutes(routes map[string]route) {
 	schemas := s.config.Console.Schemas
 	routes[consolePath+"subjects"] = consoleRoute(s, nil,
@@ -53,6 +55,8 @@ func (s *Server) routeFor(r *http.Request) (route, bool) {
 	return rt, ok
 }
 
+// serveSchemaRegistry authenticates a request, and passes it to the schema registry's handler. Errors are sent in the registry's
+// format.
 func (s *Server) serveSchemaRegistry(w http.ResponseWriter, r *http.Request) {
 	// A schema is a client's text, and this origin holds the web UI's session.
 	w.Header().Set("X-Content-Type-Options", "nosniff")

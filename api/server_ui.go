@@ -50,6 +50,8 @@ func redirectTo(w http.ResponseWriter, address string) bool {
 	return true
 }
 
+// sendUIFile responds with an embedded file of the web UI, and its security headers. It returns false, and sends nothing, if there
+// is no such file.
 func sendUIFile(w http.ResponseWriter, r *http.Request, name string) bool {
 	body, err := uiFiles.ReadFile(name)
 	if err != nil {

@@ -81,7 +81,7 @@ func allVerbs() []*verb {
 	return slices.SortedFunc(maps.Values(verbs), func(a, b *verb) int { return cmp.Compare(a.name, b.name) })
 }
 
-// runWrite proposes a write to the Raft log, and waits until it is applied.
+// runWrite proposes a write to the Raft log, and returns its response once the state machine has executed it.
 func runWrite(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.ReadOptions) (any, Info, error) {
 	result, err := e.node.Propose(ctx, req.(ops.Write))
 	return result.Answer, Info{Index: result.Index}, err
@@ -93,9 +93,9 @@ func runHeartbeat(ctx context.Context, e *Embedded, req ops.Request, _ raftnode.
 	return response, Info{Index: index}, err
 }
 
-// runFilesToDelete is get-files-to-delete with two safeguards that a query of the state cannot apply, because they read the clock. The
-// caller deletes the objects of the files that are listed. So none is listed while the node cannot trust the age of their marks, and
-// none that a backup holds.
+// runFilesToDelete is get-files-to-delete with two safeguards that a query of the state cannot apply, because they read the clock.
+// The caller deletes the objects of the files that are listed. So none is listed while the node cannot trust how long ago they were
+// marked for deletion, and none that a backup needs (store.Hold).
 func runFilesToDelete(ctx context.Context, e *Embedded, req ops.Request, read raftnode.ReadOptions) (any, Info, error) {
 	r := *req.(*ops.GetFilesToDeleteRequest)
 	r.MarkedBefore = e.optional.markedBefore(r.MarkedBefore)

@@ -18,4 +18,16 @@
 // node. The one exception is a full disk, where the FSM waits and retries.
 //
 // Nothing in this package reads a clock, the environment or randomness.
+//
+// # Terms
+//
+//	state       the replicated metadata, in package store
+//	commit      in this package, the commit of a store transaction; an entry that raft has committed is a "committed entry"
+//	held        answered in a transaction that is kept open for more entries; this happens only if Owner.Held is set
+//	sync point  the moment at which the state file is made durable
+//	lineage     the row that records whether the state was restored, and who owns the archive: see store.Lineage
+//	inline      of records: stored in the state itself, and not in an object
+//
+// Other packages say "applied" for an entry that the state machine has executed, which is the stage "answered" here. The two stages
+// differ only while entries are held.
 package fsm

@@ -459,10 +459,10 @@ func (f *FSM) QuotaVersion() int64 { return f.quotaVersion.Load() }
 // ShareClientsVersion returns store.ReadTx.ShareClientsVersion as readers see it.
 func (f *FSM) ShareClientsVersion() int64 { return f.shareClientsVersion.Load() }
 
-// Lineage returns the state's lineage row as readers see it.
+// Lineage returns the row that records whether the state was restored and who owns the archive, as readers see it.
 func (f *FSM) Lineage() store.Lineage { return *f.lineage.Load() }
 
-// InlineBytes returns the size of the inline records in the state after the last commit.
+// InlineBytes returns the size of the inline records that readers see, which is as of the last committed store transaction.
 func (f *FSM) InlineBytes() int64 { return f.inlineBytes.Load() }
 
 // ClockMs returns the state's clock in Unix ms.

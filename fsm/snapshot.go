@@ -19,9 +19,9 @@ type PositionSink interface {
 	Position() Position
 }
 
-// Snapshot pins the current state. raft applies nothing during the call, so the slow sync is left to Persist. It fails
-// if there is no space to write the held entries: raft assumes that a snapshot contains every answered entry, and would
-// never deliver them again.
+// Snapshot pins the current state. raft applies nothing during the call, so the slow sync is left to Persist. It fails if there is
+// no space to write the entries of the open transaction: raft assumes that a snapshot contains every answered entry, and would never
+// deliver them again.
 func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	f.applyMu.Lock()
 	defer f.applyMu.Unlock()

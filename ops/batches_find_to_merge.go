@@ -231,7 +231,8 @@ func (s *mergeScan) advance(to store.LogKey) error {
 	return nil
 }
 
-// visitLog adds a partition to the response if it is in the shard and has enough batches to merge.
+// visitLog adds a partition to the response if it is in the shard and has enough batches to merge. It is the callback of a scan, and
+// always returns true to continue it.
 func (s *mergeScan) visitLog(k store.LogKey, l *store.Log) (bool, error) {
 	if err := s.advance(k); err != nil || l.Deleted {
 		return true, err

@@ -122,7 +122,8 @@ func (f *mergeFile) plan(tx *store.ReadTx, b *MergeBatch) (plannedMerge, error) 
 		}
 		c := tx.LevelBatches(&l, m.level)
 		if c.Next() && c.Batch().ID == uint64(b.FirstBatchID) {
-			// An inline batch must not stay in place and rise a level, because the gatherer looks for inline batches only at level 0.
+			// An inline batch must not stay in place and rise a level, because the gatherer, which moves inline records to objects,
+			// looks for inline batches only at level 0.
 			if inline, err := tx.IsInline(c.Batch()); err != nil || (inline && b.ByteOffset == inPlace) {
 				m.outcome = mergeInvalid
 				return m, err

@@ -113,6 +113,8 @@ func (c *moveBatches) decide(tx *store.ReadTx, f *swapFile, i int, nowMs int64) 
 		return decision[byte]{result: mergeGone}, err
 	}
 	m.log = l
+	// The batch must move to another file. It may omit only deleted records, which are those below the log start offset, and its
+	// size may change only if it omits some.
 	wrongSize := b.ByteSize != row.ByteSize && !m.erases()
 	overflows := b.ByteSize-row.ByteSize > math.MaxInt64-l.ByteSize
 	if row.FileID == f.ID || b.ErasedBelow > l.LogStartOffset || wrongSize || overflows {

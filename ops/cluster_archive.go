@@ -6,6 +6,10 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// The archive is the Raft log and the state as kept in the object store, from which the cluster can be restored. One cluster at a
+// time owns a prefix of the object store, by a numbered claim. The floor is the oldest log index to which the archive can restore.
+// The lineage (store.Lineage) is the row that records all of this.
+
 // ArchivePrefix is the key prefix of the archive: the backups and log entries in the object store from which the cluster can be
 // restored. Such objects are never treated as orphans, and no commit may use such a key.
 const ArchivePrefix = "cpnode-archive/"

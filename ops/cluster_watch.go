@@ -38,7 +38,8 @@ type WatchedBroker struct {
 	Transient     bool     `json:"transient,omitzero" doc:"A broker without disks, whose name is node_id. Once it is fenced, its registration is gone."`
 }
 
-// WatchedPartition is a registered partition. It omits the producer states of the seal, which describe-partitions returns.
+// WatchedPartition is a registered partition. It omits the producer states that were handed over at its switch to diskless, which
+// describe-partitions returns.
 type WatchedPartition struct {
 	TopicID                      store.TopicID  `json:"topic_id"`
 	Partition                    int32          `json:"partition"`

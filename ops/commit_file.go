@@ -33,8 +33,9 @@ import (
 //     (feature level 4). Send it only when no earlier batch can still arrive, because that batch would be rejected
 //     permanently. After a restore, it also lets a producer skip its lost batches, once in each partition.
 //   - An identical request for the same key returns the original response with `replayed: true`, for one day
-//     (`commit.replay.retention.ms`). Any other request for that key returns `OBJECT_KEY_CONFLICT`. A fenced key returns
-//     `OBJECT_KEY_FENCED`.
+//     (`commit.replay.retention.ms`) or until its file is removed. After delete-files, the key is fenced for ten minutes
+//     (`forgotten.key.retention.ms`). A later retry would be committed again, so stop retrying before that.
+//     Any other request for that key returns `OBJECT_KEY_CONFLICT`. A fenced key returns `OBJECT_KEY_FENCED`.
 //   - A rejected batch is not recorded. An object with no accepted batch is marked for deletion immediately. A request with
 //     empty `batches` records nothing.
 //   - A commit with `bytes` has no object: its records are inline (feature level 6). find-batches returns such batches only
@@ -202,6 +203,8 @@ type commitFile struct {
 
 func (*commitFile) Op() string { return "commit-file" }
 
+// fields returns the command's fields in the order of their encoding. hashed keeps the request's encoded bytes in c.logged. later
+// marks an optional trailing field: it is omitted when zero, so that earlier releases can decode the entry.
 func (c *commitFile) fields() []any {
 	return []any{hashed{&c.request, &c.logged}, &c.coalesce, &c.replayRetentionMs, later{&c.inlineBytes}}
 }

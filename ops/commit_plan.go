@@ -206,8 +206,8 @@ func (p *commitPlan) checkSequence(tx *store.WriteTx, part *commitPartition, b *
 	case pr.known && b.ProducerEpoch < s.Epoch:
 		return outcomeInvalidEpoch, nil, nil
 	case startsSequence:
-		// BeginsProducer permits another start than 0 only if the producer is unknown, or if a restore may have lost the first
-		// batches of its new epoch.
+		// A new sequence must start at 0. Another start is accepted only if the batch has BeginsProducer, and in addition either the
+		// producer is unknown, or a restore may have lost the first batches of its new epoch.
 		if b.BaseSequence != 0 && ((pr.known && !part.restoredSince(s)) || !b.BeginsProducer) {
 			return outcomeOutOfOrder, nil, nil
 		}
@@ -237,8 +237,9 @@ func (p *commitPlan) checkSequence(tx *store.WriteTx, part *commitPartition, b *
 }
 
 // restoredSince reports whether the cluster was restored after the producer's latest known batch, so that later batches may have
-// been lost. A restore begins a new leader epoch. An epoch that begins at the diskless start offset does not count: it is as old
-// as the log, and the producer states before it came with the seal.
+// been lost. A restore begins a new leader epoch. An epoch that begins at the log's first diskless offset does not count, because it
+// is as old as the log. Producer states below that offset lost nothing: they were handed over from the brokers' local logs when the
+// partition was switched to diskless (commit-seal).
 func (part *commitPartition) restoredSince(s *store.Producer) bool {
 	start := part.log.LeaderEpochs().Latest().StartOffset
 	return s.Count > 0 && s.Entries[s.Count-1].AssignedOffset < start && start > part.log.DisklessStartOffset

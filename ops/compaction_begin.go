@@ -74,8 +74,8 @@ type beginCompactionSteps struct {
 	passes   []CompactionPass
 }
 
-// Next returns a command with a claim for each partition whose pass can be begun, renewed or taken over. It examines no further
-// partition once it has read Limits.AnswerRows rows.
+// Next returns a command with a claim, which makes the caller the worker of a compaction pass, for each partition whose pass can be
+// begun, renewed or taken over. It examines no further partition once it has read Limits.AnswerRows rows.
 func (s *beginCompactionSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 	var claims []passClaim
 	for i, read := 0, 0; s.settings.Compaction && i < len(s.request.Logs) && read < s.settings.Limits.AnswerRows; i++ {

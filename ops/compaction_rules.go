@@ -89,7 +89,7 @@ type compactionRules struct {
 	segmentBytes   int64   // segment.bytes: this many dirty bytes need not wait for waitMs
 	ratio          float64 // min.cleanable.dirty.ratio
 	keepTombstones bool    // no tombstone expires, because ages are unreliable
-	revertible     bool    // the topic is a sealed copy whose migration is not finished
+	revertible     bool    // the topic was migrated here and accepts writes, but its migration can still be reverted
 	maxRows        int     // the maximum number of batches to read of one log
 }
 

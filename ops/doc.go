@@ -1,25 +1,41 @@
-// Package ops holds every operation of the control plane. Each has one file, in reading order: the request, the response, their
-// validation, and then either Query, which reads, or the command that goes into the Raft log and its Apply.
+// Package ops holds the operations on the control plane's replicated state; package api adds those that need a running node. Each
+// has one file, in reading order: the request, the response, their validation, and then either Query, which reads, or the command
+// that goes into the Raft log and its Apply.
 //
 // A read implements [Query]. A write implements [Write]: it turns its request into one log entry, or into several small ones
-// ([Steps]), so that no entry delays the commits of producers. [Encode], [Decode] and [Apply] carry a [Command] through the log.
-// Apply validates the whole command before it writes anything. Its effect depends only on the state, the command, and the
-// timestamp in the entry, so all nodes reach the same state.
+// ([Steps]), so that no entry delays the commits of producers. [Encode], [Decode] and [Apply] carry a [Command] through the log. A
+// command that Apply rejects writes nothing, and neither does a rejected item of a command with many. The effect of Apply depends
+// only on the state, the command, and the timestamp in the entry, so all nodes reach the same state.
 //
 // An outcome that a client can cause, such as an unknown topic, is a result. An error from Apply means that the entry cannot be
 // applied, and stops the node.
 //
 // # Terms
 //
-//	state    the replicated metadata, in package store; a row is one record of it
-//	entry    one entry of the Raft log, which holds one command
-//	log      the metadata of one partition: its offsets and its batches (but "to log" is to append to the Raft log)
-//	batch    a row that locates one or more consecutive Kafka record batches in an object
-//	file     the row for one object in the object store, or for the bytes of an inline commit
-//	inline   stored in the state itself, until the gatherer flushes it to an object
-//	fence    of an object key: a row that makes commits of that key fail
-//	replay   the data stored with a file, from which a retry gets the original response
-//	cap      a client's limit on the work of one request; a budget limits one entry
+//	state       the replicated metadata, in package store; a row is one record of it
+//	entry       one entry of the Raft log, which holds one command
+//	log         the metadata of one partition: its offsets and its batches (but "to log" is to append to the Raft log)
+//	batch       a row that locates one or more consecutive Kafka record batches in an object
+//	file        the row for one object in the object store, or for the bytes of an inline commit
+//	inline      stored in the state itself, until the gatherer flushes it to an object
+//	fence       of an object key: a row that makes commits of that key fail
+//	replay      the data stored with a file, from which a retry gets the original response
+//	cap         a client's limit on the work of one request; a budget limits one entry
+//	part        one of the entries of a write that needs several; in commit_plan.go, the variable part is a partition
+//	marked      of a file: no batch refers to it any more, and it is queued for deletion
+//	gather      to move inline records from the state to an object
+//	walk        the update of all partitions of a broker, over several entries (brokers_partition_scan.go)
+//	switch      the change of a partition from brokers' local logs ("classic") to diskless storage (partitions_state.go)
+//	seal        the offset at which a switched or migrated partition becomes diskless; to seal is to fix that offset
+//	phase flag  records that a switched partition's records below the seal are all in tiered storage
+//	copy        a topic that is being migrated from another Kafka cluster, its source (migration.go)
+//	run         a range of offsets that have the same delivery state in a share group
+//	archive     the Raft log and the state as kept in the object store, from which the cluster can be restored
+//	floor       the oldest log index to which the archive can restore
+//	lineage     the row that records whether the state was restored, and whether the cluster owns the archive
+//	claim       taking ownership: by a broker of a group or share partition, or by a cluster of an object store prefix
+//	hold        a period during which the objects that a backup refers to are not deleted
+//	doubt       the record that the state was rolled back, so that tiered storage may have records that it does not know
 //
 // # Concurrency
 //

@@ -2,6 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// An inline file is gathered once its records have left the state, because they were flushed to an object or deleted. Its row stays
+// for a while, so that a retry of its commit is still recognized.
+
 // ExpireGatheredRequest removes the metadata of inline files that lost their last batch more than
 // `forgotten.key.retention.ms` ago. The leader's gatherer calls it.
 type ExpireGatheredRequest struct {

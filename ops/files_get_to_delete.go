@@ -24,8 +24,8 @@ type FileToDelete struct {
 // Validate accepts any request. Query caps the limit at the maximum size of a response.
 func (*GetFilesToDeleteRequest) Validate(Limits) error { return nil }
 
-// Query scans only the files that it returns. It stops at the first file that was marked after the archive's floor, because a
-// restore may still need that object.
+// Query scans only the files that it returns. It stops at the first file that was marked after the archive's floor, the oldest log
+// index that can be restored, because a restore may still need that object.
 func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	files := rowCollector[FileToDelete]{limit: int64(pageRows(r.Limit, lim))}
 	lineage, err := tx.Lineage()

@@ -36,6 +36,7 @@ func (r *ListGroupsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	response := &ListGroupsResponse{Groups: []GroupInfo{}}
 	rows := listRows(r.Limit, lim)
 	err := tx.Groups(r.After, func(id string, g *store.Group) (bool, error) {
+		// Skip the last group of the previous page, and the groups that the filters by coordinator and by type exclude.
 		if (id == r.After && id != "") || (r.BrokerID != noBroker && g.BrokerID != r.BrokerID) {
 			return true, nil
 		}

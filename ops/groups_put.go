@@ -67,6 +67,7 @@ func (r *PutGroupRequest) Validate(Limits) error {
 		return invalid("type", "must be %s, %s, or empty for a classic group", ConsumerGroupType, ShareGroupType)
 	case r.Type == ShareGroupType && r.MembersOnly:
 		return invalid("members_only", "does not apply to a share group, which never changes its type")
+	// Only a request that uses none of follows, type and the member fields may omit the sequence.
 	case r.Sequence <= r.Follows && (r.Follows != 0 || r.Type != "" || len(r.MemberStates) > 0 || r.MembersOnly):
 		return invalid("sequence", "must be greater than follows")
 	}
@@ -119,6 +120,7 @@ func (r *PutGroupRequest) checkType(tx *store.ReadTx, g *store.Group) (Code, err
 	if g.Share == (r.Type == ShareGroupType) {
 		return None, nil
 	}
+	// The types differ. Only a group that has never been used may become a share group.
 	if g.Share || g.Members > 0 || g.Sequence != 0 || g.ProtocolType != "" {
 		return GroupIDNotFound, nil
 	}

@@ -145,7 +145,8 @@ type recordsDecision struct {
 	target   int64     // the new log start offset; valid if advances is set
 }
 
-// decideDeleteRecords checks one item against its log, and resolves its offset.
+// decideDeleteRecords checks one item against its log, without writing. It returns the item's result, the offset below which records
+// are to be deleted (the high watermark for -1), and whether that advances a log start offset.
 func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, error) {
 	d := recordsDecision{
 		result: DeletedRecords{r.TopicID, r.Partition, UnknownTopicOrPartition, -1},
@@ -157,7 +158,8 @@ func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, e
 	}
 	allowed := acceptsWrites
 	highest := l.HighWatermark
-	// Retention at the source may have overtaken the copy, so the offset may lie beyond the high watermark.
+	// In a migration, retention in the source cluster may have deleted records that were not copied here yet, so the offset may lie
+	// beyond the high watermark.
 	if r.FollowsSource {
 		allowed = followsSource
 		highest = maxCopiedOffset
@@ -180,7 +182,7 @@ func decideDeleteRecords(tx *store.ReadTx, r *DeleteRecords) (recordsDecision, e
 	remote := l.RemoteLogStartOffset
 	advanceRemoteStart(tx, &l, d.target)
 	d.advances = d.target > l.LogStartOffset || l.RemoteLogStartOffset != remote
-	l.RemoteLogStartOffset = remote // which follows part by part
+	l.RemoteLogStartOffset = remote
 	d.log = l
 	return d, nil
 }

@@ -2,6 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. The records
+// below it are the classic prefix. See PartitionState.
+
 // EnforceRetentionRequest removes the oldest batches until it reaches one that satisfies both policies: the size retained
 // from that batch on is at most `retention_bytes`, and its timestamp is at least now - `retention_ms`. A negative value
 // disables a policy. At most `max_batches_per_request` batches are removed per partition. A batch with a future timestamp

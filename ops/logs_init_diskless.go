@@ -7,6 +7,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. The records
+// below it are the classic prefix. See PartitionState.
+
 // InitDisklessLogRequest initializes the diskless part of a log, with `diskless_start_offset` as its high watermark and the
 // given producer state. A new topic is created by the rules of create-topics. An existing log that was never used is
 // overwritten if the new start offset is above 0. Any other existing log returns `ALREADY_INITIALIZED`. A start offset
@@ -139,6 +142,7 @@ func (r *InitLog) check(tx *store.ReadTx, t *store.Topic, l *store.Log, exists b
 		return InvalidRequest, err
 	case !exists:
 		return None, nil
+	// The log exists but has never been used, so it may be given a later start.
 	case l.HighWatermark == 0 && l.DisklessStartOffset == 0 && l.Batches() == 0 && r.DisklessStartOffset > 0:
 		return None, nil
 	}

@@ -2,6 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. The records
+// below it are the classic prefix. See PartitionState.
+
 // Pruning removes the metadata of diskless batches that a broker has copied to Kafka's tiered storage, so that their objects can
 // be deleted. Unlike retention it deletes no records: consumers read them from tiered storage afterwards.
 //
@@ -84,8 +87,8 @@ type pruneSteps struct {
 
 // Next returns a command if the prune would change the log. Otherwise the partition needs no entry.
 func (s *pruneSteps) Next(tx *store.ReadTx, _ int64) (Command, error) {
-	// The leader checks for a hold at every feature level, since not proposing an entry is always compatible with older nodes.
-	// Apply may do so only from TiersLevel on.
+	// The leader checks for reasons not to prune (pruneHold) at every feature level, since not proposing an entry is always
+	// compatible with older nodes. Apply may do so only from TiersLevel on.
 	d, err := s.command.decide(tx, func(l *store.Log) (pruneHold, error) { return pruneHoldOf(tx, s.command.log, l, s.pendingDoubt) })
 	if err != nil {
 		return nil, err

@@ -10,7 +10,7 @@ import (
 
 // The purge removes what a soft delete (topics_delete.go) has left behind: the batches, producer states, aborted transactions and
 // rows of deleted logs. It deletes no objects. A file that loses its last batch is only marked for deletion
-// (files_get_to_delete.go).
+// (files_get_to_delete.go). An inline file has no object, so its content is dropped at once, and it is not counted as marked.
 //
 // The store queues deleted logs by the time of their deletion. One request works through that queue in these steps:
 //
@@ -21,8 +21,10 @@ import (
 //     large log, which may use up the cap of many requests.
 //  4. The second phase removes batches, oldest log first, and drops each log that becomes empty.
 //
-// Two limits apply. The cap, which is the client's max_batches, bounds the whole request. The row budget, Settings.PurgeRows,
-// bounds each log entry, and thereby the time for which a commit can be delayed behind it.
+// Two limits apply. The cap, which is the client's max_batches, bounds the batches that the whole request removes, and the logs in
+// its window. The producer states and aborted transactions of those logs are not charged to it, so their number adds to the number
+// of entries. The row budget, Settings.PurgeRows, bounds each log entry, and thereby the time for which a commit can be delayed
+// behind it.
 //
 // Every entry leaves a consistent state, and the queue is the only durable record of progress. After a failure or a change of
 // leader, the next request simply starts at the head of the queue again.
@@ -152,10 +154,10 @@ func (s *purgeSteps) Answer() any { return &s.response }
 // purgeLogs is the log command of purge-deleted-logs: one bounded part of a purge. It carries all of its limits, so every node
 // removes the same rows.
 type purgeLogs struct {
-	empty bool             // first phase: drop only logs that have no batches
+	empty bool             // "only empty logs": the first phase, which drops only logs that have no batches
 	after store.DeletedLog // the cursor: the entry starts after this log
 	end   store.DeletedLog // the last log of the window
-	left  int64            // batches that the client's cap still allows to remove
+	left  int64            // what is left of the client's cap: how many more batches the request may remove
 	rows  int64            // the row budget of this entry
 }
 
@@ -274,8 +276,8 @@ func (p *purgeEntry) purgeLog(d store.DeletedLog) (done bool, err error) {
 	return true, p.tx.DropLog(d.Key)
 }
 
-// removeBatches removes the oldest batches of l, as many as both the row budget and the cap allow, and stores the updated row.
-// The store marks each file that loses its last batch for deletion.
+// removeBatches removes the oldest batches of l, as many as both the row budget and the cap allow, and stores the updated row. The
+// store marks each file that loses its last batch for deletion, or drops its content if it is inline.
 func (p *purgeEntry) removeBatches(key store.LogKey, l *store.Log) error {
 	limit := min(p.rowsLeft, p.cmd.left-p.result.batches)
 	t, err := p.tx.TrimBatches(l, p.nowMs, limit, func(*store.Batch) bool { return true })

@@ -44,7 +44,8 @@ func (r *RepairDisklessLogRequest) Begin(s Settings) Steps {
 func (r *RepairLog) decide(tx *store.ReadTx, _ int64) (decision[RepairedLog], error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	result := RepairedLog{r.TopicID, r.Partition, None}
-	// A registered partition is rejected even if it has no log yet. Its start belongs to the seal, which override-switch changes.
+	// A registered partition is rejected even if it has no log yet. Its diskless start offset is set by its switch to diskless (the
+	// seal), which override-switch changes.
 	if _, registered, err := tx.Registration(key); err != nil || registered {
 		result.Error = InvalidRequest
 		return decision[RepairedLog]{result: result}, err

@@ -2,8 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// A copy is a topic that is being migrated from another Kafka cluster, its source. It passes through the states of the switch to
-// diskless (partitions_state.go), with the source in the role of the local logs:
+// A copy is a topic that is being migrated from another Kafka cluster, its source. To seal one of its partitions is to fix the
+// offset, called the seal, from which this cluster assigns offsets in place of the source. A copy passes through the states of the
+// switch to diskless (partitions_state.go), with the source in the role of the local logs:
 //
 //   - CLASSIC: the source assigns the offsets, and commit-copy appends its records here. Clients cannot write to the copy.
 //   - SWITCH_PENDING: the partitions are sealed one by one. The switch can still be aborted.

@@ -8,6 +8,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. A partition's seal is the offset
+// from which this cluster assigns offsets in place of the source. See migration.go.
+
 // CommitCopyRequest commits an object with records that were copied from the source of a migration. It appends rows at the
 // source's offsets, with the transactions and producer states of their batches. A partition is `OFFSET_OUT_OF_RANGE` unless
 // it begins at the high watermark, which the response names; so a repeat changes nothing. It is `INVALID_REQUEST` once the

@@ -2,6 +2,8 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. See migration.go.
+
 // MaxCopiedTransactions limits both the open transactions of one log of a copy, and those that one commit lists for it.
 const MaxCopiedTransactions = 10_000
 

@@ -6,6 +6,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. A partition's seal is the offset
+// from which this cluster assigns offsets in place of the source. See migration.go.
+
 // CopyOffsetsRequest stores groups' offsets of copies, with leader epoch -1. They do not expire during the migration, and
 // get-offsets lowers them to the seal. A group that has members or commits here, or was named with `move`, only gets the
 // offsets that it lacks.
@@ -154,6 +157,8 @@ func (c *CopiedGroup) changedOffsets(tx *store.ReadTx, group uint64, place group
 			return err
 		}
 		old, exists, err := tx.GroupOffset(group, k)
+		// A stored offset is kept if the group is in use here. Otherwise it is written again if it differs from the source's, if its
+		// commit time is due for a refresh, or to record the move.
 		current := old.Offset == o.Offset && old.Metadata == o.Metadata && nowMs-old.CommittedAt < copiedOffsetRefreshMs
 		if err != nil || (exists && (place.here || (current && !c.Move))) {
 			return err

@@ -6,6 +6,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. See migration.go.
+
 // With by_partition, each offset of a group belongs to the cluster that committed it last. So a group can consume one topic here
 // and another at the source, and can return to the source and move here again.
 
@@ -22,7 +24,8 @@ type groupCopy struct {
 	followed, moved int
 }
 
-// decideByPartition is decide for a group whose partitions move separately.
+// decideByPartition returns whether a group has moved from the source to this cluster, and the write that stores its copied offsets.
+// It is the variant of decide for a group whose partitions move separately.
 func (c *CopiedGroup) decideByPartition(tx *store.ReadTx, nowMs int64) (decision[GroupLocation], error) {
 	g, _, err := tx.Group(c.GroupID)
 	if err != nil {

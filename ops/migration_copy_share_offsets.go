@@ -2,6 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. A partition's seal is the offset
+// from which this cluster assigns offsets in place of the source. See migration.go.
+
 // The start offsets of a share group are copied by the same rules as committed offsets, with one addition. A row never starts
 // beyond the end of the copy, because after a forced switch the offsets there belong to new records.
 
@@ -18,6 +21,8 @@ func (p *groupCopy) decideShares() (d decision[GroupLocation], err error) {
 		old, exists, err := p.tx.SharePartition(p.group.ID, k)
 		old.Runs = append(store.ShareRuns(nil), old.Runs...) // copy them, since the store's bytes do not outlive a write
 		row := p.nextShare(old, exists, l, o.Offset)
+		// A partition lags if the source's start offset lies beyond the row's, and more records can still be copied. It then keeps
+		// following the source, even if the request moves it.
 		lags := row.Following && row.StartOffset < o.Offset && copyOf(l).Seal == store.Absent
 		behind = behind || lags
 		row.Following = row.Following && (lags || !p.movesPartition(k))

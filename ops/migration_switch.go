@@ -2,8 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// This file implements the operations of the switch for a copy. A copy has no registrations, so its topic's row holds one state
-// for all of its partitions.
+// This file implements the operations of the switch for a copy, which is a topic that is being migrated from another Kafka cluster
+// (migration.go defines it, and its seal). A copy has no registrations, so its topic's row holds one state for all of its
+// partitions.
 
 // beginSwitch starts a new attempt to switch the copy. It changes nothing if the copy is already switching or switched.
 func (t *migratingTopic) beginSwitch() (decision[*BeginSwitchResponse], error) {

@@ -9,6 +9,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// In this file, a copy is a topic that is being migrated from another Kafka cluster, its source. A partition's seal is the offset
+// from which this cluster assigns offsets in place of the source. See migration.go.
+
 // UpdateMigrationRequest takes a step of a migration for which the switch has no operation, by `action`:
 //
 //   - `control`: stores the raft leader's record of the switch and the fence.

@@ -186,7 +186,8 @@ func (c *commitOffsets) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	})
 }
 
-// previewOffsetCommit finds out, by reading only, whether a commit would write any row.
+// previewOffsetCommit returns the response that an offset commit would get, by reading only. The decision has a write if the commit
+// would change any row.
 func previewOffsetCommit(tx *store.ReadTx, c *OffsetCommit, nowMs int64) (decision[*CommittedOffsets], error) {
 	response, changes, err := c.execute(tx, nil, nowMs)
 	d := decision[*CommittedOffsets]{result: response}

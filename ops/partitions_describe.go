@@ -5,6 +5,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. The records
+// below it are the classic prefix. See PartitionState.
+
 // DescribePartitionsRequest returns each partition's registration, state and advertised replicas. `blocked: true` means
 // that the log is not pruned until an operator confirms `remote_cleaned`. It is also reported for unregistered partitions
 // (feature level 3).

@@ -57,7 +57,8 @@ func (r *ElectLeaderRequest) decide(tx *store.ReadTx, _ int64) (decision[*ElectL
 	return decision[*ElectLeaderResponse]{response, func(tx *store.WriteTx) error { return p.put(tx, reg, false) }}, nil
 }
 
-// electPreferred makes the first replica the leader in r, provided that it is live and in the ISR.
+// electPreferred makes the first replica the leader in r, provided that it is live and in the ISR. It returns None if it did, and
+// otherwise Kafka's error code for the reason.
 func (p *partition) electPreferred(tx *store.ReadTx, r *store.Registration) (Code, error) {
 	preferred := r.Replicas[0]
 	if r.Leader == preferred {
@@ -86,7 +87,8 @@ func (p *partition) electUnclean(tx *store.ReadTx, r *store.Registration) (Code,
 		r.Leader = live[0]
 		return None, nil
 	}
-	// Prefer a clean election. A member of the ISR may have been unfenced, while the walk over its partitions has not reached this one.
+	// Prefer a clean election. A member of the ISR may have been unfenced, while the walk that updates its partitions
+	// (brokers_partition_scan.go) has not reached this one.
 	if err := electLeader(tx, r); err != nil || r.Leader != store.NoLeader {
 		return None, err
 	}

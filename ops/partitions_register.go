@@ -177,7 +177,7 @@ func (c *registerPartitions) missingPartitions(tx *store.ReadTx) ([]*RegisterPar
 	return missing, nil, nil
 }
 
-// checkReplicas rejects replicas on cpnode's own brokers, which have no local logs.
+// checkReplicas returns a rejection if a replica is on one of cpnode's own brokers, which have no local logs, and otherwise nil.
 func (c *registerPartitions) checkReplicas(tx *store.ReadTx, asked *RegisterPartition) (*RegisterPartitionsResponse, error) {
 	for _, id := range asked.Replicas {
 		b, _, err := tx.Broker(id)

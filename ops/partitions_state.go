@@ -5,8 +5,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// PartitionState is the state of a registered partition in the switch from classic to diskless storage. It says where the
-// complete classic prefix is, which is the records that brokers wrote to their local logs. The transitions are:
+// PartitionState is the state of a registered partition in the switch from classic to diskless storage. It says where the complete
+// classic prefix is, which is the records that brokers wrote to their local logs. The seal is the offset at which that prefix ends
+// and diskless records begin. The transitions are:
 //
 //	CLASSIC                   -> SWITCH_PENDING             begin-switch, or override-switch with -2
 //	SWITCH_PENDING            -> CLASSIC                    override-switch with -1

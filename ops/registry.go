@@ -49,7 +49,8 @@ type Steps interface {
 	// Next returns the next command to propose. It returns nil if the remaining work would not change the state; the response is
 	// then complete. nowMs is the later of the proposer's clock and the state's clock. An *Error rejects the request.
 	Next(tx *store.ReadTx, nowMs int64) (Command, error)
-	// Took records the result of applying the latest command, and reports whether the response is now complete.
+	// Took records the result of applying the latest command (the steps "take" the result; it is not a duration), and reports
+	// whether the response is now complete.
 	Took(result any) (done bool)
 	// Answer returns the response to the request. It may be called only after Next has returned nil or Took has returned true.
 	Answer() any
@@ -57,8 +58,9 @@ type Steps interface {
 
 // continuer is implemented by Steps that can derive their next command from the previous result, without reading the state.
 //
-// This is an optimization. Before a write reads the state, all acknowledged entries must be visible to readers, which forces the
-// state machine to end its open write transaction. A long purge or prune would otherwise cause that once for every entry.
+// This is an optimization. Before a write reads the state, all acknowledged entries must be visible to readers. If the state machine
+// keeps its write transaction open, as it does only when raftnode's StateSync is "always", that forces it to commit. A long purge or
+// prune would otherwise cause that once for every entry.
 type continuer interface {
 	// nextWithoutRead returns the next command, or nil if Next must read the state to find it. Run calls it only after Took has
 	// returned false.

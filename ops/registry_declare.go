@@ -33,7 +33,7 @@ const (
 	leavesObjects
 )
 
-// ageUse says what a write does while a wrong clock leaves the age of rows in doubt.
+// ageUse says what a write does while the age of rows cannot be trusted, because a clock may be wrong.
 type ageUse uint8
 
 const (

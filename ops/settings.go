@@ -54,9 +54,8 @@ type Settings struct {
 	DeleteRecordsRows int64
 	MergeRows         int64
 	ExpireRows        int64
-	// ItemRows bounds the entries of operations over many logs or files:
-	// advance-cross-tier-log-start, init-diskless-log, repair-diskless-log and
-	// delete-files.
+	// ItemRows bounds the items in one entry of an operation over many items, such as logs, files, groups, offsets or share
+	// partitions.
 	ItemRows int64
 	// BrokerRows is the number of partitions that one entry of fence-broker, unfence-broker, register-broker or broker-heartbeat
 	// may visit.

@@ -9,7 +9,8 @@ import (
 // ShareGroupType is the type of a group whose members share partitions, and acknowledge each record (KIP-932).
 const ShareGroupType = "share"
 
-// MaxShareRuns is the maximum number of runs in the row of one share partition.
+// MaxShareRuns is the maximum number of runs in the row of one share partition. A run is a range of offsets that have the same
+// delivery state.
 const MaxShareRuns = 20_001
 
 // SharePartition identifies the state of a share group for one partition.
@@ -103,6 +104,7 @@ func packRuns(start int64, runs []ShareRun) (packed store.ShareRuns, ok bool) {
 	}
 	next := start
 	for _, r := range runs {
+		// Runs must be ascending, disjoint and not empty, and the offset after each must not overflow.
 		if r.FirstOffset < next || r.LastOffset < r.FirstOffset || r.LastOffset == math.MaxInt64 || r.DeliveryCount < 0 {
 			return nil, false
 		}

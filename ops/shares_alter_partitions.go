@@ -36,7 +36,7 @@ type AlterSharePartitionsResponse struct {
 	Errors []Code `json:"errors"`
 }
 
-// Validate checks the size of the request against the limits.
+// Validate checks the action, and the size of the request against the limits.
 func (r *AlterSharePartitionsRequest) Validate(lim Limits) error {
 	if !slices.Contains([]string{ShareCreate, ShareReset, ShareDelete}, r.Action) {
 		return invalid("action", "must be %s, %s or %s", ShareCreate, ShareReset, ShareDelete)
@@ -79,6 +79,7 @@ func (r *AlterSharePartitionsRequest) decideItem(tx *store.ReadTx, p *AlterShare
 	}
 	old, exists, err := tx.SharePartition(g.ID, k)
 	switch {
+	// Creating a row that exists, or deleting one that does not, succeeds without a write.
 	case err != nil || (r.Action == ShareCreate && exists) || (r.Action == ShareDelete && !exists):
 		return decision[Code]{result: None}, err
 	case r.Action == ShareDelete:
@@ -104,10 +105,11 @@ func (r *AlterSharePartitionsRequest) checkGroup(tx *store.ReadTx) (store.Group,
 	return g, code, err
 }
 
-// shareRowBytes is the approximate size of a row without runs.
+// shareRowBytes is the approximate size of a share partition's row that has no ranges of delivery state (store.ShareRuns) yet.
 const shareRowBytes = 64
 
-// growth estimates the size of the rows that the command would create.
+// growth returns the estimated size of the rows that the command would create. While disk space is short, the leader charges it to a
+// budget that all groups share: see GrowthOf.
 func (c *alterSharePartitions) growth(tx *store.ReadTx) (growth Growth, err error) {
 	g, _, err := tx.Group(c.request.GroupID)
 	if err != nil || c.request.Action == ShareDelete {

@@ -32,8 +32,8 @@ func (r *GetSharePartitionsRequest) Validate(lim Limits) error {
 	return atMost("partitions", len(r.Partitions), lim.Items)
 }
 
-// Query reads a few rows for each partition. It rejects a request whose runs exceed the size of a response, but the runs of a
-// single partition always fit.
+// Query reads a few rows for each partition. It rejects a request whose runs (ranges of offsets with the same delivery state) exceed
+// the size of a response, but the runs of a single partition always fit.
 func (r *GetSharePartitionsRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	left := max(lim.AnswerRows, MaxShareRuns)
 	states, err := mapItems(r.Partitions, func(p *SharePartition) (SharePartitionState, error) {

@@ -52,7 +52,8 @@ func (r *PutSharePartitionsRequest) Begin(s Settings) Steps {
 	})
 }
 
-// sharePut is a PutSharePartition as it is logged, with the runs in their compact stored form.
+// sharePut is a PutSharePartition as it is logged, with the runs (ranges of offsets with the same delivery state) in their compact
+// stored form.
 type sharePut struct {
 	Of          SharePartition
 	HolderEpoch int64

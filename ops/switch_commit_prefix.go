@@ -5,8 +5,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// The classic prefix of a switched partition is the records below its seal, which brokers wrote to their local logs. The phase
-// flag, Registration.ClassicPrefixInRemoteStorage, says which copy of that prefix is authoritative:
+// The classic prefix of a switched partition is the records below its seal, the first diskless offset. Brokers wrote them to their
+// local logs. The phase flag, Registration.ClassicPrefixInRemoteStorage, says which copy of that prefix is authoritative:
 //
 //   - While the flag is clear, only the local logs of the ISR are known to hold all of it. The ISR must be maintained as in Kafka,
 //     an unclean election could lose records, and the diskless log is not pruned.

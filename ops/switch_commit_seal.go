@@ -2,6 +2,9 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. The records
+// below it are the classic prefix. See PartitionState.
+
 // CommitSealRequest seals partitions and initializes their diskless logs like init-diskless-log, in one entry of at most
 // `seal.entry.max.bytes`. These conditions are checked in order:
 //

@@ -7,6 +7,9 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. The phase flag
+// records that all records below it are in tiered storage. See PartitionState.
+
 // OverrideSwitchRequest lets an operator override the switch of a topic with origin classic and `diskless.enable`. If the
 // topic allows unclean election, only -1 is accepted. By `seal_offset`:
 //
@@ -101,8 +104,8 @@ func (r *OverrideSwitchRequest) decide(tx *store.ReadTx, _ int64) (decision[*Ove
 	return decision[*OverrideSwitchResponse]{response, func(tx *store.WriteTx) error { return r.write(tx, &p, reg, producers) }}, nil
 }
 
-// decideCleaned handles remote_cleaned. It lifts the block on pruning the diskless log, and clears the mark of an unclean
-// election that keeps a classic partition from being switched.
+// decideCleaned handles remote_cleaned. It lifts the block on pruning the diskless log, and clears the record of an unclean election
+// (Registration.TwoLineages), which keeps a classic partition from being switched.
 func (r *OverrideSwitchRequest) decideCleaned(tx *store.ReadTx) (none decision[*OverrideSwitchResponse], err error) {
 	key := store.LogKey{Topic: r.TopicID, Partition: r.Partition}
 	l, ok, err := tx.LiveLog(key)

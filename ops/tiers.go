@@ -44,8 +44,8 @@ func remoteStartsEarlier(remote, logStart, disklessStart int64) bool {
 	return remote != store.Absent && remote < max(logStart, disklessStart)
 }
 
-// hasClassicPrefix reports whether a switched log starts below its seal, although no remote log start offset has been reported.
-// Expiring a diskless batch would move the log start offset past that prefix, and so delete it unchecked.
+// hasClassicPrefix reports whether a switched log starts below its seal, the first diskless offset, although no remote log start
+// offset has been reported. Expiring a diskless batch would move the log start offset past that prefix, and so delete it unchecked.
 func hasClassicPrefix(tx *store.ReadTx, key store.LogKey, l *store.Log) (bool, error) {
 	if tx.Meta().FeatureLevel < RetentionLevel || l.RemoteLogStartOffset != store.Absent || l.LogStartOffset >= l.DisklessStartOffset {
 		return false, nil

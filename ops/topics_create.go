@@ -246,8 +246,9 @@ func (c *createTopic) configure(t *store.Topic, known bool, level uint64, nowMs 
 	if reason == "" && !c.marks {
 		reason = "compaction.enable is false on the leader"
 	}
-	// A topic that had cleanup.policy=compact without the mark has kept all of its records so far. An unrelated config change
-	// must not start to remove them, so such a topic is marked only on request.
+	// A topic is compacted only once it is marked, which means that CompactedSince is set. A topic that had cleanup.policy=compact
+	// without that mark has kept all of its records so far. An unrelated config change must not start to remove them, so such a
+	// topic is marked only on request.
 	switch {
 	case t.CompactedSince != 0: // already marked
 	case reason == "" && (c.topic.Compact || !wasCompact):
@@ -269,6 +270,7 @@ func (c *createTopic) check(tx *store.ReadTx, t *store.Topic, known bool) (*Erro
 		return Errorf(InvalidRequest, "num_partitions must be at most %d", c.maxPartitions), nil
 	case !known:
 		return checkNewTopic(tx, r.TopicID, r.TopicName)
+	// A request for a migrated topic may name an existing topic only if that is still being copied from the same source topic.
 	case r.isCopy() && !(t.FollowsSource() && t.Migration.SourceClusterID == r.SourceClusterID &&
 		t.Migration.SourceTopicID == r.SourceTopicID):
 		return Errorf(InvalidRequest, "the topic does not follow that source"), nil

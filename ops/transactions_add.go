@@ -85,7 +85,8 @@ func (r *AddToTransactionRequest) newLogs(tx *store.ReadTx) (logs []store.Transa
 		if err != nil {
 			return nil, nil, err
 		}
-		// A copy that is not sealed must not join a transaction, because the marker would take an offset that belongs to the source.
+		// A partition that is still being copied from another Kafka cluster (migration.go) must not join a transaction, because the
+		// marker would take an offset that belongs to the source.
 		open, err := acceptsWrites(tx, p.key(), &l)
 		if err != nil {
 			return nil, nil, err

@@ -36,7 +36,7 @@ type TransactionPartition struct {
 	FirstOffset int64         `json:"first_offset" doc:"-1 until the transaction has written there."`
 }
 
-// Validate checks the size of the request against the limits.
+// Validate checks each transactional id, that partitions are named only with brief, and the size of the request against the limits.
 func (r *DescribeTransactionsRequest) Validate(lim Limits) (err error) {
 	for i := 0; i < len(r.TransactionalIDs) && err == nil; i++ {
 		if id := r.TransactionalIDs[i]; !ValidTransactionalID(id) {

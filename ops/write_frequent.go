@@ -1,7 +1,8 @@
 package ops
 
-// frequent marks the writes of the data path. They are too frequent to wait each time for the state machine to end its open write
-// transaction, which holds the most recently acknowledged entries.
+// frequent marks the writes of the data path. They are too frequent to wait each time until all acknowledged entries are visible to
+// readers. That wait matters when raftnode's StateSync is "always": the state machine then keeps its write transaction open over
+// several entries. By default it commits the transaction after each batch of entries.
 type frequent interface{ frequent() }
 
 func (*CommitFileRequest) frequent()       {}

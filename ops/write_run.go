@@ -11,15 +11,15 @@ import (
 type Outcome struct {
 	// Answer is the response to the request. It is nil if Run returned an error.
 	Answer any
-	// Parts is the number of log entries that were applied and not rejected.
+	// Parts is the number of log entries that were applied and not rejected. A part is one entry of a write, and not a partition.
 	Parts int
 	// FromRead means that the response, or the *Error in its place, came from reading the local state and not from a log entry. A
 	// deposed leader may have read stale data, so the proposer must confirm that it is still the leader before it responds.
 	FromRead bool
 }
 
-// Run executes a write by driving its [Steps]. propose must append one command to the log, wait until it is applied, and return
-// its result. clock returns the proposer's time in Unix ms.
+// Run executes a write by driving its [Steps]. propose must append one command to the log, wait until the state machine has executed
+// it, and return its result. Readers need not see the entry yet. clock returns the proposer's time in Unix ms.
 //
 // A write of several entries is not atomic. If a later entry fails, the earlier ones remain applied, and the error has the code
 // OUTCOME_UNKNOWN.

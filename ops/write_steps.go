@@ -110,7 +110,8 @@ func (s *perItemSteps[R, A]) Took(result any) bool {
 	return len(s.items) == 0
 }
 
-// nextWithoutRead delegates to the steps of the current item. A new item always starts with a read.
+// nextWithoutRead implements continuer: it returns the current item's next command if that needs no read of the state, and otherwise
+// nil, so that Run reads the state and calls Next. Between items current is nil, so a new item always starts with a read.
 func (s *perItemSteps[R, A]) nextWithoutRead() Command {
 	if next, ok := s.current.(continuer); ok {
 		return next.nextWithoutRead()

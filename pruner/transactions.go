@@ -58,7 +58,7 @@ func NewTransactionAborter(plane TransactionControlPlane, config Config, deps wo
 	m := worker.Metrics{Prefix: "transaction_aborter", Registerer: deps.Registerer}
 	return &TransactionAborter{
 		worker: worker.New("transaction-aborter", m, deps), plane: plane, pageSize: int64(config.TopicsPerPage),
-		monotonic: time.Now, //nolint:forbidigo // only differences are used, for when the worker's clock is in doubt
+		monotonic: time.Now, //nolint:forbidigo // only differences are used, for when the wall clock cannot be trusted
 	}
 }
 

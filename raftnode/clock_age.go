@@ -127,10 +127,9 @@ func (n *Node) KnowsAge(span time.Duration) bool {
 // request took to arrive.
 const requestTransitTime = 2 * time.Second
 
-// MarkedBefore returns the cutoff to use for a request that lists the files marked for deletion before ms, in order to
-// delete their objects. Normally that is ms. While this node cannot trust that the marks are really that old, it is
-// math.MinInt64, so that no file matches. A request for all files up to now has no grace period to protect, and is never
-// limited.
+// MarkedBefore returns the cutoff to use for a request that lists the files marked for deletion before ms, in order to delete their
+// objects. Normally that is ms. While this node cannot trust that the files were really marked that long ago, it is math.MinInt64,
+// so that no file matches. A request for all files up to now has no grace period to protect, and is never limited.
 func (n *Node) MarkedBefore(ms int64) int64 {
 	grace := time.Duration(min(n.nowMs()-ms, maxGraceWait.Milliseconds())) * time.Millisecond
 	if grace <= requestTransitTime || n.KnowsAge(grace) {

@@ -88,8 +88,9 @@ func (n *Node) eraseFreePages() error {
 // eraseLog removes the log entries below before. The caller passes the index that was applied at the previous round, so
 // that followers have had an interval to fetch those entries.
 func (n *Node) eraseLog(before uint64) error {
-	// Invariant: erasure never opens a hole in the archive. Any node may lead next and must then archive from its own log.
-	// The floor is never beyond the archive's end, and every node knows it.
+	// Invariant: erasure never opens a hole in the archive. Any node may lead next and must then archive from its own log. So
+	// entries are erased only below the archive's floor, the oldest index that can be restored: it is never beyond the archive's
+	// end, and every node knows it.
 	if lineage := n.Lineage(); lineage.Archive == store.ArchiveOwned {
 		before = min(before, lineage.Floor)
 	}

@@ -162,6 +162,7 @@ func (h *health) pickFitVoter(since time.Time, reason unfitKind) (best raft.Serv
 	for i, s := range voters(h.servers()) {
 		p := h.members.polls.of(s.ID)
 		allPolled = allPolled && (s.ID == h.id() || p.attemptedAt.After(since))
+		// Skip this node, and any voter that has no fresh report or reports a problem.
 		if s.ID == h.id() || !p.respondedSince(since) || p.report.Unfit != "" || p.report.Problem != "" {
 			continue
 		}

@@ -136,6 +136,7 @@ func (m *members) bestSuccessor(since time.Time, last uint64) (best raft.Server,
 			continue
 		}
 		isFit := p.report.Unfit == "" && p.report.Problem == "" && p.report.Store.Problem == ""
+		// A fit voter is preferred to any unfit one. Between two that are alike, the longer log wins.
 		if (isFit && !fit) || (isFit == fit && p.report.LastIndex >= longestLog) {
 			best = s
 			fit = isFit

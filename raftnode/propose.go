@@ -98,8 +98,9 @@ func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
 
 // execute runs the steps of w, which read the state and propose commands.
 //
-// A write normally reads a state that has every acknowledged entry, which may force the state machine to end its open
-// transaction. A frequent write (ops.Frequent) first avoids that cost by reading the possibly older visible state.
+// A write normally reads a state that has every acknowledged entry, which with StateSyncAlways may force the state machine to commit
+// its open transaction. By default no transaction is kept open. A frequent write (ops.Frequent) first avoids that cost by reading
+// the possibly older visible state.
 func (p *proposer) execute(w ops.Write, settings ops.Settings, frequent bool) (ops.Outcome, error) {
 	n := p.node
 	if frequent {
@@ -241,8 +242,8 @@ func (p *proposer) wait(done <-chan outcome) outcome {
 	}
 }
 
-// apply submits the entry to raft, and blocks until it has been applied or raft reports an error. It then has the
-// followers told of the new commit index; for a frequent write, only those that have readers.
+// apply submits the entry to raft, and blocks until the state machine has returned its result (readers may not see it yet) or raft
+// reports an error. It then has the followers told of the new commit index; for a frequent write, only those that have readers.
 func (n *Node) apply(entry []byte, frequent bool) outcome {
 	// The timeout only bounds the wait for raft to enqueue the entry.
 	future := n.raft.Apply(entry, n.config.OutcomeTimeout)

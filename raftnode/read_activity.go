@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// readActivity records when someone last read, or waited for, the partition logs in this node's state. A follower
-// without readers does not need a notice of each commit, which accounts for a quarter of the cost of a small one. It
+// readActivity records when someone last read, or waited for, the partition logs in this node's state. A follower without readers
+// does not need a notice of each Raft commit. Those notices account for a quarter of the cost of a small write. Such a follower
 // learns the commit index with the next entries, or within two CommitTimeouts.
 type readActivity struct {
 	at     atomic.Int64  // time of the last read, as a duration since opened
@@ -17,8 +17,8 @@ type readActivity struct {
 // readerIdleTimeout is how long a reader counts as present after its last read.
 const readerIdleTimeout = 2 * time.Second
 
-// NoteReader records that this node has a reader. From its next poll on, the leader then notifies this node of commits
-// at once. Moved and LogChanges call it.
+// NoteReader records that this node has a reader. From its next poll on, the leader then notifies this node of commits at once. Code
+// that reads or waits for partition logs calls it.
 func (n *Node) NoteReader() {
 	n.readers.at.Store(int64(time.Since(n.readers.opened)))
 	n.readers.index.Store(n.fsm.LogsIndex())

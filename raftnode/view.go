@@ -69,7 +69,8 @@ func (n *Node) View(ctx context.Context, o ReadOptions, fn func(*store.ReadTx) e
 	return info, err
 }
 
-// awaitConsistency blocks until this node's state satisfies o, for at most ReadTimeout.
+// awaitConsistency blocks until this node's state is as fresh as o requires, for at most ReadTimeout. For a stale read, it returns
+// the staleness of the state in info.
 func (n *Node) awaitConsistency(ctx context.Context, o ReadOptions) (info ReadInfo, err error) {
 	if err := n.checkServing(); err != nil {
 		return info, err
@@ -153,9 +154,9 @@ func (h *health) hasApplied(commit uint64) bool {
 	return h.raft.CommitIndex() >= commit && h.fsm.Applied() >= h.lastFSMIndex(commit)
 }
 
-// viewAcknowledged returns a reader whose transactions see every write that this node has acknowledged. The state
-// machine acknowledges an entry before its transaction is visible, so the reader may have to wait for a flush. It does
-// not confirm leadership.
+// viewAcknowledged returns a reader whose transactions see every write that this node has acknowledged. With StateSyncAlways, the
+// state machine acknowledges an entry while its transaction is still open, so the reader may have to wait for that to be committed.
+// By default no transaction is kept open. It does not confirm leadership.
 func (n *Node) viewAcknowledged(ctx context.Context) ops.Reader {
 	return func(fn func(*store.ReadTx) error) error {
 		wait, cancel := context.WithTimeout(ctx, n.config.ReadTimeout)

@@ -8,10 +8,10 @@ import (
 // maxThrottlePause bounds how long a background entry is delayed.
 const maxThrottlePause = 20 * time.Millisecond
 
-// writeThrottle spaces out background entries, which are those of background operations and the continuations of long
-// writes. While other writes are being proposed too, each such entry waits as long as the previous one took. Background
-// work then takes at most half of the time. It also adds half as much to each transaction of the state, whose commit
-// stalls all writes.
+// writeThrottle spaces out background entries, which are those of background operations and the continuations of long writes. While
+// other writes are being proposed too, each such entry waits as long as the previous one took. Background work then takes at most
+// half of the time. That also halves the changes that background work adds to each store transaction, which matters because all
+// writes stall while one is committed.
 type writeThrottle struct {
 	// mu guards the fields below, which describe the last background entry. No other lock is taken under it.
 	mu     sync.Mutex

@@ -125,12 +125,12 @@ func (bc *BatchCursor) Err() error { return bc.err }
 type Trim struct {
 	Batches     int64
 	Bytes       int64
-	FilesMarked int64 // files that lost their last batch
+	FilesMarked int64 // files that lost their last batch and were marked for deletion; inline files are not counted
 }
 
-// TrimBatches removes the oldest batches of l, at most limit, and stops at the first for which drop returns false.
-// Retention, pruning and purging are all built on it. Each removed batch releases its file; a file that loses its last
-// batch is marked for deletion at nowMs.
+// TrimBatches removes the oldest batches of l, at most limit, and stops at the first for which drop returns false. Retention,
+// pruning and purging are all built on it. Each removed batch releases its file; a file that loses its last batch is marked for
+// deletion at nowMs, or has its content dropped at once if it is inline.
 //
 // It updates the size, row numbers and earliest timestamp in l, but not its offsets. The caller must set those and
 // write l with PutLog.

@@ -23,7 +23,7 @@ const (
 	bucketBrokers       bucket = 14 // broker id -> Broker
 	bucketRegistrations bucket = 15 // topic id, partition -> Registration
 	bucketReplicas      bucket = 16 // broker id, topic id, partition -> whether it is in the ISR
-	bucketSealProducers bucket = 17 // topic id, partition -> producers that the seal came with
+	bucketSealProducers bucket = 17 // topic id, partition -> producer states handed over at the switch to diskless
 	bucketEvents        bucket = 18 // index of a log entry -> Event
 	bucketGroups        bucket = 19 // group id -> Group
 	bucketGroupStates   bucket = 20 // group -> what its coordinator keeps

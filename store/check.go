@@ -35,10 +35,10 @@ func (r *Report) Err() error {
 	return fmt.Errorf("%w: %s (problems: %d)", ErrCorrupt, r.Problems[0], len(r.Problems)+r.MoreProblems)
 }
 
-// Check verifies every invariant of a state file by recomputing reference counts, indexes, totals and the digest from
-// its rows. It changes nothing, and no process may have the file open for writing. Corruption is returned in the
-// report; an error means that the file could not be read at all. Corruption that passes the page check can still make
-// bbolt panic, so use CheckInChild for a file that is in doubt.
+// Check verifies every invariant of a state file by recomputing reference counts, indexes, totals and the digest from its rows. It
+// changes nothing, and no process may have the file open for writing. Corruption is returned in the report; an error means that the
+// file could not be read at all. Corruption that passes the page check can still make bbolt panic, so use CheckInChild for a file
+// that may be damaged.
 func Check(path string) (Report, error) {
 	var r Report
 	problem, err := CheckPages(path)
@@ -73,7 +73,7 @@ type checker struct {
 	digest Digest
 	totals Totals
 
-	leaderEpoch int32 // of the lineage
+	leaderEpoch int32 // the Kafka leader epoch that the latest restore began (Lineage.LeaderEpoch)
 
 	topics   map[TopicID]*topicCheck
 	lists    map[uint64]*logCheck // logs, and lists of merged batches, by internal id
@@ -174,6 +174,7 @@ func (c *checker) checkMeta() bool {
 		c.problem("layout version %d, this release reads %d", c.meta.SchemaVersion, SchemaVersion)
 		return false
 	}
+	// Doubt records the index to which the state was last rolled back, which cannot lie beyond the applied index.
 	if d := c.meta.Doubt; d.Index > c.meta.AppliedIndex {
 		c.problem("the state is at index %d, and was restored at %d", c.meta.AppliedIndex, d.Index)
 	}
@@ -184,11 +185,12 @@ func (c *checker) checkMeta() bool {
 	return true
 }
 
-// scan calls fn for each row of a bucket that has a valid CRC and a key of keySize bytes (0 for any size), and adds
-// logical rows to the recomputed digest. Invalid rows, and errors from fn, are reported as problems.
+// scan calls fn for each row of a bucket that has a valid CRC and a key of keySize bytes (0 for any size). It adds the row to the
+// recomputed digest, unless the bucket is an index (not "logical"), or holds blocks of batches, whose batches are hashed one by one.
+// Invalid rows, and errors from fn, are reported as problems.
 func (c *checker) scan(b bucket, keySize int, fn func(key, payload []byte) error) {
 	rows := c.tx.Bucket([]byte(b.String()))
-	if rows == nil { // a late bucket that was never created
+	if rows == nil { // a bucket that is created with its first row, and has had none
 		return
 	}
 	cursor := rows.Cursor()

@@ -104,6 +104,8 @@ func (c *checker) checkBatches() {
 		}
 		n := 0
 		for ; r.next(); n++ {
+			// A block's key is the base offset of its first batch. Only the first block's may be lower, since trimming does not
+			// change the key.
 			if n == 0 && (base > r.batch.BaseOffset || (!first && base != r.batch.BaseOffset)) {
 				return corrupt(bucketBatches, key, "the key is not the block's first offset")
 			}

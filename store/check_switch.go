@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. A partition is
+// sealed once it has one. See Registration.
+
 // checkBrokers verifies that broker epochs are unique and were allocated, that a pending walk agrees with the broker's
 // fencing, and that no node is two brokers.
 func (c *checker) checkBrokers() {

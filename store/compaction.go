@@ -227,8 +227,8 @@ func (l *Log) EndPass() {
 	l.setLevel(levelPass, &clean)
 }
 
-// appendCompaction encodes a log's compaction state. nil is written as a size of -1, which holds its place in a row
-// that has later fields.
+// appendCompaction appends a log's compaction state to its row. nil is written as a single -1 in the place of CleanBytes, so that
+// later fields of the row can follow.
 func appendCompaction(b []byte, c *Compaction) []byte {
 	if c == nil {
 		return appendInts(b, Absent)
@@ -283,6 +283,7 @@ func (c *checker) checkCompaction(l *logCheck, cleanBytes int64) {
 	}
 	before := Horizon{At: math.MinInt64}
 	for i, h := range state.Horizons {
+		// The horizons are limited in number, ascend in offset, never go back in time, and lie within the log.
 		if i >= MaxHorizons || h.Below <= before.Below || h.At < before.At || h.Below > l.HighWatermark {
 			c.problem("log %s-%d: the tombstone horizon at offset %d is out of order", l.key.Topic, l.key.Partition, h.Below)
 		}

@@ -246,6 +246,8 @@ func logValues(key, payload []byte) (values, error) {
 	if l.RemoteLogStartOffset != Absent {
 		v["remote_log_start_offset"] = l.RemoteLogStartOffset
 	}
+	// This is a Raft index: that of the restored state after which an operator confirmed the log's tiered storage (TierDoubt.Index).
+	// It is stored plus 1, so that 0 can mean never.
 	if l.RemoteCleaned > 0 {
 		v["remote_cleaned_after"] = l.RemoteCleaned - 1
 	}
@@ -260,6 +262,7 @@ func logValues(key, payload []byte) (values, error) {
 		v["last_stable_offset"] = l.LastStableOffset()
 		v["aborts"] = l.transactions.aborts
 	}
+	// Only a log that was migrated from another Kafka cluster, or is being migrated, has a LogCopy.
 	if l.copy != nil {
 		v["copy"] = l.copy
 	}

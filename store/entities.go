@@ -50,7 +50,7 @@ type Topic struct {
 	Inherited []string
 	// ReplicationFactor is only reported to clients. It is 0 if none was requested.
 	ReplicationFactor int16
-	// Migration is nil unless the topic is a copy that is still linked to its source. It is never changed in place.
+	// Migration is nil unless the topic is being migrated from another Kafka cluster. It is never changed in place.
 	Migration *Migration
 }
 
@@ -162,6 +162,7 @@ const (
 	FileGathered FileState = 4 // it was inline, and its batches were flushed to an object or deleted
 )
 
+// String returns the name of the state, as list-files and dumps show it.
 func (s FileState) String() string {
 	switch s {
 	case FileDeleting:

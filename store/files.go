@@ -161,8 +161,8 @@ func (tx *WriteTx) markForDeletion(f *File, nowMs int64) error {
 	if err != nil {
 		return err
 	}
-	// A restore from the archive to an earlier index needs this object. The index lets the file be kept until the
-	// archive's floor has passed it.
+	// A restore from the archive to an earlier index needs this object. The index lets the file be kept until the archive's floor,
+	// the oldest index that can be restored, has passed it.
 	if lineage.Archive == ArchiveOwned {
 		f.MarkedAtIndex = tx.EntryIndex()
 	}

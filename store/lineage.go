@@ -8,8 +8,8 @@ type ArchiveState int8
 const (
 	// ArchiveNone means that the cluster has not claimed its prefix of the object store.
 	ArchiveNone ArchiveState = 0
-	// ArchiveOwned means that the cluster owns the prefix and archives its log there. It deletes only files that were
-	// marked up to Lineage.Floor.
+	// ArchiveOwned means that the cluster owns the prefix and archives its log there. It deletes only files that were marked for
+	// deletion at or before Lineage.Floor, the oldest log index that can be restored.
 	ArchiveOwned ArchiveState = 1
 	// ArchiveAbandoned means that the cluster owns the prefix, but its operator has given up the archive.
 	ArchiveAbandoned ArchiveState = 2

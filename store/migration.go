@@ -2,7 +2,9 @@ package store
 
 import "encoding/binary"
 
-// Migration is the part of a topic's row that ties a copy to its source in another Kafka cluster.
+// Migration is the part of a topic's row that ties it to its source, the topic in another Kafka cluster from which it is being
+// migrated. Such a topic is called a copy. A partition is sealed once this cluster assigns its offsets in place of the source; the
+// seal is the first such offset.
 type Migration struct {
 	SourceClusterID string  `json:"source_cluster_id"`
 	SourceTopicID   TopicID `json:"source_topic_id"`

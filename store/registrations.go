@@ -7,6 +7,9 @@ import (
 	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
+// The seal of a partition that is switched from brokers' local logs to diskless storage is its first diskless offset. A partition is
+// sealed once it has one. See Registration.
+
 // A row of registrations is one partition that brokers with local logs replicate. replicas indexes it by broker, so that
 // fencing a broker visits only that broker's partitions.
 //

@@ -30,6 +30,7 @@ type rowReader struct {
 	bad bool
 }
 
+// uint reads an unsigned varint. If that is truncated or too long, it marks the row as bad, discards the rest, and returns 0.
 func (r *rowReader) uint() uint64 {
 	v, n := binary.Uvarint(r.buf)
 	if n <= 0 {

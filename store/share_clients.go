@@ -9,9 +9,11 @@ import (
 // These tables record the client ids of the members of share groups, because Metadata responses ignore zones for those
 // clients. share_clients is a reference count: each row equals the number of rows in share_members with that client id.
 //
-//	share_members | group 8 | member id ... | -> 0, client id
+//	share_members | group 8 | member id ... | -> a zero byte, then the client id
 //	share_clients | 0 1 | client id ... |     -> how many members have it
 //	share_clients | metaKey |                 -> the version of the set of client ids
+//
+// A number in a key is the field's length in bytes, so "0 1" is one zero byte. "..." means the rest of the key.
 
 // ShareClients calls fn for each client id that some member of a share group has, in order starting at from, until fn
 // returns false.
@@ -87,7 +89,7 @@ func shareMemberValues(key, payload []byte) (values, error) {
 	return values{"client_id": decodeGroupKey(payload)}, nil
 }
 
-// shareClientOfKey decodes a key of the table share_clients for a dump. The key of the table's summary row has no
+// shareClientOfKey decodes a key of the table share_clients for a dump. metaKey, the key of the row that holds the version, has no
 // fields.
 func shareClientOfKey(k []byte) values {
 	if bytes.Equal(k, metaKey) {

@@ -6,7 +6,7 @@ type SourceOffset struct {
 	Tracked bool  // false in the zero value
 	Copied  int64 // the source's offset that was last copied into the row; Absent if none was
 	Seen    int64 // the source's offset when it was last read; Absent if it had none
-	Ahead   bool  // the row was committed here, beyond the end of the copy
+	Ahead   bool  // the row was committed here, beyond the records that have been copied from the source
 }
 
 // appendSourceOffset encodes a tracked SourceOffset. Tracked itself is implied by the presence of these bytes.

@@ -75,8 +75,7 @@ func (s *Store) Room() int64 { return s.engine.Room() }
 // Buffered reports about how many committed bytes are not yet in the file, and whether a flush is due.
 func (s *Store) Buffered() (bytes int, due bool) { return s.engine.Buffered() }
 
-// Freeze seals the buffer of committed transactions for WriteFrozen and starts a new one, unless a frozen buffer exists
-// already.
+// Freeze closes the buffer of committed transactions for WriteFrozen and starts a new one, unless a frozen buffer exists already.
 func (s *Store) Freeze() { s.engine.Freeze() }
 
 // WriteFrozen writes the frozen buffer to the file, concurrently with transactions and reads. After an error that

@@ -24,7 +24,8 @@ type Broker struct {
 // KeepsReplicas reports whether the broker can host replicas: it is not fenced, and is not one of cpnode's own brokers.
 func (b *Broker) KeepsReplicas() bool { return !b.Fenced && b.NodeID == "" }
 
-// WalkKind is the change that a Walk makes to each partition of a broker.
+// WalkKind is the change that a Walk makes to each partition of a broker. A walk updates the ISR and leader of those partitions over
+// several log entries, after the broker was fenced or unfenced, or has lost its disks.
 type WalkKind uint8
 
 // Codes on disk are append-only.
@@ -45,7 +46,7 @@ type Walk struct {
 	Next LogKey // the first partition that is still to be visited
 }
 
-// Values of Registration.ClassicToDisklessStartOffset besides the seal itself.
+// Values of Registration.ClassicToDisklessStartOffset other than a seal, which is the first diskless offset of a switched partition.
 const (
 	NoSwitch      int64 = -1
 	SwitchPending int64 = -2
@@ -70,8 +71,8 @@ type Registration struct {
 	DisklessLeaderEpoch          int32 // leader epoch of the seal; -1 without
 	SealedBy                     int32 // broker that sealed; -1 without, or when an operator did
 
-	// TwoLineages means that an unclean election chose a leader that may lack records. Remote storage may still hold
-	// those records, at offsets that have since been given to others.
+	// TwoLineages means that the partition may have two histories, and is unrelated to the type Lineage: an unclean election chose a
+	// leader that may lack records. Remote storage may still hold those records, at offsets that have since been given to others.
 	TwoLineages bool
 }
 

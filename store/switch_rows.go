@@ -89,6 +89,7 @@ func appendBrokerIDs(b []byte, ids []int32) []byte {
 	return appendInts(binary.AppendUvarint(b, uint64(len(ids))), ids...)
 }
 
+// brokerIDs reads a count and that many broker ids. It returns nil for an empty list.
 func (r *rowReader) brokerIDs() []int32 {
 	n := r.count()
 	if n == 0 {

@@ -1,7 +1,8 @@
 package store
 
-// A copied transaction has no transactional id, and its producer id was issued by another cluster. Its row in
-// transaction_logs is under the complement of that id, which is negative, so that no transaction of this cluster finds it.
+// A copied transaction is one whose records a migration has copied from another Kafka cluster. It has no transactional id, and its
+// producer id was issued by another cluster. Its row in transaction_logs is under the complement of that id, which is negative, so
+// that no transaction of this cluster finds it.
 
 // OpenTransactions returns the number of open transactions that have written to the log.
 func (l *Log) OpenTransactions() int64 { return l.transactions.open }

@@ -96,8 +96,8 @@ func (tx *WriteTx) BeginTransactionLog(producerID int64, k LogKey, l *Log, first
 	return tx.beginTransactionLog(producerID, producerID, k, l, firstOffset)
 }
 
-// beginTransactionLog implements BeginTransactionLog. keyID is the id in the key of transaction_logs, which differs
-// from producerID for a copied transaction.
+// beginTransactionLog implements BeginTransactionLog. keyID is the id in the key of transaction_logs, which differs from producerID
+// for a transaction that a migration has copied (transaction_copies.go).
 func (tx *WriteTx) beginTransactionLog(keyID, producerID int64, k LogKey, l *Log, firstOffset int64) error {
 	tx.changes++
 	// Offsets only grow, so a new transaction is the oldest one only if no other is open.

@@ -21,6 +21,7 @@ func appendUsageState(b []byte, s *usageState) []byte {
 	return appendBool(append(b, w.next.Log.Topic[:]...), w.located)
 }
 
+// decodeUsageState decodes the row of file_usage that holds the totals of all files, and the position of the scan that indexes them.
 func decodeUsageState(key, payload []byte) (usageState, error) {
 	r := rowReader{buf: payload}
 	s := usageState{bytes: ObjectBytes{Live: r.int(), Dead: r.int(), Deleting: r.int()}, files: r.int()}

@@ -85,8 +85,9 @@ type lagPair struct {
 	topicLag
 }
 
-// lagPairs returns the lag of each group in each of its topics, highest first. Groups without members come last, because
-// their lag grows until they expire, and would displace the active groups.
+// lagPairs returns one item for each group and topic, in the order in which they get metrics: groups with members first, then by lag
+// in time, then by lag in records, the highest first. Groups without members come last, because their lag grows until they expire,
+// and would displace the active groups.
 func (s *Survey) lagPairs() (pairs []lagPair) {
 	for i := range s.all.Groups {
 		g := &s.all.Groups[i]

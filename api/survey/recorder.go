@@ -54,6 +54,7 @@ type recorder struct {
 	ticks        int
 }
 
+// newRecorder returns a recorder that has no previous survey. Its reads of the state fail once ctx has ended.
 func newRecorder(ctx context.Context, s *Surveyor) *recorder {
 	read := func(fn func(*store.ReadTx) error) error {
 		if err := ctx.Err(); err != nil {

@@ -124,7 +124,7 @@ func (sc *scan) scanDeletingFiles() error {
 		}
 		err = tx.DeletingFiles(math.MaxInt64, func(f *store.File) bool {
 			item := WaitingItem{Name: fmt.Sprint("file ", f.ID), Bytes: f.Size, Since: f.MarkedForDeletionAt}
-			from := max(item.Since, holds.Until(item.Since)-sc.schedule.Clean.Grace.Milliseconds()) // a held file is not late
+			from := max(item.Since, holds.Until(item.Since)-sc.schedule.Clean.Grace.Milliseconds()) // kept for a backup: not late
 			sc.clean.add(sc.schedule.Clean.withDueTime(item, from, sc.now()))
 			return sc.clean.Count < MaxRows
 		})

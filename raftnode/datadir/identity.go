@@ -67,7 +67,8 @@ type Identity struct {
 	// SettledMs is a recent reading of this node's clock, taken while the clock was stable, and refreshed about every
 	// ten minutes. A clock that shows an earlier time after a restart is probably behind.
 	SettledMs int64 `json:"settled_ms,omitempty"`
-	// Doubt records that a restore or recovery has rolled the cluster's state back: see rollback.go.
+	// Doubt is the rollback note: it records that a restore or recovery has rolled the cluster's state back. Tiered storage may then
+	// hold records that the state does not know, and cannot be trusted until an operator confirms it. See rollback.go.
 	Doubt *store.TierDoubt `json:"tier_doubt,omitempty"`
 }
 

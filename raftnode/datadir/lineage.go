@@ -19,10 +19,10 @@ func NextLeaderEpoch(used int32, now time.Time) int32 {
 	return int32(min(max(int64(used)+1, int64(now.Sub(epochZero)/time.Second)), math.MaxInt32))
 }
 
-// beginLineage prepares a restored or recovered state for its new cluster. It records the lineage, fences the former
-// brokers, begins a new Kafka leader epoch, fences transactions, and empties the consumer groups. Below
-// ops.ArchiveLevel, it only fences the brokers. It writes to the state directly, without log entries, because the other
-// nodes join empty and receive this state.
+// beginLineage prepares a restored or recovered state for its new cluster. It records the lineage (the row that says where the state
+// came from, and who owns the archive), fences the former brokers, begins a new Kafka leader epoch, fences transactions, and empties
+// the consumer groups. Below ops.ArchiveLevel, it only fences the brokers. It writes to the state directly, without log entries,
+// because the other nodes join empty and receive this state.
 //
 // lineage is nil unless the caller has determined who owns the object store prefix. Otherwise the first leader
 // determines that from origin.

@@ -48,8 +48,8 @@ func RestoreReadOnly(from io.Reader, dir string, self peer.Peer, owner string) (
 
 // Origin supplies the state that RestoreFrom restores.
 type Origin interface {
-	// Stream calls install with a backup stream, and with the lineage of the new cluster or nil for the default.
-	// workDir is an empty directory on the same file system, which is removed afterwards.
+	// Stream calls install with a backup stream, and with the lineage of the new cluster (its origin and its relation to the
+	// archive) or nil for the default. workDir is an empty directory on the same file system, which is removed afterwards.
 	Stream(clusterID, workDir string, install func(io.Reader, *store.Lineage) error) error
 	// Installed is given the new cluster's first state, before the directory becomes usable.
 	Installed(state *Sending) error
@@ -135,8 +135,8 @@ func restoreInto(origin Origin, dir string, self peer.Peer) (r RestoreReport, er
 	}, errors.Join(id.Save(dir), os.RemoveAll(work))
 }
 
-// restoreState creates the new cluster's state file, and sets id.Doubt. It returns the metadata of the state as it was
-// received, with the new cluster ID.
+// restoreState creates the new cluster's state file, and records the rollback in id.Doubt. It returns the metadata of the state as
+// it was received, with the new cluster ID.
 func restoreState(origin Origin, dir string, id *Identity, addr string) (m store.Meta, err error) {
 	s, err := store.Open(filepath.Join(dir, StateFile), store.Options{})
 	if err != nil {

@@ -334,7 +334,8 @@ func checkHelloResponse(kind Kind, mine *Hello, other *helloResponse) error {
 	return nil
 }
 
-// describeRefusal explains the verdict v, which the acceptor by gave on the hello from.
+// describeRefusal returns the reason, for an error message, why a connection was rejected. v is the verdict, by is the node that
+// rejected it, and from is the handshake message of the node that dialed.
 func describeRefusal(v Verdict, by *Party, from *Hello) string {
 	switch v {
 	case RefusedVersion:

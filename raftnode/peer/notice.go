@@ -38,7 +38,9 @@ func (t *Transport) scheduleNotices(leader Leader, all bool) {
 	}
 }
 
-// SetUnread records whether a follower has no readers. A new pipeline assumes that it has some.
+// SetUnread records whether a follower is without readers: unread is true if no client has recently read, or waited for, the
+// partition logs in that follower's state. It has nothing to do with unread messages. The leader calls it after each poll of the
+// follower, and CommittedForReaders then skips the followers without readers. A new pipeline assumes that there are some.
 func (t *Transport) SetUnread(id raft.ServerID, unread bool) {
 	for p, to := range t.pipelines.Range {
 		if to == id {

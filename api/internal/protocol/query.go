@@ -49,6 +49,7 @@ func ParseQuery(query string, write bool) (o raftnode.ReadOptions, err error) {
 	return o, checkStaleOnlyParams(o, values)
 }
 
+// setParam stores one query parameter of a read in o. It returns INVALID_REQUEST for an unknown name or an invalid value.
 func setParam(o *raftnode.ReadOptions, name, value string) error {
 	switch name {
 	case ParamConsistency:

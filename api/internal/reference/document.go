@@ -104,6 +104,7 @@ func bodyContent(schema *wire.Schema, example json.RawMessage) object {
 	}
 }
 
+// queryParameters returns the OpenAPI descriptions of the parameters of reads and watches, by name.
 func queryParameters() object {
 	return object{
 		protocol.ParamFromIndex: object{"name": protocol.ParamFromIndex, "in": "query",
@@ -138,6 +139,7 @@ var headerMeanings = map[string]string{
 	protocol.HeaderStaleness:    "Maximum staleness of that state, in milliseconds; -1 if the node has had no contact with a leader.",
 }
 
+// responseHeaders returns the OpenAPI descriptions of the response headers, by name.
 func responseHeaders() object {
 	headers := object{}
 	for name, meaning := range headerMeanings {

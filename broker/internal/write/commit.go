@@ -164,7 +164,8 @@ func elapsed(since time.Time) time.Duration {
 	return max(time.Since(since), time.Since(since.Round(0)))
 }
 
-// maxRetryWindow is half of forgotten.key.retention.ms.
+// maxRetryWindow is the longest time for which a commit is retried. It is half of the default of forgotten.key.retention.ms, for
+// which the key of a deleted object stays fenced.
 const maxRetryWindow = 5 * time.Minute
 
 // appendTime is the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. With

@@ -123,7 +123,8 @@ type pageRef struct {
 	depth    int
 }
 
-// checkTree checks a page and all pages below it, and returns the first problem.
+// checkTree checks a page and all pages below it, and returns the first problem. It returns "" if there is none, and also after an
+// I/O error, which it records in w.err.
 func (w *pageWalk) checkTree(ref pageRef) (problem string) {
 	page, problem := w.readPage(ref)
 	if problem == "" && w.err == nil {

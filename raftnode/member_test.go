@@ -391,6 +391,8 @@ func TestRemovalThatWouldCostTheMajority(t *testing.T) {
 	require.Zero(t, s.FailuresTolerated)
 	other := c.configs[c.followers()[0]].NodeID
 	requireCode(t, leader.Remove(t.Context(), other, false), ops.InvalidRequest)
+	require.False(t, leader.members.hasQuorumWithout(leader.members.servers(), c.nodes[c.followers()[0]].id()),
+		"automatic removals rest on this check alone")
 	require.NoError(t, leader.Remove(t.Context(), c.configs[down].NodeID, false), "the one that is down may go")
 }
 

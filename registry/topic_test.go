@@ -188,6 +188,16 @@ func TestMigratedIDsAreRecordedWithoutARegistration(t *testing.T) {
 	}, 30*time.Second, 20*time.Millisecond)
 }
 
+// A forced switch raises the highest id while the registry is running.
+func TestARunningRegistryContinuesAfterARaisedID(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	require.Equal(t, 1, c.register("a", record("A")))
+	_, err := c.node.Plane().RecordSchemaID(t.Context(), &ops.RecordSchemaIDRequest{ID: 1_000_001})
+	require.NoError(t, err)
+	require.Equal(t, 1_000_002, c.register("b", record("B")))
+}
+
 func TestTheRegistryOutlivesChangesToItsTopic(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t)

@@ -155,10 +155,10 @@ func (c *Controller) checkRevert(ctx context.Context, t *ops.TopicInfo) (harm ap
 // application that has kept one of this cluster's offsets for itself would then skip records at the source, without any error.
 func changedOffsetsNote(t *ops.TopicInfo, logs []ops.LogInfo) []string {
 	hasOwnRecords := func(l ops.LogInfo) bool { return l.HighWatermark > copiedEnd(&l) }
-	if !slices.ContainsFunc(logs, hasOwnRecords) {
+	if t.TopicName == schemasTopic || !slices.ContainsFunc(logs, hasOwnRecords) { // a registry always reads its topic whole
 		return nil
 	}
-	return []string{"the records written to " + t.TopicName + " since the switch may get other offsets at the source, and only " +
+	return []string{"the records written since the switch may get other offsets at the source, and only " +
 		"the offsets of groups are translated: before Kafka Streams starts there, delete the state.dir of each instance, " +
 		"and do not resume from offsets that are stored outside Kafka"}
 }

@@ -54,6 +54,9 @@ func printMigrationPlan(p *printer, plan *api.PlanMigrationResponse, withAccess 
 	}
 	printSection(p, "Internal topics of Streams or Connect that the patterns omit; an application that moves without them loses its state:",
 		plan.OmittedTopics)
+	if slices.ContainsFunc(plan.WorkerGroups, func(g api.WorkerGroup) bool { return g.ProtocolType == "sr" }) {
+		p.line("The source runs a schema registry: migrate its topic _schemas before any client uses this cluster's registry.")
+	}
 	printSection(p, "Share groups continue here at their start offsets, so jobs that are finished above those run again:",
 		mapEach(plan.ShareGroups, safetext.Name))
 	printSection(p, "Groups without offsets: include the topics that hold their state. Their members here wait for those at the source:",

@@ -100,6 +100,7 @@ func confirmReverts(ctx context.Context, s *session, requests []api.RevertMigrat
 
 func revertCopies(ctx context.Context, s *session, requests []api.RevertMigrationRequest) error {
 	var topics []string
+	shown := map[string]bool{} // a note may apply to several topics
 	for i := range requests {
 		response, err := s.RevertMigration(ctx, &requests[i])
 		if err != nil {
@@ -109,7 +110,11 @@ func revertCopies(ctx context.Context, s *session, requests []api.RevertMigratio
 			return err
 		}
 		for note := range strings.Lines(response.Notes) {
-			warn(s.cmd, printable(strings.TrimSpace(note)))
+			note = printable(strings.TrimSpace(note))
+			if !shown[note] {
+				warn(s.cmd, note)
+			}
+			shown[note] = true
 		}
 		topics = append(topics, requests[i].Topic)
 	}

@@ -27,18 +27,21 @@ type recordedIDs struct {
 	highest int32
 }
 
-// RecordIDs gives the control plane the highest id of a view, and the view's index that of the control plane. It makes no call if
-// it has done so before.
+// RecordIDs is exchangeIDs, but makes no call if the control plane is known to have the view's highest id.
 func (j *Journal) RecordIDs(ctx context.Context, view *View) error {
+	if last := j.recorded.Load(); last != nil && last.index == view.Index && last.highest >= view.Marker().MaxID {
+		return nil
+	}
+	return j.exchangeIDs(ctx, view)
+}
+
+// exchangeIDs gives the control plane the highest id of a view, and the view's index that of the control plane.
+func (j *Journal) exchangeIDs(ctx context.Context, view *View) error {
 	plane, canRecord := j.config.Plane.(idRecorder)
 	if !canRecord || plane.FeatureLevel() < ops.SchemaIDsLevel || view.topic.IsZero() {
 		return nil
 	}
-	highest := view.Marker().MaxID
-	if last := j.recorded.Load(); last != nil && last.index == view.Index && last.highest >= highest {
-		return nil
-	}
-	response, err := plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: highest})
+	response, err := plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: view.Marker().MaxID})
 	if err != nil {
 		return fmt.Errorf("cannot record the highest schema id: %w", err)
 	}

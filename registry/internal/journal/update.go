@@ -68,7 +68,8 @@ func (j *Journal) append(ctx context.Context, view *View, planned []records.Reco
 		}
 		return errConflict
 	}
-	if err := j.RecordIDs(ctx, view); err != nil {
+	// A migration raises the control plane's highest id without any record in the topic, so a writer must ask each time.
+	if err := j.exchangeIDs(ctx, view); err != nil {
 		return err
 	}
 	if view.Marker() != view.marker || view.began <= j.refused.syncs { // it has learned more since it planned

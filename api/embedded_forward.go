@@ -30,7 +30,7 @@ func leaderChanged(op *operation, read raftnode.ReadOptions, err error) bool {
 // forwardRequest encodes a request, forwards it to the leader, and decodes the response.
 func (e *Embedded) forwardRequest(ctx context.Context, identity *access.Identity, op *operation, req ops.Request) (any, Info, error) {
 	format := wire.Msgpack
-	// From that level on, every possible leader can decode the faster format.
+	// From feedLevel on, every possible leader also decodes MsgpackRaw, which is faster.
 	if e.node.FeatureLevel() >= feedLevel {
 		format = wire.MsgpackRaw
 	}
@@ -46,7 +46,8 @@ func (e *Embedded) forwardRequest(ctx context.Context, identity *access.Identity
 	return response, a.info, err
 }
 
-// forward sends an encoded call to the leader. The leader never forwards, so a call takes one hop at most.
+// forward sends an encoded call to the leader. The receiver does not pass it on, so a call takes one hop. The exception is a file of a
+// commit-files during which the receiver loses leadership: see commitOne.
 func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, error) {
 	version := byte(forwardWithCaller)
 	// The leader may run a release without users, and would execute anything. So this node checks the permission.

@@ -10,8 +10,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// optionalMethods are the methods of *raftnode.Node that the released interface Node lacks. None is nil: a method that the node
-// does not have is replaced by a fallback. raftnode.Node documents each.
+// optionalMethods are the methods of *raftnode.Node that the interface Node lacks, because a published interface cannot gain any. None
+// is nil: a method that the node does not have is replaced by a fallback. raftnode.Node documents each.
 type optionalMethods struct {
 	markedBefore        func(ms int64) int64
 	leading             func() bool

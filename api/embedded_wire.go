@@ -63,8 +63,8 @@ func (e *Embedded) recoverPanic(op *operation, response func(*ops.Error)) {
 	}
 }
 
-// toOpsError converts err into the error that the caller gets. An unexpected error is logged, here and only here. If no leader is
-// known, the error says why this node is not ready, such as that it was removed.
+// toOpsError converts the error of an operation into the one that its caller gets. It logs an unexpected error, so its own callers must
+// not. If no leader is known, the error says why this node is not ready, such as that it was removed.
 func (e *Embedded) toOpsError(op *operation, err error) *ops.Error {
 	if errors.Is(err, raftnode.ErrNotLeader) && e.node.LeaderID() == "" {
 		if notReady := e.node.Ready(); notReady != nil {
@@ -83,7 +83,8 @@ func errorResponse(f wire.Format, dst []byte, e *ops.Error) wireResponse {
 	return wireResponse{code: e.Code, body: protocol.AppendError(f, dst, e)}
 }
 
-// compress replaces the body of a response by its compressed form, if that is worth it.
+// compress compresses a find-batches response for a forwarding node, or for an HTTP client in another zone. It leaves the body alone if
+// the compressor finds that it would save too little.
 func (e *Embedded) compress(a *wireResponse) {
 	if body, ok := e.compressor.Compress(a.body); ok {
 		a.body = body

@@ -152,7 +152,8 @@ func getOverview(
 	return &GetOverviewResponse{time.Now().UnixMilli(), selected}, readInfo, nil
 }
 
-// getGroupLag reads one page of a group's lag from the state, and adds the group's summary from the last survey.
+// getGroupLag reads one page of a group's lag from the state, and adds the group's summary from the last survey. Asking for that survey
+// may start the next scan of the state, and fails the request if the last scan has failed.
 func getGroupLag(
 	ctx context.Context, e *Embedded, r *GetGroupLagRequest, read raftnode.ReadOptions,
 ) (*GetGroupLagResponse, raftnode.ReadInfo, error) {

@@ -287,7 +287,7 @@ func (o Operations) DeleteToken(ctx context.Context, r *ops.DeleteTokenRequest, 
 	return do[ops.DeleteTokenResponse](ctx, o.by, "delete-token", r, opts)
 }
 
-// DeleteTopics soft-deletes topics, at a cost that does not depend on their size. Their logs are hidden from
+// DeleteTopics soft-deletes topics, at a cost that does not depend on how much data they have. Their logs are hidden from
 // clients, and their names can be reused. purge-deleted-logs removes the data. Unknown ids are ignored. `logs_deleted`
 // counts the logs that were live.
 func (o Operations) DeleteTopics(ctx context.Context, r *ops.DeleteTopicsRequest, opts ...Option) (*ops.DeleteTopicsResponse, error) {

@@ -43,7 +43,8 @@ func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 	return nil
 }
 
-// lastMark is the floor that the files marked before a time need, or 0 if there are none.
+// lastMark returns the highest log index at which one of the files that were marked for deletion before the given time got its mark, or
+// 0 if there are none. The archive's floor must reach that index before their objects may be deleted.
 func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, err error) {
 	files := 0
 	_, err = a.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) error {

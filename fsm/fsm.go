@@ -282,7 +282,8 @@ func (f *FSM) recoverPanic(do func() error) (err error) {
 
 // applyHeld applies the held entries that are not in the open transaction yet, and begins a transaction if none is
 // open. After a rollback that means all held entries; applying is deterministic, so those that were already answered
-// have the same effect again. results receives the results of the last len(results) held entries.
+// have the same effect again. results receives the results of the last len(results) held entries. Every batch of
+// entries passes through f.held, even if no transaction is kept open afterwards.
 func (f *FSM) applyHeld(results []any) (err error) {
 	h := &f.held
 	if h.tx == nil {

@@ -64,7 +64,7 @@ func TestKeepAges(t *testing.T) {
 	n := play(t, settings, createA, commit("a", batch(0, 1)), commit("b", batch(0, 1)), isSafe("fenced", true, "true", 1))
 	const late = 1 << 40
 	keep := func(w ops.Write) (any, error) {
-		kept, s := ops.KeepAges(w, settings)
+		kept, s := ops.WithoutAgeChecks(w, settings)
 		out, err := ops.Run(kept, s, n.view, func() int64 { return late }, func(cmd ops.Command) (any, error) { return n.propose(cmd, late) })
 		return out.Answer, err
 	}

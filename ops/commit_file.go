@@ -36,8 +36,8 @@ import (
 //     (`commit.replay.retention.ms`) or until its file is removed. After delete-files, the key is fenced for ten minutes
 //     (`forgotten.key.retention.ms`). A later retry would be committed again, so stop retrying before that.
 //     Any other request for that key returns `OBJECT_KEY_CONFLICT`. A fenced key returns `OBJECT_KEY_FENCED`.
-//   - A rejected batch is not recorded. An object with no accepted batch is marked for deletion immediately. A request with
-//     empty `batches` records nothing.
+//   - A rejected batch is not appended, and a retry gets the same error. An object with no accepted batch is marked for deletion
+//     immediately. A request with empty `batches` records nothing.
 //   - A commit with `bytes` has no object: its records are inline (feature level 6). find-batches returns such batches only
 //     with `inline: true`.
 //   - A batch with a `transactional_id` joins the open transaction. Its partition must have been added
@@ -109,6 +109,7 @@ func (r *CommitFileRequest) Validate(lim Limits) error {
 }
 
 // Begin returns steps that log the commit as one entry. It is never split, so an object is committed atomically.
+// While clocks are not trusted, the leader runs a variant in which no fence or stored response expires: see write_ages.go.
 func (r *CommitFileRequest) Begin(s Settings) Steps {
 	c := commitFile{request: *r, coalesce: s.Coalesce, replayRetentionMs: s.ReplayRetentionMs, inlineBytes: s.InlineBytes}
 	// Leave the inline fields zero, so that they are not encoded and earlier releases can read the entry.

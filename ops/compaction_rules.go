@@ -118,7 +118,7 @@ func timeAfter(ms, span int64) int64 { return ms + min(span, never-max(ms, 0)) }
 
 // duePass describes the next pass over a log.
 type duePass struct {
-	since        int64 // when the pass became or becomes due; it is due unless this is in the future
+	since        int64 // when the pass became due; a time in the future, or never, means that it is not due
 	end          int64 // the offset at which the pass ends
 	expiredBelow int64 // the pass removes the tombstones below this offset
 	rowsRead     int   // the cost of finding this out
@@ -153,6 +153,8 @@ func (r *compactionRules) nextPass(tx *store.ReadTx, l *store.Log) (duePass, err
 		p.since = timeAfter(state.CompactedAt, retryUnreadMs)
 		p.retry = true
 	}
+	// A pass counts as due no earlier than the topic's mark for compaction, or the end of the previous pass. Otherwise the age of old
+	// records would be reported as a delay of compaction.
 	if p.since <= r.nowMs {
 		p.since = min(max(p.since, r.markedAt, state.CompactedAt), r.nowMs)
 	}

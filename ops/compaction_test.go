@@ -285,7 +285,7 @@ func TestPassEndsAtTheLastStableOffsetAndForgetsAborts(t *testing.T) {
 func TestCompactionWhileClocksAreInDoubt(t *testing.T) {
 	c := newCompacting(t, eager+"delete.retention.ms=0")
 	inDoubt := func() ops.CompactionPass {
-		kept, _ := ops.KeepAges(beginRequest(0), c.settings)
+		kept, _ := ops.WithoutAgeChecks(beginRequest(0), c.settings)
 		return firstPass(c.takes(kept, c.now))
 	}
 	c.write(1)

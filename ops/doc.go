@@ -4,8 +4,9 @@
 //
 // A read implements [Query]. A write implements [Write]: it turns its request into one log entry, or into several small ones
 // ([Steps]), so that no entry delays the commits of producers. [Encode], [Decode] and [Apply] carry a [Command] through the log. A
-// command that Apply rejects writes nothing, and neither does a rejected item of a command with many. The effect of Apply depends
-// only on the state, the command, and the timestamp in the entry, so all nodes reach the same state.
+// command that Apply rejects writes nothing, and neither does a rejected item of a command with many. (A commit still stores its
+// file, with each batch's outcome.) The effect of Apply depends only on the state, the command, and the timestamp in the entry, so all
+// nodes reach the same state.
 //
 // An outcome that a client can cause, such as an unknown topic, is a result. An error from Apply means that the entry cannot be
 // applied, and stops the node.

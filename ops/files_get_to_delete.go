@@ -25,7 +25,8 @@ type FileToDelete struct {
 func (*GetFilesToDeleteRequest) Validate(Limits) error { return nil }
 
 // Query scans only the files that it returns. It stops at the first file that was marked after the archive's floor, the oldest log
-// index that can be restored, because a restore may still need that object.
+// index that can be restored, because a restore may still need that object. Before this runs, runFilesToDelete in package api lowers
+// MarkedBefore for the holds of backups and for untrusted clocks.
 func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
 	files := rowCollector[FileToDelete]{limit: int64(pageRows(r.Limit, lim))}
 	lineage, err := tx.Lineage()
@@ -38,8 +39,11 @@ func (r *GetFilesToDeleteRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 	return &GetFilesToDeleteResponse{Files: orEmpty(files.rows)}, err
 }
 
-// MayDelete reports whether get-files-to-delete would list the file of an object. It is always false for a restored cluster that
-// has not yet determined who owns its prefix in the object store.
+// MayDelete reports whether an object's file was marked before markedBefore, and whether the archive and the ownership of the prefix
+// allow its deletion. It is always false for a restored cluster that has not yet determined who owns its prefix.
+//
+// It knows nothing of backups or clocks. The caller must first lower markedBefore with raftnode.Node.MarkedBefore and
+// store.Holds.Limit, as get-files-to-delete does.
 func MayDelete(tx *store.ReadTx, objectKey string, markedBefore int64) (bool, error) {
 	f, exists, err := tx.FileByKey(objectKey)
 	if err != nil || !exists || f.State != store.FileDeleting || f.MarkedForDeletionAt >= markedBefore {

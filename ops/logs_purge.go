@@ -52,7 +52,7 @@ type PurgeDeletedLogsResponse struct {
 func (*PurgeDeletedLogsRequest) Validate(Limits) error { return nil }
 
 // Begin returns steps that first release the due topics from the trash, and then purge. Each entry of the purge removes at most
-// s.PurgeRows rows.
+// s.PurgeRows rows. While clocks are not trusted, the leader leaves the trash alone: see write_ages.go.
 func (r *PurgeDeletedLogsRequest) Begin(s Settings) Steps {
 	return &releaseSteps{purgeSteps: r.newPurgeSteps(s), capLeft: capOrUnlimited(r.MaxBatches)}
 }
@@ -252,7 +252,7 @@ func (p *purgeEntry) purgeLog(d store.DeletedLog) (done bool, err error) {
 		p.rowsLeft--
 		return true, nil
 	}
-	// The order matters. Batches, producer states and aborts are found through the log's row, so that row must be removed last.
+	// The order matters. Batches, producer states and aborts are only removed by way of the log's row, so that row must go last.
 	// If the budget ends earlier, the log stays in the queue, and the next entry continues with what is left of it.
 	if err := p.removeBatches(d.Key, &l); err != nil || l.Batches() > 0 {
 		return false, err

@@ -41,7 +41,7 @@ func putOffset(tx *store.WriteTx, group uint64, k store.LogKey, row store.GroupO
 // unreadSince returns a lower bound for the append time of the record at row.Offset. If the group has not moved backwards, the
 // bound of its previous commit still holds, and may be tighter than that of a merged batch.
 func unreadSince(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, row *store.GroupOffset) (int64, error) {
-	since, err := appendedSinceIn(tx, l, row.Offset, row.CommittedAt)
+	since, err := earliestAppendTimeInLog(tx, l, row.Offset, row.CommittedAt)
 	if err != nil || since == row.CommittedAt {
 		return since, err
 	}
@@ -52,18 +52,18 @@ func unreadSince(tx *store.ReadTx, group uint64, k store.LogKey, l *store.Log, r
 	return min(since, row.CommittedAt), err // the clock may have been set back
 }
 
-// appendedSince returns a lower bound for the append time of the record at offset. That is nowMs if the record does not exist
-// yet, and 0 if the log has no batch for it.
-func appendedSince(tx *store.ReadTx, k store.LogKey, offset, nowMs int64) (int64, error) {
+// earliestAppendTime returns a lower bound for the append time of the record at offset. That is nowMs if the record does not exist yet.
+// It is 0 if the log has no batch for it, or if that batch was merged below feature level 7.
+func earliestAppendTime(tx *store.ReadTx, k store.LogKey, offset, nowMs int64) (int64, error) {
 	l, ok, err := tx.LiveLog(k)
 	if err != nil || !ok {
 		return 0, err
 	}
-	return appendedSinceIn(tx, &l, offset, nowMs)
+	return earliestAppendTimeInLog(tx, &l, offset, nowMs)
 }
 
-// appendedSinceIn is like appendedSince, for a live log whose row has already been read.
-func appendedSinceIn(tx *store.ReadTx, l *store.Log, offset, nowMs int64) (int64, error) {
+// earliestAppendTimeInLog is like earliestAppendTime, for a live log whose row has already been read.
+func earliestAppendTimeInLog(tx *store.ReadTx, l *store.Log, offset, nowMs int64) (int64, error) {
 	if offset >= l.HighWatermark {
 		return nowMs, nil
 	}

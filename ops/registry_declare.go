@@ -38,7 +38,7 @@ type ageUse uint8
 
 const (
 	// usesAges is for a write that removes or rejects something because of its age. Its request must say what to do instead: see
-	// KeepAges.
+	// WithoutAgeChecks.
 	usesAges ageUse = iota + 1
 	// ignoresAges is for all other writes.
 	ignoresAges
@@ -78,7 +78,7 @@ func write[Req, Resp, Cmd any, R requestPointer[Req], C commandPointer[Cmd]](
 ) *Operation {
 	_, handlesDoubt := any(R(new(Req))).(ageDependent)
 	if handlesDoubt != (ages == usesAges) {
-		panic("operation " + name + ": a request must have a variant for KeepAges exactly if it is registered with usesAges")
+		panic("operation " + name + ": a request must have a variant for WithoutAgeChecks exactly if it is registered with usesAges")
 	}
 	return register(Operation{
 		Name:           name,

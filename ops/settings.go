@@ -72,8 +72,9 @@ type Settings struct {
 	// InlineBytes limits the total size of the inline records that have not been flushed to the object store yet. The default of
 	// 0 rejects all inline commits. Set it only if a merge.Gatherer runs, since nothing else flushes them.
 	InlineBytes int64
-	// InlineBudgetBytes is the rate, in bytes per second, at which all brokers together may send the records of held-back
-	// producers through the Raft log; 0 means no limit. The leader assigns each broker its share in the response to a heartbeat.
+	// InlineBudgetBytes is the rate, in bytes per second, at which all brokers together may send records through the Raft
+	// log for producers that would otherwise be held back by waiting for uploads; 0 means no limit.
+	// The leader assigns each broker its share in the response to a heartbeat.
 	InlineBudgetBytes int64
 	// Compaction enables log compaction: create-topics marks topics for it, and begin-compaction starts passes.
 	Compaction bool

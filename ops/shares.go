@@ -77,7 +77,7 @@ func (r *shareRow) livePin(tx *store.ReadTx) (SharePin, error) {
 // group's lag is computed.
 func (r shareRow) put(tx *store.WriteTx, start, nowMs int64) error {
 	if start != r.StartOffset {
-		since, err := appendedSince(&tx.ReadTx, r.log, start, nowMs)
+		since, err := earliestAppendTime(&tx.ReadTx, r.log, start, nowMs)
 		if err != nil {
 			return err
 		}

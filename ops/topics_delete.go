@@ -15,8 +15,9 @@ import "github.com/cpnode/cpnode/store"
 //	deleted  -> gone      purge-deleted-logs, when it removes the topic's last log
 //
 // The purge sees only the logs of topics in the state "deleted", and no transition leads back from there.
+// Topic.Deleted is true both in the trash and in that state; Topic.InTrash tells them apart.
 
-// DeleteTopicsRequest soft-deletes topics, at a cost that does not depend on their size. Their logs are hidden from
+// DeleteTopicsRequest soft-deletes topics, at a cost that does not depend on how much data they have. Their logs are hidden from
 // clients, and their names can be reused. purge-deleted-logs removes the data. Unknown ids are ignored. `logs_deleted`
 // counts the logs that were live.
 type DeleteTopicsRequest struct {

@@ -102,7 +102,7 @@ func TestTrashStaysWhileAgesAreUnknown(t *testing.T) {
 	n := withTopicA(t)
 	n.play(trashedMs, trashA, step{"create-topics", `{"topics": [{"topic_id": "@b", "topic_name": "b", "num_partitions": 3}]}`, "", 1},
 		step{"delete-topics", `{"topic_ids": ["@b"]}`, "", 1})
-	kept, _ := ops.KeepAges(&ops.PurgeDeletedLogsRequest{}, n.settings)
+	kept, _ := ops.WithoutAgeChecks(&ops.PurgeDeletedLogsRequest{}, n.settings)
 	answer, err := n.run(kept, 2*dueMs)
 	require.NoError(t, err)
 	require.Equal(t, &ops.PurgeDeletedLogsResponse{LogsPurged: 3}, answer)

@@ -18,16 +18,15 @@ type ageDependent interface {
 	withoutAgeChecks(*Settings) Write
 }
 
-// GoesByAge reports whether w depends on age: whether its effect depends on how old something in the state is.
-func GoesByAge(w Write) bool {
+// DependsOnAge reports whether the effect of w depends on how old something in the state is.
+func DependsOnAge(w Write) bool {
 	_, yes := w.(ageDependent)
 	return yes
 }
 
-// KeepAges disables the age checks of a write, so that everything is kept whatever its age. It returns the write and the settings to
-// use instead of w and s while ages are unreliable, because a clock was or may be wrong. The returned write deletes nothing because
-// of its age. A write that does not depend on ages is returned unchanged.
-func KeepAges(w Write, s Settings) (Write, Settings) {
+// WithoutAgeChecks returns the write and the settings to use instead of w and s while ages are unreliable, because a clock was or may
+// be wrong. The returned write deletes nothing because of its age. A write that does not depend on ages is returned unchanged.
+func WithoutAgeChecks(w Write, s Settings) (Write, Settings) {
 	if a, ok := w.(ageDependent); ok {
 		return a.withoutAgeChecks(&s), s
 	}

@@ -2,7 +2,8 @@
 //
 // Deleting a topic is only a soft delete: it marks the topic's logs and touches no batch. The [TopicPurger] then
 // removes the batches of those logs in capped cycles. A file that loses its last batch is marked for deletion, and the
-// [FileCleaner] deletes its object from the object store and then its row from the state.
+// [FileCleaner] deletes its object from the object store and then its row from the state. A topic in the trash stays
+// restorable until its purge time, after which a purge first moves its logs to the queue of deleted logs.
 //
 // An orphan is an object for which the control plane has no file, for example because a broker died between the upload
 // and the commit. [FindOrphans] compares the object store with the control plane on request, and the [OrphanScanner]
@@ -36,7 +37,8 @@
 //  5. The archive's floor has passed the entry that marked the file, and no other cluster owns the prefix (mayDelete in
 //     ops/cluster_archive.go).
 //  6. The object cannot be in use by the cluster that this one was restored from (server/cleanup.go).
-//  7. The listing is at most five minutes old, so the key cannot have been reused (FileCleaner.cleanInBatches).
+//  7. The listing is at most five minutes old when a batch of deletions begins, and that batch has a timeout, so the key cannot
+//     have been reused (FileCleaner.cleanInBatches).
 //  8. There is no evidence that a second cluster has run from copied data directories (server/high_water.go).
 //  9. At the time of the request, this cluster has not lost the prefix to another (guardObjects in server/objects.go).
 //

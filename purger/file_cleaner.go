@@ -140,7 +140,7 @@ func (c *FileCleaner) Run(ctx context.Context) {
 
 // RunOnce runs one cycle, after waiting for any cycle in progress. The totals are accurate even with an error, which
 // comes from the control plane (*ops.Error) or from the object store. A single unconfirmed deletion fails the cycle,
-// but only after the other objects of its round were tried.
+// but only after the other objects of its round were tried, unless the store times out or the listing gets too old.
 func (c *FileCleaner) RunOnce(ctx context.Context) (totals CleanTotals, err error) {
 	err = c.worker.Once(ctx, func(ctx context.Context) (err error) {
 		began := c.worker.Clock.Now()

@@ -84,8 +84,8 @@ type Config struct {
 	ElectionTimeout    time.Duration
 	LeaderLeaseTimeout time.Duration
 	CommitTimeout      time.Duration
-	// MaxAppendEntries bounds the number of entries in one AppendEntries RPC, one write to the log, and one transaction
-	// on the state.
+	// MaxAppendEntries bounds the number of entries in one AppendEntries RPC, one write to the log, and one batch
+	// passed to the state machine.
 	MaxAppendEntries int
 	// TrailingLogs is how many entries remain in the log after a snapshot. A follower that was briefly down, or is busy
 	// installing a snapshot, can then catch up from the log.
@@ -202,8 +202,10 @@ const defaultRaftAddr = "127.0.0.1:7400"
 
 // DefaultConfig returns defaults for everything except NodeID, DataDir and the addresses of other nodes.
 //
-// With these timeouts, followers notice a dead leader within one second and elect a new one within two, even on machines
-// where a disk write occasionally takes 200 ms. Syncing every 50 transactions keeps the state file below twice the size
+// With these timeouts, a follower notices a dead leader after one to three times HeartbeatTimeout, and starts an election. They
+// leave room for machines where a disk write occasionally takes 200 ms.
+//
+// Syncing every 50 transactions keeps the state file below twice the size
 // of its content when each transaction changes most pages, and costs no more than syncing every 200 (BenchmarkSyncPoints
 // in package store).
 func DefaultConfig() Config {

@@ -183,7 +183,7 @@ func (n *Node) gauges() []prometheus.Collector {
 			"stamped with the later of the two.", func() float64 { return n.clocks.clusterClockLead().Seconds() }),
 		gauge("cpnode_clock_deletion_wait_seconds", "Expected time until time-based retention resumes, after a clock jump or "+
 			"until clocks are confirmed stable; 0 if it is not paused.", func() float64 { return n.clocks.checkAges().wait.Seconds() }),
-		gauge("cpnode_state_divergence", "1 once this node's state has diverged from the other nodes'.", func() float64 {
+		gauge("cpnode_state_divergence", "1 once this node's state is corrupt, or has diverged from the other nodes'.", func() float64 {
 			return boolToFloat(n.identity.Load().Corrupt != "")
 		}),
 		gauge("cpnode_storage_full", "1 while this node has no disk space for client writes.", func() float64 {

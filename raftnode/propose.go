@@ -75,11 +75,11 @@ func (n *Node) writeSettings() ops.Settings {
 }
 
 // run executes w, and guards it against wrong clocks. While ages are unreliable, a write that depends on them is
-// replaced by a variant (ops.KeepAges) that deletes nothing by age and lets nothing expire.
+// replaced by a variant (ops.WithoutAgeChecks) that deletes nothing by age and lets nothing expire.
 func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
 	settings := p.node.writeSettings()
 	frequent := p.frequent
-	p.dependsOnAge = ops.GoesByAge(w)
+	p.dependsOnAge = ops.DependsOnAge(w)
 	if !p.dependsOnAge {
 		return p.execute(w, settings, frequent)
 	}
@@ -90,7 +90,7 @@ func (p *proposer) run(w ops.Write) (ops.Outcome, error) {
 		}
 	}
 	p.dependsOnAge = false
-	w, settings = ops.KeepAges(w, settings)
+	w, settings = ops.WithoutAgeChecks(w, settings)
 	// A fence that was written before the clock jumped may not be visible to readers yet. So right after a jump, the
 	// write must read a state with all acknowledged entries.
 	return p.execute(w, settings, frequent && !p.node.wallClock.JustSet())

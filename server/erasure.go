@@ -17,7 +17,9 @@ import (
 const minErasureStep = 100 * time.Millisecond
 
 // paceErasure shortens intervals, so that every copy of a record is gone within Merge.MaxDeadAge of its deletion. The merger
-// sees to the committed objects. All other copies go by age, counted from the write, which is before any deletion:
+// rewrites the committed objects. All other copies are removed by their age, counted from the write, which precedes any deletion.
+// Each fraction is the part of MaxDeadAge that a step may take. A base is a full copy of the state in the archive, the floor is the
+// archive's oldest restorable index, and a round is one pass of the node's erasure:
 //
 //	state file   flushed 1/8, free pages overwritten 1/8
 //	archive      flushed or uploaded 1/8, next base 1/4, window and file cleaner 1/4 (see validateDeadAge)

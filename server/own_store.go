@@ -65,7 +65,7 @@ func (o *ownStore) otherOwner() string {
 	return owner
 }
 
-// await is err after the first verdict.
+// await is like err, but first waits until the object store has been checked once.
 func (o *ownStore) await(ctx context.Context) error {
 	if o == nil || o.err() == nil {
 		return nil

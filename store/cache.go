@@ -54,8 +54,9 @@ func (c *cache) attach(tx *WriteTx) {
 	c.evictTails(largeCacheRows)
 }
 
-// evictTails drops the tails that were not used recently, if there are more than limit. It uses two generations like
-// staged.evict. No tail may be dirty.
+// evictTails bounds the cached tails, which are the last, unfilled blocks of the logs' lists of batches, to about limit. It uses two
+// generations like staged.evict, and drops the current one too if that alone exceeds 1.5 times limit. It creates the map at its first
+// call. No tail may be dirty.
 func (c *cache) evictTails(limit int) {
 	if len(c.tails)+len(c.olderTails) > limit {
 		c.olderTails = nil

@@ -31,7 +31,7 @@
 //	inline   stored in the state itself; an inline file is gathered once its bytes have been flushed to an object or deleted
 //	fence    a row that makes commits of an object key fail
 //	replay   the data stored with a file, from which a retried commit gets the original response
-//	digest   a hash of all logical rows, by which replicas are compared; a logical row is one that is not part of an index
+//	digest   a hash of all logical rows, by which replicas are compared; those are all but indexes, events and the meta row
 //	seal     the offset at which a partition that was switched from local logs, or migrated, becomes diskless
 //	copy     a topic that is being migrated from another Kafka cluster, its source: see Migration
 //	run      a range of offsets that have the same delivery state in a share group: see ShareRun

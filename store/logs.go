@@ -107,8 +107,8 @@ func (tx *WriteTx) DropLog(k LogKey) error {
 	if err != nil {
 		return err
 	}
-	// Batches and aborts are reachable only through this row. Dropping it too early would leak them, and the objects of
-	// those batches, for ever.
+	// Batches are found only through this row, and aborts are removed only while it exists. Dropping it too early would leak
+	// them, and the objects of those batches, for ever.
 	if !ok || !l.Deleted || l.Batches() != 0 || l.HasAborts() {
 		return corrupt(bucketLogs, appendLogKey(nil, k), "log to drop is live, missing or not empty")
 	}

@@ -134,7 +134,8 @@ func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 	return s, nil
 }
 
-// hash returns what a row contributes to the digest, which is zero for a table that is not logical.
+// hash returns what a row contributes to the digest by which replicas are compared. It is zero for the tables that the digest omits,
+// such as indexes and events.
 func (t *table[K, V]) hash(key, payload []byte) Digest {
 	if !bucketTable[t.bucket].logical {
 		return Digest{}

@@ -1,5 +1,5 @@
 // Package compression compresses inline records with zstd on their way between zones. A [Compressor] decides where that
-// pays. [Decompress] runs below the log: its result depends only on its arguments.
+// pays. [Decompress] runs while a Raft log entry is applied, so its result depends only on its arguments.
 package compression
 
 import (

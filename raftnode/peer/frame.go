@@ -15,7 +15,8 @@ const coalescedBytes = 4 << 10
 // cannot have the complete frame.
 func WriteFrame(w io.Writer, payload []byte) error { return WriteFrameBehind(w, nil, payload) }
 
-// WriteFrameBehind is like WriteFrame, but writes the bytes of before ahead of the frame.
+// WriteFrameBehind is like WriteFrame, but first sends the prefix before, such as a status byte, in the same write as the frame's
+// header. It does not buffer anything for later.
 func WriteFrameBehind(w io.Writer, before, payload []byte) error {
 	joined := min(len(payload), coalescedBytes)
 	head := append(make([]byte, 0, len(before)+4+joined), before...)

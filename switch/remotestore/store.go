@@ -28,8 +28,8 @@ var (
 	ErrConflict = errors.New("range was uploaded with different records")
 )
 
-// Store is remote storage in a directory. It has a subdirectory for each partition, which holds a data file and a metadata
-// file for each segment.
+// Store stands in for Kafka's tiered storage, in a directory. The example broker and the fault tests use it, and cpnode serve does not.
+// It has a subdirectory for each partition, which holds a data file and a metadata file for each segment.
 type Store struct {
 	root        *os.Root
 	discardData bool // set by OpenWithoutBytes

@@ -95,7 +95,10 @@ func TestWorkersGetNoLeaderOnEachSide(t *testing.T) {
 	require.Zero(t, worker.ErrorCode)
 	require.Equal(t, kerr.CoordinatorLoadInProgress, m.here.errorOf(join))
 	require.NoError(t, m.there.errorOf(&kmsg.LeaveGroupRequest{Group: "g", MemberID: worker.MemberID}))
-	require.NoError(t, m.here.errorOf(join))
+	require.Equal(t, kerr.CoordinatorLoadInProgress, m.here.errorOf(join), "the worker may only have stalled")
+
+	join.Group = "stopped-first"
+	require.NoError(t, m.here.errorOf(join), "a group that was never seen at the source does not wait")
 }
 
 func TestForcedSwitchSkipsNoNewRecord(t *testing.T) {

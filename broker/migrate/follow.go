@@ -193,8 +193,8 @@ func (c *Controller) followGroups(ctx context.Context, topics []*ops.TopicInfo) 
 	split := splitGroups(c.view.allGroups(), groups)
 	c.view.setGroups(groups)
 	if len(split) > 0 {
-		return fmt.Errorf("groups that have moved here have members at the source, whose offsets are no longer copied: %s",
-			enumerate(split, ", "))
+		return fmt.Errorf("groups that have moved here have members at the source, whose offsets are no longer copied, "+
+			"and their records or connectors may be processed on both sides: %s; stop the members on one side", enumerate(split, ", "))
 	}
 	return nil
 }

@@ -10,7 +10,7 @@ var registryMutations = []mutation.Row{
 	{"two restores of one state give the same ids", "registry/internal/journal/ids.go",
 		"claims*restoreGap", "min(claims, 1)*restoreGap", test("./registry/internal/journal", "TestRestoresGiveDisjointIDs")},
 	{"id of a compacted schema given again", "registry/internal/index/apply.go",
-		"max(x.marker.MaxID, r.Marker.MaxID)", "x.marker.MaxID", test("./registry", "TestCompactionFreesNoID")},
+		"max(x.marker.MaxID, r.Marker.MaxID)", "x.marker.MaxID", test("./registry/internal/index", "TestTheMarkerKeepsTheHighestID")},
 	{"another registry's text registered twice", "registry/internal/catalog/identity.go",
 		"p.Normalize || stored.Foreign", "p.Normalize", test("./registry", "TestRecordsOfOtherRegistries")},
 	{"every version of a referenced subject readable", "registry/internal/rest/permissions.go",

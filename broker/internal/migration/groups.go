@@ -41,7 +41,13 @@ func (s *Service) checkCoordinatingGroup(ctx context.Context, a arrival) error {
 		return err
 	}
 	err = s.groupCopier.AwaitPeers(ctx, a.group, a.protocol, copies)
-	if errors.Is(err, groupcopy.ErrHasMembers) || (here.Groups[0].ProtocolType != a.protocol && anyUnsealed(copies)) {
+	switch {
+	case errors.Is(err, groupcopy.ErrHasMembers):
+		s.workersSeen.record(a.group, time.Now())
+		return err
+	case s.workersSeen.isRecent(a.group, time.Now()):
+		return errMayRejoin
+	case here.Groups[0].ProtocolType != a.protocol && anyUnsealed(copies):
 		return err
 	}
 	return nil // the group has worked here before, or the switch is over, so it must not depend on the source any more

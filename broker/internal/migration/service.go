@@ -85,6 +85,7 @@ type Service struct {
 	groupCopier *groupcopy.Copier
 	upstream    *upstream.Forwarder
 	groupMoves  singleflight.Group // lets equal arrivals of a group share one attempt to move it
+	workersSeen sightings          // of the groups that read no topics
 }
 
 // New returns a service. It does not dial the source before a copy needs it.

@@ -57,6 +57,8 @@ func TestAnOvertakenBatchIsNotAppended(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			config := startNode(t)
+			// Without RecordSchemaID, as below feature level 9, only the log can tell the slow broker that it was overtaken.
+			config.Plane = struct{ journal.Plane }{config.Plane}
 			slow, fast := journal.New(config), journal.New(config)
 			add(t, fast, "first")
 			plans := 0

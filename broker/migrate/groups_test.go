@@ -232,17 +232,20 @@ func TestSchemaIDsAreNotGivenOnBothSides(t *testing.T) {
 	}
 	require.Contains(t, warnings("orders"), "reads only a topic named _schemas")
 	m.source.create("_schemas", 1)
+	schema := &kgo.Record{Topic: "_schemas", Key: []byte(`{"keytype":"SCHEMA"}`), Value: []byte(`{"id":5000000}`)}
+	require.NoError(t, m.source.kafka.ProduceSync(m.ctx, schema).FirstErr())
 	require.Contains(t, warnings("orders"), "migrate the topic _schemas before")
 	require.Empty(t, warnings("_schemas"))
 	require.Empty(t, warnings("orders"))
 
+	require.Eventually(t, func() bool { return m.status("_schemas").Topics[0].Bytes > 0 }, patience, tick)
 	force := &api.SwitchMigrationRequest{Topics: []string{"_schemas"}, TimeoutMs: patience.Milliseconds(), Force: true}
 	_, err := m.SwitchMigration(m.ctx, force)
 	require.NoError(t, err)
 	require.Eventually(t, func() bool { return m.status("_schemas").Topics[0].Phase == "switched" }, patience, tick)
 	recorded, err := m.RecordSchemaID(m.ctx, &ops.RecordSchemaIDRequest{})
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, recorded.HighestID, int32(1_000_000), "the source may have given ids that were not copied")
+	require.GreaterOrEqual(t, recorded.HighestID, int32(6_000_000), "the source may have given ids that were not copied")
 
 	_, err = m.RevertMigration(m.ctx, &api.RevertMigrationRequest{Topic: "_schemas"})
 	require.ErrorContains(t, err, "a schema registry is running at the source, in group schema-registry")

@@ -2,10 +2,13 @@ package migrate
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math"
 
 	"github.com/cpnode/cpnode/broker/internal/migration/groupcopy"
+	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/broker/migrate/internal/records"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -26,13 +29,44 @@ func (c *Controller) leaveSchemaIDsToSource(ctx context.Context, t *ops.TopicInf
 	if t.TopicName != schemasTopic || c.config.FeatureLevel() < ops.SchemaIDsLevel {
 		return nil
 	}
-	recorded, err := c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{})
+	// The registry records the copied ids only every few seconds, and not at all if none is running.
+	copied, err := c.latestSchemaID(ctx, t)
+	if err != nil {
+		return fmt.Errorf("cannot read the latest ids in %s: %w", schemasTopic, err)
+	}
+	recorded, err := c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: copied})
 	if err != nil {
 		return err
 	}
 	next := min(int64(recorded.HighestID)+schemaIDGap, math.MaxInt32)
 	_, err = c.plane.RecordSchemaID(ctx, &ops.RecordSchemaIDRequest{ID: int32(next)})
 	return err
+}
+
+// latestSchemaID returns the highest id among the last records of the copy. A registry gives its ids in ascending order, so that is
+// close to the highest of all, at a cost that does not depend on their number.
+func (c *Controller) latestSchemaID(ctx context.Context, t *ops.TopicInfo) (highest int32, _ error) {
+	const tailRecords = 1000
+	logs, err := c.logsOf(ctx, t)
+	if err != nil || len(logs[t.TopicName]) == 0 {
+		return 0, err
+	}
+	l := logs[t.TopicName][0] // a registry uses only partition 0
+	local := records.Local{Plane: c.plane, Objects: read.NewDirect(c.config.Objects), Log: ops.LogRef{TopicID: t.TopicID}}
+	cursor := records.NewCursor(local, l.HighWatermark)
+	for offset := max(l.LogStartOffset, l.HighWatermark-tailRecords); ; {
+		r, err := cursor.Seek(ctx, offset)
+		if err != nil || r == nil {
+			return highest, err
+		}
+		var schema struct {
+			ID int32 `json:"id"`
+		}
+		if r.Kind == records.Committed && json.Unmarshal(r.Value(), &schema) == nil {
+			highest = max(highest, schema.ID)
+		}
+		offset = r.Offset + 1
+	}
 }
 
 // checkRegistryIsStopped rejects the revert of switched schemas while the source's registry runs. The fence must be lifted before the

@@ -150,7 +150,7 @@ func TestGroupThatWorksOnBothSidesIsReported(t *testing.T) {
 	m.source.join().Close()
 	defer m.here.join().Close()
 	member := m.source.join()
-	require.Eventually(t, func() bool { return strings.HasSuffix(m.status().Problem, "no longer copied: billing") }, patience, tick)
+	require.Eventually(t, func() bool { return strings.Contains(m.status().Problem, "on both sides: billing;") }, patience, tick)
 	member.Close()
 	require.Eventually(t, func() bool { return m.status().Problem == "" }, patience, tick)
 }

@@ -87,7 +87,9 @@ func TestOffsetsThatTheSourceHasExpiredGoBack(t *testing.T) {
 	_, err := m.source.DeleteGroup(m.ctx, "billing")
 	require.NoError(t, err)
 
-	require.NoError(t, m.revert(api.RevertMigrationRequest{Topic: "orders", GroupID: "billing"}))
+	require.EventuallyWithT(t, func(t *assert.CollectT) { // the member's leaving is stored after its response
+		assert.NoError(t, m.revert(api.RevertMigrationRequest{GroupID: "billing"}))
+	}, patience, tick)
 	require.EqualValues(t, 1, m.source.committed())
 }
 

@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test tutorial-test guide-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check reproducible vulncheck manifests chart-test package-test tutorial-test guide-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check manifests chart-test package-test tutorial-test guide-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check reproducible vulncheck manifests chart-test package-test tutorial-test guide-test deploy-test clean"
 
 all: build lint test
 
@@ -226,12 +226,24 @@ rules:
 	promtool check rules deploy/prometheus/rules.yml
 	promtool test rules deploy/prometheus/rules_test.yml
 
-# Binary, packages, image, chart and manifests in dist/. It takes ARCHS="amd64 darwin/arm64" and VERSION=1.2.3.
+# Binaries, SBOMs, notices, packages, images, chart and manifests in dist/; docs/releasing.md lists the variables.
 release:
 	tools/release/build
 
+# Builds the release twice, in different surroundings, and compares the checksums. The second build has an empty cache.
+reproducible:
+	go test -C tools ./release/...
+	REQUIRE_TOOLS=1 tools/release/build
+	tools/release/reproduce
+
+# Looks for known vulnerabilities in the code that the released binaries call; needs Go's database on the internet.
+vulncheck:
+	go build -C tools -o ../bin/govulncheck golang.org/x/vuln/cmd/govulncheck
+	CGO_ENABLED=0 GOOS=linux GOARCH=amd64 bin/govulncheck ./cmd/cpnode
+	$(DARWIN) bin/govulncheck ./cmd/cpnode
+
 # What the gate leaves out, to run before a release: half an hour or more, or a part of the mutations with SHARE=3/64.
-release-check: lint-proof package-test mutants
+release-check: reproducible lint-proof package-test mutants
 	go test -run '^TestExact$$' ./jepsen/sim/run
 
 # Installs the chart into an API server, and runs its pods as processes; needs helm, kubectl, kube-apiserver, etcd and Python.

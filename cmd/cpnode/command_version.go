@@ -14,7 +14,10 @@ import (
 // packagedAs is the version of the packages, which tools/release/build gives to the linker.
 var packagedAs string
 
-// sourceVersion is the version of this source tree. tools/release/build reads it.
+// packagedFrom is their commit. A release has no stamp of the go command, which would differ between clones.
+var packagedFrom string
+
+// sourceVersion is the version of this source tree. tools/release/version reads it.
 const sourceVersion = "0.5.0-dev"
 
 // release is the version that this binary was built as.
@@ -29,7 +32,7 @@ func commit() string {
 			}
 		}
 	}
-	return ""
+	return packagedFrom
 }
 
 // versions is the output of `cpnode version -o json`.

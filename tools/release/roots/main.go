@@ -12,10 +12,8 @@ import (
 
 func main() {
 	for root := range bundle.Roots() {
-		// PEM cannot say that Mozilla distrusts an authority's newer certificates, so such an authority is left out.
-		if root.Constraint != nil {
-			continue
-		}
+		// PEM cannot say that Mozilla distrusts only an authority's newer certificates. Such an authority stays in,
+		// because an object store may still have an older one.
 		if err := pem.Encode(os.Stdout, &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}); err != nil {
 			fmt.Fprintln(os.Stderr, "roots:", err)
 			os.Exit(1)

@@ -162,7 +162,8 @@ func (inv *inventory) addModules(info *debug.BuildInfo, packages []listedPackage
 	for _, p := range packages {
 		owner := std
 		if p.Module == nil {
-			std.root = p.Root
+			// Distributions leave LICENSE and PATENTS out of GOROOT, but keep these identical copies.
+			std.root = filepath.Join(p.Root, "src/vendor/golang.org/x/crypto")
 		} else {
 			owner = modules[p.Module.Path]
 			owner.root = p.Module.Dir

@@ -24,7 +24,7 @@ type State interface {
 
 // Config says how to guard a node. The zero value will do.
 type Config struct {
-	// SuperUsers are principals, User:NAME, who may do everything.
+	// SuperUsers are principals, User:NAME or Group:NAME, who may do everything.
 	SuperUsers []string
 	// Logger takes refusals and audit lines; nil drops them.
 	Logger *slog.Logger
@@ -49,6 +49,10 @@ type Guard struct {
 
 	reserved atomic.Pointer[string] // nil before Reserve
 
+	superGroups []string      // of a node, by name
+	sharedNames string        // as in oauth.Config
+	notices     lograte.Lines // about tokens that are accepted, which a client may present with each request
+
 	passwords *passwords
 	sessions  sessions
 	strangers strangers
@@ -61,13 +65,21 @@ func New(state State, config Config) *Guard { return newGuard(state, nil, config
 func newGuard(state State, mirror *Mirror, config Config) *Guard {
 	g := &Guard{state: state, mirror: mirror, logger: cmp.Or(config.Logger, slog.New(slog.DiscardHandler)), passwords: newPasswords()}
 	g.oauth = config.OAuth
+	g.notices.For = time.Hour
+	g.sharedNames = oauth.SharedNamesAuto
+	if g.oauth != nil {
+		g.sharedNames = g.oauth.SharedNames()
+	}
 	for _, principal := range config.SuperUsers {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), userPrefix); ok {
 			g.superUsers = append(g.superUsers, name)
 		}
+		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), ops.GroupPrefix); ok {
+			g.superGroups = append(g.superGroups, name)
+		}
 	}
 	g.sessions.byHash, g.strangers.seen = map[string]session{}, map[visit]*Stranger{}
-	g.loaded.Store(newRules(&Snapshot{SuperUsers: g.superUsers}))
+	g.loaded.Store(newRules(&Snapshot{SuperUsers: g.superUsers, SuperGroups: g.superGroups}))
 	g.refusals = newMetrics(config.Registerer, g)
 	return g
 }
@@ -86,13 +98,25 @@ func (g *Guard) rules() *rules {
 	if r.Version == g.state.AccessVersion() {
 		return r
 	}
-	var s *Snapshot
-	if err := g.state.ViewNow(func(tx *store.ReadTx) (err error) { s, err = g.Snapshot(tx); return err }); err != nil {
-		return newRules(&Snapshot{Access: store.Access{On: true}, SuperUsers: g.superUsers}) // the node has stopped and says why; it lets no user in
+	current, ok := g.readRules()
+	if ok {
+		g.loaded.Store(current)
+		g.warnOfNames(r, current)
 	}
-	r = newRules(s)
-	g.loaded.Store(r)
-	return r
+	return current
+}
+
+// readRules reads a node's state. If that fails, the node has stopped and says why, and the rules let no user in.
+func (g *Guard) readRules() (_ *rules, ok bool) {
+	var s *Snapshot
+	err := g.state.ViewNow(func(tx *store.ReadTx) (err error) {
+		s, err = g.Snapshot(tx)
+		return err
+	})
+	if err != nil {
+		s = &Snapshot{Access: store.Access{On: true}, SuperUsers: g.superUsers, ExclusiveNames: true}
+	}
+	return newRules(s), err == nil
 }
 
 // Version changes whenever users or ACLs do, so that a caller can cache what Allows said.
@@ -112,7 +136,7 @@ func (g *Guard) Summary() (on bool, users, acls int64) {
 // Check is UNAUTHENTICATED for an identity that holds no longer: its user was deleted, its token ended, or it has
 // neither and access is on.
 func (g *Guard) Check(id *Identity) error {
-	if why := g.rules().lapsed(id, time.Now); why != "" {
+	if why := g.lapsed(g.rules(), id); why != "" {
 		return g.turnAway(id, why)
 	}
 	return nil
@@ -121,13 +145,13 @@ func (g *Guard) Check(id *Identity) error {
 // Allows says whether an identity holds and has a right. It leaves no trace, so it suits lists that are filtered.
 func (g *Guard) Allows(id *Identity, right Right) bool {
 	r := g.rules()
-	return r.lapsed(id, time.Now) == "" && (g.unlimited(r, id) || g.grant(r, id, right))
+	return g.lapsed(r, id) == "" && (g.unlimited(r, id) || g.grant(r, id, right))
 }
 
 // AllowsSomeTopic is Allows for any topic at all.
 func (g *Guard) AllowsSomeTopic(id *Identity, operation Operation) bool {
 	r := g.rules()
-	return r.lapsed(id, time.Now) == "" && (g.unlimited(r, id) || r.grantSomeTopic(id, operation))
+	return g.lapsed(r, id) == "" && (g.unlimited(r, id) || r.grantSomeTopic(id, operation))
 }
 
 // unlimited says whether no ACL counts for an identity that holds.
@@ -138,7 +162,7 @@ func (g *Guard) unlimited(r *rules, id *Identity) bool {
 	case ByPassword, ByToken:
 		return r.users[id.Name].Admin || r.superUsers[id.Name]
 	}
-	return r.superUsers[id.Name]
+	return r.superUsers[id.Name] || r.inSuperGroup(id)
 }
 
 // Authorize is Allows for something that a client asked for. A refusal is counted and logged, and is UNAUTHENTICATED

@@ -1,7 +1,9 @@
 package access
 
 import (
+	"crypto/sha256"
 	"crypto/tls"
+	"encoding/base64"
 	"net"
 	"net/netip"
 
@@ -34,6 +36,7 @@ type Peer struct {
 	Subject string // of its verified certificate
 
 	principalRules *PrincipalRules
+	thumbprint     string // of its certificate, as a token that is bound to it has it
 }
 
 // Peer describes a client at remote that came to a listener, both host:port. state is nil without TLS.
@@ -43,6 +46,8 @@ func (p Policy) Peer(port string, listener net.Addr, remote string, state *tls.C
 	peer.Private = state != nil || p.TrustNetwork || peer.Host.IsLoopback()
 	if state != nil && len(state.VerifiedChains) > 0 {
 		peer.Subject, peer.principalRules = Subject(state.VerifiedChains[0][0]), p.PrincipalRules
+		sum := sha256.Sum256(state.VerifiedChains[0][0].Raw)
+		peer.thumbprint = base64.RawURLEncoding.EncodeToString(sum[:])
 	}
 	return peer
 }
@@ -79,6 +84,8 @@ type Identity struct {
 	TokenHash            string
 	// ExpiresAt is when an OAuth token is no longer accepted, in Unix milliseconds; 0 is never.
 	ExpiresAt int64
+	// Groups are those of an OAuth token. While they are unknown, the denials of all groups apply to it.
+	Groups Groups
 }
 
 // Principal is the identity as ACLs name it.

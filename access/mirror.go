@@ -19,15 +19,20 @@ type Snapshot struct {
 	SuperUsers []string // by name
 	// OAuthKeys serve a broker that starts while the OAuth provider is unavailable.
 	OAuthKeys []byte `json:",omitempty"`
+	// SuperGroups are the groups in super.users, by name.
+	SuperGroups []string `json:",omitempty"`
+	// ExclusiveNames is the cluster's default for tokens that are named like users: true rejects them.
+	ExclusiveNames bool `json:",omitempty"`
 }
 
 // Snapshot is what this guard decides by in a state.
 func (g *Guard) Snapshot(tx *store.ReadTx) (_ *Snapshot, err error) {
-	s := &Snapshot{Users: map[string]*store.User{}, SuperUsers: slices.Clone(g.superUsers)}
+	s := &Snapshot{Users: map[string]*store.User{}, SuperUsers: slices.Clone(g.superUsers), SuperGroups: slices.Clone(g.superGroups)}
 	if g.oauth != nil {
 		s.OAuthKeys = g.oauth.Export()
 	}
 	s.Access, err = tx.Access()
+	s.ExclusiveNames = beganWithExclusiveNames(tx.Meta().FeatureLevel, &s.Access)
 	return s, errors.Join(err,
 		tx.Users(func(name string, u *store.User) { s.Users[name] = u }),
 		tx.ACLs(func(acl store.ACL) { s.ACLs = append(s.ACLs, acl) }))

@@ -56,10 +56,15 @@ func (g *Guard) oauthToken(ctx context.Context, peer Peer, token, actAs string) 
 		return nil, ErrUndecided
 	}
 	id.Name, id.ExpiresAt = grant.Name, grant.Expires.UnixMilli()
-	if actAs != "" && actAs != id.Name {
+	id.Groups = grant.Groups
+	switch {
+	case actAs != "" && actAs != id.Name:
 		return g.conclude(ctx, began, id, reasonMalformed)
+	case grant.Certificate != "" && grant.Certificate != peer.thumbprint:
+		return g.conclude(ctx, began, id, "the token is bound to a client certificate that this connection did not present")
 	}
-	return &id, nil
+	g.warnOfUnknownGroups(&id)
+	return g.conclude(ctx, began, id, g.checkTokenName(&id))
 }
 
 // invalidToken is the challenge that reports a rejected token. The client acknowledges it, and only then does the login fail.

@@ -1,23 +1,20 @@
 package access
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/oidc"
 )
 
 func TestOAuthTokenIsNoStoredUser(t *testing.T) {
 	t.Parallel()
-	w, p := newWorld(t), oidc.Start(t)
-	w.Guard = New(w, Config{
-		SuperUsers: []string{"User:root"}, OAuth: oidc.Run(t, p.Config(), ""), Logger: slog.New(slog.NewTextHandler(&w.log, nil)),
-	})
+	w, p := oauthWorld(t, oauth.SharedNamesAllow)
 	w.user("ada", "secret")
 	w.do(&ops.PutUserRequest{Name: "ada", Role: ops.RoleAdmin})
 	w.acls("ALLOW ada READ LITERAL orders *")

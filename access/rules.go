@@ -3,6 +3,7 @@ package access
 import (
 	"iter"
 	"net/netip"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/ops"
@@ -17,6 +18,11 @@ type rules struct {
 	tokens     map[string]token // by hash
 	// acls are found by what they are about, so a decision costs the same however many others there are.
 	acls map[subject]*grants
+
+	superGroups    map[string]bool // by name
+	namedGroups    map[string]bool // those that an ACL names
+	allowedUsers   map[string]bool // those that an ACL allows something
+	exclusiveNames bool            // see Snapshot
 }
 
 type token struct {
@@ -24,8 +30,11 @@ type token struct {
 	expiresAt int64
 }
 
-// subject is a user's name, or *, and a type of resource.
-type subject struct{ user, resourceType string }
+// subject is the name of a user or a group, or *, and a type of resource.
+type subject struct {
+	name, resourceType string
+	isGroup            bool
+}
 
 // grants are the ACLs of one subject.
 type grants struct {
@@ -39,9 +48,10 @@ type grant struct {
 }
 
 func newRules(s *Snapshot) *rules {
-	r := &rules{Access: s.Access, superUsers: map[string]bool{}, users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{}}
-	for _, name := range s.SuperUsers {
-		r.superUsers[name] = true
+	r := &rules{
+		Access: s.Access, superUsers: setOf(s.SuperUsers), superGroups: setOf(s.SuperGroups), exclusiveNames: s.ExclusiveNames,
+		users: map[string]*store.User{}, tokens: map[string]token{}, acls: map[subject]*grants{},
+		namedGroups: map[string]bool{}, allowedUsers: map[string]bool{},
 	}
 	for name, u := range s.Users {
 		r.addUser(name, u)
@@ -50,6 +60,14 @@ func newRules(s *Snapshot) *rules {
 		r.addACL(acl)
 	}
 	return r
+}
+
+func setOf(names []string) map[string]bool {
+	set := map[string]bool{}
+	for _, name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 func (r *rules) addUser(name string, u *store.User) {
@@ -61,7 +79,19 @@ func (r *rules) addUser(name string, u *store.User) {
 
 func (r *rules) addACL(row store.ACL) {
 	acl := ops.ACL(row)
-	key := subject{acl.Principal[len(userPrefix):], acl.ResourceType}
+	_, name, _ := strings.Cut(acl.Principal, ":")
+	r.index(subject{name, acl.ResourceType, acl.NamesGroup()}, acl)
+	if !acl.NamesGroup() {
+		r.allowedUsers[name] = r.allowedUsers[name] || acl.Permission == ops.Allow
+		return
+	}
+	r.namedGroups[name] = true
+	if acl.Permission == ops.Deny {
+		r.index(subject{anyGroup, acl.ResourceType, true}, acl)
+	}
+}
+
+func (r *rules) index(key subject, acl ops.ACL) {
 	if r.acls[key] == nil {
 		r.acls[key] = &grants{named: map[string][]grant{}}
 	}
@@ -102,11 +132,22 @@ func (r *rules) lapsed(id *Identity, now func() time.Time) string {
 	return ""
 }
 
-// of yields the ACLs for a user, and those for all.
+// of yields the ACLs for a user, those for all, and those for its groups.
 func (r *rules) of(id *Identity, resourceType string) iter.Seq[*grants] {
 	return func(yield func(*grants) bool) {
-		for _, user := range [...]string{id.Name, ops.Wildcard} {
-			if of := r.acls[subject{user, resourceType}]; of != nil && !yield(of) {
+		visit := func(name string, isGroup bool) bool {
+			of := r.acls[subject{name, resourceType, isGroup}]
+			return of == nil || yield(of)
+		}
+		if !visit(id.Name, false) || !visit(ops.Wildcard, false) || len(r.namedGroups) == 0 {
+			return
+		}
+		if id.hasUnknownGroups() {
+			visit(anyGroup, true)
+			return
+		}
+		for name := range id.Groups.All() {
+			if r.namedGroups[name] && !visit(name, true) {
 				return
 			}
 		}

@@ -70,7 +70,7 @@ type EmbeddedConfig struct {
 	Registerer prometheus.Registerer
 	// Clock times the sessions of brokers. If it is nil, the real clock does.
 	Clock clockwork.Clock
-	// SuperUsers may do everything: User:NAME, several with semicolons between them, as in Kafka.
+	// SuperUsers may do everything: User:NAME or Group:NAME, several with semicolons between them, as in Kafka.
 	SuperUsers string
 	// Rack is the node's zone, so that brokers without disks in that zone prefer it. If it is empty, that of the node's own broker
 	// applies.

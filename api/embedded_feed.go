@@ -33,6 +33,8 @@ type feed struct {
 	added []ops.LogRef
 	// more is set when events are left for the next frame.
 	more bool
+	// lacksGroups is set for a broker that does not know ACLs for groups.
+	lacksGroups bool
 }
 
 func (e *Embedded) newFeed() *feed { return &feed{embedded: e, logs: map[ops.LogRef]uint64{}} }
@@ -114,6 +116,9 @@ func (f *feed) addAccess(tx *store.ReadTx, frame *feedFrame, first bool) error {
 		return err
 	}
 	snapshot, err := f.embedded.guard.Snapshot(tx)
+	if err == nil && f.lacksGroups {
+		err = removeGroupACLs(snapshot)
+	}
 	f.accessVersion = row.Version
 	frame.Access = jsonText(snapshot)
 	frame.AccessIndex = int64(tx.Meta().AppliedIndex)

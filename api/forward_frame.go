@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"net/netip"
+	"strings"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/wire"
@@ -32,6 +33,11 @@ const (
 	forwardCallHead           = 4
 	forwardResponseTrailer    = 18
 )
+
+// oauthMark begins the token hash of a caller with an OAuth token, and its groups follow. Such a caller travels as a certificate,
+// whose token hash a leader before 0.5.0 ignores. A new version of the frame would have to wait for a feature level, and a follower
+// that is behind would then leave out the groups, and with them their denials.
+const oauthMark = "oauth"
 
 var errForwardFrame = errors.New("forwarded frame is truncated or has an unsupported version")
 
@@ -71,14 +77,15 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 // the token, each after its length as a varint.
 func appendCaller(dst []byte, identity *access.Identity) []byte {
 	kind := identity.Kind
-	// To the leader, both kinds are a verified name without a stored user, and every release knows the second.
+	tokenHash := identity.TokenHash
 	if kind == access.ByOAuth {
 		kind = access.ByCertificate
+		tokenHash = oauthMark + string(identity.Groups)
 	}
 	dst = append(dst, byte(kind))
 	dst = binary.BigEndian.AppendUint64(dst, identity.Created)
 	dst = binary.BigEndian.AppendUint64(dst, identity.PasswordSet)
-	for _, text := range [...]string{identity.Name, string(identity.Host.AsSlice()), identity.TokenHash} {
+	for _, text := range [...]string{identity.Name, string(identity.Host.AsSlice()), tokenHash} {
 		dst = append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 	}
 	return dst
@@ -106,6 +113,11 @@ func parseCaller(frame []byte, identity *access.Identity) (rest []byte, err erro
 	}
 	identity.Name = string(texts[0])
 	identity.TokenHash = string(texts[2])
+	if groups, isOAuth := strings.CutPrefix(identity.TokenHash, oauthMark); isOAuth && identity.Kind == access.ByCertificate {
+		identity.Kind = access.ByOAuth
+		identity.Groups = access.Groups(groups)
+		identity.TokenHash = ""
+	}
 	// The local owner and a node have no address.
 	identity.Host, _ = netip.AddrFromSlice(texts[1])
 	return rest, nil

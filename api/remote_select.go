@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -141,6 +142,7 @@ func (r *Remote) requestFeed(ctx context.Context, endpoint int, method, query st
 	// If the connection were to be reused, the server would wait for the end of the endless body before it sent a rejection.
 	req.Close = body != nil
 	c.addCredentials(req)
+	req.Header.Set(protocol.HeaderFeatureLevel, strconv.Itoa(ops.FeatureLevel))
 	c.pin.addClusterID(req)
 	resp, err := c.roundTrip(req)
 	if err != nil {

@@ -94,7 +94,8 @@ func (s *Server) ReadyWhen(ready func() error) { s.readiness = ready }
 func newHTTPServer(h http.Handler, guard *access.Guard) *http.Server {
 	headerBytes := maxHeaderBytes
 	if guard.AcceptsOAuth() {
-		headerBytes += oauth.MaxTokenBytes
+		// Beside the token, a proxy that logs users in passes on its cookie, which holds tokens too, and a list of the groups.
+		headerBytes += 4 * oauth.MaxTokenBytes
 	}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true)
@@ -161,6 +162,7 @@ func (s *Server) makeRoutes() map[string]route {
 
 // ServeHTTP checks a request's cluster, host, method and origin, and passes it to its route.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = withForwardedToken(s.embedded.guard, r)
 	s.setCommon(w.Header())
 	rt, ok := s.routeFor(r)
 	switch foreign := s.checkCluster(w, r); {

@@ -77,6 +77,18 @@ func (s *Server) identify(r *http.Request) (*access.Identity, error) {
 
 func hasCredentials(r *http.Request) bool { return len(r.Header["Authorization"]) > 0 }
 
+// withForwardedToken gives a request without credentials the access token that a proxy such as oauth2-proxy has added to it. That
+// header needs no trust, since the token is verified like any other.
+func withForwardedToken(guard *access.Guard, r *http.Request) *http.Request {
+	token := r.Header.Get("X-Forwarded-Access-Token")
+	if !oauth.IsJWT(token) || hasCredentials(r) || !guard.AcceptsOAuth() {
+		return r
+	}
+	r = r.Clone(r.Context())
+	r.Header.Set("Authorization", "Bearer "+token)
+	return r
+}
+
 // isFromWebUI reports whether the web UI's script has sent the request. That has a login form of its own. Sec-Fetch-Dest would tell the
 // same, but browsers send it only over TLS and loopback.
 func isFromWebUI(r *http.Request) bool { return r.Header.Get("X-Cpnode-Page") != "" }
@@ -99,7 +111,12 @@ func addChallenge(w http.ResponseWriter, r *http.Request, code ops.Code) {
 	if !isFromWebUI(r) && r.URL.Path != sessionPath {
 		w.Header().Add("WWW-Authenticate", `Basic realm="cpnode", charset="UTF-8"`)
 	}
-	w.Header().Add("WWW-Authenticate", `Bearer realm="cpnode"`)
+	challenge := `Bearer realm="cpnode"`
+	// This is RFC 6750. It also tells the web UI that a proxy has sent a token for it, so that it asks for no password.
+	if oauth.IsJWT(bearerToken(r)) {
+		challenge += `, error="invalid_token"`
+	}
+	w.Header().Add("WWW-Authenticate", challenge)
 }
 
 // admit authenticates a request, and checks its permission unless n is nil. If either fails, it sends the error and returns nil.

@@ -39,6 +39,7 @@ func (s *BrokerServer) Shutdown(ctx context.Context) error { return shutDown(ctx
 
 // ServeHTTP serves one request.
 func (s *BrokerServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = withForwardedToken(s.remote.Guard(), r)
 	if err := s.route(w, r); err != nil {
 		e, _ := protocol.ErrorFor(err)
 		sendError(w, r, e)

@@ -48,6 +48,7 @@ func (s *GuardedServer) Shutdown(ctx context.Context) error { return shutDown(ct
 
 // ServeHTTP responds to one request.
 func (s *GuardedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	r = withForwardedToken(s.guard, r)
 	caller, err := s.admit(r)
 	if err != nil {
 		addChallenge(w, r, protocol.CodeOf(err))

@@ -2,6 +2,7 @@ package api
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/cpnode/cpnode/access"
 )
@@ -13,6 +14,8 @@ type session struct {
 	User      string `json:"user"`
 	Token     string `json:"token,omitempty"`
 	ExpiresAt int64  `json:"expires_at,omitempty"`
+	// Groups are those of an OAuth token.
+	Groups []string `json:"groups,omitempty"`
 }
 
 // session returns the caller (GET), logs in (POST) or logs out (DELETE).
@@ -28,7 +31,7 @@ func (s *Server) session(w http.ResponseWriter, r *http.Request) {
 		s.reject(w, r, err)
 		return
 	}
-	response := session{User: identity.Principal()}
+	response := session{User: identity.Principal(), Groups: slices.Collect(identity.Groups.All())}
 	if r.Method == http.MethodPost {
 		token, ends := s.embedded.guard.OpenSession(identity)
 		response.Token = token

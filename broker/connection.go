@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/internal/clientconn"
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
@@ -106,6 +107,7 @@ type forwarder struct {
 	version uint64           // of the membership that the routes were found in
 	stale   atomic.Bool      // a response has said NOT_COORDINATOR
 	links   link.Set
+	groups  access.Groups // those with which the links were dialed
 	// unreachable is set when no link can be made to a coordinator in service.
 	unreachable bool
 }

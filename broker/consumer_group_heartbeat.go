@@ -26,6 +26,9 @@ func (b *Broker) consumerGroupHeartbeat(
 	var who group.Viewer
 	if c.user != nil {
 		who = group.Viewer{Kind: c.user.Kind, Name: c.user.Name, Host: c.user.Host.String()}
+		// The member's row is stored, and a token may name hundreds of groups. A group that gets its first ACL counts from the
+		// next heartbeat on, and only a heartbeat can tell the member of a topic.
+		who.Groups = c.guard.EffectiveGroups(c.user)
 	}
 	return b.groups.ConsumerHeartbeat(ctx, c.client(), who, r)
 }
@@ -36,7 +39,7 @@ type topicPermissions struct{ *access.Guard }
 // MayDescribe implements group.Permissions.
 func (p topicPermissions) MayDescribe(who group.Viewer) func(topic string) bool {
 	host, _ := netip.ParseAddr(who.Host) // a client without an IP address matches the ACLs for all hosts
-	id := &access.Identity{Kind: who.Kind, Name: who.Name, Host: host}
+	id := &access.Identity{Kind: who.Kind, Name: who.Name, Host: host, Groups: who.Groups}
 	return func(topic string) bool { return p.Grants(id, access.Describe.Topic(topic)) }
 }
 

@@ -15,6 +15,11 @@ import (
 // linkTo returns the link of a client's connection to another broker, and dials it if there is none.
 func (b *Broker) linkTo(ctx context.Context, c *call, to *cluster.Broker) (*link.Link, error) {
 	links := &c.conn.forwarder.links
+	// A link names its client once, and a re-authentication may have changed the groups.
+	if c.user != nil && c.user.Groups != c.conn.forwarder.groups {
+		links.Close()
+		c.conn.forwarder.groups = c.user.Groups
+	}
 	if l := links.Find(to.ID); l != nil {
 		return l, nil
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"unicode"
 
 	"github.com/cpnode/cpnode/store"
 )
@@ -13,7 +14,7 @@ type ACL struct {
 	ResourceType string `json:"resource_type" oneof:"TOPIC,GROUP,CLUSTER,TRANSACTIONAL_ID,DELEGATION_TOKEN,USER,SUBJECT"`
 	ResourceName string `json:"resource_name" maxlen:"1024" doc:"* for all; the cluster resource is named kafka-cluster."`
 	PatternType  string `json:"pattern_type" default:"LITERAL" oneof:"LITERAL,PREFIXED"`
-	Principal    string `json:"principal" maxlen:"1024" doc:"User:NAME, or User:* for all."`
+	Principal    string `json:"principal" maxlen:"1024" doc:"User:NAME, User:* for all, or Group:NAME for the OAuth tokens that name this group."`
 	Host         string `json:"host" default:"*" maxlen:"64" doc:"The client's IP address, a network such as 10.0.0.0/8, or * for all."`
 	Operation    string `json:"operation" oneof:"ALL,READ,WRITE,CREATE,DELETE,ALTER,DESCRIBE,CLUSTER_ACTION,DESCRIBE_CONFIGS,ALTER_CONFIGS,IDEMPOTENT_WRITE,CREATE_TOKENS,DESCRIBE_TOKENS,TWO_PHASE_COMMIT"`
 	Permission   string `json:"permission" default:"ALLOW" oneof:"ALLOW,DENY"`
@@ -35,6 +36,8 @@ const (
 
 	Allow = "ALLOW"
 	Deny  = "DENY"
+
+	GroupPrefix = "Group:" // of a principal that is a group of the OAuth provider
 )
 
 // ACLsPerRequest bounds the log entries of create-acls and delete-acls.
@@ -47,6 +50,9 @@ func (a *ACL) Covers(name string) bool {
 	}
 	return a.ResourceName == name || a.ResourceName == Wildcard
 }
+
+// NamesGroup reports whether the principal is a group of the OAuth provider.
+func (a *ACL) NamesGroup() bool { return strings.HasPrefix(a.Principal, GroupPrefix) }
 
 // Network returns the range of addresses that Host matches. The result is not valid if Host is "*" or malformed.
 func (a *ACL) Network() netip.Prefix {
@@ -78,8 +84,12 @@ func (a *ACL) check(pathPrefix string) error {
 		return invalid(pathPrefix+"resource_name", "must not be empty; * matches all")
 	case a.ResourceType == ResourceCluster && a.ResourceName != ClusterName:
 		return invalid(pathPrefix+"resource_name", "the cluster resource is named %s", ClusterName)
-	case kind != "User" || name == "":
-		return invalid(pathPrefix+"principal", "must be User:NAME")
+	case (kind != "User" && !a.NamesGroup()) || name == "":
+		return invalid(pathPrefix+"principal", "must be User:NAME or Group:NAME")
+	case a.NamesGroup() && name == Wildcard:
+		return invalid(pathPrefix+"principal", "groups have no wildcard; User:* matches all")
+	case a.NamesGroup() && strings.ContainsFunc(name, unicode.IsControl):
+		return invalid(pathPrefix+"principal", "the name of a group must not have control characters")
 	case a.Host != Wildcard && !a.Network().IsValid():
 		return invalid(pathPrefix+"host", "must be an IP address, a network or *: host names are not resolved")
 	}

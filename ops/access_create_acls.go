@@ -22,10 +22,14 @@ func (r *CreateAclsRequest) Validate(Limits) error { return checkACLs(r.ACLs) }
 
 // Begin returns steps that log one entry, or none if nothing would change.
 func (r *CreateAclsRequest) Begin(Settings) Steps {
+	var steps Steps = stepsForRequest(r)
 	if slices.ContainsFunc(r.ACLs, func(a ACL) bool { return a.ResourceType == ResourceSubject }) {
-		return gate(stepsForRequest(r), SubjectACLsLevel, "acls: the resource type "+ResourceSubject)
+		steps = gate(steps, SubjectACLsLevel, "acls: the resource type "+ResourceSubject)
 	}
-	return stepsForRequest(r)
+	if slices.ContainsFunc(r.ACLs, func(a ACL) bool { return a.NamesGroup() }) {
+		steps = gate(steps, GroupACLsLevel, "acls: a principal Group:NAME")
+	}
+	return steps
 }
 
 // decide adds the ACLs that are not stored yet, or none if they would exceed the limit.

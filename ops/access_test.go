@@ -81,10 +81,21 @@ func TestBadUsersAndACLs(t *testing.T) {
 	for says, r := range map[string]ops.Request{
 		"have 64 bytes":               &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA512, 32)}},
 		"each mechanism at most once": &ops.PutUserRequest{Name: "a", Credentials: []ops.Credential{credential(ops.ScramSHA256, 32)}, DropMechanisms: []string{ops.ScramSHA256}},
+		"groups have no wildcard":     acl("TOPIC", "t", "Group:*", "*"),
+		"control characters":          acl("TOPIC", "t", "Group:a\nb", "*"),
 		"must be User:NAME":           acl("TOPIC", "t", "ada", "*"),
 		"host names are not resolved": acl("TOPIC", "t", "User:ada", "example.org"),
 		"is named kafka-cluster":      acl("CLUSTER", "mine", "User:ada", "*"),
 	} {
 		require.ErrorContains(t, r.Validate(ops.Limits{}), says)
 	}
+}
+
+func TestGroupACLsNeedTheirLevel(t *testing.T) {
+	n := newNode(t, ops.DefaultSettings())
+	n.level(ops.GroupACLsLevel - 1)
+	r := &ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: "TOPIC", ResourceName: "t", Principal: "Group:staff", Host: "*"}}}
+	n.refusesUnlogged(r, "Group:NAME: requires feature level 9")
+	n.level(ops.GroupACLsLevel)
+	n.changes(ops.None, 1, r)
 }

@@ -151,6 +151,16 @@ const SchemaIDsLevel = 9
 // SubjectACLsLevel is the first feature level at which an ACL can name subjects of the schema registry.
 const SubjectACLsLevel = 9
 
+// GroupACLsLevel is the first feature level at which the principal of an ACL can be a group of the OAuth provider.
+const GroupACLsLevel = 9
+
+// exclusiveNamesLevel is the first feature level at which a new cluster rejects OAuth tokens that are named like its users.
+const exclusiveNamesLevel = 9
+
+// SharesNames reports whether a cluster at this feature level accepts such tokens by default, and goes on doing so after an
+// upgrade. Level 1 is that of a new cluster before its first entry.
+func SharesNames(level uint64) bool { return level > 1 && level < exclusiveNamesLevel }
+
 // Supported returns nil if this release can run a state at the given feature level. Otherwise the error tells the operator what to do.
 func Supported(level uint64) error {
 	if level > FeatureLevel {

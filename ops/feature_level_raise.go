@@ -46,6 +46,9 @@ func (c *raiseFeatureLevel) decide(tx *store.ReadTx, _ int64) (decision[FeatureL
 	}
 	return decision[FeatureLevelRaised]{FeatureLevelRaised{From: present, To: c.level}, func(tx *store.WriteTx) error {
 		tx.SetFeatureLevel(c.level)
+		if SharesNames(present) && !SharesNames(c.level) {
+			return tx.KeepSharedNames()
+		}
 		return nil
 	}}, nil
 }

@@ -62,7 +62,7 @@ type Config struct {
 	// HTTPInsecure and KafkaInsecure admit clients from beyond loopback without authentication or TLS. Insecure
 	// implies both, and Node.Insecure.
 	HTTPInsecure, KafkaInsecure, Insecure bool
-	// SuperUsers lists the principals that ACLs do not limit: "User:alice;User:bob".
+	// SuperUsers lists the principals that ACLs do not limit: "User:alice;Group:operators".
 	SuperUsers string
 	// OAuth names the provider whose tokens the Kafka and HTTP listeners accept.
 	OAuth oauth.Config
@@ -160,11 +160,11 @@ func (c *Config) raftConfig() raftnode.Config {
 
 // commaBeforePrincipal matches where people, and YAML lists, separate principals by a comma. Kafka uses semicolons
 // because certificate subjects contain commas.
-var commaBeforePrincipal = regexp.MustCompile(`,\s*User:`)
+var commaBeforePrincipal = regexp.MustCompile(`,\s*(User:|Group:)`)
 
 // SuperPrincipals returns the principals of SuperUsers.
 func (c *Config) SuperPrincipals() (principals []string) {
-	for p := range strings.SplitSeq(commaBeforePrincipal.ReplaceAllString(c.SuperUsers, ";User:"), ";") {
+	for p := range strings.SplitSeq(commaBeforePrincipal.ReplaceAllString(c.SuperUsers, ";$1"), ";") {
 		if p = strings.TrimSpace(p); p != "" {
 			principals = append(principals, p)
 		}

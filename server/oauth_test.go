@@ -18,7 +18,8 @@ func TestHTTPTakesOAuthTokens(t *testing.T) {
 	p, c := oidc.Start(t), server.DefaultConfig()
 	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.HTTPAddr = "a", t.TempDir(), "127.0.0.1:0", "127.0.0.1:0"
 	c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: t.TempDir()}
-	c.OAuth, c.SuperUsers, c.Logger = p.Config(), "User:root", slog.New(slog.DiscardHandler)
+	c.OAuth, c.SuperUsers, c.Logger = p.Config(), "User:root,Group:operators", slog.New(slog.DiscardHandler)
+	c.OAuth.GroupsClaim = "roles"
 	node, err := server.Start(t.Context(), c)
 	require.NoError(t, err)
 	defer node.Close()
@@ -36,6 +37,22 @@ func TestHTTPTakesOAuthTokens(t *testing.T) {
 	require.Equal(t, http.StatusOK, status(addr, root))
 	require.Equal(t, http.StatusForbidden, status(addr, p.Token("ada", nil)))
 	require.Equal(t, http.StatusUnauthorized, status(addr, p.Token("root", oidc.Claims{"aud": "web"})))
+	require.Equal(t, http.StatusOK, status(addr, p.Token("ada", oidc.Claims{"roles": []string{"operators"}})))
+	forwarded := func(token string) (int, string) {
+		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+addr+"/metrics", nil)
+		require.NoError(t, err)
+		request.Header.Set("X-Forwarded-Access-Token", token)
+		request.Header.Set("X-Cpnode-Page", "1")
+		request.Header.Set("Cookie", "proxy="+strings.Repeat("c", 60<<10))
+		response, err := http.DefaultClient.Do(request)
+		require.NoError(t, err)
+		defer response.Body.Close()
+		return response.StatusCode, response.Header.Get("WWW-Authenticate")
+	}
+	code, _ := forwarded(p.Token("ada", nil))
+	require.Equal(t, http.StatusForbidden, code, "the caller is not anonymous")
+	_, challenge := forwarded(p.Token("root", oidc.Claims{"exp": 1}))
+	require.Equal(t, `Bearer realm="cpnode", error="invalid_token"`, challenge)
 
 	p.Unavailable.Store(true)
 	require.Equal(t, http.StatusServiceUnavailable, status(addr, oidc.Start(t).Token("root", oidc.Claims{"iss": p.URL})))

@@ -8,7 +8,7 @@ package store
 //	acls   | the fields of ACL, each after its length ... | -> nothing
 
 // Access is the single row with the cluster-wide state of authentication and authorization. It exists only once access
-// control has been used.
+// control has been used, or SharedNames is set.
 type Access struct {
 	// Version increases with every change to this row, a user or an ACL. A cached copy is valid while it is unchanged.
 	Version uint64
@@ -18,6 +18,8 @@ type Access struct {
 	// DecoyKey is unused, and is kept only so that the digest does not change. It is derived from the first password,
 	// so nothing computed from it may be shown to clients.
 	DecoyKey []byte
+	// SharedNames marks a cluster that was upgraded from a release in which OAuth tokens could be named like users.
+	SharedNames bool `json:",omitempty"`
 }
 
 // User is the row of a principal that logs in with a password or a token.
@@ -66,6 +68,18 @@ func (tx *WriteTx) ChangeAccess(change func(*Access)) error {
 	tx.changes++
 	a.Version++
 	change(&a)
+	return tx.put(bucketAccess, metaKey, appendAccess(tx.arena.Buf(64), &a))
+}
+
+// KeepSharedNames sets Access.SharedNames. The version stays: no decision changes, and version 0 must go on saying that
+// access control has never been used.
+func (tx *WriteTx) KeepSharedNames() error {
+	a, err := tx.Access()
+	if err != nil {
+		return err
+	}
+	tx.changes++
+	a.SharedNames = true
 	return tx.put(bucketAccess, metaKey, appendAccess(tx.arena.Buf(64), &a))
 }
 

@@ -8,13 +8,20 @@ func appendAccess(b []byte, a *Access) []byte {
 	b = appendBool(b, a.On)
 	b = binary.AppendVarint(b, a.Users)
 	b = binary.AppendVarint(b, a.ACLs)
-	return appendString(b, string(a.DecoyKey))
+	b = appendString(b, string(a.DecoyKey))
+	if a.SharedNames { // earlier releases read no further
+		b = appendBool(b, true)
+	}
+	return b
 }
 
 // decodeAccess reverses appendAccess.
 func decodeAccess(key, payload []byte) (Access, error) {
 	r := rowReader{buf: payload}
 	a := Access{Version: r.uint(), On: r.byte() == 1, Users: r.int(), ACLs: r.int(), DecoyKey: []byte(r.string())}
+	if len(r.buf) > 0 {
+		a.SharedNames = r.byte() == 1
+	}
 	return a, r.done(bucketAccess, key)
 }
 

@@ -13,7 +13,11 @@ func (r *Row) HideSecrets() {
 // accessValues decodes a payload of the table access for a dump.
 func accessValues(key, payload []byte) (values, error) {
 	a, err := decodeAccess(key, payload)
-	return values{"version": a.Version, "on": a.On, "users": a.Users, "acls": a.ACLs, secretsField: values{"decoy_key": a.DecoyKey}}, err
+	row := values{"version": a.Version, "on": a.On, "users": a.Users, "acls": a.ACLs, secretsField: values{"decoy_key": a.DecoyKey}}
+	if a.SharedNames {
+		row["shared_names"] = true
+	}
+	return row, err
 }
 
 // userValues decodes a payload of the table users for a dump.

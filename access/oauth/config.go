@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/hostport"
@@ -26,16 +27,35 @@ type Config struct {
 	ClockSkew time.Duration
 	// RefreshInterval is how often the keys are fetched. It bounds how long a withdrawn key is accepted.
 	RefreshInterval time.Duration
+	// ClientIDs admit a token without an aud claim, if they include its client_id claim.
+	ClientIDs []string
+	// GroupsClaim is the claim that holds the names of groups. If it is empty, the groups of every token are unknown.
+	// Here and in SubjectClaim, dots lead into nested claims.
+	GroupsClaim string
+	// AccessTokensOnly rejects ID tokens.
+	AccessTokensOnly bool
+	// TokenFile has a bearer token with which the keys are fetched; it may be empty.
+	TokenFile string
+	// SharedNames says whether a token may be named like a stored user, a certificate's subject or ANONYMOUS. Empty is
+	// SharedNamesAuto.
+	SharedNames string
 }
+
+// The values of Config.SharedNames.
+const (
+	SharedNamesAuto   = "auto" // reject, unless the cluster began before 0.5.0
+	SharedNamesAllow  = "allow"
+	SharedNamesReject = "reject"
+)
 
 // DefaultConfig has Kafka's defaults, and no provider.
 func DefaultConfig() Config {
-	return Config{SubjectClaim: "sub", ClockSkew: 30 * time.Second, RefreshInterval: time.Hour}
+	return Config{SubjectClaim: "sub", ClockSkew: 30 * time.Second, RefreshInterval: time.Hour, SharedNames: SharedNamesAuto}
 }
 
 // Enabled reports whether anything of a provider is set.
 func (c *Config) Enabled() bool {
-	return c.Issuer != "" || len(c.Audiences) > 0 || c.JWKSURL != "" || c.CAFile != ""
+	return c.Issuer != "" || len(c.Audiences) > 0 || c.JWKSURL != "" || c.CAFile != "" || len(c.ClientIDs) > 0 || c.TokenFile != ""
 }
 
 // Validate checks the configuration without reading a file.
@@ -45,9 +65,15 @@ func (c *Config) Validate() error {
 		return nil
 	case c.Issuer == "":
 		return errors.New("sasl.oauthbearer.expected.issuer: is required for OAuth: set it to the iss claim of the provider's tokens")
-	case len(c.Audiences) == 0 || slices.Contains(c.Audiences, ""):
+	case len(c.Audiences)+len(c.ClientIDs) == 0 || slices.Contains(c.Audiences, ""):
 		return errors.New("sasl.oauthbearer.expected.audience: is required for OAuth, or tokens for other services would be accepted: " +
-			"set it to the aud claim of the tokens for this cluster")
+			"set it to the aud claim of the tokens for this cluster, or sasl.oauthbearer.expected.client.id if they have none")
+	case slices.Contains(c.ClientIDs, ""):
+		return errors.New("sasl.oauthbearer.expected.client.id: must not have an empty value")
+	case strings.HasPrefix(c.GroupsClaim, "$.") || strings.HasPrefix(c.GroupsClaim, "$[") || strings.HasPrefix(c.GroupsClaim, "["):
+		return errors.New("sasl.oauthbearer.groups.claim.name: is no JSONPath; write a nested claim as realm_access.roles")
+	case !slices.Contains([]string{"", SharedNamesAuto, SharedNamesAllow, SharedNamesReject}, c.SharedNames):
+		return errors.New("sasl.oauthbearer.shared.names: must be auto, allow or reject")
 	case c.JWKSURL == "" && !isSecure(c.Issuer):
 		return errors.New("sasl.oauthbearer.expected.issuer: discovery needs an https URL, or http on loopback; " +
 			"for another issuer, set sasl.oauthbearer.jwks.endpoint.url")

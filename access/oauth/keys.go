@@ -24,25 +24,28 @@ type keySet struct {
 	Keys []jose.JSONWebKey `json:"keys"`
 }
 
-// parseKeys skips the keys that it cannot use, as RFC 7517 asks.
+const noUsableKey = "has no signing key of type RSA (at least 2048 bits), EC or Ed25519"
+
+// parseKeys skips the keys that it cannot use, as RFC 7517 asks. A set without any is valid: the provider has withdrawn them.
 func parseKeys(data []byte) (*keySet, error) {
 	var document struct {
-		Keys []json.RawMessage `json:"keys"`
+		Keys json.RawMessage `json:"keys"`
 	}
 	if err := json.Unmarshal([]byte(textfile.Value(string(data))), &document); err != nil {
 		return nil, fmt.Errorf("is not a JSON Web Key Set: %w", err)
 	}
-	set := &keySet{}
-	for _, raw := range document.Keys {
+	var listed []json.RawMessage // a provider that is written in Go may have null for an empty list
+	if json.Unmarshal(document.Keys, &listed) != nil {
+		return nil, errors.New("is not a JSON Web Key Set: it has no list of keys")
+	}
+	set := &keySet{Keys: []jose.JSONWebKey{}}
+	for _, raw := range listed {
 		var key jose.JSONWebKey
 		if key.UnmarshalJSON(raw) == nil && verifiesSignatures(key.Public()) {
 			set.Keys = append(set.Keys, jose.JSONWebKey{Key: key.Public().Key, KeyID: key.KeyID, Algorithm: key.Algorithm})
 		}
 	}
-	switch {
-	case len(set.Keys) == 0:
-		return nil, errors.New("has no signing key of type RSA (at least 2048 bits), EC or Ed25519")
-	case len(set.Keys) > maxKeys:
+	if len(set.Keys) > maxKeys {
 		return nil, fmt.Errorf("has more than %d keys", maxKeys)
 	}
 	return set, nil

@@ -92,8 +92,14 @@ func (v *Verifier) newClient() (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	transport, err := v.authorizing(&http.Transport{
+		Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true,
+	})
+	if err != nil {
+		return nil, err
+	}
 	return &http.Client{
-		Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true},
+		Transport: transport,
 		CheckRedirect: func(r *http.Request, via []*http.Request) error {
 			if len(via) > maxRedirects || !mayLeadTo(via[len(via)-1].URL.String(), r.URL.String()) {
 				return errors.New("too many redirects, or one to a URL without TLS")
@@ -125,6 +131,10 @@ func get(ctx context.Context, client *http.Client, url string) ([]byte, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusUnauthorized || response.StatusCode == http.StatusForbidden {
+		return nil, fmt.Errorf("%s returned HTTP status %d; the token of %s is sent only to the server in "+
+			"sasl.oauthbearer.jwks.endpoint.url, or else to the issuer", request.URL.Redacted(), response.StatusCode, tokenFileKey)
+	}
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s returned HTTP status %d", request.URL.Redacted(), response.StatusCode)
 	}

@@ -63,7 +63,11 @@ func (v *Verifier) refresh(ctx context.Context, wasFailing bool) error {
 	current.succeeded = true
 	close(current.done)
 	changed := !bytes.Equal(v.export(previous), v.export(keys))
-	if changed || wasFailing {
+	switch {
+	case !changed && !wasFailing:
+	case len(keys.Keys) == 0:
+		v.logger.Warn("the OAuth provider " + noUsableKey + "; all tokens are rejected")
+	default:
 		v.logger.Info("loaded the keys of the OAuth provider", "key_ids", keys.ids())
 	}
 	if changed {

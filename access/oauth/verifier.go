@@ -10,18 +10,13 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-	"unicode"
 
 	"github.com/go-jose/go-jose/v4"
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-const (
-	// MaxTokenBytes bounds a token. Those that list many groups or roles take more than 10 KiB.
-	MaxTokenBytes = 32 << 10
-	// maxNameBytes bounds the name of a principal.
-	maxNameBytes = 1024
-)
+// MaxTokenBytes bounds a token. Those that list many groups or roles take more than 10 KiB.
+const MaxTokenBytes = 32 << 10
 
 // algorithms are the asymmetric ones. With a symmetric one, whoever can verify a token could also sign it.
 var algorithms = []jose.SignatureAlgorithm{
@@ -48,6 +43,11 @@ type Grant struct {
 	Name string
 	// Expires is when the token is no longer accepted, which includes the clock skew.
 	Expires time.Time
+	// Groups are those in Config.GroupsClaim.
+	Groups Groups
+	// Certificate is empty, or the SHA-256 of a client certificate in base64url. The token then proves nothing unless the
+	// caller finds that certificate on the connection (RFC 8705).
+	Certificate string
 }
 
 // Verifier verifies tokens. It is safe for concurrent use.
@@ -80,6 +80,9 @@ func New(config Config, cacheFile string, logger *slog.Logger) (*Verifier, error
 	if _, err := v.trustedCAs(); err != nil {
 		return nil, err
 	}
+	if _, err := v.readProviderToken(); err != nil {
+		return nil, err
+	}
 	if filePath(config.JWKSURL) == "" {
 		v.readCache()
 		return v, nil
@@ -88,9 +91,15 @@ func New(config Config, cacheFile string, logger *slog.Logger) (*Verifier, error
 	if err != nil {
 		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %w", err)
 	}
+	if len(keys.Keys) == 0 {
+		return nil, fmt.Errorf("sasl.oauthbearer.jwks.endpoint.url: %s %s", filePath(config.JWKSURL), noUsableKey)
+	}
 	v.keys.Store(keys)
 	return v, nil
 }
+
+// SharedNames returns Config.SharedNames, which is for the caller to enforce.
+func (v *Verifier) SharedNames() string { return cmp.Or(v.config.SharedNames, SharedNamesAuto) }
 
 // IsJWT reports whether a secret has the form of a JSON Web Token, which the tokens of cpnode itself do not.
 func IsJWT(secret string) bool { return strings.Count(secret, ".") == 2 }
@@ -102,7 +111,7 @@ func (v *Verifier) Verify(ctx context.Context, text string) (Grant, error) {
 		return Grant{}, err
 	}
 	// The claims come first, so that a token of another provider gets its true reason, and causes no fetch.
-	grant, err := v.checkClaims(token, time.Now())
+	grant, err := v.config.checkClaims(token, time.Now())
 	if err != nil {
 		return Grant{}, err
 	}
@@ -124,33 +133,6 @@ func parse(text string) (*jwt.JSONWebToken, error) {
 		return nil, &Rejection{Reason: "the token is not a signed JWT; the provider may issue opaque tokens"}
 	}
 	return token, nil
-}
-
-func (v *Verifier) checkClaims(token *jwt.JSONWebToken, now time.Time) (Grant, error) {
-	var claims jwt.Claims
-	var all map[string]any
-	if err := token.UnsafeClaimsWithoutVerification(&claims, &all); err != nil {
-		return Grant{}, &Rejection{Reason: "the token's claims are malformed"}
-	}
-	c := &v.config
-	err := claims.ValidateWithLeeway(jwt.Expected{Issuer: c.Issuer, AnyAudience: c.Audiences, Time: now}, c.ClockSkew)
-	name, _ := all[c.SubjectClaim].(string)
-	switch {
-	case errors.Is(err, jwt.ErrInvalidIssuer):
-		return Grant{}, &Rejection{"the token's issuer is not sasl.oauthbearer.expected.issuer", claims.Issuer}
-	case errors.Is(err, jwt.ErrInvalidAudience):
-		return Grant{}, &Rejection{"the token's audience is not in sasl.oauthbearer.expected.audience", strings.Join(claims.Audience, ",")}
-	case errors.Is(err, jwt.ErrExpired):
-		return Grant{}, &Rejection{"the token has expired", claims.Expiry.Time().UTC().Format(time.RFC3339)}
-	case err != nil:
-		return Grant{}, &Rejection{Reason: "the token is not valid yet; compare the clocks, or raise sasl.oauthbearer.clock.skew.seconds"}
-	case claims.Expiry == nil:
-		return Grant{}, &Rejection{Reason: "the token has no exp claim"}
-	case strings.TrimSpace(name) == "" || len(name) > maxNameBytes || strings.ContainsFunc(name, unicode.IsControl):
-		return Grant{}, &Rejection{Reason: "the token has no usable name in the claim of sasl.oauthbearer.sub.claim.name"}
-	}
-	const century = 100 * 365 * 24 * time.Hour // a later time could overflow as a number of milliseconds
-	return Grant{name, now.Add(min(claims.Expiry.Time().Sub(now), century) + c.ClockSkew)}, nil
 }
 
 func (v *Verifier) checkSignature(ctx context.Context, token *jwt.JSONWebToken) error {

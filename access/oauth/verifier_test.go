@@ -130,6 +130,8 @@ func TestValidateNamesTheKey(t *testing.T) {
 		"expected.issuer: discovery":   func(c *oauth.Config) { c.Issuer = "http://login.example.com" },
 		"expected.audience":            func(c *oauth.Config) { c.Audiences = nil },
 		"jwks.endpoint.url":            func(c *oauth.Config) { c.JWKSURL = "http://login.example.com/keys" },
+		"groups.claim.name":            func(c *oauth.Config) { c.GroupsClaim = "$.groups" },
+		"shared.names":                 func(c *oauth.Config) { c.SharedNames = "yes" },
 		"sub.claim.name":               func(c *oauth.Config) { c.SubjectClaim = "" },
 	} {
 		c := oauth.DefaultConfig()

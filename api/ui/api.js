@@ -17,6 +17,27 @@ export class Refusal extends Error {
   }
 }
 
+/** The login that a proxy holds for this browser has ended, or the node rejects its token. No password helps then. */
+export class ProxyRefusal extends Refusal {
+  /** @param {string} message */
+  constructor(message) {
+    super(401, message);
+  }
+}
+
+/** @param {Response} answer */
+function proxyRefusalOf(answer) {
+  const fromNode = answer.headers.has('X-Cpnode-Node');
+  // The node redirects none of the page's requests, so a redirect leads to a login.
+  if (answer.type === 'opaqueredirect' || answer.status === 401 && !fromNode) {
+    return new ProxyRefusal('Your session has expired.');
+  }
+  if (answer.status === 401 && answer.headers.get('WWW-Authenticate')?.includes('invalid_token')) {
+    return new ProxyRefusal('The node rejects the token that your proxy sends. It may have expired; the node’s log has the reason.');
+  }
+  return undefined;
+}
+
 /**
  * @param {string} method @param {string} path @param {Record<string, string>} [headers] @param {string} [body]
  * @param {number} [patience] in ms
@@ -27,9 +48,10 @@ export async function request(method, path, headers, body, patience = patienceMs
   let answer, text;
   try {
     answer = await fetch(path, {
-      method, body, cache: 'no-store', signal: AbortSignal.timeout(patience),
-      // Without X-Cpnode-Page, the node's 401 would open the browser's own dialog.
-      headers: { 'X-Cpnode-Page': '1', ...(token && { Authorization: `Bearer ${token}` }), ...headers },
+      method, body, cache: 'no-store', redirect: 'manual', signal: AbortSignal.timeout(patience),
+      // Without X-Cpnode-Page, the node's 401 would open the browser's own dialog. Without JSON in Accept, a proxy would send its
+      // login page instead of a 401.
+      headers: { 'X-Cpnode-Page': '1', Accept: 'application/json, */*', ...(token && { Authorization: `Bearer ${token}` }), ...headers },
     });
     text = await answer.text();
   } catch {
@@ -38,7 +60,7 @@ export async function request(method, path, headers, body, patience = patienceMs
   // A refusal of the session before must not end the one that has begun meanwhile.
   const renewed = hasToken() && sessionStorage.getItem(tokenKey) !== token;
   if (answer.status === 401 && renewed) return request(method, path, headers, body, patience);
-  if (!answer.ok) throw refusalOf(answer.status, text);
+  if (!answer.ok) throw proxyRefusalOf(answer) ?? refusalOf(answer.status, text);
   return { text, headers: answer.headers };
 }
 

@@ -32,3 +32,11 @@ export function askForLogin(parent, why, done) {
   parent.replaceChildren(form);
   user.focus();
 }
+
+/** Shows why a proxy's login no longer works. Loading the page again lets the proxy ask for a new one. @param {Element} parent @param {string} why */
+export function askForProxyLogin(parent, why) {
+  const button = h('button.primary', 'Log in again');
+  button.addEventListener('click', () => location.reload());
+  parent.replaceChildren(h('div.card.login', h('h1', 'Log in'), set(h('p.refused', why), { role: 'alert' }), button));
+  button.focus();
+}

@@ -3,7 +3,7 @@
 /** @import {Form, Status, View} from './types.js' */
 import { accessFeeds, accessView } from './access.js';
 import { closeDialog, offer, openDialog } from './action.js';
-import { forgetToken, hasToken, logOut, whoAmI } from './api.js';
+import { forgetToken, hasToken, logOut, ProxyRefusal, whoAmI } from './api.js';
 import { brokersTile, brokersView } from './brokers.js';
 import { bucketTiles, bucketView } from './bucket.js';
 import { crossZoneNote, estimate } from './cost.js';
@@ -14,7 +14,7 @@ import { span } from './format.js';
 import { groupsSection, groupsView, groupView } from './groups.js';
 import { caveat, health, nodesSection, nodeView, silent, thisNode, verdict, verdictPanel } from './health.js';
 import { clusterHistory } from './history.js';
-import { askForLogin } from './login.js';
+import { askForLogin, askForProxyLogin } from './login.js';
 import { metrics } from './metrics.js';
 import { hasSource, migrationView } from './migration.js';
 import { from, link, name, tag, to } from './parts.js';
@@ -105,14 +105,15 @@ function refresh() {
   for (const feed of user.value || user.error ? [user, offer, health, metrics, ...once, ...shown.feeds] : [user]) {
     if (!feed.due) continue;
     feed.refresh().then(() => {
-      if (feed.error?.status === 401) showLogin();
+      if (feed.error?.status === 401) showLogin(feed.error);
       else if (!paused) draw();
       refresh();
     });
   }
 }
 
-function showLogin() {
+/** @param {Error} refusal */
+function showLogin(refusal) {
   if (loggingIn) return;
   loggingIn = true;
   outcome.said = '';
@@ -121,6 +122,11 @@ function showLogin() {
   patch(header, brand());
   patch(footer, false);
   main.classList.remove('old');
+  if (refusal instanceof ProxyRefusal) {
+    forgetToken();
+    askForProxyLogin(main, refusal.message);
+    return;
+  }
   askForLogin(main, hasToken() ? 'Your session has expired.' : '', () => {
     for (const feed of [user, offer, health, metrics, cluster, clusterHistory, ...accessFeeds]) feed.reset();
     loggingIn = false;

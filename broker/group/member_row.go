@@ -69,7 +69,7 @@ func (p *profile) equal(other *profile) bool {
 // size bounds the bytes of a row without partitions, with its key.
 func (p *profile) size() int {
 	size := 128 + len(p.ID) + len(p.Instance) + len(p.Rack) + len(p.Client.ID) + len(p.Client.Host) +
-		len(p.Regex) + len(p.Viewer.Name) + len(p.Viewer.Host) + namesSize(p.Topics)
+		len(p.Regex) + len(p.Viewer.Name) + len(p.Viewer.Host) + len(p.Viewer.Groups) + namesSize(p.Topics)
 	if p.Classic != nil {
 		size += namesSize(p.Classic.Protocols)
 	}
@@ -105,6 +105,8 @@ type storedRow struct {
 
 	SilentMs, LeaderEpoch int32
 	SilentAtMs            int64
+
+	ViewerGroups access.Groups
 }
 
 // DecodeMsgpack takes an array with more or fewer fields.
@@ -113,7 +115,7 @@ func (s *storedRow) DecodeMsgpack(d *msgpack.Decoder) error {
 		&s.Version, &s.Epoch, &s.PreviousEpoch, &s.Assigned,
 		&s.Revoking, &s.Away, &s.Instance, &s.Rack, &s.ClientID, &s.ClientHost,
 		&s.RebalanceMs, &s.Topics, &s.Regex, &s.Assignor, &s.ViewerKind, &s.ViewerName, &s.ViewerHost,
-		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch, &s.SilentAtMs,
+		&s.SessionMs, &s.Protocols, &s.SubscriptionVersion, &s.SilentMs, &s.LeaderEpoch, &s.SilentAtMs, &s.ViewerGroups,
 	})
 }
 
@@ -136,6 +138,7 @@ func (r *memberRow) encode() []byte {
 		ViewerKind:    r.Viewer.Kind,
 		ViewerName:    r.Viewer.Name,
 		ViewerHost:    r.Viewer.Host,
+		ViewerGroups:  r.Viewer.Groups,
 		SilentMs:      int32(r.Silent.Milliseconds()),
 		LeaderEpoch:   r.LeaderEpoch,
 	}
@@ -168,7 +171,7 @@ func decodeRow(id string, data []byte) (memberRow, error) {
 			Topics:    s.Topics,
 			Regex:     s.Regex,
 			Assignor:  s.Assignor,
-			Viewer:    Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost},
+			Viewer:    Viewer{s.ViewerKind, s.ViewerName, s.ViewerHost, s.ViewerGroups},
 		},
 	}
 	r.Silent = millis(s.SilentMs)

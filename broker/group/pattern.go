@@ -12,6 +12,8 @@ type Viewer struct {
 	Kind access.Kind
 	Name string
 	Host string // an IP address
+	// Groups are those of an OAuth token.
+	Groups access.Groups
 }
 
 // Permissions say which topics a user may describe.

@@ -83,6 +83,12 @@ func warnOfClientIDPattern(cmd *cobra.Command, id string) {
 	}
 }
 
+// warnOfUnknownPrincipals is warnOfUnknownUsers for new ACLs. Only the OAuth provider knows which groups exist.
+func (s *session) warnOfUnknownPrincipals(ctx context.Context, acls []ops.ACL, known []string) {
+	principals := nameEach(acls, func(acl ops.ACL) string { return acl.Principal })
+	s.warnOfUnknownUsers(ctx, slices.DeleteFunc(principals, isGroupPrincipal), known)
+}
+
 // warnOfUnknownUsers takes the names in new ACLs or quotas, and those of users that are about to be created. An unknown
 // name is no error: certificates and OAuth tokens name users that the cluster does not keep.
 func (s *session) warnOfUnknownUsers(ctx context.Context, names, known []string) {

@@ -66,7 +66,23 @@ func operationOf(word, resourceType string) (string, error) {
 		cmp.Or(strings.ToLower(resourceType), "resource"), spelled(operationsOn[resourceType]))
 }
 
-func principalOf(user string) string { return "User:" + strings.TrimPrefix(user, "User:") }
+// principalOf takes NAME, User:NAME or Group:NAME.
+func principalOf(user string) string {
+	if isGroupPrincipal(user) {
+		return user
+	}
+	return "User:" + strings.TrimPrefix(user, "User:")
+}
+
+func isGroupPrincipal(text string) bool { return strings.HasPrefix(text, ops.GroupPrefix) }
+
+// shortPrincipal leaves out User: where principalOf would put it back.
+func shortPrincipal(principal string) string {
+	if name := strings.TrimPrefix(principal, "User:"); principalOf(name) == principal {
+		return name
+	}
+	return principal
+}
 
 // resources are filters for those that are named, or one for any.
 func (f *aclFlags) resources() (all []ops.DescribeAclsRequest) {

@@ -58,7 +58,7 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 	if err := p.checkPatterns(declared, func(acl ops.ACL) bool { return slices.Contains(missing, acl) }); err != nil {
 		return err
 	}
-	p.warnOfUnknownUsers(ctx, nameEach(missing, func(acl ops.ACL) string { return acl.Principal }), p.declaredUsers())
+	p.warnOfUnknownPrincipals(ctx, missing, p.declaredUsers())
 	p.warnOfDeniedAdministrators(ctx, missing, p.declaredRoles())
 	p.warnIfOwnPermission(ctx, missing, ops.Deny)
 	// Denials are the first to come and the last to go, so that no step allows what is denied both before and after.

@@ -48,7 +48,7 @@ const ownLoginReason = "this command is logged in as this user"
 // keepsForCaller reports whether the next apply may need an ACL that the file lacks. It does not if the file lets the
 // caller change ACLs, since the caller can then get the others back.
 func (p *applyPlan) keepsForCaller(acl ops.ACL, declared []ops.ACL) bool {
-	allowsCaller := func(a ops.ACL) bool { return a.Principal == p.ownLogin && a.Permission == ops.Allow }
+	allowsCaller := func(a ops.ACL) bool { return p.ownLogin.isNamedBy(a) && a.Permission == ops.Allow }
 	return allowsCaller(acl) && !slices.ContainsFunc(declared, func(a ops.ACL) bool { return allowsCaller(a) && governsACLs(a) })
 }
 

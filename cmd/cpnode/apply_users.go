@@ -66,7 +66,7 @@ func (p *applyPlan) pruneUser(ctx context.Context, name, role string) {
 	switch {
 	case role == ops.RoleAdmin:
 		p.keep("user", name, "it is an administrator, and can still log in")
-	case name == p.flags.login.user || principalOf(name) == p.ownLogin:
+	case name == p.flags.login.user || principalOf(name) == p.ownLogin.User:
 		p.keep("user", name, ownLoginReason)
 	case p.brokerLogins[principalOf(name)]:
 		p.keep("user", name, brokerLoginReason)

@@ -23,13 +23,15 @@ func aclAddCommand() *cobra.Command {
 		Use:   "add USER",
 		Short: "Add ACLs that allow or deny operations for a user",
 		Long: `Adds an ACL for each operation on each resource. USER is a user name, a certificate
-subject, or * for all users. A resource name that ends in * is a prefix; there are no
-other patterns. Deny takes precedence over allow. kafka-acls manages the same ACLs,
-except those of the schema registry's subjects.`,
+subject, * for all users, or Group:NAME for the OAuth tokens that name that group. A
+resource name that ends in * is a prefix; there are no other patterns. Deny takes
+precedence over allow. kafka-acls manages the same ACLs, except those of the schema
+registry's subjects.`,
 		Example: `  cpnode acl add shop --allow write --topic orders
   cpnode acl add billing --allow read --topic 'orders*' --group billing
   cpnode acl add billing --allow alter-configs --group billing
   cpnode acl add shop --allow write --subject 'orders-com.shop.*'
+  cpnode acl add Group:analysts --allow read --topic orders
   cpnode acl add prometheus --allow describe --cluster`,
 	}
 	f := addClientFlags(c)
@@ -51,7 +53,7 @@ except those of the schema registry's subjects.`,
 			return err
 		}
 		if answer.Created > 0 {
-			s.warnOfUnknownUsers(ctx, args, nil)
+			s.warnOfUnknownPrincipals(ctx, acls, nil)
 			s.warnOfDeniedAdministrators(ctx, acls, nil)
 		}
 		if answer.Error == ops.None && slices.ContainsFunc(acls, func(acl ops.ACL) bool { return acl.Permission == ops.Deny }) {
@@ -166,7 +168,7 @@ func printACLs(p *printer, acls []ops.ACL) {
 		if a.PatternType == ops.PatternPrefixed {
 			resource += "*"
 		}
-		p.row(strings.TrimPrefix(a.Principal, "User:"), resource, strings.ToLower(a.Permission+" "+a.Operation), a.Host)
+		p.row(shortPrincipal(a.Principal), resource, strings.ToLower(a.Permission+" "+a.Operation), a.Host)
 	}
 	slices.SortFunc(p.rows, slices.Compare)
 	p.tableOr("no ACLs; add one with "+program+" acl add", "USER", "RESOURCE", "PERMISSION", "HOST")

@@ -134,7 +134,7 @@ type applyPlan struct {
 	shortened    []string        // the configs that would keep fewer records
 	kept         []keptItem
 	brokerLogins map[string]bool // principals; only with --prune users or acls
-	ownLogin     string          // likewise; the principal of the caller, unless that needs no ACLs
+	ownLogin     callerInfo      // likewise; the caller, unless that needs no ACLs
 	deletedUsers []string        // as principals
 }
 

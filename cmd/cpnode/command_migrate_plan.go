@@ -105,13 +105,14 @@ func isExpressible(acl ops.ACL) bool {
 	name, text := acl.ResourceName, acl.Principal+acl.ResourceName+acl.Host
 	looksPrefixed := acl.PatternType == ops.PatternLiteral && name != ops.Wildcard && strings.HasSuffix(name, "*")
 	looksLikeList := acl.ResourceType == ops.ResourceTopic && strings.ContainsAny(name, `,"`)
-	return err == nil && strings.HasPrefix(acl.Principal, "User:") && printable(text) == text && !looksPrefixed && !looksLikeList
+	hasPrincipal := strings.HasPrefix(acl.Principal, "User:") || (acl.NamesGroup() && acl.Principal != ops.GroupPrefix+ops.Wildcard)
+	return err == nil && hasPrincipal && printable(text) == text && !looksPrefixed && !looksLikeList
 }
 
 // aclUser is how commands and files name the principal of an ACL.
 func aclUser(acl ops.ACL) string {
-	user := strings.TrimPrefix(acl.Principal, "User:")
-	if user == "" || strings.HasPrefix(user, "-") || strings.HasPrefix(user, "User:") {
+	user := shortPrincipal(acl.Principal)
+	if user == "" || strings.HasPrefix(user, "-") {
 		return acl.Principal
 	}
 	return user

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -130,11 +131,27 @@ Its allow ACLs are deleted too, so a later user with the same name inherits noth
 	})
 }
 
+// isAnotherUser reports whether a user is known to exist, and is not the caller.
+func isAnotherUser(ctx context.Context, s *session, name string) bool {
+	all, err := s.ListUsers(ctx, &ops.ListUsersRequest{})
+	if err != nil || s.caller(ctx).User == principalOf(name) {
+		return false
+	}
+	return slices.ContainsFunc(all.Users, func(u ops.UserInfo) bool { return u.Name == name })
+}
+
 // deleteUser lists the ACLs first, since a caller that has deleted itself can no longer see whether any remain.
 func deleteUser(ctx context.Context, s *session, name string) error {
 	allowed, err := s.DescribeAcls(ctx, &ops.DescribeAclsRequest{Principal: principalOf(name), Permission: ops.Allow})
 	if err != nil {
 		return err
+	}
+	// The user's name is open to OAuth tokens once it is deleted, so its permissions go first where they can.
+	if len(allowed.ACLs) > 0 && isAnotherUser(ctx, s, name) {
+		if _, err := deleteACLs(ctx, s.Client, allowed.ACLs); err != nil {
+			return err
+		}
+		allowed.ACLs = nil
 	}
 	answer, err := s.DeleteUser(ctx, &ops.DeleteUserRequest{Name: name})
 	if err != nil {

@@ -38,7 +38,7 @@ func checkNotLastAdmin(ctx context.Context, s *session, name string) error {
 	if err != nil || !isOnly {
 		return err
 	}
-	if s.caller(ctx) == principalOf(name) {
+	if s.caller(ctx).User == principalOf(name) {
 		status, err := s.AccessStatus(ctx, &api.AccessStatusRequest{})
 		if err != nil {
 			return err
@@ -72,16 +72,16 @@ func warnIfNoAdmin(ctx context.Context, s *session) {
 	}
 }
 
-// limitedCaller is the caller's principal if its permissions come from ACLs, and empty otherwise.
-func (s *session) limitedCaller(ctx context.Context) string {
+// limitedCaller is the caller if its permissions come from ACLs, and zero otherwise.
+func (s *session) limitedCaller(ctx context.Context) callerInfo {
 	caller := s.caller(ctx)
-	if caller == "" {
-		return ""
+	if caller.User == "" {
+		return caller
 	}
 	all, err := s.ListUsers(ctx, &ops.ListUsersRequest{})
-	isCallingAdmin := func(u ops.UserInfo) bool { return u.Role == ops.RoleAdmin && principalOf(u.Name) == caller }
+	isCallingAdmin := func(u ops.UserInfo) bool { return u.Role == ops.RoleAdmin && principalOf(u.Name) == caller.User }
 	if err == nil && slices.ContainsFunc(all.Users, isCallingAdmin) {
-		return ""
+		return callerInfo{}
 	}
 	return caller
 }
@@ -99,8 +99,9 @@ func (s *session) warnIfOwnPermission(ctx context.Context, acls []ops.ACL, permi
 		return
 	}
 	caller := s.limitedCaller(ctx)
-	applies := func(acl ops.ACL) bool { return acl.Principal == caller || acl.Principal == principalOf(ops.Wildcard) }
-	if caller != "" && slices.ContainsFunc(acls, applies) {
-		warn(s.cmd, fmt.Sprintf("this command is logged in as %s, which may lose alter on the cluster and then cannot undo this", caller))
+	applies := func(acl ops.ACL) bool { return caller.isNamedBy(acl) || acl.Principal == principalOf(ops.Wildcard) }
+	if caller.User != "" && slices.ContainsFunc(acls, applies) {
+		warn(s.cmd, fmt.Sprintf("this command is logged in as %s, which may lose alter on the cluster and then cannot undo this",
+			caller.User))
 	}
 }

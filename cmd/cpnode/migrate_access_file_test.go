@@ -24,10 +24,12 @@ func TestAccessFileIsReadBack(t *testing.T) {
 		acl("User:CN=a b,O=c", "DENY", "ALL", "GROUP", "LITERAL", `x: "y" #z`, "10.0.0.1"),
 		acl("User:*", "ALLOW", "DESCRIBE", "TRANSACTIONAL_ID", "LITERAL", "*", "*"),
 		acl("User:shop", "ALLOW", "DESCRIBE_CONFIGS", "CLUSTER", "LITERAL", ops.ClusterName, "*"),
+		acl("Group:/team/a", "DENY", "READ", "TOPIC", "LITERAL", "t", "*"),
+		acl("User:Group:old", "ALLOW", "READ", "TOPIC", "LITERAL", "t", "*"),
 	}
 	plan := &api.PlanMigrationResponse{
 		Users: []string{"shop"},
-		ACLs:  append(expressible[:5:5], acl("Group:ops\nusers:", "ALLOW", "READ", "TOPIC", "LITERAL", "t", "*")),
+		ACLs:  append(expressible[:7:7], acl("Group:ops\nusers:", "ALLOW", "READ", "TOPIC", "LITERAL", "t", "*")),
 		ByteRates: []ops.Quota{
 			{Entity: ops.QuotaEntity{DefaultUser: true, ClientID: "no"}, ConsumerByteRate: 1025},
 			{Entity: ops.QuotaEntity{ClientID: "*"}, ProducerByteRate: 1},

@@ -31,6 +31,8 @@ type Provider struct {
 	Unavailable atomic.Bool
 	// Fetches counts the responses with keys.
 	Fetches atomic.Int32
+	// Demands is the Authorization header that every request needs, unless it is nil.
+	Demands atomic.Pointer[string]
 
 	t   testing.TB
 	key atomic.Pointer[jose.JSONWebKey]
@@ -52,7 +54,9 @@ func start(t testing.TB, serve func(http.Handler) *httptest.Server) *Provider {
 
 func (p *Provider) respond(w http.ResponseWriter, r *http.Request) {
 	var document any
-	switch {
+	switch demanded := p.Demands.Load(); {
+	case demanded != nil && r.Header.Get("Authorization") != *demanded:
+		w.WriteHeader(http.StatusForbidden)
 	case p.Unavailable.Load():
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case r.URL.Path == "/.well-known/openid-configuration":
@@ -83,10 +87,20 @@ func (p *Provider) Token(subject string, changes Claims) string {
 
 // Sign is Token with any key.
 func (p *Provider) Sign(key jose.SigningKey, subject string, changes Claims) string {
+	return p.sign(key, nil, subject, changes)
+}
+
+// Typed is Token with a typ header.
+func (p *Provider) Typed(typ, subject string, changes Claims) string {
+	options := new(jose.SignerOptions).WithType(jose.ContentType(typ))
+	return p.sign(jose.SigningKey{Algorithm: jose.ES256, Key: p.key.Load()}, options, subject, changes)
+}
+
+func (p *Provider) sign(key jose.SigningKey, options *jose.SignerOptions, subject string, changes Claims) string {
 	claims := Claims{"iss": p.URL, "aud": "kafka", "sub": subject, "exp": time.Now().Add(time.Hour).Unix()}
 	maps.Copy(claims, changes)
 	maps.DeleteFunc(claims, func(_ string, value any) bool { return value == nil })
-	signer, err := jose.NewSigner(key, nil)
+	signer, err := jose.NewSigner(key, options)
 	require.NoError(p.t, err)
 	token, err := jwt.Signed(signer).Claims(claims).Serialize()
 	require.NoError(p.t, err)

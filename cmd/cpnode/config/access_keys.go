@@ -9,7 +9,8 @@ import (
 
 var accessKeys = []Key{
 	{"super.users", false, func(c *Config) value { return principals(&c.SuperUsers) },
-		"Users and certificate subjects that have all permissions, regardless of ACLs. Use the same value on all nodes."},
+		"Users, certificate subjects and OAuth groups (Group:NAME) that have all permissions, regardless of ACLs. " +
+			"Use the same value on all nodes."},
 	{"admin.passwords.dir", false, func(c *Config) value { return path(&c.AdminPasswordsDir) },
 		"Directory of password files, each named after its user. The leader keeps these users administrators with these passwords."},
 	{"access.initially.on", false, func(c *Config) value { return boolean(&c.AccessInitiallyOn) },
@@ -24,8 +25,9 @@ var accessKeys = []Key{
 func principals(to *string) value {
 	return bind(to, "list", "User:NAME;...", asWritten, func(text string) (string, error) {
 		for _, principal := range (&server.Config{SuperUsers: text}).SuperPrincipals() {
-			if name, ok := strings.CutPrefix(principal, "User:"); !ok || name == "" {
-				return "", fmt.Errorf("%q is not User:NAME; separate multiple values with semicolons", principal)
+			kind, name, _ := strings.Cut(principal, ":")
+			if (kind != "User" && kind != "Group") || name == "" {
+				return "", fmt.Errorf("%q is not User:NAME or Group:NAME; separate multiple values with semicolons", principal)
 			}
 		}
 		return text, nil

@@ -76,6 +76,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 			sample = "json"
 		case "tls.client.auth":
 			sample = "required"
+		case "sasl.oauthbearer.shared.names":
+			sample = "reject"
 		case "raft.tls.mode":
 			sample = "dial"
 		case "state.sync":

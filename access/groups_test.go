@@ -1,0 +1,57 @@
+package access
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/access/oauth"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/oidc"
+)
+
+func TestACLsOfGroups(t *testing.T) {
+	t.Parallel()
+	w, p := oauthWorld(t, "", 9)
+	acl := func(permission, principal, topic string) ops.ACL {
+		return ops.ACL{ResourceType: ops.ResourceTopic, ResourceName: topic, PatternType: ops.PatternLiteral,
+			Principal: principal, Host: "*", Operation: string(Read), Permission: permission}
+	}
+	w.do(&ops.CreateAclsRequest{ACLs: []ops.ACL{
+		acl(ops.Allow, "Group:/team/a", "orders"), acl(ops.Deny, "Group:interns", "*"),
+		acl(ops.Allow, "User:ada", "own"), acl(ops.Allow, "User:Group:old", "orders"),
+	}})
+	in := func(groups ...string) oidc.Claims { return oidc.Claims{"groups": groups} }
+	overage := oidc.Claims{"_claim_names": map[string]string{"groups": "src1"}}
+	for _, c := range []struct {
+		name        string
+		claims      oidc.Claims
+		orders, own bool
+	}{
+		{"ada", in("x", "/team/a"), true, true},
+		{"ada", nil, false, true},
+		{"ada", in("/team/a", "interns"), false, false},
+		{"ada", in("operators", "interns"), true, true},
+		{"ada", overage, false, false},
+		{"bob", in("ada", "*", "root", "old"), false, false},
+		{"Group:/team/a", nil, false, false},
+		{"/team/a", nil, false, false},
+		{":/team/a", nil, false, false},
+		{"operators", nil, false, false},
+		{"Group:old", nil, true, false},
+	} {
+		for _, g := range []*Guard{w.Guard, w.mirrored()} {
+			id, err := g.Token(t.Context(), client, p.Token(c.name, c.claims))
+			require.NoError(t, err)
+			require.Equal(t, c.orders, g.Allows(id, Read.Topic("orders")), "%v", c)
+			require.Equal(t, c.own, g.Allows(id, Read.Topic("own")), "%v", c)
+			require.Equal(t, c.orders || c.own, g.AllowsSomeTopic(id, Read), "%v", c)
+			id.Groups = g.EffectiveGroups(id)
+			require.Equal(t, c.orders, g.Grants(id, Read.Topic("orders")), "%v", c)
+			require.Equal(t, c.own, g.Grants(id, Read.Topic("own")), "%v", c)
+		}
+	}
+	require.Contains(t, w.log.String(), "the groups of an OAuth token are unknown")
+	require.Equal(t, oauth.GroupsOf("interns"), w.EffectiveGroups(&Identity{Groups: oauth.GroupsOf("x", "interns")}))
+	require.True(t, w.Allows(w.user("ada", "secret"), Read.Topic("own")), "a stored user is in no group")
+}

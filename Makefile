@@ -192,6 +192,7 @@ clients: build
 	$(if $(ADDR),,test/clients/listeners)
 	$(if $(ADDR),,test/clients/quotas)
 	$(if $(ADDR),,test/clients/oauth)
+	$(if $(ADDR),,test/clients/logins)
 	$(if $(ADDR),,test/clients/schemas)
 	$(if $(ADDR),,test/clients/avro-compatibility)
 	$(if $(ADDR),,test/clients/connect)

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { browser } from './tools.js';
 
 /** Runs in the other site's page. It sends each request in every way that a page can. */
-async function sendAll(requests) {
+export async function sendAll(requests) {
   for (const [url, body] of requests) {
     const headers = { 'Content-Type': 'application/json', 'X-Cpnode-Page': '1' };
     await fetch(url, { method: 'POST', body, credentials: 'include', mode: 'no-cors' }).catch(() => {});

@@ -247,9 +247,9 @@ vulncheck:
 release-check: reproducible lint-proof package-test mutants
 	go test -run '^TestExact$$' ./jepsen/sim/run
 
-# Installs the chart into an API server, and runs its pods as processes; needs helm, kubectl, kube-apiserver, etcd and Python.
-chart-test: build
-	deploy/test/chart/run
+# Runs the chart under Kubernetes' controllers; needs root, helm, Kubernetes' programs, etcd and Python. It takes SCENARIOS=zones.
+chart-test:
+	deploy/test/chart/run $(SCENARIOS)
 
 # Renders the manifests from the chart, and holds them against the schemas that Kubernetes publishes; needs helm and Python.
 manifests: bin/venv/bin/kubernetes-validate

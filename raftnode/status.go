@@ -45,6 +45,12 @@ func (n *Node) Status() Status {
 	}
 }
 
+// IsVoter reports whether this node has a vote in the latest configuration that it knows. A new or replaced node is a learner at first.
+func (n *Node) IsVoter() bool {
+	_, found := findServer(voters(n.servers()), n.members.id())
+	return found
+}
+
 // Settings returns Config.Settings.
 func (n *Node) Settings() ops.Settings { return n.config.Settings }
 

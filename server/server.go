@@ -58,14 +58,17 @@ func (s *Server) Plane() *api.Embedded { return s.plane }
 // Node returns the Raft node, for its status and membership. Close the server, not the node.
 func (s *Server) Node() *raftnode.Node { return s.node }
 
-// Ready returns nil if the node can serve requests, and otherwise what it is waiting for. With Kafka listeners its broker
-// must be in service too, until they are closed.
+// Ready returns nil if the node can serve requests, and otherwise what it is waiting for. It must be a voter. With Kafka
+// listeners its broker must be in service too, until they are closed.
 func (s *Server) Ready() error {
 	if err := s.mayServe(); err != nil {
 		return err
 	}
 	if err := s.checkFirstAdmin(); err != nil {
 		return err
+	}
+	if !s.node.IsVoter() { // otherwise a rolling restart would stop the next node while this one cannot stand in for it
+		return errors.New("this node is a learner, and has no vote until it has caught up")
 	}
 	if s.leaving.Load() { // a node whose removal was interrupted runs on without its broker
 		return errLeaving

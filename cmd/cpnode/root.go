@@ -39,7 +39,7 @@ cluster and manages it, with no ZooKeeper and no database.`,
 	addCommands(root, "Back up and recover:", archiveCommand(), backupCommand(), restoreCommand(), recoverCommand())
 	addCommands(root, advancedGroup, benchCommand(), checkCommand(), compactCommand(), dumpCommand(),
 		filesCommand(), purgeCommand(), replayCommand(), switchCommand(), workerCommand())
-	addCommands(root, "", versionCommand(), manCommand())
+	addCommands(root, "", versionCommand(), manCommand(), kubernetesCommand())
 	return root
 }
 

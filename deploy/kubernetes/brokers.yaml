@@ -44,9 +44,22 @@ spec:
     metadata:
       labels: {"app.kubernetes.io/component":"cpnode-brokers","app.kubernetes.io/name":"cpnode-broker"}
       annotations:
-        checksum/config: 5901bc1a834f7cc7a4963de401fa7b4334f16b6c5e81b60e180ed0c41f0d3f37
+        cpnode/config: |
+          https.addr: :7443
+          kafka.tls.listen.addr: :9093
+          log.format: json
+          object.store.access.key: cpnode
+          object.store.endpoint: https://s3.example.org
+          object.store.secret.key.file: /etc/cpnode/secret
+          object.store.url: s3://records
+          raft.addr: :7490
+          raft.tls.ca.file: /etc/cpnode/ca.crt
+          raft.tls.cert.file: /etc/cpnode/tls.crt
+          raft.tls.key.file: /etc/cpnode/tls.key
+          raft.tls.names: cpnode-node
+          tls.cert.file: /etc/cpnode/tls.crt
+          tls.key.file: /etc/cpnode/tls.key
     spec:
-      automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -56,6 +69,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       serviceAccountName: cpnode
+      automountServiceAccountToken: false
       # On SIGTERM a broker directs its clients to the others for broker.drain.ms, and commits for up to 10 s.
       terminationGracePeriodSeconds: 60
       nodeSelector: {}
@@ -66,6 +80,25 @@ spec:
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: cpnode-broker}
+      initContainers:
+        - name: zone
+          args: [kubernetes, zone, $(MACHINE), /run/cpnode/zone]
+          image: registry.example.org/cpnode:VERSION
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: DOMAIN, value: cpnode-nodes.$(NAMESPACE).svc}
+            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          resources:
+            requests: {cpu: 10m, memory: 128Mi}
+            limits: {memory: 128Mi}
+          volumeMounts:
+            - {name: zone, mountPath: /run/cpnode}
+            - {name: zone-lookup, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: broker
           args:
@@ -73,10 +106,10 @@ spec:
             - --config=/etc/cpnode/cpnode.yaml
             - --endpoints=https://cpnode-0.$(DOMAIN):7443,https://cpnode-1.$(DOMAIN):7443,https://cpnode-2.$(DOMAIN):7443
             - --ca-file=/etc/cpnode/ca.crt
-            - --user=cpnode-broker
-            - --password-file=/etc/cpnode/broker.password
+            - --token-file=/etc/cpnode/broker.token
             - --name=$(POD)
             - --broker.rack=$(ZONE)
+            - --broker.rack.file=/run/cpnode/zone
             - --kafka.tls.advertised.addr=$(POD).cpnode-brokers.$(NAMESPACE).svc:9093
           image: registry.example.org/cpnode:VERSION
           securityContext:
@@ -104,14 +137,22 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           volumeMounts:
+            - {name: zone, mountPath: /run/cpnode, readOnly: true}
             - {name: config, mountPath: /etc/cpnode, readOnly: true}
       volumes:
+        - {name: zone, emptyDir: {}}
+        - name: zone-lookup
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI:
+                  items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]
         - name: config
           projected:
             sources:
-              - configMap: {name: cpnode}
               - secret: {name: cpnode-s3}
+              - downwardAPI:
+                  items: [{path: cpnode.yaml, fieldRef: {fieldPath: "metadata.annotations['cpnode/config']"}}]
               - secret: {name: cpnode-broker}
-              - secret:
-                  name: cpnode-passwords
-                  items: [{key: broker, path: broker.password}]
+              - secret: {name: cpnode-broker-token, items: [{key: token, path: broker.token}]}

@@ -1,33 +1,26 @@
 # Rendered from the Helm chart by make manifests. Set the image and the object store: docs/containers.md.
 ---
-# Source: cpnode/templates/config.yaml
+# Source: cpnode/templates/account.yaml
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: cpnode
   annotations: {}
 ---
-# Source: cpnode/templates/config.yaml
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: cpnode
-data:
-  cpnode.yaml: |
-    https.addr: :7443
-    kafka.tls.listen.addr: :9093
-    log.format: json
-    object.store.access.key: cpnode
-    object.store.endpoint: https://s3.example.org
-    object.store.secret.key.file: /etc/cpnode/secret
-    object.store.url: s3://records
-    raft.addr: :7490
-    raft.tls.ca.file: /etc/cpnode/ca.crt
-    raft.tls.cert.file: /etc/cpnode/tls.crt
-    raft.tls.key.file: /etc/cpnode/tls.key
-    raft.tls.names: cpnode-node
-    tls.cert.file: /etc/cpnode/tls.crt
-    tls.key.file: /etc/cpnode/tls.key
+# Source: cpnode/templates/account.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata: {name: "cpnode-zone:default:cpnode"}
+rules:
+  - {apiGroups: [""], resources: [nodes], verbs: [get]}
+---
+# Source: cpnode/templates/account.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: "cpnode-zone:default:cpnode"}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "cpnode-zone:default:cpnode"}
+subjects:
+  - {kind: ServiceAccount, name: cpnode, namespace: "default"}
 ---
 # Source: cpnode/templates/nodes.yaml
 apiVersion: policy/v1
@@ -74,9 +67,10 @@ metadata:
 spec:
   replicas: 3
   serviceName: cpnode-nodes
-  # The cluster forms only once all pods are running. Upgrades still restart one pod at a time.
+  # The cluster forms only once all pods are running.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
+  # A rolling update would stop a node while another is down. The operator replaces the pods instead.
+  updateStrategy: {type: OnDelete}
   minReadySeconds: 10
   selector:
     matchLabels: {app.kubernetes.io/name: cpnode}
@@ -84,9 +78,22 @@ spec:
     metadata:
       labels: {"app.kubernetes.io/name":"cpnode"}
       annotations:
-        checksum/config: 5901bc1a834f7cc7a4963de401fa7b4334f16b6c5e81b60e180ed0c41f0d3f37
+        cpnode/config: |
+          https.addr: :7443
+          kafka.tls.listen.addr: :9093
+          log.format: json
+          object.store.access.key: cpnode
+          object.store.endpoint: https://s3.example.org
+          object.store.secret.key.file: /etc/cpnode/secret
+          object.store.url: s3://records
+          raft.addr: :7490
+          raft.tls.ca.file: /etc/cpnode/ca.crt
+          raft.tls.cert.file: /etc/cpnode/tls.crt
+          raft.tls.key.file: /etc/cpnode/tls.key
+          raft.tls.names: cpnode-node
+          tls.cert.file: /etc/cpnode/tls.crt
+          tls.key.file: /etc/cpnode/tls.key
     spec:
-      automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -96,21 +103,42 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
       serviceAccountName: cpnode
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       nodeSelector: {}
       tolerations: []
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: cpnode}
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/name: cpnode
+            topologyKey: kubernetes.io/hostname
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels: {app.kubernetes.io/name: cpnode}
+      initContainers:
+        - name: zone
+          args: [kubernetes, zone, $(MACHINE), /run/cpnode/zone]
+          image: registry.example.org/cpnode:VERSION
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: DOMAIN, value: cpnode-nodes.$(NAMESPACE).svc}
+            - {name: MACHINE, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          resources:
+            requests: {cpu: 10m, memory: 128Mi}
+            limits: {memory: 128Mi}
+          volumeMounts:
+            - {name: zone, mountPath: /run/cpnode}
+            - {name: zone-lookup, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
       containers:
         - name: cpnode
           args:
@@ -120,8 +148,9 @@ spec:
             - --raft-advertise=$(POD).$(DOMAIN):7490
             - --peers=cpnode-0=cpnode-0.$(DOMAIN):7490,cpnode-1=cpnode-1.$(DOMAIN):7490,cpnode-2=cpnode-2.$(DOMAIN):7490
             - --admin.passwords.dir=/etc/cpnode/admins
-            - --broker.rack=$(ZONE)
             - --kafka.tls.advertised.addr=$(POD).$(DOMAIN):9093
+            - --broker.rack=$(ZONE)
+            - --broker.rack.file=/run/cpnode/zone
           image: registry.example.org/cpnode:VERSION
           securityContext:
             allowPrivilegeEscalation: false
@@ -155,19 +184,25 @@ spec:
             failureThreshold: 6
           volumeMounts:
             - {name: state, mountPath: /var/lib/cpnode}
+            - {name: zone, mountPath: /run/cpnode, readOnly: true}
             - {name: config, mountPath: /etc/cpnode, readOnly: true}
       volumes:
+        - {name: zone, emptyDir: {}}
+        - name: zone-lookup
+          projected:
+            sources:
+              - serviceAccountToken: {path: token, expirationSeconds: 600}
+              - configMap: {name: kube-root-ca.crt}
+              - downwardAPI:
+                  items: [{path: namespace, fieldRef: {fieldPath: metadata.namespace}}]
         - name: config
           projected:
             sources:
-              - configMap: {name: cpnode}
               - secret: {name: cpnode-s3}
+              - downwardAPI:
+                  items: [{path: cpnode.yaml, fieldRef: {fieldPath: "metadata.annotations['cpnode/config']"}}]
               - secret: {name: cpnode-tls}
-              - secret:
-                  name: cpnode-passwords
-                  items:
-                    - {key: admin, path: admins/cpnode-admin}
-                    - {key: broker, path: admins/cpnode-broker}
+              - secret: {name: cpnode-passwords, items: [{key: admin, path: admins/cpnode-admin}]}
   volumeClaimTemplates:
     - metadata:
         name: state
@@ -175,3 +210,97 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: 20Gi}
+---
+# Source: cpnode/templates/operator.yaml
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: cpnode-operator
+---
+# Source: cpnode/templates/operator.yaml
+# The operator fills this Secret and this ConfigMap.
+apiVersion: v1
+kind: Secret
+metadata:
+  name: cpnode-broker-token
+---
+# Source: cpnode/templates/operator.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: cpnode-status
+---
+# Source: cpnode/templates/operator.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: cpnode-operator
+rules:
+  - {apiGroups: [apps], resources: [statefulsets], resourceNames: ["cpnode","cpnode-brokers"], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], verbs: [list]}
+  - {apiGroups: [""], resources: [pods], resourceNames: ["cpnode-0","cpnode-1","cpnode-2"], verbs: [delete]}
+  - {apiGroups: [""], resources: [pods/eviction], resourceNames: ["cpnode-0","cpnode-1","cpnode-2"], verbs: [create]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: [cpnode-broker-token], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [configmaps], resourceNames: [cpnode-status], verbs: [get, patch]}
+---
+# Source: cpnode/templates/operator.yaml
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: cpnode-operator
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: cpnode-operator}
+subjects: [{kind: ServiceAccount, name: cpnode-operator}]
+---
+# Source: cpnode/templates/operator.yaml
+# Replaces outdated nodes while the quorum allows it, joins new ones, and rotates the brokers' token. Clients do not depend on it.
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: cpnode-operator
+spec:
+  replicas: 1
+  selector:
+    matchLabels: {app.kubernetes.io/name: cpnode-operator}
+  template:
+    metadata:
+      labels: {"app.kubernetes.io/name":"cpnode-operator"}
+      annotations: {}
+    spec:
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      nodeSelector: {}
+      tolerations: []
+      serviceAccountName: cpnode-operator
+      containers:
+        - name: operator
+          args:
+            - kubernetes
+            - operate
+            - --release=cpnode
+            - --overlap=300s
+          image: registry.example.org/cpnode:VERSION
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: DOMAIN, value: cpnode-nodes.$(NAMESPACE).svc}
+          resources:
+            requests: {cpu: 10m, memory: 128Mi}
+            limits: {memory: 128Mi}
+          volumeMounts:
+            - {name: login, mountPath: /etc/cpnode, readOnly: true}
+      volumes:
+        - name: login
+          projected:
+            sources:
+              - secret: {name: cpnode-tls, items: [{key: ca.crt, path: ca.crt}]}
+              - secret: {name: cpnode-passwords, items: [{key: admin, path: admin}, {key: broker, path: broker}]}

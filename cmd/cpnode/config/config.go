@@ -20,6 +20,8 @@ type Config struct {
 	Retention Retention
 	// MessageMaxBytes replaces Kafka.MaxMessageBytes, unless it is 0.
 	MessageMaxBytes int64
+	// RackFile has Kafka.Rack, if that is empty.
+	RackFile string
 	// PprofAddr is where Go's profiles are served, empty for nowhere.
 	PprofAddr string
 	// LogLevel is the lowest level that is logged.

@@ -20,6 +20,8 @@ var kafkaKeys = []Key{
 			"enabled, they have full access."},
 	{"broker.rack", false, func(c *Config) value { return text(&c.Kafka.Rack, "") },
 		"Availability zone of this broker. Clients whose zone is known use the brokers in it."},
+	{"broker.rack.file", false, func(c *Config) value { return path(&c.RackFile) },
+		"File with the zone, read at the start if broker.rack is empty. It may be empty too."},
 	{"client.subnet.zone.map", false, func(c *Config) value { return listText(&c.Kafka.SubnetZones, "SUBNET=ZONE,...") },
 		"Zone of the clients in each IPv4 or IPv6 subnet, such as 10.0.16.0/20=us-east-1a. The longest prefix counts."},
 	{"listener.zone.map", false, func(c *Config) value { return listText(&c.Kafka.ListenerZones, "NAME:ZONE,...") },

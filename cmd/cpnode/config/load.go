@@ -96,6 +96,9 @@ func Load(base Config, flags *pflag.FlagSet, environ []string) (*Loaded, error) 
 		}
 	}
 	l.derive()
+	if err := l.readRack(); err != nil {
+		return nil, err
+	}
 	if err := l.resolveObjectStore(); err != nil {
 		return nil, err
 	}
@@ -129,6 +132,19 @@ func (l *Loaded) derive() {
 			}
 		}
 	}
+}
+
+func (l *Loaded) readRack() error {
+	if l.RackFile == "" || l.Kafka.Rack != "" {
+		return nil
+	}
+	content, err := os.ReadFile(l.RackFile)
+	if err != nil {
+		return fmt.Errorf("broker.rack.file: %w", err)
+	}
+	l.Kafka.Rack = textfile.Value(string(content))
+	l.Origins["broker.rack"] = l.RackFile
+	return nil
 }
 
 func (l *Loaded) set(k Key, text, origin string) error {

@@ -3,6 +3,8 @@ image:
   tag: "" # the chart's version
   pullSecrets: []
 
+namespaceOverride: "" # the release's namespace
+
 objectStore:
   url: "" # required: s3://bucket/prefix, gs://bucket/prefix or azblob://container/prefix
   endpoint: "" # for a service other than the cloud's own
@@ -12,6 +14,8 @@ objectStore:
 
 # Further keys of docs/configuration.md for nodes and brokers, such as log.retention.hours: 168.
 config: {}
+# A hook validates the configuration first. Skip that if it needs a Secret or volume that only this upgrade creates.
+skipConfigCheck: false
 
 # After the loss of all volumes: the lost cluster's ID, which the waiting nodes log. It may stay set afterwards.
 # If the nodes once found that cluster running, they ignore its ID until they have been started without it.
@@ -22,26 +26,43 @@ serviceAccount:
   name: "" # the release's name
   annotations: {} # for workload identity, such as eks.amazonaws.com/role-arn
 
-# For the pods of nodes and brokers.
+# For all pods.
+priorityClassName: ""
+podSecurityContext: {} # replaces the default, which on OpenShift leaves the user and group to the cluster
+
+# For the pods of nodes and brokers. Labels and annotations also go to the operator.
 podLabels: {}
+podAnnotations: {}
 extraEnv: []
-extraSecrets: [] # names of Secrets whose keys become files in /etc/cpnode
+# Names of Secrets whose keys become files in /etc/cpnode-secrets/NAME, and in /etc/cpnode unless the chart has such a file.
+extraSecrets: []
+extraVolumes: []
+extraVolumeMounts: []
+terminationGracePeriodSeconds: null # twice broker.drain.ms and 30 s, and at least 60
+minReadySeconds: 10 # how long a replaced pod must be ready before the next one stops
+
+# Whether pods read broker.rack from their machine's label topology.kubernetes.io/zone, which needs a ClusterRole.
+# By default they do before Kubernetes 1.35, which copies that label to the pod.
+zoneLookup: null
+
+# How long a changed Secret may take to reach all pods. The brokers' old token stays valid for this long.
+secretOverlapSeconds: 300
 
 nodes:
-  replicas: 3 # a later change needs cpnode cluster join or remove
+  replicas: 3 # new nodes join by themselves; before you lower it, run cpnode cluster remove
   kafka: true # whether the nodes are brokers too
   cpu: "1"
   memoryMiB: 3072 # request and limit; the default bounds add up to 2120, or 768 without kafka
-  storage: 20Gi
+  storage: 20Gi # a larger value expands the volumes
   storageClass: ""
   onePerMachine: true
   nodeSelector: {}
   tolerations: []
+  affinity: {}
 
 brokers:
   replicas: 3
-  # Pods take broker.rack from their label topology.kubernetes.io/zone. Where Kubernetes does not copy it from the
-  # machine, list the zones: each gets its own pool, to which replicas and autoscaling apply.
+  # Each listed zone gets its own pool, to which replicas and autoscaling apply. Empty spreads one pool over all zones.
   zones: []
   cpu: "1"
   memoryMiB: 2048 # request and limit; the default bounds add up to 1352
@@ -51,19 +72,23 @@ brokers:
     cpuPercent: 60
   nodeSelector: {}
   tolerations: []
+  affinity: {}
 
 tls:
   # Who makes the Secrets RELEASE-tls (nodes) and RELEASE-broker, each with tls.crt, tls.key and ca.crt:
-  #   helm          a private CA, for ten years. Not for helm template or Argo CD, which would make a new one each time.
+  #   helm          a hook of this chart, with a private CA, for ten years
   #   cert-manager  issuerRef, a CA that signs the name RELEASE-node for nobody else
   #   existing      you
   source: helm
+  # With source helm: the trusted CAs, in the Secrets RELEASE-NAME. The first one signs. To replace it, upgrade with
+  # [ca, ca2], give the clients the new ca.crt, and upgrade with [ca2, ca] and then with [ca2].
+  authorities: [ca]
   issuerRef: {}
   extraNames: []
 
 # A Secret with passwords under the keys admin, broker and, for the ServiceMonitor, metrics: those of the users
-# cpnode-admin, cpnode-broker and cpnode-metrics. Empty generates RELEASE-passwords; set it with helm template or Argo CD.
-# A new broker password interrupts the brokers until it has reached both them and the leader.
+# cpnode-admin, cpnode-broker and cpnode-metrics. Empty has a hook generate RELEASE-passwords.
+# The brokers log in with a token, which a new broker password replaces without interrupting them.
 existingPasswordSecret: ""
 
 # A Job runs cpnode apply after each install and upgrade.

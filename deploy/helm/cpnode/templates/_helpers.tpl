@@ -1,3 +1,9 @@
+{{/* helm upgrade --reuse-values leaves out the defaults of values that a later chart has added, so the templates repeat them. */}}
+
+{{- define "cpnode.namespace" -}}
+{{ .Values.namespaceOverride | default .Release.Namespace }}
+{{- end }}
+
 {{- define "cpnode.passwords" -}}
 {{ .Values.existingPasswordSecret | default (print .Release.Name "-passwords") }}
 {{- end }}
@@ -16,19 +22,56 @@
 {{- end }}
 {{- end }}
 
+{{/* The names of the brokers' StatefulSets, separated by spaces. */}}
+{{- define "cpnode.pools" -}}
+{{ range $i, $zone := .Values.brokers.zones | default (list "") }}
+{{- if $i }} {{ end }}{{ print $.Release.Name "-brokers-" $zone | trimSuffix "-" }}
+{{- end }}
+{{- end }}
+
 {{- define "cpnode.pod" -}}
-automountServiceAccountToken: false
 enableServiceLinks: false
 {{- with .Values.image.pullSecrets }}
 imagePullSecrets: {{ toJson . }}
 {{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- with .Values.podSecurityContext }}
+securityContext: {{ toJson . }}
+{{- else }}
 securityContext:
   runAsNonRoot: true
+  {{- /* OpenShift assigns the IDs, and rejects others. */}}
+  {{- if not (.Capabilities.APIVersions.Has "security.openshift.io/v1") }}
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
+{{- end }}
+{{- end }}
+
+{{/* The pod of the operator or of a hook. It runs where the nodes may. */}}
+{{- define "cpnode.toolPod" -}}
+{{ include "cpnode.pod" . }}
+nodeSelector: {{ toJson .Values.nodes.nodeSelector }}
+tolerations: {{ toJson .Values.nodes.tolerations }}
+{{- with pick (.Values.nodes.affinity | default dict) "nodeAffinity" }}
+affinity: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{- define "cpnode.toolResources" -}}
+resources:
+  requests: {cpu: 10m, memory: 128Mi}
+  limits: {memory: 128Mi}
+{{- end }}
+
+{{- define "cpnode.releaseFlags" -}}
+- --release={{ .Release.Name }}
+- --overlap={{ .Values.secretOverlapSeconds | default 300 }}s
 {{- end }}
 
 {{/* Ends in the list of variables, which cpnode.server continues. */}}
@@ -81,10 +124,83 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
-{{- define "cpnode.sharedFiles" -}}
-- configMap: {name: {{ .Release.Name }}}
-{{- range compact (append .Values.extraSecrets .Values.objectStore.existingSecret) }}
-- secret: {name: {{ . }}}
+{{/* Covers the longest drain, which is that of share groups, and the rest of a shutdown. */}}
+{{- define "cpnode.grace" -}}
+{{- $drain := get .Values.config "broker.drain.ms" | toString }}
+{{- $unit := get (dict "s" 1000 "m" 60000 "h" 3600000) (regexFind "[a-z]+" $drain) | default 1 }}
+{{- $seconds := divf (mulf (regexFind "[0-9.]+" $drain | default 0) $unit) 1000 | ceil }}
+{{- .Values.terminationGracePeriodSeconds | default (max 60 (add 30 (mul 2 $seconds))) }}
+{{- end }}
+
+{{/* The configuration is part of the pod, so no pod ever reads another than the one that it was created with. */}}
+{{- define "cpnode.annotations" -}}
+{{- range $key, $value := omit (.Values.podAnnotations | default dict) "cpnode/config" }}
+{{ quote $key }}: {{ quote $value }}
+{{- end }}
+cpnode/config: |
+  {{- include "cpnode.config" . | nindent 2 }}
+{{- end }}
+
+{{- define "cpnode.extraSecrets" -}}
+{{ .Values.extraSecrets | compact | uniq | toJson }}
+{{- end }}
+
+{{- define "cpnode.mounts" -}}
+- {name: config, mountPath: /etc/cpnode, readOnly: true}
+{{- range $i, $secret := include "cpnode.extraSecrets" . | fromJsonArray }}
+- {name: extra-secret-{{ $i }}, mountPath: /etc/cpnode-secrets/{{ $secret }}, readOnly: true}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+- {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Ends in the sources of /etc/cpnode, which the caller continues. A later source replaces the files of an earlier one. */}}
+{{- define "cpnode.volumes" -}}
+{{- $optional := ternary ", optional: true" "" .optional }}
+{{- with .root }}
+{{- range .Values.extraVolumes }}
+- {{ toJson . }}
+{{- end }}
+{{- range $i, $secret := include "cpnode.extraSecrets" . | fromJsonArray }}
+- name: extra-secret-{{ $i }}
+  secret: {secretName: {{ $secret }}{{ $optional }}}
+{{- end }}
+- name: config
+  projected:
+    sources:
+      {{- range compact (append .Values.extraSecrets .Values.objectStore.existingSecret) }}
+      - secret: {name: {{ . }}{{ $optional }}}
+      {{- end }}
+      - downwardAPI:
+          items: [{path: cpnode.yaml, fieldRef: {fieldPath: "metadata.annotations['cpnode/config']"}}]
+{{- end }}
+{{- end }}
+
+{{- define "cpnode.nodeVolumes" -}}
+{{- $optional := ternary ", optional: true" "" .optional }}
+{{- include "cpnode.volumes" . }}
+      - secret: {name: {{ .root.Release.Name }}-tls{{ $optional }}}
+      - secret: {name: {{ include "cpnode.passwords" .root }}, items: [{key: admin, path: admins/cpnode-admin}]{{ $optional }}}
+{{- end }}
+
+{{/* The flags of a node, apart from its zone. */}}
+{{- define "cpnode.nodeFlags" -}}
+- --config=/etc/cpnode/cpnode.yaml
+- --node-id=$(POD)
+- --raft-advertise=$(POD).$(DOMAIN):7490
+- --peers={{ include "cpnode.peers" . }}
+- --admin.passwords.dir=/etc/cpnode/admins
+{{- if .Values.nodes.kafka }}
+{{ include "cpnode.listeners" (dict "host" "$(POD).$(DOMAIN)" "external" .Values.external) }}
+{{- else }}
+- --kafka.tls.listen.addr=
+{{- if .Values.schemaRegistry.enabled }}
+- --schema.registry.tls.addr=
+{{- end }}
+{{- end }}
+{{- with .Values.restoreClusterId }}
+- --restore.cluster.id={{ . }}
 {{- end }}
 {{- end }}
 
@@ -119,4 +235,33 @@ schema.registry.protect.topic: true
 
 {{- define "cpnode.config" -}}
 {{ mergeOverwrite (include "cpnode.defaultConfig" . | fromYaml) .Values.config | toYaml }}
+{{- end }}
+
+{{/*
+The present size of an autoscaled StatefulSet, unless the manifest can leave it out without resetting it to 1. It can if Helm
+applies on the server, and the field has another owner.
+*/}}
+{{- define "cpnode.autoscaledReplicas" -}}
+{{- $applies := false }}
+{{- $shared := false }}
+{{- range dig "metadata" "managedFields" list . }}
+{{- if eq .manager "helm" }}
+{{- $applies = or $applies (eq .operation "Apply") }}
+{{- else }}
+{{- $shared = or $shared (hasKey (dig "fieldsV1" "f:spec" dict .) "f:replicas") }}
+{{- end }}
+{{- end }}
+{{- if not (and $applies $shared) }}{{ dig "spec" "replicas" "" . }}{{ end }}
+{{- end }}
+
+{{/* The certificates, as a JSON list. Brokers have their own: that of the nodes would admit them to the raft port. */}}
+{{- define "cpnode.certificates" -}}
+{{- $name := .Release.Name }}
+{{- $domain := print "." (include "cpnode.namespace" .) ".svc" }}
+{{- $shared := compact (append .Values.tls.extraNames .Values.external.host) }}
+{{- $nodes := concat (list (print "*." $name "-nodes" $domain) (print $name $domain)) $shared }}
+{{- $brokers := concat (list (print "*." $name "-brokers" $domain) (print $name "-brokers" $domain)) $shared }}
+{{- $node := dict "secret" "tls" "commonName" (print $name "-node") "names" $nodes "client" true }}
+{{- $broker := dict "secret" "broker" "commonName" (print $name "-broker") "names" $brokers "client" false }}
+{{- list $node $broker | toJson }}
 {{- end }}

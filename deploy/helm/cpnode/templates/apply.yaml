@@ -12,6 +12,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ .Release.Name }}-apply
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 data:
   apply.yaml: |
     {{- toYaml $file | nindent 4 }}
@@ -20,18 +21,19 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .Release.Name }}-apply
+  namespace: {{ include "cpnode.namespace" $ | quote }}
   annotations:
     helm.sh/hook: post-install,post-upgrade
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
-  # It fails until the cluster has formed.
+  # It fails until the leader has a new password of the administrator.
   backoffLimit: 8
   ttlSecondsAfterFinished: 86400
   template:
     spec:
-      {{- include "cpnode.pod" . | nindent 6 }}
+      {{- include "cpnode.toolPod" . | nindent 6 }}
+      automountServiceAccountToken: false
       restartPolicy: Never
-      nodeSelector: {{ toJson .Values.nodes.nodeSelector }}
-      tolerations: {{ toJson .Values.nodes.tolerations }}
       containers:
         - name: apply
           args:

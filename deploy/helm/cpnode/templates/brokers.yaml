@@ -9,6 +9,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-brokers
+  namespace: {{ include "cpnode.namespace" $ | quote }}
   labels: {app.kubernetes.io/instance: {{ $name }}, role: broker}
 spec:
   clusterIP: None
@@ -25,6 +26,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}-brokers
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -36,6 +38,7 @@ spec:
 {{- if gt (len $pool) 52 }}{{ fail (printf "the name %s has more than 52 characters: shorten the release's name" $pool) }}{{ end }}
 {{- $labels := dict "app.kubernetes.io/name" (print $name "-broker") "app.kubernetes.io/component" $pool }}
 {{- $machines := deepCopy $brokers.nodeSelector }}
+{{- $lookup := and (not $zone) (include "cpnode.zoneLookup" $) }}
 {{- if $zone }}{{ $_ := set $machines "topology.kubernetes.io/zone" $zone }}{{ end }}
 ---
 # A StatefulSet for its stable names only: brokers have no volumes.
@@ -43,29 +46,44 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $pool }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   {{- if not $brokers.autoscaling.enabled }}
   replicas: {{ $brokers.replicas }}
+  {{- else }}
+  {{- with include "cpnode.autoscaledReplicas" (lookup "apps/v1" "StatefulSet" (include "cpnode.namespace" $) $pool) }}
+  replicas: {{ . }}
+  {{- end }}
   {{- end }}
   serviceName: {{ $name }}-brokers
   podManagementPolicy: Parallel
-  minReadySeconds: 10
+  minReadySeconds: {{ $.Values.minReadySeconds | default 10 }}
   selector:
     matchLabels: {{ toJson $labels }}
   template:
     metadata:
       labels: {{ merge (dict) $labels $.Values.podLabels | toJson }}
       annotations:
+        {{- include "cpnode.annotations" $ | trim | nindent 8 }}
         {{- /* A broker must restart to serve a restored cluster. */}}
-        checksum/config: {{ print (include "cpnode.config" $) $.Values.restoreClusterId | sha256sum }}
+        {{- with $.Values.restoreClusterId }}
+        cpnode/restored-from: {{ quote . }}
+        {{- end }}
     spec:
       {{- include "cpnode.pod" $ | nindent 6 }}
       serviceAccountName: {{ include "cpnode.serviceAccount" $ }}
+      automountServiceAccountToken: false
       # On SIGTERM a broker directs its clients to the others for broker.drain.ms, and commits for up to 10 s.
-      terminationGracePeriodSeconds: 60
+      terminationGracePeriodSeconds: {{ include "cpnode.grace" $ }}
       nodeSelector: {{ toJson $machines }}
       tolerations: {{ toJson $brokers.tolerations }}
       {{- include "cpnode.spread" (print $name "-broker") | nindent 6 }}
+      {{- with $brokers.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      {{- if $lookup }}
+      {{- include "cpnode.zoneContainer" $ | nindent 6 }}
+      {{- end }}
       containers:
         - name: broker
           args:
@@ -73,10 +91,12 @@ spec:
             - --config=/etc/cpnode/cpnode.yaml
             - --endpoints={{ include "cpnode.endpoints" $ }}
             - --ca-file=/etc/cpnode/ca.crt
-            - --user=cpnode-broker
-            - --password-file=/etc/cpnode/broker.password
+            - --token-file=/etc/cpnode/broker.token
             - --name=$(POD)
             - --broker.rack={{ $zone | default "$(ZONE)" }}
+            {{- if $lookup }}
+            - --broker.rack.file=/run/cpnode/zone
+            {{- end }}
             {{- $host := printf "$(POD).%s-brokers.$(NAMESPACE).svc" $name }}
             {{- include "cpnode.listeners" (dict "host" $host "external" $.Values.external) | nindent 12 }}
           {{- include "cpnode.server" (dict "root" $ "size" $brokers) | nindent 10 }}
@@ -88,22 +108,24 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           volumeMounts:
-            - {name: config, mountPath: /etc/cpnode, readOnly: true}
+            {{- if $lookup }}
+            - {name: zone, mountPath: /run/cpnode, readOnly: true}
+            {{- end }}
+            {{- include "cpnode.mounts" $ | nindent 12 }}
       volumes:
-        - name: config
-          projected:
-            sources:
-              {{- include "cpnode.sharedFiles" $ | nindent 14 }}
+        {{- if $lookup }}
+        {{- include "cpnode.zoneVolumes" $ | nindent 8 }}
+        {{- end }}
+        {{- include "cpnode.volumes" (dict "root" $ "optional" false) | trim | nindent 8 }}
               - secret: {name: {{ $name }}-broker}
-              - secret:
-                  name: {{ include "cpnode.passwords" $ }}
-                  items: [{key: broker, path: broker.password}]
+              - secret: {name: {{ $name }}-broker-token, items: [{key: token, path: broker.token}]}
 {{- if $brokers.autoscaling.enabled }}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ $pool }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ $pool }}}
   minReplicas: {{ $brokers.replicas }}

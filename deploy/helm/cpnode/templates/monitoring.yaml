@@ -1,3 +1,4 @@
+{{- $namespace := include "cpnode.namespace" . }}
 {{- $name := .Release.Name }}
 {{- if .Values.serviceMonitor.enabled }}
 ---
@@ -5,6 +6,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-metrics
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 data:
   user: {{ b64enc "cpnode-metrics" }}
 {{- range $role, $service := dict "node" $name "broker" (print $name "-brokers") }}
@@ -13,6 +15,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $service }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
   labels: {{ toJson $.Values.serviceMonitor.labels }}
 spec:
   selector:
@@ -25,7 +28,7 @@ spec:
       scheme: https
       interval: 15s
       tlsConfig:
-        serverName: {{ $service }}.{{ $.Release.Namespace }}.svc
+        serverName: {{ $service }}.{{ $namespace }}.svc
         ca:
           secret: {name: {{ $name }}-tls, key: ca.crt}
       basicAuth:
@@ -33,7 +36,7 @@ spec:
         password: {name: {{ include "cpnode.passwords" $ }}, key: metrics}
       # The rules and the dashboard expect one job for each cluster, with cpnode in its name.
       relabelings:
-        - {action: replace, targetLabel: job, replacement: cpnode/{{ $.Release.Namespace }}/{{ $name }}}
+        - {action: replace, targetLabel: job, replacement: cpnode/{{ $namespace }}/{{ $name }}}
 {{- end }}
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}
@@ -42,6 +45,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
   labels: {{ toJson .Values.prometheusRule.labels }}
 spec:
   {{- .Files.Get "rules.yml" | nindent 2 }}

@@ -5,6 +5,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-external
+  namespace: {{ include "cpnode.namespace" $ | quote }}
   annotations: {{ toJson .Values.external.annotations }}
 spec:
   type: LoadBalancer
@@ -21,6 +22,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   podSelector:
     matchExpressions:

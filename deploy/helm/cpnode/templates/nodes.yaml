@@ -1,9 +1,18 @@
-{{- $name := .Release.Name -}}
+{{- $name := .Release.Name }}
+{{- $lookup := include "cpnode.zoneLookup" . }}
+{{- $affinity := deepCopy (.Values.nodes.affinity | default dict) }}
+{{- if .Values.nodes.onePerMachine }}
+{{- $rule := "requiredDuringSchedulingIgnoredDuringExecution" }}
+{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (dict "app.kubernetes.io/name" $name)) }}
+{{- $apart := $affinity.podAntiAffinity | default dict }}
+{{- $_ := set $affinity "podAntiAffinity" (set $apart $rule (append (get $apart $rule | default list) $term)) }}
+{{- end -}}
 # Headless service for pod DNS names. Pods need these names to become ready, so unready addresses are published.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
+  namespace: {{ include "cpnode.namespace" $ | quote }}
   labels: {app.kubernetes.io/instance: {{ $name }}, role: node}
 spec:
   clusterIP: None
@@ -18,6 +27,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   selector: {app.kubernetes.io/name: {{ $name }}}
   ports:
@@ -33,6 +43,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   maxUnavailable: 1
   selector:
@@ -42,55 +53,45 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
 spec:
   replicas: {{ .Values.nodes.replicas }}
   serviceName: {{ $name }}-nodes
-  # The cluster forms only once all pods are running. Upgrades still restart one pod at a time.
+  # The cluster forms only once all pods are running.
   podManagementPolicy: Parallel
-  updateStrategy: {type: RollingUpdate}
-  minReadySeconds: 10
+  # A rolling update would stop a node while another is down. The operator replaces the pods instead.
+  updateStrategy: {type: OnDelete}
+  minReadySeconds: {{ .Values.minReadySeconds | default 10 }}
   selector:
     matchLabels: {app.kubernetes.io/name: {{ $name }}}
   template:
     metadata:
       labels: {{ merge (dict "app.kubernetes.io/name" $name) .Values.podLabels | toJson }}
       annotations:
-        checksum/config: {{ include "cpnode.config" . | sha256sum }}
+        {{- include "cpnode.annotations" . | trim | nindent 8 }}
     spec:
       {{- include "cpnode.pod" . | nindent 6 }}
       serviceAccountName: {{ include "cpnode.serviceAccount" . }}
-      terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      terminationGracePeriodSeconds: {{ include "cpnode.grace" . }}
       nodeSelector: {{ toJson .Values.nodes.nodeSelector }}
       tolerations: {{ toJson .Values.nodes.tolerations }}
-      {{- if .Values.nodes.onePerMachine }}
+      {{- with $affinity }}
       affinity:
-        podAntiAffinity:
-          requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: {{ $name }}}
+        {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- include "cpnode.spread" $name | nindent 6 }}
+      {{- if $lookup }}
+      {{- include "cpnode.zoneContainer" . | nindent 6 }}
+      {{- end }}
       containers:
         - name: cpnode
           args:
             - serve
-            - --config=/etc/cpnode/cpnode.yaml
-            - --node-id=$(POD)
-            - --raft-advertise=$(POD).$(DOMAIN):7490
-            - --peers={{ include "cpnode.peers" . }}
-            - --admin.passwords.dir=/etc/cpnode/admins
+            {{- include "cpnode.nodeFlags" . | nindent 12 }}
             - --broker.rack=$(ZONE)
-            {{- if .Values.nodes.kafka }}
-            {{- include "cpnode.listeners" (dict "host" "$(POD).$(DOMAIN)" "external" .Values.external) | nindent 12 }}
-            {{- else }}
-            - --kafka.tls.listen.addr=
-            {{- if .Values.schemaRegistry.enabled }}
-            - --schema.registry.tls.addr=
-            {{- end }}
-            {{- end }}
-            {{- with .Values.restoreClusterId }}
-            - --restore.cluster.id={{ . }}
+            {{- if $lookup }}
+            - --broker.rack.file=/run/cpnode/zone
             {{- end }}
           {{- include "cpnode.server" (dict "root" . "size" .Values.nodes) | nindent 10 }}
           ports:
@@ -109,18 +110,15 @@ spec:
             failureThreshold: 6
           volumeMounts:
             - {name: state, mountPath: /var/lib/cpnode}
-            - {name: config, mountPath: /etc/cpnode, readOnly: true}
+            {{- if $lookup }}
+            - {name: zone, mountPath: /run/cpnode, readOnly: true}
+            {{- end }}
+            {{- include "cpnode.mounts" . | nindent 12 }}
       volumes:
-        - name: config
-          projected:
-            sources:
-              {{- include "cpnode.sharedFiles" . | nindent 14 }}
-              - secret: {name: {{ $name }}-tls}
-              - secret:
-                  name: {{ include "cpnode.passwords" . }}
-                  items:
-                    - {key: admin, path: admins/cpnode-admin}
-                    - {key: broker, path: admins/cpnode-broker}
+        {{- if $lookup }}
+        {{- include "cpnode.zoneVolumes" . | nindent 8 }}
+        {{- end }}
+        {{- include "cpnode.nodeVolumes" (dict "root" . "optional" false) | trim | nindent 8 }}
   volumeClaimTemplates:
     - metadata:
         name: state

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/kubernetes"
+	"github.com/cpnode/cpnode/server"
+)
+
+// kubernetesCommand is hidden, because it is an interface only between a chart and the image of the same version.
+func kubernetesCommand() *cobra.Command {
+	c := family("kubernetes", "Run a part of the Helm chart",
+		kubernetesCheckCommand(), kubernetesPrepareCommand(), kubernetesOperateCommand(), kubernetesAwaitCommand(), kubernetesZoneCommand())
+	c.Hidden = true
+	return c
+}
+
+func releaseCommand(c *cobra.Command, run func(kubernetes.Release, []string) error) *cobra.Command {
+	var r kubernetes.Release
+	c.Flags().StringVar(&r.Name, "release", "cpnode", "name of the Helm release")
+	c.Flags().DurationVar(&r.Overlap, "overlap", 5*time.Minute, "how long a changed Secret may take to reach all pods")
+	c.RunE = func(_ *cobra.Command, args []string) (err error) {
+		if r.Client, err = kubernetes.NewClient(); err != nil {
+			return err
+		}
+		return run(r, args)
+	}
+	return c
+}
+
+func kubernetesPrepareCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "prepare PLAN", Short: "Check a change of the release, and generate its Secrets",
+		Example: `  cpnode kubernetes prepare '{"nodes": 3, "storage": "20Gi", "passwords": true}'`,
+	}
+	return releaseCommand(c, func(r kubernetes.Release, args []string) error {
+		var plan kubernetes.Plan
+		if err := json.Unmarshal([]byte(args[0]), &plan); err != nil {
+			return usagef("PLAN: %w", err)
+		}
+		return kubernetes.Prepare(c.Context(), r, plan, c.OutOrStdout())
+	})
+}
+
+func kubernetesOperateCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "operate", Short: "Replace outdated nodes, join new ones, and rotate the brokers' token",
+		Example: "  cpnode kubernetes operate --release cpnode",
+	}
+	return releaseCommand(c, func(r kubernetes.Release, _ []string) error {
+		kubernetes.Operate(c.Context(), r, slog.New(slog.NewJSONHandler(c.ErrOrStderr(), nil)))
+		return nil
+	})
+}
+
+func kubernetesAwaitCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "await POOL...", Short: "Wait until the nodes and these StatefulSets of brokers are up to date",
+		Example: "  cpnode kubernetes await --release cpnode cpnode-brokers",
+	}
+	return releaseCommand(c, func(r kubernetes.Release, pools []string) error {
+		return kubernetes.AwaitRollout(c.Context(), r, pools, c.OutOrStdout())
+	})
+}
+
+func kubernetesZoneCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "zone MACHINE FILE", Short: "Write the zone of a machine to a file",
+		Example: "  cpnode kubernetes zone machine-1 /run/cpnode/zone",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			client, err := kubernetes.NewClient()
+			if err != nil {
+				return err
+			}
+			return kubernetes.FindZone(cmd.Context(), client, args[0], args[1], cmd.OutOrStdout())
+		},
+	}
+}
+
+func kubernetesCheckCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "check", Short: "Validate the configuration of a node's or broker's pod",
+		Example: "  cpnode kubernetes check --config cpnode.yaml --grace 60s",
+	}
+	config.AddFlags(c.Flags(), config.Default())
+	isBroker := c.Flags().Bool("broker", false, "validate it as cpnode broker would")
+	grace := c.Flags().Duration("grace", time.Minute, "the pod's grace period")
+	c.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := checkPodConfig(cmd, *isBroker, *grace); err != nil {
+			return fmt.Errorf("the configuration is invalid, and nothing was changed: %w", err)
+		}
+		return nil
+	}
+	return c
+}
+
+func checkPodConfig(cmd *cobra.Command, isBroker bool, grace time.Duration) error {
+	base := config.Default()
+	if isBroker {
+		base = config.DefaultBroker()
+	}
+	l, err := config.Load(base, cmd.Flags(), os.Environ())
+	if err != nil {
+		return err
+	}
+	printWarnings(cmd, l.InputWarnings)
+	if needed := l.Kafka.DrainTime + stopGrace; grace < needed {
+		return fmt.Errorf("terminationGracePeriodSeconds: must be at least %.0f with this broker.drain.ms", needed.Seconds())
+	}
+	if isBroker { // its files are among those of a node
+		broker := server.BrokerConfig{Config: l.Server(), ControlPlane: api.DefaultClientConfig(defaultEndpoint)}
+		return l.ValidateWith(broker.Validate)
+	}
+	if err := l.Validate(); err != nil {
+		return err
+	}
+	if entries, _ := os.ReadDir(l.AdminPasswordsDir); len(entries) == 0 || !exists("/etc/cpnode/tls.key") {
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "the files were not checked, because the release has no Secrets yet")
+		return err
+	}
+	return l.CheckFiles(cmd.Context())
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

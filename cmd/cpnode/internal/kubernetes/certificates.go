@@ -1,0 +1,135 @@
+package kubernetes
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// namesAnnotation marks the certificates of the chart of 0.4.0.
+	namesAnnotation = "checksum/names"
+	// changedAnnotation is when a certificate's Secret last got another issuer or other trusted CAs.
+	changedAnnotation = "cpnode/authorities-changed"
+)
+
+// Certificate describes the Secret RELEASE-Secret.
+type Certificate struct {
+	Secret, CommonName string
+	Names              []string
+	// Client is whether it may also authenticate a client, as nodes are to each other.
+	Client bool
+}
+
+// authorities are the CAs of tls.authorities.
+type authorities struct {
+	issuer  *tls.Certificate
+	trusted []*x509.Certificate
+	bundle  []byte // ca.crt
+}
+
+func (r Release) issueCertificates(ctx context.Context, plan Plan) ([]change, error) {
+	cas, changes, err := r.loadAuthorities(ctx, plan.Authorities)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range plan.Certificates {
+		present, err := r.secret(ctx, c.Secret)
+		if err != nil {
+			return nil, err
+		}
+		data, annotations, err := cas.update(c, present, r.Overlap)
+		if err != nil {
+			return nil, fmt.Errorf("tls.authorities: the Secret %s-%s %w", r.Name, c.Secret, err)
+		}
+		if len(data) > 0 {
+			changes = append(changes, r.writeSecret(c.Secret, present, data, annotations))
+		}
+	}
+	return changes, nil
+}
+
+// loadAuthorities also returns the changes that create those which do not exist.
+func (r Release) loadAuthorities(ctx context.Context, names []string) (cas authorities, changes []change, _ error) {
+	for _, name := range names {
+		stored, err := r.secret(ctx, name)
+		if err != nil {
+			return cas, nil, err
+		}
+		if stored == nil {
+			stored = &secret{}
+			if stored.Data, err = newAuthority(r.Name + "-" + name); err != nil {
+				return cas, nil, err
+			}
+			changes = append(changes, r.writeSecret(name, nil, stored.Data, nil))
+		}
+		pair, err := tls.X509KeyPair(stored.Data["tls.crt"], stored.Data["tls.key"])
+		if err != nil {
+			return cas, nil, fmt.Errorf("tls.authorities: the Secret %s-%s: %w", r.Name, name, err)
+		}
+		if !pair.Leaf.IsCA {
+			return cas, nil, fmt.Errorf("tls.authorities: the Secret %s-%s is not that of a CA: choose another name", r.Name, name)
+		}
+		if cas.issuer == nil {
+			cas.issuer = &pair
+		}
+		cas.trusted = append(cas.trusted, pair.Leaf)
+		cas.bundle = append(append(cas.bundle, bytes.TrimSpace(stored.Data["tls.crt"])...), '\n')
+	}
+	return cas, changes, nil
+}
+
+// update returns the keys and annotations that a certificate's Secret must get.
+func (a authorities) update(c Certificate, present *secret, overlap time.Duration) (
+	data map[string][]byte, annotations map[string]string, err error,
+) {
+	if present == nil {
+		if data, err = issue(a.issuer, c); err == nil {
+			data["ca.crt"] = a.bundle
+		}
+		return data, nil, err
+	}
+	trusted := parseCertificates(present.Data["ca.crt"])
+	hasIssuer := isSignedBy(present.Data["tls.crt"], a.issuer.Leaf)
+	if err := a.checkOverlap(present, trusted, overlap); err != nil {
+		return nil, nil, err
+	}
+	data = map[string][]byte{}
+	if !hasIssuer || !hasNames(parseCertificates(present.Data["tls.crt"])[0], c.Names) {
+		if data, err = issue(a.issuer, c); err != nil {
+			return nil, nil, err
+		}
+	}
+	if !hasIssuer || !slices.EqualFunc(trusted, a.trusted, (*x509.Certificate).Equal) {
+		data["ca.crt"] = a.bundle
+		annotations = map[string]string{changedAnnotation: time.Now().UTC().Format(time.RFC3339)}
+	}
+	return data, annotations, nil
+}
+
+// checkOverlap requires that a pod with the present Secret and one with the next accept each other, because each pod gets the
+// change at a time of its own. The same goes for the Secret before the present one, until that has had the time to spread.
+func (a authorities) checkOverlap(present *secret, trusted []*x509.Certificate, overlap time.Duration) error {
+	const steps = "replace a CA in three upgrades, with [OLD, NEW], [NEW, OLD] and [NEW]"
+	if !isSignedBy(present.Data["tls.crt"], a.trusted...) {
+		return fmt.Errorf("is from another CA: set tls.source=existing to keep it, or %s", steps)
+	}
+	if !slices.ContainsFunc(trusted, a.issuer.Leaf.Equal) {
+		return fmt.Errorf("does not trust the first CA yet: %s", steps)
+	}
+	dropsOne := slices.ContainsFunc(trusted, func(ca *x509.Certificate) bool { return !slices.ContainsFunc(a.trusted, ca.Equal) })
+	changed, _ := time.Parse(time.RFC3339, present.Metadata.Annotations[changedAnnotation]) // it is absent if they never have
+	left := overlap - time.Since(changed)
+	if (dropsOne || !isSignedBy(present.Data["tls.crt"], a.issuer.Leaf)) && left > 0 {
+		return fmt.Errorf("has only just changed, and may not have reached all pods: try again in %v", left.Round(time.Second))
+	}
+	return nil
+}
+
+func hasNames(certificate *x509.Certificate, names []string) bool {
+	return slices.Equal(slices.Sorted(slices.Values(certificate.DNSNames)), slices.Sorted(slices.Values(names)))
+}

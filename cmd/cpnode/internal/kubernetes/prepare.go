@@ -1,0 +1,135 @@
+package kubernetes
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// Plan is what the chart is about to apply.
+type Plan struct {
+	// Nodes is the number of nodes, and Storage and StorageClass describe their volumes.
+	Nodes                 int
+	Storage, StorageClass string
+	// Pools are the StatefulSets of the brokers, and Autoscaling is whether they get autoscalers.
+	Pools       []string
+	Autoscaling bool
+	// Passwords is whether the chart generates them.
+	Passwords bool
+	// Authorities name the CAs that are trusted, of which the first signs Certificates. Both are empty unless the chart
+	// generates them.
+	Authorities  []string
+	Certificates []Certificate
+}
+
+// change is a write that has been decided on.
+type change struct {
+	description string
+	apply       func(context.Context) error
+}
+
+// Prepare makes no change unless all checks pass.
+func Prepare(ctx context.Context, r Release, plan Plan, out io.Writer) error {
+	nodes, err := r.statefulSet(ctx, r.Name)
+	if err != nil {
+		return err
+	}
+	if err := r.checkNodeCount(ctx, nodes, plan.Nodes); err != nil {
+		return fmt.Errorf("nodes.replicas: %w; nothing was changed", err)
+	}
+	var changes []change
+	// The volumes come last, because the StatefulSet is then absent until Helm creates it.
+	for _, decide := range []func(context.Context, Plan) ([]change, error){
+		r.keepLegacyObjects, r.generatePasswords, r.issueCertificates, r.handOverReplicas, r.resizeVolumes,
+	} {
+		more, err := decide(ctx, plan)
+		if err != nil {
+			return fmt.Errorf("%w; nothing was changed", err)
+		}
+		changes = append(changes, more...)
+	}
+	for _, c := range changes {
+		fmt.Fprintln(out, c.description)
+		if err := c.apply(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkNodeCount rejects a number that would stop a member. A vote that is merely switched off still counts towards the quorum.
+func (r Release) checkNodeCount(ctx context.Context, nodes *statefulSet, count int) error {
+	if nodes == nil || count >= nodes.Spec.Replicas {
+		return nil
+	}
+	members, err := r.members(ctx, nodes)
+	if err != nil {
+		return fmt.Errorf("cannot go from %d to %d while the members are unknown (%w): repair the cluster first",
+			nodes.Spec.Replicas, count, err)
+	}
+	surplus := slices.DeleteFunc(members, func(name string) bool { return ordinal(r.Name, name) < count })
+	if len(surplus) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%d would stop the members %s: first remove each with "+
+		"`kubectl -n %s exec %s-0 -- cpnode cluster remove NAME --yes --data-dir /var/lib/cpnode/data`",
+		count, strings.Join(surplus, " and "), r.namespace, r.Name)
+}
+
+func (r Release) members(ctx context.Context, nodes *statefulSet) (names []string, _ error) {
+	cluster, err := r.connect(nodes)
+	if err != nil {
+		return nil, err
+	}
+	defer cluster.Close()
+	status, err := leadersView(ctx, cluster)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range status.Members {
+		names = append(names, m.NodeID)
+	}
+	slices.Sort(names)
+	return slices.Compact(names), nil
+}
+
+// keepAnnotations keep Helm and Argo CD from deleting an object that is not in the manifest.
+func keepAnnotations() map[string]string {
+	return map[string]string{
+		"helm.sh/resource-policy":            "keep",
+		"argocd.argoproj.io/sync-options":    "Prune=false",
+		"argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+	}
+}
+
+// keepLegacyObjects protects what the chart of 0.4.0 rendered. Its pods need the ConfigMap for as long as they may restart.
+func (r Release) keepLegacyObjects(ctx context.Context, _ Plan) (changes []change, _ error) {
+	paths := []string{r.path("configmaps", r.Name)}
+	for _, suffix := range []string{"ca", "tls", "broker", "passwords"} {
+		paths = append(paths, r.path("secrets", r.Name+"-"+suffix))
+	}
+	for _, path := range paths {
+		present, err := get[resource](ctx, r.Client, path)
+		if err != nil {
+			return nil, err
+		}
+		if present == nil || !wasRendered(present.Metadata, r.Name) {
+			continue
+		}
+		changes = append(changes, change{"keeping " + present.Metadata.Name, func(ctx context.Context) error {
+			return r.patch(ctx, path, object{"metadata": object{"annotations": keepAnnotations()}})
+		}})
+	}
+	return changes, nil
+}
+
+// wasRendered reports whether an object is one that the chart of 0.4.0 rendered, and that is not protected yet.
+func wasRendered(m metadata, release string) bool {
+	if m.Annotations["argocd.argoproj.io/sync-options"] != "" {
+		return false
+	}
+	_, isCertificate := m.Annotations[namesAnnotation]
+	return m.Name == release || isCertificate || m.Annotations["helm.sh/resource-policy"] == "keep"
+}

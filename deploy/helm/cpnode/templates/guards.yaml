@@ -1,0 +1,43 @@
+{{- /* These repeat what the hooks do, so that --no-hooks does no harm. helm template finds nothing here, and renders nothing. */}}
+{{- $name := .Release.Name }}
+{{- $namespace := include "cpnode.namespace" . }}
+
+{{- if regexMatch "^v?0\\.[0-4]\\." .Values.image.tag }}
+{{- fail "image.tag: this chart needs an image of 0.5.0 or later: leave the tag empty, or use the chart of that version" }}
+{{- end }}
+
+{{- $running := lookup "apps/v1" "StatefulSet" $namespace $name | dig "spec" "replicas" 0 | int }}
+{{- $members := lookup "v1" "ConfigMap" $namespace (print $name "-status") | dig "data" "members" "" | splitList "," | compact }}
+{{- range untilStep (int .Values.nodes.replicas) $running 1 }}
+{{- $node := print $name "-" . }}
+{{- if or (not $members) (has $node $members) }}
+{{- $remove := printf "kubectl -n %s exec %s-0 -- cpnode cluster remove NAME --yes --data-dir /var/lib/cpnode/data" $namespace $name }}
+{{- $advice := ternary (printf "first remove each surplus node with `%s`" $remove) "first upgrade without this change" (gt (len $members) 0) }}
+{{- fail (printf "nodes.replicas: %v would stop the member %s: %s" $.Values.nodes.replicas $node $advice) }}
+{{- end }}
+{{- end }}
+
+{{- /* Helm deletes what leaves the manifest. What the chart of 0.4.0 rendered stays for one more release, and is then kept. */}}
+{{- $legacy := list (lookup "v1" "ConfigMap" $namespace $name) }}
+{{- range include "cpnode.certificates" . | fromJsonArray }}
+{{- $secret := lookup "v1" "Secret" $namespace (print $name "-" .secret) }}
+{{- /* With other names the hook issues a certificate, which this must not overwrite. */}}
+{{- if eq (toJson .names | sha256sum) (dig "metadata" "annotations" "checksum/names" "" $secret) }}
+{{- $legacy = append $legacy $secret }}
+{{- end }}
+{{- end }}
+{{- range compact $legacy }}
+{{- $annotations := .metadata.annotations | default dict }}
+{{- if and (eq (get $annotations "meta.helm.sh/release-name") $name) (not (hasKey $annotations "helm.sh/resource-policy")) }}
+{{- if eq (len ($.Values.tls.authorities | default (list "ca"))) 1 | or (eq .kind "ConfigMap") }}
+---
+apiVersion: v1
+kind: {{ .kind }}
+metadata:
+  name: {{ .metadata.name }}
+  namespace: {{ include "cpnode.namespace" $ | quote }}
+  annotations: {{ set (pick $annotations "checksum/names") "helm.sh/resource-policy" "keep" | toJson }}
+data: {{ toJson .data }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,344 @@
+"""What the chart must survive. A producer writes throughout: it loses no record, and no write waits for more than 10 s."""
+import json
+import os
+import re
+import sys
+import traceback
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from release import CHART, OLD_CHART, WORK, Json, Release, eventually, is_ready, merge, run
+
+ALL_VALUES = "deploy/test/chart/all.yaml"
+SCENARIOS: dict[str, Callable[[Release], None]] = {}
+
+
+def scenario(steps: Callable[[Release], None]) -> Callable[[Release], None]:
+    SCENARIOS[steps.__name__.replace("_", "-")] = steps
+    return steps
+
+
+def expect(text: str, *parts: str) -> None:
+    for part in parts:
+        assert part in text, f"{part!r} is missing from:\n{text}"
+
+
+def names(count: int) -> list[str]:
+    return [f"cpnode-{i}" for i in range(count)]
+
+
+@scenario
+def from_release(r: Release) -> None:
+    """Has the default times."""
+    r.upgrade({"image": {"tag": "old"}}, chart=OLD_CHART)
+    r.start_writing()
+    secrets, nodes = r.secrets(), r.uids()
+    r.helm("upgrade", "cpnode", CHART, "--reuse-values", "--set=image.tag=new", "--timeout=10m")
+    assert r.secrets() == secrets and not nodes & r.uids()
+    assert r.broker_user()["role"] == "user"
+    r.upgrade({"image": {"tag": "new"}})
+    assert r.secrets() == secrets and r.get("configmap", "cpnode")
+    r.say("an upgrade from 0.4.0 keeps the Secrets, and demotes the brokers' user")
+
+    r.helm("rollback", "cpnode", "1", "--wait", "--timeout=10m")
+    assert r.secrets() == secrets
+    assert all(pod["spec"]["containers"][0]["image"].endswith(":old") for pod in r.pods().values())
+    r.say("it can be rolled back")
+
+
+@scenario
+def without_hooks(r: Release) -> None:
+    r.upgrade({"image": {"tag": "old"}, "config": {"broker.drain.ms": 2000}}, chart=OLD_CHART)
+    r.start_writing()
+    secrets = r.secrets()
+    r.hurry()
+    r.upgrade({"image": {"tag": "new"}}, "--no-hooks")
+    r.upgrade({}, "--no-hooks")
+    r.await_rollout()
+    assert r.secrets() == secrets and r.get("configmap", "cpnode")
+    expect(r.upgrade({"nodes": {"replicas": 1}}, "--no-hooks", fails=True), "cluster remove")
+    r.say("an upgrade from 0.4.0 keeps the Secrets, and fewer nodes are rejected")
+
+
+@scenario
+def node_down(r: Release) -> None:
+    # With a broker on the machine, clients would wait for broker.session.timeout.ms, whatever the chart does.
+    apart = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "NotIn", "values": ["node-down-4"]}]}
+    affinity = {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [apart]}}}
+    r.install({"nodes": {"kafka": False, "affinity": affinity}, "brokers": {"nodeSelector": {"kubernetes.io/hostname": "node-down-4"}}})
+    pods = r.pods()
+    down = pods.pop("cpnode-0")["spec"]["nodeName"]
+    r.power(down, on=False)
+    expect(r.upgrade({"podAnnotations": {"round": "1"}}, "--timeout=50s", fails=True), "cpnode-0 is terminating", "kubectl delete pod")
+    assert r.uids() == {pod["metadata"]["uid"] for pod in pods.values()}
+    r.power(down, on=True)
+    r.await_rollout()
+    r.say("a rollout waits for a node that is down, says so, and goes on when it is back")
+
+    r.upgrade({"podAnnotations": {"round": "2"}, "minReadySeconds": 10}, "--no-hooks")
+
+    def outdated() -> list[Json]:
+        return [pod for pod in r.pods().values() if pod["metadata"]["annotations"]["round"] == "1"]
+
+    eventually("the first new node", lambda: len(outdated()) == 2 and all(map(is_ready, r.pods().values())))
+    victim, survivor = outdated()
+    r.power(victim["spec"]["nodeName"], on=False)
+    eventually("the wait", lambda: r.operator()["waiting"] == victim["metadata"]["name"] + " is terminating")
+    assert survivor["metadata"]["uid"] in r.uids()
+    r.power(victim["spec"]["nodeName"], on=True)
+    r.await_rollout()
+    r.say("so it does for a node that dies in the middle of it")
+
+
+@scenario
+def configuration(r: Release) -> None:
+    r.install({})
+    before = r.uids() | r.uids("cpnode-broker")
+    expect(r.upgrade({"config": {"log.retention.hourz": 1}}, fails=True), "log.retention.hourz", "log.retention.hours")
+    expect(r.upgrade({"config": {"tls.cert.file": "/etc/cpnode/typo.crt"}}, fails=True), "typo.crt")
+    expect(r.upgrade({"terminationGracePeriodSeconds": 5}, fails=True), "must be at least 20")
+    assert before == r.uids() | r.uids("cpnode-broker")
+    r.say("a misspelt key, a missing file and a short grace period fail the upgrade, and change nothing")
+
+    r.upgrade({"config": {"log.retention.hourz": 1}}, "--no-hooks")
+    eventually("the crash", lambda: "CrashLoopBackOff" in r.operator()["waiting"])
+    assert len(before & r.uids()) == 2
+    assert sum("hourz" in file.read_text() for file in WORK.glob("pods/*/volumes/config/cpnode.yaml")) <= 2
+    r.helm("rollback", "cpnode", "1")
+    assert len(before & r.uids()) == 2 and r.voters() == names(3)
+    del r.values["config"]["log.retention.hourz"]
+    r.say("without the check it reaches one node, and a rollback replaces only that one")
+
+    r.stop_writing()
+    r.upgrade({"config": {"raft.tls.names": "nobody"}}, "--no-hooks")
+    r.kubectl("delete", "pods", "--selector=app.kubernetes.io/name=cpnode")
+    r.upgrade({"config": {"raft.tls.names": "cpnode-node", "log.level": "debug"}})
+    assert r.voters() == names(3)
+    r.start_writing()
+    r.say("a correction reaches a cluster that its configuration has stopped")
+
+
+@scenario
+def secrets(r: Release) -> None:
+    r.install({})
+    before = r.uids() | r.uids("cpnode-broker")
+    [old] = r.broker_user()["tokens"]
+    r.kubectl("patch", "secret", "cpnode-passwords", "-p", json.dumps({"stringData": {"broker": "new-broker", "admin": "new-admin"}}))
+    eventually("the old token's end", lambda: old not in r.broker_user()["tokens"])
+    assert len(r.broker_user()["tokens"]) == 1 and r.broker_user()["role"] == "user"
+    r.say("new passwords replace the brokers' token")
+
+    expect(r.upgrade({"tls": {"authorities": ["ca2"]}}, fails=True), "three upgrades")
+    expect(r.upgrade({"tls": {"authorities": ["ca2", "ca"]}}, fails=True), "does not trust the first CA yet")
+    r.upgrade({"tls": {"authorities": ["ca", "ca2"]}})
+    r.trust()
+    expect(r.upgrade({"tls": {"authorities": ["ca2", "ca"]}, "secretOverlapSeconds": 3600}, fails=True), "try again in")
+    for authorities in ["ca2", "ca"], ["ca2"]:
+        eventually("the next step", lambda: r.upgrade({"tls": {"authorities": authorities}}))
+    r.trust()
+    assert r.secret("cpnode-tls", "ca.crt") == r.secret("cpnode-ca2", "tls.crt") and r.voters() == names(3)
+    assert before == r.uids() | r.uids("cpnode-broker")
+    assert all(is_ready(pod) for pod in r.pods("cpnode-broker").values())
+    r.kubectl("delete", "pod", "cpnode-1", "cpnode-brokers-0")
+    eventually("the new pod", lambda: len(r.uids()) == 3 and all(map(is_ready, r.pods().values())))
+    r.await_rollout()
+    r.say("the CA is replaced in three steps, none of which can be skipped, without a restart")
+
+
+@scenario
+def scaling(r: Release) -> None:
+    r.install({"nodes": {"replicas": 1}})
+    r.upgrade({"nodes": {"replicas": 5}})
+    assert r.voters() == names(5)
+    r.say("new nodes join")
+
+    for count, surplus in (3, ["cpnode-4", "cpnode-3"]), (1, ["cpnode-2", "cpnode-1"]):
+        expect(r.upgrade({"nodes": {"replicas": count}}, fails=True), "cluster remove")
+        if count == 3:
+            expect(r.helm("rollback", "cpnode", "1", fails=True), "would stop the members")
+        for node in surplus:
+            eventually("the removal", lambda: node not in r.voters() or r.cpnode("cluster", "remove", node, "--yes"))
+        eventually("the members", lambda: r.operator()["members"] == ",".join(names(count)))
+        r.upgrade({"nodes": {"replicas": count}})
+        assert r.voters() == names(count)
+        r.say(f"going down to {count} is rejected until the others have been removed")
+
+
+def broker_count(r: Release) -> int:
+    return int(r.get("statefulset", "cpnode-brokers")["spec"]["replicas"])
+
+
+def volume_sizes(r: Release) -> set[str]:
+    return {claim["spec"]["resources"]["requests"]["storage"] for claim in r.get("persistentvolumeclaims")["items"]}
+
+
+@scenario
+def resources(r: Release) -> None:
+    r.install({"brokers": {"replicas": 3}})
+    before = r.uids() | r.uids("cpnode-broker")
+    r.upgrade({"brokers": {"autoscaling": {"enabled": True}}})
+    r.upgrade({})
+    r.kubectl("scale", "statefulset", "cpnode-brokers", "--replicas=4")  # as the autoscaler would, if it had metrics
+    r.upgrade({})
+    assert broker_count(r) == 4
+    r.upgrade({"brokers": {"autoscaling": {"enabled": False}}})
+    assert broker_count(r) == 3 and before == r.uids() | r.uids("cpnode-broker")
+    r.say("the autoscaler is turned on and off, and the three brokers stay")
+
+    r.upgrade({"nodes": {"storage": "30Gi"}})
+    assert volume_sizes(r) == {"30Gi"}
+    r.helm("rollback", "cpnode")
+    assert volume_sizes(r) == {"30Gi"} and before == r.uids() | r.uids("cpnode-broker")
+    r.say("the volumes grow without a restart, and a rollback leaves them so")
+
+
+@scenario
+def zones(r: Release) -> None:
+    def racks() -> dict[str, str]:
+        return {broker["name"]: broker["rack"] for broker in r.cpnode("cluster", "status")["brokers"]}
+
+    r.install({})
+    zone_of = {node["metadata"]["name"]: node["metadata"]["labels"]["topology.kubernetes.io/zone"]
+               for node in r.get("nodes", f"--selector=scenario={r.namespace}")["items"]}
+    assert racks() == {name: zone_of[pod["spec"]["nodeName"]] for name, pod in (r.pods() | r.pods("cpnode-broker")).items()}
+    assert not r.operator().get("warnings")
+    r.say("every pod finds its machine's zone")
+
+    r.kubectl("label", "nodes", f"--selector=scenario={r.namespace}", "topology.kubernetes.io/zone-")
+    expect(r.upgrade({"brokers": {"cpu": "2"}}), "warning: no zone is known for cpnode-brokers-")
+    r.say("Helm prints a warning if there is none")
+
+
+def sync(r: Release, values: Json) -> None:
+    """Applies helm template as Argo CD does: the hooks before, the rest on the client's side, and the hooks after."""
+    r.values = merge(r.values, values)
+    rendered = r.helm("template", "cpnode", CHART, "--values=-", "--kube-version=1.34.0", stdin=json.dumps(r.values))
+    phases: dict[int, list[str]] = {}
+    for document in rendered.split("\n---\n"):
+        weight = int((re.findall(r'hook-weight: "(.+)"', document) or [0])[0])
+        phase = -100 if "hook: pre-" in document else 100 if "hook: post-" in document else 0
+        phases.setdefault(phase + weight, []).append(document)
+    for phase, documents in sorted(phases.items()):
+        manifest = "\n---\n".join(documents)
+        if phase:
+            r.kubectl("delete", "--ignore-not-found", "-f", "-", stdin=manifest)
+        for job in re.findall(r"job.batch/\S+", r.kubectl("apply", "-f", "-", stdin=manifest)):
+            status = eventually(job, lambda: (found := r.get(job)["status"]).get("conditions") and found)
+            assert status.get("succeeded"), r.kubectl("logs", job, "--all-containers")
+
+
+@scenario
+def template(r: Release) -> None:
+    r.hurry()
+    sync(r, {})
+    r.start_writing()
+    secrets, before = r.secrets(), r.uids() | r.uids("cpnode-broker")
+    sync(r, {"brokers": {"autoscaling": {"enabled": True}}, "nodes": {"storage": "1Ti"}})
+    assert r.secrets() == secrets and before == r.uids() | r.uids("cpnode-broker") and volume_sizes(r) == {"1Ti"}
+    r.say("a second sync keeps the Secrets and the pods, with an autoscaler and larger volumes")
+    try:
+        sync(r, {"nodes": {"replicas": 1}})
+    except AssertionError as failure:
+        expect(str(failure), "would stop the members")
+    assert before == r.uids() | r.uids("cpnode-broker")
+    r.say("one with fewer nodes fails")
+
+
+@scenario
+def lost_volumes(r: Release) -> None:
+    def lose(*nodes: str) -> None:
+        r.kubectl("delete", "persistentvolumeclaims", *(f"state-{node}" for node in nodes), "--wait=false")
+        r.kubectl("delete", "pods", *nodes)
+
+    r.install({"config": {"archive.interval.ms": 200}})
+    lose("cpnode-2")
+    eventually("the new node", lambda: is_ready(r.get("pod", "cpnode-2")))
+    assert [m["role"] for m in r.cpnode("cluster", "status")["members"]] == ["voter"] * 3
+    r.stop_writing()
+    r.say("a node that has lost its volume is ready only once it votes")
+
+    owner = r.cpnode("cluster", "status")["cluster_id"]
+    ends = r.cpnode("topic", "describe", "orders")["partitions"]
+    r.cpnode("worker", "run", "archiver")
+    lose(*names(3))
+    r.upgrade({"restoreClusterId": owner})
+    assert [p["high_watermark"] for p in r.cpnode("topic", "describe", "orders")["partitions"]] == [p["high_watermark"] for p in ends]
+    r.start_writing()
+    r.say("one value restores the cluster after the loss of all volumes")
+
+
+@scenario
+def all_values(r: Release) -> None:
+    groups = {"Certificate": "cert-manager.io", "ServiceMonitor": "monitoring.coreos.com", "PrometheusRule": "monitoring.coreos.com"}
+    for kind, group in groups.items():  # they stand in for those of the operators, and check no fields
+        schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
+        r.apply({"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
+                 "metadata": {"name": f"{kind.lower()}s.{group}"},
+                 "spec": {"group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": f"{kind.lower()}s"},
+                          "versions": [{"name": "v1", "served": True, "storage": True, "schema": schema}]}})
+    r.kubectl("create", "priorityclass", "kafka", "--value=1000")
+    r.kubectl("create", "secret", "generic", "public", "--from-literal=tls.crt=another")
+    r.hurry()
+    del r.values["apply"], r.values["brokers"]["replicas"]
+    r.helm("upgrade", "--install", "cpnode", CHART, f"--values={ALL_VALUES}", "--values=-", stdin=json.dumps(r.values))
+    r.start_writing()
+    pod = r.get("pod", "cpnode-0")
+    assert pod["spec"]["priority"] == 1000 and pod["metadata"]["annotations"]["example.org/scrape"] == "true"
+    volumes = WORK / "pods" / pod["metadata"]["uid"] / "volumes"
+    assert (volumes / "extra-secret-1/tls.crt").read_text() == "another"
+    assert (volumes / "config/tls.crt").read_text() == r.secret("cpnode-tls", "tls.crt")
+    r.upgrade({"tls": {"source": "cert-manager", "issuerRef": {"name": "ca"}}, "nodes": {"kafka": False}}, "--dry-run=server")
+    r.say("the chart runs with every option")
+
+
+@scenario
+def rendering(r: Release) -> None:
+    def render(*flags: str, fails: bool = False) -> str:
+        return r.helm("template", "cpnode", CHART, "--set=objectStore.url=s3://records", *flags, fails=fails)
+
+    assert render(f"--values={ALL_VALUES}") == render(f"--values={ALL_VALUES}")
+    run("helm", "lint", "--strict", CHART, "--set=objectStore.url=s3://records", f"--values={ALL_VALUES}")
+    expect(render("--set=brokers.zones={northamerica-northeast1-a-and-a-longer-name}", fails=True), "more than 52 characters")
+    expect(render("--set=image.tag=0.4.0", fails=True), "0.5.0 or later")
+    assert "runAsUser" in render() and "runAsUser" not in render("--api-versions=security.openshift.io/v1")
+    assert "ClusterRole" in render("--kube-version=1.34.0") and "ClusterRole" not in render("--kube-version=1.35.0")
+    for drain in "120000", "120s", "2m":
+        assert render(rf"--set=config.broker\.drain\.ms={drain}").count("terminationGracePeriodSeconds: 270") == 2
+    elsewhere = render("--set=namespaceOverride=elsewhere", f"--values={ALL_VALUES}")
+    assert r.namespace not in elsewhere and elsewhere.count('\n  namespace: "elsewhere"') == elsewhere.count("\nkind: ")
+    run("deploy/helm/render", str(r.home))
+    for manifest in Path("deploy/kubernetes").iterdir():
+        assert manifest.read_text() == (r.home / manifest.name).read_text(), f"{manifest} is outdated: run make manifests"
+    r.say("the chart renders the same each time, and the manifests are up to date")
+
+    r.kubectl("apply", "-f", str(WORK / "old/deploy/kubernetes"))
+    r.kubectl("apply", "-f", "deploy/kubernetes")
+    r.helm("install", "cpnode", CHART, "--values=deploy/helm/manifests.yaml", "--take-ownership", "--force-conflicts", "--no-hooks")
+    r.say("the manifests replace those of 0.4.0, and the chart adopts them")
+
+
+def passes(name: str) -> bool:
+    release = Release(name)
+    try:
+        SCENARIOS[name](release)
+        release.stop_writing()
+        return True
+    except Exception:
+        print(f"FAILED: {name}: {traceback.format_exc()}{release.kubectl('get', 'pods')}", flush=True)
+        return False
+    finally:
+        release.close()
+
+
+def main() -> None:
+    chosen = sys.argv[2:] or list(SCENARIOS)
+    if unknown := set(chosen) - set(SCENARIOS):
+        sys.exit(f"unknown scenario {', '.join(unknown)}: choose from {', '.join(SCENARIOS)}")
+    with ThreadPoolExecutor(int(os.environ.get("JOBS", "3"))) as pool:
+        failed = [name for name, passed in zip(chosen, pool.map(passes, chosen)) if not passed]
+    if failed:
+        sys.exit(f"failed: {', '.join(failed)}")
+
+
+main()

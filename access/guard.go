@@ -26,8 +26,10 @@ type State interface {
 type Config struct {
 	// SuperUsers are principals, User:NAME or Group:NAME, who may do everything.
 	SuperUsers []string
-	// Logger takes refusals and audit lines; nil drops them.
+	// Logger takes refusals and changes, at a limited rate; nil drops them.
 	Logger *slog.Logger
+	// Audit gets every login, denial and change, unless it is nil. Requests wait for it, and call it concurrently.
+	Audit func(AuditEvent)
 	// Registerer takes the metrics; nil keeps none.
 	Registerer prometheus.Registerer
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
@@ -43,6 +45,9 @@ type Guard struct {
 	logger     *slog.Logger
 	lines      lograte.Lines
 	refusals   *prometheus.CounterVec
+
+	audit       func(AuditEvent) // nil without an audit log
+	changeLines lograte.Lines
 
 	loading sync.Mutex
 	loaded  atomic.Pointer[rules]
@@ -70,6 +75,8 @@ func newGuard(state State, mirror *Mirror, config Config) *Guard {
 	if g.oauth != nil {
 		g.sharedNames = g.oauth.SharedNames()
 	}
+	g.audit = config.Audit
+	g.changeLines = lograte.Lines{Burst: changeLineBurst, For: changeLineInterval}
 	for _, principal := range config.SuperUsers {
 		if name, ok := strings.CutPrefix(strings.TrimSpace(principal), userPrefix); ok {
 			g.superUsers = append(g.superUsers, name)
@@ -181,16 +188,11 @@ func (g *Guard) Authorize(id *Identity, right Right) error {
 		right = Alter.Cluster()
 	}
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
+	g.recordDenial(id, right)
 	g.lines.Say(id.Principal()+string(right.Operation)+right.ResourceType, func() {
 		g.logger.Warn("authorization failed", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", cut(right.String(), 1024))
 	})
 	return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s", id.Principal(), right)
-}
-
-// Audit leaves a line about an administrative action. request must hold no secret.
-func (g *Guard) Audit(id *Identity, action, request, outcome string) {
-	g.logger.Info("cluster change requested", "verb", action, "request", cut(request, 2048), "outcome", outcome,
-		"user", id.Principal(), "address", id.address())
 }
 
 // cut bounds what a client chose, for the log.

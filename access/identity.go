@@ -37,6 +37,7 @@ type Peer struct {
 
 	principalRules *PrincipalRules
 	thumbprint     string // of its certificate, as a token that is bound to it has it
+	mechanism      string // of the SASL exchange, if there is one
 }
 
 // Peer describes a client at remote that came to a listener, both host:port. state is nil without TLS.
@@ -86,6 +87,8 @@ type Identity struct {
 	ExpiresAt int64
 	// Groups are those of an OAuth token. While they are unknown, the denials of all groups apply to it.
 	Groups Groups
+
+	method string // of the login, for the audit log; empty if Kind tells it
 }
 
 // Principal is the identity as ACLs name it.

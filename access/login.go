@@ -25,8 +25,9 @@ const (
 // turnAway counts and logs a failed login, and is what the client hears. details are further attributes of the log line.
 func (g *Guard) turnAway(id *Identity, why string, details ...any) error {
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedLogin).Inc()
+	g.recordFailedLogin(id, why)
 	g.lines.Say(id.Port+id.address()+why, func() {
-		attributes := []any{"name", cut(id.Name, 64), "address", id.address(), "port", id.Port, "reason", why}
+		attributes := []any{"name", cut(claimedName(id.Name), 64), "address", id.address(), "port", id.Port, "reason", why}
 		g.logger.Warn("client authentication failed", append(attributes, details...)...)
 	})
 	if why != reasonNoUser && why != reasonCleartext {
@@ -38,6 +39,7 @@ func (g *Guard) turnAway(id *Identity, why string, details ...any) error {
 // conclude ends a login: at once with the identity, or slowly with a refusal.
 func (g *Guard) conclude(ctx context.Context, began time.Time, id Identity, whyNot string) (*Identity, error) {
 	if whyNot == "" {
+		g.recordLogin(&id)
 		return &id, nil
 	}
 	err := g.turnAway(&id, whyNot)
@@ -46,7 +48,7 @@ func (g *Guard) conclude(ctx context.Context, began time.Time, id Identity, whyN
 }
 
 func (p *Peer) as(kind Kind, name string) Identity {
-	return Identity{Kind: kind, Name: name, Port: p.Port, Host: p.Host}
+	return Identity{Kind: kind, Name: name, Port: p.Port, Host: p.Host, method: p.mechanism}
 }
 
 // Unnamed is the identity of a client that gives neither password nor token: its certificate's, or the anonymous one.
@@ -59,6 +61,7 @@ func (g *Guard) Unnamed(peer Peer) (*Identity, error) {
 			id.Name = peer.Subject
 			return nil, g.turnAway(&id, "no rule of ssl.principal.mapping.rules gives the certificate's subject a name")
 		}
+		g.recordLogin(&id)
 	case g.Asks(peer):
 		return nil, g.turnAway(&id, reasonNoUser)
 	}
@@ -104,6 +107,10 @@ func (g *Guard) Token(ctx context.Context, peer Peer, secret string) (*Identity,
 	}
 	began, r, hash := time.Now(), g.rules(), hashOf(secret)
 	id, known := g.sessions.find(hash, began)
+	id.method = methodOfKind[ByToken]
+	if known {
+		id.method = methodSession
+	}
 	if t, ok := r.tokens[hash]; ok {
 		id, known = Identity{Kind: ByToken, Name: t.user, Created: r.users[t.user].Created, TokenHash: hash}, true
 	}

@@ -28,6 +28,7 @@ type Exchange func(ctx context.Context, message []byte) (answer []byte, id *Iden
 
 // SASL begins a login. It refuses a mechanism that is not among the peer's.
 func (g *Guard) SASL(peer Peer, mechanism string) (Exchange, error) {
+	peer.mechanism = cut(mechanism, 32)
 	id := peer.as(ByPassword, "")
 	switch {
 	case hashes[mechanism] != nil:

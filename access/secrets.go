@@ -81,11 +81,17 @@ func mac(hash scram.HashGeneratorFcn, key []byte, text string) []byte {
 	return m.Sum(nil)
 }
 
+// A token is its prefix, an id of 8 characters, an underscore, and 26 random characters.
+const (
+	tokenPrefix = "cpnode_"
+	tokenLength = len(tokenPrefix) + 8 + 1 + 26
+)
+
 // NewToken draws a token, and makes the request that gives it to a user. The token shows its id, so that one which
 // has leaked can be revoked.
 func NewToken(user string, expires time.Time) (secret string, request *ops.CreateTokenRequest) {
 	id := strings.ToLower(rand.Text()[:8])
-	secret = "cpnode_" + id + "_" + rand.Text()
+	secret = tokenPrefix + id + "_" + rand.Text()
 	return secret, &ops.CreateTokenRequest{User: user, TokenID: id, Hash: ops.Bytes(hashOf(secret)), ExpiresAt: expires.UnixMilli()}
 }
 

@@ -68,6 +68,9 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	c.addCredentials(req)
 	c.acceptCompressed(req, cl)
 	c.pin.addClusterID(req)
+	if c.pin != nil { // only a Remote has one
+		req.Header.Set(protocol.HeaderBroker, "1")
+	}
 	if cl.verb.write {
 		c.pin.addSendTime(req, endpoint)
 	}

@@ -64,7 +64,7 @@ type EmbeddedConfig struct {
 	// RequestMemory bounds the memory of the requests that come over HTTP or from other nodes. Each counts as four times its body while
 	// it is read and executed, and those beyond the bound get OVERLOADED. 0 is DefaultRequestMemory.
 	RequestMemory int64
-	// Logger gets unexpected errors and audit lines. If it is nil, they are dropped.
+	// Logger gets unexpected errors, rejected clients and changes. If it is nil, they are dropped.
 	Logger *slog.Logger
 	// Registerer gets the metrics. If it is nil, none are registered.
 	Registerer prometheus.Registerer
@@ -77,6 +77,8 @@ type EmbeddedConfig struct {
 	Rack string
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
 	OAuth *oauth.Verifier
+	// Audit gets the events of the audit log, unless it is nil. Requests wait for it, and call it concurrently.
+	Audit func(access.AuditEvent)
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.
@@ -153,6 +155,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
 	e.guard = access.New(node, access.Config{
 		SuperUsers: strings.Split(config.SuperUsers, ";"), Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth,
+		Audit: config.Audit,
 	})
 	e.metrics = newMetrics(config.Registerer, e.memory)
 	for name, v := range verbs {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
-	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -119,15 +118,21 @@ func (e *Embedded) run(
 	if read.Level == raftnode.Stale {
 		e.noteReader(req)
 	}
+	// A node's own broker audits its clients itself.
+	isAudited := identity.Kind != access.Node || op.admin
+	var topics string
+	if isAudited && op.audited {
+		topics = e.describeTopics(ctx, topicPermissions(req)) // afterwards, a deleted topic would have no name
+	}
 	response, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, identity), e, req, read)
 	if !op.write && err == nil && e.node.AccessVersion() != version {
 		// The read may have waited for a newer state with other ACLs, such as the first state of a wiped node. Its result must not
 		// reach a caller whom that state denies.
 		err = e.authorize(ctx, identity, op, req)
 	}
-	// A node's own broker audits its clients itself. A call that goes on to the new leader is audited there.
-	if op.audited && (identity.Kind != access.Node || op.admin) && !leaderChanged(op, read, err) {
-		e.audit(identity, op.name, req, response, err)
+	// A call that goes on to the new leader is audited there.
+	if isAudited && !leaderChanged(op, read, err) {
+		e.audit(ctx, identity, op, req, topics, response, err)
 	}
 	return response, info, err
 }
@@ -154,22 +159,6 @@ func runAccessChange(ctx context.Context, e *Embedded, req ops.Request, read raf
 		response.(accessChange).Change().Behind = e.node.AwaitEverywhere(ctx)
 	}
 	return response, info, err
-}
-
-// audit logs a request, without its secrets, and its outcome.
-func (e *Embedded) audit(identity *access.Identity, verb string, req ops.Request, response any, err error) {
-	outcome := outcomeOK
-	if err != nil {
-		outcome = err.Error()
-	} else if c, ok := response.(accessChange); ok && c.Change().Error != ops.None {
-		outcome = string(c.Change().Error)
-	}
-	req, _ = ops.WithoutSecrets(req)
-	request, err := wire.Append(wire.JSON, nil, req)
-	if err != nil {
-		request = []byte(err.Error())
-	}
-	e.guard.Audit(identity, verb, string(request), outcome)
 }
 
 // retriableIfStale replaces a denial by an error that makes the client try another node, if this node may lack the newest users and

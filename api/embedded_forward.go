@@ -60,6 +60,9 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, erro
 	if c.op.name == findBatchesName && e.node.FeatureLevel() >= ops.InlineCompressionLevel {
 		version = forwardAcceptsCompressed
 	}
+	if c.fromBroker && c.op.write && e.node.FeatureLevel() >= relayLevel {
+		version = forwardFromBroker
+	}
 	const roomForHead = 128
 	call := appendCall(make([]byte, 0, roomForHead+len(c.body)), version, c)
 	a, err := e.forwardOnce(ctx, call)

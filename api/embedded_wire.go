@@ -22,6 +22,8 @@ type wireCall struct {
 	body     []byte
 	// acceptsCompressed is set by a node that forwards the call.
 	acceptsCompressed bool
+	// fromBroker is set if the caller says that it is a broker without disks.
+	fromBroker bool
 }
 
 // wireResponse is an encoded response or error object.
@@ -42,6 +44,9 @@ func (e *Embedded) executeCall(ctx context.Context, c *wireCall, dst []byte) (a 
 	req := c.op.newRequest()
 	if err := wire.Decode(c.in, c.body, req, wire.Limits{MaxItems: e.limits.MaxElements(req)}); err != nil {
 		return errorResponse(c.out, dst, protocol.RefusedField(err))
+	}
+	if c.fromBroker {
+		ctx = context.WithValue(ctx, fromBrokerKey{}, true)
 	}
 	response, info, err := e.run(ctx, c.identity, c.op, req, c.read)
 	if err == nil {

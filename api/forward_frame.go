@@ -19,6 +19,7 @@ import (
 // From ops.AccessLevel on the call has version 2, and the caller between operation and body. A call of version 1 is
 // anonymous: a node that is behind, and knows nothing of users yet, cannot lend its own permissions to a client.
 // Version 3, from ops.InlineCompressionLevel on, is version 2 that accepts a response of version 2, whose body is compressed.
+// Version 4, from relayLevel on, is version 2 whose caller says that it is a broker without disks. Only writes have it.
 //
 // The response is parsed from its end, so that its body can be encoded in place:
 //
@@ -29,10 +30,14 @@ const (
 	forwardVersion            = 1
 	forwardWithCaller         = 2
 	forwardAcceptsCompressed  = 3
+	forwardFromBroker         = 4
 	forwardCompressedResponse = 2
 	forwardCallHead           = 4
 	forwardResponseTrailer    = 18
 )
+
+// relayLevel is the feature level from which every possible leader knows forwardFromBroker.
+const relayLevel = 9
 
 // oauthMark begins the token hash of a caller with an OAuth token, and its groups follow. Such a caller travels as a certificate,
 // whose token hash a leader before 0.5.0 ignores. A new version of the frame would have to wait for a feature level, and a follower
@@ -54,7 +59,7 @@ func appendCall(dst []byte, version byte, c *wireCall) []byte {
 // parseCall decodes a forwarded call. It returns the operation by name, because this release may not know it.
 func parseCall(frame []byte) (op string, c wireCall, err error) {
 	// The frame must have a whole head, a known version in its first byte, and the operation's name, whose length is in its fourth.
-	if len(frame) < forwardCallHead || frame[0] < forwardVersion || frame[0] > forwardAcceptsCompressed ||
+	if len(frame) < forwardCallHead || frame[0] < forwardVersion || frame[0] > forwardFromBroker ||
 		len(frame) < forwardCallHead+int(frame[3]) {
 		return "", c, errForwardFrame
 	}
@@ -67,6 +72,7 @@ func parseCall(frame []byte) (op string, c wireCall, err error) {
 	c.identity = &access.Identity{Port: access.PortHTTP}
 	c.body = frame[forwardCallHead+len(name):]
 	c.acceptsCompressed = frame[0] == forwardAcceptsCompressed
+	c.fromBroker = frame[0] == forwardFromBroker
 	if frame[0] >= forwardWithCaller {
 		c.body, err = parseCaller(c.body, c.identity)
 	}

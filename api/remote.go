@@ -22,7 +22,7 @@ import (
 
 // RemoteConfig configures a Remote. The zero value is valid.
 type RemoteConfig struct {
-	// Logger gets changes of the connection, rejected clients and audit lines. If it is nil, they are dropped.
+	// Logger gets changes of the connection, rejected clients and their changes. If it is nil, they are dropped.
 	Logger *slog.Logger
 	// Registerer gets the metrics. If it is nil, none are registered.
 	Registerer prometheus.Registerer
@@ -30,6 +30,8 @@ type RemoteConfig struct {
 	Rack string
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
 	OAuth *oauth.Verifier
+	// Audit gets the events of the audit log, unless it is nil. Requests wait for it, and call it concurrently.
+	Audit func(access.AuditEvent)
 }
 
 // Remote is the control plane for a Kafka broker that runs without a node. It holds no copy of the state. One node, in the broker's
@@ -85,7 +87,9 @@ func NewRemote(client *Client, config RemoteConfig) *Remote {
 	r.Operations = Operations{r}
 	r.client.pin = &pin{clocks: map[int]nodeClock{}}
 	r.client.rack = config.Rack
-	r.mirror = access.NewMirror(access.Config{Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth})
+	r.mirror = access.NewMirror(access.Config{
+		Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth, Audit: config.Audit,
+	})
 	r.facts.Store(&feedFacts{Settings: ops.DefaultSettings()})
 	r.logs.init()
 	r.metrics = newRemoteMetrics(config.Registerer, r)

@@ -45,7 +45,9 @@ func (c *ServerConfig) peerOf(r *http.Request) access.Peer {
 // logIn authenticates a request.
 func (s *Server) logIn(r *http.Request) (*access.Identity, error) {
 	if listenerOf(r).owner {
-		return &access.Identity{Kind: access.Owner, Name: s.embedded.id, Port: access.PortHTTP}, nil
+		owner := &access.Identity{Kind: access.Owner, Name: s.embedded.id, Port: access.PortHTTP}
+		s.embedded.guard.Record(owner, access.AuditEvent{Kind: access.AuditLogin, Outcome: access.AuditOK, Routine: true})
+		return owner, nil
 	}
 	return authenticate(s.embedded.guard, s.peerOf(r), r)
 }

@@ -44,7 +44,8 @@ func (s *Server) openBackup(r *http.Request, identity *access.Identity) (*raftno
 		b.Release()
 		return nil, err
 	}
-	s.embedded.guard.Audit(identity, protocol.BackupName, r.URL.RawQuery, outcomeOK)
+	s.embedded.guard.Record(identity,
+		access.AuditEvent{Kind: access.AuditRead, Action: protocol.BackupName, Details: r.URL.RawQuery, Outcome: access.AuditOK})
 	return b, nil
 }
 

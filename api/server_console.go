@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"time"
 
@@ -104,6 +105,11 @@ func (s *Server) records(ctx context.Context, identity *access.Identity, r *cons
 	if err := guard.Authorize(identity, permission); err != nil {
 		return nil, err
 	}
+	// A page that follows a topic asks every second.
+	guard.Record(identity, access.AuditEvent{
+		Kind: access.AuditRead, Action: "ui-records", Resource: fmt.Sprintf("%s %q", ops.ResourceTopic, r.Topic),
+		Outcome: access.AuditOK, Routine: true,
+	})
 	if schemas := s.config.Console.Schemas; schemas != nil {
 		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, identity, r, page) }
 	}

@@ -175,7 +175,7 @@ func writeACLs(c *call, acls []ops.ACL, write func([]ops.ACL) itemStatus) map[op
 		for _, acl := range some {
 			if _, again := written[acl]; !again {
 				written[acl] = v
-				c.audit(v.code, "%+v", acl)
+				c.audit(v.code, acl.ResourceType, acl.ResourceName, "%+v", acl)
 			}
 		}
 	}

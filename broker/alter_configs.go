@@ -110,7 +110,7 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 		return v
 	}
 	v = b.putTopic(ctx, c, t)
-	c.audit(v.code, "topic %q, config %v, unset %v", change.name, t.Config, t.Unset)
+	c.audit(v.code, ops.ResourceTopic, change.name, "topic %q, config %v, unset %v", change.name, t.Config, t.Unset)
 	return v
 }
 

@@ -52,7 +52,8 @@ func (b *Broker) alterShareGroupOffsets(
 		if code == 0 {
 			*results[i] = each[i]
 		}
-		c.audit(cmp.Or(code, *results[i]), "group %q, topic %q, partition %d, offset %d", r.GroupID, names[i], to.Partition, to.StartOffset)
+		c.audit(cmp.Or(code, *results[i]), ops.ResourceGroup, r.GroupID,
+			"group %q, topic %q, partition %d, offset %d", r.GroupID, names[i], to.Partition, to.StartOffset)
 	}
 	if code != 0 {
 		return &kmsg.AlterShareGroupOffsetsResponse{ErrorCode: code, ErrorMessage: shareAdminMessage(r.GroupID, code)}

@@ -36,7 +36,6 @@ type Broker struct {
 	guard         *access.Guard // nil unless the plane is Guarded
 	logger        *slog.Logger
 	produceErrors lograte.Lines
-	audits        lograte.Lines
 
 	// The parts that do the work. Each is safe for concurrent use.
 	topics     *cluster.Topics

@@ -38,7 +38,7 @@ func (b *Broker) alterClientQuotas(ctx context.Context, c *call, r *kmsg.AlterCl
 			v = b.alterQuota(ctx, change, r.ValidateOnly)
 		}
 		if !r.ValidateOnly {
-			c.audit(v.code, "quota %+v", *change)
+			c.audit(v.code, ops.ResourceCluster, ops.ClusterName, "quota %+v", *change)
 		}
 		entry := kmsg.AlterClientQuotasResponseEntry{ErrorCode: v.code, ErrorMessage: v.message}
 		for _, e := range r.Entries[i].Entity {

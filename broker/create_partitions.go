@@ -48,6 +48,6 @@ func (b *Broker) addPartitions(ctx context.Context, c *call, r *kmsg.CreateParti
 		return v
 	}
 	v = b.putTopic(ctx, c, ops.CreateTopic{TopicID: info.TopicID, TopicName: info.TopicName, NumPartitions: r.Count})
-	c.audit(v.code, "topic %q, %d partitions", r.Topic, r.Count)
+	c.audit(v.code, ops.ResourceTopic, r.Topic, "topic %q, %d partitions", r.Topic, r.Count)
 	return v
 }

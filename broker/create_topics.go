@@ -38,7 +38,8 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 			v = b.putTopic(ctx, c, topic)
 		}
 		if !r.ValidateOnly {
-			c.audit(v.code, "topic %q, %d partitions", asked.Topic, max(topic.NumPartitions, asked.NumPartitions))
+			c.audit(v.code, ops.ResourceTopic, asked.Topic,
+				"topic %q, %d partitions, config %v", asked.Topic, max(topic.NumPartitions, asked.NumPartitions), topic.Config)
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		t.Topic = asked.Topic

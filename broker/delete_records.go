@@ -55,7 +55,8 @@ func (b *Broker) deleteRecords(ctx context.Context, c *call, r *kmsg.DeleteRecor
 	}, func(p *deletedRecords, err error) { p.ErrorCode = planeErrorCode(err) })
 	for i, topic := range response.Topics {
 		for j, p := range topic.Partitions {
-			c.audit(p.ErrorCode, "topic %q, partition %d, before offset %d", topic.Topic, p.Partition, r.Topics[i].Partitions[j].Offset)
+			c.audit(p.ErrorCode, ops.ResourceTopic, topic.Topic,
+				"topic %q, partition %d, before offset %d", topic.Topic, p.Partition, r.Topics[i].Partitions[j].Offset)
 		}
 	}
 	return response

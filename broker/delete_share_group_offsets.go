@@ -41,7 +41,7 @@ func (b *Broker) deleteShareGroupOffsets(
 	code, _ := b.groups.DeleteShareOffsets(ctx, r.GroupID, partitions) // a topic that was just deleted has no offsets either
 	for _, topic := range response.Topics {
 		if topic.ErrorCode == 0 {
-			c.audit(code, "group %q, topic %q", r.GroupID, topic.Topic)
+			c.audit(code, ops.ResourceGroup, r.GroupID, "group %q, topic %q", r.GroupID, topic.Topic)
 		}
 	}
 	if code != 0 {

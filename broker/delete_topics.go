@@ -81,7 +81,7 @@ func (b *Broker) deleteTopic(ctx context.Context, c *call, r *kmsg.DeleteTopicsR
 			t.ErrorCode = planeErrorCode(err)
 		}
 		c.written = max(c.written, done.Index)
-		c.audit(t.ErrorCode, "topic %q, id %s", known.TopicName, known.TopicID)
+		c.audit(t.ErrorCode, ops.ResourceTopic, known.TopicName, "topic %q, id %s", known.TopicName, known.TopicID)
 	}
 	return t
 }

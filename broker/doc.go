@@ -8,7 +8,7 @@
 //	broker.go, startup.go, shutdown.go   the Broker and its parts
 //	listeners.go, dial.go                the opening of connections
 //	connection.go, call.go               what handlers know of one connection, and of one request
-//	permissions.go                       authorization and the audit log
+//	permissions.go, audit.go             authorization and the audit log
 //	forward*.go                          which requests go to another broker, and when
 //	drain.go, disconnect*.go             moving clients to other brokers
 //	plane*.go, migration.go              the interfaces to the control plane and to migrations

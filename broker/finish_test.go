@@ -87,6 +87,31 @@ func TestDrainLosesNothingOfAProducerThatNeverReads(t *testing.T) {
 	require.ErrorIs(t, err, syscall.ECONNRESET, "after an orderly close, its next write would succeed and be lost")
 }
 
+func TestCloseStoresRecordsWithoutAcksThatArriveLate(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	l := dialLine(t, b.addr)
+	request := inVersion(8, sequenced(0, -1, 0))
+	request.Acks = 0
+	// While a response is due, the connection is read for all of clientconn.MaxFinishTime. That leaves a slow test enough time.
+	l.send(fetchFrom(request.Topics[0].Topic, 1, 0, time.Minute))
+	l.send(request)
+	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
+
+	closed := make(chan error)
+	go func() { closed <- b.Close() }()
+	until(t, "the broker closes", func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return b.finishing
+	})
+	time.Sleep(100 * time.Millisecond) // for a broker that does not wait to stop its writer
+	l.send(request)
+	require.NoError(t, <-closed)
+	require.EqualValues(t, 2, other.highWatermark(0))
+}
+
 func TestDrainWaitsForAProducerWithoutAcks(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)

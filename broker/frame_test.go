@@ -101,6 +101,7 @@ func TestClientsCannotFloodTheLog(t *testing.T) {
 
 func TestAuditLinesAreLimited(t *testing.T) {
 	t.Parallel()
+	const auditBurst = 2000
 	g := startGuarded(t, objectstore.NewMemory(nil))
 	dialLine(t, g.addr).ask(wide(kmsg.DeleteRecords, 2, []string{"missing"}, 3*auditBurst))
 	log, err := os.ReadFile(g.log)

@@ -146,7 +146,7 @@ func (b *Broker) changeGroupConfig(ctx context.Context, c *call, change *configC
 	} else {
 		b.holder.Configure(change.name, b.config.shareGroups().Settings(present))
 	}
-	c.audit(v.code, "group %q, config %v, unset %v", change.name, request.Config, request.Unset)
+	c.audit(v.code, ops.ResourceGroup, change.name, "group %q, config %v, unset %v", change.name, request.Config, request.Unset)
 	return v
 }
 

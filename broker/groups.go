@@ -83,7 +83,7 @@ func (b *Broker) deleteGroups(ctx context.Context, c *call, r *kmsg.DeleteGroups
 	r.Groups, denied = c.splitGroups(distinct(r.Groups, identity))
 	response := b.groups.Delete(ctx, r)
 	for _, g := range response.Groups {
-		c.audit(g.ErrorCode, "group %q", g.Group)
+		c.audit(g.ErrorCode, ops.ResourceGroup, g.Group, "group %q", g.Group)
 	}
 	for _, id := range denied {
 		response.Groups = append(response.Groups, kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: groupDenied})

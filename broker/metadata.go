@@ -109,7 +109,7 @@ func (b *Broker) autoCreate(ctx context.Context, c *call, name string) (*ops.Top
 	v := b.allowPartitions(c, 0, b.config.Partitions)
 	if v.code == 0 {
 		v = b.putTopic(ctx, c, ops.CreateTopic{TopicID: newTopicID(), TopicName: name, NumPartitions: b.config.Partitions})
-		c.audit(v.code, "create topic %q", name)
+		c.audit(v.code, ops.ResourceTopic, name, "create topic %q", name)
 	}
 	if v.code != 0 && v.code != kerr.TopicAlreadyExists.Code {
 		b.logger.Warn("kafka: automatic topic creation failed", "topic", name, "reason", text(v.message))

@@ -68,6 +68,9 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 				*to = kerr.UnknownTopicID.Code
 			}
 		}
+		if r.MemberID == "" && r.Generation < 0 {
+			c.auditOffsets(r, response)
+		}
 		return response
 	}
 }

@@ -46,7 +46,8 @@ func (b *Broker) offsetDelete(ctx context.Context, c *call, r *kmsg.OffsetDelete
 	response.ErrorCode = code
 	for i, to := range results {
 		*to = each[i]
-		c.audit(cmp.Or(code, each[i]), "group %q, topic %q, partition %d", r.Group, offsets[i].Topic, offsets[i].Partition)
+		c.audit(cmp.Or(code, each[i]), ops.ResourceGroup, r.Group,
+			"group %q, topic %q, partition %d", r.Group, offsets[i].Topic, offsets[i].Partition)
 	}
 	return response
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -160,27 +159,4 @@ func (c *call) authorizedOperations(resourceType, name string) (bits int32) {
 		}
 	}
 	return bits
-}
-
-// The audit lines of one user and kind of request are limited too, but far above what an administrator needs.
-const auditBurst, auditInterval = 2000, time.Second
-
-// audit logs one item of an admin request. Denials are logged by the guard instead, at a lower rate.
-func (c *call) audit(code int16, format string, args ...any) {
-	if c.guard == nil || code == topicDenied || code == groupDenied || code == clusterDenied {
-		return
-	}
-	outcome := "OK"
-	verb := kmsg.NameForKey(c.Key())
-	if code != 0 {
-		outcome = kerr.TypedErrorForCode(code).Message
-	}
-	ok, suppressed := c.conn.broker.audits.Allow(c.user.Principal() + " " + verb + " " + outcome)
-	if !ok {
-		return
-	}
-	if suppressed > 0 {
-		outcome += fmt.Sprintf(" (%d similar messages suppressed)", suppressed)
-	}
-	c.guard.Audit(c.user, verb, fmt.Sprintf(format, args...), outcome)
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/broker/internal/zones"
-	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/peerlink"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
@@ -41,7 +40,6 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		config:      config,
 		apis:        newAPITable(),
 		logger:      config.Logger,
-		audits:      lograte.Lines{Burst: auditBurst, For: auditInterval},
 		memory:      memory.NewPool(config.MemoryBytes),
 		quotas:      quota.NewLimiters(),
 		peerKey:     peerlink.NewKey(),

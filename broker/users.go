@@ -82,7 +82,7 @@ func (b *Broker) alterUsers(
 		v := cmp.Or(rejection, u.wrong, validationStatus(&u.request, kerr.UnacceptableCredential))
 		if v.code == 0 {
 			v = b.accessChangeStatus(accounts.PutUser(ctx, &u.request))
-			c.audit(v.code, "user %q, set %v, remove %v", name, u.set, u.request.DropMechanisms)
+			c.audit(v.code, "USER", name, "user %q, set %v, remove %v", name, u.set, u.request.DropMechanisms)
 		}
 		response.Results = append(response.Results,
 			kmsg.AlterUserSCRAMCredentialsResponseResult{User: name, ErrorCode: v.code, ErrorMessage: v.message})

@@ -122,6 +122,7 @@ func (s *Server) putAdmins(ctx context.Context) error {
 		if _, err := s.plane.SetAccess(ctx, &ops.SetAccessRequest{On: true}); err != nil {
 			return fmt.Errorf("access.initially.on: %w", err)
 		}
+		s.auditOwnChange("set-access", "on, by access.initially.on")
 	}
 	passwords, err := readAdmins(s.config.AdminPasswordsDir)
 	for _, name := range slices.Sorted(maps.Keys(passwords)) { // so that a repeated error has the same text
@@ -146,5 +147,6 @@ func (s *Server) putAdmin(ctx context.Context, name, password string) error {
 		return fmt.Errorf("%s: %s", name, response.Message)
 	}
 	s.logger.Info("set an administrator from admin.passwords.dir", "user", name)
+	s.auditOwnChange("put-user", fmt.Sprintf("administrator %q, from admin.passwords.dir", name))
 	return nil
 }

@@ -106,10 +106,19 @@ func (b *Broker) connect() (err error) {
 	if b.objects, err = injectFaults(&c.Node, b.objects); err != nil {
 		return err
 	}
+	if err := b.prepareAuditLog(b.name); err != nil {
+		return err
+	}
+	audit, err := b.startAuditLog()
+	if err != nil {
+		return err
+	}
 	if b.client, err = api.NewClient(b.controlPlane); err != nil {
 		return err
 	}
-	b.plane = api.NewRemote(b.client, api.RemoteConfig{Logger: b.logger, Registerer: b.registry, Rack: c.Kafka.Rack, OAuth: b.verifier})
+	b.plane = api.NewRemote(b.client, api.RemoteConfig{
+		Logger: b.logger, Registerer: b.registry, Rack: c.Kafka.Rack, OAuth: b.verifier, Audit: audit,
+	})
 	b.onClose(func() error {
 		b.plane.Close()
 		b.client.Close()

@@ -66,6 +66,8 @@ type Config struct {
 	SuperUsers string
 	// OAuth names the provider whose tokens the Kafka and HTTP listeners accept.
 	OAuth oauth.Config
+	// AuditLogFile is the file of the audit log, or "stdout". Empty writes none.
+	AuditLogFile string
 	// AllowedHosts lists, separated by commas, further Host headers that a loopback HTTP listener accepts. On other
 	// listeners without TLS they apply to the changes that a browser makes without a login.
 	AllowedHosts string

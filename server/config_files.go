@@ -14,7 +14,7 @@ import (
 
 // CheckFiles verifies that the files which the configuration names exist and are valid. It contacts no other machine.
 func (c *Config) CheckFiles(ctx context.Context) (err error) {
-	if err := cmp.Or(c.checkKeyFiles(), c.checkAdminFiles(), c.checkOAuthFiles(), c.checkClientFiles()); err != nil {
+	if err := cmp.Or(c.checkKeyFiles(), c.checkAdminFiles(), c.checkOAuthFiles(), c.checkClientFiles(), c.checkAuditLogFile()); err != nil {
 		return err
 	}
 	store, err := c.LazyObjectStore()

@@ -16,7 +16,7 @@ import (
 const catchUpTimeout = 2 * time.Second
 
 func (s *Server) newActions(schemas *schemaview.View) *action.Runner {
-	c := action.Config{ReadOnly: s.config.UIReadOnly, Schemas: schemas, CatchUp: s.catchUp}
+	c := action.Config{ReadOnly: s.config.UIReadOnly, Schemas: schemas, CatchUp: s.catchUp, Audit: s.plane.Guard().Record}
 	if len(s.listeners.kafka) > 0 {
 		c.Dial = s.dialKafkaAs
 	}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/internal/auditlog"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/server/internal/health"
@@ -43,6 +44,7 @@ type host struct {
 	health    *health.Watcher      // set before startHTTP
 	meter     *usage.Meter
 	verifier  *oauth.Verifier    // nil without an OAuth provider
+	auditLog  *auditlog.Log      // nil without Config.AuditLogFile
 	schemas   *registry.Registry // nil unless the schema registry is on; set before startHTTP
 
 	schemaServer httpServer // of schemas

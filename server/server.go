@@ -115,6 +115,9 @@ func (s *Server) Close() error { return s.close() }
 func (s *Server) openNode() (err error) {
 	c := &s.config
 	c.Node = c.raftConfig()
+	if err := s.prepareAuditLog(c.Node.NodeID); err != nil {
+		return err
+	}
 	c.Node.Logger, c.Node.Registerer = s.logger, s.registry
 	c.Node.HTTPAdvertise, c.Node.HTTPSAdvertise = s.listeners.http.advertised, s.listeners.https.advertised
 	if s.objects, err = injectFaults(&c.Node, s.objects); err != nil {
@@ -131,10 +134,14 @@ func (s *Server) openNode() (err error) {
 		return s.explainOpen(err)
 	}
 	s.onClose(s.node.Close)
+	audit, err := s.startAuditLog()
+	if err != nil {
+		return err
+	}
 	s.background(s.watchNode)
 	s.plane = api.NewEmbedded(s.node, api.EmbeddedConfig{
 		Limits: c.Node.Settings.Limits, RequestMemory: c.RequestMemory, SuperUsers: strings.Join(c.SuperPrincipals(), ";"),
-		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack, OAuth: s.verifier,
+		Logger: s.logger, Registerer: s.registry, Rack: c.Kafka.Rack, OAuth: s.verifier, Audit: audit,
 	})
 	if c.PrivateObjects { // after the node, because it may lie in the data directory, which must begin empty
 		return os.MkdirAll(c.ObjectStore.Directory, 0o700)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/asyncwriter"
+	"github.com/cpnode/cpnode/internal/auditlog"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 	"github.com/cpnode/cpnode/server"
@@ -39,8 +40,12 @@ func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone f
 		if err != nil {
 			return service{}, err
 		}
+		out := cmd.OutOrStdout()
+		if c.AuditLogFile == auditlog.Stdout { // its reader expects nothing but JSON
+			out = cmd.ErrOrStderr()
+		}
 		return service{
-			lifecycle: node, announceReady: announce(cmd.OutOrStdout(), c, node),
+			lifecycle: node, announceReady: announce(out, c, node),
 			describe: func() []any { return []any{"role", node.Node().Status().Role} }, diskHangs: node.Node().DiskHangs,
 		}, nil
 	})

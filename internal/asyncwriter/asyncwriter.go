@@ -21,6 +21,7 @@ const (
 // dropped and counted.
 type Writer struct {
 	to    io.Writer
+	size  int // of the buffer
 	note  func(to io.Writer, lost int) error
 	ended func(error)
 
@@ -40,7 +41,19 @@ type Writer struct {
 // New returns a Writer. note formats the notice about dropped lines, and ended is called whenever a write fails;
 // both may be nil.
 func New(to io.Writer, note func(to io.Writer, lost int) error, ended func(error)) *Writer {
-	return &Writer{to: to, note: note, ended: ended}
+	return NewSized(to, bufferSize, note, ended)
+}
+
+// NewSized is New with a buffer of so many bytes.
+func NewSized(to io.Writer, size int, note func(to io.Writer, lost int) error, ended func(error)) *Writer {
+	return &Writer{to: to, size: size, note: note, ended: ended}
+}
+
+// Buffered is how many bytes wait for the reader, beside those that it is being given.
+func (w *Writer) Buffered() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.pending)
 }
 
 // Dropped is the number of dropped lines.
@@ -52,6 +65,20 @@ func (w *Writer) Write(p []byte) (int, error) {
 		await(written, grace, w.fallBehind)
 	}
 	return len(p), nil
+}
+
+// Report tries again to write the notice about dropped lines, which otherwise waits for the next line.
+func (w *Writer) Report() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.written != nil || w.lost == 0 { // without a drain goroutine, nothing else uses lost
+		return
+	}
+	w.written = make(chan struct{})
+	go func() {
+		w.reportDrops()
+		w.drain()
+	}()
 }
 
 // Flush waits until the buffer is drained, or for timeout.
@@ -79,7 +106,7 @@ func await(written <-chan struct{}, timeout time.Duration, inVain func()) {
 func (w *Writer) enqueue(p []byte) <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.behind > 0 || len(w.pending)+len(p) > bufferSize { // keep the dropped lines contiguous
+	if w.behind > 0 || len(w.pending)+len(p) > w.size { // keep the dropped lines contiguous
 		w.behind += lines(p)
 		w.dropped.Add(int64(lines(p)))
 		return nil

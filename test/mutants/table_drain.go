@@ -13,7 +13,7 @@ var drainMutations = []mutation.Row{
 		"p.commit.finish(kerr.CoordinatorNotAvailable.Code)", "p.commit.finish(kerr.NotCoordinator.Code)",
 		test("./broker", "TestStoredCommitNeverGetsNotCoordinator")},
 	{"drain: records with acks=0 stay in the socket", "broker/shutdown.go",
-		"b.awaitFinished((*connection).ProducesWithoutAcks)", "", test("./broker", "TestDrainLosesNothingOfAProducerThatNeverReads")},
+		"b.awaitFinished((*connection).ProducesWithoutAcks)", "", test("./broker", "TestCloseStoresRecordsWithoutAcksThatArriveLate")},
 	{"drain: a request without a response is served", "broker/internal/clientconn/disconnect.go",
 		"return c.disconnected.Load() && ", "return false && ", test("./broker", "TestBusyProducerHasAResponseToAllThatIsStored")},
 	{"drain: kafkajs gets several leaders", "broker/internal/clientlib/library.go",

@@ -36,6 +36,9 @@ const (
 	HeaderClock   = "X-Cpnode-Clock"
 )
 
+// HeaderBroker marks the calls of a broker without disks, for the audit log.
+const HeaderBroker = "X-Cpnode-Broker"
+
 // HeaderRack is the zone of a caller, percent-encoded. A node in the same zone does not compress its response.
 const HeaderRack = "X-Cpnode-Rack"
 

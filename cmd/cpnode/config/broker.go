@@ -11,7 +11,7 @@ import (
 
 // brokerKeyNames are the keys of `cpnode broker` beyond the groups that ofBroker names.
 var brokerKeyNames = []string{
-	"http.addr", "http.insecure", "http.allowed.hosts", "insecure", "pprof.addr", "log.level", "log.format",
+	"http.addr", "http.insecure", "http.allowed.hosts", "insecure", "pprof.addr", "log.level", "log.format", "audit.log.file",
 	"merge.interval.ms", "merge.min.age.ms", "merge.max.bytes.per.second", "merge.max.object.bytes", "reclaim.max.dead.age.ms",
 	"compaction.enable", "compaction.interval.ms", "compaction.max.wait.ms", "compaction.memory.bytes", "compaction.max.bytes.per.second",
 }

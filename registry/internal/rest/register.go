@@ -119,6 +119,7 @@ func (q *request) register() (any, error) {
 		return nil, err
 	}
 	var registered *records.Schema
+	var isNew bool // in any attempt: after a write with an unknown outcome, the next one finds the schema
 	err = q.update(q.firstInTurn(func(view *journal.View) (planned []records.Record, _ error) {
 		candidate, err := q.candidate(view.Index, body)
 		if err != nil {
@@ -126,8 +127,12 @@ func (q *request) register() (any, error) {
 		}
 		r := &catalog.Registration{Candidate: candidate, Subject: q.subject, ID: max(body.ID, 0), Version: max(body.Version, 0)}
 		registered, planned, err = q.catalog.Register(q.ctx, view, r)
+		isNew = isNew || len(planned) > 0
 		return planned, err
 	}))
+	if isNew || err != nil {
+		q.auditRegistration(registered, err)
+	}
 	if err != nil {
 		return nil, err
 	}

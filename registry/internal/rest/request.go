@@ -221,14 +221,3 @@ func (q *request) read() (*journal.View, error) {
 	}
 	return q.sync()
 }
-
-// change carries out a deletion or a change of settings, and leaves an audit line.
-func (q *request) change(plan journal.Plan) error {
-	err := q.update(plan)
-	outcome := "OK"
-	if err != nil {
-		outcome = refusalFor(err).Message
-	}
-	q.guard.Audit(q.caller, "schema-registry", q.http.Method+" "+q.http.URL.RequestURI(), outcome)
-	return err
-}

@@ -109,7 +109,7 @@ func (q *request) putConfig() (any, error) {
 	if err := q.checkAlias(body.Alias); err != nil {
 		return nil, err
 	}
-	return body.configChange, q.change(func(view *journal.View) ([]records.Record, error) {
+	return body.configChange, q.change(body.configChange, func(view *journal.View) ([]records.Record, error) {
 		return catalog.SetConfig(view, q.subject, body.applyTo)
 	})
 }
@@ -119,7 +119,7 @@ func (q *request) deleteConfig() (any, error) {
 		return nil, err
 	}
 	var previous records.Config
-	err := q.change(func(view *journal.View) ([]records.Record, error) {
+	err := q.change(nil, func(view *journal.View) ([]records.Record, error) {
 		previous = catalog.EffectiveConfig(view.Index, q.subject)
 		return catalog.DeleteConfig(view, q.subject)
 	})
@@ -155,7 +155,7 @@ func (q *request) putMode() (any, error) {
 	if !slices.Contains(records.Modes, body.Mode) {
 		return nil, refusal.InvalidMode.Errorf("Invalid mode %.40q: mode must be one of %v", body.Mode, records.Modes)
 	}
-	return body, q.change(func(view *journal.View) ([]records.Record, error) {
+	return body, q.change(body, func(view *journal.View) ([]records.Record, error) {
 		return catalog.SetMode(view, q.subject, body.Mode, q.flag("force"))
 	})
 }
@@ -165,7 +165,7 @@ func (q *request) deleteMode() (any, error) {
 		return nil, err
 	}
 	var previous modeBody
-	err := q.change(func(view *journal.View) ([]records.Record, error) {
+	err := q.change(nil, func(view *journal.View) ([]records.Record, error) {
 		if view.Mode(q.subject) == "" && q.subject != records.Global {
 			return nil, refusal.SubjectNotFound.Errorf("Subject '%s' has no mode of its own.", q.subject)
 		}

@@ -86,7 +86,7 @@ func (q *request) deleteSubject() (any, error) {
 		return nil, err
 	}
 	var deleted []int32
-	err := q.change(func(view *journal.View) (planned []records.Record, err error) {
+	err := q.change(nil, func(view *journal.View) (planned []records.Record, err error) {
 		deleted, planned, err = catalog.DeleteSubject(view, q.subject, q.flag("permanent"))
 		return planned, err
 	})
@@ -99,7 +99,7 @@ func (q *request) deleteVersion() (any, error) {
 		return nil, err
 	}
 	var deleted int32
-	err = q.change(func(view *journal.View) (planned []records.Record, err error) {
+	err = q.change(nil, func(view *journal.View) (planned []records.Record, err error) {
 		deleted, planned, err = catalog.DeleteVersion(view, q.subject, number, q.flag("permanent"))
 		return planned, err
 	})

@@ -10,8 +10,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/internal/schemaadmin"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // deliveryTimeout is within the timeout of a request, so that the client's own account of a failure is shown.
@@ -56,6 +58,10 @@ func produce(ctx context.Context, s *session, in *record) (*plan, error) {
 			return "", cmp.Or(err, errors.New("the record was not sent"))
 		}
 		at := written.Partitions[0]
+		s.config.Audit(s.user, access.AuditEvent{
+			Kind: access.AuditChange, Action: "ui-produce", Resource: fmt.Sprintf("%s %q", ops.ResourceTopic, in.Topic),
+			Details: fmt.Sprintf("topic %q, partition %d, offset %d", in.Topic, at.Partition, at.FirstOffset), Outcome: access.AuditOK,
+		})
 		return fmt.Sprintf("The record was written to partition %d of %s, at offset %d.", at.Partition, in.Topic, at.FirstOffset), nil
 	}}, nil
 }

@@ -42,6 +42,8 @@ type Config struct {
 	Dial func(*access.Identity) (net.Conn, error)
 	// Schemas is nil on a node that knows no registry.
 	Schemas *schemaview.View
+	// Audit records an event of a user. Only records need it: the audit log has none that Kafka's clients produce.
+	Audit func(*access.Identity, access.AuditEvent)
 	// CatchUp returns once the node's own state shows a change that was just made.
 	CatchUp func(context.Context)
 }

@@ -1,0 +1,123 @@
+package api
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// auditTrail keeps the latest events of a node.
+type auditTrail struct {
+	mu     sync.Mutex
+	events []access.AuditEvent
+}
+
+func (a *auditTrail) record(event access.AuditEvent) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	const kept = 100 // benchmarks have millions
+	if len(a.events) == kept {
+		a.events = slices.Delete(a.events, 0, kept/2)
+	}
+	a.events = append(a.events, event)
+}
+
+// takeEvents returns and forgets the events of all nodes.
+func takeEvents(nodes ...*served) (events []access.AuditEvent) {
+	for _, s := range nodes {
+		s.audit.mu.Lock()
+		events = append(events, s.audit.events...)
+		s.audit.events = nil
+		s.audit.mu.Unlock()
+	}
+	return events
+}
+
+// threeAtNewestLevel returns nodes that have had no events.
+func threeAtNewestLevel(t *testing.T) []*served {
+	nodes := three(t, nil)
+	eventually(t, "a follower is at the newest feature level", func() bool {
+		_, _ = nodes[0].embedded.ClusterUpgrade(t.Context(), &ClusterUpgradeRequest{})
+		return nodes[1].node.FeatureLevel() == ops.FeatureLevel
+	})
+	takeEvents(nodes...)
+	return nodes
+}
+
+func TestEveryWriteOverHTTPIsAuditedOnce(t *testing.T) {
+	t.Parallel()
+	nodes := threeAtNewestLevel(t)
+	examples := readExamples()
+	// These would end the test's own access, or its cluster.
+	harmless := map[string]string{
+		"set-access":       `{"on":false}`,
+		"cluster-remove":   `{"node_id":"unknown"}`,
+		"cluster-transfer": `{"node_id":"unknown"}`,
+		"cluster-join":     `{"node_id":"n1","raft_addr":"` + nodes[1].config.RaftAddr + `"}`,
+	}
+	for _, v := range allVerbs() {
+		if !v.write {
+			continue
+		}
+		body, replaced := harmless[v.name]
+		if !replaced {
+			body = string(examples[v.name].Request)
+		}
+		body = strings.Replace(body, `"dry_run":true`, `"dry_run":false`, 1)
+		response := nodes[1].post(t, v.name, body)
+		events := takeEvents(nodes...)
+		require.Len(t, events, 1, "%s: %s", v.name, response.body)
+		event := events[0]
+		action := strings.Replace(v.name, commitFilesName, commitFileName, 1)
+		require.Equal(t, []any{access.AuditChange, action, "User:ANONYMOUS", "127.0.0.1", !v.audited},
+			[]any{event.Kind, event.Action, event.User, event.Address, event.Routine})
+		require.Equal(t, v.audited, event.Details != "", v.name)
+		if response.status != http.StatusOK {
+			require.NotEqual(t, access.AuditOK, event.Outcome, v.name)
+		}
+		require.NotRegexp(t, `"(salt|stored_key|server_key|hash|decoy_key)":"[^"]`, event.Details)
+	}
+}
+
+func TestAuditEventsNameTopicsAndFailedItems(t *testing.T) {
+	t.Parallel()
+	s := single(t, nil)
+	const known, unknown = `"0f8fad5b-d9cb-469f-a165-70867728950e"`, `"7c9e6679-7425-40de-944b-e07fc1f90ae7"`
+	s.post(t, "create-topics", `{"topics":[{"topic_id":`+known+`,"topic_name":"orders","num_partitions":1}]}`)
+	truncate := func(ids ...string) string {
+		return `{"requests":[{"partition":0,"offset":0,"topic_id":` + strings.Join(ids, `},{"partition":0,"offset":0,"topic_id":`) + `}]}`
+	}
+	s.post(t, "delete-records", truncate(known, unknown))
+	s.post(t, "delete-records", truncate(unknown))
+	s.post(t, "trash-topics", `{"topic_ids":[`+known+`],"dry_run":true}`)
+	s.post(t, "delete-topics", `{"topic_ids":[`+known+`]}`)
+	var got [][2]string
+	for _, event := range takeEvents(s) {
+		got = append(got, [2]string{event.Resource, event.Outcome})
+	}
+	require.Equal(t, [][2]string{
+		{`TOPIC "orders"`, "OK"},
+		{`TOPIC "orders"`, "OK, except for 1 of 2: UNKNOWN_TOPIC_OR_PARTITION"},
+		{"", "UNKNOWN_TOPIC_OR_PARTITION"},
+		{`TOPIC "orders"`, "OK"},
+	}, got)
+}
+
+func TestCallsOfBrokersAreAuditedAsRelayed(t *testing.T) {
+	t.Parallel()
+	nodes := threeAtNewestLevel(t)
+	for _, s := range nodes[:2] {
+		s.send(t, http.MethodPost, protocol.OperationPath+"delete-user", []byte(`{"name":"nobody"}`), protocol.HeaderBroker, "1")
+		events := takeEvents(nodes...)
+		require.Len(t, events, 1)
+		require.Equal(t, access.AuditRelay, events[0].Kind)
+	}
+}

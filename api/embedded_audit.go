@@ -1,0 +1,114 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api/internal/protocol"
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// fromBrokerKey marks the context of a call whose caller says that it is a broker without disks.
+type fromBrokerKey struct{}
+
+// audit records a request that was executed, without its secrets. topics is what describeTopics has returned before that.
+func (e *Embedded) audit(
+	ctx context.Context, identity *access.Identity, op *operation, req ops.Request, topics string, response any, err error,
+) {
+	event := access.AuditEvent{Kind: access.AuditChange, Action: op.name, Resource: topics}
+	switch {
+	case op.name == commitFilesName: // each of its files is a call of its own
+		return
+	case op.audited:
+		if isDryRun(req) {
+			return
+		}
+		if undeleted, ok := req.(*ops.UndeleteTopicRequest); ok { // in the trash it had no name
+			event.Resource = e.describeTopics(ctx, []topicPermission{{id: undeleted.TopicID}})
+		}
+		event.Details = describeRequest(req)
+		event.Outcome = outcomeOf(response, err)
+	case op.write && identity.Kind != access.Node:
+		// Brokers commit all day. But the log must show if somebody else does, or rewrites a group's offsets.
+		event.Routine = true
+		event.Outcome = string(cmp.Or(protocol.CodeOf(err), access.AuditOK))
+	default:
+		return
+	}
+	// The broker has recorded the change with the client who asked for it. Its claim only relabels the event, and hides nothing.
+	if ctx.Value(fromBrokerKey{}) != nil && e.guard.Allows(identity, access.ClusterAction.Cluster()) {
+		event.Kind = access.AuditRelay
+	}
+	e.guard.Record(identity, event)
+}
+
+func isDryRun(req ops.Request) bool {
+	field := reflect.Indirect(reflect.ValueOf(req)).FieldByName("DryRun")
+	return field.IsValid() && field.Bool()
+}
+
+func describeRequest(req ops.Request) string {
+	req, _ = ops.WithoutSecrets(req)
+	text, err := wire.Append(wire.JSON, nil, req)
+	if err != nil {
+		return err.Error()
+	}
+	return string(text)
+}
+
+// describeTopics names the topics that a request changes, since most requests have only their ids.
+func (e *Embedded) describeTopics(ctx context.Context, topics []topicPermission) string {
+	if len(topics) == 0 {
+		return ""
+	}
+	named, _ := e.resolveTopicNames(ctx, topics) // the details of the event still have the ids
+	var names []string
+	for _, topic := range named {
+		if topic.Name != "" {
+			names = append(names, fmt.Sprintf("%s %q", ops.ResourceTopic, topic.Name))
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}
+
+// outcomeOf also finds the errors that a response holds: its own, or those of its items.
+func outcomeOf(response any, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	codes := codesIn(reflect.ValueOf(response), nil)
+	failed := slices.DeleteFunc(slices.Clone(codes), func(code ops.Code) bool { return code == ops.None || code == "" })
+	switch len(failed) {
+	case 0:
+		return access.AuditOK
+	case len(codes):
+		return string(failed[0])
+	}
+	return fmt.Sprintf("%s, except for %d of %d: %s", access.AuditOK, len(failed), len(codes), failed[0])
+}
+
+// codesIn appends the error codes of a response, at any depth.
+func codesIn(v reflect.Value, codes []ops.Code) []ops.Code {
+	switch v = reflect.Indirect(v); v.Kind() {
+	case reflect.String:
+		if v.Type() == reflect.TypeFor[ops.Code]() {
+			codes = append(codes, ops.Code(v.String()))
+		}
+	case reflect.Struct:
+		for i := range v.NumField() {
+			codes = codesIn(v.Field(i), codes)
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			codes = codesIn(v.Index(i), codes)
+		}
+	}
+	return codes
+}

@@ -1,0 +1,93 @@
+package auditlog
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	// maxFileBytes and maxRotatedFiles keep the log from filling a disk on which nobody rotates it.
+	maxFileBytes    = 128 << 20
+	maxRotatedFiles = 7
+	// rotatedSuffix is the layout of the time that follows the name of a rotated file. Such names sort by age.
+	rotatedSuffix = ".20060102T150405.000Z"
+)
+
+// file appends to whichever file has its path. It opens that for each write, so another program may rename, truncate or delete
+// it at any time, and several processes may share it.
+type file struct {
+	path     string
+	maxBytes int64
+}
+
+// CheckPath returns an error if a path cannot be that of the log. It creates nothing.
+func CheckPath(path string) error {
+	if path == "" || path == Stdout {
+		return nil
+	}
+	info, err := os.Stat(path)
+	switch {
+	case strings.HasSuffix(path, "/") || (err == nil && !info.Mode().IsRegular()):
+		return fmt.Errorf("%s is not a regular file: name one, such as /var/log/cpnode/audit.log, or %s", path, Stdout)
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	}
+	return err
+}
+
+// Write rotates after the lines, so that a line is never split between two files.
+func (f *file) Write(lines []byte) (int, error) {
+	out, err := f.open()
+	if err != nil {
+		return 0, err
+	}
+	n, err := out.Write(lines)
+	info, statErr := out.Stat()
+	err = errors.Join(err, statErr, out.Close())
+	if err == nil && info.Size() >= f.maxBytes {
+		err = f.rotate()
+	}
+	return n, err
+}
+
+func (f *file) open() (*os.File, error) {
+	const flags = os.O_WRONLY | os.O_APPEND | os.O_CREATE | syscall.O_NONBLOCK // a named pipe without a reader would block
+	out, err := os.OpenFile(f.path, flags, 0o640)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return out, err
+	}
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o750); err != nil {
+		return nil, err
+	}
+	return os.OpenFile(f.path, flags, 0o640)
+}
+
+// rotate renames the file, and deletes the oldest of those that it has renamed before. It touches no file of another program.
+func (f *file) rotate() error {
+	path, err := filepath.EvalSymlinks(f.path) // a link may lead to a larger disk, and must stay
+	if err != nil {
+		return err
+	}
+	if err := os.Rename(path, path+time.Now().UTC().Format(rotatedSuffix)); err != nil {
+		return err
+	}
+	dir, name := filepath.Split(path)
+	entries, err := os.ReadDir(filepath.Clean(dir))
+	var rotated []string
+	for _, entry := range entries {
+		suffix, isOurs := strings.CutPrefix(entry.Name(), name)
+		if _, malformed := time.Parse(rotatedSuffix, suffix); isOurs && malformed == nil {
+			rotated = append(rotated, filepath.Join(dir, entry.Name()))
+		}
+	}
+	for _, old := range rotated[:max(len(rotated)-maxRotatedFiles, 0)] {
+		err = errors.Join(err, os.Remove(old))
+	}
+	return err
+}

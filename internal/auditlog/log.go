@@ -1,0 +1,145 @@
+package auditlog
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/internal/asyncwriter"
+	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// Stdout is the path that stands for standard output.
+const Stdout = "stdout"
+
+const (
+	// interval is how long repetitions are counted before they get a line.
+	interval = time.Minute
+	// bufferBytes are kept while the output is blocked. Half of them are reserved for changes.
+	bufferBytes = 32 << 20
+	// closeTimeout bounds the wait for a blocked output.
+	closeTimeout = 2 * time.Second
+)
+
+// Log is the audit log of one process. It is safe for concurrent use.
+type Log struct {
+	process string
+	to      io.Writer
+	out     *asyncwriter.Writer // to, without blocking
+	repeats *repeats
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	limited atomic.Int64 // events that were dropped before they reached out
+	unsaid  atomic.Int64 // those of them that found the buffer half full, and that no line has counted yet
+}
+
+// New returns a log that appends to a file, or writes to Stdout. It touches no file before Start. Failed writes are reported to
+// logger.
+func New(path, process string, logger *slog.Logger) *Log {
+	if path == Stdout {
+		return newLog(os.Stdout, process, logger)
+	}
+	return newLog(&file{path: path, maxBytes: maxFileBytes}, process, logger)
+}
+
+func newLog(to io.Writer, process string, logger *slog.Logger) *Log {
+	l := &Log{process: process, to: to, repeats: newRepeats(), stop: func() {}}
+	failures := &lograte.Lines{For: time.Minute}
+	warn := func(err error) {
+		failures.Say("", func() { logger.Error("the audit log cannot be written, so events are dropped", "error", err) })
+	}
+	l.out = asyncwriter.NewSized(to, bufferBytes, l.reportGap, warn)
+	return l
+}
+
+// Start writes the first line. It returns an error if the file cannot be written. Call it once.
+func (l *Log) Start(version string) error {
+	text := line{Event: eventStart, Details: version}.encode(l.process, time.Now())
+	to := io.Writer(l.out) // a reader of standard output that is blocked must not keep the process from starting
+	if _, isFile := l.to.(*file); isFile {
+		to = l.to
+	}
+	if _, err := to.Write(text); err != nil {
+		return err
+	}
+	var ctx context.Context
+	ctx, l.stop = context.WithCancel(context.Background())
+	l.running.Go(func() { l.run(ctx) })
+	return nil
+}
+
+// Close writes the remaining counts and the last line, if the log was started. It is idempotent, and never fails.
+func (l *Log) Close() error {
+	l.stop()
+	l.running.Wait()
+	return nil
+}
+
+func (l *Log) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		_ = sleep.For(ctx, interval) // the last interval ends early
+		l.endInterval()
+	}
+	l.write(line{Event: eventStop})
+	l.out.Flush(closeTimeout)
+}
+
+// Record adds an event.
+func (l *Log) Record(e access.AuditEvent) {
+	switch {
+	case !e.Routine && strings.HasPrefix(e.Outcome, access.AuditOK):
+		l.write(lineOf(&e))
+	case l.repeats.admit(e):
+		l.writeIfRoom(lineOf(&e))
+	}
+}
+
+// Dropped is the number of events that neither have a line, nor are counted as the repetitions of one.
+func (l *Log) Dropped() int64 { return l.limited.Load() + l.out.Dropped() }
+
+func (l *Log) endInterval() {
+	repeated, dropped := l.repeats.endInterval()
+	for _, summary := range repeated {
+		l.writeIfRoom(summary)
+	}
+	for _, notice := range dropped {
+		l.limited.Add(int64(notice.Count))
+		l.write(notice)
+	}
+	if l.hasRoom() && l.unsaid.Load() > 0 {
+		l.write(gapOf(int(l.unsaid.Swap(0))))
+	}
+	l.out.Report()
+}
+
+func (l *Log) write(entry line) { _, _ = l.out.Write(entry.encode(l.process, time.Now())) }
+
+func (l *Log) hasRoom() bool { return l.out.Buffered() < bufferBytes/2 }
+
+func (l *Log) writeIfRoom(entry line) {
+	if l.hasRoom() {
+		l.write(entry)
+		return
+	}
+	events := int64(max(entry.Count, 1))
+	l.limited.Add(events)
+	l.unsaid.Add(events)
+}
+
+func (l *Log) reportGap(to io.Writer, lost int) error {
+	_, err := to.Write(gapOf(lost).encode(l.process, time.Now()))
+	return err
+}
+
+func gapOf(lost int) line {
+	return line{Event: eventDropped, Count: lost, Outcome: "the output was blocked or has failed"}
+}

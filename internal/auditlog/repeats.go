@@ -1,0 +1,120 @@
+package auditlog
+
+import (
+	"hash/maphash"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/cpnode/cpnode/access"
+)
+
+const (
+	// maxSeriesOfClient is how many different events of one class a client can have in an interval.
+	maxSeriesOfClient = 1000
+	// maxSeriesOfClass bounds the memory for all clients together.
+	maxSeriesOfClass = 20_000
+)
+
+// repeats decides which events get a line at once. Equal events form a series. The first one is written, and the others are
+// counted until the interval ends. A series ends after an interval without any.
+type repeats struct {
+	seed maphash.Seed
+
+	mu      sync.Mutex
+	classes map[class]*tally
+}
+
+// class keeps the limits apart, so that failed logins, which anybody can cause, cannot crowd out the events of known users.
+type class struct {
+	kind   access.AuditKind
+	failed bool
+}
+
+// client is who has caused an event. After a failed login it has no user, since it could claim another name each time.
+type client struct{ user, address string }
+
+// tally has the series of one class.
+type tally struct {
+	series   map[uint64]*series // by the hash of the event, which may be large
+	ofClient map[client]int     // how many series each has
+	dropped  map[client]int     // events without a series; the zero client has those beyond maxSeriesOfClass
+}
+
+type series struct {
+	client client
+	latest line // its Count is that of the events since the last line
+}
+
+func newRepeats() *repeats { return &repeats{seed: maphash.MakeSeed(), classes: map[class]*tally{}} }
+
+// admit reports whether an event begins a series. Otherwise it is counted.
+func (r *repeats) admit(e access.AuditEvent) bool {
+	details := cut(e.Details, maxTextBytes)
+	if e.Routine {
+		e.Details = ""
+	}
+	hash := maphash.Comparable(r.seed, e)
+	of := class{e.Kind, e.Outcome != access.AuditOK}
+	from := client{e.User, e.Address}
+	if of == (class{access.AuditLogin, true}) {
+		from.user = ""
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	t := r.classes[of]
+	if t == nil {
+		t = &tally{series: map[uint64]*series{}, ofClient: map[client]int{}, dropped: map[client]int{}}
+		r.classes[of] = t
+	}
+	switch s := t.series[hash]; {
+	case s != nil:
+		s.latest.Count++
+		s.latest.Details = details
+	case t.ofClient[from] >= maxSeriesOfClient:
+		t.dropped[from]++
+	case len(t.series) >= maxSeriesOfClass:
+		t.dropped[client{}]++
+	default:
+		e.Details = details
+		e.Resource = cut(e.Resource, maxTextBytes)
+		t.series[hash] = &series{client: from, latest: lineOf(&e)}
+		t.ofClient[from]++
+		return true
+	}
+	return false
+}
+
+// endInterval returns a line for each series that was repeated, and for each client whose events were dropped.
+func (r *repeats) endInterval() (repeated, dropped []line) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for of, t := range r.classes {
+		repeated = slices.AppendSeq(repeated, t.takeRepeated)
+		for from, count := range t.dropped {
+			dropped = append(dropped, line{
+				Event: eventDropped, User: from.user, Address: from.address, Action: string(of.kind), Count: count,
+				Outcome: "too many different events",
+			})
+		}
+		clear(t.dropped)
+	}
+	return repeated, dropped
+}
+
+// takeRepeated yields the series that were repeated, and forgets the others.
+func (t *tally) takeRepeated(yield func(line) bool) {
+	for hash, s := range t.series {
+		if s.latest.Count == 0 {
+			delete(t.series, hash)
+			t.ofClient[s.client]--
+			continue
+		}
+		if !yield(s.latest) {
+			return
+		}
+		s.latest.Count = 0
+	}
+	maps.DeleteFunc(t.ofClient, func(_ client, series int) bool { return series == 0 })
+}

@@ -66,6 +66,8 @@ func TestEveryKeyIsItsOwn(t *testing.T) {
 		switch k.Name {
 		case "log.level":
 			sample = "warn"
+		case "broker.rack.file":
+			sample = os.DevNull
 		case "restore.cluster.id":
 			sample = strings.Repeat("a7", 16)
 		case "super.users":

@@ -30,7 +30,8 @@ const (
 type brokerLogin struct {
 	*operator
 	token string
-	// issuedFor is the fingerprint when the token was issued. A new password of the broker user also replaces the token.
+	// issuedFor is the fingerprint when the cluster got the token, and empty before. A new password of the broker user also
+	// replaces the token.
 	issuedFor string
 	password  string
 }
@@ -50,7 +51,7 @@ func (o *operator) readBrokerLogin(ctx context.Context) (*brokerLogin, error) {
 	}
 	if !strings.HasPrefix(tokenID(l.token), tokenIDPrefix) {
 		l.token = newToken()
-		return l, l.save(ctx)
+		return l, l.save(ctx, "")
 	}
 	return l, nil
 }
@@ -70,8 +71,8 @@ func (l *brokerLogin) fingerprint() string {
 	return hex.EncodeToString(mac.Sum(nil))
 }
 
-func (l *brokerLogin) save(ctx context.Context) error {
-	l.issuedFor = l.fingerprint()
+func (l *brokerLogin) save(ctx context.Context, issuedFor string) error {
+	l.issuedFor = issuedFor
 	data := object{"token": l.token, "fingerprint": l.issuedFor}
 	return l.patch(ctx, l.path("secrets", l.Name+"-broker-token"), object{"stringData": data})
 }
@@ -96,8 +97,11 @@ func (l *brokerLogin) reconcile(ctx context.Context, cluster *api.Client, allUpd
 		}
 	}
 	current := slices.IndexFunc(user.Tokens, func(t ops.TokenInfo) bool { return t.TokenID == tokenID(l.token) })
-	if current < 0 { // it is the first token, or the cluster was restored
-		return l.register(ctx, cluster, true)
+	if current < 0 {
+		if l.issuedFor != "" { // an administrator may have revoked it, so it must not return
+			l.token = newToken()
+		}
+		return l.issue(ctx, cluster, true)
 	}
 	if err := l.revokeOthers(ctx, cluster, user.Tokens, user.Tokens[current]); err != nil {
 		return err
@@ -107,10 +111,7 @@ func (l *brokerLogin) reconcile(ctx context.Context, cluster *api.Client, allUpd
 		return nil
 	}
 	l.token = newToken()
-	if err := l.register(ctx, cluster, hasNewPassword); err != nil {
-		return err
-	}
-	return l.save(ctx)
+	return l.issue(ctx, cluster, hasNewPassword)
 }
 
 func age(t ops.TokenInfo) time.Duration {
@@ -138,8 +139,8 @@ func grantBrokerPermissions(ctx context.Context, cluster *api.Client) error {
 	return accessError(cluster.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: missing}))
 }
 
-// register gives the token to the user. With the password, it also creates the user.
-func (l *brokerLogin) register(ctx context.Context, cluster *api.Client, withPassword bool) error {
+// issue gives the token to the user, and then to the brokers. With the password, it also creates the user.
+func (l *brokerLogin) issue(ctx context.Context, cluster *api.Client, withPassword bool) error {
 	if withPassword {
 		credentials, err := access.Credentials(l.password)
 		if err != nil {
@@ -153,10 +154,11 @@ func (l *brokerLogin) register(ctx context.Context, cluster *api.Client, withPas
 	err := accessError(cluster.CreateToken(ctx, &ops.CreateTokenRequest{
 		User: brokerUser, TokenID: tokenID(l.token), Hash: hash[:], ExpiresAt: time.Now().Add(tokenLifetime).UnixMilli(),
 	}))
-	if err == nil {
-		l.logger.Info("issued a token for the brokers", "id", tokenID(l.token))
+	if err != nil {
+		return err
 	}
-	return err
+	l.logger.Info("issued a token for the brokers", "id", tokenID(l.token))
+	return l.save(ctx, l.fingerprint())
 }
 
 // revokeOthers revokes older tokens after the overlap. A newer one has never reached the Secret, so no broker has it.

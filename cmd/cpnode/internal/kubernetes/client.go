@@ -28,8 +28,8 @@ var errNotFound = errors.New("not found")
 
 // Client calls the Kubernetes API as the pod's service account.
 type Client struct {
-	server, namespace string
-	http              *http.Client
+	server, namespace, tokenFile string
+	http                         *http.Client
 }
 
 // NewClient works only in a pod.
@@ -45,6 +45,7 @@ func NewClient() (*Client, error) {
 	return &Client{
 		server:    "https://" + net.JoinHostPort(os.Getenv("KUBERNETES_SERVICE_HOST"), os.Getenv("KUBERNETES_SERVICE_PORT")),
 		namespace: string(namespace),
+		tokenFile: serviceAccountDir + "token",
 		http:      &http.Client{Timeout: requestTimeout, Transport: &http.Transport{TLSClientConfig: trusting(trusted)}},
 	}, nil
 }
@@ -89,7 +90,7 @@ func (c *Client) call(ctx context.Context, method, path, contentType string, bod
 			return err
 		}
 	}
-	token, err := os.ReadFile(serviceAccountDir + "token") // the kubelet renews it
+	token, err := os.ReadFile(c.tokenFile) // the kubelet renews it
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,9 @@ import (
 	"strings"
 )
 
+// unchanged ends a rejection. Helm leaves a rollback whose hook has failed pending, and the hook cannot tell one from an upgrade.
+const unchanged = "nothing was changed (if this was helm rollback, roll back to the deployed revision, or Helm rejects further upgrades)"
+
 // Plan is what the chart is about to apply.
 type Plan struct {
 	// Nodes is the number of nodes, and Storage and StorageClass describe their volumes.
@@ -24,6 +27,18 @@ type Plan struct {
 	Certificates []Certificate
 }
 
+// secrets returns the suffixes of the Secrets that the chart generates. The hook may read no others.
+func (p Plan) secrets() []string {
+	suffixes := slices.Clone(p.Authorities)
+	for _, c := range p.Certificates {
+		suffixes = append(suffixes, c.Secret)
+	}
+	if p.Passwords {
+		suffixes = append(suffixes, "passwords")
+	}
+	return suffixes
+}
+
 // change is a write that has been decided on.
 type change struct {
 	description string
@@ -37,7 +52,7 @@ func Prepare(ctx context.Context, r Release, plan Plan, out io.Writer) error {
 		return err
 	}
 	if err := r.checkNodeCount(ctx, nodes, plan.Nodes); err != nil {
-		return fmt.Errorf("nodes.replicas: %w; nothing was changed", err)
+		return fmt.Errorf("nodes.replicas: %w; %s", err, unchanged)
 	}
 	var changes []change
 	// The volumes come last, because the StatefulSet is then absent until Helm creates it.
@@ -46,7 +61,7 @@ func Prepare(ctx context.Context, r Release, plan Plan, out io.Writer) error {
 	} {
 		more, err := decide(ctx, plan)
 		if err != nil {
-			return fmt.Errorf("%w; nothing was changed", err)
+			return fmt.Errorf("%w; %s", err, unchanged)
 		}
 		changes = append(changes, more...)
 	}
@@ -69,6 +84,10 @@ func (r Release) checkNodeCount(ctx context.Context, nodes *statefulSet, count i
 		return fmt.Errorf("cannot go from %d to %d while the members are unknown (%w): repair the cluster first",
 			nodes.Spec.Replicas, count, err)
 	}
+	return r.checkSurplus(members, count)
+}
+
+func (r Release) checkSurplus(members []string, count int) error {
 	surplus := slices.DeleteFunc(members, func(name string) bool { return ordinal(r.Name, name) < count })
 	if len(surplus) == 0 {
 		return nil
@@ -105,9 +124,9 @@ func keepAnnotations() map[string]string {
 }
 
 // keepLegacyObjects protects what the chart of 0.4.0 rendered. Its pods need the ConfigMap for as long as they may restart.
-func (r Release) keepLegacyObjects(ctx context.Context, _ Plan) (changes []change, _ error) {
+func (r Release) keepLegacyObjects(ctx context.Context, plan Plan) (changes []change, _ error) {
 	paths := []string{r.path("configmaps", r.Name)}
-	for _, suffix := range []string{"ca", "tls", "broker", "passwords"} {
+	for _, suffix := range plan.secrets() {
 		paths = append(paths, r.path("secrets", r.Name+"-"+suffix))
 	}
 	for _, path := range paths {

@@ -1,6 +1,6 @@
 image:
   repository: registry.example.org/cpnode
-  tag: "" # the chart's version
+  tag: "" # the chart's version; with one before 0.5.0, the operator and the hooks still use that
   pullSecrets: []
 
 namespaceOverride: "" # the release's namespace
@@ -42,7 +42,7 @@ terminationGracePeriodSeconds: null # twice broker.drain.ms and 30 s, and at lea
 minReadySeconds: 10 # how long a replaced pod must be ready before the next one stops
 
 # Whether pods read broker.rack from their machine's label topology.kubernetes.io/zone, which needs a ClusterRole.
-# By default they do before Kubernetes 1.35, which copies that label to the pod.
+# By default they do before Kubernetes 1.35, which copies that label to the pod, unless the release already runs without it.
 zoneLookup: null
 
 # How long a changed Secret may take to reach all pods. The brokers' old token stays valid for this long.

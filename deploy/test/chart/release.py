@@ -150,7 +150,14 @@ class Release:
         return sorted(m["node_id"] for m in self.cpnode("cluster", "status")["members"] if m["role"] == "voter" and m["reachable"])
 
     def broker_user(self) -> Json:
-        return next(user for user in self.cpnode("user", "list")["users"] if user["name"] == "cpnode-broker")
+        return dict(next(user for user in self.cpnode("user", "list")["users"] if user["name"] == "cpnode-broker"))
+
+    def permissions(self, account: str) -> set[str]:
+        """Returns the rules of a service account, such as "secrets [] [NAME] [get]", beyond those that every one has."""
+        def rules(name: str) -> set[str]:
+            table = self.kubectl("auth", "can-i", "--list", f"--as=system:serviceaccount:{self.namespace}:{name}")
+            return {" ".join(row.split()) for row in table.splitlines()}
+        return rules(account) - rules("default")
 
     def logs(self, pattern: str) -> str:
         return "".join(log.read_text() for log in (WORK / "logs" / self.namespace).glob(pattern))
@@ -163,12 +170,18 @@ class Release:
                                            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
         assert self.writer.stdout and self.writer.stdout.readline() == "writing\n", self.logs("writer.log")
 
+    def flush(self) -> None:
+        """Ends the writes, and leaves it to stop_writing to read them."""
+        assert self.writer and self.writer.stdin and self.writer.stdout
+        print(file=self.writer.stdin, flush=True)
+        assert self.writer.stdout.readline() == "flushed\n", self.logs("writer.log")
+
     def stop_writing(self) -> None:
         if writer := self.writer:
             self.writer = None
             result, _ = writer.communicate()
             assert writer.returncode == 0, self.logs("writer.log")
-            self.say(result.strip())
+            self.say(result.splitlines()[-1])
 
     def close(self) -> None:
         if self.writer:

@@ -62,6 +62,42 @@ def without_hooks(r: Release) -> None:
 
 
 @scenario
+def old_image(r: Release) -> None:
+    r.upgrade({"image": {"tag": "0.4.0"}, "config": {"broker.drain.ms": 2000}}, chart=OLD_CHART)
+    r.start_writing()
+    r.hurry()
+    before = r.uids() | r.uids("cpnode-broker")
+    expect(r.upgrade({}), "warning: no zone is known")
+    assert not before & (r.uids() | r.uids("cpnode-broker"))
+    assert {pod["spec"]["containers"][0]["image"] for pod in (r.pods() | r.pods("cpnode-broker")).values()} == {
+        "registry.example.org/cpnode:0.4.0"}
+    r.say("the values of 0.4.0 work, also if they name its image")
+
+    expect(r.upgrade({"image": {"tag": ""}}), "set zoneLookup=true")
+    assert not r.permissions("cpnode")
+    assert "no zone is known" not in r.upgrade({"zoneLookup": True})
+    r.say("an upgrade creates a ClusterRole only if it is asked to")
+
+
+@scenario
+def permissions(r: Release) -> None:
+    r.hurry()
+    expect(r.upgrade({}, "--no-hooks"), "run helm upgrade --reuse-values")
+    r.helm("upgrade", "cpnode", CHART, "--reuse-values")
+    r.start_writing()
+    r.say("an install without hooks says how to get the Secrets")
+
+    assert r.permissions("cpnode") == {"nodes [] [] [get]"}
+    for pod in (r.pods() | r.pods("cpnode-broker")).values():
+        assert not any("serviceaccount" in mount["mountPath"] for mount in pod["spec"]["containers"][0]["volumeMounts"])
+    assert {rule for rule in r.permissions("cpnode-operator") if "secrets" in rule} == {"secrets [] [cpnode-broker-token] [get patch]"}
+    assert not r.permissions("cpnode-prepare")
+    expect(r.upgrade({"tls": {"authorities": ["ca2"]}}, fails=True), "three upgrades")
+    assert not r.permissions("cpnode-prepare")
+    r.say("nodes and brokers can read no Secret, the operator one, and a hook none once it has succeeded or failed")
+
+
+@scenario
 def node_down(r: Release) -> None:
     # With a broker on the machine, clients would wait for broker.session.timeout.ms, whatever the chart does.
     apart = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "NotIn", "values": ["node-down-4"]}]}
@@ -156,7 +192,8 @@ def scaling(r: Release) -> None:
     for count, surplus in (3, ["cpnode-4", "cpnode-3"]), (1, ["cpnode-2", "cpnode-1"]):
         expect(r.upgrade({"nodes": {"replicas": count}}, fails=True), "cluster remove")
         if count == 3:
-            expect(r.helm("rollback", "cpnode", "1", fails=True), "would stop the members")
+            expect(r.helm("rollback", "cpnode", "1", fails=True), "would stop the members", "to the deployed revision")
+            r.helm("rollback", "cpnode", "2")
         for node in surplus:
             eventually("the removal", lambda: node not in r.voters() or r.cpnode("cluster", "remove", node, "--yes"))
         eventually("the members", lambda: r.operator()["members"] == ",".join(names(count)))
@@ -224,8 +261,8 @@ def sync(r: Release, values: Json) -> None:
         if phase:
             r.kubectl("delete", "--ignore-not-found", "-f", "-", stdin=manifest)
         for job in re.findall(r"job.batch/\S+", r.kubectl("apply", "-f", "-", stdin=manifest)):
-            status = eventually(job, lambda: (found := r.get(job)["status"]).get("conditions") and found)
-            assert status.get("succeeded"), r.kubectl("logs", job, "--all-containers")
+            outcome = eventually(job, lambda: {"Complete", "Failed"} & {c["type"] for c in r.get(job)["status"].get("conditions", [])})
+            assert outcome == {"Complete"}, r.kubectl("logs", job, "--all-containers")
 
 
 @scenario
@@ -241,8 +278,42 @@ def template(r: Release) -> None:
         sync(r, {"nodes": {"replicas": 1}})
     except AssertionError as failure:
         expect(str(failure), "would stop the members")
+    else:
+        raise AssertionError("a sync with fewer nodes has succeeded")
     assert before == r.uids() | r.uids("cpnode-broker")
     r.say("one with fewer nodes fails")
+
+
+@scenario
+def manifests(r: Release) -> None:
+    """Runs the commands of the manual, without Helm."""
+    def write_manifests(level: str) -> None:
+        for source, target in ("cpnode.yaml", "kubernetes.yaml"), ("brokers.yaml", "kubernetes-brokers.yaml"):
+            text = re.sub(r" +object.store.(endpoint|access.key|secret.key.file): .*\n", "", Path("deploy/kubernetes", source).read_text())
+            text = re.sub(r"( +)object.store.url: .*", rf"\1object.store.url: file:///bucket/{r.namespace}\n\1log.level: {level}", text)
+            text = text.replace('namespace: "default"', f"namespace: {r.namespace}")
+            (r.home / "dist" / target).write_text(text.replace("nodeSelector: {}", f"nodeSelector: {{scenario: {r.namespace}}}"))
+
+    (r.home / "dist").mkdir()
+    write_manifests("info")
+    for name in "s3.secret", "admin.password", "broker.password", "shop.password":
+        (r.home / name).write_text("sesame")
+    commands = Path("docs/containers.md").read_text().partition("### Without Helm")[2].split("```")[1].removeprefix("sh")
+    commands = commands.replace(".default.svc", f".{r.namespace}.svc").replace("kubectl", f"kubectl --namespace {r.namespace}")
+    run("env", f"--chdir={r.home}", "sh", "-ec", commands)
+    r.await_rollout()
+    r.trust()
+    r.cpnode("access", "on")
+    (r.home / "apply.yaml").write_text(json.dumps(r.values["apply"]["file"]))
+    r.cpnode("apply", f"--file={r.home}/apply.yaml")
+    r.start_writing()
+    assert r.voters() == names(3) and all(broker["rack"] for broker in r.cpnode("cluster", "status")["brokers"])
+    before = r.uids() | r.uids("cpnode-broker")
+    write_manifests("debug")
+    r.kubectl("apply", "-f", str(r.home / "dist"))
+    r.await_rollout()
+    assert not before & (r.uids() | r.uids("cpnode-broker"))
+    r.say("the manifests form a cluster with zones, and a change replaces its pods")
 
 
 @scenario
@@ -255,15 +326,15 @@ def lost_volumes(r: Release) -> None:
     lose("cpnode-2")
     eventually("the new node", lambda: is_ready(r.get("pod", "cpnode-2")))
     assert [m["role"] for m in r.cpnode("cluster", "status")["members"]] == ["voter"] * 3
-    r.stop_writing()
+    r.flush()
     r.say("a node that has lost its volume is ready only once it votes")
 
     owner = r.cpnode("cluster", "status")["cluster_id"]
-    ends = r.cpnode("topic", "describe", "orders")["partitions"]
     r.cpnode("worker", "run", "archiver")
     lose(*names(3))
     r.upgrade({"restoreClusterId": owner})
-    assert [p["high_watermark"] for p in r.cpnode("topic", "describe", "orders")["partitions"]] == [p["high_watermark"] for p in ends]
+    assert r.cpnode("cluster", "status")["cluster_id"] != owner
+    r.stop_writing()
     r.start_writing()
     r.say("one value restores the cluster after the loss of all volumes")
 
@@ -300,7 +371,7 @@ def rendering(r: Release) -> None:
     assert render(f"--values={ALL_VALUES}") == render(f"--values={ALL_VALUES}")
     run("helm", "lint", "--strict", CHART, "--set=objectStore.url=s3://records", f"--values={ALL_VALUES}")
     expect(render("--set=brokers.zones={northamerica-northeast1-a-and-a-longer-name}", fails=True), "more than 52 characters")
-    expect(render("--set=image.tag=0.4.0", fails=True), "0.5.0 or later")
+    assert "[secrets]" not in render("--values=deploy/helm/manifests.yaml", "--show-only=templates/prepare.yaml")
     assert "runAsUser" in render() and "runAsUser" not in render("--api-versions=security.openshift.io/v1")
     assert "ClusterRole" in render("--kube-version=1.34.0") and "ClusterRole" not in render("--kube-version=1.35.0")
     for drain in "120000", "120s", "2m":

@@ -74,9 +74,25 @@ resources:
 - --overlap={{ .Values.secretOverlapSeconds | default 300 }}s
 {{- end }}
 
-{{/* Ends in the list of variables, which cpnode.server continues. */}}
+{{/* Is empty unless image.tag names a release that has neither cpnode kubernetes nor broker.rack.file. */}}
+{{- define "cpnode.hasOldImage" -}}
+{{ regexFind "^v?0\\.[0-4]\\." .Values.image.tag }}
+{{- end }}
+
 {{- define "cpnode.container" -}}
 image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ include "cpnode.containerSettings" . }}
+{{- end }}
+
+{{/* A container that runs cpnode kubernetes. */}}
+{{- define "cpnode.toolContainer" -}}
+{{- $tag := ternary .Values.image.tag "" (empty (include "cpnode.hasOldImage" .)) -}}
+image: {{ .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}
+{{ include "cpnode.containerSettings" . }}
+{{- end }}
+
+{{/* Ends in the list of variables, which the callers continue. */}}
+{{- define "cpnode.containerSettings" -}}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

@@ -1,8 +1,14 @@
-{{/* Is empty unless pods ask the API server for their zone. From 1.35 on, Kubernetes copies it to a label of the pod. */}}
+{{/*
+Is empty unless pods ask the API server for their zone. From 1.35 on, Kubernetes copies it to a label of the pod. An upgrade
+does not turn this on by itself, because whoever runs it may not be allowed to create a ClusterRole.
+*/}}
 {{- define "cpnode.zoneLookup" -}}
-{{- if kindIs "bool" .Values.zoneLookup }}
+{{- if include "cpnode.hasOldImage" . }}
+{{- else if kindIs "bool" .Values.zoneLookup }}
 {{- ternary "true" "" .Values.zoneLookup }}
-{{- else if semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version }}true
+{{- else if semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version }}
+{{- $nodes := lookup "apps/v1" "StatefulSet" (include "cpnode.namespace" .) .Release.Name }}
+{{- if or (not $nodes) (dig "spec" "template" "spec" "initContainers" list $nodes) }}true{{ end }}
 {{- end }}
 {{- end }}
 

@@ -2,10 +2,6 @@
 {{- $name := .Release.Name }}
 {{- $namespace := include "cpnode.namespace" . }}
 
-{{- if regexMatch "^v?0\\.[0-4]\\." .Values.image.tag }}
-{{- fail "image.tag: this chart needs an image of 0.5.0 or later: leave the tag empty, or use the chart of that version" }}
-{{- end }}
-
 {{- $running := lookup "apps/v1" "StatefulSet" $namespace $name | dig "spec" "replicas" 0 | int }}
 {{- $members := lookup "v1" "ConfigMap" $namespace (print $name "-status") | dig "data" "members" "" | splitList "," | compact }}
 {{- range untilStep (int .Values.nodes.replicas) $running 1 }}

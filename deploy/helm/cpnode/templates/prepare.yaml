@@ -9,9 +9,9 @@
 {{- $_ := set $plan "certificates" (include "cpnode.certificates" . | fromJsonArray) }}
 {{- end }}
 {{- $secrets := list }}
-{{- range concat (list "ca" "tls" "broker" "passwords") ($plan.authorities | default list) | uniq }}
-{{- $secrets = append $secrets (print $name "-" .) }}
-{{- end }}
+{{- range $plan.authorities }}{{ $secrets = append $secrets (print $name "-" .) }}{{ end }}
+{{- range $plan.certificates }}{{ $secrets = append $secrets (print $name "-" .secret) }}{{ end }}
+{{- if $plan.passwords }}{{ $secrets = append $secrets (print $name "-passwords") }}{{ end }}
 {{- $claims := list }}
 {{- range until (int .Values.nodes.replicas) }}{{ $claims = append $claims (print "state-" $name "-" .) }}{{ end }}
 {{- define "cpnode.whilePreparing" -}}
@@ -36,10 +36,11 @@ metadata:
   annotations:
     {{- include "cpnode.whilePreparing" . | nindent 4 }}
 rules:
-  {{- if or $plan.passwords $plan.authorities }}
+  {{- /* An empty list of names would mean all Secrets. */}}
+  {{- if $secrets }}
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
-  {{- end }}
   - {apiGroups: [""], resources: [secrets], resourceNames: {{ toJson $secrets }}, verbs: [get, patch]}
+  {{- end }}
   - {apiGroups: [""], resources: [configmaps], resourceNames: [{{ $name }}], verbs: [get, patch]}
   - {apiGroups: [""], resources: [persistentvolumeclaims], resourceNames: {{ toJson $claims }}, verbs: [get, patch]}
   - {apiGroups: [apps], resources: [statefulsets], resourceNames: [{{ $name }}], verbs: [get, delete]}
@@ -81,7 +82,7 @@ spec:
             - prepare
             {{- include "cpnode.releaseFlags" . | nindent 12 }}
             - {{ toJson $plan | quote }}
-          {{- include "cpnode.container" . | nindent 10 }}
+          {{- include "cpnode.toolContainer" . | nindent 10 }}
           {{- include "cpnode.toolResources" . | nindent 10 }}
           volumeMounts:
             - {name: login, mountPath: /etc/cpnode, readOnly: true}

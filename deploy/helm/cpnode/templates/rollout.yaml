@@ -26,5 +26,5 @@ spec:
             {{- range include "cpnode.pools" . | splitList " " }}
             - {{ . }}
             {{- end }}
-          {{- include "cpnode.container" . | nindent 10 }}
+          {{- include "cpnode.toolContainer" . | nindent 10 }}
           {{- include "cpnode.toolResources" . | nindent 10 }}

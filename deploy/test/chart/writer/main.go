@@ -1,5 +1,5 @@
-// Command writer produces to the topic orders as the user shop until its input ends. It then reads the topic, and fails unless
-// every acknowledged record is at its offset and no write has waited for more than 10 s.
+// Command writer produces to the topic orders as the user shop until its input has a byte or ends. When the input ends, it reads
+// the topic, and fails unless every acknowledged record is at its offset and no write has waited for more than 10 s.
 //
 //	writer BOOTSTRAP CA-FILE PASSWORD
 package main
@@ -44,6 +44,9 @@ type writes struct {
 func main() {
 	w := &writes{values: map[position]string{}}
 	w.produce()
+	fmt.Println("flushed")
+	_, err := io.Copy(io.Discard, os.Stdin)
+	check(err)
 	acknowledged := len(w.values)
 	w.verify()
 	if w.longest > maxWait {
@@ -62,7 +65,7 @@ func (w *writes) produce() {
 	writing, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
-		_, err := io.Copy(io.Discard, os.Stdin)
+		_, err := io.Copy(io.Discard, io.LimitReader(os.Stdin, 1))
 		check(err)
 	}()
 	for i := 0; writing.Err() == nil; i++ {

@@ -40,7 +40,7 @@ type AuditEvent struct {
 	Action string
 	// Resource names what was denied, or what a routine action is about.
 	Resource string
-	// Details are the parameters of the request.
+	// Details are the parameters of the request. For a denial they are its name, if that is known.
 	Details string
 	// Outcome is AuditOK, or says what went wrong. It begins with AuditOK if a part of the request has succeeded.
 	Outcome string
@@ -69,7 +69,7 @@ func (g *Guard) Audit(id *Identity, action, request, outcome string) {
 
 // Record adds an event of a client to the audit log. It fills in who that is. The guard records logins and denials itself.
 func (g *Guard) Record(id *Identity, event AuditEvent) {
-	if !event.Routine {
+	if !event.Routine && event.Kind != AuditDenial { // Authorize has its own line for that
 		g.logChange(id, &event)
 	}
 	if g.audit == nil {
@@ -119,12 +119,12 @@ func (g *Guard) recordFailedLogin(id *Identity, why string) {
 	g.audit(event)
 }
 
-func (g *Guard) recordDenial(id *Identity, right Right) {
+func (g *Guard) recordDenial(id *Identity, right Right, request string) {
 	if g.audit == nil {
 		return
 	}
 	resource := fmt.Sprintf("%s %.256q", right.ResourceType, right.Name)
-	g.Record(id, AuditEvent{Kind: AuditDenial, Action: string(right.Operation), Resource: resource, Outcome: "denied", Routine: true})
+	g.Record(id, AuditEvent{Kind: AuditDenial, Action: string(right.Operation), Resource: resource, Details: request, Outcome: "denied"})
 }
 
 // claimedName is the name of a failed login, as logs show it. Some services take a token in place of the user name, so clients

@@ -174,7 +174,10 @@ func (g *Guard) unlimited(r *rules, id *Identity) bool {
 
 // Authorize is Allows for something that a client asked for. A refusal is counted and logged, and is UNAUTHENTICATED
 // or UNAUTHORIZED. What an anonymous client is allowed is remembered: see Strangers.
-func (g *Guard) Authorize(id *Identity, right Right) error {
+func (g *Guard) Authorize(id *Identity, right Right) error { return g.AuthorizeRequest(id, right, "") }
+
+// AuthorizeRequest is Authorize, with the name of the request for the audit log.
+func (g *Guard) AuthorizeRequest(id *Identity, right Right, request string) error {
 	if g.Allows(id, right) {
 		if id.Kind == Anonymous && id.Host.IsValid() { // else the node that forwarded it knows who it is
 			g.strangers.saw(id, right)
@@ -188,7 +191,7 @@ func (g *Guard) Authorize(id *Identity, right Right) error {
 		right = Alter.Cluster()
 	}
 	g.refusals.WithLabelValues(cmp.Or(id.Port, PortHTTP), refusedRight).Inc()
-	g.recordDenial(id, right)
+	g.recordDenial(id, right, request)
 	g.lines.Say(id.Principal()+string(right.Operation)+right.ResourceType, func() {
 		g.logger.Warn("authorization failed", "user", id.Principal(), "address", id.address(), "port", id.Port, "right", cut(right.String(), 1024))
 	})

@@ -1,17 +1,20 @@
 package api
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
 )
 
 // auditTrail keeps the latest events of a node.
@@ -79,7 +82,8 @@ func TestEveryWriteOverHTTPIsAuditedOnce(t *testing.T) {
 		action := strings.Replace(v.name, commitFilesName, commitFileName, 1)
 		require.Equal(t, []any{access.AuditChange, action, "User:ANONYMOUS", "127.0.0.1", !v.audited},
 			[]any{event.Kind, event.Action, event.User, event.Address, event.Routine})
-		require.Equal(t, v.audited, event.Details != "", v.name)
+		storesOffsets := slices.Contains([]string{"commit-offsets", "copy-offsets", "alter-share-partitions"}, v.name)
+		require.Equal(t, v.audited || storesOffsets, event.Details != "", v.name)
 		if response.status != http.StatusOK {
 			require.NotEqual(t, access.AuditOK, event.Outcome, v.name)
 		}
@@ -120,4 +124,24 @@ func TestCallsOfBrokersAreAuditedAsRelayed(t *testing.T) {
 		require.Len(t, events, 1)
 		require.Equal(t, access.AuditRelay, events[0].Kind)
 	}
+}
+
+// orphan is a follower whose leader dies while it has a call.
+type orphan struct{ *raftnode.Node }
+
+func (orphan) LeaderID() string { return "another" }
+
+func (orphan) Forward(context.Context, []byte) ([]byte, error) {
+	return nil, ops.Errorf(ops.OutcomeUnknown, "the leader is gone")
+}
+
+func TestFollowerAuditsAChangeWithoutAResponse(t *testing.T) {
+	t.Parallel()
+	s := &served{node: single(t, nil).node, registry: prometheus.NewRegistry()}
+	s.listen(t, orphan{s.node})
+	s.post(t, "delete-user", `{"name":"bob"}`)
+	events := takeEvents(s)
+	require.Len(t, events, 1)
+	require.Contains(t, events[0].Details, `"bob"`)
+	require.Contains(t, events[0].Outcome, "the leader is gone")
 }

@@ -23,11 +23,11 @@ func (e *Embedded) hasClusterPermission(identity *access.Identity, n need) bool 
 
 // requireClusterPermission returns an error unless the caller is allowed at least one of the operations on the cluster. The guard logs
 // and counts the denial under the first of them.
-func (e *Embedded) requireClusterPermission(identity *access.Identity, n need) error {
+func (e *Embedded) requireClusterPermission(identity *access.Identity, n need, request string) error {
 	if identity.Kind != access.Anonymous && e.hasClusterPermission(identity, n[1:]) {
 		return nil
 	}
-	return e.guard.Authorize(identity, n[0].Cluster())
+	return e.guard.AuthorizeRequest(identity, n[0].Cluster(), request)
 }
 
 // authorize returns an error if the caller may not make a request. A permission on the cluster suffices. Without one, some requests are
@@ -43,14 +43,14 @@ func (e *Embedded) authorize(ctx context.Context, identity *access.Identity, op 
 		topics = topicPermissions(req)
 	}
 	if len(topics) == 0 {
-		return e.requireClusterPermission(identity, op.need)
+		return e.requireClusterPermission(identity, op.need, op.name)
 	}
 	permissions, err := e.resolveTopicNames(ctx, topics)
 	for _, r := range permissions {
 		if r.Operation == access.Create && e.mayCreateAnyTopic(identity) && !e.guard.Reserves(r.Right) {
 			continue
 		}
-		if err := e.guard.Authorize(identity, r.Right); err != nil {
+		if err := e.guard.AuthorizeRequest(identity, r.Right, op.name); err != nil {
 			if e.guard.Reserves(r.Right) && e.guard.Allows(identity, access.Describe.Topic(r.Name)) {
 				return err // the missing permission may be the cluster's, and the caller knows the name
 			}
@@ -131,7 +131,7 @@ func (e *Embedded) run(
 		err = e.authorize(ctx, identity, op, req)
 	}
 	// A call that goes on to the new leader is audited there.
-	if isAudited && !leaderChanged(op, read, err) {
+	if isAudited && (op.write || op.audited) && !leaderChanged(op, read, err) {
 		e.audit(ctx, identity, op, req, topics, response, err)
 	}
 	return response, info, err

@@ -21,7 +21,7 @@ type fromBrokerKey struct{}
 func (e *Embedded) audit(
 	ctx context.Context, identity *access.Identity, op *operation, req ops.Request, topics string, response any, err error,
 ) {
-	event := access.AuditEvent{Kind: access.AuditChange, Action: op.name, Resource: topics}
+	event := access.AuditEvent{Kind: e.kindOfChange(ctx, identity), Action: op.name, Resource: topics}
 	switch {
 	case op.name == commitFilesName: // each of its files is a call of its own
 		return
@@ -34,18 +34,49 @@ func (e *Embedded) audit(
 		}
 		event.Details = describeRequest(req)
 		event.Outcome = outcomeOf(response, err)
-	case op.write && identity.Kind != access.Node:
+	// A node that does not know its feature level yet forwards its own calls as anonymous ones without an address.
+	case identity.Kind != access.Node && (identity.Kind != access.Anonymous || identity.Host.IsValid()):
 		// Brokers commit all day. But the log must show if somebody else does, or rewrites a group's offsets.
 		event.Routine = true
 		event.Outcome = string(cmp.Or(protocol.CodeOf(err), access.AuditOK))
+		if event.Kind == access.AuditChange {
+			describeOffsets(&event, req)
+		}
 	default:
 		return
 	}
-	// The broker has recorded the change with the client who asked for it. Its claim only relabels the event, and hides nothing.
-	if ctx.Value(fromBrokerKey{}) != nil && e.guard.Allows(identity, access.ClusterAction.Cluster()) {
-		event.Kind = access.AuditRelay
-	}
 	e.guard.Record(identity, event)
+}
+
+// kindOfChange tells the calls of a broker without disks, which has recorded the change with the client who asked for it. That
+// claim only relabels the event.
+func (e *Embedded) kindOfChange(ctx context.Context, identity *access.Identity) access.AuditKind {
+	if ctx.Value(fromBrokerKey{}) != nil && e.guard.Allows(identity, access.ClusterAction.Cluster()) {
+		return access.AuditRelay
+	}
+	return access.AuditChange
+}
+
+// auditUnanswered records a change that this node has forwarded without getting a response. If the leader has died, the change may
+// have been made although the leader's log lacks it.
+func (e *Embedded) auditUnanswered(ctx context.Context, c *wireCall, err error) {
+	req := c.op.newRequest()
+	if c.identity.Kind == access.Node || wire.Decode(c.in, c.body, req, wire.Limits{MaxItems: e.limits.MaxElements(req)}) != nil {
+		return
+	}
+	if c.fromBroker {
+		ctx = context.WithValue(ctx, fromBrokerKey{}, true)
+	}
+	topics := e.describeTopics(context.WithoutCancel(ctx), topicPermissions(req))
+	e.audit(ctx, c.identity, c.op, req, topics, nil, err)
+}
+
+// describeOffsets adds what a request stores, if that is the offsets of a group.
+func describeOffsets(event *access.AuditEvent, req ops.Request) {
+	switch req.(type) {
+	case *ops.CommitOffsetsRequest, *ops.CopyOffsetsRequest, *ops.AlterSharePartitionsRequest:
+		event.Details = describeRequest(req)
+	}
 }
 
 func isDryRun(req ops.Request) bool {

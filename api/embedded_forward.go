@@ -53,7 +53,7 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, erro
 	// The leader may run a release without users, and would execute anything. So this node checks the permission.
 	if e.node.FeatureLevel() < ops.AccessLevel {
 		version = forwardVersion
-		if err := e.requireClusterPermission(c.identity, c.op.need); err != nil {
+		if err := e.requireClusterPermission(c.identity, c.op.need, c.op.name); err != nil {
 			return wireResponse{}, e.retriableIfStale(err)
 		}
 	}
@@ -69,6 +69,9 @@ func (e *Embedded) forward(ctx context.Context, c *wireCall) (wireResponse, erro
 	// The leader failed before it responded. A read can safely be sent to the next one, but a write cannot.
 	if !c.op.write && errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) && ctx.Err() == nil {
 		a, err = e.forwardOnce(ctx, call)
+	}
+	if c.op.audited && c.op.write && errors.Is(err, &ops.Error{Code: ops.OutcomeUnknown}) {
+		e.auditUnanswered(ctx, c, err)
 	}
 	// The leader has users, and this node is too far behind to know any. It could not have verified the caller's credentials.
 	if a.code == ops.Unauthenticated && e.node.AccessVersion() == 0 {

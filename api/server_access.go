@@ -125,7 +125,7 @@ func addChallenge(w http.ResponseWriter, r *http.Request, code ops.Code) {
 func (s *Server) admit(w http.ResponseWriter, r *http.Request, n need) *access.Identity {
 	identity, err := s.identify(r)
 	if err == nil && n != nil {
-		err = s.embedded.requireClusterPermission(identity, n)
+		err = s.embedded.requireClusterPermission(identity, n, r.URL.Path)
 	}
 	if err != nil {
 		s.reject(w, r, err)

@@ -36,7 +36,7 @@ func (s *Server) openBackup(r *http.Request, identity *access.Identity) (*raftno
 		return nil, err
 	}
 	// The wait may have brought newer ACLs, so the permission is checked again.
-	err = s.embedded.requireClusterPermission(identity, forAdministrators)
+	err = s.embedded.requireClusterPermission(identity, forAdministrators, r.URL.Path)
 	if err == nil && b.Index() < asked.AppliedIndex {
 		err = ops.Errorf(ops.StorageFull, "the state file has no space for the newest entries; a stale backup omits them")
 	}

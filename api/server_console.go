@@ -31,6 +31,8 @@ const (
 	consolePath = "/ui/api/"
 	// maxConsoleBody has room for a range of each partition.
 	maxConsoleBody = 128 << 10
+	// maxAuditedRanges bounds the offsets that the audit log has of a read.
+	maxAuditedRanges = 16
 )
 
 // addConsoleRoutes adds the routes from which the web UI reads. Those for records, schemas, groups and configs exist only if the
@@ -102,13 +104,13 @@ func (s *Server) records(ctx context.Context, identity *access.Identity, r *cons
 	guard := s.embedded.guard
 	permission := access.Read.Topic(r.Topic)
 	version := guard.Version()
-	if err := guard.Authorize(identity, permission); err != nil {
+	if err := guard.AuthorizeRequest(identity, permission, "ui-records"); err != nil {
 		return nil, err
 	}
 	// A page that follows a topic asks every second.
 	guard.Record(identity, access.AuditEvent{
 		Kind: access.AuditRead, Action: "ui-records", Resource: fmt.Sprintf("%s %q", ops.ResourceTopic, r.Topic),
-		Outcome: access.AuditOK, Routine: true,
+		Details: fmt.Sprintf("%+v", r.Ranges[:min(len(r.Ranges), maxAuditedRanges)]), Outcome: access.AuditOK, Routine: true,
 	})
 	if schemas := s.config.Console.Schemas; schemas != nil {
 		r.Decode = func(page *console.RecordsPage) { schemas.Decode(ctx, identity, r, page) }

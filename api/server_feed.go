@@ -32,7 +32,7 @@ func (s *Server) brokerFeed(w http.ResponseWriter, r *http.Request) {
 	if identity == nil {
 		return
 	}
-	err := s.embedded.requireClusterPermission(identity, forAdministrators)
+	err := s.embedded.requireClusterPermission(identity, forAdministrators, r.URL.Path)
 	if err == nil {
 		err = s.checkCanFeed()
 	}
@@ -85,7 +85,8 @@ func (s *Server) serveFeed(w http.ResponseWriter, r *http.Request, identity *acc
 	first, err := stream.feed.nextFrame(ctx, read.MinIndex)
 	if err == nil {
 		// The wait may have brought newer ACLs, so the permissions are checked again.
-		err = errors.Join(e.requireClusterPermission(identity, forBrokers), e.requireClusterPermission(identity, forAdministrators),
+		err = errors.Join(e.requireClusterPermission(identity, forBrokers, r.URL.Path),
+			e.requireClusterPermission(identity, forAdministrators, r.URL.Path),
 			control.EnableFullDuplex(), control.SetReadDeadline(time.Time{}))
 	}
 	if err != nil {

@@ -8,6 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -17,29 +19,30 @@ func (c *call) audit(code int16, resourceType, name, format string, args ...any)
 }
 
 // auditOffsets records a commit by a client that is no member of the group. That is how tools reset offsets, but also how
-// consumers that assign their own partitions commit, every few seconds.
-func (c *call) auditOffsets(r *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse) {
-	var details strings.Builder
+// consumers that assign their own partitions commit, every few seconds. A tool connects anew for each reset, so the first commit
+// of a connection always gets its own line. topics and results have an element for each offset.
+func (c *call) auditOffsets(commit *group.Commit, topics []string, results []*int16) {
+	var stored []string
 	var outcome int16
-	for i, topic := range response.Topics {
-		name := topic.Topic
-		if name == "" {
-			name = fmt.Sprintf("%x", topic.TopicID)
+	for i, offset := range commit.Offsets {
+		if *results[i] == 0 {
+			stored = append(stored, fmt.Sprintf("%s:%d=%d", topics[i], offset.Partition, offset.Offset))
 		}
-		for j, p := range topic.Partitions {
-			if p.ErrorCode != 0 {
-				outcome = p.ErrorCode
-				continue
-			}
-			fmt.Fprintf(&details, "%s:%d=%d ", name, p.Partition, r.Topics[i].Partitions[j].Offset)
-		}
+		outcome = *results[i]
 	}
-	if details.Len() > 0 { // they have only the offsets that were stored
+	if len(stored) > 0 {
 		outcome = 0
 	}
 	c.record(outcome, access.AuditEvent{
-		Resource: fmt.Sprintf("%s %.256q", ops.ResourceGroup, r.Group), Details: strings.TrimSpace(details.String()), Routine: true,
+		Resource: fmt.Sprintf("%s %.256q", ops.ResourceGroup, commit.Group),
+		Details:  strings.Join(stored, " "),
+		Routine:  outcome != 0 || c.conn.hasCommitted.Swap(true),
 	})
+}
+
+// auditSchemaRecords records a client's batch for the topic of the schema registry, which changes schemas as its REST API does.
+func (c *call) auditSchemaRecords(result *kmsg.ProduceResponseTopicPartition) {
+	c.audit(result.ErrorCode, ops.ResourceTopic, topicname.Schemas, "topic %q, from offset %d", topicname.Schemas, result.BaseOffset)
 }
 
 // record completes the event of a change. It leaves out denials, which the guard has recorded.

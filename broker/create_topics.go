@@ -38,8 +38,12 @@ func (b *Broker) createTopics(ctx context.Context, c *call, r *kmsg.CreateTopics
 			v = b.putTopic(ctx, c, topic)
 		}
 		if !r.ValidateOnly {
+			var config map[string]string // a rejected one may hold anything, such as a client's password
+			if v.code == 0 {
+				config = topic.Config
+			}
 			c.audit(v.code, ops.ResourceTopic, asked.Topic,
-				"topic %q, %d partitions, config %v", asked.Topic, max(topic.NumPartitions, asked.NumPartitions), topic.Config)
+				"topic %q, %d partitions, config %v", asked.Topic, max(topic.NumPartitions, asked.NumPartitions), config)
 		}
 		t := kmsg.NewCreateTopicsResponseTopic()
 		t.Topic = asked.Topic

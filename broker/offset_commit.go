@@ -23,6 +23,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	}
 	allowed := c.mayGroup(r.Group)
 	var results []*int16 // of the offsets in commit
+	var topics []string  // their names
 	response.Topics = make([]kmsg.OffsetCommitResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked := &r.Topics[i]
@@ -47,6 +48,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 				offset.TopicID = info.TopicID
 				commit.Offsets = append(commit.Offsets, offset)
 				results = append(results, &p.ErrorCode)
+				topics = append(topics, info.TopicName)
 			}
 		}
 	}
@@ -69,7 +71,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 			}
 		}
 		if r.MemberID == "" && r.Generation < 0 {
-			c.auditOffsets(r, response)
+			c.auditOffsets(&commit, topics, results)
 		}
 		return response
 	}

@@ -33,7 +33,7 @@ func (c *call) may(right access.Right) bool {
 		return c.allows(right)
 	}
 	c.lastAsked = right
-	return c.guard.Authorize(c.user, right) == nil
+	return c.guard.AuthorizeRequest(c.user, right, kmsg.NameForKey(c.Key())) == nil
 }
 
 func (c *call) isAnonymous() bool { return c.user == nil || c.user.Kind == access.Anonymous }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -41,6 +42,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	p.client = b.trafficClient(ctx, c, "")
 	p.rejection = p.checkTransaction()
 	p.updateRedirects(ctx)
+	var schemaResults []*kmsg.ProduceResponseTopicPartition
 	p.response.Topics = make([]kmsg.ProduceResponseTopic, len(r.Topics))
 	for i := range r.Topics {
 		asked := &r.Topics[i]
@@ -55,6 +57,9 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result); problem != nil {
 				p.reject(asked, result, problem)
 			} else {
+				if batch.Topic == topicname.Schemas {
+					schemaResults = append(schemaResults, result)
+				}
 				p.accept(batch, result)
 			}
 		}
@@ -64,7 +69,16 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
-	return p.respond
+	if len(schemaResults) == 0 {
+		return p.respond
+	}
+	return func() kmsg.Response {
+		response := p.respond()
+		for _, result := range schemaResults {
+			c.auditSchemaRecords(result)
+		}
+		return response
+	}
 }
 
 // checkTransaction checks the transactional ID. As in Kafka, it matters only if a batch is transactional.

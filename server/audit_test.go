@@ -119,6 +119,8 @@ func (a *auditedCluster) changeThroughKafka() []string {
 		require.NoError(a, err)
 	}
 	done(admin.CreateTopic(ctx, 1, -1, nil, "orders"))
+	_, err := admin.CreateTopic(ctx, 1, -1, map[string]*string{"sasl.jaas.config": new(auditedPassword)}, "rejected")
+	require.Error(a, err)
 	done(admin.UpdatePartitions(ctx, 2, "orders"))
 	retention := []kadm.AlterConfig{{Name: "retention.ms", Value: new("60000")}}
 	done(admin.AlterTopicConfigs(ctx, retention, "orders"))
@@ -153,6 +155,8 @@ func (a *auditedCluster) changeThroughKafka() []string {
 	done(admin.DeleteTopic(ctx, "orders"))
 	done(client.Request(ctx,
 		&kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("auto")}}}))
+	level := &kgo.Record{Topic: "_schemas", Key: []byte(`{"keytype":"CONFIG","magic":0}`), Value: []byte(`{"compatibilityLevel":"FULL"}`)}
+	done(client.ProduceSync(ctx, level).First())
 	hostileGroup := fmt.Sprintf("GROUP %q", hostileText)
 	return []string{
 		`CreateTopics TOPIC "orders"`, `CreatePartitions TOPIC "orders"`, `IncrementalAlterConfigs TOPIC "orders"`,
@@ -160,7 +164,7 @@ func (a *auditedCluster) changeThroughKafka() []string {
 		`OffsetDelete GROUP "billing"`, "DeleteGroups " + hostileGroup, `IncrementalAlterConfigs GROUP "jobs"`,
 		`AlterShareGroupOffsets GROUP "jobs"`, `DeleteShareGroupOffsets GROUP "jobs"`, `AlterUserSCRAMCredentials USER "shop"`,
 		`CreateACLs TOPIC "orders"`, `DeleteACLs TOPIC "orders"`, `AlterClientQuotas CLUSTER "kafka-cluster"`,
-		`DeleteTopics TOPIC "orders"`, `Metadata TOPIC "auto"`,
+		`DeleteTopics TOPIC "orders"`, `Metadata TOPIC "auto"`, `Produce TOPIC "_schemas"`,
 	}
 }
 
@@ -211,13 +215,20 @@ func TestEveryChangeIsInTheAuditLogOnce(t *testing.T) {
 	a := startAudited(t)
 	want := map[string][]string{
 		"Node:a":      {"set-access ", "put-user "},
-		"User:ada":    slices.Concat(a.changeThroughKafka(), a.changeThroughRegistry()),
+		"User:ada":    slices.Concat(a.changeThroughRegistry(), a.changeThroughKafka()),
 		"User:clicks": a.changeThroughWebUI(),
 	}
 	got := map[string][]string{}
 	for _, l := range a.closeAndRead("change") {
 		if l.User == "User:prepares" || l.Outcome == "NOT_COORDINATOR" || l.Outcome == "COORDINATOR_LOAD_IN_PROGRESS" {
 			continue
+		}
+		if l.Resource == `TOPIC "rejected"` {
+			require.Equal(t, "INVALID_CONFIG", l.Outcome)
+			continue
+		}
+		if l.Action == "OffsetCommit" {
+			require.Regexp(t, `^(orders|kept):0=`, l.Details)
 		}
 		require.Equal(t, "OK", l.Outcome, "%+v", l)
 		require.Equal(t, strings.HasPrefix(l.User, "User:"), l.Address == "127.0.0.1", "%+v", l)
@@ -243,6 +254,10 @@ func TestLoginsDenialsAndReadsAreInTheAuditLog(t *testing.T) {
 		browsing := console.RecordsRequest{Topic: topic, Limit: 1, FieldBytes: 1024}
 		post(t, a.node, "records", browsing, func(r *http.Request) { r.SetBasicAuth("bob", "bob") })
 	}
+	registry := a.node.SchemaRegistryAddresses().HTTP.Advertised
+	request(t, http.MethodPost, "http://ada:"+auditedPassword+"@"+registry+"/subjects/s/versions", `{"schema":"\"string\""}`,
+		map[string]string{"Content-Type": "application/json"})
+	request(t, http.MethodGet, "http://bob:bob@"+registry+"/schemas/ids/1", "", nil)
 	version := "http://" + a.node.Addresses().HTTP.Advertised + "/version"
 	request(t, http.MethodGet, version, "", nil)
 	request(t, http.MethodGet, strings.Replace(version, "//", "//"+a.token+":x@", 1), "", nil)
@@ -260,6 +275,7 @@ func TestLoginsDenialsAndReadsAreInTheAuditLog(t *testing.T) {
 	require.Equal(t, []string{
 		"http | none |  | authentication required: provide a user name and password, a token or a client certificate",
 		"http | password | User:(a token)" + unknown,
+		"http | password | User:ada | OK",
 		"http | password | User:bob | OK",
 		"http | token | User:broker | OK",
 		"kafka | PLAIN | User:ada | OK",
@@ -268,14 +284,18 @@ func TestLoginsDenialsAndReadsAreInTheAuditLog(t *testing.T) {
 	}, slices.Compact(logins))
 	denied := auditLine{
 		Process: "a", Event: "denial", User: "User:bob", Address: "127.0.0.1", Port: "http",
-		Action: "READ", Resource: `TOPIC "closed"`, Outcome: "denied",
+		Action: "READ", Resource: `TOPIC "closed"`, Details: "ui-records", Outcome: "denied",
 	}
 	repeated := denied
 	repeated.Count = 2
-	require.Equal(t, []auditLine{denied, repeated}, a.closeAndRead("denial"))
+	deniedSchema := denied
+	deniedSchema.Action = "DESCRIBE"
+	deniedSchema.Resource = `SUBJECT "s"`
+	deniedSchema.Details = "GET /schemas/ids/{id}"
+	require.ElementsMatch(t, []auditLine{denied, repeated, deniedSchema}, a.closeAndRead("denial"))
 	require.Equal(t, []auditLine{{
 		Process: "a", Event: "read", User: "User:bob", Address: "127.0.0.1", Port: "http",
-		Action: "ui-records", Resource: `TOPIC "open"`, Outcome: "OK",
+		Action: "ui-records", Resource: `TOPIC "open"`, Details: "[]", Outcome: "OK",
 	}}, a.closeAndRead("read"))
 }
 

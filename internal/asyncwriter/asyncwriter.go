@@ -30,6 +30,7 @@ type Writer struct {
 	mu      sync.Mutex
 	pending []byte
 	behind  int           // lines dropped after the buffered ones
+	taken   int           // lines that the drain goroutine is writing, or reporting as dropped
 	slow    bool          // a Write has timed out
 	written chan struct{} // closed when the buffer is drained; nil while it is empty
 
@@ -67,6 +68,16 @@ func (w *Writer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// Unwritten is the number of lines that would be missing without a notice if the program ended now.
+func (w *Writer) Unwritten() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.written == nil { // without a drain goroutine, nothing else uses lost
+		return w.lost
+	}
+	return w.taken + lines(w.pending) + w.behind
+}
+
 // Report tries again to write the notice about dropped lines, which otherwise waits for the next line.
 func (w *Writer) Report() {
 	w.mu.Lock()
@@ -75,6 +86,7 @@ func (w *Writer) Report() {
 		return
 	}
 	w.written = make(chan struct{})
+	w.taken = w.lost
 	go func() {
 		w.reportDrops()
 		w.drain()
@@ -158,6 +170,7 @@ func (w *Writer) next() (text []byte, behind int) {
 	}
 	text, behind = w.pending, w.behind
 	w.pending, w.behind = nil, 0
+	w.taken = w.lost + lines(text) + behind
 	return text, behind
 }
 

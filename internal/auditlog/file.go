@@ -1,8 +1,10 @@
 package auditlog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,6 +33,9 @@ func CheckPath(path string) error {
 	if path == "" || path == Stdout {
 		return nil
 	}
+	if path == "-" || strings.EqualFold(path, Stdout) || strings.EqualFold(path, "stderr") {
+		return fmt.Errorf("%s would be the name of a file: for standard output, write %s", path, Stdout)
+	}
 	info, err := os.Stat(path)
 	switch {
 	case strings.HasSuffix(path, "/") || (err == nil && !info.Mode().IsRegular()):
@@ -48,12 +53,42 @@ func (f *file) Write(lines []byte) (int, error) {
 		return 0, err
 	}
 	n, err := out.Write(lines)
+	if err != nil {
+		n -= removeTornLine(out, lines[:n])
+	}
 	info, statErr := out.Stat()
 	err = errors.Join(err, statErr, out.Close())
 	if err == nil && info.Size() >= f.maxBytes {
 		err = f.rotate()
 	}
 	return n, err
+}
+
+// removeTornLine cuts off the part of a line that a full disk has taken, on which a reader of JSON would fail. It returns how many
+// bytes it has removed, which is none if another process has appended since.
+func removeTornLine(out *os.File, written []byte) int {
+	torn := len(written) - (bytes.LastIndexByte(written, '\n') + 1)
+	end, seekErr := out.Seek(0, io.SeekCurrent)
+	info, statErr := out.Stat()
+	if torn == 0 || seekErr != nil || statErr != nil || info.Size() != end || out.Truncate(end-int64(torn)) != nil {
+		return 0
+	}
+	return torn
+}
+
+// endsInsideLine reports whether a crash has left a part of a line at the end of the file.
+func (f *file) endsInsideLine() bool {
+	in, err := os.Open(f.path)
+	if err != nil {
+		return false
+	}
+	defer in.Close()
+	last := make([]byte, 1)
+	if _, err := in.Seek(-1, io.SeekEnd); err != nil {
+		return false
+	}
+	_, err = in.Read(last)
+	return err == nil && last[0] != '\n'
 }
 
 func (f *file) open() (*os.File, error) {

@@ -34,6 +34,7 @@ type Log struct {
 	to      io.Writer
 	out     *asyncwriter.Writer // to, without blocking
 	repeats *repeats
+	logger  *slog.Logger
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -52,7 +53,7 @@ func New(path, process string, logger *slog.Logger) *Log {
 }
 
 func newLog(to io.Writer, process string, logger *slog.Logger) *Log {
-	l := &Log{process: process, to: to, repeats: newRepeats(), stop: func() {}}
+	l := &Log{process: process, to: to, repeats: newRepeats(), logger: logger, stop: func() {}}
 	failures := &lograte.Lines{For: time.Minute}
 	warn := func(err error) {
 		failures.Say("", func() { logger.Error("the audit log cannot be written, so events are dropped", "error", err) })
@@ -65,8 +66,11 @@ func newLog(to io.Writer, process string, logger *slog.Logger) *Log {
 func (l *Log) Start(version string) error {
 	text := line{Event: eventStart, Details: version}.encode(l.process, time.Now())
 	to := io.Writer(l.out) // a reader of standard output that is blocked must not keep the process from starting
-	if _, isFile := l.to.(*file); isFile {
-		to = l.to
+	if f, isFile := l.to.(*file); isFile {
+		to = f
+		if f.endsInsideLine() {
+			text = append([]byte{'\n'}, text...)
+		}
 	}
 	if _, err := to.Write(text); err != nil {
 		return err
@@ -91,6 +95,9 @@ func (l *Log) run(ctx context.Context) {
 	}
 	l.write(line{Event: eventStop})
 	l.out.Flush(closeTimeout)
+	if lost := l.out.Unwritten() + int(l.unsaid.Load()); lost > 0 {
+		l.logger.Error("the audit log ends with a gap, because its output is blocked or has failed", "lines_at_most", lost)
+	}
 }
 
 // Record adds an event.

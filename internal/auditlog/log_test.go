@@ -183,6 +183,44 @@ func TestFullDiskIsCountedOnceItHasRoom(t *testing.T) {
 	require.Equal(t, 1, strings.Count(complaints.String(), "no space left"))
 }
 
+func TestGapAtTheEndIsReported(t *testing.T) {
+	t.Parallel()
+	for name, output := range map[string]writerFunc{
+		"full": func([]byte) (int, error) { return 0, syscall.ENOSPC },
+		"blocked": func(p []byte) (int, error) {
+			<-t.Context().Done()
+			return len(p), nil
+		},
+	} {
+		var complaints bytes.Buffer
+		l := newLog(output, "n1", slog.New(slog.NewTextHandler(&complaints, nil)))
+		require.NoError(t, l.Start(""))
+		l.Record(change("lost"))
+		require.NoError(t, l.Close())
+		require.Contains(t, complaints.String(), "lines_at_most=3", name)
+	}
+}
+
+func TestNoLineIsGluedToATornOne(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "audit.log")
+	const written = "{}\n{\"ti"
+	out, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	require.NoError(t, err)
+	defer out.Close()
+	_, err = out.WriteString(written)
+	require.NoError(t, err)
+	require.Equal(t, 4, removeTornLine(out, []byte(written)))
+
+	_, err = out.WriteString("crash")
+	require.NoError(t, err)
+	l := New(path, "n1", quiet)
+	require.NoError(t, l.Start(""))
+	require.NoError(t, l.Close())
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Regexp(t, `^\{\}\ncrash\n\{"time"`, string(text))
+}
+
 func TestFileIsRotatedAndFollowsOthersRotation(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new")
 	f := &file{path: filepath.Join(dir, "audit.log"), maxBytes: 10}
@@ -214,6 +252,9 @@ func TestUnusablePaths(t *testing.T) {
 	require.NoError(t, CheckPath(filepath.Join(dir, "new", "audit.log")))
 	for _, path := range []string{dir, dir + "/new/", os.DevNull} {
 		require.ErrorContains(t, CheckPath(path), "is not a regular file")
+	}
+	for _, path := range []string{"-", "STDOUT", "stderr"} {
+		require.ErrorContains(t, CheckPath(path), "write stdout")
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), nil, 0o600))
 	l := New(filepath.Join(dir, "file", "audit.log"), "n1", quiet)

@@ -18,7 +18,7 @@ func rightOn(subject string, operation access.Operation) access.Right {
 
 // authorize checks an operation on the subject of the path.
 func (q *request) authorize(operation access.Operation) error {
-	return q.guard.Authorize(q.caller, rightOn(q.subject, operation))
+	return q.guard.AuthorizeRequest(q.caller, rightOn(q.subject, operation), q.http.Method+" "+q.http.Pattern)
 }
 
 // noteAnonymous has `cpnode access status` show a reader that will need a user once access control is on.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/registry/internal/catalog"
 	"github.com/cpnode/cpnode/registry/internal/index"
@@ -81,6 +82,8 @@ func (q *request) readCurrentSchema(name string, find func(*index.Index) []*inde
 	case len(versions) == 0:
 		return nil, nil, refusal.SchemaNotFound.Errorf("Schema %.40s not found", name)
 	case !q.mayRead(view.Index, versions...):
+		// This records the denial. Its error would tell the caller the subject.
+		_ = q.guard.AuthorizeRequest(q.caller, rightOn(versions[0].Subject, access.Describe), q.http.Method+" "+q.http.Pattern)
 		return nil, nil, refusal.Forbidden.Errorf("%s lacks the permission DESCRIBE on a subject that uses schema %s",
 			q.caller.Principal(), name)
 	}

@@ -54,7 +54,7 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 	for _, item := range p.want.ACLs {
 		declared = append(declared, item.acls...)
 	}
-	missing, extra := diffACLs(declared, have.ACLs)
+	missing, extra := diffACLs(declared, slices.Clone(have.ACLs))
 	if err := p.checkPatterns(declared, func(acl ops.ACL) bool { return slices.Contains(missing, acl) }); err != nil {
 		return err
 	}
@@ -71,11 +71,14 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 	}
 	for _, acl := range extra {
 		switch name := acl.Principal + " " + aclDetails(acl)[0]; {
-		case p.prunes("acls") && p.keepsForBrokers(acl, declared):
+		case p.prunes("acls") && p.keepsForBrokers(acl, have.ACLs, declared):
 			p.keep("acl", name, brokerLoginReason)
 		case p.prunes("acls") && p.keepsForCaller(acl, declared):
 			p.keep("acl", name, ownLoginReason)
+		case p.prunes("acls") && p.keepsForCallersGroup(acl, have.ACLs, declared):
+			p.keep("acl", name, ownGroupReason)
 		case p.prunes("acls") || acl.Permission == ops.Allow && slices.Contains(p.deletedUsers, acl.Principal):
+			p.warnIfGroupOfBrokers(acl, declared)
 			p.add(actionDelete, "acl", acl.Principal, aclDetails(acl), func() error {
 				return accessError(p.DeleteAcls(ctx, &ops.DeleteAclsRequest{ACLs: []ops.ACL{acl}}))
 			})

@@ -43,18 +43,50 @@ func (p *applyPlan) findLogins(ctx context.Context) (err error) {
 	return err
 }
 
-const ownLoginReason = "this command is logged in as this user"
+const (
+	ownLoginReason = "this command is logged in as this user"
+	ownGroupReason = "this command's token is in this group, and may have no other permission to change ACLs"
+)
 
-// keepsForCaller reports whether the next apply may need an ACL that the file lacks. It does not if the file lets the
-// caller change ACLs, since the caller can then get the others back.
+// keepsForCaller reports whether the next apply may need an ACL of the caller's user that the file lacks. It does not if the
+// file lets the caller change ACLs, since the caller can then get the others back.
 func (p *applyPlan) keepsForCaller(acl ops.ACL, declared []ops.ACL) bool {
-	allowsCaller := func(a ops.ACL) bool { return p.ownLogin.isNamedBy(a) && a.Permission == ops.Allow }
-	return allowsCaller(acl) && !slices.ContainsFunc(declared, func(a ops.ACL) bool { return allowsCaller(a) && governsACLs(a) })
+	return acl.Principal == p.ownLogin.User && acl.Permission == ops.Allow && !slices.ContainsFunc(declared, p.letsCallerChangeACLs)
 }
 
-// keepsForBrokers reports whether brokers may need an ACL that the file lacks. They do not if the file gives their
-// user the same permissions in another form.
-func (p *applyPlan) keepsForBrokers(acl ops.ACL, declared []ops.ACL) bool {
+// keepsForCallersGroup is keepsForCaller for the ACL of a group. Others are in that group too, so it keeps only the
+// permission to change ACLs, and only if the caller's user lacks it.
+func (p *applyPlan) keepsForCallersGroup(acl ops.ACL, have, declared []ops.ACL) bool {
+	if !acl.NamesGroup() || !p.letsCallerChangeACLs(acl) || slices.ContainsFunc(declared, p.letsCallerChangeACLs) {
+		return false
+	}
+	return !slices.ContainsFunc(have, func(a ops.ACL) bool {
+		return !a.NamesGroup() && a.Host == ops.Wildcard && p.letsCallerChangeACLs(a)
+	})
+}
+
+func (p *applyPlan) letsCallerChangeACLs(acl ops.ACL) bool {
+	return p.ownLogin.isNamedBy(acl) && acl.Permission == ops.Allow && governsACLs(acl)
+}
+
+// keepsForBrokers reports whether to keep an ACL that brokers may need. A group that is allowed all is one of
+// administrators, which must not outlast its declaration, so a group counts only if it has cluster-action by name.
+func (p *applyPlan) keepsForBrokers(acl ops.ACL, have, declared []ops.ACL) bool {
+	marksBrokers := func(a ops.ACL) bool { return a.Principal == acl.Principal && allowsOnCluster(a, access.ClusterAction) }
+	return p.brokersMayNeed(acl, declared) && (!acl.NamesGroup() || slices.ContainsFunc(have, marksBrokers))
+}
+
+// warnIfGroupOfBrokers precedes the deletion of an ACL.
+func (p *applyPlan) warnIfGroupOfBrokers(acl ops.ACL, declared []ops.ACL) {
+	if acl.NamesGroup() && allowsOnCluster(acl, access.All) && p.brokersMayNeed(acl, declared) {
+		warn(p.cmd, fmt.Sprintf("%s loses all on the cluster: if brokers without disks log in with its OAuth tokens, "+
+			"declare cluster-action and alter for it, or they stop serving", acl.Principal))
+	}
+}
+
+// brokersMayNeed reports whether brokers may need an ACL that the file lacks. They do not if the file gives their
+// principal the same permissions in another form.
+func (p *applyPlan) brokersMayNeed(acl ops.ACL, declared []ops.ACL) bool {
 	if !p.brokerLogins[acl.Principal] || !neededByBrokers(acl) {
 		return false
 	}

@@ -43,18 +43,39 @@ func patternDoubt(a ops.ACL) (doubt string, matchesNothing bool) {
 	return "", false
 }
 
-// checkPatterns warns of ACLs whose resource is in doubt. It rejects a new denial that can match nothing, since that
+// groupDoubt is patternDoubt for a principal that is, or seems to be, a group.
+func groupDoubt(a ops.ACL) (doubt string, matchesNothing bool) {
+	kind, name, _ := strings.Cut(strings.TrimPrefix(a.Principal, "User:"), ":")
+	switch {
+	case !a.NamesGroup() && kind != "Group" && name != "" && strings.EqualFold(strings.TrimSpace(kind), "Group"):
+		return fmt.Sprintf("this names a user; a group is written %s%s", ops.GroupPrefix, name), false
+	case !a.NamesGroup() || name == ops.Wildcard: // the request's own check rejects the wildcard
+		return "", false
+	case strings.Contains(name, "*"):
+		return "groups have no patterns; give each group by its full name", true
+	case strings.Contains(name, ",") && !strings.Contains(name, "="): // a name from LDAP has both
+		isList := strings.Contains(name, ops.GroupPrefix)
+		return fmt.Sprintf("%q is one name with a comma, not a list; give each group by itself", name), isList
+	case name != strings.TrimSpace(name):
+		return fmt.Sprintf("the spaces around %q are part of the name; write %s%s", name, ops.GroupPrefix, strings.TrimSpace(name)), true
+	}
+	return "", false
+}
+
+// checkPatterns warns of ACLs whose resource or group is in doubt. It rejects a new denial that can match nothing, since that
 // leaves open what its author believes to be closed.
 func (s *session) checkPatterns(acls []ops.ACL, isNew func(ops.ACL) bool) error {
 	warned := map[string]bool{}
 	for _, acl := range acls {
-		doubt, matchesNothing := patternDoubt(acl)
-		if matchesNothing && acl.Permission == ops.Deny && isNew(acl) {
-			return usagef("the denial for %s would have no effect: %s", acl.Principal, doubt)
-		}
-		if text := fmt.Sprintf("ACL of %s: %s", acl.Principal, doubt); doubt != "" && !warned[text] {
-			warned[text] = true
-			warn(s.cmd, text)
+		for _, doubtOf := range []func(ops.ACL) (string, bool){patternDoubt, groupDoubt} {
+			doubt, matchesNothing := doubtOf(acl)
+			if matchesNothing && acl.Permission == ops.Deny && isNew(acl) {
+				return usagef("the denial for %s would have no effect: %s", acl.Principal, doubt)
+			}
+			if text := fmt.Sprintf("ACL of %s: %s", acl.Principal, doubt); doubt != "" && !warned[text] {
+				warned[text] = true
+				warn(s.cmd, text)
+			}
 		}
 	}
 	return nil

@@ -24,6 +24,9 @@ func (q *declaredQuota) resolve() (string, error) {
 	if q.User+q.ClientID == "" || q.Produce+q.Consume == "" {
 		return "", errors.New("needs user or client_id, and produce or consume")
 	}
+	if isGroupPrincipal(q.User) {
+		return "", fmt.Errorf("user: a quota cannot name the group %s; set one for each of its users, or for *", q.User)
+	}
 	entity := q.entity()
 	produce, produceErr := declaredRate("produce", q.Produce)
 	consume, consumeErr := declaredRate("consume", q.Consume)

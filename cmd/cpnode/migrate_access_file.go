@@ -138,6 +138,9 @@ func (f *accessFile) addQuotas(rates []ops.Quota, others []string) {
 	var items []string
 	for _, q := range rates {
 		user, clientID := entityParts(q.Entity)
+		if isGroupPrincipal(user) { // a user that is named like a group
+			user = "User:" + user
+		}
 		declared := declaredQuota{User: user, ClientID: clientID}
 		declared.Produce, declared.Consume = exactRate(q.ProducerByteRate), exactRate(q.ConsumerByteRate)
 		if _, err := declared.resolve(); err != nil || declared.entity() != q.Entity {

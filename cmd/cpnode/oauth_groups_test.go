@@ -55,3 +55,24 @@ func TestPruneKeepsOnlyWhatTheCallerNeedsOfItsGroups(t *testing.T) {
 		{exitOK, "acls: []", pruneAs("new"), "(?s)undeclared acl User:ada.*delete acl Group:new.*applied 1 change"},
 	})
 }
+
+func TestGroupsThatMatchNothing(t *testing.T) {
+	t.Parallel()
+	at := " --endpoints " + startDev(t, filepath.Join(t.TempDir(), "data")).URL()
+	apply := "apply -f -" + at
+	deny := " --deny read --topic a" + at
+	runSteps(t, []step{
+		{exitUsage, "", "acl add Group:contr*" + deny, "no effect: groups have no patterns"},
+		{exitUsage, "", "acl add Group:a,Group:b" + deny, "no effect: .* give each group by itself"},
+		{exitUsage, "acls: [{user: 'Group: temps', deny: [read], topics: [a]}]", apply, "no effect: .* write Group:temps"},
+		{exitOK, "", "acl list" + at, "^no ACLs"},
+		{exitOK, "", "acl add group:temps" + deny, "^warning: .* a group is written Group:temps"},
+		{exitOK, "", "acl add Group:a,b" + deny, "^warning: .* one name with a comma"},
+		{exitOK, "", "acl add Group:contr* --allow read --topic a" + at, "^warning: .* no patterns.*\nACLs added: 1"},
+		{exitOK, "acls: [{user: 'Group:CN=a b,OU=c', deny: [read], topics: [a]}]", apply, "^create acl"},
+		{exitUsage, "", "quota set Group:analysts --produce 1MiB" + at, "a quota cannot name the group"},
+		{exitUsage, "quotas: [{user: 'Group:analysts', produce: 1MiB}]", apply, "a quota cannot name the group"},
+		{exitOK, "", "quota list" + at, "^no quotas"},
+		{exitOK, "", "quota set User:Group:analysts --produce 1MiB" + at, "quota user=Group:analysts"},
+	})
+}

@@ -61,6 +61,7 @@ func (p *applyPlan) planACLs(ctx context.Context) error {
 	p.warnOfUnknownPrincipals(ctx, missing, p.declaredUsers())
 	p.warnOfDeniedAdministrators(ctx, missing, p.declaredRoles())
 	p.warnIfOwnPermission(ctx, missing, ops.Deny)
+	p.warnOfGroupDenials(ctx, missing)
 	// Denials are the first to come and the last to go, so that no step allows what is denied both before and after.
 	slices.SortStableFunc(missing, func(a, b ops.ACL) int { return cmp.Compare(b.Permission, a.Permission) })
 	slices.SortStableFunc(extra, func(a, b ops.ACL) int { return cmp.Compare(a.Permission, b.Permission) })

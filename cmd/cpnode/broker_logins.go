@@ -61,3 +61,13 @@ func warnIfBrokerLogin(ctx context.Context, s *session, user string) {
 		warn(s.cmd, fmt.Sprintf("brokers without disks may log in as %s; those that lose their login or permissions stop serving", user))
 	}
 }
+
+const olderBrokersStop = "brokers without disks of 0.4.0 or earlier stop serving while an ACL denies something to a group"
+
+// warnOfGroupDenials precedes the creation of ACLs. The cluster does not record a broker's release, so any may be older.
+func (s *session) warnOfGroupDenials(ctx context.Context, acls []ops.ACL) {
+	deniesGroup := func(acl ops.ACL) bool { return acl.NamesGroup() && acl.Permission == ops.Deny }
+	if slices.ContainsFunc(acls, deniesGroup) && mayHaveDisklessBrokers(ctx, s.Client) {
+		warn(s.cmd, olderBrokersStop+"; if you have any, upgrade them or delete the denial")
+	}
+}

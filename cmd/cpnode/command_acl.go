@@ -48,6 +48,7 @@ registry's subjects.`,
 			warn(s.cmd, "--host is empty, so the ACLs apply to all hosts")
 		}
 		s.warnIfOwnPermission(ctx, acls, ops.Deny)
+		s.warnOfGroupDenials(ctx, acls)
 		answer, err := s.CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: acls})
 		if err != nil {
 			return err

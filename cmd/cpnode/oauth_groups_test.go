@@ -76,3 +76,25 @@ func TestGroupsThatMatchNothing(t *testing.T) {
 		{exitOK, "", "quota set User:Group:analysts --produce 1MiB" + at, "quota user=Group:analysts"},
 	})
 }
+
+func TestGroupDenialsWarnOfOlderBrokers(t *testing.T) {
+	t.Parallel()
+	n := startDev(t, filepath.Join(t.TempDir(), "data"))
+	at := " --endpoints " + n.URL()
+	require.NotContains(t, typing(t, exitOK, "", "acl add Group:a --deny read --topic a"+at), olderBrokersStop)
+	registerDisklessBroker(t, n)
+	runSteps(t, []step{
+		{exitOK, "", "acl add Group:b --allow read --topic a" + at, "^ACLs added"},
+		{exitOK, "", "acl add Group:b --deny read --topic a" + at, "^warning: " + olderBrokersStop},
+		{exitOK, "acls: [{user: 'Group:c', deny: [read], topics: [a]}]", "apply -f - --dry-run" + at, "^warning: " + olderBrokersStop},
+	})
+	for _, level := range []int64{ops.RetentionLevel - 1, ops.GroupACLsLevel - 1} {
+		said, err := upgradeEffects(t.Context(), n.client, level)
+		require.NoError(t, err)
+		require.Contains(t, said, olderBrokersStop)
+		require.Contains(t, said, "sasl.oauthbearer.shared.names")
+	}
+	said, err := upgradeEffects(t.Context(), n.client, ops.GroupACLsLevel)
+	require.NoError(t, err)
+	require.Empty(t, said)
+}

@@ -16,6 +16,24 @@ import (
 // upgradeEffects is what people must know before the feature level is raised to that of
 // this release; empty when nothing that they have changes.
 func upgradeEffects(ctx context.Context, client *api.Client, level int64) (string, error) {
+	if level >= ops.GroupACLsLevel {
+		return "", nil
+	}
+	effects, err := effectsUpToLevel8(ctx, client, level)
+	if ops.SharesNames(uint64(level)) {
+		effects += namesStayShared
+	}
+	return effects + groupACLsBegin, err
+}
+
+const namesStayShared = `With OAuth, a token that is named like a stored user, such as a broker's, will still get that user's ACLs.
+Set sasl.oauthbearer.shared.names to reject on every node and broker, unless that is intended.
+`
+
+const groupACLsBegin = `ACLs will be able to name the groups of OAuth tokens. Upgrade all brokers before you add a denial for one:
+` + olderBrokersStop + ".\n"
+
+func effectsUpToLevel8(ctx context.Context, client *api.Client, level int64) (string, error) {
 	if level >= ops.GroupLifetimeLevel {
 		return "", nil
 	}

@@ -115,7 +115,9 @@ func userDeleteCommand() *cobra.Command {
 		Use:   "delete NAME",
 		Short: "Delete a user",
 		Long: `Deletes a user with its password and tokens, and closes its connections and sessions.
-Its allow ACLs are deleted too, so a later user with the same name inherits nothing.`,
+Its allow ACLs are deleted too, so a later user with the same name inherits none.
+If super.users names the user, remove it there first: an OAuth token with that name
+is otherwise a super user once the user is deleted.`,
 		Example: "  cpnode user delete shop",
 	}
 	yes := addYesFlag(c)

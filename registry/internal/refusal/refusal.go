@@ -14,6 +14,7 @@ const (
 	NoRoute          Code = 404
 	MethodNotAllowed Code = 405
 	TooManyRequests  Code = 429
+	Unavailable      Code = 503
 
 	SubjectNotFound       Code = 40401
 	VersionNotFound       Code = 40402

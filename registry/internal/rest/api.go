@@ -187,6 +187,9 @@ func refusalFor(err error) *refusal.Error {
 	if e, ok := errors.AsType[*ops.Error](err); ok && errors.Unwrap(err) == nil && callerCodes[e.Code] != 0 {
 		return callerCodes[e.Code].Errorf("%s", e.Message)
 	}
+	if err == access.ErrUndecided { //nolint:errorlint // errors.Is matches every error with its code
+		return refusal.Unavailable.Errorf("%v", err)
+	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return refusal.Timeout.Errorf("The operation timed out, and may be repeated: %v", err)
 	}

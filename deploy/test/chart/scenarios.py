@@ -291,7 +291,7 @@ def manifests(r: Release) -> None:
         for source, target in ("cpnode.yaml", "kubernetes.yaml"), ("brokers.yaml", "kubernetes-brokers.yaml"):
             text = re.sub(r" +object.store.(endpoint|access.key|secret.key.file): .*\n", "", Path("deploy/kubernetes", source).read_text())
             text = re.sub(r"( +)object.store.url: .*", rf"\1object.store.url: file:///bucket/{r.namespace}\n\1log.level: {level}", text)
-            text = text.replace('namespace: "default"', f"namespace: {r.namespace}")
+            text = text.replace('namespace: "default"', f"namespace: {r.namespace}").replace(":default:", f":{r.namespace}:")
             (r.home / "dist" / target).write_text(text.replace("nodeSelector: {}", f"nodeSelector: {{scenario: {r.namespace}}}"))
 
     (r.home / "dist").mkdir()
@@ -303,7 +303,7 @@ def manifests(r: Release) -> None:
     run("env", f"--chdir={r.home}", "sh", "-ec", commands)
     r.await_rollout()
     r.trust()
-    r.cpnode("access", "on")
+    r.cpnode("access", "on", "--yes")
     (r.home / "apply.yaml").write_text(json.dumps(r.values["apply"]["file"]))
     r.cpnode("apply", f"--file={r.home}/apply.yaml")
     r.start_writing()

@@ -13,8 +13,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-func (n *served) addGroupACL(t *testing.T, permission, group string) {
-	_, err := n.embedded.CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{{
+func (s *served) addGroupACL(t *testing.T, permission, group string) {
+	_, err := s.embedded.CreateAcls(t.Context(), &ops.CreateAclsRequest{ACLs: []ops.ACL{{
 		ResourceType: ops.ResourceCluster, ResourceName: ops.ClusterName, PatternType: ops.PatternLiteral,
 		Principal: ops.GroupPrefix + group, Host: ops.Wildcard, Operation: string(access.Describe), Permission: permission,
 	}}})

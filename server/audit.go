@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/internal/auditlog"
+	"github.com/cpnode/cpnode/server/internal/auditlog"
 )
 
 func (c *Config) checkAuditLogFile() error {

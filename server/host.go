@@ -16,9 +16,9 @@ import (
 
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/broker"
-	"github.com/cpnode/cpnode/internal/auditlog"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry"
+	"github.com/cpnode/cpnode/server/internal/auditlog"
 	"github.com/cpnode/cpnode/server/internal/health"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/server/internal/usage"

@@ -16,7 +16,6 @@ import (
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/internal/asyncwriter"
-	"github.com/cpnode/cpnode/internal/auditlog"
 	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 	"github.com/cpnode/cpnode/server"
@@ -41,7 +40,7 @@ func serve(cmd *cobra.Command, c config.Config, announce announcer, readerGone f
 			return service{}, err
 		}
 		out := cmd.OutOrStdout()
-		if c.AuditLogFile == auditlog.Stdout { // its reader expects nothing but JSON
+		if c.AuditLogFile == "stdout" { // its reader expects nothing but JSON
 			out = cmd.ErrOrStderr()
 		}
 		return service{

@@ -82,7 +82,7 @@ func (f *file) endsInsideLine() bool {
 	if err != nil {
 		return false
 	}
-	defer in.Close()
+	defer func() { _ = in.Close() }()
 	last := make([]byte, 1)
 	if _, err := in.Seek(-1, io.SeekEnd); err != nil {
 		return false

@@ -48,6 +48,11 @@ type AuditEvent struct {
 	Routine bool
 }
 
+// Auditor takes the events of the audit log. Requests wait for it, and call it concurrently.
+type Auditor interface {
+	Record(AuditEvent)
+}
+
 // The methods of a login that are no SASL mechanism.
 const (
 	methodNone    = "none"
@@ -81,7 +86,7 @@ func (g *Guard) Record(id *Identity, event AuditEvent) {
 	if event.Kind == AuditLogin {
 		event.Method = id.loginMethod()
 	}
-	g.audit(event)
+	g.audit.Record(event)
 }
 
 func (g *Guard) logChange(id *Identity, event *AuditEvent) {
@@ -116,7 +121,7 @@ func (g *Guard) recordFailedLogin(id *Identity, why string) {
 	if id.Name != "" {
 		event.User = userPrefix + claimedName(id.Name)
 	}
-	g.audit(event)
+	g.audit.Record(event)
 }
 
 func (g *Guard) recordDenial(id *Identity, right Right, request string) {

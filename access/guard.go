@@ -28,8 +28,8 @@ type Config struct {
 	SuperUsers []string
 	// Logger takes refusals and changes, at a limited rate; nil drops them.
 	Logger *slog.Logger
-	// Audit gets every login, denial and change, unless it is nil. Requests wait for it, and call it concurrently.
-	Audit func(AuditEvent)
+	// Audit gets every login, denial and change, unless it is nil.
+	Audit Auditor
 	// Registerer takes the metrics; nil keeps none.
 	Registerer prometheus.Registerer
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
@@ -46,7 +46,7 @@ type Guard struct {
 	lines      lograte.Lines
 	refusals   *prometheus.CounterVec
 
-	audit       func(AuditEvent) // nil without an audit log
+	audit       Auditor // nil without an audit log
 	changeLines lograte.Lines
 
 	loading sync.Mutex

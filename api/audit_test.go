@@ -23,7 +23,7 @@ type auditTrail struct {
 	events []access.AuditEvent
 }
 
-func (a *auditTrail) record(event access.AuditEvent) {
+func (a *auditTrail) Record(event access.AuditEvent) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	const kept = 100 // benchmarks have millions

@@ -77,8 +77,8 @@ type EmbeddedConfig struct {
 	Rack string
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
 	OAuth *oauth.Verifier
-	// Audit gets the events of the audit log, unless it is nil. Requests wait for it, and call it concurrently.
-	Audit func(access.AuditEvent)
+	// Audit gets the events of the audit log, unless it is nil.
+	Audit access.Auditor
 }
 
 // DefaultRequestMemory is enough for 14 requests of 8 MiB at a time, or for thousands of small ones.

@@ -90,7 +90,7 @@ func (s *served) listen(t testing.TB, node Node) {
 		sessions = clockwork.NewFakeClock() // no broker is silent, however slow the machine
 	}
 	s.embedded = NewEmbedded(node, EmbeddedConfig{Limits: s.config.Settings.Limits, Registerer: s.registry, Clock: sessions,
-		Logger: slog.New(slog.NewTextHandler(&s.log, nil)), Audit: s.audit.record})
+		Logger: slog.New(slog.NewTextHandler(&s.log, nil)), Audit: &s.audit})
 	server := NewServer(s.embedded, ServerConfig{Version: "test", Gatherer: s.registry})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -30,8 +30,8 @@ type RemoteConfig struct {
 	Rack string
 	// OAuth verifies the tokens of an OAuth provider; nil accepts none. The caller runs it.
 	OAuth *oauth.Verifier
-	// Audit gets the events of the audit log, unless it is nil. Requests wait for it, and call it concurrently.
-	Audit func(access.AuditEvent)
+	// Audit gets the events of the audit log, unless it is nil.
+	Audit access.Auditor
 }
 
 // Remote is the control plane for a Kafka broker that runs without a node. It holds no copy of the state. One node, in the broker's

@@ -31,15 +31,15 @@ func (h *host) prepareAuditLog(process string) error {
 	return h.config.checkAuditLogFile()
 }
 
-// startAuditLog returns the function that takes events, which is nil without an audit log.
-func (h *host) startAuditLog() (func(access.AuditEvent), error) {
+// startAuditLog returns nil without an audit log.
+func (h *host) startAuditLog() (access.Auditor, error) {
 	if h.auditLog == nil {
 		return nil, nil
 	}
 	if err := h.auditLog.Start(h.config.Version); err != nil {
 		return nil, fmt.Errorf("audit.log.file: %w", err)
 	}
-	return h.auditLog.Record, nil
+	return h.auditLog, nil
 }
 
 func (h *host) droppedAuditEvents() float64 {

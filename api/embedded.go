@@ -96,6 +96,8 @@ type Embedded struct {
 	self   access.Identity
 	guard  *access.Guard
 	limits ops.Limits
+	// hasAuditLog is false without EmbeddedConfig.Audit.
+	hasAuditLog bool
 	// memory is the budget of EmbeddedConfig.RequestMemory.
 	memory     *budget.Budget
 	logger     *slog.Logger
@@ -151,6 +153,7 @@ func NewEmbedded(node Node, config EmbeddedConfig) *Embedded {
 		operations: map[string]*operation{},
 	}
 	e.optional = findOptionalMethods(node, config.Logger)
+	e.hasAuditLog = config.Audit != nil
 	e.compressor.Concurrency = responseCompressors
 	e.self = access.Identity{Kind: access.Node, Name: e.id}
 	e.guard = access.New(node, access.Config{

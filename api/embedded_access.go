@@ -119,7 +119,9 @@ func (e *Embedded) run(
 		e.noteReader(req)
 	}
 	// A node's own broker audits its clients itself.
-	isAudited := identity.Kind != access.Node || op.admin
+	isOfClient := identity.Kind != access.Node || op.admin
+	// The process's log has only the administrative changes, so a commit costs nothing more unless there is an audit log.
+	isAudited := isOfClient && (op.audited || (op.write && e.hasAuditLog))
 	var topics string
 	if isAudited && op.audited {
 		topics = e.describeTopics(ctx, topicPermissions(req)) // afterwards, a deleted topic would have no name
@@ -131,7 +133,7 @@ func (e *Embedded) run(
 		err = e.authorize(ctx, identity, op, req)
 	}
 	// A call that goes on to the new leader is audited there.
-	if isAudited && (op.write || op.audited) && !leaderChanged(op, read, err) {
+	if isAudited && !leaderChanged(op, read, err) {
 		e.audit(ctx, identity, op, req, topics, response, err)
 	}
 	return response, info, err

@@ -18,6 +18,9 @@ func (c *call) audit(code int16, resourceType, name, format string, args ...any)
 	c.record(code, access.AuditEvent{Resource: fmt.Sprintf("%s %.256q", resourceType, name), Details: fmt.Sprintf(format, args...)})
 }
 
+// maxAuditedOffsets bounds the text of one commit, in which each offset repeats the name of its topic.
+const maxAuditedOffsets = 4096
+
 // auditOffsets records a commit by a client that is no member of the group. That is how tools reset offsets, but also how
 // consumers that assign their own partitions commit, every few seconds. A tool connects anew for each reset, so the first commit
 // of a connection always gets its own line. topics and results have an element for each offset.
@@ -27,6 +30,10 @@ func (c *call) auditOffsets(commit *group.Commit, topics []string, results []*in
 	for i, offset := range commit.Offsets {
 		if *results[i] == 0 {
 			stored = append(stored, fmt.Sprintf("%s:%d=%d", topics[i], offset.Partition, offset.Offset))
+		}
+		if len(stored) > maxAuditedOffsets {
+			stored[maxAuditedOffsets] = "..."
+			break
 		}
 		outcome = *results[i]
 	}

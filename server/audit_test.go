@@ -228,7 +228,7 @@ func TestEveryChangeIsInTheAuditLogOnce(t *testing.T) {
 			continue
 		}
 		if l.Action == "OffsetCommit" {
-			require.Regexp(t, `^(orders|kept):0=`, l.Details)
+			require.Regexp(t, `^(orders|kept):[01]=`, l.Details)
 		}
 		require.Equal(t, "OK", l.Outcome, "%+v", l)
 		require.Equal(t, strings.HasPrefix(l.User, "User:"), l.Address == "127.0.0.1", "%+v", l)

@@ -139,6 +139,23 @@ spec:
           volumeMounts:
             - {name: zone, mountPath: /run/cpnode}
             - {name: zone-lookup, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
+        # Stops a rollout at its first pod if the certificate has expired or lost the pods' names.
+        - name: certificate
+          args: [kubernetes, certificate, $(POD).$(DOMAIN)]
+          image: registry.example.org/cpnode:VERSION
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
+            - {name: DOMAIN, value: cpnode-nodes.$(NAMESPACE).svc}
+          resources:
+            requests: {cpu: 10m, memory: 128Mi}
+            limits: {memory: 128Mi}
+          volumeMounts:
+            - {name: config, mountPath: /etc/cpnode, readOnly: true}
       containers:
         - name: cpnode
           args:

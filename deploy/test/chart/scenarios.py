@@ -24,6 +24,10 @@ def expect(text: str, *parts: str) -> None:
         assert part in text, f"{part!r} is missing from:\n{text}"
 
 
+def has_failed_init(pod: Json) -> bool:
+    return any(status["restartCount"] for status in pod["status"].get("initContainerStatuses", []))
+
+
 def names(count: int) -> list[str]:
     return [f"cpnode-{i}" for i in range(count)]
 
@@ -448,17 +452,34 @@ def certificate_names(r: Release) -> None:
     r.upgrade({"tls": {"source": "existing"}})
     r.say("a certificate without the pods' names is not loaded, is reported, and fails an upgrade")
 
+    set_certificate((r.home / "new.crt").read_text(), (r.home / "new.key").read_text())
+    r.kubectl("delete", "pod", "cpnode-2")
+    eventually("the refusal", lambda: "running pods have kept" in r.logs("cpnode-2.*.certificate.log"))
+    set_certificate(*good)
+    eventually("the new node", lambda: is_ready(r.get("pod", "cpnode-2")))
+    r.say("a node that is replaced meanwhile waits until it is corrected")
+
     def set_broker_certificate(cert: str, key: str) -> None:
         r.kubectl("patch", "secret", "cpnode-broker", "-p", json.dumps({"stringData": {"tls.crt": cert, "tls.key": key}}))
 
     good = r.secret("cpnode-broker", "tls.crt"), r.secret("cpnode-broker", "tls.key")
     set_broker_certificate((r.home / "new.crt").read_text(), (r.home / "new.key").read_text())
     r.kubectl("rollout", "restart", "statefulset/cpnode-brokers")
-    eventually("the refusal", lambda: "running brokers have kept" in r.logs("cpnode-brokers-*.certificate.log"))
+    eventually("the refusal", lambda: "running pods have kept" in r.logs("cpnode-brokers-*.certificate.log"))
     assert is_ready(r.get("pod", "cpnode-brokers-0"))
     set_broker_certificate(*good)
     r.kubectl("rollout", "status", "statefulset/cpnode-brokers", "--timeout=120s")
     r.say("it stops a restart of the brokers at the first pod, until it is corrected")
+
+    (r.home / "good.crt").write_text(good[0])
+    expired = run("env", f"--chdir={r.home}", *"openssl x509 -in good.crt -CA tls.crt -CAkey tls.key -days -1".split())
+    set_broker_certificate(expired, good[1])
+    r.kubectl("rollout", "restart", "statefulset/cpnode-brokers")
+    eventually("the refusal", lambda: any(has_failed_init(pod) for pod in r.pods("cpnode-broker").values()))
+    assert is_ready(r.get("pod", "cpnode-brokers-0"))
+    set_broker_certificate(*good)
+    r.kubectl("rollout", "status", "statefulset/cpnode-brokers", "--timeout=120s")
+    r.say("so does an expired certificate")
 
 
 @scenario

@@ -5,7 +5,7 @@
 //   - [Operate] runs all the time. It replaces outdated nodes while the quorum allows it, joins new ones, and rotates the
 //     brokers' token. It keeps no state, and nothing but those changes depends on it.
 //   - [AwaitRollout] is the hook after an install, upgrade or rollback.
-//   - [FindZone] is the init container of nodes and brokers, and [CheckBrokerCertificate] another one of the brokers.
+//   - [FindZone] and [CheckPodCertificate] are the init containers of nodes and brokers.
 //
 // The names of objects follow from the release's name, as in the chart's templates.
 package kubernetes

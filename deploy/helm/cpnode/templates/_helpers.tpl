@@ -111,6 +111,16 @@ image: {{ .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}
 {{ include "cpnode.containerSettings" . }}
 {{- end }}
 
+{{- define "cpnode.certificateContainer" -}}
+# Stops a rollout at its first pod if the certificate has expired or lost the pods' names.
+- name: certificate
+  args: [kubernetes, certificate, {{ .host }}]
+  {{- include "cpnode.toolContainer" .root | nindent 2 }}
+  {{- include "cpnode.toolResources" .root | nindent 2 }}
+  volumeMounts:
+    - {name: config, mountPath: /etc/cpnode, readOnly: true}
+{{- end }}
+
 {{/* Ends in the list of variables, which the callers continue. */}}
 {{- define "cpnode.containerSettings" -}}
 securityContext:

@@ -8,7 +8,10 @@ does not turn this on by itself, because whoever runs it may not be allowed to c
 {{- ternary "true" "" .Values.zoneLookup }}
 {{- else if semverCompare "<1.35.0-0" .Capabilities.KubeVersion.Version }}
 {{- $nodes := lookup "apps/v1" "StatefulSet" (include "cpnode.namespace" .) .Release.Name }}
-{{- if or (not $nodes) (dig "spec" "template" "spec" "initContainers" list $nodes) }}true{{ end }}
+{{- if not $nodes }}true{{ end }}
+{{- range dig "spec" "template" "spec" "initContainers" list $nodes }}
+{{- if eq .name "zone" }}true{{ end }}
+{{- end }}
 {{- end }}
 {{- end }}
 

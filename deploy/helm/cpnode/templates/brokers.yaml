@@ -99,13 +99,7 @@ spec:
         {{- if $lookup }}
         {{- include "cpnode.zoneContainer" $ | nindent 8 }}
         {{- end }}
-        # Stops a rollout at its first pod if the certificate has lost the brokers' names.
-        - name: certificate
-          args: [kubernetes, certificate, {{ $host }}]
-          {{- include "cpnode.toolContainer" $ | nindent 10 }}
-          {{- include "cpnode.toolResources" $ | nindent 10 }}
-          volumeMounts:
-            - {name: config, mountPath: /etc/cpnode, readOnly: true}
+        {{- include "cpnode.certificateContainer" (dict "root" $ "host" $host) | nindent 8 }}
       containers:
         - name: broker
           args:

@@ -81,10 +81,11 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- include "cpnode.spread" $name | nindent 6 }}
-      {{- if $lookup }}
       initContainers:
+        {{- if $lookup }}
         {{- include "cpnode.zoneContainer" . | nindent 8 }}
-      {{- end }}
+        {{- end }}
+        {{- include "cpnode.certificateContainer" (dict "root" . "host" "$(POD).$(DOMAIN)") | nindent 8 }}
       containers:
         - name: cpnode
           args:

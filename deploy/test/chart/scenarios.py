@@ -471,8 +471,10 @@ def certificate_names(r: Release) -> None:
     r.kubectl("rollout", "status", "statefulset/cpnode-brokers", "--timeout=120s")
     r.say("it stops a restart of the brokers at the first pod, until it is corrected")
 
-    (r.home / "good.crt").write_text(good[0])
-    expired = run("env", f"--chdir={r.home}", *"openssl x509 -in good.crt -CA tls.crt -CAkey tls.key -days -1".split())
+    (r.home / "good.key").write_text(good[1])
+    openssl = "env", f"--chdir={r.home}", "openssl"
+    request = run(*openssl, *"x509 -x509toreq -copy_extensions copy -key good.key".split(), stdin=good[0])
+    expired = run(*openssl, *"x509 -req -copy_extensions copy -CA tls.crt -CAkey tls.key -days -1".split(), stdin=request)
     set_broker_certificate(expired, good[1])
     r.kubectl("rollout", "restart", "statefulset/cpnode-brokers")
     eventually("the refusal", lambda: any(has_failed_init(pod) for pod in r.pods("cpnode-broker").values()))

@@ -78,7 +78,7 @@ func kubernetesAwaitCommand() *cobra.Command {
 
 func kubernetesCertificateCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "certificate HOST", Short: "Fail if a pod's certificate has expired or lost its name",
+		Use: "certificate HOST", Short: "Fail if clients would reject a pod's new certificate",
 		Example: "  cpnode kubernetes certificate cpnode-brokers-0.cpnode-brokers.default.svc",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return kubernetes.CheckPodCertificate(cmd.Context(), args[0])

@@ -109,7 +109,7 @@ spec:
           volumeMounts:
             - {name: zone, mountPath: /run/cpnode}
             - {name: zone-lookup, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}
-        # Stops a rollout at its first pod if the certificate has expired or lost the pods' names.
+        # Stops a rollout at its first pod if clients would reject the new certificate.
         - name: certificate
           args: [kubernetes, certificate, $(POD).cpnode-brokers.$(NAMESPACE).svc]
           image: registry.example.org/cpnode:VERSION

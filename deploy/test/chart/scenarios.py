@@ -24,10 +24,6 @@ def expect(text: str, *parts: str) -> None:
         assert part in text, f"{part!r} is missing from:\n{text}"
 
 
-def has_failed_init(pod: Json) -> bool:
-    return any(status["restartCount"] for status in pod["status"].get("initContainerStatuses", []))
-
-
 def names(count: int) -> list[str]:
     return [f"cpnode-{i}" for i in range(count)]
 
@@ -477,7 +473,7 @@ def certificate_names(r: Release) -> None:
     expired = run(*openssl, *"x509 -req -copy_extensions copy -CA tls.crt -CAkey tls.key -days -1".split(), stdin=request)
     set_broker_certificate(expired, good[1])
     r.kubectl("rollout", "restart", "statefulset/cpnode-brokers")
-    eventually("the refusal", lambda: any(has_failed_init(pod) for pod in r.pods("cpnode-broker").values()))
+    eventually("the refusal", lambda: "is only valid from" in r.logs("cpnode-brokers-*.certificate.log"))
     assert is_ready(r.get("pod", "cpnode-brokers-0"))
     set_broker_certificate(*good)
     r.kubectl("rollout", "status", "statefulset/cpnode-brokers", "--timeout=120s")

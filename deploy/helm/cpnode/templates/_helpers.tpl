@@ -112,7 +112,7 @@ image: {{ .Values.image.repository }}:{{ $tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{- define "cpnode.certificateContainer" -}}
-# Stops a rollout at its first pod if the certificate has expired or lost the pods' names.
+# Stops a rollout at its first pod if clients would reject the new certificate.
 - name: certificate
   args: [kubernetes, certificate, {{ .host }}]
   {{- include "cpnode.toolContainer" .root | nindent 2 }}

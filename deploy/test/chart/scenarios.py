@@ -481,6 +481,20 @@ def certificate_names(r: Release) -> None:
 
 
 @scenario
+def lost_certificates(r: Release) -> None:
+    r.install({})
+    r.kubectl("delete", "secret", "cpnode-ca", "cpnode-tls", "cpnode-broker")
+    expect(r.upgrade({}, fails=True), "no client would trust a new CA")
+    r.stop_writing()
+    r.say("an upgrade does not replace a lost CA while nodes serve")
+
+    r.kubectl("delete", "pods", "-l", "app.kubernetes.io/name=cpnode")
+    r.upgrade({})
+    r.start_writing()
+    r.say("it does once their pods are deleted")
+
+
+@scenario
 def lost_volumes(r: Release) -> None:
     r.install({"config": {"archive.interval.ms": 200}})
     lose(r, "cpnode-2")

@@ -68,6 +68,11 @@ func (r Release) loadAuthorities(ctx context.Context, names []string) (cas autho
 		if err != nil {
 			return cas, nil, err
 		}
+		if stored == nil && cas.issuer == nil {
+			if err := r.checkNewIssuer(ctx, name); err != nil {
+				return cas, nil, err
+			}
+		}
 		if stored == nil {
 			stored = &secret{}
 			if stored.Data, err = newAuthority(r.Name + "-" + name); err != nil {
@@ -90,6 +95,18 @@ func (r Release) loadAuthorities(ctx context.Context, names []string) (cas autho
 	}
 	return cas, changes, nil
 }
+
+// checkNewIssuer rejects a new signing CA while nodes serve, because no client would trust their next certificates.
+func (r Release) checkNewIssuer(ctx context.Context, name string) error {
+	nodes, err := r.statefulSet(ctx, r.Name)
+	if err != nil || nodes == nil || nodes.Status.ReadyReplicas == 0 {
+		return err
+	}
+	return fmt.Errorf("tls.authorities: the Secret %s-%s does not exist, and no client would trust a new CA: restore the Secret, or %s; "+
+		"if all certificates are lost, delete the nodes' pods first, and give every client the new ca.crt", r.Name, name, threeSteps)
+}
+
+const threeSteps = "replace a CA in three upgrades, with [OLD, NEW], [NEW, OLD] and [NEW]"
 
 // update returns the keys and annotations that a certificate's Secret must get.
 func (a authorities) update(c Certificate, present *secret, overlap time.Duration) (
@@ -157,12 +174,11 @@ func fingerprintOf(ca *x509.Certificate) string { return fmt.Sprintf("%x", sha25
 // change at a time of its own. The same goes for earlier versions, until the present one has had the time to spread. So a step
 // can be taken back at once, while the next one must wait.
 func (a authorities) checkOverlap(present *secret, trusted []*x509.Certificate, inUse versions) error {
-	const steps = "replace a CA in three upgrades, with [OLD, NEW], [NEW, OLD] and [NEW]"
 	if !isSignedBy(present.Data["tls.crt"], a.trusted...) {
-		return fmt.Errorf("is from another CA: set tls.source=existing to keep it, or %s", steps)
+		return fmt.Errorf("is from another CA: set tls.source=existing to keep it, or %s", threeSteps)
 	}
 	if !slices.ContainsFunc(trusted, a.issuer.Leaf.Equal) {
-		return fmt.Errorf("does not trust the first CA yet: %s", steps)
+		return fmt.Errorf("does not trust the first CA yet: %s", threeSteps)
 	}
 	dropsIssuer := slices.ContainsFunc(inUse.issuers, func(id string) bool {
 		return !slices.ContainsFunc(a.trusted, func(ca *x509.Certificate) bool { return fingerprintOf(ca) == id })

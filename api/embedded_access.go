@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"slices"
@@ -44,6 +45,9 @@ func (e *Embedded) authorize(ctx context.Context, identity *access.Identity, op 
 	if listsOwnTopics(identity, req) {
 		return e.guard.Check(identity)
 	}
+	if operation, table := tablePermission(req); table != nil && !e.hasClusterPermission(identity, op.need) {
+		return e.authorizeTable(ctx, identity, op, operation, table)
+	}
 	var topics []topicPermission
 	// While access control is off, the guard records which permissions anonymous clients would need. For their changes it should record
 	// the narrower ones on topics, which is worth a read of the state only for such rare requests.
@@ -64,6 +68,25 @@ func (e *Embedded) authorize(ctx context.Context, identity *access.Identity, op 
 			}
 			return r.hideName(identity, err)
 		}
+	}
+	return err
+}
+
+// authorizeTable checks a permission on the topic of a table. A denial reveals neither that topic's name, nor whether the table exists.
+func (e *Embedded) authorizeTable(
+	ctx context.Context, identity *access.Identity, op *operation, operation access.Operation, table *ops.DescribeTableRequest,
+) error {
+	topic := cmp.Or(table.TopicName, table.Name)
+	_, err := e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+		_, t, _, err := table.Find(tx)
+		topic = cmp.Or(t.TopicName, topic)
+		return err
+	})
+	if err == nil {
+		err = e.guard.AuthorizeRequest(identity, operation.Topic(topic), op.name)
+	}
+	if ops.HasCode(err, ops.Unauthorized) {
+		return ops.Errorf(ops.Unauthorized, "%s lacks the permission %s on the table's TOPIC", identity.Principal(), operation)
 	}
 	return err
 }

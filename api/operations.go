@@ -215,6 +215,13 @@ func (o Operations) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, op
 	return do[ops.CommitSealResponse](ctx, o.by, "commit-seal", r, opts)
 }
 
+// CommitTable makes a new metadata file the current one of an Iceberg table, and moves the table's offsets, in one entry.
+// It returns `INVALID_UPDATE_VERSION` and changes nothing unless the table is still at `version`, and each range begins at the
+// table's offset, or above it at offsets that were deleted. A paused or dropped table takes no commit that moves offsets.
+func (o Operations) CommitTable(ctx context.Context, r *ops.CommitTableRequest, opts ...Option) (*ops.CommitTableResponse, error) {
+	return do[ops.CommitTableResponse](ctx, o.by, "commit-table", r, opts)
+}
+
 // CompactBatches replaces ranges of offsets with what the pass has left of them, and renews its lease. `last` ends
 // the pass. Retries, fences and unused objects are as for merge-batches.
 // See [ops.CompactBatchesRequest].
@@ -319,6 +326,11 @@ func (o Operations) DescribePartitions(ctx context.Context, r *ops.DescribeParti
 	return do[ops.DescribePartitionsResponse](ctx, o.by, "describe-partitions", r, opts)
 }
 
+// DescribeTable describes an Iceberg table, and how far it has read each partition. Only `table_id` finds a dropped table.
+func (o Operations) DescribeTable(ctx context.Context, r *ops.DescribeTableRequest, opts ...Option) (*ops.DescribeTableResponse, error) {
+	return do[ops.DescribeTableResponse](ctx, o.by, "describe-table", r, opts)
+}
+
 // DescribeTopic returns a topic and its logs, in the format of get-log-info. Specify `topic_id`, or `topic_name` for
 // a live topic. A topic that is marked for compaction has `compacted_since`, and its logs have `compacted_at` and
 // `dirty_bytes` unless 0. A topic that was created with a default retention has it in `defaults`, and `inherited` lists the
@@ -332,6 +344,12 @@ func (o Operations) DescribeTopic(ctx context.Context, r *ops.DescribeTopicReque
 // (feature level 8).
 func (o Operations) DescribeTransactions(ctx context.Context, r *ops.DescribeTransactionsRequest, opts ...Option) (*ops.DescribeTransactionsResponse, error) {
 	return do[ops.DescribeTransactionsResponse](ctx, o.by, "describe-transactions", r, opts)
+}
+
+// DropTable removes an Iceberg table from the catalog, and unsets `table.enable` on its topic. The table stays in the trash
+// for `topic.undelete.window.ms`, and its files are deleted after that.
+func (o Operations) DropTable(ctx context.Context, r *ops.DropTableRequest, opts ...Option) (*ops.DropTableResponse, error) {
+	return do[ops.DropTableResponse](ctx, o.by, "drop-table", r, opts)
 }
 
 // ElectLeader elects another leader of a partition.
@@ -560,6 +578,11 @@ func (o Operations) ListSharePartitions(ctx context.Context, r *ops.ListSharePar
 	return do[ops.ListSharePartitionsResponse](ctx, o.by, "list-share-partitions", r, opts)
 }
 
+// ListTables lists the Iceberg tables, with those that are dropped. A cluster has at most 10,000.
+func (o Operations) ListTables(ctx context.Context, r *ops.ListTablesRequest, opts ...Option) (*ops.ListTablesResponse, error) {
+	return do[ops.ListTablesResponse](ctx, o.by, "list-tables", r, opts)
+}
+
 // ListTopics lists up to `limit` topics (default 1,000, maximum 10,000), ordered by id. Pass `next` as `after` to
 // get the next page; it is "" on the last page. `deleted_at` is -1 for a live topic. A deleted topic that can be restored
 // also has `purge_at`. With `authorized_only`, a user without a permission on the cluster gets the topics that they may
@@ -685,6 +708,11 @@ func (o Operations) RepairDisklessLog(ctx context.Context, r *ops.RepairDiskless
 	return do[ops.RepairDisklessLogResponse](ctx, o.by, "repair-diskless-log", r, opts)
 }
 
+// ReportTable records the `problem` of an Iceberg table, or its `damage`, as describe-table shows them.
+func (o Operations) ReportTable(ctx context.Context, r *ops.ReportTableRequest, opts ...Option) (*ops.ReportTableResponse, error) {
+	return do[ops.ReportTableResponse](ctx, o.by, "report-table", r, opts)
+}
+
 // SetAccess sets whether authentication is required on all listeners of all nodes.
 func (o Operations) SetAccess(ctx context.Context, r *ops.SetAccessRequest, opts ...Option) (*ops.SetAccessResponse, error) {
 	return do[ops.SetAccessResponse](ctx, o.by, "set-access", r, opts)
@@ -696,6 +724,12 @@ func (o Operations) SetAccess(ctx context.Context, r *ops.SetAccessRequest, opts
 // permanently deletes a topic that is already in the trash. `"dry_run": true` returns the result without changing anything.
 func (o Operations) TrashTopics(ctx context.Context, r *ops.TrashTopicsRequest, opts ...Option) (*ops.TrashTopicsResponse, error) {
 	return do[ops.TrashTopicsResponse](ctx, o.by, "trash-topics", r, opts)
+}
+
+// UndeleteTable takes an Iceberg table out of the trash. It is paused afterwards, and gets a suffix if its name is taken.
+// The request is rejected if the topic has a new table.
+func (o Operations) UndeleteTable(ctx context.Context, r *ops.UndeleteTableRequest, opts ...Option) (*ops.UndeleteTableResponse, error) {
+	return do[ops.UndeleteTableResponse](ctx, o.by, "undelete-table", r, opts)
 }
 
 // UndeleteTopic restores a topic from the trash, under its old name or `topic_name`. The topic keeps its id, and

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/policy"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -34,6 +35,19 @@ type topicPermission struct {
 	name      string
 }
 
+// tablePermission returns the ACL operation on its topic that a request about a table needs, and the way to find that table.
+func tablePermission(req ops.Request) (access.Operation, *ops.DescribeTableRequest) {
+	switch r := req.(type) {
+	case *ops.DescribeTableRequest:
+		return access.Describe, r
+	case *ops.DropTableRequest:
+		return access.Delete, &ops.DescribeTableRequest{TableID: r.TableID}
+	case *ops.UndeleteTableRequest:
+		return access.Delete, &ops.DescribeTableRequest{TableID: r.TableID}
+	}
+	return "", nil
+}
+
 // topicPermissions returns the permissions on topics that together can replace the request's permission on the cluster. They are those
 // that the same change needs through the Kafka protocol. Most requests have none.
 func topicPermissions(req ops.Request) []topicPermission {
@@ -42,7 +56,14 @@ func topicPermissions(req ops.Request) []topicPermission {
 		if slices.ContainsFunc(r.Topics, func(t ops.CreateTopic) bool { return t.SourceClusterID != "" }) {
 			return nil // a migration reads the source cluster with the cluster's credentials
 		}
-		return each(r.Topics, func(t ops.CreateTopic) topicPermission { return topicPermission{access.Create, t.TopicID, t.TopicName} })
+		var permissions []topicPermission
+		for _, t := range r.Topics {
+			permissions = append(permissions, topicPermission{access.Create, t.TopicID, t.TopicName})
+			if topicconfig.TableEnable.Of(t.Config) { // the table's files have the records
+				permissions = append(permissions, topicPermission{access.Read, t.TopicID, t.TopicName})
+			}
+		}
+		return slices.Compact(permissions)
 	case *ops.DeleteTopicsRequest:
 		return each(r.TopicIDs, func(id store.TopicID) topicPermission { return topicPermission{operation: access.Delete, id: id} })
 	case *ops.TrashTopicsRequest:

@@ -37,6 +37,8 @@ type ServerConfig struct {
 	Console *Console
 	// SchemaRegistry is served under SchemaRegistryPath; it may be nil.
 	SchemaRegistry GuardedService
+	// Catalog is Iceberg's REST catalog, which is served under CatalogPath; it may be nil.
+	Catalog GuardedService
 }
 
 // Server is the HTTP side of a node: HTTP/1.1 and cleartext HTTP/2 on one port.

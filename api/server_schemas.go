@@ -2,12 +2,9 @@ package api
 
 import (
 	"context"
-	"net/http"
-	"strings"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/console"
-	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -41,33 +38,4 @@ func (s *Server) addSchemaRoutes(routes map[string]route) {
 			}
 			return schemas.Subject(ctx, identity, r)
 		})
-}
-
-// routeFor also finds the schema registry, which has routes and methods of its own, and the actions of the web UI.
-func (s *Server) routeFor(r *http.Request) (route, bool) {
-	if s.config.SchemaRegistry != nil && strings.HasPrefix(r.URL.Path, SchemaRegistryPath+"/") {
-		return route{[]string{r.Method}, s.serveSchemaRegistry}, true
-	}
-	if s.isAction(r) {
-		return route{[]string{http.MethodPost}, s.serveAction}, true
-	}
-	rt, ok := s.routes[r.URL.Path]
-	return rt, ok
-}
-
-// serveSchemaRegistry authenticates a request, and passes it to the schema registry's handler. Errors are sent in the registry's
-// format.
-func (s *Server) serveSchemaRegistry(w http.ResponseWriter, r *http.Request) {
-	// A schema is a client's text, and this origin holds the web UI's session.
-	w.Header().Set("X-Content-Type-Options", "nosniff")
-	identity, err := s.identify(r)
-	if err == nil {
-		err = s.hosts.checkChange(r, identity)
-	}
-	if err != nil {
-		addChallenge(w, r, protocol.CodeOf(err))
-		s.config.SchemaRegistry.WriteError(w, err)
-		return
-	}
-	http.StripPrefix(SchemaRegistryPath, s.config.SchemaRegistry.Handler(identity)).ServeHTTP(w, r)
 }

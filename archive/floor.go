@@ -44,10 +44,19 @@ func (a *Archiver) RaiseFloor(ctx context.Context, windowStart int64) error {
 }
 
 // lastMark returns the highest log index at which one of the files that were marked for deletion before the given time got its mark, or
-// 0 if there are none. The archive's floor must reach that index before their objects may be deleted.
+// 0 if there are none. The marks of tables count too. The archive's floor must reach that index before their objects may be deleted.
 func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, err error) {
 	files := 0
 	_, err = a.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) error {
+		err := tx.Tables(store.TableID{}, func(_ store.TableID, t *store.Table) (bool, error) {
+			if t.Mark.At < before {
+				index = max(index, t.Mark.Index)
+			}
+			return true, nil
+		})
+		if err != nil {
+			return err
+		}
 		return tx.DeletingFiles(before, func(f *store.File) bool {
 			index, files = max(index, f.MarkedAtIndex, 1), files+1 // a mark from before the claim has no index
 			return files < maxDueFiles

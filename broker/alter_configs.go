@@ -106,7 +106,8 @@ func (b *Broker) changeConfig(ctx context.Context, c *call, change *configChange
 			return isDefault && value == info.Config[key]
 		})
 	}
-	if v = cmp.Or(v, b.checkLags(info.Config, &t), missing); v.code != 0 || validateOnly {
+	v = cmp.Or(v, b.checkLags(info.Config, &t), b.checkTable(c, change.name, info.Config, t.Config), missing)
+	if v.code != 0 || validateOnly {
 		return v
 	}
 	v = b.putTopic(ctx, c, t)

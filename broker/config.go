@@ -73,6 +73,8 @@ type Config struct {
 	// MaxTimestampAhead is how far in the future a record's time may be; a wrong one would
 	// hold up retention (message.timestamp.after.max.ms).
 	MaxTimestampAhead time.Duration
+	// TableMaxLag replaces the default of table.max.lag.ms, unless it is 0.
+	TableMaxLag time.Duration
 
 	// MaxRequestBytes bounds one request (socket.request.max.bytes).
 	MaxRequestBytes int

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -72,6 +73,10 @@ func (c *Config) topicDefault(key string) string {
 		return strconv.Itoa(c.MaxMessageBytes)
 	case topicconfig.TimestampAfterMaxMs.Name:
 		return millis(c.MaxTimestampAhead)
+	case topicconfig.TableMaxLagMs.Name:
+		if c.TableMaxLag > 0 {
+			return millis(c.TableMaxLag)
+		}
 	}
 	return topicKeys[key].Default
 }
@@ -114,6 +119,18 @@ func (b *Broker) checkLags(present map[string]string, change *ops.CreateTopic) i
 		changed = changed || lags[key] != present[key]
 	}
 	if err := ops.CheckCompactionLags(lags); err != nil && changed && b.featureLevel() >= ops.CompactionLevel {
+		return errorStatus(kerr.InvalidConfig, err.Message)
+	}
+	return itemStatus{}
+}
+
+// checkTable is for a change that may enable a table. The table's files have the topic's records, so that needs the permission to
+// read them.
+func (b *Broker) checkTable(c *call, name string, present, set map[string]string) itemStatus {
+	if topicconfig.TableEnable.Of(set) && !topicconfig.TableEnable.Of(present) && !c.may(access.Read.Topic(name)) {
+		return itemStatus{topicDenied, c.denialMessage()}
+	}
+	if err := ops.CheckTableConfig(name, set, b.plane.Settings()); err != nil {
 		return errorStatus(kerr.InvalidConfig, err.Message)
 	}
 	return itemStatus{}

@@ -120,7 +120,7 @@ func (s *beginCompactionSteps) claimPass(
 	if s.ageless && rules.minLagMs > 0 {
 		return claim, false, nil
 	}
-	due, err := rules.nextPass(tx, &l)
+	due, err := rules.nextPass(tx, claim.Log, &l)
 	*rowsRead += due.rowsRead
 	claim.ExpiredBelow = due.expiredBelow
 	claim.End = due.end
@@ -167,6 +167,9 @@ func (c *beginPasses) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 			*p = store.CompactionPass{
 				Number: p.Number, Running: true, DueSince: claim.DueSince, End: claim.End, ExpiredBelow: claim.ExpiredBelow,
 				Unread: store.AllRead,
+			}
+			if err := noteCompactedAhead(tx, claim.Log, claim.End); err != nil {
+				return err
 			}
 		}
 		p.RenewedAt = nowMs

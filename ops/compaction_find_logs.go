@@ -100,7 +100,7 @@ func (s *compactionScan) scanLogs(t *store.Topic) (bool, error) {
 		pass := l.Compaction().Pass
 		due := duePass{since: min(pass.DueSince, rules.nowMs)}
 		if !pass.Running {
-			due, err = rules.nextPass(s.tx, l)
+			due, err = rules.nextPass(s.tx, k, l)
 		}
 		s.read += due.rowsRead
 		if due.since <= rules.nowMs {

@@ -128,9 +128,13 @@ type duePass struct {
 // nextPass returns the next pass over a log that has none running. There are three reasons for one: tombstones have expired,
 // dirty batches are due, or an earlier pass could not read a batch. It scans batches only if the log's row says that they may be
 // due.
-func (r *compactionRules) nextPass(tx *store.ReadTx, l *store.Log) (duePass, error) {
+func (r *compactionRules) nextPass(tx *store.ReadTx, k store.LogKey, l *store.Log) (duePass, error) {
 	state := l.Compaction()
 	p := duePass{since: never, end: l.CleanEnd(), rowsRead: 1}
+	table, err := tableWaitOf(tx, k)
+	if err != nil || table.keepsBelow(l.CleanEnd(), 0, r.nowMs) { // every pass rewrites the clean batches too
+		return p, err
+	}
 	for _, h := range state.Horizons {
 		if at := timeAfter(h.At, r.tombstoneMs); at <= r.nowMs && r.mayExpire(h, l) {
 			p.since = min(p.since, at)
@@ -141,7 +145,7 @@ func (r *compactionRules) nextPass(tx *store.ReadTx, l *store.Log) (duePass, err
 	if c.Next() {
 		// A pass for expired tombstones includes the dirty batches only if they are due themselves. Otherwise their tombstones
 		// would in turn make the next pass due, whatever the dirty ratio is.
-		dirty := r.nextDirtyPass(&c, l)
+		dirty := r.nextDirtyPass(&c, l, table)
 		p.rowsRead += dirty.rowsRead
 		if dirty.since <= r.nowMs {
 			p.since = min(p.since, dirty.since)
@@ -171,7 +175,7 @@ func (r *compactionRules) mayExpire(h store.Horizon, l *store.Log) bool {
 //
 // They are due after the maximum lag. They are due earlier if they reach the dirty ratio, and have either waited for waitMs or
 // filled a segment.
-func (r *compactionRules) nextDirtyPass(c *store.BatchCursor, l *store.Log) duePass {
+func (r *compactionRules) nextDirtyPass(c *store.BatchCursor, l *store.Log, table tableWait) duePass {
 	state := l.Compaction()
 	dirty := l.DirtyBytes()
 	oldest := min(cmp.Or(state.DirtySince, never), c.Batch().LogAppendTimestamp)
@@ -181,7 +185,7 @@ func (r *compactionRules) nextDirtyPass(c *store.BatchCursor, l *store.Log) dueP
 	if overdue > r.nowMs && !mayBeDue {
 		return duePass{since: never}
 	}
-	d := r.measureCleanable(c, l)
+	d := r.measureCleanable(c, l, table)
 	p := duePass{since: never, rowsRead: d.rows}
 	if d.oldEnd > 0 {
 		p.since = min(overdue, max(waited, d.ratioAt))
@@ -210,8 +214,8 @@ type cleanableRange struct {
 }
 
 // measureCleanable scans the dirty batches from c, which must be at the first of them. It stops at the last stable offset, at a
-// batch that is younger than the minimum lag, or when the pass is full.
-func (r *compactionRules) measureCleanable(c *store.BatchCursor, l *store.Log) cleanableRange {
+// batch that is younger than the minimum lag or that the topic's table waits for, or when the pass is full.
+func (r *compactionRules) measureCleanable(c *store.BatchCursor, l *store.Log, table tableWait) cleanableRange {
 	d := cleanableRange{ratioAt: never, segmentAt: never}
 	clean := l.Compaction().CleanBytes
 	bytes := int64(0)
@@ -224,7 +228,7 @@ func (r *compactionRules) measureCleanable(c *store.BatchCursor, l *store.Log) c
 		} else {
 			at = max(at, timeAfter(max(b.LogAppendTimestamp, b.Timestamp()), r.minLagMs))
 		}
-		if b.LastOffset >= l.LastStableOffset() || at > r.nowMs {
+		if b.LastOffset >= l.LastStableOffset() || at > r.nowMs || table.keeps(b, r.nowMs) {
 			break
 		}
 		if d.oldEnd == d.end && timeAfter(b.LogAppendTimestamp, r.waitMs/2) <= r.nowMs {

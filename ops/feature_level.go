@@ -154,6 +154,9 @@ const SubjectACLsLevel = 9
 // GroupACLsLevel is the first feature level at which the principal of an ACL can be a group of the OAuth provider.
 const GroupACLsLevel = 9
 
+// TablesLevel is the first feature level at which a topic can be an Iceberg table.
+const TablesLevel = 9
+
 // exclusiveNamesLevel is the first feature level at which a new cluster rejects OAuth tokens that are named like its users, and
 // at which the state remembers the names of deleted users.
 const exclusiveNamesLevel = 9

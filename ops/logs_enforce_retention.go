@@ -24,6 +24,8 @@ import "github.com/cpnode/cpnode/store"
 //   - With `keep_at_least: true`, that rule applies to every batch. This matches Kafka's `retention.bytes`, and the
 //     retention enforcer uses it.
 //   - A switched partition is also skipped while its log starts below the seal and no remote log start offset is known.
+//
+// A batch that the topic's Iceberg table does not have yet is kept, for up to a day.
 type EnforceRetentionRequest struct {
 	Requests             []EnforceRetention `json:"requests"`
 	MaxBatchesPerRequest int64              `json:"max_batches_per_request" min:"0" doc:"Limit per partition; 0 = no limit."`
@@ -160,6 +162,10 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 	if err != nil || !ok || skip {
 		return trimResult{exists: ok, logStart: l.LogStartOffset}, err
 	}
+	table, err := tableWaitOf(&tx.ReadTx, c.log)
+	if err != nil {
+		return nil, err
+	}
 	retained := l.ByteSize // the size of the log from the current batch on
 	whole := c.keptWhole(&tx.ReadTx, &l)
 	compacted := l.DirtyBytes() < l.ByteSize
@@ -167,7 +173,7 @@ func (c *retainLog) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
 		expired := c.exceedsLimits(retained, b.Timestamp()) && (whole <= 0 || c.isWhollyExpired(retained, b, compacted))
 		retained -= b.ByteSize
 		whole--
-		return expired
+		return expired && !table.keeps(b, c.asOfMs)
 	})
 	if err != nil || t.Batches == 0 {
 		return trimResult{exists: true, logStart: l.LogStartOffset}, err
@@ -203,11 +209,16 @@ func (c *retainLog) readLog(tx *store.ReadTx) (l store.Log, ok, skip bool, err e
 // is not enough to tell.
 func (c *retainLog) hasExpiredBatch(tx *store.ReadTx, l *store.Log) (bool, error) {
 	due := l.Batches() > 0 && c.exceedsLimits(l.ByteSize, l.EarliestBatchTimestamp)
-	if !due || c.keptWhole(tx, l) == 0 {
-		return due, nil
+	if !due {
+		return false, nil
+	}
+	table, err := tableWaitOf(tx, c.log)
+	whole := c.keptWhole(tx, l) > 0
+	if err != nil || (!whole && table == tableWait{}) {
+		return true, err
 	}
 	b, ok, err := firstBatch(tx, l)
-	return ok && c.isWhollyExpired(l.ByteSize, &b, l.DirtyBytes() < l.ByteSize), err
+	return ok && !table.keeps(&b, c.asOfMs) && (!whole || c.isWhollyExpired(l.ByteSize, &b, l.DirtyBytes() < l.ByteSize)), err
 }
 
 // keptWhole returns how many of the oldest batches may be removed only once all of their records have expired. With keepAtLeast,

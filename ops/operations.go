@@ -356,6 +356,30 @@ func init() {
 		SchemaIDsLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
 
+	// Iceberg tables. Retention waits for a table, so one that could not commit on a full disk would keep it full.
+	simpleWrite[CommitTableRequest, TableResult](
+		"commit-table", "Commit a snapshot of an Iceberg table, and move its offsets.",
+		TablesLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
+		runsWhenFull, changesObjects, usesAges)
+	simpleWrite[ReportTableRequest, TableResult](
+		"report-table", "Record a problem of an Iceberg table.",
+		TablesLevel, policy.Write(policy.Brokers, policy.NotAudited, policy.NotIdempotent),
+		runsWhenFull, leavesObjects, ignoresAges)
+	write[DropTableRequest, TableResult, dropTable](
+		"drop-table", "Move an Iceberg table to the trash.",
+		TablesLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
+		runsWhenFull, leavesObjects, ignoresAges)
+	simpleWrite[UndeleteTableRequest, TableResult](
+		"undelete-table", "Restore a dropped Iceberg table.",
+		TablesLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
+		runsWhenFull, leavesObjects, ignoresAges)
+	read[DescribeTableRequest, DescribeTableResponse](
+		"describe-table", "Describe an Iceberg table and its offsets.",
+		TablesLevel, policy.Observers)
+	read[ListTablesRequest, ListTablesResponse](
+		"list-tables", "List Iceberg tables.",
+		TablesLevel, policy.Observers)
+
 	// Lists.
 	read[ListTopicsRequest, ListTopicsResponse](
 		"list-topics", "List topics.",
@@ -387,6 +411,8 @@ func init() {
 		"Record a claim on the object store prefix, the archive's floor, or its end.")
 	internal[updateHolds]("update-holds", HoldsLevel,
 		"Hold objects for a backup, or release them.")
+	internal[advanceTableMark]("advance-table-mark", TablesLevel,
+		"Record that the unneeded files of an Iceberg table are deleted, or take it out of the trash.")
 	internal[advanceBroker]("advance-broker", switchLevel,
 		"Continue a broker state change across its partitions.")
 }

@@ -78,6 +78,8 @@ type Settings struct {
 	InlineBudgetBytes int64
 	// Compaction enables log compaction: create-topics marks topics for it, and begin-compaction starts passes.
 	Compaction bool
+	// NoTableStore makes create-topics reject table.enable, because the cluster has no place for a table's files.
+	NoTableStore bool `json:",omitzero"`
 	// NewTopics holds the defaults that create-topics copies into the config of a new topic.
 	NewTopics TopicDefaults
 }

@@ -19,7 +19,7 @@ import (
 //     `diskless.enable` or `remote.storage.enable`.
 //   - A `min.compaction.lag.ms` above `max.compaction.lag.ms` returns `INVALID_CONFIG`. An invalid config value, or a key
 //     unknown to Kafka other than `diskless.enable`, returns status 400. The control plane acts on `cleanup.policy`,
-//     `retention.*`, `diskless.enable`, `remote.storage.enable`, `unclean.leader.election.enable` and the keys of
+//     `retention.*`, `diskless.enable`, `remote.storage.enable`, `unclean.leader.election.enable`, `table.*` and the keys of
 //     compaction. The Kafka listener acts on a few more.
 type CreateTopicsRequest struct {
 	Topics []CreateTopic `json:"topics"`
@@ -94,6 +94,9 @@ func (r *CreateTopicsRequest) Begin(s Settings) Steps {
 			if len(t.Unset) == 0 {
 				// Only a nil slice is left out of the entry, and earlier releases do not know this field.
 				command.topic.Unset = nil
+			}
+			if rejection := CheckTableConfig(t.TopicName, t.Config, s); rejection != nil {
+				return noopWrite{r, command.reject(rejection).result}
 			}
 			// This guard rejects nothing. It fills in the fields that may be logged only from a certain feature level on.
 			return &singleEntrySteps[CreatedTopic]{command: command, guard: func(tx *store.ReadTx) error {
@@ -193,7 +196,11 @@ func (c *createTopic) decide(tx *store.ReadTx, nowMs int64) (decision[CreatedTop
 	if len(missing) == 0 && (!known || !configured) {
 		return decision[CreatedTopic]{result: result}, nil
 	}
-	return decision[CreatedTopic]{result, func(tx *store.WriteTx) error { return c.write(tx, t, missing) }}, nil
+	table, rejection, err := changeTable(tx, c.topic.TopicID, &t, nowMs)
+	if rejection != nil {
+		return c.reject(rejection), nil
+	}
+	return decision[CreatedTopic]{result, func(tx *store.WriteTx) error { return c.write(tx, t, missing, &table) }}, err
 }
 
 // newRow returns the row of the new topic, without its config.
@@ -314,9 +321,12 @@ func mergedConfig(old, given map[string]string, unset ...string) (merged map[str
 	return merged, !maps.Equal(merged, old)
 }
 
-// write stores the topic's row and creates an empty log for each missing partition.
-func (c *createTopic) write(tx *store.WriteTx, t store.Topic, missing []int32) error {
+// write stores the rows of the topic and its table, and creates an empty log for each missing partition.
+func (c *createTopic) write(tx *store.WriteTx, t store.Topic, missing []int32, table *tableChange) error {
 	if err := tx.PutTopic(c.topic.TopicID, t); err != nil {
+		return err
+	}
+	if err := table.write(tx); err != nil {
 		return err
 	}
 	return each(missing, func(p int32) error {

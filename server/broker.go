@@ -46,7 +46,8 @@ func StartBroker(ctx context.Context, config BrokerConfig) (*Broker, error) {
 	// Close undoes these in reverse: the broker leaves while probes are still answered, and the control plane and the
 	// object store are there for its last commits.
 	if err := b.start(b.listen, b.watchCertificate, b.openOAuth, b.refreshOAuthKeys, b.openObjects, b.connect, b.exportCredentialExpiry,
-		b.startHealth, b.startWorkers, b.openSchemaRegistry, b.startHTTP, b.startKafka, b.startSchemaRegistry); err != nil {
+		b.openTables, b.startHealth, b.startWorkers, b.openSchemaRegistry, b.startHTTP, b.startKafka, b.startSchemaRegistry,
+		b.startTables); err != nil {
 		return nil, err
 	}
 	return b, nil

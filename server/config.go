@@ -53,6 +53,9 @@ type Config struct {
 	// SchemaRegistry configures the schema registry, which is off by default.
 	SchemaRegistry SchemaRegistry
 
+	// Tables configures the Iceberg tables of topics.
+	Tables Tables
+
 	// TLS configures HTTPSAddr and the other listeners with TLS.
 	TLS TLS
 	// ListenerTLS overrides TLS for single Kafka listeners.

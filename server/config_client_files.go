@@ -16,11 +16,16 @@ func (c *Config) checkClientFiles() error {
 			return fmt.Errorf("migration.source.file: %w", err)
 		}
 	}
-	client, err := c.SchemaRegistry.openUIClient()
-	if client != nil {
-		client.Close()
+	for _, open := range []func() (*serde.Client, error){c.SchemaRegistry.openUIClient, c.Tables.openRegistryClient} {
+		client, err := open()
+		if err != nil {
+			return err
+		}
+		if client != nil {
+			client.Close()
+		}
 	}
-	return err
+	return nil
 }
 
 func checkSourceFile(path string) error {

@@ -46,8 +46,8 @@ func (c *Config) ResolveObjectStore() {
 
 // ValidateObjectStore is the part of Validate that concerns the object store.
 func (c *Config) ValidateObjectStore() error {
-	if !c.hasObjectStore() {
-		return nil
+	if err := c.validateTables(); err != nil || !c.hasObjectStore() {
+		return err
 	}
 	if least := c.FileCleaner.LongestDeletion().Milliseconds(); c.Node.Settings.ForgottenKeyRetentionMs < least {
 		return fmt.Errorf("forgotten.key.retention.ms: must be at least %d on a node that deletes objects: "+

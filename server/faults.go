@@ -31,7 +31,15 @@ var (
 	faultDelayFile = takeEnv("CPNODE_FAULT_DELAY_FILE")
 	// faultHangFile names a file. While it exists, writes of the raft log and syncs of the state do not return.
 	faultHangFile = takeEnv("CPNODE_FAULT_HANG_FILE")
+	// faultSnapshotRetentionMs replaces the day for which the snapshots of tables are kept.
+	faultSnapshotRetentionMs = takeEnv("CPNODE_FAULT_SNAPSHOT_RETENTION_MS")
 )
+
+// faultSnapshotRetention is 0 unless the variable is a number.
+func faultSnapshotRetention() time.Duration {
+	ms, _ := strconv.Atoi(faultSnapshotRetentionMs)
+	return time.Duration(ms) * time.Millisecond
+}
 
 func takeEnv(name string) string {
 	text := os.Getenv(name)

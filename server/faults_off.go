@@ -3,6 +3,8 @@
 package server
 
 import (
+	"time"
+
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/objectstore"
@@ -15,3 +17,5 @@ func injectFaults(_ *raftnode.Config, objects *objectstore.Lazy) (*objectstore.L
 }
 
 func brokerPlane(plane *api.Embedded) broker.ControlPlane { return plane }
+
+func faultSnapshotRetention() time.Duration { return 0 }

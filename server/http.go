@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/ownersocket"
+	"github.com/cpnode/cpnode/internal/tables"
 )
 
 // shutdownTimeout is how long Close waits for HTTP requests in progress.
@@ -19,6 +20,9 @@ func (s *Server) startHTTP() error {
 	config := s.httpConfig()
 	if err := s.addConsole(&config); err != nil {
 		return err
+	}
+	if s.tableStore != nil {
+		config.Catalog = tables.NewCatalog(s.plane, *s.tableStore, s.plane.Guard())
 	}
 	s.plane.ReportUsage(s.measureUsage(s.node))
 	s.startSurveyor()

@@ -48,8 +48,8 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 	// Close undoes these in reverse. The listeners come first because a port in use is the most common failure, and
 	// nothing has been written by then. Everything that calls the node stops before it, the object store after it.
 	if err := s.start(s.listen, s.watchCertificate, s.openOAuth, s.openObjects, restore, s.openNode, s.refreshOAuthKeys,
-		s.borrowOAuthKeys, s.watchObjects, s.startHealth, s.startWorkers, s.openSchemaRegistry, s.startHTTP, s.startKafka,
-		s.startSchemaRegistry); err != nil {
+		s.borrowOAuthKeys, s.watchObjects, s.openTables, s.startHealth, s.startWorkers, s.openSchemaRegistry, s.startHTTP, s.startKafka,
+		s.startSchemaRegistry, s.startTables); err != nil {
 		return nil, err
 	}
 	if config.RestoreClusterID != "" {
@@ -135,6 +135,7 @@ func (s *Server) openNode() (err error) {
 	if s.objects != nil && c.runs(gatherer) { // nothing else moves inline batches out of the state
 		c.Node.Settings.InlineBytes = c.InlineBytes
 	}
+	c.Node.Settings.NoTableStore = c.tableStoreURL() == ""
 	c.Node.AwaitOwner = c.durableStore()
 	if c.archives() {
 		c.Node.MayForm = s.explainRefusalToForm(archive.MayForm(s.objects, s.logger))

@@ -38,11 +38,13 @@ const (
 	merger              = "merger"
 	compactor           = "compactor"
 	archiver            = "archiver"
+	tableSweeper        = "table-sweeper"
 )
 
 var workerNames = []string{
 	topicPurger, consolidationPruner, retentionEnforcer, producerExpirer, offsetExpirer, fenceExpirer, replayExpirer,
 	crossTierReporter, fileCleaner, orphanScanner, gatherer, merger, compactor, archiver, transactionAborter, transactionExpirer,
+	tableSweeper,
 }
 
 const noObjectStore = "has no object store; set object.store.type on all nodes and restart them"
@@ -77,6 +79,7 @@ func (s *Server) startWorkers() error {
 	w.startMerger()
 	w.startCompactor()
 	w.startMigrator()
+	w.startTableWorkers()
 	for _, name := range c.DisabledWorkers {
 		w.unavailable(name, "is disabled by the program that embeds this node")
 	}

@@ -64,7 +64,12 @@ const (
 
 	bucketDeletedUsers bucket = 49 // name -> DeletedUser
 
-	bucketCount = 50
+	bucketIcebergTables  bucket = 50 // table id -> Table
+	bucketIcebergNames   bucket = 51 // name -> table id
+	bucketIcebergTopics  bucket = 52 // topic id -> table id
+	bucketIcebergOffsets bucket = 53 // table id, partition -> TableOffset
+
+	bucketCount = 54
 )
 
 // bucketTable describes each bucket, and is the only place that spells their names.
@@ -141,6 +146,11 @@ var bucketTable = [bucketCount]struct {
 	bucketSchemaIDs: {name: "schema_ids", logical: true, late: true},
 
 	bucketDeletedUsers: {name: "deleted_users", logical: true, late: true},
+
+	bucketIcebergTables:  {name: "iceberg_tables", logical: true, late: true},
+	bucketIcebergNames:   {name: "iceberg_names", late: true},
+	bucketIcebergTopics:  {name: "iceberg_topics", late: true},
+	bucketIcebergOffsets: {name: "iceberg_offsets", logical: true, late: true},
 }
 
 // metaKey is the one key of the buckets that have a single row, such as bucketMeta.

@@ -107,6 +107,7 @@ func (c *checker) run() {
 	c.checkLineage()
 	c.checkHolds()
 	c.checkSchemaIDs()
+	c.checkTables()
 	c.checkLogs()
 	c.checkInline()
 	c.checkBatches()

@@ -113,6 +113,11 @@ var dumpTable = [bucketCount]struct {
 	bucketSchemaIDs: {0, func([]byte) values { return values{} }, schemaIDValues},
 
 	bucketDeletedUsers: {0, func(key []byte) values { return values{"name": string(key)} }, deletedUserValues},
+
+	bucketIcebergTables:  {topicKeySize, tableOfKey, tableValues},
+	bucketIcebergNames:   {0, func(key []byte) values { return values{"name": string(key)} }, tableIDValues},
+	bucketIcebergTopics:  {topicKeySize, topicOfKey, tableIDValues},
+	bucketIcebergOffsets: {logKeySize, tableOffsetOfKey, tableOffsetValues},
 }
 
 // dumpBlock calls row for each batch in a block.

@@ -67,6 +67,7 @@ func sampleState(t testing.TB, s *Store) {
 		sampleGroups(t, tx)
 		sampleLineage(t, tx)
 		sampleHolds(t, tx)
+		sampleTables(t, tx)
 		require.NoError(t, tx.SetHighestSchemaID(1_000_007))
 		require.NoError(t, tx.PutDeletedUser("eve", DeletedUser{Version: 1, Regranted: true}))
 		sampleTransactions(t, tx)

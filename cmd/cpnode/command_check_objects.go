@@ -204,6 +204,25 @@ func printObjects(p *printer, found *objectcheck.Report, f *objectsFlags) {
 		p.line(objectcheck.ErrOtherStore.Error())
 	}
 	printLost(p, found.Lost)
+	printCheckedTables(p, found.Tables)
+}
+
+func printCheckedTables(p *printer, all []objectcheck.TableReport) {
+	elsewhere := 0
+	for _, t := range all {
+		for _, damage := range t.Damage {
+			p.linef("table %s: %s", t.Name, damage)
+		}
+		if !t.Checked {
+			elsewhere++
+		}
+	}
+	if len(all) > elsewhere {
+		p.linef("tables: %d checked", len(all)-elsewhere)
+	}
+	if elsewhere > 0 {
+		p.linef("tables: %d not checked, because they lie in another store; `%s worker run table-sweeper` checks them", elsewhere, program)
+	}
 }
 
 func outcome(f objectcheck.Finding) string {

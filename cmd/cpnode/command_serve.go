@@ -55,6 +55,7 @@ func devConfig() config.Config {
 	c.KafkaAddr, c.Kafka.AutoCreateTopics, c.Kafka.CommitInterval, c.Kafka.InitialRebalanceDelay =
 		"127.0.0.1:9092", true, 5*time.Millisecond, 0
 	c.Archive.Enable, c.Kafka.DrainTime = false, 0
+	c.Kafka.TableMaxLag = 5 * time.Second
 	c.SchemaRegistry.Addr = server.DefaultSchemaRegistryAddr
 	return c
 }

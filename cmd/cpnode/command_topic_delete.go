@@ -36,6 +36,7 @@ brokers, and below feature level 5. The confirmation prompt says when it is.`,
 			return err
 		}
 		warnOfEach(s.cmd, topicadmin.SchemasWarnings(topic.TopicName))
+		s.warnOfTable(ctx, topic)
 		if err := confirmed(s.cmd, *yes, topicadmin.DeleteQuestion(topic)+" "+outlook); err != nil {
 			return err
 		}

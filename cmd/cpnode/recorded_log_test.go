@@ -106,6 +106,7 @@ func recordLevel(t *testing.T) {
 	proposeCompaction(t, nodes, clock)
 	proposeMoves(t, nodes)
 	proposeShares(t, nodes)
+	proposeTableMark(t, nodes)
 	propose(t, nodes, &ops.UpdateArchive{State: store.ArchiveOwned, Claim: 1, Floor: 0})
 	proposeHolds(t, nodes, clock.Load())
 	propose(t, nodes, &ops.SetClock{ClockMs: clock.Load() - 1000})
@@ -456,4 +457,11 @@ func propose(t *testing.T, nodes []embeddedNode, w ops.Write) (answer any) {
 		return false
 	}, 30*time.Second, time.Millisecond)
 	return answer
+}
+
+// proposeTableMark finishes a sweep of the examples' table.
+func proposeTableMark(t *testing.T, nodes []embeddedNode) {
+	id, err := store.ParseTopicID("fd44201b-9145-5d16-9049-d2747d29c7aa")
+	require.NoError(t, err)
+	propose(t, nodes, &ops.AdvanceTableMark{TableID: id, Version: 1})
 }

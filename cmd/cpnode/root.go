@@ -31,7 +31,8 @@ cluster and manages it, with no ZooKeeper and no database.`,
 	root.SetFlagErrorFunc(flagError)
 	addHelp(root)
 	root.SetVersionTemplate("cpnode {{.Version}}\n")
-	addCommands(root, "Work with topics and consumers:", topicCommand(), groupCommand(), schemaCommand(), txnCommand(), profileCommand())
+	addCommands(root, "Work with topics and consumers:",
+		topicCommand(), groupCommand(), schemaCommand(), tableCommand(), txnCommand(), profileCommand())
 	addCommands(root, "Run a node or a broker:",
 		initCommand(), serveCommand(), brokerCommand(), devCommand(), demoCommand(), configCommand())
 	addCommands(root, "Manage a cluster:", clusterCommand(), applyCommand(), costCommand(), migrateCommand(), storeCommand())

@@ -508,3 +508,24 @@ groups:
           action: >-
             The copy continues at the new log start. If consumers need such records, lengthen the retention at the source, or raise
             migration.max.bytes.per.second. It is harmless for the repartition topics of Streams, which deletes what it has processed.
+
+  - name: cpnode-tables
+    rules:
+      - alert: CpnodeTableBehind
+        expr: max by (job) (cpnode_tables_overdue_seconds) > 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: records are {{ $value | humanizeDuration }} late for their Iceberg table"
+          action: >-
+            This is expected while a new table reads an old topic. "cpnode table list" shows a table that is failing, and "cpnode table
+            describe" says why. Retention and compaction wait for a day at most, and the table then misses records.
+
+      - alert: CpnodeTableDamaged
+        expr: max by (job) (cpnode_tables_damaged) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: files of an Iceberg table are lost or damaged"
+          action: >-
+            "cpnode table describe" names them, and queries that need them fail. Restore them from a copy of the bucket, and check its
+            lifecycle rules. "cpnode worker run table-sweeper" then checks the tables again.

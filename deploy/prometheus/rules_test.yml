@@ -518,3 +518,21 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMigrationSkipsRecords", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: a table falls behind
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_tables_overdue_seconds{job="bad", instance="a"}', values: '0+60x40'}
+      - {series: 'cpnode_tables_overdue_seconds{job="good", instance="a"}', values: '30x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTableBehind", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: a table loses a file
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_tables_damaged{job="bad", instance="a"}', values: '0x10 1x30'}
+      - {series: 'cpnode_tables_damaged{job="good", instance="a"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTableDamaged", alertstate="firing", job="bad", severity="critical"}', value: 1}]}

@@ -14,12 +14,18 @@ const (
 	CreateTime    = "CreateTime"
 	LogAppendTime = "LogAppendTime"
 
+	FormatBytes = "bytes"
+	FormatText  = "text"
+
 	// ProducerCompression keeps the codec that the producer chose.
 	ProducerCompression = "producer"
 )
 
-// kafkaLevel is ops.KafkaLevel, which this package cannot import.
-const kafkaLevel = 7
+// These are ops.KafkaLevel and ops.TablesLevel, which this package cannot import.
+const (
+	kafkaLevel  = 7
+	tablesLevel = 9
+)
 
 // The keys that have an effect on a diskless topic.
 var (
@@ -57,6 +63,14 @@ var (
 		"lz4":  integer("compression.lz4.level", 9, between(1, 17), effective),
 		"zstd": integer("compression.zstd.level", 3, between(-131072, 22), effective),
 	}
+)
+
+// The keys that make a topic an Iceberg table.
+var (
+	TableEnable      = boolean("table.enable", effective, since(tablesLevel))
+	TableFormat      = oneOf("table.format", []string{FormatBytes, FormatText}, effective, since(tablesLevel))
+	TableMaxLagMs    = long("table.max.lag.ms", 300000, between(1000, 43200000), effective, defaultsByBroker, since(tablesLevel))
+	TableRetentionMs = retention("table.retention.ms", effective, since(tablesLevel))
 )
 
 // The keys that matter only for topics whose brokers have local logs: the control plane reads them for the switch and for elections.

@@ -3,6 +3,7 @@ package format
 import (
 	"fmt"
 
+	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
 
@@ -30,6 +31,17 @@ func (s *Schema) Decode(record []byte, message []int) (text []byte, err error) {
 		return s.protobuf.Decode(record, message)
 	}
 	return s.json.Decode(record)
+}
+
+// Reader returns a reader of typed values, from which cpnode writes tables. sample is a record, and message is as for Decode.
+func (s *Schema) Reader(sample []byte, message []int) (datum.Reader, error) {
+	switch s.typ {
+	case Avro:
+		return s.avro.Reader(), nil
+	case Protobuf:
+		return s.protobuf.Reader(sample, message)
+	}
+	return s.json.Reader(), nil
 }
 
 // Encode is the reverse of Decode. It also takes Avro's own JSON encoding and fills in defaults.

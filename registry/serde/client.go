@@ -134,15 +134,23 @@ func (c *Client) parse(ctx context.Context, schema sr.Schema) (*format.Schema, i
 		return nil, 0, err
 	}
 	parsed, err := format.ParseStored(source)
-	return parsed, r.bytes, err
+	if err != nil {
+		return nil, r.bytes, invalidSchema{err}
+	}
+	return parsed, r.bytes, nil
 }
+
+// invalidSchema is a fault of a schema, and not of the way to it.
+type invalidSchema struct{ error }
+
+func (e invalidSchema) Unwrap() error { return e.error }
 
 func (r *resolver) fill(ctx context.Context, source *format.Source, schema sr.Schema) error {
 	source.Type, source.Text = format.Type(schema.Type.String()), schema.Schema
 	r.bytes += len(schema.Schema)
 	if r.bytes > format.MaxTotalBytes || len(r.sources) > format.MaxReferences {
-		return fmt.Errorf("the schema has more than %d references, or more than %d bytes with them",
-			format.MaxReferences, format.MaxTotalBytes)
+		return invalidSchema{fmt.Errorf("the schema has more than %d references, or more than %d bytes with them",
+			format.MaxReferences, format.MaxTotalBytes)}
 	}
 	for _, reference := range schema.References {
 		resolved, err := r.resolve(ctx, sr.SubjectVersion{Subject: reference.Subject, Version: reference.Version})

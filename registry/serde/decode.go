@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sr"
 
+	"github.com/cpnode/cpnode/internal/schemaframe"
 	"github.com/cpnode/cpnode/registry/format"
 )
 
@@ -18,6 +20,9 @@ const lookupTimeout = 10 * time.Second
 
 // ErrNoSchema: the key or value is not in the wire format.
 var ErrNoSchema = errors.New("the record names no schema")
+
+// ErrUnusable: the registry does not have the schema, or has one that cannot be parsed.
+var ErrUnusable = errors.New("the registry has no such schema that can be used")
 
 // Part is the key or the value of a record.
 type Part string
@@ -42,31 +47,11 @@ type Decoded struct {
 	JSON   []byte
 }
 
-// frame is a key or a value, taken apart.
-type frame struct {
-	key      schemaKey
-	inHeader bool
-	rest     []byte // follows the id or the GUID
-	data     []byte
-}
-
-var wire sr.ConfluentHeader
-
-func frameOf(r *kgo.Record, part Part) (f frame, ok bool) {
-	f.data = r.Value
+func frameOf(r *kgo.Record, part Part) (schemaframe.Frame, bool) {
 	if part == Key {
-		f.data = r.Key
+		return schemaframe.OfKey(r.Key, r.Headers)
 	}
-	var err error
-	for _, h := range slices.Backward(r.Headers) {
-		if f.data != nil && h.Key == "__"+string(part)+"_schema_id" {
-			f.inHeader = true
-			f.key.id, f.key.guid, f.rest, err = wire.DecodeIDOrGUID(h.Value)
-			return f, err == nil
-		}
-	}
-	f.key.id, f.rest, err = wire.DecodeID(f.data)
-	return f, err == nil && f.key.id > 0 // no schema has the id 0, and small integers begin with it
+	return schemaframe.OfValue(r.Value, r.Headers)
 }
 
 // HasSchema reports whether a part of r is in the wire format, so that Decode does not return ErrNoSchema.
@@ -82,16 +67,17 @@ func (c *Client) Decode(ctx context.Context, r *kgo.Record, part Part) (*Decoded
 		return nil, ErrNoSchema
 	}
 	subject := r.Topic + "-" + string(part)
-	if f.key.guid == "" {
-		f.key.subject = subject
+	key := schemaKey{id: f.ID, guid: f.GUID}
+	if key.guid == "" {
+		key.subject = subject
 	}
-	e := c.lookUp(ctx, f.key)
+	e := c.lookUp(ctx, key)
 	if e.err != nil {
-		return nil, fmt.Errorf("schema %s: %w", f.key, e.err)
+		return nil, fmt.Errorf("schema %s: %w", key, e.err)
 	}
-	text, err := f.decode(e.schema)
+	text, err := decode(&f, e.schema)
 	if err != nil {
-		return nil, fmt.Errorf("schema %s: %w", f.key, err)
+		return nil, fmt.Errorf("schema %s: %w", key, err)
 	}
 	return &Decoded{Schema: e.describe(subject), JSON: text}, nil
 }
@@ -103,17 +89,10 @@ func (k schemaKey) String() string {
 	return fmt.Sprint(k.id)
 }
 
-func (f frame) decode(schema *format.Schema) (_ []byte, err error) {
-	var message []int
-	record := f.rest
-	if schema.Type() == format.Protobuf {
-		message, record, err = wire.DecodeIndex(f.rest, format.MaxNesting)
-		if err != nil {
-			return nil, errors.New("the record does not say which message it is")
-		}
-	}
-	if f.inHeader {
-		record = f.data
+func decode(f *schemaframe.Frame, schema *format.Schema) ([]byte, error) {
+	record, message, err := f.Record(schema.Type() == format.Protobuf)
+	if err != nil {
+		return nil, err
 	}
 	return schema.Decode(record, message)
 }
@@ -146,6 +125,22 @@ func (c *Client) lookUp(ctx context.Context, key schemaKey) *entry {
 		c.cache.put(key, e)
 	}
 	return e
+}
+
+// Fetch returns the schema with a GUID, or else with an id in the context of a subject. Unlike Decode it always asks the registry. The error
+// wraps ErrUnusable if asking again would not help.
+func (c *Client) Fetch(ctx context.Context, subject string, id int, guid string) (*format.Schema, error) {
+	found, err := c.find(ctx, schemaKey{id, guid, subject})
+	var schema *format.Schema
+	if err == nil {
+		schema, _, err = c.parse(ctx, found.Schema)
+	}
+	response, _ := errors.AsType[*sr.ResponseError](err)
+	_, isInvalid := errors.AsType[invalidSchema](err)
+	if isInvalid || response != nil && response.ErrorCode/100 == http.StatusNotFound {
+		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
+	}
+	return schema, Explain(err)
 }
 
 func (c *Client) fetch(ctx context.Context, key schemaKey) (*entry, error) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/sr"
+
 	"github.com/cpnode/cpnode/registry/format"
 )
 
@@ -29,7 +31,7 @@ func (c *Client) Encoder(ctx context.Context, subject string, version int, messa
 	if err != nil {
 		return nil, err
 	}
-	e.prefix, err = wire.AppendEncode(nil, found.ID, e.message)
+	e.prefix, err = new(sr.ConfluentHeader).AppendEncode(nil, found.ID, e.message)
 	return e, err
 }
 

@@ -20,7 +20,7 @@ func (k Key) ofBroker() bool {
 	same := func(other Key) bool { return other.Name == k.Name }
 	return slices.Contains(brokerKeyNames, k.Name) ||
 		slices.ContainsFunc(slices.Concat(kafkaKeys, consumerGroupKeys, shareGroupKeys), same) ||
-		slices.ContainsFunc(slices.Concat(tlsKeys, oauthKeys, objectStoreKeys, registryKeys), same)
+		slices.ContainsFunc(slices.Concat(tlsKeys, oauthKeys, objectStoreKeys, registryKeys, tableKeys), same)
 }
 
 // DefaultBroker returns the default of every key for `cpnode broker`.

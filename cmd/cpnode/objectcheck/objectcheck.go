@@ -66,6 +66,8 @@ type Report struct {
 	OpenPrefix string `json:"open_prefix,omitempty"`
 	// OrphansInDoubt is why the orphans may be needed after all, and cannot be deleted.
 	OrphansInDoubt string `json:"orphans_in_doubt,omitempty"`
+	// Tables has the Iceberg tables that are not dropped.
+	Tables []TableReport `json:"tables,omitempty"`
 }
 
 // Finding is one discrepancy, with the reason if an orphan could not be deleted.
@@ -204,6 +206,9 @@ func (c *Check) run(ctx context.Context, deleteOrphans bool) (r *Report, err err
 	}
 	if err == nil && t.Missing > 0 && t.Missing < t.Files {
 		r.Lost, err = findLost(ctx, c.Client, missing)
+	}
+	if err == nil {
+		err = c.checkTables(ctx, r)
 	}
 	return r, err
 }

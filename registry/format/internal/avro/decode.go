@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
@@ -218,7 +219,7 @@ func (d *decoder) float(f float64, bits int) {
 // bytes writes each byte as the code point of that number, as the specification does.
 func (d *decoder) bytes(n *node, b []byte) {
 	if n.isDecimal() && len(b) <= maxDecimalBytes {
-		d.out = document.AppendString(d.out, decimalText(b, n.scale))
+		d.out = document.AppendString(d.out, datum.DecimalText(b, n.scale))
 		return
 	}
 	text := make([]byte, 0, len(b))

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/document"
 )
 
@@ -81,20 +82,8 @@ func (n *node) isDecimal() bool {
 	return n.logical == "decimal" && valid && n.scale <= maxDecimalScale && n.size <= maxDecimalBytes
 }
 
-func powerOfTen(exponent int) *big.Int {
-	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(exponent)), nil)
-}
-
 // modulus is what two's complement in so many bytes adds to a negative number.
 func modulus(size int) *big.Int { return new(big.Int).Lsh(big.NewInt(1), uint(8*size)) }
-
-func decimalText(b []byte, scale int) string {
-	unscaled := new(big.Int).SetBytes(b)
-	if len(b) > 0 && b[0] >= 0x80 {
-		unscaled.Sub(unscaled, modulus(len(b)))
-	}
-	return new(big.Rat).SetFrac(unscaled, powerOfTen(scale)).FloatString(scale)
-}
 
 var decimalSyntax = regexp.MustCompile(`^-?\d{1,400}(\.\d{1,400})?([eE][-+]?\d{1,3})?$`)
 
@@ -104,7 +93,7 @@ func parseDecimal(n *node, text string) ([]byte, error) {
 		return nil, fmt.Errorf("%.50q is not a decimal such as 19.90", text)
 	}
 	value, _ := new(big.Rat).SetString(text)
-	value.Mul(value, new(big.Rat).SetInt(powerOfTen(n.scale)))
+	value.Mul(value, new(big.Rat).SetInt(datum.PowerOfTen(n.scale)))
 	unscaled, magnitude := value.Num(), value.Num()
 	if unscaled.Sign() < 0 {
 		magnitude = new(big.Int).Not(unscaled)

@@ -1,0 +1,165 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/safetext"
+	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/internal/tables/columns"
+	"github.com/cpnode/cpnode/internal/tables/iceberg"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// describedTable is the output of table describe.
+type describedTable struct {
+	ops.DescribeTableResponse
+	Columns []tableColumn `json:"columns"`
+}
+
+type tableColumn struct {
+	Name string `json:"name"`
+	Type string `json:"type"`
+	Doc  string `json:"doc,omitzero"`
+}
+
+func tableDescribeCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "describe TOPIC|TABLE", Short: "Show a table, and how to query it",
+		Long: `Shows the columns, rows, files and lag of a table, and the lines with which DuckDB,
+Spark and PyIceberg query it. Exits 1 if new records do not reach the table, or if
+one of its files is lost or damaged.`,
+		Example: "  cpnode table describe orders\n  cpnode table describe kafka.orders -o json",
+	}
+	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
+		t, err := s.findTable(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		described := &describedTable{*t, []tableColumn{}}
+		isListed := t.Version > 0 && t.PurgeAt == 0
+		if isListed {
+			described.Columns = s.columnsOf(ctx, t.Name)
+		}
+		return verdict(t.Problem == "" && t.Damage == "", s.print(described, func(p *printer) {
+			printTable(p, described)
+			if isListed {
+				printQueries(p, t.Name, safetext.WithoutCredentials(s.flags.endpoints[0]))
+			}
+		}))
+	})
+}
+
+// columnsOf only warns if the catalog does not load the table: the rest of the description may say why.
+func (s *session) columnsOf(ctx context.Context, table string) []tableColumn {
+	content, err := s.TableMetadata(ctx, table)
+	var metadata *iceberg.Metadata
+	if err == nil {
+		metadata, err = iceberg.DecodeMetadata(content)
+	}
+	if err != nil {
+		warn(s.cmd, fmt.Sprintf("the columns are unknown, because the catalog does not load the table: %v", err))
+		return []tableColumn{}
+	}
+	return flattenColumns("", metadata.Schema().Root)
+}
+
+// flattenColumns lists the fields of structs under their paths.
+func flattenColumns(prefix string, parent *columns.Column) (all []tableColumn) {
+	for _, c := range parent.Children {
+		if c.Kind == datum.Struct {
+			all = append(all, flattenColumns(prefix+c.Name+".", c)...)
+		} else {
+			all = append(all, tableColumn{prefix + c.Name, c.TypeName(), c.Doc()})
+		}
+	}
+	return all
+}
+
+var tableStateNotes = map[string]string{
+	ops.TablePaused:   "; table.enable=true resumes it",
+	ops.TableWaiting:  " for the end of its topic's migration",
+	ops.TableDetached: ": its topic is deleted",
+}
+
+func printTable(p *printer, t *describedTable) {
+	p.linef("table     %s  %s", qualified(&t.TableInfo), t.TableID)
+	p.linef("topic     %s", t.TopicName)
+	p.linef("state     %s%s", t.State, tableStateNotes[t.State])
+	p.linef("rows      %d, in %s of %s", t.Totals.Rows, counted(t.Totals.Files, "file"), size(t.Totals.Bytes))
+	if t.Totals.Undecoded > 0 {
+		p.linef("undecoded %s; _kafka.error has the reasons", counted(t.Totals.Undecoded, "row"))
+	}
+	p.linef("lag       %s", describeBacklog(tables.BacklogOf(&t.DescribeTableResponse)))
+	if t.Version == 0 {
+		p.line("commit    none yet; engines find the table after the first, which takes a few seconds")
+	} else {
+		p.linef("commit    %s, by %s", at(t.CommittedAt), t.Writer)
+		p.linef("location  %s", t.Location)
+	}
+	printGaps(p, t.Partitions)
+	if t.Problem != "" {
+		p.linef("problem   %s", t.Problem)
+	}
+	for line := range strings.Lines(t.Damage) {
+		p.linef("damage    %s", strings.TrimSpace(line))
+	}
+	if len(t.Columns) > 0 {
+		p.line("")
+		for _, c := range t.Columns {
+			p.row(c.Name, c.Type, cmp.Or(c.Doc, "-"))
+		}
+		p.table("COLUMN", "TYPE", "NOTE")
+	}
+}
+
+func describeBacklog(b tables.Backlog) string {
+	if b.Records == 0 {
+		return "none"
+	}
+	return fmt.Sprintf("%s, of which the oldest has waited %s", counted(b.Records, "offset"), duration(int64(b.Age(time.Now()).Seconds())))
+}
+
+func printGaps(p *printer, partitions []ops.TablePartition) {
+	const shown = 10
+	gaps := 0
+	for _, partition := range partitions {
+		if partition.Passed == 0 {
+			continue
+		}
+		gaps++
+		if gaps <= shown {
+			p.linef("gap       partition %d: %s deleted or compacted before the table read them, most recently %d to %d",
+				partition.Partition, counted(partition.Passed, "offset"), partition.GapFrom, partition.GapTo-1)
+		}
+	}
+	if gaps > shown {
+		p.linef("gap       %s more; -o json lists them", counted(gaps-shown, "partition"))
+	}
+}
+
+func printQueries(p *printer, table, endpoint string) {
+	catalog := strings.TrimSuffix(endpoint, "/") + api.CatalogPath
+	quoted := table
+	if table[0] >= '0' && table[0] <= '9' {
+		quoted = `"` + table + `"`
+	}
+	p.line("")
+	p.line("DuckDB:")
+	p.linef("  ATTACH '' AS cpnode (TYPE iceberg, ENDPOINT '%s', AUTHORIZATION_TYPE 'none');", catalog)
+	p.linef("  SELECT * FROM cpnode.%s.%s LIMIT 10;", tables.Namespace, quoted)
+	p.line("Spark, with iceberg-spark-runtime:")
+	p.line("  --conf spark.sql.catalog.cpnode=org.apache.iceberg.spark.SparkCatalog")
+	p.linef("  --conf spark.sql.catalog.cpnode.type=rest --conf spark.sql.catalog.cpnode.uri=%s", catalog)
+	p.line("PyIceberg:")
+	p.linef(`  pyiceberg.catalog.load_catalog("cpnode", uri="%s").load_table("%s.%s").scan(limit=10).to_arrow()`,
+		catalog, tables.Namespace, table)
+	p.line("Engines read the files with their own credentials. If the cluster requires a login, also give them a token: see docs/tables.md.")
+}

@@ -1,0 +1,60 @@
+package objectcheck
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// TableReport is the result for one Iceberg table.
+type TableReport struct {
+	Name string `json:"name"`
+	// Checked is false for a table in another store. Its Damage is then what the leader has found.
+	Checked bool     `json:"checked"`
+	Damage  []string `json:"damage,omitempty"`
+}
+
+// checkTables looks for lost files. The leader deletes those that no table needs, so none of them counts as an orphan.
+func (c *Check) checkTables(ctx context.Context, r *Report) error {
+	listed, err := c.Client.ListTables(ctx, &ops.ListTablesRequest{})
+	if ops.HasCode(err, ops.UnknownOperation, ops.UnsupportedFeatureLevel) { // such a cluster has no tables
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	for _, t := range listed.Tables {
+		if t.Version == 0 || t.PurgeAt != 0 {
+			continue
+		}
+		report, err := c.checkTable(ctx, &t)
+		if err != nil {
+			return fmt.Errorf("table %s: %w", t.Name, err)
+		}
+		r.Tables = append(r.Tables, report)
+		r.Clean = r.Clean && len(report.Damage) == 0
+	}
+	return nil
+}
+
+func (c *Check) checkTable(ctx context.Context, t *ops.TableInfo) (TableReport, error) {
+	storeURL := strings.TrimSuffix(t.Location, "/"+path.Base(t.Location))
+	report := TableReport{Name: t.Name, Checked: strings.HasSuffix(storeURL, tables.DefaultPrefix)}
+	if !report.Checked {
+		report.Damage = strings.FieldsFunc(t.Damage, func(r rune) bool { return r == '\n' })
+		return report, nil
+	}
+	store := tables.Store{Objects: objectstore.WithPrefix(c.Objects, tables.DefaultPrefix+"/"), URL: storeURL}
+	damaged, err := tables.Check(ctx, store.FolderOf(t), t)
+	for _, d := range damaged {
+		if c.MaxFindings == 0 || len(report.Damage) < c.MaxFindings {
+			report.Damage = append(report.Damage, d.Error())
+		}
+	}
+	return report, err
+}

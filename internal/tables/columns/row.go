@@ -1,0 +1,65 @@
+package columns
+
+import (
+	"slices"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// The first fields of a RowType. Those of the record's value follow.
+const (
+	Timestamp = iota
+	Kafka
+	Builtins
+)
+
+// TimestampID is the id of the column _timestamp.
+const TimestampID = 1
+
+// The fields of _kafka.
+const (
+	Partition = iota
+	Offset
+	Key
+	Headers
+	RawValue    // the bytes of a value that the columns do not hold whole
+	Error       // why they do not
+	OtherFields // the fields that have no column, as JSON
+	DecodedKey  // only for a key with a schema
+)
+
+var headerType = &datum.Type{Kind: datum.Struct, Fields: []datum.Field{
+	{Name: "key", Type: datum.Of(datum.String)},
+	{Name: "value", Type: datum.Of(datum.Binary)},
+}}
+
+var kafkaFields = []datum.Field{
+	Partition:   {Name: "partition", Type: datum.Of(datum.Int)},
+	Offset:      {Name: "offset", Type: datum.Of(datum.Long)},
+	Key:         {Name: "key", Type: datum.Of(datum.Binary)},
+	Headers:     {Name: "headers", Type: datum.ListOf(headerType)},
+	RawValue:    {Name: "value", Type: datum.Of(datum.Binary)},
+	Error:       {Name: "error", Type: datum.Of(datum.String)},
+	OtherFields: {Name: "other_fields", Type: datum.Of(datum.JSON)},
+}
+
+// RowType returns the type of the rows of records whose keys and values have these types. Either may be nil. A value that is not a
+// struct is the one field named value.
+func RowType(key, value *datum.Type) *datum.Type {
+	kafka := &datum.Type{Kind: datum.Struct, Fields: slices.Clone(kafkaFields)}
+	if key != nil {
+		kafka.Fields = append(kafka.Fields, datum.Field{Name: "decoded_key", Type: key})
+	}
+	row := &datum.Type{Kind: datum.Struct, Fields: []datum.Field{
+		Timestamp: {Name: "_timestamp", Type: datum.Of(datum.TimestampTZ)},
+		Kafka:     {Name: "_kafka", Type: kafka},
+	}}
+	switch {
+	case value == nil:
+	case value.Kind == datum.Struct:
+		row.Fields = append(row.Fields, value.Fields...)
+	default:
+		row.Fields = append(row.Fields, datum.Field{Name: "value", Type: value})
+	}
+	return row
+}

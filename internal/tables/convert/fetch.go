@@ -1,0 +1,173 @@
+package convert
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	fetchBytes = 4 << 20
+	// fetchPartitions bounds a request. Each gets an equal share of it, so that partitions that share objects are read together.
+	fetchPartitions = 256
+	// fetchWaitMillis is for a broker whose state is behind, or that is still reading the objects.
+	fetchWaitMillis = 500
+	// stallTimeout is how long a partition may yield nothing before the round goes on without it.
+	stallTimeout = 15 * time.Second
+)
+
+// cursor is a round's position in one partition.
+type cursor struct {
+	ops.TableRange       // what has been read
+	end            int64 // the last stable offset when the round began
+	stalledSince   time.Time
+	appendedBelow  int64 // appendedAt is the append time of the current batch, which ends here
+	appendedAt     int64
+}
+
+// fetcher reads a topic as a consumer with read_committed does, from the broker of this process. kgo.Client would follow the leaders.
+type fetcher struct {
+	conn    net.Conn
+	topic   store.TopicID
+	pending []*cursor
+	frame   []byte
+	// failure is why a partition was left out, if one was.
+	failure error
+}
+
+var (
+	formatter    = kmsg.NewRequestFormatter(kmsg.FormatterClientID("cpnode-tables"))
+	decompressor = kgo.DefaultDecompressor()
+)
+
+// errFull ends a round before the record that it was returned for.
+var errFull = errors.New("the round is full")
+
+// fetch makes one request, and passes its records to take, which must copy them.
+func (f *fetcher) fetch(ctx context.Context, take func(*cursor, *kgo.Record) error) error {
+	asked := f.pending[:min(len(f.pending), fetchPartitions)]
+	results, err := f.exchange(ctx, asked)
+	if err != nil {
+		return err
+	}
+	var served, unserved []*cursor
+	for _, c := range asked {
+		before := c.To
+		result := results[c.Partition]
+		fault, err := c.read(result, take)
+		switch {
+		case err != nil:
+			return err
+		case c.To == c.end || errors.Is(fault, kerr.OffsetOutOfRange): // the next round begins at the new log start offset
+		case c.To > before:
+			c.stalledSince = time.Time{}
+			served = append(served, c)
+		case fault != nil || (!c.stalledSince.IsZero() && time.Since(c.stalledSince) > stallTimeout):
+			fault = cmp.Or(fault, errors.New("the object store does not respond"))
+			f.failure = fmt.Errorf("partition %d cannot be read at offset %d: %w", c.Partition, c.To, fault)
+		default:
+			unserved = append(unserved, c)
+		}
+	}
+	for _, c := range unserved {
+		if len(served) == 0 && c.stalledSince.IsZero() { // otherwise the response may only have been full
+			c.stalledSince = time.Now()
+		}
+	}
+	f.pending = slices.Concat(f.pending[len(asked):], unserved, served)
+	return nil
+}
+
+func (f *fetcher) exchange(ctx context.Context, asked []*cursor) (map[int32]*kmsg.FetchResponseTopicPartition, error) {
+	const version, readCommitted, headerBytes = 13, 1, 5
+	topic := kmsg.FetchRequestTopic{TopicID: f.topic}
+	for _, c := range asked {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition = c.Partition
+		p.FetchOffset = c.To
+		p.PartitionMaxBytes = int32(fetchBytes / len(asked))
+		topic.Partitions = append(topic.Partitions, p)
+	}
+	request := kmsg.NewPtrFetchRequest()
+	request.Version = version
+	request.IsolationLevel = readCommitted
+	request.MinBytes = 1
+	request.MaxBytes = fetchBytes
+	request.MaxWaitMillis = fetchWaitMillis
+	request.Topics = []kmsg.FetchRequestTopic{topic}
+	if err := f.roundTrip(formatter.AppendRequest(nil, request, 0)); err != nil {
+		return nil, cmp.Or(ctx.Err(), fmt.Errorf("the broker has closed the connection: %w", err))
+	}
+	response := kmsg.FetchResponse{Version: version}
+	if err := response.ReadFrom(f.frame[headerBytes:]); err != nil {
+		return nil, err
+	}
+	results := map[int32]*kmsg.FetchResponseTopicPartition{}
+	for _, t := range response.Topics {
+		for i := range t.Partitions {
+			results[t.Partitions[i].Partition] = &t.Partitions[i]
+		}
+	}
+	return results, kerr.ErrorForCode(response.ErrorCode)
+}
+
+func (f *fetcher) roundTrip(request []byte) error {
+	if _, err := f.conn.Write(request); err != nil {
+		return err
+	}
+	var prefix [4]byte
+	if _, err := io.ReadFull(f.conn, prefix[:]); err != nil {
+		return err
+	}
+	size := int(binary.BigEndian.Uint32(prefix[:]))
+	f.frame = slices.Grow(f.frame[:0], size)[:size]
+	_, err := io.ReadFull(f.conn, f.frame)
+	return err
+}
+
+// read passes the committed records of a response to take, and moves the cursor past them. fault is an error of the partition, and err
+// one of take. It decompresses one record batch at a time, because a whole response may grow a thousandfold.
+func (c *cursor) read(result *kmsg.FetchResponseTopicPartition, take func(*cursor, *kgo.Record) error) (fault, err error) {
+	if result == nil {
+		return nil, nil
+	}
+	aborted := newAborts(result.AbortedTransactions)
+	for batch := range batchesOf(result.RecordBatches) {
+		if c.To == c.end {
+			break
+		}
+		if aborted.hides(batch) {
+			c.To = min(max(c.To, batch.lastOffset()+1), c.end)
+			continue
+		}
+		single := &kmsg.FetchResponseTopicPartition{RecordBatches: batch}
+		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: c.To}, single, decompressor, nil)
+		if fetched.Err != nil {
+			return fetched.Err, nil
+		}
+		for _, record := range fetched.Records {
+			if record.Offset >= c.end {
+				break
+			}
+			if err := take(c, record); err != nil {
+				return nil, err
+			}
+			c.To = record.Offset + 1
+		}
+		c.To = min(max(c.To, next), c.end)
+	}
+	return kerr.ErrorForCode(result.ErrorCode), nil
+}

@@ -1,0 +1,192 @@
+package convert
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/schemaframe"
+	"github.com/cpnode/cpnode/registry/format"
+	"github.com/cpnode/cpnode/registry/serde"
+)
+
+// Registry is a schema registry with the schemas that were parsed, which never change. It is safe for concurrent use.
+type Registry struct {
+	client *serde.Client
+
+	mu     sync.Mutex
+	parsed map[schemaKey]*format.Schema
+}
+
+// NewRegistry returns a Registry. It makes no request.
+func NewRegistry(client *serde.Client) *Registry {
+	return &Registry{client: client, parsed: map[schemaKey]*format.Schema{}}
+}
+
+// schemaKey has the subject because each context of a registry has its own ids.
+type schemaKey struct {
+	subject string
+	id      int
+	guid    string
+}
+
+func (k schemaKey) String() string {
+	if k.guid != "" {
+		return k.guid
+	}
+	return fmt.Sprint(k.id)
+}
+
+func (r *Registry) cached(key schemaKey) *format.Schema {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.parsed[key]
+}
+
+func (r *Registry) fetch(ctx context.Context, key schemaKey) (*format.Schema, error) {
+	const maxParsed = 512
+	schema, err := r.client.Fetch(ctx, key.subject, key.id, key.guid)
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.parsed) == maxParsed {
+		clear(r.parsed)
+	}
+	r.parsed[key] = schema
+	return schema, nil
+}
+
+const (
+	// missesBeforeList is how many ids are looked up in vain before the registry is asked for all that it has. Binary records that
+	// begin with a zero byte may each name another id.
+	missesBeforeList = 100
+	// maxLookups bounds the schemas and the messages of a round.
+	maxLookups = 4096
+)
+
+// lookups finds the readers of one round. All its records were written before it began, so a schema that it does not find
+// was unknown when the record was written. Such a result must not outlive the round.
+type lookups struct {
+	registry *Registry
+	schemas  map[schemaKey]lookup
+	readers  map[readerKey]datum.Reader
+	misses   int
+	listed   map[int]bool // nil until missesBeforeList
+}
+
+type lookup struct {
+	schema *format.Schema
+	reason string // why there is none
+}
+
+type readerKey struct {
+	schema  *format.Schema
+	message string
+}
+
+// decoding says how a key or a value is read.
+type decoding struct {
+	reader datum.Reader // nil if it is not
+	from   int          // where the encoded record begins
+	reason string       // why there is no reader although a schema is named
+}
+
+// find returns an error only if the registry is unavailable, or errFull.
+func (l *lookups) find(ctx context.Context, subject string, frame *schemaframe.Frame, size int) (decoding, error) {
+	key := schemaKey{subject, frame.ID, frame.GUID}
+	found, err := l.schema(ctx, key)
+	if err != nil || found.schema == nil {
+		return decoding{reason: found.reason}, err
+	}
+	record, message, err := frame.Record(found.schema.Type() == format.Protobuf)
+	var reader datum.Reader
+	if err == nil {
+		reader, err = l.reader(found.schema, record, message)
+	}
+	if err != nil {
+		return decoding{reason: fmt.Sprintf("schema %s: %v", key, err)}, nil
+	}
+	return decoding{reader: reader, from: size - len(record)}, nil
+}
+
+func (l *lookups) schema(ctx context.Context, key schemaKey) (found lookup, err error) {
+	found, known := l.schemas[key]
+	switch {
+	case known:
+		return found, nil
+	case len(l.schemas)+len(l.readers) >= maxLookups:
+		return found, errFull
+	}
+	found.schema = l.registry.cached(key)
+	if found.schema == nil && l.misses >= missesBeforeList && key.guid == "" {
+		if err := l.list(ctx); err != nil || !l.listed[key.id] {
+			return lookup{reason: fmt.Sprintf("schema %s: %v", key, serde.ErrUnusable)}, err
+		}
+	}
+	if found.schema == nil {
+		found.schema, err = l.registry.fetch(ctx, key)
+	}
+	switch {
+	case errors.Is(err, serde.ErrUnusable):
+		l.misses++
+		found.reason = fmt.Sprintf("schema %s: %.300v", key, err)
+	case err != nil:
+		return found, fmt.Errorf("the schema registry does not return schema %s: %w", key, err)
+	}
+	l.schemas[key] = found
+	return found, nil
+}
+
+func (l *lookups) list(ctx context.Context) error {
+	if l.listed != nil {
+		return nil
+	}
+	all, err := l.registry.client.AllSchemas(sr.WithParams(ctx, sr.ShowDeleted))
+	if err != nil {
+		return fmt.Errorf("the schema registry does not list its schemas: %w", serde.Explain(err))
+	}
+	l.listed = map[int]bool{}
+	for _, schema := range all {
+		l.listed[schema.ID] = true
+	}
+	return nil
+}
+
+// reader returns a reader only once that has read a record. Bytes that merely look like a schema's id then add no columns.
+func (l *lookups) reader(schema *format.Schema, record []byte, message []int) (datum.Reader, error) {
+	var position []byte
+	for _, index := range message {
+		position = binary.AppendVarint(position, int64(index))
+	}
+	key := readerKey{schema, string(position)}
+	if reader := l.readers[key]; reader != nil {
+		return reader, nil
+	}
+	reader, err := schema.Reader(record, message)
+	if err == nil {
+		_, err = reader.Read(record, &datum.Arena{})
+	}
+	if err == nil {
+		l.readers[key] = reader
+	}
+	return reader, err
+}
+
+// plain reads a value without a schema, as this kind.
+type plain datum.Kind
+
+func (p plain) Type() *datum.Type { return datum.Of(datum.Kind(p)) }
+
+func (p plain) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	if datum.Kind(p) == datum.String {
+		return a.String("value", record), nil
+	}
+	return datum.Bytes(record), nil
+}

@@ -1,0 +1,81 @@
+package datafile
+
+import (
+	"io"
+	"sync"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/compress/zstd"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// codec is shared, so that all files share its encoders.
+var codec = &zstd.Codec{Level: zstd.SpeedFastest}
+
+// File is a Parquet file that is being written. It is in memory, because a broker has no disk.
+type File struct {
+	Layout *Layout
+
+	mu      sync.Mutex
+	writer  *parquet.Writer
+	content chunks
+}
+
+// NewFile returns a file without rows.
+func NewFile(layout *Layout) *File {
+	const allPages, minPage, maxPage = 8 << 20, 8 << 10, 256 << 10
+	options := []parquet.WriterOption{
+		layout.parquet, parquet.Compression(codec), parquet.DataPageVersion(1), parquet.DataPageStatistics(false), parquet.WriteBufferSize(0),
+		parquet.PageBufferSize(min(max(allPages/len(layout.leaves), minPage), maxPage)),
+	}
+	for _, leaf := range layout.leaves {
+		if leaf.Kind == datum.Binary || leaf.Kind == datum.JSON { // their bounds would be large, and no query could use them
+			options = append(options, parquet.SkipPageBounds(leaf.path...))
+		}
+	}
+	f := &File{Layout: layout}
+	f.writer = parquet.NewWriter(&f.content, options...)
+	return f
+}
+
+// Close ends the file, once all its row groups are committed. It returns the content and the statistics.
+func (f *File) Close() (*io.SectionReader, Statistics, error) {
+	if err := f.writer.Close(); err != nil {
+		return nil, Statistics{}, err
+	}
+	return io.NewSectionReader(&f.content, 0, f.content.size), f.Layout.statisticsOf(f.writer.File().Metadata()), nil
+}
+
+const chunkBytes = 1 << 20
+
+// chunks is a buffer that grows without copying what it has. All chunks but the last are full.
+type chunks struct {
+	all  [][]byte
+	size int64
+}
+
+func (c *chunks) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		if c.size == int64(len(c.all))*chunkBytes {
+			c.all = append(c.all, make([]byte, 0, min(c.size, chunkBytes))) // the first grows by itself, since most files are small
+		}
+		last := &c.all[len(c.all)-1]
+		n := min(len(rest), chunkBytes-len(*last))
+		*last = append(*last, rest[:n]...)
+		rest = rest[n:]
+		c.size += int64(n)
+	}
+	return len(p), nil
+}
+
+func (c *chunks) ReadAt(p []byte, offset int64) (n int, _ error) {
+	for n < len(p) {
+		at := offset + int64(n)
+		if at >= c.size {
+			return n, io.EOF
+		}
+		n += copy(p[n:], c.all[at/chunkBytes][at%chunkBytes:])
+	}
+	return n, nil
+}

@@ -1,0 +1,159 @@
+package datafile
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// rowGroupBytes is the size from which a merged file begins another row group.
+const rowGroupBytes = 16 << 20
+
+// Append adds the rows of a file that was written with this schema or an earlier one. It must not be mixed with BeginRowGroup.
+// After an error the file is unusable.
+func (f *File) Append(content []byte, rows int64) error {
+	return read(content, func(source *parquet.File) error {
+		if source.NumRows() != rows {
+			return fmt.Errorf("it has %d rows instead of %d", source.NumRows(), rows)
+		}
+		present := map[int]*parquet.Column{}
+		indexColumns(source.Root(), present)
+		for _, group := range source.RowGroups() {
+			for i, leaf := range f.Layout.leaves {
+				if err := leaf.copyColumn(f.writer.ColumnWriters()[i], group, present); err != nil {
+					return err
+				}
+			}
+			if f.writer.Size()-f.content.size < rowGroupBytes {
+				continue
+			}
+			if err := f.writer.Flush(); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// Verify reads all pages of a file, which have checksums.
+func Verify(content []byte) error {
+	return read(content, func(source *parquet.File) (err error) {
+		for _, group := range source.RowGroups() {
+			for _, chunk := range group.ColumnChunks() {
+				err = errors.Join(err, eachPage(chunk, func([]parquet.Value) error { return nil }))
+			}
+		}
+		return err
+	})
+}
+
+func read(content []byte, use func(*parquet.File) error) (err error) {
+	defer func() {
+		// A footer has no checksum, and the library trusts what it says.
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("invalid Parquet: %v", cause)
+		}
+	}()
+	source, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	if err != nil {
+		return err
+	}
+	return use(source)
+}
+
+func indexColumns(c *parquet.Column, byID map[int]*parquet.Column) {
+	for _, child := range c.Columns() {
+		if child.ID() != 0 {
+			byID[child.ID()] = child
+		}
+		indexColumns(child, byID)
+	}
+}
+
+// copyColumn writes the values that a row group has for the primitive column n. If the column was added later, they are nulls. Their
+// levels must then agree with the structs and lists around the column, so they are derived from another column within the same struct.
+func (n *node) copyColumn(to *parquet.ColumnWriter, group parquet.RowGroup, present map[int]*parquet.Column) error {
+	shared := n
+	for shared.parent != nil && present[shared.ID] == nil {
+		shared = shared.parent
+	}
+	var from *parquet.Column
+	for from = present[max(shared.ID, 1)]; !from.Leaf(); { // the root has the id 0, and the column 1 is in every file
+		from = from.Columns()[0]
+	}
+	var rows int64
+	err := eachPage(group.ColumnChunks()[from.Index()], func(values []parquet.Value) error {
+		kept := values[:0]
+		for _, v := range values {
+			switch repetition := v.RepetitionLevel(); {
+			case shared == n:
+				kept = append(kept, n.promote(v).Level(repetition, v.DefinitionLevel(), n.leaves[0]))
+			case repetition <= shared.repeated:
+				kept = append(kept, parquet.Value{}.Level(repetition, min(v.DefinitionLevel(), shared.defined), n.leaves[0]))
+			}
+		}
+		written, err := to.WriteRowValues(kept)
+		rows += int64(written)
+		return err
+	})
+	if err == nil && rows != group.NumRows() {
+		return fmt.Errorf("column %d has %d rows instead of %d", from.ID(), rows, group.NumRows())
+	}
+	return err
+}
+
+// promote returns a value of an earlier type of the column in the present one.
+func (n *node) promote(v parquet.Value) parquet.Value {
+	switch {
+	case v.IsNull():
+	case n.Kind == datum.Decimal:
+		return n.decimalOf(unscaledOf(v))
+	case n.Kind == datum.Long && v.Kind() == parquet.Int32:
+		return parquet.Int64Value(int64(v.Int32()))
+	case n.Kind == datum.Double && v.Kind() == parquet.Float:
+		return parquet.DoubleValue(float64(v.Float()))
+	}
+	return v
+}
+
+// eachPage calls use with the values of each page, which are whole rows.
+func eachPage(chunk parquet.ColumnChunk, use func([]parquet.Value) error) error {
+	pages := chunk.Pages()
+	defer pages.Close()
+	var values []parquet.Value
+	for {
+		page, err := pages.ReadPage()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		values, err = readValues(page, values)
+		if err == nil {
+			err = use(values)
+		}
+		parquet.Release(page)
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func readValues(page parquet.Page, buffer []parquet.Value) ([]parquet.Value, error) {
+	values := append(buffer[:0], make([]parquet.Value, page.NumValues())...)
+	reader := page.Values()
+	for done := 0; done < len(values); {
+		n, err := reader.ReadValues(values[done:])
+		done += n
+		if err != nil && done < len(values) {
+			return nil, err
+		}
+	}
+	return values, nil
+}

@@ -1,0 +1,126 @@
+package datafile
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+	"unicode/utf8"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// Statistics let an engine skip a file without opening it.
+type Statistics struct {
+	Rows         int64
+	SplitOffsets []int64 // where the row groups begin
+	Columns      []ColumnStatistics
+}
+
+// ColumnStatistics describes one primitive column. The bounds are in Iceberg's encoding, and nil if they are unknown.
+type ColumnStatistics struct {
+	ID            int
+	Values, Nulls int64
+	Lower, Upper  []byte
+}
+
+const (
+	// maxDescribed bounds the columns with statistics, which every manifest holds for each of its files.
+	maxDescribed = 64
+	// maxBoundBytes is the length to which the bounds of text are cut.
+	maxBoundBytes = 32
+)
+
+func (l *Layout) statisticsOf(footer *format.FileMetaData) Statistics {
+	s := Statistics{Rows: footer.NumRows}
+	for i := range footer.RowGroups {
+		s.SplitOffsets = append(s.SplitOffsets, footer.RowGroups[i].Columns[0].MetaData.DataPageOffset)
+	}
+	for _, index := range l.root.leaves {
+		if leaf := l.leaves[index]; leaf.repeated == 0 && len(s.Columns) < maxDescribed {
+			s.Columns = append(s.Columns, leaf.statisticsOf(footer, index))
+		}
+	}
+	return s
+}
+
+func (n *node) statisticsOf(footer *format.FileMetaData, index int) ColumnStatistics {
+	s := ColumnStatistics{ID: n.ID}
+	typ := primitiveOf(n.Column).Type()
+	var bounds []parquet.Value
+	// An engine can use the bounds of floats only with a count of NaNs, which Parquet does not keep.
+	hasBounds := n.Kind != datum.Float && n.Kind != datum.Double
+	for i := range footer.RowGroups {
+		chunk := &footer.RowGroups[i].Columns[index].MetaData
+		s.Values += chunk.NumValues
+		s.Nulls += chunk.Statistics.NullCount
+		if chunk.Statistics.MinValue != nil && chunk.Statistics.MaxValue != nil {
+			bounds = append(bounds, typ.Kind().Value(chunk.Statistics.MinValue), typ.Kind().Value(chunk.Statistics.MaxValue))
+		} else if chunk.NumValues > chunk.Statistics.NullCount {
+			hasBounds = false
+		}
+	}
+	if !hasBounds || len(bounds) == 0 {
+		return s
+	}
+	lower := slices.MinFunc(bounds, typ.Compare)
+	upper := slices.MaxFunc(bounds, typ.Compare)
+	switch n.Kind {
+	case datum.Decimal:
+		s.Lower = shortest(unscaledOf(lower))
+		s.Upper = shortest(unscaledOf(upper))
+	case datum.String:
+		s.Lower = cut(lower.ByteArray())
+		s.Upper = cutUp(upper.ByteArray())
+	default:
+		s.Lower = lower.Bytes()
+		s.Upper = upper.Bytes()
+	}
+	return s
+}
+
+// unscaledOf returns a stored decimal in big-endian two's complement.
+func unscaledOf(v parquet.Value) []byte {
+	switch v.Kind() {
+	case parquet.Int32:
+		return binary.BigEndian.AppendUint32(nil, uint32(v.Int32()))
+	case parquet.Int64:
+		return binary.BigEndian.AppendUint64(nil, uint64(v.Int64()))
+	}
+	return bytes.Clone(v.ByteArray())
+}
+
+// shortest removes the leading bytes that only repeat the sign.
+func shortest(b []byte) []byte {
+	for len(b) > 1 && b[0] == byte(int8(b[1])>>7) {
+		b = b[1:]
+	}
+	return b
+}
+
+// cut returns a prefix of whole characters.
+func cut(text []byte) []byte {
+	end := min(len(text), maxBoundBytes)
+	for end < len(text) && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return append([]byte{}, text[:end]...)
+}
+
+// cutUp returns a short text that is not below the given one, or nil if there is none.
+func cutUp(text []byte) []byte {
+	prefix := cut(text)
+	if len(prefix) == len(text) {
+		return prefix
+	}
+	for len(prefix) > 0 {
+		last, size := utf8.DecodeLastRune(prefix)
+		prefix = prefix[:len(prefix)-size]
+		if utf8.ValidRune(last + 1) {
+			return utf8.AppendRune(prefix, last+1)
+		}
+	}
+	return nil
+}

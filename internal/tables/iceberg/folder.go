@@ -1,0 +1,171 @@
+// Package iceberg reads and writes the metadata of a table, in version 2 of Apache Iceberg's format: the metadata file, the manifest
+// list of each snapshot, and the manifests, which list the data files.
+package iceberg
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// Folder holds all files of one table. Paths are relative to it.
+type Folder struct {
+	store objectstore.Store
+	name  string
+	// URL is how engines reach the folder.
+	URL string
+}
+
+// NewFolder returns the folder of a table, in a store that engines reach at storeURL.
+func NewFolder(store objectstore.Store, storeURL, topic string, tableID [16]byte) *Folder {
+	const maxTopicBytes = 200 // a file system allows 255 for a name
+	name := fmt.Sprintf("%.*s-%x", maxTopicBytes, topic, tableID)
+	return &Folder{store: objectstore.WithPrefix(store, name+"/"), name: name, URL: storeURL + "/" + name}
+}
+
+func (f *Folder) urlOf(path string) string { return f.URL + "/" + path }
+
+// pathOf also takes a URL from before the folder was copied to another store.
+func (f *Folder) pathOf(url string) string {
+	_, path, _ := strings.Cut(url, "/"+f.name+"/")
+	return path
+}
+
+// List calls fn for each file, with its path as the key.
+func (f *Folder) List(ctx context.Context, fn func(objectstore.Object) bool) error {
+	return f.store.List(ctx, "", "", fn)
+}
+
+// Delete deletes files, and returns the first error.
+func (f *Folder) Delete(ctx context.Context, paths []string) error {
+	for _, err := range f.store.Delete(ctx, paths) {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Damage is the error for a file that is lost, or is not what was written.
+type Damage struct {
+	Path string
+	Err  error
+}
+
+func (d *Damage) Error() string {
+	if errors.Is(d.Err, objectstore.ErrNotFound) {
+		return d.Path + " is lost"
+	}
+	return fmt.Sprintf("%s is damaged: %.100s", d.Path, strings.ReplaceAll(d.Err.Error(), "\n", " "))
+}
+
+// Read returns a whole file, or a *Damage if there is none.
+func (f *Folder) Read(ctx context.Context, path string, expectedSize int64) ([]byte, error) {
+	const maxBytes = 1 << 30
+	content := bytes.NewBuffer(make([]byte, 0, expectedSize+bytes.MinRead))
+	err := retry(ctx, expectedSize, func(ctx context.Context) error {
+		body, err := f.store.Get(ctx, path)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		content.Reset()
+		_, err = content.ReadFrom(io.LimitReader(body, maxBytes))
+		return err
+	})
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return nil, &Damage{path, err}
+	}
+	return content.Bytes(), err
+}
+
+// Write stores a file.
+func (f *Folder) Write(ctx context.Context, path string, content *io.SectionReader) error {
+	return retry(ctx, content.Size(), func(ctx context.Context) error {
+		return f.store.Put(ctx, path, io.NewSectionReader(content, 0, content.Size()), content.Size())
+	})
+}
+
+func (f *Folder) writeBytes(ctx context.Context, path string, content []byte) error {
+	return f.Write(ctx, path, io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))))
+}
+
+// retry makes a request a few times, so that one failure does not waste a round. An attempt has 15 s, and a second for each 2 MiB.
+func retry(ctx context.Context, size int64, request func(context.Context) error) error {
+	const attempts = 4
+	for attempt := 1; ; attempt++ {
+		bounded, cancel := context.WithTimeout(ctx, time.Duration(15+size>>21)*time.Second)
+		err := request(bounded)
+		cancel()
+		if err == nil || errors.Is(err, objectstore.ErrNotFound) || attempt == attempts || sleep.For(ctx, 50*time.Millisecond<<attempt) != nil {
+			return err
+		}
+	}
+}
+
+// Origin says for which commit a file was written. The name of every file begins with it.
+type Origin struct {
+	Version   int64 // the one that the commit makes
+	Time      time.Time
+	ClusterID string
+	nonce     string // tells the attempts at one version apart
+}
+
+// NewOrigin returns the origin of an attempt to commit a version.
+func NewOrigin(version int64, now time.Time, clusterID string) Origin {
+	return Origin{version, now, clusterID, strings.ToLower(rand.Text()[:10])}
+}
+
+func (o Origin) String() string {
+	return fmt.Sprintf("%08d-%d-%s-%s", o.Version, o.Time.UnixMilli(), o.ClusterID, o.nonce)
+}
+
+// OriginOf reads the name of a file. It reports false for a file that cpnode has not written.
+func OriginOf(file string) (o Origin, ok bool) {
+	name, _, _ := strings.Cut(path.Base(file), ".")
+	parts := strings.Split(name, "-")
+	if len(parts) != 4 {
+		return o, false
+	}
+	version, versionErr := strconv.ParseInt(parts[0], 10, 64)
+	ms, timeErr := strconv.ParseInt(parts[1], 10, 64)
+	return Origin{version, time.UnixMilli(ms), parts[2], parts[3]}, versionErr == nil && timeErr == nil
+}
+
+// Day is a number of days since 1970, in UTC. It is a table's partition.
+type Day = int32
+
+const msPerDay = 86_400_000
+
+// DayOf takes a time in Unix ms, which must not be negative.
+func DayOf(ms int64) Day { return Day(ms / msPerDay) }
+
+// StartOf is the reverse of DayOf.
+func StartOf(day Day) int64 { return int64(day) * msPerDay }
+
+// DataPath returns the path of a commit's nth data file.
+func (o Origin) DataPath(day Day, n int) string {
+	return fmt.Sprintf("data/%s/%s.%d.parquet", time.UnixMilli(StartOf(day)).UTC().Format(time.DateOnly), o, n)
+}
+
+const (
+	openSuffix    = ".open.avro"
+	settledSuffix = ".settled.avro"
+)
+
+func (o Origin) metadataPath() string { return "metadata/" + o.String() + ".metadata.json" }
+func (o Origin) listPath() string     { return "metadata/" + o.String() + ".list.avro" }
+
+func (o Origin) manifestPath(n int, suffix string) string {
+	return fmt.Sprintf("metadata/%s.%d%s", o, n, suffix)
+}

@@ -1,0 +1,189 @@
+package ops
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"strconv"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
+
+// A topic with table.enable has an Iceberg table. create-topics creates its row, and brokers write its files and commit them with
+// commit-table. This file has the rules that those operations share.
+
+const (
+	// maxTables bounds the scans of all tables. Those in the trash count too.
+	maxTables = 10_000
+	// maxTableName leaves room for a suffix and the table's id in the name of a folder, which has up to 255 bytes.
+	maxTableName = 200
+	// schemasTopic is the topic of the schema registry.
+	schemasTopic = "_schemas"
+)
+
+// CheckTableConfig returns the reason why a topic cannot have the table that its config asks for, or nil.
+func CheckTableConfig(topic string, config map[string]string, s Settings) *Error {
+	switch {
+	case !topicconfig.TableEnable.Of(config):
+		return nil
+	case topic == schemasTopic:
+		return Errorf(InvalidConfig, "table.enable: %s belongs to the schema registry, and cannot be a table", schemasTopic)
+	case s.NoTableStore:
+		return Errorf(InvalidConfig, "table.enable: the cluster has no store from which engines could read the table; "+
+			"set object.store.url or table.store.url on all nodes and brokers")
+	}
+	return nil
+}
+
+// tableChange is what a new config does to a topic's table. The zero value is no change.
+type tableChange struct {
+	id    store.TableID
+	row   store.Table
+	isNew bool
+}
+
+// changeTable creates, pauses or resumes the table of a topic whose row is about to be written.
+func changeTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs int64) (c tableChange, rejection *Error, err error) {
+	enable := topicconfig.TableEnable.Of(t.Config)
+	id, row, exists, err := tableOfTopic(tx, topic)
+	switch {
+	case err != nil || (!exists && !enable):
+		return c, nil, err
+	case !exists:
+		return newTable(tx, topic, t, nowMs)
+	case !enable:
+		row.EnabledAt = 0
+	case row.EnabledAt == 0:
+		row.EnabledAt = max(nowMs, 1)
+	}
+	row.Config = tableConfig(t)
+	return tableChange{id: id, row: row}, nil, nil
+}
+
+// tableConfig returns the configs of a topic that its table keeps.
+func tableConfig(t *store.Topic) map[string]string {
+	config := map[string]string{}
+	for _, key := range []*topicconfig.Key{topicconfig.TableFormat.Key, topicconfig.TableMaxLagMs.Key, topicconfig.TableRetentionMs.Key} {
+		if value, set := t.Config[key.Name]; set {
+			config[key.Name] = value
+		}
+	}
+	return config
+}
+
+// newTable derives the id from the topic and the time, so that a table never gets the folder of one that was dropped.
+func newTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs int64) (c tableChange, rejection *Error, err error) {
+	var count int64
+	err = tx.Tables(store.TableID{}, func(store.TableID, *store.Table) (bool, error) {
+		count++
+		return true, nil
+	})
+	if err != nil {
+		return c, nil, err
+	}
+	if count >= maxTables {
+		return c, Errorf(InvalidConfig, "table.enable: the cluster has %d tables, which is the limit; drop one first", maxTables), nil
+	}
+	c.isNew = true
+	c.row = store.Table{TopicID: topic, TopicName: t.Name, Config: tableConfig(t), CreatedAt: nowMs, EnabledAt: max(nowMs, 1)}
+	seed := binary.BigEndian.AppendUint64(topic[:], uint64(nowMs))
+	for taken := true; taken && err == nil; seed = c.id[:] {
+		sum := sha256.Sum256(seed)
+		c.id = store.TableID(sum[:len(c.id)])
+		_, taken, err = tx.Table(c.id)
+	}
+	if err == nil {
+		c.row.Name, err = freeTableName(tx, t.Name)
+	}
+	return c, nil, err
+}
+
+// freeTableName returns the name of a topic in lower case and with underscores for dots and hyphens, since engines fold case and
+// split names at dots. If another table has that name, it appends _2, _3 and so on.
+func freeTableName(tx *store.ReadTx, topicName string) (string, error) {
+	base := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topicName))
+	base = base[:min(len(base), maxTableName)]
+	name := base
+	for suffix := 2; ; suffix++ {
+		_, taken, err := tx.TableByName(name)
+		if err != nil || !taken {
+			return name, err
+		}
+		name = base + "_" + strconv.Itoa(suffix)
+	}
+}
+
+// write stores the change. A new table starts at the log start offsets.
+func (c *tableChange) write(tx *store.WriteTx) error {
+	if c.id.IsZero() {
+		return nil
+	}
+	if err := tx.PutTable(c.id, c.row); err != nil || !c.isNew {
+		return err
+	}
+	var starts []TableRange
+	err := tx.LogsOfTopic(c.row.TopicID, -1, func(k store.LogKey, l *store.Log) (bool, error) {
+		if l.LogStartOffset > 0 {
+			starts = append(starts, TableRange{Partition: k.Partition, To: l.LogStartOffset})
+		}
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	return each(starts, func(r TableRange) error { return tx.PutTableOffset(c.id, r.Partition, store.TableOffset{Next: r.To}) })
+}
+
+// tableOfTopic returns a topic's table, unless it has none or that is dropped.
+func tableOfTopic(tx *store.ReadTx, topic store.TopicID) (id store.TableID, row store.Table, exists bool, err error) {
+	id, exists, err = tx.TableOfTopic(topic)
+	if err == nil && exists {
+		row, exists, err = tx.Table(id)
+	}
+	return id, row, exists, err
+}
+
+// TableResult is the response of a change to a table.
+type TableResult struct {
+	Error   Code   `json:"error"`
+	Message string `json:"message,omitzero" doc:"Human-readable error message."`
+}
+
+// The changes to a table have the same response.
+type (
+	CommitTableResponse   = TableResult
+	ReportTableResponse   = TableResult
+	DropTableResponse     = TableResult
+	UndeleteTableResponse = TableResult
+)
+
+// Err returns the result as an error, or nil.
+func (r *TableResult) Err() error {
+	if r.Error == None {
+		return nil
+	}
+	return Errorf(r.Error, "%s", r.Message)
+}
+
+type tableDecision = decision[*TableResult]
+
+func acceptTableChange(write func(*store.WriteTx) error) tableDecision {
+	return tableDecision{&TableResult{Error: None}, write}
+}
+
+func rejectTableChange(code Code, message string) tableDecision {
+	return tableDecision{result: &TableResult{code, message}}
+}
+
+const noSuchTable = "there is no such table"
+
+// putTable returns the decision to write a table's row.
+func putTable(id store.TableID, row store.Table) tableDecision {
+	return acceptTableChange(func(tx *store.WriteTx) error { return tx.PutTable(id, row) })
+}
+
+// markOf returns a mark at a table's current version.
+func markOf(tx *store.WriteTx, t *store.Table, nowMs int64) store.TableMark {
+	return store.TableMark{Version: t.Version, Metadata: t.Metadata, At: nowMs, Index: tx.EntryIndex()}
+}

@@ -1,0 +1,128 @@
+package ops
+
+import (
+	"fmt"
+
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
+
+// CommitTableRequest makes a new metadata file the current one of an Iceberg table, and moves the table's offsets, in one entry.
+// It returns `INVALID_UPDATE_VERSION` and changes nothing unless the table is still at `version`, and each range begins at the
+// table's offset, or above it at offsets that were deleted. A paused or dropped table takes no commit that moves offsets.
+type CommitTableRequest struct {
+	TableID     store.TableID     `json:"table_id"`
+	Version     int64             `json:"version" min:"0" doc:"The version on which the commit is based."`
+	Location    string            `json:"location" maxlen:"2048" doc:"The URL of the table's folder."`
+	Metadata    string            `json:"metadata" maxlen:"256" doc:"The path of the metadata file within that folder."`
+	Writer      string            `json:"writer" maxlen:"256" doc:"The name of the broker."`
+	Totals      store.TableTotals `json:"totals"`
+	Ranges      []TableRange      `json:"ranges" default:"[]" doc:"The offsets that the commit adds, by ascending partition."`
+	DropsBefore int64             `json:"drops_before" default:"0" doc:"Unix ms before which the commit drops rows by retention; 0 = none."`
+}
+
+// TableRange is the offsets [From, To) of a partition.
+type TableRange struct {
+	Partition int32 `json:"partition" min:"0"`
+	From      int64 `json:"from" min:"0"`
+	To        int64 `json:"to" min:"0"`
+}
+
+// Validate checks that the commit names a file, and that its ranges are in order.
+func (r *CommitTableRequest) Validate(lim Limits) error {
+	if r.Location == "" || r.Metadata == "" {
+		return invalid("metadata", "it and location must not be empty")
+	}
+	for i, added := range r.Ranges {
+		if added.From > added.To || (i > 0 && added.Partition <= r.Ranges[i-1].Partition) {
+			return invalid(fmt.Sprintf("ranges[%d]", i), "from must not be above to, and the partitions must ascend")
+		}
+	}
+	return atMost("ranges", len(r.Ranges), lim.Partitions)
+}
+
+// Begin returns steps that log one entry, or none if the commit is rejected.
+func (r *CommitTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+
+// withoutAgeChecks rejects a commit that drops rows because of their age.
+func (r *CommitTableRequest) withoutAgeChecks(*Settings) Write {
+	if r.DropsBefore == 0 {
+		return r
+	}
+	return noopWrite{r, &TableResult{InvalidRequest, "drops_before: the clocks cannot be trusted at the moment"}}
+}
+
+func (r *CommitTableRequest) decide(tx *store.ReadTx, nowMs int64) (tableDecision, error) {
+	t, exists, err := tx.Table(r.TableID)
+	if err != nil || !exists || t.PurgeAt != 0 {
+		return rejectTableChange(ResourceNotFound, noSuchTable), err
+	}
+	if t.Version != r.Version {
+		return rejectTableChange(InvalidUpdateVersion, "another commit has come first"), nil
+	}
+	if reason, err := r.whyNotNow(tx, &t, nowMs); reason != "" || err != nil {
+		return rejectTableChange(InvalidRequest, reason), err
+	}
+	offsets := make([]store.TableOffset, len(r.Ranges))
+	for i, added := range r.Ranges {
+		var fits bool
+		offsets[i], fits, err = r.advance(tx, t.TopicID, added)
+		if err != nil || !fits {
+			return rejectTableChange(InvalidUpdateVersion, fmt.Sprintf("ranges[%d] does not continue the table", i)), err
+		}
+	}
+	return acceptTableChange(func(tx *store.WriteTx) error { return r.write(tx, t, offsets, nowMs) }), nil
+}
+
+// whyNotNow returns the reason why the table, its topic or the cluster rules the commit out, or "".
+func (r *CommitTableRequest) whyNotNow(tx *store.ReadTx, t *store.Table, nowMs int64) (string, error) {
+	lineage, err := tx.Lineage()
+	if err != nil || !OwnsTables(lineage) {
+		return "the cluster does not own its object store prefix; run cpnode archive claim", err
+	}
+	topic, exists, err := tx.Topic(t.TopicID)
+	if len(r.Ranges) > 0 && tableState(t, &topic, exists) != TableActive {
+		return "the table is " + tableState(t, &topic, exists), err
+	}
+	retention := topicconfig.TableRetentionMs.Of(t.Config)
+	if r.DropsBefore != 0 && (retention < 0 || r.DropsBefore > nowMs-retention) {
+		return "drops_before: table.retention.ms keeps those rows", err
+	}
+	return "", err
+}
+
+// OwnsTables reports whether a cluster may write and delete the files of its tables.
+func OwnsTables(l store.Lineage) bool {
+	return NotOwner(l) == nil && !l.Unclaimed() && l.Archive != store.ArchiveRestored
+}
+
+// advance returns a partition's offset after the commit, and whether the range continues the table within the committed records.
+func (r *CommitTableRequest) advance(tx *store.ReadTx, topic store.TopicID, added TableRange) (store.TableOffset, bool, error) {
+	offset, err := tx.TableOffset(r.TableID, added.Partition)
+	if err != nil {
+		return offset, false, err
+	}
+	l, live, err := tx.LiveLog(store.LogKey{Topic: topic, Partition: added.Partition})
+	continues := added.From >= offset.Next && added.From <= max(offset.Next, l.LogStartOffset)
+	offset = withGap(offset, added.From)
+	offset.Next = added.To
+	return offset, live && continues && added.To <= max(l.LastStableOffset(), l.LogStartOffset), err
+}
+
+func (r *CommitTableRequest) write(tx *store.WriteTx, t store.Table, offsets []store.TableOffset, nowMs int64) error {
+	for i, added := range r.Ranges {
+		if err := tx.PutTableOffset(r.TableID, added.Partition, offsets[i]); err != nil {
+			return err
+		}
+	}
+	t.Version++
+	t.Location = r.Location
+	t.Metadata = r.Metadata
+	t.Writer = r.Writer
+	t.Totals = r.Totals
+	t.CommittedAt = nowMs
+	if t.Mark.Version == 0 {
+		t.Mark = markOf(tx, &t, nowMs)
+	}
+	return tx.PutTable(r.TableID, t)
+}

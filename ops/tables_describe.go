@@ -1,0 +1,165 @@
+package ops
+
+import (
+	"cmp"
+	"maps"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// The states of a table.
+const (
+	TableActive   = "active"
+	TablePaused   = "paused"   // table.enable is false
+	TableWaiting  = "waiting"  // its topic's migration is not finished
+	TableDetached = "detached" // its topic is deleted
+	TableDropped  = "dropped"  // it is in the trash
+	TablePurging  = "purging"  // it has left the trash, and its files are about to be deleted
+)
+
+// TableInfo describes an Iceberg table.
+type TableInfo struct {
+	TableID     store.TableID     `json:"table_id"`
+	Name        string            `json:"name" doc:"Its name in the namespace kafka."`
+	TopicID     store.TopicID     `json:"topic_id"`
+	TopicName   string            `json:"topic_name"`
+	State       string            `json:"state" doc:"active, paused, waiting (for a migration), detached (no topic), dropped or purging."`
+	Config      map[string]string `json:"config" doc:"The table.* configs of its topic, except table.enable."`
+	Version     int64             `json:"version" doc:"The number of commits."`
+	Location    string            `json:"location" doc:"The URL of its folder; empty before the first commit."`
+	Metadata    string            `json:"metadata" doc:"The path of the current metadata file within that folder."`
+	CommittedAt int64             `json:"committed_at" doc:"Unix ms of the last commit; 0 = none."`
+	Writer      string            `json:"writer" doc:"The broker that made it."`
+	Totals      store.TableTotals `json:"totals"`
+	PurgeAt     int64             `json:"purge_at,omitzero" doc:"Only for a dropped table: Unix ms until which it can be restored."`
+	Damage      string            `json:"damage,omitzero" doc:"Files that are lost or damaged."`
+	Problem     string            `json:"problem,omitzero" doc:"Why new records do not reach the table."`
+}
+
+// tableState takes the row of the table's topic, if that exists.
+func tableState(t *store.Table, topic *store.Topic, exists bool) string {
+	switch {
+	case t.Purging():
+		return TablePurging
+	case t.PurgeAt != 0:
+		return TableDropped
+	case !exists || topic.Deleted:
+		return TableDetached
+	case t.EnabledAt == 0:
+		return TablePaused
+	case topic.Migration != nil:
+		return TableWaiting
+	}
+	return TableActive
+}
+
+func tableInfo(tx *store.ReadTx, id store.TableID, t *store.Table) (TableInfo, error) {
+	topic, exists, err := tx.Topic(t.TopicID)
+	info := TableInfo{
+		TableID: id, Name: t.Name, TopicID: t.TopicID, TopicName: t.TopicName, State: tableState(t, &topic, exists),
+		Config: map[string]string{}, Version: t.Version, Location: t.Location, Metadata: t.Metadata, CommittedAt: t.CommittedAt,
+		Writer: t.Writer, Totals: t.Totals, PurgeAt: t.PurgeAt, Damage: t.Damage,
+	}
+	if info.State == TableActive {
+		info.Problem = t.Problem
+	}
+	maps.Copy(info.Config, t.Config)
+	return info, err
+}
+
+// DescribeTableRequest describes an Iceberg table, and how far it has read each partition. Only `table_id` finds a dropped table.
+type DescribeTableRequest struct {
+	TableID   store.TableID `json:"table_id" default:"" doc:"Exactly one of table_id, name and topic_name is required."`
+	Name      string        `json:"name" default:"" maxlen:"1024"`
+	TopicName string        `json:"topic_name" default:"" maxlen:"1024" doc:"Finds the tables of live topics only."`
+}
+
+// DescribeTableResponse has the table, and the partitions of its topic in order. A deleted topic has none.
+type DescribeTableResponse struct {
+	Error Code `json:"error"`
+	TableInfo
+	Partitions []TablePartition `json:"partitions"`
+}
+
+// TablePartition is a table's position in one partition.
+type TablePartition struct {
+	Partition    int32 `json:"partition"`
+	Offset       int64 `json:"offset" doc:"The first offset that the table does not have, and that the log still has."`
+	EndOffset    int64 `json:"end_offset" doc:"The last stable offset."`
+	PendingSince int64 `json:"pending_since" doc:"Unix ms at which the record at offset was appended; 0 if the table is at end_offset."`
+	PendingBytes int64 `json:"pending_bytes" doc:"An estimate, from the average size of the log's records."`
+	Passed       int64 `json:"passed" doc:"Offsets that were deleted or compacted before the table had them."`
+	GapFrom      int64 `json:"gap_from" doc:"The latest range of them begins here."`
+	GapTo        int64 `json:"gap_to" doc:"It ends before this offset."`
+}
+
+// Validate requires exactly one way to find the table.
+func (r *DescribeTableRequest) Validate(Limits) error {
+	given := 0
+	for _, isSet := range []bool{!r.TableID.IsZero(), r.Name != "", r.TopicName != ""} {
+		if isSet {
+			given++
+		}
+	}
+	if given != 1 {
+		return invalid("table_id", "exactly one of table_id, name and topic_name is required")
+	}
+	return nil
+}
+
+// Find returns the table that the request names, if it exists.
+func (r *DescribeTableRequest) Find(tx *store.ReadTx) (id store.TableID, t store.Table, exists bool, err error) {
+	switch {
+	case r.Name != "":
+		id, _, err = tx.TableByName(r.Name)
+	case r.TopicName != "":
+		topic, _, err := tx.TopicByName(r.TopicName)
+		if err != nil {
+			return id, t, false, err
+		}
+		return tableOfTopic(tx, topic)
+	default:
+		id = r.TableID
+	}
+	if err == nil {
+		t, exists, err = tx.Table(id)
+	}
+	return id, t, exists, err
+}
+
+// Query reads one table, and for each partition its log and at most one batch.
+func (r *DescribeTableRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
+	response := &DescribeTableResponse{Error: ResourceNotFound, Partitions: []TablePartition{}}
+	id, t, exists, err := r.Find(tx)
+	if err != nil || !exists {
+		response.Config = map[string]string{}
+		return response, err
+	}
+	response.Error = None
+	response.TableInfo, err = tableInfo(tx, id, &t)
+	if err != nil || response.State == TableDetached || t.PurgeAt != 0 {
+		return response, err
+	}
+	return response, tx.LogsOfTopic(t.TopicID, -1, func(k store.LogKey, l *store.Log) (bool, error) {
+		p, err := tablePartition(tx, id, k.Partition, l)
+		response.Partitions = append(response.Partitions, p)
+		return true, err
+	})
+}
+
+func tablePartition(tx *store.ReadTx, id store.TableID, partition int32, l *store.Log) (TablePartition, error) {
+	o, err := tx.TableOffset(id, partition)
+	o = withGap(o, l.LogStartOffset)
+	p := TablePartition{Partition: partition, Offset: max(o.Next, l.LogStartOffset), Passed: o.Passed, GapFrom: o.GapFrom, GapTo: o.GapTo}
+	p.EndOffset = max(l.LastStableOffset(), p.Offset)
+	if err != nil || p.Offset == p.EndOffset {
+		return p, err
+	}
+	p.PendingBytes = (l.ByteSize/(l.HighWatermark-l.LogStartOffset) + 1) * (p.EndOffset - p.Offset)
+	p.PendingSince = 1 // if compaction has left no batch there, the offsets are long overdue
+	c := tx.Batches(l, p.Offset)
+	if c.Next() {
+		p.PendingSince = cmp.Or(c.Batch().AppendedFrom, c.Batch().LogAppendTimestamp, 1)
+	}
+	return p, c.Err()
+}

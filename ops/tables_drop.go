@@ -1,0 +1,86 @@
+package ops
+
+import (
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/store"
+)
+
+// DropTableRequest removes an Iceberg table from the catalog, and unsets `table.enable` on its topic. The table stays in the trash
+// for `topic.undelete.window.ms`, and its files are deleted after that.
+type DropTableRequest struct {
+	TableID store.TableID `json:"table_id"`
+}
+
+// Validate accepts any request.
+func (*DropTableRequest) Validate(Limits) error { return nil }
+
+// Begin returns steps that log one entry, or none if the table is dropped already.
+func (r *DropTableRequest) Begin(s Settings) Steps {
+	return &singleEntrySteps[*TableResult]{command: &dropTable{r.TableID, s.UndeleteWindowMs}}
+}
+
+// dropTable is the log command of drop-table.
+type dropTable struct {
+	id       store.TableID
+	windowMs int64
+}
+
+func (*dropTable) Op() string { return "drop-table" }
+
+func (c *dropTable) fields() []any { return []any{&c.id, &c.windowMs} }
+
+// Apply writes the rows of the table and of its topic.
+func (c *dropTable) Apply(tx *store.WriteTx, nowMs int64) (any, error) {
+	return decideAndApply(c, tx, nowMs)
+}
+
+func (c *dropTable) decide(tx *store.ReadTx, nowMs int64) (tableDecision, error) {
+	t, exists, err := tx.Table(c.id)
+	if err != nil || !exists {
+		return rejectTableChange(ResourceNotFound, noSuchTable), err
+	}
+	if t.PurgeAt != 0 {
+		return acceptTableChange(nil), nil
+	}
+	t.PurgeAt = max(deadline(nowMs, c.windowMs), 1)
+	t.EnabledAt = 0
+	topic, hasTopic, err := tx.Topic(t.TopicID)
+	return acceptTableChange(func(tx *store.WriteTx) error {
+		if err := tx.PutTable(c.id, t); err != nil || !hasTopic {
+			return err
+		}
+		topic.Config, _ = mergedConfig(topic.Config, nil, topicconfig.TableEnable.Name)
+		return tx.PutTopic(t.TopicID, topic)
+	}), err
+}
+
+// UndeleteTableRequest takes an Iceberg table out of the trash. It is paused afterwards, and gets a suffix if its name is taken.
+// The request is rejected if the topic has a new table.
+type UndeleteTableRequest struct {
+	TableID store.TableID `json:"table_id"`
+}
+
+// Validate accepts any request.
+func (*UndeleteTableRequest) Validate(Limits) error { return nil }
+
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *UndeleteTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+
+func (r *UndeleteTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, error) {
+	t, exists, err := tx.Table(r.TableID)
+	if err != nil || !exists || t.Purging() {
+		return rejectTableChange(ResourceNotFound, "there is no such table in the trash"), err
+	}
+	if t.PurgeAt == 0 {
+		return acceptTableChange(nil), nil
+	}
+	if _, hasAnother, err := tx.TableOfTopic(t.TopicID); hasAnother || err != nil {
+		return rejectTableChange(DuplicateResource, "the topic has a new table; drop that first"), err
+	}
+	t.PurgeAt = 0
+	_, taken, err := tx.TableByName(t.Name)
+	if taken {
+		t.Name, err = freeTableName(tx, t.TopicName)
+	}
+	return putTable(r.TableID, t), err
+}

@@ -1,0 +1,48 @@
+package ops
+
+import (
+	"math"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// AdvanceTableMark moves the mark of a table, below which files may be deleted: see store.TableMark. Only the leader proposes it.
+//
+// Without Release it says that the files below the mark at Version are deleted. The table then gets a mark at its current version, or
+// is removed if it was being purged. With Release it takes a table whose time is over out of the trash, and marks all its files.
+type AdvanceTableMark struct {
+	TableID store.TableID
+	Version int64
+	Release bool
+}
+
+// Validate accepts any update.
+func (*AdvanceTableMark) Validate(Limits) error { return nil }
+
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *AdvanceTableMark) Begin(Settings) Steps { return stepsForRequest(r) }
+
+type advanceTableMark = requestCommand[AdvanceTableMark, *TableResult, *AdvanceTableMark]
+
+func (r *AdvanceTableMark) decide(tx *store.ReadTx, nowMs int64) (tableDecision, error) {
+	t, exists, err := tx.Table(r.TableID)
+	if err != nil || !exists || t.Mark.Version != r.Version {
+		return rejectTableChange(InvalidUpdateVersion, "the table has another mark"), err
+	}
+	if r.Release && (t.PurgeAt == 0 || t.PurgeAt > nowMs || t.Purging()) {
+		return rejectTableChange(InvalidRequest, "the table is not due to leave the trash"), nil
+	}
+	return acceptTableChange(func(tx *store.WriteTx) error {
+		switch {
+		case r.Release:
+			t.Mark = markOf(tx, &store.Table{Version: math.MaxInt64}, nowMs)
+		case t.Purging():
+			return tx.RemoveTable(r.TableID)
+		case t.Version > t.Mark.Version:
+			t.Mark = markOf(tx, &t, nowMs)
+		default:
+			t.Mark = store.TableMark{}
+		}
+		return tx.PutTable(r.TableID, t)
+	}), nil
+}

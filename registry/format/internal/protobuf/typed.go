@@ -1,0 +1,186 @@
+package protobuf
+
+import (
+	"bytes"
+	"encoding/binary"
+	"encoding/json"
+	"strconv"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// typed turns the values of a field into those of a datum.Type.
+type typed struct {
+	typ     *datum.Type
+	convert func(protoreflect.Value, *datum.Arena) datum.Value
+}
+
+// reader reads the records of one message.
+type reader struct {
+	typed
+	codec   *codec
+	message message
+}
+
+// Reader returns a reader of typed values for the message at a position. Where that is ambiguous, the sample decides.
+func (s *Schema) Reader(sample []byte, position []int) (datum.Reader, error) {
+	c, err := s.codec()
+	if err != nil {
+		return nil, err
+	}
+	candidates, err := c.messagesAt(position)
+	if err != nil {
+		return nil, err
+	}
+	m, err := c.unmarshal(sample, candidates)
+	if err != nil {
+		return nil, plain(err)
+	}
+	b := typeBuilder{codec: c}
+	return &reader{b.message(m.Descriptor(), "value"), c, m.Descriptor()}, nil
+}
+
+func (r *reader) Type() *datum.Type { return r.typ }
+
+func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	measured := measurer{types: r.codec.types}
+	m, err := measured.unmarshal(record, r.message, 0)
+	if err != nil {
+		return datum.Value{}, plain(err)
+	}
+	if measured.unknown {
+		a.Loss = "the record has a field that its schema lacks"
+	}
+	a.Count += measured.values
+	return r.convert(protoreflect.ValueOfMessage(m), a), nil
+}
+
+type typeBuilder struct {
+	codec     *codec
+	expansion datum.Expansion[protoreflect.FullName]
+}
+
+func (b *typeBuilder) message(m message, name string) typed {
+	if known, isKnown := b.wellKnown(m, name); isKnown {
+		return known
+	}
+	fields := m.Fields()
+	if isFreeForm(m) || !b.expansion.Enter(m.FullName(), fields.Len()) {
+		return b.json(name)
+	}
+	defer b.expansion.Leave(m.FullName())
+	typ := datum.Of(datum.Struct)
+	children := make([]typed, fields.Len())
+	for i := range children {
+		children[i] = b.field(fields.Get(i))
+		typ.Fields = append(typ.Fields, datum.Field{Name: string(fields.Get(i).Name()), Type: children[i].typ})
+	}
+	return typed{typ, func(v protoreflect.Value, a *datum.Arena) datum.Value {
+		items := a.Values(len(children))
+		for i, child := range children {
+			if f := fields.Get(i); !f.HasPresence() || v.Message().Has(f) {
+				items[i] = child.convert(v.Message().Get(f), a)
+			}
+		}
+		return datum.Nested(items)
+	}}
+}
+
+func (b *typeBuilder) json(name string) typed {
+	options := protojson.MarshalOptions{UseProtoNames: true, EmitDefaultValues: true, Resolver: b.codec.types}
+	return typed{datum.Of(datum.JSON), func(v protoreflect.Value, a *datum.Arena) datum.Value {
+		text, err := options.Marshal(v.Message().Interface())
+		var compact bytes.Buffer // protojson varies its spaces on purpose
+		if err != nil || json.Compact(&compact, text) != nil {
+			return a.Lose(name, "has no form in JSON")
+		}
+		return datum.Bytes(compact.Bytes())
+	}}
+}
+
+func (b *typeBuilder) field(f protoreflect.FieldDescriptor) typed {
+	switch {
+	case f.IsMap():
+		return mapOf(b.single(f.MapKey()), b.single(f.MapValue()))
+	case f.IsList():
+		return listOf(b.single(f))
+	}
+	return b.single(f)
+}
+
+func listOf(element typed) typed {
+	return typed{datum.ListOf(element.typ), func(v protoreflect.Value, a *datum.Arena) datum.Value {
+		items := a.Values(v.List().Len())
+		for i := range items {
+			items[i] = element.convert(v.List().Get(i), a)
+		}
+		return datum.Nested(items)
+	}}
+}
+
+func mapOf(key, value typed) typed {
+	return typed{datum.MapOf(key.typ, value.typ), func(v protoreflect.Value, a *datum.Arena) datum.Value {
+		items := a.Values(2 * v.Map().Len())[:0]
+		v.Map().Range(func(k protoreflect.MapKey, v protoreflect.Value) bool {
+			if converted := key.convert(k.Value(), a); converted.Present {
+				items = append(items, converted, value.convert(v, a))
+			}
+			return true
+		})
+		return datum.Nested(items)
+	}}
+}
+
+// scalar is for conversions that cannot fail.
+func scalar(typ *datum.Type, convert func(protoreflect.Value) datum.Value) typed {
+	return typed{typ, func(v protoreflect.Value, _ *datum.Arena) datum.Value { return convert(v) }}
+}
+
+func signed(v protoreflect.Value) datum.Value   { return datum.Integer(v.Int()) }
+func floating(v protoreflect.Value) datum.Value { return datum.Real(v.Float()) }
+
+// single returns the type of one value of a field.
+func (b *typeBuilder) single(f protoreflect.FieldDescriptor) typed {
+	name := string(f.Name())
+	switch f.Kind() {
+	case protoreflect.BoolKind:
+		return scalar(datum.Of(datum.Boolean), func(v protoreflect.Value) datum.Value { return datum.Bool(v.Bool()) })
+	case protoreflect.Int32Kind, protoreflect.Sint32Kind, protoreflect.Sfixed32Kind:
+		return scalar(datum.Of(datum.Int), signed)
+	case protoreflect.Int64Kind, protoreflect.Sint64Kind, protoreflect.Sfixed64Kind:
+		return scalar(datum.Of(datum.Long), signed)
+	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
+		return scalar(datum.Of(datum.Long), func(v protoreflect.Value) datum.Value { return datum.Integer(int64(v.Uint())) })
+	case protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		return scalar(&datum.Type{Kind: datum.Decimal, Precision: 20}, func(v protoreflect.Value) datum.Value {
+			return datum.Bytes(binary.BigEndian.AppendUint64([]byte{0}, v.Uint()))
+		})
+	case protoreflect.FloatKind:
+		return scalar(datum.Of(datum.Float), floating)
+	case protoreflect.DoubleKind:
+		return scalar(datum.Of(datum.Double), floating)
+	case protoreflect.BytesKind:
+		return scalar(datum.Of(datum.Binary), func(v protoreflect.Value) datum.Value { return datum.Bytes(v.Bytes()) })
+	case protoreflect.StringKind:
+		return typed{datum.Of(datum.String), func(v protoreflect.Value, a *datum.Arena) datum.Value {
+			return a.String(name, []byte(v.String()))
+		}}
+	case protoreflect.EnumKind:
+		return scalar(datum.Of(datum.String), func(v protoreflect.Value) datum.Value { return enumName(f.Enum(), v.Enum()) })
+	}
+	if decimal, isDecimal := decimalOf(f); isDecimal {
+		return decimal
+	}
+	return b.message(f.Message(), name)
+}
+
+// enumName returns the number itself if the schema has no name for it.
+func enumName(enum protoreflect.EnumDescriptor, number protoreflect.EnumNumber) datum.Value {
+	if known := enum.Values().ByNumber(number); known != nil {
+		return datum.Bytes([]byte(known.Name()))
+	}
+	return datum.Bytes(strconv.AppendInt(nil, int64(number), 10))
+}

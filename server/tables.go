@@ -1,0 +1,148 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/registry"
+	"github.com/cpnode/cpnode/registry/serde"
+	"github.com/cpnode/cpnode/store"
+)
+
+// tablePlane is the control plane of a node or of a broker.
+type tablePlane interface {
+	tables.Plane
+	registry.Plane
+}
+
+// openTableStore sets h.tableStore, unless engines could not read one. Its requests bypass the monitor: a policy that denies the
+// tables' folder must not take brokers out of service.
+func (h *host) openTableStore(lineage func() store.Lineage) error {
+	c := &h.config
+	url := c.tableStoreURL()
+	if url == "" {
+		return nil
+	}
+	var objects objectstore.Store
+	if c.Tables.StoreURL == "" {
+		objects = objectstore.WithPrefix(h.objects, tables.DefaultPrefix+"/")
+	} else {
+		other, _ := c.tableStoreConfig() // validated
+		lazy, err := other.LazyObjectStore()
+		if err != nil {
+			return err
+		}
+		h.onClose(lazy.Close)
+		objects = lazy
+	}
+	guarded := objectstore.Intercept(objects, func(ctx context.Context, kind objectstore.Request, do func() error) error {
+		if (kind == objectstore.RequestPut || kind == objectstore.RequestDelete) && !ops.OwnsTables(lineage()) {
+			return errors.New("this cluster does not own its object store prefix")
+		}
+		return h.meter.Observe(ctx, kind, do)
+	})
+	h.tableStore = &tables.Store{Objects: guarded, URL: url}
+	return nil
+}
+
+func (h *host) snapshotRetention() time.Duration {
+	return cmp.Or(faultSnapshotRetention(), tables.SnapshotRetention)
+}
+
+// startConverter runs this broker's share of the tables. It comes after startKafka, so that it stops before the broker that it reads from.
+func (h *host) startConverter(plane tablePlane, name string, clusterID func() string, lineage func() store.Lineage) error {
+	if h.tableStore == nil || len(h.listeners.kafka) == 0 {
+		return nil
+	}
+	other, err := h.config.Tables.openRegistryClient()
+	if err != nil {
+		return err
+	}
+	openRegistry := func() *serde.Client {
+		if other != nil {
+			return other
+		}
+		// A broker without the registry's listener can read the schemas all the same.
+		own := h.schemas
+		if own == nil {
+			own = registry.New(registry.Config{Plane: plane, Lineage: lineage, Dial: h.dialKafka, Logger: h.logger})
+		}
+		return serde.ForHandler(own.Handler(&access.Identity{Kind: access.Node}))
+	}
+	h.onceReady(tables.NewConverter(tables.Config{
+		Plane: plane, Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
+		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
+	}).Run)
+	return nil
+}
+
+func (s *Server) openTables() error { return s.openTableStore(s.node.Lineage) }
+func (b *Broker) openTables() error { return b.openTableStore(b.plane.Lineage) }
+
+func (s *Server) startTables() error {
+	return s.startConverter(s.plane, cmp.Or(s.config.Kafka.NodeID, s.config.Node.NodeID), s.clusterID, s.node.Lineage)
+}
+
+func (b *Broker) startTables() error {
+	return b.startConverter(b.plane, b.name, b.plane.ClusterID, b.plane.Lineage)
+}
+
+// startTableWorkers starts what the leader does for tables.
+func (w *workerSet) startTableWorkers() {
+	if w.tableStore == nil {
+		w.unavailable(tableSweeper, noObjectStore)
+		return
+	}
+	w.node.WhileLeading(tables.NewGauges(w.plane, w.config.Kafka.TableMaxLag, w.deps).Run)
+	onLeader(w, tableSweeper, tables.NewSweeper(tables.SweeperConfig{
+		Plane: w.plane, Store: *w.tableStore, View: w.viewState, Horizon: w.tableHorizon, ClusterID: w.clusterID,
+		SnapshotRetention: w.snapshotRetention(), Deps: w.deps,
+		Propose: func(ctx context.Context, update *ops.AdvanceTableMark) error {
+			_, err := w.node.Propose(ctx, update)
+			return err
+		},
+	}), sweepTotals)
+}
+
+// tableHorizon applies the safeguards that package purger lists to the files of tables.
+func (s *Server) tableHorizon(ctx context.Context, keep time.Duration) (tables.Horizon, error) {
+	if err := s.checkNoCopy(ctx); err != nil {
+		return tables.Horizon{}, err
+	}
+	now := s.node.Now()
+	horizon := tables.Horizon{Before: s.node.MarkedBefore(now.Add(-max(keep, s.window())).UnixMilli()), Floor: math.MaxUint64}
+	var lineage store.Lineage
+	_, err := s.node.View(ctx, raftnode.ReadOptions{}, func(tx *store.ReadTx) error {
+		holds, err := tx.Holds()
+		horizon.Before = holds.Limit(horizon.Before, now.UnixMilli())
+		if err == nil {
+			lineage, err = tx.Lineage()
+		}
+		return err
+	})
+	if err != nil || lineage.Archive != store.ArchiveOwned {
+		return horizon, err
+	}
+	if s.archiver == nil {
+		return horizon, errors.New("the leader lacks the cluster's durable object store")
+	}
+	horizon.Floor = lineage.Floor
+	// A store of their own may still be in use by the original of a cluster that was restored into a copy of its bucket.
+	horizon.Inherits = lineage.Inherits && s.config.Tables.StoreURL == ""
+	return horizon, s.archiver.CheckSoleWriter(ctx)
+}
+
+func sweepTotals(t tables.SweepTotals) []api.WorkerTotal {
+	return []api.WorkerTotal{
+		{Name: "tables_checked", Value: t.Checked}, {Name: "files_damaged", Value: t.Damaged}, {Name: "files_deleted", Value: t.Deleted},
+	}
+}

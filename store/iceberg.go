@@ -1,0 +1,140 @@
+package store
+
+// A topic can be an Iceberg table. The state has where the table's current metadata lies, and up to which offsets that has the
+// topic's records. Everything else about the table is in its files.
+//
+//	iceberg_tables  | table id 16 |               -> Table
+//	iceberg_names   | name ... |                  -> table id; tables that are not dropped
+//	iceberg_topics  | topic id 16 |               -> table id; likewise
+//	iceberg_offsets | table id 16 | partition 4 | -> TableOffset
+
+// TableID identifies a table. It is Iceberg's table UUID too.
+type TableID = TopicID
+
+// Table is the row of an Iceberg table. It outlives its topic. Times are Unix ms.
+type Table struct {
+	Name      string
+	TopicID   TopicID
+	TopicName string
+	Config    map[string]string // the topic's configs for its table, which still apply when the topic is gone
+	CreatedAt int64
+	// EnabledAt is when table.enable last became true, or 0 while the table is paused.
+	EnabledAt int64
+	// Version counts the commits. Location and Metadata are empty until the first.
+	Version     int64
+	Location    string // the URL of the table's folder
+	Metadata    string // the path of the current metadata file within that folder
+	CommittedAt int64
+	Writer      string // the broker that made the last commit
+	Totals      TableTotals
+	Mark        TableMark
+	// PurgeAt is when a dropped table leaves the trash, or 0 if the table is not dropped.
+	PurgeAt int64
+	// Damage names files that are lost or damaged, and Problem says why new records do not reach the table.
+	Damage, Problem string
+}
+
+// TableTotals describe the current snapshot of a table.
+type TableTotals struct {
+	Rows      int64 `json:"rows"`
+	Files     int64 `json:"files" doc:"Data files."`
+	Bytes     int64 `json:"bytes" doc:"Of the data files."`
+	Undecoded int64 `json:"undecoded" doc:"Rows that were ever added with a reason in _kafka.error."`
+}
+
+// TableMark is a past version of a table. Once no query and no restore can reach a state from before it, the files that were
+// written up to that version, and that it does not refer to, may be deleted. The zero value means that there is no mark.
+type TableMark struct {
+	Version  int64
+	Metadata string // empty for a table that has left the trash, which refers to no file
+	At       int64
+	Index    uint64 // of the log entry that set the mark
+}
+
+// Purging reports whether the table has left the trash, and only waits for the deletion of its files.
+func (t *Table) Purging() bool { return t.Mark.Version > t.Version }
+
+// TableOffset is a table's position in one partition. A partition without a row is at offset 0.
+type TableOffset struct {
+	Next int64 // the first offset that the table does not have
+	// Passed counts the offsets that were deleted or compacted before the table had them. The latest such range is [GapFrom, GapTo).
+	Passed, GapFrom, GapTo int64
+}
+
+// Table returns a table, also if it is dropped.
+func (tx *ReadTx) Table(id TableID) (Table, bool, error) {
+	return getRow(tx, bucketIcebergTables, id[:], decodeTable)
+}
+
+// TableByName returns the id of the table with that name, unless it is dropped.
+func (tx *ReadTx) TableByName(name string) (TableID, bool, error) {
+	if name == "" {
+		return TableID{}, false, nil
+	}
+	return getRow(tx, bucketIcebergNames, []byte(name), decodeTableID)
+}
+
+// TableOfTopic returns the id of a topic's table, unless it is dropped.
+func (tx *ReadTx) TableOfTopic(topic TopicID) (TableID, bool, error) {
+	return getRow(tx, bucketIcebergTopics, topic[:], decodeTableID)
+}
+
+// Tables calls fn for each table with an id above after, in order of id, until fn returns false.
+func (tx *ReadTx) Tables(after TableID, fn func(TableID, *Table) (bool, error)) error {
+	return tx.scan(bucketIcebergTables, append(after[:], 0), func(key, payload []byte) (bool, error) {
+		t, err := decodeTable(key, payload)
+		if err != nil {
+			return false, err
+		}
+		return fn(TableID(key), &t)
+	})
+}
+
+// PutTable creates or updates a table. Unless it is dropped, no other table may have its name or its topic.
+func (tx *WriteTx) PutTable(id TableID, t Table) error {
+	old, known, err := tx.Table(id)
+	if err != nil {
+		return err
+	}
+	wasListed := known && old.PurgeAt == 0
+	switch {
+	case wasListed && t.PurgeAt != 0:
+		tx.deleteRaw(bucketIcebergNames, []byte(old.Name))
+		tx.deleteRaw(bucketIcebergTopics, old.TopicID[:])
+	case !wasListed && t.PurgeAt == 0:
+		tx.putRaw(bucketIcebergNames, []byte(t.Name), id[:])
+		tx.putRaw(bucketIcebergTopics, t.TopicID[:], id[:])
+	}
+	tx.changes++
+	return tx.put(bucketIcebergTables, id[:], appendTable(tx.arena.Buf(512), &t))
+}
+
+// RemoveTable removes a dropped table with its offsets.
+func (tx *WriteTx) RemoveTable(id TableID) error {
+	var keys [][]byte
+	err := tx.scanPrefix(bucketIcebergOffsets, id[:], func(key, _ []byte) (bool, error) {
+		keys = append(keys, append([]byte(nil), key...))
+		return true, nil
+	})
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = tx.delete(bucketIcebergOffsets, keys[i])
+	}
+	if err != nil {
+		return err
+	}
+	tx.changes++
+	return tx.delete(bucketIcebergTables, id[:])
+}
+
+// TableOffset returns a table's position in a partition.
+func (tx *ReadTx) TableOffset(id TableID, partition int32) (TableOffset, error) {
+	o, _, err := getRow(tx, bucketIcebergOffsets, appendLogKey(nil, LogKey{id, partition}), decodeTableOffset)
+	return o, err
+}
+
+// PutTableOffset writes a table's position in a partition.
+func (tx *WriteTx) PutTableOffset(id TableID, partition int32, o TableOffset) error {
+	tx.changes++
+	payload := appendInts(tx.arena.Buf(40), o.Next, o.Passed, o.GapFrom, o.GapTo)
+	return tx.put(bucketIcebergOffsets, appendLogKey(nil, LogKey{id, partition}), payload)
+}

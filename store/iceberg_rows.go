@@ -1,0 +1,114 @@
+package store
+
+// appendTable encodes a payload of the table iceberg_tables.
+func appendTable(b []byte, t *Table) []byte {
+	b = append(b, t.TopicID[:]...)
+	for _, text := range []string{t.Name, t.TopicName, t.Location, t.Metadata, t.Writer, t.Mark.Metadata, t.Damage, t.Problem} {
+		b = appendString(b, text)
+	}
+	b = appendConfig(b, t.Config)
+	b = appendInts(b, t.CreatedAt, t.EnabledAt, t.Version, t.CommittedAt, t.PurgeAt, t.Mark.Version, t.Mark.At)
+	b = appendInts(b, t.Totals.Rows, t.Totals.Files, t.Totals.Bytes, t.Totals.Undecoded)
+	return appendUints(b, t.Mark.Index)
+}
+
+// decodeTable reverses appendTable.
+func decodeTable(key, payload []byte) (t Table, _ error) {
+	if len(key) != topicKeySize {
+		return t, corrupt(bucketIcebergTables, key, "not a table id")
+	}
+	r := rowReader{buf: payload}
+	copy(t.TopicID[:], r.bytes(topicKeySize))
+	for _, text := range []*string{&t.Name, &t.TopicName, &t.Location, &t.Metadata, &t.Writer, &t.Mark.Metadata, &t.Damage, &t.Problem} {
+		*text = r.string()
+	}
+	t.Config = r.config()
+	for _, number := range []*int64{&t.CreatedAt, &t.EnabledAt, &t.Version, &t.CommittedAt, &t.PurgeAt, &t.Mark.Version, &t.Mark.At} {
+		*number = r.int()
+	}
+	t.Totals = TableTotals{r.int(), r.int(), r.int(), r.int()}
+	t.Mark.Index = r.uint()
+	return t, r.done(bucketIcebergTables, key)
+}
+
+func decodeTableID(key, payload []byte) (id TableID, _ error) {
+	if err := id.UnmarshalBinary(payload); err != nil {
+		return id, corrupt(bucketIcebergTables, key, "an index has no table id")
+	}
+	return id, nil
+}
+
+func decodeTableOffset(key, payload []byte) (TableOffset, error) {
+	r := rowReader{buf: payload}
+	o := TableOffset{r.int(), r.int(), r.int(), r.int()}
+	return o, r.done(bucketIcebergOffsets, key)
+}
+
+func tableOfKey(key []byte) values { return values{"table_id": TableID(key)} }
+
+func tableOffsetOfKey(key []byte) values {
+	k := decodeLogKey(key)
+	return values{"table_id": k.Topic, "partition": k.Partition}
+}
+
+// tableValues decodes a payload of the table iceberg_tables for a dump.
+func tableValues(key, payload []byte) (values, error) {
+	t, err := decodeTable(key, payload)
+	return values{
+		"name": t.Name, "topic_id": t.TopicID, "topic_name": t.TopicName, "created_at": t.CreatedAt, "enabled_at": t.EnabledAt,
+		"version": t.Version, "location": t.Location, "metadata": t.Metadata, "committed_at": t.CommittedAt, "writer": t.Writer,
+		"rows": t.Totals.Rows, "files": t.Totals.Files, "bytes": t.Totals.Bytes, "undecoded": t.Totals.Undecoded,
+		"mark":   values{"version": t.Mark.Version, "metadata": t.Mark.Metadata, "at": t.Mark.At, "index": t.Mark.Index},
+		"config": t.Config, "purge_at": t.PurgeAt, "damage": t.Damage, "problem": t.Problem,
+	}, err
+}
+
+func tableIDValues(key, payload []byte) (values, error) {
+	id, err := decodeTableID(key, payload)
+	return values{"table_id": id}, err
+}
+
+func tableOffsetValues(key, payload []byte) (values, error) {
+	o, err := decodeTableOffset(key, payload)
+	return values{"next": o.Next, "passed": o.Passed, "gap_from": o.GapFrom, "gap_to": o.GapTo}, err
+}
+
+// checkTables verifies that both indexes have exactly the tables that are not dropped, and that each offset has its table.
+func (c *checker) checkTables() {
+	known := map[TableID]bool{}
+	byName := map[string]TableID{}
+	byTopic := map[string]TableID{}
+	c.scan(bucketIcebergTables, topicKeySize, func(key, payload []byte) error {
+		t, err := decodeTable(key, payload)
+		known[TableID(key)] = true
+		if t.PurgeAt == 0 {
+			byName[t.Name] = TableID(key)
+			byTopic[string(t.TopicID[:])] = TableID(key)
+		}
+		return err
+	})
+	c.checkTableIndex(bucketIcebergNames, byName)
+	c.checkTableIndex(bucketIcebergTopics, byTopic)
+	c.scan(bucketIcebergOffsets, logKeySize, func(key, payload []byte) error {
+		if !known[decodeLogKey(key).Topic] {
+			return corrupt(bucketIcebergOffsets, key, "no such table")
+		}
+		_, err := decodeTableOffset(key, payload)
+		return err
+	})
+}
+
+func (c *checker) checkTableIndex(index bucket, expected map[string]TableID) {
+	rows := 0
+	c.scan(index, 0, func(key, payload []byte) error {
+		rows++
+		id, err := decodeTableID(key, payload)
+		if err == nil && id != expected[string(key)] {
+			return corrupt(index, key, "names the wrong table")
+		}
+		return err
+	})
+	if rows != len(expected) {
+		c.problem("%s: %d rows for %d tables", index, rows, len(expected))
+	}
+}

@@ -51,7 +51,8 @@ func sampleCommands() []Command {
 		&requestCommand[RecordSchemaIDRequest, *RecordSchemaIDResponse, *RecordSchemaIDRequest]{RecordSchemaIDRequest{ID: 1_000_007}},
 		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{
 			TableID: idA, Version: 3, Location: "s3://lake/a", Metadata: "metadata/4.json", Writer: "n1",
-			Totals: store.TableTotals{Rows: 4, Files: 3, Bytes: 2, Undecoded: 1}, Ranges: []TableRange{{1, 20, 300}}, DropsBefore: 86_400_000,
+			Totals: store.TableTotals{Rows: 4, Files: 3, Bytes: 2, Undecoded: 1}, Ranges: []TableRange{{1, 20, 300}},
+			DropsBefore: 86_400_000,
 		}},
 		&requestCommand[ReportTableRequest, *TableResult, *ReportTableRequest]{ReportTableRequest{idA, true, "a is lost"}},
 		&requestCommand[UndeleteTableRequest, *TableResult, *UndeleteTableRequest]{UndeleteTableRequest{idA}},

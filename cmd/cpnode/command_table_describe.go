@@ -161,5 +161,5 @@ func printQueries(p *printer, table, endpoint string) {
 	p.line("PyIceberg:")
 	p.linef(`  pyiceberg.catalog.load_catalog("cpnode", uri="%s").load_table("%s.%s").scan(limit=10).to_arrow()`,
 		catalog, tables.Namespace, table)
-	p.line("Engines read the files with their own credentials. If the cluster requires a login, also give them a token: see docs/tables.md.")
+	p.line("Engines read the files with their own credentials. If the cluster requires a login, give them a token too.")
 }

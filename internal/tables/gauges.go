@@ -28,7 +28,7 @@ func NewGauges(plane Plane, defaultMaxLag time.Duration, deps worker.Deps) *Gaug
 	m := worker.Metrics{Prefix: "tables", Registerer: deps.Registerer}
 	return &Gauges{
 		plane: plane, defaultMaxLag: defaultMaxLag, now: deps.Clock.Now,
-		count:   m.Gauge("live", "Iceberg tables that are not dropped. Only the leader exports the gauges of tables; they are 0 elsewhere."),
+		count:   m.Gauge("live", "Iceberg tables that are not dropped. The gauges of tables are 0 except on the leader."),
 		bytes:   m.Gauge("bytes", "Bytes of the data files in their current snapshots."),
 		damaged: m.Gauge("damaged", "Tables that have a lost or damaged file."),
 		overdue: m.Gauge("overdue_seconds", "The longest that a record has waited for its table beyond table.max.lag.ms."),

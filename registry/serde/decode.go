@@ -127,8 +127,8 @@ func (c *Client) lookUp(ctx context.Context, key schemaKey) *entry {
 	return e
 }
 
-// Fetch returns the schema with a GUID, or else with an id in the context of a subject. Unlike Decode it always asks the registry. The error
-// wraps ErrUnusable if asking again would not help.
+// Fetch returns the schema with a GUID, or else with an id in the context of a subject. Unlike Decode it always asks the registry.
+// The error wraps ErrUnusable if asking again would not help.
 func (c *Client) Fetch(ctx context.Context, subject string, id int, guid string) (*format.Schema, error) {
 	found, err := c.find(ctx, schemaKey{id, guid, subject})
 	var schema *format.Schema
@@ -137,7 +137,7 @@ func (c *Client) Fetch(ctx context.Context, subject string, id int, guid string)
 	}
 	response, _ := errors.AsType[*sr.ResponseError](err)
 	_, isInvalid := errors.AsType[invalidSchema](err)
-	if isInvalid || response != nil && response.ErrorCode/100 == http.StatusNotFound {
+	if isInvalid || (response != nil && response.ErrorCode/100 == http.StatusNotFound) {
 		return nil, fmt.Errorf("%w: %w", ErrUnusable, err)
 	}
 	return schema, Explain(err)

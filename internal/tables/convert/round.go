@@ -111,7 +111,8 @@ func cursorsOf(partitions []ops.TablePartition) (cursors []*cursor) {
 	byAge := func(a, b ops.TablePartition) int { return cmp.Compare(a.PendingSince, b.PendingSince) }
 	for _, p := range slices.SortedFunc(slices.Values(partitions), byAge) {
 		if p.Offset < p.EndOffset {
-			cursors = append(cursors, &cursor{TableRange: ops.TableRange{Partition: p.Partition, From: p.Offset, To: p.Offset}, end: p.EndOffset})
+			empty := ops.TableRange{Partition: p.Partition, From: p.Offset, To: p.Offset}
+			cursors = append(cursors, &cursor{TableRange: empty, end: p.EndOffset})
 		}
 	}
 	return cursors

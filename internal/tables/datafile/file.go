@@ -26,8 +26,8 @@ type File struct {
 func NewFile(layout *Layout) *File {
 	const allPages, minPage, maxPage = 8 << 20, 8 << 10, 256 << 10
 	options := []parquet.WriterOption{
-		layout.parquet, parquet.Compression(codec), parquet.DataPageVersion(1), parquet.DataPageStatistics(false), parquet.WriteBufferSize(0),
-		parquet.PageBufferSize(min(max(allPages/len(layout.leaves), minPage), maxPage)),
+		layout.parquet, parquet.Compression(codec), parquet.DataPageVersion(1), parquet.DataPageStatistics(false),
+		parquet.WriteBufferSize(0), parquet.PageBufferSize(min(max(allPages/len(layout.leaves), minPage), maxPage)),
 	}
 	for _, leaf := range layout.leaves {
 		if leaf.Kind == datum.Binary || leaf.Kind == datum.JSON { // their bounds would be large, and no query could use them

@@ -59,7 +59,8 @@ func read(content []byte, use func(*parquet.File) error) (err error) {
 			err = fmt.Errorf("invalid Parquet: %v", cause)
 		}
 	}()
-	source, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)), parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	source, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)),
+		parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
 	if err != nil {
 		return err
 	}

@@ -105,7 +105,8 @@ func encodeAll[T any](schema avroSchema, header map[string][]byte, items []T) ([
 	var content bytes.Buffer
 	text, parsed := schema()
 	header["format-version"] = []byte("2")
-	w, err := ocf.NewWriter(&content, parsed, ocf.WithSchema(text), ocf.WithMetadata(header), ocf.WithCodec(ocf.DeflateCodec(flate.BestSpeed)))
+	codec := ocf.DeflateCodec(flate.BestSpeed)
+	w, err := ocf.NewWriter(&content, parsed, ocf.WithSchema(text), ocf.WithMetadata(header), ocf.WithCodec(codec))
 	if err != nil {
 		return nil, err
 	}

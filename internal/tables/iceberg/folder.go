@@ -107,7 +107,8 @@ func retry(ctx context.Context, size int64, request func(context.Context) error)
 		bounded, cancel := context.WithTimeout(ctx, time.Duration(15+size>>21)*time.Second)
 		err := request(bounded)
 		cancel()
-		if err == nil || errors.Is(err, objectstore.ErrNotFound) || attempt == attempts || sleep.For(ctx, 50*time.Millisecond<<attempt) != nil {
+		isFinal := err == nil || errors.Is(err, objectstore.ErrNotFound) || attempt == attempts
+		if isFinal || sleep.For(ctx, 50*time.Millisecond<<attempt) != nil {
 			return err
 		}
 	}

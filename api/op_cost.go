@@ -70,8 +70,13 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 		return nil, readInfo, err
 	}
 	var objects store.ObjectBytes
+	var tableBytes int64
 	_, err = e.node.View(ctx, read, func(tx *store.ReadTx) (err error) {
 		objects, err = tx.ObjectBytes()
+		if err != nil {
+			return err
+		}
+		tableBytes, err = sumTableBytes(tx)
 		return err
 	})
 	if err != nil {
@@ -81,6 +86,16 @@ func getCost(ctx context.Context, e *Embedded, r *GetCostRequest, read raftnode.
 	prices, err := r.prices()
 	c := cost.Cluster{
 		Cluster: *processes, LeaderID: e.node.LeaderID(), Overview: overview.Overview, DeadBytes: objects.Dead + objects.Deleting,
+		TableBytes: tableBytes,
 	}
 	return &GetCostResponse{c.Estimate(prices, int(r.Limit))}, readInfo, err
+}
+
+// sumTableBytes includes dropped tables, because their files are stored until their rows are removed.
+func sumTableBytes(tx *store.ReadTx) (sum int64, _ error) {
+	err := tx.Tables(store.TableID{}, func(_ store.TableID, t *store.Table) (bool, error) {
+		sum += t.Totals.Bytes
+		return true, nil
+	})
+	return sum, err
 }

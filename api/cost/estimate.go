@@ -61,6 +61,8 @@ type Cluster struct {
 	Overview survey.Overview
 	// DeadBytes counts the bytes that are still stored in objects, but no longer belong to any topic.
 	DeadBytes int64
+	// TableBytes counts the data files in the current snapshots of all Iceberg tables.
+	TableBytes int64
 }
 
 // dollars is a Bill before rounding.
@@ -96,17 +98,23 @@ func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
 	}
 	stored := float64(c.Overview.MonthBytes)
 	dead := float64(c.DeadBytes)
+	tables := float64(c.TableBytes)
 	month := Month.Seconds()
 	e.Items = []Item{
 		{Storage, "Records", roundToTwoDigits(stored), cents(prices.OfStorage(stored))},
 		{Storage, "Dead bytes not yet deleted", roundToTwoDigits(dead), cents(prices.OfStorage(dead))},
+	}
+	if tables > 0 { // their requests are among those of the brokers
+		e.Items = append(e.Items, Item{Storage, "Tables at their current size", roundToTwoDigits(tables), cents(prices.OfStorage(tables))})
+	}
+	e.Items = append(e.Items, []Item{
 		{Requests, "PUT and LIST requests", roundToTwoDigits(r.puts * month), cents(prices.OfRequests(r.puts, 0))},
 		{Requests, "GET requests", roundToTwoDigits(r.gets * month), cents(prices.OfRequests(0, r.gets))},
 		{Zones, "Records through the log", roundToTwoDigits(r.total.log * month), cents(prices.OfZones(r.total.log))},
 		{Zones, "Clients in another zone", roundToTwoDigits(r.total.cross * month), cents(prices.OfZones(r.total.cross))},
 		{Zones, "Clients of unknown zone", roundToTwoDigits(r.total.unknown * month), cents(prices.OfZones(r.total.unknown))},
-	}
-	all := dollars{prices.OfStorage(stored + dead), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
+	}...)
+	all := dollars{prices.OfStorage(stored + dead + tables), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
 	e.Bill = all.bill()
 	e.Topics = c.topicCosts(r, prices, all.requests, limit)
 	e.Clients = r.busiestClients(prices)

@@ -1,6 +1,7 @@
 package cost
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -59,6 +60,16 @@ func TestDeadBytesAreBilledToNoTopic(t *testing.T) {
 	e := c.Estimate(nil, 10)
 	require.Contains(t, e.Items, Item{Storage, "Dead bytes not yet deleted", 2e12, 4600})
 	require.EqualValues(t, 6900, e.Bill.StorageCents)
+	require.Equal(t, before.Topics, e.Topics)
+}
+
+func TestTablesHaveAnItemOnlyIfThereAreAny(t *testing.T) {
+	c := threeZones("s3")
+	before := c.Estimate(nil, 10)
+	c.TableBytes = 3e12
+	e := c.Estimate(nil, 10)
+	require.Equal(t, slices.Insert(before.Items, 2, Item{Storage, "Tables at their current size", 3e12, 6900}), e.Items)
+	require.EqualValues(t, 9200, e.Bill.StorageCents)
 	require.Equal(t, before.Topics, e.Topics)
 }
 

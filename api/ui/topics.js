@@ -13,6 +13,7 @@ import { alterTopic, createTopic, deleteTopic, produce } from './forms.js';
 import { groupTable } from './groups.js';
 import { thisNode } from './health.js';
 import { historyFeed, historySection } from './history.js';
+import { hasTable, tableFeed, tableTab } from './iceberg.js';
 import { denied, empty, facts, from, heading, link, name, prose, search, section, share, to } from './parts.js';
 import { RecordsPanel } from './records.js';
 import { sortable } from './sorting.js';
@@ -123,16 +124,19 @@ function settings(t, configs) {
 /** @type {Parameters<typeof historySection>[1]} */
 const charts = [['Records in', 'records_in', n => `${about(n)}/s`], ['Bytes in, estimated', 'bytes_in', flow], ['Size', 'size', size]];
 
-const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', charts: 'Charts', config: 'Configuration' };
+const tabs = { records: 'Records', partitions: 'Partitions', groups: 'Consumers', charts: 'Charts', table: 'Table', config: 'Configuration' };
 
-/** @param {string} topic @param {string} current */
-const tabBar = (topic, current) => set(h('nav.tabs', Object.entries(tabs).map(([tab, label]) => set(
-  link(to('topic', { name: topic, tab }), label), { 'aria-current': tab === current && 'page' }))), { 'aria-label': 'Topic' });
+/** @param {string} topic @param {string} current @param {boolean} withTable */
+function tabBar(topic, current, withTable) {
+  const shown = Object.entries(tabs).filter(([tab]) => tab !== 'table' || withTable || tab === current);
+  const links = shown.map(([tab, label]) => set(link(to('topic', { name: topic, tab }), label), { 'aria-current': tab === current && 'page' }));
+  return set(h('nav.tabs', links), { 'aria-label': 'Topic' });
+}
 
 /** @param {URLSearchParams} query @returns {View} */
 export function topicView(query) {
   const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic }, 'groups');
-  const history = historyFeed({ topic }), configs = configFeed({ topic });
+  const history = historyFeed({ topic }), configs = configFeed({ topic }), table = tableFeed(topic);
   const tab = Object.keys(tabs).find(t => t === query.get('tab')) ?? 'records', records = new RecordsPanel(query);
   /** @type {Feed<Described>} The answer has all partitions, so a topic with thousands is asked less often. */
   const described = new Feed(() => read('describe-topic', { topic_name: topic }), t => 2000 + 3 * t.logs.length);
@@ -141,6 +145,7 @@ export function topicView(query) {
     const now = survey.value?.now_ms ?? Date.now();
     if (tab === 'partitions') return [compaction(t, now), partitions(t, Number(query.get('from')) || 0, now)];
     if (tab === 'charts') return historySection(history, charts);
+    if (tab === 'table') return tableTab(table, topic, now);
     if (tab !== 'groups') return tab === 'config' ? settings(t, configs) : records.draw(t.partitions);
     return section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group consumes this topic.', true)));
   };
@@ -148,11 +153,11 @@ export function topicView(query) {
     actionButton('produce', 'Produce'), actionButton('alter', 'Edit'), actionButton('delete', 'Delete'),
   ];
   const draw = () => [heading(name(topic), false, actions()), described.error?.status === 403 ? denied(described.error, `--allow read --topic ${topic}`)
-    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), tabBar(topic, tab), body(t)] : empty('Topic not found.')))];
+    : from(described, t => (t.error === 'NONE' ? [summary(t, survey.value), tabBar(topic, tab, hasTable(table)), body(t)] : empty('Topic not found.')))];
   const nextRecord = produce(topic); // it keeps what was typed, for a record like the last one
   return {
     title: `Topic ${topic}`, draw, handle: event => records.handle(event), changed: () => records.reload(),
     forms: { produce: () => nextRecord, alter: () => alterTopic(/** @type {Described} */ (described.value)), delete: () => deleteTopic(topic) },
-    get feeds() { return [described, survey, ...{ records: [records.listing.feed], charts: [history], config: [configs] }[tab] ?? []]; },
+    get feeds() { return [described, survey, table, ...{ records: [records.listing.feed], charts: [history], config: [configs] }[tab] ?? []]; },
   };
 }

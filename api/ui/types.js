@@ -32,6 +32,11 @@
  *   byte_size: number, dirty_bytes?: number, compacted_at?: number}} Log
  * @typedef {{error: string, topic_id: string, origin: string, partitions: number, config: Record<string, string>,
  *   topic_name: string, compacted_since?: number, inherited?: string[], logs: Log[]}} Described
+ * @typedef {{partition: number, offset: number, end_offset: number, pending_since: number, passed: number, gap_from: number,
+ *   gap_to: number}} TablePartition
+ * @typedef {{error: string, name: string, state: string, version: number, location: string, committed_at: number, writer: string,
+ *   totals: {rows: number, files: number, bytes: number, undecoded: number}, problem?: string, damage?: string,
+ *   partitions: TablePartition[]}} IcebergTable
  * @typedef {{topic_id: string, topic_name: string, partitions: number, deleted_at: number, purge_at?: number}} ListedTopic
  *
  * @typedef {{name: string, role: string, credentials: {mechanism: string}[], tokens: {token_id: string, expires_at: number}[]}} User

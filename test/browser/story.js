@@ -43,6 +43,14 @@ function asShop(command, input) {
   return execFileSync(here.binary, [...command.split(' '), '--endpoints', here.url, '--user', 'shop', '--password-file', file], { input });
 }
 
+/** Calls an operation of the HTTP API, as the user shop. */
+async function callAsShop(operation, request) {
+  const headers = { Authorization: `Basic ${btoa(`shop:${shopPassword}`)}`, 'Content-Type': 'application/json' };
+  const response = await fetch(`${here.url}/v1/${operation}`, { method: 'POST', headers, body: JSON.stringify(request) });
+  assert(response.ok, `${operation}: ${await response.clone().text()}`);
+  return response.json();
+}
+
 const sortBy = title => page.getByRole('button', { name: title, exact: true }).click();
 /** Waits until a chart has a recorded value that is not zero. */
 const charted = title => sees('.tile:has(.chart)', new RegExp(`^${title}.* agopeak.*GMT\\+5:30`));
@@ -359,6 +367,39 @@ await tell({
     await picture('schemas');
     await page.getByRole('searchbox').fill('KEY');
     await sees('.head', '1 of 1 subject');
+  },
+
+  async 'a topic shows its table, and the bill has its size'() {
+    asShop('topic create page-views --partitions 1');
+    asShop('topic produce page-views', 'first\nsecond\n\0\0\0\x01\0unknown schema\n');
+    cpnode('acl add ada --allow read --topic page-views');
+    await open('topic?name=page-views&tab=table');
+    await sees('.empty', 'This topic has no table');
+    await tab('Partitions');
+    await sees('.tabs', /ChartsConfiguration$/);
+    asShop('topic alter page-views --config table.enable=true --config table.max.lag.ms=1000');
+    await tab('Table');
+    await sees('.pairs', /Namekafka.page_viewsStateactiveRows3Undecoded rows1;.*Data files1Size[\d.]+ KiBLagnone/);
+
+    asShop('topic alter page-views --config table.enable=false');
+    asShop('topic produce page-views', 'missed\nmissed too\nwaiting\n');
+    const { topic_id, table_id } = await callAsShop('describe-table', { topic_name: 'page-views' });
+    await callAsShop('delete-records', { requests: [{ topic_id, partition: 0, offset: 5 }] });
+    await callAsShop('report-table', { table_id, is_damage: true, text: `data/${'0'.repeat(80)}.parquet is missing` });
+    await sees('.pairs', /Statepaused.*Lag1 offset, of which the oldest has waited \d+ s/);
+    await sees('tbody', /^023 to 4$/);
+    await sees('.caveat', /^Damage: .*parquet is missing/);
+    await picture('table');
+    await go('Bucket');
+    await sees('tr', /Tables at their current size[\d.]+ KiB/);
+
+    for (const status of [403, 409]) { // the rest of the page does not depend on the table
+      await page.route(/describe-table/, route => route.fulfill({ status, json: { error: { message: 'rejected' } } }), { times: 1 });
+      await Promise.all([page.waitForResponse(/describe-table/), open('topic?name=page-views&tab=partitions')]);
+      await sees('th', 'End offset');
+      await go('Topics');
+    }
+    cpnode('topic delete page-views --now --yes');
   },
 
   async 'the members of a share group have a partition in common'() {

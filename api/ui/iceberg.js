@@ -1,0 +1,70 @@
+// @ts-check
+// The Iceberg table of a topic.
+/** @import {IcebergTable, TablePartition} from './types.js' */
+/** @import {Child} from './dom.js' */
+import { read } from './api.js';
+import { h } from './dom.js';
+import { Feed } from './feed.js';
+import { about, count, dash, dateAndTime, exact, size, span } from './format.js';
+import { denied, empty, facts, from, prose, section, table, tag } from './parts.js';
+import { listRows } from './survey.js';
+
+/** The response has all partitions, so a topic with thousands is asked less often. @param {string} topic @returns {Feed<IcebergTable>} */
+export const tableFeed = topic => new Feed(() => read('describe-table', { topic_name: topic }), t => 2000 + 3 * t.partitions.length);
+
+/** It is false too if the node rejects the request, for a missing permission or a low feature level. @param {Feed<IcebergTable>} feed */
+export const hasTable = feed => feed.value?.error === 'NONE';
+
+/** @type {Record<string, string>} */
+const stateNotes = { paused: ' `table.enable=true` resumes it.', waiting: ' It starts when the migration of its topic is finished.' };
+
+/** @param {IcebergTable} t @param {number} now by the cluster's clock */
+function lag(t, now) {
+  const behind = t.partitions.filter(p => p.offset < p.end_offset);
+  if (behind.length === 0) return 'none';
+  const offsets = behind.reduce((sum, p) => sum + p.end_offset - p.offset, 0);
+  const since = behind.reduce((oldest, p) => Math.min(oldest, p.pending_since), now);
+  return `${count(offsets, 'offset')}, of which the oldest has waited ${span(now - since)}`;
+}
+
+/** @param {IcebergTable} t */
+const faults = t => [
+  t.problem && h('p.caveat', h('b', 'New records do not reach the table: '), t.problem),
+  t.damage?.trim().split('\n').map(line => h('p.caveat', h('b', 'Damage: '), line)),
+];
+
+/** @param {TablePartition[]} partitions */
+function gaps(partitions) {
+  const passed = partitions.filter(p => p.passed > 0);
+  if (passed.length === 0) return false;
+  return section('Gaps', 'Offsets that were deleted or compacted before the table had them',
+    table(passed.slice(0, listRows), [
+      ['Partition', p => String(p.partition)],
+      ['Offsets missed', p => exact(p.passed), 'num'],
+      ['Latest gap', p => `${exact(p.gap_from)} to ${exact(p.gap_to - 1)}`, 'num'],
+    ]),
+    passed.length > listRows && h('p.more', prose(`\`cpnode table describe -o json\` lists all ${exact(passed.length)} partitions.`)));
+}
+
+/** @param {IcebergTable} t @param {number} now by the cluster's clock @returns {Child} */
+const describe = (t, now) => [
+  faults(t),
+  h('section.card.pairs', facts([
+    ['Name', h('code', `kafka.${t.name}`)],
+    ['State', [tag(t.state === 'active' ? 'healthy' : '', t.state), prose(stateNotes[t.state] ?? '')]],
+    ['Rows', exact(t.totals.rows)],
+    ['Undecoded rows', [about(t.totals.undecoded), t.totals.undecoded > 0 && prose('; `_kafka.error` has the reasons')]],
+    ['Data files', exact(t.totals.files)],
+    ['Size', size(t.totals.bytes)],
+    ['Lag', lag(t, now)],
+    ['Last commit', t.version > 0 ? `${dateAndTime(t.committed_at)}, by ${t.writer}` : 'none yet'],
+    ['Location', t.location || dash],
+  ])),
+  gaps(t.partitions),
+];
+
+/** @param {Feed<IcebergTable>} feed @param {string} topic @param {number} now by the cluster's clock */
+export function tableTab(feed, topic, now) {
+  if (feed.error?.status === 403) return denied(feed.error, `--allow describe --topic ${topic}`);
+  return from(feed, t => (hasTable(feed) ? describe(t, now) : empty(prose('This topic has no table. `table.enable=true` creates one.'))));
+}

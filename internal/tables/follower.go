@@ -176,10 +176,26 @@ func (f *follower) load(ctx context.Context, t *ops.DescribeTableResponse) error
 	}
 	table, err := f.folder.Load(ctx, t.Metadata)
 	if err != nil {
-		return explainLoad(f.folder, &t.TableInfo, err)
+		return explainLoad(f.folder, &t.TableInfo, f.confirmDamage(ctx, t, err))
 	}
 	f.table = table
 	return nil
+}
+
+// confirmDamage returns the error of reading the files of t. A file counts as lost only if t is still the current version: while this
+// broker was stalled, another may have replaced that file, and the leader deleted it.
+func (f *follower) confirmDamage(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
+	if _, isDamage := errors.AsType[*iceberg.Damage](failure); !isDamage {
+		return failure
+	}
+	current, err := f.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: f.id})
+	switch {
+	case err != nil:
+		return err
+	case current.Version != t.Version:
+		return errOvertaken
+	}
+	return failure
 }
 
 // explainLoad adds the likely cause to an error of reading a table's metadata.

@@ -51,7 +51,7 @@ func (f *follower) maintain(ctx context.Context, t *ops.DescribeTableResponse) (
 		})
 	}
 	if !committed && !f.passOver(ctx, t, err) {
-		u.notBefore = f.now().Add(passPause)
+		u.notBefore = f.now().Add(min(passPause, f.SnapshotRetention))
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, errOvertaken) && !worker.Unavailable(err) {
 		f.failures.Inc()
@@ -80,7 +80,7 @@ func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 		Origin: iceberg.NewOrigin(t.Version+1, rules.Now, f.ClusterID()),
 	})
 	if err != nil {
-		return false, err
+		return false, f.confirmDamage(ctx, t, err)
 	}
 	if result.Change != nil {
 		request := &ops.CommitTableRequest{}

@@ -93,7 +93,7 @@ func checkInterval(t *ops.TableInfo) time.Duration {
 }
 
 func (s *Sweeper) check(ctx context.Context, t *ops.TableInfo, totals *SweepTotals) error {
-	damaged, err := Check(ctx, s.Store.FolderOf(t), t)
+	damaged, err := s.findDamage(ctx, t)
 	if err != nil {
 		return err
 	}
@@ -108,6 +108,24 @@ func (s *Sweeper) check(ctx context.Context, t *ops.TableInfo, totals *SweepTota
 	}
 	_, err = s.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: t.TableID, IsDamage: true, Text: text})
 	return err
+}
+
+// findDamage looks again at the current version if an earlier one lacks files. This node may have been stalled for so long that another
+// leader has deleted them.
+func (s *Sweeper) findDamage(ctx context.Context, t *ops.TableInfo) ([]*iceberg.Damage, error) {
+	folder := s.Store.FolderOf(t)
+	damaged, err := Check(ctx, folder, t)
+	if err != nil || len(damaged) == 0 {
+		return nil, err
+	}
+	current, err := s.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: t.TableID})
+	switch {
+	case err != nil || current.Error != ops.None || isDropped(&current.TableInfo):
+		return nil, err
+	case current.Metadata == t.Metadata:
+		return damaged, nil
+	}
+	return Check(ctx, folder, &current.TableInfo)
 }
 
 // advance deletes the files below a table's mark once that is old enough, and takes a dropped table out of the trash.

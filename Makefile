@@ -1,5 +1,5 @@
 # What a checkout needs: Go, make and git. The linter is built from tools/go.mod.
-.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check reproducible vulncheck manifests chart-test package-test tutorial-test guide-test deploy-test clean
+.PHONY: help all build test test-all race race-some precompile lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-tables jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check reproducible vulncheck manifests chart-test package-test tutorial-test guide-test deploy-test clean
 
 PACKAGES ?= ./...
 FUZZTIME ?= 10000x
@@ -8,7 +8,7 @@ LINTER   := bin/golangci-lint
 RULES    := bin/linerules
 
 help:
-	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check reproducible vulncheck manifests chart-test package-test tutorial-test guide-test deploy-test clean"
+	@echo "make all = build lint test; alone: build test test-all race lint vet-darwin lint-backlog lint-proof golden mutants bench bench-kafka fuzz cover sim sim-long jepsen jepsen-long jepsen-recovery jepsen-reclaim jepsen-transactions jepsen-compaction jepsen-schemas jepsen-tables jepsen-groups jepsen-shares jepsen-scaling jepsen-migration jepsen-progress jepsen-matrix clients stores page docs rules release release-check reproducible vulncheck manifests chart-test package-test tutorial-test guide-test deploy-test clean"
 
 all: build lint test
 
@@ -145,6 +145,10 @@ jepsen-compaction:
 # Three brokers register schemas at once under all faults and restores, for ten minutes.
 jepsen-schemas:
 	go run ./jepsen --workloads schemas --for 10m $(RUN)
+
+# An Iceberg table follows a topic with transactions under all faults and restores, for fifteen minutes.
+jepsen-tables:
+	go run ./jepsen --workloads tables --for 15m $(RUN)
 
 # Members of both protocols come and go under faults, for half an hour.
 jepsen-groups:

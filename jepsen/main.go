@@ -21,6 +21,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/jepsen/schemas"
 	"github.com/cpnode/cpnode/jepsen/shares"
+	"github.com/cpnode/cpnode/jepsen/tables"
 	"github.com/cpnode/cpnode/jepsen/transactions"
 	"github.com/cpnode/cpnode/test/command"
 )
@@ -41,6 +42,7 @@ var workloads = []runner.Workload{
 	recovery.Workload,
 	migration.Workload,
 	schemas.Workload,
+	tables.Workload,
 	progress.Workload,
 }
 

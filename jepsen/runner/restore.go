@@ -23,13 +23,18 @@ func (t *Testbed) AwaitArchive(ctx context.Context) {
 // Restore kills the nodes, and uses new brokers with these flags and other addresses, restored from the bucket. prepare
 // is called before they start.
 func (t *Testbed) Restore(ctx context.Context, prepare func(), flags ...[]string) {
+	t.RestoreFrom(ctx, []string{"--from-bucket", "--yes"}, prepare, flags...)
+}
+
+// RestoreFrom is Restore with the arguments of `cpnode restore` that name the state.
+func (t *Testbed) RestoreFrom(ctx context.Context, source []string, prepare func(), flags ...[]string) {
 	t.Cluster.Close()
 	t.Use(t.NewCluster(filepath.Base(must.Get(os.MkdirTemp(t.Dir, "restored-"))), flags...))
 	must.Do(t.Cluster.OpenKafkaPorts())
 	first := t.Nodes[0]
 	first.Flags = nil
-	args := []string{"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID}
-	args = slices.Concat(args, []string{"--raft-advertise", first.RaftAddr}, t.StoreFlags)
+	args := []string{"restore", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr}
+	args = slices.Concat(args, source, t.StoreFlags)
 	must.Retry(ctx, "the restore", func() { must.Do(cluster.RunJSON(ctx, new(any), t.Binary(), args...)) })
 	if prepare != nil {
 		prepare()

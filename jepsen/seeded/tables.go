@@ -1,0 +1,29 @@
+package main
+
+import (
+	"github.com/cpnode/cpnode/jepsen/tables"
+	"github.com/cpnode/cpnode/test/mutation"
+	"github.com/cpnode/cpnode/test/overlay"
+)
+
+var tableBugs = []mutation.Row{
+	{"tables: commit without its condition", "ops/tables_commit.go", "if t.Version != r.Version {", "if t.Version < r.Version {",
+		withoutOffsetCheck(workload("tables", "stalled-round", tables.RowLost))},
+	{"tables: merge without its condition", "ops/tables_commit.go", "if t.Version != r.Version {", "if t.Version < r.Version {",
+		workload("tables", "stalled-pass", tables.RowLost)},
+	{"tables: aborted record", "internal/tables/convert/batch.go",
+		"&transactionalBit != 0 && slices", "&transactionalBit > transactionalBit && slices",
+		workload("tables", "calm", tables.RowAborted)},
+	{"tables: file deleted within the window", "internal/tables/sweeper.go",
+		"t.Mark.At >= horizon.Before || t.Mark.Index > horizon.Floor", "horizon.Floor == 0",
+		workload("tables", "restore-earlier", tables.FileGone)},
+	{"tables: file deleted above the floor", "server/tables.go",
+		"	horizon.Floor = lineage.Floor\n", "", workload("tables", "restore-stale", tables.FileGone)},
+	{"tables: file of a held backup deleted", "server/tables.go",
+		"holds.Limit(horizon.Before,", "holds[:0].Limit(horizon.Before,", workload("tables", "restore-backup", tables.FileGone)},
+}
+
+// withoutOffsetCheck accepts a commit whose ranges begin below the table's offsets.
+func withoutOffsetCheck(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "ops/tables_commit.go", Old: "added.From >= offset.Next && ", New: ""}, by}
+}

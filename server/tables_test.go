@@ -1,0 +1,220 @@
+package server_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/tablerows"
+)
+
+// tableNode is a node whose topic orders is a table, in a store of its own.
+type tableNode struct {
+	*testing.T
+	*server.Server
+	store tables.Store
+}
+
+func startTableNode(t *testing.T, configure func(*server.Config)) *tableNode {
+	t.Parallel()
+	c := testConfig(t)
+	dir := t.TempDir()
+	c.Tables.StoreURL = "file://" + dir
+	c.Kafka.TableMaxLag = 200 * time.Millisecond
+	if configure != nil {
+		configure(&c)
+	}
+	objects, err := objectstore.OpenDirectory(dir)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, objects.Close()) })
+	n := &tableNode{t, startReady(t, c), tables.Store{Objects: objects, URL: c.Tables.StoreURL}}
+	config := map[string]*string{"table.enable": new("true"), "table.format": new("text")}
+	_, err = kadm.NewClient(kafkaClient(t, n.Server)).CreateTopic(t.Context(), 2, -1, config, "orders")
+	require.NoError(t, err)
+	return n
+}
+
+func (n *tableNode) produce(client *kgo.Client, records ...*kgo.Record) {
+	for _, r := range records {
+		r.Topic = "orders"
+	}
+	require.NoError(n, client.ProduceSync(n.Context(), records...).FirstErr())
+}
+
+func (n *tableNode) await(done func(*ops.DescribeTableResponse) bool) (t *ops.DescribeTableResponse) {
+	require.Eventually(n, func() bool {
+		var err error
+		t, err = n.Plane().DescribeTable(n.Context(), &ops.DescribeTableRequest{Name: "orders"})
+		return err == nil && done(t)
+	}, time.Minute, 10*time.Millisecond)
+	return t
+}
+
+// rows waits until the table has all committed records.
+func (n *tableNode) rows() []tablerows.Row {
+	t := n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > 0 && tables.BacklogOf(t).Records == 0 })
+	folder := n.store.FolderOf(&t.TableInfo)
+	table, err := folder.Load(n.Context(), t.Metadata)
+	require.NoError(n, err)
+	rows, err := tablerows.Read(n.Context(), folder, table.Manifests)
+	require.NoError(n, err)
+	require.EqualValues(n, len(rows), t.Totals.Rows)
+	return rows
+}
+
+func column(rows []tablerows.Row, name string) (values []any) {
+	for _, row := range rows {
+		values = append(values, row[name])
+	}
+	return values
+}
+
+func TestATableHasOnlyCommittedRecords(t *testing.T) {
+	n := startTableNode(t, nil)
+	client := kafkaClient(t, n.Server, kgo.TransactionalID("shop"))
+	for _, value := range []string{"aborted", "one", "aborted", "two", "open"} {
+		require.NoError(t, client.BeginTransaction())
+		n.produce(client, &kgo.Record{Key: []byte("k"), Value: []byte(value)})
+		if value != "open" {
+			require.NoError(t, client.EndTransaction(t.Context(), value != "aborted"))
+		}
+	}
+	require.ElementsMatch(t, []any{"one", "two"}, column(n.rows(), "value"))
+}
+
+func TestRowsLieInTheirDaysWhateverTheirTimestamps(t *testing.T) {
+	n := startTableNode(t, nil)
+	began := time.Now()
+	records := []*kgo.Record{{Timestamp: time.UnixMilli(0)}, {Timestamp: time.UnixMilli(-1)}}
+	for range 2000 {
+		records = append(records, &kgo.Record{Timestamp: time.Unix(1e9+rand.Int64N(100)*30*86400, 0), Value: []byte("old")})
+	}
+	n.produce(kafkaClient(t, n.Server), records...)
+	rows := n.rows()
+	require.Len(t, rows, len(records))
+	for _, row := range rows {
+		require.Equal(t, row["value"] == nil, row["_timestamp"].(int64) >= began.UnixMilli()*1000, "the append time replaces a missing one")
+	}
+}
+
+func TestATableWaitsForItsRegistryButNotForAnUnknownSchema(t *testing.T) {
+	var isUp atomic.Bool
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !isUp.Load():
+			w.WriteHeader(http.StatusBadGateway)
+		case r.URL.Path == "/schemas/ids/1":
+			fmt.Fprint(w, `{"schema": "\"long\""}`)
+		default:
+			w.WriteHeader(http.StatusNotFound)
+			fmt.Fprint(w, `{"error_code": 40403, "message": "Schema not found"}`)
+		}
+	}))
+	t.Cleanup(registry.Close)
+	n := startTableNode(t, func(c *server.Config) {
+		c.Tables.RegistryClientFile = filepath.Join(t.TempDir(), "registry.properties")
+		require.NoError(t, os.WriteFile(c.Tables.RegistryClientFile, []byte("schema.registry.url="+registry.URL), 0o600))
+	})
+	n.produce(kafkaClient(t, n.Server), &kgo.Record{Value: []byte{0, 0, 0, 0, 1, 14}}, &kgo.Record{Value: []byte{0, 0, 0, 0, 2, 14}})
+	failing := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
+	require.Contains(t, failing.Problem, "HTTP 502")
+	require.Zero(t, failing.Totals.Rows)
+	isUp.Store(true)
+	require.ElementsMatch(t, []any{int64(7), nil}, column(n.rows(), "value"))
+	require.EqualValues(t, 1, n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem == "" }).Totals.Undecoded)
+}
+
+func TestALostFileIsNamedAndNewRowsAreStillCommitted(t *testing.T) {
+	n := startTableNode(t, nil)
+	produce(t, n.Server, "one")
+	n.rows()
+	var lost []string
+	require.NoError(t, n.store.Objects.List(t.Context(), "", "", func(o objectstore.Object) bool {
+		if filepath.Ext(o.Key) == ".parquet" {
+			lost = append(lost, o.Key)
+		}
+		return true
+	}))
+	require.NoError(t, errors.Join(n.store.Objects.Delete(t.Context(), lost)...))
+	totals, err := runWorker(t, n.Server, "table-sweeper")
+	require.NoError(t, err)
+	require.EqualValues(t, 1, totals["files_damaged"])
+	produce(t, n.Server, "two")
+	described := n.await(func(t *ops.DescribeTableResponse) bool { return t.Totals.Rows == 2 })
+	require.Contains(t, described.Damage, filepath.Base(lost[0])+" is lost")
+}
+
+func TestATableNeedsThePermissionsOfItsTopic(t *testing.T) {
+	n := startTableNode(t, nil)
+	id := n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > 0 }).TableID
+	ctx := context.Background()
+	const password = "bob"
+	allow(t, n.Server, "ada")
+	_, err := n.Plane().PutUser(ctx, &ops.PutUserRequest{Name: "ada", Role: ops.RoleAdmin})
+	require.NoError(t, err)
+	allow(t, n.Server, "bob")
+	_, err = n.Plane().SetAccess(ctx, &ops.SetAccessRequest{On: true})
+	require.NoError(t, err)
+	grant := func(operation string) {
+		_, err := n.Plane().CreateAcls(ctx, &ops.CreateAclsRequest{ACLs: []ops.ACL{{
+			ResourceType: ops.ResourceTopic, ResourceName: "orders", PatternType: "PREFIXED", Principal: "User:bob", Host: "*",
+			Operation: operation, Permission: ops.Allow,
+		}}})
+		require.NoError(t, err)
+	}
+	config := api.DefaultClientConfig("http://" + n.Addresses().HTTP.Advertised)
+	config.User = "bob"
+	config.Password = password
+	bob, err := api.NewClient(config)
+	require.NoError(t, err)
+	defer bob.Close()
+	load := func() error {
+		_, err := bob.TableMetadata(ctx, "orders")
+		return err
+	}
+	admin := kadm.NewClient(kafkaClient(t, n.Server, kgo.SASL(scram.Auth{User: "bob", Pass: password}.AsSha256Mechanism())))
+	enable := func() error {
+		_, err := admin.CreateTopic(ctx, 1, -1, map[string]*string{"table.enable": new("true")}, "orders-2")
+		return err
+	}
+
+	require.ErrorContains(t, load(), "404")
+	_, err = bob.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: id})
+	require.ErrorContains(t, err, "lacks the permission DESCRIBE on the table's TOPIC")
+	grant("DESCRIBE")
+	grant("CREATE")
+	require.ErrorContains(t, load(), "403")
+	require.ErrorIs(t, enable(), kerr.TopicAuthorizationFailed)
+	_, err = bob.CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
+		{TopicID: id, TopicName: "orders-3", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}},
+	}})
+	require.ErrorContains(t, err, "lacks the permission READ")
+	grant("READ")
+	require.NoError(t, load())
+	require.NoError(t, enable())
+	_, err = bob.DropTable(ctx, &ops.DropTableRequest{TableID: id})
+	require.ErrorContains(t, err, "lacks the permission DELETE")
+	grant("DELETE")
+	_, err = bob.DropTable(ctx, &ops.DropTableRequest{TableID: id})
+	require.NoError(t, err)
+	require.ErrorContains(t, load(), "404")
+}

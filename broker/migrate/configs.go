@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/internal/topicconfig"
@@ -21,8 +22,11 @@ var (
 	followedKeys = append(effectiveKeys(), keyTimestampDifference)
 )
 
+// effectiveKeys leaves out those of tables. A table's files stay with its cluster, and the copy can get one after its migration.
 func effectiveKeys() []string {
-	return filter(topicconfig.Names(), func(name string) bool { return topicconfig.Find(name).Effective })
+	return filter(topicconfig.Names(), func(name string) bool {
+		return topicconfig.Find(name).Effective && !strings.HasPrefix(name, "table.")
+	})
 }
 
 // copiedConfig is the config of a copy. It includes the source's defaults where ours differ, or seven days of retention would

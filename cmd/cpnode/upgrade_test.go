@@ -21,7 +21,7 @@ import (
 func buildRelease(t *testing.T, next bool) string {
 	t.Helper()
 	dir := t.TempDir()
-	args := []string{"build", "-o", filepath.Join(dir, "cpnode")}
+	args := []string{"build", "-ldflags=-w", "-o", filepath.Join(dir, "cpnode")}
 	if next {
 		args = append(args, "-overlay", nextOverlay(t, dir))
 	}

@@ -14,7 +14,7 @@ import (
 // empty, a build of this module with the go build flags.
 func Provide(ctx context.Context, given, target string, flags ...string) error {
 	if given == "" {
-		args := append([]string{"build", "-o", target}, flags...)
+		args := append([]string{"build", "-ldflags=-w", "-o", target}, flags...) // debug information doubles the time to link
 		build := exec.CommandContext(ctx, "go", append(args, "github.com/cpnode/cpnode/cmd/cpnode")...)
 		build.Stderr = os.Stderr
 		return build.Run()

@@ -28,6 +28,8 @@ const (
 const (
 	MaxDepth     = 32
 	MaxPrecision = 38
+	// MaxCollections bounds the lists and maps within each other. DuckDB's time to read a column doubles with each of them.
+	MaxCollections = 8
 	// maxExpanded bounds the fields of a type. A schema that uses each record twice in the next has exponentially many.
 	maxExpanded = 4000
 )
@@ -73,9 +75,10 @@ type Reader interface {
 
 // Expansion keeps the Type of a schema finite. T identifies a definition in the schema.
 type Expansion[T comparable] struct {
-	open   map[T]bool
-	depth  int
-	fields int
+	open        map[T]bool
+	depth       int
+	collections int
+	fields      int
 }
 
 // Enter reports whether a definition with so many fields gets a nested type, or else is JSON. Leave must follow if it does.
@@ -90,6 +93,21 @@ func (e *Expansion[T]) Enter(definition T, fields int) bool {
 	e.depth++
 	e.fields += fields
 	return true
+}
+
+// EnterCollection is Enter for a list or a map. LeaveCollection must follow if it gets a nested type.
+func (e *Expansion[T]) EnterCollection(definition T) bool {
+	if e.collections == MaxCollections || !e.Enter(definition, 1) {
+		return false
+	}
+	e.collections++
+	return true
+}
+
+// LeaveCollection ends the list or the map.
+func (e *Expansion[T]) LeaveCollection(definition T) {
+	e.collections--
+	e.Leave(definition)
 }
 
 // Leave ends the definition.

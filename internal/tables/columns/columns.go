@@ -169,6 +169,7 @@ const PartitionField = "_timestamp_day"
 var reserved = []string{
 	PartitionField, "_file", "_pos", "_spec_id", "_partition", "_deleted", "_row_id", "_last_updated_sequence_number",
 	"_change_type", "_change_ordinal", "_commit_snapshot_id",
+	"__filename", "__fragment_index", "__batch_index", "__last_in_fragment", // of Arrow, through which PyIceberg reads
 }
 
 // freeName returns the name of a new child. It has underscores for all but letters and digits, and gets the suffix _2, _3 and so on if

@@ -42,8 +42,8 @@ func newTyped(n *node, name string, e *datum.Expansion[*node]) *typed {
 			t.children = append(t.children, child)
 			t.typ.Fields = append(t.typ.Fields, datum.Field{Name: f.name, Type: child.typ})
 		}
-	case n.element != nil && e.Enter(n, 1):
-		defer e.Leave(n)
+	case n.element != nil && e.EnterCollection(n):
+		defer e.LeaveCollection(n)
 		t.children = []*typed{newTyped(n.element, name, e)}
 		t.typ = datum.ListOf(t.children[0].typ)
 		if n.kind == "map" {

@@ -3,6 +3,7 @@ package jsonschema
 import (
 	"math/big"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/datum"
@@ -73,7 +74,7 @@ func (t *typed) time(text string, a *datum.Arena) datum.Value {
 	if t.typ.Kind == datum.Date {
 		layout = time.DateOnly
 	}
-	parsed, err := time.Parse(layout, text)
+	parsed, err := time.Parse(layout, strings.ToUpper(text)) // RFC 3339 allows t and z
 	switch {
 	case err != nil:
 		return a.Lose(t.name, "is not in the format of RFC 3339")

@@ -123,8 +123,8 @@ func (b *typeBuilder) stringKind(facets []*subschema) datum.Kind {
 }
 
 func (b *typeBuilder) buildCollection(t *typed, element *subschema, typeOf func(*datum.Type) *datum.Type) {
-	if b.expansion.Enter(element, 1) {
-		defer b.expansion.Leave(element)
+	if b.expansion.EnterCollection(element) {
+		defer b.expansion.LeaveCollection(element)
 		t.children = []*typed{b.build(element, t.name)}
 		t.typ = typeOf(t.children[0].typ)
 	}

@@ -102,13 +102,30 @@ func (b *typeBuilder) json(name string) typed {
 }
 
 func (b *typeBuilder) field(f protoreflect.FieldDescriptor) typed {
-	switch {
-	case f.IsMap():
-		return mapOf(b.single(f.MapKey()), b.single(f.MapValue()))
-	case f.IsList():
-		return listOf(b.single(f))
+	if !f.IsMap() && !f.IsList() {
+		return b.single(f)
 	}
-	return b.single(f)
+	if !b.expansion.EnterCollection(f.FullName()) {
+		return b.collectionAsJSON(f)
+	}
+	defer b.expansion.LeaveCollection(f.FullName())
+	return b.collection(f)
+}
+
+// collectionAsJSON is for a list or a map that lies too deep.
+func (b *typeBuilder) collectionAsJSON(f protoreflect.FieldDescriptor) typed {
+	collection := b.collection(f)
+	return typed{datum.Of(datum.JSON), func(v protoreflect.Value, a *datum.Arena) datum.Value {
+		items := collection.convert(v, a)
+		return datum.Bytes(datum.AppendJSON(nil, collection.typ, &items))
+	}}
+}
+
+func (b *typeBuilder) collection(f protoreflect.FieldDescriptor) typed {
+	if f.IsMap() {
+		return mapOf(b.single(f.MapKey()), b.single(f.MapValue()))
+	}
+	return listOf(b.single(f))
 }
 
 func listOf(element typed) typed {

@@ -8,6 +8,7 @@
 // brokers' addresses and leaves their process ids in DIR/*.pid. `SCRIPT stop DIR` ends them.
 // It runs `java` with the broker's properties as the last argument.
 // `SCRIPT tool CLASS ARGS...` runs one of Kafka's programs, or a Java source file with their class path.
+// `SCRIPT classpath` prints that class path, with Kafka Connect; only tables-backlog needs it.
 // `start` takes a broker's heap in MiB from PEER_HEAP, and more lines of its server.properties from PEER_CONF.
 package kafka
 
@@ -144,7 +145,7 @@ func (o options) runWorks(ctx context.Context, dir string) (_ *Report, err error
 		if failed := r.execute(ctx); failed != nil { // the other works are measured all the same
 			reason, _, _ := strings.Cut(failed.Error(), "\n")
 			r.report("failed", strings.ReplaceAll(reason, "|", "/"), target{missed: true})
-			if w.set == speedSet {
+			if w.set != "" {
 				r.compare(speedRow{figure: "failed", target: target{missed: true}})
 			}
 			err = errors.Join(err, fmt.Errorf("%s: %w", w.name, failed))

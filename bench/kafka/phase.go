@@ -10,9 +10,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/procstat"
+	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -63,9 +65,14 @@ func (p *peer) measure(ctx context.Context, name string, do func() error) (measu
 	}
 	if p.bucket != nil {
 		measured.billed = p.bucket.Stats()
-		measured.Stats = measured.billed.Matching(func(key string) bool { return !ops.IsArchiveKey(key) })
+		measured.Stats = measured.billed.Matching(isOfRecords)
 	}
 	return measured, errors.Join(err, beforeErr, afterErr, saveProfiles())
+}
+
+// isOfRecords includes the files of tables, whose folder lies in that of the archive.
+func isOfRecords(key string) bool {
+	return !ops.IsArchiveKey(key) || strings.HasPrefix(key, tables.DefaultPrefix+"/")
 }
 
 // usage is that of each process so far.

@@ -25,6 +25,8 @@ type streamConfig struct {
 	sticky int64
 	// timestamp is that of a partition's nth record; nil: the time of sending.
 	timestamp func(partition int32, n int64) time.Time
+	// value returns the nth record's value; nil: a stamp and random bytes. Consumers can verify only the latter.
+	value func(n int64) []byte
 }
 
 // clientSetting is a franz-go option with its description for the report.
@@ -120,25 +122,44 @@ func (s *stream) send(ctx context.Context) {
 	partition, round := s.sent/sticky%partitions, s.sent/sticky/partitions*sticky+s.sent%sticky
 	producer := (partition + round) % producers
 	s.sent++
-	r := recordPool.Get().(*kgo.Record)
-	*r = kgo.Record{Value: r.Value, Partition: int32(partition)}
+	r := s.nextRecord()
+	r.Partition = int32(partition)
 	if s.timestamp != nil {
 		r.Timestamp = s.timestamp(r.Partition, round)
 	}
-	stamp{sent: now(), sequence: round / producers, partition: r.Partition, producer: int32(producer)}.encode(r.Value)
+	sent := stamp{sent: now(), sequence: round / producers, partition: r.Partition, producer: int32(producer)}
+	if s.value != nil {
+		s.clients[producer].Produce(ctx, r, func(_ *kgo.Record, err error) { s.account(sent, err) })
+		return
+	}
+	sent.encode(r.Value)
 	s.clients[producer].Produce(ctx, r, s.promise)
 }
 
+// nextRecord takes only stamped records from the pool, whose values must stay random.
+func (s *stream) nextRecord() *kgo.Record {
+	if s.value != nil {
+		return &kgo.Record{Value: s.value(s.sent)}
+	}
+	r := recordPool.Get().(*kgo.Record)
+	*r = kgo.Record{Value: r.Value}
+	return r
+}
+
 func (s *stream) acknowledged(r *kgo.Record, err error) {
-	at, sent := now(), decodeStamp(r.Value)
+	s.account(decodeStamp(r.Value), err)
+	if err == nil {
+		recordPool.Put(r)
+	}
+}
+
+func (s *stream) account(sent stamp, err error) {
+	at := now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.took, s.err = append(s.took, at-sent.sent), cmp.Or(s.err, err)
 	s.longest = max(s.longest, at-max(sent.sent, s.lastAck[sent.producer]))
 	s.lastAck[sent.producer] = at
-	if err == nil {
-		recordPool.Put(r)
-	}
 }
 
 // write produces at the given rate without waiting for acknowledgements. It returns the number of records sent,

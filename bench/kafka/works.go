@@ -62,6 +62,11 @@ func CheckoutWorks() *Works {
 		{name: "speed-produce", measure: speedProduce, limit: 3 * time.Minute, extra: true, set: speedSet},
 		{name: "speed-copy", measure: fromKafka(speedCopy), limit: 6 * time.Minute, extra: true, set: speedSet, needsKafka: true},
 		{name: "speed-etcd", measure: speedEtcd, limit: 10 * time.Minute, extra: true, set: speedSet},
+
+		{name: "tables-backlog", measure: tablesBacklog, limit: 15 * time.Minute, extra: true, set: tablesSet},
+		{name: "tables-memory", measure: tablesMemory, limit: 4 * time.Minute, extra: true, set: tablesSet},
+		{name: "tables-produce", measure: tablesProduce, limit: 4 * time.Minute, extra: true, set: tablesSet},
+		{name: "tables-files", measure: tablesFiles, limit: 3 * time.Minute, extra: true, set: tablesSet},
 	}}
 }
 

@@ -1,0 +1,86 @@
+package kafka
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+const backlogPartitions = 12
+
+// conversion is how fast a backlog has become a table.
+type conversion struct {
+	rate       float64 // MB/s
+	efficiency float64 // MB for a second of CPU
+}
+
+// tablesBacklog has cpnode and then Iceberg's sink convert the same topic, each from the bucket with empty caches.
+func tablesBacklog(ctx context.Context, r *run) error {
+	total := size(r, 2000.0, 20)
+	r.describe("a backlog of %s MB in %d partitions becomes a table", number(total), backlogPartitions)
+	return r.onLake(ctx, func(ctx context.Context, l *lake) error {
+		s, err := l.orderBacklog(ctx, total)
+		if err != nil {
+			return err
+		}
+		own, err := l.convertBacklog(ctx, s)
+		if err != nil {
+			return err
+		}
+		rate := speedRow{figure: "a backlog of " + number(total) + " MB becomes a table", measured: number(own.rate) + " MB/s"}
+		efficiency := speedRow{figure: "the same, for a second of CPU", measured: number(own.efficiency) + " MB"}
+		if r.kafka == "" {
+			rate.against = "the sink needs `--kafka`"
+			r.compare(rate)
+			r.compare(efficiency)
+			return nil
+		}
+		sink, err := l.sinkBacklog(ctx, s)
+		if err != nil {
+			return err
+		}
+		const name = "Iceberg's Kafka Connect sink"
+		r.compare(pair{own.rate, sink.rate, " MB/s", name}.held(rate.figure, atLeast, 2))
+		r.compare(pair{own.efficiency, sink.efficiency, " MB", name + " with the brokers"}.held(efficiency.figure, atLeast, 3))
+		return nil
+	}, noMerging...)
+}
+
+// orderBacklog creates a topic with so many MB of orders.
+func (l *lake) orderBacklog(ctx context.Context, megabytes float64) (*stream, error) {
+	buffer := clientSetting{"10,000 buffered records (the backlog)", kgo.MaxBufferedRecords(10_000)}
+	s, err := l.orderStream(ctx, backlogPartitions, inZone("a", 2), linger(100*time.Millisecond), buffer)
+	if err != nil {
+		return nil, err
+	}
+	defer s.closeProducers()
+	return s, l.withoutLatency(func() error { return s.fill(ctx, recordsIn(megabytes)) })
+}
+
+// convertBacklog measures from the change of the config until the last row is committed.
+func (l *lake) convertBacklog(ctx context.Context, s *stream) (conversion, error) {
+	if err := l.emptyCaches(ctx); err != nil {
+		return conversion{}, err
+	}
+	var t *ops.DescribeTableResponse
+	measured, err := l.measure(ctx, "cpnode", func() (err error) {
+		// The last records of the backlog must not wait until they are due.
+		if err := l.enableTables(ctx, time.Second, s.topic); err != nil {
+			return err
+		}
+		t, err = l.awaitTable(ctx, s.topic, s.sent)
+		return err
+	})
+	if err != nil {
+		return conversion{}, err
+	}
+	r := l.run
+	c := conversion{measured.rate(s.sent), measured.efficiency(s.sent)}
+	r.withRequests(measured).note("cpnode", c.rate, " MB/s")
+	r.note("cpnode, for a second of the brokers' CPU", c.efficiency, " MB")
+	r.note("cpnode's data files", float64(t.Totals.Bytes)/mega, " MB")
+	return c, nil
+}

@@ -198,6 +198,7 @@ clients: build
 	$(if $(ADDR),,test/clients/oauth)
 	$(if $(ADDR),,test/clients/logins)
 	$(if $(ADDR),,test/clients/schemas)
+	$(if $(ADDR),,test/clients/tables)
 	$(if $(ADDR),,test/clients/avro-compatibility)
 	$(if $(ADDR),,test/clients/connect)
 	$(if $(ADDR),,test/clients/migration)

@@ -1,0 +1,198 @@
+"""main.py BROKER REGISTRY HOME WORK directory|s3 [CHECK...]: the checks of test/clients/tables. It reports all that fail."""
+import os
+import re
+import sys
+import traceback
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from datetime import UTC, datetime
+from pathlib import Path
+
+import every_type
+import unusual
+from compare import compare
+from engines import Bucket, DuckDB, Engine, PyIceberg, Setup, Spark
+from every_type import Case
+from evolution import FILTERS, Evolution
+from formats import avro, record
+from topics import Cluster, Topic, cpnode
+
+CASES: list[Callable[[Cluster], Case]] = [
+    every_type.avro_types, every_type.protobuf_types, every_type.json_types,
+    unusual.names, unusual.wide, unusual.deep, unusual.deep_protobuf,
+    unusual.mixed, unusual.transactions, unusual.debezium, unusual.empty]
+
+
+class Suite:
+    def __init__(self, cluster: Cluster, setup: Setup) -> None:
+        self.cluster = cluster
+        self.setup = setup
+        self.passed = 0
+        self.failed = 0
+        self.duckdb = DuckDB(setup)
+        self.pyiceberg = PyIceberg(setup)
+        self.engines: list[Engine] = [self.duckdb, self.pyiceberg]
+        if not os.environ.get("NO_SPARK"):
+            self.engines.append(Spark(setup))
+
+    @contextmanager
+    def check(self, what: str, engine: Engine | None = None) -> Iterator[None]:
+        try:
+            yield
+            self.passed += 1
+        except Exception as error:
+            self.failed += 1
+            traceback.print_exc()
+            print(f"FAILED: {what}{f' in {type(engine).__name__}' if engine else ''}: {type(error).__name__}: {error!s:.1500}", flush=True)
+
+    def same_rows(self, topic: Topic, types: dict[str, str]) -> None:
+        columns = self.pyiceberg.load(topic.table).schema().fields
+        with self.check(f"the columns of {topic.name}"):
+            found = {column.name: re.sub(r"\d+: (\S+: )optional | \(The field .*?\)", r"\1", str(column.field_type)) for column in columns}
+            wrong = {name: found.get(name) for name, kind in types.items() if found.get(name) != kind}
+            assert not wrong, wrong
+        for engine in self.engines:
+            with self.check(f"the rows of {topic.name}", engine):
+                compare(topic.rows, engine.rows(topic.table), columns)
+
+    def filters(self, topic: Topic) -> None:
+        records = [row["fields"] for row in topic.rows]
+        wanted = {"added IS NULL": [fields["n"] for fields in records if "added" not in fields]}
+        for name, condition, matches in FILTERS:
+            wanted[f"{name} {condition}"] = [fields["n"] for fields in records if name in fields and matches(fields[name])]
+        for where, want in wanted.items():
+            assert 0 < len(want) < len(records), f"{where} tells nothing"
+            for engine in self.engines:
+                with self.check(f"the filter {where} on {len(records)} rows", engine):
+                    got = sorted(row["n"] for row in engine.rows(topic.table, where, "n"))
+                    assert got == want, f"{got} instead of {want}"
+
+    def rejects(self, what: str, engine: Engine, message: str, action: Callable[[], object]) -> None:
+        with self.check(what, engine):
+            try:
+                action()
+            except Exception as error:
+                assert re.search(message, str(error)), error
+            else:
+                raise AssertionError("it has succeeded")
+
+
+def types(suite: Suite) -> None:
+    for topic, columns in [case(suite.cluster) for case in CASES]:
+        topic.consume()
+        suite.same_rows(topic, columns)
+
+
+def versions(suite: Suite) -> None:
+    """The tables are compared while each commit has its own file, and again once maintenance has merged those."""
+    evolution = Evolution(suite.cluster)
+
+    def compare_all() -> None:
+        for topic, columns in evolution.cases():
+            topic.consume()
+            suite.same_rows(topic, columns)
+        suite.filters(evolution.avro)
+
+    for _ in range(8):
+        evolution.commit()
+    compare_all()
+    while any(topic.describe()["totals"]["files"] >= 8 for topic, _ in evolution.cases()):
+        assert evolution.commits < 150, "maintenance merges no files"
+        evolution.commit()
+    compare_all()
+
+
+def days(suite: Suite) -> None:
+    """A filter on time must succeed while the files of the other days are away."""
+    topic = Topic(suite.cluster, "days")
+    for day in "1971-01-01", "2024-02-28", "2024-02-29", "2024-03-01", "2025-12-31":
+        for clock in "00:00:00", "23:59:59.999":
+            topic.write(None, day.encode(), timestamp=round(datetime.fromisoformat(f"{day}T{clock}Z").timestamp() * 1000))
+    topic.consume()
+    tasks = suite.pyiceberg.load(topic.table).scan().plan_files()
+    leap_day = datetime(2024, 2, 29, tzinfo=UTC).timestamp() // 86400
+    others = [Path(task.file.file_path.removeprefix("file://")) for task in tasks if task.file.partition[0] != leap_day]
+    assert len(others) >= 4, others
+    for path in others:
+        path.rename(suite.setup.work / path.name)
+    for engine in suite.engines:
+        with suite.check("a filter on time", engine):
+            rows = engine.rows(topic.table, "_timestamp >= '2024-02-29T00:00:00+00:00' AND _timestamp < '2024-03-01T00:00:00+00:00'")
+            assert [row["value"] for row in rows] == [b"2024-02-29"] * 2, rows
+        suite.rejects("a query that needs the other days", engine, r"\.parquet", lambda: engine.rows(topic.table))
+    for path in others:
+        (suite.setup.work / path.name).rename(path)
+    suite.same_rows(topic, {"value": "binary"})
+
+
+def manual(suite: Suite) -> None:
+    """Runs the view of the manual, the queries that table describe prints, and writes."""
+    topic = Topic(suite.cluster, "customers", partitions=2)
+    codec = avro(suite.cluster.registry, record("Row", id="int", city="string"))
+    for key, city in (1, "Ulm"), (2, "Bonn"), (1, "Kiel"), (3, "Jena"), (2, None), (3, None), (3, "Hof"):
+        topic.write(codec if city else None, city and {"id": key, "city": city}, str(key).encode())
+    topic.consume()
+    with suite.check("the view of the manual"):
+        page = (Path(__file__).parents[3] / "docs/tables.md").read_text()
+        suite.duckdb.db.sql(re.findall(r"CREATE VIEW customers [^;]*;", page)[0])
+        assert suite.duckdb.db.sql("SELECT id, city FROM customers ORDER BY id").fetchall() == [(1, "Kiel"), (3, "Hof")]
+    with suite.check("the printed queries"):
+        assert len(suite.duckdb.sql(suite.duckdb.printed_query)) == 1
+        assert len(suite.pyiceberg.run_printed()) == 1
+    with suite.check("the list of tables"):
+        assert ("kafka", "customers") in suite.pyiceberg.catalog.list_tables("kafka")
+        assert {"name": "customers"} in suite.duckdb.sql("SHOW TABLES FROM cpnode.kafka")
+    for engine in suite.engines:
+        suite.rejects("a write", engine, "read-only|does not support endpoint", lambda: engine.delete_all(topic.table))
+    suite.same_rows(topic, {"id": "int"})
+
+
+def on_directory(cluster: Cluster, setup: Setup, chosen: list[str]) -> Suite:
+    suite = Suite(cluster, setup)
+    for part in types, versions, days, manual:
+        if part.__name__ in chosen or not chosen:
+            part(suite)
+    return suite
+
+
+def on_s3(cluster: Cluster, setup: Setup) -> Suite:
+    """The engines have the token of a user who may read some topics, and only describe another."""
+    cases = [case(cluster) for case in (every_type.avro_types, unusual.debezium)]
+    for topic, _ in cases:
+        topic.consume()
+    Topic(cluster, "salaries").await_table()
+    words = (setup.work / "flags").read_text().split()
+    flags = {name.removeprefix("--object.store."): value for name, value in zip(words[::2], words[1::2])}
+    setup.bucket = Bucket(flags["endpoint"], flags["region"], flags["access.key"], Path(flags["secret.key.file"]).read_text())
+    cpnode("user", "add", "ada", "--admin", stdin="open sesame\n")
+    cpnode("user", "add", "analyst", stdin="open sesame\n")
+    for topic, _ in cases:
+        cpnode("acl", "add", "analyst", "--allow", "read", "--topic", topic.name)
+    cpnode("acl", "add", "analyst", "--allow", "describe", "--topic", "salaries")
+    setup.token = cpnode("token", "create", "analyst", "--for", "1h").strip()
+    cluster.producer.close()
+    cpnode("access", "on", "--yes")
+    suite = Suite(cluster, setup)
+    for case in cases:
+        suite.same_rows(*case)
+    for engine in suite.engines:
+        suite.rejects("a table that the user may only describe", engine, "permission|Forbidden", lambda: engine.rows("salaries"))
+    setup.token = None
+    for anonymous in DuckDB, PyIceberg:
+        suite.rejects("no token", suite.duckdb, "Unauthorized|NotAuthorized|401", lambda: anonymous(setup).rows(cases[0][0].table))
+    return suite
+
+
+def main() -> None:
+    broker, registry, home, work, store, *chosen = sys.argv[1:]
+    cluster = Cluster(broker, registry)
+    first = Topic(cluster, "1st.Table")
+    first.write(None, b"a row")
+    first.await_table()
+    setup = Setup(Path(home), Path(work), cpnode("table", "describe", first.name), None, None)
+    suite = on_s3(cluster, setup) if store == "s3" else on_directory(cluster, setup, chosen)
+    print(f"{suite.passed} checks have passed, and {suite.failed} have failed")
+    sys.exit(suite.failed > 0 or suite.passed == 0)
+
+
+main()

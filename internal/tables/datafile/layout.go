@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
 
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/internal/tables/columns"
@@ -85,12 +86,17 @@ func nodeOf(c *columns.Column) parquet.Node {
 	return parquet.Encoded(primitiveOf(c), &parquet.Plain)
 }
 
+// unannotated is a type without a logical type. Spark cannot read an annotated int once its column has been promoted to long.
+type unannotated struct{ parquet.Type }
+
+func (unannotated) LogicalType() *format.LogicalType { return nil }
+
 func primitiveOf(c *columns.Column) parquet.Node {
 	switch c.Kind {
 	case datum.Boolean:
 		return parquet.Leaf(parquet.BooleanType)
 	case datum.Int:
-		return parquet.Leaf(parquet.Int32Type)
+		return parquet.Leaf(unannotated{parquet.Int32Type})
 	case datum.Long:
 		return parquet.Leaf(parquet.Int64Type)
 	case datum.Float:

@@ -18,7 +18,7 @@ var tableBugs = []mutation.Row{
 		"t.Mark.At >= horizon.Before || t.Mark.Index > horizon.Floor", "horizon.Floor == 0",
 		workload("tables", "restore-earlier", tables.FileGone)},
 	{"tables: file deleted above the floor", "server/tables.go",
-		"	horizon.Floor = lineage.Floor\n", "", workload("tables", "restore-stale", tables.FileGone)},
+		"	horizon.Floor = lineage.Floor\n", "", withoutSoleWriterCheck(workload("tables", "restore-stale", tables.FileGone))},
 	{"tables: file of a held backup deleted", "server/tables.go",
 		"holds.Limit(horizon.Before,", "holds[:0].Limit(horizon.Before,", workload("tables", "restore-backup", tables.FileGone)},
 }
@@ -26,4 +26,9 @@ var tableBugs = []mutation.Row{
 // withoutOffsetCheck accepts a commit whose ranges begin below the table's offsets.
 func withoutOffsetCheck(by tool) mutation.Catcher {
 	return also{overlay.Change{File: "ops/tables_commit.go", Old: "added.From >= offset.Next && ", New: ""}, by}
+}
+
+// withoutSoleWriterCheck lets the leader delete the files of tables while it cannot write to the archive.
+func withoutSoleWriterCheck(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "server/tables.go", Old: "s.archiver.CheckSoleWriter(ctx)", New: "nil"}, by}
 }

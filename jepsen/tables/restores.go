@@ -34,6 +34,11 @@ func (s *scenario) restoreNewest(ctx context.Context) {
 
 // restoreOldest restores the floor of the archive.
 func (s *scenario) restoreOldest(ctx context.Context) {
+	hasTable := must.Get(must.Get(s.Cluster.Leader(ctx)).Ask(ctx)).AppliedIndex
+	must.RetryWithin(ctx, longPatience, "a floor that has the table", func() {
+		floor := must.Get(must.Get(s.Cluster.Leader(ctx)).Metrics(ctx))["cpnode_archive_floor_index"]
+		must.Hold(uint64(floor) >= hasTable, "it is at %.0f, below %d", floor, hasTable)
+	})
 	s.awaitDeletion(ctx)
 	s.Cluster.Close()
 	archives := must.Get(archive.Inspect(ctx, s.Objects))

@@ -54,7 +54,9 @@ func (s *scenario) stall(ctx context.Context, at func(s3sim.Request) bool, meanw
 	var key atomic.Pointer[string]
 	release := make(chan struct{})
 	s.Bucket.SetHook(func(r s3sim.Request) (f s3sim.Fault) {
-		if at(r) && key.CompareAndSwap(nil, &r.Key) {
+		isFirst := at(r) && key.CompareAndSwap(nil, &r.Key)
+		// The broker repeats a put that has timed out while it was frozen.
+		if held := key.Load(); isFirst || (held != nil && r.Key == *held && r.Method == http.MethodPut) {
 			f.Stall = release
 		}
 		return f
@@ -64,8 +66,11 @@ func (s *scenario) stall(ctx context.Context, at func(s3sim.Request) bool, meanw
 	must.Do(victim.Pause())
 	s.Say("  broker %s is frozen at %s", victim.ID, path.Base(*key.Load()))
 	s.overtake(ctx, victim, func() { meanwhile(*key.Load()) })
-	close(release)
 	must.Do(victim.Resume())
+	// A node that has just woken may know no leader, and a commit that fails for that reason shows nothing.
+	must.Retry(ctx, "the broker to reach the leader", func() { must.Get(victim.Ask(ctx)) })
+	must.Do(victim.AwaitReady(ctx))
+	close(release)
 	// It commits again only when it has finished what it was doing.
 	must.Await(ctx, "the broker to take its table back", func() bool { return s.describe(ctx).Writer == victim.ID })
 	s.counts[overtakenBrokers]++

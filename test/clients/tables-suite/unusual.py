@@ -71,8 +71,9 @@ def mixed(cluster: Cluster) -> Case:
             protobuf(registry, "message Row { int64 id = 1; }", in_header),
             json_schema(registry, {"id": {"type": "integer"}}, in_header),
         ):
-            topic.write(codec, {"id": len(topic.codecs)}, {"id": len(topic.codecs)}, codec)
-            topic.write(None, None, {"id": 1}, codec)
+            fields = {"id": 2**40 + len(topic.codecs)}  # the deserializers reject fewer than six bytes, even with an id in a header
+            topic.write(codec, fields, fields, codec)
+            topic.write(None, None, fields, codec)
     topic.write(avro(registry, "string"), "not a record")
     topic.write(None, b"plain", b"", headers=[("h", None), ("h", b""), ("ü", b"\xff")])
     topic.write(None, b"")

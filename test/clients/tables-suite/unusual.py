@@ -14,8 +14,8 @@ def names(cluster: Cluster) -> Case:
     columns = {
         "_kafka": "_kafka_2", "_timestamp": "_timestamp_2", "_timestamp_day": "_timestamp_day_2", "_file": "_file_2", "_pos": "_pos_2",
         "id": "id", "ID": "ID_2", "Id": "Id_3", "a.b": "a_b", "a b": "a_b_2", "a_b": "a_b_3", "": "_", "1st": "1st", "select": "select",
-        "größe": "größe", "GRÖßE": "GRÖßE_2", "名前": "名前", '"`\\': "___", "filename": "filename", "file_row_number": "file_row_number",
-        "rowid": "rowid", "_metadata": "_metadata", "__filename": "__filename_2",
+        "größe": "größe", "GRÖßE": "GRÖßE_2", "名前": "名前", '"`\\': "___", "filename": "filename",
+        "file_row_number": "file_row_number", "rowid": "rowid", "_metadata": "_metadata", "__filename": "__filename_2",
         "__batch_index": "__batch_index_2", "x" * 200: "x" * 128, "list": "list", "element": "element"}
     inner = {"type": "object", "properties": {name: {"type": "string"} for name in ("a.b", "A.b", "_kafka", "1")}}
     properties = {name: {"type": "string"} for name in columns} | {"in.ner": {"type": "array", "items": inner}}

@@ -43,9 +43,10 @@ type follower struct {
 	table        *iceberg.Table // the version that was last read or written; nil while another broker does the work
 	tookOver     bool
 	version      int64
-	progressAt   time.Time // when the version was first seen, or the table last had no backlog
-	pendingSince time.Time // when the backlog was first seen, for a clock that is behind the leader's
-	failed       int       // attempts in a row
+	progressAt   time.Time     // when the version was first seen, or the table last had no backlog
+	pendingSince time.Time     // when the backlog was first seen, for a clock that is behind the leader's
+	failed       int           // attempts in a row
+	roundTime    time.Duration // of the slowest recent round, with its wait for memory
 	upkeep       upkeep
 }
 
@@ -82,10 +83,11 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		f.table = nil
 		return standbyPoll
 	}
-	// The rest of the lag is for the round, and for the time until the next step.
-	isDue := max(backlog.Age(f.now()), Backlog{Since: f.pendingSince}.Age(f.now())) >= maxLag*6/10 || backlog.Bytes >= 4*f.fileBytes
-	if t.State == ops.TableActive && (isDue || t.Version == 0) {
+	dueIn := f.dueIn(t, backlog, maxLag)
+	if dueIn <= 0 {
+		began := f.now()
 		err = f.convert(ctx, backlog)
+		f.roundTime = max(f.now().Sub(began), f.roundTime*3/4)
 		f.note(ctx, t, err)
 	} else if backlog.Records == 0 {
 		f.note(ctx, t, nil)
@@ -94,10 +96,22 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 	switch {
 	case err != nil:
 		return retries.Delay(f.failed)
-	case maintained || (isDue && t.State == ops.TableActive):
+	case maintained:
 		return minPoll
 	}
-	return min(maxLag/10, maxPoll)
+	return max(min(dueIn, maxLag/10, maxPoll), minPoll)
+}
+
+// dueIn returns the time until the next round. That is as late as the lag allows, so that there are few snapshots and files.
+func (f *follower) dueIn(t *ops.DescribeTableResponse, backlog Backlog, maxLag time.Duration) time.Duration {
+	switch {
+	case t.State != ops.TableActive:
+		return maxLag
+	case t.Version == 0 || backlog.Bytes >= 4*f.fileBytes:
+		return 0
+	}
+	reserve := min(max(2*f.roundTime, maxLag/10), maxLag/2)
+	return maxLag - reserve - max(backlog.Age(f.now()), Backlog{Since: f.pendingSince}.Age(f.now()))
 }
 
 // observe notes the progress of a table.

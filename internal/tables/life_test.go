@@ -42,7 +42,8 @@ type life struct {
 func newLife(t *testing.T) *life {
 	l := &life{T: t, table: iceberg.NewTable("id")}
 	l.rules = maintain.Rules{Now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), FileBytes: maxFileBytes, Damaged: map[string]bool{}}
-	l.objects = objectstore.Intercept(objectstore.NewMemory(time.Now), func(_ context.Context, _ objectstore.Request, do func() error) error {
+	memory := objectstore.NewMemory(time.Now)
+	l.objects = objectstore.Intercept(memory, func(_ context.Context, _ objectstore.Request, do func() error) error {
 		l.requests.Add(1)
 		return do()
 	})

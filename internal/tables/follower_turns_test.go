@@ -1,0 +1,82 @@
+package tables
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// watcher is a follower that looks at a table with a backlog, on a simulated clock.
+type watcher struct {
+	*follower
+	table ops.DescribeTableResponse
+	clock time.Time
+}
+
+const watchedLag = 5 * time.Minute
+
+func newWatcher() *watcher {
+	w := &watcher{clock: time.Unix(1e9, 0)}
+	c := NewConverter(Config{Broker: "b", Logger: slog.New(slog.DiscardHandler)})
+	c.now = func() time.Time { return w.clock }
+	w.table.TableInfo = ops.TableInfo{State: ops.TableActive, Version: 1, Writer: "a"}
+	w.table.Partitions = []ops.TablePartition{{EndOffset: 1, PendingSince: w.clock.UnixMilli()}}
+	w.follower = c.newFollower(&w.table.TableInfo)
+	w.observe(&w.table)
+	return w
+}
+
+func (w *watcher) worksAfter(d time.Duration, rank int) bool {
+	w.clock = w.clock.Add(d)
+	return w.isResponsible(&w.table, rank, w.observe(&w.table), watchedLag)
+}
+
+func TestTheNextBrokerStepsInOnlyWhileATableMakesNoProgress(t *testing.T) {
+	w := newWatcher()
+	require.False(t, w.worksAfter(watchedLag, 1))
+	w.table.Version++
+	require.False(t, w.worksAfter(time.Hour, 1), "the first broker works through a backlog")
+	require.False(t, w.worksAfter(watchedLag+takeoverDelay, 2))
+	require.True(t, w.worksAfter(0, 1))
+
+	w.table.Version++
+	w.table.Writer = "b"
+	require.True(t, w.worksAfter(time.Second, 1))
+	w.table.Version++
+	w.table.Writer = "a"
+	require.False(t, w.worksAfter(time.Second, 1), "the first broker is back")
+}
+
+func TestARoundBeginsAsLateAsItsDurationAllows(t *testing.T) {
+	w := newWatcher()
+	dueIn := func() time.Duration { return w.dueIn(&w.table, BacklogOf(&w.table), watchedLag) }
+	require.Equal(t, 270*time.Second, dueIn())
+	w.roundTime = time.Minute
+	require.Equal(t, 180*time.Second, dueIn())
+	w.table.Partitions[0].PendingSince += time.Hour.Milliseconds()
+	w.clock = w.clock.Add(180 * time.Second)
+	require.Zero(t, dueIn(), "the leader's clock is ahead")
+}
+
+func TestEachTableHasOneFirstBrokerAndTheyAreSpread(t *testing.T) {
+	brokers := []string{"a", "b", "c"}
+	total := 0
+	for _, name := range brokers {
+		c := NewConverter(Config{Broker: name})
+		c.brokers.Store(&brokers)
+		owned := 0
+		for id := range byte(99) {
+			if c.rank(store.TableID{id}) == 0 {
+				owned++
+			}
+		}
+		require.InDelta(t, 33, owned, 12)
+		total += owned
+	}
+	require.Equal(t, 99, total)
+}

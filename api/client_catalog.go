@@ -4,12 +4,28 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/cpnode/cpnode/ops"
 )
 
 const loadTableTimeout = 30 * time.Second
+
+// foreignError describes an error response that is not in the API's own form. The catalog's has a message too.
+func foreignError(status int, endpoint string, body []byte) error {
+	var object struct{ Error struct{ Message string } }
+	if json.Unmarshal(body, &object) != nil || object.Error.Message == "" {
+		return fmt.Errorf("status %d from %s", status, endpoint)
+	}
+	if status == http.StatusForbidden {
+		return ops.Errorf(ops.Unauthorized, "status %d from %s: %s", status, endpoint, object.Error.Message)
+	}
+	return fmt.Errorf("status %d from %s: %s", status, endpoint, object.Error.Message)
+}
 
 // TableMetadata returns the current metadata file of an Iceberg table, from the catalog of the first node that responds. It requires
 // the permission read on the table's topic.

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -77,7 +76,7 @@ func (c *Client) openStream(ctx context.Context, endpoint, path string, stall ti
 	if e, ok := protocol.DecodeError(wire.JSON, text); ok && err == nil {
 		return nil, e
 	}
-	return nil, errors.Join(err, fmt.Errorf("status %d from %s", resp.StatusCode, endpoint))
+	return nil, errors.Join(err, foreignError(resp.StatusCode, endpoint, text))
 }
 
 // idleTimeoutBody is a response body that cancels its request if a read gets nothing for too long.

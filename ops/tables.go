@@ -3,6 +3,7 @@ package ops
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 	"strconv"
 	"strings"
 
@@ -93,6 +94,7 @@ func newTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs int64
 		c.id = store.TableID(sum[:len(c.id)])
 		_, taken, err = tx.Table(c.id)
 	}
+	c.row.Folder = fmt.Sprintf("%.*s-%x", maxTableName, t.Name, c.id[:])
 	if err == nil {
 		c.row.Name, err = freeTableName(tx, t.Name)
 	}
@@ -133,6 +135,16 @@ func (c *tableChange) write(tx *store.WriteTx) error {
 		return err
 	}
 	return each(starts, func(r TableRange) error { return tx.PutTableOffset(c.id, r.Partition, store.TableOffset{Next: r.To}) })
+}
+
+// renameTopicOfTable keeps the permissions on a table those of its topic, when that is restored under another name.
+func renameTopicOfTable(tx *store.WriteTx, topic store.TopicID, name string) error {
+	id, row, exists, err := tableOfTopic(&tx.ReadTx, topic)
+	if err != nil || !exists || row.TopicName == name {
+		return err
+	}
+	row.TopicName = name
+	return tx.PutTable(id, row)
 }
 
 // tableOfTopic returns a topic's table, unless it has none or that is dropped.

@@ -26,6 +26,7 @@ type TableInfo struct {
 	State       string            `json:"state" doc:"active, paused, waiting (for a migration), detached (no topic), dropped or purging."`
 	Config      map[string]string `json:"config" doc:"The table.* configs of its topic, except table.enable."`
 	Version     int64             `json:"version" doc:"The number of commits."`
+	Folder      string            `json:"folder" doc:"The name of its folder in the store of tables."`
 	Location    string            `json:"location" doc:"The URL of its folder; empty before the first commit."`
 	Metadata    string            `json:"metadata" doc:"The path of the current metadata file within that folder."`
 	CommittedAt int64             `json:"committed_at" doc:"Unix ms of the last commit; 0 = none."`
@@ -33,7 +34,7 @@ type TableInfo struct {
 	Totals      store.TableTotals `json:"totals"`
 	PurgeAt     int64             `json:"purge_at,omitzero" doc:"Only for a dropped table: Unix ms until which it can be restored."`
 	Damage      string            `json:"damage,omitzero" doc:"Files that are lost or damaged."`
-	Problem     string            `json:"problem,omitzero" doc:"Why new records do not reach the table."`
+	Problem     string            `json:"problem,omitzero" doc:"Why its broker cannot read it, or cannot add new records."`
 }
 
 // tableState takes the row of the table's topic, if that exists.
@@ -58,9 +59,9 @@ func tableInfo(tx *store.ReadTx, id store.TableID, t *store.Table) (TableInfo, e
 	info := TableInfo{
 		TableID: id, Name: t.Name, TopicID: t.TopicID, TopicName: t.TopicName, State: tableState(t, &topic, exists),
 		Config: map[string]string{}, Version: t.Version, Location: t.Location, Metadata: t.Metadata, CommittedAt: t.CommittedAt,
-		Writer: t.Writer, Totals: t.Totals, PurgeAt: t.PurgeAt, Damage: t.Damage,
+		Writer: t.Writer, Totals: t.Totals, PurgeAt: t.PurgeAt, Damage: t.Damage, Folder: t.Folder,
 	}
-	if info.State == TableActive {
+	if t.PurgeAt == 0 {
 		info.Problem = t.Problem
 	}
 	maps.Copy(info.Config, t.Config)

@@ -1,6 +1,8 @@
 package ops
 
 import (
+	"cmp"
+
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/store"
 )
@@ -77,7 +79,12 @@ func (r *UndeleteTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision,
 	if _, hasAnother, err := tx.TableOfTopic(t.TopicID); hasAnother || err != nil {
 		return rejectTableChange(DuplicateResource, "the topic has a new table; drop that first"), err
 	}
+	topic, _, err := tx.Topic(t.TopicID)
+	if err != nil {
+		return tableDecision{}, err
+	}
 	t.PurgeAt = 0
+	t.TopicName = cmp.Or(topic.Name, t.TopicName) // it may have been restored under another name meanwhile
 	_, taken, err := tx.TableByName(t.Name)
 	if taken {
 		t.Name, err = freeTableName(tx, t.TopicName)

@@ -145,6 +145,15 @@ func TestTheNamesOfTables(t *testing.T) {
 	require.Contains(t, create(112, "other").Message, "table.store.url")
 }
 
+func TestATableFollowsTheNameOfItsTopic(t *testing.T) {
+	c := newTabled(t, "")
+	before := c.table()
+	c.takes(&ops.TrashTopicsRequest{TopicIDs: []store.TopicID{smallTopic}}, c.now)
+	c.takes(&ops.UndeleteTopicRequest{TopicID: smallTopic, TopicName: "old"}, c.now)
+	require.Equal(t, "old", c.table().TopicName)
+	require.Equal(t, before.Folder, c.table().Folder)
+}
+
 func TestADroppedTableGoesThroughTheTrash(t *testing.T) {
 	c := newTabled(t, "")
 	c.write(1)

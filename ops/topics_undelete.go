@@ -70,7 +70,10 @@ func (c *undeleteTopic) decide(tx *store.ReadTx, _ int64) (decision[*UndeleteTop
 		return undeleted{result: &UndeleteTopicResponse{Error: None}}, nil
 	}
 	return undeleted{&UndeleteTopicResponse{Error: None, LogsRestored: t.Logs}, func(tx *store.WriteTx) error {
-		return tx.UndeleteTopic(c.id, t, name)
+		if err := tx.UndeleteTopic(c.id, t, name); err != nil {
+			return err
+		}
+		return renameTopicOfTable(tx, c.id, name)
 	}}, nil
 }
 

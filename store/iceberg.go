@@ -16,6 +16,7 @@ type Table struct {
 	Name      string
 	TopicID   TopicID
 	TopicName string
+	Folder    string            // the name of its folder, which never changes
 	Config    map[string]string // the topic's configs for its table, which still apply when the topic is gone
 	CreatedAt int64
 	// EnabledAt is when table.enable last became true, or 0 while the table is paused.

@@ -3,13 +3,17 @@ package store
 // appendTable encodes a payload of the table iceberg_tables.
 func appendTable(b []byte, t *Table) []byte {
 	b = append(b, t.TopicID[:]...)
-	for _, text := range []string{t.Name, t.TopicName, t.Location, t.Metadata, t.Writer, t.Mark.Metadata, t.Damage, t.Problem} {
-		b = appendString(b, text)
+	for _, text := range t.texts() {
+		b = appendString(b, *text)
 	}
 	b = appendConfig(b, t.Config)
 	b = appendInts(b, t.CreatedAt, t.EnabledAt, t.Version, t.CommittedAt, t.PurgeAt, t.Mark.Version, t.Mark.At)
 	b = appendInts(b, t.Totals.Rows, t.Totals.Files, t.Totals.Bytes, t.Totals.Undecoded)
 	return appendUints(b, t.Mark.Index)
+}
+
+func (t *Table) texts() []*string {
+	return []*string{&t.Name, &t.TopicName, &t.Folder, &t.Location, &t.Metadata, &t.Writer, &t.Mark.Metadata, &t.Damage, &t.Problem}
 }
 
 // decodeTable reverses appendTable.
@@ -19,7 +23,7 @@ func decodeTable(key, payload []byte) (t Table, _ error) {
 	}
 	r := rowReader{buf: payload}
 	copy(t.TopicID[:], r.bytes(topicKeySize))
-	for _, text := range []*string{&t.Name, &t.TopicName, &t.Location, &t.Metadata, &t.Writer, &t.Mark.Metadata, &t.Damage, &t.Problem} {
+	for _, text := range t.texts() {
 		*text = r.string()
 	}
 	t.Config = r.config()
@@ -59,7 +63,7 @@ func tableValues(key, payload []byte) (values, error) {
 		"version": t.Version, "location": t.Location, "metadata": t.Metadata, "committed_at": t.CommittedAt, "writer": t.Writer,
 		"rows": t.Totals.Rows, "files": t.Totals.Files, "bytes": t.Totals.Bytes, "undecoded": t.Totals.Undecoded,
 		"mark":   values{"version": t.Mark.Version, "metadata": t.Mark.Metadata, "at": t.Mark.At, "index": t.Mark.Index},
-		"config": t.Config, "purge_at": t.PurgeAt, "damage": t.Damage, "problem": t.Problem,
+		"folder": t.Folder, "config": t.Config, "purge_at": t.PurgeAt, "damage": t.Damage, "problem": t.Problem,
 	}, err
 }
 

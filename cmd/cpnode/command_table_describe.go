@@ -34,8 +34,8 @@ func tableDescribeCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use: "describe TOPIC|TABLE", Short: "Show a table, and how to query it",
 		Long: `Shows the columns, rows, files and lag of a table, and the lines with which DuckDB,
-Spark and PyIceberg query it. Exits 1 if new records do not reach the table, or if
-one of its files is lost or damaged.`,
+Spark and PyIceberg query it. Exits 1 if engines cannot load the table, if new records
+do not reach it, or if one of its files is lost or damaged.`,
 		Example: "  cpnode table describe orders\n  cpnode table describe kafka.orders -o json",
 	}
 	return clientCommand(c, func(ctx context.Context, s *session, args []string) error {
@@ -46,9 +46,9 @@ one of its files is lost or damaged.`,
 		described := &describedTable{*t, []tableColumn{}}
 		isListed := t.Version > 0 && t.PurgeAt == 0
 		if isListed {
-			described.Columns = s.columnsOf(ctx, t.Name)
+			s.addColumns(ctx, described)
 		}
-		return verdict(t.Problem == "" && t.Damage == "", s.print(described, func(p *printer) {
+		return verdict(described.Problem == "" && t.Damage == "", s.print(described, func(p *printer) {
 			printTable(p, described)
 			if isListed {
 				printQueries(p, t.Name, safetext.WithoutCredentials(s.flags.endpoints[0]))
@@ -57,18 +57,21 @@ one of its files is lost or damaged.`,
 	})
 }
 
-// columnsOf only warns if the catalog does not load the table: the rest of the description may say why.
-func (s *session) columnsOf(ctx context.Context, table string) []tableColumn {
-	content, err := s.TableMetadata(ctx, table)
+// addColumns loads the table as an engine does. If that fails, it is the table's problem.
+func (s *session) addColumns(ctx context.Context, t *describedTable) {
+	content, err := s.TableMetadata(ctx, t.Name)
 	var metadata *iceberg.Metadata
 	if err == nil {
 		metadata, err = iceberg.DecodeMetadata(content)
 	}
-	if err != nil {
-		warn(s.cmd, fmt.Sprintf("the columns are unknown, because the catalog does not load the table: %v", err))
-		return []tableColumn{}
+	switch {
+	case err == nil:
+		t.Columns = flattenColumns("", metadata.Schema().Root)
+	case ops.HasCode(err, ops.Unauthorized):
+		warn(s.cmd, "the columns are left out, because they need the permission read on the topic")
+	default:
+		t.Problem = cmp.Or(t.Problem, fmt.Sprintf("the catalog does not load the table: %v", err))
 	}
-	return flattenColumns("", metadata.Schema().Root)
 }
 
 // flattenColumns lists the fields of structs under their paths.

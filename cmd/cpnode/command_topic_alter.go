@@ -102,6 +102,9 @@ func confirmLoss(ctx context.Context, s *session, yes bool, t *ops.DescribeTopic
 	if records > 0 {
 		loss += " "
 	}
+	if effect := topicadmin.TableLoss(t, config); effect != "" {
+		loss += effect + " "
+	}
 	switch effect := topicadmin.CompactionLoss(t, config); {
 	case effect == "":
 	case canPrompt(s.cmd):

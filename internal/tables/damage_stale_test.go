@@ -30,7 +30,7 @@ func TestOnlyTheCurrentVersionCanBeDamaged(t *testing.T) {
 	require.NoError(t, err)
 	defer objects.Close()
 	files := Store{Objects: objects, URL: "file:///tables"}
-	stale := &ops.DescribeTableResponse{Error: ops.None, TableInfo: ops.TableInfo{TopicName: "orders", Version: 1}}
+	stale := &ops.DescribeTableResponse{Error: ops.None, TableInfo: ops.TableInfo{Folder: "orders", Version: 1}}
 	folder := files.FolderOf(&stale.TableInfo)
 	stale.Location = folder.URL
 	stale.Metadata = "metadata/" + iceberg.NewOrigin(1, time.Now(), "cluster").String() + ".metadata.json"

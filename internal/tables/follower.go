@@ -83,13 +83,20 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		f.table = nil
 		return standbyPoll
 	}
+	f.noticeDamage(t)
+	if f.table == nil {
+		if err := f.load(ctx, t); err != nil {
+			f.note(ctx, t, err)
+			return retries.Delay(f.failed)
+		}
+	}
 	dueIn := f.dueIn(t, backlog, maxLag)
 	if dueIn <= 0 {
 		began := f.now()
 		err = f.convert(ctx, backlog)
 		f.roundTime = max(f.now().Sub(began), f.roundTime*3/4)
 		f.note(ctx, t, err)
-	} else if backlog.Records == 0 {
+	} else if backlog.Records == 0 || t.State != ops.TableActive {
 		f.note(ctx, t, nil)
 	}
 	maintained := f.maintain(ctx, t)
@@ -156,7 +163,7 @@ func (f *follower) note(ctx context.Context, t *ops.DescribeTableResponse, err e
 	default:
 		f.failed++
 		f.failures.Inc()
-		f.lines.Say("convert", func() { f.logger.Warn("new records do not reach a table", "error", err) })
+		f.lines.Say("convert", func() { f.logger.Warn("a table cannot be read or extended", "error", err) })
 		// Brokers that fail for the same reason must not replace each other's text for ever.
 		if f.failed < 2 || (t.Problem != "" && !strings.HasPrefix(t.Problem, own)) {
 			return

@@ -24,32 +24,30 @@ type upkeep struct {
 	damage    string // as the state had it when damaged was last in line with it
 }
 
+// noticeDamage has the table read again once its damage changes: a file may be back, or the metadata may need its repair.
+func (f *follower) noticeDamage(t *ops.DescribeTableResponse) {
+	u := &f.upkeep
+	if t.Damage == u.damage {
+		return
+	}
+	u.damage = t.Damage
+	u.notBefore = time.Time{}
+	f.table = nil
+	if t.Damage == "" {
+		clear(u.damaged)
+	}
+}
+
 // maintain runs a pass if one is due, and reports whether that has made a commit. Its failures do not hold up new rows.
 func (f *follower) maintain(ctx context.Context, t *ops.DescribeTableResponse) (committed bool) {
 	u := &f.upkeep
-	if t.Damage != u.damage { // a file may be back, or the metadata may need its repair
-		u.damage = t.Damage
-		f.table = nil
-		if t.Damage == "" {
-			clear(u.damaged)
-		}
-	}
-	if t.Version == 0 || f.now().Before(u.notBefore) {
+	if f.table.Path == "" || f.now().Before(u.notBefore) || (!u.more && !f.rules(t).IsDue(f.folder, f.table, u.lastPass)) {
 		return false
 	}
-	var err error
-	if f.table == nil {
-		err = f.load(ctx, t)
-	}
-	if err == nil && !u.more && !f.rules(t).IsDue(f.folder, f.table, u.lastPass) {
-		return false
-	}
-	if err == nil {
-		err = f.withMemory(ctx, min(t.Totals.Bytes, f.fileBytes)+min(t.Totals.Bytes, workBytes), func() (err error) {
-			committed, err = f.pass(ctx)
-			return err
-		})
-	}
+	err := f.withMemory(ctx, min(t.Totals.Bytes, f.fileBytes)+min(t.Totals.Bytes, workBytes), func() (err error) {
+		committed, err = f.pass(ctx)
+		return err
+	})
 	if !committed && !f.passOver(ctx, t, err) {
 		u.notBefore = f.now().Add(min(passPause, f.SnapshotRetention))
 	}

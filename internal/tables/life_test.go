@@ -47,7 +47,7 @@ func newLife(t *testing.T) *life {
 		l.requests.Add(1)
 		return do()
 	})
-	l.folder = iceberg.NewFolder(l.objects, "s3://lake", "orders", [16]byte{1})
+	l.folder = iceberg.NewFolder(l.objects, "s3://lake", "orders-01")
 	return l
 }
 
@@ -240,6 +240,7 @@ func TestLostMetadataIsRebuilt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newLife(t)
 			l.append(l.rules.Now)
+			l.wait(2 * SnapshotRetention) // so that there is no earlier snapshot to help
 			l.append(l.rules.Now)
 			require.NoError(t, l.folder.Delete(t.Context(), []string{pathOf(l)}))
 			require.EqualError(t, l.damage()[0], pathOf(l)+" is lost")
@@ -272,7 +273,7 @@ func TestATableFollowsItsFolder(t *testing.T) {
 	l.append(l.rules.Now.Add(-48 * time.Hour))
 	l.wait(maintain.QuietFor)
 	l.maintain()
-	l.folder = iceberg.NewFolder(l.objects, "s3://copy", "orders", [16]byte{1})
+	l.folder = iceberg.NewFolder(l.objects, "s3://copy", "orders-01")
 	l.maintain()
 	metadata, err := l.table.Encode()
 	require.NoError(t, err)

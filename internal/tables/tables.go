@@ -43,7 +43,7 @@ type Store struct {
 
 // FolderOf returns the folder of a table.
 func (s Store) FolderOf(t *ops.TableInfo) *iceberg.Folder {
-	return iceberg.NewFolder(s.Objects, s.URL, t.TopicName, t.TableID)
+	return iceberg.NewFolder(s.Objects, s.URL, t.Folder)
 }
 
 // list returns no tables below the feature level at which all nodes know the request.

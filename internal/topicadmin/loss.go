@@ -111,6 +111,17 @@ func CompactionLoss(t *ops.DescribeTopicResponse, config map[string]string) stri
 	return strings.Join(effects, " ")
 }
 
+// TableLoss says which rows a topic's table drops with a change of config; it is empty if no more than before.
+func TableLoss(t *ops.DescribeTopicResponse, config map[string]string) string {
+	key := topicconfig.TableRetentionMs
+	to, changes := config[key.Name]
+	if !changes || !KeepsLess(key.Name, key.Text(t.Config), to) {
+		return ""
+	}
+	oldest := time.UnixMilli(max(time.Now().UnixMilli()-key.Of(config), 0)).UTC().Format(time.DateOnly)
+	return fmt.Sprintf("With %s=%s, the table of topic %s permanently drops its rows from before %s.", key.Name, to, t.TopicName, oldest)
+}
+
 // CompactionEffect says what a topic loses once it is compacted.
 func CompactionEffect(t *ops.DescribeTopicResponse) string {
 	return fmt.Sprintf(
@@ -131,7 +142,7 @@ func KeepsLess(key, from, to string) bool {
 	switch key {
 	case "cleanup.policy":
 		return slices.ContainsFunc(strings.Split(to, ","), func(policy string) bool { return !strings.Contains(from, policy) })
-	case "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms":
+	case "retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms", topicconfig.TableRetentionMs.Name:
 		return retentionLimit(to) < retentionLimit(from)
 	}
 	return false

@@ -54,10 +54,13 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 		}
 		suffix = settledSuffix
 	}
+	for i := range next.Manifests {
+		next.ManifestPaths = append(next.ManifestPaths, f.PathOf(&next.Manifests[i]))
+	}
 	var err error
 	files[c.Origin.listPath()], err = encodeList(next)
 	if err == nil {
-		files[next.Path], err = next.Encode()
+		files[next.Path], err = next.encodeFile()
 	}
 	if err != nil {
 		return nil, err

@@ -27,9 +27,7 @@ type Folder struct {
 }
 
 // NewFolder returns the folder of a table, in a store that engines reach at storeURL.
-func NewFolder(store objectstore.Store, storeURL, topic string, tableID [16]byte) *Folder {
-	const maxTopicBytes = 200 // a file system allows 255 for a name
-	name := fmt.Sprintf("%.*s-%x", maxTopicBytes, topic, tableID)
+func NewFolder(store objectstore.Store, storeURL, name string) *Folder {
 	return &Folder{store: objectstore.WithPrefix(store, name+"/"), name: name, URL: storeURL + "/" + name}
 }
 

@@ -1,9 +1,11 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cpnode/cpnode/internal/tables/columns"
 )
@@ -53,25 +55,24 @@ func (f *Folder) Load(ctx context.Context, path string) (*Table, error) {
 	}
 	t := &Table{Metadata: m, Path: path, Repaired: repaired}
 	t.Manifests, err = f.ReadList(ctx, m.Current())
-	if damage, isDamage := errors.AsType[*Damage](err); isDamage && len(m.Snapshots) > 1 {
+	if damage, isDamage := errors.AsType[*Damage](err); isDamage && repaired == nil {
 		t.Repaired = damage
-		t.Manifests, err = f.rebuildList(ctx, t)
+		t.Manifests, err = f.rebuildList(ctx, m)
 	}
 	return t, err
 }
 
-// rebuildList derives the current manifests from those of the snapshot before. Only an append has rows that that one lacks. It has
-// added one manifest, whose name is known.
-func (f *Folder) rebuildList(ctx context.Context, t *Table) ([]Manifest, error) {
-	manifests, err := f.ReadList(ctx, &t.Snapshots[len(t.Snapshots)-2])
-	if err != nil || t.Current().Summary[operationKey] != string(Append) {
-		return manifests, err
+// rebuildList reads all manifests of the current snapshot, to describe them again.
+func (f *Folder) rebuildList(ctx context.Context, m *Metadata) (manifests []Manifest, _ error) {
+	for _, path := range m.ManifestPaths {
+		entries, size, err := f.readManifest(ctx, path)
+		if err != nil {
+			return nil, err
+		}
+		// The snapshot that wrote a manifest is at least as new as its newest file, and added it unless it only moved entries.
+		newest := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(a.SequenceNumber, b.SequenceNumber) })
+		writer := &Snapshot{ID: newest.SnapshotID, SequenceNumber: newest.SequenceNumber}
+		manifests = append(manifests, describeManifest(m.Location+"/"+path, size, writer, entries))
 	}
-	origin, _ := OriginOf(t.Path)
-	path := origin.manifestPath(0, openSuffix)
-	entries, size, err := f.readManifest(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	return append(manifests, describeManifest(f.urlOf(path), size, t.Current(), entries)), nil
+	return manifests, nil
 }

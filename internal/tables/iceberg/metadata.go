@@ -15,6 +15,8 @@ type Metadata struct {
 	Location  string            `json:"location"`
 	Schemas   []*columns.Schema `json:"schemas"`   // the current one is last
 	Snapshots []Snapshot        `json:"snapshots"` // likewise
+	// ManifestPaths are those of the current snapshot. Engines ignore this member, from which a lost manifest list is rebuilt.
+	ManifestPaths []string `json:"cpnode-manifests"`
 }
 
 // Snapshot is the state of a table after one commit.
@@ -47,15 +49,24 @@ func (m *Metadata) Current() *Snapshot { return &m.Snapshots[len(m.Snapshots)-1]
 var partitionFields = fmt.Sprintf(`[{"name":%q,"transform":"day","source-id":%d,"field-id":%d}]`,
 	columns.PartitionField, columns.TimestampID, partitionFieldID)
 
-// Encode returns the metadata file.
-func (m *Metadata) Encode() ([]byte, error) {
-	type object = map[string]any
+// Encode returns the metadata as Iceberg specifies it.
+func (m *Metadata) Encode() ([]byte, error) { return json.Marshal(m.members()) }
+
+func (m *Metadata) encodeFile() ([]byte, error) {
+	members := m.members()
+	members["cpnode-manifests"] = m.ManifestPaths
+	return json.Marshal(members)
+}
+
+type object = map[string]any
+
+func (m *Metadata) members() object {
 	current := m.Current()
 	var log []object
 	for _, s := range m.Snapshots {
 		log = append(log, object{"snapshot-id": s.ID, "timestamp-ms": s.TimestampMs})
 	}
-	return json.Marshal(object{
+	return object{
 		"format-version":        2,
 		"table-uuid":            m.UUID,
 		"location":              m.Location,
@@ -75,7 +86,7 @@ func (m *Metadata) Encode() ([]byte, error) {
 		"snapshots":             m.Snapshots,
 		"snapshot-log":          log,
 		"metadata-log":          []object{},
-	})
+	}
 }
 
 // DecodeMetadata is the reverse of Encode.

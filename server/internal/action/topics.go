@@ -83,9 +83,10 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 		return nil, err
 	}
 	compactionLoss := topicadmin.CompactionLoss(t, config)
+	tableLoss := topicadmin.TableLoss(t, config)
 	p := &plan{Preview: Preview{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}}
-	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" Change topic "+t.TopicName+"?"), " ")
-	p.Destructive = lost > 0 || compactionLoss != ""
+	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" "+tableLoss+" Change topic "+t.TopicName+"?"), " ")
+	p.Destructive = lost > 0 || compactionLoss != "" || tableLoss != ""
 	// Records age while the user reads the question, so only another order of magnitude asks again.
 	p.facts = []any{t.TopicID, t.Config, p.Table, p.Warnings, lost > 0, len(fmt.Sprint(lost)), compactionLoss != ""}
 	p.apply = func(ctx context.Context) (string, error) {

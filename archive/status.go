@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"errors"
 	"sync"
 	"time"
@@ -26,15 +27,22 @@ type Status struct {
 
 // Status returns the current status.
 func (a *Archiver) Status() Status {
+	applied := a.node.Status().AppliedIndex
 	h := &a.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := Status{Index: h.index, Problem: h.problem, Forked: h.forked}
-	if !h.behindSince.IsZero() {
+	switch {
+	case !h.behindSince.IsZero():
 		s.Lag = time.Since(h.behindSince)
+	case !h.readAt.IsZero() && applied > h.readIndex && time.Since(h.readAt) > slowStep:
+		s.Lag = time.Since(h.readAt)
 	}
 	return s
 }
+
+// slowStep is the time after which entries that the archiver has not even read count as lag.
+const slowStep = time.Second
 
 // health is what Status reads while a step is running.
 type health struct {
@@ -44,6 +52,9 @@ type health struct {
 	problem     string
 	forked      bool
 	loggedAt    time.Time
+	// The log ended at readIndex when it was last read, at readAt. Later entries may be as old as that, since an upload can take long.
+	readIndex uint64
+	readAt    time.Time
 }
 
 func (h *health) change(fn func()) {
@@ -55,8 +66,15 @@ func (h *health) change(fn func()) {
 func (h *health) fallBehind() {
 	h.change(func() {
 		if h.behindSince.IsZero() {
-			h.behindSince = time.Now()
+			h.behindSince = cmp.Or(h.readAt, time.Now())
 		}
+	})
+}
+
+func (h *health) read(index uint64, at time.Time) {
+	h.change(func() {
+		h.readIndex = index
+		h.readAt = at
 	})
 }
 
@@ -73,6 +91,7 @@ func (h *health) forgetProblem() {
 }
 
 func (h *health) reset() {
+	h.read(0, time.Time{})
 	h.change(func() { h.index, h.behindSince, h.problem, h.forked = 0, time.Time{}, "", false })
 }
 
@@ -87,6 +106,7 @@ func (t *term) report(err error) {
 		h.fallBehind()
 	case state == store.ArchiveAbandoned || ops.NotOwner(store.Lineage{Archive: state}) != nil:
 		h.change(func() { h.index, h.behindSince = 0, time.Time{} })
+		h.read(0, time.Time{})
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()

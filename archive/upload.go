@@ -44,10 +44,12 @@ func (w *writer) mayQueue() bool {
 }
 
 func (w *writer) collect(ctx context.Context) error {
+	readAt := time.Now()
 	committed, err := w.node.Committed(ctx)
 	if err != nil {
 		return err
 	}
+	defer w.health.read(committed.AppliedIndex, readAt)
 	hadChanges := w.pending.changes
 	var entry raft.Log
 	for ; w.next <= committed.AppliedIndex && !w.pending.full(); w.next++ {

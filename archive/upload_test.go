@@ -70,3 +70,29 @@ func TestArchiveEndsBeforeAnUploadThatWasOvertaken(t *testing.T) {
 	_, err = replay(t, archive.Source{Objects: objects})
 	require.ErrorContains(t, err, "has a hole")
 }
+
+func TestTheLagCountsChangesThatWereMadeDuringAnUpload(t *testing.T) {
+	t.Parallel()
+	objects := newBucket()
+	n := startOwner(t, objects, func(c *server.Config) { c.Archive.Interval = 50 * time.Millisecond })
+	n.mustRun("archiver")
+	began := make(chan struct{}, 10)
+	proceed := make(chan struct{})
+	defer close(proceed)
+	objects.hook(func(verb, key string) error {
+		if verb == "put" && strings.Contains(key, "/segments/") {
+			began <- struct{}{}
+			<-proceed
+		}
+		return nil
+	})
+	n.mustWrite()
+	<-began
+	n.mustWrite()
+	written := time.Now()
+	eventually(t, func() bool { return time.Since(written) > 200*time.Millisecond }, "the second change has aged")
+	proceed <- struct{}{}
+	<-began
+	age := time.Since(written).Milliseconds()
+	require.GreaterOrEqual(t, n.status().LagMs, age)
+}

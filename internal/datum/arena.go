@@ -28,13 +28,13 @@ func (a *Arena) Reset() {
 
 // Values returns n nulls.
 func (a *Arena) Values(n int) []Value {
-	const block = 8192
+	const block = 16 << 10
 	a.Count += n
 	if n > block {
 		return make([]Value, n)
 	}
 	if len(a.values)+n > cap(a.values) {
-		a.values = make([]Value, 0, block)
+		a.values = make([]Value, 0, min(2*cap(a.values)+n, block))
 	}
 	from := len(a.values)
 	a.values = a.values[:from+n]

@@ -413,20 +413,19 @@ func (f *fetch) mayRead(t *topic) bool {
 func (f *fetch) fillPartition(p *partition, limit int64, first bool) (next int64) {
 	next = p.offset
 	fits := func(bytes int) bool { return int64(p.size+bytes) <= limit || (first && p.size == 0) }
+	wanted := func(b placedBatch) bool { return fits(len(b.Batch)) || b.empty() }
 	for _, r := range p.rows {
 		if !fits(1) {
 			break
 		}
 		content, err := r.content()
 		if len(content) > 0 {
-			err = r.eachBatch(content, next, func(b placedBatch) bool {
+			err = r.eachWantedBatch(content, next, wanted, func(b placedBatch) bool {
 				switch {
 				case !p.admits(b):
 					return false
 				case b.empty():
 					p.noteGap(b, next, f.epoch)
-				case !fits(len(b.Batch)):
-					return false
 				default:
 					p.add(b)
 				}

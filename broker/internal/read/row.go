@@ -22,6 +22,12 @@ func (b placedBatch) next() int64 { return b.offset + int64(b.LastDelta()) + 1 }
 // eachBatch calls fn with the record batches of a row, starting at the one that contains from, until fn returns false. It
 // returns errDamaged at the first batch whose checksum or offsets are wrong.
 func (r row) eachBatch(parts [][]byte, from int64, fn func(placedBatch) bool) error {
+	return r.eachWantedBatch(parts, from, func(placedBatch) bool { return true }, fn)
+}
+
+// eachWantedBatch also stops at the first batch that is not wanted, before its checksum is computed. With large batches, the one that
+// no longer fits into a response would double that work.
+func (r row) eachWantedBatch(parts [][]byte, from int64, wanted, fn func(placedBatch) bool) error {
 	b := placedBatch{offset: r.BaseOffset, appendTime: -1}
 	if r.TimestampType == 1 {
 		b.appendTime = r.LogAppendTimestamp
@@ -38,6 +44,8 @@ func (r row) eachBatch(parts [][]byte, from int64, fn func(placedBatch) bool) er
 			b.Batch, content, _ = recordbatch.Cut(content)
 			switch {
 			case b.next() <= from:
+			case !wanted(b):
+				return nil
 			case !isValidBatch(b.Batch):
 				return errDamaged
 			case !fn(b):

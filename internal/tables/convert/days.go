@@ -112,6 +112,9 @@ func (d *days) flush(ctx context.Context, number iceberg.Day) error {
 	file := rows.file
 	waiting := rows.buffer
 	rows.buffer = buffer{}
+	if waiting.size >= groupBytes { // the next row group will be like this one
+		rows.rows = make([]row, 0, len(waiting.rows)+len(waiting.rows)/8)
+	}
 	d.buffered -= waiting.size
 	file.encoding.Add(1)
 	d.encoders.Go(func() error {

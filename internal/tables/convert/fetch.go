@@ -34,6 +34,7 @@ type cursor struct {
 	ops.TableRange       // what has been read
 	end            int64 // the last stable offset when the round began
 	stalledSince   time.Time
+	largestBatch   int   // a smaller share of a request would get nothing
 	appendedBelow  int64 // appendedAt is the append time of the current batch, which ends here
 	appendedAt     int64
 }
@@ -98,7 +99,7 @@ func (f *fetcher) exchange(ctx context.Context, asked []*cursor) (map[int32]*kms
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.Partition = c.Partition
 		p.FetchOffset = c.To
-		p.PartitionMaxBytes = int32(fetchBytes / len(asked))
+		p.PartitionMaxBytes = int32(max(fetchBytes/len(asked), c.largestBatch+c.largestBatch/8))
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	request := kmsg.NewPtrFetchRequest()
@@ -149,6 +150,7 @@ func (c *cursor) read(result *kmsg.FetchResponseTopicPartition, take func(*curso
 		if c.To == c.end {
 			break
 		}
+		c.largestBatch = max(c.largestBatch, len(batch))
 		if aborted.hides(batch) {
 			c.To = min(max(c.To, batch.lastOffset()+1), c.end)
 			continue

@@ -83,7 +83,7 @@ func (b *buffer) keep(content []byte) []byte {
 
 // encode decodes rows into a row group, and returns how many of them have an error.
 func encode(rows []row, group *datafile.RowGroup) (failed int64, err error) {
-	const maxValues = 64 << 10
+	const maxValues, yieldRows = 64 << 10, 256
 	var arena datum.Arena
 	for i := range rows {
 		r := rows[i]
@@ -103,6 +103,8 @@ func encode(rows []row, group *datafile.RowGroup) (failed int64, err error) {
 				return 0, err
 			}
 			arena.Reset()
+		}
+		if i%yieldRows == yieldRows-1 {
 			runtime.Gosched() // to producers and consumers
 		}
 	}

@@ -62,8 +62,12 @@ func (b *binding) cells(v *datum.Value) int {
 	return count
 }
 
-// The bounds on the values that wait for their columns: of one row, and of several together.
-const maxRowCells, flushCells = 1 << 20, 16 << 10
+const (
+	// maxRowCells bounds the values that one row gives the columns.
+	maxRowCells = 1 << 20
+	// The columns get their values in portions that fit into the processor's cache, but of several rows.
+	flushCells, flushRows = 2 << 10, 8
+)
 
 // RowGroup collects rows for a file. Several can be filled at once.
 type RowGroup struct {
@@ -136,7 +140,7 @@ func (g *RowGroup) addNulls(leaves []int, repetition, definition int) {
 }
 
 // NeedsFlush reports whether enough values wait for a Flush.
-func (g *RowGroup) NeedsFlush() bool { return g.cells >= flushCells }
+func (g *RowGroup) NeedsFlush() bool { return g.cells >= max(flushCells, flushRows*len(g.values)) }
 
 // Flush copies the values of the rows so far to their columns, which compress them.
 func (g *RowGroup) Flush() error {

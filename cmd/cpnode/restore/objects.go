@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/zeebo/xxh3"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/objectstore"
@@ -16,7 +17,9 @@ import (
 
 const (
 	concurrentStats = 64
-	maxMissingKeys  = 10
+	// maxStats take about five seconds on S3.
+	maxStats       = 10_000
+	maxMissingKeys = 10
 )
 
 // Objects reports whether the objects that a restored state refers to exist.
@@ -35,29 +38,82 @@ func (o *Objects) Complete() bool { return o.Checked && o.Missing == 0 }
 // CheckObjects looks up the objects of the state in dir. If the store could not be opened, openErr is the reason, and
 // the objects are only counted.
 func CheckObjects(ctx context.Context, dir string, objects objectstore.Store, openErr error) (found Objects) {
+	files := func(fn func(store.File) bool) (store.Meta, error) {
+		return store.ReadFiles(filepath.Join(dir, datadir.StateFile), fn)
+	}
+	meta, err := files(func(store.File) bool { return false })
+	if err == nil && openErr == nil {
+		err = found.lookUp(ctx, files, objects, meta.Totals.FilesUploaded > maxStats)
+	}
+	if err = errors.Join(openErr, err, ctx.Err()); err != nil {
+		found.Problem = err.Error()
+	}
+	found.Checked, found.Needed, found.LastWriteAt = err == nil, meta.Totals.FilesUploaded, meta.LastClockMs
+	return found
+}
+
+// fileScan calls fn for the files of a state, until it returns false.
+type fileScan func(fn func(store.File) bool) (store.Meta, error)
+
+// lookUp counts the missing objects. A request for each of millions would take most of the restore's time, so with useListing it asks
+// only for the first that a listing lacks.
+func (o *Objects) lookUp(ctx context.Context, files fileScan, objects objectstore.Store, useListing bool) (err error) {
+	var unlisted map[xxh3.Uint128]int64
+	if useListing {
+		unlisted, err = findUnlisted(ctx, files, objects)
+		if err != nil {
+			return err
+		}
+	}
 	var mu sync.Mutex
+	addMissing := func(key string) {
+		mu.Lock()
+		defer mu.Unlock()
+		o.addMissing(key)
+	}
 	group, running := errgroup.WithContext(ctx)
 	group.SetLimit(concurrentStats)
-	meta, err := store.ReadFiles(filepath.Join(dir, datadir.StateFile), func(f store.File) bool {
-		if openErr == nil && f.State == store.FileUploaded {
+	stats := 0
+	_, err = files(func(f store.File) bool {
+		_, isUnlisted := unlisted[xxh3.HashString128(f.ObjectKey)]
+		switch {
+		case f.State != store.FileUploaded || (useListing && !isUnlisted):
+		case stats == maxStats:
+			addMissing(f.ObjectKey)
+		default:
+			stats++
 			group.Go(func() error {
-				o, err := objects.Stat(running, f.ObjectKey)
-				if errors.Is(err, objectstore.ErrNotFound) || err == nil && o.Size != f.Size {
-					mu.Lock()
-					defer mu.Unlock()
-					found.addMissing(f.ObjectKey)
+				object, err := objects.Stat(running, f.ObjectKey)
+				if errors.Is(err, objectstore.ErrNotFound) || (err == nil && object.Size != f.Size) {
+					addMissing(f.ObjectKey)
 					return nil
 				}
 				return err
 			})
 		}
-		return openErr == nil && running.Err() == nil
+		return running.Err() == nil
 	})
-	if err = errors.Join(openErr, err, group.Wait(), ctx.Err()); err != nil {
-		found.Problem = err.Error()
+	return errors.Join(err, group.Wait())
+}
+
+// findUnlisted returns the sizes of the objects that a listing lacks or shows with another size, by the hashes of their keys.
+func findUnlisted(ctx context.Context, files fileScan, objects objectstore.Store) (map[xxh3.Uint128]int64, error) {
+	sizes := map[xxh3.Uint128]int64{}
+	_, err := files(func(f store.File) bool {
+		if f.State == store.FileUploaded {
+			sizes[xxh3.HashString128(f.ObjectKey)] = f.Size
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
 	}
-	found.Checked, found.Needed, found.LastWriteAt = err == nil, meta.Totals.FilesUploaded, meta.LastClockMs
-	return found
+	return sizes, objects.List(ctx, "", "", func(o objectstore.Object) bool {
+		if hash := xxh3.HashString128(o.Key); sizes[hash] == o.Size {
+			delete(sizes, hash)
+		}
+		return len(sizes) > 0
+	})
 }
 
 func (o *Objects) addMissing(key string) {

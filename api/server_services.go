@@ -16,6 +16,9 @@ func (s *Server) routeFor(r *http.Request) (route, bool) {
 	case s.config.SchemaRegistry != nil && strings.HasPrefix(r.URL.Path, SchemaRegistryPath+"/"):
 		return s.serviceRoute(r, SchemaRegistryPath, s.config.SchemaRegistry), true
 	case s.config.Catalog != nil && strings.HasPrefix(r.URL.Path, CatalogPath+"/"):
+		if r.Header.Get("Authorization") == "Bearer None" { // this is how PyIceberg says that it has no token
+			r.Header.Del("Authorization")
+		}
 		return s.serviceRoute(r, CatalogPath, s.config.Catalog), true
 	case s.isAction(r):
 		return route{[]string{http.MethodPost}, s.serveAction}, true

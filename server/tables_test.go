@@ -172,6 +172,13 @@ func TestATableNeedsThePermissionsOfItsTopic(t *testing.T) {
 	_, err := n.Plane().PutUser(ctx, &ops.PutUserRequest{Name: "ada", Role: ops.RoleAdmin})
 	require.NoError(t, err)
 	allow(t, n.Server, "bob")
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Addresses().HTTP.Advertised+"/iceberg/v1/config", nil)
+	require.NoError(t, err)
+	request.Header.Set("Authorization", "Bearer None")
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	require.NoError(t, response.Body.Close())
+	require.Equal(t, http.StatusOK, response.StatusCode, "PyIceberg without a token is anonymous")
 	_, err = n.Plane().SetAccess(ctx, &ops.SetAccessRequest{On: true})
 	require.NoError(t, err)
 	grant := func(operation string) {

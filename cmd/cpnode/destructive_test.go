@@ -233,6 +233,7 @@ func TestConfirmationsNameTheCluster(t *testing.T) {
 	typing(t, exitOK, "{topics: [{name: orders}], users: [{name: shop}], acls: [{user: shop, allow: [read], topics: [orders]}]}",
 		"apply -f -"+at)
 	typing(t, exitOK, "one\n", "topic produce orders"+at)
+	typing(t, exitOK, "", "topic alter orders --config table.enable=true"+at)
 	typing(t, exitOK, "", "group reset billing --topic orders --to start --yes"+at)
 	// An interruption wins over an answer that is already typed.
 	interruptedAt := func(t *testing.T, verb, line string) string {

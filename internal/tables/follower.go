@@ -168,7 +168,7 @@ func (f *follower) note(ctx context.Context, t *ops.DescribeTableResponse, err e
 		if f.failed < 2 || (t.Problem != "" && !strings.HasPrefix(t.Problem, own)) {
 			return
 		}
-		problem = strings.ToValidUTF8(fmt.Sprintf("%s%.400s", own, err), "")
+		problem = strings.ToValidUTF8(fmt.Sprintf("%s%.480s", own, err), "")
 	}
 	if problem != t.Problem {
 		_, _ = f.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: f.id, Text: problem}) // the next step repeats it

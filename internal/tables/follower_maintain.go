@@ -15,13 +15,18 @@ import (
 // passPause is the time until the next pass after one that has failed or changed nothing.
 const passPause = time.Minute
 
+// retentionPause is as long as clocks take to settle by default.
+const retentionPause = 5 * time.Minute
+
 // upkeep is what a follower remembers of a table's maintenance.
 type upkeep struct {
 	lastPass  time.Time
 	notBefore time.Time
-	more      bool
-	damaged   map[string]bool
-	damage    string // as the state had it when damaged was last in line with it
+	// keepDaysUntil suspends retention after the leader has rejected it, as it does while it doubts the clocks. The rest goes on.
+	keepDaysUntil time.Time
+	more          bool
+	damaged       map[string]bool
+	damage        string // as the state had it when damaged was last in line with it
 }
 
 // noticeDamage has the table read again once its damage changes: a file may be back, or the metadata may need its repair.
@@ -61,7 +66,7 @@ func (f *follower) maintain(ctx context.Context, t *ops.DescribeTableResponse) (
 func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	now := f.now()
 	rules := &maintain.Rules{Now: now, FileBytes: f.fileBytes, ExpireBefore: now.Add(-f.SnapshotRetention), Damaged: f.upkeep.damaged}
-	if retentionMs := topicconfig.TableRetentionMs.Of(t.Config); retentionMs >= 0 {
+	if retentionMs := topicconfig.TableRetentionMs.Of(t.Config); retentionMs >= 0 && !now.Before(f.upkeep.keepDaysUntil) {
 		rules.FirstDay = iceberg.DayOf(max(now.UnixMilli()-retentionMs, 0))
 	}
 	return rules
@@ -85,7 +90,11 @@ func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 		if result.Change.Operation == iceberg.Delete {
 			request.DropsBefore = iceberg.StartOf(rules.FirstDay)
 		}
-		if err := f.commit(ctx, t, result.Change, request); err != nil {
+		err := f.commit(ctx, t, result.Change, request)
+		if request.DropsBefore != 0 && errors.Is(err, errOvertaken) {
+			f.upkeep.keepDaysUntil = f.now().Add(retentionPause)
+		}
+		if err != nil {
 			return false, err
 		}
 	}

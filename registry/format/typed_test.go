@@ -165,3 +165,12 @@ func TestTypedCollectionsThatLieTooDeepAreJSON(t *testing.T) {
 		checkTypedFields(t, format.Protobuf, `syntax = "proto3"; %s`, []typedField{field})
 	}
 }
+
+func TestAnExtensionIsALoss(t *testing.T) {
+	const text = `syntax = "proto2"; message P { optional string r = 2; extensions 100 to 200; } extend P { optional int32 ext = 100; }`
+	s, err := format.Parse(&format.Source{Type: format.Protobuf, Text: text})
+	require.NoError(t, err)
+	_, value, loss := readTyped(t, s, []byte{0x12, 1, 'r', 0xa0, 6, 5})
+	require.JSONEq(t, `{"r": "r"}`, value)
+	require.Contains(t, loss, "extension")
+}

@@ -11,7 +11,7 @@ import (
 var meant = []*regexp.Regexp{
 	// Records are kept for ever unless a topic says otherwise.
 	regexp.MustCompile(`Configs\[retention\.ms\]\.Value: cpnode "-1", Kafka "604800000"`),
-	// cpnode has two configs of its own.
+	// cpnode has some configs of its own.
 	regexp.MustCompile(`Configs\[(diskless\.(enable|latency)|table\.[a-z.]+)\].*Kafka nothing`),
 	// A broker's configs are read-only, and their source is the node's configuration.
 	regexp.MustCompile(`^DescribeConfigs.Resources\[BROKER self\].*\.(ReadOnly|Source):`),

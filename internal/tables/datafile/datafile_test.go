@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -186,4 +187,11 @@ func TestNoChangedByteGoesUnnoticedOrPanics(t *testing.T) {
 	require.Error(t, datafile.Verify(content))
 	require.Error(t, datafile.NewFile(datafile.NewLayout(schema)).Append(content, 1))
 	require.Error(t, datafile.Verify(content[:len(content)/2]))
+}
+
+func TestAColumnOfFloatsHasNoBoundsThatWouldHideNaN(t *testing.T) {
+	typ := columns.RowType(nil, datum.Of(datum.Double))
+	rows := []typedRow{{typ, []datum.Value{datum.Real(1)}}, {typ, []datum.Value{datum.Real(math.NaN())}}}
+	_, statistics := write(t, columns.New().Evolve(typ), rows)
+	require.Nil(t, statistics.Columns[len(statistics.Columns)-1].Upper)
 }

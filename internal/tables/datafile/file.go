@@ -2,6 +2,7 @@ package datafile
 
 import (
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/parquet-go/parquet-go"
@@ -30,7 +31,8 @@ func NewFile(layout *Layout) *File {
 		parquet.WriteBufferSize(0), parquet.PageBufferSize(min(max(allPages/len(layout.leaves), minPage), maxPage)),
 	}
 	for _, leaf := range layout.leaves {
-		if leaf.Kind == datum.Binary || leaf.Kind == datum.JSON { // their bounds would be large, and no query could use them
+		// No query could use the bounds of bytes and JSON. Those of floats leave out NaN, so DuckDB would skip rows that have it.
+		if slices.Contains([]datum.Kind{datum.Binary, datum.JSON, datum.Float, datum.Double}, leaf.Kind) {
 			options = append(options, parquet.SkipPageBounds(leaf.path...))
 		}
 	}

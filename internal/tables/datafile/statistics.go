@@ -50,8 +50,7 @@ func (n *node) statisticsOf(footer *format.FileMetaData, index int) ColumnStatis
 	s := ColumnStatistics{ID: n.ID}
 	typ := primitiveOf(n.Column).Type()
 	var bounds []parquet.Value
-	// An engine can use the bounds of floats only with a count of NaNs, which Parquet does not keep.
-	hasBounds := n.Kind != datum.Float && n.Kind != datum.Double
+	hasBounds := true
 	for i := range footer.RowGroups {
 		chunk := &footer.RowGroups[i].Columns[index].MetaData
 		s.Values += chunk.NumValues

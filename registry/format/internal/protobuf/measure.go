@@ -20,6 +20,7 @@ type measurer struct {
 	types         *dynamicpb.Types
 	values, bytes int
 	unknown       bool // the record has a field that the schema lacks
+	extended      bool // it has an extension
 }
 
 func (m *measurer) add(values, bytes int) error {
@@ -79,6 +80,7 @@ func (m *measurer) field(descriptor message, number protowire.Number) field {
 		return f
 	}
 	if extension, err := m.types.FindExtensionByNumber(descriptor.FullName(), number); err == nil {
+		m.extended = true
 		return extension.TypeDescriptor()
 	}
 	m.unknown = true

@@ -54,6 +54,9 @@ func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	if measured.unknown {
 		a.Loss = "the record has a field that its schema lacks"
 	}
+	if measured.extended {
+		a.Loss = "the record has an extension, which gets no column"
+	}
 	a.Count += measured.values
 	return r.convert(protoreflect.ValueOfMessage(m), a), nil
 }

@@ -107,7 +107,7 @@ var clusterBugs = []mutation.Row{
 	{"memory of an object gives its beginning", "broker/internal/read/plan.go",
 		"Range(r.ByteOffset-r.span.extent.from, ", "Range(0, ", calm(10, checker.CheckPolled)},
 	{"fetch passes over a batch of one record", "broker/internal/read/fetch.go", // not the first: consumers would stall, not skip
-		"case !fits(len(b.Batch)):", "case b.LastDelta() == 0 && p.size > 0 && b.offset%2 == 0:\ncase !fits(len(b.Batch)):",
+		"\t\tcase b.empty():", "case b.LastDelta() == 0 && p.size > 0 && b.offset%2 == 0:\ncase b.empty():",
 		calm(8, checker.CheckGaps)},
 	{"a commit wakes the fetches of only one of its partitions", "broker/internal/read/notifier.go",
 		"range changes.Logs {", "range changes.Logs[:min(1, len(changes.Logs))] {", calm(8, checker.CheckDelivered)},

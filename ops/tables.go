@@ -162,13 +162,17 @@ type TableResult struct {
 	Message string `json:"message,omitzero" doc:"Human-readable error message."`
 }
 
-// The changes to a table have the same response.
-type (
-	CommitTableResponse   = TableResult
-	ReportTableResponse   = TableResult
-	DropTableResponse     = TableResult
-	UndeleteTableResponse = TableResult
-)
+// CommitTableResponse is the response of commit-table.
+type CommitTableResponse = TableResult
+
+// ReportTableResponse is the response of report-table.
+type ReportTableResponse = TableResult
+
+// DropTableResponse is the response of drop-table.
+type DropTableResponse = TableResult
+
+// UndeleteTableResponse is the response of undelete-table.
+type UndeleteTableResponse = TableResult
 
 // Err returns the result as an error, or nil.
 func (r *TableResult) Err() error {

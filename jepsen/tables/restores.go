@@ -115,7 +115,7 @@ func (s *scenario) tableIn(dataDir string) (t *ops.DescribeTableResponse) {
 	copied := dataDir + ".state"
 	must.Do(os.WriteFile(copied, must.Get(os.ReadFile(filepath.Join(dataDir, datadir.StateFile))), 0o600))
 	state := must.Get(store.Open(copied, store.Options{Child: store.Child{Command: s.Binary()}}))
-	defer state.Close()
+	defer state.Close() //nolint:errcheck // only read
 	must.Do(state.View(func(tx *store.ReadTx) error {
 		response, err := (&ops.DescribeTableRequest{TopicName: topic}).Query(tx, ops.Limits{})
 		t, _ = response.(*ops.DescribeTableResponse)

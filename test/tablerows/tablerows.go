@@ -45,7 +45,7 @@ func OfFile(content []byte) (rows []Row, _ error) {
 		return nil, err
 	}
 	reader := parquet.NewReader(file)
-	defer reader.Close()
+	defer reader.Close() //nolint:errcheck // only read
 	for {
 		row := Row{}
 		switch err := reader.Read(&row); {

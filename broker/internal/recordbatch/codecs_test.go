@@ -112,7 +112,7 @@ func TestFramings(t *testing.T) {
 		"xerial of version 0": {
 			codecSnappy, slices.Concat([]byte(xerialMagic), make([]byte, 8), xerialOf(plain, 100)[xerialHeaderBytes:]), ErrUnreadable,
 		},
-		"S2, which is not snappy": {codecSnappy, s2.Encode(nil, plain), ErrUnreadable},
+		"S2, which is not snappy": {codecSnappy, s2.Encode(nil, plain), ErrUnreadable}, //nolint:staticcheck // a producer may still send it
 		"snappy claims 100 MiB":   {codecSnappy, binary.AppendUvarint(nil, 100<<20), ErrUnreadable},
 		"lz4 with all options": {
 			codecLz4, lz4Of(plain, lz4.BlockChecksumOption(true), lz4.ChecksumOption(true), lz4.SizeOption(uint64(len(plain)))), nil,

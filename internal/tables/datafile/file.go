@@ -19,7 +19,7 @@ type File struct {
 	Layout *Layout
 
 	mu      sync.Mutex
-	writer  *parquet.Writer
+	writer  *parquet.GenericWriter[any]
 	content chunks
 }
 
@@ -37,7 +37,7 @@ func NewFile(layout *Layout) *File {
 		}
 	}
 	f := &File{Layout: layout}
-	f.writer = parquet.NewWriter(&f.content, options...)
+	f.writer = parquet.NewGenericWriter[any](&f.content, options...)
 	return f
 }
 

@@ -124,7 +124,7 @@ func decodeAll[T any](content []byte) (header map[string][]byte, items []T, err 
 	if err != nil {
 		return nil, nil, err
 	}
-	defer r.Close()
+	defer r.Close() //nolint:errcheck // only read
 	for {
 		var item T
 		switch err := r.Decode(&item); {

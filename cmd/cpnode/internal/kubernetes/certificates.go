@@ -38,6 +38,8 @@ type authorities struct {
 	issuer  *tls.Certificate
 	trusted []*x509.Certificate
 	bundle  []byte // ca.crt
+
+	hasNewIssuer bool // its Secret is about to be created
 }
 
 func (r Release) issueCertificates(ctx context.Context, plan Plan) ([]change, error) {
@@ -58,6 +60,9 @@ func (r Release) issueCertificates(ctx context.Context, plan Plan) ([]change, er
 			changes = append(changes, r.writeSecret(c.Secret, present, data, annotations))
 		}
 	}
+	if cas.hasNewIssuer {
+		return changes, r.checkNewIssuer(ctx, plan.Authorities[0])
+	}
 	return changes, nil
 }
 
@@ -68,12 +73,8 @@ func (r Release) loadAuthorities(ctx context.Context, names []string) (cas autho
 		if err != nil {
 			return cas, nil, err
 		}
-		if stored == nil && cas.issuer == nil {
-			if err := r.checkNewIssuer(ctx, name); err != nil {
-				return cas, nil, err
-			}
-		}
 		if stored == nil {
+			cas.hasNewIssuer = cas.hasNewIssuer || cas.issuer == nil
 			stored = &secret{}
 			if stored.Data, err = newAuthority(r.Name + "-" + name); err != nil {
 				return cas, nil, err

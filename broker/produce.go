@@ -39,6 +39,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		// With acks=0 the mute alone holds the client back.
 		p.response.ThrottleMillis = c.conn.Charge(q, c.size, b.metrics.produceThrottled)
 	}
+	p.inDrain = b.isDraining()
 	p.client = b.trafficClient(ctx, c, "")
 	p.rejection = p.checkTransaction()
 	p.updateRedirects(ctx)

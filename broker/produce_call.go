@@ -20,6 +20,7 @@ type produceCall struct {
 	client    traffic.Client
 	deadline  time.Time
 	rejection *batchError // of all batches
+	inDrain   bool        // it has arrived while the broker drains
 
 	batches      []*write.Batch
 	forwarded    []*write.Batch      // to the source of a migration

@@ -55,8 +55,12 @@ func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, reco
 
 // moveByDisconnect moves a producer without an error: the end of its connection makes it ask for metadata.
 func (p *produceCall) moveByDisconnect() {
-	if p.request.Acks == 0 { // it waits for no response
-		p.call.conn.DisconnectIfHarmless()
+	if p.request.Acks == 0 {
+		// It waits for no response, so it would overtake its records that are still being uploaded. Those that arrive during the
+		// drain go inline, and follow the uploads.
+		if p.inDrain || p.broker.drainElapsed(moveClientsFraction) {
+			p.call.conn.DisconnectIfHarmless()
+		}
 		return
 	}
 	if !p.call.conn.library().TakesProduceRedirect() { // kafkajs, for one, would fail the request that waits for the throttle

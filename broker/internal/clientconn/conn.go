@@ -57,9 +57,6 @@ type Config struct {
 	Logger     *slog.Logger
 }
 
-// maxPipelined bounds the replies that wait in the queue of one connection.
-const maxPipelined = 64
-
 // Conn is one client's connection. Its methods may be called from any goroutine, unless a comment says otherwise.
 type Conn struct {
 	socket    net.Conn
@@ -68,7 +65,7 @@ type Conn struct {
 	login     login
 	allowance memory.Allowance
 	throttle  throttle
-	responses chan *pendingResponse // from the reader to the writer
+	responses *responseQueue // from the reader to the writer
 
 	hasRequest bool          // a request was handled; only the reader uses it
 	ended      chan struct{} // closed when no more requests are read
@@ -97,7 +94,7 @@ func New(socket net.Conn, handler Handler, config Config) *Conn {
 		socket:    socket,
 		handler:   handler,
 		config:    config,
-		responses: make(chan *pendingResponse, maxPipelined),
+		responses: newResponseQueue(),
 		ended:     make(chan struct{}),
 		unmuted:   make(chan struct{}),
 	}
@@ -160,7 +157,7 @@ func (c *Conn) Serve(ctx context.Context) {
 	c.handler.ReadingEnded(clientLeft)
 	close(c.ended)
 	c.unmute()
-	close(c.responses)
+	c.responses.close()
 	writing.Wait()
 	if finished && !c.hasRequest {
 		Reset(c.socket)
@@ -230,7 +227,7 @@ func (c *Conn) readRequest(ctx context.Context, in *bufio.Reader) error {
 	}
 	pending.lease = lease
 	c.hasRequest = true
-	c.responses <- pending // the writer always drains the queue, even after an error
+	c.responses.add(pending) // the writer always drains the queue, even after an error
 	if c.login.failed {
 		return errAuthentication
 	}

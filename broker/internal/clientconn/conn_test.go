@@ -52,8 +52,8 @@ func TestConnectionStaysUntilItsRequestIsAnswered(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.Empty(t, accepted)
 
-	c.responses <- &pendingResponse{lease: lease}
-	close(c.responses)
+	c.responses.add(&pendingResponse{lease: lease})
+	c.responses.close()
 	c.writeResponses()
 	require.NoError(t, (<-accepted).Close())
 	require.NoError(t, first.SetReadDeadline(time.Time{}))
@@ -158,6 +158,26 @@ func TestResponsesKeepTheOrderOfTheRequests(t *testing.T) {
 	close(first)
 	s.receive(1)
 	s.receive(2)
+}
+
+func TestRecordsWithoutAcksAreReadWhileEarlierOnesWait(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	var waiting []chan struct{}
+	for range 4 * maxPipelined {
+		s.send(&kmsg.ProduceRequest{Version: 3, Acks: 0}, 0)
+		select {
+		case release := <-s.handler.handled:
+			waiting = append(waiting, release)
+		case <-time.After(time.Minute):
+			require.FailNow(t, "a request stays in the socket", "after %d others", len(waiting))
+		}
+	}
+	s.send(&kmsg.ApiVersionsRequest{}, 1)
+	for _, release := range append(waiting, <-s.handler.handled) {
+		close(release)
+	}
+	s.receive(1)
 }
 
 func TestOnlyApiVersionsSurvivesAnUnsupportedVersion(t *testing.T) {

@@ -53,7 +53,7 @@ const (
 // queue, because each request must release its memory.
 func (c *Conn) writeResponses() {
 	var buffer []byte
-	for pending := range c.responses {
+	for pending := c.responses.next(); pending != nil; pending = c.responses.next() {
 		var response kmsg.Response
 		if pending.Wait != nil {
 			response = pending.Wait()

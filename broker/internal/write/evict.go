@@ -43,6 +43,12 @@ func (w *Writer) PrepareToLeave() {
 	w.leaving = true
 }
 
+// mayBeOvertaken reports whether a batch should go inline because its producer is about to move. With acks=0 it does not wait for
+// an upload, so its next records could be committed first by another broker. It needs mu.
+func (w *Writer) mayBeOvertaken(b *Batch) bool {
+	return w.leaving && b.Unacknowledged && w.budget.configured > 0
+}
+
 func (b *Batch) holdsUpInline() bool { return !b.Unacknowledged && b.sender.lastInline >= b.request }
 
 // markEvicted needs mu. The batch's object may be laid out after the batch has its result, so its frame is never reused.

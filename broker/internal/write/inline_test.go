@@ -80,6 +80,8 @@ type inlineWriter struct {
 	store  *slowStore
 	sent   map[int32][]int64
 	sender *Sender
+
+	withoutAcks bool
 }
 
 func newInlineWriter() *inlineWriter {
@@ -94,7 +96,7 @@ func newBulkWriter(budget int64) *inlineWriter {
 	w.store.takes = func(int) time.Duration { return 300 * time.Millisecond }
 	p := &keepingPlane{level: ops.BulkLevel, logs: map[int32][]int64{}, files: map[string]bool{}}
 	w.config.Limits, w.config.Inline = p.Settings().Limits, p
-	return &inlineWriter{New(p, w.store, w.config), p, w.store, map[int32][]int64{}, &Sender{}}
+	return &inlineWriter{Writer: New(p, w.store, w.config), plane: p, store: w.store, sent: map[int32][]int64{}, sender: &Sender{}}
 }
 
 // send gives the writer the next batch of a partition, of no idempotent producer: the state would not
@@ -109,6 +111,8 @@ func (l *inlineWriter) send(partition int32, size int) <-chan time.Duration {
 		Deadline: began.Add(time.Hour),
 		Latency:  latencyOf[partition],
 		Done:     func(Result) { took <- time.Since(began) },
+
+		Unacknowledged: l.withoutAcks,
 	}})
 	return took
 }
@@ -211,6 +215,17 @@ func TestHighTrafficGoesByTheBucket(t *testing.T) {
 		require.False(t, l.steadily(5000, 12*time.Second))
 		require.False(t, l.steadily(3000, 12*time.Second))
 		require.True(t, l.steadily(1000, 12*time.Second))
+		l.verify(t)
+	})
+}
+
+func TestRecordsWithoutAcksGoInlineWhileTheBrokerLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(16 << 20)
+		l.withoutAcks = true
+		require.False(t, l.steadily(largeBatch, time.Second))
+		l.PrepareToLeave()
+		require.True(t, l.steadily(largeBatch, time.Second), "its next broker would overtake an upload")
 		l.verify(t)
 	})
 }

@@ -181,7 +181,8 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		}
 		b.quiet = quiet
 		b.senderBytes = senderBytes
-		if b.forceInline = (heldBack || b.Latency == ops.LatencyLow) && w.inline.canForceInline(b); !b.forceInline && w.inline.isSmall(b) {
+		b.forceInline = (heldBack || b.Latency == ops.LatencyLow || w.mayBeOvertaken(b)) && w.inline.canForceInline(b)
+		if !b.forceInline && w.inline.isSmall(b) {
 			w.inline.countSmall(b, now)
 		}
 		w.notePending(b, 1)

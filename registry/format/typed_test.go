@@ -117,10 +117,22 @@ func TestTypedProtobuf(t *testing.T) {
 
 func TestTypedJSON(t *testing.T) {
 	const dateTime = `{"type": "string", "format": "date-time"}`
+	const number = `{"type": "number"}`
 	checkTypedFields(t, format.JSON, `{"type": "object", "properties": {"f": %s}}`, []typedField{
 		{`{"type": "integer"}`, `1.0`, "long", `1`, ""},
 		{`{"type": "integer"}`, `9223372036854775808`, "long", `null`, "64 bits"},
 		{`{"type": "integer"}`, `"1"`, "long", `null`, "unlike its schema"},
+		{number, `12345678901234567890.12`, "double", `12345678901234567000`, "is rounded"},
+		{number, `9007199254740993`, "double", `9007199254740992`, "is rounded"},
+		{number, `99999999999999.99`, "double", `99999999999999.98`, "is rounded"},
+		{number, `1e-400`, "double", `0`, "is rounded"},
+		{number, `1.2345e-323`, "double", `1e-323`, "is rounded"},
+		{number, `9007199254740992`, "double", `9007199254740992`, ""},
+		{number, `-0.00`, "double", `-0`, ""},
+		{number, `19.990000000000000000`, "double", `19.99`, ""},
+		{number, `1e-7`, "double", `1e-7`, ""},
+		{number, `0.10000000000000001`, "double", `0.1`, ""},
+		{number, `3.2113070170212155E25`, "double", `3.2113070170212156e+25`, ""},
 		{`{"type": ["integer", "number", "null"]}`, `1.5`, "double", `1.5`, ""},
 		{`{"oneOf": [{"type": "null"}, {"type": "boolean"}]}`, `true`, "boolean", `true`, ""},
 		{`{"type": ["integer", "string"]}`, `"1"`, "json", `"1"`, ""},

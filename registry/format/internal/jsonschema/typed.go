@@ -39,8 +39,10 @@ func (t *typed) convert(v *document.Value, a *datum.Arena) datum.Value {
 		return datum.Bytes(v.Append(nil, false))
 	case kind == datum.Boolean && v.Kind == document.Boolean:
 		return datum.Bool(v.Text == "true")
-	case (kind == datum.Long || kind == datum.Double) && v.Kind == document.Number:
-		return t.number(v.Text, a)
+	case kind == datum.Long && v.Kind == document.Number:
+		return t.long(v.Text, a)
+	case kind == datum.Double && v.Kind == document.Number:
+		return t.double(v.Text, a)
 	case kind == datum.String && v.Kind == document.String:
 		return a.String(t.name, []byte(v.Text))
 	case (kind == datum.Date || kind == datum.TimestampTZ) && v.Kind == document.String:
@@ -53,13 +55,19 @@ func (t *typed) convert(v *document.Value, a *datum.Arena) datum.Value {
 	return a.Lose(t.name, "is "+string(v.Kind)+", unlike its schema")
 }
 
-func (t *typed) number(text string, a *datum.Arena) datum.Value {
-	if t.typ.Kind == datum.Double {
-		if f, err := strconv.ParseFloat(text, 64); err == nil {
-			return datum.Real(f)
-		}
+// double returns a number that has too many digits rounded, and not as null, so that sums still count it.
+func (t *typed) double(text string, a *datum.Arena) datum.Value {
+	f, err := strconv.ParseFloat(text, 64)
+	if err != nil {
 		return a.Lose(t.name, "is too large")
 	}
+	if !keepsDigits(f, text) {
+		a.Lose(t.name, "has more digits than a double, and is rounded")
+	}
+	return datum.Real(f)
+}
+
+func (t *typed) long(text string, a *datum.Arena) datum.Value {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
 		return datum.Integer(n)
 	}

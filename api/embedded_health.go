@@ -155,7 +155,8 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 			all = append(all, BrokerProblem{Name: r.Name, IsNode: r.IsNode, Cause: causeCertificate, Detail: r.RejectedCertificate})
 		}
 	}
-	all = append(all, oauthDisagreements(reports)...)
+	all = append(all, disagreements(reports, causeOAuthSettings, (*healthReport).oauthSettings)...)
+	all = append(all, disagreements(reports, CauseTableStore, (*healthReport).tableSettings)...)
 	slices.SortStableFunc(all, func(x, y BrokerProblem) int { return cmp.Compare(x.Name, y.Name) })
 	return all
 }

@@ -30,6 +30,7 @@ type ReportHealthRequest struct {
 	AuditDropped  int64    `json:"audit_dropped" default:"0" doc:"Audit events dropped since its start, if the last one was recent."`
 
 	RejectedCertificate string `json:"rejected_certificate" default:"" maxlen:"2048" doc:"Why it has not reloaded the TLS files for clients."`
+	TableStore          string `json:"table_store" default:"" maxlen:"2048" doc:"Its table.store.url, as engines write it; empty if unset."`
 }
 
 // AddressReport is one broker's evidence of wrong advertised addresses, for one of its listeners.
@@ -71,6 +72,8 @@ const (
 	causeOAuthSettings = "oauth_settings"
 	causeAuditLog      = "audit_log"
 	causeCertificate   = "certificate"
+	// CauseTableStore keeps all brokers from creating or moving a table.
+	CauseTableStore = "table_store"
 )
 
 // AddressCure is the remedy for CauseAddress.
@@ -81,7 +84,7 @@ const AddressCure = "Correct `kafka.advertised.addr`, `kafka.tls.advertised.addr
 type BrokerProblem struct {
 	Name      string `json:"name" doc:"ID of the node, or the name of a broker without disks."`
 	IsNode    bool   `json:"is_node"`
-	Cause     string `json:"cause" doc:"As in report-health, or oauth_settings, audit_log or certificate."`
+	Cause     string `json:"cause" doc:"As in report-health, or oauth_settings, audit_log, certificate or table_store."`
 	Detail    string `json:"detail"`
 	Withdrawn bool   `json:"withdrawn" doc:"Its broker has left service, and the others serve its clients."`
 }
@@ -135,6 +138,9 @@ func (p *BrokerProblem) finding() Finding {
 	case causeOAuthSettings:
 		f.Title += " has other OAuth settings"
 		f.Cure = "Give all nodes and brokers the same settings. Until then, a token's permissions and denials depend on which it reaches."
+	case CauseTableStore:
+		f.Title += " has another store for tables"
+		f.Cure = "Give all nodes and brokers the same `table.store.url`. Until then, no table is created or moved."
 	case causeAuditLog:
 		f.Title += " has dropped audit events"
 		f.Cure = "The `dropped` lines of its audit log name a client that caused too many. Otherwise check the output of `audit.log.file`."

@@ -12,6 +12,9 @@ import (
 func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
 	config := health.Config{Name: name, Plane: plane, Node: node, Logger: h.logger, Registerer: h.registry}
 	config.OAuthSettings = h.config.oauthSettings()
+	if h.config.Tables.StoreURL != "" { // the default follows the object store, which has its own comparison
+		config.TableStore = h.config.tableStoreURL()
+	}
 	config.RejectedCertificate = h.listeners.keys.rejected
 	if h.auditLog != nil {
 		config.AuditDropped = h.auditLog.Dropped

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -24,6 +25,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/tablerows"
 )
 
@@ -224,4 +226,42 @@ func TestATableNeedsThePermissionsOfItsTopic(t *testing.T) {
 	_, err = bob.DropTable(ctx, &ops.DropTableRequest{TableID: id})
 	require.NoError(t, err)
 	require.ErrorContains(t, load(), "404")
+}
+
+func TestNoTableIsCreatedWhileABrokerHasAnotherStore(t *testing.T) {
+	t.Parallel()
+	c := testConfig(t)
+	c.Tables.StoreURL = "file://" + t.TempDir()
+	nodeConfig := c
+	nodeConfig.KafkaAddr = ""
+	n := &tableNode{T: t, Server: startReady(t, nodeConfig)}
+	_, err := n.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
+		{TopicID: store.TopicID{1}, TopicName: "orders", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}},
+	}})
+	require.NoError(t, err)
+	mistyped := brokerOf(c, n.Server)
+	mistyped.Tables.StoreURL = "file://" + t.TempDir()
+	wrong := launchBroker(t, mistyped)
+	waiting := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" || t.Version > 0 })
+	require.Zero(t, waiting.Version)
+	require.Contains(t, waiting.Problem, mistyped.Tables.StoreURL)
+	awaitFinding(t, n.Server, "its table.store.url is")
+
+	require.NoError(t, wrong.Close())
+	launchBroker(t, brokerOf(c, n.Server))
+	created := n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > 0 && t.Problem == "" })
+	require.Contains(t, created.Location, c.Tables.StoreURL)
+}
+
+func TestATableMovesWithItsFolder(t *testing.T) {
+	var c server.Config
+	n := startTableNode(t, func(first *server.Config) { c = *first })
+	produce(t, n.Server, "one")
+	n.rows()
+	require.NoError(t, n.Close())
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(strings.TrimPrefix(c.Tables.StoreURL, "file://"))))
+	c.Tables.StoreURL = "file://" + dir
+	n.Server = startReady(t, c)
+	n.await(func(t *ops.DescribeTableResponse) bool { return strings.HasPrefix(t.Location, c.Tables.StoreURL) })
 }

@@ -38,6 +38,8 @@ const (
 type Config struct {
 	Plane Plane
 	Store Store
+	// CheckStore returns why no table may be created in Store or moved there, or nil.
+	CheckStore func(context.Context) error
 	// Broker is the name of this process's broker, and Dial connects to it.
 	Broker    string
 	Dial      func() (net.Conn, error)

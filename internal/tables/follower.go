@@ -184,6 +184,11 @@ func (f *follower) current(ctx context.Context) (*ops.DescribeTableResponse, err
 	case t.Error != ops.None || isDropped(&t.TableInfo):
 		return nil, errOvertaken
 	}
+	if t.Location != f.folder.URL { // the next commit decides where the table lies
+		if err := f.CheckStore(ctx); err != nil {
+			return nil, err
+		}
+	}
 	return t, f.load(ctx, t)
 }
 

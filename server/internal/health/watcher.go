@@ -84,20 +84,22 @@ type Config struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 
-	// OAuthSettings are as in api.ReportHealthRequest.
+	// OAuthSettings and TableStore are as in api.ReportHealthRequest.
 	OAuthSettings []string
+	TableStore    string
 	// AuditDropped counts the dropped events since the start. It is nil without an audit log.
 	AuditDropped func() int64
 	// RejectedCertificate, unless nil, returns what api.ReportHealthRequest has under that name.
 	RejectedCertificate func() string
 }
 
-// Watcher watches one process. Only Withdrawn and HasStandby may be called concurrently with Run.
+// Watcher watches one process. Only Withdrawn, HasStandby and WasHeard may be called concurrently with Run.
 type Watcher struct {
 	Config
 	unhealthy, degraded *prometheus.GaugeVec
 	withdrawn           atomic.Pointer[condition] // why the broker is withdrawn; nil while it is not
 	hasStandby          atomic.Bool
+	wasHeard            atomic.Bool
 
 	listeners []string // their names
 	addresses []*addressCheck
@@ -165,6 +167,9 @@ func (w *Watcher) Withdrawn() error {
 // HasStandby reports whether the leader last said that a sick broker would return to service if no other were left.
 func (w *Watcher) HasStandby() bool { return w.hasStandby.Load() }
 
+// WasHeard reports whether a leader has taken a report of this process.
+func (w *Watcher) WasHeard() bool { return w.wasHeard.Load() }
+
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	defer w.dialing.Wait()
@@ -198,6 +203,7 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 	report.Unthrottled = vitals.Unthrottled
 	report.UploadedLarge = vitals.UploadedLarge
 	report.OAuthSettings = w.OAuthSettings
+	report.TableStore = w.TableStore
 	report.AuditDropped = w.recentAuditDrops()
 	if w.RejectedCertificate != nil {
 		report.RejectedCertificate = w.RejectedCertificate()
@@ -226,6 +232,7 @@ func (w *Watcher) check(ctx context.Context, vitals storehealth.Vitals) {
 
 	response := w.report(ctx, &report)
 	if response != nil {
+		w.wasHeard.Store(true)
 		w.checkAddresses(ctx, response)
 	}
 	switch {

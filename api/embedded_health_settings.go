@@ -1,0 +1,52 @@
+package api
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// oauthSettings is empty for a process without OAuth. That is not compared, since it accepts no token.
+func (r *healthReport) oauthSettings() []string { return r.OAuthSettings }
+
+func (r *healthReport) tableSettings() []string { return []string{"table.store.url=" + r.TableStore} }
+
+// disagreements returns a problem for each process whose settings, as KEY=VALUE, are not the most common ones.
+func disagreements(reports []healthReport, cause string, settingsOf func(*healthReport) []string) (all []BrokerProblem) {
+	usual := usualSettings(reports, settingsOf)
+	for _, r := range reports {
+		var differences []string
+		for _, setting := range settingsOf(&r) {
+			key, value, _ := strings.Cut(setting, "=")
+			if value != usual[key] {
+				differences = append(differences, fmt.Sprintf("its %s is %q, but others have %q", key, value, usual[key]))
+			}
+		}
+		if len(differences) > 0 {
+			detail := strings.Join(differences, "; ")
+			all = append(all, BrokerProblem{Name: r.Name, IsNode: r.IsNode, Cause: cause, Detail: detail})
+		}
+	}
+	return all
+}
+
+// usualSettings returns the most common value of each key. A tie goes to the first in order, so that the result does not flap.
+func usualSettings(reports []healthReport, settingsOf func(*healthReport) []string) map[string]string {
+	counts := map[string]int{}
+	for _, r := range reports {
+		for _, setting := range settingsOf(&r) {
+			counts[setting]++
+		}
+	}
+	usual := map[string]string{}
+	most := map[string]int{}
+	for _, setting := range slices.Sorted(maps.Keys(counts)) {
+		key, value, _ := strings.Cut(setting, "=")
+		if counts[setting] > most[key] {
+			most[key] = counts[setting]
+			usual[key] = value
+		}
+	}
+	return usual
+}

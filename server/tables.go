@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/internal/tables/convert"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -71,16 +72,16 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 	if err != nil {
 		return err
 	}
-	openRegistry := func() *serde.Client {
+	openRegistry := func() *convert.Registry {
 		if other != nil {
-			return other
+			return convert.NewRegistry(other, nil)
 		}
 		// A broker without the registry's listener can read the schemas all the same.
 		own := h.schemas
 		if own == nil {
 			own = registry.New(registry.Config{Plane: plane, Lineage: lineage, Dial: h.dialKafka, Logger: h.logger})
 		}
-		return serde.ForHandler(own.Handler(&access.Identity{Kind: access.Node}))
+		return convert.NewRegistry(serde.ForHandler(own.Handler(&access.Identity{Kind: access.Node})), plane)
 	}
 	h.onceReady(tables.NewConverter(tables.Config{
 		Plane: plane, Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/tables"
@@ -143,6 +144,42 @@ func TestATableWaitsForItsRegistryButNotForAnUnknownSchema(t *testing.T) {
 	isUp.Store(true)
 	require.ElementsMatch(t, []any{int64(7), nil}, column(n.rows(), "value"))
 	require.EqualValues(t, 1, n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem == "" }).Totals.Undecoded)
+}
+
+func TestATableWaitsWhileItsSchemasAreInTheTrash(t *testing.T) {
+	n := startTableNode(t, func(c *server.Config) { c.SchemaRegistry.Addr = "127.0.0.1:0" })
+	ctx := t.Context()
+	registry, err := sr.NewClient(sr.URLs("http://" + n.SchemaRegistryAddresses().HTTP.Advertised))
+	require.NoError(t, err)
+	schema, err := registry.CreateSchema(ctx, "orders-value", sr.Schema{Schema: `"long"`})
+	require.NoError(t, err)
+	found, err := n.Plane().FindTopics(ctx, &ops.FindTopicsRequest{TopicNames: []string{"_schemas"}})
+	require.NoError(t, err)
+	topic := found.Topics[0].TopicID
+	trash := func(now bool) {
+		_, err := n.Plane().TrashTopics(ctx, &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{topic}, Now: now})
+		require.NoError(t, err)
+	}
+	client := kafkaClient(t, n.Server)
+	produceAndWait := func(id int, rows int64) {
+		n.produce(client, &kgo.Record{Value: []byte{0, 0, 0, 0, byte(id), 14}})
+		waiting := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" || t.Totals.Rows > rows })
+		require.Contains(t, waiting.Problem, "_schemas, which is in the trash")
+	}
+
+	trash(false)
+	_, err = registry.Subjects(ctx) // the registry notices the deletion
+	require.NoError(t, err)
+	produceAndWait(schema.ID, 0)
+	_, err = n.Plane().UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: topic})
+	require.NoError(t, err)
+	require.Equal(t, []any{int64(7)}, column(n.rows(), "value"))
+	n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem == "" })
+
+	trash(false)
+	produceAndWait(schema.ID+1, 1)
+	trash(true)
+	require.ElementsMatch(t, []any{int64(7), nil}, column(n.rows(), "value"))
 }
 
 func TestALostFileIsNamedAndNewRowsAreStillCommitted(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/tables/convert"
 	"github.com/cpnode/cpnode/ops"
-	"github.com/cpnode/cpnode/registry/serde"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -46,7 +45,7 @@ type Config struct {
 	ClusterID func() string
 	Lineage   func() store.Lineage
 	// Registry is called once there is a table.
-	Registry func() *serde.Client
+	Registry func() *convert.Registry
 	// DefaultMaxLag replaces the default of table.max.lag.ms, unless it is 0.
 	DefaultMaxLag     time.Duration
 	SnapshotRetention time.Duration
@@ -70,7 +69,7 @@ type Converter struct {
 // NewConverter returns a converter, which does nothing until it is run.
 func NewConverter(config Config) *Converter {
 	c := &Converter{Config: config, now: time.Now}
-	c.registry = sync.OnceValue(func() *convert.Registry { return convert.NewRegistry(config.Registry()) })
+	c.registry = sync.OnceValue(config.Registry)
 	c.fileBytes = min(max(debug.SetMemoryLimit(-1)/8, minFileBytes), maxFileBytes)
 	c.memory = semaphore.NewWeighted(c.fileBytes + workBytes + workBytes/4) // one large round, and small ones beside it
 	// The other half of the cores is always free for producers and consumers.

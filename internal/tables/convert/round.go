@@ -27,6 +27,7 @@ import (
 // Plane is what a round needs of the control plane.
 type Plane interface {
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
+	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 }
 
 // Job is what a round needs.
@@ -90,7 +91,7 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	result.Entries, err = r.days.finish(ctx)
 	result.Schema = r.days.layout.Schema
 	result.Undecoded = r.days.failed.Load()
-	return result, err
+	return result, cmp.Or(err, r.lookups.confirmMisses(ctx))
 }
 
 func newRound(job *Job) *round {

@@ -18,14 +18,15 @@ import (
 // Registry is a schema registry with the schemas that were parsed, which never change. It is safe for concurrent use.
 type Registry struct {
 	client *serde.Client
+	own    Plane
 
 	mu     sync.Mutex
 	parsed map[schemaKey]*format.Schema
 }
 
-// NewRegistry returns a Registry. It makes no request.
-func NewRegistry(client *serde.Client) *Registry {
-	return &Registry{client: client, parsed: map[schemaKey]*format.Schema{}}
+// NewRegistry returns a Registry. It makes no request. own is nil unless the registry is that cluster's.
+func NewRegistry(client *serde.Client, own Plane) *Registry {
+	return &Registry{client: client, own: own, parsed: map[schemaKey]*format.Schema{}}
 }
 
 // schemaKey has the subject because each context of a registry has its own ids.
@@ -79,6 +80,9 @@ type lookups struct {
 	readers  map[readerKey]datum.Reader
 	misses   int
 	listed   map[int]bool // nil until missesBeforeList
+	// inTrash is the result of checkTrash before the first request. A later check would miss a topic that has just been undeleted.
+	inTrash    error
+	hasChecked bool
 }
 
 type lookup struct {
@@ -131,7 +135,7 @@ func (l *lookups) schema(ctx context.Context, key schemaKey) (found lookup, err 
 		}
 	}
 	if found.schema == nil {
-		found.schema, err = l.registry.fetch(ctx, key)
+		found.schema, err = l.fetch(ctx, key)
 	}
 	switch {
 	case errors.Is(err, serde.ErrUnusable):
@@ -142,6 +146,30 @@ func (l *lookups) schema(ctx context.Context, key schemaKey) (found lookup, err 
 	}
 	l.schemas[key] = found
 	return found, nil
+}
+
+// fetch returns serde.ErrUnusable only if waiting would not help.
+func (l *lookups) fetch(ctx context.Context, key schemaKey) (*format.Schema, error) {
+	if !l.hasChecked {
+		l.inTrash = l.registry.checkTrash(ctx)
+		l.hasChecked = true
+	}
+	schema, err := l.registry.fetch(ctx, key)
+	if errors.Is(err, serde.ErrUnusable) && l.inTrash != nil {
+		return nil, l.inTrash
+	}
+	return schema, err
+}
+
+// confirmMisses returns an error if the schemas may have been missed because their topic was deleted during the round.
+func (l *lookups) confirmMisses(ctx context.Context) error {
+	if l.misses == 0 {
+		return nil
+	}
+	if err := l.registry.checkTrash(ctx); err != nil {
+		return fmt.Errorf("the schema registry does not return a schema: %w", err)
+	}
+	return nil
 }
 
 func (l *lookups) list(ctx context.Context) error {

@@ -45,6 +45,15 @@ func (c *Config) tableStoreConfig() (Config, error) {
 	return other, nil
 }
 
+// LazyTableStore is like LazyObjectStore, for Tables.StoreURL. It returns nil if that is empty.
+func (c *Config) LazyTableStore() (*objectstore.Lazy, error) {
+	if err := c.validateTables(); err != nil || c.Tables.StoreURL == "" {
+		return nil, err
+	}
+	other, _ := c.tableStoreConfig() // validated
+	return other.LazyObjectStore()
+}
+
 // tableStoreURL returns how engines reach the tables, or "" if they cannot.
 func (c *Config) tableStoreURL() string {
 	if c.Tables.StoreURL != "" {

@@ -41,8 +41,7 @@ func (h *host) openTableStore(lineage func() store.Lineage) error {
 	if c.Tables.StoreURL == "" {
 		objects = objectstore.WithPrefix(h.objects, tables.DefaultPrefix+"/")
 	} else {
-		other, _ := c.tableStoreConfig() // validated
-		lazy, err := other.LazyObjectStore()
+		lazy, err := c.LazyTableStore()
 		if err != nil {
 			return err
 		}

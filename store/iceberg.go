@@ -91,6 +91,17 @@ func (tx *ReadTx) Tables(after TableID, fn func(TableID, *Table) (bool, error)) 
 	})
 }
 
+// ReadTables returns the tables of a state file, under the same conditions as ReadFiles.
+func ReadTables(path string) (all []Table, err error) {
+	err = viewFile(path, func(tx *ReadTx) error {
+		return tx.Tables(TableID{}, func(_ TableID, t *Table) (bool, error) {
+			all = append(all, *t)
+			return true, nil
+		})
+	})
+	return all, err
+}
+
 // PutTable creates or updates a table. Unless it is dropped, no other table may have its name or its topic.
 func (tx *WriteTx) PutTable(id TableID, t Table) error {
 	old, known, err := tx.Table(id)

@@ -125,8 +125,8 @@ func archiveVerifyCommand() *cobra.Command {
 		Use:   "verify",
 		Short: "Check that the cluster can be restored from the object store",
 		Long: `Replays the archive in a temporary directory, checks the resulting state as cpnode check
-does, and looks up every object that it refers to. It needs no running cluster and changes
-nothing in the store. Exits 1 on any finding.`,
+does, and looks up every object that it refers to, and the metadata of its tables. It needs
+no running cluster and changes nothing in the store. Exits 1 on any finding.`,
 		Example: "  cpnode archive verify --config cpnode.yaml\n  cpnode archive verify --config cpnode.yaml --to -30m",
 	}
 	config.AddObjectStoreFlags(c.Flags())
@@ -142,7 +142,9 @@ nothing in the store. Exits 1 on any finding.`,
 		}
 		defer objects.Close() //nolint:errcheck // only read
 		source.Objects = objects
-		found, err := restore.Verify(cmd.Context(), source)
+		stores, closeOwn := openTableStores(cmd, objects, nil)
+		defer closeOwn()
+		found, err := restore.Verify(cmd.Context(), source, stores)
 		if err != nil {
 			return err
 		}
@@ -158,11 +160,17 @@ func printVerified(p *printer, v restore.Verification) {
 		p.line("problem: " + problem)
 	}
 	printMissingObjects(p, v.Objects)
+	printTableCount(p, v.Tables)
+	for _, line := range tableFindings(v.Tables) {
+		p.line("  " + line)
+	}
 	switch {
 	case v.Clean:
 		p.line("the archive is intact")
 	case v.Fork != "":
 		p.line("the archive is FORKED: " + v.Fork)
+	case v.State.Err() == nil && v.Objects.Complete():
+		p.line("the topics can be restored, but the tables are NOT VERIFIED")
 	case v.State.Err() == nil && v.Objects.Missing == 0:
 		p.line("the archive is NOT VERIFIED: its objects could not be looked up")
 	default:

@@ -87,6 +87,7 @@ type restoreResult struct {
 	raftnode.RestoreReport
 	Objects restore.Objects `json:"objects"`
 	From    *archive.Point  `json:"from,omitempty"`
+	Tables  restore.Tables  `json:"tables,omitzero"`
 }
 
 // runFromFile fails over objects only if the command line names their store: one that the environment names for serve
@@ -115,7 +116,8 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), notice)
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
-	return verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found}))
+	tables := checkRestoredTables(cmd, f.dir, objects, openErr)
+	return verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found, Tables: tables}))
 }
 
 // ownerNotice says what an owner of the prefix means for a cluster that is restored from a file. storeKnown is false if
@@ -157,7 +159,8 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 		return err
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, nil)
-	return verdict(found.Complete(), f.print(cmd, restoreResult{report, found, &point}))
+	tables := checkRestoredTables(cmd, f.dir, objects, nil)
+	return verdict(found.Complete(), f.print(cmd, restoreResult{report, found, &point, tables}))
 }
 
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
@@ -174,6 +177,7 @@ func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 				printBackupAge(p, r.Objects.LastWriteAt)
 			}
 		}
+		printTableCount(p, r.Tables)
 		if omitted {
 			p.line("The next line leaves out your listeners and TLS, so that clients do not take this drill for the real cluster.")
 		}

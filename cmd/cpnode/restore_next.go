@@ -87,14 +87,15 @@ func raftWords(l *config.Loaded, self raftnode.Peer) (words []string) {
 	return words
 }
 
-// objectStoreWords are the flags for the object.store.* keys that are set, except those that the URL implies, and those from
-// the file that is passed on.
+// objectStoreWords are the flags for the object.store.* keys and table.store.url where they are set, except those that the URL
+// implies, and those from the file that is passed on.
 func objectStoreWords(l *config.Loaded, passedOn string) (words []string) {
 	const urlKey = objectStorePrefix + "url"
 	for _, k := range slices.SortedFunc(slices.Values(config.Keys), func(a, b config.Key) int { return strings.Compare(a.Name, b.Name) }) {
 		origin := l.Origins[k.Name]
 		implied := k.Name != urlKey && origin == l.Origins[urlKey]
-		if strings.HasPrefix(k.Name, objectStorePrefix) && origin != "" && origin != "default" && !implied && !isFrom(origin, passedOn) {
+		namesStore := strings.HasPrefix(k.Name, objectStorePrefix) || k.Name == "table.store.url"
+		if namesStore && origin != "" && origin != "default" && !implied && !isFrom(origin, passedOn) {
 			words = append(words, "--"+k.Flag(), shellWord(k.Value(&l.Config)))
 		}
 	}

@@ -16,6 +16,7 @@ type Verification struct {
 	Point   archive.Point `json:"reached"`
 	State   store.Report  `json:"state"`
 	Objects Objects       `json:"objects"`
+	Tables  Tables        `json:"tables,omitzero"`
 	// Fork says that two copies of the cluster have run, so that the archive may lack acknowledged records.
 	Fork string `json:"fork,omitempty"`
 }
@@ -25,10 +26,10 @@ const verifyAttempts = 3
 
 // Verify replays an archive in a temporary directory, checks the state, and looks up its objects. An object that a
 // running owner has rightly deleted meanwhile is no finding. The program must call store.ChildMain.
-func Verify(ctx context.Context, from archive.Source) (Verification, error) {
+func Verify(ctx context.Context, from archive.Source, stores TableStores) (Verification, error) {
 	for range verifyAttempts {
-		v, err := verifyOnce(ctx, from)
-		if err != nil || v.Objects.Missing == 0 || v.State.Err() != nil {
+		v, err := verifyOnce(ctx, from, stores)
+		if err != nil || (v.Objects.Missing == 0 && !v.Tables.HasDamage()) || v.State.Err() != nil {
 			return v, err
 		}
 		// The owner puts the floor before it deletes, so this listing shows every floor that explains a missing object.
@@ -39,7 +40,7 @@ func Verify(ctx context.Context, from archive.Source) (Verification, error) {
 	return Verification{}, archive.ErrOutOfWindow
 }
 
-func verifyOnce(ctx context.Context, from archive.Source) (v Verification, err error) {
+func verifyOnce(ctx context.Context, from archive.Source, stores TableStores) (v Verification, err error) {
 	dir, err := os.MkdirTemp("", "cpnode-verify-")
 	if err != nil {
 		return v, err
@@ -53,9 +54,10 @@ func verifyOnce(ctx context.Context, from archive.Source) (v Verification, err e
 		return v, err
 	}
 	v.Objects = CheckObjects(ctx, dir, from.Objects, nil)
+	v.Tables = CheckTables(ctx, dir, stores)
 	if v.Fork, err = archive.DescribeFork(ctx, from.Objects, v.Point.ClusterID); err != nil {
 		return v, err
 	}
-	v.Clean = v.State.Err() == nil && v.Objects.Complete() && v.Fork == ""
+	v.Clean = v.State.Err() == nil && v.Objects.Complete() && v.Tables.Complete() && v.Fork == ""
 	return v, nil
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/internal/tables/columns"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // Table is one version of a table's metadata, with the manifests of its current snapshot. It is never changed.
@@ -60,6 +61,32 @@ func (f *Folder) Load(ctx context.Context, path string) (*Table, error) {
 		t.Manifests, err = f.rebuildList(ctx, m)
 	}
 	return t, err
+}
+
+// CheckMetadata returns a *Damage if a metadata file, or the manifest list or a manifest of its current snapshot, is lost or damaged.
+// Of a manifest it checks only that it exists.
+func (f *Folder) CheckMetadata(ctx context.Context, path string) error {
+	t, err := f.Load(ctx, path)
+	if err != nil {
+		return err
+	}
+	if t.Repaired != nil {
+		return t.Repaired
+	}
+	for i := range t.Manifests {
+		path := f.PathOf(&t.Manifests[i])
+		err := retry(ctx, 0, func(ctx context.Context) error {
+			_, err := f.store.Stat(ctx, path)
+			return err
+		})
+		if errors.Is(err, objectstore.ErrNotFound) {
+			return &Damage{path, err}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // rebuildList reads all manifests of the current snapshot, to describe them again.

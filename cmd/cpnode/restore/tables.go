@@ -1,0 +1,104 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/internal/tables/iceberg"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/raftnode/datadir"
+	"github.com/cpnode/cpnode/store"
+)
+
+const concurrentTables = 16
+
+// Tables reports whether the Iceberg tables of a restored state have their current metadata. Data files are not looked up: there is
+// no bound on their number, and the new leader checks them.
+type Tables struct {
+	Needed   int            `json:"needed"`
+	Problem  string         `json:"problem,omitempty"` // why the state's tables are unknown
+	Findings []TableFinding `json:"findings,omitempty"`
+}
+
+// TableFinding is a table whose metadata was not found whole.
+type TableFinding struct {
+	Name string `json:"name"`
+	// Damaged is false if the table could not be checked.
+	Damaged bool   `json:"damaged"`
+	Reason  string `json:"reason"`
+}
+
+// Complete reports whether the metadata of all tables was found.
+func (t *Tables) Complete() bool { return t.Problem == "" && len(t.Findings) == 0 }
+
+// HasDamage reports whether a file is known to be lost or damaged.
+func (t *Tables) HasDamage() bool {
+	return slices.ContainsFunc(t.Findings, func(f TableFinding) bool { return f.Damaged })
+}
+
+// TableStores are the places where the files of tables may lie.
+type TableStores struct {
+	// Objects is the cluster's object store. Own is that of table.store.url, or nil if that key is not set.
+	Objects, Own objectstore.Store
+	// Err is why one of them could not be opened.
+	Err error
+}
+
+// CheckTables reads the metadata of the tables of the state in dir.
+func CheckTables(ctx context.Context, dir string, stores TableStores) (found Tables) {
+	all, err := store.ReadTables(filepath.Join(dir, datadir.StateFile))
+	if err != nil {
+		return Tables{Problem: err.Error()}
+	}
+	all = slices.DeleteFunc(all, func(t store.Table) bool { return t.Version == 0 || t.PurgeAt != 0 })
+	slices.SortFunc(all, func(a, b store.Table) int { return strings.Compare(a.Name, b.Name) })
+	found.Needed = len(all)
+	failures := make([]error, len(all))
+	var group errgroup.Group
+	group.SetLimit(concurrentTables)
+	// A store that has failed once is not waited for again for each table.
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	for i := range all {
+		group.Go(func() error {
+			failures[i] = stores.check(ctx, &all[i], stop)
+			return nil
+		})
+	}
+	_ = group.Wait() // the errors are in failures
+	for i, err := range failures {
+		if err != nil {
+			found.Findings = append(found.Findings, TableFinding{all[i].Name, isDamage(err), err.Error()})
+		}
+	}
+	return found
+}
+
+func isDamage(err error) bool { return errors.As(err, new(*iceberg.Damage)) }
+
+func (s *TableStores) check(ctx context.Context, t *store.Table, stop context.CancelCauseFunc) error {
+	storeURL := strings.TrimSuffix(t.Location, "/"+t.Folder)
+	objects := s.Own
+	switch {
+	case s.Err != nil:
+		return s.Err
+	case objects != nil:
+	case strings.HasSuffix(storeURL, tables.DefaultPrefix):
+		objects = objectstore.WithPrefix(s.Objects, tables.DefaultPrefix+"/")
+	default:
+		return fmt.Errorf("it lies in %s: set table.store.url in the file of --config, or in the environment", storeURL)
+	}
+	err := iceberg.NewFolder(objects, storeURL, t.Folder).CheckMetadata(ctx, t.Metadata)
+	if err == nil || isDamage(err) {
+		return err
+	}
+	stop(err)
+	return context.Cause(ctx)
+}

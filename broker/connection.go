@@ -42,6 +42,7 @@ type connection struct {
 	admitted     bool // see resetsNewConnection
 	usesLeader   bool // the client has produced or fetched
 	sendsOffsets bool // true from AddOffsetsToTxn to the end of that transaction
+	addFailed    bool // its last request to add partitions or offsets to a transaction has failed, and no EndTxn has followed
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	resynced     bool // the dismissed member has sent SyncGroup since then
 	prompted     bool // see promptsMetadata

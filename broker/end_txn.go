@@ -19,6 +19,10 @@ const promptRead = 250 * time.Millisecond
 
 // endTxn commits or aborts a transaction. When it responds, the markers are in all partitions.
 func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *kmsg.EndTxnResponse {
+	// librdkafka sends an abort without waiting to hear that the transaction has opened, which a draining broker refuses. It would
+	// take INVALID_TXN_STATE as fatal. It has one connection to its coordinator, so it cannot have committed elsewhere meanwhile.
+	abortsNothing := !r.Commit && c.conn.addFailed && c.conn.library().IsLibrdkafka()
+	c.conn.addFailed = false
 	response := &kmsg.EndTxnResponse{ErrorCode: b.admitTransaction(c, r.TransactionalID), ProducerID: -1, ProducerEpoch: -1}
 	if response.ErrorCode == 0 {
 		response.ErrorCode = c.transactionCode(checkProducer(r.ProducerID, r.ProducerEpoch))
@@ -29,6 +33,9 @@ func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *km
 	ended, err := b.endTransaction(ctx, c, r)
 	if err != nil {
 		response.ErrorCode = b.transactionFailure(c, err)
+		return response
+	}
+	if ended.Error == ops.InvalidTxnState && abortsNothing {
 		return response
 	}
 	response.ErrorCode = c.transactionCode(ended.Error)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -148,4 +149,19 @@ func TestDrainDisconnectsAiokafka(t *testing.T) {
 	require.NoError(t, l.errorOf(inVersion(7, sequenced(0, -1, 0))))
 	b.skipDrainTo(keepClientsFraction)
 	l.requireDisconnected()
+}
+
+func TestLibrdkafkaAbortsATransactionThatADrainHasNotOpened(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	p := dialWith(t, b.addr, "librdkafka").initTransactor("tx", firstProtocol)
+	require.NoError(t, p.errorOf(p.addRequest(0)))
+	p.finish(true)
+	b.startDrain(t, other)
+	for _, add := range []kmsg.Request{p.addRequest(0), p.addGroupRequest()} {
+		require.Equal(t, kerr.CoordinatorNotAvailable, p.errorOf(add))
+		require.NoError(t, p.errorOf(p.endRequest(false)))
+		require.Equal(t, kerr.InvalidTxnState, p.errorOf(p.endRequest(false)), "this one would abort what was committed")
+	}
 }

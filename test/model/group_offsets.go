@@ -73,7 +73,7 @@ func (m *Model) commitOffset(g *group, c *offsetCommit, o committedOffset) strin
 	if !m.hasPartition(o.target) {
 		return unknownTopicID
 	}
-	becomes := groupOffset{o.Offset, o.LeaderEpoch, o.Metadata, m.now, c.Epoch, int64(c.Sequence)}
+	becomes := groupOffset{o.Offset, o.LeaderEpoch, o.Metadata, m.now, c.Epoch, int64(c.Sequence), false}
 	if c.Transaction != "" {
 		m.pend(g, c, o.target, becomes)
 		return noError
@@ -82,7 +82,10 @@ func (m *Model) commitOffset(g *group, c *offsetCommit, o committedOffset) strin
 	if known && old.epoch == c.Epoch && old.sequence > int64(c.Sequence) {
 		return noError // it was overtaken
 	}
-	if old.CommittedAt = m.now; !known || old != becomes {
+	old.CommittedAt = m.now
+	old.ahead = false
+	if !known || old != becomes {
+		becomes.ahead = m.isAheadOfCopy(o.target, o.Offset)
 		g.offsets[o.target] = becomes
 		m.changed = true
 	}

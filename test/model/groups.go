@@ -44,6 +44,7 @@ type groupOffset struct {
 	CommittedAt int64  `json:"committed_at"`
 
 	epoch, sequence int64 // of the commit
+	ahead           bool  // it was committed before the copy of its partition had reached it
 }
 
 type groupInfo struct {

@@ -166,7 +166,7 @@ func (m *Model) copyGroup(q copiedGroup) (moved bool) {
 		old, known := g.offsets[o.target]
 		outdated := old.Offset != o.Offset || old.Metadata != o.Metadata || m.now-old.CommittedAt >= refreshMs
 		if !known || location != "here" && (outdated || q.Move) {
-			rows[o.target] = groupOffset{o.Offset, none, o.Metadata, m.now, epoch, 0}
+			rows[o.target] = groupOffset{o.Offset, none, o.Metadata, m.now, epoch, 0, false}
 		}
 	}
 	if len(rows) > 0 && m.groups[q.ID] == nil {
@@ -196,9 +196,17 @@ func (m *Model) locate(g *group) (location string, first target) {
 	return location, first
 }
 
+// groupPartitionsLevel is the feature level from which an offset that is ahead of a copy is lowered too.
+const groupPartitionsLevel = 9
+
+func (m *Model) isAheadOfCopy(at target, offset int64) bool {
+	l := m.log(at)
+	return m.cfg.FeatureLevel >= groupPartitionsLevel && l != nil && m.migrating(at.TopicID) != nil && offset > l.highWatermark
+}
+
 // lowered bounds a copied offset by the seal.
 func (m *Model) lowered(at target, o groupOffset) groupOffset {
-	if l := m.log(at); l != nil && o.epoch <= 0 && l.copied != (logCopy{}) && l.copied.Seal != none {
+	if l := m.log(at); l != nil && (o.epoch <= 0 || o.ahead) && l.copied != (logCopy{}) && l.copied.Seal != none {
 		o.Offset = min(o.Offset, l.copied.Seal)
 	}
 	return o

@@ -123,6 +123,7 @@ func (m *Model) settleOffsets(producerID int64, commit bool) {
 			delete(g.pending, key)
 			if commit && m.topics[key.TopicID].kept() && !g.offsets[key.target].after(o) {
 				o.CommittedAt = m.now
+				o.ahead = m.isAheadOfCopy(key.target, o.Offset)
 				g.offsets[key.target] = o
 			}
 		}

@@ -83,6 +83,7 @@ golden: build
 	bin/cpnode replay --verify --feature-level 6 testdata/golden/level-5/*.jsonl testdata/golden/level-6/*.jsonl
 	bin/cpnode replay --verify --feature-level 7 testdata/golden/level-3/maintenance-*.jsonl testdata/golden/level-6/*.jsonl testdata/golden/level-7/*.jsonl
 	bin/cpnode replay --verify --feature-level 8 testdata/golden/level-8/*.jsonl
+	bin/cpnode replay --verify --feature-level 9 testdata/golden/level-9/*.jsonl
 
 # Breaks the code in one place after the other; a named test must notice each time.
 mutants:

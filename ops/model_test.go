@@ -111,9 +111,26 @@ func (r *modelRun) operation(rt *rapid.T) {
 			r.internal(&ops.DoubtTiers{Doubt: doubt})
 			r.model.SetBack()
 		}
+	case 12, 13, 14, 15, 16, 17:
+		if r.level >= ops.TablesLevel {
+			r.advanceTableMark()
+		}
 	case 9:
 		r.internal(&ops.RaiseFeatureLevel{Level: ops.TiersLevel - 1}) // with which no answer changes
 	}
+}
+
+func (r *modelRun) advanceTableMark() {
+	request, err := json.Marshal(r.gen.NextTableMark(r.model))
+	require.NoError(r.rt, err)
+	var update ops.AdvanceTableMark
+	require.NoError(r.rt, json.Unmarshal(request, &update))
+	want, _ := r.model.Do("advance-table-mark", r.model.ClockMs(), request)
+	got, err := r.node.run(&update, r.model.ClockMs())
+	require.NoError(r.rt, err)
+	text, err := json.Marshal(want)
+	require.NoError(r.rt, err)
+	require.JSONEq(r.rt, string(text), fmt.Sprintf(`{"error": %q}`, got.(*ops.TableResult).Error), "%s", request)
 }
 
 // internal logs what only nodes propose, of which no operation must see anything.
@@ -202,6 +219,13 @@ func (r *modelRun) compareState() {
 		r.both("list-share-clients", nowMs, []byte(`{}`))
 		for _, id := range []string{"", "g", "h", "i"} {
 			r.both("list-share-partitions", nowMs, fmt.Appendf(nil, `{"group_id": %q, "limit": 1000}`, id))
+		}
+	}
+	if r.level >= ops.TablesLevel {
+		var listed ops.ListTablesResponse
+		require.NoError(r.rt, json.Unmarshal(r.both("list-tables", nowMs, []byte(`{}`)), &listed))
+		for _, table := range listed.Tables {
+			r.both("describe-table", nowMs, fmt.Appendf(nil, `{"table_id": %q}`, table.TableID))
 		}
 	}
 	r.both("describe-transactions", nowMs, []byte(`{"transactional_ids": ["x", "y", "z"]}`))

@@ -72,6 +72,15 @@ func TestACommitMustContinueItsTable(t *testing.T) {
 	require.Equal(t, ops.None, c.change(c.request(1, 10, 20)))
 }
 
+func TestACommitEndsAtTheLastStableOffset(t *testing.T) {
+	c := newTabled(t, "")
+	producer := c.transactor("x")
+	require.Equal(t, ops.None, producer.write(0))
+	require.Equal(t, ops.InvalidUpdateVersion, c.change(c.request(0, 0, 1)))
+	producer.finish(true)
+	require.Equal(t, ops.None, c.change(c.request(0, 0, 2)))
+}
+
 func TestOnlyRetentionLetsACommitDropRows(t *testing.T) {
 	c := newTabled(t, "")
 	c.now = 3 * dayMs

@@ -28,10 +28,10 @@ const (
 	never         = math.MaxInt64
 )
 
-// numberDefaults are the defaults of the config keys that compaction goes by.
+// numberDefaults are the defaults of the config keys that compaction and tables go by.
 var numberDefaults = map[string]int64{
 	"segment.ms": 604_800_000, "segment.bytes": 1 << 30, "min.compaction.lag.ms": 0, "max.compaction.lag.ms": never,
-	"delete.retention.ms": 86_400_000, "max.message.bytes": 1_048_588, "retention.ms": none,
+	"delete.retention.ms": 86_400_000, "max.message.bytes": 1_048_588, "retention.ms": none, "table.retention.ms": none,
 }
 
 func number(config map[string]string, key string) int64 {
@@ -153,7 +153,7 @@ type cleanable struct {
 	ratio, segment bool // it and those before it reach min.cleanable.dirty.ratio, and segment.bytes too
 }
 
-func (t *topic) cleanable(l *log, now int64) (all []cleanable) {
+func (t *topic) cleanable(l *log, table tableWait, now int64) (all []cleanable) {
 	ratio, _ := strconv.ParseFloat(cmp.Or(t.config["min.cleanable.dirty.ratio"], "0.5"), 64)
 	bytes, cleanBytes := int64(0), l.byteSize()-l.dirtyBytes()
 	for _, b := range l.dirty() {
@@ -161,7 +161,7 @@ func (t *topic) cleanable(l *log, now int64) (all []cleanable) {
 		if lag := number(t.config, "min.compaction.lag.ms"); lag > 0 {
 			since = later(max(b.appendTimestamp, b.timestamp()), lag)
 		}
-		if since > now || b.lastOffset >= l.lastStable() || bytes >= passBytes && bytes/2 >= cleanBytes {
+		if since > now || b.lastOffset >= l.lastStable() || table.keeps(b) || bytes >= passBytes && bytes/2 >= cleanBytes {
 			break
 		}
 		if len(all) > 0 {
@@ -175,8 +175,11 @@ func (t *topic) cleanable(l *log, now int64) (all []cleanable) {
 }
 
 // nextPass is due if its dueSince is not after now.
-func (t *topic) nextPass(l *log, maxWait, now int64) pass {
+func (t *topic) nextPass(l *log, table tableWait, maxWait, now int64) pass {
 	c, p := l.compaction(), pass{dueSince: never, end: l.cleanEnd(), unreadAt: never}
+	if table(p.end, 0) {
+		return p
+	}
 	for _, h := range c.horizons {
 		if t.migration.State != "" && !t.migration.unsealed() && h.below > l.copied.Seal { // a revert needs these tombstones
 			break
@@ -187,7 +190,7 @@ func (t *topic) nextPass(l *log, maxWait, now int64) pass {
 	}
 	maxLag := number(t.config, "max.compaction.lag.ms")
 	wait := min(number(t.config, "segment.ms"), maxLag, maxWait)
-	all, old, dirty := t.cleanable(l, now), true, pass{dueSince: never}
+	all, old, dirty := t.cleanable(l, table, now), true, pass{dueSince: never}
 	for _, b := range all {
 		oldest := min(all[0].appendTimestamp, cmp.Or(c.dirtySince, never))
 		if old = old && later(b.appendTimestamp, wait/2) <= now; old {
@@ -246,7 +249,7 @@ func (m *Model) findLogsToCompact(r findLogsToCompact) (any, string) {
 		found := logToCompact{target: at, DueSince: min(c.dueSince, now), Leased: c.leased(now)}
 		found.Batches, found.ByteSize = len(l.batches), l.byteSize()
 		if !c.running {
-			next := m.topics[at.TopicID].nextPass(l, int64(r.MaxWait), now)
+			next := m.topics[at.TopicID].nextPass(l, m.tableWait(at, now), int64(r.MaxWait), now)
 			found.DueSince, found.Retry = next.dueSince, next.retry
 		}
 		if found.Retry {
@@ -297,6 +300,9 @@ func (m *Model) beginCompaction(r beginCompaction) (any, string) {
 			if c.renewedAt = m.now; ref.Pass == 0 {
 				c.number = max(c.number+1, m.now)
 			}
+			if x := m.tableOf(ref.TopicID); x != nil && !l.compaction().running {
+				x.offsets[ref.Partition] = x.offsets[ref.Partition].passing(c.end)
+			}
 			l.compacted, m.changed = &c, true
 			passes = append(passes, m.describePass(ref.target))
 		}
@@ -316,7 +322,7 @@ func (m *Model) claimPass(ref passRef, maxWait int64) (c compaction, ok bool) {
 	case c.running:
 		return c, !c.leased(m.now)
 	}
-	c.running, c.pass = true, m.topics[ref.TopicID].nextPass(l, maxWait, m.asked)
+	c.running, c.pass = true, m.topics[ref.TopicID].nextPass(l, m.tableWait(ref.target, m.asked), maxWait, m.asked)
 	return c, c.dueSince <= m.asked
 }
 

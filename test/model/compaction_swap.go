@@ -92,6 +92,7 @@ func (m *Model) rewrite(l *log, f *file, b compactBatch) bool {
 			return false
 		}
 		into = batch{fileID: f.id, byteOffset: b.ByteOffset, byteSize: int64(b.ByteSize), baseOffset: int64(b.Base), lastOffset: b.End - 1, magic: 2, maxTime: b.MaxTime}
+		into.appendedFrom = old[0].oldestAppend()
 		for _, x := range old {
 			into.appendTimestamp = max(into.appendTimestamp, x.appendTimestamp)
 		}

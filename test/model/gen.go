@@ -127,6 +127,10 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	if m.cfg.FeatureLevel >= shareGroupsLevel && g.one(6) {
 		chosen, plain = pick(g, shareGenerators...), true
 	}
+	if m.cfg.FeatureLevel >= tablesLevel && g.one(5) {
+		chosen = pick(g, tableGenerators...)
+		plain = true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -138,6 +138,13 @@ func TestGeneratorReachesShareGroups(t *testing.T) {
 		"get-share-partitions finished", "list-share-partitions lag", "list-share-partitions next"})
 }
 
+func TestGeneratorReachesTables(t *testing.T) {
+	reachOutcomes(t, atLevel(tablesLevel), []string{
+		"commit-table NONE", "commit-table INVALID_UPDATE_VERSION", "commit-table INVALID_REQUEST", "commit-table RESOURCE_NOT_FOUND",
+		"commit-table error INVALID_REQUEST", "undelete-table NONE", "undelete-table DUPLICATE_RESOURCE", "list-tables brokers",
+		"describe-table passed", "describe-table pending_since", "describe-table damage", "describe-table purge_at"})
+}
+
 func TestGeneratorReachesMoves(t *testing.T) {
 	reachOutcomes(t, atLevel(reclaimLevel), []string{"move-batches NONE", "move-batches UNKNOWN_TOPIC_OR_PARTITION",
 		"move-batches OFFSET_OUT_OF_RANGE", "move-batches INVALID_REQUEST", "move-batches error OBJECT_KEY_CONFLICT"})

@@ -137,6 +137,7 @@ func (m *Model) mergeBatch(f *file, b mergeBatch, gathers bool) string {
 	}
 	if b.ByteOffset != inPlace {
 		into.fileID, into.byteOffset = f.id, b.ByteOffset
+		into.appendedFrom = old[0].oldestAppend()
 	}
 	m.topics[b.TopicID].noteDirtySince(l)
 	m.nextBatchID++

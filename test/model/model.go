@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -57,6 +58,8 @@ type Model struct {
 	doubtMs      int64 // topics created until then may not match tiered storage
 
 	shareClientsVersion int64
+	tables              map[topicID]*table
+	highestSchemaID     natural
 
 	now     int64 // time of the current operation
 	asked   int64 // time of its request, which may be earlier
@@ -103,8 +106,11 @@ type batch struct {
 	baseOffset, lastOffset   int64
 	magic, timestampType     int8
 	appendTimestamp, maxTime int64
-	merges                   int // number of merges
+	merges                   int   // number of merges
+	appendedFrom             int64 // of its oldest record, once it was copied to another object; else 0
 }
+
+func (b batch) oldestAppend() int64 { return cmp.Or(b.appendedFrom, b.appendTimestamp) }
 
 // timestamp is the time that lookups and retention use.
 func (b batch) timestamp() int64 {
@@ -159,6 +165,7 @@ func New(cfg Config) *Model {
 		marks: map[marked]mark{},
 
 		transactions: map[string]*transaction{},
+		tables:       map[topicID]*table{},
 	}
 }
 
@@ -255,6 +262,14 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"list-share-clients":              decoded((*Model).listShareClients),
 	"copy-offsets":                    decoded((*Model).copyOffsets),
 	"update-migration":                decoded((*Model).updateMigration),
+	"commit-table":                    decoded((*Model).commitTable),
+	"report-table":                    decoded((*Model).reportTable),
+	"drop-table":                      decoded((*Model).dropTable),
+	"undelete-table":                  decoded((*Model).undeleteTable),
+	"describe-table":                  decoded((*Model).describeTable),
+	"list-tables":                     decoded((*Model).listTables),
+	"advance-table-mark":              decoded((*Model).advanceTableMark),
+	"record-schema-id":                decoded((*Model).recordSchemaID),
 }
 
 func decoded[R any](run func(*Model, R) (any, string)) func(*Model, []byte) (any, string) {
@@ -356,6 +371,7 @@ func (m *Model) Clone() *Model {
 	c.brokers = cloned(m.brokers, func(*broker) {})
 	c.groups = cloned(m.groups, func(g *group) { g.offsets, g.pending = maps.Clone(g.offsets), maps.Clone(g.pending) })
 	c.transactions = cloned(m.transactions, func(t *transaction) { t.groups = slices.Clone(t.groups) })
+	c.tables = cloned(m.tables, func(x *table) { x.offsets = maps.Clone(x.offsets) })
 	c.topics = cloned(m.topics, func(t *topic) {
 		t.config = maps.Clone(t.config)
 		t.parts = cloned(t.parts, func(*registration) {}) // lists are never changed in place

@@ -65,6 +65,7 @@ func (m *Model) moveBatch(f *file, b moveBatch) string {
 	if x.merges == 0 {
 		return offsetOutOfRange
 	}
+	x.appendedFrom = x.oldestAppend()
 	x.fileID, x.byteOffset, x.byteSize = f.id, b.ByteOffset, b.ByteSize
 	if c := l.compaction(); erases && c.running {
 		c.number++

@@ -115,7 +115,7 @@ func legalConfig(key, value string) bool {
 	case "diskless.enable", "remote.storage.enable", "unclean.leader.election.enable":
 		return value == "true" || value == "false"
 	}
-	return slices.Contains(compactionConfigs[key], value) // other values are not modelled
+	return slices.Contains(compactionConfigs[key], value) || slices.Contains(tableConfigs[key], value) // other values are not modelled
 }
 
 func (m *Model) createTopic(r createTopic) (created int) {
@@ -129,6 +129,8 @@ func (m *Model) createTopic(r createTopic) (created int) {
 			t.origin, t.migration = originCopy, migration{Cluster: r.Source, Topic: zeroTopicID, State: copyClassic, Version: 1}
 		}
 	}
+	before := *t
+	before.config = maps.Clone(t.config)
 	hadPolicy := hasPolicy(t.config, "compact")
 	m.mergeConfig(t, r.Config)
 	if r.Compact || !hadPolicy {
@@ -146,6 +148,9 @@ func (m *Model) createTopic(r createTopic) (created int) {
 			created++
 			m.changed = true
 		}
+	}
+	if created > 0 || t.markedAt != before.markedAt || !maps.Equal(t.config, before.config) {
+		m.configureTable(t)
 	}
 	return created
 }

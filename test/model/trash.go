@@ -101,6 +101,9 @@ func (m *Model) undeleteTopic(r topicRef) (any, string) {
 		return undeleteAnswer{Error: code}, ""
 	}
 	t.name, t.deletedAt, t.purgeAt, m.changed = name, live, 0, true
+	if x := m.tableOf(t.id); x != nil {
+		x.TopicName = name
+	}
 	return undeleteAnswer{noError, len(t.logs)}, ""
 }
 

@@ -249,7 +249,7 @@ func (m *Model) expired(l *log, q retention, keepAtLeast bool) int {
 		if (keepAtLeast || b.merges > 0 && m.cfg.FeatureLevel >= inlineLevel) && retained < q.Bytes {
 			tooLarge = false
 		}
-		return tooLarge || tooOld
+		return (tooLarge || tooOld) && !m.tableWait(q.target, now).keeps(b)
 	})
 }
 

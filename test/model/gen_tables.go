@@ -1,0 +1,104 @@
+package model
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// tableGenerators cover the operations of tablesLevel. One that is repeated is picked more often.
+var tableGenerators = slices.Concat(
+	slices.Repeat([]generator{{op: "commit-table", make: (*Gen).commitTable}}, 7),
+	slices.Repeat([]generator{{op: "create-topics", make: (*Gen).configureTable}, {op: "describe-table", make: (*Gen).describeTable}}, 3),
+	[]generator{
+		{op: "report-table", make: (*Gen).reportTable},
+		{op: "drop-table", make: (*Gen).tableRef},
+		{op: "undelete-table", make: (*Gen).tableRef},
+		{op: "list-tables", make: func(*Gen, *Model) any { return struct{}{} }},
+		{op: "record-schema-id", make: (*Gen).recordSchemaID},
+	},
+)
+
+func (g *Gen) configureTable(m *Model) any {
+	r := createTopic{TopicID: g.target(m).TopicID, Name: g.topicName(), NumPartitions: 1, Config: map[string]string{}}
+	if t := m.topics[r.TopicID]; t != nil {
+		r.Name = t.name
+	}
+	for _, key := range slices.Sorted(maps.Keys(tableConfigs)) {
+		if !g.one(3) {
+			r.Config[key] = pick(g, tableConfigs[key]...)
+		}
+	}
+	return topicsOf[createTopic]{[]createTopic{r}}
+}
+
+// table usually returns one that exists, and prefers those that are active.
+func (g *Gen) table(m *Model) *table {
+	if len(m.tables) == 0 || g.one(20) {
+		return &table{tableRow: tableRow{ID: g.topicID(), Name: "t_0", TopicID: g.topicID(), TopicName: g.topicName()}}
+	}
+	ids := slices.Sorted(maps.Keys(m.tables))
+	x := m.tables[pick(g, ids...)]
+	if m.tableState(x) != "active" {
+		x = m.tables[pick(g, ids...)]
+	}
+	return x
+}
+
+func (g *Gen) tableRef(m *Model) any { return tableRef{ID: g.table(m).ID} }
+
+func (g *Gen) describeTable(m *Model) any {
+	x := g.table(m)
+	if g.one(20) {
+		return pick(g, tableRef{}, tableRef{ID: x.ID, Name: x.Name})
+	}
+	return pick(g, tableRef{ID: x.ID}, tableRef{Name: x.Name}, tableRef{TopicName: x.TopicName})
+}
+
+func (g *Gen) reportTable(m *Model) any {
+	return reportTable{g.table(m).ID, g.one(2), pick(g, "", "a file is lost")}
+}
+
+// about usually returns n, and otherwise a neighbour.
+func (g *Gen) about(n int64) int64 {
+	if g.one(8) {
+		return n + pick[int64](g, -1, 1)
+	}
+	return n
+}
+
+func (g *Gen) commitTable(m *Model) any {
+	x := g.table(m)
+	r := commitTable{
+		ID: x.ID, Version: natural(g.about(x.Version)), Location: "s3://lake/" + x.Name, Metadata: fmt.Sprint("metadata/", x.Version+1),
+		Writer: pick(g, "a", "b"), Totals: tableTotals{g.upTo(100), g.upTo(10), g.upTo(1000), g.upTo(2)},
+	}
+	for p := range partition(partitions) {
+		l := m.log(target{x.TopicID, p})
+		if l == nil && g.one(20) {
+			r.Ranges = append(r.Ranges, tableRange{Partition: p})
+		}
+		if l != nil && !g.one(3) {
+			at := x.position(p, l)
+			to := pick(g, at.End, at.Next+g.upTo(at.End-at.Next))
+			r.Ranges = append(r.Ranges, tableRange{p, natural(g.about(at.Next)), natural(g.about(to))})
+		}
+	}
+	if g.one(6) {
+		r.DropsBefore = g.clockMs - 5000 + pick[int64](g, -1, 0, 1)
+	}
+	if g.one(40) {
+		slices.Reverse(r.Ranges)
+	}
+	return r
+}
+
+// NextTableMark returns an update of a table's mark, which the caller runs like the result of [Gen.Next].
+func (g *Gen) NextTableMark(m *Model) TableMarkUpdate {
+	x := g.table(m)
+	trash := slices.DeleteFunc(slices.Sorted(maps.Keys(m.tables)), func(id topicID) bool { return m.tables[id].PurgeAt == 0 })
+	if len(trash) > 0 && g.one(2) {
+		x = m.tables[pick(g, trash...)]
+	}
+	return TableMarkUpdate{x.ID, g.about(x.mark), g.one(3)}
+}

@@ -1,0 +1,249 @@
+package model
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+// This file has which topics have an Iceberg table, and what is shown of it. tables_change.go has the operations that change one.
+
+// tablesLevel is the feature level that added tables.
+const tablesLevel = 9
+
+// tableWaitMs is how long retention and compaction wait for a table.
+const tableWaitMs = 86_400_000
+
+const notFound = "RESOURCE_NOT_FOUND"
+
+// tableConfigs has the values that are modelled.
+var tableConfigs = map[string][]string{
+	"table.enable": {"true", "true", "true", "false"}, "table.format": {"text"}, "table.retention.ms": {"-1", "5000"},
+}
+
+type table struct {
+	tableRow
+	enabledAt int64 // 0 while it is paused
+	mark      int64 // a version, 0 for none, or never once it has left the trash
+	offsets   map[partition]tableOffset
+}
+
+type tableRow struct {
+	ID          topicID           `json:"table_id"`
+	Name        string            `json:"name"`
+	TopicID     topicID           `json:"topic_id"`
+	TopicName   string            `json:"topic_name"`
+	State       string            `json:"state"`  // only in responses
+	Config      map[string]string `json:"config"` // never changed in place
+	Version     int64             `json:"version"`
+	Folder      string            `json:"folder"`
+	Location    string            `json:"location"`
+	Metadata    string            `json:"metadata"`
+	CommittedAt int64             `json:"committed_at"`
+	Writer      string            `json:"writer"`
+	Totals      tableTotals       `json:"totals"`
+	PurgeAt     int64             `json:"purge_at,omitempty"`
+	Damage      string            `json:"damage,omitempty"`
+	Problem     string            `json:"problem,omitempty"`
+}
+
+type tableTotals struct {
+	Rows      int64 `json:"rows"`
+	Files     int64 `json:"files"`
+	Bytes     int64 `json:"bytes"`
+	Undecoded int64 `json:"undecoded"`
+}
+
+type tableOffset struct {
+	Next    int64 `json:"offset"`
+	Passed  int64 `json:"passed"`
+	GapFrom int64 `json:"gap_from"`
+	GapTo   int64 `json:"gap_to"`
+}
+
+// passing counts the offsets below end that the table lacks, and that no earlier gap has.
+func (o tableOffset) passing(end int64) tableOffset {
+	from := max(o.Next, o.GapTo)
+	switch {
+	case from >= end:
+		return o
+	case from == o.GapTo:
+		return tableOffset{o.Next, o.Passed + end - from, o.GapFrom, end}
+	}
+	return tableOffset{o.Next, o.Passed + end - from, from, end}
+}
+
+// listedTable returns the table that matches and is not dropped, or nil.
+func (m *Model) listedTable(matches func(*table) bool) *table {
+	for _, x := range m.tables {
+		if x.PurgeAt == 0 && matches(x) {
+			return x
+		}
+	}
+	return nil
+}
+
+func (m *Model) tableOf(id topicID) *table {
+	return m.listedTable(func(x *table) bool { return x.TopicID == id })
+}
+
+func (m *Model) tableNamed(name string) *table {
+	return m.listedTable(func(x *table) bool { return x.Name == name })
+}
+
+func (m *Model) freeTableName(topicName string) string {
+	base := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topicName))
+	name := base
+	for suffix := 2; m.tableNamed(name) != nil; suffix++ {
+		name = fmt.Sprint(base, "_", suffix)
+	}
+	return name
+}
+
+// configureTable follows a change of a topic by create-topics.
+func (m *Model) configureTable(t *topic) {
+	enable := t.config["table.enable"] == "true"
+	x := m.tableOf(t.id)
+	switch {
+	case x == nil && !enable:
+		return
+	case x == nil:
+		x = m.addTable(t)
+	case !enable:
+		x.enabledAt = 0
+	}
+	if enable && x.enabledAt == 0 {
+		x.enabledAt = m.now
+	}
+	x.Config = maps.Clone(t.config)
+	maps.DeleteFunc(x.Config, func(key, _ string) bool { return !strings.HasPrefix(key, "table.") || key == "table.enable" })
+}
+
+// addTable hashes the topic's id and the time for the table's id, and hashes that again while it is taken.
+func (m *Model) addTable(t *topic) *table {
+	x := &table{tableRow: tableRow{TopicID: t.id, TopicName: t.name, Name: m.freeTableName(t.name)}, offsets: map[partition]tableOffset{}}
+	seed, _ := hex.DecodeString(strings.ReplaceAll(string(t.id), "-", ""))
+	seed = binary.BigEndian.AppendUint64(seed, uint64(m.now))
+	for x.ID == "" || m.tables[x.ID] != nil {
+		sum := sha256.Sum256(seed)
+		seed = sum[:16]
+		_ = x.ID.UnmarshalText(hex.AppendEncode(nil, seed)) // it has the length of an id
+	}
+	x.Folder = fmt.Sprintf("%s-%x", t.name, seed)
+	for p, l := range t.logs {
+		x.offsets[p] = tableOffset{Next: l.start}
+	}
+	m.tables[x.ID] = x
+	return x
+}
+
+// tableWait reports whether a table still has time to read the records below end, which were appended by appendedAt.
+type tableWait func(end, appendedAt int64) bool
+
+func (m *Model) tableWait(at target, now int64) tableWait {
+	x := m.tableOf(at.TopicID)
+	return func(end, appendedAt int64) bool {
+		return x != nil && x.enabledAt != 0 && end > x.offsets[at.Partition].Next && now < max(appendedAt, x.enabledAt)+tableWaitMs
+	}
+}
+
+func (w tableWait) keeps(b batch) bool { return w(b.lastOffset+1, b.appendTimestamp) }
+
+func (m *Model) tableState(x *table) string {
+	t := m.topics[x.TopicID]
+	switch {
+	case x.mark == never:
+		return "purging"
+	case x.PurgeAt != 0:
+		return "dropped"
+	case t == nil || t.deletedAt != live:
+		return "detached"
+	case x.enabledAt == 0:
+		return "paused"
+	case t.migration.State != "":
+		return "waiting"
+	}
+	return "active"
+}
+
+func (m *Model) tableRow(x *table) tableRow {
+	row := x.tableRow
+	row.State = m.tableState(x)
+	if x.PurgeAt != 0 {
+		row.Problem = ""
+	}
+	return row
+}
+
+func (m *Model) listTables(struct{}) (any, string) {
+	rows := mapped(slices.Sorted(maps.Keys(m.tables)), func(id topicID) tableRow { return m.tableRow(m.tables[id]) })
+	brokers := []string{}
+	for _, id := range slices.Sorted(maps.Keys(m.brokers)) {
+		if b := m.brokers[id]; len(rows) > 0 && b.node != "" && !b.fenced {
+			brokers = append(brokers, b.node)
+		}
+	}
+	return map[string]any{"tables": rows, "brokers": brokers}, ""
+}
+
+type tableRef struct {
+	ID        topicID `json:"table_id,omitempty"`
+	Name      string  `json:"name,omitempty"`
+	TopicName string  `json:"topic_name,omitempty"`
+}
+
+type describedTable struct {
+	Error string `json:"error"`
+	tableRow
+	Partitions []tablePartition `json:"partitions"`
+}
+
+type tablePartition struct {
+	Partition partition `json:"partition"`
+	tableOffset
+	End          int64 `json:"end_offset"`
+	PendingSince int64 `json:"pending_since"`
+	PendingBytes int64 `json:"pending_bytes"`
+}
+
+func (m *Model) describeTable(r tableRef) (any, string) {
+	if r == (tableRef{}) || !slices.Contains([]tableRef{{ID: r.ID}, {Name: r.Name}, {TopicName: r.TopicName}}, r) {
+		return nil, invalidRequest
+	}
+	x := cmp.Or(m.tables[r.ID], m.tableNamed(r.Name))
+	if t := m.topicNamed(r.TopicName); t != nil {
+		x = m.tableOf(t.id)
+	}
+	if x == nil {
+		missing := tableRow{ID: zeroTopicID, TopicID: zeroTopicID, Config: map[string]string{}}
+		return describedTable{notFound, missing, []tablePartition{}}, ""
+	}
+	described := describedTable{noError, m.tableRow(x), []tablePartition{}}
+	if x.PurgeAt == 0 && described.State != "detached" {
+		logs := m.topics[x.TopicID].logs
+		for _, p := range slices.Sorted(maps.Keys(logs)) {
+			described.Partitions = append(described.Partitions, x.position(p, logs[p]))
+		}
+	}
+	return described, ""
+}
+
+func (x *table) position(p partition, l *log) tablePartition {
+	at := tablePartition{Partition: p, tableOffset: x.offsets[p].passing(l.start)}
+	at.Next = max(at.Next, l.start)
+	at.End = max(at.Next, l.lastStable())
+	if at.Next == at.End {
+		return at
+	}
+	at.PendingBytes = (l.byteSize()/(l.highWatermark-l.start) + 1) * (at.End - at.Next)
+	at.PendingSince = 1
+	if i := slices.IndexFunc(l.batches, func(b batch) bool { return b.lastOffset >= at.Next }); i >= 0 {
+		at.PendingSince = l.batches[i].oldestAppend()
+	}
+	return at
+}

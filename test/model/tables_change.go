@@ -1,0 +1,166 @@
+package model
+
+import "cmp"
+
+const staleVersion = "INVALID_UPDATE_VERSION"
+
+type tableResult struct {
+	Error string `json:"error"`
+}
+
+type commitTable struct {
+	ID          topicID      `json:"table_id"`
+	Version     natural      `json:"version"`
+	Location    string       `json:"location"`
+	Metadata    string       `json:"metadata"`
+	Writer      string       `json:"writer"`
+	Totals      tableTotals  `json:"totals"`
+	Ranges      []tableRange `json:"ranges,omitempty"`
+	DropsBefore int64        `json:"drops_before,omitempty"`
+}
+
+type tableRange struct {
+	Partition partition `json:"partition"`
+	From      natural   `json:"from"`
+	To        natural   `json:"to"`
+}
+
+func (r *commitTable) isWellFormed() bool {
+	for i, added := range r.Ranges {
+		if added.From > added.To || (i > 0 && added.Partition <= r.Ranges[i-1].Partition) {
+			return false
+		}
+	}
+	return r.Location != "" && r.Metadata != ""
+}
+
+func (m *Model) commitTable(r commitTable) (any, string) {
+	if !r.isWellFormed() {
+		return nil, invalidRequest
+	}
+	x := m.tables[r.ID]
+	if code := m.checkTableCommit(x, &r); code != noError {
+		return tableResult{code}, ""
+	}
+	for _, added := range r.Ranges {
+		o := x.offsets[added.Partition].passing(int64(added.From))
+		o.Next = int64(added.To)
+		x.offsets[added.Partition] = o
+	}
+	x.Version++
+	x.Location = r.Location
+	x.Metadata = r.Metadata
+	x.Writer = r.Writer
+	x.Totals = r.Totals
+	x.CommittedAt = m.now
+	x.mark = cmp.Or(x.mark, x.Version)
+	m.changed = true
+	return tableResult{noError}, ""
+}
+
+func (m *Model) checkTableCommit(x *table, r *commitTable) string {
+	if x == nil || x.PurgeAt != 0 {
+		return notFound
+	}
+	retention := number(x.Config, "table.retention.ms")
+	switch {
+	case x.Version != int64(r.Version):
+		return staleVersion
+	case len(r.Ranges) > 0 && m.tableState(x) != "active":
+		return invalidRequest
+	case r.DropsBefore != 0 && (retention == none || r.DropsBefore > m.now-retention):
+		return invalidRequest
+	}
+	for _, added := range r.Ranges {
+		l := m.log(target{x.TopicID, added.Partition})
+		next := natural(x.offsets[added.Partition].Next)
+		if l == nil || added.From < next || added.From > max(next, natural(l.start)) || int64(added.To) > max(l.start, l.lastStable()) {
+			return staleVersion
+		}
+	}
+	return noError
+}
+
+type reportTable struct {
+	ID       topicID `json:"table_id"`
+	IsDamage bool    `json:"is_damage"`
+	Text     string  `json:"text"`
+}
+
+func (m *Model) reportTable(r reportTable) (any, string) {
+	x := m.tables[r.ID]
+	if x == nil {
+		return tableResult{notFound}, ""
+	}
+	text := &x.Problem
+	if r.IsDamage {
+		text = &x.Damage
+	}
+	m.changed = *text != r.Text
+	*text = r.Text
+	return tableResult{noError}, ""
+}
+
+func (m *Model) dropTable(r tableRef) (any, string) {
+	x := m.tables[r.ID]
+	if x == nil {
+		return tableResult{notFound}, ""
+	}
+	if x.PurgeAt == 0 {
+		x.PurgeAt = m.now + m.cfg.UndeleteWindowMs
+		x.enabledAt = 0
+		if t := m.topics[x.TopicID]; t != nil {
+			delete(t.config, "table.enable")
+		}
+		m.changed = true
+	}
+	return tableResult{noError}, ""
+}
+
+func (m *Model) undeleteTable(r tableRef) (any, string) {
+	x := m.tables[r.ID]
+	switch {
+	case x == nil || x.mark == never:
+		return tableResult{notFound}, ""
+	case x.PurgeAt == 0:
+		return tableResult{noError}, ""
+	case m.tableOf(x.TopicID) != nil:
+		return tableResult{"DUPLICATE_RESOURCE"}, ""
+	}
+	if t := m.topics[x.TopicID]; t != nil {
+		x.TopicName = t.name
+	}
+	if m.tableNamed(x.Name) != nil {
+		x.Name = m.freeTableName(x.TopicName)
+	}
+	x.PurgeAt = 0
+	m.changed = true
+	return tableResult{noError}, ""
+}
+
+// TableMarkUpdate is the request of advance-table-mark. Only the leader proposes that, so it has no wire format and is in no trace.
+type TableMarkUpdate struct {
+	TableID topicID
+	Version int64
+	Release bool
+}
+
+func (m *Model) advanceTableMark(r TableMarkUpdate) (any, string) {
+	x := m.tables[r.TableID]
+	switch {
+	case x == nil || x.mark != r.Version:
+		return tableResult{staleVersion}, ""
+	case r.Release && (m.tableState(x) != "dropped" || m.now < x.PurgeAt):
+		return tableResult{invalidRequest}, ""
+	case r.Release:
+		x.mark = never
+	case x.mark == never:
+		delete(m.tables, x.ID)
+	case x.mark == x.Version:
+		x.mark = 0
+	default:
+		x.mark = x.Version
+	}
+	m.changed = true
+	return tableResult{noError}, ""
+}

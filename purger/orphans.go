@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -95,12 +96,15 @@ const (
 	maxConcurrentLookups = 16
 )
 
+// tableFileKey matches the files of Iceberg tables, which their own sweeper deletes. table.store.url may lie below the prefix.
+var tableFileKey = regexp.MustCompile(`-[0-9a-f]{32}/(metadata|data/[0-9-]+)/[0-9]+-[0-9]+-[0-9a-f]{32}-[^/]+$`)
+
 // FindOrphans compares the objects of a store with the files of the control plane. It first looks up each object among
 // the files, and then each file that has batches among the objects, one page at a time. Concurrent commits, deletions
 // and cleaning cause no false findings. It stops at the first failed lookup and returns the totals so far. An object
 // that could not be deleted is reported as a Finding with Err.
 //
-// An object is never an orphan if its key names another cluster, lies in an archive, or lies below a prefix that
+// An object is never an orphan if its key names another cluster, lies in an archive or a table, or lies below a prefix that
 // another cluster has claimed. This cluster's id comes from the index's method ClusterStatus; if the index lacks it,
 // every id counts as another cluster's. Any other object without a file is an orphan, so a shared bucket needs
 // objectstore.WithPrefix.
@@ -172,7 +176,7 @@ func (f *finder) lookUpObjects(ctx context.Context) error {
 		return failed == nil
 	}
 	err := f.objects.List(ctx, "", "", func(o objectstore.Object) bool {
-		if ops.InAnyArchive(o.Key) {
+		if ops.InAnyArchive(o.Key) || tableFileKey.MatchString(o.Key) {
 			return true
 		}
 		f.totals.Objects++

@@ -25,6 +25,7 @@ import (
 	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/tablerows"
@@ -288,6 +289,32 @@ func TestNoTableIsCreatedWhileABrokerHasAnotherStore(t *testing.T) {
 	launchBroker(t, brokerOf(c, n.Server))
 	created := n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > 0 && t.Problem == "" })
 	require.Contains(t, created.Location, c.Tables.StoreURL)
+}
+
+func TestTheFilesOfATableBelowThePrefixAreNoOrphans(t *testing.T) {
+	n := startTableNode(t, nil)
+	produce(t, n.Server, "one")
+	n.rows()
+	table := n.await(func(*ops.DescribeTableResponse) bool { return true })
+	require.NoError(t, n.store.Objects.Put(t.Context(), "stray", strings.NewReader("x"), 1))
+	totals, err := purger.FindOrphans(t.Context(), n.store.Objects, n.Plane(), purger.OrphanOptions{
+		ModifiedBefore: time.Now().Add(time.Hour), Delete: true, FormerClusters: []string{strings.TrimPrefix(table.Folder, "orders-")},
+	})
+	require.NoError(t, err)
+	require.EqualValues(t, 1, totals.Deleted)
+	require.Len(t, n.rows(), 1)
+}
+
+func TestARebuiltFileIsNoLongerDamage(t *testing.T) {
+	n := startTableNode(t, nil)
+	produce(t, n.Server, "one")
+	n.rows()
+	before := n.await(func(*ops.DescribeTableResponse) bool { return true })
+	require.NoError(t, n.store.FolderOf(&before.TableInfo).Delete(t.Context(), []string{before.Metadata}))
+	totals, err := runWorker(t, n.Server, "table-sweeper")
+	require.NoError(t, err)
+	require.EqualValues(t, 1, totals["files_damaged"])
+	n.await(func(t *ops.DescribeTableResponse) bool { return t.Metadata != before.Metadata && t.Damage == "" })
 }
 
 func TestATableMovesWithItsFolder(t *testing.T) {

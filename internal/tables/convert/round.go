@@ -180,7 +180,7 @@ func (r *round) shapeOf(key, value datum.Reader) *shape {
 
 // timestampOf returns the append time for a record whose own timestamp is missing, or is beyond what engines can show.
 func (r *round) timestampOf(ctx context.Context, c *cursor, record *kgo.Record) (int64, error) {
-	if ms := record.Timestamp.UnixMilli(); ms > 0 && ms <= datum.MaxMicros/1000 {
+	if ms := timestampMsOf(record); ms > 0 && ms <= datum.MaxMicros/1000 {
 		return ms, nil
 	}
 	if record.Offset < c.appendedBelow {

@@ -36,6 +36,12 @@ func withDamage(text string, d *iceberg.Damage) string {
 	return strings.TrimSpace(text + "\n" + describeDamage([]*iceberg.Damage{d}))
 }
 
+// withoutDamage removes a file from such a text.
+func withoutDamage(text string, d *iceberg.Damage) string {
+	lines := slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return strings.HasPrefix(line, d.Path) })
+	return strings.Join(lines, "\n")
+}
+
 // Check compares the current snapshot of a table with its folder, and returns the files that are lost or damaged. Of a data file it
 // checks the size. It reads only those that the table's description names already.
 func Check(ctx context.Context, folder *iceberg.Folder, t *ops.TableInfo) (damaged []*iceberg.Damage, _ error) {

@@ -259,7 +259,17 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 		return fmt.Errorf("%w: %s", errOvertaken, result.Message)
 	case change != nil:
 		f.commits.Inc()
+		f.reportRepair(ctx, t)
 	}
 	f.table = next
 	return nil
+}
+
+// reportRepair takes a file that a commit has just replaced out of the table's damage.
+func (f *follower) reportRepair(ctx context.Context, t *ops.DescribeTableResponse) {
+	if f.table.Repaired == nil {
+		return
+	}
+	report := &ops.ReportTableRequest{TableID: f.id, IsDamage: true, Text: withoutDamage(t.Damage, f.table.Repaired)}
+	_, _ = f.Plane.ReportTable(ctx, report) // the leader's next check does so too
 }

@@ -188,3 +188,27 @@ func (s *session) warnOfTable(ctx context.Context, topic *ops.DescribeTopicRespo
 		warn(s.cmd, fmt.Sprintf("the table lacks the last %s of the topic, and will not get them", counted(backlog.Records, "offset")))
 	}
 }
+
+// warnOfTableGap warns if a deletion takes records that the topic's table does not have yet.
+func (s *session) warnOfTableGap(ctx context.Context, topicName string, deletions []ops.DeleteRecords) {
+	t, err := s.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: topicName})
+	if err != nil || t.Error != ops.None {
+		return
+	}
+	var lacking int64
+	for _, d := range deletions {
+		i := slices.IndexFunc(t.Partitions, func(p ops.TablePartition) bool { return p.Partition == d.Partition })
+		if i < 0 {
+			continue
+		}
+		end := t.Partitions[i].EndOffset
+		if d.Offset >= 0 {
+			end = min(end, d.Offset)
+		}
+		lacking += max(end-t.Partitions[i].Offset, 0)
+	}
+	if lacking > 0 {
+		warn(s.cmd, fmt.Sprintf("the table %s lacks %s of those, and will not get them",
+			qualified(&t.TableInfo), counted(lacking, "offset")))
+	}
+}

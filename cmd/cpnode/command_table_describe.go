@@ -48,7 +48,8 @@ do not reach it, or if one of its files is lost or damaged.`,
 		if isListed {
 			s.addColumns(ctx, described)
 		}
-		return verdict(described.Problem == "" && t.Damage == "", s.print(described, func(p *printer) {
+		staysEmpty := t.Version == 0 && t.State == ops.TableDetached
+		return verdict(described.Problem == "" && t.Damage == "" && !staysEmpty, s.print(described, func(p *printer) {
 			printTable(p, described)
 			if isListed {
 				printQueries(p, t.Name, safetext.WithoutCredentials(s.flags.endpoints[0]))
@@ -100,12 +101,17 @@ func printTable(p *printer, t *describedTable) {
 	if t.Totals.Undecoded > 0 {
 		p.linef("undecoded %s; _kafka.error has the reasons", counted(t.Totals.Undecoded, "row"))
 	}
-	p.linef("lag       %s", describeBacklog(tables.BacklogOf(&t.DescribeTableResponse)))
-	if t.Version == 0 {
-		p.line("commit    none yet; engines find the table after the first, which takes a few seconds")
-	} else {
+	if t.State != ops.TableDetached { // what it lacked of its topic is no longer known
+		p.linef("lag       %s", describeBacklog(tables.BacklogOf(&t.DescribeTableResponse)))
+	}
+	switch {
+	case t.Version > 0:
 		p.linef("commit    %s, by %s", at(t.CommittedAt), t.Writer)
 		p.linef("location  %s", t.Location)
+	case t.State == ops.TableActive:
+		p.line("commit    none yet; engines find the table after the first, which takes a few seconds")
+	default:
+		p.linef("commit    none, so engines do not find the table; it gets none while it is %s", t.State)
 	}
 	printGaps(p, t.Partitions)
 	if t.Problem != "" {

@@ -41,6 +41,7 @@ func topicDeleteRecordsCommand() *cobra.Command {
 			r.Requests = append(r.Requests, ops.DeleteRecords{TopicID: topic.TopicID, Partition: int32(partition), Offset: (*before)[text]})
 		}
 		warnOfEach(s.cmd, topicadmin.SchemasWarnings(topic.TopicName))
+		s.warnOfTableGap(ctx, topic.TopicName, r.Requests)
 		if err := confirmed(s.cmd, *yes,
 			fmt.Sprintf("Delete the records of topic %s before these offsets? This cannot be undone.", topic.TopicName)); err != nil {
 			return err

@@ -16,18 +16,24 @@ import (
 	"github.com/cpnode/cpnode/server"
 )
 
-// archiveTable leaves a stopped cluster's archive in objects, and returns a backup. Its topic orders is a table with one row.
-func archiveTable(t *testing.T, objects, tableStoreURL string) (backup string) {
+// tableNodeConfig has no Kafka listener, so its tables get no commit.
+func tableNodeConfig(t *testing.T, objects string) server.Config {
 	c := server.DefaultConfig()
 	c.Node.NodeID = "a"
 	c.Node.DataDir = t.TempDir()
 	c.Node.RaftAddr = "127.0.0.1:0"
 	c.HTTPAddr = "127.0.0.1:0"
+	c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: objects}
+	c.Logger = slog.New(slog.DiscardHandler)
+	return c
+}
+
+// archiveTable leaves a stopped cluster's archive in objects, and returns a backup. Its topic orders is a table with one row.
+func archiveTable(t *testing.T, objects, tableStoreURL string) (backup string) {
+	c := tableNodeConfig(t, objects)
 	c.KafkaAddr = "127.0.0.1:0"
 	c.Kafka.TableMaxLag = 100 * time.Millisecond
-	c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: objects}
 	c.Tables.StoreURL = tableStoreURL
-	c.Logger = slog.New(slog.DiscardHandler)
 	s, err := server.Start(t.Context(), c)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, s.Close()) }()

@@ -85,9 +85,16 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 	h.onceReady(tables.NewConverter(tables.Config{
 		Plane: plane, Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
-		CheckStore: func(ctx context.Context) error { return h.checkTableStores(ctx, plane) },
+		CheckStore: func(ctx context.Context) error { return h.checkTableStores(ctx, plane) }, Produced: h.produceRequests,
 	}).Run)
 	return nil
+}
+
+func (h *host) produceRequests() (count uint64) {
+	if kafka := h.kafka.Load(); kafka != nil {
+		count, _ = kafka.ProduceLatency()
+	}
+	return count
 }
 
 // checkTableStores returns an error unless all running nodes and brokers have the same table.store.url. Even a broker of the majority

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/tables/convert"
+	"github.com/cpnode/cpnode/internal/tables/datafile"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
@@ -30,7 +31,6 @@ const (
 	minFileBytes, maxFileBytes = 8 << 20, 128 << 20
 	// workBytes is what a round or a pass takes beside its files.
 	workBytes = 48 << 20
-	maxCores  = 4
 )
 
 // Config configures a Converter.
@@ -44,6 +44,8 @@ type Config struct {
 	Dial      func() (net.Conn, error)
 	ClusterID func() string
 	Lineage   func() store.Lineage
+	// Produced counts the broker's produce requests.
+	Produced func() uint64
 	// Registry is called once there is a table.
 	Registry func() *convert.Registry
 	// DefaultMaxLag replaces the default of table.max.lag.ms, unless it is 0.
@@ -59,7 +61,7 @@ type Converter struct {
 	registry  func() *convert.Registry
 	fileBytes int64
 	memory    *semaphore.Weighted
-	cores     *semaphore.Weighted
+	cores     *datafile.Cores
 	brokers   atomic.Pointer[[]string]
 	now       func() time.Time
 
@@ -72,8 +74,7 @@ func NewConverter(config Config) *Converter {
 	c.registry = sync.OnceValue(config.Registry)
 	c.fileBytes = min(max(debug.SetMemoryLimit(-1)/8, minFileBytes), maxFileBytes)
 	c.memory = semaphore.NewWeighted(c.fileBytes + workBytes + workBytes/4) // one large round, and small ones beside it
-	// The other half of the cores is always free for producers and consumers.
-	c.cores = semaphore.NewWeighted(int64(min(max(runtime.GOMAXPROCS(0)/2, 1), maxCores)))
+	c.cores = datafile.NewCores(runtime.GOMAXPROCS(0), config.Produced)
 	m := worker.Metrics{Prefix: "table", Registerer: config.Registerer}
 	c.rows = m.Counter("rows_total", "Rows that this broker has committed to Iceberg tables.")
 	c.undecoded = m.Counter("undecoded_rows_total", "Those of them that have a reason in _kafka.error.")

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/internal/tables/columns"
@@ -95,7 +94,8 @@ func (l *life) commit(c *iceberg.Change) {
 
 func (l *life) pass() error {
 	result, err := maintain.Run(l.Context(), &maintain.Job{
-		Rules: l.rules, Folder: l.folder, Table: l.table, Totals: l.row.Totals, Origin: l.origin(), Cores: semaphore.NewWeighted(1),
+		Rules: l.rules, Folder: l.folder, Table: l.table, Totals: l.row.Totals, Origin: l.origin(),
+		Cores: datafile.NewCores(1, func() uint64 { return 0 }),
 	})
 	l.lastPass = l.rules.Now
 	if result.Change != nil {

@@ -99,7 +99,8 @@ func (d *days) flush(ctx context.Context, number iceberg.Day) error {
 	if rows.size == 0 {
 		return nil
 	}
-	if err := d.Cores.Acquire(ctx, 1); err != nil {
+	release, err := d.Cores.Acquire(ctx)
+	if err != nil {
 		return err
 	}
 	if rows.file != nil && rows.file.Layout != d.layout {
@@ -118,7 +119,7 @@ func (d *days) flush(ctx context.Context, number iceberg.Day) error {
 	d.buffered -= waiting.size
 	file.encoding.Add(1)
 	d.encoders.Go(func() error {
-		defer d.Cores.Release(1)
+		defer release()
 		defer file.encoding.Done()
 		return d.encode(file, &waiting)
 	})

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/datum"
@@ -36,8 +35,7 @@ type Job struct {
 	// Dial connects to the broker of this process.
 	Dial     func() (net.Conn, error)
 	Registry *Registry
-	// Cores has a unit for each row group that may be encoded at once.
-	Cores *semaphore.Weighted
+	Cores    *datafile.Cores
 
 	Table  *ops.DescribeTableResponse
 	Folder *iceberg.Folder

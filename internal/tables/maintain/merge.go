@@ -91,10 +91,11 @@ func (p *pass) append(ctx context.Context, merged *datafile.File, d *download) e
 	if d.err != nil {
 		return d.err
 	}
-	if err := p.Cores.Acquire(ctx, 1); err != nil {
+	release, err := p.Cores.Acquire(ctx)
+	if err != nil {
 		return err
 	}
-	defer p.Cores.Release(1)
+	defer release()
 	if err := merged.Append(d.content, d.File.Rows); err != nil {
 		return &iceberg.Damage{Path: d.File.Path, Err: err}
 	}

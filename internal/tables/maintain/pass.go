@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
-	"golang.org/x/sync/semaphore"
 
+	"github.com/cpnode/cpnode/internal/tables/datafile"
 	"github.com/cpnode/cpnode/internal/tables/iceberg"
 	"github.com/cpnode/cpnode/store"
 )
@@ -22,8 +22,7 @@ type Job struct {
 	Table  *iceberg.Table
 	Totals store.TableTotals
 	Origin iceberg.Origin
-	// Cores has a unit for each file that may be encoded at once.
-	Cores *semaphore.Weighted
+	Cores  *datafile.Cores
 }
 
 // Result is what a pass has prepared.

@@ -77,8 +77,9 @@ func (s *session) findTable(ctx context.Context, name string) (*ops.DescribeTabl
 			return nil, err
 		case t.Error != ops.None:
 		case found != nil && found.TableID != t.TableID:
-			return nil, fmt.Errorf("%s names two tables: say %s for that of topic %s (%s), or %s for that of topic %s (%s)",
-				name, found.TableID, found.TopicName, found.State, t.TableID, t.TopicName, t.State)
+			return nil, fmt.Errorf("%s names two tables: say %s for %s of topic %s (%s), or %s for %s of topic %s (%s)", name,
+				found.TableID, qualified(&found.TableInfo), found.TopicName, found.State,
+				t.TableID, qualified(&t.TableInfo), t.TopicName, t.State)
 		default:
 			found = t
 		}
@@ -184,6 +185,9 @@ func (s *session) warnOfTable(ctx context.Context, topic *ops.DescribeTopicRespo
 		return
 	}
 	warn(s.cmd, fmt.Sprintf("the table %s stays, with its rows; `%s table drop %s` deletes it", qualified(&t.TableInfo), program, t.Name))
+	if ms := topicconfig.TableRetentionMs.Of(t.Config); ms >= 0 {
+		warn(s.cmd, fmt.Sprintf("table.retention.ms=%d goes on dropping its days, and cannot be changed without the topic", ms))
+	}
 	if backlog := tables.BacklogOf(t); backlog.Records > 0 {
 		warn(s.cmd, fmt.Sprintf("the table lacks the last %s of the topic, and will not get them", counted(backlog.Records, "offset")))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/internal/tables/columns"
 	"github.com/cpnode/cpnode/internal/tables/iceberg"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -100,6 +101,9 @@ func printTable(p *printer, t *describedTable) {
 	p.linef("rows      %d, in %s of %s", t.Totals.Rows, counted(t.Totals.Files, "file"), size(t.Totals.Bytes))
 	if t.Totals.Undecoded > 0 {
 		p.linef("undecoded %s; _kafka.error has the reasons", counted(t.Totals.Undecoded, "row"))
+	}
+	if ms := topicconfig.TableRetentionMs.Of(t.Config); ms >= 0 {
+		p.linef("retention days older than %s are dropped", duration(ms/1000))
 	}
 	if t.State != ops.TableDetached { // what it lacked of its topic is no longer known
 		p.linef("lag       %s", describeBacklog(tables.BacklogOf(&t.DescribeTableResponse)))

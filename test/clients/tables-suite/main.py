@@ -2,6 +2,7 @@
 import os
 import re
 import sys
+import time
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -131,11 +132,14 @@ def manual(suite: Suite) -> None:
     codec = avro(suite.cluster.registry, record("Row", id="int", city="string"))
     for key, city in (1, "Ulm"), (2, "Bonn"), (1, "Kiel"), (3, "Jena"), (2, None), (3, None), (3, "Hof"):
         topic.write(codec if city else None, city and {"id": key, "city": city}, str(key).encode())
+    moved_at = int(time.time() * 1000)
+    for step, (partition, city) in enumerate([(0, "Ulm")] * 10 + [(1, "Gera")]):  # the newest row has the lower offset
+        topic.write(codec, {"id": 4, "city": city}, b"4", partition=partition, timestamp=moved_at + step)
     topic.consume()
     with suite.check("the view of the manual"):
         page = (Path(__file__).parents[3] / "docs/tables.md").read_text()
         suite.duckdb.db.sql(re.findall(r"CREATE VIEW customers [^;]*;", page)[0])
-        assert suite.duckdb.db.sql("SELECT id, city FROM customers ORDER BY id").fetchall() == [(1, "Kiel"), (3, "Hof")]
+        assert suite.duckdb.db.sql("SELECT id, city FROM customers ORDER BY id").fetchall() == [(1, "Kiel"), (3, "Hof"), (4, "Gera")]
     with suite.check("the printed queries"):
         assert len(suite.duckdb.sql(suite.duckdb.printed_query)) == 1
         assert len(suite.pyiceberg.run_printed()) == 1

@@ -32,7 +32,7 @@ func fitContainer(c *config.Config, containerLimit memlimit.Provider) {
 	}
 	container := int64(min(limit, math.MaxInt64))
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(container - min(outsideHeap, container/4))
+		debug.SetMemoryLimit(container - min(outsideHeap, container/2))
 	}
 	shrinkBudgets(c, container)
 	c.Logger.Info("memory is limited", "container_mib", container>>20, "heap_mib", debug.SetMemoryLimit(-1)>>20,

@@ -24,7 +24,7 @@ func TestHeapLimitFollowsTheContainer(t *testing.T) {
 
 	t.Setenv("GOMEMLIMIT", "")
 	require.EqualValues(t, 7680<<20, limitWith(memlimit.Limit(8<<30)))
-	require.EqualValues(t, 768<<20, limitWith(memlimit.Limit(1<<30)))
+	require.EqualValues(t, 512<<20, limitWith(memlimit.Limit(1<<30)), "merging and compaction map 360 MiB")
 	require.EqualValues(t, before, limitWith(func() (uint64, error) { return 0, memlimit.ErrNoLimit }))
 
 	t.Setenv("GOMEMLIMIT", "off")

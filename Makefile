@@ -15,14 +15,14 @@ all: build lint test
 build:
 	go build -o bin/cpnode ./cmd/cpnode
 
-# The tests without the long ones: those that say so to testing.Short().
+# The tests without the long ones: those that say so to testing.Short(), or have the build tag long.
 SHORT ?= -short
 
 test:
 	go run ./test/suite $(SHORT) $(PACKAGES)
 
 test-all:
-	@$(MAKE) --no-print-directory test SHORT=
+	@$(MAKE) --no-print-directory test SHORT=-tags=long
 
 # make lint does the vetting.
 RACE := go test -race -short -vet=off -ldflags=-w
@@ -43,7 +43,7 @@ race-some:
 # Fills the build cache for race-some and test.
 precompile:
 	go list -race -export -test $(RACY) ./raftnode ./store >/dev/null
-	go list -export -test ./... >/dev/null
+	go list -tags=long -export -test ./... >/dev/null
 
 # The linter includes the analyzers of go vet.
 lint: $(LINTER) $(RULES)
@@ -102,7 +102,7 @@ fuzz:
 	@git grep -h -o -E '^func Fuzz\w+' -- '*_test.go' | cut -c6- | while read -r target; do \
 		package=./$$(dirname "$$(git grep -l "^func $$target(" -- '*_test.go')"); \
 		echo "== $$package $$target"; \
-		go test -tags fuzz -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; \
+		go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; \
 	done
 
 cover:

@@ -1,7 +1,3 @@
-// Building fuzz targets instruments all that their package imports, which takes minutes for
-// the libraries here: see openapi_fuzz_test.go.
-//go:build !fuzz
-
 package api
 
 import (
@@ -14,10 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/pb33f/jsonschema/v6"
-	"github.com/pb33f/libopenapi"
-	validator "github.com/pb33f/libopenapi-validator"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
@@ -59,22 +53,6 @@ func pointer(at string) string {
 		return "/paths/" + strings.ReplaceAll(path, "/", "~1") + "/post" + rest
 	}
 	return at
-}
-
-func TestDocumentIsOpenAPI31(t *testing.T) {
-	t.Parallel()
-	document, err := libopenapi.NewDocument(OpenAPI())
-	require.NoError(t, err)
-	require.Equal(t, "3.1.0", document.GetVersion())
-	_, err = document.BuildV3Model()
-	require.NoError(t, err, "references resolve")
-	v, errs := validator.NewValidator(document)
-	require.Empty(t, errs)
-	valid, problems := v.ValidateDocument()
-	for _, p := range problems {
-		t.Errorf("%s: %s %v", p.Message, p.Reason, p.SchemaValidationErrors)
-	}
-	require.True(t, valid)
 }
 
 // described is the part of the document that the tests look at.

@@ -2,6 +2,7 @@ package pruner
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -30,6 +32,8 @@ const (
 	// abortInterval is the time between cycles. It delays an abort at most twice: until the transaction is first seen,
 	// and after its timeout.
 	abortInterval = 400 * time.Millisecond
+	// watchInterval bounds what a change of leader adds to a timeout.
+	watchInterval = 2 * time.Second
 	// concurrentAborts is how many aborts are in progress at a time, so that they share Raft writes when many producers
 	// have died together.
 	concurrentAborts = 32
@@ -46,6 +50,7 @@ type TransactionAborter struct {
 	// transaction was first listed.
 	monotonic func() time.Time
 	firstSeen map[ops.AbortTransactionRequest]time.Time
+	listing   sync.Mutex // guards firstSeen
 }
 
 // AbortTotals counts the work of one cycle of a TransactionAborter.
@@ -70,6 +75,14 @@ func (a *TransactionAborter) Run(ctx context.Context) {
 	})
 }
 
+// Watch notes the open transactions until ctx ends, and aborts none. It is for a node that may become the leader. After a rolling
+// restart the clocks are in doubt, and each new leader would otherwise begin the timeouts again.
+func (a *TransactionAborter) Watch(ctx context.Context) {
+	for sleep.For(ctx, watchInterval) == nil {
+		_, _ = a.findDue(ctx) // a node that cannot read its state keeps what it has seen
+	}
+}
+
 // RunOnce aborts all transactions that have timed out. The totals are accurate even with an error.
 func (a *TransactionAborter) RunOnce(ctx context.Context) (AbortTotals, error) {
 	var aborted atomic.Int64
@@ -92,6 +105,8 @@ func (a *TransactionAborter) RunOnce(ctx context.Context) (AbortTotals, error) {
 // which may lag. Each request therefore names the exact producer epoch and transaction number, so that it cannot abort
 // a later transaction of the same id.
 func (a *TransactionAborter) findDue(ctx context.Context) (due []ops.AbortTransactionRequest, err error) {
+	a.listing.Lock()
+	defer a.listing.Unlock()
 	seen := make(map[ops.AbortTransactionRequest]time.Time, len(a.firstSeen))
 	r := ops.ListTransactionsRequest{Open: true, Limit: a.pageSize}
 	for more := true; more; {

@@ -1,6 +1,7 @@
 package pruner
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -79,6 +80,24 @@ func TestTimeoutsAreMonotonicWhileClocksAreInDoubt(t *testing.T) {
 	require.Zero(t, run(), "the next transaction has its own time")
 	*monotonic = monotonic.Add(time.Second)
 	require.EqualValues(t, 1, run())
+}
+
+func TestANewLeaderDoesNotBeginATimeoutAgain(t *testing.T) {
+	c := newCluster(t)
+	c.deps.KnowsAge = func(time.Duration) bool { return false }
+	c.begin("t", time.Minute)
+	a := NewTransactionAborter(c, DefaultConfig(), c.deps)
+	ctx, stop := context.WithCancel(t.Context())
+	a.monotonic = func() time.Time {
+		stop()
+		return time.Unix(1, 0)
+	}
+	a.Watch(ctx)
+
+	a.monotonic = func() time.Time { return time.Unix(61, 0) }
+	totals, err := a.RunOnce(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, totals.Aborted)
 }
 
 func TestUnusedTransactionalIDsExpire(t *testing.T) {

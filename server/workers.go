@@ -95,7 +95,11 @@ func (w *workerSet) startStateWorkers() {
 	onLeader(w, retentionEnforcer, pruner.NewRetentionEnforcer(w.plane, c.Pruner, w.deps), retentionTotals)
 	onLeader(w, producerExpirer, pruner.NewProducerExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, offsetExpirer, pruner.NewOffsetExpirer(w.plane, c.Pruner, w.deps), expireTotals)
-	onLeader(w, transactionAborter, pruner.NewTransactionAborter(w.plane, c.Pruner, w.deps), abortTotals)
+	aborter := pruner.NewTransactionAborter(w.plane, c.Pruner, w.deps)
+	onLeader(w, transactionAborter, aborter, abortTotals)
+	if c.runs(transactionAborter) {
+		w.background(aborter.Watch)
+	}
 	onLeader(w, transactionExpirer, pruner.NewTransactionExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, fenceExpirer, pruner.NewFenceExpirer(w.plane, c.Pruner, w.deps), expireTotals)
 	onLeader(w, replayExpirer, pruner.NewReplayExpirer(w.plane, c.Pruner, w.deps), expireTotals)

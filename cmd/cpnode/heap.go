@@ -38,6 +38,10 @@ func fitContainer(c *config.Config, containerLimit memlimit.Provider) {
 	c.Logger.Info("memory is limited", "container_mib", container>>20, "heap_mib", debug.SetMemoryLimit(-1)>>20,
 		"fetch.cache.max.bytes", c.Kafka.CacheBytes, "kafka.request.memory.bytes", c.Kafka.MemoryBytes,
 		"request.memory.bytes", c.RequestMemory)
+	if debug.SetMemoryLimit(-1) > container || c.Kafka.CacheBytes+c.Kafka.MemoryBytes > container {
+		c.Logger.Warn("the settings allow more memory than the limit, so the process may be killed under load: "+
+			"lower GOMEMLIMIT, fetch.cache.max.bytes or kafka.request.memory.bytes", "container_mib", container>>20)
+	}
 	if container < safeContainer {
 		c.Logger.Warn("the memory limit is below 1 GiB, so the process may be killed under load: raise it", "container_mib", container>>20)
 	}

@@ -35,6 +35,8 @@ type Point struct {
 	Digest    string `json:"digest"`
 	BaseIndex uint64 `json:"base_index"`
 	Segments  int    `json:"segments"` // applied to the base
+	// BeyondGap is the newest archived entry if it cannot be restored, because the upload of an earlier segment has not ended.
+	BeyondGap uint64 `json:"beyond_gap,omitempty"`
 }
 
 // Replay writes the selected state to a new state file at path. It verifies the checksums of all that it reads, and
@@ -168,6 +170,7 @@ func (r *replayer) extract(ctx context.Context, c *catalog, path string) error {
 
 // advance applies the segments that follow the state, and checks that it may be restored.
 func (r *replayer) advance(ctx context.Context, c *catalog) error {
+	r.point.BeyondGap = 0
 	err := r.applyChain(ctx, c)
 	if err != nil && ctx.Err() == nil {
 		return fmt.Errorf("%w; %s", err, describeRanges(without(c, r.point.Index).ranges()))
@@ -181,6 +184,8 @@ func (r *replayer) advance(ctx context.Context, c *catalog) error {
 		return fmt.Errorf("--to is after the newest entry; %s", describeRanges(c.ranges()))
 	case r.point.Index < c.floor():
 		return fmt.Errorf("entry %d is below the floor, so its objects may be deleted; %s", r.point.Index, describeRanges(c.ranges()))
+	case !done && r.last < c.tail():
+		r.point.BeyondGap = c.tail()
 	}
 	return nil
 }

@@ -45,6 +45,7 @@ func TestArchiveEndsBeforeAnUploadThatWasOvertaken(t *testing.T) {
 	reached, err := replay(t, archive.Source{Objects: objects})
 	require.NoError(t, err)
 	require.Equal(t, before.Digest.String(), reached.Digest)
+	require.Greater(t, reached.BeyondGap, reached.Index)
 	require.Positive(t, n.status().LagMs)
 
 	// The next leader fills the gap from its log, and needs no base for it.
@@ -53,10 +54,14 @@ func TestArchiveEndsBeforeAnUploadThatWasOvertaken(t *testing.T) {
 	bases := objects.putCount("/complete-")
 	n = start(t, n.config)
 	n.mustWrite()
+	written := n.meta() // a new leader may make entries of its own afterwards
 	n.mustRun("archiver")
+	reached, err = replay(t, archive.Source{Objects: objects, ToIndex: written.AppliedIndex})
+	require.NoError(t, err)
+	require.Equal(t, written.Digest.String(), reached.Digest)
 	reached, err = replay(t, archive.Source{Objects: objects})
 	require.NoError(t, err)
-	require.Equal(t, n.meta().Digest.String(), reached.Digest)
+	require.Zero(t, reached.BeyondGap)
 	require.Equal(t, bases, objects.putCount("/complete-"))
 
 	// Once later segments have counted on it, its loss is damage.

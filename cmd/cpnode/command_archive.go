@@ -120,6 +120,15 @@ func describePoint(p archive.Point) string {
 		p.ClusterID, p.Index, at(p.TimeMs), max(0, time.Since(time.UnixMilli(p.TimeMs))).Round(time.Second))
 }
 
+// warnOfGap says that a state is older than the archive's newest segments.
+func warnOfGap(cmd *cobra.Command, p archive.Point) {
+	if p.BeyondGap == 0 {
+		return
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the cluster had reached index %d, but the upload of the segment after index %d has not ended. "+
+		"A restore lacks all later changes, including acknowledged records.\n", p.BeyondGap, p.Index)
+}
+
 func archiveVerifyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "verify",
@@ -148,6 +157,7 @@ no running cluster and changes nothing in the store. Exits 1 on any finding.`,
 		if err != nil {
 			return err
 		}
+		warnOfGap(cmd, found.Point)
 		return verdict(found.Clean, output.print(cmd, found, func(p *printer) { printVerified(p, found) }))
 	}
 	return c

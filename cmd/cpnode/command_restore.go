@@ -151,6 +151,7 @@ func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
 	report, point, err := archive.Restore(cmd.Context(),
 		archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: notice, Confirm: func(p archive.Point) error {
 			fmt.Fprintln(cmd.ErrOrStderr(), "replayed "+describePoint(p))
+			warnOfGap(cmd, p)
 			nameCluster(cmd, "Cluster "+p.ClusterID)
 			return confirmed(cmd, *f.yes || f.readOnly,
 				"Take the prefix over with this state? The previous cluster ends, and what it acknowledged later is lost.")

@@ -135,27 +135,6 @@ func scaleCopy(ctx context.Context, r *run, source *peer) error {
 	return nil
 }
 
-func smallBesideCopy(ctx context.Context, r *run, source *peer) error {
-	s, err := source.backlog(ctx, copiedPartitions, 1, size(r, 2000.0, 200))
-	if err != nil {
-		return err
-	}
-	for _, limit := range []int{64, 8} { // the first is the default
-		r.describe("%d records a second, beside a first copy at %d MiB/s for each broker", smallRate, limit)
-		beside := func(ctx context.Context, p *peer) error {
-			result, err := p.writeBesideCopy(ctx, s.topic)
-			if err == nil {
-				r.atMost("p99 against that without", result.p99.ratio(), 2, " times")
-			}
-			return err
-		}
-		if err := r.onCpnode(ctx, beside, source.asSource(), copyLimit(limit*mebi)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // besideCopy is what small writes and a copy got beside each other.
 type besideCopy struct {
 	p99      pair

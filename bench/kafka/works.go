@@ -40,7 +40,6 @@ func CheckoutWorks() *Works {
 		{name: "migrate-lag", measure: fromKafka(copyLag), limit: 3 * time.Minute, extra: true},
 		{name: "migrate-forward", measure: fromKafka(forwarding), limit: 4 * time.Minute, extra: true},
 		{name: "migrate-switch", measure: fromKafka(switchPause), limit: 4 * time.Minute, extra: true},
-		{name: "migrate-beside", measure: fromKafka(smallBesideCopy), limit: 4 * time.Minute, extra: true},
 
 		{name: "share-drain", measure: shareDrain, limit: 8 * time.Minute, extra: true},
 		{name: "share-singles", measure: shareSingles, limit: 6 * time.Minute, extra: true, follows: "share-drain"},

@@ -35,7 +35,10 @@ var inlineMutations = []mutation.Row{
 	{"wide producers queue without a bound", "broker/internal/write/backpressure.go",
 		"\tw.awaitCommits(s, stop)\n", "",
 		test("./broker/internal/write", "TestWideProducersPutABoundedBacklogBeforeOthers")},
+	{"new busy producers take the rate of steady quiet ones", "broker/internal/write/fairness.go",
+		" || (b.steady && !path.steadyRate.high)", "",
+		test("./broker/internal/write", "TestASteadyQuietProducerStaysInlineWhenManyBusyOnesBegin")},
 	{"busy producer takes the rate of quiet ones", "broker/internal/write/fairness.go",
-		"return !path.rate.high || (b.quiet && !path.quietRate.high)", "return !path.rate.high",
+		" || (b.quiet && !path.quietRate.high)", "",
 		test("./broker/internal/write", "TestQuietProducersStayInlineBesideABusyOne")},
 }

@@ -37,7 +37,16 @@ func (w *Writer) addsToBacklog(s *Sender) bool {
 // isQuiet reports whether a sender stays quiet with a request of so many bytes. It needs the writer's mu, as countSmall does.
 func (path *inlinePath) isQuiet(s *Sender, bytes int, now time.Time) bool {
 	s.small.add(0, now)
+	if s.small.sum == 0 {
+		s.smallSince = now
+	}
 	return (s.small.sum+int64(bytes))/rateSeconds < path.rate.limit/quietDivisor
+}
+
+// isSteady reports whether a sender has been sending for the rate's whole window. Until then a busy one also looks quiet, so many
+// that begin together would take the rate of the quiet ones.
+func (s *Sender) isSteady(now time.Time) bool {
+	return now.Sub(s.smallSince) >= rateSeconds*time.Second
 }
 
 // countSmall adds a small batch to the rates that decide whether such batches go inline.
@@ -47,9 +56,12 @@ func (path *inlinePath) countSmall(b *Batch, now time.Time) {
 	if b.quiet {
 		path.quietRate.add(len(b.Records), now)
 	}
+	if b.steady {
+		path.steadyRate.add(len(b.Records), now)
+	}
 }
 
 // hasRateFor reports whether the rate of small batches lets one go inline.
 func (path *inlinePath) hasRateFor(b *Batch) bool {
-	return !path.rate.high || (b.quiet && !path.quietRate.high)
+	return !path.rate.high || (b.quiet && !path.quietRate.high) || (b.steady && !path.steadyRate.high)
 }

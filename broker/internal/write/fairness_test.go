@@ -92,3 +92,19 @@ func TestQuietProducersStayInlineBesideABusyOne(t *testing.T) {
 		l.verify(t)
 	})
 }
+
+func TestASteadyQuietProducerStaysInlineWhenManyBusyOnesBegin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newInlineWriter()
+		quiet := l.sender
+		require.True(t, l.steadily(10, 11*time.Second))
+		for range 80 {
+			l.sender = new(Sender)
+			l.send(2, 60_000)
+		}
+		time.Sleep(time.Second)
+		l.sender = quiet
+		require.LessOrEqual(t, <-l.send(0, 10), inlineInterval)
+		l.verify(t)
+	})
+}

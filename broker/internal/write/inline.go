@@ -45,11 +45,13 @@ type inlinePath struct {
 	small, bulk inlineQueue
 	rate        rate // of the small batches without forceInline, whether they go inline or not
 	quietRate   rate // of those of them whose senders are quiet
+	steadyRate  rate // of those of the quiet ones whose senders are steady too
 }
 
 func newInlinePath(config *Config) *inlinePath {
 	path := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
 	path.quietRate = rate{limit: config.InlineRateBytes / allQuietDivisor, began: path.rate.began}
+	path.steadyRate = path.quietRate
 	if path.plane = config.Inline; path.plane == nil {
 		return path
 	}

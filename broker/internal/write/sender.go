@@ -23,6 +23,7 @@ type Sender struct {
 	round                   round
 	small                   rate // its contribution to the broker's rate of small batches
 	inObjects               rate
+	smallSince              time.Time // when it began to send small batches, after a pause of the rate's window
 
 	lastInline  uint64       // the serial of its last batch that was written inline
 	objectBytes atomic.Int64 // of its pending batches in objects; read without mu

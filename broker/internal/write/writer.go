@@ -180,6 +180,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 			b.Deadline = b.Deadline.Add(overloadGrace)
 		}
 		b.quiet = quiet
+		b.steady = quiet && s.isSteady(now)
 		b.senderBytes = senderBytes
 		b.forceInline = (heldBack || b.Latency == ops.LatencyLow || w.mayBeOvertaken(b)) && w.inline.canForceInline(b)
 		if !b.forceInline && w.inline.isSmall(b) {

@@ -166,7 +166,7 @@ func TestVerifyBesideDeletionFindsNothing(t *testing.T) {
 				}
 				return nil
 			})
-			v, err := internalrestore.Verify(t.Context(), archive.Source{Objects: reader}, internalrestore.TableStores{Objects: reader})
+			v, err := internalrestore.Verify(t.Context(), archive.Source{Objects: reader})
 			require.NoError(t, err)
 			require.True(t, raced && v.Clean, v)
 		})

@@ -153,7 +153,7 @@ no running cluster and changes nothing in the store. Exits 1 on any finding.`,
 		source.Objects = objects
 		stores, closeOwn := openTableStores(cmd, objects, nil)
 		defer closeOwn()
-		found, err := restore.Verify(cmd.Context(), source, stores)
+		found, err := restore.VerifyWithTables(cmd.Context(), source, stores)
 		if err != nil {
 			return err
 		}

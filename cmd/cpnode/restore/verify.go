@@ -26,7 +26,12 @@ const verifyAttempts = 3
 
 // Verify replays an archive in a temporary directory, checks the state, and looks up its objects. An object that a
 // running owner has rightly deleted meanwhile is no finding. The program must call store.ChildMain.
-func Verify(ctx context.Context, from archive.Source, stores TableStores) (Verification, error) {
+func Verify(ctx context.Context, from archive.Source) (Verification, error) {
+	return VerifyWithTables(ctx, from, TableStores{Objects: from.Objects})
+}
+
+// VerifyWithTables is Verify for a cluster whose tables may lie in a store of their own.
+func VerifyWithTables(ctx context.Context, from archive.Source, stores TableStores) (Verification, error) {
 	for range verifyAttempts {
 		v, err := verifyOnce(ctx, from, stores)
 		if err != nil || (v.Objects.Missing == 0 && !v.Tables.HasDamage()) || v.State.Err() != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/kafkaclient"
+	"github.com/cpnode/cpnode/internal/recordtime"
 )
 
 // positionHelp is for the help of the verbs that take one.
@@ -141,9 +142,11 @@ var recordFields = map[string]func(*kgo.Record) []byte{
 	"topic":     func(r *kgo.Record) []byte { return []byte(r.Topic) },
 	"partition": func(r *kgo.Record) []byte { return strconv.AppendInt(nil, int64(r.Partition), 10) },
 	"offset":    func(r *kgo.Record) []byte { return strconv.AppendInt(nil, r.Offset, 10) },
-	"timestamp": func(r *kgo.Record) []byte { return r.Timestamp.UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z") },
-	"key":       func(r *kgo.Record) []byte { return r.Key },
-	"value":     func(r *kgo.Record) []byte { return r.Value },
+	"timestamp": func(r *kgo.Record) []byte {
+		return time.UnixMilli(recordtime.Millis(r)).UTC().AppendFormat(nil, "2006-01-02T15:04:05.000Z")
+	},
+	"key":   func(r *kgo.Record) []byte { return r.Key },
+	"value": func(r *kgo.Record) []byte { return r.Value },
 	"headers": func(r *kgo.Record) []byte {
 		return []byte(strings.Join(nameEach(r.Headers, func(h kgo.RecordHeader) string { return h.Key + "=" + string(h.Value) }), ","))
 	},

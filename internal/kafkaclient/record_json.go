@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/recordtime"
 )
 
 // jsonRecord is a record as consume prints it. Bytes that are not UTF-8 are in base64, and a
@@ -51,7 +53,7 @@ func AppendJSON(line []byte, r *kgo.Record, partitions int, decoded DecodedField
 	if r.Key != nil {
 		decoded.KeySchema = withPartitionCount(decoded.KeySchema, partitions)
 	}
-	j := jsonRecord{r.Topic, r.Partition, r.Offset, new(r.Timestamp.UnixMilli()), pairOf(r.Key, r.Value),
+	j := jsonRecord{r.Topic, r.Partition, r.Offset, new(recordtime.Millis(r)), pairOf(r.Key, r.Value),
 		make([]jsonPair, len(r.Headers)), decoded}
 	for i, h := range r.Headers {
 		j.Headers[i] = pairOf([]byte(h.Key), h.Value)

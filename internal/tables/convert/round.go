@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/recordtime"
 	"github.com/cpnode/cpnode/internal/schemaframe"
 	"github.com/cpnode/cpnode/internal/tables/columns"
 	"github.com/cpnode/cpnode/internal/tables/datafile"
@@ -178,7 +179,7 @@ func (r *round) shapeOf(key, value datum.Reader) *shape {
 
 // timestampOf returns the append time for a record whose own timestamp is missing, or is beyond what engines can show.
 func (r *round) timestampOf(ctx context.Context, c *cursor, record *kgo.Record) (int64, error) {
-	if ms := timestampMsOf(record); ms > 0 && ms <= datum.MaxMicros/1000 {
+	if ms := recordtime.Millis(record); ms > 0 && ms <= datum.MaxMicros/1000 {
 		return ms, nil
 	}
 	if record.Offset < c.appendedBelow {

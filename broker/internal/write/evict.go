@@ -27,6 +27,7 @@ func (w *Writer) watchForEviction(o *object) {
 			return
 		}
 		o.evicting.Reset(evictInterval)
+		w.rescueUnacknowledged(o)
 		if w.uploader.window.failingFor() >= evictAfter {
 			w.evict(o)
 		} else if !o.inline && w.hasExpressLane() {
@@ -34,19 +35,6 @@ func (w *Writer) watchForEviction(o *object) {
 		}
 		w.dropIfEvicted(o)
 	})
-}
-
-// PrepareToLeave is for a broker that drains. Its batches no longer wait for a store that fails.
-func (w *Writer) PrepareToLeave() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.leaving = true
-}
-
-// mayBeOvertaken reports whether a batch should go inline because its producer is about to move. With acks=0 it does not wait for
-// an upload, so its next records could be committed first by another broker. It needs mu.
-func (w *Writer) mayBeOvertaken(b *Batch) bool {
-	return w.leaving && b.Unacknowledged && w.budget.configured > 0
 }
 
 func (b *Batch) holdsUpInline() bool { return !b.Unacknowledged && b.sender.lastInline >= b.request }

@@ -230,6 +230,21 @@ func TestRecordsWithoutAcksGoInlineWhileTheBrokerLeaves(t *testing.T) {
 	})
 }
 
+func TestALeavingBrokerTakesRecordsWithoutAcksOutOfSlowUploads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(16 << 20)
+		l.withoutAcks = true
+		l.store.takes = func(int) time.Duration { return time.Minute }
+		var last <-chan time.Duration
+		for range 2 * bulkBuffers * bulkBytes / largeBatch { // more than the queue holds
+			last = l.send(0, largeBatch)
+		}
+		l.PrepareToLeave()
+		require.Less(t, <-last, 10*time.Second)
+		l.verify(t)
+	})
+}
+
 func TestNothingGoesInlineBelowItsLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newInlineWriter()

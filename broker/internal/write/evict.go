@@ -27,7 +27,7 @@ func (w *Writer) watchForEviction(o *object) {
 			return
 		}
 		o.evicting.Reset(evictInterval)
-		w.rescueUnacknowledged(o)
+		w.rescueBeforeExit(o)
 		if w.uploader.window.failingFor() >= evictAfter {
 			w.evict(o)
 		} else if !o.inline && w.hasExpressLane() {

@@ -47,13 +47,13 @@ func (w *Writer) rescueLight(o *object) {
 	mustStay := func(b *Batch) bool { return b.object.settled || !w.isLight(b) }
 	for _, b := range slices.Clone(o.batches) {
 		if p := b.route; !b.evicted && p.inline == p.express && !slices.ContainsFunc(p.inObjects, mustStay) {
-			w.dispatchAgain(p)
+			w.dispatchAgain(p, func(*Batch) {})
 		}
 	}
 }
 
-// dispatchAgain evicts a route's batches from their objects, and dispatches copies of them.
-func (w *Writer) dispatchAgain(p *route) {
+// dispatchAgain evicts a route's batches from their objects, and dispatches changed copies of them and its held ones.
+func (w *Writer) dispatchAgain(p *route, change func(*Batch)) {
 	var again []*Batch
 	for _, b := range p.inObjects {
 		again = append(again, new(*b))
@@ -62,6 +62,9 @@ func (w *Writer) dispatchAgain(p *route) {
 	}
 	p.inObjects = nil
 	p.held = append(again, p.held...)
+	for _, b := range p.held {
+		change(b)
+	}
 	w.dispatchHeld(p, time.Now())
 }
 

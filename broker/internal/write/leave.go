@@ -1,6 +1,7 @@
 package write
 
 import (
+	"context"
 	"slices"
 	"time"
 )
@@ -18,24 +19,47 @@ func (w *Writer) mayBeOvertaken(b *Batch) bool {
 	return w.leaving && b.Unacknowledged && w.budget.configured > 0
 }
 
-// rescueUnacknowledged writes the routes with acks=0 inline that still wait in an object of a leaving broker. A slow store may not take
-// them before the broker exits, and their producers would not send them again. What does not fit into the queue returns to objects, and
-// is rescued later. It needs mu.
-func (w *Writer) rescueUnacknowledged(o *object) {
+// rescueTime bounds the commits of a broker that is out of service. Their producers are disconnected only afterwards.
+const rescueTime = 2 * time.Second
+
+// rescueBeforeExit saves the batches with acks=0 in an object of a draining broker, which a slow store may not take in time. What does
+// not fit into the queue returns to objects, and is rescued later. It needs mu, as the functions below do.
+func (w *Writer) rescueBeforeExit(o *object) {
 	if !w.leaving || o.inline {
 		return
 	}
-	bulk := &w.inline.bulk
-	mustStay := func(b *Batch) bool { return b.object.settled || !w.mayBeOvertaken(b) || !w.inline.canForceInline(b) }
 	for _, b := range slices.Clone(o.batches) {
-		p := b.route
-		hasRoom := len(bulk.buffers) < bulk.maxBuffers && bulk.accepts(b, time.Now())
-		if b.evicted || !hasRoom || p.inline != p.express || slices.ContainsFunc(p.inObjects, mustStay) {
-			continue
+		if !b.evicted {
+			w.rescueUnacknowledged(b.route, b.session)
 		}
-		for _, waiting := range slices.Concat(p.inObjects, p.held) {
-			waiting.forceInline = w.inline.canForceInline(waiting)
-		}
-		w.dispatchAgain(p)
 	}
+}
+
+// rescueBeforeSuspension saves the batches with acks=0 of a broker that leaves service because its uploads fail.
+func (w *Writer) rescueBeforeSuspension() {
+	if w.uploader.window.failingFor() == 0 {
+		return
+	}
+	session, end := context.WithCancel(w.committer.ctx)
+	time.AfterFunc(rescueTime, end)
+	for _, p := range w.routes {
+		w.rescueUnacknowledged(p, session)
+	}
+}
+
+// rescueUnacknowledged moves a route from its objects to the inline path, if its producers would not send the batches again.
+func (w *Writer) rescueUnacknowledged(p *route, session context.Context) {
+	if len(p.inObjects) == 0 || p.inline != p.express || w.budget.configured == 0 {
+		return
+	}
+	bulk := &w.inline.bulk
+	hasRoom := len(bulk.buffers) < bulk.maxBuffers && bulk.accepts(p.inObjects[0], time.Now())
+	mustStay := func(b *Batch) bool { return b.object.settled || !b.Unacknowledged || !w.inline.canForceInline(b) }
+	if !hasRoom || slices.ContainsFunc(p.inObjects, mustStay) {
+		return
+	}
+	w.dispatchAgain(p, func(b *Batch) {
+		b.forceInline = w.inline.canForceInline(b)
+		b.session = session
+	})
 }

@@ -127,6 +127,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 func (w *Writer) Suspend() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.rescueBeforeSuspension()
 	w.endSession()
 }
 

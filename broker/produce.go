@@ -70,6 +70,9 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
+	if r.Acks == 0 && p.outOfService {
+		c.conn.Close() // until the earlier requests have their results, all that the producer sends would be lost too
+	}
 	if len(schemaResults) == 0 {
 		return p.respond
 	}
@@ -119,6 +122,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	case p.rejection != nil:
 		return nil, p.rejection
 	case !b.brokers.InService() && !b.isDraining() && (p.request.Acks != 0 || !b.isClosing()): // with acks=0 nobody would resend
+		p.outOfService = true
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
 		return nil, &batchError{code: kerr.RequestTimedOut.Code}

@@ -27,6 +27,7 @@ type produceCall struct {
 	pending      sync.WaitGroup      // batches without a result
 	provisional  *provisionalBatches // nil unless the local state gave the batches their transaction numbers
 	mayNotRetry  bool                // a batch was accepted from a producer that is not idempotent
+	outOfService bool                // a batch was rejected for that reason
 	explained    int
 	recompressed int64           // bytes of memory for batches with another codec
 	leaders      cluster.Leaders // nil until a batch is redirected

@@ -84,6 +84,7 @@ type Batch struct {
 	tiny        bool   // its request has at most tinyRequest bytes
 	quiet       bool   // its sender adds little to the rate of small batches
 	steady      bool   // its sender is quiet, and has been sending for a while
+	ownRoute    bool   // it has acks=0, and was taken out of the route that such batches share
 	senderBytes int    // that its sender had pending, with its request
 	serial      uint64 // numbers the batches in the order in which they were added
 	request     uint64 // the serial of the first batch of its request

@@ -245,6 +245,22 @@ func TestALeavingBrokerTakesRecordsWithoutAcksOutOfSlowUploads(t *testing.T) {
 	})
 }
 
+func TestALargeBatchWithoutAcksDoesNotKeepOthersInSlowUploads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(16 << 20)
+		l.withoutAcks = true
+		l.store.takes = func(int) time.Duration { return time.Minute }
+		large := l.send(0, l.inline.bulk.entryRoom)
+		l.sender = new(Sender)
+		small := l.send(0, 100)
+		l.PrepareToLeave()
+		require.Less(t, <-small, 10*time.Second)
+		<-large
+		l.Close(t.Context())
+		require.ElementsMatch(t, l.sent[0], l.plane.logs[0])
+	})
+}
+
 func TestASickBrokerStoresItsRecordsWithoutAcksInline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(16 << 20)

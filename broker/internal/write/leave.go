@@ -54,11 +54,18 @@ func (w *Writer) rescueUnacknowledged(p *route, session context.Context) {
 	}
 	bulk := &w.inline.bulk
 	hasRoom := len(bulk.buffers) < bulk.maxBuffers && bulk.accepts(p.inObjects[0], time.Now())
-	mustStay := func(b *Batch) bool { return b.object.settled || !b.Unacknowledged || !w.inline.canForceInline(b) }
+	mustStay := func(b *Batch) bool { return b.object.settled || !b.Unacknowledged }
 	if !hasRoom || slices.ContainsFunc(p.inObjects, mustStay) {
 		return
 	}
+	// A batch that fits into no log entry must not keep those of other connections in their objects.
+	tooLarge := slices.IndexFunc(p.inObjects, func(b *Batch) bool { return !w.inline.canForceInline(b) })
+	isHeldUp := func(b *Batch) bool { return b.sender != p.inObjects[tooLarge].sender && w.inline.canForceInline(b) }
+	if tooLarge >= 0 && (p.inline > 0 || p.key.producerID >= 0 || !slices.ContainsFunc(p.inObjects, isHeldUp)) {
+		return
+	}
 	w.dispatchAgain(p, func(b *Batch) {
+		b.ownRoute = b.ownRoute || tooLarge >= 0
 		b.forceInline = w.inline.canForceInline(b)
 		b.session = session
 	})

@@ -46,17 +46,19 @@ type routeKey struct {
 	sender     *Sender
 }
 
-func routeKeyOf(b *Batch) routeKey {
-	key := routeKey{log: b.Log, producerID: b.Records.ProducerID()}
-	if key.producerID < 0 && !b.Unacknowledged {
-		key.sender = b.sender
+// routeKeyOf needs mu.
+func (w *Writer) routeKeyOf(b *Batch) routeKey {
+	shared := routeKey{log: b.Log, producerID: b.Records.ProducerID()}
+	own := routeKey{log: b.Log, producerID: shared.producerID, sender: b.sender}
+	if shared.producerID < 0 && (!b.Unacknowledged || b.ownRoute || w.routes[own] != nil) {
+		return own
 	}
-	return key
+	return shared
 }
 
 // dispatch sends a batch inline or into an object.
 func (w *Writer) dispatch(b *Batch, now time.Time) {
-	key := routeKeyOf(b)
+	key := w.routeKeyOf(b)
 	p := w.routes[key]
 	if p == nil {
 		p = &route{key: key, latestEpoch: b.Records.ProducerEpoch()}

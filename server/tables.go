@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"time"
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/internal/tables/convert"
 	"github.com/cpnode/cpnode/objectstore"
@@ -85,7 +83,7 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 	h.onceReady(tables.NewConverter(tables.Config{
 		Plane: plane, Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
-		CheckStore: func(ctx context.Context) error { return h.checkTableStores(ctx, plane) }, Produced: h.produceRequests,
+		CheckStore: (&tableStoreGuard{nodes: plane, wasHeard: func() bool { return h.health.WasHeard() }}).check, Produced: h.produceRequests,
 	}).Run)
 	return nil
 }
@@ -95,29 +93,6 @@ func (h *host) produceRequests() (count uint64) {
 		count, _ = kafka.ProduceLatency()
 	}
 	return count
-}
-
-// checkTableStores returns an error unless all running nodes and brokers have the same table.store.url. Even a broker of the majority
-// waits, because a mistake that is being rolled out soon is the majority.
-func (h *host) checkTableStores(ctx context.Context, nodes storehealth.StatusReader) error {
-	const poll = 20 * time.Millisecond
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	for !h.health.WasHeard() {
-		if sleep.For(ctx, poll) != nil {
-			return errors.New("the leader has not compared this broker's table.store.url with the others yet")
-		}
-	}
-	status, err := nodes.ClusterStatus(ctx, &api.ClusterStatusRequest{})
-	if err != nil {
-		return err
-	}
-	for _, p := range status.BrokerProblems {
-		if p.Cause == api.CauseTableStore {
-			return fmt.Errorf("the table waits until all nodes and brokers have the same store; %s differs: %s", p.Name, p.Detail)
-		}
-	}
-	return nil
 }
 
 func (s *Server) openTables() error { return s.openTableStore(s.node.Lineage) }

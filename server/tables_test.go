@@ -165,7 +165,7 @@ func TestATableWaitsWhileItsSchemasAreInTheTrash(t *testing.T) {
 	produceAndWait := func(id int, rows int64) {
 		n.produce(client, &kgo.Record{Value: []byte{0, 0, 0, 0, byte(id), 14}})
 		waiting := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" || t.Totals.Rows > rows })
-		require.Contains(t, waiting.Problem, "_schemas, which is in the trash")
+		require.Regexp(t, "_schemas, which is in the trash: .* delete [-0-9a-f]{36} --now", waiting.Problem)
 	}
 
 	trash(false)

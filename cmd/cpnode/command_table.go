@@ -112,7 +112,7 @@ restores the table. Its files are deleted about a day after that.`,
 		t, err = s.changeTable(ctx, t.TableID)(s.DropTable(ctx, &ops.DropTableRequest{TableID: t.TableID}))
 		return s.report(t, err, func(p *printer) {
 			p.linef("table %s dropped; `%s table undelete %s` restores it until %s",
-				qualified(&t.TableInfo), program, t.Name, at(t.PurgeAt))
+				qualified(&t.TableInfo), program, t.TableID, at(t.PurgeAt))
 		})
 	})
 }

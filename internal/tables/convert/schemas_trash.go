@@ -2,17 +2,14 @@ package convert
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
 
-var errSchemasInTrash = errors.New("it may be in the topic " + topicname.Schemas + ", which is in the trash: " +
-	"run cpnode topic undelete, or cpnode topic delete --now to go on without its schemas")
-
-// checkTrash returns errSchemasInTrash while the cluster's registry may get schemas back. A row is never converted again, so an
+// checkTrash returns an error while the cluster's registry may get schemas back. A row is never converted again, so an
 // unknown id is then no reason to store it undecoded.
 func (r *Registry) checkTrash(ctx context.Context) error {
 	if r.own == nil {
@@ -22,12 +19,14 @@ func (r *Registry) checkTrash(ctx context.Context) error {
 	request := &ops.ListTopicsRequest{Limit: 1000}
 	for {
 		page, err := r.own.ListTopics(ctx, request)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case slices.ContainsFunc(page.Topics, canReturn):
-			return errSchemasInTrash
-		case page.Next == "":
+		}
+		if i := slices.IndexFunc(page.Topics, canReturn); i >= 0 { // by its id, because a live topic may have the name
+			return fmt.Errorf("it may be in the topic %s, which is in the trash: run cpnode topic undelete %[2]s, "+
+				"or cpnode topic delete %[2]s --now to go on without its schemas", topicname.Schemas, page.Topics[i].TopicID)
+		}
+		if page.Next == "" {
 			return nil
 		}
 		request.After = page.Next

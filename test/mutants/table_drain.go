@@ -21,6 +21,8 @@ var drainMutations = []mutation.Row{
 		"w.rescueBeforeExit(o)", "", test("./broker/internal/write", "TestALeavingBrokerTakesRecordsWithoutAcksOutOfSlowUploads")},
 	{"drain: a sick broker drops records with acks=0", "broker/internal/write/writer.go",
 		"w.rescueBeforeSuspension()", "", test("./broker/internal/write", "TestASickBrokerStoresItsRecordsWithoutAcksInline")},
+	{"records with acks=0 are given up early", "broker/internal/write/window.go",
+		" && !u.notResent", "", test("./broker/internal/write", "TestRecordsWithoutAcksWaitForAStoreThatHasRecovered")},
 	{"drain: few requests with acks=0 are read ahead", "broker/internal/clientconn/queue.go",
 		"limit = maxUnacknowledged", "limit = maxPipelined",
 		test("./broker/internal/clientconn", "TestRecordsWithoutAcksAreReadWhileEarlierOnesWait")},

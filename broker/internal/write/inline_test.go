@@ -1,6 +1,7 @@
 package write
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"sync"
@@ -82,6 +83,7 @@ type inlineWriter struct {
 	sender *Sender
 
 	withoutAcks bool
+	timeout     time.Duration // 0 is an hour
 }
 
 func newInlineWriter() *inlineWriter {
@@ -108,7 +110,7 @@ func (l *inlineWriter) send(partition int32, size int) <-chan time.Duration {
 	l.Add(l.sender, []*Batch{{
 		Log:      ops.LogRef{Partition: partition},
 		Records:  records,
-		Deadline: began.Add(time.Hour),
+		Deadline: began.Add(cmp.Or(l.timeout, time.Hour)),
 		Latency:  latencyOf[partition],
 		Done:     func(Result) { took <- time.Since(began) },
 
@@ -258,6 +260,26 @@ func TestALargeBatchWithoutAcksDoesNotKeepOthersInSlowUploads(t *testing.T) {
 		<-large
 		l.Close(t.Context())
 		require.ElementsMatch(t, l.sent[0], l.plane.logs[0])
+	})
+}
+
+func TestRecordsWithoutAcksWaitForAStoreThatHasRecovered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newInlineWriter()
+		l.withoutAcks = true
+		l.timeout = time.Minute
+		recovers := time.Now().Add(30 * time.Second)
+		l.store.takes = func(int) time.Duration {
+			if time.Now().Before(recovers) {
+				return 7 * time.Second
+			}
+			return 100 * time.Millisecond
+		}
+		for range 600 {
+			l.send(0, largeBatch)
+			time.Sleep(10 * time.Millisecond)
+		}
+		l.verify(t)
 	})
 }
 

@@ -52,11 +52,13 @@ type window struct {
 
 // upload is one object's place in the window, which it keeps across its attempts.
 type upload struct {
-	size     int
-	express  bool
-	admitted bool
-	waited   bool
-	preempt  context.CancelCauseFunc // ends the attempt in progress; may be nil
+	size    int
+	express bool
+	// notResent says that it has records with acks=0. An attempt is then worthwhile however unlikely it is to end in time.
+	notResent bool
+	admitted  bool
+	waited    bool
+	preempt   context.CancelCauseFunc // ends the attempt in progress; may be nil
 }
 
 // attempt is what the window knew when a PUT began.
@@ -167,7 +169,8 @@ func (w *window) awaitAdmission(ctx context.Context, u *upload, preempt context.
 	// An upload that would end after its producers have given up takes the store's time from one that they still wait for.
 	expected := w.expectedTime(u)
 	needed := max(expected, min(w.slowness(), windowTime))
-	if deadline, ok := ctx.Deadline(); ok && u.waited && u.size > lightBytes && time.Until(deadline) < needed {
+	mayBeDropped := u.waited && u.size > lightBytes && !u.notResent
+	if deadline, ok := ctx.Deadline(); ok && mayBeDropped && time.Until(deadline) < needed {
 		return attempt{}, false, errBacklog
 	}
 	u.preempt = preempt

@@ -309,6 +309,7 @@ func (w *Writer) prepareWrite(o *object) (write func()) {
 	ctx, cancel := context.WithDeadline(o.session(), o.deadline())
 	o.cancelUpload = cancel
 	place := w.uploader.window.enter(o.bytes, o.express)
+	place.notResent = slices.ContainsFunc(o.batches, func(b *Batch) bool { return b.Unacknowledged })
 	return func() {
 		defer cancel()
 		w.write(ctx, o, place)

@@ -165,3 +165,15 @@ func TestLibrdkafkaAbortsATransactionThatADrainHasNotOpened(t *testing.T) {
 		require.Equal(t, kerr.InvalidTxnState, p.errorOf(p.endRequest(false)), "this one would abort what was committed")
 	}
 }
+
+func TestLibrdkafkaHearsOfAGapInATransactionAtOnce(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	for software, want := range map[string]error{"librdkafka": kerr.OutOfOrderSequenceNumber, "apache-kafka-java": kerr.NotEnoughReplicas} {
+		p := dialWith(t, b.addr, software).initTransactor(software, firstProtocol)
+		require.NoError(t, p.errorOf(p.addRequest(0)))
+		p.write(0)
+		p.sequences[0] += 2
+		require.Equal(t, want, p.errorOf(p.batchRequest(0, transactionalBit)), software)
+	}
+}

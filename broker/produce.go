@@ -193,6 +193,7 @@ func (p *produceCall) inTransaction(batch *write.Batch) (*write.Batch, *batchErr
 		return nil, rejectBatch(kerr.InvalidProducerEpoch, "a transactional record batch requires a producer epoch")
 	}
 	batch.TransactionalID = *p.request.TransactionID
+	batch.NeverOvertakes = p.call.conn.library().IsLibrdkafka()
 	batch.AddsPartition = p.request.Version >= produceAddsPartition
 	return batch, nil
 }

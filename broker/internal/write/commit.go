@@ -207,13 +207,14 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 		switch {
 		case a.Error == ops.None:
 			delete(c.outOfOrder, sequenceKey{producer(b.Batch), b.Records.Sequence()})
+			b.noteAccepted()
 			c.writer.metrics.produced.Add(float64(len(b.Records)))
 			appended := int64(-1)
 			if b.AppendTime {
 				appended = a.LogAppendTime
 			}
 			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended, f.shareOf(b.Batch)})
-		case a.Error == ops.OutOfOrderSequence && c.isFirstOutOfOrder(b.Batch):
+		case a.Error == ops.OutOfOrderSequence && !b.hasRealGap() && c.isFirstOutOfOrder(b.Batch):
 			c.fail(b.Batch, kerr.NotEnoughReplicas)
 		default:
 			c.fail(b.Batch, kerr.TypedErrorForCode(errcode.Of(a.Error)))

@@ -31,6 +31,8 @@ type Sender struct {
 	pendingBatches atomic.Int64
 	pendingBytes   int // of those batches
 
+	accepted map[producerKey]time.Time // see noteAccepted; it needs the committer's mu instead
+
 	gone atomic.Bool // the client has closed its connection
 
 	doomed  map[producerKey]int32 // the sequence that follows a batch whose upload has failed

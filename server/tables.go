@@ -80,10 +80,11 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 		}
 		return convert.NewRegistry(serde.ForHandler(own.Handler(&access.Identity{Kind: access.Node})), plane)
 	}
+	guard := &tableStoreGuard{nodes: plane, wasHeard: func() bool { return h.health.WasHeard() }}
 	h.onceReady(tables.NewConverter(tables.Config{
 		Plane: plane, Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
-		CheckStore: (&tableStoreGuard{nodes: plane, wasHeard: func() bool { return h.health.WasHeard() }}).check, Produced: h.produceRequests,
+		CheckStore: guard.check, Produced: h.produceRequests,
 	}).Run)
 	return nil
 }

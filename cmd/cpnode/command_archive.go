@@ -125,8 +125,8 @@ func warnOfGap(cmd *cobra.Command, p archive.Point) {
 	if p.BeyondGap == 0 {
 		return
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the cluster had reached index %d, but the upload of the segment after index %d has not ended. "+
-		"A restore lacks all later changes, including acknowledged records.\n", p.BeyondGap, p.Index)
+	fmt.Fprintf(cmd.ErrOrStderr(), "warning: the cluster had reached index %d, but the upload of the segment after index %d "+
+		"has not ended. A restore lacks all later changes, including acknowledged records.\n", p.BeyondGap, p.Index)
 }
 
 func archiveVerifyCommand() *cobra.Command {

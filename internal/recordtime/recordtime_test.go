@@ -19,7 +19,8 @@ func TestATimestampKeepsItsYear(t *testing.T) {
 		batch := kmsg.RecordBatch{Magic: 2, FirstTimestamp: written, NumRecords: 1, Records: record.AppendTo(nil)}
 		batch.Length = int32(headerAfterLength + len(batch.Records))
 		response := &kmsg.FetchResponseTopicPartition{RecordBatches: batch.AppendTo(nil)}
-		fetched, _ := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{DisableCRCValidation: true}, response, kgo.DefaultDecompressor(), nil)
+		options := kgo.ProcessFetchPartitionOpts{DisableCRCValidation: true}
+		fetched, _ := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
 		require.NoError(t, fetched.Err)
 		require.Equal(t, read, Millis(fetched.Records[0]))
 	}

@@ -169,7 +169,7 @@ func TestLibrdkafkaAbortsATransactionThatADrainHasNotOpened(t *testing.T) {
 func TestLibrdkafkaHearsOfAGapInATransactionAtOnce(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)
-	for software, want := range map[string]error{"librdkafka": kerr.OutOfOrderSequenceNumber, "apache-kafka-java": kerr.NotEnoughReplicas} {
+	for software, want := range map[string]error{"librdkafka": kerr.UnknownProducerID, "apache-kafka-java": kerr.NotEnoughReplicas} {
 		p := dialWith(t, b.addr, software).initTransactor(software, firstProtocol)
 		require.NoError(t, p.errorOf(p.addRequest(0)))
 		p.write(0)

@@ -226,6 +226,8 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 		if r.Code == 0 {
 			p.broker.meter.Produced(p.client, batch.Log.TopicID, batch.SentBytes, len(batch.Records), r.LoggedBytes)
 			p.broker.byTopic.Produced(batch.Topic, batch.SentBytes, records)
+		} else {
+			p.call.conn.sender.NoteError(r.Code)
 		}
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code
@@ -244,6 +246,7 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 }
 
 func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
+	p.call.conn.sender.NoteError(problem.code)
 	result.ErrorCode = problem.code
 	result.BaseOffset = -1
 	if problem.reason == "" || p.explained == maxExplained {

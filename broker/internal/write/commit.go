@@ -214,7 +214,10 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 				appended = a.LogAppendTime
 			}
 			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended, f.shareOf(b.Batch)})
-		case a.Error == ops.OutOfOrderSequence && !b.hasRealGap() && c.isFirstOutOfOrder(b.Batch):
+		case a.Error == ops.OutOfOrderSequence && b.hasRealGap():
+			c.writer.metrics.notCommitted.Inc()
+			b.Done(errorResult(kerr.UnknownProducerID)) // its successors get the same, and no retriable error
+		case a.Error == ops.OutOfOrderSequence && c.isFirstOutOfOrder(b.Batch):
 			c.fail(b.Batch, kerr.NotEnoughReplicas)
 		default:
 			c.fail(b.Batch, kerr.TypedErrorForCode(errcode.Of(a.Error)))

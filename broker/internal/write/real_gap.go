@@ -1,9 +1,14 @@
 package write
 
-import "time"
+import (
+	"time"
 
-// librdkafka skips sequences when it aborts a transaction. It recovers from OUT_OF_ORDER_SEQUENCE_NUMBER, but hangs if another
-// partition gets a retriable error meanwhile. So its gaps are reported at once, unless the state may have forgotten the producer.
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// librdkafka skips sequences when it aborts a transaction. It queues a batch again after OUT_OF_ORDER_SEQUENCE_NUMBER, and hangs
+// if another partition has failed the transaction already. UNKNOWN_PRODUCER_ID also makes it abort and bump its epoch, but fails the
+// batch. So that is the error for a gap that no earlier error explains, unless the state may have forgotten the producer.
 
 const (
 	// knownFor is far below the default of producer.id.expiration.ms.
@@ -27,8 +32,15 @@ func (b *Batch) noteAccepted() {
 	s.accepted[b.acceptedKey()] = time.Now()
 }
 
+// NoteError is called for each error that the sender gets. Its next batches may be out of order until it has retried.
+func (s *Sender) NoteError(code int16) {
+	if code != kerr.UnknownProducerID.Code {
+		s.failedAt.Store(time.Now().UnixNano())
+	}
+}
+
 // hasRealGap reports whether waiting cannot help a batch that is out of order.
 func (b *Batch) hasRealGap() bool {
 	at, known := b.sender.accepted[b.acceptedKey()]
-	return known && time.Since(at) < knownFor
+	return known && time.Since(at) < knownFor && at.UnixNano() > b.sender.failedAt.Load()
 }

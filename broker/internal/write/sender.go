@@ -32,6 +32,7 @@ type Sender struct {
 	pendingBytes   int // of those batches
 
 	accepted map[producerKey]time.Time // see noteAccepted; it needs the committer's mu instead
+	failedAt atomic.Int64              // see NoteError
 
 	gone atomic.Bool // the client has closed its connection
 

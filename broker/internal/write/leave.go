@@ -19,7 +19,7 @@ func (w *Writer) mayBeOvertaken(b *Batch) bool {
 	return w.leaving && b.Unacknowledged && w.budget.configured > 0
 }
 
-// rescueTime bounds the commits of a broker that is out of service. Their producers are disconnected only afterwards.
+// rescueTime bounds the commits of a broker that is out of service. It may have lost the control plane too.
 const rescueTime = 2 * time.Second
 
 // rescueBeforeExit saves the batches with acks=0 in an object of a draining broker, which a slow store may not take in time. What does
@@ -28,8 +28,10 @@ func (w *Writer) rescueBeforeExit(o *object) {
 	if !w.leaving || o.inline {
 		return
 	}
+	tried := map[*route]bool{}
 	for _, b := range slices.Clone(o.batches) {
-		if !b.evicted {
+		if !b.evicted && !tried[b.route] {
+			tried[b.route] = true
 			w.rescueUnacknowledged(b.route, b.session)
 		}
 	}

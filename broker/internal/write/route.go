@@ -75,7 +75,7 @@ func (w *Writer) dispatch(b *Batch, now time.Time) {
 		if w.addInline(q, b) {
 			p.inline++
 			p.queue = q
-			if b.forceInline && b.Latency != ops.LatencyLow && !b.Unacknowledged {
+			if b.forceInline && b.Latency != ops.LatencyLow && !w.mayBeOvertaken(b) {
 				w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 			}
 			return

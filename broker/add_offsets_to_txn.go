@@ -20,7 +20,6 @@ func (b *Broker) addOffsetsToTxn(ctx context.Context, c *call, r *kmsg.AddOffset
 	if code == 0 {
 		c.conn.sendsOffsets = true
 	}
-	c.conn.addFailed = code != 0
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
 }
 

@@ -48,7 +48,6 @@ func (b *Broker) addPartitionsToTxn(ctx context.Context, c *call, r *kmsg.AddPar
 		code = kerr.CoordinatorLoadInProgress.Code
 		each = nil
 	}
-	c.conn.addFailed = code != 0
 	for i, result := range results {
 		*result = code
 		if len(each) > 0 && each[i] != ops.None {

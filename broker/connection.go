@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/broker/internal/share"
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/store"
 )
 
 // connection is what the handlers remember of one client's connection. The embedded Conn does the reading and writing, and calls
@@ -36,13 +37,13 @@ type connection struct {
 	upstream     *migration.Producer // nil until a batch is forwarded to the source of a migration; the writer takes its throttle time
 	shares       *share.Connection   // nil before the first request of a share consumer
 	transactions transactionNumbers
+	sequences    sentSequences
 	reads        connectionReads
 	redirects    redirect.Producers
 	forwarder    forwarder
 	admitted     bool // see resetsNewConnection
 	usesLeader   bool // the client has produced or fetched
 	sendsOffsets bool // true from AddOffsetsToTxn to the end of that transaction
-	addFailed    bool // its last request to add partitions or offsets to a transaction has failed, and no EndTxn has followed
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	resynced     bool // the dismissed member has sent SyncGroup since then
 	prompted     bool // see promptsMetadata
@@ -50,6 +51,7 @@ type connection struct {
 	// Only the writer uses these.
 	consumer        *read.Consumer // nil before the first Fetch
 	fetchMembership redirect.Cursor
+	failedEpoch     *store.ProducerEpoch // see withholdRetries
 
 	// Any goroutine may use these.
 	view            atomic.Pointer[cachedView]

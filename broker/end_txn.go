@@ -12,6 +12,8 @@ import (
 // endTxnBumpsEpoch is the first version of EndTxn that belongs to transaction version 2 (KIP-890).
 const endTxnBumpsEpoch = 5
 
+func bumpsEpoch(r *kmsg.EndTxnRequest) bool { return r.Version >= endTxnBumpsEpoch }
+
 // promptRead is the longest wait for a transaction's number after which an EndTxn goes ahead. After a longer one, as during an
 // election, its producer may have repeated it at another broker and opened the next transaction. So it is told to retry, which only
 // a producer that still waits will do.
@@ -19,10 +21,6 @@ const promptRead = 250 * time.Millisecond
 
 // endTxn commits or aborts a transaction. When it responds, the markers are in all partitions.
 func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *kmsg.EndTxnResponse {
-	// librdkafka sends an abort without waiting to hear that the transaction has opened, which a draining broker refuses. It would
-	// take INVALID_TXN_STATE as fatal. It has one connection to its coordinator, so it cannot have committed elsewhere meanwhile.
-	abortsNothing := !r.Commit && c.conn.addFailed && c.conn.library().IsLibrdkafka()
-	c.conn.addFailed = false
 	response := &kmsg.EndTxnResponse{ErrorCode: b.admitTransaction(c, r.TransactionalID), ProducerID: -1, ProducerEpoch: -1}
 	if response.ErrorCode == 0 {
 		response.ErrorCode = c.transactionCode(checkProducer(r.ProducerID, r.ProducerEpoch))
@@ -35,7 +33,9 @@ func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *km
 		response.ErrorCode = b.transactionFailure(c, err)
 		return response
 	}
-	if ended.Error == ops.InvalidTxnState && abortsNothing {
+	// librdkafka aborts without waiting to hear that the transaction has opened, and takes INVALID_TXN_STATE as fatal. It repeats a
+	// commit until it knows the result, so this abort cannot mean the transaction that was committed last.
+	if ended.Error == ops.InvalidTxnState && !r.Commit && !bumpsEpoch(r) && c.conn.library().IsLibrdkafka() {
 		return response
 	}
 	response.ErrorCode = c.transactionCode(ended.Error)
@@ -59,7 +59,7 @@ func (b *Broker) endTransaction(ctx context.Context, c *call, r *kmsg.EndTxnRequ
 		return nil, err
 	}
 	request := &ops.EndTransactionRequest{TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch,
-		Commit: r.Commit, BumpEpoch: r.Version >= endTxnBumpsEpoch}
+		Commit: r.Commit, BumpEpoch: bumpsEpoch(r)}
 	if number, ok := c.conn.transactions.of(r.ProducerID, r.ProducerEpoch); ok {
 		request.Number = number
 	} else if !request.BumpEpoch { // in version 2 each epoch has one transaction, number 0

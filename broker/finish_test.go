@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -149,31 +148,4 @@ func TestDrainDisconnectsAiokafka(t *testing.T) {
 	require.NoError(t, l.errorOf(inVersion(7, sequenced(0, -1, 0))))
 	b.skipDrainTo(keepClientsFraction)
 	l.requireDisconnected()
-}
-
-func TestLibrdkafkaAbortsATransactionThatADrainHasNotOpened(t *testing.T) {
-	t.Parallel()
-	b := startDrainable(t)
-	other, _ := b.addBroker(t)
-	p := dialWith(t, b.addr, "librdkafka").initTransactor("tx", firstProtocol)
-	require.NoError(t, p.errorOf(p.addRequest(0)))
-	p.finish(true)
-	b.startDrain(t, other)
-	for _, add := range []kmsg.Request{p.addRequest(0), p.addGroupRequest()} {
-		require.Equal(t, kerr.CoordinatorNotAvailable, p.errorOf(add))
-		require.NoError(t, p.errorOf(p.endRequest(false)))
-		require.Equal(t, kerr.InvalidTxnState, p.errorOf(p.endRequest(false)), "this one would abort what was committed")
-	}
-}
-
-func TestLibrdkafkaHearsOfAGapInATransactionAtOnce(t *testing.T) {
-	t.Parallel()
-	b := startDrainable(t)
-	for software, want := range map[string]error{"librdkafka": kerr.UnknownProducerID, "apache-kafka-java": kerr.NotEnoughReplicas} {
-		p := dialWith(t, b.addr, software).initTransactor(software, firstProtocol)
-		require.NoError(t, p.errorOf(p.addRequest(0)))
-		p.write(0)
-		p.sequences[0] += 2
-		require.Equal(t, want, p.errorOf(p.batchRequest(0, transactionalBit)), software)
-	}
 }

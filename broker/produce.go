@@ -40,6 +40,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		p.response.ThrottleMillis = c.conn.Charge(q, c.size, b.metrics.produceThrottled)
 	}
 	p.inDrain = b.isDraining()
+	p.purges = r.TransactionID != nil && c.conn.library().IsLibrdkafka()
 	p.client = b.trafficClient(ctx, c, "")
 	p.rejection = p.checkTransaction()
 	p.updateRedirects(ctx)
@@ -55,9 +56,11 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			result := &topic.Partitions[j]
 			*result = kmsg.NewProduceResponseTopicPartition()
 			result.Partition = asked.Partitions[j].Partition
+			firstInLine := p.noteSequence(asked, &asked.Partitions[j])
 			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result); problem != nil {
 				p.reject(asked, result, problem)
 			} else {
+				batch.FirstInLine = firstInLine
 				if batch.Topic == topicname.Schemas {
 					schemaResults = append(schemaResults, result)
 				}
@@ -193,7 +196,6 @@ func (p *produceCall) inTransaction(batch *write.Batch) (*write.Batch, *batchErr
 		return nil, rejectBatch(kerr.InvalidProducerEpoch, "a transactional record batch requires a producer epoch")
 	}
 	batch.TransactionalID = *p.request.TransactionID
-	batch.NeverOvertakes = p.call.conn.library().IsLibrdkafka()
 	batch.AddsPartition = p.request.Version >= produceAddsPartition
 	return batch, nil
 }
@@ -226,8 +228,6 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 		if r.Code == 0 {
 			p.broker.meter.Produced(p.client, batch.Log.TopicID, batch.SentBytes, len(batch.Records), r.LoggedBytes)
 			p.broker.byTopic.Produced(batch.Topic, batch.SentBytes, records)
-		} else {
-			p.call.conn.sender.NoteError(r.Code)
 		}
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code
@@ -246,7 +246,6 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 }
 
 func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.ProduceResponseTopicPartition, problem *batchError) {
-	p.call.conn.sender.NoteError(problem.code)
 	result.ErrorCode = problem.code
 	result.BaseOffset = -1
 	if problem.reason == "" || p.explained == maxExplained {
@@ -263,6 +262,7 @@ func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 func (p *produceCall) respond() kmsg.Response {
 	p.retryOutdated()
 	p.pending.Wait()
+	p.withholdRetries()
 	if len(p.forwarded) > 0 {
 		p.response.ThrottleMillis = max(p.response.ThrottleMillis, p.call.conn.upstream.TakeThrottle())
 	} else { // a forwarded batch that has timed out may still be sent
@@ -296,9 +296,19 @@ func (p *produceCall) warn(line, topic string, id store.TopicID, result *kmsg.Pr
 	name := kerr.TypedErrorForCode(result.ErrorCode).Message
 	p.broker.produceErrors.Say(line+name, func() {
 		if topic == "" {
-			topic = id.String()
+			topic = p.nameOf(id)
 		}
 		p.broker.logger.Warn(line, "client", p.call.conn.RemoteAddr().String(), "topic", topic[:min(len(topic), maxLoggedName)],
 			"partition", result.Partition, "error", name, "reason", text(result.ErrorMessage))
 	})
+}
+
+// nameOf returns the name of a topic that the request gives by its ID, or that ID if no batch of it was accepted.
+func (p *produceCall) nameOf(id store.TopicID) string {
+	for _, batch := range p.batches {
+		if batch.Log.TopicID == id {
+			return batch.Topic
+		}
+	}
+	return id.String()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/store"
 )
 
 // produceCall is the state of one Produce request until its response.
@@ -21,6 +22,7 @@ type produceCall struct {
 	deadline  time.Time
 	rejection *batchError // of all batches
 	inDrain   bool        // it has arrived while the broker drains
+	purges    bool        // it comes from a transactional producer of librdkafka: see produce_purges.go
 
 	batches      []*write.Batch
 	forwarded    []*write.Batch      // to the source of a migration
@@ -28,6 +30,7 @@ type produceCall struct {
 	provisional  *provisionalBatches // nil unless the local state gave the batches their transaction numbers
 	mayNotRetry  bool                // a batch was accepted from a producer that is not idempotent
 	outOfService bool                // a batch was rejected for that reason
+	producer     store.ProducerEpoch // only with purges
 	explained    int
 	recompressed int64           // bytes of memory for batches with another codec
 	leaders      cluster.Leaders // nil until a batch is redirected

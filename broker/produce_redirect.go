@@ -40,6 +40,8 @@ func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, reco
 	switch {
 	case p.request.Acks == 0 || conn.local:
 		return false
+	case p.postponesRedirect(ops.LogRef{TopicID: topic.TopicID, Partition: partition}):
+		return false
 	case !b.isDraining() || b.brokers.InService():
 		return conn.redirects.Rejects(topic, partition, records)
 	case b.behindBalancer(p.call) || !conn.library().TakesProduceRedirect():

@@ -105,7 +105,11 @@ func clusterTransferCommand() *cobra.Command {
 		r := &api.ClusterTransferRequest{NodeID: strings.Join(args, "")}
 		answer, err := s.ClusterTransfer(ctx, r)
 		return s.report(answer, err, func(p *printer) {
-			p.line("leadership was transferred to " + cmp.Or(answer.LeaderID, r.NodeID, "a node that is not known yet"))
+			if leader := cmp.Or(answer.LeaderID, r.NodeID); leader != "" {
+				p.line("leadership was transferred to " + leader)
+			} else {
+				p.line("leadership was transferred; cpnode cluster status names the new leader")
+			}
 		})
 	})
 }

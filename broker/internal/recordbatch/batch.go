@@ -8,6 +8,7 @@ package recordbatch
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"math"
 )
 
 // The header of a record batch, magic 2. The checksum covers all that follows it, so base
@@ -90,6 +91,9 @@ func (b Batch) ProducerEpoch() int16 { return b.int16At(atProducerEpoch) }
 
 // Sequence is an idempotent producer's number of the first record.
 func (b Batch) Sequence() int32 { return b.int32At(atSequence) }
+
+// NextSequence is the sequence of the producer's next batch. Sequences wrap to 0.
+func (b Batch) NextSequence() int32 { return (b.Sequence() + b.Count()) & math.MaxInt32 }
 
 // Count is how many records the header announces.
 func (b Batch) Count() int32 { return b.int32At(atRecords) }

@@ -10,7 +10,6 @@ package redirect
 
 import (
 	"maps"
-	"math"
 	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/cluster"
@@ -106,6 +105,12 @@ func (p *Producers) isDueAgain(now cluster.Membership, draining bool) bool {
 	return draining || (len(p.successors) > 0 && time.Since(now.Since) < repeatFor)
 }
 
+// HasRejected reports whether a batch of the partition was sent to another broker, and the client has not come back since.
+func (p *Producers) HasRejected(log ops.LogRef) bool {
+	successor, redirected := p.successors[log]
+	return redirected && successor != noSuccessor
+}
+
 // Rejects reports whether a batch is to be sent to another broker. So are the batches in flight behind it, which would
 // be out of sequence without it.
 func (p *Producers) Rejects(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {
@@ -122,7 +127,7 @@ func (p *Producers) Rejects(topic *ops.TopicInfo, partition int32, records recor
 	if !redirected && (len(p.successors) >= maxRedirected || !p.relocation.Moves(topic, partition)) {
 		return false
 	}
-	batch.sequence = int32((int64(batch.sequence) + int64(records.Count())) & math.MaxInt32)
+	batch.sequence = records.NextSequence()
 	p.successors[log] = batch
 	return true
 }

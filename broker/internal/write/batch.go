@@ -74,8 +74,8 @@ type Batch struct {
 	Forwarded bool
 	// Unacknowledged says that the producer waits for no response (acks=0), and so never retries.
 	Unacknowledged bool
-	// NeverOvertakes says that its producer awaits all responses of one broker before it sends the partition to another.
-	NeverOvertakes bool
+	// FirstInLine says that its producer will not send any earlier batch of the partition again, so no retry can close a gap before it.
+	FirstInLine bool
 	// Deadline is when the producer gives up, and sends the batch again.
 	Deadline time.Time
 	// Done is called once, with the result.

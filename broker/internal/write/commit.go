@@ -123,7 +123,7 @@ func (c *committer) request(f file, placed []placedBatch) *ops.CommitFileRequest
 	for i, b := range placed {
 		request.Batches[i] = commitBatch(&b, appendTime)
 		_, again := c.outOfOrder[sequenceKey{producer(b.Batch), b.Records.Sequence()}]
-		request.Batches[i].BeginsProducer = registered && again && !b.AddsPartition
+		request.Batches[i].BeginsProducer = registered && (again || b.FirstInLine) && !b.AddsPartition
 	}
 	return request
 }
@@ -207,16 +207,15 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 		switch {
 		case a.Error == ops.None:
 			delete(c.outOfOrder, sequenceKey{producer(b.Batch), b.Records.Sequence()})
-			b.noteAccepted()
 			c.writer.metrics.produced.Add(float64(len(b.Records)))
 			appended := int64(-1)
 			if b.AppendTime {
 				appended = a.LogAppendTime
 			}
 			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended, f.shareOf(b.Batch)})
-		case a.Error == ops.OutOfOrderSequence && b.hasRealGap():
+		case a.Error == ops.OutOfOrderSequence && b.FirstInLine:
 			c.writer.metrics.notCommitted.Inc()
-			b.Done(errorResult(kerr.UnknownProducerID)) // its successors get the same, and no retriable error
+			b.Done(errorResult(kerr.UnknownProducerID))
 		case a.Error == ops.OutOfOrderSequence && c.isFirstOutOfOrder(b.Batch):
 			c.fail(b.Batch, kerr.NotEnoughReplicas)
 		default:

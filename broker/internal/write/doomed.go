@@ -1,11 +1,5 @@
 package write
 
-import (
-	"math"
-
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
-)
-
 // maxDoomed bounds the partitions that a sender remembers.
 const maxDoomed = 1024
 
@@ -27,7 +21,7 @@ func (s *Sender) doomSuccessor(b *Batch) {
 	if s.doomed == nil || len(s.doomed) >= maxDoomed {
 		s.doomed = map[producerKey]int32{}
 	}
-	s.doomed[producer(b)] = nextSequence(b.Records)
+	s.doomed[producer(b)] = b.Records.NextSequence()
 }
 
 // isDoomed reports whether a batch directly follows a failed one. Any other shows that the producer knows of the failure. If it
@@ -43,8 +37,4 @@ func (s *Sender) isDoomed(b *Batch) bool {
 	}
 	delete(s.doomed, producer(b))
 	return false
-}
-
-func nextSequence(records recordbatch.Batch) int32 {
-	return int32((int64(records.Sequence()) + int64(records.Count())) & math.MaxInt32)
 }

@@ -31,9 +31,6 @@ type Sender struct {
 	pendingBatches atomic.Int64
 	pendingBytes   int // of those batches
 
-	accepted map[producerKey]time.Time // see noteAccepted; it needs the committer's mu instead
-	failedAt atomic.Int64              // see NoteError
-
 	gone atomic.Bool // the client has closed its connection
 
 	doomed  map[producerKey]int32 // the sequence that follows a batch whose upload has failed
@@ -56,6 +53,9 @@ type Sender struct {
 	notBefore       time.Time     // until then it gets no trial
 	pause           time.Duration // after the last failed trial
 }
+
+// IsIdle reports whether all batches of the sender have their results. It needs no lock.
+func (s *Sender) IsIdle() bool { return s.pendingBatches.Load() == 0 }
 
 // round is a run of requests without a pause of roundGap.
 type round struct {

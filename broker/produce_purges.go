@@ -1,0 +1,89 @@
+package broker
+
+import (
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// librdkafka purges its queues when a transaction is aborted or fails. The purged records leave gaps in its sequences. A batch that
+// gets a retriable error after the purge is queued again but never sent, so the application hangs until the batch times out. This
+// file keeps such errors away from it. A gap gets UNKNOWN_PRODUCER_ID, which makes the library abort and bump its epoch as
+// OUT_OF_ORDER_SEQUENCE_NUMBER does, but is not retried.
+
+// maxSentPartitions bounds the partitions that a connection remembers.
+const maxSentPartitions = 10_000
+
+// sentSequences remembers where the last batch of each partition on a connection ended, whatever its result.
+type sentSequences struct {
+	next       map[sentPartition]int32
+	overflowed bool // it has forgotten them, and so can tell nothing any more
+}
+
+// sentPartition names a partition as the request does, since a batch can be rejected before its topic is found.
+type sentPartition struct {
+	topic     string
+	topicID   store.TopicID
+	partition int32
+}
+
+// noteSequence must see every batch of a request. It reports whether the batch is first in line, which is so unless it continues
+// the last one on this connection. librdkafka retries from the oldest batch on, and awaits all responses of one broker before it
+// sends a partition to another.
+func (p *produceCall) noteSequence(topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition) (firstInLine bool) {
+	s := &p.call.conn.sequences
+	if !p.purges || len(topic.Topic) > maxLoggedName {
+		return false
+	}
+	batch, problem := onlyBatch(sent.Records)
+	if problem != nil {
+		return false
+	}
+	p.producer = store.ProducerEpoch{ID: batch.ProducerID(), Epoch: batch.ProducerEpoch()}
+	if s.overflowed || len(s.next) == maxSentPartitions {
+		*s = sentSequences{overflowed: true}
+		return false
+	}
+	if s.next == nil {
+		s.next = map[sentPartition]int32{}
+	}
+	key := sentPartition{topic.Topic, topic.TopicID, sent.Partition}
+	expected, known := s.next[key]
+	s.next[key] = batch.NextSequence()
+	return !known || batch.Sequence() != expected
+}
+
+// withholdRetries fails for good what follows a gap in the same epoch: the client has purged its queues by the time it reads that.
+func (p *produceCall) withholdRetries() {
+	if !p.purges {
+		return
+	}
+	conn := p.call.conn
+	for i := range p.response.Topics {
+		for j := range p.response.Topics[i].Partitions {
+			code := &p.response.Topics[i].Partitions[j].ErrorCode
+			switch {
+			case *code == kerr.UnknownProducerID.Code:
+				conn.failedEpoch = new(p.producer)
+			case conn.failedEpoch != nil && *conn.failedEpoch == p.producer && isRetriedByLibrdkafka(*code):
+				*code = kerr.UnknownProducerID.Code
+			}
+		}
+	}
+}
+
+func isRetriedByLibrdkafka(code int16) bool {
+	return code == kerr.OutOfOrderSequenceNumber.Code || kerr.IsRetriable(kerr.ErrorForCode(code))
+}
+
+// postponesRedirect reports whether a redirect would wait behind earlier responses, during which the application may abort. Each
+// transaction begins with nothing in flight, so the next one is redirected at once.
+func (p *produceCall) postponesRedirect(log ops.LogRef) bool {
+	conn := p.call.conn
+	if !p.purges || conn.sender.IsIdle() || conn.redirects.HasRejected(log) {
+		return false
+	}
+	return !p.broker.isDraining() || !p.broker.drainElapsed(acceptProduceFraction)
+}

@@ -10,6 +10,9 @@ import (
 // CommitTableRequest makes a new metadata file the current one of an Iceberg table, and moves the table's offsets, in one entry.
 // It returns `INVALID_UPDATE_VERSION` and changes nothing unless the table is still at `version`, and each range begins at the
 // table's offset, or above it at offsets that were deleted. A paused or dropped table takes no commit that moves offsets.
+//
+// With `rewinds` the table gives up the ranges, in order to convert them again after a loss of files. Each must end at the table's
+// offset, and the log must still have all its records.
 type CommitTableRequest struct {
 	TableID     store.TableID     `json:"table_id"`
 	Version     int64             `json:"version" min:"0" doc:"The version on which the commit is based."`
@@ -19,6 +22,7 @@ type CommitTableRequest struct {
 	Totals      store.TableTotals `json:"totals"`
 	Ranges      []TableRange      `json:"ranges" default:"[]" doc:"The offsets that the commit adds, by ascending partition."`
 	DropsBefore int64             `json:"drops_before" default:"0" doc:"Unix ms before which the commit drops rows by retention; 0 = none."`
+	Rewinds     bool              `json:"rewinds,omitzero" default:"false" doc:"The commit removes the ranges instead of adding them."`
 }
 
 // TableRange is the offsets [From, To) of a partition.
@@ -68,10 +72,17 @@ func (r *CommitTableRequest) decide(tx *store.ReadTx, nowMs int64) (tableDecisio
 		var fits bool
 		offsets[i], fits, err = r.advance(tx, t.TopicID, added)
 		if err != nil || !fits {
-			return rejectTableChange(InvalidUpdateVersion, fmt.Sprintf("ranges[%d] does not continue the table", i)), err
+			return rejectTableChange(InvalidUpdateVersion, r.whyNotRange(i)), err
 		}
 	}
 	return acceptTableChange(func(tx *store.WriteTx) error { return r.write(tx, t, offsets, nowMs) }), nil
+}
+
+func (r *CommitTableRequest) whyNotRange(i int) string {
+	if r.Rewinds {
+		return fmt.Sprintf("partition %d no longer has all records from offset %d on", r.Ranges[i].Partition, r.Ranges[i].From)
+	}
+	return fmt.Sprintf("ranges[%d] does not continue the table", i)
 }
 
 // whyNotNow returns the reason why the table, its topic or the cluster rules the commit out, or "".
@@ -103,6 +114,12 @@ func (r *CommitTableRequest) advance(tx *store.ReadTx, topic store.TopicID, adde
 		return offset, false, err
 	}
 	l, live, err := tx.LiveLog(store.LogKey{Topic: topic, Partition: added.Partition})
+	if r.Rewinds {
+		wholeFrom := max(l.LogStartOffset, l.CleanEnd(), l.Compaction().Pass.End, offset.GapTo)
+		fits := live && added.To == offset.Next && added.From >= wholeFrom
+		offset.Next = added.From
+		return offset, fits, err
+	}
 	continues := added.From >= offset.Next && added.From <= max(offset.Next, l.LogStartOffset)
 	offset = withGap(offset, added.From)
 	offset.Next = added.To
@@ -121,7 +138,7 @@ func (r *CommitTableRequest) write(tx *store.WriteTx, t store.Table, offsets []s
 	t.Writer = r.Writer
 	t.Totals = r.Totals
 	t.CommittedAt = nowMs
-	if t.Mark.Version == 0 {
+	if t.Mark.Version == 0 || r.Rewinds { // the rewound table may need files that the marked version did not
 		t.Mark = markOf(tx, &t, nowMs)
 	}
 	return tx.PutTable(r.TableID, t)

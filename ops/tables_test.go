@@ -72,6 +72,24 @@ func TestACommitMustContinueItsTable(t *testing.T) {
 	require.Equal(t, ops.None, c.change(c.request(1, 10, 20)))
 }
 
+func TestATableRewindsOnlyOverRecordsThatTheLogHas(t *testing.T) {
+	c := newTabled(t, "")
+	c.write(1, 1, 1)
+	require.Equal(t, ops.None, c.change(c.request(0, 0, 10)))
+	require.EqualValues(t, 10, c.expire())
+	require.Equal(t, ops.None, c.change(c.request(1, 10, 30)))
+	rewind := func(from, to int64) ops.Code {
+		request := c.request(2, from, to)
+		request.Rewinds = true
+		return c.change(request)
+	}
+	require.Equal(t, ops.InvalidUpdateVersion, rewind(9, 30), "a record has expired")
+	require.Equal(t, ops.InvalidUpdateVersion, rewind(10, 20), "the table is further")
+	require.Equal(t, ops.None, rewind(10, 30))
+	require.EqualValues(t, 10, c.table().Partitions[0].Offset)
+	require.EqualValues(t, 3, c.row(c.table().TableID).Mark.Version)
+}
+
 func TestACommitEndsAtTheLastStableOffset(t *testing.T) {
 	c := newTabled(t, "")
 	producer := c.transactor("x")

@@ -48,6 +48,7 @@ type follower struct {
 	failed       int           // attempts in a row
 	roundTime    time.Duration // of the slowest recent round, with its wait for memory
 	upkeep       upkeep
+	failedRewind failedRewind
 }
 
 func (c *Converter) newFollower(t *ops.TableInfo) *follower {
@@ -86,7 +87,7 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 	f.noticeDamage(t)
 	if f.table == nil {
 		if err := f.load(ctx, t); err != nil {
-			f.note(ctx, t, err)
+			f.note(ctx, t, f.rewindAfter(ctx, t, err))
 			return retries.Delay(f.failed)
 		}
 	}
@@ -94,12 +95,17 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 	if dueIn <= 0 {
 		began := f.now()
 		err = f.convert(ctx, backlog)
-		f.roundTime = max(f.now().Sub(began), f.roundTime*3/4)
+		if t.Location == f.folder.URL { // the first commit also waits for the stores to be compared
+			f.roundTime = max(f.now().Sub(began), f.roundTime*3/4)
+		}
+		if _, isDamage := errors.AsType[*iceberg.Damage](err); isDamage {
+			f.table = nil // another broker's version cannot be read, which the next step deals with
+		}
 		f.note(ctx, t, err)
 	} else if backlog.Records == 0 || t.State != ops.TableActive {
 		f.note(ctx, t, nil)
 	}
-	maintained := f.maintain(ctx, t)
+	maintained := f.table != nil && f.maintain(ctx, t)
 	switch {
 	case err != nil:
 		return retries.Delay(f.failed)
@@ -241,6 +247,7 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 	r.Writer = f.Broker
 	r.Totals = t.Totals
 	if change != nil {
+		change.Offsets = offsetsAfter(t, r)
 		prepared, err := f.folder.Prepare(ctx, f.table, change)
 		if err != nil {
 			return err

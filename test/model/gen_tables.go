@@ -84,6 +84,12 @@ func (g *Gen) commitTable(m *Model) any {
 			r.Ranges = append(r.Ranges, tableRange{p, natural(g.about(at.Next)), natural(g.about(to))})
 		}
 	}
+	if g.one(8) {
+		r.Rewinds = true
+		for i, added := range r.Ranges {
+			r.Ranges[i] = tableRange{added.Partition, natural(g.upTo(int64(added.From))), added.From}
+		}
+	}
 	if g.one(6) {
 		r.DropsBefore = g.clockMs - 5000 + pick[int64](g, -1, 0, 1)
 	}

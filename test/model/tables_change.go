@@ -17,6 +17,7 @@ type commitTable struct {
 	Totals      tableTotals  `json:"totals"`
 	Ranges      []tableRange `json:"ranges,omitempty"`
 	DropsBefore int64        `json:"drops_before,omitempty"`
+	Rewinds     bool         `json:"rewinds,omitempty"`
 }
 
 type tableRange struct {
@@ -45,6 +46,9 @@ func (m *Model) commitTable(r commitTable) (any, string) {
 	for _, added := range r.Ranges {
 		o := x.offsets[added.Partition].passing(int64(added.From))
 		o.Next = int64(added.To)
+		if r.Rewinds {
+			o.Next = int64(added.From)
+		}
 		x.offsets[added.Partition] = o
 	}
 	x.Version++
@@ -54,6 +58,9 @@ func (m *Model) commitTable(r commitTable) (any, string) {
 	x.Totals = r.Totals
 	x.CommittedAt = m.now
 	x.mark = cmp.Or(x.mark, x.Version)
+	if r.Rewinds {
+		x.mark = x.Version
+	}
 	m.changed = true
 	return tableResult{noError}, ""
 }
@@ -73,12 +80,20 @@ func (m *Model) checkTableCommit(x *table, r *commitTable) string {
 	}
 	for _, added := range r.Ranges {
 		l := m.log(target{x.TopicID, added.Partition})
-		next := natural(x.offsets[added.Partition].Next)
-		if l == nil || added.From < next || added.From > max(next, natural(l.start)) || int64(added.To) > max(l.start, l.lastStable()) {
+		if l == nil || !r.fits(added, x, l) {
 			return staleVersion
 		}
 	}
 	return noError
+}
+
+func (r *commitTable) fits(added tableRange, x *table, l *log) bool {
+	at := x.offsets[added.Partition]
+	from, to := int64(added.From), int64(added.To)
+	if !r.Rewinds {
+		return from >= at.Next && from <= max(at.Next, l.start) && to <= max(l.start, l.lastStable())
+	}
+	return to == at.Next && from >= max(l.start, at.GapTo, l.compaction().end, l.cleanEnd())
 }
 
 type reportTable struct {

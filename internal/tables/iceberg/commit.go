@@ -33,6 +33,7 @@ type Change struct {
 	Open    []Entry
 	Settled [][]Entry
 	Totals  store.TableTotals
+	Offsets []int64 // the table's after the change, by partition
 	// Snapshots from before ExpireBefore leave the metadata.
 	Now, ExpireBefore time.Time
 }
@@ -56,6 +57,9 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 	}
 	for i := range next.Manifests {
 		next.ManifestPaths = append(next.ManifestPaths, f.PathOf(&next.Manifests[i]))
+	}
+	if len(c.Offsets) > 0 {
+		next.Progress = &Progress{Offsets: c.Offsets, Totals: c.Totals}
 	}
 	var err error
 	files[c.Origin.listPath()], err = encodeList(next)

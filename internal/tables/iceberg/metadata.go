@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/internal/tables/columns"
+	"github.com/cpnode/cpnode/store"
 )
 
 // Metadata is what varies in a table's metadata file. It is never changed.
@@ -17,6 +18,22 @@ type Metadata struct {
 	Snapshots []Snapshot        `json:"snapshots"` // likewise
 	// ManifestPaths are those of the current snapshot. Engines ignore this member, from which a lost manifest list is rebuilt.
 	ManifestPaths []string `json:"cpnode-manifests"`
+	// Progress lets the table go back to this version. Engines ignore it too. It is nil if the topic was deleted.
+	Progress *Progress `json:"cpnode-progress"`
+}
+
+// Progress is what the state says of a version.
+type Progress struct {
+	Offsets []int64           `json:"offsets"` // by partition
+	Totals  store.TableTotals `json:"totals"`
+}
+
+// OffsetOf returns 0 for a partition that was added later.
+func (p *Progress) OffsetOf(partition int) int64 {
+	if partition >= len(p.Offsets) {
+		return 0
+	}
+	return p.Offsets[partition]
 }
 
 // Snapshot is the state of a table after one commit.
@@ -55,6 +72,7 @@ func (m *Metadata) Encode() ([]byte, error) { return json.Marshal(m.members()) }
 func (m *Metadata) encodeFile() ([]byte, error) {
 	members := m.members()
 	members["cpnode-manifests"] = m.ManifestPaths
+	members["cpnode-progress"] = m.Progress
 	return json.Marshal(members)
 }
 

@@ -218,6 +218,7 @@ func (o Operations) CommitSeal(ctx context.Context, r *ops.CommitSealRequest, op
 // CommitTable makes a new metadata file the current one of an Iceberg table, and moves the table's offsets, in one entry.
 // It returns `INVALID_UPDATE_VERSION` and changes nothing unless the table is still at `version`, and each range begins at the
 // table's offset, or above it at offsets that were deleted. A paused or dropped table takes no commit that moves offsets.
+// See [ops.CommitTableRequest].
 func (o Operations) CommitTable(ctx context.Context, r *ops.CommitTableRequest, opts ...Option) (*ops.CommitTableResponse, error) {
 	return do[ops.CommitTableResponse](ctx, o.by, "commit-table", r, opts)
 }

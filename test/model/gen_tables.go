@@ -87,7 +87,7 @@ func (g *Gen) commitTable(m *Model) any {
 	if g.one(8) {
 		r.Rewinds = true
 		for i, added := range r.Ranges {
-			r.Ranges[i] = tableRange{added.Partition, natural(g.upTo(int64(added.From))), added.From}
+			r.Ranges[i] = tableRange{added.Partition, natural(g.upTo(max(int64(added.From), 0))), added.From}
 		}
 	}
 	if g.one(6) {

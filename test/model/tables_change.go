@@ -89,7 +89,8 @@ func (m *Model) checkTableCommit(x *table, r *commitTable) string {
 
 func (r *commitTable) fits(added tableRange, x *table, l *log) bool {
 	at := x.offsets[added.Partition]
-	from, to := int64(added.From), int64(added.To)
+	from := int64(added.From)
+	to := int64(added.To)
 	if !r.Rewinds {
 		return from >= at.Next && from <= max(at.Next, l.start) && to <= max(l.start, l.lastStable())
 	}

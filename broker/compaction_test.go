@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -31,13 +30,6 @@ type countedStore struct {
 	objectstore.Store
 	gets    atomic.Int64
 	damaged atomic.Bool
-	puts    sync.RWMutex // a test locks it to hold uploads back
-}
-
-func (s *countedStore) Put(ctx context.Context, key string, content io.Reader, size int64) error {
-	s.puts.RLock()
-	defer s.puts.RUnlock()
-	return s.Store.Put(ctx, key, content, size)
 }
 
 func (s *countedStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {

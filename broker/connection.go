@@ -30,6 +30,8 @@ type connection struct {
 	local        bool         // it came through Dial or DialAs
 	delegated    bool         // it came through DialAs
 	forwardedFor *link.Client // nil unless the connection is a link from another broker
+	// firstMembership is the version of the brokers when the client connected.
+	firstMembership uint64
 
 	// Only the reader uses these.
 	sender       write.Sender

@@ -68,6 +68,7 @@ func (c *connection) Handle(ctx context.Context, r clientconn.Request) clientcon
 	latency := c.broker.metrics.requests.WithLabelValues(api.name)
 	wait := c.broker.route(ctx, request)
 	c.wakeLibrdkafka(kmsg.Key(api.key))
+	c.moveBetweenTransactions(kmsg.Key(api.key))
 	return clientconn.Reply{Wait: wait, Latency: latency}
 }
 

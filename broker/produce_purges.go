@@ -1,10 +1,12 @@
 package broker
 
 import (
+	"time"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -78,12 +80,14 @@ func isRetriedByLibrdkafka(code int16) bool {
 	return code == kerr.OutOfOrderSequenceNumber.Code || kerr.IsRetriable(kerr.ErrorForCode(code))
 }
 
-// postponesRedirect reports whether a redirect would wait behind earlier responses, during which the application may abort. Each
-// transaction begins with nothing in flight, so the next one is redirected at once.
-func (p *produceCall) postponesRedirect(log ops.LogRef) bool {
-	conn := p.call.conn
-	if !p.purges || conn.sender.IsIdle() || conn.redirects.HasRejected(log) {
-		return false
+// moveBetweenTransactions follows each request, and takes the place of redirects. After a change of the brokers it ends the
+// connection to the coordinator while no batch is in flight, which makes the library ask for metadata.
+func (c *connection) moveBetweenTransactions(after kmsg.Key) {
+	if after != kmsg.EndTxn || !c.library().IsLibrdkafka() || c.isBalanced() {
+		return
 	}
-	return !p.broker.isDraining() || !p.broker.drainElapsed(acceptProduceFraction)
+	now := c.broker.brokers.Membership()
+	if now.Version != c.firstMembership && time.Since(now.Since) >= redirect.SettleTime {
+		c.Disconnect()
+	}
 }

@@ -1,13 +1,10 @@
 package broker
 
 import (
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/cpnode/cpnode/ops"
 )
 
 func TestLibrdkafkaAbortsATransactionThatWasNotOpened(t *testing.T) {
@@ -60,23 +57,31 @@ func TestLibrdkafkaDoesNotBeginAPartitionBehindARejectedBatch(t *testing.T) {
 	require.Zero(t, p.write(0))
 }
 
-func TestLibrdkafkaIsRedirectedWhenItHasNoBatchInFlight(t *testing.T) {
+func TestLibrdkafkaMovesToANewBrokerBetweenTransactions(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	p := dialWith(t, b.addr, "librdkafka").initTransactor("tx", firstProtocol)
+	p.write(0)
+	moved, _ := b.join(t, "")
+	p.write(moved)
+	p.finish(true)
+	p.requireDisconnected()
+
+	p = p.on(dialWith(t, b.addr, "librdkafka"))
+	for range 2 {
+		p.write(0)
+		p.finish(true)
+	}
+}
+
+func TestALongTransactionOfLibrdkafkaIsRedirectedLateInADrain(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)
 	other, _ := b.addBroker(t)
 	p := dialWith(t, b.addr, "librdkafka").initTransactor("tx", firstProtocol)
 	require.NoError(t, p.errorOf(p.addRequest(0, 1)))
-	b.bucket.puts.Lock()
-	release := sync.OnceFunc(b.bucket.puts.Unlock)
-	defer release()
-	p.send(p.batchRequest(0, transactionalBit))
-	until(t, "a batch is in flight", func() bool { return !b.connectionOf(p.line).sender.IsIdle() })
 	b.startDrain(t, other)
-	call := &produceCall{broker: b.Broker, call: &call{conn: b.connectionOf(p.line)}, purges: true}
-	require.True(t, call.postponesRedirect(ops.LogRef{}))
-	release()
-	_, err := p.frame()
-	require.NoError(t, err)
-	until(t, "the batch is complete", b.connectionOf(p.line).sender.IsIdle)
+	require.NoError(t, p.errorOf(p.batchRequest(0, transactionalBit)))
+	b.skipDrainTo(acceptProduceFraction)
 	require.Equal(t, kerr.NotLeaderForPartition, p.errorOf(p.batchRequest(1, transactionalBit)))
 }

@@ -40,13 +40,13 @@ func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, reco
 	switch {
 	case p.request.Acks == 0 || conn.local:
 		return false
-	case p.postponesRedirect(ops.LogRef{TopicID: topic.TopicID, Partition: partition}):
-		return false
 	case !b.isDraining() || b.brokers.InService():
-		return conn.redirects.Rejects(topic, partition, records)
+		return !p.purges && conn.redirects.Rejects(topic, partition, records)
 	case b.behindBalancer(p.call) || !conn.library().TakesProduceRedirect():
 		conn.kept.Store(true)
 		return false
+	case p.purges: // moveBetweenTransactions has moved it by then, unless its transaction is long
+		return b.drainElapsed(acceptProduceFraction)
 	case records.ProducerID() < 0:
 		return b.drainElapsed(acceptProduceFraction) && !conn.library().IsFranzGo() // franz-go refreshes metadata when it cannot connect
 	case conn.library().IsFranzGo():

@@ -105,12 +105,6 @@ func (p *Producers) isDueAgain(now cluster.Membership, draining bool) bool {
 	return draining || (len(p.successors) > 0 && time.Since(now.Since) < repeatFor)
 }
 
-// HasRejected reports whether a batch of the partition was sent to another broker, and the client has not come back since.
-func (p *Producers) HasRejected(log ops.LogRef) bool {
-	successor, redirected := p.successors[log]
-	return redirected && successor != noSuccessor
-}
-
 // Rejects reports whether a batch is to be sent to another broker. So are the batches in flight behind it, which would
 // be out of sequence without it.
 func (p *Producers) Rejects(topic *ops.TopicInfo, partition int32, records recordbatch.Batch) bool {

@@ -54,9 +54,6 @@ type Sender struct {
 	pause           time.Duration // after the last failed trial
 }
 
-// IsIdle reports whether all batches of the sender have their results. It needs no lock.
-func (s *Sender) IsIdle() bool { return s.pendingBatches.Load() == 0 }
-
 // round is a run of requests without a pause of roundGap.
 type round struct {
 	began                          time.Time

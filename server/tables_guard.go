@@ -3,7 +3,7 @@ package server
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -31,10 +31,9 @@ func (g *tableStoreGuard) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range status.BrokerProblems {
-		if p.Cause == api.CauseTableStore {
-			return fmt.Errorf("the table waits until all nodes and brokers have the same store; %s differs: %s", p.Name, p.Detail)
-		}
+	// The text stays in the table's description, so it blames nobody: the majority can change.
+	if slices.ContainsFunc(status.BrokerProblems, func(p api.BrokerProblem) bool { return p.Cause == api.CauseTableStore }) {
+		return errors.New("the table waits until all nodes and brokers have the same table.store.url; see cpnode cluster status")
 	}
 	return nil
 }

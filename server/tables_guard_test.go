@@ -25,6 +25,6 @@ func (l newLeader) ClusterStatus(context.Context, *api.ClusterStatusRequest, ...
 func TestAnElectionLetsNoWrongTableStoreThrough(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		guard := &tableStoreGuard{nodes: newLeader{time.Now()}, wasHeard: func() bool { return true }}
-		require.ErrorContains(t, guard.check(t.Context()), "b differs")
+		require.ErrorContains(t, guard.check(t.Context()), "the same table.store.url")
 	})
 }

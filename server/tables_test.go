@@ -23,7 +23,6 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/tables"
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
@@ -283,7 +282,7 @@ func TestNoTableIsCreatedWhileABrokerHasAnotherStore(t *testing.T) {
 	wrong := launchBroker(t, mistyped)
 	waiting := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" || t.Version > 0 })
 	require.Zero(t, waiting.Version)
-	require.Contains(t, waiting.Problem, mistyped.Tables.StoreURL)
+	require.Contains(t, waiting.Problem, "the same table.store.url")
 	awaitFinding(t, n.Server, "its table.store.url is")
 
 	require.NoError(t, wrong.Close())
@@ -316,54 +315,6 @@ func TestARebuiltFileIsNoLongerDamage(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 1, totals["files_damaged"])
 	n.await(func(t *ops.DescribeTableResponse) bool { return t.Metadata != before.Metadata && t.Damage == "" })
-}
-
-// loseFilesAfter deletes what was written for later versions, as a copy of the bucket that lags would lack it.
-func (n *tableNode) loseFilesAfter(kept *ops.DescribeTableResponse) {
-	folder := n.store.FolderOf(&kept.TableInfo)
-	var lost []string
-	require.NoError(n, folder.List(n.Context(), func(o objectstore.Object) bool {
-		if origin, _ := iceberg.OriginOf(o.Key); origin.Version > kept.Version {
-			lost = append(lost, o.Key)
-		}
-		return true
-	}))
-	require.NoError(n, folder.Delete(n.Context(), lost))
-	totals, err := runWorker(n.T, n.Server, "table-sweeper")
-	require.NoError(n, err)
-	require.EqualValues(n, 1, totals["files_damaged"])
-}
-
-func TestATableConvertsItsRecordsAgainAfterItsLastCommitsAreLost(t *testing.T) {
-	n := startTableNode(t, nil)
-	produce(t, n.Server, "one")
-	n.rows()
-	kept := n.await(func(*ops.DescribeTableResponse) bool { return true })
-	for _, value := range []string{"two", "three"} {
-		produce(t, n.Server, value)
-		n.rows()
-	}
-	lost := n.await(func(*ops.DescribeTableResponse) bool { return true })
-	n.loseFilesAfter(kept)
-	n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > lost.Version && t.Damage == "" })
-	require.ElementsMatch(t, []any{"one", "two", "three"}, column(n.rows(), "value"))
-}
-
-func TestATableDoesNotGoBackOverDeletedRecords(t *testing.T) {
-	n := startTableNode(t, nil)
-	n.rows()
-	kept := n.await(func(*ops.DescribeTableResponse) bool { return true })
-	produce(t, n.Server, "one")
-	n.rows()
-	admin := kadm.NewClient(kafkaClient(t, n.Server))
-	ends, err := admin.ListEndOffsets(t.Context(), "orders")
-	require.NoError(t, err)
-	_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
-	require.NoError(t, err)
-	n.loseFilesAfter(kept)
-	stopped := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
-	require.Contains(t, stopped.Problem, "the topic no longer has all later records")
-	require.EqualValues(t, 1, stopped.Totals.Rows)
 }
 
 func TestATableMovesWithItsFolder(t *testing.T) {

@@ -17,6 +17,8 @@ import (
 // The state has the damage of a table as text, with a line for each of the first few files.
 const maxNamed = 6
 
+func isDamage(err error) bool { return errors.As(err, new(*iceberg.Damage)) }
+
 func describeDamage(all []*iceberg.Damage) string {
 	var lines []string
 	for _, d := range all[:min(len(all), maxNamed)] {
@@ -50,7 +52,7 @@ func Check(ctx context.Context, folder *iceberg.Folder, t *ops.TableInfo) (damag
 	}
 	// collect keeps damage, and returns any other error.
 	collect := func(err error) error {
-		if damage, isDamage := errors.AsType[*iceberg.Damage](err); isDamage {
+		if damage, ok := errors.AsType[*iceberg.Damage](err); ok {
 			damaged = append(damaged, damage)
 			return nil
 		}

@@ -48,7 +48,7 @@ type follower struct {
 	failed       int           // attempts in a row
 	roundTime    time.Duration // of the slowest recent round, with its wait for memory
 	upkeep       upkeep
-	failedRewind failedRewind
+	lastRewind   rewindAttempt
 }
 
 func (c *Converter) newFollower(t *ops.TableInfo) *follower {
@@ -85,11 +85,16 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		return standbyPoll
 	}
 	f.noticeDamage(t)
+	var unreadable error
 	if f.table == nil {
-		if err := f.load(ctx, t); err != nil {
-			f.note(ctx, t, f.rewindAfter(ctx, t, err))
-			return retries.Delay(f.failed)
-		}
+		unreadable = f.load(ctx, t)
+	}
+	if (t.Damage != "" || isDamage(unreadable)) && f.tryRewind(ctx, t) {
+		return minPoll
+	}
+	if unreadable != nil {
+		f.note(ctx, t, f.explainStop(t, unreadable))
+		return retries.Delay(f.failed)
 	}
 	dueIn := f.dueIn(t, backlog, maxLag)
 	if dueIn <= 0 {
@@ -98,7 +103,7 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		if t.Location == f.folder.URL { // the first commit also waits for the stores to be compared
 			f.roundTime = max(f.now().Sub(began), f.roundTime*3/4)
 		}
-		if _, isDamage := errors.AsType[*iceberg.Damage](err); isDamage {
+		if isDamage(err) {
 			f.table = nil // another broker's version cannot be read, which the next step deals with
 		}
 		f.note(ctx, t, err)
@@ -217,7 +222,7 @@ func (f *follower) load(ctx context.Context, t *ops.DescribeTableResponse) error
 // confirmDamage returns the error of reading the files of t. A file counts as lost only if t is still the current version: while this
 // broker was stalled, another may have replaced that file, and the leader deleted it.
 func (f *follower) confirmDamage(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
-	if _, isDamage := errors.AsType[*iceberg.Damage](failure); !isDamage {
+	if !isDamage(failure) {
 		return failure
 	}
 	current, err := f.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: f.id})
@@ -270,6 +275,21 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 	}
 	f.table = next
 	return nil
+}
+
+// offsetsAfter returns the table's offset in each partition after a commit.
+func offsetsAfter(t *ops.DescribeTableResponse, r *ops.CommitTableRequest) []int64 {
+	offsets := make([]int64, len(t.Partitions))
+	for i, p := range t.Partitions {
+		offsets[i] = p.Offset
+	}
+	for _, moved := range r.Ranges {
+		offsets[moved.Partition] = moved.To
+		if r.Rewinds {
+			offsets[moved.Partition] = moved.From
+		}
+	}
+	return offsets
 }
 
 // reportRepair takes a file that a commit has just replaced out of the table's damage.

@@ -106,8 +106,8 @@ func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 // passOver makes the next pass go without the file that err is about, and names that file in the table's description. It reports
 // whether there is such a file, and it is new.
 func (f *follower) passOver(ctx context.Context, t *ops.DescribeTableResponse, err error) bool {
-	damage, isDamage := errors.AsType[*iceberg.Damage](err)
-	if !isDamage || f.upkeep.damaged[damage.Path] {
+	damage, ok := errors.AsType[*iceberg.Damage](err)
+	if !ok || f.upkeep.damaged[damage.Path] {
 		return false
 	}
 	f.upkeep.damaged[damage.Path] = true

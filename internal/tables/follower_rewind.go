@@ -4,74 +4,79 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/tables/iceberg"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A table whose current version cannot be read goes back to the newest one that is whole, and converts the records since then again.
-// The leader allows that only while the topic has them all, so no row is lost by it.
+// A table that has lost a commit goes back to the newest version that is whole, and converts the records since then again. The leader
+// allows that only while the topic has them all, so no row is lost by it.
 
-const (
-	// maxRewindChecks bounds the versions that one attempt compares with the folder.
-	maxRewindChecks = 16
-	// rewindPause is the time between attempts, since each reads all manifests.
-	rewindPause = 10 * time.Minute
+// maxRewindChecks bounds the versions that one attempt compares with the folder.
+const maxRewindChecks = 16
+
+// The reasons for which another attempt is unlikely to help.
+var (
+	errNoCommitLost   = errors.New("a single lost file does not make the table go back")
+	errNoWholeVersion = errors.New("the table has no earlier version that is whole")
+	errRecordsGone    = errors.New("the table cannot go back, because its topic has deleted or compacted later records")
 )
 
-// failedRewind is why the last attempt found no way back.
-type failedRewind struct {
-	at     time.Time
-	reason error
+// rewindAttempt is the last attempt that has failed.
+type rewindAttempt struct {
+	damage    string // as the state had it
+	notBefore time.Time
+	reason    error
 }
 
-// offsetsAfter returns the table's offset in each partition after a commit.
-func offsetsAfter(t *ops.DescribeTableResponse, r *ops.CommitTableRequest) []int64 {
-	offsets := make([]int64, len(t.Partitions))
-	for i, p := range t.Partitions {
-		offsets[i] = p.Offset
+// tryRewind reports whether the table has gone back. An attempt reads all manifests, so it is repeated as seldom as the leader's check.
+func (f *follower) tryRewind(ctx context.Context, t *ops.DescribeTableResponse) bool {
+	if t.State != ops.TableActive || (t.Damage == f.lastRewind.damage && f.now().Before(f.lastRewind.notBefore)) {
+		return false
 	}
-	for _, moved := range r.Ranges {
-		offsets[moved.Partition] = moved.To
-		if r.Rewinds {
-			offsets[moved.Partition] = moved.From
-		}
+	err := f.rewind(ctx)
+	if err == nil {
+		f.lastRewind = rewindAttempt{}
+		f.pendingSince = time.UnixMilli(1) // rows that engines have seen are due at once
+		return true
 	}
-	return offsets
+	pause := passPause
+	if slices.Contains([]error{errNoCommitLost, errNoWholeVersion, errRecordsGone}, err) {
+		pause = checkInterval(&t.TableInfo)
+	}
+	f.lastRewind = rewindAttempt{t.Damage, f.now().Add(pause), err}
+	return false
 }
 
-// rewindAfter rewinds the table if it has failed to load because of damage. It returns what still keeps the table from going on.
-func (f *follower) rewindAfter(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
-	_, isDamage := errors.AsType[*iceberg.Damage](failure)
-	if !isDamage || t.Location != f.folder.URL || t.State != ops.TableActive {
+// explainStop adds the cure to an error of loading the table.
+func (f *follower) explainStop(t *ops.DescribeTableResponse, failure error) error {
+	switch {
+	case !isDamage(failure) || t.Location != f.folder.URL:
 		return failure
+	case t.State != ops.TableActive:
+		return fmt.Errorf("restore the lost files, or make the table active, so that it can go back to an earlier version: %w", failure)
 	}
-	if f.now().Sub(f.failedRewind.at) >= rewindPause {
-		err := f.rewind(ctx, t)
-		if err == nil {
-			f.logger.Warn("a table has gone back to an earlier version, and converts the later records again", "cause", failure)
-		}
-		if !errors.Is(err, errNoWayBack) {
-			return err
-		}
-		f.failedRewind = failedRewind{f.now(), err}
-	}
-	return fmt.Errorf("restore the lost files from a copy of the bucket: %w: %w", f.failedRewind.reason, failure)
+	return fmt.Errorf("restore the lost files from a copy of the bucket: %w: %w", f.lastRewind.reason, failure)
 }
 
-var errNoWayBack = errors.New("the table cannot go back to an earlier version")
-
-func (f *follower) rewind(ctx context.Context, t *ops.DescribeTableResponse) error {
-	earlier, err := f.newestWhole(ctx, t)
+func (f *follower) rewind(ctx context.Context) error {
+	t, err := f.current(ctx)
+	if err != nil && !isDamage(err) {
+		return err
+	}
+	current := f.table
+	if err != nil {
+		current = nil
+	}
+	versions, err := f.versionsBeforeLoss(ctx, t, current != nil)
 	if err != nil {
 		return err
 	}
-	request := &ops.CommitTableRequest{Rewinds: true}
-	for i, p := range t.Partitions {
-		if from := earlier.Progress.OffsetOf(i); from != p.Offset {
-			request.Ranges = append(request.Ranges, ops.TableRange{Partition: p.Partition, From: from, To: p.Offset})
-		}
+	earlier, err := f.newestWhole(ctx, t, versions)
+	if err != nil {
+		return err
 	}
 	// The earlier snapshots go, so that an engine that follows the table notices the break instead of getting rows twice.
 	now := f.now()
@@ -79,47 +84,68 @@ func (f *follower) rewind(ctx context.Context, t *ops.DescribeTableResponse) err
 		Origin: iceberg.NewOrigin(t.Version+1, now, f.ClusterID()), Operation: iceberg.Replace, Schema: earlier.Schema(),
 		Kept: earlier.Manifests, Totals: earlier.Progress.Totals, Now: now, ExpireBefore: now.Add(f.SnapshotRetention),
 	}
+	if current != nil {
+		change.Schema = current.Schema()
+	}
 	f.table = earlier
-	if err := f.commit(ctx, t, change, request); err != nil {
-		f.table = nil
+	if err := f.commit(ctx, t, change, rewindRequest(t, earlier.Progress)); err != nil {
+		f.table = current
 		return f.explainRewind(ctx, t, err)
 	}
+	f.logger.Warn("a table has lost a commit; it has gone back to an earlier version, and converts the later records again",
+		"lost", t.Damage, "rows_before", t.Totals.Rows, "rows", change.Totals.Rows)
 	_, _ = f.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: f.id, IsDamage: true}) // the leader's next check clears it too
 	return nil
 }
 
-// explainRewind tells a rejection for missing records from one because another broker was faster.
-func (f *follower) explainRewind(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
-	if !errors.Is(failure, errOvertaken) {
-		return failure
+// versionsBeforeLoss returns the versions that are older than all lost files.
+func (f *follower) versionsBeforeLoss(ctx context.Context, t *ops.DescribeTableResponse, isReadable bool) (iceberg.Versions, error) {
+	versions, err := f.folder.VersionsUpTo(ctx, t.Metadata)
+	if err != nil || !isReadable {
+		return versions.Before(t.Metadata), err
 	}
-	current, err := f.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: f.id})
-	if err != nil || current.Version != t.Version || current.State != ops.TableActive {
-		return failure
-	}
-	return fmt.Errorf("%w, since the topic no longer has all later records", errNoWayBack)
-}
-
-// newestWhole returns the newest earlier version that lacks no file.
-func (f *follower) newestWhole(ctx context.Context, t *ops.DescribeTableResponse) (*iceberg.Table, error) {
-	paths, err := f.folder.EarlierVersions(ctx, t.Metadata)
+	damaged, err := f.checkVersion(ctx, t, t.Metadata)
 	if err != nil {
 		return nil, err
 	}
-	for _, path := range paths[:min(len(paths), maxRewindChecks)] {
-		damaged, err := Check(ctx, f.folder, &ops.TableInfo{Location: t.Location, Metadata: path})
+	if f.table.Repaired != nil && len(damaged) > 0 {
+		damaged = damaged[1:] // the next commit writes that file again
+	}
+	if !slices.ContainsFunc(damaged, func(d *iceberg.Damage) bool { return !versions.HasCommitOf(d.Path) }) {
+		return nil, errNoCommitLost
+	}
+	return beforeAll(versions, damaged), nil
+}
+
+func beforeAll(versions iceberg.Versions, damaged []*iceberg.Damage) iceberg.Versions {
+	for _, d := range damaged {
+		versions = versions.Before(d.Path)
+	}
+	return versions
+}
+
+func (f *follower) checkVersion(ctx context.Context, t *ops.DescribeTableResponse, path string) ([]*iceberg.Damage, error) {
+	return Check(ctx, f.folder, &ops.TableInfo{Location: f.folder.URL, Metadata: path, Damage: t.Damage})
+}
+
+// newestWhole returns the newest of these versions that lacks no file.
+func (f *follower) newestWhole(ctx context.Context, t *ops.DescribeTableResponse, versions iceberg.Versions) (*iceberg.Table, error) {
+	for checks := 0; checks < maxRewindChecks && len(versions) > 0; checks++ {
+		path := versions[0]
+		damaged, err := f.checkVersion(ctx, t, path)
 		if err != nil {
 			return nil, err
 		}
+		versions = beforeAll(versions[1:], damaged)
 		if len(damaged) > 0 {
 			continue
 		}
 		earlier, err := f.folder.Load(ctx, path)
-		if err != nil || (earlier.Location == t.Location && isBehind(earlier.Progress, t)) {
+		if err != nil || isBehind(earlier.Progress, t) {
 			return earlier, err
 		}
 	}
-	return nil, fmt.Errorf("%w, since none is whole", errNoWayBack)
+	return nil, errNoWholeVersion
 }
 
 // isBehind is false for a version that was never committed, and has records that the table has not reached.
@@ -133,4 +159,26 @@ func isBehind(earlier *iceberg.Progress, t *ops.DescribeTableResponse) bool {
 		}
 	}
 	return true
+}
+
+func rewindRequest(t *ops.DescribeTableResponse, earlier *iceberg.Progress) *ops.CommitTableRequest {
+	request := &ops.CommitTableRequest{Rewinds: true}
+	for i, p := range t.Partitions {
+		if from := earlier.OffsetOf(i); from != p.Offset {
+			request.Ranges = append(request.Ranges, ops.TableRange{Partition: p.Partition, From: from, To: p.Offset})
+		}
+	}
+	return request
+}
+
+// explainRewind tells a rejection for missing records from one because another broker was faster.
+func (f *follower) explainRewind(ctx context.Context, t *ops.DescribeTableResponse, failure error) error {
+	if !errors.Is(failure, errOvertaken) {
+		return failure
+	}
+	current, err := f.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: f.id})
+	if err != nil || current.Version != t.Version || current.State != ops.TableActive {
+		return failure
+	}
+	return errRecordsGone
 }

@@ -162,7 +162,7 @@ func (s *Sweeper) advance(ctx context.Context, info *ops.TableInfo, totals *Swee
 	err = sweep.run(ctx)
 	totals.Deleted += sweep.deleted
 	// While the marked version cannot be read, nothing shows what it needs. A later mark covers its files too.
-	if _, isDamage := errors.AsType[*iceberg.Damage](err); err != nil && (!isDamage || t.Location != sweep.folder.URL) {
+	if err != nil && (!isDamage(err) || t.Location != sweep.folder.URL) {
 		return explainLoad(sweep.folder, info, err)
 	}
 	return s.Propose(ctx, update)

@@ -40,7 +40,7 @@ type Change struct {
 
 // Prepare writes the metadata of the next version. That becomes the table once its path is committed to the log.
 func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, error) {
-	next := &Table{Metadata: f.nextMetadata(base.Metadata, c), Path: c.Origin.metadataPath(), Manifests: slices.Clone(c.Kept)}
+	next := &Table{Metadata: f.nextMetadata(base.Metadata, c), Path: c.Origin.metadataPath(base.Path), Manifests: slices.Clone(c.Kept)}
 	files := map[string][]byte{}
 	suffix := openSuffix
 	for n, entries := range slices.Concat([][]Entry{c.Open}, c.Settled) {

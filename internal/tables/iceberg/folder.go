@@ -162,8 +162,7 @@ const (
 	settledSuffix = ".settled.avro"
 )
 
-func (o Origin) metadataPath() string { return "metadata/" + o.String() + ".metadata.json" }
-func (o Origin) listPath() string     { return "metadata/" + o.String() + ".list.avro" }
+func (o Origin) listPath() string { return "metadata/" + o.String() + ".list.avro" }
 
 func (o Origin) manifestPath(n int, suffix string) string {
 	return fmt.Sprintf("metadata/%s.%d%s", o, n, suffix)

@@ -63,23 +63,6 @@ func (f *Folder) Load(ctx context.Context, path string) (*Table, error) {
 	return t, err
 }
 
-// EarlierVersions returns the paths of the metadata files that the same cluster wrote before this one, newest first. Some may not have
-// been committed, but each is a whole table.
-func (f *Folder) EarlierVersions(ctx context.Context, path string) (paths []string, _ error) {
-	current, _ := OriginOf(path)
-	err := f.store.List(ctx, "metadata/", "", func(o objectstore.Object) bool {
-		// Another cluster's offsets may stand for other records.
-		origin, isOwn := OriginOf(o.Key)
-		if isOwn && o.Key == origin.metadataPath() && origin.ClusterID == current.ClusterID && origin.Version < current.Version {
-			paths = append(paths, o.Key)
-		}
-		return true
-	})
-	slices.Sort(paths)
-	slices.Reverse(paths)
-	return paths, err
-}
-
 // CheckMetadata returns a *Damage if a metadata file, or the manifest list or a manifest of its current snapshot, is lost or damaged.
 // Of a manifest it checks only that it exists.
 func (f *Folder) CheckMetadata(ctx context.Context, path string) error {

@@ -1,0 +1,67 @@
+package server_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/cpnode/cpnode/internal/tables/iceberg"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// commit returns the table once it has these values too.
+func (n *tableNode) commit(values ...string) *ops.DescribeTableResponse {
+	for _, value := range values {
+		produce(n.T, n.Server, value)
+		n.rows()
+	}
+	n.rows()
+	return n.await(func(*ops.DescribeTableResponse) bool { return true })
+}
+
+// loseCommits deletes what was written after one version and up to another, and has the leader notice it.
+func (n *tableNode) loseCommits(kept, last *ops.DescribeTableResponse) {
+	folder := n.store.FolderOf(&kept.TableInfo)
+	var lost []string
+	require.NoError(n, folder.List(n.Context(), func(o objectstore.Object) bool {
+		if origin, _ := iceberg.OriginOf(o.Key); origin.Version > kept.Version && origin.Version <= last.Version {
+			lost = append(lost, o.Key)
+		}
+		return true
+	}))
+	require.NoError(n, folder.Delete(n.Context(), lost))
+	totals, err := runWorker(n.T, n.Server, "table-sweeper")
+	require.NoError(n, err)
+	require.Positive(n, totals["files_damaged"])
+}
+
+func TestATableConvertsItsRecordsAgainAfterCommitsAreLost(t *testing.T) {
+	for name, later := range map[string][]string{"the last commits": nil, "earlier commits": {"four"}} {
+		t.Run(name, func(t *testing.T) {
+			n := startTableNode(t, nil)
+			kept := n.commit("one")
+			lost := n.commit("two", "three")
+			current := n.commit(later...)
+			n.loseCommits(kept, lost)
+			n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > current.Version && t.Damage == "" })
+			require.ElementsMatch(t, append([]string{"one", "two", "three"}, later...), column(n.rows(), "value"))
+		})
+	}
+}
+
+func TestATableDoesNotGoBackOverDeletedRecords(t *testing.T) {
+	n := startTableNode(t, nil)
+	kept := n.commit()
+	lost := n.commit("one")
+	admin := kadm.NewClient(kafkaClient(t, n.Server))
+	ends, err := admin.ListEndOffsets(t.Context(), "orders")
+	require.NoError(t, err)
+	_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
+	require.NoError(t, err)
+	n.loseCommits(kept, lost)
+	stopped := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
+	require.Contains(t, stopped.Problem, "its topic has deleted or compacted later records")
+	require.EqualValues(t, 1, stopped.Totals.Rows)
+}

@@ -21,7 +21,7 @@ func (n *tableNode) commit(values ...string) *ops.DescribeTableResponse {
 	return n.await(func(*ops.DescribeTableResponse) bool { return true })
 }
 
-// loseCommits deletes what was written after one version and up to another, and has the leader notice it.
+// loseCommits deletes what was written after one version and up to another.
 func (n *tableNode) loseCommits(kept, last *ops.DescribeTableResponse) {
 	folder := n.store.FolderOf(&kept.TableInfo)
 	var lost []string
@@ -32,6 +32,9 @@ func (n *tableNode) loseCommits(kept, last *ops.DescribeTableResponse) {
 		return true
 	}))
 	require.NoError(n, folder.Delete(n.Context(), lost))
+}
+
+func (n *tableNode) findDamage() {
 	totals, err := runWorker(n.T, n.Server, "table-sweeper")
 	require.NoError(n, err)
 	require.Positive(n, totals["files_damaged"])
@@ -45,10 +48,19 @@ func TestATableConvertsItsRecordsAgainAfterCommitsAreLost(t *testing.T) {
 			lost := n.commit("two", "three")
 			current := n.commit(later...)
 			n.loseCommits(kept, lost)
+			n.findDamage()
 			n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > current.Version && t.Damage == "" })
 			require.ElementsMatch(t, append([]string{"one", "two", "three"}, later...), column(n.rows(), "value"))
 		})
 	}
+}
+
+func TestNoCommitBuildsOnALostOne(t *testing.T) {
+	n := startTableNode(t, nil)
+	kept := n.commit("one")
+	n.loseCommits(kept, n.commit("two"))
+	produce(t, n.Server, "three")
+	require.ElementsMatch(t, []string{"one", "two", "three"}, column(n.rows(), "value"))
 }
 
 func TestATableDoesNotGoBackOverDeletedRecords(t *testing.T) {
@@ -61,6 +73,7 @@ func TestATableDoesNotGoBackOverDeletedRecords(t *testing.T) {
 	_, err = admin.DeleteRecords(t.Context(), ends.Offsets())
 	require.NoError(t, err)
 	n.loseCommits(kept, lost)
+	n.findDamage()
 	stopped := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
 	require.Contains(t, stopped.Problem, "its topic has deleted or compacted later records")
 	require.EqualValues(t, 1, stopped.Totals.Rows)

@@ -97,6 +97,10 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		return retries.Delay(f.failed)
 	}
 	dueIn := f.dueIn(t, backlog, maxLag)
+	if dueIn <= 0 && f.hasLostLastCommit(ctx) {
+		f.table = nil
+		return retries.First
+	}
 	if dueIn <= 0 {
 		began := f.now()
 		err = f.convert(ctx, backlog)

@@ -31,6 +31,11 @@ type rewindAttempt struct {
 	reason    error
 }
 
+// hasLostLastCommit keeps a round from building on files that only this broker's memory still has.
+func (f *follower) hasLostLastCommit(ctx context.Context) bool {
+	return f.table.Path != "" && f.table.Repaired == nil && isDamage(f.folder.CheckExists(ctx, f.table.Path))
+}
+
 // tryRewind reports whether the table has gone back. An attempt reads all manifests, so it is repeated as seldom as the leader's check.
 func (f *follower) tryRewind(ctx context.Context, t *ops.DescribeTableResponse) bool {
 	if t.State != ops.TableActive || (t.Damage == f.lastRewind.damage && f.now().Before(f.lastRewind.notBefore)) {

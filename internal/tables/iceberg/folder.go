@@ -87,6 +87,18 @@ func (f *Folder) Read(ctx context.Context, path string, expectedSize int64) ([]b
 	return content.Bytes(), err
 }
 
+// CheckExists returns a *Damage if a file is lost.
+func (f *Folder) CheckExists(ctx context.Context, path string) error {
+	err := retry(ctx, 0, func(ctx context.Context) error {
+		_, err := f.store.Stat(ctx, path)
+		return err
+	})
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return &Damage{path, err}
+	}
+	return err
+}
+
 // Write stores a file.
 func (f *Folder) Write(ctx context.Context, path string, content *io.SectionReader) error {
 	return retry(ctx, content.Size(), func(ctx context.Context) error {

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/internal/tables/columns"
-	"github.com/cpnode/cpnode/objectstore"
 )
 
 // Table is one version of a table's metadata, with the manifests of its current snapshot. It is never changed.
@@ -74,15 +73,7 @@ func (f *Folder) CheckMetadata(ctx context.Context, path string) error {
 		return t.Repaired
 	}
 	for i := range t.Manifests {
-		path := f.PathOf(&t.Manifests[i])
-		err := retry(ctx, 0, func(ctx context.Context) error {
-			_, err := f.store.Stat(ctx, path)
-			return err
-		})
-		if errors.Is(err, objectstore.ErrNotFound) {
-			return &Damage{path, err}
-		}
-		if err != nil {
+		if err := f.CheckExists(ctx, f.PathOf(&t.Manifests[i])); err != nil {
 			return err
 		}
 	}

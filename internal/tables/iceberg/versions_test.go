@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -21,11 +22,17 @@ func TestVersionsLeaveOutWhatARestoreHasUndone(t *testing.T) {
 	first := commit(NewTable("id"), 1, "earlier")
 	restored := commit(first, 2, "earlier")
 	commit(restored, 3, "earlier")
-	third := commit(restored, 3, "own")
+	third := commit(restored, 3, "next")
+	commit(third, 4, "next")
 	current := commit(third, 4, "own")
 
 	versions, err := folder.VersionsUpTo(t.Context(), current.Path)
 	require.NoError(t, err)
 	require.Equal(t, Versions{current.Path, third.Path, restored.Path, first.Path}, versions)
 	require.Equal(t, Versions{restored.Path, first.Path}, versions.Before(third.Path))
+
+	for version := range int64(10) {
+		current = commit(current, 5+version, fmt.Sprintf("%032d", version))
+	}
+	require.LessOrEqual(t, len(current.Path), 256)
 }

@@ -53,7 +53,8 @@ type Broker struct {
 	peers      *link.Network
 	zones      zones.Map
 
-	leaderReads leaderReads // of transactions
+	leaderReads   leaderReads // of transactions
+	offsetSenders offsetSenders
 
 	metrics     *metrics
 	meter       *traffic.Meter

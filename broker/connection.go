@@ -49,13 +49,17 @@ type connection struct {
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	resynced     bool // the dismissed member has sent SyncGroup since then
 	prompted     bool // see promptsMetadata
+	// offsetsArrivedAt is when the producer last reached its group's coordinator, as far as this broker knows.
+	offsetsArrivedAt time.Time
 
 	// Only the writer uses these.
 	consumer        *read.Consumer // nil before the first Fetch
 	fetchMembership redirect.Cursor
 	failedEpoch     *store.ProducerEpoch // see withholdRetries
+	rewritten       rewrittenBatches
 
 	// Any goroutine may use these.
+	openedAt        atomic.Pointer[time.Time]
 	view            atomic.Pointer[cachedView]
 	knownLibrary    atomic.Pointer[clientlib.Library] // nil before ApiVersions
 	fetchDue        atomic.Int64                      // when the wait of the present fetch ends, in Unix nanoseconds; 0 without one

@@ -38,18 +38,3 @@ func (c *connection) moveTransactionalProducer(request kmsg.Request) {
 		c.Disconnect()
 	}
 }
-
-// coordinatorCacheAge is a little more than librdkafka remembers a coordinator by default.
-const coordinatorCacheAge = 20 * time.Minute
-
-// wakeLibrdkafka follows each request. After AddOffsetsToTxn, librdkafka waits for a connection to the group's coordinator that it
-// remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
-// It may add partitions meanwhile, so only the end of the transaction shows that it has gone on.
-func (c *connection) wakeLibrdkafka(after kmsg.Key) {
-	if after == kmsg.EndTxn || after == kmsg.InitProducerID {
-		c.sendsOffsets = false
-	}
-	if c.sendsOffsets && c.library().IsLibrdkafka() && time.Since(c.broker.brokers.Membership().Since) < coordinatorCacheAge {
-		c.DisconnectUnlessUsed(idleDisconnectAfter)
-	}
-}

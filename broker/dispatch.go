@@ -67,8 +67,7 @@ func (c *connection) Handle(ctx context.Context, r clientconn.Request) clientcon
 	request.lookup.Request = request
 	latency := c.broker.metrics.requests.WithLabelValues(api.name)
 	wait := c.broker.route(ctx, request)
-	c.wakeLibrdkafka(kmsg.Key(api.key))
-	c.moveBetweenTransactions(kmsg.Key(api.key))
+	c.promptLibrdkafka(request.Request)
 	return clientconn.Reply{Wait: wait, Latency: latency}
 }
 

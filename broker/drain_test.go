@@ -263,9 +263,14 @@ func TestLibrdkafkaIsDisconnectedWhenItSendsNoOffsets(t *testing.T) {
 	}
 	java, prompt := addOffsets("apache-kafka-java"), addOffsets("confluent-kafka-go")
 	require.NoError(t, prompt.errorOf(prompt.endRequest(false)))
+	slow := addOffsets("confluent-kafka-python")
+	slow.finish(true)
+	slow = slow.on(dialWith(t, b.addr, "confluent-kafka-python"))
+	require.NoError(t, slow.errorOf(slow.addGroupRequest()))
 	stuck := addOffsets("librdkafka")
 	require.NoError(t, stuck.errorOf(stuck.addRequest(0)))
 	stuck.requireDisconnected()
 	require.Len(t, java.brokers(), 1)
 	require.Len(t, prompt.brokers(), 1)
+	require.Len(t, slow.brokers(), 1, "its offsets have arrived since the last change")
 }

@@ -100,6 +100,7 @@ func (b *Broker) newConnectionAt(socket net.Conn, listenerAddr net.Addr, as ops.
 // newConnection returns a connection, which is not served before open. It completes auth from the broker's configuration.
 func (b *Broker) newConnection(socket net.Conn, listener string, auth clientconn.Auth, forwardedFor *link.Client) *connection {
 	c := &connection{broker: b, listener: listener, forwardedFor: forwardedFor, firstMembership: b.brokers.Membership().Version}
+	c.openedAt.Store(new(time.Now()))
 	c.forwarder.links = b.peers.NewSet()
 	auth.Policy = b.config.Policy
 	auth.MaxReauth = b.config.MaxReauth

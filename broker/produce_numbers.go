@@ -20,7 +20,7 @@ type provisionalBatches struct {
 
 type provisionalBatch struct {
 	retry     write.Batch   // a copy from before the first attempt, since the writer keeps its state in a batch
-	rejection *write.Result // of the first attempt, if the number may be its cause
+	rejection *write.Result // of the first attempt, if its number or that of its predecessor may be the cause
 }
 
 // bindToTransaction keeps the batches of transaction version 1 out of any transaction that opens while they wait for
@@ -79,7 +79,7 @@ func (p *provisionalBatches) add(batch *write.Batch) {
 	p.pending.Add(1)
 	batch.Done = func(r write.Result) {
 		defer p.pending.Done()
-		if r.Code == kerr.InvalidTxnState.Code {
+		if r.Code == kerr.InvalidTxnState.Code || r.Code == kerr.NotEnoughReplicas.Code {
 			b.rejection = &r
 			return
 		}
@@ -90,8 +90,8 @@ func (p *provisionalBatches) add(batch *write.Batch) {
 // retryOutdated writes the batches again that were rejected only because the local state was behind.
 //
 // Order: it runs when the connection's earlier requests have their responses, so retries are made in the order of arrival. A later
-// batch of the partition that was not rejected cannot overtake the retry, because its sequence would leave a gap. It gets a
-// retriable error.
+// batch of the partition that was not rejected cannot overtake the retry, because its sequence would leave a gap. It is
+// written again too, once the retry has succeeded.
 func (p *produceCall) retryOutdated() {
 	if p.provisional == nil {
 		return
@@ -106,10 +106,10 @@ func (p *produceCall) retryOutdated() {
 	open, err := p.provisional.read.wait(ctx)
 	var retries []*write.Batch
 	for _, b := range rejected {
-		if err == nil && !supersedes(open.numberOf(&b.retry), b.retry.TransactionNumber) {
-			b.retry.Done(*b.rejection)
-		} else {
+		if err != nil || p.wasOutdated(b, open) {
 			retries = append(retries, &b.retry)
+		} else {
+			b.retry.Done(*b.rejection)
 		}
 	}
 	if err != nil {
@@ -120,5 +120,13 @@ func (p *produceCall) retryOutdated() {
 	for _, batch := range retries {
 		batch.TransactionNumber = open.numberOf(batch)
 	}
-	p.broker.writer.Add(new(write.Sender), retries) // the connection's sender belongs to its reader
+	p.call.conn.rewritten.write(p.broker.writer, retries)
+}
+
+// wasOutdated reports whether only the local state has kept a batch, or the one before it, out of the open transaction.
+func (p *produceCall) wasOutdated(b *provisionalBatch, open *currentTransaction) bool {
+	if b.rejection.Code == kerr.InvalidTxnState.Code {
+		return supersedes(open.numberOf(&b.retry), b.retry.TransactionNumber)
+	}
+	return p.call.conn.rewritten.precede(&b.retry)
 }

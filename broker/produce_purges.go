@@ -1,12 +1,9 @@
 package broker
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -78,16 +75,4 @@ func (p *produceCall) withholdRetries() {
 
 func isRetriedByLibrdkafka(code int16) bool {
 	return code == kerr.OutOfOrderSequenceNumber.Code || kerr.IsRetriable(kerr.ErrorForCode(code))
-}
-
-// moveBetweenTransactions follows each request, and takes the place of redirects. After a change of the brokers it ends the
-// connection to the coordinator while no batch is in flight, which makes the library ask for metadata.
-func (c *connection) moveBetweenTransactions(after kmsg.Key) {
-	if after != kmsg.EndTxn || !c.library().IsLibrdkafka() || c.isBalanced() {
-		return
-	}
-	now := c.broker.brokers.Membership()
-	if now.Version != c.firstMembership && time.Since(now.Since) >= redirect.SettleTime {
-		c.Disconnect()
-	}
 }

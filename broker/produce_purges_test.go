@@ -2,6 +2,7 @@ package broker
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -64,6 +65,9 @@ func TestLibrdkafkaMovesToANewBrokerBetweenTransactions(t *testing.T) {
 	p.write(0)
 	moved, _ := b.join(t, "")
 	p.write(moved)
+	p.finish(true)
+	p.write(moved) // so young a connection would make it back off
+	b.connectionOf(p.line).openedAt.Store(new(time.Now().Add(-backoffResetAfter)))
 	p.finish(true)
 	p.requireDisconnected()
 

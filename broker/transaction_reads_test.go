@@ -271,6 +271,29 @@ func TestCorrectedBatchesKeepTheirOrder(t *testing.T) {
 	})
 }
 
+func TestABatchBehindACorrectedOneGetsNoError(t *testing.T) {
+	forEachNumberedRequest(t, func(t *testing.T, c *distantCase) {
+		if _, isBatch := c.request.(*kmsg.ProduceRequest); !isBatch {
+			return // offsets have no sequence
+		}
+		c.fallBehind()
+		c.sequences[0]++
+		requests := []kmsg.Request{c.request, c.batchRequest(0, transactionalBit)}
+		for i, request := range requests {
+			c.broker.send(request)
+			require.Eventually(t, func() bool { return c.plane.commits.Load() == int32(2*i+1) }, patience, time.Millisecond)
+			require.NoError(t, c.errorOf(sequenced(1, -1, 0)), "a later commit shows that the rejection has been dealt with")
+			c.plane.outdated.Store(nil)
+		}
+		close(c.plane.arrive)
+		for i, request := range requests {
+			response := c.broker.receive(request)
+			require.NoError(t, firstError(response))
+			require.EqualValues(t, 1+i, produced(response)[0].BaseOffset)
+		}
+	})
+}
+
 func TestTheNextTransactionWaitsForTheReadOfABatch(t *testing.T) {
 	forEachNumberedRequest(t, func(t *testing.T, c *distantCase) {
 		if _, isBatch := c.request.(*kmsg.ProduceRequest); !isBatch {

@@ -239,11 +239,12 @@ func (f *follower) confirmDamage(ctx context.Context, t *ops.DescribeTableRespon
 	return failure
 }
 
+var errOtherLocation = errors.New("give all nodes and brokers the same table.store.url, or copy the folder there")
+
 // explainLoad adds the likely cause to an error of reading a table's metadata.
 func explainLoad(folder *iceberg.Folder, t *ops.TableInfo, err error) error {
 	if t.Location != folder.URL {
-		return fmt.Errorf("the table is at %s, but this process looks at %s: give all nodes and brokers the same table.store.url, "+
-			"or copy the folder there: %w", t.Location, folder.URL, err)
+		return fmt.Errorf("the table is at %s, but this process looks at %s: %w: %w", t.Location, folder.URL, errOtherLocation, err)
 	}
 	return err
 }

@@ -60,7 +60,13 @@ func (s *Sweeper) Run(ctx context.Context) {
 }
 
 // RunOnce runs one cycle, which checks every table.
-func (s *Sweeper) RunOnce(ctx context.Context) (SweepTotals, error) { return s.runOnce(ctx, true) }
+func (s *Sweeper) RunOnce(ctx context.Context) (SweepTotals, error) {
+	totals, err := s.runOnce(ctx, true)
+	if errors.Is(err, errOtherLocation) { // the caller can mend that, so it must see the text
+		err = ops.Errorf(ops.InvalidRequest, "%v", err)
+	}
+	return totals, err
+}
 
 func (s *Sweeper) runOnce(ctx context.Context, checkAll bool) (totals SweepTotals, err error) {
 	err = s.worker.Once(ctx, func(ctx context.Context) error {

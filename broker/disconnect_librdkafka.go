@@ -1,0 +1,103 @@
+package broker
+
+import (
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/redirect"
+)
+
+// After a change of the brokers, a coordinator disconnects a transactional producer of librdkafka for two reasons. It does so seldom,
+// because the library doubles its wait with each connection that was short.
+
+const (
+	// backoffResetAfter is a little more than the default of reconnect.backoff.max.ms. After a connection of that age it does not wait.
+	backoffResetAfter = 11 * time.Second
+	// coordinatorCacheAge is a little more than librdkafka remembers a coordinator by default.
+	coordinatorCacheAge = 20 * time.Minute
+	// maxOffsetSenders bounds the producers that a broker remembers.
+	maxOffsetSenders = 10_000
+)
+
+// promptLibrdkafka follows each request.
+func (c *connection) promptLibrdkafka(request kmsg.Request) {
+	if !c.library().IsLibrdkafka() {
+		return
+	}
+	switch r := request.(type) {
+	case *kmsg.AddOffsetsToTxnRequest:
+		c.offsetsArrivedAt = c.broker.offsetSenders.begin(r.ProducerID)
+	case *kmsg.InitProducerIDRequest:
+		c.sendsOffsets = false
+	case *kmsg.EndTxnRequest:
+		c.sendsOffsets = false
+		c.broker.offsetSenders.end(r.ProducerID, r.Commit)
+		c.moveBetweenTransactions()
+	}
+	if c.sendsOffsets {
+		c.wakeOffsetSender()
+	}
+}
+
+// moveBetweenTransactions takes the place of redirects: see produce_purges.go. The disconnection makes the library ask for metadata
+// while no batch is in flight. A broker that has joined can wait for that, but one that drains cannot.
+func (c *connection) moveBetweenTransactions() {
+	now := c.broker.brokers.Membership()
+	if now.Version == c.firstMembership || time.Since(now.Since) < redirect.SettleTime || c.isBalanced() {
+		return
+	}
+	if age := time.Since(*c.openedAt.Load()); age >= backoffResetAfter || now.AnyLeftWithin(age) {
+		c.Disconnect()
+	}
+}
+
+// wakeOffsetSender ends a hang. After AddOffsetsToTxn, librdkafka waits for a connection to the group's coordinator that it
+// remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
+// Its offsets go to another broker, so only the end of the transaction shows that it has gone on.
+func (c *connection) wakeOffsetSender() {
+	switch changedAt := c.broker.brokers.Membership().Since; {
+	case time.Since(changedAt) >= coordinatorCacheAge:
+	case c.offsetsArrivedAt.Before(changedAt):
+		c.DisconnectUnlessUsed(idleDisconnectAfter)
+	default: // it is probably just slow, unless its coordinator has crashed
+		c.DisconnectUnlessUsed(backoffResetAfter)
+	}
+}
+
+// offsetSenders remembers when producers last reached their group's coordinator. That must outlast their connections.
+type offsetSenders struct {
+	mu   sync.Mutex
+	byID map[int64]offsetSender
+}
+
+type offsetSender struct {
+	open      time.Time // when the open transaction added offsets
+	committed time.Time // likewise for the last one that was committed with offsets
+}
+
+// begin returns when the producer added the last offsets that are known to have arrived, or the zero time.
+func (o *offsetSenders) begin(producerID int64) time.Time {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.byID == nil || len(o.byID) >= maxOffsetSenders {
+		o.byID = map[int64]offsetSender{}
+	}
+	committed := o.byID[producerID].committed
+	o.byID[producerID] = offsetSender{open: time.Now(), committed: committed}
+	return committed
+}
+
+func (o *offsetSenders) end(producerID int64, commits bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	sender := o.byID[producerID]
+	if sender.open.IsZero() {
+		return
+	}
+	if commits {
+		sender.committed = sender.open
+	}
+	o.byID[producerID] = offsetSender{committed: sender.committed}
+}

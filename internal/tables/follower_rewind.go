@@ -20,7 +20,7 @@ const maxRewindChecks = 16
 // The reasons for which another attempt is unlikely to help.
 var (
 	errNoCommitLost   = errors.New("a single lost file does not make the table go back")
-	errNoWholeVersion = errors.New("the table has no earlier version that is whole")
+	errNoWholeVersion = errors.New("no earlier version that is whole was found")
 	errRecordsGone    = errors.New("the table cannot go back, because its topic has deleted or compacted later records")
 )
 

@@ -225,6 +225,11 @@ func TestLinksAreOnlyForBrokersAndGroups(t *testing.T) {
 	socket, err = from.Dial(t.Context(), p.direct[1], to, &link.Client{})
 	require.NoError(t, err)
 	defer socket.Close()
+	line{t, socket}.requireEnd("a probe")
+
+	socket, err = from.Dial(t.Context(), p.direct[1], to, &link.Client{Addr: "127.0.0.1:1"})
+	require.NoError(t, err)
+	defer socket.Close()
 	line{t, socket}.send(&kmsg.MetadataRequest{})
 	line{t, socket}.requireEnd("a request that is not about a group")
 }

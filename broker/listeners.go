@@ -126,6 +126,10 @@ func (c *connection) acceptLink(ctx context.Context, socket net.Conn, listenerAd
 		return err
 	}
 	c.Hijack()
+	if client.Addr == "" { // a probe names no client, and must not count as a failed login
+		_ = secured.Close()
+		return nil
+	}
 	b.open(b.newConnectionAt(secured, listenerAddr, ops.Listener{Name: c.listener}, client))
 	return nil
 }

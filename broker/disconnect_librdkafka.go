@@ -9,7 +9,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 )
 
-// After a change of the brokers, a coordinator disconnects a transactional producer of librdkafka for two reasons. It does so seldom,
+// When brokers come and go, a coordinator disconnects a transactional producer of librdkafka for two reasons. It does so seldom,
 // because the library doubles its wait with each connection that was short.
 
 const (
@@ -57,13 +57,12 @@ func (c *connection) moveBetweenTransactions() {
 // remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
 // Its offsets go to another broker, so only the end of the transaction shows that it has gone on.
 func (c *connection) wakeOffsetSender() {
-	switch changedAt := c.broker.brokers.Membership().Since; {
-	case time.Since(changedAt) >= coordinatorCacheAge:
-	case c.offsetsArrivedAt.Before(changedAt):
-		c.DisconnectUnlessUsed(idleDisconnectAfter)
-	default: // it is probably just slow, unless its coordinator has crashed
-		c.DisconnectUnlessUsed(backoffResetAfter)
+	wait := backoffResetAfter // it is probably just slow, unless its coordinator has crashed
+	changedAt := c.broker.brokers.Membership().Since
+	if time.Since(changedAt) < coordinatorCacheAge && c.offsetsArrivedAt.Before(changedAt) {
+		wait = idleDisconnectAfter
 	}
+	c.DisconnectUnlessUsed(wait)
 }
 
 // offsetSenders remembers when producers last reached their group's coordinator. That must outlast their connections.

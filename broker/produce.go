@@ -232,6 +232,9 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 		if r.Code == kerr.InvalidTxnState.Code && batch.TransactionalID != "" && p.request.Version == produceAbortable {
 			r.Code = kerr.TransactionAbortable.Code
 		}
+		if r.Duplicate && p.purges && batch.TransactionalID != "" {
+			p.duplicates.add(batch.Log, result)
+		}
 		result.ErrorCode = r.Code
 		result.BaseOffset = r.BaseOffset
 		result.LogStartOffset = r.LogStartOffset
@@ -262,6 +265,7 @@ func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 func (p *produceCall) respond() kmsg.Response {
 	p.retryOutdated()
 	p.pending.Wait()
+	p.rejectFalseDuplicates()
 	p.withholdRetries()
 	if len(p.forwarded) > 0 {
 		p.response.ThrottleMillis = max(p.response.ThrottleMillis, p.call.conn.upstream.TakeThrottle())

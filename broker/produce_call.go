@@ -31,6 +31,7 @@ type produceCall struct {
 	mayNotRetry  bool                // a batch was accepted from a producer that is not idempotent
 	outOfService bool                // a batch was rejected for that reason
 	producer     store.ProducerEpoch // only with purges
+	duplicates   duplicateBatches    // likewise
 	explained    int
 	recompressed int64           // bytes of memory for batches with another codec
 	leaders      cluster.Leaders // nil until a batch is redirected

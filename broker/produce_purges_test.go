@@ -89,3 +89,17 @@ func TestALongTransactionOfLibrdkafkaIsRedirectedLateInADrain(t *testing.T) {
 	b.skipDrainTo(acceptProduceFraction)
 	require.Equal(t, kerr.NotLeaderForPartition, p.errorOf(p.batchRequest(1, transactionalBit)))
 }
+
+func TestLibrdkafkaIsNotToldThatABatchWithReusedSequencesIsStored(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	p := dialWith(t, b.addr, "librdkafka").initTransactor("tx", firstProtocol)
+	first := p.batchRequest(0, transactionalBit)
+	p.write(0)
+	require.NoError(t, p.errorOf(first), "a retry within the transaction")
+	p.finish(false)
+	require.NoError(t, p.errorOf(p.addRequest(0)))
+	require.Equal(t, kerr.UnknownProducerID, p.errorOf(first))
+	p.write(0)
+	require.Equal(t, kerr.UnknownProducerID, p.errorOf(first), "also once its successor is stored")
+}

@@ -36,6 +36,8 @@ func (b *Broker) numbersWrites() bool {
 type currentTransaction struct {
 	info       ops.TransactionInfo
 	partitions map[ops.LogRef]bool // of those that were asked for, the ones that it has added
+	// firstOffsets has those of them that it has written to.
+	firstOffsets map[ops.LogRef]int64
 }
 
 // numberFor returns the number of the producer's open transaction, or noTransaction.
@@ -97,10 +99,16 @@ func (b *Broker) describeTransaction(
 		}
 		described := &response.Transactions[0]
 		if current == nil {
-			current = &currentTransaction{info: described.Transaction, partitions: make(map[ops.LogRef]bool, len(partitions))}
+			current = &currentTransaction{
+				info: described.Transaction, partitions: make(map[ops.LogRef]bool, len(partitions)), firstOffsets: map[ops.LogRef]int64{},
+			}
 		}
 		for _, p := range described.Partitions {
-			current.partitions[ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}] = true
+			log := ops.LogRef{TopicID: p.TopicID, Partition: p.Partition}
+			current.partitions[log] = true
+			if p.FirstOffset >= 0 {
+				current.firstOffsets[log] = p.FirstOffset
+			}
 		}
 		return nil
 	}

@@ -51,5 +51,5 @@ func withoutStableListing(by tool) mutation.Catcher {
 
 // withoutFirstSequenceCheck lets a producer begin in a partition with any sequence, as Apache Kafka does.
 func withoutFirstSequenceCheck(by tool) mutation.Catcher {
-	return also{overlay.Change{File: "broker/internal/write/commit.go", Old: "registered && again &&", New: "(registered || again) &&"}, by}
+	return also{overlay.Change{File: "broker/internal/write/commit.go", Old: "registered && (again ||", New: "(registered || again ||"}, by}
 }

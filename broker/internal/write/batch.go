@@ -105,6 +105,10 @@ type Result struct {
 	BaseOffset, LogStartOffset int64
 	LogAppendTime              int64 // -1 unless the batch has AppendTime
 	LoggedBytes                int   // its share of an inline commit, after compression; 0 in an object
+	// Duplicate says that the batch has the sequences of an earlier one, whose offset BaseOffset is.
+	Duplicate bool
 }
 
-func errorResult(e *kerr.Error) Result { return Result{e.Code, -1, -1, -1, 0} }
+func errorResult(e *kerr.Error) Result {
+	return Result{Code: e.Code, BaseOffset: -1, LogStartOffset: -1, LogAppendTime: -1}
+}

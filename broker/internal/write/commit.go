@@ -212,7 +212,10 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 			if b.AppendTime {
 				appended = a.LogAppendTime
 			}
-			b.Done(Result{0, a.AssignedBaseOffset, a.LogStartOffset, appended, f.shareOf(b.Batch)})
+			b.Done(Result{
+				BaseOffset: a.AssignedBaseOffset, LogStartOffset: a.LogStartOffset, LogAppendTime: appended,
+				LoggedBytes: f.shareOf(b.Batch), Duplicate: a.Duplicate,
+			})
 		case a.Error == ops.OutOfOrderSequence && b.FirstInLine:
 			c.writer.metrics.notCommitted.Inc()
 			b.Done(errorResult(kerr.UnknownProducerID))

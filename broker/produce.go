@@ -233,7 +233,7 @@ func (p *produceCall) accept(batch *write.Batch, result *kmsg.ProduceResponseTop
 			r.Code = kerr.TransactionAbortable.Code
 		}
 		if r.Duplicate && p.purges && batch.TransactionalID != "" {
-			p.duplicates.add(batch.Log, result)
+			p.duplicates.add(duplicateBatch{batch.Log, result, r.Differs})
 		}
 		result.ErrorCode = r.Code
 		result.BaseOffset = r.BaseOffset

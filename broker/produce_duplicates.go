@@ -12,43 +12,51 @@ import (
 
 // If librdkafka purges a batch that was stored but whose response was lost, it gives the same sequences to records of its next
 // transaction. Their batch then looks like a retry. Kafka acknowledges it without storing it, and the transaction commits without it.
+// The purged batch may even be late, and join that next transaction. Then only its timestamp tells the two apart.
 
 // duplicateBatches are those of a request that the state has taken for retries.
 type duplicateBatches struct {
 	mu      sync.Mutex // batches get their results on several goroutines
-	logs    []ops.LogRef
-	results []*kmsg.ProduceResponseTopicPartition
+	batches []duplicateBatch
 }
 
-func (d *duplicateBatches) add(log ops.LogRef, result *kmsg.ProduceResponseTopicPartition) {
+type duplicateBatch struct {
+	log     ops.LogRef
+	result  *kmsg.ProduceResponseTopicPartition
+	differs bool // from its original
+}
+
+func (d *duplicateBatches) add(b duplicateBatch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.logs = append(d.logs, log)
-	d.results = append(d.results, result)
+	d.batches = append(d.batches, b)
 }
 
-// rejectFalseDuplicates fails each duplicate whose original belongs to an earlier transaction. All batches must have their results.
+// rejectFalseDuplicates fails each duplicate whose original was sent for an earlier transaction. All batches must have their results.
 func (p *produceCall) rejectFalseDuplicates() {
-	d := &p.duplicates
-	if len(d.logs) == 0 {
+	var logs []ops.LogRef
+	for _, b := range p.duplicates.batches {
+		logs = append(logs, b.log)
+	}
+	if len(logs) == 0 {
 		return
 	}
 	ctx, cancel := context.WithDeadline(p.broker.ctx, p.deadline)
 	defer cancel()
-	open, err := p.broker.readTransaction(ctx, *p.request.TransactionID, d.logs)
+	open, err := p.broker.readTransaction(ctx, *p.request.TransactionID, logs)
 	if err != nil {
 		p.broker.logTransactionFailure(p.call, err)
 	}
-	for i, result := range d.results {
+	for _, b := range p.duplicates.batches {
 		switch {
 		case err != nil:
-			result.ErrorCode = kerr.RequestTimedOut.Code
-		case open.hasWritten(d.logs[i], result.BaseOffset):
+			b.result.ErrorCode = kerr.RequestTimedOut.Code
+		case !b.differs && open.hasWritten(b.log, b.result.BaseOffset):
 			continue
 		default:
-			result.ErrorCode = kerr.UnknownProducerID.Code
+			b.result.ErrorCode = kerr.UnknownProducerID.Code
 		}
-		result.BaseOffset = -1
+		b.result.BaseOffset = -1
 	}
 }
 

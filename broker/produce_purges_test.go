@@ -6,6 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 )
 
 func TestLibrdkafkaAbortsATransactionThatWasNotOpened(t *testing.T) {
@@ -102,4 +105,21 @@ func TestLibrdkafkaIsNotToldThatABatchWithReusedSequencesIsStored(t *testing.T) 
 	require.Equal(t, kerr.UnknownProducerID, p.errorOf(first))
 	p.write(0)
 	require.Equal(t, kerr.UnknownProducerID, p.errorOf(first), "also once its successor is stored")
+}
+
+func TestALateBatchDoesNotTakeThePlaceOfLibrdkafkasNextOne(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	p := dialWith(t, b.addr, "librdkafka").initTransactor("tx", firstProtocol)
+	p.on(dialWith(t, b.addr, "librdkafka")).write(0)
+	next := p.batchRequest(0, transactionalBit)
+	next.Topics[0].Partitions[0].Records = batchtest.Of(1, func(b *kmsg.RecordBatch) {
+		b.Attributes = transactionalBit
+		b.ProducerID = p.id
+		b.ProducerEpoch = p.epoch
+		b.FirstSequence = 0
+		b.FirstTimestamp++
+		b.MaxTimestamp++
+	})
+	require.Equal(t, kerr.UnknownProducerID, p.errorOf(next))
 }

@@ -107,6 +107,8 @@ type Result struct {
 	LoggedBytes                int   // its share of an inline commit, after compression; 0 in an object
 	// Duplicate says that the batch has the sequences of an earlier one, whose offset BaseOffset is.
 	Duplicate bool
+	// Differs says that this earlier batch has another timestamp, and so other records.
+	Differs bool
 }
 
 func errorResult(e *kerr.Error) Result {

@@ -215,6 +215,7 @@ func (c *committer) respond(f file, placed []placedBatch, response *ops.CommitFi
 			b.Done(Result{
 				BaseOffset: a.AssignedBaseOffset, LogStartOffset: a.LogStartOffset, LogAppendTime: appended,
 				LoggedBytes: f.shareOf(b.Batch), Duplicate: a.Duplicate,
+				Differs: a.Duplicate && !b.AppendTime && a.LogAppendTime != b.Records.MaxTimestamp(),
 			})
 		case a.Error == ops.OutOfOrderSequence && b.FirstInLine:
 			c.writer.metrics.notCommitted.Inc()

@@ -57,7 +57,11 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			*result = kmsg.NewProduceResponseTopicPartition()
 			result.Partition = asked.Partitions[j].Partition
 			firstInLine := p.noteSequence(asked, &asked.Partitions[j])
-			if batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result); problem != nil {
+			batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result)
+			if problem != nil && problem.code == kerr.MessageTooLarge.Code && p.isStoredAlready(ctx, asked, &asked.Partitions[j], result) {
+				continue
+			}
+			if problem != nil {
 				p.reject(asked, result, problem)
 			} else {
 				batch.FirstInLine = firstInLine

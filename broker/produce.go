@@ -58,17 +58,15 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			result.Partition = asked.Partitions[j].Partition
 			firstInLine := p.noteSequence(asked, &asked.Partitions[j])
 			batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result)
-			if problem != nil && problem.code == kerr.MessageTooLarge.Code && p.isStoredAlready(ctx, asked, &asked.Partitions[j], result) {
-				continue
-			}
-			if problem != nil {
-				p.reject(asked, result, problem)
-			} else {
+			switch {
+			case problem == nil:
 				batch.FirstInLine = firstInLine
 				if batch.Topic == topicname.Schemas {
 					schemaResults = append(schemaResults, result)
 				}
 				p.accept(batch, result)
+			case problem.code != kerr.MessageTooLarge.Code || !p.isStoredAlready(ctx, asked, &asked.Partitions[j], result):
+				p.reject(asked, result, problem)
 			}
 		}
 	}

@@ -91,7 +91,8 @@ func longestFirst(args []string) []string {
 
 // test runs go test with these arguments, and returns what failed.
 func test(ctx context.Context, dir string, args []string, out io.Writer) (failures, error) {
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json"}, args...)...)
+	// On a busy machine, the long tests of cmd/cpnode take more than Go's ten minutes.
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json", "-timeout=20m"}, args...)...)
 	// Build outputs stay on disk, apart from the tests' files. Test heaps are small, so less frequent garbage
 	// collection saves a tenth of the CPU time.
 	cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)

@@ -114,6 +114,7 @@ func TestLargeRequestsHaveABudget(t *testing.T) {
 	}
 	t.Parallel()
 	c := newSingle(t)
+	c.Nodes[0].Env["GOGC"] = "100" // make test raises it, which would let the heap grow to five times the live bytes
 	require.NoError(t, c.Start(t.Context()))
 	url := c.Nodes[0].URL()
 	large := []byte(`{"requests": [` + strings.Repeat(" ", 8<<20-16) + `]}`)

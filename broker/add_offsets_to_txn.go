@@ -18,7 +18,7 @@ func (b *Broker) addOffsetsToTxn(ctx context.Context, c *call, r *kmsg.AddOffset
 			TransactionalID: r.TransactionalID, ProducerID: r.ProducerID, ProducerEpoch: r.ProducerEpoch, GroupIDs: []string{r.Group}})
 	}
 	if code == 0 {
-		c.conn.sendsOffsets = true
+		c.conn.expectOffsets(r.ProducerID)
 	}
 	return &kmsg.AddOffsetsToTxnResponse{ErrorCode: code}
 }

@@ -26,18 +26,23 @@ func (c *connection) promptLibrdkafka(request kmsg.Request) {
 	if !c.library().IsLibrdkafka() {
 		return
 	}
-	switch r := request.(type) {
-	case *kmsg.AddOffsetsToTxnRequest:
-		c.offsetsArrivedAt = c.broker.offsetSenders.begin(r.ProducerID)
+	switch request.(type) {
 	case *kmsg.InitProducerIDRequest:
 		c.sendsOffsets = false
 	case *kmsg.EndTxnRequest:
 		c.sendsOffsets = false
-		c.broker.offsetSenders.end(r.ProducerID, r.Commit)
 		c.moveBetweenTransactions()
 	}
 	if c.sendsOffsets {
 		c.wakeOffsetSender()
+	}
+}
+
+// expectOffsets follows an AddOffsetsToTxn that has succeeded.
+func (c *connection) expectOffsets(producerID int64) {
+	c.sendsOffsets = true
+	if c.library().IsLibrdkafka() {
+		c.offsetsArrivedAt = c.broker.offsetSenders.begin(producerID)
 	}
 }
 
@@ -80,12 +85,24 @@ type offsetSender struct {
 func (o *offsetSenders) begin(producerID int64) time.Time {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.byID == nil || len(o.byID) >= maxOffsetSenders {
+	if o.byID == nil {
 		o.byID = map[int64]offsetSender{}
 	}
-	committed := o.byID[producerID].committed
-	o.byID[producerID] = offsetSender{open: time.Now(), committed: committed}
-	return committed
+	sender, isKnown := o.byID[producerID]
+	if !isKnown && len(o.byID) >= maxOffsetSenders {
+		o.forgetAny()
+	}
+	sender.open = time.Now()
+	o.byID[producerID] = sender
+	return sender.committed
+}
+
+// forgetAny makes room for one producer. The one that is forgotten may be disconnected once without need.
+func (o *offsetSenders) forgetAny() {
+	for id := range o.byID {
+		delete(o.byID, id)
+		return
+	}
 }
 
 func (o *offsetSenders) end(producerID int64, commits bool) {

@@ -42,6 +42,7 @@ func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *km
 	switch ended.Error {
 	case ops.None:
 		c.conn.transactions.forget(r.ProducerID)
+		b.offsetSenders.end(r.ProducerID, r.Commit)
 		response.ProducerID = ended.ProducerID
 		response.ProducerEpoch = ended.ProducerEpoch
 	case ops.CoordinatorLoadInProgress: // only a live client retries

@@ -65,7 +65,9 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 					schemaResults = append(schemaResults, result)
 				}
 				p.accept(batch, result)
-			case problem.code != kerr.MessageTooLarge.Code || !p.isStoredAlready(ctx, asked, &asked.Partitions[j], result):
+			case problem.code == kerr.MessageTooLarge.Code:
+				p.rejectUnlessStored(ctx, asked, &asked.Partitions[j], result, problem)
+			default:
 				p.reject(asked, result, problem)
 			}
 		}
@@ -267,6 +269,7 @@ func (p *produceCall) reject(topic *kmsg.ProduceRequestTopic, result *kmsg.Produ
 func (p *produceCall) respond() kmsg.Response {
 	p.retryOutdated()
 	p.pending.Wait()
+	p.resolveOversized()
 	p.rejectFalseDuplicates()
 	p.withholdRetries()
 	if len(p.forwarded) > 0 {

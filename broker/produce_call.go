@@ -32,6 +32,7 @@ type produceCall struct {
 	outOfService bool                // a batch was rejected for that reason
 	producer     store.ProducerEpoch // only with purges
 	duplicates   duplicateBatches    // likewise
+	oversized    []oversizedBatch
 	explained    int
 	recompressed int64           // bytes of memory for batches with another codec
 	leaders      cluster.Leaders // nil until a batch is redirected

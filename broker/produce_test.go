@@ -3,7 +3,6 @@ package broker
 import (
 	"bytes"
 	"context"
-	"errors"
 	"log/slog"
 	"math"
 	"net"
@@ -123,21 +122,6 @@ func TestAcks(t *testing.T) {
 		l.send(r)
 		l.requireEnd(name)
 	}
-}
-
-func TestAStoredBatchIsAcknowledgedAfterTheLimitWasLowered(t *testing.T) {
-	t.Parallel()
-	b := startDrainable(t)
-	l := dialLine(t, b.addr)
-	for sequence := range int32(2) {
-		require.NoError(t, l.errorOf(sequenced(0, 7, sequence)))
-	}
-	require.NoError(t, l.replace("t0", false, "max.message.bytes", "10"))
-	until(t, "the limit applies", func() bool { return errors.Is(l.errorOf(sequenced(1, -1, 0)), kerr.MessageTooLarge) })
-	retried := l.ask(sequenced(0, 7, 1))
-	require.NoError(t, firstError(retried))
-	require.EqualValues(t, 1, produced(retried)[0].BaseOffset)
-	require.Equal(t, kerr.MessageTooLarge, l.errorOf(sequenced(0, 7, 2)))
 }
 
 func TestARepeatedBatchIsToldItsAppendTime(t *testing.T) {

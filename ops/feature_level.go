@@ -157,6 +157,9 @@ const GroupACLsLevel = 9
 // TablesLevel is the first feature level at which a topic can be an Iceberg table.
 const TablesLevel = 9
 
+// ProducerFilterLevel is the first feature level at which every node can read the state of selected producers.
+const ProducerFilterLevel = 9
+
 // exclusiveNamesLevel is the first feature level at which a new cluster rejects OAuth tokens that are named like its users, and
 // at which the state remembers the names of deleted users.
 const exclusiveNamesLevel = 9

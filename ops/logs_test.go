@@ -83,6 +83,15 @@ func TestInitDisklessLog(t *testing.T) {
 	)
 }
 
+func TestGetProducerStateOfSelectedProducers(t *testing.T) {
+	n := play(t, ops.DefaultSettings(), createA, commit("k", sequenced(batch(0, 1), 1, 0, 0), sequenced(batch(0, 1), 2, 0, 0)))
+	n.settings.Limits.AnswerRows = 1
+	n.level(ops.ProducerFilterLevel)
+	n.play(2000, step{"get-producer-state", `{"requests": [{"topic_id": "@a", "partition": 0}], "producer_ids": [-1, 7, 2]}`,
+		`{"responses": [{"topic_id": "@a", "partition": 0, "error": "NONE", "entries": [{"producer_id": 2, "producer_epoch": 0,
+		"base_sequence": 0, "last_sequence": 9, "assigned_offset": 10, "batch_max_timestamp": 1}]}]}`, 0})
+}
+
 // An answer holds a bounded number of entries over all its partitions.
 func TestGetProducerStateStops(t *testing.T) {
 	n := play(t, ops.DefaultSettings(), createA, commit("k", sequenced(batch(0, 1), 1, 0, 0), sequenced(batch(0, 1), 1, 0, 10), sequenced(batch(1, 1), 2, 0, 0), sequenced(batch(1, 1), 3, 0, 0)))

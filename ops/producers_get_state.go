@@ -10,6 +10,8 @@ import (
 // oldest first. `transactions` has the first offset of each open transaction.
 type GetProducerStateRequest struct {
 	Requests []LogRef `json:"requests"`
+
+	ProducerIDs []int64 `json:"producer_ids,omitzero" default:"[]" doc:"Only their entries, in this order. It requires feature level 9."`
 }
 
 // GetProducerStateResponse has one result for each partition, in request order.
@@ -53,11 +55,18 @@ func (s ProducerState) entry() store.ProducerEntry {
 
 // Validate checks the size of the request against the limits.
 func (r *GetProducerStateRequest) Validate(lim Limits) error {
-	return atMost("requests", len(r.Requests), lim.Items)
+	if err := atMost("requests", len(r.Requests), lim.Items); err != nil {
+		return err
+	}
+	// Each producer is looked up in each partition.
+	return atMost("producer_ids", len(r.ProducerIDs), lim.Items/max(len(r.Requests), 1))
 }
 
 // Query returns at most lim.AnswerRows entries over all partitions. It omits the rest without an error.
 func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, error) {
+	if err := needsLevel(tx, ProducerFilterLevel, "producer_ids", len(r.ProducerIDs) > 0); err != nil {
+		return nil, err
+	}
 	left := lim.AnswerRows
 	results, err := mapItems(r.Requests, func(ref *LogRef) (ProducerStates, error) {
 		entries := []ProducerState{}
@@ -65,7 +74,7 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 		if err != nil || !ok {
 			return ProducerStates{ref.TopicID, ref.Partition, UnknownTopicOrPartition, entries, nil}, err
 		}
-		err = tx.ProducersOfLog(l.ID, func(id int64, p *store.Producer) bool {
+		err = r.visitProducers(tx, l.ID, func(id int64, p *store.Producer) bool {
 			for _, e := range p.Recent()[:min(p.Count, left)] {
 				entries = append(entries, ProducerState{id, p.Epoch, e.BaseSequence, e.LastSequence, e.AssignedOffset, e.BatchMaxTimestamp})
 				left--
@@ -86,4 +95,21 @@ func (r *GetProducerStateRequest) Query(tx *store.ReadTx, lim Limits) (any, erro
 		return ProducerStates{ref.TopicID, ref.Partition, None, entries, open}, err
 	})
 	return &GetProducerStateResponse{Responses: results}, err
+}
+
+// visitProducers calls visit for the requested producers of a log, until it returns false.
+func (r *GetProducerStateRequest) visitProducers(tx *store.ReadTx, logID uint64, visit func(int64, *store.Producer) bool) error {
+	if len(r.ProducerIDs) == 0 {
+		return tx.ProducersOfLog(logID, visit)
+	}
+	for _, id := range r.ProducerIDs {
+		producer, found, err := tx.Producer(logID, id)
+		if err != nil {
+			return err
+		}
+		if found && !visit(id, &producer) {
+			break
+		}
+	}
+	return nil
 }

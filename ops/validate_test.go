@@ -43,6 +43,7 @@ func TestRefusedRequests(t *testing.T) {
 		{"delete-records", `{"requests": [` + three(`{`+log+`, "offset": 0}`) + `]}`, "REQUEST_TOO_LARGE: requests: 3"},
 		{"delete-topics", `{"topic_ids": [` + three(`"@a"`) + `]}`, "REQUEST_TOO_LARGE: topic_ids: 3"},
 		{"get-log-info", `{"requests": [` + three(`{`+log+`}`) + `]}`, "REQUEST_TOO_LARGE: requests: 3"},
+		{"get-producer-state", `{"requests": [{` + log + `}, {` + log + `}], "producer_ids": [1, 2]}`, "REQUEST_TOO_LARGE: producer_ids: 2"},
 		{"get-producer-state", `{"requests": [` + three(`{`+log+`}`) + `]}`, "REQUEST_TOO_LARGE: requests: 3"},
 		{"get-cross-tier-log-start", `{"requests": [` + three(`{`+log+`}`) + `]}`, "REQUEST_TOO_LARGE: requests: 3"},
 		{"prune-diskless-logs", `{"requests": [` + three(`{`+log+`, "highest_remote_offset": 0}`) + `], "max_batches": 1}`, "REQUEST_TOO_LARGE: requests: 3"},

@@ -1,6 +1,7 @@
 package write
 
 import (
+	"context"
 	"slices"
 	"time"
 
@@ -140,6 +141,30 @@ func (w *Writer) awaitInline(placed []placedBatch) {
 	}
 }
 
+// AwaitProducer returns once the batches that an idempotent producer has pending in a partition have their results. It fails if
+// ctx ends first.
+func (w *Writer) AwaitProducer(ctx context.Context, log ops.LogRef, producerID int64) error {
+	stop := context.AfterFunc(ctx, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.completed.Broadcast()
+	})
+	defer stop()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	last := w.lastSerial
+	for ctx.Err() == nil && w.isPending(log, producerID, last) {
+		w.completed.Wait()
+	}
+	return ctx.Err()
+}
+
+// isPending reports whether a batch of an idempotent producer, up to that serial, may still lack its result.
+func (w *Writer) isPending(log ops.LogRef, producerID int64, serial uint64) bool {
+	p := w.routes[routeKey{log: log, producerID: producerID}]
+	return p != nil && p.lastCompleted < serial
+}
+
 // dispatchHeld dispatches the held batches of a route, once its earlier batches have their results.
 func (w *Writer) dispatchHeld(p *route, now time.Time) {
 	held := p.held
@@ -169,8 +194,7 @@ func (w *Writer) isBehindGap(b *Batch) bool {
 // forgetGaps unblocks the producers whose pending batches all have their results.
 func (w *Writer) forgetGaps() {
 	for producer, last := range w.gaps {
-		p := w.routes[routeKey{log: producer.log, producerID: producer.id}]
-		if p == nil || last <= p.lastCompleted {
+		if !w.isPending(producer.log, producer.id, last) {
 			delete(w.gaps, producer)
 		}
 	}

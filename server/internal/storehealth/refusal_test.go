@@ -21,7 +21,7 @@ func TestOnlyLastingThrottlingOfMostRequestsLosesTheStore(t *testing.T) {
 		}
 		require.True(t, p.Vitals().Unthrottled)
 
-		for i := range 40 {
+		for i := range 60 {
 			if i%succeedsEvery == 0 {
 				put(nil)
 			} else {
@@ -42,4 +42,21 @@ func TestOnlyLastingThrottlingOfMostRequestsLosesTheStore(t *testing.T) {
 		}
 		require.Empty(t, p.Vitals().Lost)
 	}
+}
+
+func TestAnUnluckyRunOfThrottledRequestsIsNoRefusal(t *testing.T) {
+	var r refusal
+	for !r.holds() {
+		r.add(true)
+	}
+	for i := range 1000 {
+		r.add(i%2 == 0)
+	}
+	require.True(t, r.holds())
+	r.since = time.Now().Add(-lostAfter)
+	require.False(t, r.hasLasted())
+	for range 25 {
+		r.add(true)
+	}
+	require.True(t, r.hasLasted())
 }

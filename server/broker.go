@@ -40,7 +40,7 @@ func StartBroker(ctx context.Context, config BrokerConfig) (*Broker, error) {
 	b.ready, b.publicHost = b.mayServe, sync.OnceValue(func() string { return config.publicHost(ctx) })
 	b.anyKafkaPort = !config.ServesKafka() && config.Kafka.AdvertisedAddr == "" && config.KafkaAdvertisedListeners == ""
 	b.kafkaFailed = func(err error) { b.fail(fmt.Errorf("the Kafka listener has stopped: %w", err)) }
-	for _, warning := range config.tlsWarnings() {
+	for _, warning := range config.brokerWarnings() {
 		b.logger.Warn(warning)
 	}
 	// Close undoes these in reverse: the broker leaves while probes are still answered, and the control plane and the

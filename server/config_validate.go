@@ -28,7 +28,18 @@ func (c *Config) Warnings() (warnings []string) {
 		}
 	}
 	warnings = append(warnings, c.erasureWarnings()...)
-	return append(warnings, c.tlsWarnings()...)
+	return append(warnings, c.brokerWarnings()...)
+}
+
+// brokerWarnings are those that also concern a broker without disks.
+func (c *Config) brokerWarnings() []string {
+	const shortestClientTimeout = 10 * time.Second // the default of franz-go, sarama and kafka-go
+	warnings := c.tlsWarnings()
+	if c.Kafka.CommitInterval >= shortestClientTimeout {
+		warnings = append(warnings, fmt.Sprintf("produce.commit.interval.ms: at %d, producers can time out before their records are "+
+			"uploaded; lower it, or raise their request timeouts", c.Kafka.CommitInterval.Milliseconds()))
+	}
+	return warnings
 }
 
 func (c *Config) validateNode() error {

@@ -345,6 +345,7 @@ func TestUnreachableRaftAddressIsDoubted(t *testing.T) {
 	for args, doubted := range map[string]int{
 		"--peers=a=10.0.0.1:7000": 1, "--peers=a=127.0.0.1:7000": 0,
 		"--peers=a=10.0.0.1:7000 --raft-addr=:7000": 0, "--peers=b=10.0.0.1:7000": 0,
+		"--produce.commit.interval.ms=60000": 1, "--produce.commit.interval.ms=1000": 0,
 	} {
 		l, err := load(t, "", nil, append(strings.Fields(args), "--node-id=a")...)
 		require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -71,9 +72,13 @@ func (r *running) conclude(e *verify.Episode) error {
 	return errors.Join(printEpisode(r.Out, result), os.WriteFile(path, history, 0o600))
 }
 
+// outages are the shared faults that kill or freeze a broker, or may cost the quorum.
+var outages = []string{"kill", "pause", "cut", "mix", "slow", "boot"}
+
 // Meet implements runner.Target. A shared fault may take any broker away, but the bounds hold under it too.
 func (r *running) Meet(ctx context.Context, fault string) {
 	e := &verify.Episode{Name: fault}
+	e.Want.Outage = slices.Contains(outages, fault)
 	r.play(ctx, e, func() {
 		e.Fault.Begin = r.now()
 		defer func() { e.Fault.End = r.now() }()

@@ -87,6 +87,9 @@ type Expectation struct {
 	NoArchive bool
 	// ClientsCutOff lifts the bound on pauses, since the clients' own time-outs decide.
 	ClientsCutOff bool
+	// Outage says that a broker crashes or freezes, or that the quorum may be lost. No broker can send its clients elsewhere then,
+	// so pauses count from the end of the fault.
+	Outage bool
 }
 
 // Overload is how a bucket was used that takes less than is offered.

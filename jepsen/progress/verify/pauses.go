@@ -6,6 +6,10 @@ import (
 	"time"
 )
 
+// kafkaGoRejoin is what a Reader of kafka-go loses if it cannot reach its coordinator. It forgets its member ID, backs off for
+// 5 s, and then waits for the old member's session of 30 s.
+const kafkaGoRejoin = 35 * time.Second
+
 // Pause is the longest time for which a stream got nothing done.
 type Pause struct {
 	*Stream
@@ -52,11 +56,14 @@ func (s *Stream) gaps(watched Span) (gaps []Span) {
 
 // charged is the part of a gap during which the stream had a healthy way.
 func (c *checker) charged(s *Stream, gap Span) time.Duration {
+	afterFault := c.net(gap.within(Span{c.Fault.End, c.Watched.End}))
 	switch {
 	case c.Want.ClientsCutOff:
 		return 0
-	case c.Want.NoHealthyBucket && s.Route == Bucket:
-		return c.net(gap.within(Span{c.Fault.End, c.Watched.End}))
+	case c.Want.Outage && s.Consumer && s.Library == "kafka-go":
+		return afterFault - kafkaGoRejoin
+	case c.Want.Outage, c.Want.NoHealthyBucket && s.Route == Bucket:
+		return afterFault
 	}
 	return c.net(gap)
 }

@@ -97,6 +97,16 @@ func requireViolations(t *testing.T, cases []doctored) {
 	}
 }
 
+// inOutage has a consumer pause from the beginning of an outage.
+func inOutage(library string, until time.Duration) func(*Episode) {
+	return func(e *Episode) {
+		e.Want.Outage = true
+		e.Streams[0].Library = library
+		e.Streams[0].Consumer = true
+		pause(&e.Streams[0], 100, until)
+	}
+}
+
 func TestPauses(t *testing.T) {
 	requireViolations(t, []doctored{
 		{"at the bound", "", func(e *Episode) { pause(&e.Streams[1], 101, 121) }},
@@ -123,6 +133,9 @@ func TestPauses(t *testing.T) {
 			pause(&e.Streams[0], 100, 135)
 			e.Want.NoHealthyBucket = true
 		}},
+		{"during an outage", "", inOutage("java", 155)},
+		{"after an outage", Paused, inOutage("java", 156)},
+		{"of kafka-go, which rejoins after an outage", "", inOutage("kafka-go", 175)},
 		{"of clients that are cut off", "", func(e *Episode) {
 			pause(&e.Streams[0], 100, 170)
 			e.Want.ClientsCutOff = true

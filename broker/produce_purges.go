@@ -54,7 +54,8 @@ func (p *produceCall) noteSequence(topic *kmsg.ProduceRequestTopic, sent *kmsg.P
 	return !known || batch.Sequence() != expected
 }
 
-// withholdRetries fails for good what follows a gap in the same epoch: the client has purged its queues by the time it reads that.
+// withholdRetries fails for good what follows a permanent error in the same epoch, such as a gap or an oversized batch. The
+// client has purged its queues by the time it reads that.
 func (p *produceCall) withholdRetries() {
 	if !p.purges {
 		return
@@ -64,9 +65,10 @@ func (p *produceCall) withholdRetries() {
 		for j := range p.response.Topics[i].Partitions {
 			code := &p.response.Topics[i].Partitions[j].ErrorCode
 			switch {
-			case *code == kerr.UnknownProducerID.Code:
+			case *code == 0:
+			case !isRetriedByLibrdkafka(*code):
 				conn.failedEpoch = new(p.producer)
-			case conn.failedEpoch != nil && *conn.failedEpoch == p.producer && isRetriedByLibrdkafka(*code):
+			case conn.failedEpoch != nil && *conn.failedEpoch == p.producer:
 				*code = kerr.UnknownProducerID.Code
 			}
 		}

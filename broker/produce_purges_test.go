@@ -56,7 +56,7 @@ func TestLibrdkafkaDoesNotBeginAPartitionBehindARejectedBatch(t *testing.T) {
 	rejected.Acks = 2 // it never reaches the writer
 	require.Equal(t, kerr.InvalidRequiredAcks, p.errorOf(rejected))
 	p.sequences[0]++
-	require.Equal(t, kerr.NotEnoughReplicas, p.errorOf(p.batchRequest(0, transactionalBit)))
+	require.Equal(t, kerr.UnknownProducerID, p.errorOf(p.batchRequest(0, transactionalBit)), "a retriable error would hang its abort")
 	p.sequences[0] = 0
 	require.Zero(t, p.write(0))
 }

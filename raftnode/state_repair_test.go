@@ -226,6 +226,8 @@ func TestNobodyToFetchFrom(t *testing.T) {
 	c.stopAll()
 	damages["meta pages"](t, filepath.Join(c.configs[0].DataDir, datadir.StateFile))
 	n := c.start(0)
+	applying := make(chan error, 1)
+	go func() { applying <- n.repair.awaitState() }()
 	eventually(t, func() bool { return n.missingState.Load().lastError.Load() != nil }, "tries")
 	require.ErrorContains(t, n.Ready(), "fetched from another node: n")
 	_, err := n.View(t.Context(), ReadOptions{Level: Stale}, func(*store.ReadTx) error { return nil })
@@ -233,6 +235,7 @@ func TestNobodyToFetchFrom(t *testing.T) {
 	_, err = n.Backup()
 	requireCode(t, err, ops.NotCaughtUp)
 	c.stop(0)
+	require.ErrorIs(t, <-applying, errShuttingDown, "an entry waits for as long as the state is missing")
 	c.start(0) // again from the beginning
 	c.start(1) // with one other there is a majority
 	ready(t, c.nodes[0])

@@ -21,7 +21,7 @@ var inlineMutations = []mutation.Row{
 		"r.setShare(response.InlineShare)", "r.setShare(0)", test("./broker/internal/write", "TestBrokersShareTheBudgetOfTheCluster")},
 	{"inline: a wide producer is tried for a short backlog", "broker/internal/write/sender.go",
 		"s.width <= widePartitions ||", "s.width >= 0 ||",
-		test("./broker/internal/write", "TestSteadyProducerStaysOnTheBucketAfterABacklog")},
+		test("./broker/internal/write", "TestWideProducerWithALastingBacklogGoesThroughTheLog")},
 	{"inline: a trial never fails", "broker/internal/write/sender.go",
 		"late := s.requiredBytes > 0 &&", "late := s.requiredBytes < 0 &&",
 		test("./broker/internal/write", "TestProducerThatIsNoFasterOnTheLogGoesBack")},

@@ -284,18 +284,20 @@ func TestRecordsWithoutAcksWaitForAStoreThatHasRecovered(t *testing.T) {
 }
 
 func TestASickBrokerStoresItsRecordsWithoutAcksInline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newBulkWriter(16 << 20)
-		l.withoutAcks = true
-		l.store.takes = func(int) time.Duration { return time.Hour }
-		for range 50 {
-			l.send(0, largeBatch)
-		}
-		time.Sleep(overdueAfter + time.Second)
-		l.Suspend()
-		time.Sleep(rescueTime)
-		l.verify(t)
-	})
+	for _, waited := range []time.Duration{0, overdueAfter / 2, overdueAfter + time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			l := newBulkWriter(16 << 20)
+			l.withoutAcks = true
+			l.store.takes = func(int) time.Duration { return time.Hour }
+			for range 50 {
+				l.send(0, largeBatch)
+			}
+			time.Sleep(waited)
+			l.Suspend()
+			time.Sleep(rescueTime)
+			l.verify(t)
+		})
+	}
 }
 
 func TestNothingGoesInlineBelowItsLevel(t *testing.T) {

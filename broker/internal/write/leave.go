@@ -37,11 +37,9 @@ func (w *Writer) rescueBeforeExit(o *object) {
 	}
 }
 
-// rescueBeforeSuspension saves the batches with acks=0 of a broker that leaves service because its uploads fail.
+// rescueBeforeSuspension saves the batches with acks=0 of a broker that leaves service. It does so even if the latest upload
+// has succeeded, because the suspension cancels the others.
 func (w *Writer) rescueBeforeSuspension() {
-	if w.uploader.window.failingFor() == 0 {
-		return
-	}
 	session, end := context.WithCancel(w.committer.ctx)
 	time.AfterFunc(rescueTime, end)
 	for _, p := range w.routes {

@@ -77,8 +77,8 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
-	if r.Acks == 0 && p.outOfService {
-		c.conn.Close() // until the earlier requests have their results, all that the producer sends would be lost too
+	if r.Acks == 0 {
+		p.dismissIfOutOfService()
 	}
 	if len(schemaResults) == 0 {
 		return p.respond
@@ -89,6 +89,23 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			c.auditSchemaRecords(result)
 		}
 		return response
+	}
+}
+
+// isRescued reports whether a broker that is out of service still takes the request, because with acks=0 nobody would resend it.
+func (p *produceCall) isRescued() bool {
+	return p.request.Acks == 0 && (p.broker.isClosing() || p.broker.writer.Rescues(&p.call.conn.sender))
+}
+
+// dismissIfOutOfService sends a producer with acks=0 away at once. Until its earlier requests have their results, it would go on
+// sending records that are lost.
+func (p *produceCall) dismissIfOutOfService() {
+	conn := p.call.conn
+	switch {
+	case p.outOfService:
+		conn.Close()
+	case !p.broker.brokers.InService() && p.broker.writer.Rescues(&conn.sender):
+		conn.Disconnect() // what is in transit is still read
 	}
 }
 
@@ -128,7 +145,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	switch {
 	case p.rejection != nil:
 		return nil, p.rejection
-	case !b.brokers.InService() && !b.isDraining() && (p.request.Acks != 0 || !b.isClosing()): // with acks=0 nobody would resend
+	case !b.brokers.InService() && !b.isDraining() && !p.isRescued():
 		p.outOfService = true
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress

@@ -18,7 +18,7 @@ var drainMutations = []mutation.Row{
 		"w.rescueBeforeSuspension()", "if w.uploader.window.failingFor() > 0 { w.rescueBeforeSuspension() }",
 		test("./broker/internal/write", "TestASickBrokerStoresItsRecordsWithoutAcksInline")},
 	{"drain: records with acks=0 wait for the bucket", "broker/internal/write/leave.go",
-		"return w.leaving && b.Unacknowledged && ", "return false && ",
+		"return b.Unacknowledged && ", "return false && ",
 		test("./broker/internal/write", "TestRecordsWithoutAcksGoInlineWhileTheBrokerLeaves")},
 	{"drain: records with acks=0 stay in slow uploads", "broker/internal/write/evict.go",
 		"w.rescueBeforeExit(o)", "", test("./broker/internal/write", "TestALeavingBrokerTakesRecordsWithoutAcksOutOfSlowUploads")},

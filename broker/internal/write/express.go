@@ -25,9 +25,10 @@ type expressLane struct {
 	inFlight int
 }
 
-// isLight reports whether a batch's sender had little pending, for what the store takes now. It needs mu.
+// isLight reports whether a batch's sender had little pending, for what the store takes now. A batch with acks=0 never is: its
+// producer does not give up, and a broker that leaves could not rescue it from an express object. It needs mu.
 func (w *Writer) isLight(b *Batch) bool {
-	return b.senderBytes <= min(lightBytes, w.uploader.window.objectBytes()/lightPerObject)
+	return !b.Unacknowledged && b.senderBytes <= min(lightBytes, w.uploader.window.objectBytes()/lightPerObject)
 }
 
 // mayOvertake reports whether a batch should pass the objects that wait for the store. It needs mu.

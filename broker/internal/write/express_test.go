@@ -57,3 +57,9 @@ func TestALightProducerPassesTheQueueOfAnOverloadInOrder(t *testing.T) {
 		require.Greater(t, float64(f.acknowledged.Load()), 0.85*100*rate, "the others still use the store")
 	})
 }
+
+func TestABatchWithoutAcksGetsNoExpressObject(t *testing.T) {
+	w := newBulkWriter(defaultBudget)
+	require.True(t, w.isLight(&Batch{senderBytes: 1}))
+	require.False(t, w.isLight(&Batch{senderBytes: 1, Unacknowledged: true}))
+}

@@ -294,6 +294,8 @@ func TestASickBrokerStoresItsRecordsWithoutAcksInline(t *testing.T) {
 			}
 			time.Sleep(waited)
 			l.Suspend()
+			l.send(0, largeBatch) // it has waited in the socket
+			require.False(t, l.Rescues(new(Sender)), "a new connection has no backlog")
 			time.Sleep(rescueTime)
 			l.verify(t)
 		})

@@ -16,11 +16,24 @@ func (w *Writer) PrepareToLeave() {
 // mayBeOvertaken reports whether a batch should go inline because its producer is about to move. With acks=0 it does not wait for
 // an upload, so its next records could be committed first by another broker. It needs mu.
 func (w *Writer) mayBeOvertaken(b *Batch) bool {
-	return w.leaving && b.Unacknowledged && w.budget.configured > 0
+	return b.Unacknowledged && (w.leaving || w.isRescuing()) && w.budget.configured > 0
 }
 
 // rescueTime bounds the commits of a broker that is out of service. It may have lost the control plane too.
 const rescueTime = 2 * time.Second
+
+// Rescues reports whether a suspended writer still takes a sender's batches with acks=0. After backpressure, seconds of them can
+// wait in its socket.
+func (w *Writer) Rescues(s *Sender) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return s.lastSent > 0 && w.isRescuing()
+}
+
+// isRescuing needs mu.
+func (w *Writer) isRescuing() bool {
+	return w.rescue != nil && w.rescue.Err() == nil && w.session.Err() != nil && w.budget.configured > 0
+}
 
 // rescueBeforeExit saves the batches with acks=0 in an object of a draining broker, which a slow store may not take in time. What does
 // not fit into the queue returns to objects, and is rescued later. It needs mu, as the functions below do.
@@ -42,6 +55,7 @@ func (w *Writer) rescueBeforeExit(o *object) {
 func (w *Writer) rescueBeforeSuspension() {
 	session, end := context.WithCancel(w.committer.ctx)
 	time.AfterFunc(rescueTime, end)
+	w.rescue = session
 	for _, p := range w.routes {
 		w.rescueUnacknowledged(p, session)
 	}

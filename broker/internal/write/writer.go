@@ -49,7 +49,8 @@ type Writer struct {
 	mu         sync.Mutex
 	session    context.Context // of the batches that are added now
 	endSession context.CancelFunc
-	open       *object // nil if no batch is buffered
+	rescue     context.Context // the session of batches with acks=0 after the latest suspension; nil before the first
+	open       *object         // nil if no batch is buffered
 	express    expressLane
 	lastClosed time.Time     // when an object was closed last
 	lastDone   chan struct{} // the done channel of the object that was closed last
@@ -123,7 +124,7 @@ func New(plane Plane, objects objectstore.Store, config Config) *Writer {
 
 // Suspend fails all pending batches with a retriable error without waiting for the control plane, and all that are added until
 // Resume. It is for a broker that has lost its session, whose producers should move to another one. A commit that was sent
-// already may still be applied.
+// already may still be applied, and batches with acks=0 are saved if possible: see leave.go.
 func (w *Writer) Suspend() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -184,6 +185,9 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		b.steady = quiet && s.isSteady(now)
 		b.senderBytes = senderBytes
 		b.forceInline = (heldBack || b.Latency == ops.LatencyLow || w.mayBeOvertaken(b)) && w.inline.canForceInline(b)
+		if b.Unacknowledged && b.forceInline && w.isRescuing() {
+			b.session = w.rescue
+		}
 		if !b.forceInline && w.inline.isSmall(b) {
 			w.inline.countSmall(b, now)
 		}

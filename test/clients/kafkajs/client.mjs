@@ -92,6 +92,8 @@ async function producerIsFenced() {
 }
 
 async function deleteRecords() {
+  // deleteTopicRecords takes the leader from cached metadata and never looks it up again, whereas this call notices that it has left.
+  await admin.fetchTopicOffsets(topic)
   await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '50' }] })
   const offsets = await admin.fetchTopicOffsets(topic)
   const { offset } = await readOne(0, offsets.find(o => o.partition === 0).low)

@@ -1,11 +1,11 @@
 package store
 
 // Broker returns the row of a registered broker, and whether it exists.
-func (tx *ReadTx) Broker(id int32) (Broker, bool, error) { return tx.brokers.read(tx, id) }
+func (tx *ReadTx) Broker(id int32) (Broker, bool, error) { return readRow(tx, &tx.brokers, id) }
 
 // Brokers calls fn for each broker, in order of id, until fn returns false.
 func (tx *ReadTx) Brokers(fn func(id int32, b *Broker) bool) error {
-	return tx.brokers.scan(tx, nil, 0, func(key []byte, b *Broker) (bool, error) { return fn(decodeBrokerKey(key), b), nil })
+	return scanRows(tx, &tx.brokers, nil, 0, func(key []byte, b *Broker) (bool, error) { return fn(decodeBrokerKey(key), b), nil })
 }
 
 // PutBroker writes the row of a broker. If the broker is transient and fenced, its row is removed instead, and watchers
@@ -14,9 +14,9 @@ func (tx *WriteTx) PutBroker(id int32, b Broker) error {
 	ref := brokerRef(id, &b)
 	tx.recordChange(ref)
 	if ref.removed != nil {
-		return tx.brokers.remove(tx, id)
+		return removeRow(tx, &tx.brokers, id)
 	}
-	return tx.brokers.write(tx, id, b)
+	return writeRow(tx, &tx.brokers, id, b)
 }
 
 // brokerRef returns the event reference for a broker. If the row is to be removed, the reference carries a copy of it,

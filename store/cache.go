@@ -34,17 +34,17 @@ const (
 // row counters at the transaction's totals.
 func (c *cache) attach(tx *WriteTx) {
 	tx.cache = c
-	tx.topics.staged = c.topics.evict(smallCacheRows)
-	tx.logs.staged = c.logs.evict(largeCacheRows)
-	tx.files.staged = c.files.evict(smallCacheRows)
-	tx.producers.staged = c.producers.evict(2 * largeCacheRows)
-	tx.brokers.staged = c.brokers.evict(smallCacheRows)
-	tx.registrations.staged = c.registrations.evict(smallCacheRows)
-	tx.groups.staged = c.groups.evict(smallCacheRows)
-	tx.groupOffsets.staged = c.groupOffsets.evict(largeCacheRows)
-	tx.transactions.staged = c.transactions.evict(largeCacheRows)
-	tx.usage.staged = c.usage.evict(smallCacheRows)
-	tx.usageState.staged = c.usageState.evict(smallCacheRows)
+	tx.topics.staged = evictRows(&c.topics, smallCacheRows)
+	tx.logs.staged = evictRows(&c.logs, largeCacheRows)
+	tx.files.staged = evictRows(&c.files, smallCacheRows)
+	tx.producers.staged = evictRows(&c.producers, 2*largeCacheRows)
+	tx.brokers.staged = evictRows(&c.brokers, smallCacheRows)
+	tx.registrations.staged = evictRows(&c.registrations, smallCacheRows)
+	tx.groups.staged = evictRows(&c.groups, smallCacheRows)
+	tx.groupOffsets.staged = evictRows(&c.groupOffsets, largeCacheRows)
+	tx.transactions.staged = evictRows(&c.transactions, largeCacheRows)
+	tx.usage.staged = evictRows(&c.usage, smallCacheRows)
+	tx.usageState.staged = evictRows(&c.usageState, smallCacheRows)
 	totals := &tx.meta.Totals
 	c.transactions.total = &totals.Transactions
 	c.producers.total = &totals.ProducerStates
@@ -55,7 +55,7 @@ func (c *cache) attach(tx *WriteTx) {
 }
 
 // evictTails bounds the cached tails, which are the last, unfilled blocks of the logs' lists of batches, to about limit. It uses two
-// generations like staged.evict, and drops the current one too if that alone exceeds 1.5 times limit. It creates the map at its first
+// generations like evictRows, and drops the current one too if that alone exceeds 1.5 times limit. It creates the map at its first
 // call. No tail may be dirty.
 func (c *cache) evictTails(limit int) {
 	if len(c.tails)+len(c.olderTails) > limit {

@@ -28,7 +28,7 @@ func variedState(t testing.TB, commits int) (path string, busy LogKey) {
 		f, _, err := tx.File(1)
 		require.NoError(t, err)
 		f.BatchCount++
-		err = tx.files.write(tx, 1, f)
+		err = writeRow(tx, &tx.files, 1, f)
 		require.NoError(t, err)
 		_, err = tx.SoftDeleteTopic(w.logs[5].key.Topic, w.now) // logs 4 and 5
 		require.NoError(t, err)

@@ -16,7 +16,7 @@ package store
 //   - A replay never outlives its file, but may expire before it.
 
 // File returns the file with the given id, and whether it exists.
-func (tx *ReadTx) File(id uint64) (File, bool, error) { return tx.files.read(tx, id) }
+func (tx *ReadTx) File(id uint64) (File, bool, error) { return readRow(tx, &tx.files, id) }
 
 // FileByKey returns the file with the given object key, and whether it exists.
 func (tx *ReadTx) FileByKey(objectKey string) (File, bool, error) {
@@ -28,7 +28,7 @@ func (tx *ReadTx) FileByKey(objectKey string) (File, bool, error) {
 	if len(payload) != fileKeySize {
 		return File{}, false, corrupt(bucketFileKeys, key, "not a file id")
 	}
-	f, err := tx.files.readReferenced(tx, decodeID(payload), bucketFileKeys, key, "file is missing")
+	f, err := readReferencedRow(tx, &tx.files, decodeID(payload), bucketFileKeys, key, "file is missing")
 	return f, err == nil, err
 }
 
@@ -37,7 +37,7 @@ func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 	key := appendID(tx.key[:0], fileID)
 	// A write transaction must look at its staged rows. A reader decodes only the key, which is the row's first field.
 	if tx.write != nil {
-		f, err := tx.files.readReferenced(tx, fileID, bucketFiles, key, "file of a batch is missing")
+		f, err := readReferencedRow(tx, &tx.files, fileID, bucketFiles, key, "file of a batch is missing")
 		return f.ObjectKey, err
 	}
 	payload, ok, err := tx.get(bucketFiles, key)
@@ -58,12 +58,12 @@ func (tx *ReadTx) ObjectKey(fileID uint64) (string, error) {
 // FileOf returns the file that a batch refers to. A missing file is corruption.
 func (tx *ReadTx) FileOf(b *Batch) (File, error) {
 	var room [fileKeySize]byte
-	return tx.files.readReferenced(tx, b.FileID, bucketFiles, appendID(room[:0], b.FileID), "file of a batch is missing")
+	return readReferencedRow(tx, &tx.files, b.FileID, bucketFiles, appendID(room[:0], b.FileID), "file of a batch is missing")
 }
 
 // Files calls fn for each file with an id above after, in order of id, until fn returns false.
 func (tx *ReadTx) Files(after uint64, fn func(*File) bool) error {
-	return tx.files.scan(tx, appendID(nil, after+1), 0, func(_ []byte, f *File) (bool, error) { return fn(f), nil })
+	return scanRows(tx, &tx.files, appendID(nil, after+1), 0, func(_ []byte, f *File) (bool, error) { return fn(f), nil })
 }
 
 // NextFileID allocates a file id. Ids are never reused.
@@ -116,7 +116,7 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 		return corrupt(bucketFiles, appendID(nil, id), "file to extend is missing or has no batch")
 	}
 	f.BatchCount += batches
-	if err := tx.files.write(tx, id, f); err != nil {
+	if err := writeRow(tx, &tx.files, id, f); err != nil {
 		return err
 	}
 	return tx.put(bucketReplays, appendID(tx.arena.Buf(fileKeySize), id), appendReplay(tx.arena.Buf(160), &p))
@@ -126,7 +126,7 @@ func (tx *WriteTx) ExtendFile(id uint64, batches int64, p Replay) error {
 // object for deletion and returns true, or, for an inline file, drops the content and returns false.
 func (tx *WriteTx) releaseFile(b *Batch, nowMs int64) (marked bool, err error) {
 	id := b.FileID
-	s, err := tx.files.slot(&tx.ReadTx, id)
+	s, err := loadSlot(&tx.ReadTx, &tx.files, id)
 	if err != nil {
 		return false, err
 	}
@@ -138,7 +138,7 @@ func (tx *WriteTx) releaseFile(b *Batch, nowMs int64) (marked bool, err error) {
 			return false, err
 		}
 	}
-	tx.files.markDirty(id, s)
+	markDirty(tx.files.staged, id, s)
 	s.value.BatchCount--
 	if s.value.BatchCount > 0 {
 		return false, nil
@@ -186,14 +186,14 @@ func (tx *ReadTx) markedFiles(index bucket, beforeMs int64, fn func(*File) bool)
 		if due := decodeTime(k) < beforeMs; !due {
 			return false, nil
 		}
-		f, err := tx.files.readReferenced(tx, decodeID(k[8:]), index, k, "file is missing")
+		f, err := readReferencedRow(tx, &tx.files, decodeID(k[8:]), index, k, "file is missing")
 		return err == nil && fn(&f), err
 	})
 }
 
 // ForgetFile removes a file in the state FileDeleting or FileGathered, with its index rows, usage and replay.
 func (tx *WriteTx) ForgetFile(f *File) error {
-	if err := tx.files.remove(tx, f.ID); err != nil {
+	if err := removeRow(tx, &tx.files, f.ID); err != nil {
 		return err
 	}
 	if err := tx.delete(bucketFileKeys, []byte(f.ObjectKey)); err != nil {

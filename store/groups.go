@@ -13,18 +13,18 @@ import (
 //	group_offsets | group 8 | topic id 16 | partition 4 | -> GroupOffset
 
 // Group returns the row of a group, and whether it exists.
-func (tx *ReadTx) Group(id string) (Group, bool, error) { return tx.groups.read(tx, id) }
+func (tx *ReadTx) Group(id string) (Group, bool, error) { return readRow(tx, &tx.groups, id) }
 
 // Groups calls fn for each group, in order of id starting at from, until fn returns false. fn must not write groups.
 func (tx *ReadTx) Groups(from string, fn func(id string, g *Group) (bool, error)) error {
-	return tx.groups.scan(tx, appendGroupKey(nil, from), 0, func(key []byte, g *Group) (bool, error) {
+	return scanRows(tx, &tx.groups, appendGroupKey(nil, from), 0, func(key []byte, g *Group) (bool, error) {
 		return fn(decodeGroupKey(key), g)
 	})
 }
 
 // PutGroup writes the row of a group.
 func (tx *WriteTx) PutGroup(id string, g Group) error {
-	return tx.groups.write(tx, id, g)
+	return writeRow(tx, &tx.groups, id, g)
 }
 
 // DropGroup removes a group and its coordinator state. Its offsets and members must have been removed already.
@@ -32,7 +32,7 @@ func (tx *WriteTx) DropGroup(id string, g Group) error {
 	if err := tx.PutGroupState(g.ID, nil); err != nil {
 		return err
 	}
-	return tx.groups.remove(tx, id)
+	return removeRow(tx, &tx.groups, id)
 }
 
 // NextGroupEpoch allocates an epoch that is higher than any allocated before, to a group or to a broker.
@@ -69,24 +69,24 @@ func (tx *WriteTx) putOrDelete(b bucket, key, payload []byte) error {
 
 // GroupOffset returns a group's committed offset in a partition, and whether there is one.
 func (tx *ReadTx) GroupOffset(group uint64, k LogKey) (GroupOffset, bool, error) {
-	return tx.groupOffsets.read(tx, groupOffsetKey{group, k})
+	return readRow(tx, &tx.groupOffsets, groupOffsetKey{group, k})
 }
 
 // GroupOffsets calls fn for each committed offset of a group, in order of topic id and partition starting at from,
 // until fn returns false. fn must not write offsets.
 func (tx *ReadTx) GroupOffsets(group uint64, from LogKey, fn func(LogKey, *GroupOffset) (bool, error)) error {
 	start := appendGroupOffsetKey(nil, groupOffsetKey{group, from})
-	return tx.groupOffsets.scan(tx, start, groupStateKeySize, func(key []byte, o *GroupOffset) (bool, error) {
+	return scanRows(tx, &tx.groupOffsets, start, groupStateKeySize, func(key []byte, o *GroupOffset) (bool, error) {
 		return fn(decodeGroupOffsetKey(key).log, o)
 	})
 }
 
 // PutGroupOffset writes a group's committed offset in a partition.
 func (tx *WriteTx) PutGroupOffset(group uint64, k LogKey, o GroupOffset) error {
-	return tx.groupOffsets.write(tx, groupOffsetKey{group, k}, o)
+	return writeRow(tx, &tx.groupOffsets, groupOffsetKey{group, k}, o)
 }
 
 // DropGroupOffset removes a group's committed offset in a partition, if there is one.
 func (tx *WriteTx) DropGroupOffset(group uint64, k LogKey) error {
-	return tx.groupOffsets.remove(tx, groupOffsetKey{group, k})
+	return removeRow(tx, &tx.groupOffsets, groupOffsetKey{group, k})
 }

@@ -13,7 +13,7 @@ type indexWalk struct {
 // IndexFiles does one bounded step of computing the Usage of files that were created below UsageLevel. It reads about
 // the given number of rows, but in the second phase at least all batches of one file.
 func (tx *WriteTx) IndexFiles(rows int64) error {
-	s, _, err := tx.usageState.read(&tx.ReadTx, struct{}{})
+	s, _, err := readRow(&tx.ReadTx, &tx.usageState, struct{}{})
 	if err != nil {
 		return err
 	}
@@ -27,11 +27,11 @@ func (tx *WriteTx) IndexFiles(rows int64) error {
 		return err
 	}
 	// The step has changed the totals in the same row, so the row is read again before the progress is stored.
-	if s, _, err = tx.usageState.read(&tx.ReadTx, struct{}{}); err != nil {
+	if s, _, err = readRow(&tx.ReadTx, &tx.usageState, struct{}{}); err != nil {
 		return err
 	}
 	s.walk = walk
-	return tx.usageState.write(tx, struct{}{}, s)
+	return writeRow(tx, &tx.usageState, struct{}{}, s)
 }
 
 // locateBatches is a step of the first phase: it records the places of up to rows batches, starting at w.next.
@@ -39,7 +39,7 @@ func (tx *WriteTx) locateBatches(w *indexWalk, rows int64) error {
 	found := map[uint64][]Place{}
 	from := w.next
 	w.located = true
-	err := tx.logs.scan(&tx.ReadTx, appendLogKey(nil, from.Log), 0, func(key []byte, l *Log) (bool, error) {
+	err := scanRows(&tx.ReadTx, &tx.logs, appendLogKey(nil, from.Log), 0, func(key []byte, l *Log) (bool, error) {
 		w.next.Log = decodeLogKey(key)
 		if w.next.Log != from.Log {
 			w.next.Offset = 0

@@ -176,7 +176,7 @@ func (tx *ReadTx) InlineFiles(fn func(f *File, logs []LogKey) bool) error {
 		if err != nil {
 			return false, err
 		}
-		f, err := tx.files.readReferenced(tx, decodeID(key), bucketInlineFiles, key, "file is missing")
+		f, err := readReferencedRow(tx, &tx.files, decodeID(key), bucketInlineFiles, key, "file is missing")
 		return err == nil && fn(&f, logs), err
 	})
 }

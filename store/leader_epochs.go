@@ -87,7 +87,7 @@ func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err e
 	}
 	var keys []LogKey
 	var logs []Log
-	err = tx.logs.scan(&tx.ReadTx, appendLogKey(nil, from), 0, func(key []byte, l *Log) (bool, error) {
+	err = scanRows(&tx.ReadTx, &tx.logs, appendLogKey(nil, from), 0, func(key []byte, l *Log) (bool, error) {
 		if len(keys) == limit {
 			next = new(decodeLogKey(key))
 			return false, nil
@@ -98,7 +98,7 @@ func (tx *WriteTx) BeginLeaderEpoch(from LogKey, limit int) (next *LogKey, err e
 	})
 	for i := 0; i < len(keys) && err == nil; i++ {
 		logs[i].beginEpoch(lineage.LeaderEpoch)
-		err = tx.logs.write(tx, keys[i], logs[i])
+		err = writeRow(tx, &tx.logs, keys[i], logs[i])
 	}
 	return next, err
 }

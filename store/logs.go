@@ -11,12 +11,12 @@ import "bytes"
 // soft-deleted log is in deleted_logs, under its DeletedAt, unless its topic is in the trash.
 
 // Log returns the row of a partition, live or soft-deleted, and whether it exists.
-func (tx *ReadTx) Log(k LogKey) (Log, bool, error) { return tx.logs.read(tx, k) }
+func (tx *ReadTx) Log(k LogKey) (Log, bool, error) { return readRow(tx, &tx.logs, k) }
 
 // LiveLog is like Log, but treats a soft-deleted log as missing. That is how a deleted topic disappears for clients at
 // once, although its batches remain until they are purged.
 func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
-	l, ok, err := tx.logs.read(tx, k)
+	l, ok, err := readRow(tx, &tx.logs, k)
 	if err != nil || !ok || l.Deleted {
 		return Log{}, false, err
 	}
@@ -27,7 +27,7 @@ func (tx *ReadTx) LiveLog(k LogKey) (Log, bool, error) {
 // false. An after of -1 starts with the first partition.
 func (tx *ReadTx) LogsOfTopic(id TopicID, after int32, fn func(LogKey, *Log) (bool, error)) error {
 	var room [logKeySize]byte
-	return tx.logs.scan(tx, appendLogKey(room[:0], LogKey{id, after + 1}), topicKeySize, func(key []byte, l *Log) (bool, error) {
+	return scanRows(tx, &tx.logs, appendLogKey(room[:0], LogKey{id, after + 1}), topicKeySize, func(key []byte, l *Log) (bool, error) {
 		return fn(decodeLogKey(key), l)
 	})
 }
@@ -40,13 +40,13 @@ func NewLog(start, disklessStart int64) Log {
 // CreateLog assigns l its internal id, writes it, and counts it in its topic. The topic must exist, and the log must
 // not.
 func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
-	t, err := tx.topics.readReferenced(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a new log is missing")
+	t, err := readReferencedRow(&tx.ReadTx, &tx.topics, k.Topic, bucketTopics, k.Topic[:], "topic of a new log is missing")
 	if err != nil {
 		return err
 	}
 	t.Logs++
 	tx.recordChange(topicRef(k.Topic))
-	if err := tx.topics.write(tx, k.Topic, t); err != nil {
+	if err := writeRow(tx, &tx.topics, k.Topic, t); err != nil {
 		return err
 	}
 	lineage, err := tx.Lineage()
@@ -63,7 +63,7 @@ func (tx *WriteTx) CreateLog(k LogKey, l Log) error {
 // PutLog writes the row of a log, and adds its key to ChangedLogs. A new log must be written with CreateLog instead.
 func (tx *WriteTx) PutLog(k LogKey, l Log) error {
 	tx.changedLogs = append(tx.changedLogs, k)
-	return tx.logs.write(tx, k, l)
+	return writeRow(tx, &tx.logs, k, l)
 }
 
 // ChangedLogs returns the keys of the logs that the transaction has written, possibly with duplicates. It may be called
@@ -115,17 +115,17 @@ func (tx *WriteTx) DropLog(k LogKey) error {
 	if err := tx.delete(bucketDeletedLogs, appendDeletedLogKey(tx.arena.Buf(deletedLogKeySize), l.DeletedAt, k)); err != nil {
 		return err
 	}
-	if err := tx.logs.remove(tx, k); err != nil {
+	if err := removeRow(tx, &tx.logs, k); err != nil {
 		return err
 	}
 	tx.meta.Totals.DeletedLogs--
-	t, err := tx.topics.readReferenced(&tx.ReadTx, k.Topic, bucketTopics, k.Topic[:], "topic of a dropped log is missing")
+	t, err := readReferencedRow(&tx.ReadTx, &tx.topics, k.Topic, bucketTopics, k.Topic[:], "topic of a dropped log is missing")
 	if err != nil {
 		return err
 	}
 	t.Logs--
 	if t.Logs == 0 {
-		return tx.topics.remove(tx, k.Topic)
+		return removeRow(tx, &tx.topics, k.Topic)
 	}
-	return tx.topics.write(tx, k.Topic, t)
+	return writeRow(tx, &tx.topics, k.Topic, t)
 }

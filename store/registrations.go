@@ -22,13 +22,13 @@ import (
 
 // Registration returns the row of a registered partition, and whether it exists.
 func (tx *ReadTx) Registration(k LogKey) (Registration, bool, error) {
-	return tx.registrations.read(tx, k)
+	return readRow(tx, &tx.registrations, k)
 }
 
 // RegistrationsOfTopic calls fn for each registered partition of the topic, in order of partition, until fn returns
 // false. fn must not write registrations.
 func (tx *ReadTx) RegistrationsOfTopic(id TopicID, fn func(LogKey, *Registration) (bool, error)) error {
-	return tx.registrations.scan(tx, id[:], topicKeySize, func(key []byte, r *Registration) (bool, error) {
+	return scanRows(tx, &tx.registrations, id[:], topicKeySize, func(key []byte, r *Registration) (bool, error) {
 		return fn(decodeLogKey(key), r)
 	})
 }
@@ -37,7 +37,7 @@ func (tx *ReadTx) RegistrationsOfTopic(id TopicID, fn func(LogKey, *Registration
 // returns false. fn must not write registrations.
 func (tx *ReadTx) Registrations(from LogKey, fn func(LogKey, *Registration) (bool, error)) error {
 	var room [logKeySize]byte
-	return tx.registrations.scan(tx, appendLogKey(room[:0], from), 0, func(key []byte, r *Registration) (bool, error) {
+	return scanRows(tx, &tx.registrations, appendLogKey(room[:0], from), 0, func(key []byte, r *Registration) (bool, error) {
 		return fn(decodeLogKey(key), r)
 	})
 }
@@ -84,7 +84,7 @@ func (tx *WriteTx) PutRegistration(k LogKey, r Registration) error {
 		return err
 	}
 	tx.recordChange(rowRef{kind: KindRegistration, log: k})
-	return tx.registrations.write(tx, k, r)
+	return writeRow(tx, &tx.registrations, k, r)
 }
 
 // countRegistration adds a new registration to its topic's count and to the totals.
@@ -92,7 +92,7 @@ func (tx *WriteTx) countRegistration(id TopicID, t Topic) error {
 	t.Registrations++
 	tx.meta.Totals.Registrations++
 	tx.recordChange(topicRef(id))
-	return tx.topics.write(tx, id, t)
+	return writeRow(tx, &tx.topics, id, t)
 }
 
 // countLeaderless updates the total of leaderless partitions, given whether one was leaderless before a change and is
@@ -155,7 +155,7 @@ func (tx *WriteTx) dropRegistration(k LogKey, r *Registration, origin Origin) er
 	if err := tx.PutSealProducers(k, nil); err != nil {
 		return err
 	}
-	return tx.registrations.remove(tx, k)
+	return removeRow(tx, &tx.registrations, k)
 }
 
 // SealProducers returns the producer states that were handed over when a partition was sealed.

@@ -8,6 +8,9 @@ import (
 
 // table gives typed access by key to the rows of one bucket. In a write transaction it is a write-back cache: changed
 // rows are staged in memory, so a row that many entries change is encoded, hashed and written only once.
+//
+// table and staged have functions instead of methods. They are the types of fields of ReadTx, so Go would compile their
+// methods again for each table in every package that imports that type, which doubles the time to compile those.
 type table[K comparable, V any] struct {
 	bucket        bucket
 	appendKey     func([]byte, K) []byte
@@ -41,9 +44,9 @@ type slot[V any] struct {
 	hint   engine.Hint
 }
 
-// evict bounds the cache to about limit rows, and returns s. When the current generation is half full it becomes the
+// evictRows bounds the cache to about limit rows, and returns s. When the current generation is half full it becomes the
 // older one, and the older one is dropped when both together exceed the limit. No row may be dirty.
-func (s *staged[K, V]) evict(limit int) *staged[K, V] {
+func evictRows[K comparable, V any](s *staged[K, V], limit int) *staged[K, V] {
 	if len(s.slots)+len(s.older) > limit {
 		s.older = nil
 	}
@@ -57,17 +60,17 @@ func (s *staged[K, V]) evict(limit int) *staged[K, V] {
 }
 
 // markDirty schedules a slot to be written by the next flush.
-func (s *staged[K, V]) markDirty(k K, row *slot[V]) {
+func markDirty[K comparable, V any](s *staged[K, V], k K, row *slot[V]) {
 	if !row.dirty {
 		s.changed = append(s.changed, change[K, V]{k, row})
 		row.dirty = true
 	}
 }
 
-// read returns the row with key k, and whether it exists. A write transaction sees its own staged changes.
-func (t *table[K, V]) read(tx *ReadTx, k K) (v V, ok bool, err error) {
+// readRow returns the row with key k, and whether it exists. A write transaction sees its own staged changes.
+func readRow[K comparable, V any](tx *ReadTx, t *table[K, V], k K) (v V, ok bool, err error) {
 	if t.staged != nil {
-		s, err := t.slot(tx, k)
+		s, err := loadSlot(tx, t, k)
 		if err != nil || !s.exists {
 			return v, false, err
 		}
@@ -76,21 +79,23 @@ func (t *table[K, V]) read(tx *ReadTx, k K) (v V, ok bool, err error) {
 	return getRow(tx, t.bucket, t.appendKey(tx.key[:0], k), t.decode)
 }
 
-// readReferenced returns a row that must exist because the row key in bucket by refers to it. If it is missing, the
+// readReferencedRow returns a row that must exist because the row key in bucket by refers to it. If it is missing, the
 // error reports that referring row as corrupt.
-func (t *table[K, V]) readReferenced(tx *ReadTx, k K, by bucket, key []byte, problem string) (V, error) {
-	v, ok, err := t.read(tx, k)
+func readReferencedRow[K comparable, V any](tx *ReadTx, t *table[K, V], k K, by bucket, key []byte, problem string) (V, error) {
+	v, ok, err := readRow(tx, t, k)
 	if err == nil && !ok {
 		err = corrupt(by, key, problem)
 	}
 	return v, err
 }
 
-// scan calls fn for each row in key order, starting at from, until fn returns false or a key no longer has the first
+// scanRows calls fn for each row in key order, starting at from, until fn returns false or a key no longer has the first
 // shared bytes of from. It flushes the staged rows first, because cursors see only the engine's rows.
-func (t *table[K, V]) scan(tx *ReadTx, from []byte, shared int, fn func(key []byte, v *V) (bool, error)) error {
+func scanRows[K comparable, V any](
+	tx *ReadTx, t *table[K, V], from []byte, shared int, fn func(key []byte, v *V) (bool, error),
+) error {
 	if tx.write != nil {
-		t.flush(tx.write)
+		flushRows(tx.write, t)
 	}
 	return tx.scan(t.bucket, from, func(key, payload []byte) (bool, error) {
 		if !bytes.HasPrefix(key, from[:shared]) {
@@ -104,13 +109,13 @@ func (t *table[K, V]) scan(tx *ReadTx, from []byte, shared int, fn func(key []by
 	})
 }
 
-// slot returns the cached slot for k, and loads it on first use. It is for write transactions only.
-func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
+// loadSlot returns the cached slot for k, and loads it on first use. It is for write transactions only.
+func loadSlot[K comparable, V any](tx *ReadTx, t *table[K, V], k K) (*slot[V], error) {
 	if s, ok := t.slots[k]; ok {
 		return s, nil
 	}
 	if old, ok := t.older[k]; ok {
-		s := t.newSlot() // copied, so that one live row does not keep its whole old allocation in memory
+		s := newSlot(t) // copied, so that one live row does not keep its whole old allocation in memory
 		*s = *old
 		t.slots[k] = s
 		delete(t.older, k)
@@ -121,32 +126,32 @@ func (t *table[K, V]) slot(tx *ReadTx, k K) (*slot[V], error) {
 	if err != nil {
 		return nil, err
 	}
-	s := t.newSlot()
+	s := newSlot(t)
 	s.exists = ok
 	s.stored = ok
 	if ok {
 		if s.value, err = t.decode(key, payload); err != nil {
 			return nil, err
 		}
-		s.hash = t.hash(key, payload)
+		s.hash = digestOfRow(t.bucket, key, payload)
 	}
 	t.slots[k] = s
 	return s, nil
 }
 
-// hash returns what a row contributes to the digest by which replicas are compared. It is zero for the tables that the digest omits,
-// such as indexes and events.
-func (t *table[K, V]) hash(key, payload []byte) Digest {
-	if !bucketTable[t.bucket].logical {
+// digestOfRow returns what a row contributes to the digest by which replicas are compared. It is zero for the tables
+// that the digest omits, such as indexes and events.
+func digestOfRow(b bucket, key, payload []byte) Digest {
+	if !bucketTable[b].logical {
 		return Digest{}
 	}
-	return rowHash(t.bucket, key, payload)
+	return rowHash(b, key, payload)
 }
 
 const slotsPerAllocation = 64
 
 // newSlot returns an empty slot. Slots are allocated many at a time, to save allocations when a commit loads many rows.
-func (t *table[K, V]) newSlot() *slot[V] {
+func newSlot[K comparable, V any](t *table[K, V]) *slot[V] {
 	if len(t.spare) == 0 {
 		t.spare = make([]slot[V], slotsPerAllocation)
 	}
@@ -155,9 +160,9 @@ func (t *table[K, V]) newSlot() *slot[V] {
 	return s
 }
 
-// write stages a row, and counts it in the totals if it is new.
-func (t *table[K, V]) write(tx *WriteTx, k K, v V) error {
-	s, err := t.slot(&tx.ReadTx, k)
+// writeRow stages a row, and counts it in the totals if it is new.
+func writeRow[K comparable, V any](tx *WriteTx, t *table[K, V], k K, v V) error {
+	s, err := loadSlot(&tx.ReadTx, t, k)
 	if err != nil {
 		return err
 	}
@@ -167,13 +172,13 @@ func (t *table[K, V]) write(tx *WriteTx, k K, v V) error {
 	tx.changes++
 	s.value = v
 	s.exists = true
-	t.markDirty(k, s)
+	markDirty(t.staged, k, s)
 	return nil
 }
 
-// remove stages the removal of a row, if it exists, and takes it out of the totals.
-func (t *table[K, V]) remove(tx *WriteTx, k K) error {
-	s, err := t.slot(&tx.ReadTx, k)
+// removeRow stages the removal of a row, if it exists, and takes it out of the totals.
+func removeRow[K comparable, V any](tx *WriteTx, t *table[K, V], k K) error {
+	s, err := loadSlot(&tx.ReadTx, t, k)
 	if err != nil || !s.exists {
 		return err
 	}
@@ -182,28 +187,28 @@ func (t *table[K, V]) remove(tx *WriteTx, k K) error {
 	}
 	tx.changes++
 	s.exists = false
-	t.markDirty(k, s)
+	markDirty(t.staged, k, s)
 	return nil
 }
 
-// flush writes the changed rows. It must run before a scan of the bucket within the same
+// flushRows writes the changed rows. It must run before a scan of the bucket within the same
 // transaction, and before commit.
-func (t *table[K, V]) flush(tx *WriteTx) {
+func flushRows[K comparable, V any](tx *WriteTx, t *table[K, V]) {
 	for _, c := range t.changed {
-		t.flushSlot(tx, c.key, c.slot)
+		flushSlot(tx, t, c.key, c.slot)
 	}
 	t.changed = t.changed[:0]
 }
 
 // flushSlot writes or deletes one dirty row in the engine, and replaces its old hash in the digest with the new one.
-func (t *table[K, V]) flushSlot(tx *WriteTx, k K, s *slot[V]) {
+func flushSlot[K comparable, V any](tx *WriteTx, t *table[K, V], k K, s *slot[V]) {
 	key := t.appendKey(tx.arena.Buf(192), k)
 	if s.stored {
 		tx.meta.Digest.sub(s.hash)
 	}
 	if s.exists {
 		payload := t.appendRow(key[len(key):], &s.value)
-		s.hash = t.hash(key, payload)
+		s.hash = digestOfRow(t.bucket, key, payload)
 		tx.meta.Digest.add(s.hash)
 		tx.kv.Put(int(t.bucket), key, payload, &s.hint)
 	} else if s.stored {

@@ -9,7 +9,7 @@ package store
 // under a new id, while the old topic is still being purged.
 
 // Topic returns the row of a topic id, live or soft-deleted, and whether it exists.
-func (tx *ReadTx) Topic(id TopicID) (Topic, bool, error) { return tx.topics.read(tx, id) }
+func (tx *ReadTx) Topic(id TopicID) (Topic, bool, error) { return readRow(tx, &tx.topics, id) }
 
 // TopicByName returns the id of the live topic with that name, and whether there is one.
 func (tx *ReadTx) TopicByName(name string) (id TopicID, ok bool, err error) {
@@ -26,7 +26,7 @@ func (tx *ReadTx) TopicByName(name string) (id TopicID, ok bool, err error) {
 // Topics calls fn for each topic, live or soft-deleted, with an id above after, in order of id, until fn returns false.
 // The zero id is below all topics.
 func (tx *ReadTx) Topics(after TopicID, fn func(TopicID, *Topic) (bool, error)) error {
-	return tx.topics.scan(tx, after[:], 0, func(key []byte, t *Topic) (bool, error) {
+	return scanRows(tx, &tx.topics, after[:], 0, func(key []byte, t *Topic) (bool, error) {
 		if len(key) != topicKeySize {
 			return false, corrupt(bucketTopics, key, "not a topic id")
 		}
@@ -49,7 +49,7 @@ func (tx *WriteTx) PutTopic(id TopicID, t Topic) error {
 		tx.putRaw(bucketTopicNames, []byte(t.Name), id[:])
 	}
 	tx.recordChange(topicRef(id))
-	return tx.topics.write(tx, id, t)
+	return writeRow(tx, &tx.topics, id, t)
 }
 
 // SoftDeleteTopic deletes a live topic without touching its batches, so its cost depends only on the number of
@@ -69,7 +69,7 @@ func (tx *WriteTx) SoftDeleteTopic(id TopicID, nowMs int64) (int64, error) {
 	t.Registrations = 0
 	// A topic's row is normally removed with its last log. Without logs the purger would never visit it.
 	if t.Logs == 0 {
-		return 0, tx.topics.remove(tx, id)
+		return 0, removeRow(tx, &tx.topics, id)
 	}
 	return t.Logs, tx.rewriteTopic(id, t, func(k LogKey, l *Log) { tx.queueForPurge(k, l, nowMs) })
 }

@@ -74,13 +74,15 @@ func (tx *WriteTx) CountEnded(e Ended) {
 
 // Transaction returns the row of a transactional id, which must not be empty.
 func (tx *ReadTx) Transaction(id string) (Transaction, bool, error) {
-	return tx.transactions.read(tx, id)
+	return readRow(tx, &tx.transactions, id)
 }
 
 // Transactions calls fn for each transactional id, in order starting at from, until fn returns false. fn must not write
 // transactions.
 func (tx *ReadTx) Transactions(from string, fn func(id string, t *Transaction) bool) error {
-	return tx.transactions.scan(tx, []byte(from), 0, func(key []byte, t *Transaction) (bool, error) { return fn(string(key), t), nil })
+	return scanRows(tx, &tx.transactions, []byte(from), 0, func(key []byte, t *Transaction) (bool, error) {
+		return fn(string(key), t), nil
+	})
 }
 
 // OpenTransactions calls fn for each open transaction, oldest first, until fn returns false.
@@ -101,7 +103,7 @@ func (tx *ReadTx) openTransactions(from []byte, fn func(id string, t *Transactio
 	}
 	return tx.scan(bucketOpenTransactions, from, func(key, _ []byte) (bool, error) {
 		id := string(key[openTransactionKeyPrefix:])
-		t, err := tx.transactions.readReferenced(tx, id, bucketOpenTransactions, key, "transactional id is missing")
+		t, err := readReferencedRow(tx, &tx.transactions, id, bucketOpenTransactions, key, "transactional id is missing")
 		return err == nil && fn(id, &t), err
 	})
 }
@@ -120,11 +122,11 @@ func (tx *WriteTx) PutTransaction(id string, t Transaction) error {
 		tx.meta.Totals.OpenTransactions--
 		tx.deleteRaw(bucketOpenTransactions, appendOpenTransactionKey(tx.arena.Buf(64), old.StartedAt, id))
 	}
-	return tx.transactions.write(tx, id, t)
+	return writeRow(tx, &tx.transactions, id, t)
 }
 
 // DropTransaction removes a transactional id that has no open transaction.
-func (tx *WriteTx) DropTransaction(id string) error { return tx.transactions.remove(tx, id) }
+func (tx *WriteTx) DropTransaction(id string) error { return removeRow(tx, &tx.transactions, id) }
 
 // HasTransactionGroup reports whether a consumer group was added to a producer's open transaction.
 func (tx *ReadTx) HasTransactionGroup(producerID int64, group string) (bool, error) {

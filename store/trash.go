@@ -98,5 +98,5 @@ func (tx *WriteTx) rewriteTopic(id TopicID, t Topic, change func(LogKey, *Log)) 
 			return err
 		}
 	}
-	return tx.topics.write(tx, id, t)
+	return writeRow(tx, &tx.topics, id, t)
 }

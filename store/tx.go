@@ -110,7 +110,7 @@ func getRow[V any](tx *ReadTx, b bucket, key []byte, decode func(key, payload []
 }
 
 // scan calls fn for each row of a bucket, in key order starting at from, until fn returns false. It does not see staged
-// rows; table.scan flushes those first.
+// rows; scanRows flushes those first.
 func (tx *ReadTx) scan(b bucket, from []byte, fn func(key, payload []byte) (bool, error)) error {
 	c := tx.newCursor(b)
 	for c.Seek(from); c.Key != nil; c.Next() {
@@ -222,15 +222,15 @@ func (tx *WriteTx) SetClusterID(id [16]byte) { tx.meta.ClusterID = id }
 // flush writes all staged rows and dirty tails to the engine.
 func (tx *WriteTx) flush() {
 	tx.flushTails()
-	tx.topics.flush(tx)
-	tx.logs.flush(tx)
-	tx.files.flush(tx)
-	tx.producers.flush(tx)
-	tx.brokers.flush(tx)
-	tx.registrations.flush(tx)
-	tx.groups.flush(tx)
-	tx.groupOffsets.flush(tx)
-	tx.transactions.flush(tx)
-	tx.usage.flush(tx)
-	tx.usageState.flush(tx)
+	flushRows(tx, &tx.topics)
+	flushRows(tx, &tx.logs)
+	flushRows(tx, &tx.files)
+	flushRows(tx, &tx.producers)
+	flushRows(tx, &tx.brokers)
+	flushRows(tx, &tx.registrations)
+	flushRows(tx, &tx.groups)
+	flushRows(tx, &tx.groupOffsets)
+	flushRows(tx, &tx.transactions)
+	flushRows(tx, &tx.usage)
+	flushRows(tx, &tx.usageState)
 }

@@ -119,14 +119,14 @@ func (s *usageState) add(u *Usage, sign int64) {
 
 // ObjectBytes returns the totals of live and dead bytes. It reads only one row.
 func (tx *ReadTx) ObjectBytes() (ObjectBytes, error) {
-	s, _, err := tx.usageState.read(tx, struct{}{})
+	s, _, err := readRow(tx, &tx.usageState, struct{}{})
 	s.bytes.Unindexed = tx.meta.Totals.FilesUploaded - s.files
 	return s.bytes, err
 }
 
 // Usage returns the usage of a file that has an object. It returns false if the file is not indexed yet.
 func (tx *ReadTx) Usage(fileID uint64) (Usage, bool, error) {
-	u, _, err := tx.usage.read(tx, fileID)
+	u, _, err := readRow(tx, &tx.usage, fileID)
 	return u, u.counted, err
 }
 
@@ -183,7 +183,7 @@ func (tx *WriteTx) TrackMore(fileID uint64, n *NewBatches) error {
 	if tx.meta.FeatureLevel < UsageLevel || len(n.Places) == 0 {
 		return nil
 	}
-	u, _, err := tx.usage.read(&tx.ReadTx, fileID)
+	u, _, err := readRow(&tx.ReadTx, &tx.usage, fileID)
 	if err != nil {
 		return err
 	}
@@ -214,7 +214,7 @@ func (tx *WriteTx) recordDeadBytes(id uint64, bytes int64, last bool, nowMs int6
 	if tx.meta.FeatureLevel < UsageLevel {
 		return nil
 	}
-	old, ok, err := tx.usage.read(&tx.ReadTx, id)
+	old, ok, err := readRow(&tx.ReadTx, &tx.usage, id)
 	if err != nil || !ok {
 		return err
 	}
@@ -230,14 +230,14 @@ func (tx *WriteTx) recordDeadBytes(id uint64, bytes int64, last bool, nowMs int6
 
 // dropUsage removes the Usage of a file without batches, and takes it out of the totals.
 func (tx *WriteTx) dropUsage(id uint64) error {
-	old, ok, err := tx.usage.read(&tx.ReadTx, id)
+	old, ok, err := readRow(&tx.ReadTx, &tx.usage, id)
 	if err != nil || !ok {
 		return err
 	}
 	if err := tx.putUsage(id, &old, &Usage{}); err != nil {
 		return err
 	}
-	return tx.usage.remove(tx, id)
+	return removeRow(tx, &tx.usage, id)
 }
 
 // putUsage replaces a file's usage old with u, and updates dead_files and the totals by the difference. Every change of
@@ -253,13 +253,13 @@ func (tx *WriteTx) putUsage(id uint64, old, u *Usage) error {
 			tx.putRaw(bucketDeadFiles, now.key(), nil)
 		}
 	}
-	s, err := tx.usageState.slot(&tx.ReadTx, struct{}{})
+	s, err := loadSlot(&tx.ReadTx, &tx.usageState, struct{}{})
 	if err != nil {
 		return err
 	}
 	s.value.add(old, -1)
 	s.value.add(u, 1)
 	s.exists = true
-	tx.usageState.markDirty(struct{}{}, s)
-	return tx.usage.write(tx, id, *u)
+	markDirty(tx.usageState.staged, struct{}{}, s)
+	return writeRow(tx, &tx.usage, id, *u)
 }

@@ -24,11 +24,12 @@ import (
 //     of topics that they no longer read, replication factors, compressed inline bytes, one inline budget for all brokers, the
 //     live bytes of objects, moving batches, migration, and share groups.
 //   - 9: what docs/feature-levels.md lists for release 0.5.0.
-const FeatureLevel = 9
+//   - 10: what it lists for release 0.6.0.
+const FeatureLevel = 10
 
 // NewestFeatureLevel is the highest level for which the code has rules. If it is above FeatureLevel, it is not released yet: only
 // tests and the replay tool can reach it.
-const NewestFeatureLevel = 9
+const NewestFeatureLevel = 10
 
 // TiersLevel is the first feature level at which reports about tiered storage are checked (tiers.go). Below it, an entry has the
 // same effect as in the releases without these checks.

@@ -18,7 +18,7 @@ var packagedAs string
 var packagedFrom string
 
 // sourceVersion is the version of this source tree. tools/release/version reads it.
-const sourceVersion = "0.5.0-dev"
+const sourceVersion = "0.6.0-dev"
 
 // release is the version that this binary was built as.
 func release() string { return cmp.Or(packagedAs, sourceVersion) }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"runtime"
 	"runtime/debug"
 
@@ -43,6 +44,27 @@ type versions struct {
 	FeatureLevel int    `json:"feature_level"`
 	StateLayout  int    `json:"state_layout"`
 	Commit       string `json:"commit,omitempty"`
+}
+
+// addReleaseFlag gives the root command --version. Cobra's own flag needs a template for this text, and a program that can
+// execute templates keeps every exported method that it links, which would add several MB to the binary.
+func addReleaseFlag(root *cobra.Command) {
+	wanted := root.Flags().BoolP("version", "v", false, "version for cpnode")
+	checkArgs := root.Args
+	run := root.RunE
+	root.Args = func(cmd *cobra.Command, args []string) error {
+		if *wanted {
+			return nil
+		}
+		return checkArgs(cmd, args)
+	}
+	root.RunE = func(cmd *cobra.Command, args []string) error {
+		if !*wanted {
+			return run(cmd, args)
+		}
+		_, err := fmt.Fprintln(cmd.OutOrStdout(), "cpnode", release())
+		return err
+	}
 }
 
 func versionCommand() *cobra.Command {

@@ -132,7 +132,9 @@ func TestVersion(t *testing.T) {
 
 func TestVersionFlag(t *testing.T) {
 	t.Parallel()
-	require.Equal(t, "cpnode "+sourceVersion+"\n", mustRun(t, "--version"))
+	for _, args := range [][]string{{"--version"}, {"-v"}, {"--version", "ignored"}} {
+		require.Equal(t, "cpnode "+sourceVersion+"\n", mustRun(t, args...), args)
+	}
 }
 
 // A person is told that nothing listens, not what that comes to for a program.

@@ -13,9 +13,8 @@ import (
 
 func rootCommand() *cobra.Command {
 	root := &cobra.Command{
-		Use:     "cpnode",
-		Version: release(),
-		Short:   "A Kafka broker that stores records in object storage",
+		Use:   "cpnode",
+		Short: "A Kafka broker that stores records in object storage",
 		Long: `cpnode is a Kafka broker that stores records in S3, GCS or Azure Blob Storage.
 Kafka clients and tools connect to it unchanged. It is one binary that runs a
 cluster and manages it, with no ZooKeeper and no database.`,
@@ -30,7 +29,7 @@ cluster and manages it, with no ZooKeeper and no database.`,
 	}
 	root.SetFlagErrorFunc(flagError)
 	addHelp(root)
-	root.SetVersionTemplate("cpnode {{.Version}}\n")
+	addReleaseFlag(root)
 	addCommands(root, "Work with topics and consumers:",
 		topicCommand(), groupCommand(), schemaCommand(), tableCommand(), txnCommand(), profileCommand())
 	addCommands(root, "Run a node or a broker:",

@@ -20,7 +20,7 @@ func (l *Log) EraseDeleted() error {
 	// Invariant: the list names the old file until the new one is durable with the same entries. The new file's ID is
 	// taken in the list first. Otherwise a crash would leave a file with entries that is newer than the list, and Open
 	// would take the list for a stale one.
-	fresh := &segment{ID: l.nextID, First: old.Min, Min: old.Min, Size: l.options.SegmentBytes}
+	fresh := &segment{ID: l.nextID, First: old.Min, Min: old.Min, Size: l.nextSegmentBytes()}
 	if err := l.removeStray(); err != nil {
 		return err
 	}

@@ -28,11 +28,13 @@ var (
 type Options struct {
 	// ReadOnly changes nothing on disk; the methods that write are not to be called.
 	ReadOnly bool
-	// SegmentBytes is the size from which on a segment is full; 0 is 16 MiB.
+	// SegmentBytes is the size from which on a segment is full; 0 is 16 MiB. The first segments of a log begin at 1 MiB
+	// and double until they reach it.
 	SegmentBytes uint32
 }
 
 const (
+	firstSegmentBytes   = 1 << 20
 	defaultSegmentBytes = 16 << 20
 	// MaxEntryBytes bounds data and extensions of one entry.
 	MaxEntryBytes = raftwal.MaxEntrySize - entryHead

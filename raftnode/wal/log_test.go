@@ -269,3 +269,18 @@ func spoil(t *testing.T, path string, at int64, n int) {
 	_, err = f.WriteAt(garbage, at)
 	require.NoError(t, errors.Join(err, f.Close()))
 }
+
+func TestSegmentsDoubleUpToTheirLimit(t *testing.T) {
+	const limit = 4 * firstSegmentBytes
+	l, err := Open(t.TempDir(), &memory{}, Options{SegmentBytes: limit})
+	require.NoError(t, err)
+	defer l.Close()
+	for index := uint64(1); len(l.segments) < 4; index++ {
+		require.NoError(t, l.StoreLogs([]*raft.Log{{Index: index, Data: make([]byte, firstSegmentBytes/2)}}))
+	}
+	var sizes []uint32
+	for _, s := range l.segments {
+		sizes = append(sizes, s.Size)
+	}
+	require.Equal(t, []uint32{firstSegmentBytes, 2 * firstSegmentBytes, limit, limit}, sizes)
+}

@@ -143,7 +143,7 @@ func (l *Log) follow(segments []*segment, index uint64) error {
 	if err := l.removeStray(); err != nil {
 		return err
 	}
-	next := &segment{ID: l.nextID, First: index, Min: index, Size: l.options.SegmentBytes}
+	next := &segment{ID: l.nextID, First: index, Min: index, Size: l.nextSegmentBytes()}
 	var err error
 	if next.writer, err = l.filer.Create(next.info()); err != nil {
 		return err
@@ -155,6 +155,13 @@ func (l *Log) follow(segments []*segment, index uint64) error {
 	}
 	l.stray = ""
 	return nil
+}
+
+// nextSegmentBytes is the size of the next segment. The first ones are small and double, because a segment is allocated
+// whole, and read whole when the log is opened: a log with few entries should not pay for a large one.
+func (l *Log) nextSegmentBytes() uint32 {
+	size := uint64(firstSegmentBytes) << min(l.nextID-1, 32) // IDs begin at 1
+	return uint32(min(size, uint64(l.options.SegmentBytes)))
 }
 
 // removeStray removes a file that did not get into the list, or may have: not before

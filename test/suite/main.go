@@ -7,6 +7,9 @@
 // The packages whose tests take longest begin first, so that the others run beside them and
 // not before them. Nothing is vetted: make lint does that.
 //
+// A package that fails runs once more, alone, and the tests that then pass are listed as intermittent. With CI=true in the
+// environment they still fail the run, because a race in the product looks the same as a busy machine.
+//
 // Temporary files lie in memory where there is room: most of what tests of a disk would
 // wait for is its syncs, and none of them takes the power away from a machine.
 package main
@@ -14,6 +17,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -31,10 +35,12 @@ import (
 // patience is the longest time without output.
 const patience = 15 * time.Second
 
-// all matches every package; longest lists the slowest ones.
-const all = "./..."
+// longest lists the packages whose tests take longest.
+var longest = []string{
+	"./cmd/cpnode", "./raftnode", "./broker", "./server", "./store", "./api", "./jepsen/switching", "./test/model", "./jepsen/cluster",
+}
 
-var longest = []string{"./raftnode", "./store", "./api", "./jepsen/switching", "./test/model", "./cmd/cpnode", "./jepsen/cluster"}
+var errIntermittent = errors.New("a test passed only on the rerun, which CI=true does not accept")
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -59,14 +65,15 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err == nil || len(failed) == 0 || ctx.Err() != nil {
 		return err
 	}
-	// Concurrent packages load the machine enough to time a leader out. Only a package that also fails alone counts as
-	// failed.
 	fmt.Fprintf(out, "%d packages failed beside others, and run once more alone\n", len(failed))
 	flags = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !strings.HasPrefix(a, "-") })
 	packages := slices.Sorted(maps.Keys(failed))
 	again, err := test(ctx, dir, slices.Concat([]string{"-vet=off", "-count=1", "-p", "1"}, flags, packages), out)
 	if ctx.Err() == nil {
 		reportIntermittent(out, failed, again)
+	}
+	if err == nil && os.Getenv("CI") == "true" {
+		return errIntermittent
 	}
 	return err
 }
@@ -82,11 +89,20 @@ func reportIntermittent(out io.Writer, first, second failures) {
 
 // longestFirst puts the slowest packages first: go test starts them in argument order, and ignores duplicates.
 func longestFirst(args []string) []string {
-	i := slices.Index(args, all)
-	if i < 0 {
+	first := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "./") })
+	if first < 0 {
 		return args
 	}
-	return slices.Insert(slices.Clone(args), i, longest...)
+	selected := slices.DeleteFunc(slices.Clone(longest), func(name string) bool {
+		return !slices.ContainsFunc(args, func(pattern string) bool { return matches(pattern, name) })
+	})
+	return slices.Insert(slices.Clone(args), first, selected...)
+}
+
+// matches reports whether an argument of go test, such as ./api or ./api/..., selects a package.
+func matches(pattern, name string) bool {
+	tree, isTree := strings.CutSuffix(pattern, "...")
+	return pattern == name || (isTree && strings.HasPrefix(name+"/", tree))
 }
 
 // test runs go test with these arguments, and returns what failed.

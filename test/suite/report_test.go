@@ -72,28 +72,33 @@ func TestFailuresAreNotSwallowed(t *testing.T) {
 	require.NoError(t, run(t.Context(), []string{"-run", "Good", "."}, io.Discard))
 }
 
-func TestARerunNamesItsTestsAtTheEnd(t *testing.T) {
-	dir := t.TempDir()
-	for name, content := range map[string]string{
-		"go.mod": "module m\n",
-		"m_test.go": `package m
-			import ("os"; "testing")
-			func TestGood(*testing.T) {}
-			func TestFailsOnce(t *testing.T) { if os.Mkdir("failed", 0o700) == nil { t.Fail() } }`,
-	} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+// A test that fails once is named at the end, and fails the run in CI.
+func TestATestThatPassesOnlyOnTheRerun(t *testing.T) {
+	for ci, want := range map[string]error{"": nil, "true": errIntermittent} {
+		dir := t.TempDir()
+		for name, content := range map[string]string{
+			"go.mod": "module m\n",
+			"m_test.go": `package m
+				import ("os"; "testing")
+				func TestGood(*testing.T) {}
+				func TestFailsOnce(t *testing.T) { if os.Mkdir("failed", 0o700) == nil { t.Fail() } }`,
+		} {
+			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+		}
+		t.Chdir(dir)
+		t.Setenv("CI", ci)
+		var out strings.Builder
+		require.Equal(t, want, run(t.Context(), []string{"."}, &out))
+		require.True(t, strings.HasSuffix(out.String(), "\nINTERMITTENT m: TestFailsOnce\n"), out.String())
 	}
-	t.Chdir(dir)
-	var out strings.Builder
-	require.NoError(t, run(t.Context(), []string{"."}, &out))
-	require.True(t, strings.HasSuffix(out.String(), "\nINTERMITTENT m: TestFailsOnce\n"), out.String())
 }
 
 // The packages that are named are there, and come before all others.
 func TestLongestPackagesComeFirst(t *testing.T) {
 	t.Chdir("../..")
-	require.Equal(t, []string{"-short", "./api"}, longestFirst([]string{"-short", "./api"}))
-	args := longestFirst([]string{"-short", all})
+	require.Equal(t, []string{"-short", "./ops"}, longestFirst([]string{"-short", "./ops"}))
+	require.Equal(t, []string{"./store", "./ops", "./store/..."}, longestFirst([]string{"./ops", "./store/..."}))
+	args := longestFirst([]string{"-short", "./..."})
 	require.Equal(t, "-short", args[0])
 	out, err := exec.Command("go", append([]string{"list"}, args[1:]...)...).CombinedOutput()
 	require.NoError(t, err, string(out))

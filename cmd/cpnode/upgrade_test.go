@@ -1,10 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -14,43 +12,8 @@ import (
 
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/nextrelease"
 )
-
-// buildRelease builds this release, or one of the next feature level that has one
-// more operation, and returns the binary.
-func buildRelease(t *testing.T, next bool) string {
-	t.Helper()
-	dir := t.TempDir()
-	args := []string{"build", "-ldflags=-w", "-o", filepath.Join(dir, "cpnode")}
-	if next {
-		args = append(args, "-overlay", nextOverlay(t, dir))
-	}
-	out, err := exec.CommandContext(t.Context(), "go", append(args, ".")...).CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return filepath.Join(dir, "cpnode")
-}
-
-// nextOverlay names the files that a release of the next level differs in.
-func nextOverlay(t *testing.T, dir string) string {
-	root, err := filepath.Abs("../..")
-	require.NoError(t, err)
-	levelFile := filepath.Join(root, "ops", "feature_level.go")
-	source, err := os.ReadFile(levelFile)
-	require.NoError(t, err)
-	present := fmt.Sprintf("const FeatureLevel = %d\n", ops.FeatureLevel)
-	require.Contains(t, string(source), present)
-	raised := filepath.Join(dir, "feature_level.go")
-	require.NoError(t, os.WriteFile(raised,
-		[]byte(strings.Replace(string(source), present, fmt.Sprintf("const FeatureLevel = %d\n", ops.FeatureLevel+1), 1)), 0o600))
-	overlay, err := json.Marshal(map[string]map[string]string{"Replace": {
-		levelFile: raised,
-		filepath.Join(root, "ops", "fence_object.go"): filepath.Join(root, "cmd", "cpnode", "testdata", "next_release", "fence_object.go"),
-	}})
-	require.NoError(t, err)
-	path := filepath.Join(dir, "overlay.json")
-	require.NoError(t, os.WriteFile(path, overlay, 0o600))
-	return path
-}
 
 // become stops the node with SIGTERM, and starts it with another binary.
 func (n *child) become(t *testing.T, binary string) {
@@ -67,15 +30,14 @@ func (n *child) become(t *testing.T, binary string) {
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("-short: builds two releases and restarts three nodes")
+		t.Skip("-short: builds the next release and restarts three nodes")
 	}
-	before, after := buildRelease(t, false), buildRelease(t, true)
+	after := filepath.Join(t.TempDir(), "cpnode")
+	require.NoError(t, nextrelease.Build(t.Context(), after))
 	c, err := newCluster(t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	for _, n := range c.nodes {
-		n.Binary = before
-	}
+	before := c.nodes[0].Binary
 	require.NoError(t, c.Start(t.Context()))
 	l, err := startLoad(t.Context(), c, 2, demoOrders)
 	require.NoError(t, err)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"sync"
 	"syscall"
 )
@@ -14,8 +15,9 @@ import (
 // empty, a build of this module with the go build flags.
 func Provide(ctx context.Context, given, target string, flags ...string) error {
 	if given == "" {
-		args := append([]string{"build", "-ldflags=-w", "-o", target}, flags...) // debug information doubles the time to link
-		build := exec.CommandContext(ctx, "go", append(args, "github.com/cpnode/cpnode/cmd/cpnode")...)
+		// go build would link again for each target. go run keeps what it has linked in the build cache, and passes it to cp.
+		args := slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{"github.com/cpnode/cpnode/cmd/cpnode", target})
+		build := exec.CommandContext(ctx, "go", args...)
 		build.Stderr = os.Stderr
 		return build.Run()
 	}

@@ -3,7 +3,6 @@ package runner
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -11,9 +10,8 @@ import (
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
-	"github.com/cpnode/cpnode/test/overlay"
+	"github.com/cpnode/cpnode/test/nextrelease"
 )
 
 // needs reports whether any fault of the run needs something.
@@ -45,21 +43,8 @@ func (t *Testbed) provideBinaries(ctx context.Context) {
 	}
 	if t.needs(nemesis.NextRelease) {
 		t.nemesis.Next = t.Path("next")
-		buildNextRelease(ctx, t.nemesis.Next)
+		must.Do(nextrelease.Build(ctx, t.nemesis.Next))
 	}
-}
-
-// buildNextRelease builds this module with the next feature level.
-func buildNextRelease(ctx context.Context, target string) {
-	dir := must.Get(os.MkdirTemp("", "next-"))
-	defer os.RemoveAll(dir)
-	root := must.Get(cluster.ModuleRoot(ctx))
-	const line = "const FeatureLevel = %d\n"
-	path := must.Get(overlay.Write(dir, "", overlay.Change{
-		File: filepath.Join(root, "ops", "feature_level.go"),
-		Old:  fmt.Sprintf(line, ops.FeatureLevel), New: fmt.Sprintf(line, ops.FeatureLevel+1),
-	}))
-	must.Do(localcluster.Provide(ctx, "", target, "-tags", cluster.FaultsTag, "-overlay", path))
 }
 
 // prepareForFaults gives a cluster that has not run yet what the faults need.

@@ -43,7 +43,13 @@ func Write(dir, below string, changes ...Change) (string, error) {
 		}
 		all.Replace[right] = to
 	}
-	data, err := json.Marshal(all)
+	return Replace(dir, all.Replace)
+}
+
+// Replace creates an overlay file in dir that replaces or adds whole files, and returns its path. files has the
+// replacements by original, all absolute.
+func Replace(dir string, files map[string]string) (string, error) {
+	data, err := json.Marshal(replacement{Replace: files})
 	path := filepath.Join(dir, "overlay.json")
 	return path, errors.Join(err, os.WriteFile(path, data, 0o600))
 }

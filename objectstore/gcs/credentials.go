@@ -12,7 +12,6 @@ import (
 
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
-	storage "google.golang.org/api/storage/v1"
 
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
@@ -20,6 +19,7 @@ import (
 
 const (
 	googleEndpoint = "https://storage.googleapis.com"
+	scope          = "https://www.googleapis.com/auth/devstorage.read_write"
 	// tokenTimeout bounds a request for a token, which has no context of its own.
 	tokenTimeout = 10 * time.Second
 
@@ -50,7 +50,7 @@ func authorize(endpoint string, base http.RoundTripper) (string, http.RoundTripp
 func findCredentials(ctx context.Context) (*google.Credentials, error) {
 	path := textfile.Path(os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"))
 	if path == "" {
-		return google.FindDefaultCredentials(ctx, storage.DevstorageReadWriteScope)
+		return google.FindDefaultCredentials(ctx, scope)
 	}
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -62,7 +62,7 @@ func findCredentials(ctx context.Context) (*google.Credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	found, err := google.CredentialsFromJSON(ctx, data, storage.DevstorageReadWriteScope) //nolint:staticcheck // the operator's own file, of any type
+	found, err := google.CredentialsFromJSON(ctx, data, scope) //nolint:staticcheck // the operator's own file, of any type
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

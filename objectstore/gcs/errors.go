@@ -2,68 +2,56 @@ package gcs
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
-	"time"
 
-	"google.golang.org/api/googleapi"
-
-	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/objectstore/internal/remote"
 )
 
-// attempts bounds the attempts of one request. Workers retry later anyway.
-const attempts = 3
+// maxErrorBytes of an error response are read.
+const maxErrorBytes = 64 << 10
 
-var retryBackoff = backoff.Policy{First: 300 * time.Millisecond, Max: time.Second}
+// responseError is a response whose status is not 2xx.
+type responseError struct {
+	status  int
+	message string // one line
+	details []errorDetail
+}
 
-// retry repeats a request after a transient failure, which the generated client does not.
-func retry(ctx context.Context, request func() error) error {
-	for attempt := 1; ; attempt++ {
-		err := request()
-		if !transient(err) || attempt == attempts || retryBackoff.Wait(ctx, attempt-1) != nil {
-			return err
+type errorDetail struct{ Reason string }
+
+func (e *responseError) Error() string {
+	return fmt.Sprintf("the object store responded %d: %.300s", e.status, e.message)
+}
+
+// readError takes the message from the API's JSON document. Downloads and proxies send plain text or HTML instead.
+func readError(response *http.Response) *responseError {
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxErrorBytes)) // the status counts even if the body breaks off
+	var document struct {
+		Error struct {
+			Message string
+			Errors  []errorDetail
 		}
 	}
-}
-
-// transient holds for 408, 429, 5xx and broken connections. Some errors of the last kind have no type, such as that of
-// an idle connection which the server closes, and net/http repeats no POST or DELETE after them.
-func transient(err error) bool {
-	cause := objectstore.CauseOf(err)
-	if _, noResponse := errors.AsType[*url.Error](err); noResponse && cause == objectstore.CauseUnknown {
-		return !errors.Is(err, context.Canceled)
-	}
-	return cause == objectstore.CauseThrottled || cause == objectstore.CauseUnavailable ||
-		cause == objectstore.CauseUnreachable || cause == objectstore.CauseTimeout
-}
-
-func retryKey(ctx context.Context, key string, request func() error) error {
-	if key == "" {
-		return remote.ErrEmptyKey
-	}
-	if err := retry(ctx, request); err != nil {
-		return fmt.Errorf("%q: %w", key, err)
-	}
-	return nil
+	_ = json.Unmarshal(body, &document) // otherwise the body itself is the message
+	words := strings.Fields(cmp.Or(document.Error.Message, string(body)))
+	return &responseError{status: response.StatusCode, message: strings.Join(words, " "), details: document.Error.Errors}
 }
 
 // objectError classifies the error of a request for an existing object.
 func objectError(err error) error {
-	response, ok := errors.AsType[*googleapi.Error](err)
+	response, ok := errors.AsType[*responseError](err)
 	switch {
 	case !ok:
 		return err
-	case response.Code == http.StatusRequestedRangeNotSatisfiable:
+	case response.status == http.StatusRequestedRangeNotSatisfiable:
 		return objectstore.ErrShort
-	case response.Code == http.StatusNotFound && namesMissingObject(messageOf(response)):
+	case response.status == http.StatusNotFound && namesMissingObject(response.message):
 		return objectstore.ErrNotFound
 	}
 	return bucketError(err)
@@ -75,30 +63,19 @@ func namesMissingObject(message string) bool {
 	return strings.Contains(message, "No such object") || message == "Not Found"
 }
 
-// messageOf returns one line. The library leaves the error of a download undecoded, and that may be JSON too.
-func messageOf(response *googleapi.Error) string {
-	var body struct{ Error struct{ Message string } }
-	_ = json.Unmarshal([]byte(response.Body), &body) // otherwise it is plain text
-	return strings.Join(strings.Fields(cmp.Or(response.Message, body.Error.Message, response.Body)), " ")
-}
-
 // bucketError classifies the error of a request for which 404 can only mean the bucket.
 func bucketError(err error) error {
-	response, ok := errors.AsType[*googleapi.Error](err)
+	response, ok := errors.AsType[*responseError](err)
 	if !ok {
 		return err
 	}
-	message := messageOf(response)
-	e := &objectstore.Error{
-		Cause: objectstore.CauseOfStatus(response.Code),
-		Err:   fmt.Errorf("the object store responded %d: %.300s", response.Code, message),
-	}
+	e := &objectstore.Error{Cause: objectstore.CauseOfStatus(response.status), Err: response}
 	switch {
-	case response.Code == http.StatusNotFound:
+	case response.status == http.StatusNotFound:
 		e.Cause = objectstore.CauseNoBucket
-	case response.Code < http.StatusTooManyRequests && strings.Contains(message, "KMS"):
+	case response.status < http.StatusTooManyRequests && strings.Contains(response.message, "KMS"):
 		e.Cause = objectstore.CauseEncryption
-	case slices.ContainsFunc(response.Errors, isRetained):
+	case slices.ContainsFunc(response.details, isRetained):
 		e.Check = "the bucket's retention policy and the object's holds, which forbid deleting or replacing it"
 	case e.Cause == objectstore.CauseDenied:
 		e.Check = "that the service account has roles/storage.objectUser on the bucket, and a VM the access scope to write"
@@ -108,6 +85,6 @@ func bucketError(err error) error {
 	return e
 }
 
-func isRetained(item googleapi.ErrorItem) bool {
-	return item.Reason == "retentionPolicyNotMet" || item.Reason == "objectUnderActiveHold"
+func isRetained(detail errorDetail) bool {
+	return detail.Reason == "retentionPolicyNotMet" || detail.Reason == "objectUnderActiveHold"
 }

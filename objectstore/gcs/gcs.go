@@ -1,21 +1,17 @@
 // Package gcs is the object store for Google Cloud Storage. Importing it makes gs:// available to
-// [objectstore.Open]. It uses the JSON API, whose client is far smaller than the gRPC one.
+// [objectstore.Open]. It sends the JSON API's requests itself and uses Google's library only for credentials, because
+// Google's storage clients link gRPC and OpenTelemetry.
 package gcs
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
-	"net/http"
-	"strings"
+	"net/url"
+	"strconv"
 	"time"
-
-	"google.golang.org/api/googleapi"
-	"google.golang.org/api/option"
-	storage "google.golang.org/api/storage/v1"
 
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/internal/remote"
@@ -24,15 +20,28 @@ import (
 func init() { objectstore.Register(objectstore.TypeGCS, open) }
 
 const (
-	pageKeys    = 1000
-	contentType = "application/octet-stream"
-	metadata    = "name,size,updated"
+	pageKeys = 1000
+	// itemFields names the fields of objectItem.
+	itemFields = "name,size,updated"
 )
 
+// objectItem is an object's metadata in a response.
+type objectItem struct {
+	Name    string `json:"name"`
+	Size    uint64 `json:"size,string"`
+	Updated string `json:"updated"`
+}
+
+// listPage is one response of a listing. It may have no items although more pages follow.
+type listPage struct {
+	Items         []objectItem `json:"items"`
+	NextPageToken string       `json:"nextPageToken"`
+}
+
 type store struct {
-	objects        *storage.ObjectsService
-	transport      *remote.Transport
-	bucket, kmsKey string
+	client    *client
+	transport *remote.Transport
+	kmsKey    string
 }
 
 var _ remote.RangeReader = (*store)(nil)
@@ -46,36 +55,40 @@ func open(ctx context.Context, c *objectstore.Config) (objectstore.Store, error)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	service, err := storage.NewService(ctx, option.WithHTTPClient(&http.Client{Transport: authorized}),
-		option.WithEndpoint(strings.TrimSuffix(endpoint, "/")+"/storage/v1/"))
+	api, err := newClient(endpoint, c.S3.Bucket, authorized)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	s := &store{objects: service.Objects, transport: transport, bucket: c.S3.Bucket, kmsKey: c.S3.KMSKey}
+	s := &store{client: api, transport: transport, kmsKey: c.S3.KMSKey}
 	// A listing proves that the bucket exists, without a permission on the bucket itself.
-	_, err = s.page(ctx, s.objects.List(s.bucket).Prefix(c.Prefix).MaxResults(1))
+	_, err = s.page(ctx, listQuery(c.Prefix, 1))
 	if err != nil && objectstore.CauseOf(err) != objectstore.CauseDenied {
-		return nil, errors.Join(fmt.Errorf("object store: bucket %q: %w", s.bucket, err), s.Close())
+		return nil, errors.Join(fmt.Errorf("object store: bucket %q: %w", c.S3.Bucket, err), s.Close())
 	}
 	return s, nil
 }
 
-func (s *store) page(ctx context.Context, call *storage.ObjectsListCall) (page *storage.Objects, err error) {
-	err = retry(ctx, func() error {
-		page, err = call.Context(ctx).Fields("nextPageToken", "items("+metadata+")").Do()
-		return bucketError(err)
-	})
+func listQuery(prefix string, maxResults int) url.Values {
+	query := jsonQuery("nextPageToken,items(" + itemFields + ")")
+	query.Set("prefix", prefix)
+	query.Set("maxResults", strconv.Itoa(maxResults))
+	return query
+}
+
+func (s *store) page(ctx context.Context, query url.Values) (listPage, error) {
+	var page listPage
+	err := retry(ctx, func() error { return bucketError(s.client.getJSON(ctx, s.client.objectsURL, query, &page)) })
 	return page, err
 }
 
 // List implements objectstore.Store.
 func (s *store) List(ctx context.Context, prefix, after string, fn func(objectstore.Object) bool) error {
-	call := s.objects.List(s.bucket).Prefix(prefix).MaxResults(pageKeys)
+	query := listQuery(prefix, pageKeys)
 	if after != "" {
-		call.StartOffset(after) // inclusive
+		query.Set("startOffset", after) // inclusive
 	}
-	for previous, token := "", ""; ; call.PageToken(token) {
-		page, err := s.page(ctx, call)
+	for previous, token := "", ""; ; query.Set("pageToken", token) {
+		page, err := s.page(ctx, query)
 		if err != nil {
 			return err
 		}
@@ -102,10 +115,7 @@ func (s *store) List(ctx context.Context, prefix, after string, fn func(objectst
 }
 
 // object insists on the time: a zero time would make a new object look old enough to delete.
-func object(item *storage.Object) (objectstore.Object, error) {
-	if item == nil {
-		return objectstore.Object{}, errors.New("the response has no object metadata")
-	}
+func object(item objectItem) (objectstore.Object, error) {
 	modified, err := time.Parse(time.RFC3339, item.Updated)
 	if err != nil {
 		return objectstore.Object{}, fmt.Errorf("%q: invalid modification time: %w", item.Name, err)
@@ -115,10 +125,9 @@ func object(item *storage.Object) (objectstore.Object, error) {
 
 // Stat implements objectstore.Store.
 func (s *store) Stat(ctx context.Context, key string) (objectstore.Object, error) {
-	var item *storage.Object
-	err := retryKey(ctx, key, func() (err error) {
-		item, err = s.objects.Get(s.bucket, key).Context(ctx).Fields(metadata).Do()
-		return objectError(err)
+	var item objectItem
+	err := retryKey(ctx, key, func() error {
+		return objectError(s.client.getJSON(ctx, s.client.objectURL(key), jsonQuery(itemFields), &item))
 	})
 	if err != nil {
 		return objectstore.Object{}, err
@@ -129,7 +138,7 @@ func (s *store) Stat(ctx context.Context, key string) (objectstore.Object, error
 // Get implements objectstore.Store.
 func (s *store) Get(ctx context.Context, key string) (body io.ReadCloser, err error) {
 	err = retryKey(ctx, key, func() error {
-		response, err := s.objects.Get(s.bucket, key).Context(ctx).Download() //nolint:bodyclose // the caller closes it
+		response, err := s.client.download(ctx, key, "") //nolint:bodyclose // the caller closes it
 		if err == nil {
 			body = response.Body
 		}
@@ -143,9 +152,8 @@ func (s *store) FillRange(ctx context.Context, key string, from int64, into []by
 	if key == "" {
 		return remote.ErrEmptyKey
 	}
-	call := s.objects.Get(s.bucket, key).Context(ctx)
-	call.Header().Set("Range", fmt.Sprintf("bytes=%d-%d", from, from+int64(len(into))-1))
-	response, err := call.Download() //nolint:bodyclose // FillFrom closes it
+	byteRange := fmt.Sprintf("bytes=%d-%d", from, from+int64(len(into))-1)
+	response, err := s.client.download(ctx, key, byteRange) //nolint:bodyclose // FillFrom closes it
 	if err != nil {
 		return objectError(err)
 	}
@@ -164,19 +172,14 @@ func (s *store) Put(ctx context.Context, key string, r io.Reader, size int64) er
 		return fmt.Errorf("%q: %w", key, err)
 	}
 	return retryKey(ctx, key, func() error {
-		call := s.objects.Insert(s.bucket, &storage.Object{Name: key, Crc32c: base64.StdEncoding.EncodeToString(crc)})
-		if s.kmsKey != "" {
-			call.KmsKeyName(s.kmsKey)
-		}
-		_, err := call.Media(body.Reader(), googleapi.ChunkSize(0), googleapi.ContentType(contentType)).Context(ctx).Fields("name").Do()
-		return bucketError(err)
+		return bucketError(s.client.upload(ctx, newObject{Name: key, CRC32C: crc}, s.kmsKey, body.Reader()))
 	})
 }
 
 // Delete implements objectstore.Store.
 func (s *store) Delete(ctx context.Context, keys []string) []error {
 	return remote.DeleteEach(keys, func(key string) error {
-		return retryKey(ctx, key, func() error { return objectError(s.objects.Delete(s.bucket, key).Context(ctx).Do()) })
+		return retryKey(ctx, key, func() error { return objectError(s.client.delete(ctx, key)) })
 	})
 }
 

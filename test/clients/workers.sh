@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154
 # The Kafka Connect cluster of ./rehearsal, for a script that has read company.sh. Its two workers are a and b. A source copies
 # $work/lines.in to the topic lines, and a sink copies the topic orders to $work/sink.out.
-classpath=$($connect_jars)
+classpath="$(../kafka/jars connect)/*"
 declare -A rest=([a]=http://$(at 20 0) [b]=http://$(at 21 0))
 
 start_worker() { # a|b ADDR

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/test/releases"
+)
+
+// The procedure of a release must work on the day of the release.
+func TestReleasedDataCanBeAdded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("only a release needs it")
+	}
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), releasedDataFile)
+	addReleasedData(t, file)
+	testReleasedData(t, file)
+}
+
+// addReleasedData runs a node of this checkout, and packs what it stored and what it reports about that. It never
+// replaces a file.
+func addReleasedData(t *testing.T, file string) {
+	if _, err := os.Stat(file); err == nil {
+		t.Logf("%s exists and is kept", file)
+		return
+	}
+	dir := t.TempDir()
+	data := releasedData{Node: "n1", Archive: true}
+	bucket := filepath.Join(dir, "objects")
+	require.NoError(t, os.Mkdir(bucket, 0o700))
+	n := newReleasedNode(t, dir, data.Node, bucket)
+	n.Flags = []string{
+		"--peers", nodes.Peers(n), "--inline.gather.max.age.ms=86400000", "--produce.commit.interval.ms=5",
+		"--schema.registry.addr=127.0.0.1:0", fmt.Sprint("--transaction.max.timeout.ms=", math.MaxInt32),
+	}
+	require.NoError(t, n.Start())
+	require.NoError(t, n.AwaitReady(t.Context()))
+	typing(t, exitOK, releasedPassword+"\n", "user add "+releasedUser+" --admin --endpoints "+n.URL())
+	login := " --endpoints " + n.URL() + " --user " + releasedUser + " --password-file " + secretFile(t, releasedPassword)
+	do := func(input, line string) { typing(t, exitOK, input, line+login) }
+	storeSamples(t, n, do)
+	data.Partitions = readReleasedPartitions(t, n.KafkaAddr)
+	do("", "backup "+filepath.Join(dir, "backup.cpnode"))
+	do("", "worker run archiver")
+	require.NoError(t, n.Stop())
+
+	data.Commands = recordCommands(t, dir)
+	text, err := json.Marshal(data)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, releasedExpectedFile), text, 0o600))
+	releases.Pack(t, dir, file)
+}
+
+// recordCommands returns the commands that read the stopped node's files, with their outputs.
+func recordCommands(t *testing.T, dir string) (commands []releasedCommand) {
+	record := func(line string) (head map[string]any) {
+		output := jsonValues(t, runOnReleasedData(t, dir, line))
+		head = output[0].(map[string]any)
+		delete(head, "release") // a dump names the version that wrote it
+		commands = append(commands, releasedCommand{line, output})
+		return head
+	}
+	record("check $DIR/n1 -o json")
+	state := record("dump $DIR/n1 --state --with-secrets")
+	record("dump $DIR/n1 --log --with-secrets")
+	record("check $DIR/backup.cpnode -o json")
+	record("archive verify --object.store.type directory --object.store.directory $DIR/objects -o json")
+	return append(commands,
+		releasedCommand{Line: "dump $DIR/n1 --log --with-secrets --file $DIR/log.jsonl"},
+		releasedCommand{Line: fmt.Sprintf("replay $DIR/log.jsonl --to %s --digest %s", state["applied_index"], state["digest"])})
+}
+
+// storeSamples makes a node store rows and objects of many kinds. A release that stores a new kind adds a step here.
+func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
+	do("", "access on --yes")
+	do("till\n", "user add shop")
+	do("", "acl add shop --allow write --topic orders")
+	do("", "quota set shop --produce 1MiB")
+	do("", "token create shop --for 3650d")
+	do("", "schema register orders-value --type avro "+secretFile(t, `"string"`))
+
+	do("", "topic create orders --partitions 2 --config retention.ms=-1")
+	do("", "topic create profiles --config cleanup.policy=compact")
+	do("", "topic create trashed")
+	do("", "topic delete trashed --yes")
+	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
+		do(strings.Repeat("a record compressed with "+codec+"\n", 10), "topic produce orders -p 0 -H source=sample -z "+codec)
+	}
+	do(strings.Repeat("too large to be inline ", 5000)+"\n", "topic produce orders -p 1")
+	do("", "worker run gatherer") // the records below stay inline
+	do("a:1\nb:2\na:3\nb:\n", "topic produce profiles --key-separator : --tombstone")
+	do("", "group reset billing --topic orders --to end --yes")
+	do("", "group reset workers --share --topic orders --to start --yes")
+
+	producer := releasedClient(t, n.KafkaAddr, kgo.TransactionalID("payments"), kgo.TransactionTimeout(math.MaxInt32*time.Millisecond))
+	begin := func(value string) {
+		require.NoError(t, producer.BeginTransaction())
+		require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte(value)}).FirstErr())
+	}
+	begin("committed")
+	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
+	begin("aborted")
+	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
+	begin("open")
+}

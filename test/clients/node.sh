@@ -51,7 +51,10 @@ follow() { # CLIENT HOME TOPIC ROLE [PROPERTIES]
 # only this one gets a find-batches reader too.
 release=a5dc3e1
 old_release() {
-	git cat-file -e $release 2>/dev/null || return 1
+	if ! git cat-file -e $release 2>/dev/null; then
+		echo "FAILED: the commit $release of an earlier release is missing: use a git clone, and run \`git fetch --unshallow\` in a shallow one" >&2
+		return 1
+	fi
 	local old programs=(./cmd/cpnode)
 	[ $release != a5dc3e1 ] || programs+=(./broker/reader)
 	old=$(dirname "$(./run --home franz-go)")/$release-$(sha1sum <find_batches.go | head -c 12)
@@ -59,7 +62,8 @@ old_release() {
 		mkdir -p "$work/source/broker/reader"
 		git -C ../.. archive $release | tar -x -C "$work/source"
 		sed 1,2d find_batches.go >"$work/source/broker/reader/main.go"
-		GOWORK=off go build -C "$work/source" -o "$work/built/" "${programs[@]}" && mv -T "$work/built" "$old"
+		GOWORK=off go build -C "$work/source" -o "$work/built/" "${programs[@]}" || return 1
+		mv -T "$work/built" "$old"
 	fi
 	echo "$old"
 }

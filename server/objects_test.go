@@ -115,12 +115,18 @@ func TestFailingPutsShowAtTheFirstWrite(t *testing.T) {
 	awaitFinding(t, s, "PUT failed")
 }
 
+// steadyTimeout keeps a busy machine from causing an election.
+const steadyTimeout = 2 * time.Second
+
 // startThree starts a node on each store.
 func startThree(t *testing.T, archive bool, stores ...objectstore.Store) (nodes []*server.Server, configs []server.Config) {
 	peers := []raftnode.Peer{{ID: "a", Addr: freeAddr(t)}, {ID: "b", Addr: freeAddr(t)}, {ID: "c", Addr: freeAddr(t)}}
 	for i, self := range peers {
 		c := watchedConfig(t, stores[i])
 		c.Node.NodeID, c.Node.RaftAddr, c.Node.Peers, c.Archive.Enable = self.ID, self.Addr, peers, archive
+		c.Node.HeartbeatTimeout = steadyTimeout
+		c.Node.ElectionTimeout = steadyTimeout
+		c.Node.LeaderLeaseTimeout = steadyTimeout
 		nodes, configs = append(nodes, launch(t, c)), append(configs, c)
 	}
 	return nodes, configs
@@ -184,10 +190,15 @@ func TestRolloutOfAnotherPrefixIsRefusedNodeByNode(t *testing.T) {
 		for i := range 2 {
 			require.NoError(t, nodes[i].Close())
 			configs[i].Objects = wrong
-			awaitMismatch(t, launch(t, configs[i]))
+			nodes[i] = launch(t, configs[i])
+			awaitMismatch(t, nodes[i])
 		}
 		require.NoError(t, nodes[2].WaitReady(t.Context()))
 		require.False(t, nodes[2].Node().StoreReport().Mismatch)
+
+		require.NoError(t, nodes[2].Close())
+		isCleared := func() bool { return !nodes[0].Node().StoreReport().Mismatch || !nodes[1].Node().StoreReport().Mismatch }
+		require.Never(t, isCleared, 50*configs[0].StoreProbeInterval, 5*time.Millisecond, "the right node's absence proves nothing")
 	}
 }
 

@@ -44,6 +44,8 @@ type comparison struct {
 	conclusive bool
 	// failure is that of a request without which the last round could not decide, or nil.
 	failure error
+	// outrankedBy is the node because of which this one counts as wrong, or empty.
+	outrankedBy string
 }
 
 func (c *comparison) run(ctx context.Context) {
@@ -71,6 +73,7 @@ func (c *comparison) run(ctx context.Context) {
 		// the store that then responds may be the wrong one.
 		isBlind := !matched && c.failure != nil && !differs && !IsWriteOnly(hadMarker, c.failure)
 		matched = !isBlind && outrankedBy == ""
+		c.outrankedBy = outrankedBy
 		c.update(func() {
 			c.unread = nil
 			if isBlind {
@@ -112,7 +115,11 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	c.failure = nil
 	seen, agreeing := map[string]bool{}, 0
 	var others []raftnode.MemberStore
-	members, heard := len(c.node.Status().Peers), 1
+	peers := c.node.Status().Peers
+	members, heard := len(peers), 1
+	// Only the node that has shown this one to be wrong can take that back. Otherwise its restart would clear two wrong nodes,
+	// which would then outrank it.
+	verdictStands := slices.ContainsFunc(peers, func(p raftnode.Peer) bool { return p.ID == c.outrankedBy })
 	for _, member := range c.node.MemberStores(ctx) {
 		member.Token = tokenOf(member.StoreReport)
 		if member.Token != "" || member.Problem != "" || member.StartedMs == 0 { // else its marker is on its way
@@ -120,6 +127,9 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 		}
 		if member.Token == "" {
 			continue
+		}
+		if member.ID == c.outrankedBy {
+			verdictStands = false
 		}
 		token, err := member.Token, error(nil)
 		if !c.seen[token] {
@@ -154,6 +164,9 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 		if !other.Mismatch && (own.Mismatch || outranks(other, own)) {
 			return true, other.ID
 		}
+	}
+	if verdictStands {
+		return true, c.outrankedBy
 	}
 	return len(others) > 0, ""
 }

@@ -25,7 +25,7 @@ func echo(n *Node) {
 
 func TestForwardReachesTheLeader(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	for _, n := range c.nodes {
 		echo(n)
 	}
@@ -119,7 +119,7 @@ func TestForwardPassesOverALeaderThatGoes(t *testing.T) {
 // While a node takes over, who asks it waits, whoever it is; but not for ever, and not all.
 func TestForwardToALeaderThatTakesOver(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, func(c *Config) { patient(c); steady(c) })
+	c := startCluster(t, patient)
 	leader, follower := c.nodes[c.leader()], c.nodes[c.followers()[0]]
 	echo(leader)
 	tenure := leader.leadership.current.Swap(nil)
@@ -171,9 +171,8 @@ func TestForwardAfterTheLeaderWentAway(t *testing.T) {
 func TestForwardLeavesAFrozenLeader(t *testing.T) {
 	t.Parallel()
 	const large = 32 << 20 // more than the buffers on the way take
-	c, frozen, l := startLinked(t, patient, func(c *Config) { c.Settings.Limits.RequestBytes = large })
-	require.NoError(t, c.nodes[c.leader()].Transfer(t.Context(), c.configs[frozen].NodeID))
-	eventually(t, func() bool { return c.leader() == frozen }, "it leads")
+	c, frozen, l := startLinked(t, patient, electing, func(c *Config) { c.Settings.Limits.RequestBytes = large })
+	c.makeLeader(frozen)
 	used, unused := c.nodes[(frozen+1)%3], c.nodes[(frozen+2)%3]
 	forward := func(n *Node, bytes int) <-chan error {
 		done := make(chan error, 1)
@@ -260,7 +259,7 @@ func TestForwardedRequestWithoutAnAnswer(t *testing.T) {
 // its caller waits and its leader is there.
 func TestForwardWaitsForALongAnswer(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	begun, ended := make(chan struct{}, 1), make(chan error, 1)
 	for _, n := range c.nodes {
 		n.HandleForwarded(func(ctx context.Context, payload []byte) []byte {

@@ -69,7 +69,7 @@ func (d smallDisk) free() {
 }
 
 // startOnSmallDisks starts a cluster with each node on a file system of its own.
-func startOnSmallDisks(t *testing.T, minFree int64) (*cluster, []smallDisk) {
+func startOnSmallDisks(t *testing.T, minFree int64, changes ...func(*Config)) (*cluster, []smallDisk) {
 	t.Helper()
 	var disks []smallDisk
 	for range 3 {
@@ -78,8 +78,12 @@ func startOnSmallDisks(t *testing.T, minFree int64) (*cluster, []smallDisk) {
 	i := 0
 	c := startCluster(t, func(c *Config) {
 		c.DataDir, c.DiskMinFree, c.OutcomeTimeout = filepath.Join(disks[i].dir, c.NodeID), minFree, 3*time.Second
+		electing(c) // a leader without space may be unable to hand over
 		c.LeaderSlowDisk = 2 * time.Second
 		c.Registerer = prometheus.NewRegistry()
+		for _, change := range changes {
+			change(c)
+		}
 		i++
 	})
 	createTopic(t, c.nodes[c.leader()])
@@ -310,7 +314,11 @@ func testAppendAfterACutWaitsForSpace(t *testing.T, kind string) {
 
 func TestStateIsNotFetchedAgainAndAgainIntoAFullDisk(t *testing.T) {
 	t.Parallel()
-	c, disks := startOnSmallDisks(t, 0)
+	c, disks := startOnSmallDisks(t, 0, func(c *Config) { // only a follower's disk fills
+		steady(c)
+		c.LeaderSlowDisk = steadyTimeout
+		c.OutcomeTimeout = steadyTimeout
+	})
 	require.NoError(t, create(t, c.nodes[c.leader()], 9, 5000))
 	c.settled()
 	bad := c.followers()[0]

@@ -38,12 +38,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// testConfig has timers short enough for a test and long enough for a busy
-// machine.
+// testConfig is for a node that keeps its leader on a busy machine: see referee.
 func testConfig(t *testing.T, id string) Config {
 	c := DefaultConfig()
 	c.NodeID, c.DataDir, c.RaftAddr = id, filepath.Join(t.TempDir(), id), "127.0.0.1:0"
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 500*time.Millisecond, 500*time.Millisecond, 500*time.Millisecond
+	steady(&c)
+	c.LeaderSlowDisk = steadyTimeout
 	c.RaftLogStore = testLogStore
 	c.CheckpointInterval = 0 // tests that count entries are many
 	c.ClockSettle = 0        // and those that delete by time do it at once
@@ -53,15 +53,6 @@ func testConfig(t *testing.T, id string) Config {
 	}
 	return c
 }
-
-// steady timers let the leader stay while the machine is busy, for tests that lose
-// none.
-func steady(c *Config) {
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second
-}
-
-// neverElects has timers that end after the test: who leads does not wait for them.
-func neverElects(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = time.Hour, time.Hour }
 
 // segmentsDir has the entries of raft's log.
 const segmentsDir = "raft.wal"
@@ -108,6 +99,7 @@ type cluster struct {
 	t       *testing.T
 	configs []Config
 	nodes   []*Node
+	referee referee
 }
 
 // newCluster prepares nodes and starts none.
@@ -125,7 +117,10 @@ func newCluster(t *testing.T, change func(*Config)) *cluster {
 			change(&c.configs[i])
 		}
 	}
+	var refereeing sync.WaitGroup
+	refereeing.Go(c.runReferee)
 	t.Cleanup(c.stopAll)
+	t.Cleanup(refereeing.Wait)
 	return c
 }
 
@@ -147,6 +142,7 @@ func (c *cluster) start(i int) *Node {
 	n, err := Open(c.configs[i])
 	require.NoError(c.t, err)
 	c.nodes[i] = n
+	c.referee.watch(n)
 	return n
 }
 
@@ -179,6 +175,19 @@ func (c *cluster) leader() int {
 		return at >= 0
 	}, "a leader")
 	return at
+}
+
+// makeLeader transfers leadership to a node. A transfer gives up if a node is slow to respond, so it is repeated.
+func (c *cluster) makeLeader(to int) {
+	c.t.Helper()
+	eventually(c.t, func() bool {
+		for i, n := range c.nodes {
+			if n != nil && i != to && n.leadership.activeTerm() != nil {
+				_ = n.Transfer(c.t.Context(), c.configs[to].NodeID)
+			}
+		}
+		return c.nodes[to].leadership.activeTerm() != nil
+	}, "node %d leads", to)
 }
 
 func (c *cluster) followers() []int {

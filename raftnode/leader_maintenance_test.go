@@ -16,7 +16,7 @@ import (
 func TestWalkOfALostLeaderIsFinished(t *testing.T) {
 	t.Parallel()
 	const partitions = 600 // three entries
-	c := startCluster(t, func(c *Config) { steady(c); c.OutcomeTimeout = time.Minute })
+	c := startCluster(t, func(c *Config) { c.OutcomeTimeout = time.Minute })
 	old := c.leader()
 	leader := c.nodes[old]
 	for id := range int32(3) {

@@ -16,7 +16,7 @@ type oneWay [3][3]*link
 // startOneWay returns the leader and its followers.
 func startOneWay(t *testing.T) (c *cluster, links *oneWay, leader, a, b int) {
 	t.Helper()
-	c, links = newCluster(t, steady), &oneWay{}
+	c, links = newCluster(t, nil), &oneWay{}
 	for from := range c.configs {
 		byAddr := map[string]*link{}
 		for to := range c.configs {

@@ -28,7 +28,7 @@ func (w *watched) do(ctx context.Context) {
 // Tasks run on the leader alone, move with leadership, and never twice at once.
 func TestWhileLeading(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	tasks := make([]watched, len(c.nodes))
 	for i, n := range c.nodes {
 		n.WhileLeading(tasks[i].do) // one of them leads already

@@ -20,11 +20,12 @@ func TestTransferPassesOverAFrozenVoter(t *testing.T) {
 	old := c.leader()
 	c.heard()
 	l.set(true, 0)
-	began := time.Now()
+	chosen, err := c.nodes[old].members.chooseSuccessor(t.Context(), "")
+	require.NoError(t, err)
+	require.NotEqual(t, c.nodes[frozen].id(), chosen.ID, "not even the first attempt goes to it")
 	require.NoError(t, c.nodes[old].Transfer(t.Context(), ""))
 	next := c.otherLeader(old)
 	require.NotEqual(t, frozen, next)
-	require.Less(t, time.Since(began), 4*time.Second)
 	mustCommit(t, c.nodes[next], "after", 0)
 }
 
@@ -49,17 +50,12 @@ func TestTransferThatFailsEnds(t *testing.T) {
 	<-g.entered // it stands for election, and gets no further
 	mustCommit(t, c.nodes[old], "meanwhile", 0)
 	requireCode(t, <-failed, ops.NoLeader)
-	began := time.Now()
+	require.Nil(t, c.nodes[old].leadership.until.Load(), "no write is held any more")
 	mustCommit(t, c.nodes[old], "after", 0)
-	require.Less(t, time.Since(began), time.Second)
 
-	require.NoError(t, c.nodes[old].Transfer(t.Context(), c.configs[other].NodeID))
-	require.Equal(t, other, c.otherLeader(old))
+	c.makeLeader(other)
 	open()
-	eventually(t, func() bool {
-		_ = c.nodes[c.leader()].Transfer(t.Context(), c.configs[old].NodeID)
-		return c.nodes[old].leadership.activeTerm() != nil
-	}, "the first one leads again")
+	c.makeLeader(old)
 	mustCommit(t, c.nodes[old], "again", 0)
 }
 

@@ -17,7 +17,7 @@ func helloOf(from peer.Party, want raft.ServerID) *peer.Hello {
 // cannot know who its members are.
 func TestAdmitConnection(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	leader, follower := c.nodes[c.leader()], c.nodes[c.followers()[0]]
 	cluster := leader.identity.Load().Cluster
 	stranger := peer.Party{Cluster: cluster, NodeID: "n9", Instance: peer.InstanceID{9}}

@@ -76,7 +76,7 @@ func (c *cluster) wipe(i int) {
 
 func TestJoin(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	createTopic(t, c.nodes[c.leader()])
 	at := c.add("n4")
 	waitsFor(t, c.nodes[at], "n4 is not a member yet: run cpnode cluster join n4="+c.configs[at].RaftAddr)
@@ -128,7 +128,7 @@ func TestWhoMayNotJoin(t *testing.T) {
 // A learner whose state is behind has no vote.
 func TestPromotionOnlyWhenCaughtUp(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	createTopic(t, c.nodes[c.leader()])
 	at := c.add("n4")
 	release := block(t, c.nodes[at])
@@ -241,7 +241,7 @@ func TestSecondNodeOfANameIsNotReadmitted(t *testing.T) {
 // lead anything: the third remembers what was acknowledged.
 func TestTwoWipedNodesDoNotOutvoteTheThird(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, nil)
+	c := startCluster(t, electing)
 	createTopic(t, c.nodes[c.leader()])
 	mustCommit(t, c.nodes[c.leader()], "a", 0)
 	before := c.settled()
@@ -280,7 +280,7 @@ func TestTwoWipedNodesDoNotOutvoteTheThird(t *testing.T) {
 
 func TestRemove(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	createTopic(t, c.nodes[c.leader()])
 	requireCode(t, c.nodes[c.leader()].Remove(t.Context(), "n9", false), ops.InvalidRequest)
 
@@ -370,7 +370,7 @@ func TestRemoveWhileBeingReplaced(t *testing.T) {
 // A node that slept through its removal finds out when it comes back.
 func TestRemovedWhileAway(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	away := c.followers()[0]
 	c.stop(away)
 	require.NoError(t, c.nodes[c.leader()].Remove(t.Context(), c.configs[away].NodeID, false))
@@ -495,7 +495,6 @@ func TestChangedAddress(t *testing.T) {
 func TestDeadNodeCleanup(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, func(c *Config) {
-		steady(c)
 		c.DeadNodeCleanup = 3 * time.Second
 	})
 	at := c.add("n4")

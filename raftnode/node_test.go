@@ -44,7 +44,7 @@ func TestClusterFormsInAnyOrderOfStarting(t *testing.T) {
 	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
 		t.Run(fmt.Sprint(order), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(t, steady)
+			c := newCluster(t, nil)
 			c.start(order[0])
 			c.start(order[1])
 			eventually(t, func() bool {
@@ -66,7 +66,7 @@ func TestClusterFormsInAnyOrderOfStarting(t *testing.T) {
 
 func TestFollowersHoldTheSameState(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	leader := c.nodes[c.leader()]
 	createTopic(t, leader)
 	var last Result
@@ -88,7 +88,7 @@ func TestFollowersHoldTheSameState(t *testing.T) {
 
 func TestStatusAsksAMemberThatWasAbsent(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady)
+	c := startCluster(t, nil)
 	leader := c.nodes[c.leader()]
 	back := c.nodes[c.followers()[0]].id()
 	eventually(t, func() bool { return leader.members.isReachable(back) }, "the member is polled")

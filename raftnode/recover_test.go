@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
@@ -28,7 +29,7 @@ func recoverDir(t *testing.T, c Config, peers []Peer, dryRun bool) RecoverReport
 // who come back as they were.
 func TestRecover(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, steady) // the one that is left leads on for a while
+	c := startCluster(t, func(c *Config) { setTimeouts(c, 3*time.Second) }) // the one that is left leads on for a while
 	createTopic(t, c.nodes[c.leader()])
 	mustCommit(t, c.nodes[c.leader()], "a", 0)
 	before := c.settled()

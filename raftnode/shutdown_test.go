@@ -123,7 +123,6 @@ func (c *cluster) busy(without int) (free func()) {
 func damagedFollower(t *testing.T, entries int, more func(*Config)) (c *cluster, from, n *Node, free func()) {
 	c = startCluster(t, func(c *Config) {
 		more(c)
-		steady(c)
 		compacting(c)
 		c.pollInterval = time.Second // what the members said is still good when a hand-over is tried again
 	})
@@ -206,7 +205,7 @@ func TestLeaderWithoutItsStateMakesWay(t *testing.T) {
 // entries that no state ever sees.
 func TestDamagedStateIsFetchedInAnIdleCluster(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, func(c *Config) { steady(c); compacting(c); c.TrailingLogs = 1 })
+	c := startCluster(t, func(c *Config) { compacting(c); c.TrailingLogs = 1 })
 	createTopic(t, c.nodes[c.leader()])
 	l := c.load()
 	l.more(200, "OK")

@@ -66,6 +66,7 @@ func startBraked(t *testing.T, slow time.Duration, changes ...func(*Config)) (*c
 	t.Helper()
 	var brakes []*brake
 	c := startCluster(t, func(c *Config) {
+		electing(c) // a leader that hangs cannot hand over
 		b := &brake{}
 		brakes = append(brakes, b)
 		c.beforeAppend, c.LeaderSlowDisk, c.OutcomeTimeout = b.pass, slow, 2*time.Second
@@ -173,7 +174,7 @@ func TestSlowLeaderHandsOver(t *testing.T) {
 
 func TestSlowFollowerHoldsUpNobody(t *testing.T) {
 	t.Parallel()
-	c, brakes := startBraked(t, 10*time.Second, steady, func(c *Config) { c.OutcomeTimeout = time.Minute })
+	c, brakes := startBraked(t, steadyTimeout, steady, func(c *Config) { c.OutcomeTimeout = time.Minute })
 	leader := c.leader()
 	slow := (leader + 1) % len(c.nodes)
 	brakes[slow].close()
@@ -245,12 +246,13 @@ func TestProgress(t *testing.T) {
 
 func TestANodeWithASlowDiskDoesNotBlameTheQuorum(t *testing.T) {
 	t.Parallel()
-	c, brakes := startBraked(t, time.Second, steady)
-	leader := c.leader()
-	slow := (leader + 1) % len(c.nodes)
-	brakes[slow].delay.Store(int64(150 * time.Millisecond))
-	mustCommit(t, c.nodes[leader], "slow", 0)
-	c.settled()
-	c.nodes[slow].log.ForgetSlow() // as a leader does that steps down
-	require.ErrorContains(t, c.nodes[slow].noLeaderError(), "check its disk")
+	b := &brake{}
+	n := single(t, func(c *Config) {
+		c.beforeAppend = b.pass
+		c.LeaderSlowDisk = time.Second
+	})
+	b.delay.Store(int64(150 * time.Millisecond))
+	mustCommit(t, n, "slow", 0)
+	n.log.ForgetSlow() // as a leader does that steps down
+	require.ErrorContains(t, n.noLeaderError(), "check its disk")
 }

@@ -133,8 +133,7 @@ func startLinked(t *testing.T, changes ...func(*Config)) (c *cluster, at int, l 
 		ready(t, n)
 	}
 	if c.leader() == at {
-		require.NoError(t, c.nodes[at].Transfer(t.Context(), c.configs[0].NodeID))
-		c.otherLeader(at)
+		c.makeLeader(0)
 	}
 	createTopic(t, c.nodes[c.leader()])
 	return c, at, l
@@ -144,7 +143,7 @@ func startLinked(t *testing.T, changes ...func(*Config)) (c *cluster, at int, l 
 // answered, and so it was counted on: with another one stopped, all writes ended.
 func TestFollowerBehindASlowLink(t *testing.T) {
 	t.Parallel()
-	c, slow, l := startLinked(t, steady)
+	c, slow, l := startLinked(t)
 	leader := c.nodes[c.leader()]
 	tolerated := func() int {
 		s, err := leader.Cluster(t.Context())

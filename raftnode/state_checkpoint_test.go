@@ -87,7 +87,7 @@ func TestAllStopWithoutAMajority(t *testing.T) {
 
 func TestIdleClusterLogsNothing(t *testing.T) {
 	t.Parallel()
-	c := startChecked(t, steady)
+	c := startChecked(t)
 	leader := c.nodes[c.leader()]
 	digest := c.settled().Digest
 	eventually(t, func() bool { return leader.divergence.checkpoints.last().Digest == digest }, "compared")

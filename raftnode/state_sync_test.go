@@ -141,7 +141,6 @@ func TestFollowerIsRestoredWhileWritesGoOn(t *testing.T) {
 	t.Parallel()
 	boot := "one"
 	c := startCluster(t, func(c *Config) {
-		steady(c)
 		c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 5, 20, 20*time.Millisecond
 		c.StateSync, c.StateSyncInterval = StateSyncInterval, 20*time.Millisecond
 		c.Surroundings.BootID = func() string { return boot }

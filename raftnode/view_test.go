@@ -159,7 +159,7 @@ func indexOf(list []int, x int) int {
 
 func TestLeaderWithoutMajorityAnswersNoRead(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, func(c *Config) { c.ReadTimeout = time.Second })
+	c := startCluster(t, electing)
 	at := c.leader()
 	leader := c.nodes[at]
 	createTopic(t, leader)

@@ -57,10 +57,6 @@ jobs:
           go-version: ${{ env.GO_RELEASE }}
           check-latest: true
           cache: false
-      - name: Install what the tests need
-        run: |
-          sudo apt-get update
-          sudo apt-get install --yes --no-install-recommends prometheus kcat default-jdk-headless maven
       - name: Test
         run: .ci/run
 

@@ -1,0 +1,40 @@
+# Runs the parts of the gate, .ci/run, as parallel jobs.
+name: pull request
+
+on:
+  pull_request:
+  push:
+    branches: [main] # fills the caches that pull requests begin with
+
+permissions:
+  contents: read
+
+concurrency:
+  group: pull-request-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  gate:
+    name: ${{ matrix.part }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [lint, test, race, faults, clients, compat]
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+          cache: false # its one key would give all parts the cache of the part that ends first
+      - uses: actions/cache@v5
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/go/pkg/mod
+          key: go-${{ matrix.part }}-${{ hashFiles('**/go.sum') }}
+      - run: .ci/run ${{ matrix.part }}

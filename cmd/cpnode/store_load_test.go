@@ -24,6 +24,12 @@ import (
 
 var shortLoad = workload{bytesPerSecond: 1e6, duration: 2 * time.Second}
 
+func skipLoadIfShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: puts three nodes under load")
+	}
+}
+
 // simulatedStore starts a bucket, and configures the prefix prod/ in it.
 func simulatedStore(t *testing.T) (*s3sim.Server, config.Config) {
 	t.Helper()
@@ -59,6 +65,7 @@ func isRecordUpload(r s3sim.Request) bool {
 
 func TestStoreLoadPassesBesideARunningCluster(t *testing.T) {
 	t.Parallel()
+	skipLoadIfShort(t)
 	bucket, c := simulatedStore(t)
 	production := c.Server()
 	production.Node.NodeID, production.Node.DataDir, production.Node.ClockSettle = "production", t.TempDir(), 0
@@ -100,6 +107,7 @@ func TestStoreLoadPassesBesideARunningCluster(t *testing.T) {
 
 func TestStoreLoadNamesADenialAndCleansUp(t *testing.T) {
 	t.Parallel()
+	skipLoadIfShort(t)
 	bucket, c := simulatedStore(t)
 	var denied atomic.Bool
 	bucket.SetHook(func(r s3sim.Request) s3sim.Fault {
@@ -121,6 +129,7 @@ func TestStoreLoadNamesADenialAndCleansUp(t *testing.T) {
 // The environment is that of a production node, and would keep the check's nodes from starting.
 func TestStoreLoadCleansUpAfterAnInterrupt(t *testing.T) {
 	t.Parallel()
+	skipLoadIfShort(t)
 	bucket, c := simulatedStore(t)
 	var uploaded atomic.Bool
 	bucket.SetHook(func(r s3sim.Request) s3sim.Fault {

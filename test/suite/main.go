@@ -40,6 +40,12 @@ var longest = []string{
 	"./cmd/cpnode", "./raftnode", "./broker", "./server", "./store", "./api", "./jepsen/switching", "./test/model", "./jepsen/cluster",
 }
 
+// Less frequent garbage collection saves a fifth of the compiler's CPU time, and a tenth of the tests'. Tests keep a
+// collector that follows their heap, because some of them check how much memory a node needs.
+var buildEnvironment = []string{"GOGC=off", "GOMEMLIMIT=1GiB"}
+
+const testEnvironment = "env -u GOMEMLIMIT GOGC=400"
+
 var errIntermittent = errors.New("a test passed only on the rerun, which CI=true does not accept")
 
 func main() {
@@ -108,11 +114,9 @@ func matches(pattern, name string) bool {
 // test runs go test with these arguments, and returns what failed.
 func test(ctx context.Context, dir string, args []string, out io.Writer) (failures, error) {
 	// On a busy machine, the long tests of cmd/cpnode take more than Go's ten minutes.
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json", "-timeout=20m"}, args...)...)
-	// Build outputs stay on disk, apart from the tests' files. Test heaps are small, so less frequent garbage
-	// collection saves a tenth of the CPU time.
-	cmd.Env = append([]string{"GOGC=400"}, os.Environ()...)
-	cmd.Env = append(cmd.Env, "TMPDIR="+dir, "GOTMPDIR="+os.TempDir())
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json", "-timeout=20m", "-exec", testEnvironment}, args...)...)
+	// Build outputs stay on disk, apart from the tests' files.
+	cmd.Env = slices.Concat(os.Environ(), buildEnvironment, []string{"TMPDIR=" + dir, "GOTMPDIR=" + os.TempDir()})
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()

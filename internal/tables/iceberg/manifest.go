@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 
 	"github.com/cpnode/cpnode/internal/tables/datafile"
@@ -44,8 +45,14 @@ type columnStat[T any] struct {
 	Value T     `avro:"value"`
 }
 
+// OpenFile is a *datafile.File. With that type in a method of Folder, every package that imports the server would compile
+// Parquet's generic types again.
+type OpenFile interface {
+	Close() (*io.SectionReader, datafile.Statistics, error)
+}
+
 // WriteDataFile ends a Parquet file and stores it. It returns its entry for a commit.
-func (f *Folder) WriteDataFile(ctx context.Context, path string, day Day, file *datafile.File) (Entry, error) {
+func (f *Folder) WriteDataFile(ctx context.Context, path string, day Day, file OpenFile) (Entry, error) {
 	content, statistics, err := file.Close()
 	if err != nil {
 		return Entry{}, err

@@ -87,6 +87,9 @@ type Child struct {
 	Command string
 }
 
+// childOutputWait bounds the reading of a child's output after it has exited. It must outlast a stall of this process.
+const childOutputWait = 30 * time.Second
+
 // Run runs a registered task in a child process for at most limit, and returns its result as JSON. An error of the task
 // keeps only its text. If the child crashed or timed out, the error wraps ErrChildDied; after a crash it includes the
 // start of the child's standard error.
@@ -108,7 +111,7 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 	cmd := exec.CommandContext(limited, command, append([]string{childArg, task}, args...)...)
 	cmd.Stdout = &stdout
 	cmd.Stderr = &stderr
-	cmd.WaitDelay = time.Second
+	cmd.WaitDelay = childOutputWait
 	err := cmd.Run()
 	switch {
 	case ctx.Err() != nil:
@@ -117,6 +120,8 @@ func (c Child) Run(ctx context.Context, limit time.Duration, task string, args .
 		return nil, fmt.Errorf("%w: not done after %s", ErrChildDied, limit)
 	case errors.Is(err, exec.ErrNotFound), errors.Is(err, os.ErrNotExist), errors.Is(err, os.ErrPermission):
 		return nil, err
+	case errors.Is(err, exec.ErrWaitDelay): // the child succeeded, so this says nothing about the file
+		return nil, fmt.Errorf("reading the response of the child process: %w", err)
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w: %s", ErrChildDied, err, stderr.b)
 	}

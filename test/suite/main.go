@@ -44,7 +44,8 @@ var longest = []string{
 // collector that follows their heap, because some of them check how much memory a node needs.
 var buildEnvironment = []string{"GOGC=off", "GOMEMLIMIT=1GiB"}
 
-const testEnvironment = "env -u GOMEMLIMIT GOGC=400"
+// With GOTMPDIR, t.TempDir would be on the disk with the build's files.
+const testEnvironment = "env -u GOMEMLIMIT -u GOTMPDIR GOGC=400"
 
 var errIntermittent = errors.New("a test passed only on the rerun, which CI=true does not accept")
 

@@ -57,35 +57,36 @@ ok    20.0s  m/slow
 	})
 }
 
+// enterModule changes to a new module with one file of tests.
+func enterModule(t *testing.T, tests string) {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module m\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "m_test.go"), []byte(tests), 0o600))
+	t.Chdir(dir)
+}
+
 // What go test fails with, the command fails with.
 func TestFailuresAreNotSwallowed(t *testing.T) {
-	dir := t.TempDir()
-	for name, content := range map[string]string{
-		"go.mod":    "module m\n",
-		"m_test.go": "package m\nimport \"testing\"\nfunc TestBad(t *testing.T) { t.Fatal(t.TempDir()) }\nfunc TestGood(*testing.T) {}\n",
-	} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
-	}
-	t.Chdir(dir)
+	enterModule(t, "package m\nimport \"testing\"\nfunc TestBad(t *testing.T) { t.Fatal(t.TempDir()) }\nfunc TestGood(*testing.T) {}\n")
 	var exit *exec.ExitError
 	require.True(t, errors.As(run(t.Context(), []string{"."}, io.Discard), &exit))
 	require.NoError(t, run(t.Context(), []string{"-run", "Good", "."}, io.Discard))
 }
 
+func TestTemporaryFilesLieInTheRunsDirectory(t *testing.T) {
+	enterModule(t, `package m
+			import ("strings"; "os"; "testing")
+			func TestDir(t *testing.T) { if dir := t.TempDir(); !strings.HasPrefix(dir, os.TempDir()) { t.Fatal(dir) } }`)
+	require.NoError(t, run(t.Context(), []string{"."}, t.Output()))
+}
+
 // A test that fails once is named at the end, and fails the run in CI.
 func TestATestThatPassesOnlyOnTheRerun(t *testing.T) {
 	for ci, want := range map[string]error{"": nil, "true": errIntermittent} {
-		dir := t.TempDir()
-		for name, content := range map[string]string{
-			"go.mod": "module m\n",
-			"m_test.go": `package m
+		enterModule(t, `package m
 				import ("os"; "testing")
 				func TestGood(*testing.T) {}
-				func TestFailsOnce(t *testing.T) { if os.Mkdir("failed", 0o700) == nil { t.Fail() } }`,
-		} {
-			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
-		}
-		t.Chdir(dir)
+				func TestFailsOnce(t *testing.T) { if os.Mkdir("failed", 0o700) == nil { t.Fail() } }`)
 		t.Setenv("CI", ci)
 		var out strings.Builder
 		require.Equal(t, want, run(t.Context(), []string{"."}, &out))

@@ -280,7 +280,7 @@ func TestTwoWipedNodesDoNotOutvoteTheThird(t *testing.T) {
 
 func TestRemove(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, nil)
+	c := startCluster(t, func(c *Config) { setTimeouts(c, 3*time.Second) }) // a node asks once it has lost its leader
 	createTopic(t, c.nodes[c.leader()])
 	requireCode(t, c.nodes[c.leader()].Remove(t.Context(), "n9", false), ops.InvalidRequest)
 

@@ -48,7 +48,11 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		t.Skip("-short: starts three processes, and kills the leader twice under load")
 	}
 	t.Parallel()
-	c := testCluster(t)
+	c, err := newCluster(t.TempDir())
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	c.Flags = []string{noPurger} // the default timeouts
+	require.NoError(t, c.Start(t.Context()))
 	l, err := startLoad(t.Context(), c, 4, demoOrders)
 	require.NoError(t, err)
 	for range 2 {

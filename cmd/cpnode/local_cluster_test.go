@@ -61,7 +61,10 @@ func startCluster(ctx context.Context, dir string) (*cluster, error) {
 	return c, nil
 }
 
-// newCluster prepares three nodes under dir. The purger is effectively off.
+// noPurger effectively turns the purger off.
+const noPurger = "--topic.purger.interval.ms=86400000"
+
+// newCluster prepares three nodes under dir, without a purger. Their timeouts keep a busy machine from causing an election.
 func newCluster(dir string) (*cluster, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -71,7 +74,7 @@ func newCluster(dir string) (*cluster, error) {
 	if c.Cluster, err = nodes.New(self, dir, "a", "b", "c"); err != nil {
 		return nil, err
 	}
-	c.Flags = []string{"--topic.purger.interval.ms", "86400000"}
+	c.Flags = []string{noPurger, "--raft.heartbeat.timeout.ms=2s", "--raft.election.timeout.ms=2s", "--raft.leader.lease.timeout.ms=2s"}
 	for _, n := range c.Nodes {
 		client, err := newClient(0, n.URL())
 		if err != nil {

@@ -177,6 +177,23 @@ func TestNodeWithAnotherPrefixAcceptsNoRecords(t *testing.T) {
 	awaitFinding(t, nodes[1], "keeps objects in memory")
 }
 
+func TestNodeThatWasOutvotedReturnsWithAMajority(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	right := objectstore.WithPrefix(bucket, "prod/")
+	wrong := objectstore.WithPrefix(bucket, "prd/")
+	nodes, configs := startThree(t, false, wrong, wrong, right)
+	awaitMismatch(t, nodes[2])
+	require.NoError(t, nodes[0].Close())
+	eventually(t, "the verdict names the node that stays down", func() bool {
+		return strings.Contains(nodes[2].Node().StoreReport().Problem, "that of node b")
+	})
+	require.NoError(t, nodes[1].Close())
+	configs[0].Objects = right
+	launch(t, configs[0])
+	eventually(t, "the node is ready", func() bool { return nodes[2].Ready() == nil })
+}
+
 // A wrong setting that is rolled out must not win once most nodes have it.
 func TestRolloutOfAnotherPrefixIsRefusedNodeByNode(t *testing.T) {
 	t.Parallel()

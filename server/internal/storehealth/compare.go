@@ -117,10 +117,12 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	var others []raftnode.MemberStore
 	peers := c.node.Status().Peers
 	members, heard := len(peers), 1
-	// Only the node that has shown this one to be wrong can take that back. Otherwise its restart would clear two wrong nodes,
-	// which would then outrank it.
+	// A verdict stands until the node that caused it is heard again, or a majority has accepted this store. If its silence were
+	// enough, its restart would clear two wrong nodes, which would then outrank it.
+	accepting := 0
 	verdictStands := slices.ContainsFunc(peers, func(p raftnode.Peer) bool { return p.ID == c.outrankedBy })
 	for _, member := range c.node.MemberStores(ctx) {
+		hasAccepted := member.Token != ""
 		member.Token = tokenOf(member.StoreReport)
 		if member.Token != "" || member.Problem != "" || member.StartedMs == 0 { // else its marker is on its way
 			heard++
@@ -140,6 +142,9 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 			seen[token] = true
 			if !member.Mismatch {
 				agreeing++
+			}
+			if hasAccepted {
+				accepting++
 			}
 		case err == nil || errors.Is(err, objectstore.ErrNotFound):
 			others = append(others, member)
@@ -165,7 +170,7 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 			return true, other.ID
 		}
 	}
-	if verdictStands {
+	if verdictStands && accepting+1 <= members/2 {
 		return true, c.outrankedBy
 	}
 	return len(others) > 0, ""

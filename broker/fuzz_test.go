@@ -144,7 +144,9 @@ func TestControlPlaneAcceptsWhatThePortAccepts(t *testing.T) {
 			exchange(t, b.addr, append(find, kmsg.NewRequestFormatter(kmsg.FormatterClientID(client)).AppendRequest(nil, r, 1)...))
 		}
 		for call := range b.planeCalls(t) {
-			require.True(t, strings.HasSuffix(call, " OK") || strings.HasSuffix(call, string(ops.NoLeader)), call)
+			_, outcome, _ := strings.Cut(call, " ")
+			// exchange closes its side of the connection, which cancels a call that has not ended yet.
+			require.Contains(t, []ops.Code{"OK", ops.NoLeader, ops.ShuttingDown}, ops.Code(outcome), call)
 		}
 	})
 	require.Positive(t, b.planeCalls(t)["commit-offsets OK"])

@@ -317,6 +317,8 @@ func TestStatusShowsDroppedAuditEvents(t *testing.T) {
 	eventually(t, "a directory in place of the file", func() bool { // a line may create the file again in between
 		return os.Remove(a.file) == nil && os.Mkdir(a.file, 0o700) == nil
 	})
-	a.addAdmin("unrecorded")
+	admin := kadm.NewClient(a.kafka(scram.Auth{User: "ada", Pass: auditedPassword}.AsSha256Mechanism()))
+	_, err := admin.CreateTopic(t.Context(), 1, -1, nil, "unrecorded")
+	require.NoError(t, err)
 	awaitFinding(t, a.node, "its audit log has recently dropped events")
 }

@@ -30,15 +30,15 @@ HARNESS := bench deploy jepsen test tools
 FOLDERS := $(sort $(foreach file,$(wildcard */*.go */*/*.go),$(firstword $(subst /, ,$(file)))))
 PRODUCT := $(patsubst %,./%/...,$(filter-out $(HARNESS),$(FOLDERS))) ./test/model ./test/manual
 
-# The long tests are those that ask testing.Short(), or have the build tag long.
+# The long tests are those that ask testing.Short(), or have the build tag long. The value of TESTFLAGS is not expanded, so that
+# a pattern can end in $.
 SHORT ?= -short
 
-test: PACKAGES = $(PRODUCT)
-test: ## Run the product's short tests. PACKAGES=./store selects others, and TESTFLAGS=-count=1 goes to go test.
-	go run ./test/suite $(SHORT) $(TESTFLAGS) $(PACKAGES)
+test: ## Run the product's short tests. PACKAGES=./store selects others, and TESTFLAGS=-run=NAME goes to go test.
+	go run ./test/suite $(SHORT) $(value TESTFLAGS) $(if $(filter file,$(origin PACKAGES)),$(PRODUCT),$(PACKAGES))
 
 test-all: ## Run the long tests too, and those of the fault harness and the benchmark.
-	@$(MAKE) --no-print-directory test SHORT=-tags=long PACKAGES='$(PACKAGES)'
+	go run ./test/suite -tags=long $(value TESTFLAGS) $(PACKAGES)
 
 lint: $(LINTER) $(RULES) ## Run the linter, which includes go vet, and the rules for lines.
 	$(LINTER) run --allow-parallel-runners ./...
@@ -59,7 +59,7 @@ clean: ## Remove bin/ and dist/.
 ##@ Deeper tests
 
 # make lint does the vetting.
-RACE := go test -race -short -vet=off
+RACE := go test -race -short -vet=off -count=1
 
 race: ## Run the short tests of PACKAGES with the race detector.
 	$(RACE) $(PACKAGES)
@@ -92,6 +92,7 @@ fuzz: ## Run every fuzz target FUZZTIME times.
 	done
 
 cover: ## Measure the test coverage of PACKAGES.
+	mkdir -p bin
 	go test -coverprofile bin/cover.out $(PACKAGES)
 	go tool cover -func bin/cover.out | tail -1
 
@@ -252,7 +253,7 @@ vulncheck: ## Look for known vulnerabilities in what the binaries call; needs Go
 ##@ For the gate and the linter
 
 goflags: ## Print the flags with which a go command shares the build cache with these targets.
-	@echo '$(GOFLAGS)'
+	@echo "$$GOFLAGS"
 
 precompile: ## Fill the build cache for race-some and test-all.
 	$(GO) list -tags=long -export -test ./... >/dev/null

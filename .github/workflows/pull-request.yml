@@ -27,6 +27,7 @@ jobs:
         with:
           persist-credentials: false
       - uses: actions/setup-go@v6
+        id: go
         with:
           go-version: 1.26.x
           check-latest: true
@@ -36,5 +37,6 @@ jobs:
           path: |
             ~/.cache/go-build
             ~/go/pkg/mod
-          key: go-${{ matrix.part }}-${{ hashFiles('**/go.sum') }}
+            ~/.m2
+          key: ${{ matrix.part }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('**/go.sum', '**/pom.xml') }}
       - run: .ci/run ${{ matrix.part }}

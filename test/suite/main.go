@@ -40,12 +40,12 @@ var longest = []string{
 	"./cmd/cpnode", "./raftnode", "./broker", "./server", "./store", "./api", "./jepsen/switching", "./test/model", "./jepsen/cluster",
 }
 
-// Less frequent garbage collection saves a fifth of the compiler's CPU time, and a tenth of the tests'. Tests keep a
-// collector that follows their heap, because some of them check how much memory a node needs.
-var buildEnvironment = []string{"GOGC=off", "GOMEMLIMIT=1GiB"}
-
-// With GOTMPDIR, t.TempDir would be on the disk with the build's files.
-const testEnvironment = "env -u GOMEMLIMIT -u GOTMPDIR GOGC=400"
+// Less frequent garbage collection saves a fifth of the compiler's CPU time, and a tenth of the tests'. The tests keep a
+// collector that follows their heap, because many of them run at once.
+const (
+	toolCommand     = "env GOGC=off GOMEMLIMIT=1GiB"
+	testEnvironment = "GOGC=400"
+)
 
 var errIntermittent = errors.New("a test passed only on the rerun, which CI=true does not accept")
 
@@ -62,20 +62,18 @@ func main() {
 func atOnce(each int) string { return strconv.Itoa(each * runtime.GOMAXPROCS(0)) }
 
 func run(ctx context.Context, args []string, out io.Writer) error {
-	dir, err := os.MkdirTemp(memory(), "cpnode-tests-")
+	dir, err := makeTempDir()
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	flags := []string{"-vet=off", "-p", atOnce(2), "-parallel", atOnce(4)}
-	failed, err := test(ctx, dir, slices.Concat(flags, longestFirst(args)), out)
+	flags, packages := splitArguments(args)
+	failed, err := test(ctx, dir, slices.Concat([]string{"-p", atOnce(2), "-parallel", atOnce(4)}, flags, longestFirst(packages)), out)
 	if err == nil || len(failed) == 0 || ctx.Err() != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%d packages failed beside others, and run once more alone\n", len(failed))
-	flags = slices.DeleteFunc(slices.Clone(args), func(a string) bool { return !strings.HasPrefix(a, "-") })
-	packages := slices.Sorted(maps.Keys(failed))
-	again, err := test(ctx, dir, slices.Concat([]string{"-vet=off", "-count=1", "-p", "1"}, flags, packages), out)
+	fmt.Fprintln(out, "The packages that failed run once more, alone.")
+	again, err := test(ctx, dir, slices.Concat(flags, []string{"-count=1", "-p", "1"}, slices.Sorted(maps.Keys(failed))), out)
 	if ctx.Err() == nil {
 		reportIntermittent(out, failed, again)
 	}
@@ -85,25 +83,36 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return err
 }
 
+// splitArguments takes the paths at the end of the arguments for packages. What precedes them are flags and their values.
+func splitArguments(args []string) (flags, packages []string) {
+	first := len(args)
+	for first > 0 && isPackage(args[first-1]) {
+		first--
+	}
+	return args[:first], args[first:]
+}
+
+func isPackage(arg string) bool {
+	return arg == "." || strings.HasPrefix(arg, "./") || strings.HasPrefix(arg, "github.com/")
+}
+
 // reportIntermittent ends the output with the tests that passed only on the rerun, since each of them is a fault to mend.
 func reportIntermittent(out io.Writer, first, second failures) {
 	for _, name := range slices.Sorted(maps.Keys(first)) {
-		if _, failedAgain := second[name]; !failedAgain {
-			fmt.Fprintf(out, "INTERMITTENT %s: %s\n", name, cmp.Or(strings.Join(first[name], ", "), "failed outside its tests"))
+		again, failedAgain := second[name]
+		once := slices.DeleteFunc(slices.Clone(first[name]), func(test string) bool { return slices.Contains(again, test) })
+		if !failedAgain || len(once) > 0 {
+			fmt.Fprintf(out, "INTERMITTENT %s: %s\n", name, cmp.Or(strings.Join(once, ", "), "failed outside its tests"))
 		}
 	}
 }
 
 // longestFirst puts the slowest packages first: go test starts them in argument order, and ignores duplicates.
-func longestFirst(args []string) []string {
-	first := slices.IndexFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "./") })
-	if first < 0 {
-		return args
-	}
+func longestFirst(patterns []string) []string {
 	selected := slices.DeleteFunc(slices.Clone(longest), func(name string) bool {
-		return !slices.ContainsFunc(args, func(pattern string) bool { return matches(pattern, name) })
+		return !slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, name) })
 	})
-	return slices.Insert(slices.Clone(args), first, selected...)
+	return append(selected, patterns...)
 }
 
 // matches reports whether an argument of go test, such as ./api or ./api/..., selects a package.
@@ -115,9 +124,9 @@ func matches(pattern, name string) bool {
 // test runs go test with these arguments, and returns what failed.
 func test(ctx context.Context, dir string, args []string, out io.Writer) (failures, error) {
 	// On a busy machine, the long tests of cmd/cpnode take more than Go's ten minutes.
-	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-json", "-timeout=20m", "-exec", testEnvironment}, args...)...)
-	// Build outputs stay on disk, apart from the tests' files.
-	cmd.Env = slices.Concat(os.Environ(), buildEnvironment, []string{"TMPDIR=" + dir, "GOTMPDIR=" + os.TempDir()})
+	fixed := []string{"test", "-json", "-vet=off", "-timeout=20m", "-toolexec", toolCommand}
+	cmd := exec.CommandContext(ctx, "go", append(fixed, args...)...)
+	cmd.Env = slices.Concat([]string{testEnvironment}, os.Environ(), []string{"TMPDIR=" + dir})
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.Stderr = os.Stderr
 	events, err := cmd.StdoutPipe()

@@ -25,7 +25,8 @@ type event struct {
 // running is a package whose tests have started.
 type running struct {
 	began  time.Time
-	at     string            // the most recently started test
+	at     string // the most recently started test
+	passed int
 	output map[string][]byte // by test; "" for the package itself
 }
 
@@ -99,11 +100,13 @@ func (r *report) take(line []byte) bool {
 			p.output[e.Test] = append(p.output[e.Test], e.Output...)
 		}
 	case "pass", "skip":
-		if e.Test != "" {
-			delete(p.output, e.Test)
-			return false
+		if e.Test == "" {
+			return r.end(e, p)
 		}
-		return r.end(e, p)
+		delete(p.output, e.Test)
+		if e.Action == "pass" {
+			p.passed++
+		}
 	case "fail":
 		if e.Test == "" {
 			return r.end(e, p)
@@ -121,24 +124,44 @@ func (r *report) end(e event, p *running) bool {
 	if e.Action == "fail" {
 		tests := slices.Sorted(maps.Keys(p.output))
 		for _, test := range tests {
-			r.tail(string(p.output[test]))
+			r.excerpt(string(p.output[test]))
 		}
 		r.failed[e.Package] = slices.DeleteFunc(tests, func(test string) bool { return test == "" })
 	}
 	verdict := map[string]string{"pass": "ok  ", "fail": "FAIL"}[e.Action]
-	fmt.Fprintf(r.out, "%s %5.1fs  %s\n", verdict, e.Elapsed, e.Package)
+	remark := ""
+	switch {
+	case len(r.failed[e.Package]) > 0:
+		remark = ": " + strings.Join(r.failed[e.Package], ", ")
+	case e.Action == "pass" && p.passed == 0:
+		remark = " (no test ran)"
+	}
+	fmt.Fprintf(r.out, "%s %5.1fs  %s%s\n", verdict, e.Elapsed, e.Package, remark)
 	return true
 }
 
-// tail prints the last lines of a test's output, because nodes log a lot.
-func (r *report) tail(output string) {
+// excerpt prints the last lines of a test's output, because nodes log a lot. Of a crash it prints the first lines, which
+// have its reason, and then the stacks of the tests.
+func (r *report) excerpt(output string) {
 	const most = 100
 	lines := slices.Collect(strings.Lines(output))
-	if n := len(lines) - most; n > 0 {
-		fmt.Fprintf(r.out, "(%d lines)\n", n)
-		lines = lines[n:]
+	crash := slices.IndexFunc(lines, func(line string) bool {
+		return strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")
+	})
+	end := len(lines)
+	if crash >= 0 {
+		end = min(end, crash+most/2)
 	}
-	fmt.Fprint(r.out, strings.Join(lines, ""))
+	begin := max(0, end-most)
+	if begin > 0 {
+		fmt.Fprintf(r.out, "(%d lines)\n", begin)
+	}
+	fmt.Fprint(r.out, strings.Join(lines[begin:end], ""))
+	for stack := range strings.SplitSeq(strings.Join(lines[end:], ""), "\n\n") {
+		if strings.Contains(stack, "testing.tRunner") && !strings.Contains(stack, "testing.(*T).Parallel") {
+			fmt.Fprintf(r.out, "\n%s\n", stack)
+		}
+	}
 }
 
 // waits lists the running tests.

@@ -49,10 +49,10 @@ func TestReport(t *testing.T) {
 		}()
 		newReport(&out).follow(events, 15*time.Second)
 		require.Equal(t, `a word of the bad
-FAIL   1.5s  m/quick
+FAIL   1.5s  m/quick: TestBad
 no such thing
    15s: waits for slow TestWait
-ok    20.0s  m/slow
+ok    20.0s  m/slow (no test ran)
 `, out.String())
 	})
 }
@@ -60,7 +60,7 @@ ok    20.0s  m/slow
 // enterModule changes to a new module with one file of tests.
 func enterModule(t *testing.T, tests string) {
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module m\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.mod"), []byte("module m\ngo 1.26\n"), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "m_test.go"), []byte(tests), 0o600))
 	t.Chdir(dir)
 }
@@ -71,9 +71,26 @@ func TestFailuresAreNotSwallowed(t *testing.T) {
 	var exit *exec.ExitError
 	require.True(t, errors.As(run(t.Context(), []string{"."}, io.Discard), &exit))
 	require.NoError(t, run(t.Context(), []string{"-run", "Good", "."}, io.Discard))
+
+	var out strings.Builder
+	require.Error(t, run(t.Context(), []string{"-run", "Bad", "."}, &out))
+	require.Equal(t, 2, strings.Count(out.String(), "m: TestBad\n"), "the rerun has the same flags: %s", &out)
+	require.NotContains(t, out.String(), "INTERMITTENT")
+}
+
+func TestATimeoutShowsItsReasonAndTheTestThatHangs(t *testing.T) {
+	enterModule(t, `package m
+		import ("testing"; "time")
+		func hang() { time.Sleep(time.Hour) }
+		func TestHangs(t *testing.T) { for range 100 { go time.Sleep(time.Hour) }; t.Run("late", func(*testing.T) { hang() }) }`)
+	var out strings.Builder
+	require.Error(t, run(t.Context(), []string{"-timeout=1s", "."}, &out))
+	require.Contains(t, out.String(), "panic: test timed out")
+	require.Contains(t, out.String(), "m.hang(")
 }
 
 func TestTemporaryFilesLieInTheRunsDirectory(t *testing.T) {
+	t.Setenv("GOTMPDIR", "")
 	enterModule(t, `package m
 			import ("strings"; "os"; "testing")
 			func TestDir(t *testing.T) { if dir := t.TempDir(); !strings.HasPrefix(dir, os.TempDir()) { t.Fatal(dir) } }`)
@@ -97,11 +114,10 @@ func TestATestThatPassesOnlyOnTheRerun(t *testing.T) {
 // The packages that are named are there, and come before all others.
 func TestLongestPackagesComeFirst(t *testing.T) {
 	t.Chdir("../..")
-	require.Equal(t, []string{"-short", "./ops"}, longestFirst([]string{"-short", "./ops"}))
+	require.Equal(t, []string{"./ops"}, longestFirst([]string{"./ops"}))
 	require.Equal(t, []string{"./store", "./ops", "./store/..."}, longestFirst([]string{"./ops", "./store/..."}))
-	args := longestFirst([]string{"-short", "./..."})
-	require.Equal(t, "-short", args[0])
-	out, err := exec.Command("go", append([]string{"list"}, args[1:]...)...).CombinedOutput()
+	args := longestFirst([]string{"./..."})
+	out, err := exec.Command("go", append([]string{"list"}, args...)...).CombinedOutput()
 	require.NoError(t, err, string(out))
 	packages := strings.Fields(string(out))
 	for i, name := range longest {

@@ -28,7 +28,7 @@ func steady(c *Config) { setTimeouts(c, steadyTimeout) }
 func electing(c *Config) { setTimeouts(c, time.Second) }
 
 // neverElects has timers that end after the test: who leads does not wait for them.
-func neverElects(c *Config) { c.HeartbeatTimeout, c.ElectionTimeout = time.Hour, time.Hour }
+func neverElects(c *Config) { setTimeouts(c, time.Hour) }
 
 // referee starts the elections of a cluster that has steadyTimeout. Unlike a timer, it sees all nodes, so it never takes
 // a slow leader for a dead one, and it does not wait when the leader is really gone.

@@ -7,8 +7,9 @@
 // The packages whose tests take longest begin first, so that the others run beside them and
 // not before them. Nothing is vetted: make lint does that.
 //
-// A package that fails runs once more, alone, and the tests that then pass are listed as intermittent. With CI=true in the
-// environment they still fail the run, because a race in the product looks the same as a busy machine.
+// Without flags other than -short and -tags, a package that fails runs once more, alone, and the tests that then pass are listed
+// as intermittent. With CI=true in the environment they still fail the run, because a race in the product looks the same as
+// a busy machine.
 //
 // Temporary files lie in memory where there is room: most of what tests of a disk would
 // wait for is its syncs, and none of them takes the power away from a machine.
@@ -62,14 +63,14 @@ func main() {
 func atOnce(each int) string { return strconv.Itoa(each * runtime.GOMAXPROCS(0)) }
 
 func run(ctx context.Context, args []string, out io.Writer) error {
-	dir, err := makeTempDir()
+	dir, remove, err := makeTempDir()
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	flags, packages := splitArguments(args)
-	failed, err := test(ctx, dir, slices.Concat([]string{"-p", atOnce(2), "-parallel", atOnce(4)}, flags, longestFirst(packages)), out)
-	if err == nil || len(failed) == 0 || ctx.Err() != nil {
+	defer remove()
+	failed, err := test(ctx, dir, slices.Concat([]string{"-p", atOnce(2), "-parallel", atOnce(4)}, longestFirst(args)), out)
+	flags := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return !strings.HasPrefix(arg, "-") })
+	if err == nil || len(failed) == 0 || ctx.Err() != nil || slices.ContainsFunc(flags, forbidsRerun) {
 		return err
 	}
 	fmt.Fprintln(out, "The packages that failed run once more, alone.")
@@ -83,18 +84,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	return err
 }
 
-// splitArguments takes the paths at the end of the arguments for packages. What precedes them are flags and their values.
-func splitArguments(args []string) (flags, packages []string) {
-	first := len(args)
-	for first > 0 && isPackage(args[first-1]) {
-		first--
-	}
-	return args[:first], args[first:]
-}
-
-func isPackage(arg string) bool {
-	return arg == "." || strings.HasPrefix(arg, "./") || strings.HasPrefix(arg, "github.com/")
-}
+// forbidsRerun holds for nearly all flags. After -count=5 or -failfast, for example, a rerun that passes would hide a failure.
+func forbidsRerun(flag string) bool { return flag != "-short" && !strings.HasPrefix(flag, "-tags=") }
 
 // reportIntermittent ends the output with the tests that passed only on the rerun, since each of them is a fault to mend.
 func reportIntermittent(out io.Writer, first, second failures) {
@@ -108,11 +99,16 @@ func reportIntermittent(out io.Writer, first, second failures) {
 }
 
 // longestFirst puts the slowest packages first: go test starts them in argument order, and ignores duplicates.
-func longestFirst(patterns []string) []string {
-	selected := slices.DeleteFunc(slices.Clone(longest), func(name string) bool {
-		return !slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, name) })
-	})
-	return append(selected, patterns...)
+func longestFirst(args []string) []string {
+	var selected []string
+	first := len(args)
+	for _, name := range longest {
+		if i := slices.IndexFunc(args, func(pattern string) bool { return matches(pattern, name) }); i >= 0 {
+			selected = append(selected, name)
+			first = min(first, i)
+		}
+	}
+	return slices.Insert(slices.Clone(args), first, selected...)
 }
 
 // matches reports whether an argument of go test, such as ./api or ./api/..., selects a package.

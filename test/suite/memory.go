@@ -15,14 +15,24 @@ const (
 
 // makeTempDir creates the directory for the temporary files of a run. Its name is the same each time, unless another run
 // has it, because Go repeats a test whose TMPDIR has changed instead of using its cached result.
-func makeTempDir() (string, error) {
+func makeTempDir() (dir string, remove func(), err error) {
 	const name = "cpnode-tests"
 	parent := cmp.Or(memory(), os.TempDir())
 	usual := filepath.Join(parent, name)
-	if os.Mkdir(usual, 0o700) == nil {
-		return usual, nil
+	// The lock ends with the process, so whoever gets it may remove what a killed run has left.
+	lock, err := os.OpenFile(usual+".lock", os.O_CREATE|os.O_RDONLY, 0o600)
+	if err == nil && syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+		os.RemoveAll(usual)
+		err = os.Mkdir(usual, 0o700)
+		dir = usual
 	}
-	return os.MkdirTemp(parent, name+"-")
+	if dir == "" || err != nil {
+		dir, err = os.MkdirTemp(parent, name+"-")
+	}
+	return dir, func() {
+		os.RemoveAll(dir)
+		_ = lock.Close() // it is nil if it could not be opened
+	}, err
 }
 
 // memory returns a tmpfs directory with enough space for the tests' files, or "".

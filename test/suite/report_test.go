@@ -71,11 +71,7 @@ func TestFailuresAreNotSwallowed(t *testing.T) {
 	var exit *exec.ExitError
 	require.True(t, errors.As(run(t.Context(), []string{"."}, io.Discard), &exit))
 	require.NoError(t, run(t.Context(), []string{"-run", "Good", "."}, io.Discard))
-
-	var out strings.Builder
-	require.Error(t, run(t.Context(), []string{"-run", "Bad", "."}, &out))
-	require.Equal(t, 2, strings.Count(out.String(), "m: TestBad\n"), "the rerun has the same flags: %s", &out)
-	require.NotContains(t, out.String(), "INTERMITTENT")
+	require.Error(t, run(t.Context(), []string{"-run", ".", "."}, io.Discard))
 }
 
 func TestATimeoutShowsItsReasonAndTheTestThatHangs(t *testing.T) {
@@ -108,6 +104,9 @@ func TestATestThatPassesOnlyOnTheRerun(t *testing.T) {
 		var out strings.Builder
 		require.Equal(t, want, run(t.Context(), []string{"."}, &out))
 		require.True(t, strings.HasSuffix(out.String(), "\nINTERMITTENT m: TestFailsOnce\n"), out.String())
+
+		require.NoError(t, os.Remove("failed"))
+		require.Error(t, run(t.Context(), []string{"-count=2", "."}, io.Discard), "there is no rerun")
 	}
 }
 
@@ -115,7 +114,7 @@ func TestATestThatPassesOnlyOnTheRerun(t *testing.T) {
 func TestLongestPackagesComeFirst(t *testing.T) {
 	t.Chdir("../..")
 	require.Equal(t, []string{"./ops"}, longestFirst([]string{"./ops"}))
-	require.Equal(t, []string{"./store", "./ops", "./store/..."}, longestFirst([]string{"./ops", "./store/..."}))
+	require.Equal(t, []string{"-run", ".", "./store", "./store/..."}, longestFirst([]string{"-run", ".", "./store/..."}))
 	args := longestFirst([]string{"./..."})
 	out, err := exec.Command("go", append([]string{"list"}, args...)...).CombinedOutput()
 	require.NoError(t, err, string(out))

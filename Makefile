@@ -68,7 +68,7 @@ RACY := ./api ./archive ./broker ./broker/group ./broker/internal/clientconn ./b
 	./broker/internal/read ./broker/internal/write ./broker/merge/... ./fsm ./pruner ./purger \
 	./raftnode/peer ./server ./sessions ./switch ./worker
 
-race-some: ## Run the race detector where goroutines meet and a run is short, as the gate does.
+race-some: ## Run the race detector where goroutines meet and a run is short.
 	$(RACE) $(RACY)
 	$(RACE) -run 'Reads|Close|Overload|Answer|SameState' ./raftnode
 	$(RACE) -run 'Stream|Snapshot|Close|Received|Readers' ./store
@@ -250,7 +250,7 @@ vulncheck: ## Look for known vulnerabilities in what the binaries call; needs Go
 	CGO_ENABLED=0 GOOS=linux GOARCH=amd64 bin/govulncheck ./cmd/cpnode
 	$(DARWIN) bin/govulncheck ./cmd/cpnode
 
-##@ For the gate and the linter
+##@ For .ci/run and the linter
 
 goflags: ## Print the flags with which a go command shares the build cache with these targets.
 	@echo "$$GOFLAGS"

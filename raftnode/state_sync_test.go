@@ -175,6 +175,11 @@ func TestFollowerIsRestoredWhileWritesGoOn(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, first, uint64(100), "it was restored")
 
+	for _, n := range c.nodes { // raft goes on cutting the log of an idle node
+		n.cancel()
+		n.transport.Mute()
+		<-n.raftStopped
+	}
 	dieAt(t, func() {
 		for i := range c.nodes {
 			c.crash(i)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
@@ -173,10 +174,27 @@ func startOwner(t testing.TB, objects *view, changes ...func(*server.Config)) *n
 	for _, change := range changes {
 		change(&c)
 	}
+	c.Registry = prometheus.NewRegistry()
 	n := start(t, c)
+	n.awaitFirstCleaning()
+	n.config.Registry = nil // a restart registers its metrics again
 	n.createTopic()
 	n.mustRun("archiver")
 	return n
+}
+
+// awaitFirstCleaning waits for the cycle that the file cleaner of a new leader runs unasked. If it came late, it would raise the
+// floor in the middle of a test.
+func (n *node) awaitFirstCleaning() {
+	eventually(n.t, func() bool {
+		families, err := n.config.Registry.Gather()
+		for _, family := range families {
+			if family.GetName() == "cpnode_file_cleaner_cycle_duration_seconds" {
+				return err == nil && family.GetMetric()[0].GetHistogram().GetSampleCount() > 0
+			}
+		}
+		return false
+	}, "the file cleaner's first cycle")
 }
 
 func (n *node) createTopic() {

@@ -51,6 +51,9 @@ func (line *traceLine) matches(t *testing.T, i int, r reply) {
 var goldenOfRelease = []string{"level-3/*", "level-7/groups-*", "level-7/merge-*", "datapath-*"}
 
 func TestGoldenTracesOverHTTP(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: sends each recorded operation over HTTP")
+	}
 	t.Parallel()
 	var files []string
 	for _, pattern := range goldenOfRelease {

@@ -55,6 +55,9 @@ func TestOneRequestCreatesALimitedNumberOfPartitions(t *testing.T) {
 }
 
 func TestOneResponseHasTheConfigsOfALimitedNumberOfTopics(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: describes the configs of the most topics that a response can have")
+	}
 	t.Parallel()
 	request := &kmsg.CreateTopicsRequest{Version: firstCreatedConfigs, ValidateOnly: true}
 	for i := range maxDescribed + 1 {

@@ -111,6 +111,9 @@ func (p agedRows) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, op
 const backlogObjects, backlogPartitions, backlogBatch = 48, 50, 2500
 
 func TestShareGroupReadsABacklogLikeAConsumerGroup(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: reads a backlog that is larger than the cache")
+	}
 	for name, cacheBytes := range map[string]int64{"within the cache": 256 << 20, "thrice the cache": 18 << 20} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -109,6 +109,9 @@ func commitRows(t *testing.T, s *server.Server, name string, partitions, rows in
 }
 
 func TestBrowsingReadsLittleOfALongLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: browses rows of 40,000 records")
+	}
 	t.Parallel()
 	const timestamp, rowRecords = 1000, 40_000
 	batch := recordBatch(100, timestamp)

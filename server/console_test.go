@@ -104,6 +104,9 @@ func send(t *testing.T, client *kgo.Client, topic string, values ...string) {
 var inBucket = map[string]*string{"diskless.latency": new("bucket"), "max.message.bytes": new("20000000")}
 
 func TestBrowsingRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: browses megabytes of records")
+	}
 	t.Parallel()
 	objects := newFlakyStore(objectstore.NewMemory(nil))
 	c := testConfig(t)

@@ -23,6 +23,9 @@ var mergeCommits = flag.Int("merge.commits", 10_000, "commits of TestAYearOfSmal
 // A partition that gets a small batch a thousand times a second never has many rows, and few
 // five minutes later.
 func TestAYearOfSmallCommits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: commits and merges thousands of rows")
+	}
 	w := newWorld(t, 1, nil)
 	for i := range *mergeCommits {
 		w.Commit(1024, 0)

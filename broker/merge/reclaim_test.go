@@ -131,6 +131,9 @@ func (w *world) fill() {
 const reclaimWindow = 10 * time.Minute
 
 func TestTheBucketShrinksToItsLiveBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: fills and reclaims a bucket five times")
+	}
 	for _, c := range []struct {
 		keptOfTen int
 		level     uint64 // at which the data is written

@@ -193,6 +193,9 @@ func TestOthersTakeOverFromABrokerThatDies(t *testing.T) {
 
 // A follower of an earlier release is such a broker.
 func TestBrokersThatNeverMergeOnlyDelay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: merges for many turns of all brokers")
+	}
 	c := newCluster(t, 3)
 	c.stopped[0], c.stopped[1] = true, true
 	for range 12 {

@@ -163,18 +163,24 @@ func reachOutcomes(t *testing.T, m *Model, wanted []string) {
 	missing := func() []string {
 		return slices.DeleteFunc(slices.Clone(wanted), func(outcome string) bool { return reached[outcome] > 0 })
 	}
-	for step := range steps {
-		if testing.Short() && step%1000 == 0 && len(missing()) == 0 {
-			break
-		}
+	step := 0
+	takeStep := func() (op string, nowMs int64, response any, code string) {
 		op, nowMs, request := g.Next(m)
-		before := m.Clone()
-		response, code := m.Do(op, nowMs, request)
+		response, code = m.Do(op, nowMs, request)
 		require.NoError(t, m.Invariants(), "step %d: %s %s", step, op, request)
+		step++
+		return op, nowMs, response, code
+	}
+	for step < steps && len(missing()) > 0 {
+		before := m.Clone()
+		op, nowMs, response, code := takeStep()
 		count(t, reached, op, response, code)
 		countChange(reached, op, before, m, nowMs)
 	}
 	require.Empty(t, missing(), "never happened: %v", reached)
+	for step < steps && !testing.Short() { // the remaining steps check only the invariants
+		takeStep()
+	}
 }
 
 // count notes the error object, or what the answer and each of its items hold.

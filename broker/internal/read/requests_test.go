@@ -18,6 +18,9 @@ import (
 const defaultCache = 256 << 20
 
 func TestTailReadsEachObjectOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: reads 10,000 partitions")
+	}
 	for _, partitions := range []int32{1000, 10_000} {
 		t.Run(fmt.Sprint(partitions), func(t *testing.T) {
 			const objects = 6
@@ -39,6 +42,9 @@ func TestTailReadsEachObjectOnce(t *testing.T) {
 }
 
 func TestReplayOfProducedObjectsReadsEachOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: reads three times the cache")
+	}
 	const partitions = 1000
 	for name, c := range map[string]struct{ objects, share, size, consumers int }{
 		"small objects":                    {40, 5, 1000, 3},
@@ -74,6 +80,9 @@ func TestLoneReplayOfASmallPartitionReadsOnlyItsRows(t *testing.T) {
 
 // Each broker leads a third of the partitions, and the rows of the others lie between them.
 func TestReplayOfMergedRowsReadsLittleMoreThanItServes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: reads more than the cache holds")
+	}
 	const partitions = 300
 	for name, step := range map[string]int32{"a third": 3, "all": 1} {
 		h := newHarness(t, 16<<20) // its own, or one case would read from the cache of the other

@@ -132,6 +132,9 @@ func TestBrokersShareTheBudgetOfTheCluster(t *testing.T) {
 }
 
 func TestModestBrokerLeavesTheRestOfItsShare(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates two brokers under load")
+	}
 	t.Parallel()
 	share(t, []uint64{shared, shared}, func(s *sharing) {
 		s.load(0, 8000)
@@ -141,6 +144,9 @@ func TestModestBrokerLeavesTheRestOfItsShare(t *testing.T) {
 }
 
 func TestBrokersMakeRoomForOneOfAnEarlierRelease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates two brokers under load")
+	}
 	t.Parallel()
 	share(t, []uint64{shared, shared - 1}, func(s *sharing) {
 		s.load(0, 8000)

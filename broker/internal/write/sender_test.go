@@ -124,6 +124,9 @@ func (l *inlineWriter) steadyState(t *testing.T, clients ...client) (perSecond, 
 }
 
 func TestWhoGoesThroughTheLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates each kind of producer under load")
+	}
 	for name, test := range map[string]struct {
 		client    client
 		log       bool

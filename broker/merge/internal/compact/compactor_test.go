@@ -273,6 +273,9 @@ func TestNoBatchSpansMoreOffsetsThanItsHeaderCanSay(t *testing.T) {
 }
 
 func TestJoinedBatchesKeepToMaxMessageBytes(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: compacts a log with each codec")
+	}
 	for codec := range uint8(len(mergetest.Compressors)) {
 		w := newCompacted(t, 1, ampleTable, map[string]string{"max.message.bytes": "1000"})
 		for i := range 100 {

@@ -137,6 +137,7 @@ func (s *Server) findEmptyPeers(ctx context.Context) (map[string]string, error) 
 	ctx, cancel := context.WithTimeout(ctx, silentPeerWait)
 	defer cancel()
 	empty := map[string]string{}
+	var silentBefore error
 	for {
 		var silent error
 		for _, p := range c.Peers {
@@ -157,8 +158,10 @@ func (s *Server) findEmptyPeers(ctx context.Context) (map[string]string, error) 
 		if silent == nil {
 			return empty, nil
 		}
-		if sleep.For(ctx, peerRetry) != nil {
-			return nil, silent
+		if ctx.Err() != nil { // the round was cut short, so it may blame a node that responds
+			return nil, cmp.Or(silentBefore, silent)
 		}
+		silentBefore = silent
+		sleep.For(ctx, peerRetry)
 	}
 }

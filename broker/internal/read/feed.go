@@ -72,10 +72,15 @@ func (f *Feed) Seek(to Position) {
 	p.offset = to.Offset
 	p.maxBytes = to.MaxBytes
 	f.limits[to.Log] = to.Limit
-	if to.Report || (to.MaxBytes > 0 && (p.code != 0 || p.offset < p.end())) {
+	// A partition at the end of its log stays inactive, because the notifier activates it when the log changes.
+	hasUnread := p.code != 0 || p.offset < p.end()
+	if to.Report || (hasUnread && to.MaxBytes > 0) {
 		f.consumer.session.activate(p)
 	}
 }
+
+// isPaused reports whether nothing is read of a Feed's partition until its next Position.
+func (p *partition) isPaused() bool { return p.maxBytes == 0 }
 
 // Remove forgets a partition.
 func (f *Feed) Remove(log ops.LogRef) {
@@ -168,7 +173,7 @@ func (f *Feed) lookUp(ctx context.Context, committed bool) (cursors, companions 
 		if p.code == kerr.OffsetOutOfRange.Code { // the caller follows the log start, and waits beyond the end
 			p.code = 0
 		}
-		if p.maxBytes == 0 {
+		if p.isPaused() {
 			p.rows = nil
 		}
 		p.rows = slices.DeleteFunc(p.rows, func(r row) bool { return r.BaseOffset >= f.limits[p.log] })
@@ -213,20 +218,25 @@ func (f *Feed) needsGet(c *cursor) bool {
 func (f *Feed) companionsOf(reading []*cursor) (companions []*cursor) {
 	like := slices.MaxFunc(reading, func(a, b *cursor) int { return cmp.Compare(a.maxBytes, b.maxBytes) })
 	for log, p := range f.partitions {
-		if p.maxBytes == 0 && p.code == 0 && p.offset < p.end() && time.Since(f.lastRead[log]) < readAheadTTL {
+		if f.resumesSoon(p) {
 			companions = append(companions, &cursor{log: log, offset: p.offset, maxBytes: like.maxBytes, isolation: like.isolation})
 		}
 	}
 	return companions
 }
 
+// resumesSoon reports whether a paused partition is worth reading ahead. It has records left, and was read so recently that it
+// probably waits only for the members to take its last batches.
+func (f *Feed) resumesSoon(p *partition) bool {
+	hasRecordsLeft := p.code == 0 && p.offset < p.end()
+	return p.isPaused() && hasRecordsLeft && time.Since(f.lastRead[p.log]) < readAheadTTL
+}
+
 // load starts the reads, and waits until some partition has a result.
 func (f *Feed) load(ctx context.Context, cursors, companions []*cursor, maxBytes int64) {
-	ahead := &f.consumer.ahead
-	active := f.consumer.session.active
 	var starved []*cursor
 	var wanted int64
-	for _, p := range active {
+	for _, p := range f.consumer.session.active {
 		wanted += min(p.available(), int64(p.maxBytes))
 		if !p.waiting.IsZero() && time.Since(p.waiting) >= starveAfter {
 			starved = append(starved, &p.cursor)
@@ -235,21 +245,36 @@ func (f *Feed) load(ctx context.Context, cursors, companions []*cursor, maxBytes
 	if len(companions) > 0 { // which may be far behind, and must not hold up the others
 		starved = append(starved, cursors...)
 	}
-	for try := 0; try == 0 || (try == 1 && f.consumer.reader.relocate(ctx, cursors)); try++ {
+	read := func() {
 		if len(cursors) > 0 {
-			ahead.plan(slices.Concat(cursors, companions), starved, min(wanted, maxBytes))
+			f.consumer.ahead.plan(slices.Concat(cursors, companions), starved, min(wanted, maxBytes))
 		}
+		f.awaitResult(ctx)
+	}
+	read()
+	// A merge may have deleted an object since its rows were looked up. They are read once more, from where they are now. A second
+	// failure is reported, so that an object that is really lost does not hold up the feed.
+	hasRelocatedRows := f.consumer.reader.relocate(ctx, cursors)
+	if hasRelocatedRows {
+		read()
+	}
+}
+
+// awaitResult returns when an active partition has a result, or the wait is interrupted.
+func (f *Feed) awaitResult(ctx context.Context) {
+	ahead := &f.consumer.ahead
+	f.consumer.reader.cache.poll(ahead.pinned)
+	for !slices.ContainsFunc(f.consumer.session.active, (*partition).hasResult) && f.await(ctx, ahead.ready) {
 		f.consumer.reader.cache.poll(ahead.pinned)
-		for !slices.ContainsFunc(active, (*partition).hasResult) && f.await(ctx, ahead.ready) {
-			f.consumer.reader.cache.poll(ahead.pinned)
-		}
 	}
 }
 
 // hasResult is false while the partition's next records are not in memory.
 func (p *partition) hasResult() bool {
 	if len(p.rows) == 0 {
-		return p.code != 0 || p.maxBytes == 0 || p.offset < p.logStart || p.offset >= p.end()
+		// In these cases no read will follow, so the error or the log's offsets are the whole result.
+		isOutsideLog := p.offset < p.logStart || p.offset >= p.end()
+		return p.code != 0 || p.isPaused() || isOutsideLog
 	}
 	content, err := p.rows[0].content()
 	return len(content) > 0 || err != nil
@@ -263,7 +288,9 @@ func (f *Feed) take(maxBytes int64) (portions []Portion, taken int64) {
 			p.rows = nil
 			p.aborted = nil
 		}()
-		if !p.hasResult() || (len(p.rows) > 0 && taken >= max(maxBytes, 1)) {
+		// The first batch is taken whatever the limit, and a result without records needs no room.
+		lacksRoom := len(p.rows) > 0 && taken >= max(maxBytes, 1)
+		if !p.hasResult() || lacksRoom {
 			if p.waiting.IsZero() {
 				p.waiting = time.Now()
 			}
@@ -286,7 +313,9 @@ func (f *Feed) takeFrom(p *partition, maxBytes int64) (portion Portion, bytes in
 		content, err := r.content()
 		if len(content) > 0 {
 			err = r.eachBatch(content, p.offset, func(b placedBatch) bool {
-				if b.offset >= end || (bytes > 0 && bytes+int64(len(b.Batch)) > maxBytes) {
+				// The first batch is exempt, or a partition could never get past one that is larger than the limit.
+				exceedsLimit := bytes > 0 && bytes+int64(len(b.Batch)) > maxBytes
+				if b.offset >= end || exceedsLimit {
 					return false
 				}
 				if b.offset > p.offset { // no batch covers these offsets

@@ -19,7 +19,7 @@ import (
 
 // connection is what the handlers remember of one client's connection. The embedded Conn does the reading and writing, and calls
 // the methods in dispatch.go. It runs handlers on its reader goroutine, and the functions that they return on its writer
-// goroutine. There is no lock here: each field is constant, atomic, or used by one of the two goroutines.
+// goroutine. There is no lock here: each field is constant, safe for concurrent use, or used by one of the two goroutines.
 type connection struct {
 	*clientconn.Conn
 
@@ -39,7 +39,6 @@ type connection struct {
 	upstream     *migration.Producer // nil until a batch is forwarded to the source of a migration; the writer takes its throttle time
 	shares       *share.Connection   // nil before the first request of a share consumer
 	transactions transactionNumbers
-	sequences    sentSequences
 	reads        connectionReads
 	redirects    redirect.Producers
 	forwarder    forwarder
@@ -56,9 +55,9 @@ type connection struct {
 	consumer        *read.Consumer // nil before the first Fetch
 	fetchMembership redirect.Cursor
 	failedEpoch     *store.ProducerEpoch // see withholdRetries
-	rewritten       rewrittenBatches
 
 	// Any goroutine may use these.
+	producers       producerTable
 	openedAt        atomic.Pointer[time.Time]
 	view            atomic.Pointer[cachedView]
 	knownLibrary    atomic.Pointer[clientlib.Library] // nil before ApiVersions

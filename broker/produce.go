@@ -56,8 +56,8 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 			result := &topic.Partitions[j]
 			*result = kmsg.NewProduceResponseTopicPartition()
 			result.Partition = asked.Partitions[j].Partition
-			firstInLine := p.noteSequence(asked, &asked.Partitions[j])
 			batch, problem := p.validate(ctx, asked, &asked.Partitions[j], result)
+			firstInLine := p.noteSequence(asked, &asked.Partitions[j])
 			switch {
 			case problem == nil:
 				batch.FirstInLine = firstInLine

@@ -120,7 +120,35 @@ func (p *produceCall) retryOutdated() {
 	for _, batch := range retries {
 		batch.TransactionNumber = open.numberOf(batch)
 	}
-	p.call.conn.rewritten.write(p.broker.writer, retries)
+	p.rewrite(retries)
+}
+
+// rewrite makes the second attempt of batches, and returns when they have their results.
+func (p *produceCall) rewrite(batches []*write.Batch) {
+	var pending sync.WaitGroup
+	pending.Add(len(batches))
+	results := make([]write.Result, len(batches))
+	copies := make([]*write.Batch, len(batches))
+	for i, batch := range batches {
+		copies[i] = new(*batch)
+		copies[i].Done = func(result write.Result) {
+			results[i] = result
+			pending.Done()
+		}
+	}
+	p.broker.writer.Add(new(write.Sender), copies) // the connection's sender belongs to its reader
+	pending.Wait()
+	for i, batch := range batches {
+		if results[i].Code == 0 {
+			p.call.conn.producers.noteRewritten(producerKeyOf(batch), batch.Records)
+		}
+		batch.Done(results[i])
+	}
+}
+
+// producerKeyOf returns the key of a batch of transaction version 1, whose requests give topics by name.
+func producerKeyOf(batch *write.Batch) producerKey {
+	return producerKey{topic: batch.Topic, partition: batch.Log.Partition, producerID: batch.Records.ProducerID()}
 }
 
 // wasOutdated reports whether only the local state has kept a batch, or the one before it, out of the open transaction.
@@ -128,5 +156,5 @@ func (p *produceCall) wasOutdated(b *provisionalBatch, open *currentTransaction)
 	if b.rejection.Code == kerr.InvalidTxnState.Code {
 		return supersedes(open.numberOf(&b.retry), b.retry.TransactionNumber)
 	}
-	return p.call.conn.rewritten.precede(&b.retry)
+	return p.call.conn.producers.followsRewritten(producerKeyOf(&b.retry), b.retry.Records)
 }

@@ -12,27 +12,13 @@ import (
 // file keeps such errors away from it. A gap gets UNKNOWN_PRODUCER_ID, which makes the library abort and bump its epoch as
 // OUT_OF_ORDER_SEQUENCE_NUMBER does, but is not retried.
 
-// maxSentPartitions bounds the partitions that a connection remembers.
-const maxSentPartitions = 10_000
-
-// sentSequences remembers where the last batch of each partition on a connection ended, whatever its result.
-type sentSequences struct {
-	next       map[sentPartition]int32
-	overflowed bool // it has forgotten them, and so can tell nothing any more
-}
-
-// sentPartition names a partition as the request does, since a batch can be rejected before its topic is found.
-type sentPartition struct {
-	topic     string
-	topicID   store.TopicID
-	partition int32
-}
-
-// noteSequence must see every batch of a request. It reports whether the batch is first in line, which is so unless it continues
+// noteSequence follows the validation of each batch. It reports whether the batch is first in line, which is so unless it continues
 // the last one on this connection. librdkafka retries from the oldest batch on, and awaits all responses of one broker before it
 // sends a partition to another.
+//
+// It must also see the batches that were rejected, of which it reads only the header. Otherwise the successor of one would be first
+// in line, and could be committed ahead of that one's retry.
 func (p *produceCall) noteSequence(topic *kmsg.ProduceRequestTopic, sent *kmsg.ProduceRequestTopicPartition) (firstInLine bool) {
-	s := &p.call.conn.sequences
 	if !p.purges || len(topic.Topic) > maxLoggedName {
 		return false
 	}
@@ -41,17 +27,8 @@ func (p *produceCall) noteSequence(topic *kmsg.ProduceRequestTopic, sent *kmsg.P
 		return false
 	}
 	p.producer = store.ProducerEpoch{ID: batch.ProducerID(), Epoch: batch.ProducerEpoch()}
-	if s.overflowed || len(s.next) == maxSentPartitions {
-		*s = sentSequences{overflowed: true}
-		return false
-	}
-	if s.next == nil {
-		s.next = map[sentPartition]int32{}
-	}
-	key := sentPartition{topic.Topic, topic.TopicID, sent.Partition}
-	expected, known := s.next[key]
-	s.next[key] = batch.NextSequence()
-	return !known || batch.Sequence() != expected
+	key := producerKey{topic: topic.Topic, topicID: topic.TopicID, partition: sent.Partition, producerID: batch.ProducerID()}
+	return p.call.conn.producers.noteSent(key, batch)
 }
 
 // withholdRetries fails for good what follows a permanent error in the same epoch, such as a gap or an oversized batch. The

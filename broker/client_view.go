@@ -3,8 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
@@ -63,11 +62,7 @@ func (b *Broker) trafficClient(ctx context.Context, c *call, rack string) traffi
 
 // relocationFor returns the partitions that the client should take elsewhere. A library that may not tolerate that is left alone.
 func (b *Broker) relocationFor(ctx context.Context, c *call) redirect.Relocation {
-	relocatable := c.conn.library().IsRelocatable()
-	if c.Key() == int16(kmsg.Produce) {
-		relocatable = c.conn.library().RelocatesProducer(c.GetVersion())
-	}
-	if !relocatable && b.brokers.InService() { // a client cannot stay with a broker that leaves
+	if !c.needs(clientlib.Redirect) && b.brokers.InService() { // a client cannot stay with a broker that leaves
 		return redirect.Relocation{}
 	}
 	view := b.viewOf(ctx, c)

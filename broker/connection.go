@@ -44,7 +44,7 @@ type connection struct {
 	forwarder    forwarder
 	admitted     bool // see resetsNewConnection
 	usesLeader   bool // the client has produced or fetched
-	sendsOffsets bool // true from AddOffsetsToTxn to the end of that transaction
+	sendsOffsets bool // see wakeOffsetSender; true from AddOffsetsToTxn to the end of that transaction
 	dismissed    bool // a heartbeat has got NOT_COORDINATOR from a draining broker behind a load balancer
 	resynced     bool // the dismissed member has sent SyncGroup since then
 	prompted     bool // see promptsMetadata
@@ -65,15 +65,7 @@ type connection struct {
 	kept            atomic.Bool                       // a draining broker serves the client instead of redirecting it
 	awaitsHeartbeat atomic.Bool                       // the client is a group member that only a heartbeat can move
 	commits         commitRun                         // see auditOffsets
-	transacts       atomic.Bool                       // the client is a transactional producer of kafkajs
-}
-
-// library returns what is known of the client's library.
-func (c *connection) library() clientlib.Library {
-	if known := c.knownLibrary.Load(); known != nil {
-		return *known
-	}
-	return clientlib.Library{}
+	awaitsProduce   atomic.Bool                       // the client is a transactional producer that only a Produce request can move
 }
 
 // clientAddr returns the client's address, as far as this broker can tell. On a link, that is not the address of the socket's peer.

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -34,8 +33,8 @@ func TestKafkajsIsNotSentToFindItsCoordinatorOnAClosingConnection(t *testing.T) 
 	b := &countedBroker{Broker: pool.brokers[0]}
 	until(t, "both are in service", func() bool { return len(b.brokers.List(t.Context())) == 2 })
 	l := dialLine(t, pool.direct[0])
-	heartbeat := &kmsg.HeartbeatRequest{Version: clientlib.KafkajsHeartbeat, Group: "g", MemberID: "gone"}
-	l.ask(&kmsg.FindCoordinatorRequest{Version: clientlib.KafkajsFindCoordinator, CoordinatorKey: "g"})
+	heartbeat := &kmsg.HeartbeatRequest{Version: kafkajsHeartbeat, Group: "g", MemberID: "gone"}
+	l.ask(&kmsg.FindCoordinatorRequest{Version: kafkajsFindCoordinator, CoordinatorKey: "g"})
 	require.NotZero(t, l.ask(heartbeat).(*kmsg.HeartbeatResponse).ErrorCode)
 	conn := b.connectionOf(l)
 	until(t, "the connection is idle", conn.IsIdle)
@@ -51,7 +50,7 @@ func TestASharedAddressStaysTheSameForKafkajsWhenOneBrokerIsLeft(t *testing.T) {
 	until(t, "both are in service", func() bool { return len(last.brokers.List(t.Context())) == 2 })
 	l := dialLine(t, pool.direct[1])
 	listed := func() []kmsg.MetadataResponseBroker {
-		return l.ask(&kmsg.MetadataRequest{Version: clientlib.KafkajsMetadata}).(*kmsg.MetadataResponse).Brokers
+		return l.ask(&kmsg.MetadataRequest{Version: kafkajsMetadata}).(*kmsg.MetadataResponse).Brokers
 	}
 	before := listed()
 	pool.brokers[0].Withdraw(t.Context())
@@ -64,7 +63,7 @@ func TestADrainingBrokerMakesATransactionalKafkajsAskForMetadata(t *testing.T) {
 	pool := startPool(t, 2, func(_ int, c *Config) { c.AdvertisedAddr, c.DrainTime = "", time.Hour })
 	leaving, l := &countedBroker{Broker: pool.brokers[0]}, dialLine(t, pool.direct[0])
 	find := &kmsg.FindCoordinatorRequest{
-		Version: clientlib.KafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions,
+		Version: kafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions,
 	}
 	coordinator := func() int32 { return l.ask(find).(*kmsg.FindCoordinatorResponse).NodeID }
 	until(t, "both are in service", func() bool { return len(l.brokers()) == 2 })

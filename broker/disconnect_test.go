@@ -6,8 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/cpnode/cpnode/broker/internal/clientlib"
 )
 
 func TestDrainMovesAKafkajsTransactionAtProduce(t *testing.T) {
@@ -15,9 +13,9 @@ func TestDrainMovesAKafkajsTransactionAtProduce(t *testing.T) {
 	pool := startPool(t, 2, func(_ int, c *Config) { c.DrainTime = time.Hour })
 	leaving, other := &countedBroker{Broker: pool.brokers[0]}, dialLine(t, pool.direct[1])
 	find := &kmsg.FindCoordinatorRequest{
-		Version: clientlib.KafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions,
+		Version: kafkajsFindCoordinator, CoordinatorKey: "tx", CoordinatorType: coordinatesTransactions,
 	}
-	p := dialLine(t, pool.direct[0]).initTransactor("tx", protocol{produce: clientlib.KafkajsProduce, offsets: 1, end: 1})
+	p := dialLine(t, pool.direct[0]).initTransactor("tx", protocol{produce: kafkajsProduce, offsets: 1, end: 1})
 	require.NoError(t, p.errorOf(find))
 	leaving.startDrain(t, other)
 	until(t, "it has left", func() bool { return len(pool.brokers[1].brokers.List(t.Context())) == 1 })

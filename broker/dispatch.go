@@ -7,12 +7,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/clientconn"
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/broker/internal/read"
 )
 
 // This file implements clientconn.Handler, through which a connection reaches the API table. The methods that decide about
-// disconnections are in disconnect.go and disconnect_kafkajs.go.
+// disconnections are in disconnect.go and disconnect_balancer.go.
 var _ clientconn.Handler = (*connection)(nil)
 
 // If Response lost one of these methods, the connection would silently treat it as any other response, and never release it.
@@ -29,25 +30,13 @@ func (c *connection) LookupAPI(key int16) (clientconn.API, bool) {
 
 // Admit implements clientconn.Handler. It learns about the client from the request, and may disconnect it.
 func (c *connection) Admit(request kmsg.Request) bool {
-	c.recognizeLibrary(kmsg.Key(request.Key()), request.GetVersion())
+	c.recognizeLibrary(request)
 	if !c.usesLeader && !c.local && c.broker.apis[request.Key()].routing.server == partitionLeader {
 		c.usesLeader = true
 		c.broker.listenerUse.RecordClient(c.listener)
 	}
 	c.moveTransactionalProducer(request)
 	return !c.resetsNewConnection(request)
-}
-
-// recognizeLibrary learns from the version of a request which library the client uses, and how it can be moved.
-func (c *connection) recognizeLibrary(key kmsg.Key, version int16) {
-	library := c.library()
-	if library.Refine(key, version) {
-		c.knownLibrary.Store(new(library))
-	}
-	isMember := key == kmsg.Heartbeat || key == kmsg.SyncGroup // kafkajs and kafka-go each send the same version of the two
-	if isMember && c.forwardedFor == nil && !library.IsSarama() && library.MovesAtHeartbeat(version) {
-		c.awaitsHeartbeat.Store(true)
-	}
 }
 
 // Handle implements clientconn.Handler.
@@ -67,7 +56,7 @@ func (c *connection) Handle(ctx context.Context, r clientconn.Request) clientcon
 	request.lookup.Request = request
 	latency := c.broker.metrics.requests.WithLabelValues(api.name)
 	wait := c.broker.route(ctx, request)
-	c.promptLibrdkafka(request.Request)
+	c.watchTransaction(request.Request)
 	return clientconn.Reply{Wait: wait, Latency: latency}
 }
 
@@ -75,9 +64,7 @@ func (c *connection) Handle(ctx context.Context, r clientconn.Request) clientcon
 func (c *connection) AwaitRoom(ahead *memory.ReadAhead, stop <-chan struct{}) {
 	time.Sleep(time.Until(c.mutedUntil))
 	writer := c.broker.writer
-	// If a write of franz-go blocks for 10 s, it closes the connection and sends everything again, including the records that are
-	// being uploaded. So its few requests in flight are read meanwhile.
-	if writer.IsBehindWith(&c.sender) && c.library().IsFranzGo() {
+	if writer.IsBehindWith(&c.sender) && c.needs(clientlib.ReadAhead) {
 		ahead.Start()
 		defer ahead.Stop()
 	}

@@ -7,7 +7,7 @@
 //
 //	broker.go, startup.go, shutdown.go   the Broker and its parts
 //	listeners.go, dial.go                the opening of connections
-//	connection.go, call.go               what handlers know of one connection, and of one request
+//	connection*.go, call.go              what handlers know of one connection, and of one request
 //	permissions.go, audit.go             authorization and the audit log
 //	forward*.go                          which requests go to another broker, and when
 //	drain.go, disconnect*.go             moving clients to other brokers
@@ -16,7 +16,7 @@
 // The handlers are thin. The work is done in these packages, none of which knows the Broker:
 //
 //	internal/clientconn  one client's connection: frames, logins, throttling, disconnections
-//	internal/clientlib   which library a client uses, and what that tolerates
+//	internal/clientlib   which library a client uses, and which rules that needs
 //	internal/redirect    moves producers and consumers to new leaders
 //	internal/link        the links over which brokers forward requests
 //	internal/write       buffers record batches, uploads them as objects and commits them

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -33,9 +34,8 @@ func (b *Broker) endTxn(ctx context.Context, c *call, r *kmsg.EndTxnRequest) *km
 		response.ErrorCode = b.transactionFailure(c, err)
 		return response
 	}
-	// librdkafka aborts without waiting to hear that the transaction has opened, and takes INVALID_TXN_STATE as fatal. It repeats a
-	// commit until it knows the result, so this abort cannot mean the transaction that was committed last.
-	if ended.Error == ops.InvalidTxnState && !r.Commit && !bumpsEpoch(r) && c.conn.library().IsLibrdkafka() {
+	abortsNothing := ended.Error == ops.InvalidTxnState && !r.Commit && !bumpsEpoch(r)
+	if abortsNothing && c.needs(clientlib.AcceptEmptyAbort) {
 		return response
 	}
 	response.ErrorCode = c.transactionCode(ended.Error)

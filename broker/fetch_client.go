@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/share"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
@@ -109,7 +110,7 @@ func (b *Broker) keepsConsumer(c *call) bool {
 	if !b.isDraining() {
 		return false
 	}
-	if c.conn.library().TakesFetchRedirect(c.GetVersion()) {
+	if c.needs(clientlib.RedirectInDrain) {
 		return b.behindBalancer(c)
 	}
 	c.conn.kept.Store(true)

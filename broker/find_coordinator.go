@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/broker/internal/split"
@@ -75,10 +76,10 @@ func (b *Broker) findCoordinator(ctx context.Context, c *call, r *kmsg.FindCoord
 // unlistedID is in no Metadata response.
 const unlistedID = math.MaxInt32
 
-// promptsMetadata reports whether a draining broker names the coordinator by an unknown ID, once, which makes kafkajs ask for
-// metadata. Its transactional producer asks a random broker of its list before each step, and fails if it draws gone ones too often.
+// promptsMetadata reports whether a draining broker names the coordinator by an unknown ID, once, which makes the client ask for
+// metadata.
 func (b *Broker) promptsMetadata(c *call) bool {
-	if c.conn.prompted || !b.isDraining() || b.behindBalancer(c) || !c.conn.library().IsKafkajsTransaction(c.Request) {
+	if c.conn.prompted || !b.isDraining() || b.behindBalancer(c) || !c.needs(clientlib.PromptMetadata) {
 		return false
 	}
 	c.conn.prompted = true
@@ -122,7 +123,7 @@ func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.
 	for {
 		b.locateGroups(ctx, c, view, groups)
 		unsettled := slices.ContainsFunc(groups, func(g *coordinator) bool { return g.ErrorCode != 0 && g.ErrorMessage == nil })
-		if !unsettled || c.conn.library().IsRelocatable() || time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
+		if !unsettled || c.needs(clientlib.Redirect) || time.Now().After(giveUp) || sleep.For(ctx, followPause) != nil {
 			return view
 		}
 		for _, g := range groups {
@@ -132,13 +133,10 @@ func (b *Broker) claimSettledGroups(ctx context.Context, c *call, view *cluster.
 	}
 }
 
-// locateGroups fills in the node IDs of the coordinators of groups. kafka-go and kafkajs keep asking a broker that has lost the
-// control plane, and kafka-go forgets its member ID after an error. So they are told the broker that the others would choose.
+// locateGroups fills in the node IDs of the coordinators of groups. A client that would keep asking a broker that has lost the control
+// plane is told the coordinator that the others would choose.
 func (b *Broker) locateGroups(ctx context.Context, c *call, view *cluster.View, groups []*coordinator) {
-	library := c.conn.library()
-	asksLikeKafkaGo := c.Key() == int16(kmsg.FindCoordinator) && c.GetVersion() == 0 && !library.IsRelocatable()
-	takesGuess := asksLikeKafkaGo || library.IsKafkaGo() || library.MayBeKafkajs()
-	if !takesGuess || len(view.All) == 0 {
+	if !c.needs(clientlib.GuessCoordinator) || len(view.All) == 0 {
 		b.claimGroups(ctx, view, groups)
 		return
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
@@ -80,7 +81,7 @@ func (b *Broker) returnsToBalancer(c *call) bool {
 	if !b.isDraining() {
 		return true
 	}
-	// kafkajs may send another heartbeat before it rejoins, and must not be disconnected on the FindCoordinator that follows.
+	// A member may send another heartbeat before it rejoins, and must not be disconnected on the FindCoordinator that follows.
 	c.conn.resynced = c.conn.resynced || (c.conn.dismissed && c.Key() == int16(kmsg.SyncGroup))
 	hasRejoined := c.conn.resynced && c.Key() == int16(kmsg.Heartbeat)
 	return b.drainElapsed(balancerNoticesAfter) && (hasRejoined || !c.conn.awaitsHeartbeat.Load())
@@ -152,7 +153,7 @@ func (b *Broker) serveAt(ctx context.Context, c *call, to *cluster.Broker) func(
 			c.conn.DisconnectAfterResponse()
 		}
 		if b.isDraining() && b.behindBalancer(c) { // a coordinator that has joined since does not know this broker's key
-			c.conn.transacts.Store(false) // kafkajs would repeat its TxnOffsetCommit here, and never come to a Produce
+			c.conn.awaitsProduce.Store(false) // the producer would repeat its TxnOffsetCommit here, and never come to a Produce
 			c.conn.DisconnectUnlessUsed(sharedAddressGrace)
 		}
 		return c.api.handle(b, ctx, c)
@@ -180,7 +181,7 @@ func (b *Broker) followGroup(ctx context.Context, c *call) kmsg.Response {
 	forwarder := &c.conn.forwarder
 	forwarder.unreachable = false
 	patience := followFor
-	if c.isFragileRejoin() {
+	if c.Key() == int16(kmsg.JoinGroup) && c.needs(clientlib.FollowGroup) {
 		patience = followRejoinFor
 	}
 	var began time.Time
@@ -210,12 +211,10 @@ func (b *Broker) serveOnce(ctx context.Context, c *call, id string) kmsg.Respons
 
 // dismissesMember reports whether a broker that is leaving responds to a request with NOT_COORDINATOR instead of forwarding it.
 //
-// Behind a load balancer, kafka-go then opens a new connection, so it is dismissed once that leads elsewhere. kafkajs keeps its
-// connection, and is dismissed once before it is disconnected: that may fail a request, and its consumer crashes at the sixth
-// failure since it last rejoined.
+// Behind a load balancer, a member that then opens a new connection is dismissed once that leads elsewhere. One that keeps its
+// connection is dismissed only if the drain waits for it, and only once, so that it has rejoined before it is disconnected.
 func (b *Broker) dismissesMember(c *call) bool {
-	library := c.conn.library()
-	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !library.MovesAtHeartbeat(c.GetVersion()) {
+	if !b.isLeaving() || c.Key() != int16(kmsg.Heartbeat) || !c.needs(clientlib.DismissAtHeartbeat) {
 		return false
 	}
 	switch {
@@ -223,9 +222,9 @@ func (b *Broker) dismissesMember(c *call) bool {
 		return true
 	case !b.isDraining(): // it is sick, and closes the connection
 		return false
-	case library.IsKafkaGo():
+	case c.needs(clientlib.DismissAfterBalancer):
 		return b.drainElapsed(balancerNoticesAfter)
-	case library.IsSarama() || c.conn.dismissed:
+	case !c.needs(clientlib.AwaitHeartbeat) || c.conn.dismissed:
 		return false
 	}
 	c.conn.dismissed = true

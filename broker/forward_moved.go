@@ -3,8 +3,6 @@ package broker
 import (
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
 )
 
@@ -26,7 +24,7 @@ const (
 // needsMovedGroupFollowed reports whether a request is about one group, and its client might not take NOT_COORDINATOR well.
 // Clients that name several groups have just looked for their coordinators.
 func (c *call) needsMovedGroupFollowed() bool {
-	return !c.conn.local && !c.conn.library().IsRelocatable() && len(c.api.routing.groups(c.Request)) == 1
+	return !c.conn.local && !c.needs(clientlib.Redirect) && len(c.api.routing.groups(c.Request)) == 1
 }
 
 // followsGroup reports whether this broker forwards a request to its group's coordinator, whatever address that has.
@@ -35,17 +33,5 @@ func (b *Broker) followsGroup(c *call, id string) bool {
 		return false
 	}
 	mayHaveMoved := b.isLeaving() || b.balancer.HasHandedOver(id) || b.brokers.Membership().AnyLeftWithin(followAfterDepartureFor)
-	return mayHaveMoved || c.isFragileRejoin() || c.isKafkajsOffsetsOfTransaction()
-}
-
-// isKafkajsOffsetsOfTransaction matters because kafkajs does not retry that request. It looks for the coordinator each time.
-func (c *call) isKafkajsOffsetsOfTransaction() bool {
-	return c.Key() == int16(kmsg.TxnOffsetCommit) && c.GetVersion() == clientlib.KafkajsTxnOffsetCommit && c.conn.library().MayBeKafkajs()
-}
-
-// isFragileRejoin recognizes a member of kafka-go that joins again. After any error it would join as a new member, and its group
-// would wait until the session of the old one has timed out.
-func (c *call) isFragileRejoin() bool {
-	join, ok := c.Request.(*kmsg.JoinGroupRequest)
-	return ok && join.MemberID != "" && c.conn.library().IsKafkaGo()
+	return mayHaveMoved || c.needs(clientlib.FollowGroup)
 }

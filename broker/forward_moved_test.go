@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -95,7 +94,7 @@ func TestDrainMovesKafkaGoByAHeartbeatAlone(t *testing.T) {
 	l := dialKafkaGo(t, b.addr)
 	member := l.joinAlone("g")
 	kafkajs := *member
-	kafkajs.Version = clientlib.KafkajsHeartbeat
+	kafkajs.Version = kafkajsHeartbeat
 	slow := dialLine(t, b.addr)
 	require.NoError(t, slow.beat(&kafkajs))
 	quiet := dialWith(t, b.addr, "kgo")
@@ -152,7 +151,7 @@ func TestOffsetsOfAKafkajsTransactionAreFollowedFromAnyBroker(t *testing.T) {
 	b.addTopics(t, 1, 1)
 	dialLine(t, b.addr).joinAlone("g")
 	added, _ := b.addBroker(t)
-	offsets := &kmsg.TxnOffsetCommitRequest{Version: clientlib.KafkajsTxnOffsetCommit, TransactionalID: "x", Group: "g", ProducerID: 1,
+	offsets := &kmsg.TxnOffsetCommitRequest{Version: kafkajsTxnOffsetCommit, TransactionalID: "x", Group: "g", ProducerID: 1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t0", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{}}}}}
 	require.Equal(t, kerr.InvalidProducerIDMapping, added.errorOf(offsets), "only the coordinator looks at the transaction")
 }
@@ -164,7 +163,7 @@ func TestKafkajsRejoinsBeforeItReturnsToTheBalancer(t *testing.T) {
 	b := p.brokers[0]
 	l := dialLine(t, p.direct[0])
 	member := l.joinAlone("g")
-	member.Version = clientlib.KafkajsHeartbeat
+	member.Version = kafkajsHeartbeat
 	require.NoError(t, l.beat(member))
 	b.drainBegan.Store(new(time.Now().Add(-b.config.DrainTime)))
 	b.withdraw()

@@ -14,11 +14,11 @@ import (
 
 // adaptMetadata changes a response for the libraries that would otherwise lose records or fail when a broker leaves.
 func (b *Broker) adaptMetadata(c *call, view *cluster.View, response *kmsg.MetadataResponse) {
-	switch library := c.conn.library(); {
-	case library.NeedsOneLeader(c.GetVersion()):
+	switch {
+	case c.needs(clientlib.NameOneLeader):
 		nameOneLeader(c, view, response)
 		omitSharedRacks(response)
-	case library.IsKafkaGo() && c.GetVersion() >= clientlib.KafkaGoTransportMetadata:
+	case c.needs(clientlib.RenewSharedAddress):
 		b.renewSharedAddresses(response)
 	}
 }
@@ -43,8 +43,7 @@ func nameOneLeader(c *call, view *cluster.View, response *kmsg.MetadataResponse)
 	}
 }
 
-// omitSharedRacks keeps the description of a shared address the same while brokers come and go behind it. After a change kafkajs
-// closes its connections to the address, fails the next request on the new ones, and may end its consumer.
+// omitSharedRacks keeps the description of a shared address the same while brokers come and go behind it.
 func omitSharedRacks(response *kmsg.MetadataResponse) {
 	for i := range response.Brokers {
 		if listed := &response.Brokers[i]; cluster.IsSharedID(listed.NodeID) {
@@ -66,11 +65,8 @@ func ledBy(leader *cluster.Broker, replicas []int32, view *cluster.View) []int32
 	return slices.Insert(replicas, 0, leader.ID)
 }
 
-// renewSharedAddresses makes a Writer of kafka-go reconnect to the load balancer while a broker behind it may be draining.
-//
-// With acks=0, its default, it never reads from its connections, and a load balancer accepts its writes even after their broker
-// has gone. It closes them itself only if Metadata describes their broker differently than before. The rack is the one field
-// that can change without other effects.
+// renewSharedAddresses makes a client reconnect to the load balancer while a broker behind it may be draining. It describes the
+// address differently each time, and the rack is the one field that can change without other effects.
 func (b *Broker) renewSharedAddresses(response *kmsg.MetadataResponse) {
 	membership := b.brokers.Membership()
 	for i := range response.Brokers {

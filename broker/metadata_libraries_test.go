@@ -6,8 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/cpnode/cpnode/broker/internal/clientlib"
 )
 
 // leadersAs returns how many partitions of t0 each broker leads for a client.
@@ -32,7 +30,7 @@ func TestKafkajsAndPlatformaticGetOneLeader(t *testing.T) {
 	})
 	first := dialLine(t, p.direct[0])
 	second := dialLine(t, p.direct[1])
-	for _, version := range []int16{clientlib.KafkajsMetadata, clientlib.PlatformaticMetadata} {
+	for _, version := range []int16{kafkajsMetadata, platformaticMetadata} {
 		clients := map[int32]int{}
 		for i := range 64 {
 			clientID := fmt.Sprint(i, ",diskless_az=z1")
@@ -50,8 +48,8 @@ func TestKafkajsAndPlatformaticGetOneLeader(t *testing.T) {
 		}
 	}
 	require.Len(t, dialWith(t, p.direct[0], "platformatic-kafka").leadersAs("c", 13), 1)
-	require.Len(t, dialWith(t, p.direct[0], "kgo").leadersAs("c", clientlib.PlatformaticMetadata), 4)
-	require.Len(t, dialKafkaGo(t, p.direct[0]).leadersAs("c", clientlib.KafkajsMetadata), 4)
+	require.Len(t, dialWith(t, p.direct[0], "kgo").leadersAs("c", platformaticMetadata), 4)
+	require.Len(t, dialKafkaGo(t, p.direct[0]).leadersAs("c", kafkajsMetadata), 4)
 }
 
 func TestKafkaGoReconnectsToTheBalancerAfterABrokerHasLeft(t *testing.T) {
@@ -59,7 +57,7 @@ func TestKafkaGoReconnectsToTheBalancerAfterABrokerHasLeft(t *testing.T) {
 	p := startPool(t, 2)
 	writer := dialKafkaGo(t, p.direct[1])
 	changes := func(l line) bool {
-		r := &kmsg.MetadataRequest{Version: clientlib.KafkaGoTransportMetadata}
+		r := &kmsg.MetadataRequest{Version: kafkaGoWriterMetadata}
 		before := l.ask(r).(*kmsg.MetadataResponse).Brokers
 		after := l.ask(r).(*kmsg.MetadataResponse).Brokers
 		return before[0].NodeID == after[0].NodeID && text(before[0].Rack) != text(after[0].Rack)

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -58,7 +59,7 @@ func (b *Broker) offsetCommit(ctx context.Context, c *call, r *kmsg.OffsetCommit
 	wait := b.commitOffsets(ctx, commit)
 	return func() kmsg.Response {
 		code, each := wait()
-		if code == kerr.CoordinatorNotAvailable.Code && c.conn.library().RestartsOnUnavailableCoordinator(r.Version) {
+		if code == kerr.CoordinatorNotAvailable.Code && c.needs(clientlib.RejoinAfterFailedCommit) {
 			code = kerr.RebalanceInProgress.Code
 		}
 		for i, to := range results {

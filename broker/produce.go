@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
@@ -40,7 +41,7 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		p.response.ThrottleMillis = c.conn.Charge(q, c.size, b.metrics.produceThrottled)
 	}
 	p.inDrain = b.isDraining()
-	p.purges = r.TransactionID != nil && c.conn.library().IsLibrdkafka()
+	p.purges = c.needs(clientlib.GuardPurges)
 	p.client = b.trafficClient(ctx, c, "")
 	p.rejection = p.checkTransaction()
 	p.updateRedirects(ctx)

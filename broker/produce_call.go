@@ -22,7 +22,7 @@ type produceCall struct {
 	deadline  time.Time
 	rejection *batchError // of all batches
 	inDrain   bool        // it has arrived while the broker drains
-	purges    bool        // it comes from a transactional producer of librdkafka: see produce_purges.go
+	purges    bool        // its producer purges its queues when a transaction fails: see produce_purges.go
 
 	batches      []*write.Batch
 	forwarded    []*write.Batch      // to the source of a migration

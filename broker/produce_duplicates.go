@@ -10,9 +10,9 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// If librdkafka purges a batch that was stored but whose response was lost, it gives the same sequences to records of its next
-// transaction. Their batch then looks like a retry. Kafka acknowledges it without storing it, and the transaction commits without it.
-// The purged batch may even be late, and join that next transaction. Then only its timestamp tells the two apart.
+// A producer that needs clientlib.GuardPurges may give the sequences of a purged batch to records of its next transaction. If the
+// purged batch was stored, their batch looks like a retry, and must not be acknowledged as one. The purged batch may even be late, and
+// join that next transaction. Then only its timestamp tells the two apart.
 
 // duplicateBatches are those of a request that the state has taken for retries.
 type duplicateBatches struct {

@@ -4,17 +4,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/store"
 )
 
-// librdkafka purges its queues when a transaction is aborted or fails. The purged records leave gaps in its sequences. A batch that
-// gets a retriable error after the purge is queued again but never sent, so the application hangs until the batch times out. This
-// file keeps such errors away from it. A gap gets UNKNOWN_PRODUCER_ID, which makes the library abort and bump its epoch as
-// OUT_OF_ORDER_SEQUENCE_NUMBER does, but is not retried.
+// A producer that needs clientlib.GuardPurges purges its queues when a transaction is aborted or fails, which leaves gaps in its
+// sequences. It hangs if a batch gets a retriable error after that, so this file keeps such errors away from it. The writer responds
+// to a gap before a batch that is first in line with UNKNOWN_PRODUCER_ID, which is not retried.
 
 // noteSequence follows the validation of each batch. It reports whether the batch is first in line, which is so unless it continues
-// the last one on this connection. librdkafka retries from the oldest batch on, and awaits all responses of one broker before it
-// sends a partition to another.
+// the last one on this connection. Its producer will then send no earlier batch of the partition again.
 //
 // It must also see the batches that were rejected, of which it reads only the header. Otherwise the successor of one would be first
 // in line, and could be committed ahead of that one's retry.
@@ -43,15 +42,11 @@ func (p *produceCall) withholdRetries() {
 			code := &p.response.Topics[i].Partitions[j].ErrorCode
 			switch {
 			case *code == 0:
-			case !isRetriedByLibrdkafka(*code):
+			case !clientlib.RetriesBatch(*code):
 				conn.failedEpoch = new(p.producer)
 			case conn.failedEpoch != nil && *conn.failedEpoch == p.producer:
 				*code = kerr.UnknownProducerID.Code
 			}
 		}
 	}
-}
-
-func isRetriedByLibrdkafka(code int16) bool {
-	return code == kerr.OutOfOrderSequenceNumber.Code || kerr.IsRetriable(kerr.ErrorForCode(code))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 )
 
@@ -70,7 +71,7 @@ func TestLibrdkafkaMovesToANewBrokerBetweenTransactions(t *testing.T) {
 	p.write(moved)
 	p.finish(true)
 	p.write(moved) // so young a connection would make it back off
-	b.connectionOf(p.line).openedAt.Store(new(time.Now().Add(-backoffResetAfter)))
+	b.connectionOf(p.line).openedAt.Store(new(time.Now().Add(-clientlib.BackoffResetAfter)))
 	p.finish(true)
 	p.requireDisconnected()
 

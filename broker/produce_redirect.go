@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/ops"
@@ -25,9 +26,8 @@ const (
 // updateRedirects precedes the batches of a request, and finds out whether the brokers have changed.
 func (p *produceCall) updateRedirects(ctx context.Context) {
 	b := p.broker
-	conn := p.call.conn
 	relocate := func() redirect.Relocation { return b.relocationFor(ctx, p.call) }
-	conn.redirects.Update(b.brokers.Membership(), conn.library().IsFranzGo(), b.isDraining(), relocate)
+	p.call.conn.redirects.Update(b.brokers.Membership(), p.call.needs(clientlib.RepeatRedirects), b.isDraining(), relocate)
 }
 
 // shouldRedirect reports whether a batch is rejected so that its producer goes to another broker. A draining broker
@@ -42,14 +42,14 @@ func (p *produceCall) shouldRedirect(topic *ops.TopicInfo, partition int32, reco
 		return false
 	case !b.isDraining() || b.brokers.InService():
 		return !p.purges && conn.redirects.Rejects(topic, partition, records)
-	case b.behindBalancer(p.call) || !conn.library().TakesProduceRedirect():
+	case b.behindBalancer(p.call) || !p.call.needs(clientlib.RedirectInDrain):
 		conn.kept.Store(true)
 		return false
 	case p.purges: // moveBetweenTransactions has moved it by then, unless its transaction is long
 		return b.drainElapsed(acceptProduceFraction)
 	case records.ProducerID() < 0:
-		return b.drainElapsed(acceptProduceFraction) && !conn.library().IsFranzGo() // franz-go refreshes metadata when it cannot connect
-	case conn.library().IsFranzGo():
+		return b.drainElapsed(acceptProduceFraction) && !p.call.needs(clientlib.ServePlainProducer)
+	case p.call.needs(clientlib.RepeatRedirects):
 		return conn.redirects.Rejects(topic, partition, records)
 	}
 	return true
@@ -65,7 +65,7 @@ func (p *produceCall) moveByDisconnect() {
 		}
 		return
 	}
-	if !p.call.conn.library().TakesProduceRedirect() { // kafkajs, for one, would fail the request that waits for the throttle
+	if !p.call.needs(clientlib.RedirectInDrain) { // the client might fail the request that waits for the throttle
 		return
 	}
 	p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(drainThrottle.Milliseconds()))

@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 	"github.com/cpnode/cpnode/ops"
@@ -113,7 +112,7 @@ func TestUnknownClientsAreNotRedirected(t *testing.T) {
 	}
 	moved, _ := b.join(t, "")
 	for i, l := range clients {
-		require.NoError(t, l.errorOf(inVersion(clientlib.SaramaKeepsOrder-1, sequenced(moved, int64(10+i), 0))))
+		require.NoError(t, l.errorOf(inVersion(saramaKeepsOrder-1, sequenced(moved, int64(10+i), 0))))
 		require.Zero(t, l.fetchBoth()[moved].ErrorCode)
 	}
 }
@@ -131,7 +130,7 @@ func TestRecentSaramaIsRedirected(t *testing.T) {
 	l := dialWith(t, b.addr, "sarama")
 	require.NoError(t, l.errorOf(sequenced(0, 6, 0)))
 	moved, _ := b.join(t, "")
-	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(inVersion(clientlib.SaramaKeepsOrder, sequenced(moved, 7, 0))))
+	require.Equal(t, kerr.NotLeaderForPartition, l.errorOf(inVersion(saramaKeepsOrder, sequenced(moved, 7, 0))))
 }
 
 func TestBatchBehindARedirectedOneIsRejectedAfterAnotherChange(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/broker/internal/clientconn"
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 )
 
 // closeTimeout bounds how long Close waits for accepted records to be committed.
@@ -62,7 +63,7 @@ func (b *Broker) finishConnections() (err error) {
 
 // isServedDuringDrain reports whether the broker drains, and serves this client although it is out of service.
 func (c *connection) isServedDuringDrain() bool {
-	return c.broker.isDraining() && (c.kept.Load() || !c.library().IsRelocatable())
+	return c.broker.isDraining() && (c.kept.Load() || !c.needs(clientlib.Redirect))
 }
 
 // awaitFinished waits until no more requests are read from the connections that match, at most clientconn.MaxFinishTime.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/errcode"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
@@ -130,7 +131,7 @@ func (b *Broker) addToTransaction(ctx context.Context, c *call, r *ops.AddToTran
 }
 
 // keepsTransactions reports whether a draining broker still coordinates a client's transactions, as any broker can.
-// kafkajs does not retry AddOffsetsToTxn, and looks for its coordinator before each request anyway.
+// A library that is not redirected may not retry AddOffsetsToTxn.
 func (b *Broker) keepsTransactions(c *call) bool {
-	return b.isDraining() && (b.behindBalancer(c) || !c.conn.library().IsRelocatable())
+	return b.isDraining() && (b.behindBalancer(c) || !c.needs(clientlib.Redirect))
 }

@@ -31,6 +31,6 @@ var drainMutations = []mutation.Row{
 		test("./broker/internal/clientconn", "TestRecordsWithoutAcksAreReadWhileEarlierOnesWait")},
 	{"drain: a request without a response is served", "broker/internal/clientconn/disconnect.go",
 		"return c.disconnected.Load() && ", "return false && ", test("./broker", "TestBusyProducerHasAResponseToAllThatIsStored")},
-	{"drain: kafkajs gets several leaders", "broker/internal/clientlib/library.go",
-		"metadataVersion == KafkajsMetadata", "metadataVersion < 0", test("./broker", "TestKafkajsAndPlatformaticGetOneLeader")},
+	{"drain: kafkajs gets several leaders", "broker/internal/clientlib/kafkajs.go",
+		"hasVersion(request, kmsg.Metadata, kafkajsMetadata)", "false", test("./broker", "TestKafkajsAndPlatformaticGetOneLeader")},
 }

@@ -20,8 +20,8 @@ import (
 const (
 	// SettleTime lets a change reach all brokers, so that the client's next Metadata request shows it.
 	SettleTime = 500 * time.Millisecond
-	// RepeatInterval is how often franz-go is redirected again, for up to repeatFor, by when it has been free to ask for
-	// metadata. It is served in between.
+	// RepeatInterval is how often a producer that may ignore a redirect gets another, for up to repeatFor, by when it has been free
+	// to ask for metadata. It is served in between.
 	RepeatInterval = 750 * time.Millisecond
 	repeatFor      = 7 * time.Second
 	// maxRedirected bounds the partitions that a connection remembers. Others move with the client's metadata.
@@ -82,10 +82,10 @@ type batchSequence struct {
 var noSuccessor = batchSequence{producerID: -1}
 
 // Update is called once for each Produce request. It calls relocate if redirects are due: after a settled change of the brokers,
-// and again for franz-go, which may ignore them at first. draining says whether this broker drains.
-func (p *Producers) Update(now cluster.Membership, isFranzGo, draining bool, relocate func() Relocation) {
+// and with repeats also later, for a producer that may ignore them at first. draining says whether this broker drains.
+func (p *Producers) Update(now cluster.Membership, repeats, draining bool, relocate func() Relocation) {
 	switch changed, settled := p.cursor.Advance(now); {
-	case settled || (!changed && isFranzGo && p.isDueAgain(now, draining)):
+	case settled || (!changed && repeats && p.isDueAgain(now, draining)):
 		p.relocation = relocate()
 		p.renewed = time.Now()
 		if p.successors == nil {

@@ -12,9 +12,9 @@ import (
 func TestProducersAreRelocatedOnceAfterAChangeHasSettled(t *testing.T) {
 	var producers Producers
 	relocations := 0
-	update := func(version uint64, age time.Duration, isFranzGo, draining bool) {
+	update := func(version uint64, age time.Duration, repeats, draining bool) {
 		now := cluster.Membership{Version: version, Since: time.Now().Add(-age)}
-		producers.Update(now, isFranzGo, draining, func() Relocation {
+		producers.Update(now, repeats, draining, func() Relocation {
 			relocations++
 			return Relocation{}
 		})
@@ -31,5 +31,5 @@ func TestProducersAreRelocatedOnceAfterAChangeHasSettled(t *testing.T) {
 	update(2, SettleTime, false, true)
 	require.Equal(t, 1, relocations)
 	update(2, SettleTime, true, true)
-	require.Equal(t, 2, relocations, "only franz-go is redirected again")
+	require.Equal(t, 2, relocations, "only a producer that needs it is redirected again")
 }

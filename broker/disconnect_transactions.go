@@ -6,32 +6,26 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/broker/internal/clientlib"
 	"github.com/cpnode/cpnode/broker/internal/redirect"
 )
 
-// When brokers come and go, a coordinator disconnects a transactional producer of librdkafka for two reasons. It does so seldom,
-// because the library doubles its wait with each connection that was short.
+// When brokers come and go, a coordinator disconnects some transactional producers, to move them or to end a hang. It does so seldom,
+// because such a producer waits longer after each connection that was short.
 
-const (
-	// backoffResetAfter is a little more than the default of reconnect.backoff.max.ms. After a connection of that age it does not wait.
-	backoffResetAfter = 11 * time.Second
-	// coordinatorCacheAge is a little more than librdkafka remembers a coordinator by default.
-	coordinatorCacheAge = 20 * time.Minute
-	// maxOffsetSenders bounds the producers that a broker remembers.
-	maxOffsetSenders = 10_000
-)
+// maxOffsetSenders bounds the producers that a broker remembers.
+const maxOffsetSenders = 10_000
 
-// promptLibrdkafka follows each request.
-func (c *connection) promptLibrdkafka(request kmsg.Request) {
-	if !c.library().IsLibrdkafka() {
-		return
-	}
+// watchTransaction follows each request.
+func (c *connection) watchTransaction(request kmsg.Request) {
 	switch request.(type) {
 	case *kmsg.InitProducerIDRequest:
 		c.sendsOffsets = false
 	case *kmsg.EndTxnRequest:
 		c.sendsOffsets = false
-		c.moveBetweenTransactions()
+		if c.needs(clientlib.MoveBetweenTransactions) {
+			c.moveBetweenTransactions()
+		}
 	}
 	if c.sendsOffsets {
 		c.wakeOffsetSender()
@@ -40,31 +34,30 @@ func (c *connection) promptLibrdkafka(request kmsg.Request) {
 
 // expectOffsets follows an AddOffsetsToTxn that has succeeded.
 func (c *connection) expectOffsets(producerID int64) {
-	c.sendsOffsets = true
-	if c.library().IsLibrdkafka() {
+	if c.needs(clientlib.WakeOffsetSender) {
+		c.sendsOffsets = true
 		c.offsetsArrivedAt = c.broker.offsetSenders.begin(producerID)
 	}
 }
 
-// moveBetweenTransactions takes the place of redirects: see produce_purges.go. The disconnection makes the library ask for metadata
-// while no batch is in flight. A broker that has joined can wait for that, but one that drains cannot.
+// moveBetweenTransactions takes the place of redirects. The disconnection makes the producer ask for metadata while no batch is in
+// flight. A broker that has joined can wait for that, but one that drains cannot.
 func (c *connection) moveBetweenTransactions() {
 	now := c.broker.brokers.Membership()
 	if now.Version == c.firstMembership || time.Since(now.Since) < redirect.SettleTime || c.isBalanced() {
 		return
 	}
-	if age := time.Since(*c.openedAt.Load()); age >= backoffResetAfter || now.AnyLeftWithin(age) {
+	if age := time.Since(*c.openedAt.Load()); age >= clientlib.BackoffResetAfter || now.AnyLeftWithin(age) {
 		c.Disconnect()
 	}
 }
 
-// wakeOffsetSender ends a hang. After AddOffsetsToTxn, librdkafka waits for a connection to the group's coordinator that it
-// remembers, for ever if that broker has left. It looks for the present one only when any of its connections changes state.
-// Its offsets go to another broker, so only the end of the transaction shows that it has gone on.
+// wakeOffsetSender disconnects a producer that may be waiting for a group's coordinator that has left. Its offsets go to another
+// broker, so only the end of the transaction shows that it has gone on.
 func (c *connection) wakeOffsetSender() {
-	wait := backoffResetAfter // it is probably just slow, unless its coordinator has crashed
+	wait := clientlib.BackoffResetAfter // it is probably just slow, unless its coordinator has crashed
 	changedAt := c.broker.brokers.Membership().Since
-	if time.Since(changedAt) < coordinatorCacheAge && c.offsetsArrivedAt.Before(changedAt) {
+	if time.Since(changedAt) < clientlib.CoordinatorCacheAge && c.offsetsArrivedAt.Before(changedAt) {
 		wait = idleDisconnectAfter
 	}
 	c.DisconnectUnlessUsed(wait)

@@ -1,0 +1,12 @@
+package clientlib
+
+import "strings"
+
+// javaNeeds has the rules of Apache Kafka's Java client, as seen with 4.4.0.
+func (l Library) javaNeeds(rule Rule) bool {
+	if !strings.HasPrefix(l.name, "apache-kafka-java") {
+		return false
+	}
+	// It goes to another broker without an error in the application.
+	return rule == Redirect || rule == RedirectInDrain
+}

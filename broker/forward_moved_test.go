@@ -200,18 +200,9 @@ func (p *slowOffsets) CommitOffsets(ctx context.Context, r *ops.CommitOffsetsReq
 func TestStoredCommitNeverGetsNotCoordinator(t *testing.T) {
 	t.Parallel()
 	node := startDrainable(t)
-	require.NoError(t, node.Close())
 	plane := &slowOffsets{Embedded: node.embedded, release: make(chan struct{})}
-	config := DefaultConfig()
-	config.NodeID = "slow"
-	config.InitialRebalanceDelay = 0
-	b, err := New(plane, node.bucket, config)
-	require.NoError(t, err)
-	t.Cleanup(func() { b.Close() })
-	listener := listenLocally(t)
-	go b.Serve(listener)
-	until(t, "the broker is in service", b.InService)
-	l := dialWith(t, listener.Addr().String(), "librdkafka")
+	b, addr := startAlone(t, node, plane, node.bucket)
+	l := dialWith(t, addr, "librdkafka")
 	member := l.joinAlone("g")
 	commit := commitOf(member, 1)
 

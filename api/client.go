@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -47,7 +48,12 @@ type ClientConfig struct {
 	TLS *tls.Config
 	// CurrentRootCAs, unless nil, is called for each new connection, and replaces the RootCAs of TLS.
 	CurrentRootCAs func() *x509.CertPool
+
+	networkSetting
 }
+
+// networkSetting lets the simulator replace the network.
+type networkSetting = hostnet.Setting
 
 // DefaultClientConfig returns the default configuration for these endpoints.
 func DefaultClientConfig(endpoints ...string) ClientConfig {
@@ -121,7 +127,7 @@ func NewClient(config ClientConfig) (*Client, error) {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxIdleConns = 0
 		transport.MaxIdleConnsPerHost = maxIdleConns
-		transport.DialContext = (&net.Dialer{Timeout: dialTimeout}).DialContext
+		transport.DialContext = c.dial
 		transport.DialTLSContext = c.dialTLS
 		// net/http does not use DialTLSContext for a connection through a proxy.
 		transport.TLSClientConfig = config.TLS.Clone()
@@ -130,6 +136,12 @@ func NewClient(config ClientConfig) (*Client, error) {
 		}
 	}
 	return c, nil
+}
+
+func (c *Client) dial(ctx context.Context, _, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return hostnet.Of(&c.config).Dial(ctx, addr)
 }
 
 // newClientWith returns a client that sends its requests with the given HTTP client.

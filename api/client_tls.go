@@ -64,7 +64,7 @@ func classifyTLSError(host string, err error) error {
 // dialTLS connects and does the TLS handshake. It reports a failed handshake as a dial error, so that isConnectFailure knows that no
 // request was sent.
 func (c *Client) dialTLS(ctx context.Context, network, addr string) (net.Conn, error) {
-	raw, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, addr)
+	raw, err := c.dial(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}

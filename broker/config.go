@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/internal/zones"
 	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/hostport"
 )
 
@@ -120,7 +121,12 @@ type Config struct {
 	// Logger and Registerer may be nil.
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+
+	networkSetting
 }
+
+// networkSetting lets the simulator replace the network.
+type networkSetting = hostnet.Setting
 
 // DefaultConfig suits an object store that charges for each PUT.
 func DefaultConfig() Config {

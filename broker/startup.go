@@ -21,6 +21,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
 	"github.com/cpnode/cpnode/broker/internal/zones"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/peerlink"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
@@ -42,7 +43,7 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 		logger:      config.Logger,
 		memory:      memory.NewPool(config.MemoryBytes),
 		quotas:      quota.NewLimiters(),
-		peerKey:     peerlink.NewKey(),
+		peerKey:     peerlink.NewKeyOn(hostnet.Of(&config)),
 		advertised:  config.AdvertisedAddr,
 		listeners:   map[net.Listener]struct{}{},
 		connections: map[*connection]struct{}{},

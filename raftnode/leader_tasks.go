@@ -19,9 +19,9 @@ type leaderTasks struct {
 type leaderTask struct {
 	fn         func(context.Context)
 	startedFor *leaderTerm // the last term for which fn was started
-	// runMu is held while fn runs, so that the call for a new term waits until the call for the previous one has
-	// returned. It is not taken under any other lock.
-	runMu sync.Mutex
+	// running has an element while fn runs, so that the call for a new term waits until the call for the previous one has
+	// returned. It is no mutex, because simulated time stands still while a goroutine waits for one.
+	running chan struct{}
 }
 
 func newLeaderTasks(ctx context.Context) *leaderTasks {
@@ -41,7 +41,7 @@ func (n *Node) WhileLeading(fn func(ctx context.Context)) { n.leadership.whileLe
 func (l *leadership) whileLeading(fn func(ctx context.Context)) {
 	l.tasks.mu.Lock()
 	defer l.tasks.mu.Unlock()
-	task := &leaderTask{fn: fn}
+	task := &leaderTask{fn: fn, running: make(chan struct{}, 1)}
 	l.tasks.all = append(l.tasks.all, task)
 	if t := l.current.Load(); t != nil {
 		l.startTask(task, t)
@@ -70,8 +70,8 @@ func (l *leadership) startTask(task *leaderTask, t *leaderTerm) {
 // runTask waits for the task's previous call to return, and then calls it with a context that is cancelled when ctx is
 // or when the node closes.
 func (s *leaderTasks) runTask(task *leaderTask, ctx context.Context) {
-	task.runMu.Lock()
-	defer task.runMu.Unlock()
+	task.running <- struct{}{}
+	defer func() { <-task.running }()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(s.ctx, cancel)()

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
@@ -114,6 +115,7 @@ func (b *Broker) connect() (err error) {
 	if err != nil {
 		return err
 	}
+	hostnet.Set(&b.controlPlane, hostnet.Of(c))
 	if b.client, err = api.NewClient(b.controlPlane); err != nil {
 		return err
 	}

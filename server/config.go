@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
@@ -129,7 +130,12 @@ type Config struct {
 	Registry *prometheus.Registry
 	// Version is the release that the HTTP API reports.
 	Version string
+
+	networkSetting
 }
+
+// networkSetting lets the simulator replace the network.
+type networkSetting = hostnet.Setting
 
 // The default addresses.
 const (

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/ownersocket"
 	"github.com/cpnode/cpnode/internal/tables"
 )
@@ -31,13 +32,20 @@ func (s *Server) startHTTP() error {
 	if s.config.ServesKafka() || s.config.AccessInitiallyOn {
 		server.ReadyWhen(s.Ready)
 	}
-	if l, err := ownersocket.Listen(s.config.Node.DataDir); err != nil { // some file systems have no sockets
-		s.logger.Warn("commands with --data-dir cannot reach this node", "reason", err)
-	} else {
-		go s.serveOrFail(server.ServeOwner, l)
+	if hostnet.Of(&s.config) == hostnet.System { // simulated time stands still while a goroutine waits for a real socket
+		s.serveOwner(server)
 	}
 	s.serveHTTP(server, s.listeners.forHTTP())
 	return nil
+}
+
+func (s *Server) serveOwner(server *api.Server) {
+	l, err := ownersocket.Listen(s.config.Node.DataDir)
+	if err != nil { // some file systems have no sockets
+		s.logger.Warn("commands with --data-dir cannot reach this node", "reason", err)
+		return
+	}
+	go s.serveOrFail(server.ServeOwner, l)
 }
 
 func (h *host) httpConfig() api.ServerConfig {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cpnode/cpnode/broker"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
@@ -140,6 +141,7 @@ func (h *host) runBroker(ctx context.Context, all []*listener, otherBrokers bool
 
 func (h *host) brokerConfig(clusterID string) broker.Config {
 	c := h.config.Kafka
+	hostnet.Set(&c, hostnet.Of(&h.config))
 	c.ClusterID = clusterID
 	c.Policy = h.config.withPrincipalRules(cmp.Or(c.Policy, networkPolicy(h.config.Insecure || h.config.KafkaInsecure)))
 	c.Logger = cmp.Or(c.Logger, h.logger)
@@ -170,7 +172,7 @@ func (h *host) brokerConfig(clusterID string) broker.Config {
 // accepted and reset, after which kafkajs gives up a transaction.
 func (l *listener) awaitReady(ctx context.Context, ready func() error, otherBrokers bool) (net.Listener, error) {
 	if otherBrokers && l.fixedPort && ready() != nil {
-		if resume, err := pauseListening(l.tcp); err == nil {
+		if resume, err := l.tcp.Pause(); err == nil {
 			for ready() != nil && sleep.For(ctx, readyInterval) == nil {
 			}
 			return l.tcp, resume()

@@ -21,7 +21,7 @@ func (l *listener) dialSelf(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, dialSelfTimeout)
 	defer cancel()
 	before := l.accepted.Load()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", l.advertised)
+	conn, err := l.network.Dial(ctx, l.advertised)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/internal/hostnet"
 )
 
 func TestDialSelf(t *testing.T) {
@@ -15,7 +17,7 @@ func TestDialSelf(t *testing.T) {
 	own, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer own.Close()
-	l := &listener{advertised: own.Addr().String()}
+	l := &listener{network: hostnet.System, advertised: own.Addr().String()}
 	go func() {
 		if conn, err := (countingListener{own, &l.accepted}).Accept(); err == nil {
 			conn.Close()

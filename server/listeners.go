@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/hostport"
 	"github.com/cpnode/cpnode/internal/keyfiles"
 	"github.com/cpnode/cpnode/internal/peerlink"
@@ -62,12 +63,13 @@ func (l *listeners) describeKafka() (all []KafkaListener) {
 type listener struct {
 	accepted atomic.Int64 // connections of a Kafka listener, before any handshake
 
-	name           string           // in metrics and the log
-	key            string           // that configures its address
-	secure         bool             // it uses TLS
-	tls            TLS              // if it does
-	protocols      []string         // offered through ALPN
-	tcp            *net.TCPListener // nil if the node does not have this listener
+	name           string   // in metrics and the log
+	key            string   // that configures its address
+	secure         bool     // it uses TLS
+	tls            TLS      // if it does
+	protocols      []string // offered through ALPN
+	network        hostnet.Network
+	tcp            hostnet.Listener // nil if the node does not have this listener
 	fixedPort      bool             // the port was configured, and not picked
 	advertised     string
 	maxConnections int
@@ -177,11 +179,13 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 	if addr == "" {
 		return nil
 	}
-	socket, err := hostport.Listen(addr)
+	l.network = hostnet.Of(&h.config)
+	socket, err := l.network.Listen(addr)
 	if err != nil {
 		return h.listeners.explainAddress(err, key, addr)
 	}
-	l.key, l.tcp = key, socket.(*net.TCPListener)
+	l.key = key
+	l.tcp = socket
 	_, asked, _ := net.SplitHostPort(addr) // it was valid
 	l.fixedPort = asked == strconv.Itoa(l.tcp.Addr().(*net.TCPAddr).Port)
 	if l.advertised = cmp.Or(advertised, socket.Addr().String()); advertised == "" && hostport.Wildcard(l.advertised) {

@@ -24,6 +24,8 @@ import (
 	"math/big"
 	"net"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/hostnet"
 )
 
 // Preface begins a link. It is as long as the header of a TLS record, and is neither that nor the size of a Kafka request.
@@ -43,14 +45,18 @@ type Key struct {
 	// Public is the half that others may know, as text.
 	Public      string
 	certificate tls.Certificate
+	network     hostnet.Network
 }
 
-// NewKey makes a key. Its certificate only carries it: nobody looks at names or dates.
-func NewKey() *Key {
+// NewKey makes a key for the system's network.
+func NewKey() *Key { return NewKeyOn(hostnet.System) }
+
+// NewKeyOn makes the key of a broker that dials on a network. Its certificate only carries it: nobody looks at names or dates.
+func NewKeyOn(network hostnet.Network) *Key {
 	public, private, _ := ed25519.GenerateKey(rand.Reader) // neither call fails with this source and template
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	der, _ := x509.CreateCertificate(rand.Reader, template, template, public, private)
-	return &Key{textOf(public), tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}}
+	return &Key{textOf(public), tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, network}
 }
 
 func textOf(public ed25519.PublicKey) string { return base64.RawURLEncoding.EncodeToString(public) }
@@ -73,7 +79,7 @@ func (k *Key) config(trusts func(public string) bool) *tls.Config {
 func (k *Key) Dial(ctx context.Context, addr, public string, greeting any) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	conn, err := k.network.Dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package server
+package hostnet
 
 import (
 	"net"
@@ -14,10 +14,10 @@ func TestAPausedListenerRefusesConnectionsAndKeepsItsPort(t *testing.T) {
 	t.Parallel()
 	addr, err := loopback.FreeAddr()
 	require.NoError(t, err)
-	l, err := net.Listen("tcp", addr)
+	l, err := System.Listen(addr)
 	require.NoError(t, err)
 	defer l.Close()
-	resume, err := pauseListening(l.(*net.TCPListener))
+	resume, err := l.Pause()
 	require.NoError(t, err)
 	_, err = net.Dial("tcp", addr)
 	require.ErrorIs(t, err, syscall.ECONNREFUSED)

@@ -1,16 +1,14 @@
-package server
+package hostnet
 
 import (
 	"errors"
 	"math"
-	"net"
 
 	"golang.org/x/sys/unix"
 )
 
-// pauseListening makes the kernel refuse connections until resume is called, while the socket keeps its port. Linux keeps
-// only a port that was asked for by its number.
-func pauseListening(l *net.TCPListener) (resume func() error, err error) {
+// Pause implements Listener. Linux keeps only a port that was asked for by its number.
+func (l tcpListener) Pause() (resume func() error, err error) {
 	raw, err := l.SyscallConn()
 	if err != nil {
 		return nil, err

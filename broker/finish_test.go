@@ -149,3 +149,16 @@ func TestDrainDisconnectsAiokafka(t *testing.T) {
 	b.skipDrainTo(keepClientsFraction)
 	l.requireDisconnected()
 }
+
+func TestAWithdrawnBrokerStoresRecordsWithoutAcks(t *testing.T) {
+	t.Parallel()
+	b := startDrainable(t)
+	other, _ := b.addBroker(t)
+	b.Withdraw(t.Context())
+	l := dialLine(t, b.addr) // its producer has no new metadata yet
+	request := inVersion(8, sequenced(0, -1, 0))
+	request.Acks = 0
+	l.send(request)
+	l.requireEnd("only that makes the producer ask for metadata")
+	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
+}

@@ -21,6 +21,8 @@ const (
 	unacknowledgedTimeout = time.Minute
 	// maxProduceTimeout bounds how long one producer can have an upload retried, since later objects wait for it.
 	maxProduceTimeout = 2 * time.Minute
+	// dismissWithin is far more than an inline commit takes.
+	dismissWithin = 2 * time.Second
 	// maxExplained bounds the errors of a response that have a message, which may be much larger than the batch was.
 	maxExplained = 100
 	// produceAbortable is the only version of Produce that is told TRANSACTION_ABORTABLE.
@@ -78,14 +80,15 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
-	if r.Acks == 0 {
-		p.dismissIfOutOfService()
+	respond := p.respond
+	if r.Acks == 0 && b.isOutOfService() {
+		respond = p.dismiss()
 	}
 	if len(schemaResults) == 0 {
-		return p.respond
+		return respond
 	}
 	return func() kmsg.Response {
-		response := p.respond()
+		response := respond()
 		for _, result := range schemaResults {
 			c.auditSchemaRecords(result)
 		}
@@ -93,20 +96,15 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	}
 }
 
-// isRescued reports whether a broker that is out of service still takes the request, because with acks=0 nobody would resend it.
-func (p *produceCall) isRescued() bool {
-	return p.request.Acks == 0 && (p.broker.isClosing() || p.broker.writer.Rescues(&p.call.conn.sender))
-}
-
-// dismissIfOutOfService sends a producer with acks=0 away at once. Until its earlier requests have their results, it would go on
-// sending records that are lost.
-func (p *produceCall) dismissIfOutOfService() {
-	conn := p.call.conn
-	switch {
-	case p.outOfService:
-		conn.Close()
-	case !p.broker.brokers.InService() && p.broker.writer.Rescues(&conn.sender):
-		conn.Disconnect() // what is in transit is still read
+// dismiss is respond for a producer with acks=0 at a broker that is out of service. Only the end of its connection makes it ask for
+// metadata. That comes once its records are stored, and loses none in transit. But if the broker has lost the control plane too, the
+// producer must not go on sending here.
+func (p *produceCall) dismiss() func() kmsg.Response {
+	p.call.conn.Disconnect()
+	stuck := time.AfterFunc(dismissWithin, p.call.conn.Close)
+	return func() kmsg.Response {
+		defer stuck.Stop()
+		return p.respond()
 	}
 }
 
@@ -146,8 +144,7 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	switch {
 	case p.rejection != nil:
 		return nil, p.rejection
-	case !b.brokers.InService() && !b.isDraining() && !p.isRescued():
-		p.outOfService = true
+	case b.isOutOfService() && p.request.Acks != 0: // with acks=0 nobody would send the batch again
 		return nil, &batchError{code: kerr.NotLeaderForPartition.Code}
 	case now.After(p.deadline) || ctx.Err() != nil: // small batches can take long to decompress
 		return nil, &batchError{code: kerr.RequestTimedOut.Code}

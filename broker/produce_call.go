@@ -29,7 +29,6 @@ type produceCall struct {
 	pending      sync.WaitGroup      // batches without a result
 	provisional  *provisionalBatches // nil unless the local state gave the batches their transaction numbers
 	mayNotRetry  bool                // a batch was accepted from a producer that is not idempotent
-	outOfService bool                // a batch was rejected for that reason
 	producer     store.ProducerEpoch // only with purges
 	duplicates   duplicateBatches    // likewise
 	oversized    []oversizedBatch

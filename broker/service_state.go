@@ -10,6 +10,9 @@ import (
 // InService reports whether the broker has a session with the control plane, and so accepts records.
 func (b *Broker) InService() bool { return b.brokers.InService() }
 
+// isOutOfService reports whether the broker turns its clients away. A draining broker has no session either, but still serves some.
+func (b *Broker) isOutOfService() bool { return !b.brokers.InService() && !b.isDraining() }
+
 // ID is the id under which the broker has last registered; 0 before that.
 func (b *Broker) ID() int32 {
 	id, _ := b.brokers.Self()
@@ -22,7 +25,7 @@ func (b *Broker) PrepareWithdraw() (ready bool) { return b.holder.Pause() }
 
 // Withdraw takes the broker out of service until Rejoin. It is for a broker that cannot serve its clients while others can,
 // for example because it has lost the object store. Its pending batches fail with a retriable error, and the others take its
-// partitions and groups. For a planned stop, call Drain instead.
+// partitions and groups. It goes on storing batches with acks=0, as in a drain. For a planned stop, call Drain instead.
 func (b *Broker) Withdraw(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()
@@ -43,7 +46,7 @@ const shedInterval = time.Second
 // stuck fetches.
 func (b *Broker) shedConnections(ctx context.Context) {
 	for wasOut := false; sleep.For(ctx, shedInterval) == nil; {
-		isOut := !b.brokers.InService() && !b.isDraining()
+		isOut := b.isOutOfService()
 		if isOut && (wasOut || b.brokers.Suspended()) {
 			for _, c := range b.openConnections() {
 				if c.isBalanced() {

@@ -55,7 +55,10 @@ func (b *Broker) finishConnections() (err error) {
 	}
 	for c := range b.connections {
 		// A client that the drain has protected from errors must find the connection closed, and not be rejected now.
-		disconnect := c.isServedDuringDrain() && !c.ProducesWithoutAcks()
+		disconnect := c.isServedDuringDrain()
+		if c.ProducesWithoutAcks() { // if it reads at all, it must learn of the end while its records in transit are still stored
+			disconnect = !c.needs(clientlib.StayConnected)
+		}
 		c.Finish(disconnect)
 	}
 	return err

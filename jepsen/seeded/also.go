@@ -34,7 +34,7 @@ func (a also) Catch(ctx context.Context, dir, below string) (caught bool, said s
 func withoutWritersCheck(by tool) mutation.Catcher {
 	return also{
 		overlay.Change{
-			File: "broker/internal/write/writer.go", Old: "validateForCommit(b) != nil", New: "validateForCommit(b) != nil && b == nil",
+			File: "broker/internal/write/request.go", Old: "validateForCommit(b) != nil", New: "validateForCommit(b) != nil && b == nil",
 		}, by,
 	}
 }
@@ -51,5 +51,5 @@ func withoutStableListing(by tool) mutation.Catcher {
 
 // withoutFirstSequenceCheck lets a producer begin in a partition with any sequence, as Apache Kafka does.
 func withoutFirstSequenceCheck(by tool) mutation.Catcher {
-	return also{overlay.Change{File: "broker/internal/write/commit.go", Old: "registered && (again ||", New: "(registered || again ||"}, by}
+	return also{overlay.Change{File: "broker/internal/write/commit.go", Old: "registered && isFirst", New: "(registered || isFirst)"}, by}
 }

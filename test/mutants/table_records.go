@@ -18,7 +18,7 @@ var recordMutations = []mutation.Row{
 		`b.SetCreateTime(found.Max)`, `b.SetCreateTime(b.MaxTimestamp())`, test("./broker", "TestTheLargestTimestampIsTheRecords")},
 	{"produce: a sequence of -1 passes the port", "broker/batch_validation.go",
 		`b.Sequence() < 0:`, `b.Sequence() < -1:`, test("./broker", "TestWhateverThePortAccepts")},
-	{"produce: a batch is not checked alone", "broker/internal/write/writer.go",
+	{"produce: a batch is not checked alone", "broker/internal/write/request.go",
 		`if validateForCommit(b) != nil {`, `if validateForCommit(b) != nil && false {`, test("./broker/internal/write", "TestABatchThatWouldFailACommit")},
 	{"produce: more batches than a commit takes", "broker/internal/write/limits.go",
 		`min(objectBatches, l.Batches, `, `min(objectBatches, `, test("./broker", "TestWhateverThePortAccepts")},

@@ -1,53 +1,14 @@
-// Package write is a broker's write path. A [Writer] buffers the record batches of all connections, uploads them as one object
-// (writer.go, upload.go) and commits it (commit.go). Some batches are written inline, in the commit itself (inline.go,
-// inline_queue.go): small ones, those of topics that ask for it, and those of producers that the object store's latency would
-// hold back (sender.go, held_back.go). route.go keeps each producer in order across these paths. limits.go keeps one producer
-// from getting a shared commit rejected. window.go bounds the uploads on a slow store, and inline_rejected.go and evict.go keep
-// small writes going while it is unavailable. fairness.go and express.go keep a few producers from delaying all others.
 package write
 
 import (
-	"context"
-	"log/slog"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/buffers"
 	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
-
-// Plane is what a Writer needs of the control plane. See also InlinePlane.
-type Plane interface {
-	CommitFile(context.Context, *ops.CommitFileRequest, ...api.Option) (*ops.CommitFileResponse, error)
-}
-
-// Config configures a Writer. The first four fields are those of broker.Config.
-type Config struct {
-	CommitInterval    time.Duration
-	InlineMaxBytes    int
-	InlineRateBytes   int64
-	InlineBudgetBytes int64
-	// Limits are those of the control plane; the zero value limits no commit.
-	Limits ops.Limits
-	// Inline is nil if the control plane takes no records in commits.
-	Inline InlinePlane
-	// RowsPerSecond returns this broker's share of the control plane's row budget; 0 or nil means no limit.
-	RowsPerSecond func() int64
-	// KeyPrefix begins the key of every object.
-	KeyPrefix string
-	// Self returns this broker's id, and whether the control plane assigned it.
-	Self func() (id int32, registered bool)
-	// Uploaded is called with each object before its commit. It must not change the content.
-	Uploaded func(key string, content *buffers.Chain)
-	// SmallCommitted, if set, is told how long each commit of small writes took.
-	SmallCommitted func(time.Duration)
-	Logger         *slog.Logger
-	Registerer     prometheus.Registerer // may be nil
-}
 
 // Batch is a validated record batch that is not committed yet.
 type Batch struct {
@@ -78,26 +39,25 @@ type Batch struct {
 	FirstInLine bool
 	// Deadline is when the producer gives up, and sends the batch again.
 	Deadline time.Time
-	// Done is called once, with the result.
+	// Done is called once, with the result. The writer's lock is held meanwhile.
 	Done func(Result)
 
-	sender      *Sender
-	forceInline bool   // its topic or its held-back producer makes it inline, whatever the traffic
-	tiny        bool   // its request has at most tinyRequest bytes
-	quiet       bool   // its sender adds little to the rate of small batches
-	steady      bool   // its sender is quiet, and has been sending for a while
-	ownRoute    bool   // it has acks=0, and was taken out of the route that such batches share
-	senderBytes int    // that its sender had pending, with its request
-	serial      uint64 // numbers the batches in the order in which they were added
-	request     uint64 // the serial of the first batch of its request
-	added       time.Time
-	inOutage    bool // uploads were failing when it was added
-	route       *route
-	object      *object // nil if it is inline
-	evicted     bool    // it got its result, or was dispatched again, while its object was pending
-	// session ends when the writer is suspended or closed. The batch is neither uploaded nor committed after that.
-	session context.Context
+	request *request
+	serial  uint64 // numbers the batches in the order in which they were added
+
+	// These need the writer's mu.
+	state  state
+	route  *route
+	buffer *buffer // nil unless it is buffered or committing
+	// needsObject says that it had no faster path at its arrival. That holds while it waits: otherwise the overflow of a full inline queue
+	// would only ever wait for room in that queue.
+	needsObject bool
 }
+
+func (b *Batch) isIdempotent() bool { return b.Records.ProducerID() >= 0 }
+
+// keepFrame keeps the frame from ever being reused. It is for a batch that leaves a buffer whose content may still have to be copied.
+func (b *Batch) keepFrame() { b.Frame.Hold() }
 
 // Result is the outcome of a batch.
 type Result struct {

@@ -60,7 +60,7 @@ func TestObjectIsCopiedOnlyIfItsRequestsHaveMuchElse(t *testing.T) {
 		frame := buffers.New(requestBytes)
 		records := frame.Bytes()[100:][:batchBytes]
 		records[0] = 7
-		o := &object{}
+		o := &buffer{}
 		o.add(&Batch{Records: records, Frame: frame})
 		content := o.content(o.layOut()).Range(0, batchBytes)
 		require.Equal(t, [][]byte{records}, content)

@@ -47,21 +47,21 @@ func (s *Sender) isStalled() bool { return s.window[0].lastSerial > s.lastCommit
 // endRequest closes the open object if more records are not worth waiting for. It needs mu.
 func (w *Writer) endRequest(s *Sender, bytes int, now time.Time) {
 	s.window.add(sentRequest{w.lastSerial, bytes, now})
-	o := w.open
+	o := w.objects.open
 	if o == nil {
 		return
 	}
 	if o.bytes >= w.uploader.window.objectBytes() {
-		w.closeObject()
+		w.closeObject(&w.objects)
 		return
 	}
 	isWorthPut := o.bytes >= stalledBytes || (o.bytes >= backlogBytes && s.window.showsBacklog())
 	if !isWorthPut {
 		return
 	}
-	keepsUp := w.inFlight < maxInFlight && w.interval() == w.config.CommitInterval // the store and the control plane
-	maySend := func(b *Batch) bool { return !b.sender.isStalled() }
+	keepsUp := w.objects.inFlight < maxInFlight && w.interval() == w.config.CommitInterval // the store and the control plane
+	maySend := func(b *Batch) bool { return !b.request.sender.isStalled() }
 	if keepsUp && s.isStalled() && !slices.ContainsFunc(o.batches, maySend) {
-		w.closeObject()
+		w.closeObject(&w.objects)
 	}
 }

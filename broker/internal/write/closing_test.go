@@ -40,7 +40,7 @@ func TestObjectsCloseEarlyOnlyIfFullOrStalled(t *testing.T) {
 			}
 			synctest.Wait()
 			require.Equal(t, c.closed, w.store.puts, name)
-			require.Equal(t, c.closed == 0 || len(c.requests) == 1, w.open != nil, name)
+			require.Equal(t, c.closed == 0 || len(c.requests) == 1, w.objects.open != nil, name)
 			w.Close(t.Context())
 		})
 	}
@@ -60,7 +60,7 @@ func TestSmallObjectsCloseEarlyOnlyForABacklog(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWritten()
 			w.store.takes = func(int) time.Duration { return time.Second }
-			w.lastClosed = time.Now()
+			w.objects.lastClosed = time.Now()
 			var sender Sender
 			for _, kibibytes := range c.kibibytes {
 				time.Sleep(c.linger)

@@ -60,6 +60,6 @@ func TestALightProducerPassesTheQueueOfAnOverloadInOrder(t *testing.T) {
 
 func TestABatchWithoutAcksGetsNoExpressObject(t *testing.T) {
 	w := newBulkWriter(defaultBudget)
-	require.True(t, w.isLight(&Batch{senderBytes: 1}))
-	require.False(t, w.isLight(&Batch{senderBytes: 1, Unacknowledged: true}))
+	require.True(t, w.isLight(&Batch{request: &request{senderBytes: 1}}))
+	require.False(t, w.isLight(&Batch{request: &request{senderBytes: 1}, Unacknowledged: true}))
 }

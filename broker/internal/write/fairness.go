@@ -22,11 +22,11 @@ const (
 	allQuietDivisor = 2
 )
 
-// notePending counts a batch that was accepted (1), or that has its result (-1). It needs mu.
-func (w *Writer) notePending(b *Batch, change int64) {
+// countPending counts a batch that was accepted (1), or that has its result (-1). It needs mu.
+func (w *Writer) countPending(b *Batch, change int64) {
 	w.pendingBatches.Add(change)
-	b.sender.pendingBatches.Add(change)
-	b.sender.pendingBytes += int(change) * len(b.Records)
+	b.request.sender.pendingBatches.Add(change)
+	b.request.sender.pendingBytes += int(change) * len(b.Records)
 }
 
 // addsToBacklog reports whether a sender must wait for commits. It needs no lock.
@@ -35,12 +35,12 @@ func (w *Writer) addsToBacklog(s *Sender) bool {
 }
 
 // isQuiet reports whether a sender stays quiet with a request of so many bytes. It needs the writer's mu, as countSmall does.
-func (path *inlinePath) isQuiet(s *Sender, bytes int, now time.Time) bool {
+func (inline *inlinePath) isQuiet(s *Sender, bytes int, now time.Time) bool {
 	s.small.add(0, now)
 	if s.small.sum == 0 {
 		s.smallSince = now
 	}
-	return (s.small.sum+int64(bytes))/rateSeconds < path.rate.limit/quietDivisor
+	return (s.small.sum+int64(bytes))/rateSeconds < inline.rate.limit/quietDivisor
 }
 
 // isSteady reports whether a sender has been sending for the rate's whole window. Until then a busy one also looks quiet, so many
@@ -50,18 +50,18 @@ func (s *Sender) isSteady(now time.Time) bool {
 }
 
 // countSmall adds a small batch to the rates that decide whether such batches go inline.
-func (path *inlinePath) countSmall(b *Batch, now time.Time) {
-	b.sender.small.add(len(b.Records), now)
-	path.rate.add(len(b.Records), now)
-	if b.quiet {
-		path.quietRate.add(len(b.Records), now)
+func (inline *inlinePath) countSmall(b *Batch, now time.Time) {
+	b.request.sender.small.add(len(b.Records), now)
+	inline.rate.add(len(b.Records), now)
+	if b.request.quiet {
+		inline.quietRate.add(len(b.Records), now)
 	}
-	if b.steady {
-		path.steadyRate.add(len(b.Records), now)
+	if b.request.steady {
+		inline.steadyRate.add(len(b.Records), now)
 	}
 }
 
 // hasRateFor reports whether the rate of small batches lets one go inline.
-func (path *inlinePath) hasRateFor(b *Batch) bool {
-	return !path.rate.high || (b.quiet && !path.quietRate.high) || (b.steady && !path.steadyRate.high)
+func (inline *inlinePath) hasRateFor(b *Batch) bool {
+	return !inline.rate.high || (b.request.quiet && !inline.quietRate.high) || (b.request.steady && !inline.steadyRate.high)
 }

@@ -43,74 +43,69 @@ type inlinePath struct {
 
 	// These need the writer's mu.
 	small, bulk inlineQueue
-	rate        rate // of the small batches without forceInline, whether they go inline or not
+	rate        rate // of the small batches that need not go inline, whether they go inline or not
 	quietRate   rate // of those of them whose senders are quiet
 	steadyRate  rate // of those of the quiet ones whose senders are steady too
 }
 
 func newInlinePath(config *Config) *inlinePath {
-	path := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
-	path.quietRate = rate{limit: config.InlineRateBytes / allQuietDivisor, began: path.rate.began}
-	path.steadyRate = path.quietRate
-	if path.plane = config.Inline; path.plane == nil {
-		return path
+	inline := &inlinePath{rate: rate{limit: config.InlineRateBytes, began: time.Now()}, rejectionLog: lograte.Lines{For: time.Minute}}
+	inline.quietRate = rate{limit: config.InlineRateBytes / allQuietDivisor, began: inline.rate.began}
+	inline.steadyRate = inline.quietRate
+	if inline.plane = config.Inline; inline.plane == nil {
+		return inline
 	}
-	s := path.plane.Settings()
+	s := inline.plane.Settings()
 	if s.InlineBytes == 0 || config.InlineMaxBytes == 0 {
-		return path
+		return inline
 	}
 	room := entryRoom(s.Limits)
-	path.retryWindow = min(maxRetryWindow, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
-	path.small = inlineQueue{
-		maxBytes: config.InlineMaxBytes, entryRoom: room, maxBuffers: smallBuffers, interval: min(inlineInterval, config.CommitInterval),
+	inline.retryWindow = min(maxRetryWindow, time.Duration(s.ForgottenKeyRetentionMs)*time.Millisecond/2)
+	inline.small = inlineQueue{
+		path: pathSmall, maxBytes: config.InlineMaxBytes, entryRoom: room, maxBuffers: smallBuffers,
+		interval: min(inlineInterval, config.CommitInterval),
 	}
-	path.bulk = inlineQueue{
-		maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers, interval: min(bulkInterval, config.CommitInterval),
+	inline.bulk = inlineQueue{
+		path: pathBulk, maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers,
+		interval: min(bulkInterval, config.CommitInterval),
 	}
-	path.small.refill.arrived = make(chan struct{}, 1)
-	path.bulk.refill.arrived = make(chan struct{}, 1)
-	return path
+	inline.small.refill.arrived = make(chan struct{}, 1)
+	inline.bulk.refill.arrived = make(chan struct{}, 1)
+	return inline
 }
 
 // hasLevel reports whether every node follows the rules of a feature level.
-func (path *inlinePath) hasLevel(level uint64) bool {
-	return path.plane != nil && path.plane.FeatureLevel() >= level
+func (inline *inlinePath) hasLevel(level uint64) bool {
+	return inline.plane != nil && inline.plane.FeatureLevel() >= level
 }
 
 // isSmall reports whether a batch goes inline as long as the rate of small batches is low.
-func (path *inlinePath) isSmall(b *Batch) bool {
-	return b.Latency != ops.LatencyBucket && len(b.Records) <= path.small.maxBytes
+func (inline *inlinePath) isSmall(b *Batch) bool {
+	return b.Latency != ops.LatencyBucket && len(b.Records) <= inline.small.maxBytes
 }
 
 // canForceInline reports whether a batch can go inline regardless of that rate.
-func (path *inlinePath) canForceInline(b *Batch) bool {
-	return b.Latency != ops.LatencyBucket && path.bulk.fitsEntry(len(b.Records), b.weight()) && path.hasLevel(ops.BulkLevel)
+func (inline *inlinePath) canForceInline(b *Batch) bool {
+	return b.Latency != ops.LatencyBucket && inline.bulk.fitsEntry(len(b.Records), b.weight()) && inline.hasLevel(ops.BulkLevel)
 }
 
-// queueFor returns the queue for a batch, or nil if the batch belongs in an object.
-func (path *inlinePath) queueFor(b *Batch, p *route, now time.Time) *inlineQueue {
-	q := &path.small
-	switch {
-	case b.forceInline && (!b.tiny || !path.isSmall(b) || len(path.small.buffers) > 1):
-		q = &path.bulk
-	case !b.forceInline && (!path.isSmall(b) || !path.hasRateFor(b) || !path.hasLevel(ops.InlineLevel)):
-		return nil
-	case p.inline > 0: // a small batch joins the queue that its route already uses
-		q = p.queue
+// takesAsSmall reports whether a batch goes inline because it is small.
+func (inline *inlinePath) takesAsSmall(b *Batch) bool {
+	return inline.isSmall(b) && inline.hasRateFor(b) && inline.hasLevel(ops.InlineLevel)
+}
+
+// queueOf returns nil for a path through the object store.
+func (inline *inlinePath) queueOf(p path) *inlineQueue {
+	switch p {
+	case pathSmall:
+		return &inline.small
+	case pathBulk:
+		return &inline.bulk
 	}
-	if q == nil || !q.accepts(b, now) {
-		return nil
-	}
-	return q
+	return nil
 }
 
 // isInlineRejection reports whether a commit failed for its inline bytes, so that it may succeed with an object.
 func isInlineRejection(err error) bool {
 	return ops.HasCode(err, ops.InlineRefused, ops.UnsupportedFeatureLevel, ops.RequestTooLarge, ops.ObjectKeyFenced)
-}
-
-// fence fences a key, and reports whether no commit of it was applied. If so, none ever will be.
-func (c *committer) fence(ctx context.Context, key string) bool {
-	response, err := c.writer.inline.plane.IsSafeToDeleteFile(ctx, &ops.IsSafeToDeleteFileRequest{ObjectKey: key, Fence: true})
-	return err == nil && response.Safe
 }

@@ -9,23 +9,26 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
+// reservedCommitBytes is the largest commit for which the control plane keeps a part of inline.max.bytes.
+const reservedCommitBytes = 8 << 10
+
 // inlineQueue is a FIFO queue of buffers that are committed inline, one at a time. The zero value accepts no batch.
 type inlineQueue struct {
+	path       path
 	maxBytes   int // of a buffer, unless it has one batch only
 	entryRoom  int // bytes that a log entry has for records and their batches
 	maxBuffers int
 	interval   time.Duration // between two commits, unless a full buffer waits
 
-	next       time.Time // earliest time of the next commit; used only by sendInline
-	compressor compression.Compressor
+	compressor compression.Compressor // used only by sendInline
 
 	// These need the writer's mu.
-	buffers []*object // not sent yet
+	buffers []*buffer // not sent yet
+	next    time.Time // the earliest time of the next commit
 	refill  refill
 	// For rejectionPause after rejectedAt the queue accepts nothing, and after limitedAt only what fits reservedCommitBytes.
 	rejectedAt, limitedAt time.Time
-	lastFallback          <-chan struct{} // the done channel of the newest object of rejected batches
-	running               bool            // sendInline is running
+	running               bool // sendInline is running
 }
 
 func (q *inlineQueue) isLimited() bool {
@@ -44,29 +47,26 @@ func (q *inlineQueue) fitsEntry(bytes, weight int) bool {
 	return bytes+weight*entryBatchBytes <= q.entryRoom
 }
 
-// addInline adds a batch to a queue, and reports whether there was room. It needs mu.
-func (w *Writer) addInline(q *inlineQueue, b *Batch) bool {
+// hasQueueRoom needs mu, as inlineBufferFor and fitsLastBuffer do.
+func (w *Writer) hasQueueRoom(q *inlineQueue, b *Batch) bool {
 	room := q.maxBuffers
 	if q.isLimited() { // the same bytes take more buffers
 		room *= max(q.maxBytes/reservedCommitBytes, 1)
 	}
-	if len(q.buffers) >= room && !w.fitsLastBuffer(q, b) {
-		return false
+	return len(q.buffers) < room || w.fitsLastBuffer(q, b)
+}
+
+// inlineBufferFor returns the last buffer of a queue, which is a new one unless there is room for a batch.
+func (w *Writer) inlineBufferFor(q *inlineQueue, b *Batch) *buffer {
+	if !w.fitsLastBuffer(q, b) {
+		q.buffers = append(q.buffers, w.newBuffer(q.path))
 	}
-	w.appendInline(q, b)
 	wake.One(q.refill.arrived)
 	if !q.running {
 		q.running = true
 		go w.sendInline(q)
 	}
-	return true
-}
-
-func (w *Writer) appendInline(q *inlineQueue, b *Batch) {
-	if !w.fitsLastBuffer(q, b) {
-		q.buffers = append(q.buffers, &object{key: w.nextKey(), inline: true, done: make(chan struct{})})
-	}
-	q.buffers[len(q.buffers)-1].add(b)
+	return q.buffers[len(q.buffers)-1]
 }
 
 func (w *Writer) fitsLastBuffer(q *inlineQueue, b *Batch) bool {
@@ -77,86 +77,99 @@ func (w *Writer) fitsLastBuffer(q *inlineQueue, b *Batch) bool {
 	if q.isLimited() {
 		maxBytes = min(maxBytes, reservedCommitBytes)
 	}
-	o := q.buffers[len(q.buffers)-1]
-	return w.hasRoom(o, b, maxBytes) && q.fitsEntry(o.bytes+len(b.Records), o.weight+b.weight())
+	buf := q.buffers[len(q.buffers)-1]
+	return w.hasRoom(buf, b, maxBytes) && q.fitsEntry(buf.bytes+len(b.Records), buf.weight+b.weight())
 }
 
 // sendInline commits buffers until the queue is empty.
 func (w *Writer) sendInline(q *inlineQueue) {
-	for more := true; more; {
-		time.Sleep(time.Until(q.next))
-		w.mu.Lock()
-		w.awaitRefill(q)
-		o := q.popBuffer()
-		w.mu.Unlock()
+	for buf := w.nextInlineBuffer(q); buf != nil; buf = w.nextInlineBuffer(q) {
 		began := time.Now()
-		q.next = began.Add(q.interval)
-		w.writeInline(q, o)
-		if q == &w.inline.small && w.config.SmallCommitted != nil {
-			w.config.SmallCommitted(time.Since(began))
+		placed := buf.layOut()
+		body := make([]byte, buf.bytes) // the Raft log keeps it
+		copyBatches(body, placed)
+		outcome := w.commit(w.inlineFile(q, buf, body), placed)
+		took := time.Since(began)
+		if q.path == pathSmall && w.config.SmallCommitted != nil {
+			w.config.SmallCommitted(took)
 		}
-		more = w.completeBuffer(q, o, time.Since(began))
+		w.update(func() {
+			q.refill.expect(buf, took)
+			if isInlineRejection(outcome.err) {
+				w.rerouteRejected(q, buf, outcome.err)
+			} else {
+				w.conclude(outcome)
+			}
+			q.next = began.Add(q.interval)
+		})
 	}
 }
 
-// completeBuffer completes a buffer, and reports whether another one waits.
-func (w *Writer) completeBuffer(q *inlineQueue, o *object, commitTime time.Duration) (more bool) {
+// nextInlineBuffer closes and returns the first buffer of a queue when its commit is due. It returns nil if the queue is empty, and
+// sendInline must then end.
+func (w *Writer) nextInlineBuffer(q *inlineQueue) *buffer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	q.refill.expect(o, commitTime)
-	for _, b := range o.batches {
-		b.sender.lastInline = max(b.sender.lastInline, b.serial)
+	hasBacklog := q.path == pathBulk && len(q.buffers) > 1
+	if wait := time.Until(q.next); wait > 0 && len(q.buffers) > 0 && !hasBacklog {
+		w.mu.Unlock()
+		time.Sleep(wait)
+		w.mu.Lock()
 	}
-	w.complete(o)
-	if q == &w.inline.bulk && len(q.buffers) > 1 {
-		q.next = time.Time{}
+	w.awaitRefill(q)
+	if len(q.buffers) == 0 {
+		q.running = false
+		return nil
 	}
-	q.running = len(q.buffers) > 0
-	return q.running
-}
-
-func (q *inlineQueue) popBuffer() *object {
-	o := q.buffers[0]
+	buf := q.buffers[0]
 	q.buffers = slices.Delete(q.buffers, 0, 1)
-	return o
+	buf.isClosed = true
+	return buf
 }
 
-// writeInline commits a buffer. Afterwards all batches that are still in it have their results.
-func (w *Writer) writeInline(q *inlineQueue, o *object) {
-	placed := o.layOut()
-	body := make([]byte, o.bytes) // the Raft log keeps it
-	copyBatches(body, placed)
-	left, rejection := w.committer.commit(w.inlineFile(q, o, body), placed)
-	if rejection == nil {
-		return
-	}
+// rerouteRejected finds another path for the batches of a rejected buffer, and for all that are queued behind it. It needs mu.
+//
+// The control plane rejects inline bytes above all when it holds too many, which happens while the object store is unavailable. It then
+// still takes commits of up to reservedCommitBytes, so the batches that fit such a commit return to the small queue.
+func (w *Writer) rerouteRejected(q *inlineQueue, rejected *buffer, rejection error) {
 	w.metrics.inlineRefused.Inc()
 	w.inline.rejectionLog.Say("", func() {
 		w.logger.Warn("kafka: inline writes are unavailable; small writes are using the object store", "reason", rejection)
 	})
-	w.reroute(q, o, left, rejection)
+	if rejected.bytes > reservedCommitBytes && q.path == pathSmall && ops.HasCode(rejection, ops.InlineRefused) {
+		q.limitedAt = time.Now()
+	} else {
+		q.rejectedAt = time.Now()
+	}
+	pending := rejected.remaining()
+	for _, buf := range q.buffers {
+		pending = append(pending, buf.batches...)
+	}
+	for _, r := range routesOf(pending) {
+		w.reroute(r)
+	}
 }
 
 // inlineFile compresses a buffer where that pays. The nodes store it compressed.
-func (w *Writer) inlineFile(q *inlineQueue, o *object, body []byte) file {
-	f := file{key: o.key, size: int64(len(body)), bytes: body}
-	if !w.inline.hasLevel(ops.InlineCompressionLevel) || o.mostlyCompressed() {
+func (w *Writer) inlineFile(q *inlineQueue, buf *buffer, body []byte) file {
+	f := file{buffer: buf, inlineBytes: body}
+	if !w.inline.hasLevel(ops.InlineCompressionLevel) || buf.mostlyCompressed() {
 		return f
 	}
 	if compressed, ok := q.compressor.Compress(body); ok {
-		f.bytes = compressed
+		f.inlineBytes = compressed
 		f.compression = compression.Name
 	}
 	return f
 }
 
 // mostlyCompressed reports whether producers have compressed over three quarters of the bytes.
-func (o *object) mostlyCompressed() bool {
+func (buf *buffer) mostlyCompressed() bool {
 	compressed := 0
-	for _, b := range o.batches {
+	for _, b := range buf.batches {
 		if b.Records.IsCompressed() {
 			compressed += len(b.Records)
 		}
 	}
-	return 4*compressed > 3*o.bytes
+	return 4*compressed > 3*buf.bytes
 }

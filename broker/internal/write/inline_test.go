@@ -295,8 +295,9 @@ func TestASickBrokerStoresItsRecordsWithoutAcksInline(t *testing.T) {
 			time.Sleep(waited)
 			l.Suspend()
 			l.send(0, largeBatch) // it has waited in the socket
-			require.False(t, l.Rescues(new(Sender)), "a new connection has no backlog")
-			time.Sleep(rescueTime)
+			time.Sleep(time.Minute)
+			l.send(0, largeBatch) // its producer has not refreshed its metadata
+			time.Sleep(time.Second)
 			l.verify(t)
 		})
 	}

@@ -13,11 +13,11 @@ type placedBatch struct {
 	at int64
 }
 
-// layOut places the batches in the object. Those of a partition are contiguous and in arrival order, so that the control plane
+// layOut places the content of a closed buffer. Those of a partition are contiguous and in arrival order, so that the control plane
 // stores one row for them and a reader needs one range.
-func (o *object) layOut() []placedBatch {
-	placed := make([]placedBatch, len(o.batches))
-	for i, b := range o.batches {
+func (buf *buffer) layOut() []placedBatch {
+	placed := make([]placedBatch, len(buf.batches))
+	for i, b := range buf.batches {
 		placed[i].Batch = b
 	}
 	slices.SortFunc(placed, func(x, y placedBatch) int { return cmp.Or(x.Log.Compare(y.Log), cmp.Compare(x.serial, y.serial)) })
@@ -31,7 +31,7 @@ func (o *object) layOut() []placedBatch {
 
 // content returns the bytes of an object that is laid out. Its batches stay in their requests, unless the read cache would then keep
 // a quarter more than the object, as with tiny batches or with requests whose other batches went inline.
-func (o *object) content(placed []placedBatch) *buffers.Chain {
+func (buf *buffer) content(placed []placedBatch) *buffers.Chain {
 	if !slices.ContainsFunc(placed, func(b placedBatch) bool { return b.Frame == nil }) {
 		chain := buffers.NewChain()
 		for _, b := range placed {
@@ -42,7 +42,7 @@ func (o *object) content(placed []placedBatch) *buffers.Chain {
 		}
 		chain.Release()
 	}
-	body := buffers.New(o.bytes)
+	body := buffers.New(buf.bytes)
 	copyBatches(body.Bytes(), placed)
 	return body.Chain()
 }

@@ -1,86 +1,93 @@
 package write
 
 import (
-	"context"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 )
+
+// A broker leaves by a drain, or because it is taken out of service. In both cases a producer that waits for a response can send its
+// batch again to another broker, and one with acks=0 cannot. So the writer goes on storing the batches with acks=0. It stores them
+// inline, because the object store may be the reason for leaving, and because their producer's next records could overtake an upload at
+// another broker.
 
 // PrepareToLeave is for a broker that drains. Its batches no longer wait for a store that fails.
 func (w *Writer) PrepareToLeave() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.leaving = true
+	w.isDraining = true
 }
 
-// mayBeOvertaken reports whether a batch should go inline because its producer is about to move. With acks=0 it does not wait for
-// an upload, so its next records could be committed first by another broker. It needs mu.
-func (w *Writer) mayBeOvertaken(b *Batch) bool {
-	return b.Unacknowledged && (w.leaving || w.isRescuing()) && w.budget.configured > 0
+// Suspend is for a broker that is out of service. It fails the pending batches with a retriable error, without waiting for the control
+// plane, and all that are added until Resume. A commit that was sent already may still be applied. Batches with acks=0 do not fail.
+func (w *Writer) Suspend() {
+	w.update(func() {
+		w.isSuspended = true
+		w.failUnstorable()
+		for _, r := range w.routes {
+			w.moveIfAtRisk(r)
+		}
+	})
 }
 
-// rescueTime bounds the commits of a broker that is out of service. It may have lost the control plane too.
-const rescueTime = 2 * time.Second
-
-// Rescues reports whether a suspended writer still takes a sender's batches with acks=0. After backpressure, seconds of them can
-// wait in its socket.
-func (w *Writer) Rescues(s *Sender) bool {
+// Resume ends a Suspend.
+func (w *Writer) Resume() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return s.lastSent > 0 && w.isRescuing()
+	w.isSuspended = false
 }
 
-// isRescuing needs mu.
-func (w *Writer) isRescuing() bool {
-	return w.rescue != nil && w.rescue.Err() == nil && w.session.Err() != nil && w.budget.configured > 0
+// isLeaving needs mu, as the functions below do.
+func (w *Writer) isLeaving() bool { return w.isDraining || w.isSuspended }
+
+func (w *Writer) mayStore(b *Batch) bool {
+	return w.ctx.Err() == nil && (b.Unacknowledged || !w.isSuspended)
 }
 
-// rescueBeforeExit saves the batches with acks=0 in an object of a draining broker, which a slow store may not take in time. What does
-// not fit into the queue returns to objects, and is rescued later. It needs mu, as the functions below do.
-func (w *Writer) rescueBeforeExit(o *object) {
-	if !w.leaving || o.inline {
-		return
-	}
-	tried := map[*route]bool{}
-	for _, b := range slices.Clone(o.batches) {
-		if !b.evicted && !tried[b.route] {
-			tried[b.route] = true
-			w.rescueUnacknowledged(b.route, b.session)
+// failUnstorable fails the pending batches that the writer may no longer store.
+func (w *Writer) failUnstorable() {
+	for _, r := range w.routes {
+		for _, b := range slices.Clone(r.batches) {
+			switch {
+			case w.mayStore(b):
+			case b.state == stateCommitting: // the producer must not conclude that it is not stored
+				w.failAlone(b, kerr.RequestTimedOut)
+			default:
+				w.failAlone(b, kerr.NotLeaderForPartition)
+			}
 		}
 	}
 }
 
-// rescueBeforeSuspension saves the batches with acks=0 of a broker that leaves service. It does so even if the latest upload
-// has succeeded, because the suspension cancels the others.
-func (w *Writer) rescueBeforeSuspension() {
-	session, end := context.WithCancel(w.committer.ctx)
-	time.AfterFunc(rescueTime, end)
-	w.rescue = session
-	for _, p := range w.routes {
-		w.rescueUnacknowledged(p, session)
-	}
+// isAtRisk reports whether a batch should go inline because its broker leaves.
+func (w *Writer) isAtRisk(b *Batch) bool {
+	return b.Unacknowledged && w.isLeaving() && w.budget.configured > 0
 }
 
-// rescueUnacknowledged moves a route from its objects to the inline path, if its producers would not send the batches again.
-func (w *Writer) rescueUnacknowledged(p *route, session context.Context) {
-	if len(p.inObjects) == 0 || p.inline != p.express || w.budget.configured == 0 {
+// moveIfAtRisk takes a route with acks=0 out of its objects. What does not fit into the bulk queue returns to objects, and is moved at a
+// later review.
+func (w *Writer) moveIfAtRisk(r *route) {
+	if !r.canMove() {
 		return
 	}
+	placed := r.batches[:r.placed]
+	isSafe := func(b *Batch) bool { return !w.isAtRisk(b) }
 	bulk := &w.inline.bulk
-	hasRoom := len(bulk.buffers) < bulk.maxBuffers && bulk.accepts(p.inObjects[0], time.Now())
-	mustStay := func(b *Batch) bool { return b.object.settled || !b.Unacknowledged }
-	if !hasRoom || slices.ContainsFunc(p.inObjects, mustStay) {
+	if slices.ContainsFunc(placed, isSafe) || len(bulk.buffers) >= bulk.maxBuffers || !bulk.accepts(placed[0], time.Now()) {
+		return
+	}
+	tooLarge := slices.IndexFunc(placed, func(b *Batch) bool { return !w.inline.canForceInline(b) })
+	if tooLarge < 0 {
+		w.reroute(r)
 		return
 	}
 	// A batch that fits into no log entry must not keep those of other connections in their objects.
-	tooLarge := slices.IndexFunc(p.inObjects, func(b *Batch) bool { return !w.inline.canForceInline(b) })
-	isHeldUp := func(b *Batch) bool { return b.sender != p.inObjects[tooLarge].sender && w.inline.canForceInline(b) }
-	if tooLarge >= 0 && (p.inline > 0 || p.key.producerID >= 0 || !slices.ContainsFunc(p.inObjects, isHeldUp)) {
-		return
+	isHeldUp := func(b *Batch) bool {
+		return b.request.sender != placed[tooLarge].request.sender && w.inline.canForceInline(b)
 	}
-	w.dispatchAgain(p, func(b *Batch) {
-		b.ownRoute = b.ownRoute || tooLarge >= 0
-		b.forceInline = w.inline.canForceInline(b)
-		b.session = session
-	})
+	if !placed[0].isIdempotent() && slices.ContainsFunc(r.batches, isHeldUp) {
+		w.reroute(r)
+		w.splitRoute(r)
+	}
 }

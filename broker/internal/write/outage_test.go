@@ -62,7 +62,7 @@ func TestABatchThatHoldsUpItsClientsSmallWritesFailsEarly(t *testing.T) {
 				l.sender = &Sender{}
 				large := l.send(0, size)
 				<-l.send(1, 10)
-				require.LessOrEqual(t, <-large, evictAfter+evictInterval)
+				require.LessOrEqual(t, <-large, reviewAfter+reviewInterval)
 			}
 			l.store.heal()
 			delete(l.sent, 0) // what has failed is never committed
@@ -79,7 +79,7 @@ func TestABrokerThatLeavesKeepsNoBatchWaitingForAFailingStore(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		require.False(t, w.answered(0))
 		w.PrepareToLeave()
-		time.Sleep(2 * evictInterval)
+		time.Sleep(2 * reviewInterval)
 		require.True(t, w.answered(0))
 		w.settle()
 		require.Equal(t, []int16{kerr.NotLeaderForPartition.Code}, w.codes[0])

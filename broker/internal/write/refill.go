@@ -25,12 +25,12 @@ func (s *Sender) hasFullWindow() bool {
 }
 
 // expect notes the senders that a commit has held up. It must be called before their batches count as committed.
-func (r *refill) expect(o *object, commitTime time.Duration) {
+func (r *refill) expect(buf *buffer, commitTime time.Duration) {
 	r.senders = nil
 	r.until = time.Now().Add(min(commitTime/refillDivisor, maxRefillWait))
-	for _, b := range o.batches {
-		if b.sender.hasFullWindow() {
-			r.senders = append(r.senders, b.sender)
+	for _, b := range buf.batches {
+		if b.request.sender.hasFullWindow() {
+			r.senders = append(r.senders, b.request.sender)
 		}
 	}
 }

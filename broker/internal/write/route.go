@@ -2,143 +2,113 @@ package write
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/ops"
 )
 
-// route tracks the pending batches of one producer in one partition. They are committed in arrival order, whichever path each
-// takes:
-//   - an object is committed once the routes of its batches have no inline batches left;
-//   - no batch enters an inline queue while an earlier one of its route is in an object, or in the other queue.
-//
-// So an inline buffer never waits for an object, and no producer waits for the object of another. All fields need the
-// writer's mu.
+// route is the pending batches of one producer in one partition, which are committed in the order of their arrival. Each path keeps
+// that order by itself. So it is enough that a route uses one path at a time: a batch takes another path only when all earlier ones
+// have their results. All fields need the writer's mu.
 type route struct {
-	key       routeKey
-	inObjects []*Batch     // the pending batches in objects, oldest first
-	inline    int          // counts the other pending ones
-	express   int          // those of the inline ones that are in express objects
-	queue     *inlineQueue // of the inline batches; nil while they are being uploaded
-	// held are candidates for a faster path that wait for a closed object, or for the other queue. They must wait for that anyway.
-	// If they followed the earlier batches instead, a partition that is written steadily would never change its path.
-	held          []*Batch
-	lastCompleted uint64 // serial of the latest batch that has a result
-	latestEpoch   int16  // of its producer
+	key routeKey
+	// batches are in the order of arrival. The first placed of them are in buffers, and the others wait.
+	batches     []*Batch
+	placed      int
+	latestEpoch int16 // of its producer
+	isChanged   bool  // it is in Writer.changedRoutes
 }
 
-func (p *route) isIdle() bool { return p.inline == 0 && len(p.inObjects) == 0 }
-
-func (p *route) removeFromObjects(b *Batch) {
-	if p.inObjects[0] != b { // it was evicted
-		p.inObjects = slices.DeleteFunc(p.inObjects, func(other *Batch) bool { return other == b })
-		return
-	}
-	p.inObjects[0] = nil
-	p.inObjects = p.inObjects[1:]
-}
-
-// routeKey identifies an idempotent producer by its id, and any other by its connection. Producers with acks=0 share one
-// route, because they wait for nothing before they go on over another connection.
+// routeKey identifies an idempotent producer by its id, and any other by its connection. Producers with acks=0 share one route, because
+// they wait for nothing before they go on over another connection.
 type routeKey struct {
 	log        ops.LogRef
 	producerID int64
 	sender     *Sender
 }
 
-// routeKeyOf needs mu.
-func (w *Writer) routeKeyOf(b *Batch) routeKey {
-	shared := routeKey{log: b.Log, producerID: b.Records.ProducerID()}
-	own := routeKey{log: b.Log, producerID: shared.producerID, sender: b.sender}
-	if shared.producerID < 0 && (!b.Unacknowledged || b.ownRoute || w.routes[own] != nil) {
-		return own
-	}
-	return shared
+// path returns that of the placed batches, of which there must be some.
+func (r *route) path() path { return r.batches[0].buffer.path }
+
+func (r *route) remove(b *Batch) { r.batches = without(r.batches, b) }
+
+// canMove reports whether the placed batches are in objects of the usual kind, and can all be taken out.
+func (r *route) canMove() bool {
+	return r.placed > 0 && r.path() == pathObject && r.batches[0].state == stateBuffered
 }
 
-// dispatch sends a batch inline or into an object.
-func (w *Writer) dispatch(b *Batch, now time.Time) {
-	key := w.routeKeyOf(b)
-	p := w.routes[key]
-	if p == nil {
-		p = &route{key: key, latestEpoch: b.Records.ProducerEpoch()}
-		w.routes[key] = p
+// ownRouteKey is that of a batch's connection.
+func ownRouteKey(b *Batch) routeKey {
+	return routeKey{log: b.Log, producerID: b.Records.ProducerID(), sender: b.request.sender}
+}
+
+// enterRoute needs mu, as all functions below but AwaitProducer do.
+func (w *Writer) enterRoute(b *Batch) {
+	key := ownRouteKey(b)
+	if b.isIdempotent() || (b.Unacknowledged && w.routes[key] == nil) {
+		key.sender = nil
 	}
-	b.route = p
-	p.latestEpoch = max(p.latestEpoch, b.Records.ProducerEpoch())
-	switch q := w.inline.queueFor(b, p, now); {
-	case q == nil && !w.mayOvertake(b, p):
-	case q == nil && len(p.inObjects) == 0 && len(p.held) == 0:
-		w.addExpress(b, p)
-		return
-	case len(p.inObjects) == 0 && len(p.held) == 0 && (p.inline == 0 || p.queue == q):
-		if w.addInline(q, b) {
-			p.inline++
-			p.queue = q
-			if b.forceInline && b.Latency != ops.LatencyLow && !w.mayBeOvertaken(b) {
-				w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
+	w.appendToRoute(key, b)
+}
+
+func (w *Writer) appendToRoute(key routeKey, b *Batch) {
+	r := w.routes[key]
+	if r == nil {
+		r = &route{key: key, latestEpoch: b.Records.ProducerEpoch()}
+		w.routes[key] = r
+	}
+	r.batches = append(r.batches, b)
+	r.latestEpoch = max(r.latestEpoch, b.Records.ProducerEpoch())
+	b.route = r
+}
+
+// markChanged has advanceRoutes look at a route.
+func (w *Writer) markChanged(r *route) {
+	if !r.isChanged {
+		r.isChanged = true
+		w.changedRoutes = append(w.changedRoutes, r)
+	}
+}
+
+// advanceRoutes puts the waiting batches of the changed routes into buffers, as far as they may go on, and forgets the empty routes.
+func (w *Writer) advanceRoutes(now time.Time) {
+	for _, r := range w.changedRoutes {
+		r.isChanged = false
+		for r.placed < len(r.batches) {
+			p, mayGo := w.choosePath(r, now)
+			if !mayGo {
+				break
 			}
-			return
+			b := r.batches[r.placed]
+			w.setState(b, stateBuffered, w.bufferFor(b, p))
 		}
-	case len(p.inObjects) == 0 || p.inObjects[len(p.inObjects)-1].object != w.open:
-		p.held = append(p.held, b)
-		return
-	}
-	for _, earlier := range p.held {
-		w.addToObject(earlier, p)
-	}
-	p.held = nil
-	w.addToObject(b, p)
-}
-
-// complete notes that all batches of an object or an inline buffer have their results.
-func (w *Writer) complete(o *object) {
-	now := time.Now()
-	for _, b := range o.batches {
-		if !b.evicted {
-			w.completeBatch(o, b, now)
+		if len(r.batches) == 0 {
+			delete(w.routes, r.key)
 		}
 	}
-	close(o.done)
-	w.announceResults()
+	clear(w.changedRoutes)
+	w.changedRoutes = w.changedRoutes[:0]
 }
 
-func (w *Writer) completeBatch(o *object, b *Batch, now time.Time) {
-	w.notePending(b, -1)
-	p := b.route
-	p.lastCompleted = max(p.lastCompleted, b.serial)
-	if o.express {
-		p.express--
-	}
-	if o.inline {
-		p.inline--
-	} else {
-		p.removeFromObjects(b)
-		b.sender.objectBytes.Add(-int64(len(b.Records)))
-	}
-	if p.isIdle() {
-		w.dispatchHeld(p, now)
-	}
-}
-
-// announceResults wakes all that wait for batches to get their results.
-func (w *Writer) announceResults() {
-	w.forgetGaps()
-	w.completed.Broadcast()
-	w.uploader.window.changed.Wake()
-}
-
-// awaitInline returns once the earlier batches of an object's routes that went inline have their results. No further ones
-// follow them while the object is pending.
-func (w *Writer) awaitInline(placed []placedBatch) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, b := range placed {
-		for b.route.inline > 0 {
-			w.completed.Wait()
+// reroute takes all batches of a route out of their buffers, so that their path is chosen again. The caller knows that none of them is
+// committed, or ever will be from its present buffer.
+func (w *Writer) reroute(r *route) {
+	for _, b := range r.batches {
+		b.needsObject = false
+		if b.state != stateWaiting {
+			b.keepFrame()
+			w.setState(b, stateWaiting, nil)
 		}
 	}
+}
+
+// splitRoute gives each connection of a shared route its own, until that is empty. No batch may be placed.
+func (w *Writer) splitRoute(shared *route) {
+	for _, b := range shared.batches {
+		w.appendToRoute(ownRouteKey(b), b)
+		w.markChanged(b.route)
+	}
+	shared.batches = nil
 }
 
 // AwaitProducer returns once the batches that an idempotent producer has pending in a partition have their results. It fails if
@@ -153,49 +123,24 @@ func (w *Writer) AwaitProducer(ctx context.Context, log ops.LogRef, producerID i
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	last := w.lastSerial
-	for ctx.Err() == nil && w.isPending(log, producerID, last) {
+	isPending := func() bool {
+		r := w.routes[routeKey{log: log, producerID: producerID}]
+		return r != nil && r.batches[0].serial <= last
+	}
+	for ctx.Err() == nil && isPending() {
 		w.completed.Wait()
 	}
 	return ctx.Err()
 }
 
-// isPending reports whether a batch of an idempotent producer, up to that serial, may still lack its result.
-func (w *Writer) isPending(log ops.LogRef, producerID int64, serial uint64) bool {
-	p := w.routes[routeKey{log: log, producerID: producerID}]
-	return p != nil && p.lastCompleted < serial
-}
-
-// dispatchHeld dispatches the held batches of a route, once its earlier batches have their results.
-func (w *Writer) dispatchHeld(p *route, now time.Time) {
-	held := p.held
-	p.held = nil
-	for _, b := range held {
-		w.dispatch(b, now)
-	}
-	if p.isIdle() {
-		delete(w.routes, p.key)
-	}
-}
-
-// markGap blocks the pending batches of a producer after one of them has failed.
-func (w *Writer) markGap(b *Batch) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.gaps[producer(b)] = w.lastSerial
-}
-
-// isBehindGap reports whether an earlier batch of the same producer was not committed.
-func (w *Writer) isBehindGap(b *Batch) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return b.serial <= w.gaps[producer(b)]
-}
-
-// forgetGaps unblocks the producers whose pending batches all have their results.
-func (w *Writer) forgetGaps() {
-	for producer, last := range w.gaps {
-		if !w.isPending(producer.log, producer.id, last) {
-			delete(w.gaps, producer)
+// routesOf returns the routes of some batches, each once.
+func routesOf(batches []*Batch) (routes []*route) {
+	seen := map[*route]bool{}
+	for _, b := range batches {
+		if !seen[b.route] {
+			seen[b.route] = true
+			routes = append(routes, b.route)
 		}
 	}
+	return routes
 }

@@ -33,13 +33,17 @@ type Sender struct {
 
 	gone atomic.Bool // the client has closed its connection
 
-	doomed  map[producerKey]int32 // the sequence that follows a batch whose upload has failed
-	endTurn func()                // nil unless it has the turn of AwaitRoom; for its connection's goroutine alone
+	endTurn func() // nil unless it has the turn of AwaitRoom; for its connection's goroutine alone
 
 	width        int // the most batches in one of its requests, since widest
 	widest       time.Time
 	backlogSince time.Time // zero while it keeps up
 
+	trial
+}
+
+// trial is whether a sender is held back, and what it must achieve to stay so.
+type trial struct {
 	heldBack   bool
 	bursts     bool    // it is held back because it waits for each burst
 	bucketRate float64 // its bytes per second through the object store, before the trial
@@ -171,18 +175,6 @@ func (w *Writer) startTrial(s *Sender, bucketRate float64, now time.Time) {
 	s.requiredBytes = int(speedUp * bucketRate * trialTime.Seconds())
 	s.requiredBy = now.Add(trialTime)
 	w.inline.rate.remove(&s.small, now)
-}
-
-// recordCommitted must be called before the batches of an object get their results, upon which their producers send again.
-func (w *Writer) recordCommitted(placed []placedBatch) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	now := time.Now()
-	for _, b := range placed {
-		b.sender.lastResponse = now
-		b.sender.lastCommitted = max(b.sender.lastCommitted, b.serial)
-		b.sender.inObjects.add(len(b.Records), now)
-	}
 }
 
 // advance adds a request to the current round. After a pause it starts a new round, and returns the one that has ended.

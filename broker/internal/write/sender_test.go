@@ -42,12 +42,12 @@ func (c client) with(change func(*client)) client {
 	return c
 }
 
-// outcome counts what was acknowledged, in records.
-type outcome struct{ records, slow atomic.Int64 }
+// produced counts what was acknowledged, in records.
+type produced struct{ records, slow atomic.Int64 }
 
 // produce runs a client on its own partitions until ctx ends.
-func (l *inlineWriter) produce(ctx context.Context, c client, number int) *outcome {
-	var o outcome
+func (l *inlineWriter) produce(ctx context.Context, c client, number int) *produced {
+	var o produced
 	go func() {
 		var inFlight atomic.Int64
 		s, began, sentAt, sent := &Sender{}, time.Now(), time.Now(), 0
@@ -73,7 +73,7 @@ func (l *inlineWriter) produce(ctx context.Context, c client, number int) *outco
 	return &o
 }
 
-func (c client) request(number, due int, o *outcome, answered func()) []*Batch {
+func (c client) request(number, due int, o *produced, answered func()) []*Batch {
 	var pending atomic.Int64
 	batches, began := make([]*Batch, min(due, c.partitions)), time.Now()
 	pending.Store(int64(len(batches)))
@@ -106,7 +106,7 @@ func (l *inlineWriter) steadyState(t *testing.T, clients ...client) (perSecond, 
 	defer l.Close(t.Context())
 	defer time.Sleep(maxDelay) // for the clients to end
 	defer cancel()
-	outcomes := make([]*outcome, len(clients))
+	outcomes := make([]*produced, len(clients))
 	for i, c := range clients {
 		outcomes[i] = l.produce(ctx, c, i)
 	}

@@ -1,0 +1,34 @@
+package write
+
+import "time"
+
+// linger returns how long a new object stays open. That is the commit interval, since PUTs cost money and commits are
+// serialized. After an idle period it is only long enough to catch records that were sent at the same time.
+func (w *Writer) linger() time.Duration {
+	interval := w.interval()
+	w.metrics.interval.Set(interval.Seconds())
+	if w.objects.inFlight > 0 {
+		return interval
+	}
+	return max(interval-time.Since(w.objects.lastClosed), w.config.CommitInterval/idleLingerDivisor)
+}
+
+// maxInterval bounds the latency that the row budget adds.
+const maxInterval = time.Second
+
+// interval returns the commit interval, stretched while objects have more rows than this broker's budget allows. That helps
+// because an object has one row per partition, however long it was open.
+func (w *Writer) interval() time.Duration {
+	var budget int64
+	if w.config.RowsPerSecond != nil {
+		budget = w.config.RowsPerSecond()
+	}
+	if budget == 0 {
+		return w.config.CommitInterval
+	}
+	needed := time.Duration(w.lastRows.Load()) * time.Second / time.Duration(budget)
+	return max(w.config.CommitInterval, min(needed, maxInterval))
+}
+
+// idleLingerDivisor gives the linger after an idle period as a fraction of the interval: 5 of 250 ms.
+const idleLingerDivisor = 50

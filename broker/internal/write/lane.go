@@ -1,0 +1,126 @@
+package write
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+)
+
+// maxInFlight bounds the objects of pathObject that are being uploaded or committed.
+const maxInFlight = 8
+
+// lane is a path through the object store. One object is open, while earlier ones are uploaded side by side. Its fields need the writer's
+// mu, as all functions in this file but storeObject do.
+type lane struct {
+	path path
+	// maxInFlight bounds the closed objects. At the limit the open object stays open past its time, and accepts more records.
+	maxInFlight int
+
+	open       *buffer // nil if no batch is buffered
+	isOverdue  bool    // the time of the open object has ended at the limit
+	inFlight   int
+	lastClosed time.Time
+	lastDone   <-chan struct{} // closed when the object that was closed last has its results
+}
+
+func (w *Writer) laneOf(p path) *lane {
+	if p == pathExpress {
+		return &w.express
+	}
+	return &w.objects
+}
+
+// objectFor returns the open object of a lane, which is a new one unless there is room for a batch.
+func (w *Writer) objectFor(l *lane, b *Batch) *buffer {
+	maxBytes := objectBytes
+	if l.path == pathExpress {
+		maxBytes = w.uploader.window.objectBytes()
+	}
+	if l.open != nil && !w.hasRoom(l.open, b, maxBytes) {
+		w.closeObject(l)
+	}
+	if l.open == nil {
+		w.openObject(l)
+	}
+	return l.open
+}
+
+// openObject starts an object, and the timer that closes it.
+func (w *Writer) openObject(l *lane) {
+	o := w.newBuffer(l.path)
+	l.open = o
+	l.isOverdue = false
+	w.startReviews(o)
+	linger := expressLinger
+	if l.path == pathObject {
+		linger = w.linger()
+	}
+	key := o.key // the timer must not keep the records in memory
+	time.AfterFunc(linger, func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if l.open != nil && l.open.key == key {
+			l.isOverdue = true
+			w.closeIfOverdue(l)
+		}
+	})
+}
+
+func (w *Writer) closeIfOverdue(l *lane) {
+	if l.open != nil && l.isOverdue && l.inFlight < l.maxInFlight {
+		w.closeObject(l)
+	}
+}
+
+// closeObject closes the open object, and uploads and commits it in the background.
+func (w *Writer) closeObject(l *lane) {
+	o := l.open
+	o.isClosed = true
+	l.open = nil
+	l.lastClosed = time.Now()
+	l.inFlight++
+	previousDone := l.lastDone
+	done := make(chan struct{})
+	l.lastDone = done
+	place := w.uploader.window.enter(o.bytes, l.path == pathExpress)
+	place.notResent = slices.ContainsFunc(o.batches, func(b *Batch) bool { return b.Unacknowledged })
+	go func() {
+		outcome := w.storeObject(o, place, previousDone)
+		w.update(func() {
+			l.inFlight--
+			w.conclude(outcome)
+			close(done)
+			w.closeIfOverdue(l)
+		})
+	}()
+}
+
+// storeObject uploads an object, and commits it once the previous one of its lane has its results. The upload is retried until the last
+// deadline of its batches.
+func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struct{}) outcome {
+	ctx, cancel := context.WithDeadline(o.ctx, o.deadline())
+	defer cancel()
+	placed := o.layOut()
+	body := o.content(placed)
+	defer body.Release()
+	if o.path == pathObject {
+		w.lastRows.Store(rowsOf(placed))
+	}
+	began := time.Now()
+	err := w.uploader.put(ctx, place, o.key, body)
+	w.metrics.putTime.Observe(time.Since(began).Seconds())
+	w.metrics.written.Observe(float64(o.bytes))
+	if previousDone != nil {
+		<-previousDone
+	}
+	if err == nil {
+		w.config.Uploaded(o.key, body)
+		return w.commit(file{buffer: o}, placed)
+	}
+	if !errors.Is(ctx.Err(), context.Canceled) {
+		w.warn("kafka: uploading records to the object store timed out; producers will retry",
+			"object", o.key, "bytes", o.bytes, "error", err)
+	}
+	return outcome{file: file{buffer: o}, placed: placed, err: errNotUploaded}
+}

@@ -1,0 +1,133 @@
+package write
+
+import (
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/broker/internal/errcode"
+	"github.com/cpnode/cpnode/ops"
+)
+
+var errNotUploaded = errors.New("the object was not uploaded")
+
+// outcome is what has become of a buffer.
+type outcome struct {
+	file
+	placed   []placedBatch // the batches of the last attempt
+	response *ops.CommitFileResponse
+	err      error
+}
+
+// conclude gives their results to the batches that are still in a buffer. It needs mu, as all functions in this file do.
+func (w *Writer) conclude(o outcome) {
+	switch {
+	case o.pending == 0:
+	case errors.Is(o.err, errNotUploaded):
+		w.failUpload(o.buffer)
+	case o.err != nil:
+		w.failCommit(o.buffer)
+	default:
+		w.respond(o)
+	}
+}
+
+func (w *Writer) failUpload(o *buffer) {
+	for _, b := range o.remaining() {
+		if b.state == stateDone { // with its predecessor
+			continue
+		}
+		newest := b.route.batches[len(b.route.batches)-1]
+		if b.isIdempotent() {
+			w.producers.noteFailedUpload(newest)
+		}
+		w.fail(b, kerr.RequestTimedOut)
+	}
+}
+
+// failCommit is for a commit that may have been applied. REQUEST_TIMED_OUT tells the producers so.
+func (w *Writer) failCommit(buf *buffer) {
+	failed := buf.remaining()
+	for _, b := range failed {
+		w.failAlone(b, kerr.RequestTimedOut)
+	}
+	for _, b := range failed {
+		w.failSuccessors(b, kerr.RequestTimedOut)
+	}
+}
+
+// respond gives each batch of a commit the result that the control plane has for it. Only then does it fail the successors of those
+// that were rejected, because a successor in the same commit may have been accepted.
+func (w *Writer) respond(o outcome) {
+	now := time.Now()
+	if o.inlineBytes != nil {
+		w.metrics.inline.Add(float64(o.bytes))
+		w.metrics.inlineSent.Add(float64(len(o.inlineBytes)))
+	}
+	var leaveGaps []*Batch
+	for i, b := range o.placed {
+		if b.buffer != o.buffer { // the writer was suspended meanwhile
+			continue
+		}
+		w.noteResponse(b.Batch, now)
+		switch committed := &o.response.Batches[i]; {
+		case committed.Error == ops.None:
+			w.producers.noteCommitted(b.Batch)
+			w.metrics.produced.Add(float64(len(b.Records)))
+			w.finish(b.Batch, o.resultOf(b.Batch, committed))
+		case committed.Error == ops.OutOfOrderSequence && b.FirstInLine:
+			w.failAlone(b.Batch, kerr.UnknownProducerID)
+		default:
+			w.failAlone(b.Batch, w.errorFor(b.Batch, committed.Error))
+			leaveGaps = append(leaveGaps, b.Batch)
+		}
+	}
+	for _, b := range leaveGaps {
+		w.failSuccessors(b, kerr.NotEnoughReplicas)
+	}
+}
+
+// noteResponse records what the classification of a sender needs to know of a committed batch.
+func (w *Writer) noteResponse(b *Batch, now time.Time) {
+	s := b.request.sender
+	if w.inline.queueOf(b.buffer.path) == nil {
+		s.lastResponse = now
+		s.lastCommitted = max(s.lastCommitted, b.serial)
+		s.inObjects.add(len(b.Records), now)
+		return
+	}
+	s.lastInline = max(s.lastInline, b.serial)
+	if b.request.heldBack && b.Latency == ops.LatencyInline {
+		w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
+	}
+}
+
+func (f file) resultOf(b *Batch, committed *ops.CommittedBatch) Result {
+	result := Result{
+		BaseOffset: committed.AssignedBaseOffset, LogStartOffset: committed.LogStartOffset, LogAppendTime: -1,
+		LoggedBytes: f.shareOf(b), Duplicate: committed.Duplicate,
+	}
+	if b.AppendTime {
+		result.LogAppendTime = committed.LogAppendTime
+	} else {
+		result.Differs = committed.Duplicate && committed.LogAppendTime != b.Records.MaxTimestamp()
+	}
+	return result
+}
+
+// shareOf returns a batch's share of the inline bytes of a commit, rounded up.
+func (f file) shareOf(b *Batch) int {
+	return (len(b.Records)*len(f.inlineBytes) + f.bytes - 1) / f.bytes
+}
+
+// errorFor returns Kafka's error for a batch that the control plane has rejected. The first rejection of a sequence is made retriable:
+// a client that has changed brokers may still have the preceding batches in flight at the old one, and retries this one when they
+// have completed. On that retry a real gap is reported, and a producer that the state does not know starts at this sequence.
+func (w *Writer) errorFor(b *Batch, code ops.Code) *kerr.Error {
+	if code == ops.OutOfOrderSequence && !w.producers.wasOutOfOrder(b) {
+		w.producers.noteOutOfOrder(b)
+		return kerr.NotEnoughReplicas
+	}
+	return kerr.TypedErrorForCode(errcode.Of(code))
+}

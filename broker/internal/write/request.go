@@ -1,0 +1,110 @@
+package write
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+// request is what the batches of one Produce request share. It never changes.
+type request struct {
+	sender      *Sender
+	arrived     time.Time
+	firstSerial uint64
+	senderBytes int  // that its sender had pending, with this request
+	inOutage    bool // uploads were failing when it arrived
+	heldBack    bool // the latency of the object store would cap its sender's throughput: see sender.go
+	tiny        bool // it has at most tinyRequest bytes
+	quiet       bool // its sender adds little to the rate of small batches
+	steady      bool // its sender is quiet, and has been sending for a while
+}
+
+// Add accepts the batches of a request in their order. Each one's Done is called exactly once. The sender's next request must
+// wait for the delay.
+func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	now := time.Now()
+	s.small.began = w.inline.rate.began
+	s.inObjects.began = w.inline.rate.began
+	summary, bytes := w.summarizeRequest(batches)
+	r := &request{
+		sender: s, arrived: now, firstSerial: w.lastSerial + 1, senderBytes: s.pendingBytes + bytes,
+		inOutage: w.uploader.window.failingFor() > 0, tiny: bytes <= tinyRequest,
+	}
+	if w.budget.configured > 0 && (summary.bytes > 0 || summary.large) {
+		r.heldBack, delay = w.classifySender(s, summary, now)
+	}
+	r.quiet = w.inline.isQuiet(s, bytes, now)
+	r.steady = r.quiet && s.isSteady(now)
+	overloaded := w.uploader.window.isSlow()
+	for _, b := range batches {
+		if validateForCommit(b) != nil {
+			b.Done(errorResult(kerr.InvalidRecord))
+			continue
+		}
+		if e := w.rejection(b); e != nil {
+			w.metrics.notCommitted.Inc()
+			b.Done(errorResult(e))
+			continue
+		}
+		if overloaded && b.isIdempotent() {
+			b.Deadline = b.Deadline.Add(overloadGrace)
+		}
+		w.accept(b, r)
+	}
+	w.endRequest(s, bytes, now)
+	if s.endTurn != nil {
+		s.endTurn()
+		s.endTurn = nil
+	}
+	return delay
+}
+
+// rejection returns the error for a batch that is not worth accepting, or nil. It needs mu, as accept does.
+func (w *Writer) rejection(b *Batch) *kerr.Error {
+	switch {
+	case !w.mayStore(b):
+		return kerr.NotLeaderForPartition
+	case w.producers.followsFailedUpload(b):
+		return kerr.NotEnoughReplicas
+	}
+	return nil
+}
+
+// accept takes a batch that is new, or a copy of one that is done.
+func (w *Writer) accept(b *Batch, r *request) {
+	w.lastSerial++
+	r.sender.lastSent = w.lastSerial
+	b.serial = w.lastSerial
+	b.request = r
+	b.state = stateNew
+	b.needsObject = false
+	if !w.mustGoInline(b) && w.inline.isSmall(b) {
+		w.inline.countSmall(b, r.arrived)
+	}
+	w.setState(b, stateWaiting, nil)
+	b.needsObject = w.fastestPath(b, r.arrived) == pathObject
+	w.advanceRoutes(r.arrived)
+}
+
+// summarizeRequest summarizes the batches whose topics let the broker choose between inline and object. It also returns the
+// total size of all batches.
+func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int) {
+	for _, b := range batches {
+		bytes += len(b.Records)
+		if b.Latency != ops.LatencyInline {
+			continue
+		}
+		r.large = r.large || (cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1)
+		r.transactional = r.transactional || b.TransactionalID != ""
+		if w.inline.canForceInline(b) {
+			r.bytes += len(b.Records)
+			r.batches++
+		}
+	}
+	return r, bytes
+}

@@ -101,11 +101,14 @@ mutants: ## Break the code in one place after the other; a named test must notic
 
 ##@ Faults (docs/failure-testing.md)
 
-sim: ## Simulate clusters under faults for a minute.
+sim: ## Simulate the control plane under faults for a minute.
 	go run ./jepsen/sim/run --for 60s
 
-sim-long: ## Simulate them for half an hour.
+sim-long: ## Simulate it for half an hour.
 	go run ./jepsen/sim/run --for 30m
+
+sim-brokers: ## Simulate whole clusters with Kafka clients for three minutes.
+	go run -tags synctests ./jepsen/sim/run --brokers --for 3m
 
 # The run and its verdict are left in RUN. OLD names the binary of an earlier release for the workload scaling.
 WORKLOAD ?= general
@@ -239,6 +242,7 @@ release: ## Build binaries, SBOMs, notices, packages, images, the chart and the 
 
 release-check: reproducible lint-proof package-test mutants ## Run what the gate leaves out, which takes half an hour or more.
 	go test -run '^TestExact$$' ./jepsen/sim/run
+	go run ./jepsen/seeded -only simulated:
 
 reproducible: ## Build the release twice, in different surroundings, and compare the checksums.
 	go test -C tools ./release/...

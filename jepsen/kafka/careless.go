@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -219,7 +218,7 @@ func (c *careless) fallSilent(ctx context.Context, d *direct, m *mistake, alone 
 	beginning := append(binary.BigEndian.AppendUint32(nil, announced), 0, byte(kmsg.Produce), 0, 7, 0, 0, 0, 1)
 	begin := c.clients.recorder.Now()
 	for i := 0; i < connections && !alone; i++ {
-		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", d.Addr)
+		conn, err := c.clients.dial(ctx, "tcp", d.Addr)
 		if err != nil {
 			return nil //nolint:nilerr // the broker is down, and no valid request has failed
 		}

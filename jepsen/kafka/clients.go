@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/jepsen/history"
 )
 
@@ -19,6 +20,7 @@ import (
 type Clients struct {
 	recorder *history.Recorder
 	options  []kgo.Opt
+	dial     Dial
 	last     *atomic.Int64 // id of a client
 	closers  *closers
 }
@@ -26,14 +28,24 @@ type Clients struct {
 // New is for clients of brokers at these addresses, host:port, with further options for each.
 func New(recorder *history.Recorder, bootstrap []string, options ...kgo.Opt) *Clients {
 	options = append([]kgo.Opt{kgo.SeedBrokers(bootstrap...)}, options...)
-	return &Clients{recorder: recorder, options: options, last: &atomic.Int64{}, closers: &closers{}}
+	return &Clients{recorder: recorder, options: options, dial: DialOver(hostnet.System), last: &atomic.Int64{}, closers: &closers{}}
 }
 
 // At is more clients of the same history, which begin at other addresses.
 func (c *Clients) At(bootstrap ...string) *Clients { return c.with(kgo.SeedBrokers(bootstrap...)) }
 
 func (c *Clients) with(options ...kgo.Opt) *Clients {
-	return &Clients{recorder: c.recorder, options: slices.Concat(c.options, options), last: c.last, closers: c.closers}
+	more := *c
+	more.options = slices.Concat(c.options, options)
+	return &more
+}
+
+// Over is more clients of the same history, on another network.
+func (c *Clients) Over(network hostnet.Network) *Clients {
+	dial := DialOver(network)
+	more := c.with(kgo.Dialer(dial))
+	more.dial = dial
+	return more
 }
 
 // Number is the number in the history of a client that somebody else runs.

@@ -16,8 +16,8 @@ const lossChance = 0.2
 // Faults alone seldom hit the milliseconds between a commit and its answer.
 type lossy struct{ net.Conn }
 
-func dialLossy(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: askFor}).DialContext(ctx, network, addr)
+func (c *Clients) dialLossy(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := c.dial(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}

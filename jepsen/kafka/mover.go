@@ -56,7 +56,7 @@ func (c *Clients) StartMovers(ctx context.Context, admin *Admin, brokers []Broke
 
 // connect works until the connection fails.
 func (m *mover) connect(ctx context.Context) (err error) {
-	if m.conn, err = (&net.Dialer{Timeout: askFor}).DialContext(ctx, "tcp", m.Addr); err != nil {
+	if m.conn, err = m.clients.dial(ctx, "tcp", m.Addr); err != nil {
 		return err
 	}
 	defer m.conn.Close()

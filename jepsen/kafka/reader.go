@@ -26,7 +26,7 @@ func (c *Clients) ReadAll(ctx context.Context, node, addr, topic string) error {
 
 func (c *Clients) readAll(ctx context.Context, node, addr, topic string) {
 	only := kgo.Dialer(func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, network, addr)
+		return c.dial(ctx, network, addr)
 	})
 	client, id, err := c.client(only, kgo.KeepRetryableFetchErrors())
 	must.Do(err)

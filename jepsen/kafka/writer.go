@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,8 +31,13 @@ type Writing struct {
 	Mixed bool
 	// Large writers do so with all of them.
 	Large bool
+	// Bytes replaces LargeBytes.
+	Bytes int
 	// Lossy writers miss some answers.
 	Lossy bool
+	// NoAcks writers have acks=0. The outcome of their records is unknown, unless they are Trusting too: then each record that they
+	// have sent must be stored once, and in order.
+	NoAcks, Trusting bool
 }
 
 const (
@@ -65,8 +71,11 @@ func (c *Clients) Write(what Writing) (*Writer, error) {
 	if what.Plain {
 		options = append(options, kgo.DisableIdempotentWrite())
 	}
+	if what.NoAcks {
+		options = append(options, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
+	}
 	if what.Lossy {
-		options = append(options, kgo.Dialer(dialLossy))
+		options = append(options, kgo.Dialer(c.dialLossy))
 	}
 	var err error
 	if w.client, w.id, err = c.In(what.Zone).client(options...); err != nil {
@@ -101,10 +110,10 @@ func (w *Writer) run() {
 // send sends one record. A plain writer waits for its end.
 func (w *Writer) send(topic string) {
 	record := &kgo.Record{Topic: topic, Key: fmt.Append(nil, w.next), Value: Value(w.Name, w.next)} // the key spreads them over partitions
-	request := &history.Produce{Writer: w.Name, Number: w.next, Idempotent: !w.Plain}
+	request := &history.Produce{Writer: w.Name, Number: w.next, Idempotent: w.expectsOrder()}
 	w.next++
 	if w.Large || w.Mixed && rand.Float64() < largeChance {
-		record.Headers = []kgo.RecordHeader{{Key: "ballast", Value: Ballast(LargeBytes)}}
+		record.Headers = []kgo.RecordHeader{{Key: "ballast", Value: Ballast(cmp.Or(w.Bytes, LargeBytes))}}
 	}
 	if w.Plain && rand.Float64() < refusedChance {
 		record.Timestamp = time.Now().Add(tooFarAhead)
@@ -119,11 +128,28 @@ func (w *Writer) send(topic string) {
 		if w.Plain {
 			request.Requests = int(w.requests.Load() - before)
 		}
-		w.clients.done(done, request, &history.Produced{Offset: r.Offset}, err)
+		answer := &history.Produced{Offset: r.Offset}
+		if w.NoAcks {
+			answer.Offset = -1
+		}
+		if w.NoAcks && !w.Trusting {
+			err = cmp.Or(err, errNoAcks)
+		}
+		w.clients.done(done, request, answer, err)
 	})
 	if w.Plain {
 		<-ended
 	}
+}
+
+var errNoAcks = errors.New("the writer asked for no response")
+
+// expectsOrder reports whether the writer's records must be stored at most once, and in order.
+func (w *Writer) expectsOrder() bool {
+	if w.NoAcks {
+		return w.Trusting
+	}
+	return !w.Plain
 }
 
 // broken writes down that a broker misses records before one that this writer sent.

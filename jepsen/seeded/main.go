@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	simexact "github.com/cpnode/cpnode/jepsen/sim/exact"
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
@@ -118,7 +119,7 @@ func (t tool) Catch(ctx context.Context, dir, overlay string) (caught bool, said
 		if *exact {
 			args = append(args, "--exact", "--overlay", overlay)
 		}
-		err = mutation.BuildProgram(ctx, binary, t.pkg, "", overlay)
+		err = mutation.BuildProgram(ctx, binary, t.pkg, simexact.Tag, overlay)
 	} else {
 		wrong := filepath.Join(dir, "cpnode")
 		if err := mutation.BuildProgram(ctx, wrong, "./cmd/cpnode", cluster.FaultsTag, overlay); err != nil {

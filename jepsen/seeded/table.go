@@ -11,7 +11,7 @@ import (
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
-var bugs = slices.Concat(clusterBugs, migrationBugs, shareBugs, schemaBugs, tableBugs, progressBugs)
+var bugs = slices.Concat(clusterBugs, simulatedBugs, migrationBugs, shareBugs, schemaBugs, tableBugs, progressBugs)
 
 var clusterBugs = []mutation.Row{
 	{"linearizable read of a node that thinks it leads", "raftnode/view.go",
@@ -99,11 +99,11 @@ var clusterBugs = []mutation.Row{
 	{"merged batches change places", "broker/merge/object.go",
 		"for _, one := range r.rows {\n\t\to.append", "for _, one := range slices.Backward(r.rows) {\n\t\to.append",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged
-	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/route.go",
-		"case len(p.inObjects) == 0 && len(p.held) == 0 &&", "case len(p.held) == 0 &&",
+	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/path.go",
+		"return pathObject, fastest == pathObject || followsAtNoCost", "return fastest, true || followsAtNoCost",
 		small("a record of slow-puts is out of its place")},
 	{"inline: a repeat goes by the bucket without a fence", "broker/internal/write/commit.go",
-		"if c.fence(ctx, request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
+		"if w.fence(ctx, request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},
 	{"memory of an object gives its beginning", "broker/internal/read/plan.go",
 		"Range(r.ByteOffset-r.span.extent.from, ", "Range(0, ", calm(10, checker.CheckPolled)},
 	{"fetch passes over a batch of one record", "broker/internal/read/fetch.go", // not the first: consumers would stall, not skip

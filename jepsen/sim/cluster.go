@@ -5,24 +5,28 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
+	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// cluster is the nodes of one run.
+// cluster is the machines of one run.
 type cluster struct {
 	scenario *Scenario
-	network  *network
-	nodes    []*node
-	peers    []raftnode.Peer
-	objects  *objects
+	dir      string
+	network  *simnet.Network
+	bucket   *simbucket.Bucket // of a cluster with brokers
+	objects  *objects          // of one without
+	nodes    []*machine
 	began    time.Time
 	verbose  bool
 	living   sync.WaitGroup
@@ -30,42 +34,61 @@ type cluster struct {
 	rest     context.CancelFunc // ends it
 
 	mu       sync.Mutex
+	machines []*machine // the nodes, and then the brokers without disks
 	random   *rand.Rand // of the workers
-	failures []string
-	diary    []string
-	faults   map[Kind]int // carried out
-	skipped  map[Kind]int // their time was wrong
+	result   *Result
 }
 
 func newCluster(s *Scenario, dir string, verbose bool) *cluster {
 	c := &cluster{
-		scenario: s, network: newNetwork(s.Seed), began: time.Now(), verbose: verbose, objects: newObjects(),
-		random: rand.New(rand.NewPCG(s.Seed, 2)), faults: map[Kind]int{}, skipped: map[Kind]int{},
+		scenario: s, dir: dir, network: simnet.New(s.Seed), bucket: simbucket.New(s.Seed), objects: newObjects(),
+		began: time.Now(), verbose: verbose, random: rand.New(rand.NewPCG(s.Seed, 2)), result: NewResult(),
 	}
 	c.busy, c.rest = context.WithCancel(context.Background())
-	for i := range s.Nodes {
-		c.peers = append(c.peers, raftnode.Peer{ID: string(rune('a' + i)), Addr: fmt.Sprintf("127.0.0.%d:7400", i+1)})
+	for range s.Nodes + s.Diskless {
+		c.addMachine()
 	}
-	for i, p := range c.peers {
-		c.nodes = append(c.nodes, &node{
-			cluster: c, peer: p, disk: newDisk(filepath.Join(dir, p.ID)), orders: make(chan order),
-			random: rand.New(rand.NewPCG(s.Seed, uint64(1000+i))),
-		})
-	}
+	c.nodes = c.machines[:s.Nodes]
 	return c
 }
 
-// start runs all nodes until ctx ends; living is who to wait for.
+// addMachine returns a machine whose supervisor does not run yet.
+func (c *cluster) addMachine() *machine {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	number := len(c.machines)
+	m := &machine{
+		cluster: c, name: machineName(number), ip: netip.AddrFrom4([4]byte{127, 0, 0, byte(1 + number)}),
+		zone: kafka.Zones[number%len(kafka.Zones)], isNode: number < c.scenario.Nodes,
+		disk: newDisk(filepath.Join(c.dir, machineName(number))), bucket: c.bucket.NewPath(),
+		random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(1000+number))), orders: make(chan order),
+	}
+	c.machines = append(c.machines, m)
+	return m
+}
+
+func (c *cluster) allMachines() []*machine {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.machines)
+}
+
+// inUse are the machines that are not retired.
+func (c *cluster) inUse() []*machine {
+	return slices.DeleteFunc(c.allMachines(), func(m *machine) bool { return m.retired.Load() })
+}
+
+// start runs all machines until ctx ends; living is who to wait for.
 func (c *cluster) start(ctx context.Context) {
-	for _, n := range c.nodes {
-		c.living.Go(func() { n.live(ctx) })
+	for _, m := range c.allMachines() {
+		c.living.Go(func() { m.supervise(ctx) })
 	}
 }
 
 // fail notes what must not be.
 func (c *cluster) fail(format string, args ...any) {
 	c.mu.Lock()
-	c.failures = append(c.failures, fmt.Sprintf(format, args...))
+	c.result.Failures = append(c.result.Failures, fmt.Sprintf(format, args...))
 	c.mu.Unlock()
 	c.say(format, args...)
 }
@@ -77,8 +100,8 @@ const maxDiary = 2000
 func (c *cluster) say(format string, args ...any) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if len(c.diary) < maxDiary {
-		c.diary = append(c.diary, fmt.Sprintf("%9.3fs  %s", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...)))
+	if len(c.result.Diary) < maxDiary {
+		c.result.Diary = append(c.result.Diary, fmt.Sprintf("%9.3fs  %s", time.Since(c.began).Seconds(), fmt.Sprintf(format, args...)))
 	}
 }
 
@@ -93,14 +116,40 @@ func (c *cluster) count(kind Kind, done bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if done {
-		c.faults[kind]++
+		c.result.Faults[kind]++
 	} else {
-		c.skipped[kind]++
+		c.result.Skipped[kind]++
+	}
+}
+
+func (c *cluster) countOperations(counted map[string]int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, count := range counted {
+		c.result.Operations[name] += count
+	}
+}
+
+// countMetrics adds the countedMetrics of a process that has ended to the result.
+func (c *cluster) countMetrics(p *process) {
+	if p.metrics == nil {
+		return
+	}
+	families, _ := p.metrics.Gather() // the gauges of a closed node may fail, and its counters do not
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, family := range families {
+		if !slices.Contains(countedMetrics, family.GetName()) {
+			continue
+		}
+		for _, metric := range family.GetMetric() {
+			c.result.Metrics[family.GetName()] += int(metric.GetCounter().GetValue())
+		}
 	}
 }
 
 // leader is the node that leads, nil when there is none or it cannot be told.
-func (c *cluster) leader() *node {
+func (c *cluster) leader() *machine {
 	for _, n := range c.nodes {
 		if p := n.running(); p != nil && p.node.Status().Role == "leader" && p.node.Ready() == nil {
 			return n
@@ -124,17 +173,24 @@ func await(ctx context.Context, limit time.Duration, step func()) error {
 	}
 }
 
-// allReady fails unless every node serves and one leads.
+// allReady fails unless every machine in use serves, and a node leads.
 func (c *cluster) allReady() {
-	for _, n := range c.nodes {
-		n.ready()
+	for _, m := range c.inUse() {
+		m.ready()
 	}
 	must.Hold(c.leader() != nil, "nobody leads")
 }
 
+// allRunning fails unless every machine in use has a process that is not stopping.
+func (c *cluster) allRunning() {
+	for _, m := range c.inUse() {
+		must.Hold(!m.up().stopping.Load(), "%s is stopping", m.name)
+	}
+}
+
 // othersReady says whether all nodes but one serve.
-func (c *cluster) othersReady(but *node) bool {
-	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != but && must.Try(n.ready) != nil })
+func (c *cluster) othersReady(but *machine) bool {
+	return !slices.ContainsFunc(c.nodes, func(n *machine) bool { return n != but && must.Try(n.ready) != nil })
 }
 
 // settled is the index at which all nodes must be.
@@ -142,26 +198,26 @@ func (c *cluster) settled(ctx context.Context) uint64 {
 	index := c.nodes[0].head(ctx).AppliedIndex
 	for _, n := range c.nodes[1:] {
 		at := n.head(ctx).AppliedIndex
-		must.Hold(at == index, "node %s is at entry %d, node %s at %d", n.peer.ID, at, c.nodes[0].peer.ID, index)
+		must.Hold(at == index, "node %s is at entry %d, node %s at %d", n.name, at, c.nodes[0].name, index)
 	}
 	return index
 }
 
 // head is the head of a node's state, with all that it has answered when it leads.
-func (n *node) head(ctx context.Context) (m store.Meta) {
-	must.Do(n.up().view(ctx, func(tx *store.ReadTx) error {
-		m = tx.Meta()
+func (m *machine) head(ctx context.Context) (head store.Meta) {
+	must.Do(m.up().view(ctx, func(tx *store.ReadTx) error {
+		head = tx.Meta()
 		return nil
 	}))
-	return m
+	return head
 }
 
 // leftovers is the head of a node's state, and how many files are due to be forgotten: those
 // that were marked while clocks were ahead are not, for days.
-func (n *node) leftovers(ctx context.Context) (m store.Meta, due int) {
-	must.Do(n.up().view(ctx, func(tx *store.ReadTx) error {
-		m = tx.Meta()
+func (m *machine) leftovers(ctx context.Context) (head store.Meta, due int) {
+	must.Do(m.up().view(ctx, func(tx *store.ReadTx) error {
+		head = tx.Meta()
 		return tx.DeletingFiles(time.Now().Add(time.Hour).UnixMilli(), func(*store.File) bool { due++; return true })
 	}))
-	return m, due
+	return head, due
 }

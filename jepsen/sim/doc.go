@@ -1,4 +1,3 @@
-// Package sim runs whole clusters in one process, on simulated time: real nodes with
-// their raft, state machine and state files, on a network and on disks that fail as a
-// seed says. See DESIGN.md.
+// Package sim runs a cluster in one process, on simulated time: the control plane alone, or nodes and brokers with Kafka clients.
+// Their network, disks and bucket fail as a seed says. See DESIGN.md.
 package sim

@@ -2,11 +2,14 @@ package sim
 
 import (
 	"context"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/history"
+	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -20,29 +23,51 @@ type nemesis struct {
 }
 
 // disturb carries out all faults at their times, and returns when all are over.
-func (c *cluster) disturb(ctx context.Context) {
+func (c *cluster) disturb(ctx context.Context, clock *history.Recorder) (done []disturbance) {
 	n := nemesis{cluster: c}
 	began := time.Now()
 	var all sync.WaitGroup
+	var mu sync.Mutex // guards done
 	for _, f := range c.scenario.Faults {
 		all.Go(func() {
-			sleep.For(ctx, f.At-time.Since(began))
-			if ctx.Err() == nil {
-				n.count(f.Kind, n.carryOut(ctx, f))
+			if sleep.For(ctx, f.At-time.Since(began)) != nil {
+				return
 			}
+			d := disturbance{Fault: f}
+			d.Begin = time.Duration(clock.Now())
+			carriedOut := n.carryOut(ctx, f)
+			n.count(f.Kind, carriedOut)
+			sleep.For(ctx, look)                     // for the supervisor to act on an order
+			_ = await(ctx, mendWithin, c.allRunning) // the run checks that in the end
+			d.End = time.Duration(clock.Now())
+			mu.Lock()
+			defer mu.Unlock()
+			done = append(done, d) // a fault that was given up may have had an effect too
 		})
 	}
 	all.Wait()
+	return done
 }
 
 // carryOut does one thing, from its begin to its end; false when it was not the time
 // for it.
 func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
-	at := n.node(f)
+	if f.Kind == Join {
+		joined := n.addMachine()
+		n.say("%s %s", f.Kind, joined.name)
+		n.living.Go(func() { joined.supervise(ctx) })
+		return true
+	}
+	if f.Node == All {
+		n.say("%s for all for %s", f.Kind, f.For)
+		disturbBucket(ctx, f, n.allMachines()...)
+		return true
+	}
+	at := n.victim(f)
 	if at == nil {
 		return false
 	}
-	n.say("%s %s for %s", f.Kind, at.peer.ID, f.For)
+	n.say("%s %s for %s", f.Kind, at.name, f.For)
 	switch f.Kind {
 	case Kill:
 		return n.crash(at, f, false)
@@ -52,7 +77,7 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 	case KillAtLog, PowerAtLog, KillAtState, PowerAtState:
 		return n.crashAt(ctx, at, f)
 	case Blackout:
-		for _, other := range n.nodes {
+		for _, other := range n.allMachines() {
 			n.crash(other, f, true)
 		}
 		// Disks are busy after a boot. So readers meet a new leader whose state is still behind.
@@ -75,6 +100,10 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		slowDown(ctx, ms(f.Arg), f.For, at)
 	case LyingSync:
 		return n.alone(func() bool { return n.lie(ctx, at, f) })
+	case Leave, Lose:
+		return n.retire(ctx, at, f)
+	case BucketFails, BucketSilent, BucketUnsure, BucketSlow, BucketNarrow, BucketLags:
+		disturbBucket(ctx, f, at)
 	default:
 		if fault, ok := diskKinds[f.Kind]; ok {
 			n.damage(ctx, at, fault, f)
@@ -85,16 +114,16 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 	return true
 }
 
-// node is the one that a fault hits.
-func (n *nemesis) node(f Fault) *node {
+// victim is the machine that a fault hits.
+func (n *nemesis) victim(f Fault) *machine {
 	if f.Node == Leader {
 		return n.leader()
 	}
-	return n.nodes[f.Node]
+	return n.allMachines()[f.Node]
 }
 
 // crash ends a node's process now.
-func (n *nemesis) crash(at *node, f Fault, power bool) bool {
+func (n *nemesis) crash(at *machine, f Fault, power bool) bool {
 	p := at.running()
 	if p == nil {
 		return false
@@ -105,7 +134,7 @@ func (n *nemesis) crash(at *node, f Fault, power bool) bool {
 }
 
 // slowDown delays each write to the logs of nodes, for a while.
-func slowDown(ctx context.Context, by, length time.Duration, nodes ...*node) {
+func slowDown(ctx context.Context, by, length time.Duration, nodes ...*machine) {
 	for _, at := range nodes {
 		at.disk.slow.Add(int64(by))
 		defer at.disk.slow.Add(-int64(by))
@@ -115,9 +144,9 @@ func slowDown(ctx context.Context, by, length time.Duration, nodes ...*node) {
 
 // backUp begins some backups. Each writes to the state file without a sync, and only from the second such write on
 // could bbolt use the pages of the last sync point again.
-func backUp(ctx context.Context, at *node) {
+func backUp(ctx context.Context, at *machine) {
 	for i := 0; i < 5 && sleep.For(ctx, 100*time.Millisecond) == nil; i++ {
-		if p := at.running(); p != nil {
+		if p := at.running(); p != nil && at.isNode {
 			if backup, err := p.node.Backup(); err == nil {
 				backup.Release()
 			}
@@ -129,7 +158,7 @@ func backUp(ctx context.Context, at *node) {
 const crashWithin = 15 * time.Second
 
 // crashAt ends a node's process at a write to come, if it comes soon enough.
-func (n *nemesis) crashAt(ctx context.Context, at *node, f Fault) bool {
+func (n *nemesis) crashAt(ctx context.Context, at *machine, f Fault) bool {
 	p := at.running()
 	if p == nil {
 		return false
@@ -169,7 +198,7 @@ func (n *nemesis) bootWrong(ctx context.Context, f Fault) {
 }
 
 // order has the supervisor of a node do something.
-func (n *nemesis) order(ctx context.Context, at *node, o order) bool {
+func (n *nemesis) order(ctx context.Context, at *machine, o order) bool {
 	select {
 	case at.orders <- o:
 		return true
@@ -179,19 +208,19 @@ func (n *nemesis) order(ctx context.Context, at *node, o order) bool {
 	return false
 }
 
-func (n *nemesis) transfer(ctx context.Context, at *node, f Fault) bool {
+func (n *nemesis) transfer(ctx context.Context, at *machine, f Fault) bool {
 	p, to := at.running(), ""
 	if p == nil {
 		return false
 	}
 	if f.To != f.Node && n.nodes[f.To] != at {
-		to = n.nodes[f.To].peer.ID
+		to = n.nodes[f.To].name
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	err := p.node.Transfer(ctx, to)
 	if err != nil {
-		n.say("no transfer from %s to %q: %v", at.peer.ID, to, err)
+		n.say("no transfer from %s to %q: %v", at.name, to, err)
 	}
 	return err == nil
 }
@@ -199,7 +228,7 @@ func (n *nemesis) transfer(ctx context.Context, at *node, f Fault) bool {
 // lie lets a disk forget what it said was durable of the state, with the power of its
 // machine. A node whose log begins after the records of the state that are left says so,
 // and must be given a new disk.
-func (n *nemesis) lie(ctx context.Context, at *node, f Fault) bool {
+func (n *nemesis) lie(ctx context.Context, at *machine, f Fault) bool {
 	if must.Try(n.allReady) != nil {
 		return false
 	}
@@ -217,7 +246,7 @@ var diskKinds = map[Kind]diskFault{
 	FullLog: logFull, FullState: stateFull, Low: spaceLow, BadLogSync: syncsFail, BadStateSync: stateFails, BadRead: readsFail,
 }
 
-func (n *nemesis) damage(ctx context.Context, at *node, fault diskFault, f Fault) {
+func (n *nemesis) damage(ctx context.Context, at *machine, fault diskFault, f Fault) {
 	if at.disk.faults[fault].Swap(true) {
 		return // it is already
 	}
@@ -229,40 +258,57 @@ func (n *nemesis) damage(ctx context.Context, at *node, fault diskFault, f Fault
 }
 
 // disconnect disturbs the network around a node.
-func (n *nemesis) disconnect(ctx context.Context, at *node, f Fault) {
-	begin, end := func(l *link) { l.cut++ }, func(l *link) { l.cut-- }
-	switch f.Kind {
-	case SlowNet:
-		begin, end = func(l *link) { l.slow += ms(f.Arg) }, func(l *link) { l.slow -= ms(f.Arg) }
-	case BadNet:
-		begin, end = func(l *link) { l.breaks += breakChance }, func(l *link) { l.breaks -= breakChance }
+func (n *nemesis) disconnect(ctx context.Context, at *machine, f Fault) {
+	change := func(l *simnet.Link, by int) {
+		switch f.Kind {
+		case SlowNet:
+			l.Delay += time.Duration(by) * ms(f.Arg)
+		case BadNet:
+			l.Breaks += float64(by) * breakChance
+		default:
+			l.Cuts += by
+		}
 	}
-	n.links(at, f, begin)
+	for _, link := range n.links(at, f) {
+		n.network.Change(link.from, link.to, func(l *simnet.Link) { change(l, 1) })
+		defer n.network.Change(link.from, link.to, func(l *simnet.Link) { change(l, -1) })
+	}
 	sleep.For(ctx, f.For)
-	n.links(at, f, end)
 }
 
 // breakChance is how often sending breaks the connection in a bad network.
 const breakChance = 0.02
 
-// links changes the links that a fault is about.
-func (n *nemesis) links(at *node, f Fault, fn func(*link)) {
-	for _, other := range n.nodes {
-		if other == at || (f.Kind == Cut || f.Kind == OneWay) && other != n.other(at, f) {
-			continue
-		}
-		if f.Kind != Deaf {
-			n.network.change(at.peer.Addr, other.peer.Addr, fn)
-		}
-		if f.Kind != Dumb && f.Kind != OneWay {
-			n.network.change(other.peer.Addr, at.peer.Addr, fn)
+type direction struct{ from, to netip.Addr }
+
+// links are those that a fault is about. Half of the faults around a broker also affect its clients.
+func (n *nemesis) links(at *machine, f Fault) (all []direction) {
+	var others []netip.Addr
+	for _, other := range n.allMachines() {
+		if other != at {
+			others = append(others, other.ip)
 		}
 	}
+	switch {
+	case f.Kind == Cut || f.Kind == OneWay:
+		others = []netip.Addr{n.other(at, f).ip}
+	case f.To%2 == 0:
+		others = append(others, clientsIP)
+	}
+	for _, other := range others {
+		if f.Kind != Deaf {
+			all = append(all, direction{at.ip, other})
+		}
+		if f.Kind != Dumb && f.Kind != OneWay {
+			all = append(all, direction{other, at.ip})
+		}
+	}
+	return all
 }
 
 // other is the second node of a fault: where the first is the leader, that may be the
 // one that was meant.
-func (n *nemesis) other(at *node, f Fault) *node {
+func (n *nemesis) other(at *machine, f Fault) *machine {
 	if other := n.nodes[f.To]; other != at {
 		return other
 	}
@@ -283,7 +329,7 @@ const backAgain = 5 * time.Minute
 
 // wipe gives a node a new disk, when all others are well, and waits until it is a voter
 // again.
-func (n *nemesis) wipe(ctx context.Context, at *node, f Fault) bool {
+func (n *nemesis) wipe(ctx context.Context, at *machine, f Fault) bool {
 	before := at.running()
 	if must.Try(n.allReady) != nil || !n.order(ctx, at, order{wipe: true, down: f.For}) {
 		return false
@@ -294,22 +340,22 @@ func (n *nemesis) wipe(ctx context.Context, at *node, f Fault) bool {
 
 // awaitVoter waits until a node whose process was another before votes, as far as the
 // run lasts.
-func (n *nemesis) awaitVoter(ctx context.Context, at *node, before *process) {
+func (n *nemesis) awaitVoter(ctx context.Context, at *machine, before *process) {
 	err := await(ctx, backAgain, func() { n.votes(ctx, at, before) })
 	if err != nil && ctx.Err() == nil {
-		n.fail("node %s is no voter again after %s: %v", at.peer.ID, backAgain, err)
+		n.fail("node %s is no voter again after %s: %v", at.name, backAgain, err)
 	}
 }
 
 // votes fails unless the leader counts the directory of a node's new process as a voter.
-func (n *nemesis) votes(ctx context.Context, at *node, before *process) {
+func (n *nemesis) votes(ctx context.Context, at *machine, before *process) {
 	must.Hold(at.running() != before, "it was not started again")
 	at.ready()
 	n.atLeader(ctx, func(ctx context.Context, p *process) {
 		s := must.Get(p.node.Cluster(ctx))
 		var roles []string // two while one directory replaces another
 		for _, m := range s.Members {
-			if m.ID == at.peer.ID {
+			if m.ID == at.name {
 				roles = append(roles, m.Role)
 			}
 		}
@@ -319,37 +365,37 @@ func (n *nemesis) votes(ctx context.Context, at *node, before *process) {
 
 // removeAndJoin takes a node out of the cluster for good, and brings a new one in its
 // place, as an operator does.
-func (n *nemesis) removeAndJoin(ctx context.Context, at *node, f Fault) bool {
+func (n *nemesis) removeAndJoin(ctx context.Context, at *machine, f Fault) bool {
 	if must.Try(n.allReady) != nil {
 		return false
 	}
 	before := at.running()
 	err := await(ctx, backAgain, func() { n.remove(ctx, at) })
 	if err != nil {
-		n.say("%s was not removed: %v", at.peer.ID, err)
+		n.say("%s was not removed: %v", at.name, err)
 		return false
 	}
 	for ctx.Err() == nil && !n.order(ctx, at, order{wipe: true, down: f.For}) {
-		n.say("%s was removed, and does not run", at.peer.ID)
+		n.say("%s was removed, and does not run", at.name)
 	}
 	err = await(ctx, backAgain, func() {
 		if must.Try(func() { n.votes(ctx, at, before) }) != nil {
-			n.atLeader(ctx, func(ctx context.Context, p *process) { must.Get(p.node.Join(ctx, at.peer)) })
+			n.atLeader(ctx, func(ctx context.Context, p *process) { must.Get(p.node.Join(ctx, at.peer())) })
 		}
 	})
 	if err != nil && ctx.Err() == nil {
-		n.fail("node %s cannot join again: %v", at.peer.ID, err)
+		n.fail("node %s cannot join again: %v", at.name, err)
 	}
 	n.awaitVoter(ctx, at, before)
 	return true
 }
 
 // remove takes a node out of the cluster, unless it is out already.
-func (n *nemesis) remove(ctx context.Context, at *node) {
+func (n *nemesis) remove(ctx context.Context, at *machine) {
 	n.atLeader(ctx, func(ctx context.Context, p *process) {
 		s := must.Get(p.node.Cluster(ctx))
-		if slices.ContainsFunc(s.Members, func(m raftnode.MemberStatus) bool { return m.ID == at.peer.ID }) {
-			must.Do(p.node.Remove(ctx, at.peer.ID, false))
+		if slices.ContainsFunc(s.Members, func(m raftnode.MemberStatus) bool { return m.ID == at.name }) {
+			must.Do(p.node.Remove(ctx, at.name, false))
 		}
 	})
 }

@@ -9,24 +9,39 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/crashdisk"
 )
 
-// process is one run of a node, from its start to its end. When it crashes, its disk
+// program is a node, with or without its broker, or a broker without disks.
+type program interface {
+	Ready() error
+	Done() <-chan struct{}
+	Err() error
+	Drain(context.Context)
+	Close() error
+}
+
+// process is one run of a program, from its start to its end. When it crashes, its disk
 // and its connections end at that moment; what the code does afterwards, until it has
 // come to an end, reaches nobody.
 type process struct {
-	disk   *disk
-	host   *host
-	node   *raftnode.Node
-	plane  *api.Embedded
-	random *rand.Rand // of what a power cut leaves
+	disk    *disk
+	host    *simnet.Host
+	program program        // nil if it did not start
+	node    *raftnode.Node // nil for a broker without disks, as plane is
+	plane   *api.Embedded
+	metrics prometheus.Gatherer // nil for a node without a broker
+	random  *rand.Rand          // of what a power cut leaves
 
-	ended atomic.Bool
-	over  chan struct{} // closed with it
+	stopping atomic.Bool // an operator has told it to
+	ended    atomic.Bool
+	over     chan struct{} // closed with it
 
 	mu    sync.Mutex
 	trips []trip
@@ -60,7 +75,7 @@ type trip struct {
 	power bool
 }
 
-func newProcess(d *disk, h *host, random *rand.Rand) *process {
+func newProcess(d *disk, h *simnet.Host, random *rand.Rand) *process {
 	return &process{disk: d, host: h, random: random, over: make(chan struct{})}
 }
 
@@ -133,7 +148,11 @@ func (p *process) crash(power bool) {
 	p.mu.Lock()
 	p.power, p.left, p.err = power, left, err
 	p.mu.Unlock()
-	p.host.network.stop(p.host, power)
+	if power {
+		p.host.PowerOff()
+	} else {
+		p.host.Stop()
+	}
 	close(p.over)
 }
 
@@ -153,12 +172,8 @@ func (p *process) remains(power bool) (map[string][]byte, error) {
 // a process did to it after its end is undone.
 const identityFile = "node.json"
 
-// bury waits until the code of a process that has crashed has come to an end, and puts
-// its disk in the state that it was left in.
-func (p *process) bury() error {
-	if p.node != nil {
-		_ = p.node.Close() // it has lost its disk
-	}
+// restoreDisk puts the disk of a process that has crashed in the state that it was left in. Its node must be closed.
+func (p *process) restoreDisk() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {

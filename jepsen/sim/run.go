@@ -14,7 +14,6 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/history"
-	"github.com/cpnode/cpnode/jepsen/workload"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
@@ -33,6 +32,7 @@ type Result struct {
 	Simulated  time.Duration  // time in the cluster
 	Nodes      int            // of the cluster
 	Operations map[string]int // attempts of clients, refused ones included, by name
+	Metrics    map[string]int // some counters of the brokers, summed over all processes
 	Faults     map[Kind]int   // carried out
 	Skipped    map[Kind]int   // not carried out, since it was not the time for them
 	Expired    int            // batches that went by time
@@ -40,41 +40,36 @@ type Result struct {
 	Blocked    int            // prunes and switches that waited until remote storage was cleaned
 }
 
-// owners are the clients with topics of their own.
-const owners = 4
+// NewResult returns a result without counts.
+func NewResult() *Result {
+	return &Result{Operations: map[string]int{}, Metrics: map[string]int{}, Faults: map[Kind]int{}, Skipped: map[Kind]int{}}
+}
 
-// pause is what they rest between operations, on average, and brokers.
-const pause = 300 * time.Millisecond
-
-const (
-	keepFor = 30 * time.Second // retention.ms of the topic whose records go by time alone
-	// wrongBy is how much too early a batch may go, since nodes take clocks for right that
-	// differ by up to clock.max.skew.ms: the leader's from a majority's, and theirs from time.
-	wrongBy = 20 * time.Second
-)
-
-// operationsFor is how many operations the clients of one history are meant to make.
-const operationsFor = 1500
-
-// bounds of waits for what comes without anybody's help once all faults are over.
+// The bounds of waits for what comes without anybody's help once all faults are over.
 const (
 	beginWithin  = 2 * time.Minute
 	mendWithin   = 5 * time.Minute
-	quietWithin  = 5 * time.Minute
 	settleWithin = 2 * time.Minute
-	// restFor is longer than what workers have under way, and than the session of a broker.
-	restFor = 20 * time.Second
 )
+
+// load is the clients of a run. Its methods fail as those of package must do.
+type load interface {
+	// start returns when the clients are at work.
+	start(context.Context)
+	// finish ends them in a cluster that is whole again, and reads all that it holds.
+	finish(context.Context)
+	// abandon ends them after a failure of the run, also within start or finish.
+	abandon()
+	judge([]*history.Record) (*checker.Verdict, error)
+}
 
 // run is one run of a scenario.
 type run struct {
 	*cluster
-	dir      string
-	recorder *history.Recorder
-	load     *workload.Workload
-	pruned   int      // see Result
-	cleaned  int      // the same
-	ends     []string // of nodes, a line each
+	load         load
+	recorder     *history.Recorder
+	disturbances []disturbance
+	ends         []string // of nodes, a line each
 }
 
 // Run runs a scenario in dir, which is empty or missing and best in memory, on
@@ -85,74 +80,74 @@ type run struct {
 // raft's times.
 func Run(t *testing.T, s *Scenario, dir string, verbose bool) *Result {
 	defer seedGlobals(s.Seed)()
-	var r *run
-	var took time.Duration
+	r := &run{}
+	r.load = &planeLoad{run: r}
+	if s.Brokers {
+		r.load = &kafkaLoad{run: r}
+	}
 	inBubble(t, func() {
-		r = &run{cluster: newCluster(s, dir, verbose), dir: dir}
+		r.cluster = newCluster(s, dir, verbose)
 		r.execute()
-		took = time.Since(r.began)
+		r.result.Simulated = time.Since(r.began)
 		if left := leftBehind(); left != "" {
 			r.fail("goroutines are left when all nodes have stopped:\n%s", left)
 		}
 	})
-	result := &Result{
-		Failures: r.failures, Diary: r.diary, Trace: r.trace(), Simulated: took, Nodes: s.Nodes,
-		Operations: map[string]int{}, Faults: r.faults, Skipped: r.skipped, Pruned: r.pruned, Blocked: r.cleaned,
+	r.result.Nodes = s.Nodes
+	r.result.Trace = r.trace()
+	if err := r.judge(); err != nil {
+		r.result.Failures = append(r.result.Failures, err.Error())
 	}
-	if err := result.judge(filepath.Join(dir, checker.HistoryFile)); err != nil {
-		result.Failures = append(result.Failures, err.Error())
-	}
-	return result
+	return r.result
 }
+
+func (r *run) historyPath() string { return filepath.Join(r.dir, checker.HistoryFile) }
 
 // trace hashes what was seen of the run.
 func (r *run) trace() string {
 	h := sha256.New()
-	for _, line := range slices.Concat(r.diary, r.ends) {
+	for _, line := range slices.Concat(r.result.Diary, r.ends) {
 		fmt.Fprintln(h, line)
 	}
-	data, _ := os.ReadFile(filepath.Join(r.dir, checker.HistoryFile)) // none where the cluster did not form
+	data, _ := os.ReadFile(r.historyPath()) // none where the cluster did not form
 	h.Write(data)
 	return hex.EncodeToString(h.Sum(nil)[:8])
 }
 
 // judge checks the history, whose operations it counts.
-func (r *Result) judge(path string) error {
-	records, err := history.Read(path)
+func (r *run) judge() error {
+	records, err := history.Read(r.historyPath())
 	if err != nil {
 		return err
 	}
 	for _, record := range records {
-		r.Operations[record.Op]++
+		r.result.Operations[record.Op]++
 	}
-	config := checker.DefaultConfig()
-	config.Excused, config.ClocksDiffer = []ops.Code{ops.StorageFull, ops.NodeCorrupt}, wrongBy
-	v, err := checker.CheckHistory(records, config)
+	v, err := r.load.judge(records)
 	if err != nil {
 		return err
 	}
-	r.Expired = v.Expired
+	r.result.Expired = v.Expired
 	for _, violation := range v.Violations {
-		r.Failures = append(r.Failures, violation.String())
+		r.result.Failures = append(r.result.Failures, violation.String())
 	}
-	r.Failures = append(r.Failures, v.Unknown...)
+	r.result.Failures = append(r.result.Failures, v.Unknown...)
 	return nil
 }
 
 // execute runs the scenario in a bubble of simulated time.
 func (r *run) execute() {
-	c := r.cluster
 	if err := os.MkdirAll(r.dir, 0o700); err != nil {
-		c.fail("%v", err)
+		r.fail("%v", err)
 		return
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	c.start(ctx)
+	r.start(ctx)
 	if err := r.live(ctx); err != nil {
-		c.fail("%v", err)
+		r.fail("%v", err)
 	}
 	cancel()
-	c.living.Wait()
+	r.living.Wait()
 	r.checkFiles()
 }
 
@@ -160,15 +155,19 @@ func (r *run) execute() {
 func (r *run) live(ctx context.Context) (err error) {
 	defer must.Catch(&err)
 	within(ctx, beginWithin, "the cluster does not form", r.allReady)
-	r.recorder = must.Get(history.Create(filepath.Join(r.dir, checker.HistoryFile)))
+	r.recorder = must.Get(history.Create(r.historyPath()))
 	defer func() { err = errors.Join(err, r.recorder.Close()) }()
-	r.prepare(ctx)
-	r.work(ctx)
-	within(ctx, quietWithin, "the cluster does not come to rest", func() { r.quiet(ctx) })
-	r.rest()
-	must.Sleep(ctx, restFor)
-	r.readAll(ctx)
-	return nil
+	err = must.Try(func() {
+		r.load.start(ctx)
+		r.disturbances = r.disturb(ctx, r.recorder)
+		within(ctx, mendWithin, fmt.Sprintf("the cluster is not whole again %s after the last fault", mendWithin), r.allReady)
+		r.load.finish(ctx)
+		r.compareStates(ctx)
+	})
+	if err != nil {
+		r.load.abandon()
+	}
+	return err
 }
 
 // within is await for what the run cannot go on without.
@@ -176,71 +175,43 @@ func within(ctx context.Context, limit time.Duration, otherwise string, step fun
 	must.In(otherwise, func() { must.Do(await(ctx, limit, step)) })
 }
 
-// prepare makes the clients and what they work on.
-func (r *run) prepare(ctx context.Context) {
-	config := workload.Config{
-		Readers: workload.ReadersPerNode * len(r.nodes), Seed: r.scenario.Seed, Operations: operationsFor, Duration: Length,
-		Owners: owners, Keep: keepFor, Objects: r.objects, Brokers: true, Pause: pause,
-	}
-	for _, n := range r.nodes {
-		config.Nodes = append(config.Nodes, workload.Endpoint{ID: n.peer.ID, Call: n.call})
-	}
-	r.load = must.Get(workload.New(config, r.recorder))
-	within(ctx, beginWithin, "no topic can be made", func() { must.Do(r.load.Create(ctx)) })
-	within(ctx, beginWithin, "the cluster does not go up to its feature level", func() { r.atLeader(ctx, upgrade) })
-	must.Do(await(ctx, settleWithin, func() { r.settled(ctx) }))
-}
-
 // upgrade raises the feature level to what all nodes know.
-func upgrade(ctx context.Context, leader *process) {
-	_, _, err := leader.node.Upgrade(ctx, 0)
-	must.Do(err)
+func (r *run) upgrade(ctx context.Context) {
+	within(ctx, beginWithin, "the cluster does not go up to its feature level", func() {
+		r.atLeader(ctx, func(ctx context.Context, leader *process) {
+			_, _, err := leader.node.Upgrade(ctx, 0)
+			must.Do(err)
+		})
+	})
 }
 
-// work lets the clients work through all faults, and until all is well again.
-func (r *run) work(ctx context.Context) {
-	working, giveUp := context.WithCancel(ctx)
-	defer giveUp()
-	r.load.Start(working)
-	r.disturb(ctx)
-	err := await(ctx, mendWithin, r.allReady)
-	if err != nil {
-		giveUp() // nobody may answer any more
-		err = fmt.Errorf("the cluster is not whole again %s after the last fault: %w", mendWithin, err)
-	}
-	r.load.Stop()
-	r.pruned, r.cleaned = r.load.Tiered()
-	must.Do(err)
-}
-
-// quiet fails unless nothing is left to do: every deleted log is purged, every object
-// that nothing refers to is deleted, and all nodes hold the same.
-func (r *run) quiet(ctx context.Context) {
-	m, due := r.nodes[0].leftovers(ctx)
-	must.Hold(m.Totals.DeletedLogs == 0 && due == 0, "%d deleted logs are not purged, %d files not forgotten", m.Totals.DeletedLogs, due)
-	r.settled(ctx)
-}
-
-// readAll reads what every node holds, and compares it.
-func (r *run) readAll(ctx context.Context) {
-	var index uint64
-	// An entry of the nodes' own may just have come.
-	within(ctx, settleWithin, "the nodes do not stay where they are", func() { index = r.settled(ctx) })
-	must.Do(r.load.ReadAll(ctx, index))
-	first := r.nodes[0].head(ctx)
-	for _, n := range r.nodes[1:] {
-		if m := n.head(ctx); m.AppliedIndex == first.AppliedIndex && m.Digest != first.Digest {
-			r.fail("nodes %s and %s hold different states at entry %d", r.nodes[0].peer.ID, n.peer.ID, m.AppliedIndex)
+// compareStates compares what the nodes hold at a moment when all have applied the same entries.
+func (r *run) compareStates(ctx context.Context) {
+	var heads []store.Meta
+	within(ctx, settleWithin, "the nodes are never at the same entry", func() {
+		heads = nil
+		for _, n := range r.nodes {
+			heads = append(heads, n.head(ctx))
+			must.Hold(heads[0].AppliedIndex == heads[len(heads)-1].AppliedIndex, "node %s is at another one", n.name)
+		}
+	})
+	for i, head := range heads {
+		if head.Digest != heads[0].Digest {
+			r.fail("nodes %s and %s hold different states at entry %d", r.nodes[0].name, r.nodes[i].name, head.AppliedIndex)
 		}
 	}
-	r.checkObjects(ctx)
 }
 
 // checkObjects looks for files whose object was deleted under them.
-func (r *run) checkObjects(ctx context.Context) {
-	answer := must.Get(r.nodes[0].up().plane.ListFiles(ctx, &ops.ListFilesRequest{State: "uploaded"}))
-	gone := r.objects.gone(answer.Files)
-	must.Hold(len(gone) == 0, "objects of files in use were deleted: %v", gone)
+func (r *run) checkObjects(ctx context.Context, wasDeleted func(key string) bool) {
+	request := &ops.ListFilesRequest{State: "uploaded"}
+	for more := true; more; more = request.After != "" {
+		page := must.Get(r.nodes[0].up().plane.ListFiles(ctx, request))
+		for _, f := range page.Files {
+			must.Hold(!wasDeleted(f.ObjectKey), "the object of a file in use was deleted: %s", f.ObjectKey)
+		}
+		request.After = page.Next
+	}
 }
 
 // checkFiles checks the state file of every node, which has stopped.
@@ -248,8 +219,8 @@ func (r *run) checkFiles() {
 	for _, n := range r.nodes {
 		report, err := store.Check(filepath.Join(n.disk.dir, "state.db"))
 		if err != nil || len(report.Problems) > 0 {
-			r.fail("the files of node %s: %v %v", n.peer.ID, report.Problems, err)
+			r.fail("the files of node %s: %v %v", n.name, report.Problems, err)
 		}
-		r.ends = append(r.ends, fmt.Sprintf("%s at entry %d, digest %s", n.peer.ID, report.AppliedIndex, report.Digest))
+		r.ends = append(r.ends, fmt.Sprintf("%s at entry %d, digest %s", n.name, report.AppliedIndex, report.Digest))
 	}
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"cmp"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -22,71 +21,14 @@ type Scenario struct {
 	// operations split.
 	TrailingLogs, SnapshotThreshold uint64
 	PartRows                        int64 // that one log entry may remove
-}
 
-// Kind is a kind of fault.
-type Kind string
-
-// The kinds of faults.
-const (
-	Kill          Kind = "kill"             // kill -9
-	KillAtLog     Kind = "kill at log"      // at a write to the log or the promises
-	KillAtState   Kind = "kill at state"    // at a change to the files of the state
-	Power         Kind = "power"            // the machine goes off
-	PowerAtLog    Kind = "power at log"     //
-	PowerAtState  Kind = "power at state"   //
-	Blackout      Kind = "blackout"         // all machines go off
-	Stop          Kind = "stop"             // a proper stop, as of an upgrade
-	Isolate       Kind = "isolate"          // nothing comes or goes
-	Deaf          Kind = "deaf"             // nothing comes
-	Dumb          Kind = "dumb"             // nothing goes
-	Cut           Kind = "cut"              // between two nodes
-	OneWay        Kind = "one way"          // from one node to another
-	SlowNet       Kind = "slow network"     //
-	BadNet        Kind = "bad network"      // connections break again and again
-	Clock         Kind = "clock"            // set to another time, and back
-	WrongBoot     Kind = "wrong boot"       // all machines go off, and come back with one wrong time
-	SlowLog       Kind = "slow log"         //
-	FullLog       Kind = "full log"         //
-	FullState     Kind = "full state"       //
-	Low           Kind = "low space"        //
-	BadLogSync    Kind = "log sync fails"   //
-	BadStateSync  Kind = "state sync fails" //
-	BadRead       Kind = "log read fails"   //
-	LyingSync     Kind = "lying sync"       // of the state, until the power fails
-	Transfer      Kind = "transfer"         // of leadership
-	Wipe          Kind = "wipe"             // a new disk
-	RemoveAndJoin Kind = "remove and join"  // out of the cluster, and in again
-)
-
-// Leader stands for the node that leads when the fault comes.
-const Leader = -1
-
-// Fault is one thing that happens.
-type Fault struct {
-	Kind Kind
-	At   time.Duration // since the cluster was whole
-	For  time.Duration // how long it lasts, or the node is down
-	Node int           // or Leader
-	To   int           // the other node, where there are two
-	Arg  int64         // which write, or by how many milliseconds
-}
-
-func (f Fault) String() string {
-	node := "the leader"
-	if f.Node != Leader {
-		node = string(rune('a' + f.Node))
-	}
-	text := fmt.Sprintf("%8.3fs  %-16s %-10s for %6.3fs", f.At.Seconds(), f.Kind, node, f.For.Seconds())
-	switch f.Kind {
-	case Cut, OneWay:
-		text += fmt.Sprintf(", to %c", 'a'+f.To)
-	case KillAtLog, KillAtState, PowerAtLog, PowerAtState:
-		text += fmt.Sprintf(", at write %d", f.Arg)
-	case SlowNet, SlowLog, Clock, WrongBoot:
-		text += fmt.Sprintf(", by %d ms", f.Arg)
-	}
-	return text
+	// Brokers makes it a whole cluster with Kafka clients. The fields below are for that.
+	Brokers     bool
+	Diskless    int  // brokers beside those of the nodes
+	SmallInline bool // the limits of inline writes are so low that a light load meets them
+	Heavy       bool // one producer writes about 1 MB/s
+	// Transactions replaces the clients of the fault runner's workload general by those of its workload transactions.
+	Transactions bool
 }
 
 // weights say how often each kind comes.
@@ -106,7 +48,7 @@ const Length = time.Minute
 // maxFaults is how many come at most.
 const maxFaults = 24
 
-// Generate is the scenario of a seed.
+// Generate is the scenario of a seed for the control plane alone.
 func Generate(seed uint64) *Scenario {
 	r := rand.New(rand.NewPCG(seed, 1))
 	s := &Scenario{
@@ -118,8 +60,12 @@ func Generate(seed uint64) *Scenario {
 	for range 4 + r.IntN(maxFaults-3) {
 		s.Faults = append(s.Faults, s.fault(r))
 	}
-	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	s.sortFaults()
 	return s
+}
+
+func (s *Scenario) sortFaults() {
+	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 }
 
 func (s *Scenario) fault(r *rand.Rand) Fault {

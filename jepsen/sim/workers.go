@@ -2,12 +2,10 @@ package sim
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/objectstore"
-	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/worker"
@@ -78,15 +76,8 @@ func (o *objects) Delete(ctx context.Context, keys []string) []error {
 	return errs
 }
 
-// gone are those of the files whose object was deleted.
-func (o *objects) gone(files []ops.FileInfo) (keys []string) {
+func (o *objects) wasDeleted(key string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, f := range files {
-		if o.deleted[f.ObjectKey] {
-			keys = append(keys, f.ObjectKey)
-		}
-	}
-	slices.Sort(keys)
-	return keys
+	return o.deleted[key]
 }

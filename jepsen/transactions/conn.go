@@ -28,12 +28,13 @@ var requestVersions = map[int]map[kmsg.Key]int16{
 // conn sends single requests to one broker. A library would choose connections and versions, and retry, by itself.
 // It connects when needed, and is for one goroutine.
 type conn struct {
+	site    *site
 	addr    string
 	version int // of transactions
 	socket  net.Conn
 }
 
-func connect(addr string) *conn { return &conn{addr: addr, version: 1} }
+func (s *site) connect(addr string) *conn { return &conn{site: s, addr: addr, version: 1} }
 
 // Request implements kmsg.Requestor.
 func (c *conn) Request(ctx context.Context, request kmsg.Request) (kmsg.Response, error) {
@@ -73,7 +74,7 @@ func errorOf(response kmsg.Response) error {
 // pipeline sends all requests before it reads a response.
 func (c *conn) pipeline(ctx context.Context, requests ...kmsg.Request) (responses []kmsg.Response, err error) {
 	if c.socket == nil {
-		if c.socket, err = (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "tcp", c.addr); err != nil {
+		if c.socket, err = c.site.dial(ctx, "tcp", c.addr); err != nil {
 			return nil, err
 		}
 	}
@@ -120,7 +121,7 @@ func (c *conn) coordinator(ctx context.Context, group string) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return connect(net.JoinHostPort(response.Host, fmt.Sprint(response.Port))), kerr.ErrorForCode(response.ErrorCode)
+	return c.site.connect(net.JoinHostPort(response.Host, fmt.Sprint(response.Port))), kerr.ErrorForCode(response.ErrorCode)
 }
 
 // insist repeats a request until it succeeds or a broker refuses it for good.

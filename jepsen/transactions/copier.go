@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -37,11 +38,11 @@ type copier struct {
 	stop   func()
 }
 
-func (r *round) startCopiers(ctx context.Context) {
+// startOwnCopiers starts the copiers that run in this process.
+func (r *round) startOwnCopiers(ctx context.Context) {
 	r.startFranzGo(ctx, "franz-go-v1", kgo.MaxVersions(kversion.V3_7_0()))
 	r.startFranzGo(ctx, "franz-go-v2")
 	r.startImpatient(ctx)
-	r.startForeign(ctx)
 }
 
 // awaitCommits waits until each copier has committed another transaction.
@@ -54,7 +55,7 @@ func (r *round) awaitCommits(ctx context.Context) {
 
 // openLog opens the file for a copier's errors.
 func (r *round) openLog(id string) *os.File {
-	return must.Get(os.OpenFile(r.Path(id+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
+	return must.Get(os.OpenFile(filepath.Join(r.logDir, id+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600))
 }
 
 type franzGo struct {
@@ -67,7 +68,7 @@ type franzGo struct {
 
 func (r *round) startFranzGo(ctx context.Context, id string, options ...kgo.Opt) {
 	f := &franzGo{round: r, id: id, options: append(options,
-		kgo.SeedBrokers(r.bootstrap...), kgo.ClientID(copierClientID), kgo.MetadataMinAge(250*time.Millisecond),
+		kgo.SeedBrokers(r.bootstrap...), kgo.Dialer(r.dial), kgo.ClientID(copierClientID), kgo.MetadataMinAge(250*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.RequestTimeoutOverhead(copierRequestTimeout),
 		kgo.TransactionalID(id), kgo.TransactionTimeout(copierTimeout), kgo.ProduceRequestTimeout(copierRequestTimeout),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
@@ -108,6 +109,7 @@ func (f *franzGo) copyAll(ctx context.Context) {
 		fetches := session.PollRecords(ctx, recordsPerTxn)
 		must.Do(fetches.Err())
 		f.copy(ctx, session, fetches.Records())
+		must.Sleep(ctx, f.rest)
 	}
 }
 

@@ -33,7 +33,7 @@ func (r *round) startImpatient(ctx context.Context) {
 func (i *impatient) live(ctx context.Context) {
 	i.lives++
 	p := &producer{round: i.round, id: impatientID, out: i.sink, name: fmt.Sprint(impatientID, ".", i.lives), sequences: map[int32]int32{}}
-	p.conn = connect(i.Nodes[rand.N(len(i.Nodes))].KafkaAddr)
+	p.conn = i.anyBroker()
 	defer p.close()
 	must.Do(p.initProducerID(ctx, copierTimeout))
 	for p.begin(0); ; p.begin(p.next) {
@@ -41,6 +41,7 @@ func (i *impatient) live(ctx context.Context) {
 		i.abortInFlight(ctx, p, partition)
 		i.commitOne(ctx, p, partition)
 		p.close() // a broker would soon take a connection that waits for each batch through the log
+		must.Sleep(ctx, i.rest)
 	}
 }
 

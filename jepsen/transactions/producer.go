@@ -36,7 +36,7 @@ type producer struct {
 // newProducer fences its predecessors. An empty group means that it commits no offsets.
 func (r *round) newProducer(ctx context.Context, version int, id, group string, out topic, timeout time.Duration) *producer {
 	p := &producer{round: r, id: id, group: group, out: out, name: fmt.Sprint(id, ".", len(r.producers)), sequences: map[int32]int32{}}
-	p.conn = &conn{addr: r.Nodes[len(r.producers)%len(r.Nodes)].KafkaAddr, version: version}
+	p.conn = &conn{site: &r.site, addr: r.brokers[len(r.producers)%len(r.brokers)].Addr, version: version}
 	r.producers = append(r.producers, p)
 	begin := now()
 	must.Do(insist(ctx, func() error { return p.initProducerID(ctx, timeout) }))
@@ -70,7 +70,7 @@ func (p *producer) begin(from int64) {
 // The producer itself goes on with a new connection.
 func (p *producer) abandon() *producer {
 	old := *p
-	p.conn = &conn{addr: old.conn.addr, version: old.conn.version}
+	p.conn = &conn{site: old.conn.site, addr: old.conn.addr, version: old.conn.version}
 	p.round.producers = append(p.round.producers, &old)
 	return &old
 }
@@ -135,7 +135,7 @@ func (p *producer) txnOffsetCommit(ctx context.Context) error {
 		Group: p.group, ProducerID: p.pid, ProducerEpoch: p.epoch, Generation: -1,
 		Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: p.round.source.name,
 			Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: p.next, LeaderEpoch: -1}}}}}
-	finder := connect(p.conn.addr)
+	finder := p.round.connect(p.conn.addr)
 	defer finder.close()
 	return insist(ctx, func() error {
 		coordinator, err := finder.coordinator(ctx, p.group)

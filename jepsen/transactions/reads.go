@@ -83,10 +83,6 @@ func (c *conn) highWatermark(ctx context.Context, t topic, partition int32) (off
 	return offset
 }
 
-func (r *round) anyBroker() *conn {
-	return connect(r.Nodes[rand.N(len(r.Nodes))].KafkaAddr)
-}
-
 func (r *round) read(read verify.Read) {
 	r.record(func(h *verify.History) { h.Reads = append(h.Reads, read) })
 }
@@ -113,7 +109,7 @@ func (r *round) awaitStable(ctx context.Context, t topic, patience time.Duration
 // readFromEachOffset fetches once from each offset of a partition on each broker.
 func (r *round) readFromEachOffset(ctx context.Context, t topic, partition int32) {
 	for _, addr := range r.KafkaAddrs() {
-		c := connect(addr)
+		c := r.connect(addr)
 		defer c.close()
 		for from := range c.highWatermark(ctx, t, partition) {
 			must.Retry(ctx, "a fetch", func() { r.read(must.Get(c.fetch(ctx, t, partition, from, readCommitted, 1<<20))) })
@@ -123,11 +119,11 @@ func (r *round) readFromEachOffset(ctx context.Context, t topic, partition int32
 
 // readLogs reads a topic from each broker at both isolation levels.
 func (r *round) readLogs(ctx context.Context, t topic) {
-	for _, n := range r.Nodes {
-		c := connect(n.KafkaAddr)
+	for _, b := range r.brokers {
+		c := r.connect(b.Addr)
 		defer c.close()
 		for partition := range t.partitions {
-			log := verify.Log{Name: logName(t.name, partition), Broker: n.ID}
+			log := verify.Log{Name: logName(t.name, partition), Broker: b.Node}
 			c.scan(ctx, t, partition, readUncommitted, func(read verify.Read) { log.Records = append(log.Records, read.Records...) })
 			r.record(func(h *verify.History) { h.Logs = append(h.Logs, log) })
 			c.scan(ctx, t, partition, readCommitted, r.read)
@@ -177,14 +173,13 @@ func (r *round) stableOffsets(ctx context.Context, group string) (map[int32]int6
 
 // startReaders reads the sink with read_committed while it is written. The result stops that, and is idempotent.
 func (r *round) startReaders(ctx context.Context) (stop func()) {
-	consumer := must.Get(kgo.NewClient(kgo.SeedBrokers(r.bootstrap...),
-		kgo.ConsumeTopics(r.sink.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-		kgo.MetadataMinAge(250*time.Millisecond), kgo.FetchMaxWait(time.Second)))
+	consumer := r.newClient(kgo.ConsumeTopics(r.sink.name), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.MetadataMinAge(250*time.Millisecond), kgo.FetchMaxWait(time.Second))
 	ctx, cancel := context.WithCancel(ctx)
 	var readers sync.WaitGroup
 	readers.Go(func() { r.follow(ctx, consumer) })
 	readers.Go(func() {
-		for sleep.For(ctx, 100*time.Millisecond) == nil {
+		for sleep.For(ctx, 100*time.Millisecond+r.rest) == nil {
 			r.readAtRandom(ctx)
 		}
 	})

@@ -41,12 +41,19 @@ type topic struct {
 
 func logName(topic string, partition int32) string { return fmt.Sprint(topic, "/", partition) }
 
-// runRound checks the history even if a step fails, since a violation is the likely cause.
-func (t *running) runRound(ctx context.Context, number int) counts {
+// newRound creates the topics, with so many records in each partition of the source.
+func (t *running) newRound(ctx context.Context, number, records int) *round {
 	r := &round{running: t, recorder: newRecorder(), name: fmt.Sprint("r", number)}
 	r.groups = []string{r.name}
-	r.source, r.sink = r.createTopic(ctx, "source", partitions), r.createOutput(ctx, "sink", partitions)
-	r.fillSource(ctx)
+	r.source = r.createTopic(ctx, "source", partitions)
+	r.sink = r.createOutput(ctx, "sink", partitions)
+	r.fillSource(ctx, records)
+	return r
+}
+
+// runRound checks the history even if a step fails, since a violation is the likely cause.
+func (t *running) runRound(ctx context.Context, number int) counts {
+	r := t.newRound(ctx, number, recordsPerStep*(len(t.Faults())+4))
 	err := errors.Join(must.Try(func() { r.work(ctx) }), must.Try(func() { r.collect(ctx) }))
 	r.Conclude(&r.history, verify.Check(&r.history).Lines(), err)
 	must.Do(vacuous(r.counts, r.copiers))
@@ -62,19 +69,22 @@ func (r *round) work(ctx context.Context) {
 	defer r.proxy.drain()
 	r.stopReaders = r.startReaders(ctx)
 	defer r.stopReaders()
-	defer func() {
-		for _, c := range r.copiers {
-			c.stop()
-		}
-		for _, p := range r.producers {
-			p.close()
-		}
-	}()
-	r.startCopiers(ctx)
+	defer r.stopWriters()
+	r.startOwnCopiers(ctx)
+	r.startForeign(ctx)
 	r.awaitCommits(ctx)
 	r.InjectRound(ctx, r)
 	// A round of few steps needs more time. If that does not help, it is reported as vacuous.
 	_ = must.Try(func() { must.Await(ctx, "enough work", func() bool { return vacuous(r.snapshot(), r.copiers) == nil }) })
+}
+
+func (r *round) stopWriters() {
+	for _, c := range r.copiers {
+		c.stop()
+	}
+	for _, p := range r.producers {
+		p.close()
+	}
 }
 
 // collect reads the final logs and offsets. Fencing ends whatever the copiers have left open or in flight.
@@ -119,12 +129,12 @@ func (r *round) deleteTopic(ctx context.Context, t topic) {
 }
 
 // fillSource writes records whose value is their offset. Small batches keep it cheap for a copier to rewind.
-func (r *round) fillSource(ctx context.Context) {
-	client := must.Get(kgo.NewClient(kgo.SeedBrokers(r.bootstrap...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.ProducerBatchMaxBytes(fetchBytes), kgo.RecordDeliveryTimeout(stallPatience)))
+func (r *round) fillSource(ctx context.Context, perPartition int) {
+	client := r.newClient(kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchMaxBytes(fetchBytes), kgo.RecordDeliveryTimeout(stallPatience))
 	defer client.Close()
 	var records []*kgo.Record
-	for i := range partitions * recordsPerStep * (len(r.Faults()) + 4) {
+	for i := range partitions * perPartition {
 		records = append(records, &kgo.Record{Topic: r.source.name, Partition: int32(i % partitions), Value: fmt.Append(nil, i/partitions)})
 	}
 	must.Do(client.ProduceSync(ctx, records...).FirstErr())

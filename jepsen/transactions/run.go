@@ -8,10 +8,9 @@ package transactions
 import (
 	"context"
 	"fmt"
+	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/runner"
@@ -54,14 +53,17 @@ const advertisedVar = "CPNODE_KAFKA_ADVERTISED_ADDR"
 
 // running is what all rounds share.
 type running struct {
-	*runner.Testbed
-	proxy     *proxy
-	bootstrap []string // the proxy's addresses
-	runtimes  runtimes.Installed
+	*runner.Testbed // nil under a Load
+	site
+	rest     time.Duration // of each client of this process, between its steps
+	proxy    *proxy
+	runtimes runtimes.Installed
 }
 
 func run(ctx context.Context, testbed *runner.Testbed) {
 	t := &running{Testbed: testbed, proxy: newProxy()}
+	t.dial = kafka.DialOver(hostnet.System)
+	t.logDir = t.Path("")
 	defer t.proxy.close()
 	if !t.Options.FranzGo {
 		t.runtimes = runtimes.Provide(ctx, "transactions", t.Path("java"), t.Out)
@@ -71,6 +73,7 @@ func run(ctx context.Context, testbed *runner.Testbed) {
 	for _, n := range t.Nodes {
 		n.Env[advertisedVar] = must.Get(t.proxy.listen(n.KafkaAddr))
 		t.bootstrap = append(t.bootstrap, n.Env[advertisedVar])
+		t.brokers = append(t.brokers, kafka.Broker{Node: n.ID, Addr: n.KafkaAddr})
 	}
 	must.Do(t.Cluster.Start(ctx))
 	t.Rounds(ctx, func(number int) counts { return t.runRound(ctx, number) })
@@ -78,13 +81,4 @@ func run(ctx context.Context, testbed *runner.Testbed) {
 		delete(n.Env, advertisedVar) // it needs a Kafka port
 	}
 	t.CompareNodes(ctx)
-}
-
-// administer repeats a call until it succeeds, each time with a client that has no stale metadata.
-func (t *running) administer(ctx context.Context, what string, call func(*kadm.Client)) {
-	must.Retry(ctx, what, func() {
-		client := must.Get(kgo.NewClient(kgo.SeedBrokers(t.bootstrap...)))
-		defer client.Close()
-		call(kadm.NewClient(client))
-	})
 }

@@ -20,6 +20,9 @@ import (
 // table, or its source is not as it was released.
 var ErrToolchain = errors.New("seeds are repeated exactly with an unchanged " + Release + " only; run without --exact")
 
+// Tag is the build tag with which franz-go can run on simulated time.
+const Tag = "synctests"
+
 // command is what is built: each of its children is one run of a seed.
 const command = "github.com/cpnode/cpnode/jepsen/sim/run"
 
@@ -37,7 +40,7 @@ func Build(ctx context.Context, dir, below string) (binary string, err error) {
 		return "", err
 	}
 	binary = filepath.Join(dir, "exact")
-	build := exec.CommandContext(ctx, "go", "build", "-overlay", path, "-o", binary, command)
+	build := exec.CommandContext(ctx, "go", "build", "-tags", Tag, "-overlay", path, "-o", binary, command)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // no threads of others
 	if out, err := build.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s does not build: %w\n%s", command, err, out)

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -32,6 +33,7 @@ const resultFile = "result.json"
 // try is one run of a scenario.
 type try struct {
 	seed    uint64
+	brokers bool
 	keep    []int // nil: all of its faults
 	verbose bool
 	history bool // is kept if the run fails
@@ -39,6 +41,9 @@ type try struct {
 
 func (t try) scenario() *sim.Scenario {
 	s := sim.Generate(t.seed)
+	if t.brokers {
+		s = sim.GenerateWithBrokers(t.seed)
+	}
 	if t.keep != nil {
 		s = s.Only(t.keep)
 	}
@@ -70,7 +75,8 @@ func (c children) run(ctx context.Context, t try) (*sim.Result, error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()
-	cmd := exec.CommandContext(limited, c.binary, childArg, strconv.FormatUint(t.seed, 10), keep, strconv.FormatBool(t.verbose))
+	cmd := exec.CommandContext(limited, c.binary, childArg,
+		strconv.FormatUint(t.seed, 10), keep, strconv.FormatBool(t.verbose), strconv.FormatBool(t.brokers))
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it says where it was
 	cmd.WaitDelay = toSay
 	cmd.Dir = dir // whose name is another one each time, and is in no message
@@ -129,7 +135,7 @@ func (c children) environment() []string {
 	if c.exact {
 		return append(fixed, "GOGC=off", "GOMEMLIMIT=8GiB")
 	}
-	return append(os.Environ(), fixed...)
+	return slices.Concat([]string{"GOGC=400"}, os.Environ(), fixed)
 }
 
 // maxSaid bounds what is shown of what a process said that died.
@@ -141,11 +147,28 @@ func (c children) excerpt(t try, said []byte) string {
 	if len(said) <= maxSaid {
 		return string(said)
 	}
+	shown := said
+	if bytes.Contains(said, []byte("SIGQUIT")) {
+		shown = keepingTimeStill(said)
+	}
+	shown = shown[:min(len(shown), maxSaid)]
 	path, err := keepFile(fmt.Sprintf("seed-%d-*.txt", t.seed), said)
 	if err != nil {
-		return fmt.Sprintf("%s\n... (the rest could not be kept: %v)", said[:maxSaid], err)
+		return fmt.Sprintf("%s\n... (the rest could not be kept: %v)", shown, err)
 	}
-	return fmt.Sprintf("%s\n... (all of it: %s)", said[:maxSaid], path)
+	return fmt.Sprintf("%s\n... (all of it: %s)", shown, path)
+}
+
+// keepingTimeStill selects the goroutines of a dump that simulated time waits for: those that run, or wait for a mutex.
+func keepingTimeStill(dump []byte) []byte {
+	selected := []byte("it has exceeded --limit; simulated time stood still for these goroutines:")
+	for stack := range bytes.SplitSeq(dump, []byte("\n\n")) {
+		head, _, _ := bytes.Cut(stack, []byte("\n"))
+		if bytes.Contains(head, []byte("synctest bubble")) && !bytes.Contains(head, []byte("(durable)")) {
+			selected = fmt.Appendf(selected, "\n\n%s", stack)
+		}
+	}
+	return selected
 }
 
 // child runs one scenario in the working directory, and ends the process. Simulated time
@@ -154,7 +177,7 @@ func child(args []string) (err error) {
 	defer must.Catch(&err)
 	seed := must.Get(strconv.ParseUint(args[0], 10, 64))
 	keep := must.Get(numbers(args[1]))
-	t := try{seed: seed, keep: keep, verbose: args[2] == "true"}
+	t := try{seed: seed, keep: keep, verbose: args[2] == "true", brokers: args[3] == "true"}
 	testing.Init()
 	must.Do(flag.CommandLine.Parse(nil))
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "scenario", F: func(tt *testing.T) {

@@ -1,6 +1,9 @@
 // Command run simulates clusters, one a seed, and judges them.
 //
 //	go run ./jepsen/sim/run [--seed S] [--seeds N] [--for 60s] [--keep 0,3,4] [--exact] [-v]
+//	go run -tags synctests ./jepsen/sim/run --brokers [the same flags]
+//
+// The first simulates the control plane, and the second whole clusters with Kafka clients.
 //
 // Each seed runs in a process of its own, so that whatever becomes of it is known. One
 // that fails is shown with what happened, the fewest faults found that make it fail
@@ -46,6 +49,7 @@ type options struct {
 	limit    time.Duration // of real time, for one run
 	dir      string
 	verbose  bool
+	brokers  bool   // whole clusters
 	exact    bool   // each run of a seed is the same
 	overlay  string // for go build -overlay, of an exact child
 }
@@ -80,12 +84,14 @@ func parse(args []string) (o options) {
 	keep := flags.String("keep", "", "only these faults of the seed, by their number")
 	flags.BoolVar(&o.exact, "exact", false, "repeat each seed exactly, with a runtime of Go changed for it; needs "+exact.Release)
 	flags.StringVar(&o.overlay, "overlay", "", "with --exact: build the simulator with this map of files, as go build -overlay")
+	flags.BoolVar(&o.brokers, "brokers", false, "simulate whole clusters with Kafka clients; needs the build tag "+exact.Tag)
 	flags.BoolVar(&o.verbose, "v", false, "print the nodes' logs")
 	must.Do(flags.Parse(args))
 	must.In("--keep", func() { o.keep = must.Get(numbers(*keep)) })
-	if o.seeds == 0 && o.length == 0 || *keep != "" {
+	if (o.seeds == 0 && o.length == 0) || *keep != "" {
 		o.seeds = 1
 	}
+	must.Hold(!o.brokers || o.exact || hasTag, "--brokers needs a build of franz-go for simulated time: go run -tags %s", exact.Tag)
 	must.Hold(o.overlay == "" || o.exact, "--overlay is for --exact")
 	must.Hold(flags.NArg() == 0 && o.seeds >= 0 && o.parallel >= 1 && o.times >= 1 && o.stop >= 1,
 		"there are no arguments but flags; --parallel, --times and --failures are at least 1")

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/sim"
+	"github.com/cpnode/cpnode/jepsen/sim/exact"
 )
 
 // runner runs seed after seed.
@@ -26,7 +27,7 @@ type runner struct {
 	failed []try
 	traces map[uint64]string // by seed, of exact runs
 	differ map[uint64]bool   // seeds with more than one
-	total  sim.Result
+	total  *sim.Result
 	nodes  time.Duration // simulated time of nodes, all together
 	err    error
 }
@@ -35,12 +36,12 @@ type runner struct {
 func (r *runner) run(ctx context.Context) error {
 	began := time.Now()
 	r.traces, r.differ = map[uint64]string{}, map[uint64]bool{}
-	r.total = sim.Result{Operations: map[string]int{}, Faults: map[sim.Kind]int{}, Skipped: map[sim.Kind]int{}}
+	r.total = sim.NewResult()
 	var all sync.WaitGroup
 	for range r.parallel {
 		all.Go(func() {
 			for seed, ok := r.begin(began); ok && ctx.Err() == nil; seed, ok = r.begin(began) {
-				r.note(ctx, try{seed: seed, keep: r.keep, verbose: r.verbose, history: true})
+				r.note(ctx, try{seed: seed, brokers: r.brokers, keep: r.keep, verbose: r.verbose, history: true})
 			}
 		})
 	}
@@ -87,6 +88,7 @@ func (r *runner) note(ctx context.Context, t try) {
 	r.total.Simulated += result.Simulated
 	r.nodes += result.Simulated * time.Duration(result.Nodes)
 	add(r.total.Operations, result.Operations)
+	add(r.total.Metrics, result.Metrics)
 	add(r.total.Faults, result.Faults)
 	r.total.Expired += result.Expired
 	r.total.Pruned += result.Pruned
@@ -136,10 +138,14 @@ func (r *runner) show(t try, result *sim.Result) {
 
 // again is the command that runs this one.
 func (r *runner) again() string {
-	if r.exact {
-		return "go run ./jepsen/sim/run --exact"
+	command := "go run ./jepsen/sim/run"
+	if r.brokers {
+		command = "go run -tags " + exact.Tag + " ./jepsen/sim/run --brokers"
 	}
-	return "go run ./jepsen/sim/run"
+	if r.exact {
+		command += " --exact"
+	}
+	return command
 }
 
 func (r *runner) summarize(took time.Duration) {
@@ -154,14 +160,19 @@ func (r *runner) summarize(took time.Duration) {
 		fmt.Fprintf(w, "%s\t%d\n", name, r.total.Operations[name])
 		operations += r.total.Operations[name]
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.total.Metrics)) {
+		fmt.Fprintf(w, "%s\t%d\n", name, r.total.Metrics[name])
+	}
 	for _, n := range r.total.Faults {
 		faults += n
 	}
 	_ = w.Flush() // as little can be done as about the lines before
 	fmt.Fprintf(r.out, "\nseeds %d to %d: %d runs, %d operations, %d faults\n",
 		r.seed, r.seed+uint64(max(0, r.next-1)/r.times), r.runs, operations, faults)
-	fmt.Fprintf(r.out, "%d batches went by time, %d since remote storage has them; %d times an operator had to clean that first\n",
-		r.total.Expired, r.total.Pruned, r.total.Blocked)
+	if !r.brokers {
+		fmt.Fprintf(r.out, "%d batches went by time, %d since remote storage has them; %d times an operator had to clean that first\n",
+			r.total.Expired, r.total.Pruned, r.total.Blocked)
+	}
 	fmt.Fprintf(r.out, "%.2f cluster-hours (%.2f node-hours) in %s: %.2f cluster-hours a minute\n",
 		r.total.Simulated.Hours(), r.nodes.Hours(), took.Round(time.Second), r.total.Simulated.Hours()/took.Minutes())
 	if r.exact {
@@ -180,7 +191,7 @@ func (r *runner) shrink(ctx context.Context, t try) {
 		return
 	}
 	s := shrinking{tries: r.tries, times: unsure, fails: func(keep []int) bool {
-		result, err := r.children.run(ctx, try{seed: t.seed, keep: keep})
+		result, err := r.children.run(ctx, try{seed: t.seed, brokers: t.brokers, keep: keep})
 		return err == nil && len(result.Failures) > 0
 	}}
 	if r.exact {
@@ -194,8 +205,9 @@ func (r *runner) shrink(ctx context.Context, t try) {
 	}
 	fewest := s.run(kept)
 	fmt.Fprintf(r.out, "fewest faults found with which seed %d fails, in %d runs:\n", t.seed, r.tries-s.tries)
+	all := try{seed: t.seed, brokers: t.brokers}.scenario().Faults
 	for _, i := range fewest {
-		fmt.Fprintf(r.out, "  fault %2d  %s\n", i, sim.Generate(t.seed).Faults[i])
+		fmt.Fprintf(r.out, "  fault %2d  %s\n", i, all[i])
 	}
 	fmt.Fprintf(r.out, "to run it: %s --seed %d --keep %s\n", r.again(), t.seed, list(fewest))
 }

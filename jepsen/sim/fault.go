@@ -1,0 +1,101 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+)
+
+// Kind is a kind of fault.
+type Kind string
+
+// The kinds of faults.
+const (
+	Kill          Kind = "kill"             // kill -9
+	KillAtLog     Kind = "kill at log"      // at a write to the log or the promises
+	KillAtState   Kind = "kill at state"    // at a change to the files of the state
+	Power         Kind = "power"            // the machine goes off
+	PowerAtLog    Kind = "power at log"     //
+	PowerAtState  Kind = "power at state"   //
+	Blackout      Kind = "blackout"         // all machines go off
+	Stop          Kind = "stop"             // a proper stop, as of an upgrade
+	Isolate       Kind = "isolate"          // nothing comes or goes
+	Deaf          Kind = "deaf"             // nothing comes
+	Dumb          Kind = "dumb"             // nothing goes
+	Cut           Kind = "cut"              // between two nodes
+	OneWay        Kind = "one way"          // from one node to another
+	SlowNet       Kind = "slow network"     //
+	BadNet        Kind = "bad network"      // connections break again and again
+	Clock         Kind = "clock"            // set to another time, and back
+	WrongBoot     Kind = "wrong boot"       // all machines go off, and come back with one wrong time
+	SlowLog       Kind = "slow log"         //
+	FullLog       Kind = "full log"         //
+	FullState     Kind = "full state"       //
+	Low           Kind = "low space"        //
+	BadLogSync    Kind = "log sync fails"   //
+	BadStateSync  Kind = "state sync fails" //
+	BadRead       Kind = "log read fails"   //
+	LyingSync     Kind = "lying sync"       // of the state, until the power fails
+	Transfer      Kind = "transfer"         // of leadership
+	Wipe          Kind = "wipe"             // a new disk
+	RemoveAndJoin Kind = "remove and join"  // out of the cluster, and in again
+)
+
+// The further kinds of faults of a cluster with brokers. In such a cluster, Stop drains first.
+const (
+	Join         Kind = "join"          // a broker without disks is added
+	Leave        Kind = "leave"         // one drains, and never returns
+	Lose         Kind = "lose"          // the machine of one goes off for good
+	BucketFails  Kind = "bucket fails"  // a percentage of the requests is rejected
+	BucketSilent Kind = "bucket silent" // or has no effect and no response
+	BucketUnsure Kind = "bucket unsure" // or has its effect and no response
+	BucketSlow   Kind = "bucket slow"   // each request is delayed
+	BucketNarrow Kind = "bucket narrow" // its bandwidth is limited
+	BucketLags   Kind = "bucket lags"   // new objects appear late
+)
+
+// The values of Fault.Node that are no machine's number.
+const (
+	Leader = -1 // the node that leads when the fault comes
+	All    = -2 // for the faults of the bucket
+)
+
+// Fault is one thing that happens.
+type Fault struct {
+	Kind Kind
+	At   time.Duration // since the cluster was whole
+	For  time.Duration // how long it lasts, or the process is down
+	Node int           // the number of a machine, of which the nodes come first; or Leader or All
+	To   int           // the other node, where there are two
+	Arg  int64         // which write, or how much
+}
+
+func machineName(number int) string { return string(rune('a' + number)) }
+
+func (f Fault) String() string {
+	where := machineName(f.Node)
+	switch {
+	case f.Kind == Join:
+		where = ""
+	case f.Node == Leader:
+		where = "the leader"
+	case f.Node == All:
+		where = "all"
+	}
+	return fmt.Sprintf("%8.3fs  %-16s %-10s for %6.3fs%s", f.At.Seconds(), f.Kind, where, f.For.Seconds(), f.detail())
+}
+
+func (f Fault) detail() string {
+	switch f.Kind {
+	case Cut, OneWay:
+		return ", to " + machineName(f.To)
+	case KillAtLog, KillAtState, PowerAtLog, PowerAtState:
+		return fmt.Sprintf(", at write %d", f.Arg)
+	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags:
+		return fmt.Sprintf(", by %d ms", f.Arg)
+	case BucketFails, BucketSilent, BucketUnsure:
+		return fmt.Sprintf(", %d %% of the requests", f.Arg)
+	case BucketNarrow:
+		return fmt.Sprintf(", %d KiB/s", f.Arg)
+	}
+	return ""
+}

@@ -1,0 +1,43 @@
+package sim
+
+import (
+	"context"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
+)
+
+// retire ends a broker without disks for good: by a drain, or with its machine.
+func (n *nemesis) retire(ctx context.Context, at *machine, f Fault) bool {
+	if at.running() == nil || at.retired.Swap(true) {
+		return false
+	}
+	if f.Kind == Lose {
+		return n.crash(at, Fault{}, true)
+	}
+	return n.order(ctx, at, order{})
+}
+
+// disturbBucket puts a fault on the paths of machines, for its time.
+func disturbBucket(ctx context.Context, f Fault, machines ...*machine) {
+	var fault simbucket.Fault
+	chance := float64(f.Arg) / 100
+	switch f.Kind {
+	case BucketFails:
+		fault.Errors = chance
+	case BucketSilent:
+		fault.Silence = chance
+	case BucketUnsure:
+		fault.LostResponses = chance
+	case BucketSlow:
+		fault.Delay = ms(f.Arg)
+	case BucketNarrow:
+		fault.BytesPerSecond = f.Arg << 10
+	case BucketLags:
+		fault.HiddenFor = ms(f.Arg)
+	}
+	for _, m := range machines {
+		defer m.bucket.Inject(fault)()
+	}
+	sleep.For(ctx, f.For)
+}

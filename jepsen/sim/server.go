@@ -1,0 +1,104 @@
+package sim
+
+import (
+	"context"
+	"net/netip"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/jepsen/kafka"
+	"github.com/cpnode/cpnode/server"
+)
+
+// The ports of every machine.
+const (
+	raftPort  = 7400
+	httpPort  = 7480
+	kafkaPort = 9092
+)
+
+const (
+	// drainTime is the default of cpnode serve.
+	drainTime = 7 * time.Second
+	// keepDeletedFor is how long an object outlives its last batch, and how far back the archive reaches.
+	keepDeletedFor = 10 * time.Second
+	// cacheBytes hold a few seconds of the load, so that consumers read from the bucket too.
+	cacheBytes = 128 << 10
+)
+
+func (m *machine) addr(port uint16) string { return netip.AddrPortFrom(m.ip, port).String() }
+
+// startServer starts a node with its broker, as cpnode serve does.
+func (m *machine) startServer(p *process) error {
+	c := m.serverConfig(p)
+	c.Node = m.nodeConfig(p)
+	c.Node.Settings.UndeleteWindowMs = workEvery.Milliseconds()
+	s, err := server.Start(context.Background(), c)
+	if err != nil {
+		return err
+	}
+	p.program = s
+	p.node = s.Node()
+	p.plane = s.Plane()
+	return nil
+}
+
+// startBroker starts a broker without disks, as cpnode broker does.
+func (m *machine) startBroker(p *process) error {
+	var endpoints []string
+	for _, n := range m.cluster.nodes {
+		endpoints = append(endpoints, "http://"+n.addr(httpPort))
+	}
+	c := server.DefaultBrokerConfig(endpoints...)
+	c.Config = m.serverConfig(p)
+	c.Kafka.NodeID = m.name
+	b, err := server.StartBroker(context.Background(), c)
+	if err == nil {
+		p.program = b
+	}
+	return err
+}
+
+// serverConfig has the default time-outs, since the bound on a client's pause is a promise about those. Only the background work is
+// so much quicker that a run of two minutes sees all of it.
+func (m *machine) serverConfig(p *process) server.Config {
+	c := server.DefaultConfig()
+	hostnet.Set(&c, p.host)
+	c.HTTPAddr = m.addr(httpPort)
+	c.KafkaAddr = m.addr(kafkaPort)
+	c.Objects = m.bucket.NewClient(p.over)
+	c.Logger = m.logger()
+	c.Registry = prometheus.NewRegistry()
+	p.metrics = c.Registry
+
+	c.Kafka.Rack = m.zone
+	c.Kafka.DrainTime = drainTime
+	c.Kafka.CacheBytes = cacheBytes
+	c.Kafka.MinSessionTimeout = time.Second
+	if m.cluster.scenario.SmallInline {
+		c.Kafka.InlineMaxBytes = kafka.LargeBytes
+		c.InlineBytes = smallInlineBytes
+	}
+
+	c.Gather.MaxAge = workEvery
+	c.Merge.Interval = workEvery
+	c.Merge.MinAge = 5 * time.Second
+	c.Pruner.RetentionInterval = workEvery
+	c.TopicPurger.Interval = workEvery
+	c.FileCleaner.Interval = workEvery
+	c.FileCleaner.Retention = keepDeletedFor
+	c.ArchiveWindow = keepDeletedFor
+	return c
+}
+
+// smallInlineBytes are reached within seconds while nothing is gathered.
+const smallInlineBytes = 256 << 10
+
+// countedMetrics show that a run has taken each path. They are summed over all processes.
+var countedMetrics = []string{
+	"cpnode_kafka_produced_bytes_total", "cpnode_kafka_inline_bytes_total", "cpnode_kafka_inline_refused_total",
+	"cpnode_kafka_batches_not_committed_total", "cpnode_kafka_object_puts_hedged_total", "cpnode_kafka_held_back_bytes_total",
+	"cpnode_gatherer_objects_total", "cpnode_merger_objects_total", "cpnode_archive_segments_total", "cpnode_archive_bases_total",
+}

@@ -1,0 +1,161 @@
+package simbucket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// The usual latencies of S3.
+const (
+	writeLatency = 100 * time.Millisecond
+	readLatency  = 30 * time.Millisecond
+)
+
+var errCrashed = errors.New("this process has crashed")
+
+// Client is one process's use of a path.
+type Client struct {
+	path    *Path
+	bucket  *Bucket
+	crashed <-chan struct{}
+}
+
+var _ objectstore.Store = (*Client)(nil)
+
+// NewClient returns a client whose requests have no effect once crashed is closed.
+func (p *Path) NewClient(crashed <-chan struct{}) *Client {
+	return &Client{path: p, bucket: p.bucket, crashed: crashed}
+}
+
+// alive is nil until the process has crashed.
+func (c *Client) alive() error {
+	select {
+	case <-c.crashed:
+		return errCrashed
+	default:
+		return nil
+	}
+}
+
+func (c *Client) isHidden(key string) bool {
+	return c.bucket.isYoungerThan(key, c.path.condition().HiddenFor)
+}
+
+// read carries out a request for an object that may be hidden.
+func (c *Client) read(ctx context.Context, key string, carryOut func() error) error {
+	return c.path.request(ctx, readLatency, func() error {
+		if c.isHidden(key) {
+			return fmt.Errorf("%q: %w", key, objectstore.ErrNotFound)
+		}
+		if err := c.alive(); err != nil {
+			return err
+		}
+		return carryOut()
+	})
+}
+
+// List implements objectstore.Store.
+func (c *Client) List(ctx context.Context, prefix, after string, fn func(objectstore.Object) bool) error {
+	var listed []objectstore.Object
+	err := c.path.request(ctx, readLatency, func() error {
+		return c.bucket.objects.List(ctx, prefix, after, func(o objectstore.Object) bool {
+			if !c.isHidden(o.Key) {
+				listed = append(listed, o)
+			}
+			return true
+		})
+	})
+	if err != nil {
+		return err
+	}
+	for _, o := range listed {
+		if !fn(o) {
+			break
+		}
+	}
+	return nil
+}
+
+// Stat implements objectstore.Store.
+func (c *Client) Stat(ctx context.Context, key string) (o objectstore.Object, _ error) {
+	err := c.read(ctx, key, func() (err error) {
+		o, err = c.bucket.objects.Stat(ctx, key)
+		return err
+	})
+	return o, err
+}
+
+// Get implements objectstore.Store.
+func (c *Client) Get(ctx context.Context, key string) (body io.ReadCloser, _ error) {
+	err := c.read(ctx, key, func() error {
+		o, err := c.bucket.objects.Stat(ctx, key)
+		if err != nil {
+			return err
+		}
+		if body, err = c.bucket.objects.Get(ctx, key); err != nil {
+			return err
+		}
+		return c.path.transfer(ctx, o.Size)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return body, nil
+}
+
+// FillRange lets objectstore.ReadRange transfer only the bytes that it asks for.
+func (c *Client) FillRange(ctx context.Context, key string, from int64, into []byte) error {
+	return c.read(ctx, key, func() error {
+		c.bucket.noteRangeRead(key)
+		if err := objectstore.ReadRange(ctx, c.bucket.objects, key, from, into); err != nil {
+			return err
+		}
+		return c.path.transfer(ctx, int64(len(into)))
+	})
+}
+
+// Put implements objectstore.Store.
+func (c *Client) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	return c.path.request(ctx, writeLatency, func() error {
+		if err := c.path.transfer(ctx, size); err != nil {
+			return err
+		}
+		if err := c.alive(); err != nil {
+			return err
+		}
+		if err := c.bucket.objects.Put(ctx, key, body, size); err != nil {
+			return err
+		}
+		c.bucket.notePut(key)
+		return nil
+	})
+}
+
+// Delete implements objectstore.Store.
+func (c *Client) Delete(ctx context.Context, keys []string) (errs []error) {
+	err := c.path.request(ctx, writeLatency, func() error {
+		if err := c.alive(); err != nil {
+			return err
+		}
+		errs = c.bucket.objects.Delete(ctx, keys)
+		for i, key := range keys {
+			if errs[i] == nil {
+				c.bucket.noteDeleted(key)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return slices.Repeat([]error{err}, len(keys))
+	}
+	return errs
+}
+
+// Close implements objectstore.Store.
+func (c *Client) Close() error { return nil }

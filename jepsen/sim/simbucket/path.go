@@ -1,0 +1,134 @@
+package simbucket
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// Fault is what is wrong with a path. The zero value is no fault.
+type Fault struct {
+	// Errors, Silence and LostResponses are the chances that a request is rejected, that it is never carried out or responded
+	// to, and that it is carried out without a response.
+	Errors, Silence, LostResponses float64
+	// Delay is added to each request.
+	Delay time.Duration
+	// BytesPerSecond, unless 0, is what all transfers share.
+	BytesPerSecond int64
+	// HiddenFor is how long a new object seems not to exist.
+	HiddenFor time.Duration
+}
+
+// Path is one machine's way to the bucket.
+type Path struct {
+	bucket *Bucket
+
+	// These need the bucket's mu.
+	faults    []*Fault
+	busyUntil time.Time
+}
+
+// NewPath returns a path without a fault.
+func (b *Bucket) NewPath() *Path { return &Path{bucket: b} }
+
+// Inject adds a fault until end is called.
+func (p *Path) Inject(f Fault) (end func()) {
+	p.bucket.mu.Lock()
+	defer p.bucket.mu.Unlock()
+	p.faults = append(p.faults, &f)
+	return func() {
+		p.bucket.mu.Lock()
+		defer p.bucket.mu.Unlock()
+		p.faults = slices.DeleteFunc(p.faults, func(other *Fault) bool { return other == &f })
+	}
+}
+
+const (
+	healthyBytesPerSecond = 100 << 20
+	// silenceTimeout is when the store's client gives up on a request without a response.
+	silenceTimeout = 10 * time.Second
+	// chunkBytes is the unit in which concurrent transfers take turns.
+	chunkBytes = 64 << 10
+	// One request in a hundred takes tailFactor times its usual time.
+	tailChance = 0.01
+	tailFactor = 8
+)
+
+var (
+	errUnavailable = errors.New("503 Service Unavailable")
+	errNoResponse  = errors.New("the object store did not respond")
+)
+
+// condition is the worst of the present faults.
+func (p *Path) condition() Fault {
+	p.bucket.mu.Lock()
+	defer p.bucket.mu.Unlock()
+	worst := Fault{BytesPerSecond: healthyBytesPerSecond}
+	for _, f := range p.faults {
+		worst.Errors = max(worst.Errors, f.Errors)
+		worst.Silence = max(worst.Silence, f.Silence)
+		worst.LostResponses = max(worst.LostResponses, f.LostResponses)
+		worst.Delay = max(worst.Delay, f.Delay)
+		worst.HiddenFor = max(worst.HiddenFor, f.HiddenFor)
+		if f.BytesPerSecond > 0 {
+			worst.BytesPerSecond = min(worst.BytesPerSecond, f.BytesPerSecond)
+		}
+	}
+	return worst
+}
+
+// request calls carryOut halfway through a request's latency. So a request that is canceled may have taken effect.
+func (p *Path) request(ctx context.Context, usual time.Duration, carryOut func() error) error {
+	f := p.condition()
+	latency := time.Duration(float64(usual) * (0.5 + p.bucket.chance()))
+	if p.bucket.chance() < tailChance {
+		latency *= tailFactor
+	}
+	if err := sleep.For(ctx, latency/2+f.Delay); err != nil {
+		return err
+	}
+	switch {
+	case p.bucket.chance() < f.Silence:
+		return awaitNoResponse(ctx)
+	case p.bucket.chance() < f.Errors:
+		return errUnavailable
+	}
+	outcome := carryOut()
+	if p.bucket.chance() < f.LostResponses {
+		return awaitNoResponse(ctx)
+	}
+	if err := sleep.For(ctx, latency/2); err != nil {
+		return err
+	}
+	return outcome
+}
+
+func awaitNoResponse(ctx context.Context) error {
+	if err := sleep.For(ctx, silenceTimeout); err != nil {
+		return err
+	}
+	return errNoResponse
+}
+
+// transfer takes as long as the bytes need beside the other transfers of the path.
+func (p *Path) transfer(ctx context.Context, bytes int64) error {
+	for ; bytes > 0; bytes -= chunkBytes {
+		takes := time.Duration(min(bytes, chunkBytes)) * time.Second / time.Duration(p.condition().BytesPerSecond)
+		if err := sleep.For(ctx, p.reserve(takes)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// reserve takes the next turn on the path, and returns the time until that ends.
+func (p *Path) reserve(length time.Duration) time.Duration {
+	p.bucket.mu.Lock()
+	defer p.bucket.mu.Unlock()
+	wait := max(0, time.Until(p.busyUntil)) + length
+	p.busyUntil = time.Now().Add(wait)
+	return wait
+}

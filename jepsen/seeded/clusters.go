@@ -13,7 +13,7 @@ var simulatedBugs = []mutation.Row{
 		"w.setState(b.Batch, stateCommitting, nil); b.keepFrame(); b.Done(Result{BaseOffset: -1}); b.Done = func(Result) {}",
 		clusters(checker.CheckKept + "|lost write|torn transaction")},
 	{"simulated: an inline batch overtakes an object", "broker/internal/write/path.go",
-		"return pathObject, fastest == pathObject || followsAtNoCost", "return fastest, true || followsAtNoCost",
+		"return pathObject, costsNoTime", "return fastest, true || costsNoTime",
 		clusters(checker.CheckOrder + "|misses records")},
 	{"simulated: a retry is committed twice", "broker/internal/write/commit.go",
 		"\tif b.isIdempotent() {", "\tif b.isIdempotent() && b.TransactionalID != \"\" {", clusters(checker.CheckOnce)},

@@ -100,7 +100,7 @@ var clusterBugs = []mutation.Row{
 		"for _, one := range r.rows {\n\t\to.append", "for _, one := range slices.Backward(r.rows) {\n\t\to.append",
 		kafka(80, checker.CheckOrder, "transfer")}, // 32 batches of a partition are merged
 	{"inline: a small buffer overtakes a large one of its partition", "broker/internal/write/path.go",
-		"return pathObject, fastest == pathObject || followsAtNoCost", "return fastest, true || followsAtNoCost",
+		"return pathObject, costsNoTime", "return fastest, true || costsNoTime",
 		small("a record of slow-puts is out of its place")},
 	{"inline: a repeat goes by the bucket without a fence", "broker/internal/write/commit.go",
 		"if w.fence(ctx, request.ObjectKey) && elapsed", "if elapsed", small("a record of late-commits is out of its place")},

@@ -4,15 +4,15 @@ import "github.com/cpnode/cpnode/test/mutation"
 
 // inlineMutations are those of small writes.
 var inlineMutations = []mutation.Row{
-	{"inline: an object overtakes a buffer", "broker/internal/write/path.go",
-		"fastest == r.path()", "fastest == r.path() || fastest == pathObject",
+	{"inline: an object overtakes a buffer", "broker/internal/write/lane.go",
+		"w.awaitOtherPaths(o)", "",
 		test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a key is looked up and not fenced", "broker/internal/write/commit.go",
 		"Fence: true", "Fence: false", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a partition stays in the bucket", "broker/internal/write/path.go",
 		"].buffer == w.objects.open", "].buffer != nil", test("./broker/internal/write", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
 	{"inline: a batch overtakes the other queue", "broker/internal/write/path.go",
-		"fastest == r.path()", "fastest != pathObject", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+		"fastest == r.path()", "r.path() != pathObject", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
 	{"inline: a producer that has sent all it had is held back", "broker/internal/write/sender.go",
 		"2*r.last < r.largest || 2*r.lastBatches < width", "false", test("./broker/internal/write", "TestWhoGoesThroughTheLog")},
 	{"inline: the budget is never used up", "broker/internal/write/budget.go",

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Batch is a validated record batch that is not committed yet.
+// Batch is a validated record batch that is not committed yet. It is added only once; a retry is a copy.
 type Batch struct {
 	Log     ops.LogRef
 	Records recordbatch.Batch
@@ -49,9 +49,6 @@ type Batch struct {
 	state  state
 	route  *route
 	buffer *buffer // nil unless it is buffered or committing
-	// needsObject says that it had no faster path at its arrival. That holds while it waits: otherwise the overflow of a full inline queue
-	// would only ever wait for room in that queue.
-	needsObject bool
 }
 
 func (b *Batch) isIdempotent() bool { return b.Records.ProducerID() >= 0 }

@@ -74,3 +74,19 @@ func TestSmallObjectsCloseEarlyOnlyForABacklog(t *testing.T) {
 		})
 	}
 }
+
+func TestALargeBatchBehindASmallOneEntersItsObjectAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newInlineWriter()
+		l.plane.meddle = func(*ops.CommitFileRequest) error {
+			time.Sleep(200 * time.Millisecond)
+			return nil
+		}
+		l.send(0, 10)
+		l.send(0, largeBatch)
+		l.send(1, largeBatch)
+		time.Sleep(time.Second)
+		l.verify(t)
+		require.Equal(t, 1, l.store.puts)
+	})
+}

@@ -56,6 +56,9 @@ func (w *Writer) beginCommit(buf *buffer, placed []placedBatch) []placedBatch {
 		switch {
 		case b.buffer != buf:
 			continue
+		case w.isSuspended && w.inline.queueOf(buf.path) == nil: // the broker may have left because its uploads do not arrive
+			w.fail(b.Batch, kerr.NotLeaderForPartition)
+			continue
 		case b.isAbandoned(now):
 			w.fail(b.Batch, kerr.RequestTimedOut) // its successors come later in placed
 			continue
@@ -105,9 +108,12 @@ func (w *Writer) send(buf *buffer, request *ops.CommitFileRequest) (*ops.CommitF
 			}
 		}
 		// The key of a deleted object is forgotten after a while, and a retry would then be applied twice. So retries stop long
-		// before that. They also stop once a batch of the request has failed, since its producer retries at another broker.
+		// before that.
 		_ = sleep.For(ctx, backoff.Jitter(100*time.Millisecond))
-		if elapsed(began) > retryWindow || w.pendingIn(buf) < len(request.Batches) {
+		if w.pendingIn(buf) < len(request.Batches) {
+			retryWindow = min(retryWindow, partialRetryWindow)
+		}
+		if ctx.Err() != nil || elapsed(began) > retryWindow {
 			return nil, ops.Errorf(ops.OutcomeUnknown, "%v", err)
 		}
 	}
@@ -133,6 +139,10 @@ func elapsed(since time.Time) time.Duration {
 // maxRetryWindow is the longest time for which a commit is retried. It is half of the default of forgotten.key.retention.ms, for
 // which the key of a deleted object stays fenced.
 const maxRetryWindow = 5 * time.Minute
+
+// partialRetryWindow is the same for a commit of which Suspend has left only the batches with acks=0. It outlasts a transfer of the
+// leadership, as by a sick leader. It is no longer, because the producers of the other batches send those again meanwhile.
+const partialRetryWindow = 3 * time.Second
 
 // appendTime is the timestamp with which LogAppendTime batches are committed, and which a duplicate gets in its response. With
 // NoTimestamp the state uses the time of the log entry. Below that feature level this broker's clock is the best estimate.

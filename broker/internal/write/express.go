@@ -19,7 +19,7 @@ const (
 )
 
 // isLight reports whether a batch's sender had little pending, for what the store takes now. A batch with acks=0 never is, because its
-// producer does not give up.
+// producer waits for nothing.
 func (w *Writer) isLight(b *Batch) bool {
 	return !b.Unacknowledged && b.request.senderBytes <= min(lightBytes, w.uploader.window.objectBytes()/lightPerObject)
 }

@@ -108,3 +108,14 @@ func TestASteadyQuietProducerStaysInlineWhenManyBusyOnesBegin(t *testing.T) {
 		l.verify(t)
 	})
 }
+
+func TestASendersRateExpiresAfterATrial(t *testing.T) {
+	now := time.Now()
+	all := rate{began: now}
+	own := rate{began: now}
+	all.remove(&own, now)
+	own.add(1000, now)
+	own.began = all.began // as for each request
+	own.add(0, now.Add(time.Minute))
+	require.Zero(t, own.sum)
+}

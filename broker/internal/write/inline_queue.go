@@ -18,7 +18,7 @@ type inlineQueue struct {
 	maxBytes   int // of a buffer, unless it has one batch only
 	entryRoom  int // bytes that a log entry has for records and their batches
 	maxBuffers int
-	interval   time.Duration // between two commits, unless a full buffer waits
+	interval   time.Duration // between two commits, unless the bulk queue has a backlog
 
 	compressor compression.Compressor // used only by sendInline
 

@@ -7,14 +7,14 @@ import (
 	"time"
 )
 
-// maxInFlight bounds the objects of pathObject that are being uploaded or committed.
+// maxInFlight is lane.maxInFlight for pathObject.
 const maxInFlight = 8
 
 // lane is a path through the object store. One object is open, while earlier ones are uploaded side by side. Its fields need the writer's
-// mu, as all functions in this file but storeObject do.
+// mu, as all functions in this file but the last two do.
 type lane struct {
 	path path
-	// maxInFlight bounds the closed objects. At the limit the open object stays open past its time, and accepts more records.
+	// With maxInFlight objects being uploaded or committed, the open one stays open past its time, until it is full.
 	maxInFlight int
 
 	open       *buffer // nil if no batch is buffered
@@ -115,6 +115,7 @@ func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struc
 		<-previousDone
 	}
 	if err == nil {
+		w.awaitOtherPaths(o)
 		w.config.Uploaded(o.key, body)
 		return w.commit(file{buffer: o}, placed)
 	}
@@ -123,4 +124,18 @@ func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struc
 			"object", o.key, "bytes", o.bytes, "error", err)
 	}
 	return outcome{file: file{buffer: o}, placed: placed, err: errNotUploaded}
+}
+
+// awaitOtherPaths returns once no batch of an object has a predecessor on another path. None can get one afterwards.
+func (w *Writer) awaitOtherPaths(o *buffer) {
+	if o.path != pathObject {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, b := range o.batches {
+		for b.buffer == o && !b.route.hasOnlyObjects() {
+			w.completed.Wait()
+		}
+	}
 }

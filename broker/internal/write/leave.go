@@ -20,7 +20,8 @@ func (w *Writer) PrepareToLeave() {
 }
 
 // Suspend is for a broker that is out of service. It fails the pending batches with a retriable error, without waiting for the control
-// plane, and all that are added until Resume. A commit that was sent already may still be applied. Batches with acks=0 do not fail.
+// plane, and all that are added until Resume. A commit that was sent already may still be applied. Batches with acks=0 are
+// still stored, as far as they can go inline.
 func (w *Writer) Suspend() {
 	w.update(func() {
 		w.isSuspended = true
@@ -65,8 +66,8 @@ func (w *Writer) isAtRisk(b *Batch) bool {
 	return b.Unacknowledged && w.isLeaving() && w.budget.configured > 0
 }
 
-// moveIfAtRisk takes a route with acks=0 out of its objects. What does not fit into the bulk queue returns to objects, and is moved at a
-// later review.
+// moveIfAtRisk takes a route with acks=0 out of its objects. What does not fit into the bulk queue returns to objects, and may be moved
+// at a later review.
 func (w *Writer) moveIfAtRisk(r *route) {
 	if !r.canMove() {
 		return
@@ -77,6 +78,12 @@ func (w *Writer) moveIfAtRisk(r *route) {
 	if slices.ContainsFunc(placed, isSafe) || len(bulk.buffers) >= bulk.maxBuffers || !bulk.accepts(placed[0], time.Now()) {
 		return
 	}
+	// An upload that can succeed must not be canceled again and again for a queue whose commits are rejected.
+	canBeUploaded := !w.isSuspended && w.uploader.window.failingFor() == 0
+	if canBeUploaded && bulk.rejectedAt.After(placed[0].request.arrived) {
+		return
+	}
+	defer w.advanceRoutes(time.Now()) // so that the next route sees the room that is left
 	tooLarge := slices.IndexFunc(placed, func(b *Batch) bool { return !w.inline.canForceInline(b) })
 	if tooLarge < 0 {
 		w.reroute(r)

@@ -126,3 +126,54 @@ func TestALaterEpochSupersedesTheBatchesThatWait(t *testing.T) {
 		require.Len(t, w.plane.asked, 1)
 	})
 }
+
+// A sick leader withdraws its broker and transfers the leadership at the same time.
+func TestSuspendKeepsRetryingACommitForItsBatchesWithoutAcks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(defaultBudget)
+		transferred := time.Now().Add(time.Second)
+		l.plane.meddle = func(*ops.CommitFileRequest) error {
+			if time.Now().Before(transferred) {
+				return ops.Errorf(ops.OutcomeUnknown, "no response")
+			}
+			return nil
+		}
+		l.inline.small.next = time.Now().Add(time.Millisecond) // so that both are in one commit
+		acknowledged := l.send(0, 10)
+		l.withoutAcks = true
+		l.send(1, 10)
+		time.Sleep(10 * time.Millisecond)
+		l.Suspend()
+		require.Equal(t, 10*time.Millisecond, <-acknowledged)
+		l.Close(t.Context())
+		require.Equal(t, l.sent[1], l.plane.logs[1])
+	})
+}
+
+func TestASuspendedWriterCommitsNoObject(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(defaultBudget)
+		l.withoutAcks = true
+		l.send(bucketPartition, 10)
+		l.Suspend()
+		l.send(bucketPartition, 10)
+		l.Close(t.Context())
+		require.Empty(t, l.plane.logs)
+	})
+}
+
+func TestADrainLetsTheUploadOfRejectedBatchesEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(defaultBudget)
+		l.withoutAcks = true
+		l.plane.meddle = func(*ops.CommitFileRequest) error {
+			time.Sleep(time.Millisecond)
+			return ops.Errorf(ops.InlineRefused, "full")
+		}
+		l.store.takes = func(int) time.Duration { return rejectionPause + 900*time.Millisecond }
+		l.PrepareToLeave()
+		time.Sleep(time.Millisecond)
+		require.Less(t, <-l.send(0, largeBatch), 2*rejectionPause)
+		l.verify(t)
+	})
+}

@@ -38,9 +38,9 @@ func (w *Writer) failUpload(o *buffer) {
 		if b.state == stateDone { // with its predecessor
 			continue
 		}
-		newest := b.route.batches[len(b.route.batches)-1]
 		if b.isIdempotent() {
-			w.producers.noteFailedUpload(newest)
+			failing := append([]*Batch{b}, b.successors()...)
+			w.producers.noteFailedUpload(failing[len(failing)-1])
 		}
 		w.fail(b, kerr.RequestTimedOut)
 	}

@@ -23,26 +23,25 @@ const (
 // choosePath returns the path of a route's first waiting batch, or false if that batch must go on waiting. It needs mu, as all functions
 // in this file do.
 func (w *Writer) choosePath(r *route, now time.Time) (_ path, mayGo bool) {
-	fastest := w.fastestPath(r.batches[r.placed], now)
-	if r.placed == 0 {
+	b := r.batches[r.placed]
+	fastest := w.fastestPath(b, now)
+	if r.placed == 0 || fastest == r.path() || fastest == pathObject {
+		if q := w.inline.queueOf(fastest); q != nil && !w.hasQueueRoom(q, b) {
+			return pathObject, true
+		}
 		return fastest, true
 	}
-	if r.path() != pathObject {
-		return fastest, fastest == r.path()
-	}
-	// A batch that has a faster path than its predecessors cannot be committed before them. If they are being uploaded already, it
-	// waits for them and then takes that path. Otherwise a partition that is written steadily would never leave the object store.
-	// It follows them if that costs no time: their object is still open, or a batch behind it needs an object anyway.
-	followsAtNoCost := r.batches[r.placed-1].buffer == w.objects.open || r.batches[len(r.batches)-1].needsObject
-	return pathObject, fastest == pathObject || followsAtNoCost
+	// The batch must not pass its predecessors, so it waits for their results before it takes its own path. If it always followed them,
+	// a partition that is written steadily would never leave the object store. It does go into an object if that costs no time: the
+	// object of its predecessors is still open, or a batch behind it needs an object anyway.
+	newest := r.batches[len(r.batches)-1]
+	costsNoTime := r.batches[r.placed-1].buffer == w.objects.open || w.fastestPath(newest, now) == pathObject
+	return pathObject, costsNoTime
 }
 
 // fastestPath returns the path that a batch would take if it had no predecessors to wait for.
 func (w *Writer) fastestPath(b *Batch, now time.Time) path {
-	if b.needsObject {
-		return pathObject
-	}
-	if q := w.queueFor(b); q != nil && q.accepts(b, now) && w.hasQueueRoom(q, b) {
+	if q := w.queueFor(b, now); q != nil && q.accepts(b, now) {
 		return q.path
 	}
 	if b.request.senderBytes <= lightBytes && w.hasExpressLane() && w.isLight(b) {
@@ -52,17 +51,20 @@ func (w *Writer) fastestPath(b *Batch, now time.Time) path {
 }
 
 // queueFor returns the inline queue that suits a batch, or nil if the batch belongs in an object.
-func (w *Writer) queueFor(b *Batch) *inlineQueue {
+func (w *Writer) queueFor(b *Batch, now time.Time) *inlineQueue {
 	inline := w.inline
 	mustGoInline := w.mustGoInline(b)
 	// A producer that must go inline may use the small queue for its occasional tiny request, while that delays nobody.
-	isHarmless := b.request.tiny && inline.isSmall(b) && len(inline.small.buffers) <= 1
+	isHarmless := b.request.tiny && inline.isSmall(b) && len(inline.small.buffers) <= 1 && inline.small.accepts(b, now)
 	switch {
 	case mustGoInline && !isHarmless:
 		return &inline.bulk
 	case !mustGoInline && !inline.takesAsSmall(b):
 		return nil
-	case b.route.placed > 0 && b.route.path() == pathBulk: // it would otherwise have to wait for that queue
+	// A small batch follows its route onto the other fast paths, since it would have to wait for them anyway.
+	case b.route.isOn(pathExpress):
+		return nil
+	case b.route.isOn(pathBulk):
 		return &inline.bulk
 	}
 	return &inline.small

@@ -46,6 +46,6 @@ func (r *rate) remove(part *rate, now time.Time) {
 		r.sum -= bytes
 		r.bytes[i] = r.bytes[i] - bytes
 	}
-	*part = rate{}
+	*part = rate{began: r.began}
 	r.add(0, now)
 }

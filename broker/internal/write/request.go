@@ -75,19 +75,15 @@ func (w *Writer) rejection(b *Batch) *kerr.Error {
 	return nil
 }
 
-// accept takes a batch that is new, or a copy of one that is done.
 func (w *Writer) accept(b *Batch, r *request) {
 	w.lastSerial++
 	r.sender.lastSent = w.lastSerial
 	b.serial = w.lastSerial
 	b.request = r
-	b.state = stateNew
-	b.needsObject = false
 	if !w.mustGoInline(b) && w.inline.isSmall(b) {
 		w.inline.countSmall(b, r.arrived)
 	}
 	w.setState(b, stateWaiting, nil)
-	b.needsObject = w.fastestPath(b, r.arrived) == pathObject
 	w.advanceRoutes(r.arrived)
 }
 

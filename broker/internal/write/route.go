@@ -8,8 +8,11 @@ import (
 )
 
 // route is the pending batches of one producer in one partition, which are committed in the order of their arrival. Each path keeps
-// that order by itself. So it is enough that a route uses one path at a time: a batch takes another path only when all earlier ones
-// have their results. All fields need the writer's mu.
+// that order by itself. Across paths, two rules keep it:
+//   - a batch enters pathObject at once, and its object is committed when the earlier batches on another path have their results;
+//   - a batch enters any other path only if all earlier ones are on that path too.
+//
+// So only pathObject ever waits for another path. All fields need the writer's mu.
 type route struct {
 	key routeKey
 	// batches are in the order of arrival. The first placed of them are in buffers, and the others wait.
@@ -27,14 +30,19 @@ type routeKey struct {
 	sender     *Sender
 }
 
-// path returns that of the placed batches, of which there must be some.
-func (r *route) path() path { return r.batches[0].buffer.path }
+// path returns that of the last placed batch, of which there must be one.
+func (r *route) path() path { return r.batches[r.placed-1].buffer.path }
+
+func (r *route) isOn(p path) bool { return r.placed > 0 && r.path() == p }
+
+// hasOnlyObjects reports whether some batches are placed, and all of them on pathObject.
+func (r *route) hasOnlyObjects() bool { return r.placed > 0 && r.batches[0].buffer.path == pathObject }
 
 func (r *route) remove(b *Batch) { r.batches = without(r.batches, b) }
 
 // canMove reports whether the placed batches are in objects of the usual kind, and can all be taken out.
 func (r *route) canMove() bool {
-	return r.placed > 0 && r.path() == pathObject && r.batches[0].state == stateBuffered
+	return r.hasOnlyObjects() && r.batches[0].state == stateBuffered
 }
 
 // ownRouteKey is that of a batch's connection.
@@ -45,7 +53,8 @@ func ownRouteKey(b *Batch) routeKey {
 // enterRoute needs mu, as all functions below but AwaitProducer do.
 func (w *Writer) enterRoute(b *Batch) {
 	key := ownRouteKey(b)
-	if b.isIdempotent() || (b.Unacknowledged && w.routes[key] == nil) {
+	hasOwnRoute := w.routes[key] != nil // as after splitRoute
+	if b.isIdempotent() || (b.Unacknowledged && !hasOwnRoute) {
 		key.sender = nil
 	}
 	w.appendToRoute(key, b)
@@ -93,12 +102,9 @@ func (w *Writer) advanceRoutes(now time.Time) {
 // reroute takes all batches of a route out of their buffers, so that their path is chosen again. The caller knows that none of them is
 // committed, or ever will be from its present buffer.
 func (w *Writer) reroute(r *route) {
-	for _, b := range r.batches {
-		b.needsObject = false
-		if b.state != stateWaiting {
-			b.keepFrame()
-			w.setState(b, stateWaiting, nil)
-		}
+	for _, b := range r.batches[:r.placed] {
+		b.keepFrame()
+		w.setState(b, stateWaiting, nil)
 	}
 }
 

@@ -280,7 +280,7 @@ func TestHeldBackProducerLeavesSmallWritesTheirRate(t *testing.T) {
 }
 
 func TestProofThatTheLogIsNeededExpires(t *testing.T) {
-	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{pause: maxTrialPause}, time.Now()
+	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{trial: trial{pause: maxTrialPause}}, time.Now()
 	w.startTrial(s, 1000, now)
 	for _, step := range []struct {
 		after    time.Duration

@@ -30,7 +30,7 @@ var transitions = [...][]state{
 	stateWaiting:    {stateBuffered, stateDone},
 	stateBuffered:   {stateCommitting, stateWaiting, stateDone},
 	stateCommitting: {stateDone, stateWaiting},
-	stateDone:       {},
+	stateDone:       {stateWaiting}, // only as a copy that is added again
 }
 
 // setState is the only function that changes the state of a batch. It keeps the batch's route, buffer and sender consistent with that
@@ -45,7 +45,7 @@ func (w *Writer) setState(b *Batch, to state, into *buffer) {
 		w.leaveBuffer(b)
 	}
 	switch {
-	case from == stateNew:
+	case from == stateNew || from == stateDone:
 		w.countPending(b, 1)
 		w.enterRoute(b)
 	case to == stateBuffered:
@@ -87,9 +87,6 @@ func (w *Writer) update(change func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	change()
-	if len(w.changedRoutes) == 0 {
-		return
-	}
 	w.advanceRoutes(time.Now())
 	w.completed.Broadcast()
 	w.uploader.window.changed.Wake()
@@ -117,15 +114,23 @@ func (w *Writer) fail(b *Batch, e *kerr.Error) {
 // failSuccessors fails the pending batches that an idempotent producer has sent after one that has failed with e. They would leave a
 // gap in its sequence. None of them may be in a commit that was sent, since their error tells the producer that they are not stored.
 func (w *Writer) failSuccessors(failed *Batch, e *kerr.Error) {
-	if !failed.isIdempotent() {
-		return
-	}
 	if e != kerr.NotLeaderForPartition { // which sends the producer to another broker, and so applies to them too
 		e = kerr.NotEnoughReplicas
 	}
-	for _, b := range slices.Clone(failed.route.batches) {
-		if b.serial > failed.serial && b.Records.ProducerEpoch() == failed.Records.ProducerEpoch() {
-			w.failAlone(b, e)
+	for _, b := range failed.successors() {
+		w.failAlone(b, e)
+	}
+}
+
+// successors returns the pending batches that continue the sequence of a batch.
+func (b *Batch) successors() (later []*Batch) {
+	if !b.isIdempotent() {
+		return nil
+	}
+	for _, other := range b.route.batches {
+		if other.serial > b.serial && other.Records.ProducerEpoch() == b.Records.ProducerEpoch() {
+			later = append(later, other)
 		}
 	}
+	return later
 }

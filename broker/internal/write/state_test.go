@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// requireConsistent checks what setState promises, and that each route is on one path.
+// requireConsistent checks what setState promises, and the rules for the paths of a route.
 func requireConsistent(t *testing.T, w *Writer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -32,7 +32,7 @@ func requireConsistent(t *testing.T, w *Writer) {
 				require.Equal(t, stateWaiting, b.state)
 				continue
 			}
-			require.Equal(t, r.path(), b.buffer.path)
+			require.Contains(t, []path{pathObject, r.batches[max(i-1, 0)].buffer.path}, b.buffer.path)
 			inBuffer[b.buffer]++
 		}
 	}

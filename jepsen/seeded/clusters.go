@@ -19,12 +19,15 @@ var simulatedBugs = []mutation.Row{
 		"\tif b.isIdempotent() {", "\tif b.isIdempotent() && b.TransactionalID != \"\" {", clusters(checker.CheckOnce)},
 	{"simulated: a drain drops a request", "broker/internal/clientconn/disconnect.go",
 		"c.disconnected.Load() && !lacksResponse(request)", "c.disconnected.Load()", clusters(checker.CheckKept)},
-	{"simulated: an object is deleted while a fetch needs it", "store/files.go",
-		"if s.value.BatchCount > 0 {", "if s.value.BatchCount > 0 && s.value.BatchCount != 1 {",
+	{"simulated: an object is deleted while a fetch needs it", "server/cleanup.go",
+		"\tspared := c.spared()\n\tif !slices",
+		"\tif live, err := c.Embedded.ListFiles(ctx, &ops.ListFilesRequest{State: `uploaded`, Limit: 1}); err == nil {" +
+			" for _, f := range live.Files { response.Files = append(response.Files, ops.FileToDelete{ObjectKey: f.ObjectKey}) } };" +
+			" spared := c.spared()\n\tif !slices",
 		clusters("cannot be read from offset|deleted while a read needed|of a file in use was deleted")},
 	{"simulated: nobody takes a group over", "ops/groups_claim.go",
 		"g.BrokerEpoch); err != nil || code == None {", "g.BrokerEpoch); err != nil || code == None || g.BrokerID > 0 {",
-		clusters(verify.Paused)},
+		clusters(verify.Paused + "|to read to the end of")},
 }
 
 // clusters finds a bug within ten minutes of seeds.

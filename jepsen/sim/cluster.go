@@ -85,16 +85,22 @@ func (c *cluster) start(ctx context.Context) {
 	}
 }
 
-// fail notes what must not be.
+// fail notes what must not be, once: a process that cannot start would fail every second.
 func (c *cluster) fail(format string, args ...any) {
+	failure := fmt.Sprintf(format, args...)
 	c.mu.Lock()
-	c.result.Failures = append(c.result.Failures, fmt.Sprintf(format, args...))
+	isNew := !slices.Contains(c.result.Failures, failure)
+	if isNew {
+		c.result.Failures = append(c.result.Failures, failure)
+	}
 	c.mu.Unlock()
-	c.say(format, args...)
+	if isNew {
+		c.say("%s", failure)
+	}
 }
 
 // maxDiary bounds the diary of one run.
-const maxDiary = 2000
+const maxDiary = 200
 
 // say writes a line into the diary, for who reads of a failure.
 func (c *cluster) say(format string, args ...any) {

@@ -131,7 +131,9 @@ func (r *run) judge() error {
 	for _, violation := range v.Violations {
 		r.result.Failures = append(r.result.Failures, violation.String())
 	}
-	r.result.Failures = append(r.result.Failures, v.Unknown...)
+	if len(r.result.Failures) == 0 { // a run that has failed has not read its logs
+		r.result.Failures = v.Unknown
+	}
 	return nil
 }
 

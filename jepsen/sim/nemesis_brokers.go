@@ -2,10 +2,15 @@ package sim
 
 import (
 	"context"
+	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
 )
+
+// clientsNotice is how long the loss of a machine counts as a fault. Nothing resets its connections, so the clients' own time-outs decide.
+// franz-go waits 20 s for a response, and 10 s for each dial while its metadata still names that broker.
+const clientsNotice = time.Minute
 
 // retire ends a broker without disks for good: by a drain, or with its machine.
 func (n *nemesis) retire(ctx context.Context, at *machine, f Fault) bool {
@@ -13,6 +18,7 @@ func (n *nemesis) retire(ctx context.Context, at *machine, f Fault) bool {
 		return false
 	}
 	if f.Kind == Lose {
+		defer sleep.For(ctx, clientsNotice)
 		return n.crash(at, Fault{}, true)
 	}
 	return n.order(ctx, at, order{})

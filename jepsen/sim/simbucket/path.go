@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storestall"
 )
 
 // Fault is what is wrong with a path. The zero value is no fault.
@@ -25,14 +26,12 @@ type Fault struct {
 // Path is one machine's way to the bucket.
 type Path struct {
 	bucket *Bucket
-
-	// These need the bucket's mu.
-	faults    []*Fault
-	busyUntil time.Time
+	turn   chan struct{} // has an element while a chunk is being sent
+	faults []*Fault      // needs the bucket's mu
 }
 
 // NewPath returns a path without a fault.
-func (b *Bucket) NewPath() *Path { return &Path{bucket: b} }
+func (b *Bucket) NewPath() *Path { return &Path{bucket: b, turn: make(chan struct{}, 1)} }
 
 // Inject adds a fault until end is called.
 func (p *Path) Inject(f Fault) (end func()) {
@@ -49,9 +48,9 @@ func (p *Path) Inject(f Fault) (end func()) {
 const (
 	healthyBytesPerSecond = 100 << 20
 	// silenceTimeout is when the store's client gives up on a request without a response.
-	silenceTimeout = 10 * time.Second
+	silenceTimeout = 4 * time.Second
 	// chunkBytes is the unit in which concurrent transfers take turns.
-	chunkBytes = 64 << 10
+	chunkBytes = 16 << 10
 	// One request in a hundred takes tailFactor times its usual time.
 	tailChance = 0.01
 	tailFactor = 8
@@ -106,29 +105,32 @@ func (p *Path) request(ctx context.Context, usual time.Duration, carryOut func()
 	return outcome
 }
 
+// awaitNoResponse reports the stall as the clients of real stores do.
 func awaitNoResponse(ctx context.Context) error {
-	if err := sleep.For(ctx, silenceTimeout); err != nil {
+	if err := sleep.For(ctx, max(silenceTimeout, storestall.Tolerance(ctx))); err != nil {
 		return err
 	}
+	storestall.Note(ctx)
 	return errNoResponse
 }
 
 // transfer takes as long as the bytes need beside the other transfers of the path.
 func (p *Path) transfer(ctx context.Context, bytes int64) error {
 	for ; bytes > 0; bytes -= chunkBytes {
-		takes := time.Duration(min(bytes, chunkBytes)) * time.Second / time.Duration(p.condition().BytesPerSecond)
-		if err := sleep.For(ctx, p.reserve(takes)); err != nil {
+		if err := p.sendChunk(ctx, min(bytes, chunkBytes)); err != nil {
 			return err
 		}
+		storestall.ProgressOf(ctx).Note()
 	}
 	return nil
 }
 
-// reserve takes the next turn on the path, and returns the time until that ends.
-func (p *Path) reserve(length time.Duration) time.Duration {
-	p.bucket.mu.Lock()
-	defer p.bucket.mu.Unlock()
-	wait := max(0, time.Until(p.busyUntil)) + length
-	p.busyUntil = time.Now().Add(wait)
-	return wait
+func (p *Path) sendChunk(ctx context.Context, bytes int64) error {
+	select {
+	case p.turn <- struct{}{}:
+		defer func() { <-p.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	return sleep.For(ctx, time.Duration(bytes)*time.Second/time.Duration(p.condition().BytesPerSecond))
 }

@@ -49,11 +49,11 @@ type ClientConfig struct {
 	// CurrentRootCAs, unless nil, is called for each new connection, and replaces the RootCAs of TLS.
 	CurrentRootCAs func() *x509.CertPool
 
-	networkSetting
+	networkSetting //nolint:unused // package hostnet calls its methods
 }
 
 // networkSetting lets the simulator replace the network.
-type networkSetting = hostnet.Setting
+type networkSetting = hostnet.Setting //nolint:unused // as for its field
 
 // DefaultClientConfig returns the default configuration for these endpoints.
 func DefaultClientConfig(endpoints ...string) ClientConfig {

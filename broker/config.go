@@ -122,11 +122,11 @@ type Config struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 
-	networkSetting
+	networkSetting //nolint:unused // package hostnet calls its methods
 }
 
 // networkSetting lets the simulator replace the network.
-type networkSetting = hostnet.Setting
+type networkSetting = hostnet.Setting //nolint:unused // as for its field
 
 // DefaultConfig suits an object store that charges for each PUT.
 func DefaultConfig() Config {

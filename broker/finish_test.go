@@ -9,6 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
 )
 
 func TestDrainGivesAnUnknownLibraryNoError(t *testing.T) {
@@ -152,7 +155,8 @@ func TestDrainDisconnectsAiokafka(t *testing.T) {
 
 func TestAWithdrawnBrokerStoresRecordsWithoutAcks(t *testing.T) {
 	t.Parallel()
-	b := startDrainable(t)
+	b := startCounted(t, func(c *raftnode.Config, _ *Config) { c.Settings.InlineBytes = ops.DefaultInlineBytes })
+	b.addTopics(t, 1, 2)
 	other, _ := b.addBroker(t)
 	b.Withdraw(t.Context())
 	l := dialLine(t, b.addr) // its producer has no new metadata yet

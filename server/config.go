@@ -131,11 +131,11 @@ type Config struct {
 	// Version is the release that the HTTP API reports.
 	Version string
 
-	networkSetting
+	networkSetting //nolint:unused // package hostnet calls its methods
 }
 
 // networkSetting lets the simulator replace the network.
-type networkSetting = hostnet.Setting
+type networkSetting = hostnet.Setting //nolint:unused // as for its field
 
 // The default addresses.
 const (

@@ -113,7 +113,11 @@ func (c *chaos) step() {
 }
 
 func TestEveryBatchGetsOneTrueResultWhateverFails(t *testing.T) {
-	for seed := range uint64(6) {
+	seeds := uint64(6)
+	if testing.Short() {
+		seeds = 1
+	}
+	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
 			c := &chaos{inlineWriter: newBulkWriter(defaultBudget), random: rand.New(rand.NewPCG(seed, 0))}
 			c.plane.meddle = c.meddle

@@ -28,7 +28,7 @@ var _ hostnet.Network = (*Host)(nil)
 // Stop ends the process. Its system closes its sockets.
 func (h *Host) Stop() {
 	for _, c := range h.stop(false) {
-		c.Close()
+		_ = c.Close() // it never fails
 	}
 }
 

@@ -73,8 +73,8 @@ func (l *listener) Close() error {
 	for {
 		select {
 		case c := <-l.backlog:
-			_ = c.SetLinger(0) // it never fails
-			c.Close()
+			_ = c.SetLinger(0) // neither call fails
+			_ = c.Close()
 		default:
 			return nil
 		}

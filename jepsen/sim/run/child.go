@@ -161,7 +161,7 @@ func (c children) excerpt(t try, said []byte) string {
 
 // keepingTimeStill selects the goroutines of a dump that simulated time waits for: those that run, or wait for a mutex.
 func keepingTimeStill(dump []byte) []byte {
-	selected := []byte("it has exceeded --limit; simulated time stood still for these goroutines:")
+	selected := []byte("It got SIGQUIT at its --limit. Each goroutine that simulated time was waiting for follows.")
 	for stack := range bytes.SplitSeq(dump, []byte("\n\n")) {
 		head, _, _ := bytes.Cut(stack, []byte("\n"))
 		if bytes.Contains(head, []byte("synctest bubble")) && !bytes.Contains(head, []byte("(durable)")) {

@@ -109,7 +109,8 @@ func startErasure(t *testing.T, archive bool) (*erasure, server.Config) {
 	t.Cleanup(func() { require.NoError(t, directory.Close()) })
 	e := &erasure{
 		t: t, objects: &lostResponses{Store: directory}, markers: map[string][]byte{},
-		dirs: []string{c.ObjectStore.Directory, c.Node.DataDir},
+		// Inline records move from the node to the store. In the other order, a search could miss them in both.
+		dirs: []string{c.Node.DataDir, c.ObjectStore.Directory},
 	}
 	const often = 100 * time.Millisecond
 	c.Objects, c.Archive.Enable, c.Merge.MaxDeadAge = e.objects, archive, erasureBound

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 
 	"github.com/minio/minio-go/v7"
@@ -39,25 +40,36 @@ func classifyS3(err error) error {
 	return &Error{Cause: cause, Err: err}
 }
 
+var errBare404 = &Error{
+	Cause: CauseUnavailable, Check: "the endpoint, and any proxy in front of the store",
+	Err: errors.New("the response is a 404 without an error code or a request id of S3"),
+}
+
 // s3Error adds the key and the cause to err, and maps a missing object to ErrNotFound.
 func s3Error(key string, err error) error {
 	if err == nil {
 		return nil
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+	// The library makes up that code for any 404, also for the page of a proxy whose backend is away.
+	if response := minio.ToErrorResponse(err); response.Code == minio.NoSuchKey {
 		err = ErrNotFound
+		if response.StatusCode == http.StatusNotFound && response.XMLName.Local == "" && response.RequestID == "" {
+			err = errBare404
+		}
 	}
 	return fmt.Errorf("%q: %w", key, classifyS3(err))
 }
 
 // readError is s3Error for a GET or HEAD. S3 responds 403 instead of 404 to callers that may not list the whole
-// bucket, so a listing of the key decides. A 403 alone never proves that the object is absent.
+// bucket, so a listing of the key decides. A 403 alone never proves that the object is absent, and neither does a bare 404.
 func (s *S3) readError(ctx context.Context, key string, err error) error {
-	if err = s3Error(key, err); CauseOf(err) != CauseDenied {
+	if err = s3Error(key, err); CauseOf(err) != CauseDenied && !errors.Is(err, errBare404) {
 		return err
 	}
 	for o := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: key, Recursive: true, MaxKeys: 1}) {
 		switch failed := s3Error(key, o.Err); {
+		case CauseOf(failed) == CauseDenied && errors.Is(err, errBare404):
+			return fmt.Errorf("%q: %w", key, ErrNotFound) // the store has responded, so the 404 was its own
 		case CauseOf(failed) == CauseDenied:
 			return &Error{Cause: CauseDenied, Check: "the permissions s3:GetObject and s3:ListBucket",
 				Err: fmt.Errorf("%w (without the permission to list, S3 also denies access to a missing object)", err)}

@@ -227,3 +227,28 @@ func TestAProxysOwnPageDoesNotPassForAnUpload(t *testing.T) {
 	signedOut.Store(false)
 	put(t, s, "b", "content")
 }
+
+func TestS3TakesNoErrorPageForAMissingObject(t *testing.T) {
+	t.Parallel()
+	var isAway atomic.Bool
+	s := mustOpenS3(t, intercepted(t, func(w http.ResponseWriter, r *http.Request) bool {
+		if isAway.Load() {
+			http.NotFound(w, r)
+		}
+		return isAway.Load()
+	}))
+	put(t, s, "present", "x")
+	read := func(key string) []error {
+		_, statErr := s.Stat(t.Context(), key)
+		_, getErr := s.Get(t.Context(), key)
+		return []error{statErr, getErr, objectstore.ReadRange(t.Context(), s, key, 0, make([]byte, 1))}
+	}
+	for _, err := range read("absent") {
+		require.ErrorIs(t, err, objectstore.ErrNotFound)
+	}
+	isAway.Store(true)
+	for _, err := range read("present") {
+		require.NotErrorIs(t, err, objectstore.ErrNotFound)
+		require.Contains(t, objectstore.Explain(err), "proxy")
+	}
+}

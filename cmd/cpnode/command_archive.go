@@ -175,6 +175,9 @@ func printVerified(p *printer, v restore.Verification) {
 		p.line("  " + line)
 	}
 	switch {
+	case v.Clean && v.Point.BeyondGap > 0:
+		p.linef("the archive has a GAP: it is intact up to index %d, and a restore lacks the changes from there to index %d",
+			v.Point.Index, v.Point.BeyondGap)
 	case v.Clean:
 		p.line("the archive is intact")
 	case v.Fork != "":

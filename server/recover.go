@@ -89,7 +89,11 @@ func removeMarker(path string) error {
 // checkLastCopy returns nil only if the cluster cannot have a quorum, and neither a node nor the archive has more of its log.
 func (s *Server) checkLastCopy(ctx context.Context) error {
 	c := &s.config.Node
-	empty, err := s.findEmptyPeers(ctx)
+	self := slices.IndexFunc(c.Peers, func(p raftnode.Peer) bool { return p.ID == c.NodeID })
+	if self < 0 {
+		return errors.New("peers does not list this node and the other members")
+	}
+	empty, err := s.findEmptyPeers(ctx, c.Peers[self])
 	if err != nil {
 		return err
 	}
@@ -104,7 +108,11 @@ func (s *Server) checkLastCopy(ctx context.Context) error {
 	if !slices.ContainsFunc(others, func(m datadir.RecoverMember) bool { return m.Voter }) {
 		return errors.New("this node is the only voter, so the cluster has not lost its quorum")
 	}
+	var formerNodes []string
 	for _, m := range others {
+		if m.Addr != "" {
+			formerNodes = append(formerNodes, m.Addr)
+		}
 		switch instance, isPeer := empty[m.ID]; {
 		case !isPeer:
 			return fmt.Errorf("the member %s is not among the peers, and may have state: add it, or use cpnode recover", m.ID)
@@ -120,17 +128,21 @@ func (s *Server) checkLastCopy(ctx context.Context) error {
 	if ahead {
 		return errors.New("the archive has writes that this node lacks: to restore from it, start all nodes with empty data directories")
 	}
-	return nil
+	// The empty peers have the members' names, but the members themselves may still run elsewhere.
+	err = s.confirmStopped(ctx, c.Peers[self], formerNodes, func() (bool, error) {
+		ahead, _, err := archive.Ahead(ctx, s.objects, origin)
+		return ahead, err
+	})
+	if why, isRunning := errors.AsType[notLost](err); isRunning {
+		return errors.New(string(why))
+	}
+	return err
 }
 
 // findEmptyPeers returns the instance IDs of the other peers by their names, or an error unless all respond and are empty.
-func (s *Server) findEmptyPeers(ctx context.Context) (map[string]string, error) {
+func (s *Server) findEmptyPeers(ctx context.Context, self raftnode.Peer) (map[string]string, error) {
 	c := &s.config.Node
-	self := slices.IndexFunc(c.Peers, func(p raftnode.Peer) bool { return p.ID == c.NodeID })
-	if self < 0 {
-		return nil, errors.New("peers does not list this node and the other members")
-	}
-	options, err := s.peerOptions(c.Peers[self])
+	options, err := s.peerOptions(self)
 	if err != nil {
 		return nil, err
 	}

@@ -185,23 +185,33 @@ func (s *Server) confirmLost(
 		_, err := s.lostArchive(ctx, note)
 		return err
 	}
-	s.logger.Info("waiting to see whether a node of the lost cluster is still running", "cluster", before.ClusterID)
 	if len(formerNodes) == 0 {
 		s.logger.Warn("the archive has no addresses of nodes, so one that is cut off from the bucket is not found: stop it now")
 	}
+	return s.confirmStopped(ctx, self, formerNodes, func() (bool, error) {
+		after, err := s.lostArchive(ctx, note)
+		return after.Tail != before.Tail, err
+	})
+}
+
+// confirmStopped is the guard of a restore and of a recovery. It returns a notLost if a node of Config.RestoreClusterID responds, at its
+// former address or through the bucket, or if the archive has grown by the end.
+func (s *Server) confirmStopped(ctx context.Context, self raftnode.Peer, formerNodes []string, hasGrown func() (bool, error)) error {
+	cluster := s.config.RestoreClusterID
+	s.logger.Info("waiting to see whether a node of the lost cluster is still running", "cluster", cluster)
 	if err := s.askFormerNodes(ctx, self, formerNodes); err != nil {
 		return err
 	}
-	responded, err := storehealth.CallRoll(ctx, s.objects, before.ClusterID, s.config.StoreProbeInterval)
+	responded, err := storehealth.CallRoll(ctx, s.objects, cluster, s.config.StoreProbeInterval)
 	if err != nil {
 		return err
 	}
-	after, err := s.lostArchive(ctx, note)
+	grown, err := hasGrown()
 	if err != nil {
 		return err
 	}
-	if responded || after.Tail != before.Tail { // releases before 0.4.0 know no roll call
-		return notLost("cluster " + before.ClusterID + " was running or being restored elsewhere")
+	if responded || grown { // releases before 0.4.0 know no roll call
+		return notLost("cluster " + cluster + " was running or being restored elsewhere")
 	}
 	return s.askFormerNodes(ctx, self, formerNodes) // one may have been restarting
 }

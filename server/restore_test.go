@@ -337,6 +337,32 @@ func TestNodeBehindTheArchiveDoesNotRecover(t *testing.T) {
 	awaitReason(t, b, "restore.cluster.id names it")
 }
 
+func TestRecoverySparesAMajorityThatRunsElsewhere(t *testing.T) {
+	t.Parallel()
+	configs := lostCluster(t, 2)
+	lost := configs[0].RestoreClusterID
+	running := configs[1]
+	running.RestoreClusterID = ""
+	startUnready(t, running)
+
+	moved := []raftnode.Peer{{ID: "a", Addr: freeAddr(t)}, {ID: "b", Addr: freeAddr(t)}, {ID: "c", Addr: freeAddr(t)}}
+	for i := range configs {
+		configs[i].Node.Peers = moved
+		configs[i].Node.RaftAddr = moved[i].Addr
+		configs[i].KafkaAddr = ""
+		if i > 0 {
+			configs[i].RestoreClusterID = ""
+			startUnready(t, emptied(t, configs[i]))
+		}
+	}
+	if a, err := server.Start(t.Context(), configs[0]); err == nil { // it may refuse its new address
+		require.NoError(t, a.Close())
+	}
+	id, err := datadir.Read(configs[0].Node.DataDir)
+	require.NoError(t, err)
+	require.Equal(t, lost, id.ClusterText())
+}
+
 func TestSoleNodeDoesNotRecover(t *testing.T) {
 	t.Parallel()
 	c := testConfig(t)

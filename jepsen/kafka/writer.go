@@ -38,6 +38,8 @@ type Writing struct {
 	// NoAcks writers have acks=0. The outcome of their records is unknown, unless they are Trusting too: then each record that they
 	// have sent must be stored once, and in order.
 	NoAcks, Trusting bool
+	// MayOvertake lifts that order. A writer without acks changes brokers when its metadata says so, and cannot wait for its uploads.
+	MayOvertake bool
 }
 
 const (
@@ -147,7 +149,7 @@ var errNoAcks = errors.New("the writer asked for no response")
 // expectsOrder reports whether the writer's records must be stored at most once, and in order.
 func (w *Writer) expectsOrder() bool {
 	if w.NoAcks {
-		return w.Trusting
+		return w.Trusting && !w.MayOvertake
 	}
 	return !w.Plain
 }

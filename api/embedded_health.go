@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -16,11 +17,8 @@ import (
 const (
 	// healthReportTTL is three times the interval at which a healthy process reports.
 	healthReportTTL = 6 * time.Second
-	// uploadedTTL is how long a report proves that the PUTs of its process succeed. A process that is asked to probe reports more often
-	// than that.
-	uploadedTTL = 2 * time.Second
-	// standbyTTL is four times the interval at which a broker reports while it is withdrawn.
-	standbyTTL = 2 * time.Second
+	// urgentTTL is four times the interval at which a process reports while it hands over or is withdrawn.
+	urgentTTL = 2 * time.Second
 	// maxHealthReports is several times the number of brokers that a leader can serve.
 	maxHealthReports = 4096
 )
@@ -33,11 +31,10 @@ type healthBoard struct {
 	mu      sync.Mutex
 	reports map[reporter]healthReport
 	sweptAt time.Time
-	// askedAt is when a process last had work to hand over.
-	askedAt time.Time
-	// starvedAt and uploadedLargeAt are when any process last reported that its large PUTs fail (it is "starved"), and that a large
-	// PUT has succeeded.
-	starvedAt, uploadedLargeAt time.Time
+	// lastAt is the time of the latest report, and firstAt that of the first one in this term as leader.
+	firstAt, lastAt time.Time
+	// suspect is the latest report of a process that doubts its path to the object store.
+	suspect healthReport
 	// standbyAt is when a broker last reported that it is withdrawn.
 	standbyAt time.Time
 
@@ -56,28 +53,29 @@ type healthReport struct {
 	at time.Time
 }
 
-// canTakeOverFrom reports whether the process that sent r is free of the sick one's problem, so that it can take over that one's
-// work. A process is sick if it cannot use the object store, or if its state is stale.
-func (r *healthReport) canTakeOverFrom(sick *ReportHealthRequest) bool {
-	switch {
-	case r.Cause == CauseStaleState || r.Withdrawn:
-		// The process has a stale state itself, or has left service.
-		return false
-	case sick.Cause == CauseStaleState:
-		// A stale state is a local problem, so any process in service with a fresh state will do, even if its PUTs fail.
-		return true
-	case sick.Refused && !r.Unthrottled:
-		// The object store throttles or ignores the sick process (Refused), and probably all others too. A successor must then
-		// have had several PUTs succeed with none throttled (Unthrottled).
-		return false
+func (r *ReportHealthRequest) reporter() reporter {
+	if r.IsNode {
+		return reporter{name: r.Name, isNode: true}
 	}
-	// Otherwise one recent successful PUT shows that the object store works for this process.
-	return r.Cause != CauseObjectStore && r.Uploaded && time.Since(r.at) < uploadedTTL
+	return reporter{name: r.Name, brokerID: r.BrokerID}
 }
 
-// add stores a report. It returns whether the process should probe the object store, because another one wants to hand its work over
-// and needs fresh proof of a healthy successor.
-func (b *healthBoard) add(r *ReportHealthRequest) (probe bool) {
+// process is the reporter as it is now, apart from what only the state knows.
+func (r *healthReport) process() outlier.Process {
+	p := outlier.Process{Evidence: r.evidence().Later(time.Since(r.at)), HandsOver: r.handsOver(), Out: r.Withdrawn}
+	p.Stale = r.Cause == CauseStaleState
+	if r.IsNode {
+		p.Node = r.Name
+	}
+	return p
+}
+
+func (r *healthReport) problem(cause, detail string) BrokerProblem {
+	return BrokerProblem{Name: r.Name, IsNode: r.IsNode, Cause: cause, Detail: detail}
+}
+
+// add stores a report. It returns a suspect, if there is one, and whether the board is old enough to know all withdrawn brokers.
+func (b *healthBoard) add(r healthReport) (suspects []outlier.Process, isComplete bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
@@ -88,33 +86,21 @@ func (b *healthBoard) add(r *ReportHealthRequest) (probe bool) {
 		b.sweptAt = now
 		maps.DeleteFunc(b.reports, func(_ reporter, r healthReport) bool { return now.Sub(r.at) > healthReportTTL })
 	}
-	key := reporter{name: r.Name, isNode: r.IsNode}
-	if !r.IsNode {
-		key.brokerID = r.BrokerID
-	}
+	key := r.reporter()
 	if _, known := b.reports[key]; known || len(b.reports) < maxHealthReports {
-		b.reports[key] = healthReport{*r, now}
+		b.reports[key] = r
 	}
-	if r.HandsOver {
-		b.askedAt = now
+	if now.Sub(b.lastAt) > healthReportTTL {
+		b.firstAt = now
 	}
-	return now.Sub(b.askedAt) < uploadedTTL
-}
-
-// shouldProbeLarge records a report's results for large PUTs, and returns whether the process should try one. A process whose large
-// PUTs fail tries only after another has succeeded. In an overload that all share, its probes would take bandwidth from the records.
-func (b *healthBoard) shouldProbeLarge(r *ReportHealthRequest) (probeLarge bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if r.Starved {
-		b.starvedAt = time.Now()
-		return time.Since(b.uploadedLargeAt) < uploadedTTL
+	b.lastAt = now
+	if r.handsOver() && r.Cause != CauseStaleState {
+		b.suspect = r
 	}
-	if r.UploadedLarge {
-		b.uploadedLargeAt = time.Now()
+	if now.Sub(b.suspect.at) < urgentTTL {
+		suspects = append(suspects, b.suspect.process())
 	}
-	// One success is enough for a while, however many brokers there are.
-	return time.Since(b.starvedAt) < uploadedTTL && time.Since(b.uploadedLargeAt) >= uploadedTTL
+	return suspects, now.Sub(b.firstAt) >= urgentTTL
 }
 
 // hasStandby records whether the reporter is withdrawn, and tells one that is in service whether a withdrawn broker is waiting to
@@ -125,7 +111,7 @@ func (b *healthBoard) hasStandby(r *ReportHealthRequest) bool {
 	if r.Withdrawn && r.BrokerID != 0 {
 		b.standbyAt = time.Now()
 	}
-	return !r.Withdrawn && time.Since(b.standbyAt) < standbyTTL
+	return !r.Withdrawn && time.Since(b.standbyAt) < urgentTTL
 }
 
 // current returns the reports that have not expired.
@@ -149,55 +135,72 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 		}
 		if r.AuditDropped > 0 {
 			detail := fmt.Sprintf("its audit log has recently dropped events, %d since its start", r.AuditDropped)
-			all = append(all, BrokerProblem{Name: r.Name, IsNode: r.IsNode, Cause: causeAuditLog, Detail: detail})
+			all = append(all, r.problem(causeAuditLog, detail))
 		}
 		if r.RejectedCertificate != "" {
-			all = append(all, BrokerProblem{Name: r.Name, IsNode: r.IsNode, Cause: causeCertificate, Detail: r.RejectedCertificate})
+			all = append(all, r.problem(causeCertificate, r.RejectedCertificate))
 		}
 	}
+	all = append(all, omissions(reports)...)
 	all = append(all, disagreements(reports, causeOAuthSettings, (*healthReport).oauthSettings)...)
 	all = append(all, disagreements(reports, CauseTableStore, (*healthReport).tableSettings)...)
 	slices.SortStableFunc(all, func(x, y BrokerProblem) int { return cmp.Compare(x.Name, y.Name) })
 	return all
 }
 
-// reportHealth stores a report, which costs one update of a map. For a process that wants to hand its work over, it also looks for a
-// successor for its clients and for leadership. A process that reports nothing is never a successor.
+// reportHealth stores a report and returns the verdict on it. For a healthy process that costs the same however many there are.
 func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
 	// A leader whose disk hangs has stopped leading before it knows its successor. It could not have a broker fenced, so it must not
 	// take reports.
 	if e.node.LeaderID() != e.id || !e.optional.leading() {
 		return nil, raftnode.ErrNotLeader
 	}
-	response := &ReportHealthResponse{Probe: e.health.add(r), ProbeLarge: e.health.shouldProbeLarge(r), HasStandby: e.health.hasStandby(r)}
+	own := healthReport{*r, time.Now()}
+	others, isComplete := e.health.add(own)
+	if r.handsOver() || r.Withdrawn {
+		brokers, err := e.brokers(ctx)
+		if err != nil {
+			return nil, err
+		}
+		others = otherProcesses(r, e.health.current(), brokers)
+	}
+	v := outlier.Decide(own.process(), others)
+	response := &ReportHealthResponse{
+		Probe: v.Probe, ProbeLarge: v.ProbeLarge, OverLimit: v.OverLimit, Needed: v.Needed, NextLeader: v.NextLeader,
+		HasSuccessor: v.HasSuccessor, HasStandby: e.health.hasStandby(r),
+	}
+	if !isComplete && r.Cause != CauseStaleState { // more than half of the brokers could end up out
+		response.HasSuccessor = false
+	}
 	response.Dial, response.Missed = e.health.addresses.add(r)
-	if !r.HandsOver && !r.Withdrawn {
-		return response, nil
-	}
-	brokers, err := e.brokers(ctx)
-	if err != nil {
-		return nil, err
-	}
-	substitutes := map[int32]bool{}
-	for _, other := range brokers {
-		if !other.Fenced && other.BrokerID != r.BrokerID && other.hasListeners(r.Listeners) {
-			substitutes[other.BrokerID] = true
+	return response, nil
+}
+
+// otherProcesses joins the reports with the brokers in service. The order of the reports is random, so a node that fails to become the
+// leader is not named every time.
+func otherProcesses(own *ReportHealthRequest, reports []healthReport, brokers []BrokerStatus) (all []outlier.Process) {
+	serving := map[int32]*BrokerStatus{}
+	for i, b := range brokers {
+		if !b.Fenced && b.BrokerID != own.BrokerID {
+			serving[b.BrokerID] = &brokers[i]
 		}
 	}
-	response.Needed = len(substitutes) == 0
-	// The order is random, so a node that fails to become the leader is not named every time.
-	for _, other := range e.health.current() {
-		if !other.canTakeOverFrom(r) {
+	for _, r := range reports {
+		if r.reporter() == own.reporter() {
 			continue
 		}
-		if substitutes[other.BrokerID] {
-			response.HasSuccessor = true
+		p := r.process()
+		if b := serving[r.BrokerID]; b != nil {
+			p.Serves = true
+			p.HasListeners = b.hasListeners(own.Listeners)
+			delete(serving, r.BrokerID)
 		}
-		if other.IsNode && other.Name != r.Name {
-			response.NextLeader = other.Name
-		}
+		all = append(all, p)
 	}
-	return response, nil
+	for _, b := range serving {
+		all = append(all, outlier.Process{Serves: true, HasListeners: b.hasListeners(own.Listeners), Unknown: true})
+	}
+	return all
 }
 
 // hasListeners reports whether a broker has all of the named listeners, and can thus serve the clients of one that has those.

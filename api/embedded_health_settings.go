@@ -7,10 +7,26 @@ import (
 	"strings"
 )
 
-// oauthSettings is empty for a process without OAuth. That is not compared, since it accepts no token.
+// oauthSettings is empty for a process without OAuth, which [omissions] finds.
 func (r *healthReport) oauthSettings() []string { return r.OAuthSettings }
 
 func (r *healthReport) tableSettings() []string { return []string{"table.store.url=" + r.TableStore} }
+
+// omissions returns a problem for each process that lacks OAuth or the audit log, if another has it. A report without a version does
+// not say whether there is an audit log.
+func omissions(reports []healthReport) (all []BrokerProblem) {
+	anyHasOAuth := slices.ContainsFunc(reports, func(r healthReport) bool { return len(r.OAuthSettings) > 0 })
+	anyHasAuditLog := slices.ContainsFunc(reports, func(r healthReport) bool { return r.HasAuditLog })
+	for _, r := range reports {
+		if anyHasOAuth && len(r.OAuthSettings) == 0 {
+			all = append(all, r.problem(causeOAuthSettings, "it has no OAuth settings and rejects every token, but others accept tokens"))
+		}
+		if anyHasAuditLog && r.Version > 0 && !r.HasAuditLog {
+			all = append(all, r.problem(causeNoAuditLog, "its audit.log.file is not set, but others write an audit log"))
+		}
+	}
+	return all
+}
 
 // disagreements returns a problem for each process whose settings, as KEY=VALUE, are not the most common ones.
 func disagreements(reports []healthReport, cause string, settingsOf func(*healthReport) []string) (all []BrokerProblem) {
@@ -24,8 +40,7 @@ func disagreements(reports []healthReport, cause string, settingsOf func(*health
 			}
 		}
 		if len(differences) > 0 {
-			detail := strings.Join(differences, "; ")
-			all = append(all, BrokerProblem{Name: r.Name, IsNode: r.IsNode, Cause: cause, Detail: detail})
+			all = append(all, r.problem(cause, strings.Join(differences, "; ")))
 		}
 	}
 	return all

@@ -7,9 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/ops"
 )
 
+// The reports are those of release 0.5.0.
 func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 	t.Parallel()
 	e := single(t, nil).embedded
@@ -23,6 +26,7 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 		response, err := e.ReportHealth(t.Context(), &r)
 		require.NoError(t, err)
 		response.Probe = false
+		response.ProbeLarge = false
 		return *response
 	}
 	plaintext := []string{ops.ProtocolPlaintext}
@@ -31,6 +35,7 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 	require.Equal(t, ReportHealthResponse{Needed: true}, report(sick), "it is alone")
 	peer := ReportHealthRequest{Name: "b", IsNode: true, BrokerID: register("b"), Listeners: plaintext}
 	require.Zero(t, report(sick), "the peer reports nothing")
+	e.health.firstAt = time.Now().Add(-urgentTTL)
 
 	for name, test := range map[string]struct {
 		cause, peerCause string
@@ -47,6 +52,8 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 		sick.Cause = test.cause
 		peer.Cause = test.peerCause
 		peer.Uploaded = test.uploaded
+		peer.Unthrottled = test.uploaded
+		peer.UploadedLarge = test.uploaded
 		want := ReportHealthResponse{}
 		if test.moves {
 			want = ReportHealthResponse{HasSuccessor: true, NextLeader: "b"}
@@ -68,20 +75,66 @@ func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
 	require.True(t, response.Needed && !response.HasSuccessor, "the peer lacks a listener")
 }
 
-func TestAStarvedProcessProbesOnlyAfterAnotherHasSucceeded(t *testing.T) {
+func TestANewLeaderFirstHearsFromTheWithdrawnBrokers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var board healthBoard
-		starved := &ReportHealthRequest{Starved: true}
-		require.False(t, board.shouldProbeLarge(&ReportHealthRequest{}), "all are well")
-		require.False(t, board.shouldProbeLarge(starved))
-		require.False(t, board.shouldProbeLarge(starved), "all may be starved")
-		require.True(t, board.shouldProbeLarge(&ReportHealthRequest{}))
-		require.False(t, board.shouldProbeLarge(&ReportHealthRequest{UploadedLarge: true}))
-		require.False(t, board.shouldProbeLarge(&ReportHealthRequest{}), "one success is enough")
-		require.True(t, board.shouldProbeLarge(starved))
-		time.Sleep(uploadedTTL)
-		require.False(t, board.shouldProbeLarge(starved))
+		isCompleteAfter := func(pause time.Duration) bool {
+			time.Sleep(pause)
+			_, isComplete := board.add(healthReport{at: time.Now()})
+			return isComplete
+		}
+		require.False(t, isCompleteAfter(0))
+		require.True(t, isCompleteAfter(urgentTTL))
+		require.False(t, isCompleteAfter(time.Minute), "this is another term")
 	})
+}
+
+func TestBelowLevel10AReportHasOnlyTheFieldsOfRelease050(t *testing.T) {
+	t.Parallel()
+	passed := ProbeRound{Result: outlier.Passed}
+	large := ProbeRound{Large: true, Result: outlier.Passed}
+	r := &ReportHealthRequest{Name: "a", Version: 1, HasAuditLog: true, StuckMs: 1, Rounds: []ProbeRound{passed, large, passed, passed}}
+	require.Same(t, r, r.atLevel(ops.HealthEvidenceLevel))
+	old := r.atLevel(ops.HealthLevel)
+	require.Equal(t, &ReportHealthRequest{Name: "a", Uploaded: true, Unthrottled: true, UploadedLarge: true}, old)
+	encoded, err := wire.Append(wire.JSON, nil, old)
+	require.NoError(t, err)
+	require.NotRegexp(t, "version|rounds|stuck_ms|has_audit_log", string(encoded))
+
+	r.Rounds = r.Rounds[:2]
+	require.False(t, r.atLevel(ops.HealthLevel).Uploaded, "one round may be luck")
+}
+
+func TestAStarvedBrokerOfRelease050IsComparedWithTheOthers(t *testing.T) {
+	t.Parallel()
+	e := single(t, nil).embedded
+	probesLarge := func(r ReportHealthRequest) bool {
+		response, err := e.ReportHealth(t.Context(), &r)
+		require.NoError(t, err)
+		return response.ProbeLarge
+	}
+	starved := ReportHealthRequest{Name: "old", Starved: true}
+	require.False(t, probesLarge(starved), "all may be starved")
+	peer := ReportHealthRequest{Name: "new", Version: 1, Rounds: []ProbeRound{{Result: outlier.Passed}}}
+	require.Eventually(t, func() bool { return !probesLarge(starved) && probesLarge(peer) }, time.Minute, time.Millisecond)
+	peer.Rounds = append(peer.Rounds, ProbeRound{Large: true, Result: outlier.Passed})
+	require.Eventually(t, func() bool { return probesLarge(peer) && probesLarge(starved) }, time.Minute, time.Millisecond)
+}
+
+func TestAProcessThatLacksASettingIsNoticed(t *testing.T) {
+	t.Parallel()
+	oauth := []string{"sasl.oauthbearer.expected.issuer=x"}
+	var board healthBoard
+	add := func(r ReportHealthRequest) { board.add(healthReport{r, time.Now().Add(time.Hour)}) }
+	add(ReportHealthRequest{Name: "lacks both", Version: 1})
+	require.Empty(t, board.problems())
+	add(ReportHealthRequest{Name: "has both", Version: 1, OAuthSettings: oauth, HasAuditLog: true})
+	add(ReportHealthRequest{Name: "release 0.5.0", OAuthSettings: oauth})
+	var titles []string
+	for _, p := range board.problems() {
+		titles = append(titles, p.finding().Title)
+	}
+	require.Equal(t, []string{"broker lacks both has other OAuth settings", "broker lacks both has no audit log"}, titles)
 }
 
 func TestAFailedRequestDoesNotHideASlowStore(t *testing.T) {
@@ -103,16 +156,7 @@ func TestAWithdrawnBrokerIsAStandby(t *testing.T) {
 		require.False(t, board.hasStandby(well), "the other one is stopping")
 		require.False(t, board.hasStandby(&ReportHealthRequest{BrokerID: 2, Withdrawn: true}), "it is not its own standby")
 		require.True(t, board.hasStandby(well))
-		time.Sleep(standbyTTL)
+		time.Sleep(urgentTTL)
 		require.False(t, board.hasStandby(well))
 	})
-}
-
-func TestOnlyAnUnthrottledProcessSucceedsAThrottledOne(t *testing.T) {
-	other := &healthReport{ReportHealthRequest{Cause: CauseObjectStoreThrottled, Uploaded: true}, time.Now()}
-	require.True(t, other.canTakeOverFrom(&ReportHealthRequest{Cause: CauseObjectStore}))
-	refused := &ReportHealthRequest{Cause: CauseObjectStore, Refused: true}
-	require.False(t, other.canTakeOverFrom(refused))
-	other.Cause, other.Unthrottled = "", true
-	require.True(t, other.canTakeOverFrom(refused))
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 
+	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -31,7 +32,16 @@ type ReportHealthRequest struct {
 
 	RejectedCertificate string `json:"rejected_certificate" default:"" maxlen:"2048" doc:"Why it has not reloaded the TLS files for clients."`
 	TableStore          string `json:"table_store" default:"" maxlen:"2048" doc:"Its table.store.url, as engines write it; empty if unset."`
+
+	// A leader below feature level 10 may not know these fields, so they are left out there.
+	Version     int32        `json:"version,omitzero" default:"0" doc:"1 from feature level 10: rounds replace the flags about PUTs."`
+	Rounds      []ProbeRound `json:"rounds,omitzero" default:"[]" doc:"Its recent rounds of the probe, the newest first."`
+	StuckMs     int64        `json:"stuck_ms,omitzero" default:"0" doc:"For how long its transfers of records have not got through intact."`
+	HasAuditLog bool         `json:"has_audit_log,omitzero" default:"false" doc:"It writes an audit log."`
 }
+
+// ProbeRound is one run of the probe with which a process tests its path to the object store.
+type ProbeRound = outlier.Round
 
 // AddressReport is one broker's evidence of wrong advertised addresses, for one of its listeners.
 type AddressReport struct {
@@ -47,6 +57,7 @@ type ReportHealthResponse struct {
 	Needed       bool   `json:"needed" doc:"No other broker in service has all its listeners."`
 	HasStandby   bool   `json:"has_standby" doc:"A sick broker has left service, and would return if it were needed."`
 	NextLeader   string `json:"next_leader" doc:"Another node that is free of the reported problem; empty if none is known."`
+	OverLimit    bool   `json:"over_limit" doc:"It has no successor only because fewer than half of the brokers are spared by its cause."`
 	Probe        bool   `json:"probe" doc:"Another process waits to hear whether this one's PUTs succeed."`
 	ProbeLarge   bool   `json:"probe_large" doc:"It should try a large PUT, to compare a starved process with one that is not."`
 
@@ -71,6 +82,7 @@ const (
 const (
 	causeOAuthSettings = "oauth_settings"
 	causeAuditLog      = "audit_log"
+	causeNoAuditLog    = "no_audit_log"
 	causeCertificate   = "certificate"
 	// CauseTableStore keeps all brokers from creating or moving a table.
 	CauseTableStore = "table_store"
@@ -84,14 +96,14 @@ const AddressCure = "Correct `kafka.advertised.addr`, `kafka.tls.advertised.addr
 type BrokerProblem struct {
 	Name      string `json:"name" doc:"ID of the node, or the name of a broker without disks."`
 	IsNode    bool   `json:"is_node"`
-	Cause     string `json:"cause" doc:"As in report-health, or oauth_settings, audit_log, certificate or table_store."`
+	Cause     string `json:"cause" doc:"As in report-health, or oauth_settings, audit_log, no_audit_log, certificate or table_store."`
 	Detail    string `json:"detail"`
 	Withdrawn bool   `json:"withdrawn" doc:"Its broker has left service, and the others serve its clients."`
 }
 
 // Validate requires a name, and a cause that this release knows.
 func (r *ReportHealthRequest) Validate(ops.Limits) error {
-	const maxListeners, maxSettings = 64, 32
+	const maxListeners, maxSettings, maxRounds = 64, 32, 64
 	causes := []string{
 		"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent, CauseAddress,
 		CauseUnreadable, CausePeer, CauseLeaderPath,
@@ -107,6 +119,9 @@ func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	}
 	if len(r.OAuthSettings) > maxSettings {
 		return ops.Errorf(ops.RequestTooLarge, "oauth_settings: %d elements, the limit is %d", len(r.OAuthSettings), maxSettings)
+	}
+	if len(r.Rounds) > maxRounds {
+		return ops.Errorf(ops.RequestTooLarge, "rounds: %d elements, the limit is %d", len(r.Rounds), maxRounds)
 	}
 	return requireField("name", r.Name)
 }
@@ -144,6 +159,9 @@ func (p *BrokerProblem) finding() Finding {
 	case causeAuditLog:
 		f.Title += " has dropped audit events"
 		f.Cure = "The `dropped` lines of its audit log name a client that caused too many. Otherwise check the output of `audit.log.file`."
+	case causeNoAuditLog:
+		f.Title += " has no audit log"
+		f.Cure = "Set `audit.log.file` on all nodes and brokers. Until then, what goes through this one is not logged."
 	case causeCertificate:
 		f.Title += " has rejected its new TLS files"
 		f.Cure = "Correct the files before it restarts. It uses the previous ones until then, but a restart has only these."

@@ -136,6 +136,9 @@ const ShareGroupsLevel = 8
 // their work over.
 const HealthLevel = 9
 
+// HealthEvidenceLevel is the first feature level at which health reports carry the rounds of the probe.
+const HealthEvidenceLevel = 10
+
 // SharePinLevel is the first feature level at which a claim can pin a partition of a share group to its holder, and every node can list
 // the groups of one type.
 const SharePinLevel = 9

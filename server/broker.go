@@ -164,7 +164,7 @@ func (b *Broker) startKafka() error {
 		c.NodeID, c.Transient = b.name, true
 		return broker.New(b.plane, b.guarded, c)
 	})
-	b.withdrawKafka(b.store)
+	b.closeKafkaAtEnd(b.store)
 	b.background(b.logReadiness)
 	return nil
 }

@@ -90,6 +90,8 @@ type Config struct {
 	// StoreProbeInterval is the time between two checks of the object store. Each is one GET while the store works.
 	// It also paces the roll call of RestoreClusterID, so the restoring node needs at least that of the lost cluster.
 	StoreProbeInterval time.Duration
+	// StoreFailover lets the broker leave service, and the node give up the leadership, while only others can use the object store.
+	StoreFailover bool
 	// InlineBytes is Node.Settings.InlineBytes. It applies only if the gatherer runs.
 	InlineBytes int64
 
@@ -104,7 +106,7 @@ type Config struct {
 	// fails these checks is noted in the data directory, and ignored until the node has been started without it.
 	//
 	// If one node still has that cluster's state, its Start recovers the cluster from it instead, provided that all other
-	// members respond and are empty, and that the archive is not ahead.
+	// peers respond and are empty, that the archive is not ahead, and that none of that cluster's nodes responds.
 	RestoreClusterID string
 	// AdminPasswordsDir has a file for each administrator that the leader maintains: the user's name, holding the password.
 	AdminPasswordsDir string
@@ -151,7 +153,7 @@ func DefaultConfig() Config {
 		Node: node, HTTPAddr: DefaultHTTPAddr, RequestMemory: api.DefaultRequestMemory,
 		Kafka: broker.DefaultConfig(), TLS: TLS{ClientAuth: ClientAuthNone}, OAuth: oauth.DefaultConfig(),
 		ObjectStore: objectstore.Config{Type: NoObjectStore},
-		InlineBytes: ops.DefaultInlineBytes, StoreProbeInterval: storehealth.DefaultInterval,
+		InlineBytes: ops.DefaultInlineBytes, StoreProbeInterval: storehealth.DefaultInterval, StoreFailover: true,
 		Archive: archive.DefaultConfig(), ArchiveWindow: DefaultArchiveWindow,
 		TopicPurger: purger.DefaultTopicPurgerConfig(), FileCleaner: purger.DefaultFileCleanerConfig(),
 		OrphanScanner: purger.DefaultOrphanScannerConfig(), Pruner: pruner.DefaultConfig(),

@@ -1,16 +1,23 @@
 package server
 
 import (
-	"context"
 	"errors"
 	"time"
 
 	"github.com/cpnode/cpnode/server/internal/health"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
 )
 
 // watchHealth lets the host hand its work to others while it is sick. node is nil for a broker without disks.
-func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
+func (h *host) watchHealth(name string, plane health.Plane, node health.Node, member storehealth.Member) {
 	config := health.Config{Name: name, Plane: plane, Node: node, Logger: h.logger, Registerer: h.registry}
+	config.StoreFailover = h.config.StoreFailover
+	config.WrongStore = func() string {
+		if report := member.StoreReport(); report.Mismatch {
+			return report.Problem
+		}
+		return ""
+	}
 	config.OAuthSettings = h.config.oauthSettings()
 	if h.config.Tables.StoreURL != "" { // the default follows the object store, which has its own comparison
 		config.TableStore = h.config.tableStoreURL()
@@ -23,8 +30,7 @@ func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
 		config.Addresses = append(config.Addresses, health.Address{Listener: l.kafka.Name, Advertised: l.advertised, Dial: l.dialSelf})
 	}
 	if h.monitor != nil {
-		config.Store = h.monitor.Pulse()
-		h.background(func(ctx context.Context) { h.monitor.Pulse().WatchDamage(ctx, h.damagedReads) })
+		config.Store = h.monitor.Path()
 	}
 	config.Broker = func() health.Broker {
 		if kafka := h.kafka.Load(); kafka != nil && !h.leaving.Load() && !h.kafkaEnded.Load() {
@@ -36,20 +42,13 @@ func (h *host) watchHealth(name string, plane health.Plane, node health.Node) {
 	h.onceReady(h.health.Run)
 }
 
-func (h *host) damagedReads() int64 {
-	if kafka := h.kafka.Load(); kafka != nil {
-		return kafka.DamagedReads()
-	}
-	return 0
-}
-
 func (s *Server) startHealth() error {
-	s.watchHealth(s.config.Node.NodeID, s.plane, s.node)
+	s.watchHealth(s.config.Node.NodeID, s.plane, s.node, s.node)
 	return nil
 }
 
 func (b *Broker) startHealth() error {
-	b.watchHealth(b.name, b.plane, nil)
+	b.watchHealth(b.name, b.plane, nil, b.store)
 	return nil
 }
 

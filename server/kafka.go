@@ -67,7 +67,7 @@ func (s *Server) startKafka() error {
 		c.NodeID = cmp.Or(c.NodeID, s.config.Node.NodeID)
 		return broker.New(brokerPlane(s.plane), s.guarded, c)
 	})
-	s.withdrawKafka(s.node)
+	s.closeKafkaAtEnd(s.node)
 	s.retireBeforeRemoval()
 	return nil
 }
@@ -90,18 +90,15 @@ func (h *host) serveKafka(otherBrokers bool, open func() (*broker.Broker, error)
 // withdrawInterval is how often a host checks whether it may still serve.
 const withdrawInterval = 100 * time.Millisecond
 
-// withdrawKafka closes the Kafka listeners once the cluster has ended, or a host that was serving turns out to have
-// the wrong object store. Its clients then look for another broker.
-func (h *host) withdrawKafka(member storehealth.Member) {
+// closeKafkaAtEnd closes the Kafka listeners once another cluster has taken this one's place. The clients then look for that.
+func (h *host) closeKafkaAtEnd(member storehealth.Member) {
 	h.background(func(ctx context.Context) {
-		for served := false; sleep.For(ctx, withdrawInterval) == nil; served = served || h.ready() == nil {
+		for sleep.For(ctx, withdrawInterval) == nil {
 			if member.Lineage().Archive == store.ArchiveEnded {
 				h.logger.Error("closing the Kafka listeners and rejecting all writes", "reason", ops.NotOwner(member.Lineage()))
-			} else if !served || !member.StoreReport().Mismatch {
-				continue
+				h.stopKafka()
+				return
 			}
-			h.stopKafka()
-			return
 		}
 	})
 }

@@ -3,9 +3,12 @@ package server_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -112,4 +115,40 @@ func TestNodeThatStartsDuringAnOutageChecksItsStoreAfterwards(t *testing.T) {
 	s = startReady(t, c)
 	objects.repaired.Store(true)
 	produce(t, s, "in an object")
+}
+
+// hidingStore reports the objects as missing whose keys contain a text.
+type hidingStore struct {
+	objectstore.Store
+	hidden atomic.Value // string
+}
+
+func (h *hidingStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	if hidden, _ := h.hidden.Load().(string); hidden != "" && strings.Contains(key, hidden) {
+		return nil, objectstore.ErrNotFound
+	}
+	return h.Store.Get(ctx, key)
+}
+
+func TestABrokerThatMissesTheMarkersReturnsWithThem(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	c := watchedConfig(t, newFlakyStore(bucket))
+	node := startReady(t, c)
+	objects := &hidingStore{Store: bucket}
+	b := launchBroker(t, brokerOf(watchedConfig(t, objects), node))
+	require.NoError(t, b.WaitReady(t.Context()))
+	node.CloseKafka() // a broker that is needed returns without a probation
+
+	objects.hidden.Store("/")
+	isRejected := func() bool { return strings.Contains(fmt.Sprint(b.Ready()), "is not that of its cluster") }
+	require.Never(t, isRejected, 2*time.Second, 5*time.Millisecond, "a store that hides all objects proves nothing")
+	objects.hidden.Store("/nodes/")
+	eventually(t, "the verdict", isRejected)
+	eventually(t, "its broker to leave service", func() bool {
+		status, err := node.Plane().ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+		return err == nil && len(status.BrokerProblems) == 1 && status.BrokerProblems[0].Withdrawn
+	})
+	objects.hidden.Store("")
+	eventually(t, "its return", func() bool { return b.Ready() == nil })
 }

@@ -261,6 +261,16 @@ groups:
             Its /readyz and "cpnode cluster status" give the reason. For object_store, run "cpnode store check" on its machine;
             for stale_state, check its disk and network. Its clients use the other brokers, and it returns by itself.
 
+      - alert: CpnodeTooManySickBrokers
+        expr: cpnode_broker_sick_in_service == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the broker cannot use the object store, and keeps its clients"
+          action: >-
+            Some brokers can use the store, but fewer than half, so no further one leaves service. Run "cpnode store check" on
+            its machine. If the healthy brokers can take the whole load, stop the sick ones that are not nodes.
+
       - alert: CpnodeKafkaPutsSlow
         expr: histogram_quantile(0.9, sum by (job, le) (rate(cpnode_kafka_object_put_duration_seconds_bucket[5m]))) > 2
         for: 5m

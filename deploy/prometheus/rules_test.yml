@@ -366,6 +366,14 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 45s, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeBrokerUnhealthy", alertstate="firing", job="c", instance="a", cause="object_store", severity="warning"}', value: 1}]}
 
+  - name: a sick broker stays in service because too many are sick, and another does so for a moment
+    interval: 5s
+    input_series:
+      - {series: 'cpnode_broker_sick_in_service{job="c", instance="a"}', values: '0x10 1x30'}
+      - {series: 'cpnode_broker_sick_in_service{job="c", instance="b"}', values: '0x20 1x3 0x16'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m30s, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTooManySickBrokers", alertstate="firing", job="c", instance="a", severity="critical"}', value: 1}]}
+
   - name: the object store throttles one broker for long, and is slow for another once
     interval: 5s
     input_series:

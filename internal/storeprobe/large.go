@@ -7,13 +7,15 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
 // LargeBytes is the size of an ordinary object of records. A proxy that limits bodies may pass only smaller ones.
 const LargeBytes = 4 << 20
 
-var errWrongBytes = errors.New("the response has other bytes than were put")
+// ErrWrongBytes is returned by Verify.
+var ErrWrongBytes = errors.New("the response has other bytes than were put")
 
 // contentOf is the same each time, so a cache that keeps an earlier probe does no harm.
 func contentOf(size int64) []byte {
@@ -35,14 +37,18 @@ func Verify(ctx context.Context, objects objectstore.Store, key string, size int
 	defer cancel()
 	content, err := objectstore.GetRange(ctx, objects, key, 0, size)
 	if err == nil && !bytes.Equal(content, contentOf(size)) {
-		return errWrongBytes
+		return ErrWrongBytes
 	}
 	return err
 }
 
-// Remove deletes a probe. It also runs when the process stops, so it waits only briefly.
-func Remove(ctx context.Context, objects objectstore.Store, key string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+// Remove deletes probes. It also runs when ctx has ended, but then waits only briefly.
+func Remove(ctx context.Context, objects objectstore.Store, keys ...string) {
+	deleting, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout)
 	defer cancel()
-	objects.Delete(ctx, []string{key}) // if that fails, the next probe replaces the object
+	defer context.AfterFunc(ctx, func() {
+		sleep.For(deleting, time.Second)
+		cancel()
+	})()
+	objects.Delete(deleting, keys) // if that fails, a later probe replaces the objects
 }

@@ -5,16 +5,17 @@ import (
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
-const healthFile = "server/internal/health/watcher.go"
+const examinationFile = "server/internal/health/examination.go"
 
 var progressBugs = []mutation.Row{
-	{"progress: a broker without the bucket keeps its partitions", healthFile,
-		"serves && response.HasSuccessor &&", "serves && response.HasSuccessor && now.cause != api.CauseObjectStore &&",
-		progress("failing-bucket-follower", verify.Paused)},
-	{"progress: a stale state goes unnoticed", healthFile,
-		"case hangs || staleness >= staleAfter:", "case staleness < 0:", progress("hung-disk-follower", verify.Paused)},
-	{"progress: a leader without the bucket stays leader", healthFile,
-		`&& response.NextLeader != "" {`, `&& response.NextLeader == w.Name {`, progress("failing-bucket-leader", verify.RecoveryPoint)},
+	{"progress: a broker without the bucket keeps its partitions", examinationFile,
+		"e.Sick = staleForLong || failsStore", "e.Sick = staleForLong && !failsStore", progress("failing-bucket-follower", verify.Paused)},
+	{"progress: a stale state goes unnoticed", examinationFile,
+		"if w.Node == nil || leads {", "if w.Node == nil || leads || w.Name != `` {", progress("hung-disk-follower", verify.Paused)},
+	{"progress: a leader without the bucket stays leader", "server/internal/health/watcher.go",
+		`if !isSickLeader || to == "" ||`, `if !isSickLeader || to != w.Name ||`, progress("failing-bucket-leader", verify.RecoveryPoint)},
+	{"progress: the session of a dead broker never expires", "sessions/sessions.go",
+		"if silence <= s.config.Timeout {", "if silence <= time.Hour {", progress("killed-follower", verify.Paused)},
 }
 
 // progress finds a bug with one fault of that workload.

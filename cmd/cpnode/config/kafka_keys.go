@@ -30,6 +30,8 @@ var kafkaKeys = []Key{
 		"Where other brokers reach a Kafka listener of this one, to forward group requests. Empty: where the first one listens."},
 	{"broker.drain.ms", false, func(c *Config) value { return millis(&c.Kafka.DrainTime, 0, 600_000) },
 		"How long a broker directs its clients to the other brokers after SIGTERM, before it stops. A second signal ends the wait."},
+	{"broker.failover.enable", false, func(c *Config) value { return boolean(&c.StoreFailover) },
+		"Let this broker leave service, and this node give up the leadership, while it cannot use the object store and others can."},
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },
 		"Minimum interval between object uploads, unless an object fills up sooner. Most object stores charge per upload."},
 	{"produce.rows.per.second", false, func(c *Config) value { return count(&c.Kafka.RowsPerSecond, 0, 100_000_000) },

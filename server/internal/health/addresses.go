@@ -75,11 +75,11 @@ func (w *Watcher) checkAddresses(ctx context.Context, response *api.ReportHealth
 }
 
 // diagnoseAddresses returns the first problem.
-func (w *Watcher) diagnoseAddresses() condition {
+func (w *Watcher) diagnoseAddresses() problem {
 	for _, c := range w.addresses {
 		if c.problem != "" {
-			return condition{api.CauseAddress, c.problem}
+			return problem{api.CauseAddress, c.problem}
 		}
 	}
-	return condition{}
+	return problem{}
 }

@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 )
@@ -20,7 +22,8 @@ import (
 type process struct {
 	sync.Mutex
 	level      uint64
-	vitals     storehealth.Vitals
+	reading    storehealth.Reading
+	wrongStore string
 	staleness  time.Duration
 	leader     string
 	leading    bool
@@ -33,8 +36,8 @@ type process struct {
 	hasJobs    bool // share groups hold locks
 	paused     bool // it gives them no records
 	// withdrawals counts the times that the broker has left.
-	withdrawals int
-	largeProbes int
+	withdrawals       int
+	asked, askedLarge bool
 }
 
 func locked[T any](p *process, read func() T) T {
@@ -58,13 +61,15 @@ func (p *process) ReportHealth(_ context.Context, r *api.ReportHealthRequest, _ 
 }
 
 func (p *process) FeatureLevel() uint64 { return locked(p, func() uint64 { return p.level }) }
-func (p *process) Vitals() storehealth.Vitals {
-	return locked(p, func() storehealth.Vitals { return p.vitals })
+func (p *process) Read() storehealth.Reading {
+	return locked(p, func() storehealth.Reading { return p.reading })
 }
-func (p *process) Probe()           {}
-func (p *process) ProbeLarge(bool)  { p.change(func() { p.largeProbes++ }) }
-func (p *process) LeaderID() string { return locked(p, func() string { return p.leader }) }
-func (p *process) Leading() bool    { return locked(p, func() bool { return p.leading }) }
+func (p *process) Ask(small, large bool) { p.change(func() { p.asked, p.askedLarge = small, large }) }
+func (p *process) NoteDamage()           {}
+func (p *process) DamagedReads() int64   { return 0 }
+func (p *process) WrongStore() string    { return locked(p, func() string { return p.wrongStore }) }
+func (p *process) LeaderID() string      { return locked(p, func() string { return p.leader }) }
+func (p *process) Leading() bool         { return locked(p, func() bool { return p.leading }) }
 func (p *process) Staleness() time.Duration {
 	return locked(p, func() time.Duration { return p.staleness })
 }
@@ -99,12 +104,20 @@ func (p *process) Transfer(_ context.Context, id string) error {
 	return nil
 }
 
-var lost = storehealth.Vitals{Lost: "PUT failed", InDoubt: true}
+func readingOf(result, problem string) storehealth.Reading {
+	rounds := slices.Repeat([]outlier.Round{{AgeMs: outlier.SickAfter.Milliseconds(), Result: result}}, 3)
+	return storehealth.Reading{Evidence: outlier.Evidence{Rounds: rounds}, Problem: problem}
+}
+
+var (
+	lost = readingOf(outlier.Failed, "PUT failed")
+	well = readingOf(outlier.Passed, "")
+)
 
 func watch(t *testing.T, addresses ...Address) (*process, *Watcher) {
 	p := &process{level: ops.HealthLevel, leader: "b", response: api.ReportHealthResponse{HasSuccessor: true, NextLeader: "c"}}
 	w := New(Config{
-		Name: "a", Addresses: addresses, Plane: p, Store: p, Node: p,
+		Name: "a", Addresses: addresses, Plane: p, Store: p, StoreFailover: true, WrongStore: p.WrongStore, Node: p,
 		Broker: func() Broker { return p }, Logger: slog.New(slog.DiscardHandler),
 	})
 	go w.Run(t.Context())
@@ -116,17 +129,18 @@ func TestWhatMovesWork(t *testing.T) {
 		fault  func(*process)
 		leaves bool
 	}{
-		"the store is lost":  {func(p *process) { p.vitals = lost }, true},
-		"the state is stale": {func(p *process) { p.staleness = staleAfter }, true},
+		"the store is lost":  {func(p *process) { p.reading = lost }, true},
+		"the state is stale": {func(p *process) { p.staleness = outlier.SickAfter }, true},
 		"the disk hangs":     {func(p *process) { p.hangs = true }, true},
+		"the store is wrong": {func(p *process) { p.wrongStore, p.level = "another prefix", 0 }, true},
 		"an election":        {func(p *process) { p.leader, p.staleness = "", 3*time.Second }, false},
-		"no successor":       {func(p *process) { p.vitals, p.response.HasSuccessor = lost, false }, false},
-		"throttling":         {func(p *process) { p.vitals.Throttled = "SlowDown" }, false},
-		"slowness":           {func(p *process) { p.vitals.Slow = "3 s" }, false},
-		"an overload":        {func(p *process) { p.vitals.Starved = true }, false},
-		"silent connections": {func(p *process) { p.vitals.Silent = "no progress" }, false},
-		"a lost object":      {func(p *process) { p.vitals.Unreadable = "missing" }, false},
-		"an earlier level":   {func(p *process) { p.vitals, p.level = lost, ops.HealthLevel-1 }, false},
+		"no successor":       {func(p *process) { p.reading, p.response.HasSuccessor = lost, false }, false},
+		"throttling":         {func(p *process) { p.reading.Throttled = "SlowDown" }, false},
+		"slowness":           {func(p *process) { p.reading.Slow = "3 s" }, false},
+		"an overload":        {func(p *process) { p.reading.Stuck = time.Minute }, false},
+		"silent connections": {func(p *process) { p.reading.Silent = "no progress" }, false},
+		"a lost object":      {func(p *process) { p.reading.Unreadable = "missing" }, false},
+		"an earlier level":   {func(p *process) { p.reading, p.level = lost, ops.HealthLevel-1 }, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, w := watch(t)
@@ -141,7 +155,7 @@ func TestWhatMovesWork(t *testing.T) {
 func TestOnlyALeaderWithASuccessorStepsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := watch(t)
-		p.change(func() { p.leader, p.leading, p.vitals, p.response = "a", true, lost, api.ReportHealthResponse{} })
+		p.change(func() { p.leader, p.leading, p.reading, p.response = "a", true, lost, api.ReportHealthResponse{} })
 		time.Sleep(time.Minute)
 		require.True(t, p.Leading())
 		p.change(func() { p.response.NextLeader = "c" })
@@ -153,15 +167,15 @@ func TestOnlyALeaderWithASuccessorStepsDown(t *testing.T) {
 func TestABrokerReturnsWhenItIsWellOrNeeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := watch(t)
-		p.change(func() { p.vitals = lost })
+		p.change(func() { p.reading = lost })
 		time.Sleep(time.Minute)
-		p.change(func() { p.vitals = storehealth.Vitals{} })
-		time.Sleep(minProbation - time.Second)
+		p.change(func() { p.reading = well })
+		time.Sleep(outlier.MinProbation - time.Second)
 		require.False(t, p.InService())
 		time.Sleep(2 * time.Second)
 		require.True(t, p.InService())
 
-		p.change(func() { p.vitals = lost })
+		p.change(func() { p.reading = lost })
 		time.Sleep(time.Minute)
 		require.False(t, p.InService())
 		p.change(func() { p.response = api.ReportHealthResponse{Needed: true} })
@@ -174,9 +188,9 @@ func TestAFaultThatComesAndGoesKeepsABrokerOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := watch(t)
 		for range 50 {
-			p.change(func() { p.vitals = lost })
+			p.change(func() { p.reading = lost })
 			time.Sleep(5 * time.Second)
-			p.change(func() { p.vitals = storehealth.Vitals{} })
+			p.change(func() { p.reading = well })
 			time.Sleep(30 * time.Second)
 		}
 		require.Equal(t, 3, locked(p, func() int { return p.withdrawals }))
@@ -184,7 +198,7 @@ func TestAFaultThatComesAndGoesKeepsABrokerOut(t *testing.T) {
 }
 
 func TestABrokerThatRegainsItsSessionHasTimeToCatchUp(t *testing.T) {
-	for catchUp, withdrawals := range map[time.Duration]int{staleAfter - time.Second: 0, staleAfter + time.Second: 1} {
+	for catchUp, withdrawals := range map[time.Duration]int{outlier.SickAfter - time.Second: 0, outlier.SickAfter + time.Second: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			p, _ := watch(t)
 			p.change(func() {
@@ -201,21 +215,68 @@ func TestABrokerThatRegainsItsSessionHasTimeToCatchUp(t *testing.T) {
 	}
 }
 
-func TestTheFirstToRegainTheStoreIsNoSuccessorAtOnce(t *testing.T) {
+func TestABrokerWithTheWrongStoreReturnsOnlyWhenThatHasEnded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, _ := watch(t)
-		vouches := func() bool { return p.reported.Uploaded }
+		p, w := watch(t)
 		p.change(func() {
-			p.vitals = lost
-			p.response.HasSuccessor = false
+			p.wrongStore, p.reading, p.response = "another prefix", well, api.ReportHealthResponse{Needed: true}
 		})
 		time.Sleep(time.Minute)
-		p.change(func() { p.vitals = storehealth.Vitals{Uploaded: true} })
-		time.Sleep(minProbation - time.Second)
-		require.False(t, locked(p, vouches))
-		time.Sleep(2 * reportInterval)
-		require.True(t, locked(p, vouches))
+		require.ErrorContains(t, w.Withdrawn(), "another prefix")
+		p.change(func() { p.wrongStore = "" })
+		time.Sleep(time.Second)
+		require.True(t, p.InService())
 	})
+}
+
+func TestWithoutFailoverTheStoreMovesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &process{level: ops.HealthLevel, leading: true, reading: lost}
+		p.response = api.ReportHealthResponse{HasSuccessor: true, NextLeader: "c"}
+		config := Config{Name: "a", Plane: p, Store: p, Node: p, WrongStore: p.WrongStore, Broker: func() Broker { return p }}
+		config.Logger = slog.New(slog.DiscardHandler)
+		go New(config).Run(t.Context())
+		time.Sleep(time.Minute)
+		require.True(t, p.InService() && p.Leading())
+		require.Equal(t, api.CauseObjectStore, locked(p, func() string { return p.reported.Cause }))
+	})
+}
+
+func TestABrokerOverTheLimitRaisesTheAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, w := watch(t)
+		p.change(func() { p.reading, p.response = lost, api.ReportHealthResponse{OverLimit: true} })
+		time.Sleep(time.Minute)
+		require.True(t, p.InService())
+		require.EqualValues(t, 1, testutil.ToFloat64(w.metrics.overLimit))
+	})
+}
+
+func (p *process) isPaused() bool { return locked(p, func() bool { return p.paused }) }
+
+func TestASickBrokerWaitsForRunningJobs(t *testing.T) {
+	for name, test := range map[string]struct {
+		then   func(*process)
+		after  time.Duration
+		leaves bool
+	}{
+		"the jobs end":          {func(p *process) { p.hasJobs = false }, time.Second, true},
+		"the jobs go on":        {func(*process) {}, outlier.SickAfter, true},
+		"the store returns":     {func(p *process) { p.reading = well }, time.Second, false},
+		"the successor is gone": {func(p *process) { p.response.HasSuccessor = false }, outlier.SickAfter, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p, _ := watch(t)
+			p.change(func() { p.reading, p.hasJobs, p.leading = lost, true, true })
+			time.Sleep(2 * time.Second)
+			require.True(t, p.InService() && p.isPaused(), name)
+			require.False(t, p.Leading(), "the leadership does not wait for jobs")
+			p.change(func() { test.then(p) })
+			time.Sleep(test.after)
+			require.Equal(t, test.leaves, !p.InService(), name)
+			require.Equal(t, test.leaves, p.isPaused(), name)
+		})
+	}
 }
 
 func TestAStaleBrokerThatLosesItsSessionRaisesTheAlert(t *testing.T) {
@@ -227,11 +288,11 @@ func TestAStaleBrokerThatLosesItsSessionRaisesTheAlert(t *testing.T) {
 				p.staleness = staleness
 			})
 			time.Sleep(time.Minute)
-			return testutil.ToFloat64(w.unhealthy.WithLabelValues(api.CauseStaleState))
+			return testutil.ToFloat64(w.metrics.unhealthy.WithLabelValues(api.CauseStaleState))
 		}
 		require.Zero(t, alertAfter(true, time.Hour), "it is still starting")
 		require.Zero(t, alertAfter(false, 0))
-		require.EqualValues(t, 1, alertAfter(true, staleAfter))
+		require.EqualValues(t, 1, alertAfter(true, outlier.SickAfter))
 		require.Zero(t, alertAfter(false, 0))
 	})
 }
@@ -239,7 +300,9 @@ func TestAStaleBrokerThatLosesItsSessionRaisesTheAlert(t *testing.T) {
 func TestABrokerThatHearsNoNodeSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &process{level: ops.HealthLevel}
-		go New(Config{Name: "x", Plane: p, Broker: func() Broker { return p }, Logger: slog.New(slog.DiscardHandler)}).Run(t.Context())
+		config := Config{Name: "x", Plane: p, WrongStore: p.WrongStore, Broker: func() Broker { return p }}
+		config.Logger = slog.New(slog.DiscardHandler)
+		go New(config).Run(t.Context())
 		cause := func() string {
 			time.Sleep(2 * reportInterval)
 			return locked(p, func() string { return p.reported.Cause })
@@ -252,16 +315,17 @@ func TestABrokerThatHearsNoNodeSaysSo(t *testing.T) {
 	})
 }
 
-func TestLargeProbesFollowTheLeader(t *testing.T) {
+func TestRoundsFollowTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := watch(t)
-		p.change(func() { p.vitals.Starved = true })
-		time.Sleep(time.Minute)
-		require.True(t, locked(p, func() bool { return p.reported.Starved }))
-		require.Zero(t, locked(p, func() int { return p.largeProbes }))
-		p.change(func() { p.response.ProbeLarge = true })
-		time.Sleep(time.Second)
-		require.NotZero(t, locked(p, func() int { return p.largeProbes }))
+		askedAfter := func(response api.ReportHealthResponse) [2]bool {
+			p.change(func() { p.response = response })
+			time.Sleep(2 * reportInterval)
+			return locked(p, func() [2]bool { return [2]bool{p.asked, p.askedLarge} })
+		}
+		require.Equal(t, [2]bool{true, false}, askedAfter(api.ReportHealthResponse{Probe: true}))
+		require.Equal(t, [2]bool{true, true}, askedAfter(api.ReportHealthResponse{Probe: true, ProbeLarge: true}))
+		require.Zero(t, askedAfter(api.ReportHealthResponse{}))
 	})
 }
 

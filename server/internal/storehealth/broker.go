@@ -1,6 +1,7 @@
 package storehealth
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,14 +83,18 @@ func (b *BrokerStore) SetStoreReport(r raftnode.StoreReport) { b.published.Store
 // Verified returns nil once the store is known to be the cluster's, and otherwise why it is not.
 func (b *BrokerStore) Verified() error { return *b.verdict.Load() }
 
-// verify keeps the verdict up to date. Once the store was verified, only proof of a difference takes that back.
+// verify keeps the verdict up to date. Once the store was verified, only proof of a difference takes that back, and only while it lasts.
 func (b *BrokerStore) verify(ctx context.Context) {
 	done := sync.OnceFunc(func() { close(b.compared) })
 	retryBackoff := backoff.Policy{First: confirmPause, Max: b.interval}
 	for differing, retry := 0, 0; ctx.Err() == nil; retry++ {
 		for b.cluster.Ready() != nil && sleep.For(ctx, memberPoll) == nil {
 		}
-		err, verified := b.round(ctx), b.Verified() == nil
+		err := b.round(ctx)
+		verified := b.Verified() == nil
+		if verified && errors.Is(err, errOtherStore) {
+			err = cmp.Or(b.path.checkReadBack(ctx), err)
+		}
 		differing++
 		if !errors.Is(err, errOtherStore) {
 			differing = 0
@@ -102,10 +107,7 @@ func (b *BrokerStore) verify(ctx context.Context) {
 			b.publish(nil)
 			done()
 			pause = b.interval
-		case differing > 0 && verified: // its Kafka listeners are closed for good
-			b.publish(err)
-			return
-		case !verified:
+		case differing > 0, !verified && !b.StoreReport().Mismatch: // a wrong store that fails is still the wrong one
 			b.publish(err)
 		}
 		sleep.For(ctx, pause)
@@ -176,5 +178,5 @@ func (b *BrokerStore) findClaim(ctx context.Context) error {
 }
 
 func unreadable(kind objectstore.Request, err error) error {
-	return errors.New("this broker cannot use its object store: " + storeprobe.Problem([]storeprobe.Result{{Request: kind, Err: err}}))
+	return errors.New("this broker cannot use its object store: " + problemOf(kind, err))
 }

@@ -44,6 +44,8 @@ type comparison struct {
 	conclusive bool
 	// failure is that of a request without which the last round could not decide, or nil.
 	failure error
+	// matched says that the store was accepted with the evidence of the markers.
+	matched bool
 	// outrankedBy is the node because of which this one counts as wrong, or empty.
 	outrankedBy string
 }
@@ -52,8 +54,8 @@ func (c *comparison) run(ctx context.Context) {
 	done := sync.OnceFunc(func() { close(c.compared) })
 	for c.node.LeaderID() == "" && sleep.For(ctx, memberPoll) == nil { // until then the members are not known
 	}
-	accepted, differing, began := false, 0, time.Now()
-	matched := false // accepted with the evidence of the markers
+	began := time.Now()
+	differing := 0
 	for ctx.Err() == nil {
 		hadMarker := c.HasMarker()
 		differs, outrankedBy := c.round(ctx)
@@ -71,25 +73,21 @@ func (c *comparison) run(ctx context.Context) {
 		}
 		// A node that starts during an outage serves small writes. But it uploads nothing until it has read the markers, because
 		// the store that then responds may be the wrong one.
-		isBlind := !matched && c.failure != nil && !differs && !IsWriteOnly(hadMarker, c.failure)
-		matched = !isBlind && outrankedBy == ""
+		isBlind := !c.matched && c.failure != nil && !differs && !IsWriteOnly(hadMarker, c.failure)
+		c.matched = !isBlind && outrankedBy == ""
 		c.outrankedBy = outrankedBy
 		c.update(func() {
 			c.unread = nil
 			if isBlind {
 				c.unread = c.failure
 			}
-			c.matches = matched
+			c.matches = c.matched
 			if c.report.Mismatch = outrankedBy != ""; c.report.Mismatch {
 				c.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: "+
 					"give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
 			}
 		})
 		done()
-		if accepted && outrankedBy != "" { // its Kafka listeners are closed for good
-			return
-		}
-		accepted = outrankedBy == ""
 		pause := c.interval
 		if isBlind {
 			pause /= probeSpacing
@@ -158,7 +156,11 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	own.Agreeing = agreeing
 	if len(others) > 0 {
 		var err error
-		if own.HasClaim, err = c.hasClaim(ctx, c.node.Status().ClusterID); err != nil {
+		own.HasClaim, err = c.hasClaim(ctx, c.node.Status().ClusterID)
+		if err == nil && c.matched {
+			err = c.path.checkReadBack(ctx)
+		}
+		if err != nil {
 			c.failure = err
 			return false, ""
 		}

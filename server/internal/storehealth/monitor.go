@@ -54,7 +54,7 @@ type Monitor struct {
 	// isStarting, if set, holds the first probe back until it is known whether that may include a PUT.
 	isStarting func() bool
 	objects    objectstore.Store
-	pulse      *Pulse
+	path       *Path
 	interval   time.Duration
 	logger     *slog.Logger
 	errors     *prometheus.CounterVec
@@ -97,7 +97,7 @@ func newMonitor(
 		member: member, objects: objects, interval: interval, logger: logger, failed: make(chan struct{}, 1), compared: make(chan struct{}),
 		report: first, failures: map[objectstore.Request]*failures{},
 	}
-	m.pulse = newPulse(objects, func() bool { return m.mayWrite() && m.Compared() && !member.StoreReport().Mismatch })
+	m.path = newPath(objects, func() bool { return m.Compared() && !member.StoreReport().Mismatch }, m.mayWrite)
 	m.errors = promauto.With(r).NewCounterVec(prometheus.CounterOpts{Name: "cpnode_object_store_errors_total",
 		Help: "Failed requests to the object store, by kind: put, get, list or delete. Probes are not counted."}, []string{"request"})
 	for _, kind := range []objectstore.Request{
@@ -122,15 +122,15 @@ func RegisterFailing(member Member, r prometheus.Registerer) {
 	})
 }
 
-// Pulse tells within seconds how well the store is reached.
-func (m *Monitor) Pulse() *Pulse { return m.pulse }
+// Path tells within seconds how well the store is reached.
+func (m *Monitor) Path() *Path { return m.path }
 
 // Run watches until ctx ends.
 func (m *Monitor) Run(ctx context.Context) {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { m.compare(ctx) })
-	background.Go(func() { m.pulse.run(ctx) })
+	background.Go(func() { m.path.run(ctx) })
 	for m.isStarting != nil && m.isStarting() && sleep.For(ctx, memberPoll) == nil {
 	}
 	for full := true; ; {
@@ -152,7 +152,7 @@ func (m *Monitor) Run(ctx context.Context) {
 			m.hasWorked = m.hasWorked || problem == "" || m.report.Token != ""
 		})
 		if problem != "" {
-			m.pulse.Probe()
+			m.path.noteTrouble()
 		}
 		full = m.pause(ctx) || problem != "" || full && !writes || m.lacksMarker()
 	}
@@ -189,7 +189,7 @@ func (m *Monitor) probeAll(ctx context.Context) (problem string) {
 		err := m.objects.Put(bounded, m.marker(), strings.NewReader(token), int64(len(token)))
 		cancel()
 		if objectstore.CauseOf(err) == objectstore.CauseTimeout {
-			return storeprobe.Problem([]storeprobe.Result{{Request: objectstore.RequestPut, Err: err}})
+			return problemOf(objectstore.RequestPut, err)
 		}
 		if err == nil {
 			m.update(func() { m.report.Token = token })
@@ -205,12 +205,12 @@ func (m *Monitor) probeGet(ctx context.Context) (problem string) {
 	_, err := storeprobe.Read(ctx, m.objects, cmp.Or(m.marker(), storeprobe.Prefix+"absent"))
 	if errors.Is(err, objectstore.ErrNotFound) { // it is put again
 		if m.HasMarker() {
-			m.pulse.suspect()
+			m.path.noteTrouble()
 		}
 		m.update(func() { m.report.Token = "" })
 		return ""
 	}
-	return storeprobe.Problem([]storeprobe.Result{{Request: objectstore.RequestGet, Err: err}})
+	return problemOf(objectstore.RequestGet, err)
 }
 
 // Observe is an objectstore.Interceptor for the node's own requests. A failure starts a probe at once. It refuses
@@ -227,7 +227,7 @@ func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func
 			return fmt.Errorf("the object store has not been compared with that of the other nodes: %w", err)
 		}
 	}
-	err := m.pulse.observe(ctx, kind, do)
+	err := m.path.observe(ctx, kind, do)
 	failed := err != nil && !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrShort)
 	if failed && errors.Is(ctx.Err(), context.Canceled) { // the loser of a hedged request, or a node that stops
 		return err

@@ -1,0 +1,114 @@
+package health
+
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/ops"
+)
+
+const (
+	// A process reports at urgentInterval while it or another has work to hand over.
+	reportInterval = outlier.Quick
+	urgentInterval = outlier.RoundEvery / 2
+	callTimeout    = outlier.Quick
+	// auditDropsShowFor is how long dropped audit events are reported after the last one.
+	auditDropsShowFor = 10 * time.Minute
+)
+
+// exchange is the latest report and its response.
+type exchange struct {
+	at         time.Time
+	cause      string
+	verdict    outlier.Verdict
+	unanswered bool // a new leader knows no successor until it has heard from one
+
+	auditDropped   int64
+	auditDroppedAt time.Time // when that count last rose
+}
+
+// report returns nil if no report was due, or the leader has not responded.
+func (w *Watcher) report(ctx context.Context, e *examination) *outlier.Verdict {
+	if w.Plane.FeatureLevel() < ops.HealthLevel {
+		return nil
+	}
+	last := &w.exchange
+	shown := w.shownProblem(e)
+	interval := reportInterval
+	if e.handsOver || w.standing.State.IsOut() || last.verdict.Probe || last.unanswered {
+		interval = urgentInterval
+	}
+	if time.Since(last.at) < interval && shown.cause == last.cause {
+		return nil
+	}
+	last.at = time.Now()
+	last.cause = shown.cause
+
+	call, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	r, err := w.Plane.ReportHealth(call, w.newReport(e, shown))
+	last.unanswered = err != nil
+	w.hasStandby.Store(err == nil && r.HasStandby)
+	if err != nil {
+		w.Logger.Debug("a health report got no response", "error", err)
+		last.verdict = outlier.Verdict{}
+		return nil
+	}
+	w.wasHeard.Store(true)
+	w.checkAddresses(ctx, r)
+	last.verdict = outlier.Verdict{
+		Probe: r.Probe, ProbeLarge: r.ProbeLarge, HasSuccessor: r.HasSuccessor, OverLimit: r.OverLimit, Needed: r.Needed,
+		NextLeader: r.NextLeader,
+	}
+	return &last.verdict
+}
+
+// shownProblem is the one that operators are told.
+func (w *Watcher) shownProblem(e *examination) problem {
+	why := w.withdrawn.Load()
+	switch {
+	case w.Node == nil && w.service.lost: // its reports may still arrive
+		return problem{api.CauseStaleState, "it gets no responses from the nodes, so its state is stale and it is out of service"}
+	case why != nil && !e.worst.isDisabling():
+		return *why
+	}
+	return e.worst
+}
+
+func (w *Watcher) newReport(e *examination, shown problem) *api.ReportHealthRequest {
+	r := &api.ReportHealthRequest{
+		Version: 1, Name: w.Name, IsNode: w.Node != nil, Listeners: []string{},
+		Cause: shown.cause, Detail: shown.detail, Withdrawn: w.standing.State.IsOut(), HandsOver: e.handsOver,
+		Rounds: e.Rounds, StuckMs: e.Stuck.Milliseconds(),
+		OAuthSettings: w.OAuthSettings, TableStore: w.TableStore, HasAuditLog: w.AuditDropped != nil, AuditDropped: w.recentAuditDrops(),
+	}
+	for _, a := range w.addresses {
+		r.Listeners = append(r.Listeners, a.Listener)
+	}
+	if w.RejectedCertificate != nil {
+		r.RejectedCertificate = w.RejectedCertificate()
+	}
+	if e.broker != nil {
+		r.BrokerID = e.broker.ID()
+		r.Addresses = w.reportAddresses(e.broker)
+	}
+	return r
+}
+
+// recentAuditDrops returns the number of dropped audit events, or 0 if the last one was long ago.
+func (w *Watcher) recentAuditDrops() int64 {
+	if w.AuditDropped == nil {
+		return 0
+	}
+	last := &w.exchange
+	if dropped := w.AuditDropped(); dropped > last.auditDropped {
+		last.auditDropped = dropped
+		last.auditDroppedAt = time.Now()
+	}
+	if time.Since(last.auditDroppedAt) > auditDropsShowFor {
+		return 0
+	}
+	return last.auditDropped
+}

@@ -1,0 +1,254 @@
+package storehealth
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+const (
+	pathPoll = outlier.RoundEvery / 4
+	// After quickRounds within the window, rounds come every slowRoundEvery. That bounds the cost of a fault that lasts.
+	quickRounds    = 8
+	slowRoundEvery = 3 * outlier.RoundEvery
+	// lookUpPause keeps the look-ups of a busy broker below a hundredth of the cost of its uploads.
+	lookUpPause = 5 * time.Second
+)
+
+// Path measures this process's path to the object store, for the model of package outlier. It watches the real requests, and runs
+// the probe when one of them has trouble or the leader asks for it.
+type Path struct {
+	prober
+	mayProbe func() bool
+	uploads  chan string // the keys to look up; unbuffered, so most are passed over
+
+	mu                sync.Mutex // guards these, and the rounds' tallies
+	rounds            []*round   // the newest first
+	requests          requests
+	troubled          bool // a real request has had trouble since the last small round began
+	asked, askedLarge bool
+}
+
+// Reading is what a Path has measured.
+type Reading struct {
+	outlier.Evidence
+	// Problem describes why the evidence fails, if it does.
+	Problem string
+	// Slow, Throttled, Silent and Unreadable each describe a way in which the store works, but not well. They move no work.
+	Slow, Throttled, Silent, Unreadable string
+}
+
+func newPath(objects objectstore.Store, mayProbe, mayWrite func() bool) *Path {
+	p := &Path{mayProbe: mayProbe, uploads: make(chan string)}
+	p.prober = prober{objects: objects, mayWrite: mayWrite, prefix: storeprobe.Prefix + rand.Text() + "-", note: p.noteProbeRequest}
+	return p
+}
+
+// Ask says which rounds are wanted from now on, beside those that the process's own trouble starts.
+func (p *Path) Ask(small, large bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.asked = small
+	p.askedLarge = large
+}
+
+// NoteDamage says that a consumer's records were found missing or corrupt.
+func (p *Path) NoteDamage() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.requests.damagedAt = time.Now()
+	p.troubled = true
+}
+
+func (p *Path) noteTrouble() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.troubled = true
+}
+
+func (p *Path) noteMissingUpload() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.requests.droppedAt = time.Now()
+	p.troubled = true
+}
+
+// Read never waits for the store.
+func (p *Path) Read() Reading {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.requests.symptoms()
+	r.Evidence = p.evidence()
+	if r.Fails() {
+		isLarge := !r.FailsSmall()
+		newest := slices.IndexFunc(p.rounds, func(o *round) bool { return o.large == isLarge && o.tally.Result() == outlier.Failed })
+		r.Problem = p.rounds[newest].problem
+	}
+	if r.DoubtsSmall() { // new connections do not work either
+		p.requests.silent = episode{}
+		r.Silent = ""
+	}
+	return r
+}
+
+// evidence needs mu.
+func (p *Path) evidence() outlier.Evidence {
+	p.rounds = slices.DeleteFunc(p.rounds, func(r *round) bool { return time.Since(r.began) > outlier.Window })
+	e := outlier.Evidence{Stuck: p.requests.stuck()}
+	// Damage alone may be that of one object. Transfers are stuck only for as long as the large rounds fail too.
+	explainsDamage := p.requests.hasWrongResponses()
+	for _, r := range p.rounds {
+		age := time.Since(r.began)
+		result := r.tally.Result()
+		e.Rounds = append(e.Rounds, outlier.Round{AgeMs: age.Milliseconds(), Large: r.large, Result: result})
+		if r.large && result != outlier.Pending {
+			explainsDamage = explainsDamage && result == outlier.Failed
+			if explainsDamage {
+				e.Stuck = max(e.Stuck, age)
+			}
+		}
+	}
+	return e
+}
+
+// observe runs one of the process's own requests. Only PUTs and GETs count, because no client waits for the others.
+func (p *Path) observe(ctx context.Context, kind objectstore.Request, do func() error) error {
+	if kind != objectstore.RequestPut && kind != objectstore.RequestGet {
+		return do()
+	}
+	p.mu.Lock()
+	p.requests.begin(ctx, kind)
+	p.mu.Unlock()
+	overdue := time.AfterFunc(outlier.Quick, p.noteTrouble)
+	defer overdue.Stop()
+	began := time.Now()
+	err := do()
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.requests.end(ctx, kind, time.Since(began), err)
+	p.troubled = p.troubled || objectstore.Failed(ctx, err)
+	if key := storestall.Object(ctx); key != "" && err == nil {
+		select {
+		case p.uploads <- key:
+		default:
+		}
+	}
+	return err
+}
+
+// noteProbeRequest lets an idle process tell too that the store is slow or throttles.
+func (p *Path) noteProbeRequest(kind objectstore.Request, took time.Duration, err error) {
+	if err == nil || objectstore.CauseOf(err) == objectstore.CauseThrottled {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.requests.sample(kind, took, err)
+	}
+}
+
+// run starts the rounds that are due, until ctx ends. They overlap, since one on a silent path takes seconds to fail.
+func (p *Path) run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { p.lookUpUploads(ctx) })
+	for sleep.For(ctx, pathPoll) == nil {
+		if !p.mayProbe() {
+			continue
+		}
+		for _, r := range p.beginDueRounds() {
+			running.Go(func() { p.runRound(ctx, r) })
+		}
+	}
+}
+
+func (p *Path) beginDueRounds() (due []*round) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	e := p.evidence()
+	if p.isSmallDue(e) {
+		p.troubled = false
+		due = append(due, p.newRound(false))
+	}
+	if p.isLargeDue(e) {
+		due = append(due, p.newRound(true))
+	}
+	p.rounds = slices.Concat(due, p.rounds)
+	return due
+}
+
+// roundsOf returns the rounds of one size, the newest first. It needs mu.
+func (p *Path) roundsOf(large bool) []*round {
+	return slices.DeleteFunc(slices.Clone(p.rounds), func(r *round) bool { return r.large != large })
+}
+
+// isSmallDue needs mu.
+func (p *Path) isSmallDue(e outlier.Evidence) bool {
+	earlier := p.roundsOf(false)
+	isUrgent := p.asked || e.Doubts()
+	pause := outlier.SickAfter
+	switch {
+	case !isUrgent && !p.troubled:
+		return false
+	case len(earlier) == 0:
+		return true
+	case isUrgent && len(earlier) < quickRounds:
+		pause = outlier.RoundEvery
+	case isUrgent:
+		pause = slowRoundEvery
+	}
+	return time.Since(earlier[0].began) >= pause
+}
+
+// isLargeDue needs mu. One passed round in a window is enough to show that damage is that of some objects, and not of the path.
+func (p *Path) isLargeDue(e outlier.Evidence) bool {
+	suspectsPath := p.requests.hasWrongResponses() && !e.PassesLarge(1, outlier.Window)
+	if !p.askedLarge && !suspectsPath {
+		return false
+	}
+	earlier := p.roundsOf(true)
+	if len(earlier) == 0 {
+		return true
+	}
+	// A witness needs several rounds in a row, and they are over quickly if they pass.
+	isInARow := e.PassesLarge(1, outlier.Window) && !e.PassesLarge(outlier.RoundsNeeded, outlier.Window)
+	hasPaused := isInARow || time.Since(earlier[0].ended) >= outlier.SickAfter
+	return !earlier[0].ended.IsZero() && hasPaused
+}
+
+func (p *Path) runRound(ctx context.Context, r *round) {
+	p.probe(ctx, r, func(count func()) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		count()
+		if r.large && r.tally.Result() == outlier.Passed {
+			p.requests.forgetTransfers()
+		}
+	})
+}
+
+// lookUpUploads finds a path that acknowledges uploads and drops them. Only the consumers of other brokers would notice that.
+func (p *Path) lookUpUploads(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case key := <-p.uploads:
+			bounded, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
+			_, err := p.objects.Stat(bounded, key)
+			cancel()
+			if errors.Is(err, objectstore.ErrNotFound) {
+				p.noteMissingUpload()
+			}
+			sleep.For(ctx, lookUpPause)
+		}
+	}
+}

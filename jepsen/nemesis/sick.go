@@ -32,6 +32,17 @@ var (
 	DropsIncoming   = oneWay("drops-incoming", false)
 )
 
+// These belong to none of Kinds, and are only for workloads that call Sicken.
+var (
+	FlakyBucket      = atDoor("flaky-bucket", s3sim.Trouble{UnavailableShare: 0.85})
+	UnreadableBucket = atDoor("unreadable-bucket", s3sim.Trouble{ReadsDenied: true})
+	// Killed keeps a process down for as long as the workload says, so that its clients cannot wait for its return.
+	Killed = Sickness{Name: "killed", begin: func(_ *Nemesis, _ context.Context, victim *localcluster.Node) func() {
+		victim.Kill()
+		return func() { must.Do(victim.Start()) }
+	}}
+)
+
 // sickFor ends a shared fault before, while or after a broker with default settings withdraws.
 var sickFor = bounds{5 * time.Second, 20 * time.Second}
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -72,16 +73,30 @@ func (r *running) conclude(e *verify.Episode) error {
 	return errors.Join(printEpisode(r.Out, result), os.WriteFile(path, history, 0o600))
 }
 
-// outages are the shared faults that kill or freeze a broker, or may cost the quorum.
-var outages = []string{"kill", "pause", "cut", "mix", "slow", "boot"}
+// crashes are the shared faults that take a broker away without a drain.
+var crashes = []string{"kill", "pause", "cut", "mix", "slow", "boot"}
+
+// isOutage reports whether a shared fault has left some clients no healthy way: it has cost the quorum, or frozen their broker for
+// less than their own time-outs.
+func isOutage(name string, f nemesis.Fault) bool {
+	switch name {
+	case "kill", "pause":
+		return len(f.Nodes) > 1
+	case "cut":
+		return f.Kind == "all apart"
+	case "slow":
+		return strings.HasPrefix(f.Kind, "frozen")
+	}
+	return name == "mix" || name == "boot"
+}
 
 // Meet implements runner.Target. A shared fault may take any broker away, but the bounds hold under it too.
 func (r *running) Meet(ctx context.Context, fault string) {
 	e := &verify.Episode{Name: fault}
-	e.Want.Outage = slices.Contains(outages, fault)
+	e.Want.Crash = slices.Contains(crashes, fault)
 	r.play(ctx, e, func() {
 		e.Fault.Begin = r.now()
 		defer func() { e.Fault.End = r.now() }()
-		r.Inject(ctx, fault)
+		e.Want.Outage = isOutage(fault, r.Inject(ctx, fault))
 	})
 }

@@ -35,6 +35,7 @@ var sicknesses = []struct {
 	{nemesis.SlowBucket, slowed},
 	{nemesis.ThrottledBucket, throttled},
 	{nemesis.SilentBucket, silenced},
+	{nemesis.Killed, verify.Expectation{Reaction: verify.Withdraws, Crash: true}},
 	{nemesis.HungDisk, withoutDisk},
 	{nemesis.DropsOutgoing, withoutPeers},
 	{nemesis.DropsIncoming, withoutPeers},
@@ -48,8 +49,11 @@ func faults() (all []runner.Fault) {
 		)
 	}
 	nobodyHasIt := verify.Expectation{Reaction: verify.NothingMoves, NoHealthyBucket: true, NoArchive: true}
+	nobodyReads := verify.Expectation{Reaction: verify.NothingMoves, NoHealthyBucket: true}
 	return append(all,
 		sicken("failing-bucket-all", nemesis.FailingBucket, (*running).allNodes, nobodyHasIt),
+		sicken("flaky-bucket-all", nemesis.FlakyBucket, (*running).allNodes, nobodyHasIt),
+		sicken("unreadable-bucket-all", nemesis.UnreadableBucket, (*running).allNodes, nobodyReads),
 		sicken("throttled-bucket-all", nemesis.ThrottledBucket, (*running).allNodes, verify.Expectation{Reaction: verify.NothingMoves}),
 		own("failing-bucket-diskless", (*running).failDiskless).Needing(nemesis.Doors),
 		own("drops-to-clients", (*running).dropToClients).Needing(nemesis.DropsOutgoing.Needs),

@@ -65,10 +65,11 @@ func (t *Testbed) InjectAll(ctx context.Context, target Target) {
 }
 
 // Inject injects a shared fault, and returns when all nodes are ready again.
-func (t *Testbed) Inject(ctx context.Context, name string) {
+func (t *Testbed) Inject(ctx context.Context, name string) nemesis.Fault {
 	f, err := t.nemesis.Inject(ctx, name)
 	f.Whole = f.Whole && t.plan.Callers
 	t.recordFault(f, err)
+	return f
 }
 
 // Sicken has processes be sick until meanwhile returns. It returns when all nodes are ready again.

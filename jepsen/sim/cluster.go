@@ -73,6 +73,13 @@ func (c *cluster) allMachines() []*machine {
 	return slices.Clone(c.machines)
 }
 
+func names(machines []*machine) (all []string) {
+	for _, m := range machines {
+		all = append(all, m.name)
+	}
+	return all
+}
+
 // inUse are the machines that are not retired.
 func (c *cluster) inUse() []*machine {
 	return slices.DeleteFunc(c.allMachines(), func(m *machine) bool { return m.retired.Load() })

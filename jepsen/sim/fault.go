@@ -48,6 +48,9 @@ const (
 	BucketFails  Kind = "bucket fails"  // a percentage of the requests is rejected
 	BucketSilent Kind = "bucket silent" // or has no effect and no response
 	BucketUnsure Kind = "bucket unsure" // or has its effect and no response
+	BucketBusy   Kind = "bucket busy"   // or is throttled
+	BucketDenies Kind = "bucket denies" // all reads of objects that exist
+	BucketAway   Kind = "bucket away"   // a proxy responds to everything with 404
 	BucketSlow   Kind = "bucket slow"   // each request is delayed
 	BucketNarrow Kind = "bucket narrow" // its bandwidth is limited
 	BucketLags   Kind = "bucket lags"   // new objects appear late
@@ -57,6 +60,7 @@ const (
 const (
 	Leader = -1 // the node that leads when the fault comes
 	All    = -2 // for the faults of the bucket
+	Zone   = -3 // for those too: all machines in the zone of the node To
 )
 
 // Fault is one thing that happens.
@@ -80,6 +84,8 @@ func (f Fault) String() string {
 		where = "the leader"
 	case f.Node == All:
 		where = "all"
+	case f.Node == Zone:
+		where = "zone of " + machineName(f.To)
 	}
 	return fmt.Sprintf("%8.3fs  %-16s %-10s for %6.3fs%s", f.At.Seconds(), f.Kind, where, f.For.Seconds(), f.detail())
 }
@@ -92,7 +98,7 @@ func (f Fault) detail() string {
 		return fmt.Sprintf(", at write %d", f.Arg)
 	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags:
 		return fmt.Sprintf(", by %d ms", f.Arg)
-	case BucketFails, BucketSilent, BucketUnsure:
+	case BucketFails, BucketSilent, BucketUnsure, BucketBusy:
 		return fmt.Sprintf(", %d %% of the requests", f.Arg)
 	case BucketNarrow:
 		return fmt.Sprintf(", %d KiB/s", f.Arg)

@@ -43,6 +43,7 @@ type kafkaLoad struct {
 	transactions *transactions.Load
 	topics       []string // of the simulator's own clients
 	writers      []*kafka.Writer
+	sampler      *sampler // nil unless the scenario judges health
 }
 
 func (l *kafkaLoad) brokers() (all []kafka.Broker) {
@@ -72,6 +73,9 @@ func (l *kafkaLoad) start(ctx context.Context) {
 		l.write(ctx, kafka.Writing{Name: "heavy", Every: heavyEvery, Large: true, Bytes: heavyBytes})
 	}
 	must.Sleep(ctx, warmUp)
+	if l.scenario.JudgesHealth {
+		l.startSampler(ctx)
+	}
 }
 
 // write starts a writer on a new topic of its name.
@@ -99,13 +103,15 @@ func (l *kafkaLoad) startSteady(ctx context.Context) {
 }
 
 // startWithoutAcks starts the producers with acks=0. In a calm cluster their small records must all be stored, and their large ones
-// too while the bucket is healthy.
+// too while the bucket is healthy. Those that go inline must also stay in order.
 func (l *kafkaLoad) startWithoutAcks(ctx context.Context) {
 	s := l.scenario
 	w := kafka.Writing{Name: "no-acks-small", Every: 150 * time.Millisecond, NoAcks: true, Trusting: s.isCalm()}
+	w.MayOvertake = s.SmallInline
 	l.write(ctx, w)
 	w.Name = "no-acks-mixed"
 	w.Mixed = true
+	w.MayOvertake = true
 	w.Trusting = s.isCalm() && !s.disturbsBucket()
 	if !s.SmallInline {
 		w.Bytes = heavyBytes

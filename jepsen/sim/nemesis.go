@@ -35,6 +35,9 @@ func (c *cluster) disturb(ctx context.Context, clock *history.Recorder) (done []
 			}
 			d := disturbance{Fault: f}
 			d.Begin = time.Duration(clock.Now())
+			if slices.Contains(bucketKinds, f.Kind) {
+				d.victims = names(n.bucketVictims(f))
+			}
 			carriedOut := n.carryOut(ctx, f)
 			n.count(f.Kind, carriedOut)
 			sleep.For(ctx, look)                     // for the supervisor to act on an order
@@ -58,10 +61,11 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		n.living.Go(func() { joined.supervise(ctx) })
 		return true
 	}
-	if f.Node == All {
-		n.say("%s for all for %s", f.Kind, f.For)
-		disturbBucket(ctx, f, n.allMachines()...)
-		return true
+	if slices.Contains(bucketKinds, f.Kind) {
+		victims := n.bucketVictims(f)
+		n.say("%s for %v for %s", f.Kind, names(victims), f.For)
+		disturbBucket(ctx, f, victims...)
+		return len(victims) > 0
 	}
 	at := n.victim(f)
 	if at == nil {
@@ -102,8 +106,6 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		return n.alone(func() bool { return n.lie(ctx, at, f) })
 	case Leave, Lose:
 		return n.retire(ctx, at, f)
-	case BucketFails, BucketSilent, BucketUnsure, BucketSlow, BucketNarrow, BucketLags:
-		disturbBucket(ctx, f, at)
 	default:
 		if fault, ok := diskKinds[f.Kind]; ok {
 			n.damage(ctx, at, fault, f)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -24,6 +25,20 @@ func (n *nemesis) retire(ctx context.Context, at *machine, f Fault) bool {
 	return n.order(ctx, at, order{})
 }
 
+// bucketVictims are the machines whose paths a fault of the bucket hits.
+func (n *nemesis) bucketVictims(f Fault) []*machine {
+	switch f.Node {
+	case All:
+		return n.allMachines()
+	case Zone:
+		return slices.DeleteFunc(n.allMachines(), func(m *machine) bool { return m.zone != n.nodes[f.To].zone })
+	}
+	if at := n.victim(f); at != nil {
+		return []*machine{at}
+	}
+	return nil
+}
+
 // disturbBucket puts a fault on the paths of machines, for its time.
 func disturbBucket(ctx context.Context, f Fault, machines ...*machine) {
 	var fault simbucket.Fault
@@ -35,6 +50,12 @@ func disturbBucket(ctx context.Context, f Fault, machines ...*machine) {
 		fault.Silence = chance
 	case BucketUnsure:
 		fault.LostResponses = chance
+	case BucketBusy:
+		fault.Throttling = chance
+	case BucketDenies:
+		fault.ReadsDenied = true
+	case BucketAway:
+		fault.ErrorPage = true
 	case BucketSlow:
 		fault.Delay = ms(f.Arg)
 	case BucketNarrow:

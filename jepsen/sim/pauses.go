@@ -21,6 +21,7 @@ func steadyTopic(route verify.Route) string { return "steady-" + string(route) }
 type disturbance struct {
 	Fault
 	verify.Span
+	victims []string // of a fault of the bucket
 }
 
 // checkPauses requires that the steady clients have gone on within the stated time. Simulated time needs no allowance for a busy
@@ -32,8 +33,14 @@ func (l *kafkaLoad) checkPauses(ctx context.Context) {
 	}
 	last := &all[len(all)-1]
 	last.Watched.End = last.Fault.End + verify.MaxPause + time.Second
+	if l.scenario.JudgesHealth {
+		last.Watched.End = last.Fault.End + returnWithin
+	}
 	must.Sleep(ctx, last.Watched.End-time.Duration(l.recorder.Now()))
 	streams := steadyStreams(must.Get(l.recorder.SoFar()))
+	if l.scenario.JudgesHealth {
+		l.expectHealth(last, l.disturbances[0])
+	}
 	for _, e := range all {
 		e.Streams = streams
 		for _, violation := range verify.Check(&e).Violations.Lines() {
@@ -62,7 +69,8 @@ func episodes(disturbances []disturbance) (all []verify.Episode) {
 }
 
 func (f Fault) expectation() verify.Expectation {
-	return verify.Expectation{Outage: f.isOutage(), NoHealthyBucket: f.Node == All}
+	// The connections of a killed process are reset, so its clients look for another broker at once.
+	return verify.Expectation{Outage: f.isOutage() && f.Kind != Kill, NoHealthyBucket: f.Node == All}
 }
 
 // steadyStreams are the times at which each partition of the steady topics had a record acknowledged, or read for the first time.

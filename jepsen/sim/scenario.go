@@ -27,6 +27,8 @@ type Scenario struct {
 	Diskless    int  // brokers beside those of the nodes
 	SmallInline bool // the limits of inline writes are so low that a light load meets them
 	Heavy       bool // one producer writes about 1 MB/s
+	// JudgesHealth says that the only fault is one of the bucket, so that it is known which brokers may leave service.
+	JudgesHealth bool
 	// Transactions replaces the clients of the fault runner's workload general by those of its workload transactions.
 	Transactions bool
 }

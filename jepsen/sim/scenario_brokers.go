@@ -7,7 +7,9 @@ import (
 )
 
 // bucketKinds are the faults of a machine's path to the bucket.
-var bucketKinds = []Kind{BucketFails, BucketSilent, BucketUnsure, BucketSlow, BucketNarrow, BucketLags}
+var bucketKinds = []Kind{
+	BucketFails, BucketSilent, BucketUnsure, BucketBusy, BucketDenies, BucketAway, BucketSlow, BucketNarrow, BucketLags,
+}
 
 // plannedKinds are what an operator does to a healthy cluster.
 var plannedKinds = []Kind{Stop, Stop, Stop, Transfer, Join, Leave}
@@ -15,7 +17,7 @@ var plannedKinds = []Kind{Stop, Stop, Stop, Transfer, Join, Leave}
 // machineKinds are those faults of nodes that a broker without disks can have too.
 var machineKinds = []Kind{Kill, Power, Stop, Isolate, Deaf, Dumb, Cut, OneWay, SlowNet, BadNet}
 
-// GenerateWithBrokers is the scenario of a seed for a whole cluster. Half of the seeds have many faults at once. The others have one
+// GenerateWithBrokers is the scenario of a seed for a whole cluster. Two seeds in five have many faults at once. The others have one
 // at a time, under which clients must go on too: planned changes, or a sickness of the bucket that outlasts the bound on a pause.
 func GenerateWithBrokers(seed uint64) *Scenario {
 	r := rand.New(rand.NewPCG(seed, 1))
@@ -23,10 +25,10 @@ func GenerateWithBrokers(seed uint64) *Scenario {
 		Seed: seed, Nodes: 3, TrailingLogs: 512 << r.IntN(4), SnapshotThreshold: 512 << r.IntN(3), PartRows: 16 << r.IntN(6),
 		Brokers: true, Diskless: 1 + r.IntN(2), SmallInline: r.IntN(3) > 0, Heavy: r.IntN(3) == 0, Transactions: r.IntN(2) == 0,
 	}
-	switch r.IntN(4) {
+	switch r.IntN(5) {
 	case 0:
 		s.planChanges(r)
-	case 1:
+	case 1, 2:
 		s.planSickness(r)
 	default:
 		s.planStorm(r)
@@ -45,8 +47,18 @@ func (s *Scenario) planChanges(r *rand.Rand) {
 	}
 }
 
+// maxBrokers include those of the nodes.
+const maxBrokers = 12
+
+// planSickness gives one fault of the bucket to one machine, to a zone, or to all.
 func (s *Scenario) planSickness(r *rand.Rand) {
+	s.JudgesHealth = true
+	s.Diskless = r.IntN(maxBrokers - s.Nodes + 1)
 	f := s.brokerFault(r, bucketKinds[r.IntN(len(bucketKinds))])
+	if r.IntN(2) == 0 {
+		f.Node = []int{All, Zone}[r.IntN(2)]
+		f.To = r.IntN(s.Nodes)
+	}
 	f.At = ms(r.Int64N(15_000))
 	f.For = ms(25_000 + r.Int64N(15_000))
 	s.Faults = append(s.Faults, f)
@@ -81,14 +93,14 @@ func (s *Scenario) brokerFault(r *rand.Rand, kind Kind) Fault {
 	switch kind {
 	case Leave, Lose:
 		f.Node = s.Nodes + r.IntN(s.Diskless)
-	case BucketFails, BucketSilent, BucketUnsure:
-		f.Arg = []int64{10, 50, 100, 100}[r.IntN(4)]
+	case BucketFails, BucketSilent, BucketUnsure, BucketBusy:
+		f.Arg = min(1+r.Int64N(150), 100)
 	case BucketSlow:
-		f.Arg = 250 << r.IntN(4)
+		f.Arg = 250 + r.Int64N(5000)
 	case BucketNarrow:
-		f.Arg = 64 << r.IntN(4)
+		f.Arg = 64 << r.IntN(7)
 	case BucketLags:
-		f.Arg = 100 << r.IntN(4)
+		f.Arg = 50 << r.IntN(9)
 	}
 	return f
 }

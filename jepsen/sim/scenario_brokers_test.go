@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
 )
 
-// A calm seed is judged most strictly, so about half must be.
+// A calm seed is judged most strictly, so most must be.
 func TestScenariosWithBrokers(t *testing.T) {
 	const seeds = 400
 	kinds := map[Kind]bool{}
@@ -24,10 +24,10 @@ func TestScenariosWithBrokers(t *testing.T) {
 		for _, f := range s.Faults {
 			kinds[f.Kind] = true
 			require.Less(t, f.Node, s.Nodes+s.Diskless)
-			require.True(t, f.Node != All || slices.Contains(bucketKinds, f.Kind), f.String())
+			require.True(t, f.Node >= Leader || slices.Contains(bucketKinds, f.Kind), f.String())
 		}
 	}
-	require.InDelta(t, seeds/2, calm, seeds/10)
+	require.InDelta(t, seeds*3/5, calm, seeds/10)
 	require.Len(t, kinds, len(weights)+len(bucketKinds)+len([]Kind{Join, Leave, Lose}))
 }
 
@@ -37,18 +37,18 @@ func seconds(begin, end time.Duration) verify.Span {
 
 func TestEpisodesJoinOnlyFaultsWithoutTimeToRecover(t *testing.T) {
 	all := episodes([]disturbance{
-		{Fault{Kind: Stop}, seconds(0, 8)},
-		{Fault{Kind: BucketFails, Node: All}, seconds(10, 40)},
-		{Fault{Kind: Kill}, seconds(50, 51)},
-		{Fault{Kind: Stop}, seconds(60, 68)},
-		{Fault{Kind: BucketSlow}, seconds(100, 110)},
-		{Fault{Kind: Transfer}, seconds(105, 106)},
+		{Fault: Fault{Kind: Stop}, Span: seconds(0, 8)},
+		{Fault: Fault{Kind: BucketFails, Node: All}, Span: seconds(10, 40)},
+		{Fault: Fault{Kind: Power}, Span: seconds(50, 51)},
+		{Fault: Fault{Kind: Stop}, Span: seconds(60, 68)},
+		{Fault: Fault{Kind: BucketSlow}, Span: seconds(100, 110)},
+		{Fault: Fault{Kind: Transfer}, Span: seconds(105, 106)},
 	})
 	outage := verify.Expectation{Outage: true}
 	require.Equal(t, []verify.Episode{
 		{Name: "stop", Fault: seconds(0, 8), Watched: seconds(0, 10)},
 		{Name: "bucket fails", Want: verify.Expectation{NoHealthyBucket: true}, Fault: seconds(10, 40), Watched: seconds(10, 50)},
-		{Name: "kill", Want: outage, Fault: seconds(50, 68), Watched: seconds(50, 100)},
+		{Name: "power", Want: outage, Fault: seconds(50, 68), Watched: seconds(50, 100)},
 		{Name: "bucket slow", Want: outage, Fault: seconds(100, 110), Watched: seconds(100, 105)},
 	}, all)
 }

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,10 @@ import (
 type Trouble struct {
 	// Unavailable fails every request with 503 ServiceUnavailable.
 	Unavailable bool
+	// UnavailableShare of the requests fail in that way.
+	UnavailableShare float64
+	// ReadsDenied fails every GET and HEAD of an object with 403 AccessDenied.
+	ReadsDenied bool
 	// ThrottledShare of the requests fail with 503 SlowDown.
 	ThrottledShare float64
 	// Delay is added to the latency of every request.
@@ -137,14 +142,23 @@ func (d *Door) admit(c *doorConn) {
 
 func (d *Door) serve(w http.ResponseWriter, r *http.Request) {
 	switch t := d.trouble.Load(); {
-	case t.Unavailable:
+	case t.Unavailable, rand.Float64() < t.UnavailableShare:
 		d.reject(w, r, "ServiceUnavailable")
+	case t.ReadsDenied && readsObject(r):
+		d.hits.Add(1)
+		fail(w, http.StatusForbidden)
 	case rand.Float64() < t.ThrottledShare:
 		d.reject(w, r, "SlowDown")
 	default:
 		d.delay(r.Context(), t.Delay)
 		d.bucket.route(w, r)
 	}
+}
+
+func readsObject(r *http.Request) bool {
+	_, key, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, "/"), "/")
+	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
+	return isRead && key != ""
 }
 
 func (d *Door) reject(w http.ResponseWriter, r *http.Request, code string) {

@@ -87,8 +87,10 @@ type Expectation struct {
 	NoArchive bool
 	// ClientsCutOff lifts the bound on pauses, since the clients' own time-outs decide.
 	ClientsCutOff bool
-	// Outage says that a broker crashes or freezes, or that the quorum may be lost. No broker can send its clients elsewhere then,
-	// so pauses count from the end of the fault.
+	// Crash says that a broker goes without a drain, which costs the consumers of kafka-go their membership.
+	Crash bool
+	// Outage says that a broker freezes, or that the quorum may be lost. Some clients have no healthy way then, so pauses count
+	// from the end of the fault.
 	Outage bool
 }
 

@@ -56,14 +56,14 @@ func (s *Stream) gaps(watched Span) (gaps []Span) {
 
 // charged is the part of a gap during which the stream had a healthy way.
 func (c *checker) charged(s *Stream, gap Span) time.Duration {
-	afterFault := c.net(gap.within(Span{c.Fault.End, c.Watched.End}))
 	switch {
 	case c.Want.ClientsCutOff:
 		return 0
-	case c.Want.Outage && s.Consumer && s.Library == "kafka-go":
-		return afterFault - kafkaGoRejoin
 	case c.Want.Outage, c.Want.NoHealthyBucket && s.Route == Bucket:
-		return afterFault
+		gap = gap.within(Span{c.Fault.End, c.Watched.End})
+	}
+	if c.Want.Crash && s.Consumer && s.Library == "kafka-go" {
+		return c.net(gap) - kafkaGoRejoin
 	}
 	return c.net(gap)
 }

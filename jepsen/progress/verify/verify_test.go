@@ -101,6 +101,7 @@ func requireViolations(t *testing.T, cases []doctored) {
 func inOutage(library string, until time.Duration) func(*Episode) {
 	return func(e *Episode) {
 		e.Want.Outage = true
+		e.Want.Crash = true
 		e.Streams[0].Library = library
 		e.Streams[0].Consumer = true
 		pause(&e.Streams[0], 100, until)

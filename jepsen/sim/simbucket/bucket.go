@@ -5,6 +5,7 @@ package simbucket
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -20,13 +21,15 @@ type Bucket struct {
 	created map[string]time.Time // of the objects that exist
 	deleted map[string]bool
 	missed  []string
+	// archivedAt is when a segment of the archive was last put.
+	archivedAt time.Time
 }
 
 // New returns an empty bucket whose latencies and errors follow from the seed.
 func New(seed uint64) *Bucket {
 	return &Bucket{
 		objects: objectstore.NewMemory(nil), random: rand.New(rand.NewPCG(seed, 3)),
-		created: map[string]time.Time{}, deleted: map[string]bool{},
+		created: map[string]time.Time{}, deleted: map[string]bool{}, archivedAt: time.Now(),
 	}
 }
 
@@ -44,9 +47,19 @@ func (b *Bucket) Missed() []string {
 	return slices.Clone(b.missed)
 }
 
+// RecoveryPoint is the age of the archive's newest segment.
+func (b *Bucket) RecoveryPoint() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Since(b.archivedAt)
+}
+
 func (b *Bucket) notePut(key string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if strings.Contains(key, "/segments/") {
+		b.archivedAt = time.Now()
+	}
 	if _, exists := b.created[key]; !exists {
 		b.created[key] = time.Now()
 	}

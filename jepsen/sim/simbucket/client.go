@@ -49,15 +49,23 @@ func (c *Client) isHidden(key string) bool {
 
 // read carries out a request for an object that may be hidden.
 func (c *Client) read(ctx context.Context, key string, carryOut func() error) error {
-	return c.path.request(ctx, readLatency, func() error {
+	notFound := fmt.Errorf("%q: %w", key, objectstore.ErrNotFound)
+	err := c.path.request(ctx, readLatency, func() error {
 		if c.isHidden(key) {
-			return fmt.Errorf("%q: %w", key, objectstore.ErrNotFound)
+			return notFound
+		}
+		if _, err := c.bucket.objects.Stat(ctx, key); err == nil && c.path.condition().ReadsDenied {
+			return errDenied
 		}
 		if err := c.alive(); err != nil {
 			return err
 		}
 		return carryOut()
 	})
+	if errors.Is(err, errPage) {
+		return notFound
+	}
+	return err
 }
 
 // List implements objectstore.Store.

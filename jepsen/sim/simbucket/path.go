@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/objectstore"
 )
 
 // Fault is what is wrong with a path. The zero value is no fault.
@@ -15,6 +16,12 @@ type Fault struct {
 	// Errors, Silence and LostResponses are the chances that a request is rejected, that it is never carried out or responded
 	// to, and that it is carried out without a response.
 	Errors, Silence, LostResponses float64
+	// Throttling is the chance that a request is told to slow down.
+	Throttling float64
+	// ReadsDenied rejects the reads of objects that exist, as a lost permission to decrypt does.
+	ReadsDenied bool
+	// ErrorPage makes every object seem missing, and fails all other requests, as the 404 page of a proxy could.
+	ErrorPage bool
 	// Delay is added to each request.
 	Delay time.Duration
 	// BytesPerSecond, unless 0, is what all transfers share.
@@ -57,7 +64,10 @@ const (
 )
 
 var (
+	errPage        = errors.New("404 page not found")
 	errUnavailable = errors.New("503 Service Unavailable")
+	errThrottled   = &objectstore.Error{Cause: objectstore.CauseThrottled, Err: errors.New("503 SlowDown")}
+	errDenied      = &objectstore.Error{Cause: objectstore.CauseDenied, Err: errors.New("403 AccessDenied")}
 	errNoResponse  = errors.New("the object store did not respond")
 )
 
@@ -70,6 +80,9 @@ func (p *Path) condition() Fault {
 		worst.Errors = max(worst.Errors, f.Errors)
 		worst.Silence = max(worst.Silence, f.Silence)
 		worst.LostResponses = max(worst.LostResponses, f.LostResponses)
+		worst.Throttling = max(worst.Throttling, f.Throttling)
+		worst.ReadsDenied = worst.ReadsDenied || f.ReadsDenied
+		worst.ErrorPage = worst.ErrorPage || f.ErrorPage
 		worst.Delay = max(worst.Delay, f.Delay)
 		worst.HiddenFor = max(worst.HiddenFor, f.HiddenFor)
 		if f.BytesPerSecond > 0 {
@@ -94,6 +107,10 @@ func (p *Path) request(ctx context.Context, usual time.Duration, carryOut func()
 		return awaitNoResponse(ctx)
 	case p.bucket.chance() < f.Errors:
 		return errUnavailable
+	case p.bucket.chance() < f.Throttling:
+		return errThrottled
+	case f.ErrorPage:
+		return errPage
 	}
 	outcome := carryOut()
 	if p.bucket.chance() < f.LostResponses {

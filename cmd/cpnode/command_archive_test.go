@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/cmd/cpnode/restore"
 	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -406,4 +407,11 @@ func TestAClusterWithItsObjectsInTheStoreReplacesARetiredOwner(t *testing.T) {
 			{exitOK, "", "check --objects --delete --yes" + store + at, "1 checked"},
 		})
 	})
+}
+
+func TestTheLastLineOfAVerificationNamesAGap(t *testing.T) {
+	t.Parallel()
+	var out strings.Builder
+	printVerified(&printer{w: &out}, restore.Verification{Clean: true, Point: archive.Point{Index: 40, BeyondGap: 600}})
+	require.Regexp(t, `has a GAP: it is intact up to index 40, .* to index 600\n$`, out.String())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -25,11 +26,13 @@ func TestAWaitingBatchStaysOutOfTheNextTransaction(t *testing.T) {
 	} {
 		for _, inlineBytes := range []int{0, 64 << 10} {
 			plane := heldPlane{b.embedded, make(chan *ops.CommitFileRequest, 1), make(chan struct{})}
-			slow := b.beside(t, plane, objectstore.NewMemory(nil), inlineBytes)
+			read := make(leaderReadSignal, 1)
+			slow := b.beside(t, heldBatchesPlane{plane, read}, objectstore.NewMemory(nil), inlineBytes)
 			c.before()
 			late := p.batchRequest(0, transactionalBit)
 			slow.send(late)
 			<-plane.held
+			<-read
 			c.meanwhile()
 			add(0)
 			end := p.highWatermark(0)
@@ -48,7 +51,8 @@ func TestWaitingOffsetsStayOutOfTheNextTransaction(t *testing.T) {
 	require.NoError(t, b.Close()) // the next broker of its node takes the group over
 	config := DefaultConfig()
 	config.NodeID = "n"
-	coordinator := serveBeside(t, heldOffsetsPlane{b.embedded, held, release}, objectstore.NewMemory(nil), config)
+	read := make(leaderReadSignal, 1)
+	coordinator := serveBeside(t, heldOffsetsPlane{b.embedded, held, release, read}, objectstore.NewMemory(nil), config)
 	require.NoError(t, coordinator.errorOf(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}))
 	p = p.on(dialLine(t, coordinator.RemoteAddr().String()))
 
@@ -56,6 +60,7 @@ func TestWaitingOffsetsStayOutOfTheNextTransaction(t *testing.T) {
 	late := p.offsetRequest(5)
 	coordinator.send(late)
 	<-held
+	<-read
 	p.finish(false)
 	require.NoError(t, p.errorOf(p.addGroupRequest()))
 	close(release)
@@ -64,10 +69,35 @@ func TestWaitingOffsetsStayOutOfTheNextTransaction(t *testing.T) {
 	p.requireGroupOffset(true, -1)
 }
 
+// leaderReadSignal says that a linearizable read of a transaction has ended. A request belongs to the transaction that this read finds,
+// so a test must wait for it before it begins the next one.
+type leaderReadSignal chan struct{}
+
+func (s leaderReadSignal) describe(ctx context.Context, e *api.Embedded, r *describeRequest, o []api.Option) (*describeResponse, error) {
+	if len(o) == 0 {
+		defer wake.One(s)
+	}
+	return e.DescribeTransactions(ctx, r, o...)
+}
+
+type heldBatchesPlane struct {
+	heldPlane
+	read leaderReadSignal
+}
+
+func (p heldBatchesPlane) DescribeTransactions(ctx context.Context, r *describeRequest, o ...api.Option) (*describeResponse, error) {
+	return p.read.describe(ctx, p.Embedded, r, o)
+}
+
 // heldOffsetsPlane holds one commit of offsets until it is released.
 type heldOffsetsPlane struct {
 	*api.Embedded
 	held, release chan struct{}
+	read          leaderReadSignal
+}
+
+func (p heldOffsetsPlane) DescribeTransactions(ctx context.Context, r *describeRequest, o ...api.Option) (*describeResponse, error) {
+	return p.read.describe(ctx, p.Embedded, r, o)
 }
 
 func (p heldOffsetsPlane) CommitOffsets(

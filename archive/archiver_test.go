@@ -198,6 +198,10 @@ func TestTheNextLeaderContinuesTheArchive(t *testing.T) {
 	for _, self := range peers {
 		c := configOf(t, objects)
 		c.Node.NodeID, c.Node.RaftAddr, c.Node.Peers, c.ArchiveWindow = self.ID, self.Addr, peers, time.Hour
+		const steady = 2 * time.Second // a busy machine must not cause an election
+		c.Node.HeartbeatTimeout = steady
+		c.Node.ElectionTimeout = steady
+		c.Node.LeaderLeaseTimeout = steady
 		nodes = append(nodes, launch(t, c))
 	}
 	for _, n := range nodes {

@@ -13,7 +13,7 @@ import (
 // is asked, seals, and sees it all in a watch.
 func TestSwitchCommands(t *testing.T) {
 	t.Parallel()
-	n := startDev(t, t.TempDir())
+	n := startDev(t, t.TempDir(), "--broker.session.timeout.ms=3600000") // its brokers send no heartbeats
 	endpoint := "--endpoints=" + n.URL()
 	require.NoError(t, demo.RegisterBrokers(t.Context(), n.client))
 	require.NoError(t, demo.RegisterLedger(t.Context(), n.client))

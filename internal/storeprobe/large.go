@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -46,9 +45,6 @@ func Verify(ctx context.Context, objects objectstore.Store, key string, size int
 func Remove(ctx context.Context, objects objectstore.Store, keys ...string) {
 	deleting, cancel := context.WithTimeout(context.WithoutCancel(ctx), RequestTimeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, func() {
-		sleep.For(deleting, time.Second)
-		cancel()
-	})()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, cancel) })()
 	objects.Delete(deleting, keys) // if that fails, a later probe replaces the objects
 }

@@ -64,19 +64,29 @@ func (p *process) FeatureLevel() uint64 { return locked(p, func() uint64 { retur
 func (p *process) Read() storehealth.Reading {
 	return locked(p, func() storehealth.Reading { return p.reading })
 }
-func (p *process) Ask(small, large bool) { p.change(func() { p.asked, p.askedLarge = small, large }) }
-func (p *process) NoteDamage()           {}
-func (p *process) DamagedReads() int64   { return 0 }
-func (p *process) WrongStore() string    { return locked(p, func() string { return p.wrongStore }) }
-func (p *process) LeaderID() string      { return locked(p, func() string { return p.leader }) }
-func (p *process) Leading() bool         { return locked(p, func() bool { return p.leading }) }
+func (p *process) Ask(small, large bool) {
+	p.change(func() {
+		p.asked = small
+		p.askedLarge = large
+	})
+}
+func (p *process) NoteDamage()         {}
+func (p *process) DamagedReads() int64 { return 0 }
+func (p *process) WrongStore() string  { return locked(p, func() string { return p.wrongStore }) }
+func (p *process) LeaderID() string    { return locked(p, func() string { return p.leader }) }
+func (p *process) Leading() bool       { return locked(p, func() bool { return p.leading }) }
 func (p *process) Staleness() time.Duration {
 	return locked(p, func() time.Duration { return p.staleness })
 }
 func (p *process) DiskHangs() bool { return locked(p, func() bool { return p.hangs }) }
 func (p *process) ID() int32       { return 1 }
 func (p *process) InService() bool { return locked(p, func() bool { return !p.out }) }
-func (p *process) Rejoin()         { p.change(func() { p.out, p.paused = false, false }) }
+func (p *process) Rejoin() {
+	p.change(func() {
+		p.out = false
+		p.paused = false
+	})
+}
 
 func (p *process) ListenerUse(string) (bool, []int32) {
 	return locked(p, func() bool { return p.hasClients }), nil
@@ -132,15 +142,27 @@ func TestWhatMovesWork(t *testing.T) {
 		"the store is lost":  {func(p *process) { p.reading = lost }, true},
 		"the state is stale": {func(p *process) { p.staleness = outlier.SickAfter }, true},
 		"the disk hangs":     {func(p *process) { p.hangs = true }, true},
-		"the store is wrong": {func(p *process) { p.wrongStore, p.level = "another prefix", 0 }, true},
-		"an election":        {func(p *process) { p.leader, p.staleness = "", 3*time.Second }, false},
-		"no successor":       {func(p *process) { p.reading, p.response.HasSuccessor = lost, false }, false},
+		"the store is wrong": {func(p *process) {
+			p.wrongStore = "another prefix"
+			p.level = 0
+		}, true},
+		"an election": {func(p *process) {
+			p.leader = ""
+			p.staleness = 3 * time.Second
+		}, false},
+		"no successor": {func(p *process) {
+			p.reading = lost
+			p.response.HasSuccessor = false
+		}, false},
 		"throttling":         {func(p *process) { p.reading.Throttled = "SlowDown" }, false},
 		"slowness":           {func(p *process) { p.reading.Slow = "3 s" }, false},
 		"an overload":        {func(p *process) { p.reading.Stuck = time.Minute }, false},
 		"silent connections": {func(p *process) { p.reading.Silent = "no progress" }, false},
 		"a lost object":      {func(p *process) { p.reading.Unreadable = "missing" }, false},
-		"an earlier level":   {func(p *process) { p.reading, p.level = lost, ops.HealthLevel-1 }, false},
+		"an earlier level": {func(p *process) {
+			p.reading = lost
+			p.level = ops.HealthLevel - 1
+		}, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, w := watch(t)
@@ -155,7 +177,12 @@ func TestWhatMovesWork(t *testing.T) {
 func TestOnlyALeaderWithASuccessorStepsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, _ := watch(t)
-		p.change(func() { p.leader, p.leading, p.reading, p.response = "a", true, lost, api.ReportHealthResponse{} })
+		p.change(func() {
+			p.leader = "a"
+			p.leading = true
+			p.reading = lost
+			p.response = api.ReportHealthResponse{}
+		})
 		time.Sleep(time.Minute)
 		require.True(t, p.Leading())
 		p.change(func() { p.response.NextLeader = "c" })
@@ -245,7 +272,10 @@ func TestWithoutFailoverTheStoreMovesNothing(t *testing.T) {
 func TestABrokerOverTheLimitRaisesTheAlert(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, w := watch(t)
-		p.change(func() { p.reading, p.response = lost, api.ReportHealthResponse{OverLimit: true} })
+		p.change(func() {
+			p.reading = lost
+			p.response = api.ReportHealthResponse{OverLimit: true}
+		})
 		time.Sleep(time.Minute)
 		require.True(t, p.InService())
 		require.EqualValues(t, 1, testutil.ToFloat64(w.metrics.overLimit))
@@ -267,7 +297,11 @@ func TestASickBrokerWaitsForRunningJobs(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			p, _ := watch(t)
-			p.change(func() { p.reading, p.hasJobs, p.leading = lost, true, true })
+			p.change(func() {
+				p.reading = lost
+				p.hasJobs = true
+				p.leading = true
+			})
 			time.Sleep(2 * time.Second)
 			require.True(t, p.InService() && p.isPaused(), name)
 			require.False(t, p.Leading(), "the leadership does not wait for jobs")
@@ -308,9 +342,15 @@ func TestABrokerThatHearsNoNodeSaysSo(t *testing.T) {
 			return locked(p, func() string { return p.reported.Cause })
 		}
 		require.Empty(t, cause())
-		p.change(func() { p.deaf, p.out = true, true })
+		p.change(func() {
+			p.deaf = true
+			p.out = true
+		})
 		require.Equal(t, api.CauseStaleState, cause())
-		p.change(func() { p.deaf, p.out = false, false })
+		p.change(func() {
+			p.deaf = false
+			p.out = false
+		})
 		require.Empty(t, cause())
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -27,7 +28,7 @@ func (l *kafkaLoad) startSampler(ctx context.Context) {
 	l.sampler = &sampler{}
 	l.living.Go(func() {
 		for sleep.For(ctx, sampleEvery) == nil {
-			s := l.sample()
+			s := l.sample(ctx)
 			l.sampler.mu.Lock()
 			l.sampler.samples = append(l.sampler.samples, s)
 			l.sampler.mu.Unlock()
@@ -35,15 +36,27 @@ func (l *kafkaLoad) startSampler(ctx context.Context) {
 	})
 }
 
-func (l *kafkaLoad) sample() verify.Sample {
-	s := verify.Sample{At: time.Duration(l.recorder.Now()), Listed: []string{}, RecoveryPoint: l.bucket.RecoveryPoint()}
-	for _, m := range l.allMachines() {
-		if must.Try(m.ready) == nil {
-			s.Listed = append(s.Listed, m.name)
-		}
+// sample lists the brokers that the leader has in service, as Metadata does. It lists none during an election.
+func (l *kafkaLoad) sample(ctx context.Context) verify.Sample {
+	s := verify.Sample{At: time.Duration(l.recorder.Now()), RecoveryPoint: l.bucket.RecoveryPoint()}
+	leader := l.leader()
+	if leader == nil {
+		return s
 	}
-	if leader := l.leader(); leader != nil {
-		s.RaftLeader = leader.name
+	s.RaftLeader = leader.name
+	listed := []string{}
+	err := must.Try(func() {
+		must.Do(leader.up().view(ctx, func(tx *store.ReadTx) error {
+			return tx.Brokers(func(_ int32, b *store.Broker) bool {
+				if !b.Fenced {
+					listed = append(listed, b.NodeID)
+				}
+				return true
+			})
+		}))
+	})
+	if err == nil {
+		s.Listed = listed
 	}
 	return s
 }

@@ -64,6 +64,7 @@ func (r *ReportHealthRequest) reporter() reporter {
 func (r *healthReport) process() outlier.Process {
 	p := outlier.Process{Evidence: r.evidence().Later(time.Since(r.at)), HandsOver: r.handsOver(), Out: r.Withdrawn}
 	p.Stale = r.Cause == CauseStaleState
+	p.Slow = r.Cause == CauseObjectStoreSlow
 	if r.IsNode {
 		p.Node = r.Name
 	}

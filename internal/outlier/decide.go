@@ -13,6 +13,8 @@ type Process struct {
 	Unknown bool
 	// Stale says that its state lags, which is never a fault that the others share.
 	Stale bool
+	// Slow says that several of its real requests have been slow.
+	Slow bool
 	// Out says that its broker has left service.
 	Out bool
 	// HandsOver says that it has work, and doubts that it can do it.
@@ -34,10 +36,10 @@ type Verdict struct {
 }
 
 // Decide judges one process by its own report and those of the others. Only a process that hands over or is out needs all of them:
-// for any other, the result depends only on whether one of them hands over.
+// for any other, one that hands over is enough.
 func Decide(own Process, others []Process) Verdict {
-	isAsked := slices.ContainsFunc(others, func(p Process) bool { return p.HandsOver && !p.Stale })
-	v := Verdict{Probe: isAsked, ProbeLarge: isAsked && own.mayWitnessLarge()}
+	suspects := slices.DeleteFunc(slices.Clone(others), func(p Process) bool { return !p.HandsOver || p.Stale })
+	v := Verdict{Probe: len(suspects) > 0, ProbeLarge: own.isAskedForLarge(suspects)}
 	if !own.HandsOver && !own.Out {
 		return v
 	}
@@ -77,9 +79,14 @@ func Decide(own Process, others []Process) Verdict {
 	return v
 }
 
-// mayWitnessLarge spares the link of a process that is unlikely to pass a large round.
-func (p Process) mayWitnessLarge() bool {
-	return p.endsWith(small, Passed) && p.Stuck < Quick
+// isAskedForLarge spares the link of a process that is unlikely to pass a large round. A suspect that is merely stuck may be in an
+// overload that all share, where every such round takes bandwidth from the records. For that one, only a link without any trouble is asked.
+func (p Process) isAskedForLarge(suspects []Process) bool {
+	if len(suspects) == 0 || !p.endsWith(small, Passed) || p.Stuck >= Quick {
+		return false
+	}
+	hasTrouble := p.Slow || p.endsWith(large, Failed) || p.endsWith(large, Impaired)
+	return !hasTrouble || slices.ContainsFunc(suspects, Process.DoubtsSmall)
 }
 
 // countsAsBroker is true for the brokers in service, and for those that a verdict on the store has taken out.

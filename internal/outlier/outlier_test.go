@@ -122,6 +122,10 @@ func TestALargeRoundIsAskedOnlyOfALinkThatMayPassIt(t *testing.T) {
 	require.True(t, asks(rounds("p")))
 	require.False(t, asks(rounds("i")))
 	require.False(t, asks(stuck(rounds("p"), 2)))
+	require.False(t, asks(rounds("p", ".....F")))
+	slow := Process{Evidence: rounds("p"), Slow: true}
+	require.False(t, Decide(slow, []Process{suspect}).ProbeLarge)
+	require.True(t, Decide(slow, []Process{{Evidence: failing, HandsOver: true}}).ProbeLarge, "that is no overload")
 	require.False(t, Decide(suspect, []Process{suspect}).ProbeLarge, "all may be overloaded")
 	require.True(t, Decide(suspect, []Process{serving(passing)}).ProbeLarge)
 }

@@ -44,8 +44,6 @@ type comparison struct {
 	conclusive bool
 	// failure is that of a request without which the last round could not decide, or nil.
 	failure error
-	// matched says that the store was accepted with the evidence of the markers.
-	matched bool
 	// outrankedBy is the node because of which this one counts as wrong, or empty.
 	outrankedBy string
 }
@@ -73,15 +71,14 @@ func (c *comparison) run(ctx context.Context) {
 		}
 		// A node that starts during an outage serves small writes. But it uploads nothing until it has read the markers, because
 		// the store that then responds may be the wrong one.
-		isBlind := !c.matched && c.failure != nil && !differs && !IsWriteOnly(hadMarker, c.failure)
-		c.matched = !isBlind && outrankedBy == ""
+		isBlind := !c.matches && c.failure != nil && !differs && !IsWriteOnly(hadMarker, c.failure)
 		c.outrankedBy = outrankedBy
 		c.update(func() {
 			c.unread = nil
 			if isBlind {
 				c.unread = c.failure
 			}
-			c.matches = c.matched
+			c.matches = !isBlind && outrankedBy == ""
 			if c.report.Mismatch = outrankedBy != ""; c.report.Mismatch {
 				c.report.Problem = fmt.Sprintf("this node's object store is not that of node %s: "+
 					"give all nodes the same object.store.* settings, the prefix included, and restart this one", outrankedBy)
@@ -157,7 +154,7 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	if len(others) > 0 {
 		var err error
 		own.HasClaim, err = c.hasClaim(ctx, c.node.Status().ClusterID)
-		if err == nil && c.matched {
+		if err == nil && c.matches {
 			err = c.path.checkReadBack(ctx)
 		}
 		if err != nil {

@@ -68,7 +68,8 @@ type Monitor struct {
 	failures  map[objectstore.Request]*failures
 	// unread is why the other nodes' markers have not been read since the start, or nil.
 	unread error
-	// matches says that the comparison has accepted the store, and confirmed that the node's own check has.
+	// matches says that the comparison has accepted the store, and confirmed that the node's own check has. The comparison
+	// alone changes matches, so it may read it without mu.
 	matches, confirmed bool
 }
 

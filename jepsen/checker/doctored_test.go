@@ -417,6 +417,36 @@ func TestCommitInPart(t *testing.T) {
 	require.Equal(t, []int{1, 2}, v.Violations[0].Lines)
 }
 
+// A node that is paused answers a read long after it has looked at the log, while the others go on.
+func TestLateAnswerAmongManyConcurrentReadsIsDecided(t *testing.T) {
+	for name, change := range map[string]func(*script) *history.Record{
+		"commit":         func(s *script) *history.Record { return s.commit("k2", 5) },
+		"delete-records": func(s *script) *history.Record { return s.delete(10) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &script{}
+			s.commit("k1", 10)
+			late := s.info()
+			change(s).Invoke = late.Invoke - 1
+			began := s.clock
+			var concurrent []*history.Record
+			for range 60 {
+				concurrent = append(concurrent, s.info())
+			}
+			for _, r := range concurrent {
+				r.Invoke = began
+				r.Return = s.clock
+			}
+			late.Return = s.clock + 1
+			s.clock += 10
+			s.finish()
+			v := judge(t, s.records)
+			require.Empty(t, v.Unknown)
+			require.Empty(t, v.Violations)
+		})
+	}
+}
+
 // A history that is too hard for the time there is, or too short, is no success.
 func TestUndecided(t *testing.T) {
 	s := usual()

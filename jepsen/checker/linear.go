@@ -23,6 +23,10 @@ func (a *appended) is(b *ops.FoundBatch) bool {
 // none.
 func (l *log) checkLinearizable(v *Verdict, budget time.Duration, path string) {
 	operations := l.operations()
+	if porcupine.CheckOperationsTimeout(prunedModel(operations), operations, budget) == porcupine.Ok {
+		return
+	}
+	// The plain model stops at the operation with the wrong answer, so it explains a violation better.
 	result, info := porcupine.CheckOperationsVerbose(logModel, operations, budget)
 	switch result {
 	case porcupine.Unknown:

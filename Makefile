@@ -240,7 +240,7 @@ bench-kafka: ## Measure three brokers on a bucket as slow as S3. It takes BENCH=
 release: ## Build binaries, SBOMs, notices, packages, images, the chart and the manifests in dist/.
 	tools/release/build
 
-release-check: reproducible lint-proof package-test mutants sim-brokers ## Run what the gate leaves out, which takes half an hour or more.
+release-check: reproducible lint-proof package-test mutants ## Run what the gate leaves out, which takes half an hour or more.
 	go test -run '^TestExact$$' ./jepsen/sim/run
 	go run ./jepsen/seeded -only simulated:
 

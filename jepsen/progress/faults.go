@@ -77,7 +77,11 @@ func sicken(
 
 func (r *running) playSickness(ctx context.Context, e *verify.Episode, s nemesis.Sickness, victims []*localcluster.Node) {
 	e.Victims = localcluster.IDs(victims)
-	r.play(ctx, e, func() { r.Sicken(ctx, s, victims, func() { r.hold(ctx, e, faultLength) }) })
+	length := faultLength
+	if e.Want.Crash {
+		length = crashLength
+	}
+	r.play(ctx, e, func() { r.Sicken(ctx, s, victims, func() { r.hold(ctx, e, length) }) })
 }
 
 func (r *running) leader(ctx context.Context) []*localcluster.Node {

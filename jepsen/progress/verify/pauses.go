@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// kafkaGoRejoin is what a Reader of kafka-go loses if it cannot reach its coordinator. It forgets its member ID, backs off for
+// KafkaGoRejoin is what a Reader of kafka-go loses if it cannot reach its coordinator. It forgets its member ID, backs off for
 // 5 s, and then waits for the old member's session of 30 s.
-const kafkaGoRejoin = 35 * time.Second
+const KafkaGoRejoin = 35 * time.Second
 
 // Pause is the longest time for which a stream got nothing done.
 type Pause struct {
@@ -63,7 +63,7 @@ func (c *checker) charged(s *Stream, gap Span) time.Duration {
 		gap = gap.within(Span{c.Fault.End, c.Watched.End})
 	}
 	if c.Want.Crash && s.Consumer && s.Library == "kafka-go" {
-		return c.net(gap) - kafkaGoRejoin
+		return c.net(gap) - KafkaGoRejoin
 	}
 	return c.net(gap)
 }

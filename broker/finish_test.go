@@ -115,6 +115,33 @@ func TestCloseStoresRecordsWithoutAcksThatArriveLate(t *testing.T) {
 	require.EqualValues(t, 2, other.highWatermark(0))
 }
 
+// A producer that the drain disconnects connects again until it has new metadata.
+func TestCloseStoresTheFirstRecordsOfANewConnectionWithoutAcks(t *testing.T) {
+	t.Parallel()
+	isStored := func() bool {
+		b := startDrainable(t)
+		other, _ := b.addBroker(t)
+		l := dialWith(t, b.addr, "kgo")
+		closed := make(chan error)
+		go func() { closed <- b.Close() }()
+		until(t, "the broker closes", func() bool {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			return b.finishing
+		})
+		time.Sleep(30 * time.Millisecond) // for a broker that does not wait to stop its writer
+		request := inVersion(8, sequenced(0, -1, 0))
+		request.Acks = 0
+		l.send(request)
+		require.NoError(t, <-closed)
+		return other.highWatermark(0) == 1
+	}
+	// A busy machine can make one request miss the grace period, but a broker that does not wait stores none.
+	for attempt := 1; !isStored(); attempt++ {
+		require.Less(t, attempt, 10, "the records are lost")
+	}
+}
+
 func TestDrainWaitsForAProducerWithoutAcks(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)

@@ -30,7 +30,7 @@ func (b *Broker) Close() error {
 
 	// Records with acks=0 are never sent again, so they must reach the writer before it closes. The requests of kept clients may be
 	// at another broker, and stop would cancel them.
-	b.awaitFinished((*connection).ProducesWithoutAcks)
+	b.awaitFinished((*connection).MayProduceWithoutAcks)
 	b.writer.Close(ctx)
 	b.migrations.Flush(ctx)
 	b.awaitFinished((*connection).isServedDuringDrain)

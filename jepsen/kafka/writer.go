@@ -76,6 +76,11 @@ func (c *Clients) Write(what Writing) (*Writer, error) {
 	if what.NoAcks {
 		options = append(options, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck()))
 	}
+	if what.Trusting {
+		// franz-go stops reading such a connection after three times this. It would then miss that its broker leaves, and no
+		// broker can store what is in transit when it finally resets the connection.
+		options = append(options, kgo.RequestTimeoutOverhead(5*time.Minute))
+	}
 	if what.Lossy {
 		options = append(options, kgo.Dialer(c.dialLossy))
 	}

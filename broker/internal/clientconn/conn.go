@@ -75,6 +75,7 @@ type Conn struct {
 
 	disconnected   atomic.Bool // later requests are dropped; it is set with mu held
 	unacknowledged atomic.Bool // the client has produced with acks=0
+	hasPurpose     atomic.Bool // a request has followed those with which any client may begin
 
 	// mu guards the fields below. It is not held while the socket is read or written. Handler.StaysConnected and the locks of
 	// package connlimit come after it.
@@ -115,6 +116,9 @@ func (c *Conn) Ended() <-chan struct{} { return c.ended }
 // ProducesWithoutAcks reports whether the client has sent a Produce request with acks=0. Such a client does not learn which
 // records were lost, so its connection must be read for as long as possible.
 func (c *Conn) ProducesWithoutAcks() bool { return c.unacknowledged.Load() }
+
+// MayProduceWithoutAcks is also true for a new connection, whose first Produce request may be in transit.
+func (c *Conn) MayProduceWithoutAcks() bool { return !c.hasPurpose.Load() || c.ProducesWithoutAcks() }
 
 // Hijack gives the socket to the caller: Close no longer closes it.
 func (c *Conn) Hijack() { c.closeOnce.Do(func() {}) }

@@ -89,6 +89,9 @@ func (c *Conn) dispatch(ctx context.Context, frame *buffers.Buffer, lease *memor
 		c.unacknowledged.Store(true)
 		defer c.renewFinishDeadline()
 	}
+	if !isOpening(body) {
+		c.hasPurpose.Store(true)
+	}
 	pending.Reply = c.handler.Handle(ctx, Request{
 		Body:     body,
 		ClientID: clientID,
@@ -130,6 +133,15 @@ func unsupportedAPIVersions(api API) *kmsg.ApiVersionsResponse {
 func lacksResponse(request kmsg.Request) bool {
 	produce, ok := request.(*kmsg.ProduceRequest)
 	return ok && produce.Acks == 0
+}
+
+// isOpening reports whether a request is one of those with which any client may begin a connection.
+func isOpening(request kmsg.Request) bool {
+	switch request.(type) {
+	case *kmsg.ApiVersionsRequest, *kmsg.SASLHandshakeRequest, *kmsg.SASLAuthenticateRequest, *kmsg.MetadataRequest:
+		return true
+	}
+	return false
 }
 
 // ElementBytes is about the memory that one topic, partition or other element of a request takes in all: decoded, in its

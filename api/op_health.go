@@ -77,8 +77,8 @@ func (s *ClusterStatusResponse) storeFindings() (found []Finding) {
 	}
 	if len(found) > 0 && len(found) == reachable {
 		return []Finding{{Degraded, "", "the object store is failing", found[0].Cause,
-			"Run `cpnode store check` with the nodes' settings. Meanwhile only small writes, which are stored inline, " +
-				"and cached reads succeed."}}
+			"Run `cpnode store check` with the nodes' settings. Meanwhile small writes, which are stored inline, " +
+				"and cached reads still succeed."}}
 	}
 	return found
 }

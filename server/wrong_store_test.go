@@ -13,7 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 )
 
@@ -151,4 +153,65 @@ func TestABrokerThatMissesTheMarkersReturnsWithThem(t *testing.T) {
 	})
 	objects.hidden.Store("")
 	eventually(t, "its return", func() bool { return b.Ready() == nil })
+}
+
+// misroutedStore is an endpoint that can lead to another bucket for a while.
+type misroutedStore struct {
+	objectstore.Store
+	stray       objectstore.Store
+	isMisrouted atomic.Bool
+}
+
+func (m *misroutedStore) target() objectstore.Store {
+	if m.isMisrouted.Load() {
+		return m.stray
+	}
+	return m.Store
+}
+
+func (m *misroutedStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
+	return m.target().Get(ctx, key)
+}
+
+func (m *misroutedStore) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	return m.target().Put(ctx, key, body, size)
+}
+
+func (m *misroutedStore) List(ctx context.Context, prefix, after string, each func(objectstore.Object) bool) error {
+	return m.target().List(ctx, prefix, after, each)
+}
+
+func TestARunningNodeLeavesWhileItsEndpointLeadsToAnotherBucket(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	endpoint := &misroutedStore{Store: bucket, stray: objectstore.NewMemory(nil)}
+	nodes, _ := startThree(t, true, newFlakyStore(bucket), newFlakyStore(bucket), endpoint)
+	for _, s := range nodes {
+		eventually(t, "all markers to be found, and the prefix to be claimed", func() bool {
+			report := s.Node().StoreReport()
+			return report.Agreeing == 2 && report.Token != "" && s.Node().Lineage().Claim > 0
+		})
+	}
+	endpoint.isMisrouted.Store(true)
+	eventually(t, "the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
+	endpoint.isMisrouted.Store(false)
+	for _, s := range nodes {
+		eventually(t, "all to agree again", func() bool { return s.Node().StoreReport().Agreeing == 2 && s.Ready() == nil })
+	}
+}
+
+// The marker of its last process is what a node finds if it has started while its endpoint led to another bucket.
+func TestANodeReplacesAnOutdatedMarker(t *testing.T) {
+	t.Parallel()
+	bucket := objectstore.NewMemory(nil)
+	s := startReady(t, watchedConfig(t, newFlakyStore(bucket)))
+	awaitMarker(t, s)
+	key := ops.ArchivePrefix + "nodes/" + s.Node().Instance()
+	token, err := storeprobe.Read(t.Context(), bucket, key)
+	require.NoError(t, err)
+	require.NoError(t, bucket.Put(t.Context(), key, strings.NewReader("old"), 3))
+	eventually(t, "its own token", func() bool {
+		found, err := storeprobe.Read(t.Context(), bucket, key)
+		return err == nil && found == token
+	})
 }

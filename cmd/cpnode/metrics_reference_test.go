@@ -58,7 +58,8 @@ var sections = []section{
 		"Only on [`cpnode broker`](scaling.md), which also has the metrics of Kafka clients, listeners, merger, " +
 			"compactor and object store.", []string{"broker_ready", "remote"},
 	},
-	{"Sick brokers", "See [Operating a cluster](operating.md#sick-brokers).", []string{"broker_unhealthy", "object_store_degraded"}},
+	{"Sick brokers", "See [Operating a cluster](operating.md#sick-brokers).",
+		[]string{"broker_unhealthy", "broker_sick", "object_store_degraded"}},
 	{"Watches and sessions", "See [watch.md](watch.md).", []string{"watch", "broker"}},
 	{"Kafka clients", "On brokers, and on nodes with `kafka.listen.addr`.", []string{"kafka"}},
 	{"Migration", "With `migration.source.file`. Only the leader counts topics, lag and groups.", []string{"migration"}},

@@ -108,6 +108,9 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.failure = nil
+	if c.lostMarker.Swap(false) {
+		c.seen = nil
+	}
 	seen, agreeing := map[string]bool{}, 0
 	var others []raftnode.MemberStore
 	peers := c.node.Status().Peers

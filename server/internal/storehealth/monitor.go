@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -50,6 +51,7 @@ type Member interface {
 type Monitor struct {
 	member  Member
 	marker  func() string         // the key of its marker; empty for a broker, which would leave one behind
+	token   string                // the marker's content, which is the same wherever this process puts it
 	compare func(context.Context) // finds out whether the store is the cluster's
 	// isStarting, if set, holds the first probe back until it is known whether that may include a PUT.
 	isStarting func() bool
@@ -60,6 +62,8 @@ type Monitor struct {
 	errors     *prometheus.CounterVec
 	failed     chan struct{} // a request has failed
 	compared   chan struct{} // closed once the first comparison with the other nodes has ended
+	// lostMarker tells the comparison that the requests may now reach another store than those that found the others' markers.
+	lostMarker atomic.Bool
 
 	mu        sync.Mutex
 	report    raftnode.StoreReport
@@ -86,6 +90,7 @@ func NewMonitor(
 ) *Monitor {
 	m := newMonitor(node, raftnode.StoreReport{StartedMs: node.Now().UnixMilli()}, objects, interval, logger, r)
 	m.marker = func() string { return markerPrefix + node.Instance() }
+	m.token = rand.Text()
 	m.compare = (&comparison{Monitor: m, node: node}).run
 	return m
 }
@@ -185,15 +190,14 @@ func (m *Monitor) mayWrite() bool {
 
 func (m *Monitor) probeAll(ctx context.Context) (problem string) {
 	if m.lacksMarker() { // first, because the other nodes may be waiting for it
-		token := rand.Text()
 		bounded, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
-		err := m.objects.Put(bounded, m.marker(), strings.NewReader(token), int64(len(token)))
+		err := m.objects.Put(bounded, m.marker(), strings.NewReader(m.token), int64(len(m.token)))
 		cancel()
 		if objectstore.CauseOf(err) == objectstore.CauseTimeout {
 			return problemOf(objectstore.RequestPut, err)
 		}
 		if err == nil {
-			m.update(func() { m.report.Token = token })
+			m.update(func() { m.report.Token = m.token })
 		}
 	}
 	return storeprobe.Problem(storeprobe.Probe(ctx, m.objects))
@@ -203,15 +207,16 @@ func (m *Monitor) probeAll(ctx context.Context) (problem string) {
 func (m *Monitor) probeGet(ctx context.Context) (problem string) {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()
-	_, err := storeprobe.Read(ctx, m.objects, cmp.Or(m.marker(), storeprobe.Prefix+"absent"))
-	if errors.Is(err, objectstore.ErrNotFound) { // it is put again
-		if m.HasMarker() {
-			m.path.noteTrouble()
-		}
-		m.update(func() { m.report.Token = "" })
-		return ""
+	found, err := storeprobe.Read(ctx, m.objects, cmp.Or(m.marker(), storeprobe.Prefix+"absent"))
+	if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
+		return problemOf(objectstore.RequestGet, err)
 	}
-	return problemOf(objectstore.RequestGet, err)
+	if found != m.token && m.HasMarker() { // it is put again
+		m.path.noteTrouble()
+		m.lostMarker.Store(true)
+		m.update(func() { m.report.Token = "" })
+	}
+	return ""
 }
 
 // Observe is an objectstore.Interceptor for the node's own requests. A failure starts a probe at once. It refuses

@@ -86,16 +86,11 @@ func (p *Path) noteMissingUpload() {
 func (p *Path) Read() Reading {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.requests.symptoms()
-	r.Evidence = p.evidence()
+	r := p.requests.symptoms(p.evidence())
 	if r.Fails() {
 		isLarge := !r.FailsSmall()
 		newest := slices.IndexFunc(p.rounds, func(o *round) bool { return o.large == isLarge && o.tally.Result() == outlier.Failed })
 		r.Problem = p.rounds[newest].problem
-	}
-	if r.DoubtsSmall() { // new connections do not work either
-		p.requests.silent = episode{}
-		r.Silent = ""
 	}
 	return r
 }

@@ -138,7 +138,7 @@ func TestWhatThePathFinds(t *testing.T) {
 		"few PUTs fail":           {through: rejecting(put, objectstore.CauseUnavailable, 1)},
 		"most PUTs are throttled": {through: rejecting(put, objectstore.CauseThrottled, 8), problem: "throttles", throttled: true},
 		"half are throttled":      {through: rejecting(put, objectstore.CauseThrottled, 5), throttled: true},
-		"no response":             {through: delaying(time.Hour, 0), problem: "did not respond"},
+		"no response":             {through: delaying(time.Hour, 0), problem: "did not respond", slow: true},
 		"slow":                    {through: delaying(3*time.Second, 0), slow: true},
 		"uploads are dropped":     {through: &proxy{dropsFrom: 1}, problem: "cannot read back"},
 		"a login page": {
@@ -156,8 +156,8 @@ func TestWhatThePathFinds(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			require.Equal(t, test.throttled, p.Read().Throttled != "", name)
+			require.Equal(t, test.slow, p.Read().Slow != "", name)
 			if test.problem == "" {
-				require.Equal(t, test.slow, p.Read().Slow != "", name)
 				require.False(t, p.Read().Doubts(), "%s: the others need not probe", name)
 			}
 

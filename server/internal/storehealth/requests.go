@@ -92,12 +92,18 @@ func (r *requests) forgetTransfers() {
 	r.get.transfers.forget()
 }
 
-// symptoms returns a reading without evidence.
-func (r *requests) symptoms() Reading {
+// symptoms returns the reading with this evidence.
+func (r *requests) symptoms(e outlier.Evidence) Reading {
 	found := Reading{
-		Slow:      cmp.Or(r.put.transfers.describe("PUT"), r.put.slow.current(), r.get.transfers.describe("GET"), r.get.slow.current()),
+		Evidence:  e,
+		Slow:      cmp.Or(r.put.slow.current(), r.get.slow.current()),
 		Throttled: cmp.Or(r.put.throttled.current(), r.get.throttled.current()),
-		Silent:    r.silent.current(),
+	}
+	if e.DoubtsSmall() { // small objects on new connections fail too, so neither the size nor the connections are the cause
+		r.silent = episode{}
+	} else {
+		found.Slow = cmp.Or(r.put.transfers.describe("PUT"), r.get.transfers.describe("GET"), found.Slow)
+		found.Silent = r.silent.current()
 	}
 	if r.hasDamage() {
 		found.Unreadable = "consumers ask for records whose objects are missing or corrupt"

@@ -92,6 +92,10 @@ func (e *RetentionEnforcer) Run(ctx context.Context) {
 	e.worker.Repeat(ctx, func() (time.Duration, error) {
 		err := e.worker.Once(ctx, func(ctx context.Context) error {
 			now := e.worker.Clock.Now()
+			if refreshAt.Sub(now) > e.config.RetentionInterval { // a clock without monotonic readings was set back
+				s = newSchedule(e.plane, e.config.TopicsPerPage, e.config.RetentionInterval, e.worker.Random)
+				refreshAt = now
+			}
 			if !now.Before(refreshAt) {
 				if err := s.refresh(ctx, now); err != nil {
 					return err
@@ -112,7 +116,7 @@ func (e *RetentionEnforcer) untilNext(s *schedule, refreshAt time.Time) time.Dur
 	if first := s.earliestDue(); !first.IsZero() && first.Before(next) {
 		next = first
 	}
-	return max(e.worker.Clock.Until(next), e.batchingDelay())
+	return min(max(e.worker.Clock.Until(next), e.batchingDelay()), e.config.RetentionInterval)
 }
 
 // batchingDelay is the shortest sleep between cycles. Checks that become due within it share requests.

@@ -3,9 +3,11 @@ package pruner
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jonboulle/clockwork"
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/api"
@@ -204,6 +206,31 @@ func TestRetentionGathersTurns(t *testing.T) {
 	c.waiting(1)
 	require.Equal(t, 2, c.called("enforce-retention"))
 	require.Len(t, draws, 0, "each has its next turn")
+}
+
+// skewedClock tells a wrong time, but its timers run as before.
+type skewedClock struct {
+	clockwork.Clock
+	skew atomic.Int64
+}
+
+func (c *skewedClock) Now() time.Time { return c.Clock.Now().Add(time.Duration(c.skew.Load())) }
+
+func (c *skewedClock) Until(t time.Time) time.Duration { return t.Sub(c.Now()) }
+
+func TestRetentionGoesOnAfterItsClockIsSetBack(t *testing.T) {
+	c := newCluster(t)
+	c.create(1, 1, map[string]string{"retention.ms": "604800000"})
+	clock := &skewedClock{Clock: c.clock}
+	clock.skew.Store(int64(96 * time.Hour))
+	c.deps.Clock = clock
+	run(t, NewRetentionEnforcer(c, retentionConfig(), c.deps))
+	c.waiting(1)
+	clock.skew.Store(0)
+	c.pass(1, time.Minute)
+	c.pass(1, time.Minute)
+	c.waiting(1)
+	require.Equal(t, 1, c.called("enforce-retention"))
 }
 
 // Without a control plane partitions keep their turns: the lag shows it, and it ends

@@ -10,8 +10,9 @@ import (
 )
 
 // clientsNotice is how long the loss of a machine counts as a fault. Nothing resets its connections, so the clients' own time-outs decide.
-// franz-go waits 20 s for a response, and 10 s for each dial while its metadata still names that broker.
-const clientsNotice = time.Minute
+// franz-go waits 20 s for a response. Each of its five requests that are queued for that broker then dials twice for 10 s, whatever its
+// metadata says by then.
+const clientsNotice = 20*time.Second + 5*2*10*time.Second
 
 // retire ends a broker without disks for good: by a drain, or with its machine.
 func (n *nemesis) retire(ctx context.Context, at *machine, f Fault) bool {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -119,17 +120,51 @@ func TestNodeThatStartsDuringAnOutageChecksItsStoreAfterwards(t *testing.T) {
 	produce(t, s, "in an object")
 }
 
-// hidingStore reports the objects as missing whose keys contain a text.
+// hidingStore reports the objects as missing whose keys contain one of the words of a text.
 type hidingStore struct {
 	objectstore.Store
 	hidden atomic.Value // string
 }
 
 func (h *hidingStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
-	if hidden, _ := h.hidden.Load().(string); hidden != "" && strings.Contains(key, hidden) {
+	if h.hides(key) {
 		return nil, objectstore.ErrNotFound
 	}
 	return h.Store.Get(ctx, key)
+}
+
+func (h *hidingStore) List(ctx context.Context, prefix, after string, each func(objectstore.Object) bool) error {
+	return h.Store.List(ctx, prefix, after, func(o objectstore.Object) bool { return h.hides(o.Key) || each(o) })
+}
+
+func (h *hidingStore) hides(key string) bool {
+	hidden, _ := h.hidden.Load().(string)
+	return slices.ContainsFunc(strings.Fields(hidden), func(word string) bool { return strings.Contains(key, word) })
+}
+
+func TestDeletedMarkersTakeNobodyOutWhileTheClaimIsThere(t *testing.T) {
+	t.Parallel()
+	objects := &hidingStore{Store: objectstore.NewMemory(nil)}
+	nodes, _ := startThree(t, true, objects, objects, objects)
+	awaitAgreement(t, nodes)
+	b := launchBroker(t, brokerOf(watchedConfig(t, objects), nodes[0]))
+	require.NoError(t, b.WaitReady(t.Context()))
+
+	objects.hidden.Store("/nodes/")
+	isAnyRejected := func() bool {
+		return strings.Contains(fmt.Sprint(b.Ready(), nodes[0].Ready(), nodes[1].Ready(), nodes[2].Ready()), "is not that of")
+	}
+	require.Never(t, isAnyRejected, 3*time.Second, 5*time.Millisecond)
+}
+
+func awaitAgreement(t *testing.T, nodes []*server.Server) {
+	t.Helper()
+	for _, s := range nodes {
+		eventually(t, "all markers to be found, and the prefix to be claimed", func() bool {
+			report := s.Node().StoreReport()
+			return report.Agreeing == len(nodes)-1 && report.Token != "" && s.Node().Lineage().Claim > 0
+		})
+	}
 }
 
 func TestABrokerThatMissesTheMarkersReturnsWithThem(t *testing.T) {
@@ -145,7 +180,7 @@ func TestABrokerThatMissesTheMarkersReturnsWithThem(t *testing.T) {
 	objects.hidden.Store("/")
 	isRejected := func() bool { return strings.Contains(fmt.Sprint(b.Ready()), "is not that of its cluster") }
 	require.Never(t, isRejected, 2*time.Second, 5*time.Millisecond, "a store that hides all objects proves nothing")
-	objects.hidden.Store("/nodes/")
+	objects.hidden.Store("/nodes/ /owners/")
 	eventually(t, "the verdict", isRejected)
 	eventually(t, "its broker to leave service", func() bool {
 		status, err := node.Plane().ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
@@ -186,12 +221,7 @@ func TestARunningNodeLeavesWhileItsEndpointLeadsToAnotherBucket(t *testing.T) {
 	bucket := objectstore.NewMemory(nil)
 	endpoint := &misroutedStore{Store: bucket, stray: objectstore.NewMemory(nil)}
 	nodes, _ := startThree(t, true, newFlakyStore(bucket), newFlakyStore(bucket), endpoint)
-	for _, s := range nodes {
-		eventually(t, "all markers to be found, and the prefix to be claimed", func() bool {
-			report := s.Node().StoreReport()
-			return report.Agreeing == 2 && report.Token != "" && s.Node().Lineage().Claim > 0
-		})
-	}
+	awaitAgreement(t, nodes)
 	endpoint.isMisrouted.Store(true)
 	eventually(t, "the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
 	endpoint.isMisrouted.Store(false)

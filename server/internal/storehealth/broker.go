@@ -144,6 +144,8 @@ func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error 
 	if status.ClusterID != b.cluster.ClusterID() {
 		return fmt.Errorf("%w: an endpoint is a node of another cluster, %s", errVerifying, status.ClusterID)
 	}
+	// Somebody may have deleted the markers. So for a store that was the cluster's until now, the claim decides if they are missing.
+	trustsClaim := b.Verified() == nil && b.cluster.Lineage().Claim > 0
 	verdict := errNoMarker
 	for _, node := range status.Members {
 		if node.StoreMarker == "" {
@@ -154,8 +156,9 @@ func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error 
 			return nil
 		case err != nil && !errors.Is(err, objectstore.ErrNotFound):
 			return unreadable(objectstore.RequestGet, err)
+		case err == nil, !trustsClaim:
+			verdict = errOtherStore
 		}
-		verdict = errOtherStore
 	}
 	return verdict
 }

@@ -113,6 +113,7 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	}
 	seen, agreeing := map[string]bool{}, 0
 	var others []raftnode.MemberStore
+	missing := map[string]bool{} // of the others, those whose markers are not there at all
 	peers := c.node.Status().Peers
 	members, heard := len(peers), 1
 	// A verdict stands until the node that caused it is heard again, or a majority has accepted this store. If its silence were
@@ -146,6 +147,7 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 			}
 		case err == nil || errors.Is(err, objectstore.ErrNotFound):
 			others = append(others, member)
+			missing[member.ID] = err != nil
 		default:
 			c.failure = err
 		}
@@ -166,6 +168,9 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 		}
 	}
 	c.update(func() { c.report.Agreeing, c.report.HasClaim = own.Agreeing, own.HasClaim })
+	if c.matches && own.HasClaim { // the store that was the cluster's still is, and somebody has deleted markers
+		others = slices.DeleteFunc(others, func(other raftnode.MemberStore) bool { return missing[other.ID] })
+	}
 	for _, other := range others {
 		// A node that is wrong stays so, however many others are given its settings.
 		if !other.Mismatch && (own.Mismatch || outranks(other, own)) {

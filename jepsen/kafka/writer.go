@@ -79,7 +79,7 @@ func (c *Clients) Write(what Writing) (*Writer, error) {
 	if what.Trusting {
 		// franz-go stops reading such a connection after three times this. It would then miss that its broker leaves, and no
 		// broker can store what is in transit when it finally resets the connection.
-		options = append(options, kgo.RequestTimeoutOverhead(5*time.Minute))
+		options = append(options, kgo.RequestTimeoutOverhead(5*time.Minute), kgo.Dialer(c.dialDistant))
 	}
 	if what.Lossy {
 		options = append(options, kgo.Dialer(c.dialLossy))

@@ -13,7 +13,7 @@ var drainMutations = []mutation.Row{
 		"p.commit.finish(kerr.CoordinatorNotAvailable.Code)", "p.commit.finish(kerr.NotCoordinator.Code)",
 		test("./broker", "TestStoredCommitNeverGetsNotCoordinator")},
 	{"drain: records with acks=0 stay in the socket", "broker/shutdown.go",
-		"b.awaitFinished((*connection).ProducesWithoutAcks)", "", test("./broker", "TestCloseStoresRecordsWithoutAcksThatArriveLate")},
+		"b.awaitFinished((*connection).MayProduceWithoutAcks)", "", test("./broker", "TestCloseStoresRecordsWithoutAcksThatArriveLate")},
 	{"drain: records with acks=0 are saved only while uploads fail", "broker/internal/write/leave.go",
 		"w.moveIfAtRisk(r)", "if w.uploader.window.failingFor() > 0 { w.moveIfAtRisk(r) }",
 		test("./broker/internal/write", "TestASickBrokerStoresItsRecordsWithoutAcksInline")},

@@ -90,6 +90,19 @@ func TestDrainLosesNothingOfAProducerThatNeverReads(t *testing.T) {
 	require.ErrorIs(t, err, syscall.ECONNRESET, "after an orderly close, its next write would succeed and be lost")
 }
 
+// beginClose returns once the broker reads only the requests in transit. The channel gets the result of Close.
+func (b *countedBroker) beginClose(t *testing.T) <-chan error {
+	t.Helper()
+	closed := make(chan error)
+	go func() { closed <- b.Close() }()
+	until(t, "the broker closes", func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		return b.finishing
+	})
+	return closed
+}
+
 func TestCloseStoresRecordsWithoutAcksThatArriveLate(t *testing.T) {
 	t.Parallel()
 	b := startDrainable(t)
@@ -102,13 +115,7 @@ func TestCloseStoresRecordsWithoutAcksThatArriveLate(t *testing.T) {
 	l.send(request)
 	until(t, "it is stored", func() bool { return other.highWatermark(0) == 1 })
 
-	closed := make(chan error)
-	go func() { closed <- b.Close() }()
-	until(t, "the broker closes", func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		return b.finishing
-	})
+	closed := b.beginClose(t)
 	time.Sleep(100 * time.Millisecond) // for a broker that does not wait to stop its writer
 	l.send(request)
 	require.NoError(t, <-closed)
@@ -122,13 +129,7 @@ func TestCloseStoresTheFirstRecordsOfANewConnectionWithoutAcks(t *testing.T) {
 		b := startDrainable(t)
 		other, _ := b.addBroker(t)
 		l := dialWith(t, b.addr, "kgo")
-		closed := make(chan error)
-		go func() { closed <- b.Close() }()
-		until(t, "the broker closes", func() bool {
-			b.mu.Lock()
-			defer b.mu.Unlock()
-			return b.finishing
-		})
+		closed := b.beginClose(t)
 		time.Sleep(30 * time.Millisecond) // for a broker that does not wait to stop its writer
 		request := inVersion(8, sequenced(0, -1, 0))
 		request.Acks = 0

@@ -20,7 +20,7 @@ const (
 	// faultLength is above both bounds, so that a cluster that only waits for the end of the fault breaks them.
 	faultLength = verify.MaxRecoveryPoint + 5*time.Second
 	// crashLength is above the bound of kafka-go too, so every client must go on as if the process were gone for good.
-	crashLength = verify.MaxPause + verify.KafkaGoRejoin + 5*time.Second
+	crashLength = verify.MaxPause + verify.SlowRejoin + 5*time.Second
 	// calmLength is how long a broker is watched after its return, for flapping.
 	calmLength = 4 * time.Second
 )

@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// KafkaGoRejoin is what a Reader of kafka-go loses if it cannot reach its coordinator. It forgets its member ID, backs off for
-// 5 s, and then waits for the old member's session of 30 s.
-const KafkaGoRejoin = 35 * time.Second
+// SlowRejoin is what a consumer of kafka-go or kafkajs loses if its coordinator has crashed, as it does with Apache Kafka. kafka-go forgets
+// its member ID, backs off for 5 s, and then waits for the old member's session of 30 s. kafkajs retries the dead coordinator without
+// asking for another, and then backs off for up to 30 s before it restarts.
+const SlowRejoin = 35 * time.Second
 
 // Pause is the longest time for which a stream got nothing done.
 type Pause struct {
@@ -62,8 +63,9 @@ func (c *checker) charged(s *Stream, gap Span) time.Duration {
 	case c.Want.Outage, c.Want.NoHealthyBucket && s.Route == Bucket:
 		gap = gap.within(Span{c.Fault.End, c.Watched.End})
 	}
-	if c.Want.Crash && s.Consumer && s.Library == "kafka-go" {
-		return c.net(gap) - KafkaGoRejoin
+	rejoinsSlowly := s.Library == "kafka-go" || s.Library == "kafkajs"
+	if c.Want.Crash && s.Consumer && rejoinsSlowly {
+		return c.net(gap) - SlowRejoin
 	}
 	return c.net(gap)
 }

@@ -137,6 +137,7 @@ func TestPauses(t *testing.T) {
 		{"during an outage", "", inOutage("java", 155)},
 		{"after an outage", Paused, inOutage("java", 156)},
 		{"of kafka-go, which rejoins after an outage", "", inOutage("kafka-go", 175)},
+		{"of kafkajs, which restarts after an outage", "", inOutage("kafkajs", 175)},
 		{"of clients that are cut off", "", func(e *Episode) {
 			pause(&e.Streams[0], 100, 170)
 			e.Want.ClientsCutOff = true

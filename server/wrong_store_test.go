@@ -222,11 +222,17 @@ func TestARunningNodeLeavesWhileItsEndpointLeadsToAnotherBucket(t *testing.T) {
 	endpoint := &misroutedStore{Store: bucket, stray: objectstore.NewMemory(nil)}
 	nodes, _ := startThree(t, true, newFlakyStore(bucket), newFlakyStore(bucket), endpoint)
 	awaitAgreement(t, nodes)
-	endpoint.isMisrouted.Store(true)
-	eventually(t, "the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
-	endpoint.isMisrouted.Store(false)
-	for _, s := range nodes {
-		eventually(t, "all to agree again", func() bool { return s.Node().StoreReport().Agreeing == 2 && s.Ready() == nil })
+	for range 2 { // the second time, it finds its own marker there
+		endpoint.isMisrouted.Store(true)
+		eventually(t, "the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
+		eventually(t, "its marker in the other bucket", func() bool {
+			_, err := endpoint.stray.Stat(t.Context(), ops.ArchivePrefix+"nodes/"+nodes[2].Node().Instance())
+			return err == nil
+		})
+		endpoint.isMisrouted.Store(false)
+		for _, s := range nodes {
+			eventually(t, "all to agree again", func() bool { return s.Node().StoreReport().Agreeing == 2 && s.Ready() == nil })
+		}
 	}
 }
 

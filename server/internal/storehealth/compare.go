@@ -39,7 +39,6 @@ const (
 type comparison struct {
 	*Monitor
 	node *raftnode.Node
-	seen map[string]bool // tokens that were found; they need not be read again
 	// conclusive says that the last round had all the evidence that waiting can bring.
 	conclusive bool
 	// failure is that of a request without which the last round could not decide, or nil.
@@ -99,7 +98,8 @@ func IsWriteOnly(hadMarker bool, err error) bool {
 	return hadMarker && objectstore.CauseOf(err) == objectstore.CauseDenied
 }
 
-// round reads the markers of the other nodes. A node or a store that does not respond proves nothing.
+// round reads the markers of the other nodes, each time anew, because an endpoint can begin to lead to another store at any moment. The
+// node's own marker would not show that, since it may lie there from an earlier visit. A node or a store that does not respond proves nothing.
 func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy string) {
 	timeout := compareTimeout
 	if c.Compared() { // uploads may wait for this round, so it must also pass on a slow store
@@ -108,10 +108,7 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	c.failure = nil
-	if c.lostMarker.Swap(false) {
-		c.seen = nil
-	}
-	seen, agreeing := map[string]bool{}, 0
+	agreeing := 0
 	var others []raftnode.MemberStore
 	missing := map[string]bool{} // of the others, those whose markers are not there at all
 	peers := c.node.Status().Peers
@@ -132,13 +129,9 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 		if member.ID == c.outrankedBy {
 			verdictStands = false
 		}
-		token, err := member.Token, error(nil)
-		if !c.seen[token] {
-			token, err = storeprobe.Read(ctx, c.objects, markerPrefix+member.Instance)
-		}
+		token, err := storeprobe.Read(ctx, c.objects, markerPrefix+member.Instance)
 		switch {
 		case err == nil && token == member.Token:
-			seen[token] = true
 			if !member.Mismatch {
 				agreeing++
 			}
@@ -152,7 +145,6 @@ func (c *comparison) round(ctx context.Context) (differs bool, outrankedBy strin
 			c.failure = err
 		}
 	}
-	c.seen = seen
 	c.conclusive = c.failure != nil || members > 0 && (heard >= members || agreeing+1 > members/2) || !c.mayWrite()
 	own := raftnode.MemberStore{Instance: c.node.Instance(), StoreReport: c.node.StoreReport()}
 	own.Agreeing = agreeing

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -62,8 +61,6 @@ type Monitor struct {
 	errors     *prometheus.CounterVec
 	failed     chan struct{} // a request has failed
 	compared   chan struct{} // closed once the first comparison with the other nodes has ended
-	// lostMarker tells the comparison that the requests may now reach another store than those that found the others' markers.
-	lostMarker atomic.Bool
 
 	mu        sync.Mutex
 	report    raftnode.StoreReport
@@ -213,7 +210,6 @@ func (m *Monitor) probeGet(ctx context.Context) (problem string) {
 	}
 	if found != m.token && m.HasMarker() { // it is put again
 		m.path.noteTrouble()
-		m.lostMarker.Store(true)
 		m.update(func() { m.report.Token = "" })
 	}
 	return ""

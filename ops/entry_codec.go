@@ -131,6 +131,9 @@ func (w logWriter) list(v reflect.Value) error {
 	if err := w.EncodeArrayLen(v.Len()); err != nil {
 		return err
 	}
+	if v.Type() == commitBatchesType {
+		return w.commitBatches(v.Interface().([]CommitBatch))
+	}
 	return eachElement(v, w.value, w.structure)
 }
 
@@ -301,6 +304,9 @@ func (r *logReader) list(v reflect.Value) error {
 		return err
 	}
 	v.Set(reflect.MakeSlice(v.Type(), n, n))
+	if v.Type() == commitBatchesType {
+		return r.commitBatches(v.Interface().([]CommitBatch))
+	}
 	return eachElement(v, r.value, r.structure)
 }
 

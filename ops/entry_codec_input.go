@@ -1,14 +1,12 @@
 package ops
 
 import (
-	"encoding/binary"
 	"io"
 
-	"github.com/vmihailenco/msgpack/v5/msgpcode"
+	"github.com/cpnode/cpnode/internal/packedint"
 )
 
-// input is what is left of an entry. msgpack reads it, but for the usual integers: a commit is little else, and the
-// library makes several calls for each.
+// input is what is left of an entry. msgpack reads it, except for the usual integers and batches.
 type input struct {
 	data []byte
 	at   int
@@ -44,15 +42,7 @@ func (in *input) UnreadByte() error {
 
 // usualInt reads an integer that is small or not negative, and else nothing.
 func (in *input) usualInt() (n int64, ok bool) {
-	rest, size := in.data[in.at:], 0
-	switch {
-	case len(rest) < 9:
-	case msgpcode.IsFixedNum(rest[0]):
-		n, size = int64(int8(rest[0])), 1
-	case rest[0] >= msgpcode.Uint8 && rest[0] <= msgpcode.Uint64:
-		width := 1 << (rest[0] - msgpcode.Uint8)
-		n, size = int64(binary.BigEndian.Uint64(rest[1:])>>(64-8*width)), 1+width
-	}
+	n, size := packedint.Usual(in.data[in.at:])
 	in.at += size
 	return n, size > 0
 }

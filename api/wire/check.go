@@ -64,7 +64,16 @@ func (p *plan) checkText(s string) error {
 }
 
 func (p *plan) checkElements(v reflect.Value) error {
+	var direct *walk
+	if p.elem.direct != nil {
+		direct = new(walk)
+	}
 	for i := range v.Len() {
+		if direct != nil {
+			if _, isUsual := direct.run(toCheck, p.elem, v.Index(i), nil); isUsual {
+				continue
+			}
+		}
 		if err := p.elem.check(v.Index(i)); err != nil {
 			return at(i, err)
 		}

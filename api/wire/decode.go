@@ -39,6 +39,7 @@ type decoder struct {
 	strict   bool
 	raw      bool // the format is MsgpackRaw
 	maxItems int
+	walk     walk
 }
 
 func (d *decoder) reset(f Format, data []byte) {
@@ -76,6 +77,12 @@ func (d *decoder) body(p *plan, v reflect.Value) error {
 }
 
 func (d *decoder) value(p *plan, v reflect.Value) error {
+	if p.direct != nil && d.reader == &d.msgpack {
+		if rest, isUsual := d.walk.run(toDecode, p, v, d.msgpack.data); isUsual {
+			d.msgpack.data = rest
+			return nil
+		}
+	}
 	k, err := d.next()
 	if err != nil {
 		return err

@@ -26,6 +26,7 @@ type encoder struct {
 	writer
 	format  Format
 	scratch []byte // the string that is being written
+	walk    *walk  // nil until a value has direct code
 }
 
 func (e *encoder) value(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
@@ -101,6 +102,14 @@ func (e *encoder) mapping(dst []byte, p *plan, v reflect.Value) ([]byte, error) 
 }
 
 func (e *encoder) object(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
+	if p.direct != nil && e.format != JSON {
+		if e.walk == nil {
+			e.walk = new(walk)
+		}
+		if longer, isUsual := e.walk.run(toAppend, p, v, dst); isUsual {
+			return longer, nil
+		}
+	}
 	n := len(p.fields)
 	for i := range p.fields {
 		if p.fields[i].omitted(v) {

@@ -7,6 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/vmihailenco/msgpack/v5/msgpcode"
+
+	"github.com/cpnode/cpnode/internal/packedint"
 )
 
 // head is the first byte of a msgpack value: what it starts, the bytes of the number that follows it, and, where none
@@ -221,28 +223,7 @@ func (msgpackWriter) boolean(dst []byte, b bool) []byte {
 	return append(dst, msgpcode.False)
 }
 
-// integer writes the shortest form, unsigned for what is not negative.
-func (msgpackWriter) integer(dst []byte, n int64) []byte {
-	switch {
-	case n >= -32 && n <= math.MaxInt8:
-		return append(dst, byte(n))
-	case n >= 0 && n <= math.MaxUint8:
-		return append(dst, msgpcode.Uint8, byte(n))
-	case n >= 0 && n <= math.MaxUint16:
-		return binary.BigEndian.AppendUint16(append(dst, msgpcode.Uint16), uint16(n))
-	case n >= 0 && n <= math.MaxUint32:
-		return binary.BigEndian.AppendUint32(append(dst, msgpcode.Uint32), uint32(n))
-	case n >= 0:
-		return binary.BigEndian.AppendUint64(append(dst, msgpcode.Uint64), uint64(n))
-	case n >= math.MinInt8:
-		return append(dst, msgpcode.Int8, byte(n))
-	case n >= math.MinInt16:
-		return binary.BigEndian.AppendUint16(append(dst, msgpcode.Int16), uint16(n))
-	case n >= math.MinInt32:
-		return binary.BigEndian.AppendUint32(append(dst, msgpcode.Int32), uint32(n))
-	}
-	return binary.BigEndian.AppendUint64(append(dst, msgpcode.Int64), uint64(n))
-}
+func (msgpackWriter) integer(dst []byte, n int64) []byte { return packedint.Append(dst, n) }
 
 func (msgpackWriter) text(dst, s []byte) ([]byte, error) {
 	if !utf8.Valid(s) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -47,6 +48,9 @@ type plan struct {
 	elem   *plan          // of an array, or of an object that is a map
 	fields []field        // of an object that is a struct
 	byName map[string]int // index in fields
+
+	direct    func(*walk, any) // nil for most types: see direct.go
+	usualHead []byte           // begins the value in msgpack if no omitzero field is written
 
 	zero reflect.Value // what a missing or null field becomes: the default, or else the type's zero
 }
@@ -179,6 +183,9 @@ func (p *plan) compileFields() {
 		f.of(zero).Set(f.zero)
 	}
 	p.zero = zero
+	p.direct = directWalks[p.typ]
+	always := slices.DeleteFunc(slices.Clone(p.fields), func(f field) bool { return f.omitZero })
+	p.usualHead = msgpackWriter{}.openObject(nil, len(always))
 }
 
 func (p *plan) addFields(t reflect.Type, index []int) {

@@ -179,7 +179,7 @@ func (s *commitSteps) Next(tx *store.ReadTx, nowMs int64) (Command, error) {
 // commandIfDecodable returns the command, unless its inline bytes cannot be decompressed. Such bytes must stay out of the log.
 // Otherwise the decoders of all later releases would have to agree that they are invalid, or nodes would diverge.
 func (s *commitSteps) commandIfDecodable() (Command, error) {
-	if _, rejection := s.command.request.content(); rejection != nil {
+	if rejection := s.command.request.checkContent(); rejection != nil {
 		return nil, rejection
 	}
 	return &s.command, nil

@@ -76,11 +76,26 @@ func (r *CommitFileRequest) content() ([]byte, *Error) {
 	if r.Compression == "" {
 		return r.Bytes, nil
 	}
-	content, err := compression.Decompress(r.Bytes, r.FileSize)
+	content, err := checkedContent.Take(r.Bytes, r.FileSize)
 	if err != nil {
-		return nil, Errorf(InvalidRequest, "bytes: must be zstd that decompresses to file_size (%d) bytes", r.FileSize)
+		return nil, r.undecodable()
 	}
 	return content, nil
+}
+
+// checkedContent passes the content from the leader's check to its Apply. It changes no result.
+var checkedContent compression.Memo
+
+// checkContent returns the rejection that content would return.
+func (r *CommitFileRequest) checkContent() *Error {
+	if r.Compression != "" && checkedContent.Check(r.Bytes, r.FileSize) != nil {
+		return r.undecodable()
+	}
+	return nil
+}
+
+func (r *CommitFileRequest) undecodable() *Error {
+	return Errorf(InvalidRequest, "bytes: must be zstd that decompresses to file_size (%d) bytes", r.FileSize)
 }
 
 // checkInline returns an INLINE_REFUSED *Error as its result if the state cannot accept the commit's inline bytes. The result is

@@ -2,6 +2,7 @@ package merge
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +32,27 @@ type levelSummary struct {
 	// Of those that are worth draining:
 	longest  int64 // most rows
 	draining int64 // how many have half of drainRows
+}
+
+// settledLevels is the last look at the upper levels that found nothing to merge.
+type settledLevels struct {
+	shardPeriod int64                    // numbers the times for which a broker keeps its shard
+	oldest      map[partitionRange]int64 // the files that were next at level 0
+}
+
+// mergeUpperUnlessSettled saves the two scans of all logs while level 0 stands still, since that is where the rows come from. Rows that
+// arrive in another way, or become old enough, wait until the shards move on.
+func (c *cycle) mergeUpperUnlessSettled(ctx context.Context, oldest map[partitionRange]int64) (again bool, err error) {
+	last := &c.merger.settled
+	period := c.turn() / shardTurns
+	if c.swapped == 0 && period == last.shardPeriod && maps.Equal(oldest, last.oldest) {
+		return false, nil
+	}
+	*last = settledLevels{}
+	if again, err = c.mergeUpper(ctx); err == nil && !again {
+		*last = settledLevels{period, oldest}
+	}
+	return again, err
 }
 
 // mergeUpper merges rows of this broker's shard again, and reports whether it merged any or left any.

@@ -59,6 +59,7 @@ type Merger struct {
 	prepared  *prepared
 	reclaimer reclaimer
 	upperDone int64 // the last turn in which the upper levels and reclaiming had nothing left
+	settled   settledLevels
 }
 
 // Totals is what one cycle did.
@@ -203,7 +204,7 @@ func (c *cycle) runShare(ctx context.Context) (time.Duration, error) {
 	if m.upperDone == c.turn() {
 		return wait, nil
 	}
-	again, err := c.mergeUpper(ctx)
+	again, err := c.mergeUpperUnlessSettled(ctx, oldest)
 	if err != nil {
 		return 0, err
 	}

@@ -58,6 +58,8 @@ type Config struct {
 
 	// CommitInterval is how often buffered records are uploaded as an object, unless it is full earlier (produce.commit.interval.ms).
 	CommitInterval time.Duration
+	// PaceProducers gives Java's producers a throttle time that ends shortly before the next object closes (produce.pacing.enable).
+	PaceProducers bool
 	// RowsPerSecond is the cluster's budget of rows, of which each broker has an equal share. Above it the commit
 	// interval grows, up to a second. 0 is no bound.
 	RowsPerSecond int64
@@ -134,6 +136,7 @@ func DefaultConfig() Config {
 		BrokerID:              1,
 		ClusterID:             "cpnode",
 		CommitInterval:        250 * time.Millisecond,
+		PaceProducers:         true,
 		RowsPerSecond:         60_000,
 		MaxMessageBytes:       1<<20 + 12,
 		MaxTimestampAhead:     time.Hour,

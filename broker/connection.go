@@ -34,7 +34,6 @@ type connection struct {
 	firstMembership uint64
 
 	// Only the reader uses these.
-	sender       write.Sender
 	mutedUntil   time.Time           // the write path wants the next request not to be read before
 	upstream     *migration.Producer // nil until a batch is forwarded to the source of a migration; the writer takes its throttle time
 	shares       *share.Connection   // nil before the first request of a share consumer
@@ -57,6 +56,7 @@ type connection struct {
 	failedEpoch     *store.ProducerEpoch // see withholdRetries
 
 	// Any goroutine may use these.
+	sender          write.Sender
 	producers       producerTable
 	openedAt        atomic.Pointer[time.Time]
 	view            atomic.Pointer[cachedView]

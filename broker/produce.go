@@ -296,6 +296,7 @@ func (p *produceCall) respond() kmsg.Response {
 		p.moveByDisconnect()
 	}
 	if p.request.Acks != 0 {
+		p.pace()
 		return p.response
 	}
 	for i := range p.response.Topics {
@@ -310,6 +311,16 @@ func (p *produceCall) respond() kmsg.Response {
 		}
 	}
 	return nil
+}
+
+// pace moves a producer's next requests to the end of the commit interval. Unlike a quota, that mutes no connection. A transactional
+// producer is left alone, because its EndTxn would wait too.
+func (p *produceCall) pace() {
+	isPlain := p.request.TransactionID == nil && len(p.forwarded) == 0
+	if isPlain && p.broker.config.PaceProducers && p.call.needs(clientlib.Pace) {
+		pause := p.broker.writer.Pace(&p.call.conn.sender)
+		p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(pause.Milliseconds()))
+	}
 }
 
 // maxLoggedName is the length of the longest legal topic name; a client may send any.

@@ -10,6 +10,7 @@ import (
 	"github.com/jonboulle/clockwork"
 
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/buffers"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/broker/internal/handover"
 	"github.com/cpnode/cpnode/broker/internal/link"
@@ -71,6 +72,11 @@ func New(plane ControlPlane, objects objectstore.Store, config Config) (*Broker,
 	b.holder = b.newHolder()
 	b.running.Go(func() { b.migrations.Run(b.ctx) })
 	b.running.Go(func() { b.followMetadata(b.ctx) })
+	b.running.Go(func() {
+		for sleep.For(b.ctx, buffers.TrimEvery) == nil {
+			buffers.Trim()
+		}
+	})
 	if b.planeHas.quotas {
 		b.running.Go(func() { b.quotas.Follow(b.ctx, b.plane, b.logger) })
 	}

@@ -49,13 +49,28 @@ func TestFreeBlocksAreBoundedOverAllCapacities(t *testing.T) {
 	require.Greater(t, kept, maxFreeBytes/2)
 }
 
-func TestFreeBlocksAreNotLiveData(t *testing.T) {
-	b := New(200_000)
-	pointer := weak.Make(b.block)
-	b.Release()
+func TestFreeBlocksSurviveCollectionsUntilNobodyNeedsThem(t *testing.T) {
+	var list freeList
+	const usedBytes, unusedBytes = 1 << 20, 2 << 20
+	used := weak.Make(list.putNew(usedBytes))
+	unused := weak.Make(list.putNew(unusedBytes))
+	for range 2 {
+		runtime.GC()
+		require.NotNil(t, unused.Value())
+		list.put(list.take(usedBytes))
+		list.trim()
+	}
 	runtime.GC()
-	require.Nil(t, pointer.Value())
-	require.Len(t, New(200_000).Bytes(), 200_000)
+	require.Nil(t, unused.Value())
+	require.NotNil(t, used.Value())
+	list.trim()
+	require.Zero(t, list.bytes)
+}
+
+func (l *freeList) putNew(capacity int) *block {
+	b := l.take(capacity)
+	l.put(b)
+	return b
 }
 
 func TestReaderNeverReturnsTheBytesOfTheNextUse(t *testing.T) {

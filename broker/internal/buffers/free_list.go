@@ -4,7 +4,7 @@ import (
 	"math/bits"
 	"slices"
 	"sync"
-	"weak"
+	"time"
 )
 
 const (
@@ -28,20 +28,31 @@ func Capacity(size int64) int64 {
 // block is memory that passes from one Buffer to another.
 type block struct{ bytes []byte }
 
-// freeList has the blocks that nobody holds, oldest first. Its pointers are weak, so that free blocks do not count as live data,
-// by which Go sizes the heap, and an idle broker gives them back.
+// freeList has the blocks that nobody holds, oldest first. It keeps them through garbage collections, which a busy broker has many times a
+// second.
 type freeList struct {
 	mu     sync.Mutex
-	blocks []freeBlock
+	blocks []*block
 	bytes  int
-}
-
-type freeBlock struct {
-	pointer  weak.Pointer[block]
-	capacity int
+	stale  int // so many of the oldest blocks have been free since the last trim
 }
 
 var free freeList
+
+// TrimEvery is how often a broker should call Trim.
+const TrimEvery = 5 * time.Second
+
+// Trim drops the free blocks that nobody has needed since its last call, so that an idle broker gives its memory back.
+func Trim() { free.trim() }
+
+func (l *freeList) trim() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.stale > 0 {
+		l.remove(0)
+	}
+	l.stale = len(l.blocks)
+}
 
 // take returns a free block, or else a new one.
 func (l *freeList) take(capacity int) *block {
@@ -55,13 +66,9 @@ func (l *freeList) take(capacity int) *block {
 func (l *freeList) takeNewest(capacity int) *block {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for i := len(l.blocks) - 1; i >= 0; i-- {
-		if l.blocks[i].capacity != capacity {
-			continue
-		}
-		b := l.blocks[i].pointer.Value()
-		l.remove(i)
-		if b != nil {
+	for i, b := range slices.Backward(l.blocks) {
+		if len(b.bytes) == capacity {
+			l.remove(i)
 			return b
 		}
 	}
@@ -73,17 +80,19 @@ func (l *freeList) put(b *block) {
 	if len(b.bytes) > maxFreeBytes {
 		return
 	}
-	pointer := weak.Make(b)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.bytes+len(b.bytes) > maxFreeBytes {
 		l.remove(0)
 	}
-	l.blocks = append(l.blocks, freeBlock{pointer, len(b.bytes)})
+	l.blocks = append(l.blocks, b)
 	l.bytes += len(b.bytes)
 }
 
 func (l *freeList) remove(i int) {
-	l.bytes -= l.blocks[i].capacity
+	if i < l.stale {
+		l.stale--
+	}
+	l.bytes -= len(l.blocks[i].bytes)
 	l.blocks = slices.Delete(l.blocks, i, i+1)
 }

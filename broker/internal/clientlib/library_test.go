@@ -58,7 +58,7 @@ func TestEachLibraryNeedsExactlyItsRules(t *testing.T) {
 	}{
 		"an unknown library":        {named("unheard-of", "1"), transactional, nil},
 		"aiokafka":                  {nameless, &kmsg.MetadataRequest{Version: 5}, nil},
-		"Java":                      {named("apache-kafka-java", "4.4.0"), oldestFind, redirected},
+		"Java":                      {named("apache-kafka-java", "4.4.0"), oldestFind, and(redirected, Pace)},
 		"kafka-python":              {named("kafka-python", "1"), nil, redirected},
 		"franz-go":                  {named("kgo", "1"), nil, franzGo},
 		"librdkafka":                {named("librdkafka", "1"), &kmsg.ProduceRequest{}, and(librdkafka, redirected...)},

@@ -46,6 +46,8 @@ const (
 	ServeNewConnection
 	// ReadAhead goes on reading the socket into memory while the write path holds a producer back.
 	ReadAhead
+	// Pace gives a producer a throttle time that ends shortly before the next object closes.
+	Pace
 
 	// These rules are for transactional producers.
 

@@ -36,17 +36,28 @@ func (r *requestWindow) add(request sentRequest) {
 // showsBacklog reports whether the requests came at once, and the last was still full. A producer that keeps up puts what has
 // accumulated into its first requests, and sends the others as its linger time passes.
 func (r *requestWindow) showsBacklog() bool {
+	return r[len(r)-1].at.Sub(r[0].at) < roundGap && !r.isCaughtUp()
+}
+
+// isCaughtUp reports whether the producer had little left for its last request.
+func (r *requestWindow) isCaughtUp() bool {
 	last := r[len(r)-1]
-	isMuchLarger := func(earlier sentRequest) bool { return earlier.bytes > 2*last.bytes }
-	return last.at.Sub(r[0].at) < roundGap && !slices.ContainsFunc(r[:], isMuchLarger)
+	return slices.ContainsFunc(r[:], func(earlier sentRequest) bool { return earlier.bytes > 2*last.bytes })
 }
 
 // isStalled reports whether the sender probably has to wait for an object before its next request.
 func (s *Sender) isStalled() bool { return s.window[0].lastSerial > s.lastCommitted }
 
-// endRequest closes the open object if more records are not worth waiting for. It needs mu.
-func (w *Writer) endRequest(s *Sender, bytes int, now time.Time) {
-	s.window.add(sentRequest{w.lastSerial, bytes, now})
+// beginRequest closes the open object if a request does not fit into it. Two objects that shared the request would each copy their part,
+// or else keep all of it in memory. It needs mu, as endRequest does.
+func (w *Writer) beginRequest(bytes int) {
+	if o := w.objects.open; o != nil && o.bytes+bytes > objectBytes {
+		w.closeObject(&w.objects)
+	}
+}
+
+// endRequest closes the open object if more records are not worth waiting for.
+func (w *Writer) endRequest(s *Sender) {
 	o := w.objects.open
 	if o == nil {
 		return

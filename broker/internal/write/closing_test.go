@@ -21,7 +21,8 @@ func TestObjectsCloseEarlyOnlyIfFullOrStalled(t *testing.T) {
 		closed   int
 	}{
 		"a request is not split":   {[]request{{0, 6}, {1, 5}}, 1},
-		"unless it is very large":  {[]request{{0, 13}}, 1},
+		"unless it is very large":  {[]request{{0, 17}}, 1},
+		"it does not fit":          {[]request{{0, 6}, {1, 15}}, 2},
 		"its producer has stalled": {[]request{{0, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 1}}, 1},
 		"it may send one more":     {[]request{{0, 4}, {0, 1}, {0, 1}, {0, 1}}, 0},
 		"another one may":          {[]request{{1, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 1}, {0, 1}}, 0},

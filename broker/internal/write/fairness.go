@@ -24,9 +24,17 @@ const (
 
 // countPending counts a batch that was accepted (1), or that has its result (-1). It needs mu.
 func (w *Writer) countPending(b *Batch, change int64) {
+	r := b.request
+	s := r.sender
 	w.pendingBatches.Add(change)
-	b.request.sender.pendingBatches.Add(change)
-	b.request.sender.pendingBytes += int(change) * len(b.Records)
+	s.pendingBatches.Add(change)
+	s.pendingBytes += int(change) * len(b.Records)
+	before := r.pending
+	r.pending += int(change)
+	if before == 0 || r.pending == 0 {
+		s.pendingRequests += int(change)
+		s.mostRequests = max(s.mostRequests, s.pendingRequests)
+	}
 }
 
 // addsToBacklog reports whether a sender must wait for commits. It needs no lock.

@@ -69,8 +69,8 @@ func newInlinePath(config *Config) *inlinePath {
 		path: pathBulk, maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers,
 		interval: min(bulkInterval, config.CommitInterval),
 	}
-	inline.small.refill.arrived = make(chan struct{}, 1)
-	inline.bulk.refill.arrived = make(chan struct{}, 1)
+	inline.small.arrived = make(chan struct{}, 1)
+	inline.bulk.arrived = make(chan struct{}, 1)
 	return inline
 }
 

@@ -21,6 +21,7 @@ type inlineQueue struct {
 	interval   time.Duration // between two commits, unless the bulk queue has a backlog
 
 	compressor compression.Compressor // used only by sendInline
+	arrived    chan struct{}          // signalled when a batch enters the queue
 
 	// These need the writer's mu.
 	buffers []*buffer // not sent yet
@@ -61,7 +62,7 @@ func (w *Writer) inlineBufferFor(q *inlineQueue, b *Batch) *buffer {
 	if !w.fitsLastBuffer(q, b) {
 		q.buffers = append(q.buffers, w.newBuffer(q.path))
 	}
-	wake.One(q.refill.arrived)
+	wake.One(q.arrived)
 	if !q.running {
 		q.running = true
 		go w.sendInline(q)
@@ -116,7 +117,7 @@ func (w *Writer) nextInlineBuffer(q *inlineQueue) *buffer {
 		time.Sleep(wait)
 		w.mu.Lock()
 	}
-	w.awaitRefill(q)
+	w.awaitMore(q)
 	if len(q.buffers) == 0 {
 		q.running = false
 		return nil

@@ -83,7 +83,8 @@ type inlineWriter struct {
 	sender *Sender
 
 	withoutAcks bool
-	timeout     time.Duration // 0 is an hour
+	timeout     time.Duration     // 0 is an hour
+	observe     func([]*produced) // optional; steadyState calls it when it begins to count
 }
 
 func newInlineWriter() *inlineWriter {
@@ -193,7 +194,7 @@ func TestBulkThatTheLogCannotTakeGoesToTheBucket(t *testing.T) {
 	}{
 		"too large for an entry": {1, 1 << 20, 1, nil},
 		"too many":               {bulkBuffers + 10, bulkBytes - 1<<10, 1, nil},
-		"refused":                {32, bulkBytes - 1<<10, 2, ops.Errorf(ops.InlineRefused, "full")},
+		"refused":                {40, bulkBytes - 1<<10, 2, ops.Errorf(ops.InlineRefused, "full")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l := newBulkWriter(0)

@@ -17,11 +17,12 @@ type lane struct {
 	// With maxInFlight objects being uploaded or committed, the open one stays open past its time, until it is full.
 	maxInFlight int
 
-	open       *buffer // nil if no batch is buffered
-	isOverdue  bool    // the time of the open object has ended at the limit
-	inFlight   int
-	lastClosed time.Time
-	lastDone   <-chan struct{} // closed when the object that was closed last has its results
+	open         *buffer   // nil if no batch is buffered
+	closesAt     time.Time // when the time of the open object ends
+	inFlight     int
+	lastClosed   time.Time
+	closedOnTime bool            // the object that was closed last had used up its time
+	lastDone     <-chan struct{} // closed when the object that was closed last has its results
 }
 
 func (w *Writer) laneOf(p path) *lane {
@@ -50,25 +51,23 @@ func (w *Writer) objectFor(l *lane, b *Batch) *buffer {
 func (w *Writer) openObject(l *lane) {
 	o := w.newBuffer(l.path)
 	l.open = o
-	l.isOverdue = false
 	w.startReviews(o)
 	linger := expressLinger
 	if l.path == pathObject {
 		linger = w.linger()
 	}
-	key := o.key // the timer must not keep the records in memory
+	l.closesAt = time.Now().Add(linger)
 	time.AfterFunc(linger, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if l.open != nil && l.open.key == key {
-			l.isOverdue = true
-			w.closeIfOverdue(l)
-		}
+		w.closeIfOverdue(l)
 	})
 }
 
+func (l *lane) isOverdue() bool { return !time.Now().Before(l.closesAt) }
+
 func (w *Writer) closeIfOverdue(l *lane) {
-	if l.open != nil && l.isOverdue && l.inFlight < l.maxInFlight {
+	if l.open != nil && l.isOverdue() && l.inFlight < l.maxInFlight {
 		w.closeObject(l)
 	}
 }
@@ -79,6 +78,7 @@ func (w *Writer) closeObject(l *lane) {
 	o.isClosed = true
 	l.open = nil
 	l.lastClosed = time.Now()
+	l.closedOnTime = l.isOverdue()
 	l.inFlight++
 	previousDone := l.lastDone
 	done := make(chan struct{})

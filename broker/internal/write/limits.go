@@ -6,9 +6,10 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// The limits of one object, which bound the duration of its upload and the size of its log entry.
+// The limits of one object, which bound the duration of its upload and the size of its log entry. It holds a whole request of a producer
+// whose max.request.size is 16 MiB.
 const (
-	objectBytes   = 12 << 20
+	objectBytes   = 16 << 20
 	objectBatches = 5000
 )
 

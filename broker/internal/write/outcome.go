@@ -98,6 +98,7 @@ func (w *Writer) noteResponse(b *Batch, now time.Time) {
 		return
 	}
 	s.lastInline = max(s.lastInline, b.serial)
+	s.pacing.until = time.Time{} // its next request may not need an object either
 	if b.request.heldBack && b.Latency == ops.LatencyInline {
 		w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 	}

@@ -27,6 +27,11 @@ func (r *rate) add(bytes int, now time.Time) {
 	r.high = perSecond > r.limit || (r.high && perSecond >= r.limit/2)
 }
 
+// isHighWith reports whether high is set, or will be once so many bytes are added.
+func (r *rate) isHighWith(bytes int) bool {
+	return r.high || (r.sum+int64(bytes))/rateSeconds > r.limit
+}
+
 // peak is the bytes a second of the busiest two seconds.
 func (r *rate) peak(now time.Time) float64 {
 	r.add(0, now)

@@ -6,10 +6,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
-// request is what the batches of one Produce request share. It never changes.
+// request is what the batches of one Produce request share. Only pending changes.
 type request struct {
 	sender      *Sender
 	arrived     time.Time
@@ -20,6 +21,8 @@ type request struct {
 	tiny        bool // it has at most tinyRequest bytes
 	quiet       bool // its sender adds little to the rate of small batches
 	steady      bool // its sender is quiet, and has been sending for a while
+	patient     bool // its producer is held back, and waits for no response while it can send more: see inline_wait.go
+	pending     int  // its batches without a result
 }
 
 // Add accepts the batches of a request in their order. Each one's Done is called exactly once. The sender's next request must
@@ -40,7 +43,9 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	}
 	r.quiet = w.inline.isQuiet(s, bytes, now)
 	r.steady = r.quiet && s.isSteady(now)
+	r.patient = r.heldBack && !s.bursts && !summary.transactional
 	overloaded := w.uploader.window.isSlow()
+	w.beginRequest(bytes)
 	for _, b := range batches {
 		if validateForCommit(b) != nil {
 			b.Done(errorResult(kerr.InvalidRecord))
@@ -56,7 +61,12 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		}
 		w.accept(b, r)
 	}
-	w.endRequest(s, bytes, now)
+	s.window.add(sentRequest{w.lastSerial, bytes, now})
+	s.notePace(now)
+	w.endRequest(s)
+	if r.heldBack { // even a request that took another path may have been the last that its producer can send
+		wake.One(w.inline.bulk.arrived)
+	}
 	if s.endTurn != nil {
 		s.endTurn()
 		s.endTurn = nil

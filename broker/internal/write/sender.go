@@ -30,6 +30,8 @@ type Sender struct {
 	// pendingBatches counts those without a result, on all paths. It too is read without mu.
 	pendingBatches atomic.Int64
 	pendingBytes   int // of those batches
+	// pendingRequests have such batches. mostRequests is the most that it has had, and so no more than its limit of requests in flight.
+	pendingRequests, mostRequests int
 
 	gone atomic.Bool // the client has closed its connection
 
@@ -40,6 +42,7 @@ type Sender struct {
 	backlogSince time.Time // zero while it keeps up
 
 	trial
+	pacing pacing
 }
 
 // trial is whether a sender is held back, and what it must achieve to stay so.
@@ -147,7 +150,7 @@ func (s *Sender) maxDelay() time.Duration {
 // maybeStartTrial starts a trial if the round that has ended suggests that inline writes would be faster.
 func (w *Writer) maybeStartTrial(s *Sender, r requestSummary, ended *round, now time.Time) {
 	small := !now.Before(s.largeBatchUntil)
-	if r.transactional && small && w.inline.rate.high { // it waits for its records before each EndTxn
+	if r.transactional && small && w.inline.rate.isHighWith(r.bytes) { // it waits for its records before each EndTxn
 		w.startTrial(s, 0, now)
 		return
 	}

@@ -27,8 +27,10 @@ type client struct {
 	linger        time.Duration
 	transactional bool
 	latency       ops.Latency
-	backlog       int // records that are due at the start
-	flushEvery    int // records; it then waits for all of them
+	backlog       int           // records that are due at the start
+	flushEvery    int           // records; it then waits for all of them
+	paced         bool          // it sends nothing during the pause that comes with a response
+	roundTrip     time.Duration // delays its requests after a response
 }
 
 var (
@@ -43,15 +45,23 @@ func (c client) with(change func(*client)) client {
 }
 
 // produced counts what was acknowledged, in records.
-type produced struct{ records, slow atomic.Int64 }
+type produced struct {
+	records, slow atomic.Int64
+	// waited is the sum of the nanoseconds from when each of allRecords was due until its response.
+	allRecords, waited atomic.Int64
+	paused             atomic.Int64 // nanoseconds
+}
 
 // produce runs a client on its own partitions until ctx ends.
 func (l *inlineWriter) produce(ctx context.Context, c client, number int) *produced {
 	var o produced
 	go func() {
-		var inFlight atomic.Int64
+		var inFlight, resumesAt atomic.Int64
 		s, began, sentAt, sent := &Sender{}, time.Now(), time.Now(), 0
 		for sleep.For(ctx, time.Millisecond) == nil {
+			if time.Now().UnixNano() < resumesAt.Load() {
+				continue
+			}
 			due := int(time.Since(began).Seconds()*float64(c.perSecond)) + c.backlog - sent
 			if c.flushEvery > 0 && (due < c.flushEvery || inFlight.Load() > 0) {
 				continue
@@ -63,10 +73,24 @@ func (l *inlineWriter) produce(ctx context.Context, c client, number int) *produ
 			}
 			sentAt = time.Now()
 			inFlight.Add(1)
-			batches := c.request(number, due, &o, func() { inFlight.Add(-1) })
-			for _, b := range batches {
-				sent += int(b.Records.Count())
+			first, records := sent-c.backlog, 0
+			respond := func() {
+				dueAt := began.Add(time.Duration(first+records/2) * time.Second / time.Duration(c.perSecond))
+				o.allRecords.Add(int64(records))
+				o.waited.Add(int64(records) * int64(time.Since(dueAt)))
+				var pause time.Duration
+				if c.paced {
+					pause = l.Pace(s)
+				}
+				o.paused.Add(int64(pause))
+				resumesAt.Store(time.Now().Add(pause + c.roundTrip).UnixNano())
+				inFlight.Add(-1)
 			}
+			batches := c.request(number, due, &o, func() { go respond() }) // the writer's lock is held
+			for _, b := range batches {
+				records += int(b.Records.Count())
+			}
+			sent += records
 			time.Sleep(l.Add(s, batches))
 		}
 	}()
@@ -78,8 +102,15 @@ func (c client) request(number, due int, o *produced, answered func()) []*Batch 
 	batches, began := make([]*Batch, min(due, c.partitions)), time.Now()
 	pending.Store(int64(len(batches)))
 	records := min(due/len(batches), c.batchRecords)
-	content := append(batchtest.Of(1, func(b *kmsg.RecordBatch) { b.ProducerID, b.NumRecords = 7, int32(records) }),
-		make([]byte, records<<10)...)
+	header := batchtest.Of(1, func(b *kmsg.RecordBatch) {
+		b.ProducerID = 7
+		b.NumRecords = int32(records)
+		if c.transactional { // it would be invalid without an epoch
+			b.ProducerEpoch = 0
+			b.FirstSequence = 0
+		}
+	})
+	content := append(header, make([]byte, records<<10)...)
 	for i := range batches {
 		batches[i] = &Batch{Log: ops.LogRef{Partition: int32(number*1000 + i)}, ClientID: fmt.Sprint("client-", number), Topic: "orders",
 			Records: content, Latency: c.latency, Deadline: began.Add(time.Hour),
@@ -118,10 +149,18 @@ func (l *inlineWriter) steadyState(t *testing.T, clients ...client) (perSecond, 
 	}
 	time.Sleep(8 * time.Second)
 	count()
-	time.Sleep(4 * time.Second)
+	outcomes[0].allRecords.Store(0)
+	outcomes[0].waited.Store(0)
+	outcomes[0].paused.Store(0)
+	if l.observe != nil {
+		l.observe(outcomes)
+	}
+	time.Sleep(steadyTime)
 	perSecond, slow = count()
-	return perSecond / 4, slow / perSecond
+	return perSecond / steadyTime.Seconds(), slow / perSecond
 }
+
+const steadyTime = 4 * time.Second
 
 func TestWhoGoesThroughTheLog(t *testing.T) {
 	if testing.Short() {

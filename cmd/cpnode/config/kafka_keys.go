@@ -34,6 +34,8 @@ var kafkaKeys = []Key{
 		"Let this broker leave service, and this node give up the leadership, while it cannot use the object store and others can."},
 	{"produce.commit.interval.ms", false, func(c *Config) value { return millis(&c.Kafka.CommitInterval, 0, 60_000) },
 		"Minimum interval between object uploads, unless an object fills up sooner. Most object stores charge per upload."},
+	{"produce.pacing.enable", false, func(c *Config) value { return boolean(&c.Kafka.PaceProducers) },
+		"Lower the latency of Java's producers with throttle times that move their requests to the end of the commit interval."},
 	{"produce.rows.per.second", false, func(c *Config) value { return count(&c.Kafka.RowsPerSecond, 0, 100_000_000) },
 		"Rows per second for the cluster, in equal shares. A broker above its share lengthens its commit interval, up to 1 s. " +
 			"An object has a row for each of its partitions. 0 never lengthens it."},

@@ -205,9 +205,7 @@ const defaultRaftAddr = "127.0.0.1:7400"
 // With these timeouts, a follower notices a dead leader after one to three times HeartbeatTimeout, and starts an election. They
 // leave room for machines where a disk write occasionally takes 200 ms.
 //
-// Syncing every 50 transactions keeps the state file below twice the size
-// of its content when each transaction changes most pages, and costs no more than syncing every 200 (BenchmarkSyncPoints
-// in package store).
+// Each sync of the state rewrites a page for every busy partition. With one a second, that would be more than the records themselves.
 func DefaultConfig() Config {
 	return Config{
 		RaftAddr: defaultRaftAddr, RaftTLSMode: peer.TLSRequire,
@@ -220,7 +218,7 @@ func DefaultConfig() Config {
 		MaxAppendEntries: 512,
 		TrailingLogs:     32_768, SnapshotThreshold: 32_768, SnapshotInterval: 30 * time.Second, LogMaxBytes: 512 << 20,
 		RaftLogStore: LogStoreWAL,
-		StateSync:    StateSyncInterval, StateSyncInterval: time.Second, StateSyncMaxTransactions: 50,
+		StateSync:    StateSyncInterval, StateSyncInterval: 5 * time.Second, StateSyncMaxTransactions: 250,
 		Now: time.Now, clockResetDelay: 30 * time.Second, pollInterval: time.Second,
 		leaderWait: 500 * time.Millisecond, featureLevel: ops.FeatureLevel,
 	}

@@ -78,7 +78,7 @@ const (
 	inlineDropThreshold = 256 << 10
 	// nearlyDueBytes is the amount of buffered changes from which a sync is no longer postponed. It leaves room for the
 	// next object's records before the store forces one.
-	nearlyDueBytes = 11 << 20
+	nearlyDueBytes = 43 << 20
 )
 
 // entriesPerTransaction is how many buffered entries count as one transaction towards StateSyncMaxTransactions. That

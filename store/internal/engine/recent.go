@@ -28,14 +28,14 @@ const (
 	// minLoad is the lower bound of loadLimit.
 	minLoad = 256 << 10
 	// MaxLoad is the size of the active memtable at which writes wait for a flush.
-	MaxLoad = 32 << 20
+	MaxLoad = 64 << 20
 	// roomPerLoad is the worst-case file growth per byte of load: each small row may dirty its own page.
 	roomPerLoad = 32
 	// deletionLoad is the extra load of a tombstone, which every scan must skip.
 	deletionLoad = 1 << 10
 )
 
-// loadLimit is the load at which the next transaction flushes the active memtable; at half of it a flush is due.
+// loadLimit is the load at which the next transaction flushes the active memtable; at three quarters of it a flush is due.
 // It shrinks with free space: a flush copies every page that it changes, and must fit even if it only deletes.
 func (e *Engine) loadLimit() int {
 	if e.options.MaxBytes == 0 {
@@ -76,7 +76,7 @@ func (e *Engine) view() (*bbolt.Tx, *recent, error) {
 // Buffered reports about how many committed bytes are not yet in the file, and whether a flush is due.
 func (e *Engine) Buffered() (bytes int, due bool) {
 	r := e.recent.Load()
-	return r.bytes[active] + r.bytes[frozen], r.load >= e.loadLimit()/2
+	return r.bytes[active] + r.bytes[frozen], r.load >= e.loadLimit()/4*3
 }
 
 // Freeze freezes the active memtable for WriteFrozen, unless one is frozen already.

@@ -85,15 +85,10 @@ func (r *run) countBills(ctx context.Context, loads []billLoad) (own, theirs map
 		"group in each zone; JSON records; Apache Kafka's consumers set `client.rack`")
 	own, theirs = map[billLoad]billCounts{}, map[billLoad]billCounts{}
 	for _, load := range loads {
-		err := r.onNodes(ctx, inSubnets, func(ctx context.Context, p *peer) (err error) {
-			for _, zone := range zones {
-				err = errors.Join(err, p.proxy(ctx, zone))
-			}
-			if err == nil {
-				own[load], err = p.countBill(ctx, load)
-			}
+		err := r.onBilledNodes(ctx, func(*peer) {}, func(ctx context.Context, p *peer) (err error) {
+			own[load], err = p.countBill(ctx, load)
 			return err
-		}, "--merge.min.age.ms", billMergeAge)
+		})
 		if err != nil {
 			return nil, nil, err
 		}
@@ -101,7 +96,7 @@ func (r *run) countBills(ctx context.Context, loads []billLoad) (own, theirs map
 	if r.kafka == "" {
 		return own, nil, nil
 	}
-	env, err := r.withRacks()
+	env, err := r.wrapJava(rackScript)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,6 +109,22 @@ func (r *run) countBills(ctx context.Context, loads []billLoad) (own, theirs map
 		return nil
 	}, env)
 	return own, theirs, err
+}
+
+// onBilledNodes is onNodes with what countBill needs: a subnet for each zone, and merging under way.
+func (r *run) onBilledNodes(ctx context.Context, adjust func(*peer), m measure) error {
+	prepare := func(p *peer) {
+		inSubnets(p)
+		adjust(p)
+	}
+	return r.onNodes(ctx, prepare, func(ctx context.Context, p *peer) error {
+		for _, zone := range zones {
+			if err := p.proxy(ctx, zone); err != nil {
+				return err
+			}
+		}
+		return m(ctx, p)
+	}, "--merge.min.age.ms", billMergeAge)
 }
 
 func (r *run) compareBills(loads []billLoad, own, theirs map[billLoad]billCounts) {

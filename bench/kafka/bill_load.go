@@ -58,7 +58,7 @@ func inSubnets(p *peer) {
 
 func byName(addr string) string { return strings.ReplaceAll(addr, "127.0.0.1", "localhost") }
 
-// rackScript stands in for java, because the script of --kafka gives all brokers the same settings.
+// rackScript gives each broker of Apache Kafka a zone, and lets it serve consumers there. The script of --kafka gives all the same settings.
 const rackScript = `#!/bin/sh
 for last; do :; done
 case "$*" in *kafka.Kafka*)
@@ -69,11 +69,11 @@ esac
 exec '%s' "$@"
 `
 
-// withRacks returns the environment that gives each broker of Apache Kafka a zone, and lets it serve consumers there.
-func (r *run) withRacks() (env string, _ error) {
+// wrapJava returns the environment in which a script stands in for java. The script has a %s for the path of the real one.
+func (r *run) wrapJava(script string) (env string, _ error) {
 	java, err := exec.LookPath("java")
 	dir := filepath.Join(r.dir, "path")
-	err = errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "java"), fmt.Appendf(nil, rackScript, java), 0o700))
+	err = errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, "java"), fmt.Appendf(nil, script, java), 0o700))
 	return "PATH=" + dir + string(os.PathListSeparator) + os.Getenv("PATH"), err
 }
 

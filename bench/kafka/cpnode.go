@@ -60,21 +60,14 @@ func (r *run) onNodes(ctx context.Context, adjust func(*peer), m measure, flags 
 	return m(ctx, p)
 }
 
-// inTurnsWithBaseline measures this release and the baseline in order and then in reverse, to cancel out drift.
+// inTurnsWithBaseline is versus with a measure for each side.
 func (r *run) inTurnsWithBaseline(ctx context.Context, ours, baseline measure) error {
-	for _, isBaseline := range []bool{false, true, true, false} {
-		var err error
-		switch {
-		case !isBaseline:
-			err = r.onCpnode(ctx, ours)
-		case r.baseline != "":
-			err = r.onNodes(ctx, (*peer).useBaseline, baseline)
+	return r.versus(ctx, func(ctx context.Context, p *peer) error {
+		if p.baseline {
+			return baseline(ctx, p)
 		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+		return ours(ctx, p)
+	})
 }
 
 func (p *peer) useBaseline() {
@@ -183,6 +176,7 @@ func (p *peer) watchNodes() {
 	p.pids, p.stopWatch = pids, func() {
 		cancel()
 		watcher.Wait()
+		p.peakMemory = max(p.peakMemory, peak)
 		if !p.baseline {
 			p.run.peakMemory = max(p.run.peakMemory, peak)
 		}

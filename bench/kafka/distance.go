@@ -20,22 +20,31 @@ func (d *distance) setRoundTrip(roundTrip time.Duration) { d.oneWay.Store(int64(
 func (d *distance) interpose(ctx context.Context, p *peer) error {
 	var proxies []*localcluster.Node
 	for _, n := range p.cluster.Nodes {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		addr, err := d.listen(ctx, p, "127.0.0.1:0", n.RaftAddr)
 		if err != nil {
 			return err
 		}
-		p.onClose(func() { _ = l.Close() })
-		go func() {
-			for near, err := l.Accept(); err == nil; near, err = l.Accept() {
-				go d.connect(ctx, near, n.RaftAddr)
-			}
-		}()
-		proxies = append(proxies, &localcluster.Node{ID: n.ID, RaftAddr: l.Addr().String()})
+		proxies = append(proxies, &localcluster.Node{ID: n.ID, RaftAddr: addr})
 	}
 	for _, n := range p.cluster.Nodes {
 		n.Flags[slices.Index(n.Flags, "--peers")+1] = localcluster.Peers(proxies...)
 	}
 	return nil
+}
+
+// listen starts a proxy that lives as long as the peer, and returns its address.
+func (d *distance) listen(ctx context.Context, p *peer, at, target string) (string, error) {
+	l, err := net.Listen("tcp", at)
+	if err != nil {
+		return "", err
+	}
+	p.onClose(func() { _ = l.Close() })
+	go func() {
+		for near, err := l.Accept(); err == nil; near, err = l.Accept() {
+			go d.connect(ctx, near, target)
+		}
+	}()
+	return l.Addr().String(), nil
 }
 
 func (d *distance) connect(ctx context.Context, near net.Conn, addr string) {

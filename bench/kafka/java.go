@@ -70,8 +70,13 @@ var javaEnv = []string{"_JAVA_OPTIONS=-Xms768m -Xmx768m -Duser.language=en"}
 // javaArguments have the script of --kafka run ProducerPerformance at full speed.
 func (p *peer) javaArguments(topic string, records int64, properties []string) ([]string, error) {
 	// With --record-size the tool spends its time on drawing random bytes.
-	payload, config := filepath.Join(p.dir, "payload"), filepath.Join(p.dir, "producer.config")
-	err := errors.Join(os.WriteFile(payload, []byte(strings.Repeat("x", recordBytes)+"\n"), 0o600),
+	dir, err := os.MkdirTemp(p.dir, "producer-") // several may run at once
+	if err != nil {
+		return nil, err
+	}
+	payload := filepath.Join(dir, "payload")
+	config := filepath.Join(dir, "config")
+	err = errors.Join(os.WriteFile(payload, []byte(strings.Repeat("x", recordBytes)+"\n"), 0o600),
 		os.WriteFile(config, []byte("bootstrap.servers="+strings.Join(p.addrs, ",")+"\n"+strings.Join(properties, "\n")), 0o600))
 	return []string{"tool", "org.apache.kafka.tools.ProducerPerformance",
 		"--topic", topic, "--num-records", fmt.Sprint(records), "--throughput", "-1", "--payload-file", payload, "--command-config", config}, err

@@ -53,12 +53,8 @@ func (t *logTally) turn(ctx context.Context, p *peer) error {
 }
 
 func (t *logTally) count(ctx context.Context, p *peer) error {
-	name := "busy"
-	if p.baseline {
-		name = "baseline-busy"
-	}
 	counted, err := p.count(ctx, func() error {
-		busy, err := p.measure(ctx, name, func() error { return sleep.For(ctx, p.run.length(8*time.Second, time.Second)) })
+		busy, err := p.measure(ctx, "busy", func() error { return sleep.For(ctx, p.run.length(8*time.Second, time.Second)) })
 		t.add(busy)
 		return err
 	})

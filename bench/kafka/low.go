@@ -92,10 +92,7 @@ func (p *peer) lowFlow(
 
 // diskAmplification is NaN if the nodes' directories are in memory, where Linux counts no writes.
 func (f flow) diskAmplification() float64 {
-	var most int64
-	for _, u := range f.used {
-		most = max(most, u.Written)
-	}
+	most := f.mostWritten()
 	if most == 0 {
 		return math.NaN()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,6 +31,8 @@ type peer struct {
 	addrs                            []string
 	pids                             []int
 	topics, partitions, brokersAdded int // created so far
+	// dial, if set, connects the clients of a zone.
+	dial func(ctx context.Context, zone, addr string) (net.Conn, error)
 
 	// The remaining fields are nil for Apache Kafka. The relay has only a bucket and a listener for profiles.
 	cluster    *localcluster.Cluster
@@ -38,6 +41,7 @@ type peer struct {
 	brokers    []*localcluster.Node // without disks
 	pprofAddrs []string             // of processes
 	stopWatch  func()
+	peakMemory int64 // of one process, in bytes; stopWatch sets it
 
 	cleanups []func()
 }
@@ -80,6 +84,9 @@ func clientID(zone string) string {
 // client lives until the peer is closed, at the latest. It waits for new topics, which the
 // brokers of Apache Kafka learn of one after the other.
 func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
+	if p.dial != nil {
+		options = append(options, kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return p.dial(ctx, zone, addr) }))
+	}
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(p.addrs...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
 	if err == nil {
 		p.onClose(c.Close)

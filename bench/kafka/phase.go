@@ -47,6 +47,9 @@ func (p phase) efficiency(records int64) float64 { return ratio(megabytes(record
 
 // measure runs one phase. Its name goes into those of the profiles.
 func (p *peer) measure(ctx context.Context, name string, do func() error) (measured phase, _ error) {
+	if p.baseline {
+		name = "baseline-" + name
+	}
 	saveProfiles, err := p.startProfiles(ctx, name)
 	if err != nil {
 		return measured, err

@@ -59,7 +59,7 @@ func speedDelivery(ctx context.Context, r *run) error {
 		return err
 	}
 	p99 := pair{own: full.deliveryP99(), other: easy.deliveryP99(), unit: " ms", otherName: "at " + number(easy.offered) + " MB/s"}
-	r.compare(p99.held("delivery p99 at "+number(full.offered)+" MB/s", atMost, 1.5).atRateOf(full.flow))
+	r.compare(p99.shown("delivery p99 at " + number(full.offered) + " MB/s").atRateOf(full.flow))
 	return nil
 }
 

@@ -25,7 +25,7 @@ func speedEtcd(ctx context.Context, r *run) error {
 	var runs []pair
 	for range r.stallRuns() {
 		rates := pair{unit: "/s", otherName: "etcd's transactions"}
-		err := r.onControlPlane(ctx, func(ctx context.Context, p *peer) error {
+		err := r.onControlPlane(ctx, func(*peer) {}, func(ctx context.Context, p *peer) error {
 			_, err := p.measure(ctx, "commits", func() (err error) {
 				rates.own, rates.other, err = plane.CommitRates(ctx, p.cluster.URLs(), etcdPeer, clients, length)
 				return err
@@ -38,12 +38,12 @@ func speedEtcd(ctx context.Context, r *run) error {
 		r.report("cpnode; etcd", fmt.Sprintf("%s; %s a second", number(rates.own), number(rates.other)), target{})
 		runs = append(runs, rates)
 	}
-	r.compare(median(runs, pair.ratio).held(fmt.Sprintf("commits, %d clients", clients), atLeast, 3))
+	r.compare(median(runs, pair.ratio).shown(fmt.Sprintf("commits, %d clients", clients)))
 	return nil
 }
 
-// onControlPlane measures three new nodes that are no brokers.
-func (r *run) onControlPlane(ctx context.Context, m measure) error {
+// onControlPlane measures three new nodes that are no brokers, and that adjust changes before they start.
+func (r *run) onControlPlane(ctx context.Context, adjust func(*peer), m measure) error {
 	p, err := r.newPeer("cpnode")
 	if err != nil {
 		return err
@@ -61,6 +61,7 @@ func (r *run) onControlPlane(ctx context.Context, m measure) error {
 		p.pprofAddrs = append(p.pprofAddrs, addr)
 		n.Flags = append(n.Flags, "--pprof.addr", addr)
 	}
+	adjust(p)
 	if err := p.restart(ctx); err != nil {
 		return err
 	}

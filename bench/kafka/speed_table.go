@@ -42,10 +42,17 @@ type pair struct {
 
 func (p pair) ratio() float64 { return ratio(p.own, p.other) }
 
+// shown makes a row without a target.
+func (p pair) shown(figure string) speedRow {
+	return speedRow{figure: figure, measured: number(p.own) + p.unit, against: number(p.other) + p.unit + ": " + p.otherName,
+		ratio: number(p.ratio())}
+}
+
 // held makes a row whose ratio is held to a limit by atMost or atLeast.
 func (p pair) held(figure string, bound func(value, limit float64, unit string) target, limit float64) speedRow {
-	return speedRow{figure: figure, measured: number(p.own) + p.unit, against: number(p.other) + p.unit + ": " + p.otherName,
-		ratio: number(p.ratio()), target: bound(p.ratio(), limit, " times")}
+	row := p.shown(figure)
+	row.target = bound(p.ratio(), limit, " times")
+	return row
 }
 
 // median returns the middle one of several runs, by their ratios.

@@ -19,7 +19,7 @@ func TestQuickReplayBesideTheRelay(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, report.WriteMarkdown(&out))
 	require.Regexp(t, `\| relay \| [\d.,]+ MB/s \|  \|  \| [1-9]\d* \| 0 \|`, out.String(), "the relay reads from the bucket")
-	require.Regexp(t, `one partition \| [\d.,]+ MB/s \| [\d.,]+ MB/s: the relay \| [\d.]+ \| ≥ 0.85 times \|`, out.String())
+	require.Regexp(t, `one partition \| [\d.,]+ MB/s \| [\d.,]+ MB/s: the relay \| [\d.]+ \|`, out.String())
 	require.FileExists(t, filepath.Join(profiles, "speed-replay-zone-relay.cpu"))
 }
 

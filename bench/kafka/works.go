@@ -62,6 +62,15 @@ func CheckoutWorks() *Works {
 		{name: "speed-copy", measure: fromKafka(speedCopy), limit: 6 * time.Minute, extra: true, set: speedSet, needsKafka: true},
 		{name: "speed-etcd", measure: speedEtcd, limit: 10 * time.Minute, extra: true, set: speedSet},
 
+		{name: "versus-latency", measure: versusLatency, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
+		{name: "versus-disk", measure: versusDisk, limit: 6 * time.Minute, extra: true, set: versusSet},
+		{name: "versus-rows", measure: versusRows, limit: 6 * time.Minute, extra: true, set: versusSet},
+		{name: "versus-commits", measure: versusCommits, limit: 6 * time.Minute, extra: true, set: versusSet},
+		{name: "versus-log", measure: versusLog, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
+		{name: "versus-large", measure: versusLarge, limit: 10 * time.Minute, extra: true, set: versusSet, needsKafka: true},
+		{name: "versus-small", measure: versusSmall, limit: 6 * time.Minute, extra: true, set: versusSet},
+		{name: "versus-bill", measure: versusBill, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
+
 		{name: "tables-backlog", measure: tablesBacklog, limit: 15 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-memory", measure: tablesMemory, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-produce", measure: tablesProduce, limit: 4 * time.Minute, extra: true, set: tablesSet},

@@ -226,7 +226,10 @@ linters:
         wire:
           files: ["${base-path}/api/wire/*.go", "!$test"]
           list-mode: lax
-          allow: [github.com/cpnode/cpnode/internal/spelling]
+          allow:
+            - github.com/cpnode/cpnode/api/internal/direct$
+            - github.com/cpnode/cpnode/internal/packedint
+            - github.com/cpnode/cpnode/internal/spelling
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the codec stands alone}
     errcheck:

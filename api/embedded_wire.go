@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"github.com/cpnode/cpnode/access"
+	_ "github.com/cpnode/cpnode/api/internal/direct/commits" // makes package wire faster for commits
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"

@@ -9,8 +9,8 @@ import (
 	"github.com/cpnode/cpnode/internal/packedint"
 )
 
-// Most of the Raft log is the batches of commits, so those have direct code beside the reflection of entry_codec.go. It knows only the usual
-// batch, which has none of the later fields, and leaves all else to the general code. FuzzDirectBatches holds the two against each other.
+// Most of the Raft log is the batches of commits, so those have direct code beside the reflection of entry_codec.go. It knows only the
+// usual batch, which has none of the later fields, and leaves all else to the general code. FuzzDirectBatches compares the two.
 
 var commitBatchesType = reflect.TypeFor[[]CommitBatch]()
 

@@ -4,6 +4,8 @@ import (
 	"math"
 	"reflect"
 	"unicode/utf8"
+
+	"github.com/cpnode/cpnode/api/internal/direct"
 )
 
 // Check holds v, a pointer to a struct that was built in Go, against the bounds in its tags, as Decode does with one that
@@ -64,13 +66,13 @@ func (p *plan) checkText(s string) error {
 }
 
 func (p *plan) checkElements(v reflect.Value) error {
-	var direct *walk
+	var walk *direct.Walk
 	if p.elem.direct != nil {
-		direct = new(walk)
+		walk = new(direct.Walk)
 	}
 	for i := range v.Len() {
-		if direct != nil {
-			if _, isUsual := direct.run(toCheck, p.elem, v.Index(i), nil); isUsual {
+		if walk != nil {
+			if _, isUsual := walk.Run(direct.ToCheck, p.elem.direct, v.Index(i), nil); isUsual {
 				continue
 			}
 		}

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/cpnode/cpnode/api/internal/direct"
 )
 
 // reader takes a body apart, in order. Each value is announced by next and then taken by exactly one of the others;
@@ -39,7 +41,7 @@ type decoder struct {
 	strict   bool
 	raw      bool // the format is MsgpackRaw
 	maxItems int
-	walk     walk
+	walk     direct.Walk
 }
 
 func (d *decoder) reset(f Format, data []byte) {
@@ -78,7 +80,7 @@ func (d *decoder) body(p *plan, v reflect.Value) error {
 
 func (d *decoder) value(p *plan, v reflect.Value) error {
 	if p.direct != nil && d.reader == &d.msgpack {
-		if rest, isUsual := d.walk.run(toDecode, p, v, d.msgpack.data); isUsual {
+		if rest, isUsual := d.walk.Run(direct.ToDecode, p.direct, v, d.msgpack.data); isUsual {
 			d.msgpack.data = rest
 			return nil
 		}

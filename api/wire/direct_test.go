@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api/internal/direct"
+	_ "github.com/cpnode/cpnode/api/internal/direct/commits"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -52,17 +54,17 @@ func addVariants[T any](f *testing.F, usual T) {
 
 func requireSameResults[Direct, General any](t *testing.T, data []byte) {
 	for _, strict := range []bool{true, false} {
-		var direct listOf[Direct]
+		var fast listOf[Direct]
 		var general listOf[General]
 		err := decode(Msgpack, data, &general, strict, Limits{})
-		require.Equal(t, fmt.Sprint(err), fmt.Sprint(decode(Msgpack, data, &direct, strict, Limits{})))
+		require.Equal(t, fmt.Sprint(err), fmt.Sprint(decode(Msgpack, data, &fast, strict, Limits{})))
 		if err != nil {
 			continue
 		}
-		require.Equal(t, fmt.Sprint(general), fmt.Sprint(direct))
-		require.Equal(t, fmt.Sprint(Check(&general)), fmt.Sprint(Check(&direct)))
+		require.Equal(t, fmt.Sprint(general), fmt.Sprint(fast))
+		require.Equal(t, fmt.Sprint(Check(&general)), fmt.Sprint(Check(&fast)))
 		for _, f := range []Format{JSON, Msgpack, MsgpackRaw} {
-			require.Equal(t, fmt.Sprint(Append(f, nil, &general)), fmt.Sprint(Append(f, nil, &direct)))
+			require.Equal(t, fmt.Sprint(Append(f, nil, &general)), fmt.Sprint(Append(f, nil, &fast)))
 		}
 	}
 }
@@ -80,10 +82,10 @@ func TestUsualValuesNeedNoReflection(t *testing.T) {
 	for _, pointer := range []any{new(usualBatch), new(usualResult)} {
 		v := reflect.ValueOf(pointer).Elem()
 		p := planOf(v.Type())
-		data, isUsual := new(walk).run(toAppend, p, v, nil)
+		data, isUsual := new(direct.Walk).Run(direct.ToAppend, p.direct, v, nil)
 		require.True(t, isUsual)
 		decoded := reflect.New(v.Type())
-		left, isUsual := new(walk).run(toDecode, p, decoded.Elem(), data)
+		left, isUsual := new(direct.Walk).Run(direct.ToDecode, p.direct, decoded.Elem(), data)
 		require.True(t, isUsual)
 		require.Empty(t, left)
 		require.Equal(t, pointer, decoded.Interface())

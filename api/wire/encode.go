@@ -4,6 +4,8 @@ import (
 	"encoding"
 	"reflect"
 	"slices"
+
+	"github.com/cpnode/cpnode/api/internal/direct"
 )
 
 // writer appends the parts of a body.
@@ -25,8 +27,8 @@ var writers = [...]writer{JSON: jsonWriter{}, Msgpack: msgpackWriter{}, MsgpackR
 type encoder struct {
 	writer
 	format  Format
-	scratch []byte // the string that is being written
-	walk    *walk  // nil until a value has direct code
+	scratch []byte       // the string that is being written
+	walk    *direct.Walk // nil until a value has direct code
 }
 
 func (e *encoder) value(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
@@ -104,9 +106,9 @@ func (e *encoder) mapping(dst []byte, p *plan, v reflect.Value) ([]byte, error) 
 func (e *encoder) object(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
 	if p.direct != nil && e.format != JSON {
 		if e.walk == nil {
-			e.walk = new(walk)
+			e.walk = new(direct.Walk)
 		}
-		if longer, isUsual := e.walk.run(toAppend, p, v, dst); isUsual {
+		if longer, isUsual := e.walk.Run(direct.ToAppend, p.direct, v, dst); isUsual {
 			return longer, nil
 		}
 	}

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/cpnode/cpnode/api/internal/direct"
 )
 
 // kind is what a value is on the wire.
@@ -49,8 +50,7 @@ type plan struct {
 	fields []field        // of an object that is a struct
 	byName map[string]int // index in fields
 
-	direct    func(*walk, any) // nil for most types: see direct.go
-	usualHead []byte           // begins the value in msgpack if no omitzero field is written
+	direct *direct.Codec // nil for most types
 
 	zero reflect.Value // what a missing or null field becomes: the default, or else the type's zero
 }
@@ -183,9 +183,21 @@ func (p *plan) compileFields() {
 		f.of(zero).Set(f.zero)
 	}
 	p.zero = zero
-	p.direct = directWalks[p.typ]
-	always := slices.DeleteFunc(slices.Clone(p.fields), func(f field) bool { return f.omitZero })
-	p.usualHead = msgpackWriter{}.openObject(nil, len(always))
+	p.compileDirect()
+}
+
+func (p *plan) compileDirect() {
+	visit := direct.VisitorOf(p.typ)
+	if visit == nil {
+		return
+	}
+	var always []direct.Field
+	for _, f := range p.fields {
+		if !f.omitZero {
+			always = append(always, direct.Field{Name: f.encoded[Msgpack], Min: f.min})
+		}
+	}
+	p.direct = &direct.Codec{Visit: visit, Head: msgpackWriter{}.openObject(nil, len(always)), Fields: always}
 }
 
 func (p *plan) addFields(t reflect.Type, index []int) {

@@ -58,7 +58,7 @@ func inSubnets(p *peer) {
 
 func byName(addr string) string { return strings.ReplaceAll(addr, "127.0.0.1", "localhost") }
 
-// rackScript gives each broker of Apache Kafka a zone, and lets it serve consumers there. The script of --kafka gives all the same settings.
+// rackScript gives each broker of Apache Kafka a zone, and lets it serve consumers there. The script of --kafka treats all alike.
 const rackScript = `#!/bin/sh
 for last; do :; done
 case "$*" in *kafka.Kafka*)

@@ -85,7 +85,8 @@ func clientID(zone string) string {
 // brokers of Apache Kafka learn of one after the other.
 func (p *peer) client(zone string, options ...kgo.Opt) (*kgo.Client, error) {
 	if p.dial != nil {
-		options = append(options, kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) { return p.dial(ctx, zone, addr) }))
+		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return p.dial(ctx, zone, addr) }
+		options = append(options, kgo.Dialer(dial))
 	}
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(p.addrs...), kgo.ClientID(clientID(zone)), kgo.UnknownTopicRetries(-1))...)
 	if err == nil {

@@ -103,7 +103,7 @@ func TestNoBacklogOrBurstLingers(t *testing.T) {
 	t.Parallel()
 	// With a commit of 2 ms, and 1 ms for each request, a round takes that much longer than its requests. Lingering would take 25 ms.
 	for _, limit := range []int{1, 2, usualInFlight} {
-		perSecond, _ := commitsOf(t, java.with(func(c *client) { c.inFlight, c.perSecond, c.batchRecords = limit, 1_000_000, 8 }))
+		perSecond, _ := commitsOf(t, client{perSecond: 1_000_000, inFlight: limit, batchRecords: 8, partitions: 1, linger: java.linger})
 		require.GreaterOrEqual(t, perSecond, float64(8*limit*1000/(limit+3)), "%d in flight", limit)
 	}
 	perSecond, _ := commitsOf(t, flushes)

@@ -11,7 +11,7 @@ import (
 )
 
 // wideJava keeps up through the bucket, with five requests for each object.
-var wideJava = java.with(func(c *client) { c.partitions, c.perSecond = 64, 2000 })
+var wideJava = client{perSecond: 2000, inFlight: 5, batchRecords: 16, partitions: 64, linger: java.linger}
 
 // pacedRun is what clients have achieved in simulated time.
 type pacedRun struct {
@@ -53,7 +53,7 @@ func TestNoBacklogOrFlushIsPaced(t *testing.T) {
 		"a backlog":              java.with(func(c *client) { c.perSecond = 3000 }),
 		"a backlog, one request": java.with(func(c *client) { c.inFlight = 1 }).with(viaBucket),
 		"a backlog, the bucket":  java.with(viaBucket),
-		"a wide backlog":         java.with(func(c *client) { c.partitions, c.perSecond = 8, 100_000 }).with(viaBucket),
+		"a wide backlog":         client{perSecond: 100_000, inFlight: 5, batchRecords: 16, partitions: 8}.with(viaBucket),
 		"flushes":                flushes,
 		"flushes, the bucket":    flushes.with(viaBucket),
 		"low latency":            wideJava.with(func(c *client) { c.latency = ops.LatencyLow }),
@@ -66,7 +66,7 @@ func TestADistantProducerIsPacedToArriveInTime(t *testing.T) {
 	t.Parallel()
 	distant := wideJava.with(func(c *client) { c.roundTrip = 60 * time.Millisecond })
 	// The second producer keeps an object open, which a late request would miss.
-	neighbor := java.with(func(c *client) { c.perSecond, c.inFlight = 20, 1000 }).with(viaBucket)
+	neighbor := client{perSecond: 20, inFlight: 1000, batchRecords: 16, partitions: 1}.with(viaBucket)
 	run := runPaced(t, 100*time.Millisecond, true, distant, neighbor)
 	require.Positive(t, run.paused)
 	require.Less(t, run.meanWait, 270*time.Millisecond)

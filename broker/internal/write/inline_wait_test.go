@@ -100,6 +100,9 @@ func TestHeldBackRequestsShareCommits(t *testing.T) {
 }
 
 func TestNoBacklogOrBurstLingers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates several kinds of producer under load")
+	}
 	t.Parallel()
 	// With a commit of 2 ms, and 1 ms for each request, a round takes that much longer than its requests. Lingering would take 25 ms.
 	for _, limit := range []int{1, 2, usualInFlight} {

@@ -48,6 +48,9 @@ func TestPacedRecordsWaitLessForAsManyPuts(t *testing.T) {
 func viaBucket(c *client) { c.latency = ops.LatencyBucket }
 
 func TestNoBacklogOrFlushIsPaced(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates several kinds of producer under load")
+	}
 	t.Parallel()
 	for name, c := range map[string]client{
 		"a backlog":              java.with(func(c *client) { c.perSecond = 3000 }),

@@ -148,7 +148,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
           files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**",
-            "!${base-path}/internal/highwater/**", "!${base-path}/internal/topicadmin/**", "!${base-path}/internal/tables/**", "!$test"]
+            "!${base-path}/internal/highwater/**", "!${base-path}/internal/topicadmin/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
           deny:
@@ -161,12 +161,12 @@ linters:
             - {pkg: github.com/cpnode/cpnode/internal/highwater, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/topicadmin, desc: it is not a leaf}
         tables:
-          files: ["$all", "!${base-path}/internal/tables/**", "!${base-path}/server/**", "!${base-path}/cmd/**", "!${base-path}/jepsen/**",
+          files: ["$all", "!${base-path}/tables/**", "!${base-path}/server/**", "!${base-path}/cmd/**", "!${base-path}/jepsen/**",
             "!${base-path}/test/**", "!${base-path}/bench/**", "!$test"]
           deny:
-            - {pkg: github.com/cpnode/cpnode/internal/tables, desc: only server and the commands know of tables}
+            - {pkg: github.com/cpnode/cpnode/tables, desc: only server and the commands know of tables}
         tableparts:
-          files: ["${base-path}/internal/tables/**", "!$test"]
+          files: ["${base-path}/tables/**", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/broker, desc: it reads topics as a consumer does}
             - {pkg: github.com/cpnode/cpnode/server, desc: it is further up}

@@ -136,6 +136,12 @@ func (o Operations) AlterSharePartitions(ctx context.Context, r *ops.AlterShareP
 	return do[ops.AlterSharePartitionsResponse](ctx, o.by, "alter-share-partitions", r, opts)
 }
 
+// AlterTable renames an Iceberg table, or asks its broker to rewrite it so that each field has one column.
+// It returns `DUPLICATE_RESOURCE` if another table has the name.
+func (o Operations) AlterTable(ctx context.Context, r *ops.AlterTableRequest, opts ...Option) (*ops.AlterTableResponse, error) {
+	return do[ops.AlterTableResponse](ctx, o.by, "alter-table", r, opts)
+}
+
 // BeginCompaction begins a pass over each partition that is due by the leader's clock, and leases it to the caller
 // for 15 s. A pass rewrites a partition of a marked topic from its start. With `pass`, it renews the lease. A pass whose
 // lease has ended is taken over at its `position`, under a new number. Other partitions are left out of the response.
@@ -710,7 +716,7 @@ func (o Operations) RepairDisklessLog(ctx context.Context, r *ops.RepairDiskless
 	return do[ops.RepairDisklessLogResponse](ctx, o.by, "repair-diskless-log", r, opts)
 }
 
-// ReportTable records the `problem` of an Iceberg table, or its `damage`, as describe-table shows them.
+// ReportTable records the `problem` of an Iceberg table, its `damage` or its `split`, as describe-table shows them.
 func (o Operations) ReportTable(ctx context.Context, r *ops.ReportTableRequest, opts ...Option) (*ops.ReportTableResponse, error) {
 	return do[ops.ReportTableResponse](ctx, o.by, "report-table", r, opts)
 }

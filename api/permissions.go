@@ -40,6 +40,8 @@ func tablePermission(req ops.Request) (access.Operation, *ops.DescribeTableReque
 	switch r := req.(type) {
 	case *ops.DescribeTableRequest:
 		return access.Describe, r
+	case *ops.AlterTableRequest:
+		return access.Alter, &ops.DescribeTableRequest{TableID: r.TableID}
 	case *ops.DropTableRequest:
 		return access.Delete, &ops.DescribeTableRequest{TableID: r.TableID}
 	case *ops.UndeleteTableRequest:

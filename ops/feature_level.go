@@ -170,6 +170,9 @@ const GroupACLsLevel = 9
 // TablesLevel is the first feature level at which a topic can be an Iceberg table.
 const TablesLevel = 9
 
+// TableRewritesLevel is the first feature level at which tables can be renamed and rewritten, and new ones keep each field in one column.
+const TableRewritesLevel = 10
+
 // ProducerFilterLevel is the first feature level at which every node can read the state of selected producers.
 const ProducerFilterLevel = 9
 

@@ -373,6 +373,10 @@ func init() {
 		"undelete-table", "Restore a dropped Iceberg table.",
 		TablesLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
+	simpleWrite[AlterTableRequest, TableResult](
+		"alter-table", "Rename an Iceberg table, or have it rewritten.",
+		TableRewritesLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
+		runsWhenFull, leavesObjects, ignoresAges)
 	read[DescribeTableRequest, DescribeTableResponse](
 		"describe-table", "Describe an Iceberg table and its offsets.",
 		TablesLevel, policy.Observers)

@@ -65,7 +65,7 @@ func changeTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs in
 // tableConfig returns the configs of a topic that its table keeps.
 func tableConfig(t *store.Topic) map[string]string {
 	config := map[string]string{}
-	for _, key := range []*topicconfig.Key{topicconfig.TableFormat.Key, topicconfig.TableMaxLagMs.Key, topicconfig.TableRetentionMs.Key} {
+	for _, key := range topicconfig.TableKeys {
 		if value, set := t.Config[key.Name]; set {
 			config[key.Name] = value
 		}
@@ -167,6 +167,9 @@ type CommitTableResponse = TableResult
 
 // ReportTableResponse is the response of report-table.
 type ReportTableResponse = TableResult
+
+// AlterTableResponse is the response of alter-table.
+type AlterTableResponse = TableResult
 
 // DropTableResponse is the response of drop-table.
 type DropTableResponse = TableResult

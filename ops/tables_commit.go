@@ -23,6 +23,7 @@ type CommitTableRequest struct {
 	Ranges      []TableRange      `json:"ranges" default:"[]" doc:"The offsets that the commit adds, by ascending partition."`
 	DropsBefore int64             `json:"drops_before" default:"0" doc:"Unix ms before which the commit drops rows by retention; 0 = none."`
 	Rewinds     bool              `json:"rewinds,omitzero" default:"false" doc:"The commit removes the ranges instead of adding them."`
+	Rewritten   int64             `json:"rewritten,omitzero" min:"0" default:"0" doc:"The requests for a rewrite that this version has served."`
 }
 
 // TableRange is the offsets [From, To) of a partition.
@@ -46,7 +47,12 @@ func (r *CommitTableRequest) Validate(lim Limits) error {
 }
 
 // Begin returns steps that log one entry, or none if the commit is rejected.
-func (r *CommitTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+func (r *CommitTableRequest) Begin(Settings) Steps {
+	if r.Rewritten != 0 {
+		return gate(stepsForRequest(r), TableRewritesLevel, "rewritten")
+	}
+	return stepsForRequest(r)
+}
 
 // withoutAgeChecks rejects a commit that drops rows because of their age.
 func (r *CommitTableRequest) withoutAgeChecks(*Settings) Write {
@@ -137,6 +143,7 @@ func (r *CommitTableRequest) write(tx *store.WriteTx, t store.Table, offsets []s
 	t.Metadata = r.Metadata
 	t.Writer = r.Writer
 	t.Totals = r.Totals
+	t.Rewritten = r.Rewritten
 	t.CommittedAt = nowMs
 	if t.Mark.Version == 0 || r.Rewinds { // the rewound table may need files that the marked version did not
 		t.Mark = markOf(tx, &t, nowMs)

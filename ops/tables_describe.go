@@ -35,6 +35,9 @@ type TableInfo struct {
 	PurgeAt     int64             `json:"purge_at,omitzero" doc:"Only for a dropped table: Unix ms until which it can be restored."`
 	Damage      string            `json:"damage,omitzero" doc:"Files that are lost or damaged."`
 	Problem     string            `json:"problem,omitzero" doc:"Why its broker cannot read it, or cannot add new records."`
+	Split       string            `json:"split,omitzero" doc:"A line for each field whose values lie in several columns, until a rewrite."`
+	Rewrites    int64             `json:"rewrites,omitzero" doc:"The number of requests for a rewrite."`
+	Rewritten   int64             `json:"rewritten,omitzero" doc:"How many of them have been served."`
 }
 
 // tableState takes the row of the table's topic, if that exists.
@@ -60,6 +63,7 @@ func tableInfo(tx *store.ReadTx, id store.TableID, t *store.Table) (TableInfo, e
 		TableID: id, Name: t.Name, TopicID: t.TopicID, TopicName: t.TopicName, State: tableState(t, &topic, exists),
 		Config: map[string]string{}, Version: t.Version, Location: t.Location, Metadata: t.Metadata, CommittedAt: t.CommittedAt,
 		Writer: t.Writer, Totals: t.Totals, PurgeAt: t.PurgeAt, Damage: t.Damage, Folder: t.Folder,
+		Split: t.Split, Rewrites: t.Rewrites, Rewritten: t.Rewritten,
 	}
 	if t.PurgeAt == 0 {
 		info.Problem = t.Problem

@@ -2,18 +2,24 @@ package ops
 
 import "github.com/cpnode/cpnode/store"
 
-// ReportTableRequest records the `problem` of an Iceberg table, or its `damage`, as describe-table shows them.
+// ReportTableRequest records the `problem` of an Iceberg table, its `damage` or its `split`, as describe-table shows them.
 type ReportTableRequest struct {
 	TableID  store.TableID `json:"table_id"`
 	IsDamage bool          `json:"is_damage" default:"false" doc:"The text names files that are lost or damaged."`
 	Text     string        `json:"text" default:"" maxlen:"2048" doc:"Empty once all is well."`
+	IsSplit  bool          `json:"is_split,omitzero" default:"false" doc:"The text names fields whose values lie in several columns."`
 }
 
 // Validate accepts any request.
 func (*ReportTableRequest) Validate(Limits) error { return nil }
 
 // Begin returns steps that log one entry, or none if nothing would change.
-func (r *ReportTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+func (r *ReportTableRequest) Begin(Settings) Steps {
+	if r.IsSplit {
+		return gate(stepsForRequest(r), TableRewritesLevel, "is_split")
+	}
+	return stepsForRequest(r)
+}
 
 func (r *ReportTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, error) {
 	t, exists, err := tx.Table(r.TableID)
@@ -21,8 +27,11 @@ func (r *ReportTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, e
 		return rejectTableChange(ResourceNotFound, noSuchTable), err
 	}
 	text := &t.Problem
-	if r.IsDamage {
+	switch {
+	case r.IsDamage:
 		text = &t.Damage
+	case r.IsSplit:
+		text = &t.Split
 	}
 	if *text == r.Text {
 		return acceptTableChange(nil), nil

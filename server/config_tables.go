@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry/serde"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // Tables configures the Iceberg tables of topics.

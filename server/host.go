@@ -17,13 +17,13 @@ import (
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/internal/schemaid"
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/server/internal/auditlog"
 	"github.com/cpnode/cpnode/server/internal/health"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/server/internal/usage"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // ErrClosed is the Err of a server or broker after Close.

@@ -10,7 +10,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/ownersocket"
-	"github.com/cpnode/cpnode/internal/tables"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // shutdownTimeout is how long Close waits for HTTP requests in progress.

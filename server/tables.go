@@ -9,8 +9,6 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/tables"
-	"github.com/cpnode/cpnode/internal/tables/convert"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -18,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/registry/serde"
 	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // tablePlane is the control plane of a node or of a broker.
@@ -69,16 +68,16 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 	if err != nil {
 		return err
 	}
-	openRegistry := func() *convert.Registry {
+	openRegistry := func() (_ *serde.Client, isOwn bool) {
 		if other != nil {
-			return convert.NewRegistry(other, nil)
+			return other, false
 		}
 		// A broker without the registry's listener can read the schemas all the same.
 		own := h.schemas
 		if own == nil {
 			own = registry.New(registry.Config{Plane: plane, Lineage: lineage, Dial: h.dialKafka, Logger: h.logger})
 		}
-		return convert.NewRegistry(serde.ForHandler(own.Handler(&access.Identity{Kind: access.Node})), plane)
+		return serde.ForHandler(own.Handler(&access.Identity{Kind: access.Node})), true
 	}
 	guard := &tableStoreGuard{nodes: plane, wasHeard: func() bool { return h.health.WasHeard() }}
 	h.onceReady(tables.NewConverter(tables.Config{

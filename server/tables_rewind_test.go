@@ -1,14 +1,15 @@
 package server_test
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/tablerows"
 )
 
 // commit returns the table once it has these values too.
@@ -23,15 +24,15 @@ func (n *tableNode) commit(values ...string) *ops.DescribeTableResponse {
 
 // loseCommits deletes what was written after one version and up to another.
 func (n *tableNode) loseCommits(kept, last *ops.DescribeTableResponse) {
-	folder := n.store.FolderOf(&kept.TableInfo)
+	folder := n.folderOf(kept)
 	var lost []string
-	require.NoError(n, folder.List(n.Context(), func(o objectstore.Object) bool {
-		if origin, _ := iceberg.OriginOf(o.Key); origin.Version > kept.Version && origin.Version <= last.Version {
+	require.NoError(n, folder.List(n.Context(), "", "", func(o objectstore.Object) bool {
+		if version := tablerows.VersionOf(o.Key); version > kept.Version && version <= last.Version {
 			lost = append(lost, o.Key)
 		}
 		return true
 	}))
-	require.NoError(n, folder.Delete(n.Context(), lost))
+	require.NoError(n, errors.Join(folder.Delete(n.Context(), lost)...))
 }
 
 func (n *tableNode) findDamage() {

@@ -22,12 +22,12 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables"
 	"github.com/cpnode/cpnode/test/tablerows"
 )
 
@@ -73,13 +73,17 @@ func (n *tableNode) await(done func(*ops.DescribeTableResponse) bool) (t *ops.De
 	return t
 }
 
+func (n *tableNode) folderOf(t *ops.DescribeTableResponse) *tablerows.Folder {
+	return tablerows.Open(n.store.Objects, t.Folder)
+}
+
 // rows waits until the table has all committed records.
 func (n *tableNode) rows() []tablerows.Row {
 	t := n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > 0 && tables.BacklogOf(t).Records == 0 })
-	folder := n.store.FolderOf(&t.TableInfo)
+	folder := n.folderOf(t)
 	table, err := folder.Load(n.Context(), t.Metadata)
 	require.NoError(n, err)
-	rows, err := tablerows.Read(n.Context(), folder, table.Manifests)
+	rows, err := folder.Rows(n.Context(), table)
 	require.NoError(n, err)
 	require.EqualValues(n, len(rows), t.Totals.Rows)
 	return rows
@@ -325,7 +329,7 @@ func TestARebuiltFileIsNoLongerDamage(t *testing.T) {
 	produce(t, n.Server, "one")
 	n.rows()
 	before := n.await(func(*ops.DescribeTableResponse) bool { return true })
-	require.NoError(t, n.store.FolderOf(&before.TableInfo).Delete(t.Context(), []string{before.Metadata}))
+	require.NoError(t, n.folderOf(before).Delete(t.Context(), []string{before.Metadata})[0])
 	totals, err := runWorker(t, n.Server, "table-sweeper")
 	require.NoError(t, err)
 	require.EqualValues(t, 1, totals["files_damaged"])

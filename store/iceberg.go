@@ -33,6 +33,10 @@ type Table struct {
 	PurgeAt int64
 	// Damage names files that are lost or damaged, and Problem says why new records do not reach the table.
 	Damage, Problem string
+	// Split names the fields whose values lie in several columns, which a rewrite joins.
+	Split string
+	// Rewrites counts the requests for a rewrite, and Rewritten those that the current version has served.
+	Rewrites, Rewritten int64
 }
 
 // TableTotals describe the current snapshot of a table.
@@ -113,6 +117,9 @@ func (tx *WriteTx) PutTable(id TableID, t Table) error {
 	case wasListed && t.PurgeAt != 0:
 		tx.deleteRaw(bucketIcebergNames, []byte(old.Name))
 		tx.deleteRaw(bucketIcebergTopics, old.TopicID[:])
+	case wasListed && t.Name != old.Name:
+		tx.deleteRaw(bucketIcebergNames, []byte(old.Name))
+		tx.putRaw(bucketIcebergNames, []byte(t.Name), id[:])
 	case !wasListed && t.PurgeAt == 0:
 		tx.putRaw(bucketIcebergNames, []byte(t.Name), id[:])
 		tx.putRaw(bucketIcebergTopics, t.TopicID[:], id[:])

@@ -9,8 +9,15 @@ func appendTable(b []byte, t *Table) []byte {
 	b = appendConfig(b, t.Config)
 	b = appendInts(b, t.CreatedAt, t.EnabledAt, t.Version, t.CommittedAt, t.PurgeAt, t.Mark.Version, t.Mark.At)
 	b = appendInts(b, t.Totals.Rows, t.Totals.Files, t.Totals.Bytes, t.Totals.Undecoded)
-	return appendUints(b, t.Mark.Index)
+	b = appendUints(b, t.Mark.Index)
+	if t.hasLevel10Fields() {
+		b = appendInts(appendString(b, t.Split), t.Rewrites, t.Rewritten)
+	}
+	return b
 }
+
+// hasLevel10Fields is false for every row that an earlier release can write, so that such a row keeps its bytes.
+func (t *Table) hasLevel10Fields() bool { return t.Split != "" || t.Rewrites != 0 || t.Rewritten != 0 }
 
 func (t *Table) texts() []*string {
 	return []*string{&t.Name, &t.TopicName, &t.Folder, &t.Location, &t.Metadata, &t.Writer, &t.Mark.Metadata, &t.Damage, &t.Problem}
@@ -32,6 +39,11 @@ func decodeTable(key, payload []byte) (t Table, _ error) {
 	}
 	t.Totals = TableTotals{r.int(), r.int(), r.int(), r.int()}
 	t.Mark.Index = r.uint()
+	if len(r.buf) > 0 {
+		t.Split = r.string()
+		t.Rewrites = r.int()
+		t.Rewritten = r.int()
+	}
 	return t, r.done(bucketIcebergTables, key)
 }
 
@@ -58,13 +70,19 @@ func tableOffsetOfKey(key []byte) values {
 // tableValues decodes a payload of the table iceberg_tables for a dump.
 func tableValues(key, payload []byte) (values, error) {
 	t, err := decodeTable(key, payload)
-	return values{
+	v := values{
 		"name": t.Name, "topic_id": t.TopicID, "topic_name": t.TopicName, "created_at": t.CreatedAt, "enabled_at": t.EnabledAt,
 		"version": t.Version, "location": t.Location, "metadata": t.Metadata, "committed_at": t.CommittedAt, "writer": t.Writer,
 		"rows": t.Totals.Rows, "files": t.Totals.Files, "bytes": t.Totals.Bytes, "undecoded": t.Totals.Undecoded,
 		"mark":   values{"version": t.Mark.Version, "metadata": t.Mark.Metadata, "at": t.Mark.At, "index": t.Mark.Index},
 		"folder": t.Folder, "config": t.Config, "purge_at": t.PurgeAt, "damage": t.Damage, "problem": t.Problem,
-	}, err
+	}
+	if t.hasLevel10Fields() {
+		v["split"] = t.Split
+		v["rewrites"] = t.Rewrites
+		v["rewritten"] = t.Rewritten
+	}
+	return v, err
 }
 
 func tableIDValues(key, payload []byte) (values, error) {

@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/procstat"
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // phase is what the brokers and the bucket did during one measurement.

@@ -8,8 +8,6 @@ import (
 	"strconv"
 	"sync"
 	"time"
-
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
 )
 
 // loadLag is table.max.lag.ms, and is short enough for a phase to have several commits. `--for 15m` gives it its default.
@@ -198,12 +196,17 @@ func tablesFiles(ctx context.Context, r *run) error {
 
 // countAppends counts the snapshots of a metadata file that add rows, and the data files that they add.
 func countAppends(content json.RawMessage) (snapshots, files int, _ error) {
-	metadata, err := iceberg.DecodeMetadata(content)
-	if err != nil {
+	var metadata struct {
+		Snapshots []struct {
+			ID      int64             `json:"snapshot-id"`
+			Summary map[string]string `json:"summary"`
+		} `json:"snapshots"`
+	}
+	if err := json.Unmarshal(content, &metadata); err != nil {
 		return 0, 0, err
 	}
 	for _, s := range metadata.Snapshots {
-		if s.Summary["operation"] != string(iceberg.Append) {
+		if s.Summary["operation"] != "append" {
 			continue
 		}
 		added, err := strconv.Atoi(s.Summary["added-data-files"])

@@ -39,23 +39,39 @@ type Type struct {
 	Kind             Kind
 	Precision, Scale int     // of a Decimal
 	Fields           []Field // of a Struct; a List has its element, and a Map its key and its value
+	// Name is the full name of the record or the message, if the schema has one.
+	Name string
+	// Semantic is what Kafka Connect says that the values mean, such as io.debezium.time.Date.
+	Semantic string
 }
 
 // Field is a part of a Type.
 type Field struct {
 	Name string
 	Type *Type
+	// Aliases are the field's earlier names.
+	Aliases []string
+	// Number identifies a field of Protobuf whatever its name. It is the message's full name, "#", and the field's number.
+	Number string
+	// ColumnID is set in a row that was read from a table.
+	ColumnID int
+	// Plain marks the one field of a value that has no schema.
+	Plain bool
+	// Rest marks a field of the kind JSON, whose object has the members that no other field holds.
+	Rest bool
 }
 
 // Of returns the type of a kind without parameters.
 func Of(kind Kind) *Type { return &Type{Kind: kind} }
 
 // ListOf returns the type of a list.
-func ListOf(element *Type) *Type { return &Type{Kind: List, Fields: []Field{{"element", element}}} }
+func ListOf(element *Type) *Type {
+	return &Type{Kind: List, Fields: []Field{{Name: "element", Type: element}}}
+}
 
 // MapOf returns the type of a map.
 func MapOf(key, value *Type) *Type {
-	return &Type{Kind: Map, Fields: []Field{{"key", key}, {"value", value}}}
+	return &Type{Kind: Map, Fields: []Field{{Name: "key", Type: key}, {Name: "value", Type: value}}}
 }
 
 // Value is a value of some Type. The zero value is null.

@@ -60,6 +60,15 @@ func boolean(name string, properties ...property) Typed[bool] {
 	return declare(Key{Name: name, Kind: Boolean, Default: "false", IsValid: isValid, Rule: "must be true or false"}, parse, properties)
 }
 
+// reference declares a key that names something, and is empty by default.
+func reference(name string, properties ...property) Typed[string] {
+	const maxBytes = 255
+	isValid := func(v string) bool { return len(v) <= maxBytes && v == strings.TrimSpace(v) }
+	rule := fmt.Sprintf("must have at most %d bytes, and no spaces around them", maxBytes)
+	parse := func(v string) (string, error) { return v, nil }
+	return declare(Key{Name: name, Kind: String, IsValid: isValid, Rule: rule}, parse, properties)
+}
+
 // bounds are inclusive.
 type bounds struct{ low, high int64 }
 

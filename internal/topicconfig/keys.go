@@ -16,6 +16,8 @@ const (
 
 	FormatBytes = "bytes"
 	FormatText  = "text"
+	FormatJSON  = "json"
+	FormatRaw   = "raw"
 
 	// ProducerCompression keeps the codec that the producer chose.
 	ProducerCompression = "producer"
@@ -30,6 +32,7 @@ const (
 const (
 	kafkaLevel        = 7
 	tablesLevel       = 9
+	tableColumnsLevel = 10
 	validationLevel   = 10
 	obsoleteKeysLevel = 10
 )
@@ -75,9 +78,16 @@ var (
 // The keys that make a topic an Iceberg table.
 var (
 	TableEnable      = boolean("table.enable", effective, since(tablesLevel))
-	TableFormat      = oneOf("table.format", []string{FormatBytes, FormatText}, effective, since(tablesLevel))
 	TableMaxLagMs    = long("table.max.lag.ms", 300000, between(1000, 43200000), effective, defaultsByBroker, since(tablesLevel))
 	TableRetentionMs = retention("table.retention.ms", effective, since(tablesLevel))
+
+	TableFormat = oneOf("table.format", []string{FormatBytes, FormatText, FormatJSON, FormatRaw},
+		effective, since(tablesLevel), valueSince(FormatJSON, tableColumnsLevel), valueSince(FormatRaw, tableColumnsLevel))
+	TableSubject = reference("table.value.subject", effective, since(tableColumnsLevel))
+	TableMessage = reference("table.value.message", effective, since(tableColumnsLevel))
+
+	// TableKeys are those that a table keeps when its topic is gone.
+	TableKeys = []*Key{TableFormat.Key, TableMaxLagMs.Key, TableRetentionMs.Key, TableSubject.Key, TableMessage.Key}
 )
 
 // SchemaValidation is the pair of keys that makes brokers check the schema ids of one part of each record.

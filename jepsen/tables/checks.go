@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
+	"github.com/cpnode/cpnode/test/tablerows"
 )
 
 // What a run counts.
@@ -77,7 +78,7 @@ func (s *scenario) load(ctx context.Context, t *ops.DescribeTableResponse) versi
 
 // requireFiles takes the error of reading a version, and ends the run if there is one.
 func (s *scenario) requireFiles(t *ops.DescribeTableResponse, err error) {
-	if _, isDamage := errors.AsType[*iceberg.Damage](err); isDamage {
+	if errors.Is(err, objectstore.ErrNotFound) {
 		s.violations.Add(FileGone, "version %d: %s", t.Version, err)
 	}
 	must.Do(err)
@@ -123,8 +124,7 @@ func (s *scenario) awaitSweep(ctx context.Context) {
 		needs = v.needs
 	})
 	maps.DeleteFunc(garbage, func(path string, _ bool) bool {
-		origin, _ := iceberg.OriginOf(path)
-		return needs[path] || origin.Version > t.Version
+		return needs[path] || tablerows.VersionOf(path) > t.Version
 	})
 	s.awaitGone(ctx, garbage)
 	s.Say("  all %d files that version %d does not need were deleted", len(garbage), t.Version)

@@ -22,7 +22,7 @@ var icebergMutations = []mutation.Row{
 		" || t.Mark.Version != r.Version", "", test("./ops", "TestTheMarkOfATableMovesOnlyAfterASweep")},
 	{"table leaves the trash before its time", "ops/tables_sweep.go",
 		" || t.PurgeAt > nowMs", "", test("./ops", "TestADroppedTableGoesThroughTheTrash")},
-	{"table's files above its mark are deleted", "internal/tables/sweep.go",
+	{"table's files above its mark are deleted", "tables/sweep.go",
 		"origin.Version <= s.table.Mark.Version", "origin.Version <= s.table.Mark.Version+1",
-		test("./internal/tables", "TestTheLifeOfATable")},
+		test("./tables", "TestTheLifeOfATable")},
 }

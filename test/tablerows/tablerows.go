@@ -1,4 +1,4 @@
-// Package tablerows reads the rows of an Iceberg table for tests. The Parquet library assembles them, not the code that wrote them.
+// Package tablerows reads an Iceberg table for tests, as an engine does. It shares no code with the package that writes tables.
 package tablerows
 
 import (
@@ -9,37 +9,48 @@ import (
 	"io"
 
 	"github.com/parquet-go/parquet-go"
-
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
 )
 
-// Row has the columns of its file. A struct or a map is a map[string]any, and a list an []any.
+// Row has the values of a row by column. A struct or a map is a map[string]any, and a list an []any.
 type Row = map[string]any
 
-// Read returns the rows of the files in some manifests.
-func Read(ctx context.Context, folder *iceberg.Folder, manifests []iceberg.Manifest) (all []Row, _ error) {
-	for i := range manifests {
-		entries, err := folder.ReadManifest(ctx, &manifests[i])
+// Rows returns the rows of the current snapshot.
+func (f *Folder) Rows(ctx context.Context, m *Metadata) ([]Row, error) {
+	return f.RowsAt(ctx, m, m.Snapshots[len(m.Snapshots)-1])
+}
+
+// RowsAt returns the rows of a snapshot, in the current schema.
+func (f *Folder) RowsAt(ctx context.Context, m *Metadata, s Snapshot) (all []Row, _ error) {
+	files, err := f.filesOf(ctx, s, map[string]bool{})
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		rows, err := f.rowsOf(ctx, file, m.Schema())
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range entries {
-			content, err := folder.Read(ctx, e.File.Path, e.File.Bytes)
-			if err != nil {
-				return nil, err
-			}
-			rows, err := OfFile(content)
-			if err != nil || int64(len(rows)) != e.File.Rows {
-				return nil, errors.Join(err, fmt.Errorf("%s has %d rows, and its manifest says %d", e.File.Path, len(rows), e.File.Rows))
-			}
-			all = append(all, rows...)
-		}
+		all = append(all, rows...)
 	}
 	return all, nil
 }
 
-// OfFile returns the rows of a Parquet file.
-func OfFile(content []byte) (rows []Row, _ error) {
+func (f *Folder) rowsOf(ctx context.Context, file file, schema *Type) ([]Row, error) {
+	content, err := f.Read(ctx, f.pathOf(file.URL))
+	if err != nil {
+		return nil, err
+	}
+	rows, err := decode(content, schema)
+	if err != nil || int64(len(rows)) != file.Rows {
+		return nil, errors.Join(err, fmt.Errorf("%s has %d rows, and its manifest says %d", file.URL, len(rows), file.Rows))
+	}
+	return rows, nil
+}
+
+// OfFile returns the rows of a Parquet file, with the columns that it has.
+func OfFile(content []byte) ([]Row, error) { return decode(content, nil) }
+
+func decode(content []byte, schema *Type) (rows []Row, _ error) {
 	file, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)))
 	if err != nil {
 		return nil, err
@@ -53,6 +64,8 @@ func OfFile(content []byte) (rows []Row, _ error) {
 			return rows, nil
 		case err != nil:
 			return nil, err
+		case schema != nil:
+			row = schema.projectStruct(file.Root(), row)
 		}
 		rows = append(rows, row)
 	}

@@ -6,9 +6,9 @@ import (
 	"path"
 	"strings"
 
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // TableReport is the result for one Iceberg table.
@@ -50,10 +50,10 @@ func (c *Check) checkTable(ctx context.Context, t *ops.TableInfo) (TableReport, 
 		return report, nil
 	}
 	store := tables.Store{Objects: objectstore.WithPrefix(c.Objects, tables.DefaultPrefix+"/"), URL: storeURL}
-	damaged, err := tables.Check(ctx, store.FolderOf(t), t)
+	damaged, err := store.Check(ctx, t)
 	for _, d := range damaged {
 		if c.MaxFindings == 0 || len(report.Damage) < c.MaxFindings {
-			report.Damage = append(report.Damage, d.Error())
+			report.Damage = append(report.Damage, d)
 		}
 	}
 	return report, err

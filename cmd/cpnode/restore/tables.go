@@ -2,7 +2,6 @@ package restore
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -10,11 +9,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/internal/tables"
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables"
 )
 
 const concurrentTables = 16
@@ -60,7 +59,7 @@ func CheckTables(ctx context.Context, dir string, stores TableStores) (found Tab
 	all = slices.DeleteFunc(all, func(t store.Table) bool { return t.Version == 0 || t.PurgeAt != 0 })
 	slices.SortFunc(all, func(a, b store.Table) int { return strings.Compare(a.Name, b.Name) })
 	found.Needed = len(all)
-	failures := make([]error, len(all))
+	findings := make([]TableFinding, len(all))
 	var group errgroup.Group
 	group.SetLimit(concurrentTables)
 	// A store that has failed once is not waited for again for each table.
@@ -68,37 +67,39 @@ func CheckTables(ctx context.Context, dir string, stores TableStores) (found Tab
 	defer stop(nil)
 	for i := range all {
 		group.Go(func() error {
-			failures[i] = stores.check(ctx, &all[i], stop)
+			damage, err := stores.check(ctx, &all[i], stop)
+			findings[i] = TableFinding{all[i].Name, damage != "", damage}
+			if err != nil {
+				findings[i].Reason = err.Error()
+			}
 			return nil
 		})
 	}
-	_ = group.Wait() // the errors are in failures
-	for i, err := range failures {
-		if err != nil {
-			found.Findings = append(found.Findings, TableFinding{all[i].Name, isDamage(err), err.Error()})
+	_ = group.Wait() // the errors are in findings
+	for _, f := range findings {
+		if f.Reason != "" {
+			found.Findings = append(found.Findings, f)
 		}
 	}
 	return found
 }
 
-func isDamage(err error) bool { return errors.As(err, new(*iceberg.Damage)) }
-
-func (s *TableStores) check(ctx context.Context, t *store.Table, stop context.CancelCauseFunc) error {
+func (s *TableStores) check(ctx context.Context, t *store.Table, stop context.CancelCauseFunc) (damage string, _ error) {
 	storeURL := strings.TrimSuffix(t.Location, "/"+t.Folder)
 	objects := s.Own
 	switch {
 	case s.Err != nil:
-		return s.Err
+		return "", s.Err
 	case objects != nil:
 	case strings.HasSuffix(storeURL, tables.DefaultPrefix):
 		objects = objectstore.WithPrefix(s.Objects, tables.DefaultPrefix+"/")
 	default:
-		return fmt.Errorf("it lies in %s: set table.store.url in the file of --config, or in the environment", storeURL)
+		return "", fmt.Errorf("it lies in %s: set table.store.url in the file of --config, or in the environment", storeURL)
 	}
-	err := iceberg.NewFolder(objects, storeURL, t.Folder).CheckMetadata(ctx, t.Metadata)
-	if err == nil || isDamage(err) {
-		return err
+	damage, err := tables.Store{Objects: objects, URL: storeURL}.CheckMetadata(ctx, &ops.TableInfo{Folder: t.Folder, Metadata: t.Metadata})
+	if err == nil {
+		return damage, nil
 	}
 	stop(err)
-	return context.Cause(ctx)
+	return "", context.Cause(ctx)
 }

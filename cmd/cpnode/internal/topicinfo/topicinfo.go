@@ -10,11 +10,11 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // Refused is the error of an item of a response, or nil for NONE.

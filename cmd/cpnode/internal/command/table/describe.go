@@ -14,25 +14,16 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/internal/safetext"
-	"github.com/cpnode/cpnode/internal/tables"
-	"github.com/cpnode/cpnode/internal/tables/columns"
-	"github.com/cpnode/cpnode/internal/tables/iceberg"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // describedTable is the output of table describe.
 type describedTable struct {
 	ops.DescribeTableResponse
-	Columns []tableColumn `json:"columns"`
-}
-
-type tableColumn struct {
-	Name string `json:"name"`
-	Type string `json:"type"`
-	Doc  string `json:"doc,omitzero"`
+	Columns []tables.Column `json:"columns"`
 }
 
 func describeCommand() *cobra.Command {
@@ -48,7 +39,7 @@ do not reach it, or if one of its files is lost or damaged.`,
 		if err != nil {
 			return err
 		}
-		described := &describedTable{*t, []tableColumn{}}
+		described := &describedTable{*t, []tables.Column{}}
 		isListed := t.Version > 0 && t.PurgeAt == 0
 		if isListed {
 			addColumns(ctx, s, described)
@@ -66,30 +57,18 @@ do not reach it, or if one of its files is lost or damaged.`,
 // addColumns loads the table as an engine does. If that fails, it is the table's problem.
 func addColumns(ctx context.Context, s *connection.Session, t *describedTable) {
 	content, err := s.TableMetadata(ctx, t.Name)
-	var metadata *iceberg.Metadata
+	var columns []tables.Column
 	if err == nil {
-		metadata, err = iceberg.DecodeMetadata(content)
+		columns, err = tables.ColumnsOf(content)
 	}
 	switch {
 	case err == nil:
-		t.Columns = flattenColumns("", metadata.Schema().Root)
+		t.Columns = columns
 	case ops.HasCode(err, ops.Unauthorized):
 		output.Warn(s.Cmd, "the columns are left out, because they need the permission read on the topic")
 	default:
 		t.Problem = cmp.Or(t.Problem, fmt.Sprintf("the catalog does not load the table: %v", err))
 	}
-}
-
-// flattenColumns lists the fields of structs under their paths.
-func flattenColumns(prefix string, parent *columns.Column) (all []tableColumn) {
-	for _, c := range parent.Children {
-		if c.Kind == datum.Struct {
-			all = append(all, flattenColumns(prefix+c.Name+".", c)...)
-		} else {
-			all = append(all, tableColumn{prefix + c.Name, c.TypeName(), c.Doc()})
-		}
-	}
-	return all
 }
 
 var tableStateNotes = map[string]string{

@@ -16,9 +16,9 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/tables"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables"
 )
 
 // Command returns `cpnode table`.

@@ -1,0 +1,48 @@
+package ops
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// AlterTableRequest renames an Iceberg table, or asks its broker to rewrite it so that each field has one column.
+// It returns `DUPLICATE_RESOURCE` if another table has the name.
+type AlterTableRequest struct {
+	TableID store.TableID `json:"table_id"`
+	Name    string        `json:"name" default:"" maxlen:"200" doc:"The new name, of lower-case letters, digits and underscores; empty = no change."`
+	Rewrite bool          `json:"rewrite" default:"false" doc:"Increases rewrites by one. The rewrite has ended when rewritten has reached that."`
+}
+
+// Validate requires a name that engines can use.
+func (r *AlterTableRequest) Validate(Limits) error {
+	if strings.Trim(r.Name, "abcdefghijklmnopqrstuvwxyz0123456789_") != "" {
+		return invalid("name", "it may have only lower-case letters, digits and underscores")
+	}
+	return nil
+}
+
+// Begin returns steps that log one entry, or none if nothing would change.
+func (r *AlterTableRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+
+func (r *AlterTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision, error) {
+	t, exists, err := tx.Table(r.TableID)
+	if err != nil || !exists || t.PurgeAt != 0 {
+		return rejectTableChange(ResourceNotFound, noSuchTable), err
+	}
+	renames := r.Name != "" && r.Name != t.Name
+	if !renames && !r.Rewrite {
+		return acceptTableChange(nil), nil
+	}
+	if renames {
+		if _, taken, err := tx.TableByName(r.Name); taken || err != nil {
+			return rejectTableChange(DuplicateResource, fmt.Sprintf("another table is named %s; rename or drop that first", r.Name)), err
+		}
+		t.Name = r.Name
+	}
+	if r.Rewrite {
+		t.Rewrites++
+	}
+	return putTable(r.TableID, t), nil
+}

@@ -1,0 +1,139 @@
+package tables
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/zeebo/xxh3"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/registry/serde"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/convert"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/worker"
+)
+
+const (
+	// listInterval is how soon a broker learns of a new table, and of a broker that has come or gone.
+	listInterval = 2 * time.Second
+	// A data file has maxFileBytes, unless the process has less than eight times as much memory.
+	minFileBytes, maxFileBytes = 8 << 20, 128 << 20
+	// workBytes is what a round or a pass takes beside its files.
+	workBytes = 48 << 20
+)
+
+// Config configures a Converter.
+type Config struct {
+	Plane Plane
+	Store Store
+	// CheckStore returns why no table may be created in Store or moved there, or nil.
+	CheckStore func(context.Context) error
+	// Broker is the name of this process's broker, and Dial connects to it.
+	Broker    string
+	Dial      func() (net.Conn, error)
+	ClusterID func() string
+	Lineage   func() store.Lineage
+	// Produced counts the broker's produce requests.
+	Produced func() uint64
+	// Registry is called once there is a table. isOwn means that the registry is this cluster's.
+	Registry func() (client *serde.Client, isOwn bool)
+	// DefaultMaxLag replaces the default of table.max.lag.ms, unless it is 0.
+	DefaultMaxLag     time.Duration
+	SnapshotRetention time.Duration
+	Logger            *slog.Logger
+	Registerer        prometheus.Registerer
+}
+
+// Converter runs a broker's share of the tables.
+type Converter struct {
+	Config
+	registry  func() *convert.Registry
+	fileBytes int64
+	memory    *semaphore.Weighted
+	cores     *datafile.Cores
+	brokers   atomic.Pointer[[]string]
+	now       func() time.Time
+
+	rows, undecoded, commits, failures, written prometheus.Counter
+}
+
+// NewConverter returns a converter, which does nothing until it is run.
+func NewConverter(config Config) *Converter {
+	c := &Converter{Config: config, now: time.Now}
+	c.registry = sync.OnceValue(c.openRegistry)
+	c.fileBytes = min(max(debug.SetMemoryLimit(-1)/8, minFileBytes), maxFileBytes)
+	c.memory = semaphore.NewWeighted(c.fileBytes + workBytes + workBytes/4) // one large round, and small ones beside it
+	c.cores = datafile.NewCores(runtime.GOMAXPROCS(0), config.Produced)
+	m := worker.Metrics{Prefix: "table", Registerer: config.Registerer}
+	c.rows = m.Counter("rows_total", "Rows that this broker has committed to Iceberg tables.")
+	c.undecoded = m.Counter("undecoded_rows_total", "Those of them that have a reason in _kafka.error.")
+	c.commits = m.Counter("commits_total", "Snapshots that this broker has committed, of new rows or of maintenance.")
+	c.written = m.Counter("written_bytes_total", "Bytes of the data files of new rows that this broker has committed.")
+	c.failures = m.Counter("failures_total", "Conversions and maintenance passes that failed on this broker. They are retried.")
+	return c
+}
+
+func (c *Converter) openRegistry() *convert.Registry {
+	client, isOwn := c.Registry()
+	if isOwn {
+		return convert.NewRegistry(client, c.Plane)
+	}
+	return convert.NewRegistry(client, nil)
+}
+
+// Run keeps a follower for each table until ctx ends.
+func (c *Converter) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	stops := map[store.TableID]context.CancelFunc{}
+	for ; ctx.Err() == nil; _ = sleep.For(ctx, listInterval) {
+		listed, err := list(ctx, c.Plane)
+		if err != nil { // the broker's readiness reports a control plane that is unavailable
+			continue
+		}
+		c.brokers.Store(&listed.Brokers)
+		gone := stops
+		stops = map[store.TableID]context.CancelFunc{}
+		for _, t := range slices.DeleteFunc(listed.Tables, func(t ops.TableInfo) bool { return isDropped(&t) }) {
+			stops[t.TableID] = gone[t.TableID]
+			delete(gone, t.TableID)
+			if stops[t.TableID] == nil {
+				ctx, stop := context.WithCancel(ctx)
+				stops[t.TableID] = stop
+				running.Go(func() { c.newFollower(&t).run(ctx) })
+			}
+		}
+		for _, stop := range gone {
+			stop()
+		}
+	}
+}
+
+// rank returns how many brokers come before this one for a table, or -1 if this one is not in service. All brokers compute the same
+// order, and one that comes or goes changes only its own place.
+func (c *Converter) rank(table store.TableID) int {
+	score := func(broker string) uint64 { return xxh3.HashString(string(table[:]) + broker) }
+	order := slices.SortedFunc(slices.Values(*c.brokers.Load()), func(a, b string) int { return cmp.Compare(score(a), score(b)) })
+	return slices.Index(order, c.Broker)
+}
+
+// withMemory runs work once that many bytes are free. Tables get them in the order in which they asked.
+func (c *Converter) withMemory(ctx context.Context, bytes int64, work func() error) error {
+	if err := c.memory.Acquire(ctx, bytes); err != nil {
+		return err
+	}
+	defer c.memory.Release(bytes)
+	return work()
+}

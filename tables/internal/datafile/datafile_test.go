@@ -1,0 +1,197 @@
+package datafile_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/test/tablerows"
+)
+
+func structOf(fields ...datum.Field) *datum.Type {
+	return &datum.Type{Kind: datum.Struct, Fields: fields}
+}
+
+// drawType uses few names and kinds, so that the types of two draws overlap, conflict and need promotions.
+func drawType(t *rapid.T, depth int) *datum.Type {
+	switch choice := rapid.IntRange(0, 5).Draw(t, "kind"); {
+	case depth == 0 || (depth < 4 && choice < 2):
+		typ := structOf()
+		for _, name := range rapid.SliceOfNDistinct(rapid.SampledFrom([]string{"a", "b", "c"}), 1, 3, rapid.ID).Draw(t, "names") {
+			typ.Fields = append(typ.Fields, datum.Field{Name: name, Type: drawType(t, depth+1)})
+		}
+		return typ
+	case depth < 4 && choice == 2:
+		return datum.ListOf(drawType(t, depth+1))
+	case depth < 4 && choice == 3:
+		return datum.MapOf(datum.Of(datum.String), drawType(t, depth+1))
+	}
+	return datum.Of(rapid.SampledFrom([]datum.Kind{datum.Int, datum.Long, datum.Float, datum.Double, datum.String}).Draw(t, "scalar"))
+}
+
+func drawValue(t *rapid.T, typ *datum.Type) datum.Value {
+	n := rapid.IntRange(-1, 3).Draw(t, "n")
+	var items []datum.Value
+	switch {
+	case n < 0:
+		return datum.Value{}
+	case typ.Kind == datum.Struct:
+		for _, f := range typ.Fields {
+			items = append(items, drawValue(t, f.Type))
+		}
+	case typ.Kind == datum.List || typ.Kind == datum.Map:
+		for i := range n {
+			if typ.Kind == datum.Map {
+				items = append(items, datum.Bytes(fmt.Append(nil, "key", i)))
+			}
+			items = append(items, drawValue(t, typ.Fields[len(typ.Fields)-1].Type))
+		}
+	case typ.Kind == datum.String:
+		return datum.Bytes(fmt.Append(nil, n))
+	case typ.Kind == datum.Float || typ.Kind == datum.Double:
+		return datum.Real(float64(n) / 2)
+	default:
+		return datum.Integer(int64(-n))
+	}
+	return datum.Nested(items)
+}
+
+type typedRow struct {
+	typ    *datum.Type
+	fields []datum.Value
+}
+
+func write(t require.TestingT, schema *columns.Schema, rows []typedRow) ([]byte, datafile.Statistics) {
+	file := datafile.NewFile(datafile.NewLayout(schema))
+	group := file.BeginRowGroup()
+	for i, r := range rows {
+		kafka := datum.Nested(make([]datum.Value, len(r.typ.Fields[columns.Kafka].Type.Fields)))
+		row := datum.Nested(append([]datum.Value{datum.Integer(int64(i % 2)), kafka}, r.fields...))
+		require.True(t, group.Add(r.typ, &row, 0))
+	}
+	_, err := group.Commit()
+	require.NoError(t, err)
+	return closed(t, file)
+}
+
+func closed(t require.TestingT, file *datafile.File) ([]byte, datafile.Statistics) {
+	reader, statistics, err := file.Close()
+	require.NoError(t, err)
+	content, err := io.ReadAll(reader)
+	require.NoError(t, err)
+	return content, statistics
+}
+
+func rowsOf(t require.TestingT, content []byte) []tablerows.Row {
+	rows, err := tablerows.OfFile(content)
+	require.NoError(t, err)
+	return rows
+}
+
+func TestMergedFilesOfEarlierSchemasEqualOneThatWasWrittenAtOnce(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		schema := columns.New()
+		var all []typedRow
+		var files [][]byte
+		for range 3 {
+			typ := drawType(t, 0)
+			rowType := columns.RowType(nil, typ)
+			schema = schema.Evolve(rowType)
+			for range 4 {
+				all = append(all, typedRow{typ: rowType})
+				for _, f := range typ.Fields {
+					all[len(all)-1].fields = append(all[len(all)-1].fields, drawValue(t, f.Type))
+				}
+			}
+			content, _ := write(t, schema, all[len(all)-4:])
+			files = append(files, content)
+		}
+		text, err := json.Marshal(schema)
+		require.NoError(t, err)
+		stored := &columns.Schema{}
+		require.NoError(t, json.Unmarshal(text, stored))
+		require.Equal(t, schema, stored)
+
+		merged := datafile.NewFile(datafile.NewLayout(stored))
+		for _, content := range files {
+			require.NoError(t, merged.Append(content, 4))
+		}
+		content, statistics := closed(t, merged)
+		direct, expected := write(t, schema, all)
+		require.Equal(t, rowsOf(t, direct), rowsOf(t, content))
+		require.Equal(t, expected, statistics)
+	})
+}
+
+func TestFieldsBeyondTheLastColumnAreJSON(t *testing.T) {
+	wide := structOf()
+	var values []datum.Value
+	for i := range columns.MaxColumns - 7 { // the table has nine columns of its own
+		wide.Fields = append(wide.Fields, datum.Field{Name: fmt.Sprint("f", i), Type: datum.Of(datum.Int)})
+		values = append(values, datum.Integer(int64(i)))
+	}
+	typ := columns.RowType(nil, structOf(datum.Field{Name: "after", Type: wide}, datum.Field{Name: "op", Type: datum.Of(datum.String)}))
+	schema := columns.New().Evolve(typ)
+	require.Len(t, schema.Root.Leaves(), columns.MaxColumns)
+	require.Same(t, schema, schema.Evolve(typ))
+	content, _ := write(t, schema, []typedRow{{typ, []datum.Value{datum.Nested(values), datum.Bytes([]byte("c"))}}})
+	row := rowsOf(t, content)[0]
+	require.EqualValues(t, 990, row["after"].(map[string]any)["f990"])
+	require.JSONEq(t, `{"after": {"f991": 991, "f992": 992}, "op": "c"}`, row["_kafka"].(map[string]any)["other_fields"].(string))
+}
+
+func TestBoundsEncloseAllValues(t *testing.T) {
+	price := &datum.Type{Kind: datum.Decimal, Precision: 30, Scale: 2}
+	typ := columns.RowType(nil, structOf(datum.Field{Name: "text", Type: datum.Of(datum.String)}, datum.Field{Name: "price", Type: price}))
+	long := "a" + strings.Repeat("é", 40)
+	_, statistics := write(t, columns.New().Evolve(typ), []typedRow{
+		{typ, []datum.Value{datum.Bytes([]byte(long)), datum.Bytes([]byte{0xff, 0x7f})}},
+		{typ, []datum.Value{{}, datum.Bytes([]byte{0, 0x80})}},
+	})
+	described := statistics.Columns[len(statistics.Columns)-2:]
+	require.Equal(t, long[:31], string(described[0].Lower))
+	require.Equal(t, long[:29]+"ê", string(described[0].Upper))
+	require.EqualValues(t, 1, described[0].Nulls)
+	require.Equal(t, [][]byte{{0xff, 0x7f}, {0, 0x80}}, [][]byte{described[1].Lower, described[1].Upper})
+}
+
+func TestARowThatWouldFillTheMemoryIsRejected(t *testing.T) {
+	element := structOf()
+	for i := range 500 {
+		element.Fields = append(element.Fields, datum.Field{Name: fmt.Sprint("f", i), Type: datum.Of(datum.Int)})
+	}
+	typ := columns.RowType(nil, datum.ListOf(element))
+	group := datafile.NewFile(datafile.NewLayout(columns.New().Evolve(typ))).BeginRowGroup()
+	row := datum.Nested([]datum.Value{{}, {}, datum.Nested(make([]datum.Value, 100_000))})
+	require.False(t, group.Add(typ, &row, 100_000))
+}
+
+func TestNoChangedByteGoesUnnoticedOrPanics(t *testing.T) {
+	typ := columns.RowType(nil, datum.Of(datum.String))
+	schema := columns.New().Evolve(typ)
+	content, _ := write(t, schema, []typedRow{{typ, []datum.Value{datum.Bytes([]byte("precious"))}}})
+	at := strings.Index(string(content), "precious")
+	content = slices.Clone(content)
+	require.NoError(t, datafile.Verify(content))
+	content[at]++
+	require.Error(t, datafile.Verify(content))
+	require.Error(t, datafile.NewFile(datafile.NewLayout(schema)).Append(content, 1))
+	require.Error(t, datafile.Verify(content[:len(content)/2]))
+}
+
+func TestAColumnOfFloatsHasNoBoundsThatWouldHideNaN(t *testing.T) {
+	typ := columns.RowType(nil, datum.Of(datum.Double))
+	rows := []typedRow{{typ, []datum.Value{datum.Real(1)}}, {typ, []datum.Value{datum.Real(math.NaN())}}}
+	_, statistics := write(t, columns.New().Evolve(typ), rows)
+	require.Nil(t, statistics.Columns[len(statistics.Columns)-1].Upper)
+}

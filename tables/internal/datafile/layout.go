@@ -1,0 +1,174 @@
+// Package datafile writes the Parquet files of a table, from rows or from smaller files.
+package datafile
+
+import (
+	"math"
+	"slices"
+
+	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/format"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+)
+
+// Layout is the Parquet form of a schema. It is safe for concurrent use.
+type Layout struct {
+	Schema  *columns.Schema
+	parquet *parquet.Schema
+	root    *node
+	leaves  []*node // by Parquet's column index
+}
+
+// node is a column with its place in Parquet's levels.
+type node struct {
+	*columns.Column
+	parent   *node
+	children []*node
+	path     []string
+	// defined is the definition level of a value that is not null, and repeated the repetition level of a later value in the same list.
+	defined, repeated int
+	leaves            []int // Parquet's indexes of the primitive columns within
+}
+
+// NewLayout returns the layout of a schema.
+func NewLayout(schema *columns.Schema) *Layout {
+	l := &Layout{Schema: schema, root: &node{Column: schema.Root}, parquet: parquet.NewSchema("table", groupOf(schema.Root))}
+	l.leaves = make([]*node, len(l.parquet.Columns()))
+	l.place(l.root)
+	return l
+}
+
+func (l *Layout) place(n *node) {
+	if n.IsLeaf() {
+		leaf, _ := l.parquet.Lookup(n.path...)
+		n.leaves = []int{leaf.ColumnIndex}
+		l.leaves[leaf.ColumnIndex] = n
+	}
+	for i, c := range n.Children {
+		child := &node{Column: c, parent: n, path: slices.Clone(n.path), defined: n.defined + 1, repeated: n.repeated}
+		if n.Kind != datum.Struct { // there is a repeated group in between
+			child.path = append(child.path, map[datum.Kind]string{datum.List: "list", datum.Map: "key_value"}[n.Kind])
+			child.repeated++
+			if isRequiredKey := n.Kind == datum.Map && i == 0; !isRequiredKey {
+				child.defined++
+			}
+		}
+		child.path = append(child.path, c.Name)
+		l.place(child)
+		n.children = append(n.children, child)
+		n.leaves = append(n.leaves, child.leaves...)
+	}
+}
+
+func groupOf(c *columns.Column) parquet.Node {
+	group := parquet.Group{}
+	for _, child := range c.Children {
+		group[child.Name] = optional(child)
+	}
+	return group
+}
+
+func optional(c *columns.Column) parquet.Node {
+	return parquet.Optional(parquet.FieldID(nodeOf(c), c.ID))
+}
+
+func nodeOf(c *columns.Column) parquet.Node {
+	switch c.Kind {
+	case datum.Struct:
+		return groupOf(c)
+	case datum.List:
+		return parquet.List(optional(c.Children[0]))
+	case datum.Map:
+		return parquet.Map(parquet.FieldID(nodeOf(c.Children[0]), c.Children[0].ID), optional(c.Children[1]))
+	}
+	// Every engine reads the plain encoding on its fastest path, and zstd finds what a dictionary would.
+	return parquet.Encoded(primitiveOf(c), &parquet.Plain)
+}
+
+// unannotated is a type without a logical type. Spark cannot read an annotated int once its column has been promoted to long.
+type unannotated struct{ parquet.Type }
+
+func (unannotated) LogicalType() *format.LogicalType { return nil }
+
+func primitiveOf(c *columns.Column) parquet.Node {
+	switch c.Kind {
+	case datum.Boolean:
+		return parquet.Leaf(parquet.BooleanType)
+	case datum.Int:
+		return parquet.Leaf(unannotated{parquet.Int32Type})
+	case datum.Long:
+		return parquet.Leaf(parquet.Int64Type)
+	case datum.Float:
+		return parquet.Leaf(parquet.FloatType)
+	case datum.Double:
+		return parquet.Leaf(parquet.DoubleType)
+	case datum.Date:
+		return parquet.Date()
+	case datum.Timestamp, datum.TimestampTZ:
+		return parquet.TimestampAdjusted(parquet.Microsecond, c.Kind == datum.TimestampTZ)
+	case datum.Decimal:
+		return parquet.Decimal(c.Scale, c.Precision, decimalType(c.Precision))
+	case datum.String, datum.JSON:
+		return parquet.String()
+	}
+	return parquet.Leaf(parquet.ByteArrayType)
+}
+
+// Iceberg prescribes how a decimal is stored: in 32 bits, in 64 bits, or in as few bytes as its precision allows.
+const maxInt32Digits, maxInt64Digits = 9, 18
+
+func decimalType(precision int) parquet.Type {
+	switch {
+	case precision <= maxInt32Digits:
+		return parquet.Int32Type
+	case precision <= maxInt64Digits:
+		return parquet.Int64Type
+	}
+	return parquet.FixedLenByteArrayType(decimalBytes(precision))
+}
+
+func decimalBytes(precision int) int {
+	return int(math.Ceil((float64(precision)*math.Log2(10) + 1) / 8))
+}
+
+// valueOf returns a value that is not null as a primitive column stores it.
+func (n *node) valueOf(v *datum.Value) parquet.Value {
+	switch n.Kind {
+	case datum.Boolean:
+		return parquet.BooleanValue(v.Int != 0)
+	case datum.Int, datum.Date:
+		return parquet.Int32Value(int32(v.Int))
+	case datum.Long, datum.Timestamp, datum.TimestampTZ:
+		return parquet.Int64Value(v.Int)
+	case datum.Float:
+		return parquet.FloatValue(float32(v.Float64()))
+	case datum.Double:
+		return parquet.DoubleValue(v.Float64())
+	case datum.Decimal:
+		return n.decimalOf(v.Bytes)
+	}
+	return parquet.ByteArrayValue(v.Bytes)
+}
+
+// decimalOf takes a number that fits the precision, in any number of bytes.
+func (n *node) decimalOf(unscaled []byte) parquet.Value {
+	var sign int64
+	if len(unscaled) > 0 && unscaled[0] >= 0x80 {
+		sign = -1
+	}
+	if n.Precision > maxInt64Digits {
+		fixed := slices.Repeat([]byte{byte(sign)}, decimalBytes(n.Precision))
+		kept := min(len(fixed), len(unscaled))
+		copy(fixed[len(fixed)-kept:], unscaled[len(unscaled)-kept:])
+		return parquet.FixedLenByteArrayValue(fixed)
+	}
+	number := sign
+	for _, b := range unscaled {
+		number = number<<8 | int64(b)
+	}
+	if n.Precision <= maxInt32Digits {
+		return parquet.Int32Value(int32(number))
+	}
+	return parquet.Int64Value(number)
+}

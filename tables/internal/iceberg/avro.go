@@ -1,0 +1,138 @@
+package iceberg
+
+import (
+	"bytes"
+	"compress/flate"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
+
+	"github.com/cpnode/cpnode/tables/internal/columns"
+)
+
+// This file has the Avro schemas of manifests and manifest lists. The names and ids are those of Iceberg's specification.
+
+func field(id int, name, typ string) string {
+	return fmt.Sprintf(`{"name":%q,"type":%s,"field-id":%d}`, name, typ, id)
+}
+
+func optional(id int, name, typ string) string {
+	return fmt.Sprintf(`{"name":%q,"type":["null",%s],"default":null,"field-id":%d}`, name, typ, id)
+}
+
+func record(name string, fields ...string) string {
+	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[%s]}`, name, strings.Join(fields, ","))
+}
+
+func listOf(elementID int, typ string) string {
+	return fmt.Sprintf(`{"type":"array","items":%s,"element-id":%d}`, typ, elementID)
+}
+
+// byColumn is a map from column ids. Avro's own maps have only strings as keys.
+func byColumn(keyID, valueID int, typ string) string {
+	entry := record(fmt.Sprintf("k%d_v%d", keyID, valueID), field(keyID, "key", avroInt), field(valueID, "value", typ))
+	return fmt.Sprintf(`{"type":"array","logicalType":"map","items":%s}`, entry)
+}
+
+const (
+	avroBool, avroInt, avroLong = `"boolean"`, `"int"`, `"long"`
+	avroString, avroBytes       = `"string"`, `"bytes"`
+	avroDate                    = `{"type":"int","logicalType":"date"}`
+
+	partitionFieldID = 1000
+)
+
+var entrySchema = newSchema(func() string {
+	return record("manifest_entry",
+		field(0, "status", avroInt),
+		optional(1, "snapshot_id", avroLong),
+		optional(3, "sequence_number", avroLong),
+		optional(4, "file_sequence_number", avroLong),
+		field(2, "data_file", record("r2",
+			field(134, "content", avroInt),
+			field(100, "file_path", avroString),
+			field(101, "file_format", avroString),
+			field(102, "partition", record("r102", optional(partitionFieldID, columns.PartitionField, avroDate))),
+			field(103, "record_count", avroLong),
+			field(104, "file_size_in_bytes", avroLong),
+			optional(109, "value_counts", byColumn(119, 120, avroLong)),
+			optional(110, "null_value_counts", byColumn(121, 122, avroLong)),
+			optional(125, "lower_bounds", byColumn(126, 127, avroBytes)),
+			optional(128, "upper_bounds", byColumn(129, 130, avroBytes)),
+			optional(132, "split_offsets", listOf(133, avroLong)),
+		)))
+})
+
+var manifestSchema = newSchema(func() string {
+	return record("manifest_file",
+		field(500, "manifest_path", avroString),
+		field(501, "manifest_length", avroLong),
+		field(502, "partition_spec_id", avroInt),
+		field(517, "content", avroInt),
+		field(515, "sequence_number", avroLong),
+		field(516, "min_sequence_number", avroLong),
+		field(503, "added_snapshot_id", avroLong),
+		field(504, "added_files_count", avroInt),
+		field(505, "existing_files_count", avroInt),
+		field(506, "deleted_files_count", avroInt),
+		field(512, "added_rows_count", avroLong),
+		field(513, "existing_rows_count", avroLong),
+		field(514, "deleted_rows_count", avroLong),
+		optional(507, "partitions", listOf(508, record("r508",
+			field(509, "contains_null", avroBool),
+			optional(518, "contains_nan", avroBool),
+			optional(510, "lower_bound", avroBytes),
+			optional(511, "upper_bound", avroBytes),
+		))))
+})
+
+// avroSchema is parsed at its first use, so that a process without tables does not pay for it.
+type avroSchema func() (text string, parsed *avro.Schema)
+
+func newSchema(build func() string) avroSchema {
+	return sync.OnceValues(func() (string, *avro.Schema) {
+		text := build()
+		return text, avro.MustParse(text)
+	})
+}
+
+func encodeAll[T any](schema avroSchema, header map[string][]byte, items []T) ([]byte, error) {
+	var content bytes.Buffer
+	text, parsed := schema()
+	header["format-version"] = []byte("2")
+	codec := ocf.DeflateCodec(flate.BestSpeed)
+	w, err := ocf.NewWriter(&content, parsed, ocf.WithSchema(text), ocf.WithMetadata(header), ocf.WithCodec(codec))
+	if err != nil {
+		return nil, err
+	}
+	for i := range items {
+		if err := w.Encode(&items[i]); err != nil {
+			return nil, err
+		}
+	}
+	err = w.Close()
+	return content.Bytes(), err
+}
+
+func decodeAll[T any](content []byte) (header map[string][]byte, items []T, err error) {
+	r, err := ocf.NewReader(bytes.NewReader(content))
+	if err != nil {
+		return nil, nil, err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	for {
+		var item T
+		switch err := r.Decode(&item); {
+		case errors.Is(err, io.EOF):
+			return r.Metadata(), items, nil
+		case err != nil:
+			return nil, nil, err
+		}
+		items = append(items, item)
+	}
+}

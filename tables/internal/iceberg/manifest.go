@@ -1,0 +1,202 @@
+package iceberg
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+)
+
+// Entry is a data file in a manifest.
+type Entry struct {
+	Status             int32    `avro:"status"`
+	SnapshotID         int64    `avro:"snapshot_id"` // of the snapshot that added the file; 0 until it is committed
+	SequenceNumber     int64    `avro:"sequence_number"`
+	FileSequenceNumber int64    `avro:"file_sequence_number"`
+	File               DataFile `avro:"data_file"`
+}
+
+// The values of Entry.Status.
+const statusExisting, statusAdded = 0, 1
+
+// DataFile describes a Parquet file.
+type DataFile struct {
+	Content   int32  `avro:"content"`
+	Path      string `avro:"file_path"` // a URL in the manifest, and a path within the folder in memory
+	Format    string `avro:"file_format"`
+	Partition struct {
+		Day Day `avro:"_timestamp_day"`
+	} `avro:"partition"`
+	Rows         int64                `avro:"record_count"`
+	Bytes        int64                `avro:"file_size_in_bytes"`
+	ValueCounts  []columnStat[int64]  `avro:"value_counts"`
+	NullCounts   []columnStat[int64]  `avro:"null_value_counts"`
+	LowerBounds  []columnStat[[]byte] `avro:"lower_bounds"`
+	UpperBounds  []columnStat[[]byte] `avro:"upper_bounds"`
+	SplitOffsets []int64              `avro:"split_offsets"`
+}
+
+type columnStat[T any] struct {
+	ID    int32 `avro:"key"`
+	Value T     `avro:"value"`
+}
+
+// OpenFile is a *datafile.File. With that type in a method of Folder, every package that imports the server would compile
+// Parquet's generic types again.
+type OpenFile interface {
+	Close() (*io.SectionReader, datafile.Statistics, error)
+}
+
+// WriteDataFile ends a Parquet file and stores it. It returns its entry for a commit.
+func (f *Folder) WriteDataFile(ctx context.Context, path string, day Day, file OpenFile) (Entry, error) {
+	content, statistics, err := file.Close()
+	if err != nil {
+		return Entry{}, err
+	}
+	d := DataFile{Path: path, Format: "PARQUET", Rows: statistics.Rows, Bytes: content.Size(), SplitOffsets: statistics.SplitOffsets}
+	d.Partition.Day = day
+	for _, c := range statistics.Columns {
+		id := int32(c.ID)
+		d.ValueCounts = append(d.ValueCounts, columnStat[int64]{id, c.Values})
+		d.NullCounts = append(d.NullCounts, columnStat[int64]{id, c.Nulls})
+		if c.Lower != nil && c.Upper != nil {
+			d.LowerBounds = append(d.LowerBounds, columnStat[[]byte]{id, c.Lower})
+			d.UpperBounds = append(d.UpperBounds, columnStat[[]byte]{id, c.Upper})
+		}
+	}
+	return Entry{File: d}, f.Write(ctx, path, content)
+}
+
+// Manifest is an item of a manifest list.
+type Manifest struct {
+	URL               string             `avro:"manifest_path"`
+	Bytes             int64              `avro:"manifest_length"`
+	SpecID            int32              `avro:"partition_spec_id"`
+	Content           int32              `avro:"content"`
+	SequenceNumber    int64              `avro:"sequence_number"`
+	MinSequenceNumber int64              `avro:"min_sequence_number"`
+	SnapshotID        int64              `avro:"added_snapshot_id"`
+	AddedFiles        int32              `avro:"added_files_count"`
+	ExistingFiles     int32              `avro:"existing_files_count"`
+	DeletedFiles      int32              `avro:"deleted_files_count"`
+	AddedRows         int64              `avro:"added_rows_count"`
+	ExistingRows      int64              `avro:"existing_rows_count"`
+	DeletedRows       int64              `avro:"deleted_rows_count"`
+	Partitions        []partitionSummary `avro:"partitions"`
+}
+
+type partitionSummary struct {
+	ContainsNull bool   `avro:"contains_null"`
+	ContainsNaN  bool   `avro:"contains_nan"`
+	Lower        []byte `avro:"lower_bound"`
+	Upper        []byte `avro:"upper_bound"`
+}
+
+// Files returns the number of its entries.
+func (m *Manifest) Files() int { return int(m.AddedFiles + m.ExistingFiles) }
+
+// IsOpen reports whether maintenance has yet to look at its files. The others are settled.
+func (m *Manifest) IsOpen() bool { return strings.HasSuffix(m.URL, openSuffix) }
+
+// Days returns the first and the last day of its files.
+func (m *Manifest) Days() (first, last Day) {
+	return Day(binary.LittleEndian.Uint32(m.Partitions[0].Lower)), Day(binary.LittleEndian.Uint32(m.Partitions[0].Upper))
+}
+
+// HasMoved reports whether a manifest names the folder by another URL than it has now.
+func (f *Folder) HasMoved(m *Manifest) bool { return !strings.HasPrefix(m.URL, f.URL+"/") }
+
+// PathOf returns the path of a manifest.
+func (f *Folder) PathOf(m *Manifest) string { return f.pathOf(m.URL) }
+
+// describeManifest returns the list's item for a manifest with at least one entry.
+func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry) Manifest {
+	m := Manifest{URL: url, Bytes: int64(size), SnapshotID: snapshot.ID, SequenceNumber: snapshot.SequenceNumber}
+	m.MinSequenceNumber = snapshot.SequenceNumber
+	first := entries[0].File.Partition.Day
+	last := first
+	for i := range entries {
+		e := &entries[i]
+		first = min(first, e.File.Partition.Day)
+		last = max(last, e.File.Partition.Day)
+		m.MinSequenceNumber = min(m.MinSequenceNumber, e.SequenceNumber)
+		if e.Status == statusAdded {
+			m.AddedFiles++
+			m.AddedRows += e.File.Rows
+		} else {
+			m.ExistingFiles++
+			m.ExistingRows += e.File.Rows
+		}
+	}
+	bound := func(day Day) []byte { return binary.LittleEndian.AppendUint32(nil, uint32(day)) }
+	m.Partitions = []partitionSummary{{Lower: bound(first), Upper: bound(last)}}
+	return m
+}
+
+// ReadManifest returns the entries of a manifest, or a *Damage.
+func (f *Folder) ReadManifest(ctx context.Context, m *Manifest) ([]Entry, error) {
+	entries, _, err := f.readManifest(ctx, f.PathOf(m))
+	if err == nil && len(entries) != m.Files() {
+		return nil, &Damage{f.PathOf(m), fmt.Errorf("it has %d files instead of %d", len(entries), m.Files())}
+	}
+	return entries, err
+}
+
+func (f *Folder) readManifest(ctx context.Context, path string) (_ []Entry, size int, _ error) {
+	content, err := f.Read(ctx, path, 0)
+	if err != nil {
+		return nil, 0, err
+	}
+	_, entries, err := decodeAll[Entry](content)
+	for i := range entries {
+		file := &entries[i].File
+		file.Path = f.pathOf(file.Path)
+		if _, isOwn := OriginOf(file.Path); !isOwn {
+			err = errors.New("it names a file outside the table")
+		}
+	}
+	if err != nil || len(entries) == 0 {
+		return nil, 0, &Damage{path, errors.Join(err, errors.New("it lists no files"))}
+	}
+	return entries, len(content), nil
+}
+
+// ReadList returns the manifests of a snapshot, or a *Damage.
+func (f *Folder) ReadList(ctx context.Context, s *Snapshot) ([]Manifest, error) {
+	_, manifests, err := f.readList(ctx, f.ListPath(s))
+	return manifests, err
+}
+
+// ListPath returns the path of a snapshot's manifest list.
+func (f *Folder) ListPath(s *Snapshot) string { return f.pathOf(s.ManifestList) }
+
+// The keys that cpnode adds to the header of a manifest list: the table's metadata with only that snapshot, from which a lost metadata
+// file is replaced, and the number of manifests, which shows a list that was cut short.
+const (
+	metadataKey = "cpnode.metadata"
+	countKey    = "cpnode.manifests"
+)
+
+func (f *Folder) readList(ctx context.Context, path string) (metadata []byte, _ []Manifest, _ error) {
+	content, err := f.Read(ctx, path, 0)
+	if err != nil {
+		return nil, nil, err
+	}
+	header, manifests, err := decodeAll[Manifest](content)
+	if err == nil && string(header[countKey]) != fmt.Sprint(len(manifests)) {
+		err = errors.New("it lacks manifests")
+	}
+	for _, m := range manifests {
+		if len(m.Partitions) != 1 || len(m.Partitions[0].Lower) != 4 || len(m.Partitions[0].Upper) != 4 {
+			err = errors.New("a manifest has no range of days")
+		}
+	}
+	if err != nil {
+		return nil, nil, &Damage{path, err}
+	}
+	return header[metadataKey], manifests, nil
+}

@@ -1,0 +1,128 @@
+package iceberg
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+)
+
+// Metadata is what varies in a table's metadata file. It is never changed.
+type Metadata struct {
+	UUID      string            `json:"table-uuid"`
+	Location  string            `json:"location"`
+	Schemas   []*columns.Schema `json:"schemas"`   // the current one is last
+	Snapshots []Snapshot        `json:"snapshots"` // likewise
+	// ManifestPaths are those of the current snapshot. Engines ignore this member, from which a lost manifest list is rebuilt.
+	ManifestPaths []string `json:"cpnode-manifests"`
+	// Progress lets the table go back to this version. Engines ignore it too. It is nil if the topic was deleted.
+	Progress *Progress `json:"cpnode-progress"`
+}
+
+// Progress is what the state says of a version.
+type Progress struct {
+	Offsets []int64           `json:"offsets"` // by partition
+	Totals  store.TableTotals `json:"totals"`
+}
+
+// OffsetOf returns 0 for a partition that was added later.
+func (p *Progress) OffsetOf(partition int) int64 {
+	if partition >= len(p.Offsets) {
+		return 0
+	}
+	return p.Offsets[partition]
+}
+
+// Snapshot is the state of a table after one commit.
+type Snapshot struct {
+	ID             int64             `json:"snapshot-id"`
+	ParentID       int64             `json:"parent-snapshot-id,omitempty"`
+	SequenceNumber int64             `json:"sequence-number"`
+	TimestampMs    int64             `json:"timestamp-ms"`
+	ManifestList   string            `json:"manifest-list"`
+	Summary        map[string]string `json:"summary"`
+	SchemaID       int               `json:"schema-id"`
+}
+
+// Operation is what a snapshot has done to the rows.
+type Operation string
+
+// The operations. Engines that follow a table read only the files of an Append.
+const (
+	Append  Operation = "append"
+	Replace Operation = "replace" // the same rows, in other files
+	Delete  Operation = "delete"
+)
+
+// Schema returns the current schema.
+func (m *Metadata) Schema() *columns.Schema { return m.Schemas[len(m.Schemas)-1] }
+
+// Current returns the current snapshot.
+func (m *Metadata) Current() *Snapshot { return &m.Snapshots[len(m.Snapshots)-1] }
+
+var partitionFields = fmt.Sprintf(`[{"name":%q,"transform":"day","source-id":%d,"field-id":%d}]`,
+	columns.PartitionField, columns.TimestampID, partitionFieldID)
+
+// Encode returns the metadata as Iceberg specifies it.
+func (m *Metadata) Encode() ([]byte, error) { return json.Marshal(m.members()) }
+
+func (m *Metadata) encodeFile() ([]byte, error) {
+	members := m.members()
+	members["cpnode-manifests"] = m.ManifestPaths
+	members["cpnode-progress"] = m.Progress
+	return json.Marshal(members)
+}
+
+type object = map[string]any
+
+func (m *Metadata) members() object {
+	current := m.Current()
+	var log []object
+	for _, s := range m.Snapshots {
+		log = append(log, object{"snapshot-id": s.ID, "timestamp-ms": s.TimestampMs})
+	}
+	return object{
+		"format-version":        2,
+		"table-uuid":            m.UUID,
+		"location":              m.Location,
+		"last-sequence-number":  current.SequenceNumber,
+		"last-updated-ms":       current.TimestampMs,
+		"last-column-id":        m.Schema().LastColumnID,
+		"schemas":               m.Schemas,
+		"current-schema-id":     m.Schema().ID,
+		"partition-specs":       []object{{"spec-id": 0, "fields": json.RawMessage(partitionFields)}},
+		"default-spec-id":       0,
+		"last-partition-id":     partitionFieldID,
+		"sort-orders":           []object{{"order-id": 0, "fields": []object{}}},
+		"default-sort-order-id": 0,
+		"properties":            object{"write.parquet.compression-codec": "zstd", "gc.enabled": "false"},
+		"current-snapshot-id":   current.ID,
+		"refs":                  object{"main": object{"snapshot-id": current.ID, "type": "branch"}},
+		"snapshots":             m.Snapshots,
+		"snapshot-log":          log,
+		"metadata-log":          []object{},
+	}
+}
+
+// DecodeMetadata is the reverse of Encode.
+func DecodeMetadata(content []byte) (*Metadata, error) {
+	m := &Metadata{}
+	if err := json.Unmarshal(content, m); err != nil {
+		return nil, err
+	}
+	if len(m.Schemas) == 0 || len(m.Snapshots) == 0 || slices.Contains(m.Schemas, nil) {
+		return nil, errors.New("it has no schema or no snapshot")
+	}
+	return m, nil
+}
+
+// keeping returns the metadata with only the newest snapshots, and the schemas of those.
+func (m *Metadata) keeping(snapshots int) *Metadata {
+	kept := *m
+	kept.Snapshots = slices.Clone(m.Snapshots[len(m.Snapshots)-snapshots:])
+	kept.Schemas = slices.DeleteFunc(slices.Clone(m.Schemas), func(s *columns.Schema) bool { return s.ID < kept.Snapshots[0].SchemaID })
+	return &kept
+}

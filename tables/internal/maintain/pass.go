@@ -1,0 +1,230 @@
+package maintain
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
+)
+
+// requests is how many a pass makes of the object store at a time.
+const requests = 16
+
+// Job is what a pass needs.
+type Job struct {
+	Rules
+	Folder *iceberg.Folder
+	Table  *iceberg.Table
+	Totals store.TableTotals
+	Origin iceberg.Origin
+	Cores  *datafile.Cores
+}
+
+// Result is what a pass has prepared.
+type Result struct {
+	// Change is nil if there is nothing to commit.
+	Change *iceberg.Change
+	// More means that the pass has left work for another.
+	More bool
+}
+
+type pass struct {
+	*Job
+	kept    []iceberg.Manifest // not read, and so not rewritten
+	byDay   map[iceberg.Day][]*file
+	read    int // manifests
+	totals  store.TableTotals
+	changed bool
+	dropped bool
+	more    bool
+}
+
+// Run runs one pass. If it fails with an *iceberg.Damage, the next goes without that file once it is in Rules.Damaged.
+func Run(ctx context.Context, job *Job) (Result, error) {
+	p := &pass{Job: job, kept: job.Table.Manifests, byDay: map[iceberg.Day][]*file{}, totals: job.Totals}
+	p.changed = job.needsCommit(job.Folder, job.Table)
+	files, err := p.take(ctx, func(m *iceberg.Manifest) bool { return m.IsOpen() || p.isUrgent(p.Folder, m) })
+	if err != nil {
+		return Result{}, err
+	}
+	finished := p.finishedDays(files >= manifestFiles)
+	if err := p.takeSettled(ctx, finished); err != nil {
+		return Result{}, err
+	}
+	if err := p.mergeAll(ctx, finished); err != nil {
+		return Result{}, err
+	}
+	return p.result(), nil
+}
+
+// take reads the oldest manifests that are wanted, up to maxReadFiles, and drops their expired days. It returns the number of files.
+func (p *pass) take(ctx context.Context, wanted func(*iceberg.Manifest) bool) (files int, _ error) {
+	var taken, kept []iceberg.Manifest
+	for _, m := range p.kept {
+		isWanted := wanted(&m) && !p.Damaged[p.Folder.PathOf(&m)]
+		if !isWanted || files >= maxReadFiles {
+			kept = append(kept, m)
+			p.more = p.more || isWanted
+			continue
+		}
+		taken = append(taken, m)
+		files += m.Files()
+		p.changed = p.changed || p.isUrgent(p.Folder, &m)
+	}
+	entries := make([][]iceberg.Entry, len(taken))
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(requests)
+	for i := range taken {
+		reads.Go(func() (err error) {
+			entries[i], err = p.Folder.ReadManifest(ctx, &taken[i])
+			return err
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return 0, err
+	}
+	for i := range taken {
+		for _, e := range entries[i] {
+			p.add(&file{e, !taken[i].IsOpen()})
+		}
+	}
+	p.kept = kept
+	p.read += len(taken)
+	return files, nil
+}
+
+func (p *pass) add(f *file) {
+	day := f.File.Partition.Day
+	if day < p.FirstDay {
+		p.dropped = true
+		p.count(f, -1)
+		return
+	}
+	p.byDay[day] = append(p.byDay[day], f)
+}
+
+// count adds a file to the totals, or with -1 removes it.
+func (p *pass) count(f *file, sign int64) {
+	p.totals.Files += sign
+	p.totals.Rows += sign * f.File.Rows
+	p.totals.Bytes += sign * f.File.Bytes
+}
+
+// finishedDays returns the days that have files to settle and expect no more, in order.
+func (p *pass) finishedDays(crowded bool) (finished []iceberg.Day) {
+	isOpen := func(f *file) bool { return !f.settled }
+	isRecent := func(f *file) bool { return !f.settled && !p.isQuiet(f) }
+	for _, day := range slices.Sorted(maps.Keys(p.byDay)) {
+		files := p.byDay[day]
+		if day != p.today() && slices.ContainsFunc(files, isOpen) && (crowded || !slices.ContainsFunc(files, isRecent)) {
+			finished = append(finished, day)
+		}
+	}
+	return finished
+}
+
+// takeSettled reads the manifests that may have an earlier small file of a finished day, and those that are to be filled up.
+func (p *pass) takeSettled(ctx context.Context, finished []iceberg.Day) error {
+	settles := len(finished) > 0
+	for _, files := range p.byDay {
+		settles = settles || slices.ContainsFunc(files, func(f *file) bool { return !f.settled && !p.isSmall(f) })
+	}
+	if !settles {
+		return nil
+	}
+	_, err := p.take(ctx, func(m *iceberg.Manifest) bool {
+		first, last := m.Days()
+		at, _ := slices.BinarySearch(finished, first)
+		return !m.IsOpen() && (m.Files() < manifestFiles/2 || (at < len(finished) && finished[at] <= last))
+	})
+	return err
+}
+
+// mergeAll merges what is due and fits into one pass, and settles the files that need no more merging.
+func (p *pass) mergeAll(ctx context.Context, finished []iceberg.Day) error {
+	var merges []*merge
+	bytesLeft := p.FileBytes
+	filesLeft := maxMergedFiles
+	for _, day := range slices.Sorted(maps.Keys(p.byDay)) {
+		_, isFinished := slices.BinarySearch(finished, day)
+		small := slices.DeleteFunc(slices.Clone(p.byDay[day]), func(f *file) bool { return !p.isSmall(f) || (f.settled && !isFinished) })
+		m := &merge{day: day, inputs: pick(small, isFinished, p.FileBytes, maxMergedFiles)}
+		if m.bytes() > bytesLeft || len(m.inputs) > filesLeft {
+			p.more = true
+			continue
+		}
+		if len(m.inputs) > 0 {
+			merges = append(merges, m)
+			bytesLeft -= m.bytes()
+			filesLeft -= len(m.inputs)
+			p.more = p.more || len(m.inputs) < len(small)
+		}
+	}
+	if err := p.runMerges(ctx, merges); err != nil {
+		return err
+	}
+	for _, m := range merges {
+		p.replace(m)
+	}
+	for day, files := range p.byDay {
+		_, isFinished := slices.BinarySearch(finished, day)
+		p.settle(files, isFinished)
+	}
+	return nil
+}
+
+func (p *pass) replace(m *merge) {
+	for _, input := range m.inputs {
+		p.count(input, -1)
+	}
+	p.count(m.output, 1)
+	others := slices.DeleteFunc(p.byDay[m.day], func(f *file) bool { return slices.Contains(m.inputs, f) })
+	p.byDay[m.day] = append(others, m.output)
+	p.changed = true
+}
+
+// settle settles the large files of a day, and the only small one of a finished day.
+func (p *pass) settle(files []*file, finished bool) {
+	small := 0
+	for _, f := range files {
+		if p.isSmall(f) {
+			small++
+		}
+	}
+	for _, f := range files {
+		if !f.settled && (!p.isSmall(f) || (finished && small == 1)) {
+			f.settled = true
+			p.changed = true
+		}
+	}
+}
+
+func (p *pass) result() Result {
+	c := &iceberg.Change{
+		Origin: p.Origin, Operation: iceberg.Replace, Schema: p.Table.Schema(), Kept: p.kept, Totals: p.totals,
+		Now: p.Now, ExpireBefore: p.ExpireBefore,
+	}
+	if p.dropped {
+		c.Operation = iceberg.Delete
+	}
+	var settled []iceberg.Entry
+	for _, day := range slices.Sorted(maps.Keys(p.byDay)) {
+		for _, f := range p.byDay[day] {
+			if f.settled {
+				settled = append(settled, f.Entry)
+			} else {
+				c.Open = append(c.Open, f.Entry)
+			}
+		}
+	}
+	c.Settled = slices.Collect(slices.Chunk(settled, manifestFiles))
+	if !p.changed && p.read < maxOpenManifests {
+		return Result{}
+	}
+	return Result{c, p.more}
+}

@@ -1,0 +1,115 @@
+package tables
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
+)
+
+// sweep deletes the files that were written for a version up to a table's mark, and that the marked version does not refer to. No later
+// version can refer to one: a commit adds only files that were written for it. The same rule therefore removes what maintenance has
+// replaced, and the files of a broker that died or lost a race.
+type sweep struct {
+	folder    *iceberg.Folder
+	table     *store.Table
+	clusterID string
+	inherits  bool
+
+	needed  map[uint64]bool // by the hash of the path; a collision only spares a file
+	deleted int64
+}
+
+func (s *sweep) run(ctx context.Context) error {
+	const batch = 1000
+	s.needed = map[uint64]bool{}
+	if !s.table.Purging() {
+		if err := s.findNeeded(ctx); err != nil {
+			return err
+		}
+	}
+	var garbage []string
+	var failure error
+	listed := 0
+	err := s.folder.List(ctx, func(o objectstore.Object) bool {
+		listed++
+		if s.isGarbage(o.Key) {
+			garbage = append(garbage, o.Key)
+		}
+		if len(garbage) == batch {
+			failure = s.delete(ctx, garbage)
+			garbage = nil
+		}
+		return failure == nil
+	})
+	if err := cmp.Or(err, failure); err != nil {
+		return err
+	}
+	if listed == 0 && s.table.Version > 0 && s.table.Location != s.folder.URL {
+		return errors.New("the folder is empty")
+	}
+	return s.delete(ctx, garbage)
+}
+
+func (s *sweep) isGarbage(path string) bool {
+	origin, isOwn := iceberg.OriginOf(path)
+	return isOwn && origin.Version <= s.table.Mark.Version && !s.needed[xxh3.HashString(path)] &&
+		(origin.ClusterID == s.clusterID || s.inherits)
+}
+
+func (s *sweep) delete(ctx context.Context, paths []string) error {
+	if len(paths) == 0 {
+		return nil
+	}
+	if err := s.folder.Delete(ctx, paths); err != nil {
+		return err
+	}
+	s.deleted += int64(len(paths))
+	return nil
+}
+
+// need reports whether the path is new.
+func (s *sweep) need(path string) bool {
+	hash := xxh3.HashString(path)
+	isNew := !s.needed[hash]
+	s.needed[hash] = true
+	return isNew
+}
+
+func (s *sweep) findNeeded(ctx context.Context) error {
+	s.need(s.table.Mark.Metadata)
+	metadata, repaired, err := s.folder.ReadMetadata(ctx, s.table.Mark.Metadata)
+	if err != nil {
+		return err
+	}
+	if repaired != nil { // the copy lacks the earlier snapshots, which later versions may have
+		return repaired
+	}
+	for i := range metadata.Snapshots {
+		s.need(s.folder.ListPath(&metadata.Snapshots[i]))
+		manifests, err := s.folder.ReadList(ctx, &metadata.Snapshots[i])
+		for j := 0; j < len(manifests) && err == nil; j++ {
+			err = s.needManifest(ctx, &manifests[j])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *sweep) needManifest(ctx context.Context, m *iceberg.Manifest) error {
+	if !s.need(s.folder.PathOf(m)) {
+		return nil
+	}
+	entries, err := s.folder.ReadManifest(ctx, m)
+	for _, e := range entries {
+		s.need(e.File.Path)
+	}
+	return err
+}

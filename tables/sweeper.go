@@ -1,0 +1,175 @@
+package tables
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
+	"github.com/cpnode/cpnode/worker"
+)
+
+// Horizon says which past states of the cluster can no longer be restored.
+type Horizon struct {
+	// Before is the time, in Unix ms, and Floor the log index up to which that holds.
+	Before int64
+	Floor  uint64
+	// Inherits means that the files of an earlier cluster id are this cluster's to delete.
+	Inherits bool
+}
+
+// SweeperConfig configures a Sweeper.
+type SweeperConfig struct {
+	Plane Plane
+	Store Store
+	// View reads the node's state, and Propose appends to its log.
+	View    func(context.Context, func(*store.ReadTx) error) error
+	Propose func(context.Context, *ops.AdvanceTableMark) error
+	// Horizon returns a time that is at least keep ago, or why this cluster must not delete.
+	Horizon           func(ctx context.Context, keep time.Duration) (Horizon, error)
+	ClusterID         func() string
+	SnapshotRetention time.Duration
+	Deps              worker.Deps
+}
+
+// SweepTotals is what one cycle has done.
+type SweepTotals struct{ Checked, Damaged, Deleted int64 }
+
+// Sweeper is the leader's worker that deletes the files that nothing needs any more, and looks for those that are lost.
+type Sweeper struct {
+	SweeperConfig
+	worker    *worker.Worker
+	checkedAt map[store.TableID]time.Time
+}
+
+// NewSweeper returns a sweeper, which does nothing until it is run.
+func NewSweeper(c SweeperConfig) *Sweeper {
+	metrics := worker.Metrics{Prefix: "table_sweeper", Registerer: c.Deps.Registerer}
+	return &Sweeper{SweeperConfig: c, worker: worker.New("table-sweeper", metrics, c.Deps)}
+}
+
+// Run sweeps until ctx ends.
+func (s *Sweeper) Run(ctx context.Context) {
+	s.worker.Repeat(ctx, func() (time.Duration, error) {
+		_, err := s.runOnce(ctx, false)
+		return min(s.SnapshotRetention/4, time.Minute), err
+	})
+}
+
+// RunOnce runs one cycle, which checks every table.
+func (s *Sweeper) RunOnce(ctx context.Context) (SweepTotals, error) {
+	totals, err := s.runOnce(ctx, true)
+	if errors.Is(err, errOtherLocation) { // the caller can mend that, so it must see the text
+		err = ops.Errorf(ops.InvalidRequest, "%v", err)
+	}
+	return totals, err
+}
+
+func (s *Sweeper) runOnce(ctx context.Context, checkAll bool) (totals SweepTotals, err error) {
+	err = s.worker.Once(ctx, func(ctx context.Context) error {
+		listed, err := list(ctx, s.Plane)
+		if err != nil {
+			return err
+		}
+		checkedAt := map[store.TableID]time.Time{}
+		var first error
+		for _, t := range listed.Tables {
+			checkedAt[t.TableID] = s.checkedAt[t.TableID]
+			err := s.advance(ctx, &t, &totals)
+			if !isDropped(&t) && t.Version > 0 && (checkAll || s.worker.Clock.Since(checkedAt[t.TableID]) >= checkInterval(&t)) {
+				checkedAt[t.TableID] = s.worker.Clock.Now()
+				err = errors.Join(err, s.check(ctx, &t, &totals))
+			}
+			if err != nil && first == nil { // one table does not hold up the others
+				first = fmt.Errorf("table %s: %w", t.Name, err)
+			}
+		}
+		s.checkedAt = checkedAt
+		return first
+	})
+	return totals, err
+}
+
+// checkInterval is an hour for each thousand files, which is a page of a listing, and at most a day.
+func checkInterval(t *ops.TableInfo) time.Duration {
+	return time.Duration(min(1+t.Totals.Files/1000, 24)) * time.Hour
+}
+
+func (s *Sweeper) check(ctx context.Context, t *ops.TableInfo, totals *SweepTotals) error {
+	damaged, err := s.findDamage(ctx, t)
+	if err != nil {
+		return err
+	}
+	totals.Checked++
+	totals.Damaged += int64(len(damaged))
+	text := describeDamage(damaged)
+	if text == t.Damage {
+		return nil
+	}
+	if text != "" {
+		s.worker.Logger.Error("files of a table are lost or damaged", "table", t.Name, "files", len(damaged), "first", damaged[0].Error())
+	}
+	_, err = s.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: t.TableID, IsDamage: true, Text: text})
+	return err
+}
+
+// findDamage looks again at the current version if an earlier one lacks files. This node may have been stalled for so long that another
+// leader has deleted them.
+func (s *Sweeper) findDamage(ctx context.Context, t *ops.TableInfo) ([]*iceberg.Damage, error) {
+	folder := s.Store.folderOf(t)
+	damaged, err := check(ctx, folder, t)
+	if err != nil || len(damaged) == 0 {
+		return nil, err
+	}
+	current, err := s.Plane.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: t.TableID})
+	switch {
+	case err != nil || current.Error != ops.None || isDropped(&current.TableInfo):
+		return nil, err
+	case current.Metadata == t.Metadata:
+		return damaged, nil
+	}
+	return check(ctx, folder, &current.TableInfo)
+}
+
+// advance deletes the files below a table's mark once that is old enough, and takes a dropped table out of the trash.
+func (s *Sweeper) advance(ctx context.Context, info *ops.TableInfo, totals *SweepTotals) error {
+	var t store.Table
+	var lineage store.Lineage
+	err := s.View(ctx, func(tx *store.ReadTx) (err error) {
+		lineage, err = tx.Lineage()
+		if err == nil {
+			t, _, err = tx.Table(info.TableID)
+		}
+		return err
+	})
+	if err != nil || !ops.OwnsTables(lineage) {
+		return err
+	}
+	now := s.worker.Clock.Now()
+	update := &ops.AdvanceTableMark{TableID: info.TableID, Version: t.Mark.Version}
+	if t.PurgeAt != 0 && !t.Purging() {
+		update.Release = t.PurgeAt <= now.UnixMilli() && s.worker.KnowsAge(now.Sub(time.UnixMilli(t.PurgeAt))+time.Minute)
+		if !update.Release {
+			return nil
+		}
+		return s.Propose(ctx, update)
+	}
+	if t.Mark.Version == 0 || t.Mark.At >= now.Add(-s.SnapshotRetention).UnixMilli() {
+		return nil
+	}
+	horizon, err := s.Horizon(ctx, s.SnapshotRetention)
+	if err != nil || t.Mark.At >= horizon.Before || t.Mark.Index > horizon.Floor {
+		return err
+	}
+	sweep := sweep{folder: s.Store.folderOf(info), table: &t, clusterID: s.ClusterID(), inherits: horizon.Inherits}
+	err = sweep.run(ctx)
+	totals.Deleted += sweep.deleted
+	// While the marked version cannot be read, nothing shows what it needs. A later mark covers its files too.
+	if err != nil && (!isDamage(err) || t.Location != sweep.folder.URL) {
+		return explainLoad(sweep.folder, info, err)
+	}
+	return s.Propose(ctx, update)
+}

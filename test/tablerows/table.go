@@ -1,0 +1,141 @@
+package tablerows
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/avro/ocf"
+
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// Folder holds the files of one table. Paths are relative to it.
+type Folder struct {
+	objectstore.Store
+	name string
+}
+
+// Open returns a folder in the store of tables. Reading a file that it lacks fails with objectstore.ErrNotFound.
+func Open(tables objectstore.Store, name string) *Folder {
+	return &Folder{objectstore.WithPrefix(tables, name+"/"), name}
+}
+
+// VersionOf returns the version of its table that a file was written for.
+func VersionOf(file string) int64 {
+	digits, _, _ := strings.Cut(path.Base(file), "-")
+	version, _ := strconv.ParseInt(digits, 10, 64)
+	return version
+}
+
+// Metadata is a metadata file.
+type Metadata struct {
+	Schemas   []Type     `json:"schemas"`
+	SchemaID  int        `json:"current-schema-id"`
+	Snapshots []Snapshot `json:"snapshots"`
+}
+
+// Snapshot is the state of a table after one commit.
+type Snapshot struct {
+	ManifestList string            `json:"manifest-list"`
+	Summary      map[string]string `json:"summary"`
+}
+
+// Load reads a metadata file.
+func (f *Folder) Load(ctx context.Context, path string) (*Metadata, error) {
+	content, err := f.Read(ctx, path)
+	if err != nil {
+		return nil, err
+	}
+	m := &Metadata{}
+	return m, json.Unmarshal(content, m)
+}
+
+// Read returns a whole file.
+func (f *Folder) Read(ctx context.Context, path string) ([]byte, error) {
+	body, err := f.Get(ctx, path)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	defer body.Close()
+	return io.ReadAll(body)
+}
+
+func (f *Folder) pathOf(url string) string {
+	_, path, _ := strings.Cut(url, "/"+f.name+"/")
+	return path
+}
+
+// Needs returns the manifest lists, manifests and data files of all snapshots.
+func (f *Folder) Needs(ctx context.Context, m *Metadata) (map[string]bool, error) {
+	needs := map[string]bool{}
+	for _, s := range m.Snapshots {
+		if _, err := f.filesOf(ctx, s, needs); err != nil {
+			return nil, err
+		}
+	}
+	return needs, nil
+}
+
+type file struct {
+	Content int32  `avro:"content"`
+	URL     string `avro:"file_path"`
+	Rows    int64  `avro:"record_count"`
+}
+
+// filesOf returns the live files in those manifests of a snapshot that are not seen yet, and marks all as seen.
+func (f *Folder) filesOf(ctx context.Context, s Snapshot, seen map[string]bool) (live []file, _ error) {
+	const deleted = 2
+	type manifest struct {
+		URL string `avro:"manifest_path"`
+	}
+	type entry struct {
+		Status int32 `avro:"status"`
+		File   file  `avro:"data_file"`
+	}
+	seen[f.pathOf(s.ManifestList)] = true
+	manifests, err := readAvro[manifest](ctx, f, s.ManifestList)
+	for i := 0; i < len(manifests) && err == nil; i++ {
+		if seen[f.pathOf(manifests[i].URL)] {
+			continue
+		}
+		seen[f.pathOf(manifests[i].URL)] = true
+		var entries []entry
+		entries, err = readAvro[entry](ctx, f, manifests[i].URL)
+		for _, e := range entries {
+			if e.Status != deleted {
+				seen[f.pathOf(e.File.URL)] = true
+				live = append(live, e.File)
+			}
+		}
+	}
+	return live, err
+}
+
+func readAvro[T any](ctx context.Context, f *Folder, url string) (items []T, _ error) {
+	content, err := f.Read(ctx, f.pathOf(url))
+	if err != nil {
+		return nil, err
+	}
+	r, err := ocf.NewReader(bytes.NewReader(content))
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close() //nolint:errcheck // only read
+	for {
+		var item T
+		switch err := r.Decode(&item); {
+		case errors.Is(err, io.EOF):
+			return items, nil
+		case err != nil:
+			return nil, err
+		}
+		items = append(items, item)
+	}
+}

@@ -43,6 +43,8 @@ type Type struct {
 	Name string
 	// Semantic is what Kafka Connect says that the values mean, such as io.debezium.time.Date.
 	Semantic string
+	// Declared is what the schema says of a decimal that has another Kind. It is nil if each value has its own scale.
+	Declared *Digits
 }
 
 // Field is a part of a Type.

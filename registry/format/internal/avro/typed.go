@@ -37,10 +37,11 @@ func newTyped(n *node, name string, e *datum.Expansion[*node]) *typed {
 	case n.kind == "record" && e.Enter(n, len(n.fields)):
 		defer e.Leave(n)
 		t.typ.Kind = datum.Struct
+		t.typ.Name = n.fullName
 		for _, f := range n.fields {
 			child := newTyped(f.typ, f.name, e)
 			t.children = append(t.children, child)
-			t.typ.Fields = append(t.typ.Fields, datum.Field{Name: f.name, Type: child.typ})
+			t.typ.Fields = append(t.typ.Fields, datum.Field{Name: f.name, Type: child.typ, Aliases: f.aliases})
 		}
 	case n.element != nil && e.EnterCollection(n):
 		defer e.LeaveCollection(n)
@@ -52,6 +53,7 @@ func newTyped(n *node, name string, e *datum.Expansion[*node]) *typed {
 	default:
 		t.setScalarType()
 	}
+	t.setSemantic()
 	return t
 }
 

@@ -15,12 +15,25 @@ import (
 // Reader returns a reader of typed values.
 func (s *Schema) Reader() datum.Reader {
 	b := typeBuilder{tree: s.tree}
-	return b.build(s.root, "value")
+	reader := b.buildRoot(s)
+	if !b.hasDecimals {
+		return reader
+	}
+	exact := typeBuilder{tree: s.tree, exactDecimals: true}
+	return &decimalReader{reader, exact.buildRoot(s)}
+}
+
+func (b *typeBuilder) buildRoot(s *Schema) *typed {
+	root := b.build(s.root, "value")
+	root.typ.Name = cmp.Or(s.Title(), root.typ.Name)
+	return root
 }
 
 type typeBuilder struct {
 	tree      *document.Value
 	expansion datum.Expansion[*subschema]
+	// exactDecimals gives Connect's decimals the kind JSON, and hasDecimals says whether there were any.
+	exactDecimals, hasDecimals bool
 }
 
 // facetsOf returns s and the subschemas that apply with it to every value but null: by references, allOf, or a choice between null
@@ -100,6 +113,7 @@ func (b *typeBuilder) build(s *subschema, name string) *typed {
 	default:
 		t.typ.Kind = cmp.Or(scalarKinds[jsonType], datum.JSON)
 	}
+	b.annotate(t.typ, facets)
 	return t
 }
 

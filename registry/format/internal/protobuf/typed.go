@@ -40,7 +40,9 @@ func (s *Schema) Reader(sample []byte, position []int) (datum.Reader, error) {
 		return nil, plain(err)
 	}
 	b := typeBuilder{codec: c}
-	return &reader{b.message(m.Descriptor(), "value"), c, m.Descriptor()}, nil
+	root := b.message(m.Descriptor(), "value")
+	root.typ.Name = string(m.Descriptor().FullName()) // also of a message without fields
+	return &reader{root, c, m.Descriptor()}, nil
 }
 
 func (r *reader) Type() *datum.Type { return r.typ }
@@ -75,11 +77,13 @@ func (b *typeBuilder) message(m message, name string) typed {
 		return b.json(name)
 	}
 	defer b.expansion.Leave(m.FullName())
-	typ := datum.Of(datum.Struct)
+	typ := &datum.Type{Kind: datum.Struct, Name: string(m.FullName()), Semantic: semanticOf(m)}
 	children := make([]typed, fields.Len())
 	for i := range children {
-		children[i] = b.field(fields.Get(i))
-		typ.Fields = append(typ.Fields, datum.Field{Name: string(fields.Get(i).Name()), Type: children[i].typ})
+		f := fields.Get(i)
+		children[i] = b.field(f)
+		number := typ.Name + "#" + strconv.Itoa(int(f.Number()))
+		typ.Fields = append(typ.Fields, datum.Field{Name: string(f.Name()), Type: children[i].typ, Number: number})
 	}
 	return typed{typ, func(v protoreflect.Value, a *datum.Arena) datum.Value {
 		items := a.Values(len(children))

@@ -61,6 +61,19 @@ func (b *typeBuilder) wellKnown(m message, name string) (_ typed, isKnown bool) 
 	return typed{}, false
 }
 
+// semanticOf is for the messages that stay structs here. Confluent's converter writes Connect's Time as a TimeOfDay. Of other logical
+// names it keeps only the last part, and only for structs.
+func semanticOf(m message) string {
+	const int32Kind = protoreflect.Int32Kind
+	switch {
+	case m.FullName() == datum.ProtobufTimeOfDay && hasFields(m, int32Kind, int32Kind, int32Kind, int32Kind):
+		return datum.ProtobufTimeOfDay
+	case m.Name() == "VariableScaleDecimal" && hasFields(m, int32Kind, protoreflect.BytesKind):
+		return datum.VariableScaleDecimal
+	}
+	return ""
+}
+
 func dateOf(name string, v protoreflect.Value, a *datum.Arena) datum.Value {
 	month := time.Month(fieldOf(v, 2).Int())
 	day := int(fieldOf(v, 3).Int())
@@ -108,7 +121,7 @@ func twosComplement(n *big.Int) []byte {
 func declaredDecimal(f protoreflect.FieldDescriptor) *datum.Type {
 	const fieldMeta, params, key, value = 1088, 2, 1, 2
 	options, _ := proto.Marshal(f.Options()) // without options, the decimal is text
-	declared := map[string]int{"precision": datum.MaxPrecision, "scale": -1}
+	declared := map[string]int{"precision": datum.MaxPrecision}
 	for _, meta := range bytesFields(options, fieldMeta) {
 		for _, entry := range bytesFields(meta, params) {
 			keys := bytesFields(entry, key)
@@ -119,9 +132,14 @@ func declaredDecimal(f protoreflect.FieldDescriptor) *datum.Type {
 		}
 	}
 	typ := &datum.Type{Kind: datum.Decimal, Precision: declared["precision"], Scale: declared["scale"]}
-	if typ.Scale < 0 || typ.Precision < max(typ.Scale, 1) || typ.Precision > datum.MaxPrecision {
-		return datum.Of(datum.String)
+	_, hasScale := declared["scale"]
+	if !hasScale || typ.Scale < 0 || typ.Precision < max(typ.Scale, 1) || typ.Precision > datum.MaxPrecision {
+		typ = datum.Of(datum.String)
+		if hasScale {
+			typ.Declared = &datum.Digits{Precision: declared["precision"], Scale: declared["scale"]}
+		}
 	}
+	typ.Semantic = datum.ConnectDecimal
 	return typ
 }
 

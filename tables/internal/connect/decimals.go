@@ -1,0 +1,162 @@
+package connect
+
+import (
+	"fmt"
+	"math/big"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// variableScale is the scale of a column whose values each have their own. It leaves 20 digits before the point.
+const variableScale = 18
+
+// The bounds keep the arithmetic on a value cheap.
+const maxDecimalBytes, maxDecimalText, maxDecimalScale = 128, 1000, 400
+
+// unscaledPrefix begins the semantic of a decimal that is read from bare bytes. Their scale follows, since Upgrade has no other source.
+const unscaledPrefix = datum.ConnectDecimal + " of scale "
+
+// setDecimal makes typed the decimal that holds the values of t.
+func setDecimal(typed, t *datum.Type) {
+	typed.Kind = datum.Decimal
+	typed.Precision = datum.MaxPrecision
+	typed.Scale = variableScale
+	declared := t.Declared
+	if declared == nil {
+		return
+	}
+	if declared.Scale < datum.MaxPrecision || declared.Precision == datum.MaxPrecision {
+		typed.Scale = min(max(declared.Scale, 0), datum.MaxPrecision)
+	}
+	if declared.Scale == typed.Scale && declared.Precision >= max(typed.Scale, 1) {
+		typed.Precision = min(declared.Precision, datum.MaxPrecision)
+	}
+	if t.Kind == datum.Binary {
+		typed.Semantic = unscaledPrefix + strconv.Itoa(declared.Scale)
+	}
+}
+
+func decimalConversion(from, to *datum.Type) conversion {
+	isConnect := to.Semantic == datum.ConnectDecimal
+	scaleText, isUnscaled := strings.CutPrefix(to.Semantic, unscaledPrefix)
+	switch {
+	case from.Kind == datum.Struct && to.Semantic == datum.VariableScaleDecimal:
+		return decimalOfStruct(from, to)
+	case from.Kind == datum.String && isConnect && to.Precision == datum.MaxPrecision: // a shorter one never was text
+		return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+			return decimalOfText(a, field, string(v.Bytes), to)
+		}
+	case from.Kind == datum.Double && isConnect:
+		return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+			return decimalOfText(a, field, strconv.FormatFloat(v.Float64(), 'e', -1, 64), to)
+		}
+	case from.Kind == datum.Binary && isUnscaled:
+		scale, _ := strconv.ParseInt(scaleText, 10, 64)
+		return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+			return decimalOfBytes(a, field, v.Bytes, scale, to)
+		}
+	}
+	return nil
+}
+
+// decimalOfStruct is for Debezium's VariableScaleDecimal. In JSON Schema, its bytes are text.
+func decimalOfStruct(from, to *datum.Type) conversion {
+	scaleAt := fieldIndex(from, "scale", fromInteger...)
+	valueAt := fieldIndex(from, "value", datum.Binary, datum.String)
+	if scaleAt < 0 || valueAt < 0 {
+		return nil
+	}
+	isText := from.Fields[valueAt].Type.Kind == datum.String
+	return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+		scale := v.Items[scaleAt]
+		unscaled := v.Items[valueAt]
+		if isText && unscaled.Present {
+			unscaled = base64Bytes(a, field, &unscaled)
+		}
+		if !scale.Present || !unscaled.Present {
+			return a.Lose(field, "lacks its scale or its value")
+		}
+		return decimalOfBytes(a, field, unscaled.Bytes, scale.Int, to)
+	}
+}
+
+// decimalOfJSON takes both settings of the converters' decimal.format, which the schema does not state.
+func decimalOfJSON(declared *datum.Digits, to *datum.Type) conversion {
+	return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+		if jsontext.Value(v.Bytes).Kind() != '"' {
+			return decimalOfText(a, field, string(v.Bytes), to)
+		}
+		text, err := jsontext.AppendUnquote(nil, v.Bytes)
+		if err != nil || declared == nil {
+			return a.Lose(field, "is not a decimal with a scale")
+		}
+		unscaled := base64Bytes(a, field, new(datum.Bytes(text)))
+		if !unscaled.Present {
+			return unscaled
+		}
+		return decimalOfBytes(a, field, unscaled.Bytes, int64(declared.Scale), to)
+	}
+}
+
+func decimalOfBytes(a *datum.Arena, field string, unscaled []byte, scale int64, to *datum.Type) datum.Value {
+	switch {
+	case len(unscaled) == 0:
+		return a.Lose(field, "has no digits")
+	case len(unscaled) > maxDecimalBytes:
+		return a.Lose(field, "has too many digits")
+	case scale == int64(to.Scale) && len(unscaled) <= 16:
+		return a.Decimal(field, unscaled, to.Precision)
+	}
+	return rescale(a, field, datum.Unscaled(unscaled), scale, to)
+}
+
+// decimalOfText takes a number with or without an exponent.
+func decimalOfText(a *datum.Arena, field, text string, to *datum.Type) datum.Value {
+	if len(text) > maxDecimalText {
+		return a.Lose(field, "has too many digits")
+	}
+	mantissa, exponentText, hasExponent := strings.Cut(strings.ToLower(text), "e")
+	if !hasExponent {
+		exponentText = "0"
+	}
+	exponent, err := strconv.ParseInt(exponentText, 10, 32)
+	whole, fraction, _ := strings.Cut(mantissa, ".")
+	unscaled, isNumber := new(big.Int).SetString(whole+fraction, 10)
+	if err != nil || !isNumber || strings.ContainsAny(fraction, "+-") {
+		return a.Lose(field, "is not a finite number")
+	}
+	return rescale(a, field, unscaled, int64(len(fraction))-exponent, to)
+}
+
+// rescale rounds half away from zero, as PostgreSQL does. A rounded value is not null, so that sums still count it.
+func rescale(a *datum.Arena, field string, n *big.Int, scale int64, to *datum.Type) datum.Value {
+	if scale < -maxDecimalScale || scale > maxDecimalScale {
+		return a.Lose(field, "has too many digits")
+	}
+	excess := int(scale) - to.Scale
+	if excess <= 0 {
+		return a.Decimal(field, twosComplement(n.Mul(n, datum.PowerOfTen(-excess))), to.Precision)
+	}
+	divisor := datum.PowerOfTen(excess)
+	quotient, remainder := new(big.Int).QuoRem(n, divisor, new(big.Int))
+	if remainder.Lsh(remainder, 1).CmpAbs(divisor) >= 0 {
+		quotient.Add(quotient, big.NewInt(int64(n.Sign())))
+	}
+	v := a.Decimal(field, twosComplement(quotient), to.Precision)
+	if remainder.Sign() != 0 && a.Loss == "" {
+		a.Lose(field, fmt.Sprintf("has more than %d digits after the point, and is rounded", to.Scale))
+	}
+	return v
+}
+
+func twosComplement(n *big.Int) []byte {
+	size := n.BitLen()/8 + 1
+	if n.Sign() < 0 {
+		n.Add(n, new(big.Int).Lsh(big.NewInt(1), uint(8*size)))
+	}
+	return n.FillBytes(make([]byte, size))
+}

@@ -1,0 +1,257 @@
+package connect
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// maxValues bounds the values of a record. Its size does not, since an empty object takes a value for each field of its schema.
+const maxValues = 1 << 20
+
+var (
+	errOtherSchema = errors.New("the record has another schema")
+	errEnd         = errors.New("the record does not end after its payload")
+	errValues      = fmt.Errorf("the record has more than %d values", maxValues)
+)
+
+// envelopeReader reads the payloads of one schema, in the kinds of their encoding.
+type envelopeReader struct {
+	schema []byte
+	root   *node
+}
+
+func (r *envelopeReader) Type() *datum.Type { return r.root.typ }
+
+func (r *envelopeReader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	rest, _ := cutTokens(record, "{", `"schema"`, ":")
+	payload, matches := payloadAfter(rest, r.schema)
+	if !matches {
+		return datum.Value{}, errOtherSchema
+	}
+	d := newDecoder(payload)
+	defer d.release()
+	v := r.root.read(d, a)
+	if d.err != nil {
+		return datum.Value{}, d.err
+	}
+	rest = payload[d.tokens.InputOffset():]
+	if after, isClosed := cutTokens(rest, "}"); isClosed && len(after) == 0 {
+		return v, nil
+	}
+	if _, hasMore := cutTokens(rest, ","); !hasMore {
+		return datum.Value{}, errEnd
+	}
+	a.Lose("payload", "is not the last member of the record")
+	return v, nil
+}
+
+// decoder keeps its first error, after which every read returns nothing and every loop ends.
+type decoder struct {
+	tokens jsontext.Decoder
+	buffer bytes.Buffer
+	text   []byte
+	values int
+	err    error
+}
+
+var decoders = sync.Pool{New: func() any { return new(decoder) }}
+
+func newDecoder(text []byte) *decoder {
+	d := decoders.Get().(*decoder)
+	d.reset(text)
+	return d
+}
+
+func (d *decoder) reset(text []byte) {
+	d.buffer = *bytes.NewBuffer(text)
+	d.tokens.Reset(&d.buffer, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	d.text = text
+	d.values = 0
+	d.err = nil
+}
+
+func (d *decoder) release() {
+	d.reset(nil)
+	decoders.Put(d)
+}
+
+func (d *decoder) peek() jsontext.Kind {
+	if d.err != nil {
+		return 0
+	}
+	return d.tokens.PeekKind()
+}
+
+// raw returns the next value as a part of the text.
+func (d *decoder) raw() jsontext.Value {
+	if d.err != nil {
+		return nil
+	}
+	value, err := d.tokens.ReadValue()
+	d.err = err
+	end := int(d.tokens.InputOffset())
+	return d.text[end-len(value) : end : end]
+}
+
+// bracket reads the start or the end of an object or an array.
+func (d *decoder) bracket() {
+	if d.err == nil {
+		_, d.err = d.tokens.ReadToken()
+	}
+}
+
+// more reports whether an object or an array goes on, and otherwise reads its end.
+func (d *decoder) more() bool {
+	if kind := d.peek(); kind != '}' && kind != ']' && kind != 0 {
+		return true
+	}
+	d.bracket()
+	return false
+}
+
+func (d *decoder) take(a *datum.Arena, n int) []datum.Value {
+	d.values += n
+	if d.values > maxValues && d.err == nil {
+		d.err = errValues
+	}
+	return a.Values(n)
+}
+
+func (n *node) read(d *decoder, a *datum.Arena) datum.Value {
+	switch next := d.peek(); {
+	case n.typ.Kind == datum.Struct && next == '{':
+		return n.object(d, a)
+	case n.typ.Kind == datum.Struct && next == '[' && n.isPair:
+		return n.pair(d, a)
+	case n.typ.Kind == datum.List && next == '[', n.typ.Kind == datum.Map && next == '{':
+		return n.collection(d, a)
+	}
+	text := d.raw()
+	if d.err != nil || text.Kind() == 'n' {
+		return datum.Value{}
+	}
+	return n.scalar(text, a)
+}
+
+func (n *node) object(d *decoder, a *datum.Arena) datum.Value {
+	items := d.take(a, len(n.children))
+	for d.bracket(); d.more(); {
+		name, _ := unquote(d.raw())
+		i, isDeclared := n.ordinals[string(name)]
+		if !isDeclared {
+			a.Lose(string(name), "is not in the schema")
+			d.raw()
+			continue
+		}
+		if items[i].Present {
+			a.Lose(string(name), "is repeated")
+		}
+		items[i] = n.children[i].read(d, a)
+	}
+	return datum.Nested(items)
+}
+
+func (n *node) pair(d *decoder, a *datum.Arena) datum.Value {
+	items := d.take(a, len(n.children))
+	d.bracket()
+	for i := 0; d.more(); i++ {
+		if i < len(items) {
+			items[i] = n.children[i].read(d, a)
+			continue
+		}
+		a.Lose(n.field, "has an entry with more than a key and a value")
+		d.raw()
+	}
+	return datum.Nested(items)
+}
+
+func (n *node) collection(d *decoder, a *datum.Arena) datum.Value {
+	var items []datum.Value
+	for d.bracket(); d.more(); {
+		if len(items) == cap(items) { // the capacity is even, so an entry of a map fits
+			items = append(d.take(a, max(2*len(items), 4))[:0], items...)
+		}
+		if n.typ.Kind == datum.Map {
+			key, isText := unquote(d.raw())
+			if !isText {
+				a.Lose(n.field, "has a key that is not UTF-8")
+			}
+			items = append(items, datum.Bytes(key))
+		}
+		items = append(items, n.children[0].read(d, a))
+	}
+	if n.typ.Kind == datum.Map {
+		return a.StringMap(n.field, items)
+	}
+	return datum.Nested(items)
+}
+
+func (n *node) scalar(text jsontext.Value, a *datum.Arena) datum.Value {
+	switch kind := n.typ.Kind; {
+	case kind == datum.JSON:
+		return a.String(n.field, text)
+	case kind == datum.Boolean && (text.Kind() == 't' || text.Kind() == 'f'):
+		return datum.Bool(text.Kind() == 't')
+	case kind == datum.Int, kind == datum.Long:
+		return n.integer(text, a)
+	case kind == datum.Float, kind == datum.Double:
+		return n.float(text, a)
+	case kind == datum.String && text.Kind() == '"':
+		return n.text(text, a)
+	case kind == datum.Binary && text.Kind() == '"':
+		encoded, _ := unquote(text) // what replaces an invalid character is not base64 either
+		return base64Bytes(a, n.field, new(datum.Bytes(encoded)))
+	}
+	return a.Lose(n.field, "has another type than its schema says")
+}
+
+func (n *node) text(quoted jsontext.Value, a *datum.Arena) datum.Value {
+	text, isText := unquote(quoted)
+	if !isText {
+		return a.Lose(n.field, "is not UTF-8")
+	}
+	return a.String(n.field, text)
+}
+
+func (n *node) integer(text jsontext.Value, a *datum.Arena) datum.Value {
+	value, err := strconv.ParseInt(string(text), 10, 64)
+	switch {
+	case err != nil:
+		return a.Lose(n.field, "is not an integer of 64 bits")
+	case n.typ.Kind == datum.Int:
+		return a.Int32(n.field, value)
+	}
+	return datum.Integer(value)
+}
+
+func (n *node) float(text jsontext.Value, a *datum.Arena) datum.Value {
+	switch string(text) {
+	case `"NaN"`, `"Infinity"`, `"-Infinity"`:
+		text = text[1 : len(text)-1]
+	}
+	bits := 64
+	if n.typ.Kind == datum.Float {
+		bits = 32
+	}
+	value, err := strconv.ParseFloat(string(text), bits)
+	if err != nil {
+		return a.Lose(n.field, "is not a number within the range of its type")
+	}
+	return datum.Real(value)
+}
+
+// unquote copies a string only if it has escapes. It reports false if those do not decode to UTF-8.
+func unquote(quoted jsontext.Value) (_ []byte, isText bool) {
+	if len(quoted) >= 2 && bytes.IndexByte(quoted, '\\') < 0 {
+		return quoted[1 : len(quoted)-1], true
+	}
+	text, err := jsontext.AppendUnquote(nil, quoted)
+	return text, err == nil
+}

@@ -1,0 +1,127 @@
+package connect
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// conversion converts a present value of a field.
+type conversion func(a *datum.Arena, field string, v *datum.Value) datum.Value
+
+// rule converts a scalar of one of some kinds.
+type rule struct {
+	from    []datum.Kind
+	to      datum.Kind
+	convert conversion
+}
+
+var (
+	fromInteger = []datum.Kind{datum.Int, datum.Long} // JSON Schema has only longs, and a column may have been promoted
+	fromText    = []datum.Kind{datum.String}
+	fromBytes   = []datum.Kind{datum.Binary}
+)
+
+// rules has the scalars other than decimals, by their semantic. Tables store these names, so none may change its meaning.
+//
+// Some of Debezium's types need no rule. Year, MicroDuration and NanoDuration stay numbers, which can be summed. Uuid, ZonedTime and
+// Interval are text already. Times of day become text, because Spark cannot read Iceberg's type for them.
+var rules = map[string]rule{
+	"org.apache.kafka.connect.data.Date":      {fromInteger, datum.Date, date},
+	"org.apache.kafka.connect.data.Time":      {fromInteger, datum.String, timeOfDay(time.Millisecond)},
+	"org.apache.kafka.connect.data.Timestamp": {fromInteger, datum.TimestampTZ, timestamp(time.Millisecond)},
+
+	"io.debezium.time.Date":           {fromInteger, datum.Date, date},
+	"io.debezium.time.Time":           {fromInteger, datum.String, timeOfDay(time.Millisecond)},
+	"io.debezium.time.MicroTime":      {fromInteger, datum.String, timeOfDay(time.Microsecond)},
+	"io.debezium.time.NanoTime":       {fromInteger, datum.String, timeOfDay(time.Nanosecond)},
+	"io.debezium.time.Timestamp":      {fromInteger, datum.Timestamp, timestamp(time.Millisecond)},
+	"io.debezium.time.MicroTimestamp": {fromInteger, datum.Timestamp, timestamp(time.Microsecond)},
+	"io.debezium.time.NanoTimestamp":  {fromInteger, datum.Timestamp, debeziumNanos},
+	"io.debezium.time.ZonedTimestamp": {fromText, datum.TimestampTZ, isoTimestamp},
+	"io.debezium.time.IsoDate":        {fromText, datum.Date, isoDate},
+	"io.debezium.time.IsoTime":        {fromText, datum.String, isoTime},
+	"io.debezium.time.IsoTimestamp":   {fromText, datum.Timestamp, isoTimestamp},
+	"io.debezium.data.Json":           {fromText, datum.JSON, jsonText},
+
+	datum.AvroPrefix + "time-millis":           {fromInteger, datum.String, timeOfDay(time.Millisecond)},
+	datum.AvroPrefix + "time-micros":           {fromInteger, datum.String, timeOfDay(time.Microsecond)},
+	datum.AvroPrefix + "timestamp-nanos":       {fromInteger, datum.TimestampTZ, nanos},
+	datum.AvroPrefix + "local-timestamp-nanos": {fromInteger, datum.Timestamp, nanos},
+	datum.AvroPrefix + "duration":              {fromBytes, datum.String, avroDuration},
+	datum.AvroPrefix + "uuid":                  {fromBytes, datum.String, uuid},
+
+	datum.Base64: {fromText, datum.Binary, base64Bytes},
+}
+
+// realType returns the type that a semantic calls for, or nil. Whether t's kind can be converted to it is another question.
+func realType(t *datum.Type) *datum.Type {
+	typed := &datum.Type{Name: t.Name, Semantic: t.Semantic}
+	r, hasRule := rules[t.Semantic]
+	switch {
+	case hasRule:
+		typed.Kind = r.to
+	case t.Semantic == datum.ProtobufTimeOfDay:
+		typed.Kind = datum.String
+	case t.Semantic == datum.ConnectDecimal, t.Semantic == datum.VariableScaleDecimal:
+		setDecimal(typed, t)
+	default:
+		return nil
+	}
+	return typed
+}
+
+// conversionFrom is conversionOf for the type of a reader, which may also declare a scale.
+func conversionFrom(from, to *datum.Type) conversion {
+	if from.Kind == datum.JSON && to.Semantic == datum.ConnectDecimal {
+		return decimalOfJSON(from.Declared, to)
+	}
+	return conversionOf(from, to)
+}
+
+// conversionOf returns nil if there is none. It looks at no more of the types than a table stores.
+func conversionOf(from, to *datum.Type) conversion {
+	r, hasRule := rules[to.Semantic]
+	switch {
+	case hasRule && to.Kind == r.to && slices.Contains(r.from, from.Kind):
+		return r.convert
+	case to.Kind == datum.String && to.Semantic == datum.ProtobufTimeOfDay:
+		return timeOfStruct(from)
+	case to.Kind == datum.Decimal:
+		return decimalConversion(from, to)
+	}
+	return nil
+}
+
+// fieldIndex returns the position of a struct's field that has this name and one of the kinds, or -1.
+func fieldIndex(t *datum.Type, name string, kinds ...datum.Kind) int {
+	return slices.IndexFunc(t.Fields, func(f datum.Field) bool { return f.Name == name && slices.Contains(kinds, f.Type.Kind) })
+}
+
+func jsonText(a *datum.Arena, field string, v *datum.Value) datum.Value {
+	if !jsontext.Value(v.Bytes).IsValid(jsontext.AllowDuplicateNames(true)) { // such as Debezium's placeholder for an unavailable value
+		return a.Lose(field, "is not JSON")
+	}
+	return *v
+}
+
+func base64Bytes(a *datum.Arena, field string, v *datum.Value) datum.Value {
+	decoded, err := base64.StdEncoding.AppendDecode([]byte{}, v.Bytes)
+	if err != nil {
+		return a.Lose(field, "is not in base64")
+	}
+	return datum.Bytes(decoded)
+}
+
+func uuid(a *datum.Arena, field string, v *datum.Value) datum.Value {
+	b := v.Bytes
+	if len(b) != 16 {
+		return a.Lose(field, "does not have the 16 bytes of a UUID")
+	}
+	return datum.Bytes(fmt.Appendf(nil, "%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:]))
+}

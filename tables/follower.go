@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -96,6 +97,7 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		f.note(ctx, t, f.explainStop(t, unreadable))
 		return retries.Delay(f.failed)
 	}
+	f.reportSplits(ctx, t)
 	dueIn := f.dueIn(t, backlog, maxLag)
 	if dueIn <= 0 && f.hasLostLastCommit(ctx) {
 		f.table = nil
@@ -163,16 +165,20 @@ func (f *follower) isResponsible(t *ops.DescribeTableResponse, rank int, backlog
 	return rank == 0 || f.tookOver
 }
 
+// hasLevel10 reports whether all brokers know the present rules of tables.
+func (f *follower) hasLevel10() bool { return f.Plane.FeatureLevel() >= ops.TableRewritesLevel }
+
 // errOvertaken is a commit that was rejected because the table has changed meanwhile.
 var errOvertaken = errors.New("the table has changed during the round")
 
 // note logs the outcome of a conversion. If it fails repeatedly, the table's description says why.
 func (f *follower) note(ctx context.Context, t *ops.DescribeTableResponse, err error) {
 	own := "broker " + f.Broker + ": "
-	problem := ""
+	var problem string
 	switch {
 	case err == nil:
 		f.failed = 0
+		err = f.upkeep.obstacle
 	case ctx.Err() != nil || errors.Is(err, errOvertaken) || worker.Unavailable(err):
 		return
 	default:
@@ -183,6 +189,8 @@ func (f *follower) note(ctx context.Context, t *ops.DescribeTableResponse, err e
 		if f.failed < 2 || (t.Problem != "" && !strings.HasPrefix(t.Problem, own)) {
 			return
 		}
+	}
+	if err != nil {
 		problem = strings.ToValidUTF8(fmt.Sprintf("%s%.480s", own, err), "")
 	}
 	if problem != t.Problem {
@@ -208,11 +216,14 @@ func (f *follower) current(ctx context.Context) (*ops.DescribeTableResponse, err
 }
 
 func (f *follower) load(ctx context.Context, t *ops.DescribeTableResponse) error {
-	if f.table != nil && f.table.Path == t.Metadata {
+	if f.table != nil && f.table.Path == t.Metadata && t.Metadata != "" {
 		return nil
 	}
 	if t.Metadata == "" {
-		f.table = iceberg.NewTable(f.id.String())
+		f.table = iceberg.NewTable(f.id.String(), columns.New())
+		if !f.hasLevel10() {
+			f.table = iceberg.NewTable(f.id.String(), columns.NewLegacy())
+		}
 		return nil
 	}
 	table, err := f.folder.Load(ctx, t.Metadata)
@@ -258,6 +269,9 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 	r.Totals = t.Totals
 	if change != nil {
 		change.Offsets = offsetsAfter(t, r)
+		if !f.hasLevel10() { // an earlier release takes such entries for damage
+			change.Removed = nil
+		}
 		prepared, err := f.folder.Prepare(ctx, f.table, change)
 		if err != nil {
 			return err
@@ -267,6 +281,7 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 	}
 	r.Location = next.Location
 	r.Metadata = next.Path
+	r.Rewritten = next.Rewritten
 	// If the outcome is unknown, the next step finds it in the state. Files that were not committed are left to the sweeper.
 	result, err := f.Plane.CommitTable(ctx, r)
 	switch {

@@ -18,21 +18,25 @@ func (f *follower) convert(ctx context.Context, backlog Backlog) error {
 		if err != nil || t.State != ops.TableActive {
 			return err
 		}
-		began := f.now()
-		origin := iceberg.NewOrigin(t.Version+1, began, f.ClusterID())
-		result, err := convert.Run(ctx, &convert.Job{
-			Plane: f.Plane, Dial: f.Dial, Registry: f.registry(), Cores: f.cores,
-			Table: t, Folder: f.folder, Origin: origin, Schema: f.table.Schema(), MaxBytes: maxBytes,
-		})
+		job := f.conversion(t)
+		job.MaxBytes = maxBytes
+		result, err := convert.Run(ctx, job)
 		if err == nil {
-			err = f.commitRound(ctx, t, origin, result)
+			err = f.commitRound(ctx, t, job.Origin, result)
 		}
 		if err != nil {
 			return err
 		}
-		f.pendingSince = began // if records are left, they are due by their own age
+		f.pendingSince = job.Origin.Time // if records are left, they are due by their own age
 		return result.Failure
 	})
+}
+
+func (f *follower) conversion(t *ops.DescribeTableResponse) *convert.Job {
+	return &convert.Job{
+		Plane: f.Plane, Dial: f.Dial, Registry: f.registry(), Cores: f.cores, Table: t, Folder: f.folder, Schema: f.table.Schema(),
+		Origin: iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()),
+	}
 }
 
 func (f *follower) commitRound(ctx context.Context, t *ops.DescribeTableResponse, origin iceberg.Origin, result *convert.Result) error {

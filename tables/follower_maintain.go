@@ -3,6 +3,7 @@ package tables
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/topicconfig"
@@ -25,8 +26,11 @@ type upkeep struct {
 	// keepDaysUntil suspends retention after the leader has rejected it, as it does while it doubts the clocks. The rest goes on.
 	keepDaysUntil time.Time
 	more          bool
-	damaged       map[string]bool
-	damage        string // as the state had it when damaged was last in line with it
+	// obstacle is why the work that a user has asked for has failed. It is tried again from retryAt on.
+	obstacle error
+	retryAt  time.Time
+	damaged  map[string]bool
+	damage   string // as the state had it when damaged was last in line with it
 }
 
 // noticeDamage has the table read again once its damage changes: a file may be back, or the metadata may need its repair.
@@ -37,6 +41,7 @@ func (f *follower) noticeDamage(t *ops.DescribeTableResponse) {
 	}
 	u.damage = t.Damage
 	u.notBefore = time.Time{}
+	u.retryAt = time.Time{}
 	f.table = nil
 	if t.Damage == "" {
 		clear(u.damaged)
@@ -46,26 +51,67 @@ func (f *follower) noticeDamage(t *ops.DescribeTableResponse) {
 // maintain runs a pass if one is due, and reports whether that has made a commit. Its failures do not hold up new rows.
 func (f *follower) maintain(ctx context.Context, t *ops.DescribeTableResponse) (committed bool) {
 	u := &f.upkeep
+	if f.serveRequests(ctx, t) {
+		return true
+	}
 	if f.table.Path == "" || f.now().Before(u.notBefore) || (!u.more && !f.rules(t).IsDue(f.folder, f.table, u.lastPass)) {
 		return false
 	}
-	err := f.withMemory(ctx, min(t.Totals.Bytes, f.fileBytes)+min(t.Totals.Bytes, workBytes), func() (err error) {
+	err := f.withMemory(ctx, f.passBytes(t), func() (err error) {
 		committed, err = f.pass(ctx)
 		return err
 	})
 	if !committed && !f.passOver(ctx, t, err) {
 		u.notBefore = f.now().Add(min(passPause, f.SnapshotRetention))
 	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, errOvertaken) && !worker.Unavailable(err) {
+	if isFailure(ctx, err) {
 		f.failures.Inc()
 		f.lines.Say("maintain", func() { f.logger.Warn("the maintenance of a table has failed", "error", err) })
 	}
 	return committed
 }
 
+// serveRequests runs a pass of the work that users have asked for, and reports whether that has made a commit.
+func (f *follower) serveRequests(ctx context.Context, t *ops.DescribeTableResponse) (committed bool) {
+	u := &f.upkeep
+	if f.table.Path == "" || t.Rewrites <= f.table.Rewritten {
+		u.obstacle = nil
+		return false
+	}
+	if f.now().Before(u.retryAt) {
+		return false
+	}
+	err := f.withMemory(ctx, f.passBytes(t), func() error { return f.rewrite(ctx) })
+	switch {
+	case err == nil:
+		u.obstacle = nil
+	case isFailure(ctx, err):
+		f.failures.Inc()
+		f.passOver(ctx, t, err)
+		u.obstacle = fmt.Errorf("the rewrite waits: %w", err)
+		u.retryAt = f.now().Add(retries.Max)
+	}
+	return err == nil
+}
+
+// passBytes is the memory of a pass.
+func (f *follower) passBytes(t *ops.DescribeTableResponse) int64 {
+	return min(t.Totals.Bytes, f.fileBytes) + min(t.Totals.Bytes, workBytes)
+}
+
+// isFailure is false for an error that only means that it is not this broker's turn.
+func isFailure(ctx context.Context, err error) bool {
+	return err != nil && ctx.Err() == nil && !errors.Is(err, errOvertaken) && !worker.Unavailable(err)
+}
+
+func (f *follower) maintenance(t *ops.DescribeTableResponse, origin iceberg.Origin) *maintain.Job {
+	return &maintain.Job{Rules: *f.rules(t), Folder: f.folder, Table: f.table, Totals: t.Totals, Cores: f.cores, Origin: origin}
+}
+
 func (f *follower) rules(t *ops.DescribeTableResponse) *maintain.Rules {
 	now := f.now()
 	rules := &maintain.Rules{Now: now, FileBytes: f.fileBytes, ExpireBefore: now.Add(-f.SnapshotRetention), Damaged: f.upkeep.damaged}
+	rules.RedoBelow = f.table.RedoBelow
 	if retentionMs := topicconfig.TableRetentionMs.Of(t.Config); retentionMs >= 0 && !now.Before(f.upkeep.keepDaysUntil) {
 		rules.FirstDay = iceberg.DayOf(max(now.UnixMilli()-retentionMs, 0))
 	}
@@ -77,18 +123,15 @@ func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	rules := f.rules(t)
-	result, err := maintain.Run(ctx, &maintain.Job{
-		Rules: *rules, Folder: f.folder, Table: f.table, Totals: t.Totals, Cores: f.cores,
-		Origin: iceberg.NewOrigin(t.Version+1, rules.Now, f.ClusterID()),
-	})
+	job := f.maintenance(t, iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()))
+	result, err := maintain.Run(ctx, job)
 	if err != nil {
 		return false, f.confirmDamage(ctx, t, err)
 	}
 	if result.Change != nil {
 		request := &ops.CommitTableRequest{}
 		if result.Change.Operation == iceberg.Delete {
-			request.DropsBefore = iceberg.StartOf(rules.FirstDay)
+			request.DropsBefore = iceberg.StartOf(job.FirstDay)
 		}
 		err := f.commit(ctx, t, result.Change, request)
 		if request.DropsBefore != 0 && errors.Is(err, errOvertaken) {
@@ -98,7 +141,7 @@ func (f *follower) pass(ctx context.Context) (committed bool, _ error) {
 			return false, err
 		}
 	}
-	f.upkeep.lastPass = rules.Now
+	f.upkeep.lastPass = job.Now
 	f.upkeep.more = result.More
 	return result.Change != nil, nil
 }

@@ -90,7 +90,7 @@ func (f *follower) rewind(ctx context.Context) error {
 		Kept: earlier.Manifests, Totals: earlier.Progress.Totals, Now: now, ExpireBefore: now.Add(f.SnapshotRetention),
 	}
 	if current != nil {
-		change.Schema = current.Schema()
+		change.Schema = earlier.Schema().Continuing(current.Schema())
 	}
 	f.table = earlier
 	if err := f.commit(ctx, t, change, rewindRequest(t, earlier.Progress)); err != nil {

@@ -20,7 +20,7 @@ type Gauges struct {
 	defaultMaxLag time.Duration
 	now           func() time.Time
 
-	count, bytes, damaged, overdue, passed prometheus.Gauge
+	count, bytes, damaged, split, overdue, passed prometheus.Gauge
 }
 
 // NewGauges registers the gauges, which are 0 until they are run.
@@ -31,14 +31,15 @@ func NewGauges(plane Plane, defaultMaxLag time.Duration, deps worker.Deps) *Gaug
 		count:   m.Gauge("live", "Iceberg tables that are not dropped. The gauges of tables are 0 except on the leader."),
 		bytes:   m.Gauge("bytes", "Bytes of the data files in their current snapshots."),
 		damaged: m.Gauge("damaged", "Tables that have a lost or damaged file."),
+		split:   m.Gauge("split", "Tables with a field whose values lie in several columns."),
 		overdue: m.Gauge("overdue_seconds", "The longest that a record has waited for its table beyond table.max.lag.ms."),
 		passed:  m.Gauge("passed_offsets", "Offsets that were deleted or compacted before their table had them."),
 	}
 }
 
 type tableSums struct {
-	count, bytes, damaged, passed int64
-	overdue                       time.Duration
+	count, bytes, damaged, split, passed int64
+	overdue                              time.Duration
 }
 
 // Run updates the gauges until ctx ends.
@@ -69,6 +70,9 @@ func (g *Gauges) measure(ctx context.Context) (sums tableSums, _ error) {
 		if t.Damage != "" {
 			sums.damaged++
 		}
+		if t.Split != "" {
+			sums.split++
+		}
 		if t.State == ops.TableActive {
 			sums.overdue = max(sums.overdue, BacklogOf(t).Age(g.now())-maxLagOf(&info, g.defaultMaxLag))
 		}
@@ -83,6 +87,7 @@ func (g *Gauges) set(sums tableSums) {
 	g.count.Set(float64(sums.count))
 	g.bytes.Set(float64(sums.bytes))
 	g.damaged.Set(float64(sums.damaged))
+	g.split.Set(float64(sums.split))
 	g.overdue.Set(sums.overdue.Seconds())
 	g.passed.Set(float64(sums.passed))
 }

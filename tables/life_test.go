@@ -39,7 +39,7 @@ type life struct {
 }
 
 func newLife(t *testing.T) *life {
-	l := &life{T: t, table: iceberg.NewTable("id")}
+	l := &life{T: t, table: iceberg.NewTable("id", columns.New())}
 	l.rules = maintain.Rules{Now: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), FileBytes: maxFileBytes, Damaged: map[string]bool{}}
 	memory := objectstore.NewMemory(time.Now)
 	l.objects = objectstore.Intercept(memory, func(_ context.Context, _ objectstore.Request, do func() error) error {
@@ -59,7 +59,7 @@ func (l *life) wait(d time.Duration) {
 
 // writeRow stores a file whose one row has the given offset.
 func (l *life) writeRow(origin iceberg.Origin, at time.Time, offset int64) iceberg.Entry {
-	typ := columns.RowType(nil, nil)
+	typ := l.table.Schema().RowType(nil, nil)
 	kafka := make([]datum.Value, len(typ.Fields[columns.Kafka].Type.Fields))
 	kafka[columns.Offset] = datum.Integer(offset)
 	file := datafile.NewFile(datafile.NewLayout(l.table.Schema()))
@@ -196,6 +196,34 @@ func TestTheLifeOfATable(t *testing.T) {
 	offsets := l.offsets()
 	require.Len(t, slices.Compact(offsets), *simulatedDays*int(24*time.Hour / *simulatedLag))
 	require.EqualValues(t, len(offsets), l.row.Totals.Rows)
+}
+
+func TestASnapshotListsTheFilesThatItRemoves(t *testing.T) {
+	l := newLife(t)
+	l.append(l.rules.Now)
+	l.append(l.rules.Now)
+	l.wait(24 * time.Hour)
+	l.maintain()
+	require.Len(t, l.table.Manifests, 2)
+	require.EqualValues(t, 2, l.table.Manifests[1].DeletedFiles)
+	require.Equal(t, "2", l.table.Current().Summary["deleted-records"])
+	require.Equal(t, []int64{0, 1}, l.offsets())
+	require.Empty(t, l.damage())
+	l.append(l.rules.Now)
+	require.Equal(t, l.table.Manifests, l.table.Live())
+}
+
+func TestManyCommitsLeaveLittleMetadata(t *testing.T) {
+	const commits = 200
+	l := newLife(t)
+	for range commits {
+		l.append(l.rules.Now)
+		l.maintain()
+		l.wait(time.Second)
+	}
+	content, err := l.folder.Read(t.Context(), l.table.Path, 0)
+	require.NoError(t, err)
+	require.Less(t, len(content), 100*commits)
 }
 
 func TestAnIdleTableEndsWithOneSnapshotAndOnlyItsFiles(t *testing.T) {

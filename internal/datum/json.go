@@ -34,7 +34,20 @@ func AppendJSON(b []byte, t *Type, v *Value) []byte {
 	case Struct, List, Map:
 		return AppendItems(b, t, v, func(b []byte, field int, item *Value) []byte { return AppendJSON(b, t.Fields[field].Type, item) })
 	}
-	return AppendQuoted(b, textOf(t, v))
+	return AppendQuoted(b, TextOf(t, v))
+}
+
+// AppendPresent is AppendJSON without the fields of structs that are null.
+func AppendPresent(b []byte, t *Type, v *Value) []byte {
+	if !v.Present || len(t.Fields) == 0 {
+		return AppendJSON(b, t, v)
+	}
+	return AppendItems(b, t, v, func(b []byte, field int, item *Value) []byte {
+		if t.Kind == Struct && !item.Present {
+			return b
+		}
+		return AppendPresent(b, t.Fields[field].Type, item)
+	})
 }
 
 // AppendItems appends a Struct, a List or a Map as JSON. appendItem gets the index of an item's type in t.Fields. If it appends nothing,
@@ -52,12 +65,15 @@ func AppendItems(b []byte, t *Type, v *Value, appendItem func(b []byte, field in
 			b = append(b, ',')
 		}
 		field := 0
-		switch t.Kind {
-		case Struct:
+		switch {
+		case t.Kind == Struct && t.Fields[i].Rest:
+			b = appendMembers(b, before, func(b []byte) []byte { return appendItem(b, i, &v.Items[i]) })
+			continue
+		case t.Kind == Struct:
 			field = i
 			b = append(AppendQuoted(b, t.Fields[i].Name), ':')
-		case Map:
-			b = append(AppendQuoted(b, textOf(t.Fields[0].Type, &v.Items[i])), ':')
+		case t.Kind == Map:
+			b = append(AppendQuoted(b, TextOf(t.Fields[0].Type, &v.Items[i])), ':')
 			field = 1
 			i++
 		}
@@ -70,7 +86,18 @@ func AppendItems(b []byte, t *Type, v *Value, appendItem func(b []byte, field in
 	return append(b, brackets[1])
 }
 
-func textOf(t *Type, v *Value) string {
+// appendMembers appends an object without its braces. If there is no object, it cuts b back to a length.
+func appendMembers(b []byte, otherwise int, appendObject func([]byte) []byte) []byte {
+	from := len(b)
+	b = appendObject(b)
+	if len(b) == from || b[from] != '{' {
+		return b[:otherwise]
+	}
+	return append(b[:from], b[from+1:len(b)-1]...)
+}
+
+// TextOf returns a value as text, which is JSON unless that would be a string.
+func TextOf(t *Type, v *Value) string {
 	switch t.Kind {
 	case Date:
 		return time.UnixMicro(v.Int * MicrosPerDay).UTC().Format(time.DateOnly)

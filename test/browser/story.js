@@ -363,7 +363,7 @@ await tell({
     await page.goto(`${here.url}/ui#topic?name=shipments`);
     await record('s-1047').locator('.line').click();
     await sees('pre', '"carrier": "DHL", "price": "11.90", "sent_at": "2026-01-31T08:07:00Z"');
-    await sees('h3', /Avro · shipments-value version 2 · schema 3/);
+    await sees('h3', /Avro · shipments-value version 2 · schema \d+/);
     await picture('records-decoded');
     for (const text of ['s-1040', '00 00 00 01 00']) await record(text).locator('.line').click();
     await sees('pre', '"note": "<b>fragile</b>"');

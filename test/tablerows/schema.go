@@ -2,7 +2,10 @@ package tablerows
 
 import (
 	"encoding/json"
+	"fmt"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/parquet-go/parquet-go"
 )
@@ -48,11 +51,12 @@ func (t *Type) Types() map[string]string {
 
 // project returns a value of a file as an engine shows it: it finds the fields of structs by their ids, and leaves out all others.
 func (t *Type) project(stored *parquet.Column, value any) any {
-	switch v := value.(type) {
+	switch v := untyped(value).(type) {
 	case []any:
 		for i := range v {
 			v[i] = t.Element.project(stored.Columns()[0].Columns()[0], v[i])
 		}
+		return v
 	case map[string]any:
 		if t.Value == nil {
 			return t.projectStruct(stored, v)
@@ -60,8 +64,41 @@ func (t *Type) project(stored *parquet.Column, value any) any {
 		for key := range v {
 			v[key] = t.Value.project(stored.Columns()[0].Columns()[1], v[key])
 		}
+		return v
+	default:
+		return v
 	}
-	return value
+}
+
+// untyped undoes, at one level, the Go types that the library makes up for the values of maps. Bytes become a string.
+func untyped(value any) any {
+	v := reflect.Indirect(reflect.ValueOf(value))
+	row := Row{}
+	switch v.Kind() {
+	case reflect.Invalid:
+		return nil
+	case reflect.Slice:
+		if text, isBytes := v.Interface().([]byte); isBytes {
+			return string(text)
+		}
+		list := []any{}
+		for _, element := range v.Seq2() {
+			list = append(list, element.Interface())
+		}
+		return list
+	case reflect.Struct:
+		for field, member := range v.Fields() {
+			name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
+			row[name] = member.Interface()
+		}
+		return row
+	case reflect.Map:
+		for key, member := range v.Seq2() {
+			row[fmt.Sprint(key)] = member.Interface()
+		}
+		return row
+	}
+	return v.Interface()
 }
 
 func (t *Type) projectStruct(stored *parquet.Column, value Row) Row {

@@ -2,6 +2,7 @@ package tablerows
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,8 +54,15 @@ func (f *Folder) Load(ctx context.Context, path string) (*Metadata, error) {
 	if err != nil {
 		return nil, err
 	}
+	var text io.Reader = bytes.NewReader(content)
+	if strings.HasSuffix(path, ".gz.metadata.json") {
+		text, err = gzip.NewReader(text)
+	}
+	if err != nil {
+		return nil, err
+	}
 	m := &Metadata{}
-	return m, json.Unmarshal(content, m)
+	return m, json.NewDecoder(text).Decode(m)
 }
 
 // Read returns a whole file.
@@ -84,41 +92,36 @@ func (f *Folder) Needs(ctx context.Context, m *Metadata) (map[string]bool, error
 }
 
 type file struct {
-	Content int32  `avro:"content"`
-	URL     string `avro:"file_path"`
-	Rows    int64  `avro:"record_count"`
+	url  string
+	rows int64
 }
 
 // filesOf returns the live files in those manifests of a snapshot that are not seen yet, and marks all as seen.
 func (f *Folder) filesOf(ctx context.Context, s Snapshot, seen map[string]bool) (live []file, _ error) {
 	const deleted = 2
-	type manifest struct {
-		URL string `avro:"manifest_path"`
-	}
-	type entry struct {
-		Status int32 `avro:"status"`
-		File   file  `avro:"data_file"`
-	}
 	seen[f.pathOf(s.ManifestList)] = true
-	manifests, err := readAvro[manifest](ctx, f, s.ManifestList)
+	manifests, err := f.readAvro(ctx, s.ManifestList)
 	for i := 0; i < len(manifests) && err == nil; i++ {
-		if seen[f.pathOf(manifests[i].URL)] {
+		url := manifests[i]["manifest_path"].(string)
+		if seen[f.pathOf(url)] {
 			continue
 		}
-		seen[f.pathOf(manifests[i].URL)] = true
-		var entries []entry
-		entries, err = readAvro[entry](ctx, f, manifests[i].URL)
+		seen[f.pathOf(url)] = true
+		var entries []Row
+		entries, err = f.readAvro(ctx, url)
 		for _, e := range entries {
-			if e.Status != deleted {
-				seen[f.pathOf(e.File.URL)] = true
-				live = append(live, e.File)
+			described := e["data_file"].(Row)
+			listed := file{described["file_path"].(string), described["record_count"].(int64)}
+			if e["status"].(int32) != deleted {
+				seen[f.pathOf(listed.url)] = true
+				live = append(live, listed)
 			}
 		}
 	}
 	return live, err
 }
 
-func readAvro[T any](ctx context.Context, f *Folder, url string) (items []T, _ error) {
+func (f *Folder) readAvro(ctx context.Context, url string) (items []Row, _ error) {
 	content, err := f.Read(ctx, f.pathOf(url))
 	if err != nil {
 		return nil, err
@@ -129,7 +132,7 @@ func readAvro[T any](ctx context.Context, f *Folder, url string) (items []T, _ e
 	}
 	defer r.Close() //nolint:errcheck // only read
 	for {
-		var item T
+		var item Row
 		switch err := r.Decode(&item); {
 		case errors.Is(err, io.EOF):
 			return items, nil

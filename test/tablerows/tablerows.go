@@ -36,13 +36,13 @@ func (f *Folder) RowsAt(ctx context.Context, m *Metadata, s Snapshot) (all []Row
 }
 
 func (f *Folder) rowsOf(ctx context.Context, file file, schema *Type) ([]Row, error) {
-	content, err := f.Read(ctx, f.pathOf(file.URL))
+	content, err := f.Read(ctx, f.pathOf(file.url))
 	if err != nil {
 		return nil, err
 	}
 	rows, err := decode(content, schema)
-	if err != nil || int64(len(rows)) != file.Rows {
-		return nil, errors.Join(err, fmt.Errorf("%s has %d rows, and its manifest says %d", file.URL, len(rows), file.Rows))
+	if err != nil || int64(len(rows)) != file.rows {
+		return nil, errors.Join(err, fmt.Errorf("%s has %d rows, and its manifest says %d", file.url, len(rows), file.rows))
 	}
 	return rows, nil
 }

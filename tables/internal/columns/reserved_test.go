@@ -12,6 +12,6 @@ import (
 func TestNamesOfArrowsColumnsGetASuffix(t *testing.T) {
 	for _, name := range []string{"__filename", "__fragment_index", "__batch_index", "__last_in_fragment"} {
 		value := &datum.Type{Kind: datum.Struct, Fields: []datum.Field{{Name: name, Type: datum.Of(datum.Int)}}}
-		assert.Equal(t, name+"_2", New().Evolve(RowType(nil, value)).Root.Children[Builtins].Name)
+		assert.Equal(t, name+"_2", New().Evolve(New().RowType(nil, value)).Root.Children[Builtins].Name)
 	}
 }

@@ -25,8 +25,13 @@ const (
 	RawValue    // the bytes of a value that the columns do not hold whole
 	Error       // why they do not
 	OtherFields // the fields that have no column, as JSON
-	DecodedKey  // only for a key with a schema
+	SchemaID    // a legacy table lacks this field and the next two
+	SchemaName
+	Tombstone
 )
+
+// plainName is the field of a value that is not a struct.
+const plainName = "value"
 
 var headerType = &datum.Type{Kind: datum.Struct, Fields: []datum.Field{
 	{Name: "key", Type: datum.Of(datum.String)},
@@ -41,12 +46,31 @@ var kafkaFields = []datum.Field{
 	RawValue:    {Name: "value", Type: datum.Of(datum.Binary)},
 	Error:       {Name: "error", Type: datum.Of(datum.String)},
 	OtherFields: {Name: "other_fields", Type: datum.Of(datum.JSON)},
+	SchemaID:    {Name: "schema_id", Type: datum.Of(datum.Int)},
+	SchemaName:  {Name: "schema_name", Type: datum.Of(datum.String)},
+	Tombstone:   {Name: "tombstone", Type: datum.Of(datum.Boolean)},
+}
+
+// PlainType returns the type of a value that has no schema, and is kept whole.
+func PlainType(kind datum.Kind) *datum.Type {
+	return &datum.Type{Kind: datum.Struct, Fields: []datum.Field{{Name: plainName, Type: datum.Of(kind), Plain: true}}}
+}
+
+// OwnType returns the struct of the columns that hold fields of values, and the number of primitive columns that may be added.
+func (s *Schema) OwnType() (_ *datum.Type, room int) {
+	own := s.Root.clone()
+	own.Children = slices.DeleteFunc(own.ownChildren(), func(c *Column) bool { return c.Plain })
+	own.each((*Column).dropJoining)
+	return own.Type(), MaxColumns - len(s.Root.Leaves())
 }
 
 // RowType returns the type of the rows of records whose keys and values have these types. Either may be nil. A value that is not a
-// struct is the one field named value.
-func RowType(key, value *datum.Type) *datum.Type {
+// struct is the one field named value. A decoded key is the last field of _kafka.
+func (s *Schema) RowType(key, value *datum.Type) *datum.Type {
 	kafka := &datum.Type{Kind: datum.Struct, Fields: slices.Clone(kafkaFields)}
+	if s.IsLegacy() {
+		kafka.Fields = kafka.Fields[:SchemaID]
+	}
 	if key != nil {
 		kafka.Fields = append(kafka.Fields, datum.Field{Name: "decoded_key", Type: key})
 	}
@@ -59,7 +83,7 @@ func RowType(key, value *datum.Type) *datum.Type {
 	case value.Kind == datum.Struct:
 		row.Fields = append(row.Fields, value.Fields...)
 	default:
-		row.Fields = append(row.Fields, datum.Field{Name: "value", Type: value})
+		row.Fields = append(row.Fields, datum.Field{Name: plainName, Type: value})
 	}
 	return row
 }

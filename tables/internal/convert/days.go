@@ -26,7 +26,7 @@ const (
 // however many days there are.
 type days struct {
 	*Job
-	layout   *datafile.Layout
+	*shapes
 	byDay    map[iceberg.Day]*day
 	outdated []*openFile // have an earlier layout
 	buffered int64
@@ -102,6 +102,9 @@ func (d *days) flush(ctx context.Context, number iceberg.Day) error {
 	release, err := d.Cores.Acquire(ctx)
 	if err != nil {
 		return err
+	}
+	for i := range rows.rows {
+		rows.rows[i].shape = d.settle(rows.rows[i].shape)
 	}
 	if rows.file != nil && rows.file.Layout != d.layout {
 		d.outdated = append(d.outdated, rows.file)

@@ -16,8 +16,6 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/internal/recordtime"
-	"github.com/cpnode/cpnode/internal/schemaframe"
-	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
@@ -61,11 +59,8 @@ const maxReading = 30 * time.Second
 
 type round struct {
 	*Job
-	days                     *days
-	lookups                  lookups
-	shapes                   map[[2]datum.Reader]*shape
-	plain                    plain
-	keySubject, valueSubject string
+	*decoders
+	days *days
 }
 
 // Run runs one round.
@@ -94,16 +89,8 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 }
 
 func newRound(job *Job) *round {
-	r := &round{
-		Job: job, plain: plain(datum.Binary), shapes: map[[2]datum.Reader]*shape{},
-		days:       &days{Job: job, layout: datafile.NewLayout(job.Schema), byDay: map[iceberg.Day]*day{}},
-		lookups:    lookups{registry: job.Registry, schemas: map[schemaKey]lookup{}, readers: map[readerKey]datum.Reader{}},
-		keySubject: job.Table.TopicName + "-key", valueSubject: job.Table.TopicName + "-value",
-	}
-	if topicconfig.TableFormat.Of(job.Table.Config) == topicconfig.FormatText {
-		r.plain = plain(datum.String)
-	}
-	return r
+	d := newDecoders(job)
+	return &round{job, d, &days{Job: job, shapes: newShapes(job.Schema, d.inference), byDay: map[iceberg.Day]*day{}}}
 }
 
 // cursorsOf returns the partitions that have new records. Those that have waited longest come first.
@@ -134,47 +121,22 @@ func (r *round) take(ctx context.Context, c *cursor, record *kgo.Record) error {
 	if err != nil {
 		return err
 	}
-	key, value, err := r.decodingsOf(ctx, record)
+	key, err := r.ofKey(ctx, record.Key, record.Headers)
 	if err != nil {
 		return err
 	}
-	if len(r.shapes) == maxLookups {
+	value, err := r.ofValue(ctx, record.Value, record.Headers)
+	if err != nil {
+		return err
+	}
+	if len(r.days.byReaders) >= maxLookups {
 		return errFull
 	}
 	return r.days.add(ctx, row{
-		shape: r.shapeOf(key.reader, value.reader), timestampMs: timestampMs, partition: c.Partition, offset: record.Offset,
+		shape: r.days.of(key.reader, value.reader), timestampMs: timestampMs, partition: c.Partition, offset: record.Offset,
 		key: record.Key, keyFrom: int32(key.from), value: record.Value, valueFrom: int32(value.from), reason: value.reason,
-		headers: record.Headers,
+		headers: record.Headers, schemaID: int32(value.schemaID),
 	})
-}
-
-func (r *round) decodingsOf(ctx context.Context, record *kgo.Record) (key, value decoding, err error) {
-	if frame, hasSchema := schemaframe.OfKey(record.Key, record.Headers); hasSchema {
-		key, err = r.lookups.find(ctx, r.keySubject, &frame, len(record.Key))
-	}
-	frame, hasSchema := schemaframe.OfValue(record.Value, record.Headers)
-	switch {
-	case err != nil || record.Value == nil:
-	case hasSchema:
-		value, err = r.lookups.find(ctx, r.valueSubject, &frame, len(record.Value))
-	default:
-		value.reader = r.plain
-	}
-	return key, value, err
-}
-
-// shapeOf adds the columns that a new shape needs. Only the goroutine that reads calls it, so column ids have one author.
-func (r *round) shapeOf(key, value datum.Reader) *shape {
-	readers := [2]datum.Reader{key, value}
-	s := r.shapes[readers]
-	if s == nil {
-		s = newShape(key, value)
-		r.shapes[readers] = s
-		if evolved := r.days.layout.Schema.Evolve(s.typ); evolved != r.days.layout.Schema {
-			r.days.layout = datafile.NewLayout(evolved)
-		}
-	}
-	return s
 }
 
 // timestampOf returns the append time for a record whose own timestamp is missing, or is beyond what engines can show.

@@ -11,25 +11,8 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/datafile"
 )
 
-// shape is what the rows with the same schemas of key and value have in common. A reader is nil for a part that is not decoded.
-type shape struct {
-	key, value datum.Reader
-	typ        *datum.Type
-	isStruct   bool // the value's fields are columns of their own
-}
-
-func newShape(key, value datum.Reader) *shape {
-	typeOf := func(r datum.Reader) *datum.Type {
-		if r == nil {
-			return nil
-		}
-		return r.Type()
-	}
-	return &shape{key, value, columns.RowType(typeOf(key), typeOf(value)), value != nil && value.Type().Kind == datum.Struct}
-}
-
-// undecoded is the shape of a row that has only bytes. Every table has its columns.
-var undecoded = newShape(nil, nil)
+// undecoded is the shape of a row that has only bytes, by whether its table is a legacy one. Every table has its columns.
+var undecoded = map[bool]*shape{false: newShape(columns.New(), nil, nil), true: newShape(columns.NewLegacy(), nil, nil)}
 
 // row is a record that waits for its row group.
 type row struct {
@@ -37,6 +20,7 @@ type row struct {
 	timestampMs        int64
 	offset             int64
 	partition          int32
+	schemaID           int32 // of the value
 	keyFrom, valueFrom int32 // where the encoded records begin
 	key, value         []byte
 	headers            []kgo.RecordHeader
@@ -81,34 +65,54 @@ func (b *buffer) keep(content []byte) []byte {
 	return kept
 }
 
+// encoder fills a row group.
+type encoder struct {
+	group  *datafile.RowGroup
+	arena  datum.Arena
+	rows   int
+	failed int64 // rows with an error
+}
+
 // encode decodes rows into a row group, and returns how many of them have an error.
 func encode(rows []row, group *datafile.RowGroup) (failed int64, err error) {
-	const maxValues, yieldRows = 64 << 10, 256
-	var arena datum.Arena
-	for i := range rows {
+	e := encoder{group: group}
+	for i := 0; i < len(rows) && err == nil; i++ {
 		r := rows[i]
-		before := arena.Count
-		v := r.decode(&arena)
-		if !group.Add(r.shape.typ, &v, arena.Count-before) {
-			r.shape = undecoded
-			r.reason = "the record has too many values for the table's columns"
-			v = r.decode(&arena)
+		before := e.arena.Count
+		v := r.decode(&e.arena)
+		if !group.Add(r.shape.typ, &v, e.arena.Count-before) {
+			r.giveUp()
+			v = r.decode(&e.arena)
 			group.Add(r.shape.typ, &v, 0)
 		}
-		if v.Items[columns.Kafka].Items[columns.Error].Present {
-			failed++
-		}
-		if group.NeedsFlush() || arena.Count >= maxValues {
-			if err := group.Flush(); err != nil {
-				return 0, err
-			}
-			arena.Reset()
-		}
-		if i%yieldRows == yieldRows-1 {
-			runtime.Gosched() // to producers and consumers
-		}
+		err = e.endRow(&v)
 	}
-	return failed, nil
+	return e.failed, err
+}
+
+// endRow follows each row that was added to the group.
+func (e *encoder) endRow(added *datum.Value) error {
+	const maxValues, yieldRows = 64 << 10, 256
+	if hasError(added) {
+		e.failed++
+	}
+	e.rows++
+	if e.rows%yieldRows == 0 {
+		runtime.Gosched() // to producers and consumers
+	}
+	if !e.group.NeedsFlush() && e.arena.Count < maxValues {
+		return nil
+	}
+	defer e.arena.Reset()
+	return e.group.Flush()
+}
+
+func hasError(row *datum.Value) bool { return row.Items[columns.Kafka].Items[columns.Error].Present }
+
+// giveUp leaves the row only its bytes.
+func (r *row) giveUp() {
+	r.shape = undecoded[r.shape.isLegacy]
+	r.reason = "the record has too many values for the table's columns"
 }
 
 func nullable(b []byte) datum.Value { return datum.Value{Present: b != nil, Bytes: b} }
@@ -126,14 +130,25 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 	if r.shape.key != nil {
 		// A key that does not decode is no error: its bytes are there anyway, and a plain number may look like a schema's id.
 		if key, err := r.shape.key.Read(r.key[r.keyFrom:], a); err == nil {
-			kafka[columns.DecodedKey] = key
+			kafka[len(kafka)-1] = key
 		}
 	}
+	if !r.shape.isLegacy {
+		kafka[columns.SchemaID] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
+		kafka[columns.SchemaName] = r.shape.name
+		kafka[columns.Tombstone] = datum.Bool(r.value == nil && r.reason == "")
+	}
+	r.decodeInto(fields, a)
+	return datum.Nested(fields)
+}
+
+// decodeInto completes the fields of a row that has its _timestamp and _kafka.
+func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) {
 	if reason := r.decodeValue(fields[columns.Builtins:], a); reason != "" {
+		kafka := fields[columns.Kafka].Items
 		kafka[columns.RawValue] = nullable(r.value)
 		kafka[columns.Error] = datum.Bytes([]byte(strings.ToValidUTF8(reason, "\uFFFD")))
 	}
-	return datum.Nested(fields)
 }
 
 // decodeValue sets the fields of the record's value. It returns the reason if they do not hold all of it.

@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/internal/schemaframe"
 	"github.com/cpnode/cpnode/registry/format"
 	"github.com/cpnode/cpnode/registry/serde"
+	"github.com/cpnode/cpnode/tables/internal/connect"
 )
 
 // Registry is a schema registry with the schemas that were parsed, which never change. It is safe for concurrent use.
@@ -83,6 +84,12 @@ type lookups struct {
 	// inTrash is the result of checkTrash before the first request. A later check would miss a topic that has just been undeleted.
 	inTrash    error
 	hasChecked bool
+	// knowsConnect gives the logical types of Kafka Connect their own kinds.
+	knowsConnect bool
+}
+
+func newLookups(registry *Registry, knowsConnect bool) lookups {
+	return lookups{registry: registry, schemas: map[schemaKey]lookup{}, readers: map[readerKey]datum.Reader{}, knowsConnect: knowsConnect}
 }
 
 type lookup struct {
@@ -91,15 +98,9 @@ type lookup struct {
 }
 
 type readerKey struct {
-	schema  *format.Schema
-	message string
-}
-
-// decoding says how a key or a value is read.
-type decoding struct {
-	reader datum.Reader // nil if it is not
-	from   int          // where the encoded record begins
-	reason string       // why there is no reader although a schema is named
+	schema   *format.Schema
+	message  string
+	fromJSON bool
 }
 
 // find returns an error only if the registry is unavailable, or errFull.
@@ -107,17 +108,17 @@ func (l *lookups) find(ctx context.Context, subject string, frame *schemaframe.F
 	key := schemaKey{subject, frame.ID, frame.GUID}
 	found, err := l.schema(ctx, key)
 	if err != nil || found.schema == nil {
-		return decoding{reason: found.reason}, err
+		return decoding{schemaID: frame.ID, reason: found.reason}, err
 	}
 	record, message, err := frame.Record(found.schema.Type() == format.Protobuf)
 	var reader datum.Reader
 	if err == nil {
-		reader, err = l.reader(found.schema, record, message)
+		reader, err = l.reader(readerKey{schema: found.schema}, record, message)
 	}
 	if err != nil {
-		return decoding{reason: fmt.Sprintf("schema %s: %v", key, err)}, nil
+		return decoding{schemaID: frame.ID, reason: fmt.Sprintf("schema %s: %v", key, err)}, nil
 	}
-	return decoding{reader: reader, from: size - len(record)}, nil
+	return decoding{reader: reader, from: size - len(record), schemaID: frame.ID}, nil
 }
 
 func (l *lookups) schema(ctx context.Context, key schemaKey) (found lookup, err error) {
@@ -188,16 +189,16 @@ func (l *lookups) list(ctx context.Context) error {
 }
 
 // reader returns a reader only once that has read a record. Bytes that merely look like a schema's id then add no columns.
-func (l *lookups) reader(schema *format.Schema, record []byte, message []int) (datum.Reader, error) {
+func (l *lookups) reader(key readerKey, record []byte, message []int) (datum.Reader, error) {
 	var position []byte
 	for _, index := range message {
 		position = binary.AppendVarint(position, int64(index))
 	}
-	key := readerKey{schema, string(position)}
+	key.message = string(position)
 	if reader := l.readers[key]; reader != nil {
 		return reader, nil
 	}
-	reader, err := schema.Reader(record, message)
+	reader, err := l.newReader(key, record, message)
 	if err == nil {
 		_, err = reader.Read(record, &datum.Arena{})
 	}
@@ -207,14 +208,18 @@ func (l *lookups) reader(schema *format.Schema, record []byte, message []int) (d
 	return reader, err
 }
 
-// plain reads a value without a schema, as this kind.
-type plain datum.Kind
-
-func (p plain) Type() *datum.Type { return datum.Of(datum.Kind(p)) }
-
-func (p plain) Read(record []byte, a *datum.Arena) (datum.Value, error) {
-	if datum.Kind(p) == datum.String {
-		return a.String("value", record), nil
+func (l *lookups) newReader(key readerKey, sample []byte, message []int) (reader datum.Reader, err error) {
+	if key.fromJSON {
+		sample, err = key.schema.Encode(sample, message)
 	}
-	return datum.Bytes(record), nil
+	if err == nil {
+		reader, err = key.schema.Reader(sample, message)
+	}
+	if err == nil && l.knowsConnect {
+		reader = connect.Reader(reader)
+	}
+	if err == nil && key.fromJSON {
+		reader = &transcoder{reader, key.schema, message}
+	}
+	return reader, err
 }

@@ -1,6 +1,7 @@
 package datafile_test
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/parquet-go/parquet-go"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
@@ -105,7 +107,7 @@ func TestMergedFilesOfEarlierSchemasEqualOneThatWasWrittenAtOnce(t *testing.T) {
 		var files [][]byte
 		for range 3 {
 			typ := drawType(t, 0)
-			rowType := columns.RowType(nil, typ)
+			rowType := columns.New().RowType(nil, typ)
 			schema = schema.Evolve(rowType)
 			for range 4 {
 				all = append(all, typedRow{typ: rowType})
@@ -120,6 +122,7 @@ func TestMergedFilesOfEarlierSchemasEqualOneThatWasWrittenAtOnce(t *testing.T) {
 		require.NoError(t, err)
 		stored := &columns.Schema{}
 		require.NoError(t, json.Unmarshal(text, stored))
+		stored.SetNotes(schema.Notes())
 		require.Equal(t, schema, stored)
 
 		merged := datafile.NewFile(datafile.NewLayout(stored))
@@ -136,23 +139,23 @@ func TestMergedFilesOfEarlierSchemasEqualOneThatWasWrittenAtOnce(t *testing.T) {
 func TestFieldsBeyondTheLastColumnAreJSON(t *testing.T) {
 	wide := structOf()
 	var values []datum.Value
-	for i := range columns.MaxColumns - 7 { // the table has nine columns of its own
+	for i := range columns.MaxColumns - 10 { // the table has twelve columns of its own
 		wide.Fields = append(wide.Fields, datum.Field{Name: fmt.Sprint("f", i), Type: datum.Of(datum.Int)})
 		values = append(values, datum.Integer(int64(i)))
 	}
-	typ := columns.RowType(nil, structOf(datum.Field{Name: "after", Type: wide}, datum.Field{Name: "op", Type: datum.Of(datum.String)}))
+	typ := columns.New().RowType(nil, structOf(datum.Field{Name: "after", Type: wide}, datum.Field{Name: "op", Type: datum.Of(datum.String)}))
 	schema := columns.New().Evolve(typ)
 	require.Len(t, schema.Root.Leaves(), columns.MaxColumns)
 	require.Same(t, schema, schema.Evolve(typ))
 	content, _ := write(t, schema, []typedRow{{typ, []datum.Value{datum.Nested(values), datum.Bytes([]byte("c"))}}})
 	row := rowsOf(t, content)[0]
-	require.EqualValues(t, 990, row["after"].(map[string]any)["f990"])
-	require.JSONEq(t, `{"after": {"f991": 991, "f992": 992}, "op": "c"}`, row["_kafka"].(map[string]any)["other_fields"].(string))
+	require.EqualValues(t, 987, row["after"].(map[string]any)["f987"])
+	require.JSONEq(t, `{"after": {"f988": 988, "f989": 989}, "op": "c"}`, row["_kafka"].(map[string]any)["other_fields"].(string))
 }
 
 func TestBoundsEncloseAllValues(t *testing.T) {
 	price := &datum.Type{Kind: datum.Decimal, Precision: 30, Scale: 2}
-	typ := columns.RowType(nil, structOf(datum.Field{Name: "text", Type: datum.Of(datum.String)}, datum.Field{Name: "price", Type: price}))
+	typ := columns.New().RowType(nil, structOf(datum.Field{Name: "text", Type: datum.Of(datum.String)}, datum.Field{Name: "price", Type: price}))
 	long := "a" + strings.Repeat("é", 40)
 	_, statistics := write(t, columns.New().Evolve(typ), []typedRow{
 		{typ, []datum.Value{datum.Bytes([]byte(long)), datum.Bytes([]byte{0xff, 0x7f})}},
@@ -165,19 +168,37 @@ func TestBoundsEncloseAllValues(t *testing.T) {
 	require.Equal(t, [][]byte{{0xff, 0x7f}, {0, 0x80}}, [][]byte{described[1].Lower, described[1].Upper})
 }
 
+func TestTheFooterHasShortBoundsAndTheOrderOfTheSchema(t *testing.T) {
+	text := datum.Of(datum.String)
+	address := structOf(datum.Field{Name: "street", Type: text}, datum.Field{Name: "city", Type: text})
+	typ := columns.New().RowType(nil, structOf(datum.Field{Name: "to", Type: address}))
+	long := strings.Repeat("é", 1<<20)
+	value := datum.Nested([]datum.Value{datum.Bytes([]byte(long)), {}})
+	content, _ := write(t, columns.New().Evolve(typ), []typedRow{{typ, []datum.Value{value}}})
+	require.Less(t, len(content), 10_000)
+	require.Equal(t, long, rowsOf(t, content)[0]["to"].(map[string]any)["street"])
+	file, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)))
+	require.NoError(t, err)
+	chunks := file.Metadata().RowGroups[0].Columns
+	street := chunks[len(chunks)-2].MetaData
+	require.EqualValues(t, []string{"to", "street"}, street.PathInSchema)
+	require.Equal(t, long[:64], string(street.Statistics.MinValue))
+	require.Equal(t, long[:62]+"ê", string(street.Statistics.MaxValue))
+}
+
 func TestARowThatWouldFillTheMemoryIsRejected(t *testing.T) {
 	element := structOf()
 	for i := range 500 {
 		element.Fields = append(element.Fields, datum.Field{Name: fmt.Sprint("f", i), Type: datum.Of(datum.Int)})
 	}
-	typ := columns.RowType(nil, datum.ListOf(element))
+	typ := columns.New().RowType(nil, datum.ListOf(element))
 	group := datafile.NewFile(datafile.NewLayout(columns.New().Evolve(typ))).BeginRowGroup()
 	row := datum.Nested([]datum.Value{{}, {}, datum.Nested(make([]datum.Value, 100_000))})
 	require.False(t, group.Add(typ, &row, 100_000))
 }
 
 func TestNoChangedByteGoesUnnoticedOrPanics(t *testing.T) {
-	typ := columns.RowType(nil, datum.Of(datum.String))
+	typ := columns.New().RowType(nil, datum.Of(datum.String))
 	schema := columns.New().Evolve(typ)
 	content, _ := write(t, schema, []typedRow{{typ, []datum.Value{datum.Bytes([]byte("precious"))}}})
 	at := strings.Index(string(content), "precious")
@@ -190,7 +211,7 @@ func TestNoChangedByteGoesUnnoticedOrPanics(t *testing.T) {
 }
 
 func TestAColumnOfFloatsHasNoBoundsThatWouldHideNaN(t *testing.T) {
-	typ := columns.RowType(nil, datum.Of(datum.Double))
+	typ := columns.New().RowType(nil, datum.Of(datum.Double))
 	rows := []typedRow{{typ, []datum.Value{datum.Real(1)}}, {typ, []datum.Value{datum.Real(math.NaN())}}}
 	_, statistics := write(t, columns.New().Evolve(typ), rows)
 	require.Nil(t, statistics.Columns[len(statistics.Columns)-1].Upper)

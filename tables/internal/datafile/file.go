@@ -46,7 +46,13 @@ func (f *File) Close() (*io.SectionReader, Statistics, error) {
 	if err := f.writer.Close(); err != nil {
 		return nil, Statistics{}, err
 	}
-	return io.NewSectionReader(&f.content, 0, f.content.size), f.Layout.statisticsOf(f.writer.File().Metadata()), nil
+	footer := f.writer.File().Metadata()
+	statistics := f.Layout.statisticsOf(footer)
+	var err error
+	if cutBounds(footer) {
+		err = replaceFooter(&f.content, footer)
+	}
+	return io.NewSectionReader(&f.content, 0, f.content.size), statistics, err
 }
 
 const chunkBytes = 1 << 20
@@ -69,6 +75,14 @@ func (c *chunks) Write(p []byte) (int, error) {
 		c.size += int64(n)
 	}
 	return len(p), nil
+}
+
+// truncate takes a size above 0.
+func (c *chunks) truncate(size int64) {
+	last := (size - 1) / chunkBytes
+	c.all = c.all[:last+1]
+	c.all[last] = c.all[last][:size-last*chunkBytes]
+	c.size = size
 }
 
 func (c *chunks) ReadAt(p []byte, offset int64) (n int, _ error) {

@@ -61,10 +61,20 @@ func (l *Layout) place(n *node) {
 	}
 }
 
+// orderedGroup has its fields in the order of the schema, where the library would sort them by name. Some readers match the fields of
+// structs by their positions.
+type orderedGroup struct {
+	parquet.Group
+	fields []parquet.Field
+}
+
+func (g orderedGroup) Fields() []parquet.Field { return g.fields }
+
 func groupOf(c *columns.Column) parquet.Node {
-	group := parquet.Group{}
+	group := orderedGroup{Group: parquet.Group{}}
 	for _, child := range c.Children {
-		group[child.Name] = optional(child)
+		group.Group[child.Name] = optional(child)
+		group.fields = append(group.fields, parquet.Group{child.Name: group.Group[child.Name]}.Fields()...)
 	}
 	return group
 }

@@ -52,15 +52,20 @@ func Verify(content []byte) error {
 	})
 }
 
-func read(content []byte, use func(*parquet.File) error) (err error) {
-	defer func() {
-		// A footer has no checksum, and the library trusts what it says.
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("invalid Parquet: %v", cause)
-		}
-	}()
-	source, err := parquet.OpenFile(bytes.NewReader(content), int64(len(content)),
-		parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+func read(content []byte, use func(*parquet.File) error) error {
+	return open(bytes.NewReader(content), int64(len(content)), use)
+}
+
+// recoverInvalid turns a panic into an error. A footer has no checksum, and the library trusts what it says.
+func recoverInvalid(err *error) {
+	if cause := recover(); cause != nil {
+		*err = fmt.Errorf("invalid Parquet: %v", cause)
+	}
+}
+
+func open(content io.ReaderAt, size int64, use func(*parquet.File) error) (err error) {
+	defer recoverInvalid(&err)
+	source, err := parquet.OpenFile(content, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
 	if err != nil {
 		return err
 	}

@@ -4,63 +4,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/cpnode/cpnode/internal/datum"
-	"github.com/cpnode/cpnode/tables/internal/columns"
 )
-
-// binding says which column each part of a type goes to.
-type binding struct {
-	*node
-	typ     *datum.Type
-	fields  []*binding // by field of typ; nil for one without a column
-	absent  []int      // the primitive columns of the node's other children
-	partial bool       // some field within has no column
-}
-
-func bind(n *node, t *datum.Type) *binding {
-	b := &binding{node: n, typ: t, fields: make([]*binding, len(t.Fields))}
-	used := make([]bool, len(n.children))
-	for i, f := range t.Fields {
-		at := n.ChildFor(t, i)
-		if at >= 0 && !used[at] { // a lenient parser lets a schema repeat a field
-			used[at] = true
-			b.fields[i] = bind(n.children[at], f.Type)
-		}
-		b.partial = b.partial || b.fields[i] == nil || b.fields[i].partial
-	}
-	for at, child := range n.children {
-		if !used[at] {
-			b.absent = append(b.absent, child.leaves...)
-		}
-	}
-	return b
-}
-
-// appendRest appends the parts of v that have no column, as JSON. It appends nothing if there are none.
-func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
-	if !b.partial || !v.Present {
-		return text
-	}
-	return datum.AppendItems(text, b.typ, v, func(text []byte, field int, item *datum.Value) []byte {
-		if b.fields[field] == nil || (!item.Present && b.Kind == datum.List) {
-			return datum.AppendJSON(text, b.typ.Fields[field].Type, item)
-		}
-		return b.fields[field].appendRest(text, item)
-	})
-}
-
-// cells returns how many values the columns get for v. A null struct takes one in each of its columns.
-func (b *binding) cells(v *datum.Value) int {
-	if len(v.Items) == 0 {
-		return len(b.leaves)
-	}
-	count := len(b.absent)
-	for i := range v.Items {
-		if field := b.fields[i%len(b.fields)]; field != nil {
-			count += field.cells(&v.Items[i])
-		}
-	}
-	return count
-}
 
 const (
 	// maxRowCells bounds the values that one row gives the columns.
@@ -86,26 +30,27 @@ func (f *File) BeginRowGroup() *RowGroup {
 	return &RowGroup{file: f, writer: f.writer.BeginRowGroup(), bindings: map[*datum.Type]*binding{}, values: values}
 }
 
-// Add adds a row of a columns.RowType to which the file's schema has evolved. size is the number of values within it. The row's bytes
+// Add adds a row of a RowType to which the file's schema has evolved. size is the number of values within it. The row's bytes
 // must stay unchanged until the next Flush. Add reports false, and adds nothing, if the row would take too much memory.
 func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
 	b := g.bindings[t]
 	if b == nil {
-		b = bind(g.file.Layout.root, t)
+		b = bind(g.file.Layout.Schema, g.file.Layout.root, t)
 		g.bindings[t] = b
 	}
 	if size*len(g.values) > maxRowCells && b.cells(row) > maxRowCells {
 		return false
 	}
-	if b.partial {
-		row.Items[columns.Kafka].Items[columns.OtherFields] = datum.Bytes(b.appendRest(nil, row))
-	}
+	b.keepRest(row)
 	g.add(b, row, 0, 0)
 	return true
 }
 
 // add appends v to the columns of b. ifNull is the definition level of a null.
 func (g *RowGroup) add(b *binding, v *datum.Value, repetition, ifNull int) {
+	if b.cast != nil && v.Present {
+		v = new(b.cast(&datum.Arena{}, v))
+	}
 	switch {
 	case !v.Present:
 		g.addNulls(b.leaves, repetition, ifNull)
@@ -115,19 +60,18 @@ func (g *RowGroup) add(b *binding, v *datum.Value, repetition, ifNull int) {
 		g.cells++
 	case b.Kind == datum.Struct:
 		g.addNulls(b.absent, repetition, b.defined)
-		for i, field := range b.fields {
-			if field != nil {
-				g.add(field, &v.Items[i], repetition, b.defined)
-			}
+		for _, part := range b.parts {
+			s := choose(part, v.Items)
+			g.add(s.binding, &v.Items[s.field], repetition, b.defined)
 		}
 	case len(v.Items) == 0:
 		g.addNulls(b.leaves, repetition, b.defined)
 	default:
 		for i := range v.Items {
-			if i == len(b.fields) {
+			if i == len(b.parts) {
 				repetition = b.repeated + 1
 			}
-			g.add(b.fields[i%len(b.fields)], &v.Items[i], repetition, b.defined+1)
+			g.add(b.item(i), &v.Items[i], repetition, b.defined+1)
 		}
 	}
 }

@@ -71,8 +71,8 @@ func (n *node) statisticsOf(footer *format.FileMetaData, index int) ColumnStatis
 		s.Lower = shortest(unscaledOf(lower))
 		s.Upper = shortest(unscaledOf(upper))
 	case datum.String:
-		s.Lower = cut(lower.ByteArray())
-		s.Upper = cutUp(upper.ByteArray())
+		s.Lower = cut(lower.ByteArray(), maxBoundBytes)
+		s.Upper = cutUp(upper.ByteArray(), maxBoundBytes)
 	default:
 		s.Lower = lower.Bytes()
 		s.Upper = upper.Bytes()
@@ -100,8 +100,8 @@ func shortest(b []byte) []byte {
 }
 
 // cut returns a prefix of whole characters.
-func cut(text []byte) []byte {
-	end := min(len(text), maxBoundBytes)
+func cut(text []byte, maxBytes int) []byte {
+	end := min(len(text), maxBytes)
 	for end < len(text) && !utf8.RuneStart(text[end]) {
 		end--
 	}
@@ -109,8 +109,8 @@ func cut(text []byte) []byte {
 }
 
 // cutUp returns a short text that is not below the given one, or nil if there is none.
-func cutUp(text []byte) []byte {
-	prefix := cut(text)
+func cutUp(text []byte, maxBytes int) []byte {
+	prefix := cut(text, maxBytes)
 	if len(prefix) == len(text) {
 		return prefix
 	}

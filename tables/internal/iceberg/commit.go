@@ -1,6 +1,7 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"math"
@@ -32,7 +33,10 @@ type Change struct {
 	Kept    []Manifest
 	Open    []Entry
 	Settled [][]Entry
+	// Removed are the files that the change takes out of the table.
+	Removed []Entry
 	Totals  store.TableTotals
+	Tasks   *Tasks  // nil if they stay as they are
 	Offsets []int64 // the table's after the change, by partition
 	// Snapshots from before ExpireBefore leave the metadata.
 	Now, ExpireBefore time.Time
@@ -40,23 +44,26 @@ type Change struct {
 
 // Prepare writes the metadata of the next version. That becomes the table once its path is committed to the log.
 func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, error) {
-	next := &Table{Metadata: f.nextMetadata(base.Metadata, c), Path: c.Origin.metadataPath(base.Path), Manifests: slices.Clone(c.Kept)}
-	files := map[string][]byte{}
-	suffix := openSuffix
-	for n, entries := range slices.Concat([][]Entry{c.Open}, c.Settled) {
-		if len(entries) > 0 {
-			path := c.Origin.manifestPath(n, suffix)
-			content, described, err := f.encodeManifest(next.Metadata, path, entries)
-			if err != nil {
-				return nil, err
-			}
-			files[path] = content
-			next.Manifests = append(next.Manifests, described)
-		}
-		suffix = settledSuffix
+	suffix := compressedSuffix
+	if c.Schema.IsLegacy() {
+		suffix = metadataSuffix
 	}
-	for i := range next.Manifests {
-		next.ManifestPaths = append(next.ManifestPaths, f.PathOf(&next.Manifests[i]))
+	next := &Table{Metadata: f.nextMetadata(base.Metadata, c), Path: c.Origin.metadataPath(base.Path, suffix), Manifests: live(c.Kept)}
+	files := map[string][]byte{}
+	for n, m := range c.newManifests(next.Current()) {
+		if len(m.entries) == 0 {
+			continue
+		}
+		path := c.Origin.manifestPath(n, m.suffix)
+		content, described, err := f.encodeManifest(next.Metadata, path, m.entries)
+		if err != nil {
+			return nil, err
+		}
+		files[path] = content
+		next.Manifests = append(next.Manifests, described)
+	}
+	for _, m := range next.Live() {
+		next.ManifestPaths = append(next.ManifestPaths, f.PathOf(&m))
 	}
 	if len(c.Offsets) > 0 {
 		next.Progress = &Progress{Offsets: c.Offsets, Totals: c.Totals}
@@ -89,6 +96,7 @@ func (f *Folder) nextMetadata(base *Metadata, c *Change) *Metadata {
 		snapshot.TimestampMs = max(snapshot.TimestampMs, parent.TimestampMs+1) // engines reject a history that runs backwards
 	}
 	m := &Metadata{UUID: base.UUID, Location: f.URL, Schemas: base.Schemas, Snapshots: append(slices.Clip(base.Snapshots), snapshot)}
+	m.Tasks = *cmp.Or(c.Tasks, &base.Tasks)
 	if c.Schema.ID != base.Schema().ID {
 		m.Schemas = append(slices.Clip(m.Schemas), c.Schema)
 	}
@@ -103,37 +111,72 @@ func (f *Folder) nextMetadata(base *Metadata, c *Change) *Metadata {
 	return m.keeping(kept)
 }
 
-// summarize returns the counts that engines use for their plans, and by which they follow a table.
-func summarize(c *Change) map[string]string {
-	var added store.TableTotals
-	for _, e := range slices.Concat(slices.Concat(c.Settled...), c.Open) {
+// newManifest has its entries as they are written.
+type newManifest struct {
+	suffix  string
+	entries []Entry
+}
+
+func (c *Change) newManifests(snapshot *Snapshot) []newManifest {
+	all := []newManifest{{openSuffix, listedIn(snapshot, c.Open)}}
+	for _, entries := range c.Settled {
+		all = append(all, newManifest{settledSuffix, listedIn(snapshot, entries)})
+	}
+	removed := slices.Clone(c.Removed)
+	for i := range removed {
+		e := &removed[i]
+		e.Status = statusDeleted
+		e.SnapshotID = snapshot.ID
+		e.File.dropStatistics()
+	}
+	return append(all, newManifest{removedSuffix, removed})
+}
+
+func listedIn(snapshot *Snapshot, entries []Entry) []Entry {
+	entries = slices.Clone(entries)
+	for i := range entries {
+		e := &entries[i]
+		e.Status = statusExisting
 		if e.SnapshotID == 0 {
-			added.Files++
-			added.Rows += e.File.Rows
-			added.Bytes += e.File.Bytes
+			*e = Entry{statusAdded, snapshot.ID, snapshot.SequenceNumber, snapshot.SequenceNumber, e.File}
 		}
 	}
-	summary := map[string]string{operationKey: string(c.Operation)}
-	for key, count := range map[string]int64{
+	return entries
+}
+
+// summarize returns the counts that engines use for their plans, and by which they follow a table.
+func summarize(c *Change) map[string]string {
+	added := TotalsOf(slices.DeleteFunc(slices.Concat(slices.Concat(c.Settled...), c.Open), func(e Entry) bool { return e.SnapshotID != 0 }))
+	counts := map[string]int64{
 		"added-data-files": added.Files, "added-records": added.Rows, "added-files-size": added.Bytes,
 		"total-data-files": c.Totals.Files, "total-records": c.Totals.Rows, "total-files-size": c.Totals.Bytes,
 		"total-delete-files": 0, "total-position-deletes": 0, "total-equality-deletes": 0,
-	} {
+	}
+	if removed := TotalsOf(c.Removed); removed.Files > 0 {
+		counts["deleted-data-files"] = removed.Files
+		counts["deleted-records"] = removed.Rows
+		counts["removed-files-size"] = removed.Bytes
+	}
+	summary := map[string]string{operationKey: string(c.Operation)}
+	for key, count := range counts {
 		summary[key] = strconv.FormatInt(count, 10)
 	}
 	return summary
 }
 
-func (f *Folder) encodeManifest(m *Metadata, path string, entries []Entry) ([]byte, Manifest, error) {
-	snapshot := m.Current()
-	entries = slices.Clone(entries)
+// TotalsOf sums up data files.
+func TotalsOf(entries []Entry) (sum store.TableTotals) {
 	for i := range entries {
-		e := &entries[i]
-		e.File.Path = f.urlOf(e.File.Path)
-		e.Status = statusExisting
-		if e.SnapshotID == 0 {
-			*e = Entry{statusAdded, snapshot.ID, snapshot.SequenceNumber, snapshot.SequenceNumber, e.File}
-		}
+		sum.Files++
+		sum.Rows += entries[i].File.Rows
+		sum.Bytes += entries[i].File.Bytes
+	}
+	return sum
+}
+
+func (f *Folder) encodeManifest(m *Metadata, path string, entries []Entry) ([]byte, Manifest, error) {
+	for i := range entries {
+		entries[i].File.Path = f.urlOf(entries[i].File.Path)
 	}
 	schema, err := json.Marshal(m.Schema())
 	if err != nil {
@@ -143,11 +186,11 @@ func (f *Folder) encodeManifest(m *Metadata, path string, entries []Entry) ([]by
 		"schema": schema, "schema-id": digits(m.Schema().ID), "content": []byte("data"),
 		"partition-spec": []byte(partitionFields), "partition-spec-id": digits(0),
 	}, entries)
-	return content, describeManifest(f.urlOf(path), len(content), snapshot, entries), err
+	return content, describeManifest(f.urlOf(path), len(content), m.Current(), entries), err
 }
 
 func encodeList(t *Table) ([]byte, error) {
-	copied, err := t.keeping(1).Encode()
+	copied, err := json.Marshal(t.keeping(1).ownMembers())
 	if err != nil {
 		return nil, err
 	}

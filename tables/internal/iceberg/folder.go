@@ -67,9 +67,10 @@ func (d *Damage) Error() string {
 	return fmt.Sprintf("%s is damaged: %.100s", d.Path, strings.ReplaceAll(d.Err.Error(), "\n", " "))
 }
 
+const maxFileBytes = 1 << 30
+
 // Read returns a whole file, or a *Damage if there is none.
 func (f *Folder) Read(ctx context.Context, path string, expectedSize int64) ([]byte, error) {
-	const maxBytes = 1 << 30
 	content := bytes.NewBuffer(make([]byte, 0, expectedSize+bytes.MinRead))
 	err := retry(ctx, expectedSize, func(ctx context.Context) error {
 		body, err := f.store.Get(ctx, path)
@@ -78,7 +79,7 @@ func (f *Folder) Read(ctx context.Context, path string, expectedSize int64) ([]b
 		}
 		defer body.Close()
 		content.Reset()
-		_, err = content.ReadFrom(io.LimitReader(body, maxBytes))
+		_, err = content.ReadFrom(io.LimitReader(body, maxFileBytes))
 		return err
 	})
 	if errors.Is(err, objectstore.ErrNotFound) {
@@ -172,6 +173,7 @@ func (o Origin) DataPath(day Day, n int) string {
 const (
 	openSuffix    = ".open.avro"
 	settledSuffix = ".settled.avro"
+	removedSuffix = ".removed.avro"
 )
 
 func (o Origin) listPath() string { return "metadata/" + o.String() + ".list.avro" }

@@ -20,8 +20,15 @@ type Table struct {
 }
 
 // NewTable returns the base for the first commit of a table.
-func NewTable(uuid string) *Table {
-	return &Table{Metadata: &Metadata{UUID: uuid, Schemas: []*columns.Schema{columns.New()}}}
+func NewTable(uuid string, schema *columns.Schema) *Table {
+	return &Table{Metadata: &Metadata{UUID: uuid, Schemas: []*columns.Schema{schema}}}
+}
+
+// Live returns the manifests without the one that only lists the files which the current snapshot has removed.
+func (t *Table) Live() []Manifest { return live(t.Manifests) }
+
+func live(manifests []Manifest) []Manifest {
+	return slices.DeleteFunc(slices.Clone(manifests), func(m Manifest) bool { return m.Files() == 0 })
 }
 
 // ReadMetadata returns a metadata file. If that is lost or damaged, it returns the copy in the manifest list, with the damage.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/tables/internal/datafile"
@@ -21,7 +22,7 @@ type Entry struct {
 }
 
 // The values of Entry.Status.
-const statusExisting, statusAdded = 0, 1
+const statusExisting, statusAdded, statusDeleted = 0, 1, 2
 
 // DataFile describes a Parquet file.
 type DataFile struct {
@@ -38,6 +39,14 @@ type DataFile struct {
 	LowerBounds  []columnStat[[]byte] `avro:"lower_bounds"`
 	UpperBounds  []columnStat[[]byte] `avro:"upper_bounds"`
 	SplitOffsets []int64              `avro:"split_offsets"`
+}
+
+// dropStatistics is for a file that leaves the table, so that none of its values stays behind.
+func (d *DataFile) dropStatistics() {
+	d.ValueCounts = nil
+	d.NullCounts = nil
+	d.LowerBounds = nil
+	d.UpperBounds = nil
 }
 
 type columnStat[T any] struct {
@@ -96,7 +105,7 @@ type partitionSummary struct {
 	Upper        []byte `avro:"upper_bound"`
 }
 
-// Files returns the number of its entries.
+// Files returns the number of its files that are in the table.
 func (m *Manifest) Files() int { return int(m.AddedFiles + m.ExistingFiles) }
 
 // IsOpen reports whether maintenance has yet to look at its files. The others are settled.
@@ -123,13 +132,17 @@ func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry)
 		e := &entries[i]
 		first = min(first, e.File.Partition.Day)
 		last = max(last, e.File.Partition.Day)
-		m.MinSequenceNumber = min(m.MinSequenceNumber, e.SequenceNumber)
-		if e.Status == statusAdded {
+		switch e.Status {
+		case statusAdded:
 			m.AddedFiles++
 			m.AddedRows += e.File.Rows
-		} else {
+		case statusDeleted:
+			m.DeletedFiles++
+			m.DeletedRows += e.File.Rows
+		default:
 			m.ExistingFiles++
 			m.ExistingRows += e.File.Rows
+			m.MinSequenceNumber = min(m.MinSequenceNumber, e.SequenceNumber)
 		}
 	}
 	bound := func(day Day) []byte { return binary.LittleEndian.AppendUint32(nil, uint32(day)) }
@@ -137,7 +150,7 @@ func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry)
 	return m
 }
 
-// ReadManifest returns the entries of a manifest, or a *Damage.
+// ReadManifest returns the files of a manifest that are in the table, or a *Damage.
 func (f *Folder) ReadManifest(ctx context.Context, m *Manifest) ([]Entry, error) {
 	entries, _, err := f.readManifest(ctx, f.PathOf(m))
 	if err == nil && len(entries) != m.Files() {
@@ -162,7 +175,7 @@ func (f *Folder) readManifest(ctx context.Context, path string) (_ []Entry, size
 	if err != nil || len(entries) == 0 {
 		return nil, 0, &Damage{path, errors.Join(err, errors.New("it lists no files"))}
 	}
-	return entries, len(content), nil
+	return slices.DeleteFunc(entries, func(e Entry) bool { return e.Status == statusDeleted }), len(content), nil
 }
 
 // ReadList returns the manifests of a snapshot, or a *Damage.

@@ -1,9 +1,12 @@
 package iceberg
 
 import (
+	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/cpnode/cpnode/store"
@@ -20,6 +23,7 @@ type Metadata struct {
 	ManifestPaths []string `json:"cpnode-manifests"`
 	// Progress lets the table go back to this version. Engines ignore it too. It is nil if the topic was deleted.
 	Progress *Progress `json:"cpnode-progress"`
+	Tasks    `json:"-"`
 }
 
 // Progress is what the state says of a version.
@@ -69,11 +73,29 @@ var partitionFields = fmt.Sprintf(`[{"name":%q,"transform":"day","source-id":%d,
 // Encode returns the metadata as Iceberg specifies it.
 func (m *Metadata) Encode() ([]byte, error) { return json.Marshal(m.members()) }
 
+// encodeFile compresses all but a legacy table's, since each version repeats the snapshots of a day.
 func (m *Metadata) encodeFile() ([]byte, error) {
-	members := m.members()
+	members := m.ownMembers()
 	members["cpnode-manifests"] = m.ManifestPaths
 	members["cpnode-progress"] = m.Progress
-	return json.Marshal(members)
+	text, err := json.Marshal(members)
+	if err != nil || m.Schema().IsLegacy() {
+		return text, err
+	}
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, err = w.Write(text)
+	err = errors.Join(err, w.Close())
+	return compressed.Bytes(), err
+}
+
+// ownMembers has what a broker needs to go on with the table.
+func (m *Metadata) ownMembers() object {
+	members := m.members()
+	if !m.Schema().IsLegacy() {
+		members[ownStateKey] = ownState{m.Schema().Notes(), m.Tasks}
+	}
+	return members
 }
 
 type object = map[string]any
@@ -109,14 +131,38 @@ func (m *Metadata) members() object {
 
 // DecodeMetadata is the reverse of Encode.
 func DecodeMetadata(content []byte) (*Metadata, error) {
-	m := &Metadata{}
-	if err := json.Unmarshal(content, m); err != nil {
+	content, err := decompress(content)
+	if err != nil {
 		return nil, err
 	}
+	var file struct {
+		Metadata
+		LastColumnID int      `json:"last-column-id"`
+		Own          ownState `json:"cpnode-state"`
+	}
+	if err := json.Unmarshal(content, &file); err != nil {
+		return nil, err
+	}
+	m := &file.Metadata
 	if len(m.Schemas) == 0 || len(m.Snapshots) == 0 || slices.Contains(m.Schemas, nil) {
 		return nil, errors.New("it has no schema or no snapshot")
 	}
+	m.Schema().LastColumnID = file.LastColumnID // files may still have a column that a rewrite has dropped
+	m.Schema().SetNotes(file.Own.Notes)
+	m.Tasks = file.Own.Tasks
 	return m, nil
+}
+
+func decompress(content []byte) ([]byte, error) {
+	const gzipMagic = "\x1f\x8b"
+	if !bytes.HasPrefix(content, []byte(gzipMagic)) {
+		return content, nil
+	}
+	r, err := gzip.NewReader(bytes.NewReader(content))
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.LimitReader(r, maxFileBytes))
 }
 
 // keeping returns the metadata with only the newest snapshots, and the schemas of those.

@@ -14,13 +14,15 @@ import (
 // metadata files name that version, and those of earlier restores, so that the state's path alone tells the ancestors from the rest.
 const (
 	metadataSuffix = ".metadata.json"
-	inheritedInfix = ".after-"
+	// compressedSuffix is how engines know a compressed file.
+	compressedSuffix = ".gz" + metadataSuffix
+	inheritedInfix   = ".after-"
 	// maxInherited keeps a path within the 256 bytes that the state takes.
 	maxInherited = 4
 )
 
 // metadataPath takes the path of the version on which the commit is based.
-func (o Origin) metadataPath(basePath string) string {
+func (o Origin) metadataPath(basePath, suffix string) string {
 	inherited := inheritedBy(basePath)
 	if base, ok := OriginOf(basePath); ok && base.ClusterID != o.ClusterID {
 		inherited = slices.Insert(inherited, 0, base.shortened())
@@ -29,7 +31,7 @@ func (o Origin) metadataPath(basePath string) string {
 	for _, last := range inherited[:min(len(inherited), maxInherited)] {
 		names = append(names, last.String())
 	}
-	return "metadata/" + strings.Join(names, inheritedInfix) + metadataSuffix
+	return "metadata/" + strings.Join(names, inheritedInfix) + suffix
 }
 
 // shortened has just enough to tell the versions of one table apart.

@@ -34,19 +34,24 @@ type Result struct {
 }
 
 type pass struct {
-	*Job
+	Job
 	kept    []iceberg.Manifest // not read, and so not rewritten
 	byDay   map[iceberg.Day][]*file
 	read    int // manifests
 	totals  store.TableTotals
+	removed []iceberg.Entry
 	changed bool
 	dropped bool
 	more    bool
 }
 
+func newPass(job *Job) *pass {
+	return &pass{Job: *job, kept: job.Table.Live(), byDay: map[iceberg.Day][]*file{}, totals: job.Totals}
+}
+
 // Run runs one pass. If it fails with an *iceberg.Damage, the next goes without that file once it is in Rules.Damaged.
 func Run(ctx context.Context, job *Job) (Result, error) {
-	p := &pass{Job: job, kept: job.Table.Manifests, byDay: map[iceberg.Day][]*file{}, totals: job.Totals}
+	p := newPass(job)
 	p.changed = job.needsCommit(job.Folder, job.Table)
 	files, err := p.take(ctx, func(m *iceberg.Manifest) bool { return m.IsOpen() || p.isUrgent(p.Folder, m) })
 	if err != nil {
@@ -102,10 +107,15 @@ func (p *pass) add(f *file) {
 	day := f.File.Partition.Day
 	if day < p.FirstDay {
 		p.dropped = true
-		p.count(f, -1)
+		p.remove(f)
 		return
 	}
 	p.byDay[day] = append(p.byDay[day], f)
+}
+
+func (p *pass) remove(f *file) {
+	p.count(f, -1)
+	p.removed = append(p.removed, f.Entry)
 }
 
 // count adds a file to the totals, or with -1 removes it.
@@ -180,7 +190,7 @@ func (p *pass) mergeAll(ctx context.Context, finished []iceberg.Day) error {
 
 func (p *pass) replace(m *merge) {
 	for _, input := range m.inputs {
-		p.count(input, -1)
+		p.remove(input)
 	}
 	p.count(m.output, 1)
 	others := slices.DeleteFunc(p.byDay[m.day], func(f *file) bool { return slices.Contains(m.inputs, f) })
@@ -207,7 +217,7 @@ func (p *pass) settle(files []*file, finished bool) {
 func (p *pass) result() Result {
 	c := &iceberg.Change{
 		Origin: p.Origin, Operation: iceberg.Replace, Schema: p.Table.Schema(), Kept: p.kept, Totals: p.totals,
-		Now: p.Now, ExpireBefore: p.ExpireBefore,
+		Removed: p.removed, Now: p.Now, ExpireBefore: p.ExpireBefore,
 	}
 	if p.dropped {
 		c.Operation = iceberg.Delete

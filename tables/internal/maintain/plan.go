@@ -38,6 +38,8 @@ type Rules struct {
 	ExpireBefore time.Time
 	// Damaged has the paths that cannot be read. They are left as they are.
 	Damaged map[string]bool
+	// RedoBelow is the sequence number below which files wait for a rewrite, which no merge may anticipate.
+	RedoBelow int64
 }
 
 func (r *Rules) today() iceberg.Day { return iceberg.DayOf(r.Now.UnixMilli()) }
@@ -58,13 +60,12 @@ func (r *Rules) needsCommit(folder *iceberg.Folder, t *iceberg.Table) bool {
 // counts only once in QuietFor after the pass at lastPass.
 func (r *Rules) IsDue(folder *iceberg.Folder, t *iceberg.Table, lastPass time.Time) bool {
 	var manifests, files int
-	for i := range t.Manifests {
-		m := &t.Manifests[i]
+	for _, m := range t.Live() {
 		first, last := m.Days()
 		hasOtherDays := first != r.today() || last != r.today()
 		switch {
-		case r.Damaged[folder.PathOf(m)]:
-		case r.isUrgent(folder, m), m.IsOpen() && hasOtherDays && r.Now.Sub(lastPass) >= QuietFor:
+		case r.Damaged[folder.PathOf(&m)]:
+		case r.isUrgent(folder, &m), m.IsOpen() && hasOtherDays && r.Now.Sub(lastPass) >= QuietFor:
 			return true
 		case m.IsOpen():
 			manifests++
@@ -80,7 +81,11 @@ type file struct {
 	settled bool
 }
 
-func (r *Rules) isSmall(f *file) bool { return f.File.Bytes < r.FileBytes/2 && !r.Damaged[f.File.Path] }
+func (r *Rules) isSmall(f *file) bool {
+	return f.File.Bytes < r.FileBytes/2 && !r.Damaged[f.File.Path] && !r.awaitsRedo(f)
+}
+
+func (r *Rules) awaitsRedo(f *file) bool { return f.SnapshotID != 0 && f.SequenceNumber < r.RedoBelow }
 
 // isQuiet reports whether a file was written at least QuietFor ago.
 func (r *Rules) isQuiet(f *file) bool {

@@ -42,7 +42,7 @@ func (t *typed) convert(v *document.Value, a *datum.Arena) datum.Value {
 	case kind == datum.Long && v.Kind == document.Number:
 		return t.long(v.Text, a)
 	case kind == datum.Double && v.Kind == document.Number:
-		return t.double(v.Text, a)
+		return a.Double(t.name, v.Text)
 	case kind == datum.String && v.Kind == document.String:
 		return a.String(t.name, []byte(v.Text))
 	case (kind == datum.Date || kind == datum.TimestampTZ) && v.Kind == document.String:
@@ -53,18 +53,6 @@ func (t *typed) convert(v *document.Value, a *datum.Arena) datum.Value {
 		return t.collection(v, a)
 	}
 	return a.Lose(t.name, "is "+string(v.Kind)+", unlike its schema")
-}
-
-// double returns a number that has too many digits rounded, and not as null, so that sums still count it.
-func (t *typed) double(text string, a *datum.Arena) datum.Value {
-	f, err := strconv.ParseFloat(text, 64)
-	if err != nil {
-		return a.Lose(t.name, "is too large")
-	}
-	if !keepsDigits(f, text) {
-		a.Lose(t.name, "has more digits than a double, and is rounded")
-	}
-	return datum.Real(f)
 }
 
 func (t *typed) long(text string, a *datum.Arena) datum.Value {

@@ -1,4 +1,4 @@
-package jsonschema
+package datum
 
 import (
 	"bytes"
@@ -12,6 +12,19 @@ const (
 	safeDigits, maxDigits = 15, 17
 	minNormal             = 0x1p-1022
 )
+
+// Double returns a number in decimal notation as a Double. One that has too many digits is rounded, and not null, so that sums still
+// count it.
+func (a *Arena) Double(field, number string) Value {
+	f, err := strconv.ParseFloat(number, 64)
+	if err != nil {
+		return a.Lose(field, "is too large")
+	}
+	if !keepsDigits(f, number) {
+		a.Lose(field, "has more digits than a double, and is rounded")
+	}
+	return Real(f)
+}
 
 // keepsDigits reports whether f, the double that is nearest to a JSON number, has all digits of that. It does if the number is how f
 // is printed: in its shortest form, or rounded to any length.

@@ -1,0 +1,153 @@
+package columns
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// Evolve returns a schema that has a column for each field of a RowType, as far as MaxColumns allows. That is s itself if nothing
+// needs to change.
+func (s *Schema) Evolve(row *datum.Type) *Schema {
+	e := s.evolution()
+	e.merge(e.Root, row)
+	if !e.changed {
+		return s
+	}
+	return &e.Schema
+}
+
+// evolution is the next version of a schema, while it is being made.
+type evolution struct {
+	Schema
+	room    int // for primitive columns
+	changed bool
+}
+
+func (s *Schema) evolution() *evolution {
+	next := Schema{ID: s.ID + 1, LastColumnID: s.LastColumnID, Root: s.Root.clone(), Generation: s.Generation}
+	return &evolution{Schema: next, room: MaxColumns - len(s.Root.Leaves())}
+}
+
+// merge extends a column that takes t.
+func (e *evolution) merge(c *Column, t *datum.Type) {
+	if c.IsLeaf() {
+		e.promote(c, t)
+		return
+	}
+	if c.Kind != t.Kind {
+		return
+	}
+	positions := e.place(c, t)
+	for i := range t.Fields {
+		f := &t.Fields[i]
+		switch at := positions[i]; {
+		case at >= 0:
+			e.extend(c, c.Children[at], f, t)
+		case !f.Rest && c.joinerOf(f.ColumnID) < 0:
+			e.add(c, f, t, positions)
+		}
+	}
+}
+
+func (e *evolution) promote(c *Column, t *datum.Type) {
+	if !e.IsLegacy() {
+		t = join(c.Type(), t)
+	}
+	isWider := t.Kind != c.Kind && t.Kind == widest[c.Kind]
+	hasMoreDigits := t.Precision > c.Precision
+	if c.canBecome(t) && (isWider || hasMoreDigits) {
+		c.Kind = t.Kind
+		c.Precision = t.Precision
+		e.changed = true
+	}
+}
+
+// extend merges a field of t into its column, and into the one that is about to replace that.
+func (e *evolution) extend(parent, c *Column, f *datum.Field, t *datum.Type) {
+	e.merge(c, f.Type)
+	if joiner := parent.joinerOf(c.ID); joiner >= 0 {
+		e.merge(parent.Children[joiner], f.Type)
+	}
+	if parent.Kind == datum.Struct {
+		e.identify(parent, c, f, t)
+	}
+}
+
+// add gives a field of t a new column, if there is room.
+func (e *evolution) add(parent *Column, f *datum.Field, t *datum.Type, positions []int) {
+	c := e.create(f)
+	if c == nil {
+		return
+	}
+	c.Name = parent.freeName(f.Name)
+	parent.Children = append(parent.Children, c)
+	e.changed = true
+	e.identify(parent, c, f, t)
+	for other, at := range positions {
+		if at >= 0 && !e.IsLegacy() && t.Fields[other].Name != f.Name && parent.Children[at].isNamed(f) {
+			c.Distinct = true
+		}
+	}
+}
+
+// create returns a column for as much of a field as there is room for, or nil.
+func (e *evolution) create(f *datum.Field) *Column {
+	before := *e
+	e.LastColumnID++
+	c := &Column{ID: e.LastColumnID, Name: f.Name, Source: f.Name, Kind: f.Type.Kind, Precision: f.Type.Precision, Scale: f.Type.Scale}
+	if !e.IsLegacy() {
+		c.Plain = f.Plain
+		c.Semantic = f.Type.Semantic
+	}
+	var fits bool
+	switch c.Kind {
+	case datum.Struct:
+		e.merge(c, f.Type)
+		fits = len(c.Children) > 0
+	case datum.List, datum.Map:
+		for i := range f.Type.Fields {
+			c.Children = append(c.Children, e.create(&f.Type.Fields[i]))
+		}
+		fits = !slices.Contains(c.Children, nil)
+	default:
+		e.room--
+		fits = e.room >= 0
+	}
+	if !fits {
+		*e = before
+		return nil
+	}
+	return c
+}
+
+// identify notes by what a field of t is recognised in other versions of its schema.
+func (e *evolution) identify(parent, c *Column, f *datum.Field, t *datum.Type) {
+	switch {
+	case e.IsLegacy():
+	case f.Number != "":
+		e.note(&c.Numbers, f.Number)
+		// A column that has the field's new name was made for this field too, unless it has another number in this message.
+		message, _, _ := strings.Cut(f.Number, "#")
+		isOfMessage := func(number string) bool { return strings.HasPrefix(number, message+"#") }
+		for _, other := range parent.ownChildren() {
+			if other.isNamed(f) && !slices.ContainsFunc(other.Numbers, isOfMessage) {
+				e.note(&other.Numbers, f.Number)
+			}
+		}
+	case c.Source != f.Name || len(f.Aliases) > 0:
+		for _, name := range slices.Concat([]string{f.Name}, f.Aliases) {
+			isAnotherField := name != f.Name && slices.ContainsFunc(t.Fields, func(other datum.Field) bool { return other.Name == name })
+			if name != c.Source && !isAnotherField {
+				e.note(&c.Also, name)
+			}
+		}
+	}
+}
+
+func (e *evolution) note(list *[]string, item string) {
+	before := len(*list)
+	*list = with(*list, item)
+	e.changed = e.changed || len(*list) > before
+}

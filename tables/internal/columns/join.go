@@ -1,0 +1,87 @@
+package columns
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/connect"
+)
+
+// untyped is the Semantic of a column from the time when its table took no notice of Kafka Connect's types.
+const untyped = "cpnode.Untyped"
+
+// upgrade returns the conversion of an untyped column's values to the type that the same field has now, or nil.
+func upgrade(stored, typed *datum.Type) Cast {
+	if stored.Semantic != untyped || typed.Semantic == untyped {
+		return nil
+	}
+	return connect.Upgrade(stored, typed)
+}
+
+// integerDigits are those of the largest Int and Long.
+var integerDigits = map[datum.Kind]int{datum.Int: 10, datum.Long: 19}
+
+// The kinds of each family widen in this order.
+var (
+	numbers = []datum.Kind{datum.Int, datum.Long, datum.Decimal, datum.Float, datum.Double}
+	times   = []datum.Kind{datum.Date, datum.Timestamp, datum.TimestampTZ}
+)
+
+// join returns the narrowest type that holds the values of an earlier type and of a later one.
+func join(earlier, later *datum.Type) *datum.Type {
+	if upgrade(earlier, later) != nil {
+		return later
+	}
+	joined := &datum.Type{Kind: joinKinds(earlier.Kind, later.Kind)}
+	if joined.Kind == earlier.Kind && joined.Kind == later.Kind {
+		joined.Semantic = earlier.Semantic
+	}
+	switch joined.Kind {
+	case datum.Decimal:
+		joined.Scale = max(earlier.Scale, later.Scale)
+		joined.Precision = min(max(digitsBeforePoint(earlier), digitsBeforePoint(later))+joined.Scale, datum.MaxPrecision)
+	case datum.Struct:
+		joined.Fields = joinFields(slices.Concat(earlier.Fields, later.Fields))
+	case datum.List, datum.Map:
+		for i, f := range earlier.Fields {
+			joined.Fields = append(joined.Fields, datum.Field{Name: f.Name, Type: join(f.Type, later.Fields[i].Type)})
+		}
+	}
+	return joined
+}
+
+func joinKinds(a, b datum.Kind) datum.Kind {
+	if a == b {
+		return a
+	}
+	for _, family := range [][]datum.Kind{numbers, times} {
+		if !slices.Contains(family, a) || !slices.Contains(family, b) {
+			continue
+		}
+		wider := family[max(slices.Index(family, a), slices.Index(family, b))]
+		if wider == datum.Float { // it has too few digits for the other kinds
+			return datum.Double
+		}
+		return wider
+	}
+	if a == datum.JSON || b == datum.JSON || !isPrimitive(a) || !isPrimitive(b) {
+		return datum.JSON
+	}
+	return datum.String
+}
+
+func digitsBeforePoint(t *datum.Type) int { return cmp.Or(integerDigits[t.Kind], t.Precision-t.Scale) }
+
+// joinFields returns one field for each name.
+func joinFields(all []datum.Field) (joined []datum.Field) {
+	for _, f := range all {
+		at := slices.IndexFunc(joined, func(other datum.Field) bool { return other.Name == f.Name })
+		if at < 0 {
+			joined = append(joined, f)
+		} else {
+			joined[at].Type = join(joined[at].Type, f.Type)
+		}
+	}
+	return joined
+}

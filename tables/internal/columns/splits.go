@@ -1,0 +1,96 @@
+package columns
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// Splits describes each field whose values lie in several columns. decodes means that values without a schema now get columns, so
+// that the earlier ones lack them.
+func (s *Schema) Splits(decodes bool) []string {
+	lines := s.Root.splits("")
+	if plain := s.plainColumns(); decodes && len(plain) > 0 {
+		lines = slices.Insert(lines, 0, fmt.Sprintf("earlier rows have their whole record in the column %s", plain[0].Name))
+	}
+	return lines
+}
+
+func (c *Column) splits(path string) (lines []string) {
+	for _, group := range c.fields() {
+		if len(group) > 1 {
+			var described []string
+			for _, member := range group {
+				described = append(described, fmt.Sprintf("%s%s (%.60s)", path, member.Name, member.TypeName()))
+			}
+			lines = append(lines, fmt.Sprintf("the field %.100q is split over the columns %s", group[0].Source, strings.Join(described, " and ")))
+		}
+	}
+	for _, child := range c.Children {
+		if !child.IsLeaf() {
+			lines = append(lines, child.splits(path+child.Name+".")...)
+		}
+	}
+	return lines
+}
+
+// fields returns the children of a struct, grouped by the field that they hold.
+func (c *Column) fields() (groups [][]*Column) {
+	if c.Kind != datum.Struct {
+		return nil
+	}
+	byIdentity := map[string]int{}
+	for _, child := range c.ownChildren() {
+		if c.isJoining(child) {
+			continue
+		}
+		identities := child.identities()
+		group := len(groups)
+		for _, identity := range identities {
+			if earlier, isKnown := byIdentity[identity]; isKnown && !child.Distinct {
+				group = min(group, earlier)
+			}
+		}
+		if group == len(groups) {
+			groups = append(groups, nil)
+		}
+		groups[group] = append(groups[group], child)
+		for _, identity := range identities {
+			byIdentity[identity] = group
+		}
+	}
+	return groups
+}
+
+func (c *Column) identities() (all []string) {
+	if c.Plain {
+		return []string{"plain"}
+	}
+	for _, name := range slices.Concat([]string{c.Source}, c.Also) {
+		all = append(all, "name "+name)
+	}
+	for _, number := range c.Numbers {
+		all = append(all, "number "+number)
+	}
+	return all
+}
+
+// plainColumns returns the columns of values without a schema. A legacy table has no note of them, but a field of a schema is
+// seldom a first column that is named value.
+func (s *Schema) plainColumns() (plain []*Column) {
+	for i, c := range s.Root.ownChildren() {
+		isPlain := c.Plain
+		if s.IsLegacy() && c.Source == plainName {
+			isPlain = c.Kind == datum.Binary
+			if c.Kind == datum.String {
+				isPlain = i == 0 || len(plain) > 0
+			}
+		}
+		if isPlain {
+			plain = append(plain, c)
+		}
+	}
+	return plain
+}

@@ -1,0 +1,115 @@
+package convert
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/schemaframe"
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/connect"
+	"github.com/cpnode/cpnode/tables/internal/infer"
+)
+
+// decoding says how a key or a value is read.
+type decoding struct {
+	reader   datum.Reader // nil if it is not
+	from     int          // where the encoded record begins
+	schemaID int          // 0 if there is none
+	reason   string       // why there is no reader although a schema is named
+}
+
+// decoders finds the decodings of a table's records, by its topic's configs.
+type decoders struct {
+	lookups
+	keySubject, valueSubject string
+	format                   string
+	named                    namedSchema
+	envelopes                connect.Envelopes
+	inference                *infer.Inference
+}
+
+func newDecoders(job *Job) *decoders {
+	config := job.Table.Config
+	d := &decoders{
+		lookups:    newLookups(job.Registry, !job.Schema.IsLegacy()),
+		keySubject: job.Table.TopicName + "-key", valueSubject: job.Table.TopicName + "-value",
+		format: topicconfig.TableFormat.Of(config),
+		named:  namedSchema{subject: topicconfig.TableSubject.Of(config), messageName: topicconfig.TableMessage.Of(config)},
+	}
+	if d.format == topicconfig.FormatJSON {
+		d.inference = infer.New(job.Schema.OwnType())
+	}
+	return d
+}
+
+// PlainKind returns the kind of the column for values without a schema id, or 0 if such values are decoded into columns of their own.
+func PlainKind(config map[string]string) datum.Kind {
+	switch format := topicconfig.TableFormat.Of(config); {
+	case format == topicconfig.FormatJSON || topicconfig.TableSubject.Of(config) != "":
+		return 0
+	case format == topicconfig.FormatText:
+		return datum.String
+	}
+	return datum.Binary
+}
+
+func (d *decoders) ofKey(ctx context.Context, key []byte, headers []kgo.RecordHeader) (decoding, error) {
+	if frame, hasSchema := schemaframe.OfKey(key, headers); hasSchema && d.format != topicconfig.FormatRaw {
+		return d.find(ctx, d.keySubject, &frame, len(key))
+	}
+	if d.format == topicconfig.FormatJSON {
+		return decoding{reader: d.envelopes.Reader(key)}, nil
+	}
+	return decoding{}, nil
+}
+
+func (d *decoders) ofValue(ctx context.Context, value []byte, headers []kgo.RecordHeader) (decoding, error) {
+	if value == nil {
+		return decoding{}, nil
+	}
+	if frame, hasSchema := schemaframe.OfValue(value, headers); hasSchema && d.format != topicconfig.FormatRaw {
+		return d.find(ctx, d.valueSubject, &frame, len(value))
+	}
+	return d.ofUnframed(ctx, value)
+}
+
+// ofUnframed takes a value without a schema id.
+func (d *decoders) ofUnframed(ctx context.Context, value []byte) (decoding, error) {
+	switch {
+	case d.named.subject != "":
+		return d.named.decodingOf(ctx, &d.lookups, value)
+	case d.format == topicconfig.FormatText:
+		return decoding{reader: plainText}, nil
+	case d.format != topicconfig.FormatJSON:
+		return decoding{reader: plainBytes}, nil
+	}
+	if reader := d.envelopes.Reader(value); reader != nil {
+		return decoding{reader: reader}, nil
+	}
+	d.inference.Observe(value)
+	return decoding{reader: observed}, nil
+}
+
+// plain reads a value without a schema whole.
+type plain struct{ typ *datum.Type }
+
+var (
+	plainBytes = &plain{columns.PlainType(datum.Binary)}
+	plainText  = &plain{columns.PlainType(datum.String)}
+	// observed stands for the reader of the inference, which is asked for as late as possible: see shapes.settle.
+	observed = &plain{columns.PlainType(datum.JSON)}
+)
+
+func (p *plain) Type() *datum.Type { return p.typ }
+
+func (p *plain) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	fields := a.Values(1)
+	fields[0] = datum.Bytes(record)
+	if p == plainText {
+		fields[0] = a.String("value", record)
+	}
+	return datum.Nested(fields), nil
+}

@@ -1,0 +1,122 @@
+package convert
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/registry/format"
+	"github.com/cpnode/cpnode/registry/serde"
+)
+
+// namedSchema is the latest schema of the subject that a topic names for its values without a schema id.
+type namedSchema struct {
+	subject, messageName string
+
+	schema  *format.Schema // nil until the first such value
+	id      int
+	message []int
+}
+
+// decodingOf returns an error while the subject has no such schema: the table then waits, because the config may have a mistake.
+func (n *namedSchema) decodingOf(ctx context.Context, l *lookups, value []byte) (decoding, error) {
+	if n.schema == nil {
+		if err := n.load(ctx, l); err != nil {
+			return decoding{}, fmt.Errorf("table.value.subject: the schema of %s cannot be used: %w", n.subject, err)
+		}
+	}
+	reader, err := l.reader(readerKey{schema: n.schema, fromJSON: n.isForeignJSON(value)}, value, n.message)
+	if err != nil {
+		return decoding{schemaID: n.id, reason: fmt.Sprintf("schema %d: %v", n.id, err)}, nil
+	}
+	return decoding{reader: reader, schemaID: n.id}, nil
+}
+
+func (n *namedSchema) load(ctx context.Context, l *lookups) error {
+	const latest = -1
+	version, err := l.registry.client.SchemaByVersion(ctx, n.subject, latest)
+	if err != nil {
+		return serde.Explain(err)
+	}
+	found, err := l.schema(ctx, schemaKey{subject: n.subject, id: version.ID})
+	if err != nil {
+		return err
+	}
+	if found.schema == nil {
+		return errors.New(found.reason)
+	}
+	n.message, err = found.schema.Message(n.messageName)
+	if err != nil {
+		return fmt.Errorf("table.value.message: %w", err)
+	}
+	n.schema = found.schema
+	n.id = version.ID
+	return nil
+}
+
+// isForeignJSON reports whether a value is JSON although its schema is of another format. Without an id, Avro's own encoding cannot be
+// read safely. In Protobuf's, a brace would begin a group, which is obsolete.
+func (n *namedSchema) isForeignJSON(value []byte) bool {
+	if n.schema.Type() == format.Protobuf {
+		return bytes.HasPrefix(value, []byte("{"))
+	}
+	return n.schema.Type() == format.Avro
+}
+
+// transcoder reads JSON by a schema of Avro or Protobuf.
+type transcoder struct {
+	datum.Reader
+	schema  *format.Schema
+	message []int
+}
+
+func (t *transcoder) Read(text []byte, a *datum.Arena) (datum.Value, error) {
+	record, err := t.schema.Encode(text, t.message)
+	if err != nil {
+		return datum.Value{}, err
+	}
+	return t.Reader.Read(record, a)
+}
+
+// typesOf returns the types of the last versions of a subject, oldest first. Of Protobuf's messages it takes the first.
+func (l *lookups) typesOf(ctx context.Context, subject string) (types []*datum.Type, _ error) {
+	const maxVersions = 100
+	ctx = sr.WithParams(ctx, sr.ShowDeleted)
+	numbers, err := l.registry.client.SubjectVersions(ctx, subject)
+	if response, ok := errors.AsType[*sr.ResponseError](err); ok && response.ErrorCode/100 == http.StatusNotFound {
+		return nil, nil
+	}
+	for i := max(len(numbers)-maxVersions, 0); i < len(numbers) && err == nil; i++ {
+		var t *datum.Type
+		t, err = l.typeOf(ctx, subject, numbers[i])
+		if t != nil {
+			types = append(types, t)
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the schema registry does not return the versions of %s: %w", subject, serde.Explain(err))
+	}
+	return types, nil
+}
+
+// typeOf returns nil for a schema that no record could have been read by.
+func (l *lookups) typeOf(ctx context.Context, subject string, number int) (*datum.Type, error) {
+	version, err := l.registry.client.SchemaByVersion(ctx, subject, number)
+	if err != nil {
+		return nil, err
+	}
+	found, err := l.schema(ctx, schemaKey{subject: subject, id: version.ID})
+	if found.schema == nil {
+		return nil, err
+	}
+	message, _ := found.schema.Message("")
+	if reader, err := l.newReader(readerKey{schema: found.schema}, nil, message); err == nil {
+		return reader.Type(), nil
+	}
+	return nil, nil
+}

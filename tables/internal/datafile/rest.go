@@ -1,0 +1,82 @@
+package datafile
+
+import (
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+)
+
+// keepRest puts what the columns do not hold of a row into its _kafka.other_fields. If a value is inexact in its column, or missing
+// from it, the row's _kafka.error says so.
+func (b *binding) keepRest(row *datum.Value) {
+	var losses datum.Arena
+	if !b.hasRest(row, &losses) {
+		return
+	}
+	kafka := row.Items[columns.Kafka].Items
+	rest := b.appendRest(nil, row)
+	if earlier := kafka[columns.OtherFields]; earlier.Present { // of a row that is rewritten
+		rest = append(rest[:len(rest)-1], `,"_earlier":`...)
+		rest = append(append(rest, earlier.Bytes...), '}')
+	}
+	kafka[columns.OtherFields] = datum.Bytes(rest)
+	if losses.Loss != "" && !kafka[columns.Error].Present {
+		kafka[columns.Error] = datum.Bytes([]byte(losses.Loss + "; _kafka.other_fields has it"))
+	}
+}
+
+// holderOf returns the binding of the column that holds an item of v, or nil if there is none.
+func (b *binding) holderOf(v *datum.Value, i int) *binding {
+	if b.Kind != datum.Struct {
+		return b.item(i)
+	}
+	if b.lasting[i] == nil {
+		return nil
+	}
+	if s := choose(b.lasting[i], v.Items); s.field == i {
+		return s.binding
+	}
+	return nil
+}
+
+// hasRest reports whether the columns do not hold all of v exactly. The arena gets the first loss in a column.
+func (b *binding) hasRest(v *datum.Value, losses *datum.Arena) (found bool) {
+	if !b.partial || !v.Present {
+		return false
+	}
+	if b.IsLeaf() {
+		var own datum.Arena
+		b.cast(&own, v)
+		if losses.Loss == "" {
+			losses.Loss = own.Loss
+		}
+		return own.Loss != ""
+	}
+	for i := range v.Items {
+		if !v.Items[i].Present {
+			continue
+		}
+		if holder := b.holderOf(v, i); holder == nil || holder.hasRest(&v.Items[i], losses) {
+			found = true
+		}
+	}
+	return found
+}
+
+// appendRest appends, as JSON, the parts of a value for which hasRest holds. The other elements of a list are null.
+func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
+	if b.IsLeaf() {
+		return datum.AppendPresent(text, b.typ, v)
+	}
+	return datum.AppendItems(text, b.typ, v, func(text []byte, field int, item *datum.Value) []byte {
+		holder := b.holderOf(v, field)
+		switch {
+		case item.Present && holder == nil:
+			return datum.AppendPresent(text, b.typ.Fields[field].Type, item)
+		case item.Present && holder.hasRest(item, &datum.Arena{}):
+			return holder.appendRest(text, item)
+		case b.Kind == datum.List:
+			return append(text, "null"...)
+		}
+		return text
+	})
+}

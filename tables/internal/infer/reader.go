@@ -1,0 +1,200 @@
+package infer
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// maxValues bounds a record, in which each empty object takes a value for every field of its type.
+const maxValues = 1 << 20
+
+// Reader returns a reader of the records that have been observed. It is the same as before if the type is. A member without a field,
+// such as an array that has never had an element, is in the Rest of its struct.
+func (in *Inference) Reader() datum.Reader {
+	if in.reader == nil {
+		in.reader = in.root.structReader("")
+	}
+	return in.reader
+}
+
+// reader is a copy of a node that no longer changes.
+type reader struct {
+	name    string // of the member, for messages
+	ordinal int    // among the fields of its struct
+	typ     *datum.Type
+	element *reader
+	byName  map[string][]*reader
+}
+
+// fix returns the reader of a node, or nil if that has no primitive value yet.
+func (n *node) fix(name string) (r *reader) {
+	switch n.kind {
+	case 0:
+	case datum.Struct:
+		if candidate := n.structReader(name); len(candidate.byName) > 0 {
+			r = candidate
+		}
+	case datum.List:
+		if element := n.element.fix(name); element != nil {
+			r = &reader{name: name, typ: datum.ListOf(element.typ), element: element}
+		}
+	default:
+		r = &reader{name: name, typ: datum.Of(n.kind)}
+	}
+	n.isFixed = n.isFixed || r != nil
+	return r
+}
+
+func (n *node) structReader(name string) *reader {
+	r := &reader{name: name, typ: datum.Of(datum.Struct), byName: map[string][]*reader{}}
+	for _, m := range n.members {
+		if child := m.fix(m.name); child != nil {
+			child.ordinal = len(r.typ.Fields)
+			r.byName[m.name] = append(r.byName[m.name], child)
+			r.typ.Fields = append(r.typ.Fields, datum.Field{Name: m.name, Type: child.typ})
+		}
+	}
+	r.typ.Fields = append(r.typ.Fields, datum.Field{Type: datum.Of(datum.JSON), Rest: true})
+	return r
+}
+
+func (r *reader) Type() *datum.Type  { return r.typ }
+func (r *reader) kindOf() datum.Kind { return r.typ.Kind }
+
+// reading is the state of one Read.
+type reading struct {
+	scanner
+	arena *datum.Arena
+	limit int           // of the arena's Count
+	stack []datum.Value // the elements of the open lists
+}
+
+var readings = sync.Pool{New: func() any { return &reading{} }}
+
+func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	s := readings.Get().(*reading)
+	defer s.release()
+	s.reset(record)
+	s.arena = a
+	s.limit = a.Count + maxValues
+	var v datum.Value
+	if s.PeekKind() == '{' {
+		v = s.object(r)
+	} else {
+		v = datum.Nested(a.Values(len(r.typ.Fields)))
+		s.member(r, []byte(wholeValue), v.Items)
+	}
+	if _, err := s.ReadToken(); !errors.Is(err, io.EOF) {
+		s.check(errors.New("more text follows its end"))
+	}
+	if s.failed {
+		return datum.Value{}, fmt.Errorf("it is not valid JSON: %.200v", s.err)
+	}
+	return v, nil
+}
+
+// release keeps no record and no arena alive.
+func (s *reading) release() {
+	const maxStack = 4096
+	s.reset(nil)
+	s.arena = nil
+	if cap(s.stack) <= maxStack {
+		readings.Put(s)
+	}
+}
+
+func (s *reading) object(r *reader) datum.Value {
+	fields := s.arena.Values(len(r.typ.Fields))
+	for s.enter(); s.more(); {
+		s.member(r, s.name(), fields)
+	}
+	return datum.Nested(fields)
+}
+
+func (s *reading) member(parent *reader, name []byte, fields []datum.Value) {
+	kind, text := s.begin()
+	if kind == 0 {
+		return
+	}
+	variants := parent.byName[string(name)]
+	i := choose(variants, (*reader).kindOf, kind)
+	if i < 0 {
+		addToRest(&fields[len(fields)-1], name, s.whole(text))
+		return
+	}
+	field := &fields[variants[i].ordinal]
+	if field.Present {
+		s.arena.Lose(string(name), "is repeated")
+	}
+	*field = s.convert(variants[i], kind, text)
+}
+
+func addToRest(rest *datum.Value, name, value []byte) {
+	object := rest.Bytes
+	if rest.Present {
+		object[len(object)-1] = ','
+	} else {
+		object = []byte{'{'}
+	}
+	object = append(datum.AppendQuoted(object, string(name)), ':')
+	*rest = datum.Bytes(append(append(object, value...), '}'))
+}
+
+// whole takes the text that begin has returned, and returns that of the whole value.
+func (s *reading) whole(text []byte) []byte {
+	if text == nil {
+		return s.value()
+	}
+	return text
+}
+
+// convert takes a value that has begun, and that the reader takes.
+func (s *reading) convert(r *reader, kind datum.Kind, text []byte) datum.Value {
+	switch r.typ.Kind {
+	case datum.Boolean:
+		return datum.Bool(text[0] == 't')
+	case datum.Long:
+		n, _ := strconv.ParseInt(string(text), 10, 64) // begin has checked it
+		return datum.Integer(n)
+	case datum.Double:
+		return s.arena.Double(r.name, string(text))
+	case datum.String:
+		if kind == datum.String {
+			text = unquoted(text)
+		}
+		return datum.Bytes(text)
+	case datum.Struct:
+		return s.object(r)
+	case datum.List:
+		return s.list(r.element)
+	}
+	return datum.Bytes(s.whole(text))
+}
+
+func (s *reading) list(element *reader) datum.Value {
+	from := len(s.stack)
+	for s.enter(); s.more(); {
+		var v datum.Value
+		switch kind, text := s.begin(); {
+		case s.arena.Count+len(s.stack) > s.limit:
+			s.check(errors.New("it has too many values"))
+		case kind == 0:
+		case takes(element.typ.Kind, kind):
+			v = s.convert(element, kind, text)
+		default:
+			s.skip(kind)
+			s.arena.Lose(element.name, "has an element of another type")
+		}
+		s.stack = append(s.stack, v)
+	}
+	items := s.arena.Values(len(s.stack) - from)
+	copy(items, s.stack[from:])
+	s.stack = slices.Delete(s.stack, from, len(s.stack))
+	return datum.Nested(items)
+}

@@ -1,0 +1,119 @@
+package infer
+
+import (
+	"bytes"
+	"strconv"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cpnode/cpnode/internal/datum"
+)
+
+// lenient lets a name be repeated, because checking that is slow. The reader notices it anyway.
+var lenient = jsontext.AllowDuplicateNames(true)
+
+// scanner walks one record. After a mistake in the text it has failed, and finds no more values.
+type scanner struct {
+	jsontext.Decoder
+	source bytes.Buffer
+	text   []byte
+	failed bool
+	err    error
+}
+
+func (s *scanner) reset(record []byte) {
+	s.source = *bytes.NewBuffer(record)
+	s.Reset(&s.source, lenient)
+	s.text = record
+	s.failed = false
+	s.err = nil
+}
+
+func (s *scanner) check(err error) {
+	if err != nil && !s.failed {
+		s.failed = true
+		s.err = err
+	}
+}
+
+// value returns the text of the next value.
+func (s *scanner) value() []byte {
+	v, err := s.ReadValue()
+	s.check(err)
+	end := int(s.InputOffset())
+	return s.text[end-len(v) : end : end]
+}
+
+// begin returns the kind of the next value, or 0 for null. It reads a primitive value and returns its text, and leaves any other.
+func (s *scanner) begin() (datum.Kind, []byte) {
+	switch s.PeekKind() {
+	case '{':
+		return datum.Struct, nil
+	case '[':
+		return datum.List, nil
+	}
+	text := s.value()
+	switch {
+	case len(text) == 0 || text[0] == 'n':
+		return 0, nil
+	case text[0] == '"':
+		return datum.String, text
+	case text[0] == 't' || text[0] == 'f':
+		return datum.Boolean, text
+	case isLong(text):
+		return datum.Long, text
+	}
+	return datum.Double, text
+}
+
+func isLong(number []byte) bool {
+	const safeDigits = 18
+	for _, c := range number[1:] {
+		if c < '0' || c > '9' {
+			return false
+		}
+	}
+	if len(number) <= safeDigits {
+		return true
+	}
+	_, err := strconv.ParseInt(string(number), 10, 64)
+	return err == nil
+}
+
+// skip passes what begin has left of a value.
+func (s *scanner) skip(kind datum.Kind) {
+	if kind == datum.Struct || kind == datum.List {
+		s.value()
+	}
+}
+
+// enter passes the opening bracket of an object or an array.
+func (s *scanner) enter() {
+	_, err := s.ReadToken()
+	s.check(err)
+}
+
+// more reports whether the object or array goes on. Otherwise it passes the closing bracket.
+func (s *scanner) more() bool {
+	if s.failed {
+		return false
+	}
+	if kind := s.PeekKind(); kind != '}' && kind != ']' {
+		return true
+	}
+	s.enter()
+	return false
+}
+
+func (s *scanner) name() []byte { return unquoted(s.value()) }
+
+func unquoted(text []byte) []byte {
+	switch {
+	case len(text) < 2:
+		return nil
+	case bytes.IndexByte(text, '\\') < 0:
+		return text[1 : len(text)-1]
+	}
+	plain, _ := jsontext.AppendUnquote([]byte{}, text) // the decoder has checked it
+	return plain
+}

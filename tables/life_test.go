@@ -213,6 +213,36 @@ func TestASnapshotListsTheFilesThatItRemoves(t *testing.T) {
 	require.Equal(t, l.table.Manifests, l.table.Live())
 }
 
+func TestARewriteTakesEachEarlierFileOnceAndNoMergeAnticipatesIt(t *testing.T) {
+	l := newLife(t)
+	var old, replaced []string
+	for range 5 {
+		old = append(old, l.append(l.rules.Now).File.Path)
+	}
+	l.rules.RedoBelow = l.table.Current().SequenceNumber + 1
+	l.rules.FileBytes = l.row.Totals.Bytes
+	for more := true; more; {
+		l.append(l.rules.Now)
+		l.wait(24 * time.Hour)
+		l.maintain()
+		job := &maintain.Job{Rules: l.rules, Folder: l.folder, Table: l.table, Totals: l.row.Totals, Origin: l.origin()}
+		result, err := maintain.Redo(t.Context(), job, func(_ context.Context, files []iceberg.Entry, areLast bool) ([]iceberg.Entry, error) {
+			require.LessOrEqual(t, len(files), 2)
+			for i := range files {
+				replaced = append(replaced, files[i].File.Path)
+				files[i].SnapshotID = 0 // as if it were a new file
+			}
+			require.Equal(t, len(replaced) == len(old), areLast)
+			return files, nil
+		})
+		require.NoError(t, err)
+		l.commit(result.Change)
+		more = result.More
+	}
+	require.ElementsMatch(t, old, replaced)
+	require.Len(t, l.offsets(), int(l.row.Totals.Rows))
+}
+
 func TestManyCommitsLeaveLittleMetadata(t *testing.T) {
 	const commits = 200
 	l := newLife(t)

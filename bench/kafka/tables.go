@@ -74,7 +74,7 @@ func (l *lake) orderStream(ctx context.Context, partitions int, producers []stri
 }
 
 // enableTables makes these topics tables.
-func (l *lake) enableTables(ctx context.Context, maxLag time.Duration, topics ...string) error {
+func (l *lake) enableTables(ctx context.Context, maxLag time.Duration, topics []string, more ...kadm.AlterConfig) error {
 	lagMs := fmt.Sprint(maxLag.Milliseconds())
 	l.run.setting("`table.max.lag.ms=" + lagMs + "`")
 	c, err := l.client(anyZone)
@@ -83,7 +83,7 @@ func (l *lake) enableTables(ctx context.Context, maxLag time.Duration, topics ..
 	}
 	defer c.Close()
 	configs := []kadm.AlterConfig{{Name: "table.enable", Value: new("true")}, {Name: "table.max.lag.ms", Value: &lagMs}}
-	responses, err := kadm.NewClient(c).AlterTopicConfigs(ctx, configs, topics...)
+	responses, err := kadm.NewClient(c).AlterTopicConfigs(ctx, append(configs, more...), topics...)
 	for _, response := range responses {
 		if response.Err != nil {
 			return fmt.Errorf("enabling the table of %s: %w: %s", response.Name, response.Err, response.ErrMessage)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/ops"
@@ -15,6 +16,7 @@ const backlogPartitions = 12
 type conversion struct {
 	rate       float64 // MB/s
 	efficiency float64 // MB for a second of CPU
+	bytes      int64   // of the data files
 }
 
 // tablesBacklog has cpnode and then Iceberg's sink convert the same topic, each from the bucket with empty caches.
@@ -22,7 +24,7 @@ func tablesBacklog(ctx context.Context, r *run) error {
 	total := size(r, 2000.0, 20)
 	r.describe("a backlog of %s MB in %d partitions becomes a table", number(total), backlogPartitions)
 	return r.onLake(ctx, func(ctx context.Context, l *lake) error {
-		s, err := l.orderBacklog(ctx, total)
+		s, err := l.orderBacklog(ctx, total, l.orders.value)
 		if err != nil {
 			return err
 		}
@@ -50,9 +52,12 @@ func tablesBacklog(ctx context.Context, r *run) error {
 }
 
 // orderBacklog creates a topic with so many MB of orders.
-func (l *lake) orderBacklog(ctx context.Context, megabytes float64) (*stream, error) {
+func (l *lake) orderBacklog(ctx context.Context, megabytes float64, value func(int64) []byte) (*stream, error) {
 	buffer := clientSetting{"10,000 buffered records (the backlog)", kgo.MaxBufferedRecords(10_000)}
-	s, err := l.orderStream(ctx, backlogPartitions, inZone("a", 2), linger(100*time.Millisecond), buffer)
+	s, err := l.stream(ctx, streamConfig{
+		partitions: backlogPartitions, route: viaBucket, producers: inZone("a", 2), value: value,
+		settings: []clientSetting{linger(100 * time.Millisecond), buffer},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -61,14 +66,14 @@ func (l *lake) orderBacklog(ctx context.Context, megabytes float64) (*stream, er
 }
 
 // convertBacklog measures from the change of the config until the last row is committed.
-func (l *lake) convertBacklog(ctx context.Context, s *stream) (conversion, error) {
+func (l *lake) convertBacklog(ctx context.Context, s *stream, configs ...kadm.AlterConfig) (conversion, error) {
 	if err := l.emptyCaches(ctx); err != nil {
 		return conversion{}, err
 	}
 	var t *ops.DescribeTableResponse
 	measured, err := l.measure(ctx, "cpnode", func() (err error) {
 		// The last records of the backlog must not wait until they are due.
-		if err := l.enableTables(ctx, time.Second, s.topic); err != nil {
+		if err := l.enableTables(ctx, time.Second, []string{s.topic}, configs...); err != nil {
 			return err
 		}
 		t, err = l.awaitTable(ctx, s.topic, s.sent)
@@ -78,7 +83,7 @@ func (l *lake) convertBacklog(ctx context.Context, s *stream) (conversion, error
 		return conversion{}, err
 	}
 	r := l.run
-	c := conversion{measured.rate(s.sent), measured.efficiency(s.sent)}
+	c := conversion{measured.rate(s.sent), measured.efficiency(s.sent), t.Totals.Bytes}
 	r.withRequests(measured).note("cpnode", c.rate, " MB/s")
 	r.note("cpnode, for a second of the brokers' CPU", c.efficiency, " MB")
 	r.note("cpnode's data files", float64(t.Totals.Bytes)/mega, " MB")

@@ -102,7 +102,7 @@ func (l *lake) loadTopics(ctx context.Context, topics, busy int, withTables bool
 
 // startTables enables the tables of empty topics, and waits for their first commits.
 func (l *lake) startTables(ctx context.Context, topics ...string) error {
-	if err := l.enableTables(ctx, l.run.loadLag(), topics...); err != nil {
+	if err := l.enableTables(ctx, l.run.loadLag(), topics); err != nil {
 		return err
 	}
 	for _, topic := range topics {

@@ -37,7 +37,7 @@ func sinkTuning() map[string]string {
 func (l *lake) sinkBacklog(ctx context.Context, s *stream) (conversion, error) {
 	r := l.run
 	r.setting("the sink has warmed up, writes to a local directory, and has `" + formatProperties(sinkTuning(), " ") + "`")
-	warmUp, err := l.orderBacklog(ctx, size(r, 100.0, 2))
+	warmUp, err := l.orderBacklog(ctx, size(r, 100.0, 2), l.orders.value)
 	if err != nil {
 		return conversion{}, err
 	}
@@ -61,7 +61,7 @@ func (l *lake) sinkBacklog(ctx context.Context, s *stream) (conversion, error) {
 	if err != nil {
 		return conversion{}, err
 	}
-	c := conversion{measured.rate(s.sent), measured.efficiency(s.sent)}
+	c := conversion{rate: measured.rate(s.sent), efficiency: measured.efficiency(s.sent)}
 	r.withRequests(measured).note("the sink", c.rate, " MB/s")
 	r.note("the sink, for a second of its CPU and the brokers'", c.efficiency, " MB")
 	r.note("the sink, for a second of its CPU alone", ratio(megabytes(s.sent), measured.used[len(measured.used)-1].CPU.Seconds()), " MB")

@@ -19,6 +19,7 @@ const (
 	checkedSnapshots = "checked snapshots"
 	abortedRecords   = "aborted records"
 	overtakenBrokers = "overtaken brokers"
+	rewrites         = "rewrites"
 	restores         = "restores"
 )
 

@@ -16,7 +16,6 @@ import (
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
-	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -39,6 +38,7 @@ type clients struct {
 	stop     func()
 	running  sync.WaitGroup
 	brokers  []string
+	values   *values
 	producer *kgo.Client
 	consumer *kgo.Client
 	aborted  atomic.Int64 // records
@@ -56,7 +56,9 @@ func newKafkaClient(brokers []string, options ...kgo.Opt) *kgo.Client {
 func createTopic(ctx context.Context, brokers []string) {
 	client := newKafkaClient(brokers)
 	defer client.Close()
-	config := map[string]*string{"table.enable": new("true"), "table.max.lag.ms": new("1000"), "retention.ms": new("-1")}
+	config := map[string]*string{
+		"table.enable": new("true"), "table.format": new("json"), "table.max.lag.ms": new("1000"), "retention.ms": new("-1"),
+	}
 	must.Retry(ctx, "the topic", func() {
 		_, err := kadm.NewClient(client).CreateTopic(ctx, quietPartition+1, -1, config, topic)
 		if !errors.Is(err, kerr.TopicAlreadyExists) {
@@ -65,9 +67,9 @@ func createTopic(ctx context.Context, brokers []string) {
 	})
 }
 
-func startClients(ctx context.Context, brokers []string) *clients {
+func startClients(ctx context.Context, brokers []string, v *values) *clients {
 	ctx, cancel := context.WithCancel(ctx)
-	c := &clients{ctx: ctx, brokers: brokers, consumed: map[position]content{}, next: map[int32]int64{}}
+	c := &clients{ctx: ctx, brokers: brokers, values: v, consumed: map[position]content{}, next: map[int32]int64{}}
 	c.stop = func() {
 		cancel()
 		c.running.Wait()
@@ -75,7 +77,7 @@ func startClients(ctx context.Context, brokers []string) *clients {
 	c.producer = c.open(ctx)
 	c.consumer = c.open(ctx, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(5*clientPause))
-	c.repeat(func() { c.producer.ProduceSync(ctx, newRecords("plain-")...) })
+	c.repeat(func() { c.producer.ProduceSync(ctx, c.newRecords("plain-")...) })
 	for i := range 2 {
 		c.repeat(func() { c.transact(fmt.Sprint("producer-", i)) })
 	}
@@ -101,12 +103,12 @@ func (c *clients) repeat(step func()) {
 }
 
 // newRecords returns a few records with unique keys. Some are large, some are tombstones, and some are of past days.
-func newRecords(prefix string) (records []*kgo.Record) {
+func (c *clients) newRecords(prefix string) (records []*kgo.Record) {
 	for range 1 + random.N(4) {
-		r := &kgo.Record{Partition: random.Int32N(busyPartitions), Key: []byte(prefix + rand.Text()), Value: kafka.Ballast(16)}
+		r := &kgo.Record{Partition: random.Int32N(busyPartitions), Key: []byte(prefix + rand.Text()), Value: c.values.next(16)}
 		switch random.N(20) {
 		case 0:
-			r.Value = kafka.Ballast(largeBytes)
+			r.Value = c.values.next(2 * largeBytes)
 		case 1:
 			r.Value = nil
 		case 2, 3, 4:
@@ -130,9 +132,9 @@ func (c *clients) transact(id string) {
 func (c *clients) oneTransaction(ctx context.Context, client *kgo.Client) (err error) {
 	defer must.Catch(&err)
 	commit := random.N(3) > 0
-	records := newRecords(abortedPrefix)
+	records := c.newRecords(abortedPrefix)
 	if commit {
-		records = newRecords("committed-")
+		records = c.newRecords("committed-")
 	}
 	must.Do(client.BeginTransaction())
 	must.Do(client.ProduceSync(ctx, records...).FirstErr())

@@ -101,7 +101,7 @@ func (s *scenario) restore(ctx context.Context, started func(context.Context, pa
 	}, pace)
 	// The restored node has started without peers. It needs them if a fault wipes it.
 	s.Nodes[0].Flags = slices.Concat(s.Nodes[0].Flags, []string{"--peers", localcluster.Peers(s.Nodes...)})
-	s.clients = startClients(ctx, s.KafkaAddrs())
+	s.clients = startClients(ctx, s.KafkaAddrs(), &s.values)
 	if started != nil {
 		started(ctx, s.files.listed)
 	}

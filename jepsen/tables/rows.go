@@ -41,13 +41,9 @@ type row struct {
 
 func rowOf(r tablerows.Row) row {
 	kafka := r["_kafka"].(map[string]any)
-	value := r["value"]
-	if value == nil { // a random value may begin like one with a schema id, which is then unknown
-		value = kafka["value"]
-	}
 	return row{
 		position{kafka["partition"].(int32), kafka["offset"].(int64)},
-		content{textOf(kafka["key"]), textOf(value), value == nil},
+		content{textOf(kafka["key"]), valueOf(r), kafka["tombstone"].(bool)},
 	}
 }
 

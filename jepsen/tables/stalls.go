@@ -21,7 +21,7 @@ func putsMetadata(r s3sim.Request) bool {
 	return r.Method == http.MethodPut && strings.HasSuffix(r.Key, ".metadata.json")
 }
 
-// readsData is true only of a merge, as long as the checker does not read.
+// readsData is true only of a merge or a rewrite, as long as the checker does not read.
 func readsData(r s3sim.Request) bool {
 	return r.Method == http.MethodGet && strings.HasSuffix(r.Key, ".parquet")
 }
@@ -105,7 +105,7 @@ func (s *scenario) overtake(ctx context.Context, victim *localcluster.Node, mean
 
 	producer := newKafkaClient([]string{others[0].KafkaAddr})
 	defer producer.Close()
-	record := &kgo.Record{Partition: quietPartition, Key: []byte("quiet"), Value: []byte(victim.ID)}
+	record := &kgo.Record{Partition: quietPartition, Key: []byte("quiet"), Value: s.values.next(16)}
 	bounded, cancel := context.WithTimeout(ctx, localcluster.Patience)
 	defer cancel()
 	must.Do(producer.ProduceSync(bounded, record).FirstErr())

@@ -28,6 +28,9 @@ var Workload = runner.Workload{
 		runner.Own("stalled-round", (*scenario).stallRound),
 		runner.Own("stalled-pass", (*scenario).stallPass),
 		runner.Own("stalled-read", (*scenario).stallRead),
+		runner.Own("rewrite", duringRewrite((*scenario).check)),
+		runner.Own("stalled-rewrite", duringRewrite((*scenario).stallPass)),
+		runner.Own("restore-rewritten", duringRewrite((*scenario).restoreOldest)),
 		runner.Own("restore", (*scenario).restoreNewest),
 		runner.Own("restore-earlier", (*scenario).restoreOldest),
 		runner.Own("restore-stale", (*scenario).restoreStale),
@@ -55,6 +58,7 @@ var pace = []string{
 // scenario is one run.
 type scenario struct {
 	*runner.Testbed
+	values     values
 	clients    *clients
 	files      *files
 	counts     report.Counts
@@ -70,7 +74,7 @@ func run(ctx context.Context, t *runner.Testbed) {
 	must.Do(t.Cluster.Start(ctx))
 	createTopic(ctx, t.KafkaAddrs())
 	s.files = newFiles(t.Objects, s.describe(ctx))
-	s.clients = startClients(ctx, t.KafkaAddrs())
+	s.clients = startClients(ctx, t.KafkaAddrs(), &s.values)
 	failure := must.Try(func() {
 		s.check(ctx)
 		t.InjectAll(ctx, s)
@@ -91,8 +95,9 @@ func shortenRetention(c *localcluster.Cluster) {
 	c.Environ = append(os.Environ(), fmt.Sprint("CPNODE_FAULT_SNAPSHOT_RETENTION_MS=", snapshotRetention.Milliseconds()))
 }
 
-// Meet implements runner.Target.
+// Meet implements runner.Target. Each fault begins while a rewrite is due.
 func (s *scenario) Meet(ctx context.Context, fault string) {
+	s.askForRewrite(ctx)
 	s.Inject(ctx, fault)
-	s.check(ctx)
+	s.awaitRewrite(ctx)
 }

@@ -1,0 +1,48 @@
+package server_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/cpnode/cpnode/ops"
+)
+
+func (n *tableNode) configure(name, value string) {
+	config := []kadm.AlterConfig{{Name: name, Value: &value}}
+	responses, err := kadm.NewClient(kafkaClient(n.T, n.Server)).AlterTopicConfigs(n.Context(), config, "orders")
+	require.NoError(n, err)
+	require.NoError(n, responses[0].Err)
+}
+
+func (n *tableNode) askForRewrite(t *ops.DescribeTableResponse) {
+	result, err := n.Plane().AlterTable(n.Context(), &ops.AlterTableRequest{TableID: t.TableID, Rewrite: true})
+	require.NoError(n, err)
+	require.NoError(n, result.Err())
+}
+
+func isSplit(t *ops.DescribeTableResponse) bool { return t.Split != "" }
+
+func TestARewriteGoesOnUntilNoFieldIsSplit(t *testing.T) {
+	n := startTableNode(t, nil)
+	n.commit(`{"total": 1.5}`)
+	n.configure("table.format", "json")
+	n.commit(`{"total": 2}`)
+	n.configure("table.enable", "false")
+	n.askForRewrite(n.await(isSplit))
+	n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 && !isSplit(t) })
+	require.ElementsMatch(t, []any{1.5, 2.0}, column(n.rows(), "total"))
+}
+
+func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
+	n := startTableNode(t, nil)
+	n.configure("table.format", "json")
+	kept := n.commit(`{"total": 1}`, `{"total": 2.5}`)
+	n.askForRewrite(kept)
+	lost := n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 })
+	n.loseCommits(kept, lost)
+	n.findDamage()
+	n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == "" })
+	require.ElementsMatch(t, []any{1.0, 2.5}, column(n.rows(), "total"))
+}

@@ -168,6 +168,7 @@ clients: build ## Run Kafka clients, applications and query engines against a no
 	$(if $(ADDR),,test/clients/rolling)
 	$(if $(ADDR),,test/clients/groups)
 	$(if $(ADDR),,test/clients/tools)
+	$(if $(ADDR),,test/clients/collector)
 	$(if $(ADDR),,test/clients/shares)
 	$(if $(ADDR),,test/clients/franz-go-suite)
 	$(if $(ADDR),,test/clients/librdkafka-suite)

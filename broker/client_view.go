@@ -11,7 +11,7 @@ import (
 
 // viewOf returns the brokers in service as a client sees them, by its listener and its zone.
 func (b *Broker) viewOf(ctx context.Context, c *call) *cluster.View {
-	return cluster.NewView(b.brokers.List(ctx), c.conn.listener, c.clientID, c.conn.zone)
+	return cluster.NewView(b.brokers.List(ctx), c.conn.listener, c.clientID, c.conn.zone).WithNodes(b.brokers.Membership().Nodes)
 }
 
 // recentViewOf is viewOf for every Produce and Fetch. The connection caches the view until the brokers or the client ID change.

@@ -10,6 +10,8 @@ import (
 type Membership struct {
 	Version uint64 // rises with each change
 	Since   time.Time
+	// Nodes has the broker id of each node that ever had one, in ascending order.
+	Nodes []int32
 
 	ids    []int32
 	joined map[int32]time.Time
@@ -101,6 +103,7 @@ func (r *Registry) noteMembership() {
 		keys[other.PeerKey] = time.Time{}
 	}
 	now.peerKeys = keys
+	now.Nodes = slices.Sorted(maps.Values(r.nodes))
 	now.noteDepartures(r.others)
 	now.noteSharedAddresses(r.others)
 	r.membership.Store(&now)

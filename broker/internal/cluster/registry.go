@@ -151,7 +151,7 @@ func (r *Registry) Apply(e *ops.WatchEvent) {
 	}
 	for i := range e.Brokers {
 		b := &e.Brokers[i]
-		if !b.Transient {
+		if !b.Transient && b.NodeID != "" {
 			r.nodes[b.NodeID] = b.BrokerID
 		}
 		delete(to, b.BrokerID)

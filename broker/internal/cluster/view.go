@@ -22,7 +22,8 @@ type View struct {
 	// Leaders are the listed brokers of that zone, or all if it has none, in the order of their ranges.
 	Leaders Leaders
 
-	zones Zones // of Listed
+	zones  Zones   // of Listed
+	absent []int32 // the ids of the nodes that are not in All; the newest first, because older ones may have been replaced
 }
 
 // NewView takes brokers that are ordered by id. A zone in the client ID takes precedence over the zone argument.
@@ -55,6 +56,17 @@ func NewView(brokers []Broker, listener, clientID, zone string) *View {
 	v.zones = ZonesOf(v.Listed)
 	if v.Leaders = v.zones.named(v.Zone); v.Leaders == nil {
 		v.Leaders = interleaved(v.Listed)
+	}
+	return v
+}
+
+// WithNodes tells the view of the nodes' broker ids, in service or not, and returns it. A node that is away still counts as a
+// replica, as in Kafka. Otherwise each restart would lower the replication factor, and declarative tools would try to raise it.
+func (v *View) WithNodes(ids []int32) *View {
+	for _, id := range slices.Backward(ids) {
+		if v.All.ByID(id) == nil {
+			v.absent = append(v.absent, id)
+		}
 	}
 	return v
 }
@@ -139,20 +151,23 @@ func (v *View) Replicas(topic *ops.TopicInfo, partition int32, leader *Broker) [
 		return slices.Clone(assigned)
 	}
 	ids := v.zones.Replicas(topic, partition, leader)
-	if len(v.Listed) == len(v.All) {
-		return ids
-	}
-	for _, b := range v.All {
-		if len(ids) < replicationFactor(topic.ReplicationFactor, len(v.zones), len(v.All)) && !slices.Contains(ids, b.ID) {
-			ids = append(ids, b.ID)
+	factor := v.ReplicationFactor(topic.ReplicationFactor)
+	for i := 0; i < len(v.All) && len(ids) < factor; i++ {
+		if id := v.All[i].ID; !slices.Contains(ids, id) {
+			ids = append(ids, id)
 		}
 	}
-	return ids
+	return append(ids, v.absent[:min(factor-len(ids), len(v.absent))]...)
 }
 
-// ReplicationFactor is how many replicas a topic is shown with.
+// ReplicationFactor is how many replicas a topic is shown with. Absent nodes count only towards a factor that was asked for, so that
+// the others follow a cluster that has shrunk.
 func (v *View) ReplicationFactor(asked int16) int {
-	return replicationFactor(asked, len(v.zones), len(v.All))
+	brokers := len(v.All)
+	if asked > 0 {
+		brokers += len(v.absent)
+	}
+	return replicationFactor(asked, len(v.zones), brokers)
 }
 
 // ReplicaIn returns the replica of a partition in a zone; nil if it has none there.

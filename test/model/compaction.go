@@ -3,7 +3,6 @@ package model
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"math"
 	"strconv"
 	"strings"
@@ -53,9 +52,7 @@ func (t *topic) mayBeCompacted(config map[string]string) bool {
 // checkCompaction refuses lags that contradict each other, and a mark that cannot be given.
 func (m *Model) checkCompaction(r createTopic) string {
 	t := cmp.Or(m.topics[r.TopicID], &topic{})
-	config := map[string]string{}
-	maps.Copy(config, t.config)
-	maps.Copy(config, r.Config)
+	config, _ := m.configAfter(r)
 	const least, most = "min.compaction.lag.ms", "max.compaction.lag.ms"
 	switch changes := config[least] != t.config[least] || config[most] != t.config[most]; {
 	case m.cfg.FeatureLevel >= compactionLevel && changes && number(config, least) > number(config, most):

@@ -131,6 +131,10 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 		chosen = pick(g, tableGenerators...)
 		plain = true
 	}
+	if m.cfg.FeatureLevel >= replicaListsLevel && g.one(12) {
+		chosen = pick(g, topicGenerators...)
+		plain = true
+	}
 	nowMs = g.now()
 	request, err := json.Marshal(chosen.make(g, m))
 	if err != nil {

@@ -145,6 +145,10 @@ func TestGeneratorReachesTables(t *testing.T) {
 		"describe-table passed", "describe-table pending_since", "describe-table damage", "describe-table purge_at"})
 }
 
+func TestGeneratorReachesReplicasAndSourceDefaults(t *testing.T) {
+	reachOutcomes(t, atLevel(replicaListsLevel), []string{"list-topics replicas", "list-topics inherited"})
+}
+
 func TestGeneratorReachesMoves(t *testing.T) {
 	reachOutcomes(t, atLevel(reclaimLevel), []string{"move-batches NONE", "move-batches UNKNOWN_TOPIC_OR_PARTITION",
 		"move-batches OFFSET_OUT_OF_RANGE", "move-batches INVALID_REQUEST", "move-batches error OBJECT_KEY_CONFLICT"})

@@ -88,6 +88,8 @@ type topic struct {
 	logs      map[partition]*log
 	parts     map[partition]*registration
 	migration migration
+	source    inheritance
+	replicas  map[partition][]int32
 }
 
 type log struct {

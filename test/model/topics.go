@@ -27,6 +27,21 @@ type createTopic struct {
 	Unset          []string          `json:"unset,omitempty"`
 	Compact        bool              `json:"compact,omitempty"`
 	Source         string            `json:"source_cluster_id,omitempty"`
+	SourceDefaults map[string]string `json:"source_defaults,omitempty"`
+	Replicas       []replicaList     `json:"replicas,omitempty"`
+}
+
+// neededLevel returns the feature level that the request's fields require.
+func (r createTopic) neededLevel() int {
+	switch {
+	case len(r.SourceDefaults) > 0:
+		return sourceDefaultsLevel
+	case len(r.Replicas) > 0:
+		return replicaListsLevel
+	case len(r.Unset) > 0 || r.Compact:
+		return kafkaLevel
+	}
+	return 0
 }
 
 type createTopicAnswer struct {
@@ -42,8 +57,11 @@ func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 				return nil, invalidRequest
 			}
 		}
+		if !t.hasLegalDefaults() || !legalReplicas(t.Replicas) {
+			return nil, invalidRequest
+		}
 	}
-	if m.cfg.FeatureLevel < kafkaLevel && slices.ContainsFunc(r.Topics, func(t createTopic) bool { return len(t.Unset) > 0 || t.Compact }) {
+	if slices.ContainsFunc(r.Topics, func(t createTopic) bool { return m.cfg.FeatureLevel < t.neededLevel() }) {
 		return nil, unsupportedLevel
 	}
 	answer := topicsOf[createTopicAnswer]{Topics: []createTopicAnswer{}}
@@ -51,6 +69,9 @@ func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 		item := createTopicAnswer{t.TopicID, m.checkCreate(t), none}
 		if item.Error == noError {
 			item.Error = m.checkCompaction(t)
+		}
+		if item.Error == noError {
+			item.Error = m.checkReplicas(t)
 		}
 		if item.Error == noError {
 			item.Created = m.createTopic(t)
@@ -130,26 +151,23 @@ func (m *Model) createTopic(r createTopic) (created int) {
 		}
 	}
 	before := *t
-	before.config = maps.Clone(t.config)
-	hadPolicy := hasPolicy(t.config, "compact")
-	m.mergeConfig(t, r.Config)
-	if r.Compact || !hadPolicy {
+	t.config, t.source = m.configAfter(r)
+	if !hasPolicy(t.config, "compact") {
+		t.markedAt = 0
+	}
+	if r.Compact || !hasPolicy(before.config, "compact") {
 		m.markTopic(t)
 	}
-	for _, key := range r.Unset {
-		if _, set := t.config[key]; set {
-			delete(t.config, key)
-			m.changed = true
-		}
-	}
+	reassigned := t.setReplicas(r.Replicas)
+	configured := t.markedAt != before.markedAt || !maps.Equal(t.config, before.config) || !t.source.equal(before.source)
 	for p := r.FirstPartition; p < r.NumPartitions; p++ {
 		if t.logs[p] == nil {
 			t.logs[p] = &log{remoteStart: none, producers: map[int64]*producer{}, copied: t.migration.newLog()}
 			created++
-			m.changed = true
 		}
 	}
-	if created > 0 || t.markedAt != before.markedAt || !maps.Equal(t.config, before.config) {
+	if created > 0 || configured || reassigned {
+		m.changed = true
 		m.configureTable(t)
 	}
 	return created
@@ -235,6 +253,8 @@ type topicRow struct {
 	Pruned     bool              `json:"pruned,omitempty"`
 	MarkedAt   int64             `json:"compacted_since,omitempty"`
 	Migration  migration         `json:"migration,omitzero"`
+	Replicas   []replicaList     `json:"replicas,omitempty"`
+	inheritance
 }
 
 type listTopicsAnswer struct {
@@ -287,7 +307,7 @@ func (m *Model) findTopics(r findTopics) (any, string) {
 
 func (t *topic) row() topicRow {
 	return topicRow{t.id, t.name, t.origin, max(len(t.logs), len(t.parts)), t.deletedAt, maps.Clone(t.config),
-		t.purgeAt, t.pruned && t.purgeAt != 0, t.markedAt, t.migration}
+		t.purgeAt, t.pruned && t.purgeAt != 0, t.markedAt, t.migration, t.replicaLists(), t.source}
 }
 
 type topicRef struct {

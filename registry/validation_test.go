@@ -22,7 +22,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/topicadmin"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/registry"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
 )
 
 const (
@@ -248,4 +252,38 @@ func TestABrokerWithoutDisksOrRegistryValidates(t *testing.T) {
 	require.NoError(t, c.node.Close())
 	result := p.send(p.encode("orders", valued([]byte{0, 0, 0, 0, 99})))
 	require.True(t, kerr.IsRetriable(kerr.ErrorForCode(result.ErrorCode)), "the registry cannot tell, but got %d", result.ErrorCode)
+}
+
+func TestUnknownIDsAreRetriableWhileTheSchemasAreInTheTrash(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t)
+	c.createWith("orders", validateValues)
+	order, _ := c.frames("orders-value", "AVRO", avroNamed("Order"))
+	p := newProducer(t, c.node.Addresses().Kafka.Advertised)
+	unknown := valued([]byte{0, 0, 0, 0, 99})
+	p.rejects("orders", "not registered", unknown)
+	plane := c.node.Plane()
+	topic, err := plane.DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: registry.Topic})
+	require.NoError(t, err)
+	deletion := &ops.TrashTopicsRequest{TopicIDs: []store.TopicID{topic.TopicID}}
+	_, err = plane.TrashTopics(t.Context(), deletion)
+	require.NoError(t, err)
+
+	for _, r := range []kmsg.Record{unknown, valued(order)} { // the first makes the broker notice the deletion
+		result := p.send(p.encode("orders", r))
+		require.ErrorIs(t, kerr.ErrorForCode(result.ErrorCode), kerr.NotEnoughReplicas)
+		require.Contains(t, *result.ErrorMessage, "cpnode topic undelete "+topic.TopicID.String())
+	}
+	p.rejects("orders", "no schema id", valued([]byte("plain text")))
+
+	_, err = topicadmin.Undelete(t.Context(), plane, topic.TopicID, registry.Topic)
+	require.NoError(t, err)
+	p.accepts("orders", valued(order))
+	p.rejects("orders", "not registered", unknown)
+
+	deletion.Now = true
+	_, err = plane.TrashTopics(t.Context(), deletion)
+	require.NoError(t, err)
+	p.rejects("orders", "not registered", unknown)
+	p.rejects("orders", "not registered", valued(order))
 }

@@ -171,5 +171,6 @@ func SchemasWarnings(name string) []string {
 		return nil
 	}
 	return []string{"topic " + name + " holds the schemas of the registry, and records cannot be decoded without theirs; " +
+		"topics with schema validation accept no records without them either; " +
 		"`cpnode schema delete` deletes a subject"}
 }

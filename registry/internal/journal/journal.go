@@ -74,6 +74,9 @@ type Journal struct {
 	// awaited is the marker of the batch in flight, until it has been read back.
 	awaited atomic.Pointer[records.Marker]
 
+	checkingTrash *semaphore.Weighted // guards the following
+	trash         trashCheck
+
 	// recorded is what the control plane was last told of an index's ids.
 	recorded atomic.Pointer[recordedIDs]
 }
@@ -105,6 +108,7 @@ const loggedSkips = 20
 // New returns a journal with an empty index.
 func New(config Config) *Journal {
 	j := &Journal{config: config, client: client{config.Dial}, reading: semaphore.NewWeighted(1), writing: semaphore.NewWeighted(1)}
+	j.checkingTrash = semaphore.NewWeighted(1)
 	j.skipped.Burst = loggedSkips
 	j.view.Store(&View{Index: index.New()})
 	j.metrics = newMetrics(config.Registerer, j)

@@ -58,11 +58,13 @@ func (c *Checker) Verify(ctx context.Context, rule schemaid.Rule, frame []byte) 
 			}
 		}
 	}
-	isValid := validLength(view.Index, rule, frame) > 0
-	if !isValid && view.Copying {
+	switch {
+	case validLength(view.Index, rule, frame) > 0:
+		return true, nil
+	case view.Copying:
 		return false, errCopying
 	}
-	return isValid, nil
+	return false, c.journal.CheckTrash(ctx, view) // a producer drops a record that is rejected, but an undelete may make it valid
 }
 
 // loadNames parses a schema once. One that cannot be parsed has no names.

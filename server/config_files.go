@@ -40,8 +40,12 @@ func (c *Config) checkKeyFiles() error {
 		return fmt.Errorf("raft.secret.file: %w", err)
 	}
 	for _, t := range append([]TLS{c.TLS}, c.servedTLS()...) {
-		if _, err := t.files().Read(); err != nil {
+		keys, err := t.files().Read()
+		if err != nil {
 			return c.explainTLSFiles(t, err)
+		}
+		if _, err := c.checkSuites(t, keys); err != nil {
+			return err
 		}
 	}
 	_, err := keyfiles.Files(node.RaftTLS).Read()

@@ -82,6 +82,9 @@ func (c *Config) watchTLS(logger *slog.Logger, advertised func(keyfiles.Files) [
 		var present *keyfiles.TLS // the lock of the watched files guards it
 		keys, err := t.files().Watch("TLS for clients", logger, func(next *keyfiles.TLS) error {
 			err := node.Security().CheckAuthorities()
+			if err == nil {
+				_, err = c.checkSuites(t, next)
+			}
 			if err == nil && present != nil {
 				err = checkHostsKept(t.CertFile, present, next, advertised(t.files()))
 			}
@@ -96,6 +99,30 @@ func (c *Config) watchTLS(logger *slog.Logger, advertised func(keyfiles.Files) [
 		all[t.files()] = keys
 	}
 	return all, nil
+}
+
+// checkSuites holds a certificate against ssl.cipher.suites, if a listener presents it.
+func (c *Config) checkSuites(t TLS, keys *keyfiles.TLS) (warning string, _ error) {
+	isServed := slices.ContainsFunc(c.servedTLS(), func(served TLS) bool { return served.files() == t.files() })
+	if !isServed || len(keys.Chain) == 0 {
+		return "", nil
+	}
+	policy, _ := c.tlsPolicy() // validated
+	return policy.CheckCertificate(t.CertFile, keys.Chain[0])
+}
+
+// suiteWarnings name the certificates that only clients of TLS 1.3 can use.
+func (c *Config) suiteWarnings() (warnings []string) {
+	for _, t := range c.servedTLS() {
+		keys, err := t.files().Read()
+		if err != nil { // the start reports it
+			continue
+		}
+		if warning, _ := c.checkSuites(t, keys); warning != "" && !slices.Contains(warnings, warning) {
+			warnings = append(warnings, warning)
+		}
+	}
+	return warnings
 }
 
 // checkHostsKept rejects a certificate with which clients could no longer connect. A host that the present one lacks too does not
@@ -189,7 +216,7 @@ func (c *Config) validateSASLMechanisms() error {
 func (c *Config) tlsWarnings() (warnings []string) {
 	served := c.servedTLS()
 	policy, _ := c.tlsPolicy() // validated
-	warnings = policy.Warnings
+	warnings = slices.Concat(policy.Warnings, c.suiteWarnings())
 	if c.TLS.CertFile != "" && len(served) == 0 {
 		warnings = append(warnings, "tls.cert.file: no listener uses it: set https.addr or kafka.tls.listen.addr")
 	}

@@ -1,10 +1,17 @@
 package main
 
 import (
+	"crypto/rand"
+	"crypto/rsa"
 	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"math/big"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,4 +85,46 @@ func TestLimitsOfTLSAndSASLAreValidated(t *testing.T) {
 	said := typing(t, exitOK, "", "config validate --node-id a --ssl.cipher.suites="+suites)
 	require.Contains(t, said, "are left out: TLS_DHE_RSA_WITH_AES_256_GCM_SHA384")
 	require.Contains(t, said, "accepted too: TLS_AES_128_GCM_SHA256")
+}
+
+// writeRSAPair replaces a certificate and its key.
+func writeRSAPair(t *testing.T, f certs.Files) {
+	key, err := rsa.GenerateKey(rand.Reader, 2048)
+	require.NoError(t, err)
+	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}}
+	template.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	require.NoError(t, err)
+	secret := &pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}
+	require.NoError(t, os.WriteFile(f.KeyFile, pem.EncodeToMemory(secret), 0o600))
+	require.NoError(t, os.WriteFile(f.CertFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}), 0o600))
+}
+
+func TestCipherSuitesMustFitTheCertificate(t *testing.T) {
+	t.Parallel()
+	const forRSA, forECDSA = "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"
+	https, err := loopback.FreeAddr()
+	require.NoError(t, err)
+	own := certs.New(t).Issue(t.TempDir())
+	client := own.Client(t)
+	unserved := " --tls.cert.file=" + own.CertFile + " --tls.key.file=" + own.KeyFile + " --ssl.cipher.suites="
+	served := " --https-addr=" + https + unserved
+	const validate = "config validate --node-id a"
+	const dev = "dev --http-addr=127.0.0.1:0 --kafka.listen.addr= --schema.registry.addr= --data-dir "
+	const cure = "ECDSA key of .*no client could connect: add " + forECDSA
+	typing(t, exitOK, "", validate+unserved+forRSA)
+	require.Contains(t, typing(t, exitOK, "", validate+served+forRSA+",TLS_AES_128_GCM_SHA256"), "clients need TLSv1.3")
+	for _, command := range []string{validate, dev + t.TempDir()} {
+		refused := cpnode(t, strings.Fields(command+served+forRSA)...)
+		require.NotEqual(t, exitOK, refused.code)
+		require.Regexp(t, cure, refused.stderr)
+	}
+
+	startDev(t, filepath.Join(t.TempDir(), "data"), strings.Fields("--schema.registry.addr="+served+forECDSA)...)
+	writeRSAPair(t, own)
+	conn, err := tls.Dial("tcp", https, client)
+	require.NoError(t, err, "the node keeps the certificate that works")
+	conn.Close()
+	typing(t, exitOK, "", validate+served+forRSA)
+	require.Regexp(t, "RSA key of .*add "+forRSA, cpnode(t, strings.Fields(validate+served+forECDSA)...).stderr)
 }

@@ -235,10 +235,34 @@ func TestKafkaFilesGetHints(t *testing.T) {
 		{"import", "listeners=A://:9092", "has no security protocol"},
 		{"validate --config", productionProperties, "config import"},
 		{"validate --config", "node.id=1\n", "config import"},
+		{"validate --config", "ssl.enabled.protocol: TLSv1.3", `unknown key \(did you mean ssl.enabled.protocols\?\)`},
 		{"validate --config", "node.id: a\nlog.dirs: /data", "line 2: log.dirs: unknown key; it is Apache Kafka's: .*data.dir"},
 		{"validate --config", "broker.id: 1", "use node.id"},
 		{"validate --config", "nod.id: 1", "did you mean node.id"},
 	} {
 		require.Regexp(t, c.says, typing(t, exitUsage, "", "config "+c.command+" "+secretFile(t, c.text)))
+	}
+}
+
+func TestConfigImportOfProtocolsSuitesAndMechanisms(t *testing.T) {
+	t.Parallel()
+	const protocols, suites, mechanisms = "ssl.enabled.protocols", "ssl.cipher.suites", "sasl.enabled.mechanisms"
+	const sasl = "listeners=A://localhost:9092,B://localhost:9093\nlistener.security.protocol.map=A:SASL_PLAINTEXT,B:SASL_SSL\n"
+	const dhe = "TLS_DHE_RSA_WITH_AES_256_GCM_SHA384"
+	for _, c := range []struct{ text, key, want, says string }{
+		{protocols + "=TLSv1.2,TLSv1.1,TLSv1", protocols, "TLSv1.2", "left out: TLSv1.1, TLSv1."},
+		{protocols + "=TLSv1.1", protocols, "", "none of its items is supported"},
+		{suites + "=TLS_AES_256_GCM_SHA384, " + dhe, suites, "TLS_AES_256_GCM_SHA384", "left out: " + dhe},
+		{suites + "=" + dhe, suites, "", "none of its items is supported"},
+		{protocols + "=TLSv1.2\n" + suites + "=TLS_AES_256_GCM_SHA384," + dhe, suites, "", "no supported suite for a protocol"},
+		{mechanisms + "=SCRAM-SHA-512", mechanisms, "SCRAM-SHA-512", ""},
+		{sasl + mechanisms + "=GSSAPI,SCRAM-SHA-512", mechanisms, "SCRAM-SHA-512", "(GSSAPI) on A are dropped"},
+		{sasl + mechanisms + "=SCRAM-SHA-512\nlistener.name.b." + mechanisms + "=PLAIN", mechanisms, "PLAIN,SCRAM-SHA-512", "different"},
+		{sasl + mechanisms + "=GSSAPI", mechanisms, "", "no client could log in"},
+		{sasl + mechanisms + "=OAUTHBEARER", mechanisms, "", "no client could log in"},
+	} {
+		imported, _ := importing(t, "node.id=1\n"+c.text)
+		require.Equal(t, c.want, imported.Settings[c.key], c.text)
+		require.Contains(t, strings.Join(imported.Todo, "\n"), c.says, c.text)
 	}
 }

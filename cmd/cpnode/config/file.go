@@ -9,8 +9,6 @@ import (
 	"strings"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/cpnode/cpnode/internal/spelling"
 )
 
 // setting is one key of a file.
@@ -108,7 +106,7 @@ func (r *fileReader) mapping(prefix string, node *yaml.Node) error {
 			continue
 		}
 		if !known {
-			return fmt.Errorf("line %d: %s: unknown key%s", line, name, cmp.Or(kafkaHint(name), spelling.Suggest(name, r.names)))
+			return fmt.Errorf("line %d: %s: unknown key%s", line, name, unknownKeyHint(name, r.names))
 		}
 		text, ok := plainValue(k, value)
 		switch {

@@ -50,6 +50,7 @@ func Import(from properties.File, given map[string]string) (*Imported, error) {
 	maps.Copy(m.Settings, given)
 	m.importValues()
 	m.limitDeletion()
+	m.dropUnsupportedTLS()
 	if err := m.importListeners(); err != nil {
 		return nil, err
 	}

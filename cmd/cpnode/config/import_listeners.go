@@ -32,9 +32,10 @@ func (m *importer) importListeners() error {
 			m.todo("%s is advertised but not among the listeners, and is left out.", a.Name)
 		}
 	}
-	all = m.importTLS(all)
-	m.importLogins(all)
-	for _, l := range all {
+	served := m.importTLS(slices.Clone(all))
+	m.importLogins(served)
+	m.importEnabledMechanisms(all)
+	for _, l := range served {
 		i := slices.IndexFunc(advertised, func(a ops.Listener) bool { return a.Name == l.Name })
 		if m.from.Get("authorizer.class.name") != "" && hostport.Loopback(l.Addr) && !m.authenticates(l) {
 			l = m.withLogin(l)

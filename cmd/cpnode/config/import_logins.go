@@ -45,7 +45,7 @@ func (m *importer) mechanisms(l ops.Listener) []string {
 	if !l.RequiresSASL() {
 		return nil
 	}
-	return properties.List(strings.ToUpper(cmp.Or(m.listenerValue(l, "sasl.enabled.mechanisms"), "GSSAPI")))
+	return properties.List(strings.ToUpper(cmp.Or(m.listenerValue(l, mechanismsKey), "GSSAPI")))
 }
 
 // importMaxReauth gives all listeners the shortest session of any, since cpnode has one limit.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/internal/properties"
+	"github.com/cpnode/cpnode/internal/spelling"
 )
 
 // sameKeys mean the same in Kafka's server.properties and here.
@@ -55,7 +56,9 @@ var otherKeys = []struct {
 	reason  string
 }{
 	{regexp.MustCompile(`^(listener\.name\..*\.)?sasl\.enabled\.mechanisms$`),
-		"all mechanisms are on, unless you set sasl.enabled.mechanisms, which applies to every listener"},
+		"sasl.enabled.mechanisms applies to every listener, and takes the mechanisms of those that clients use"},
+	{regexp.MustCompile(`^listener\.name\..*\.ssl\.(enabled\.protocols|cipher\.suites)$`),
+		"ssl.enabled.protocols and ssl.cipher.suites apply to every listener"},
 	{regexp.MustCompile(`^(sasl|listener\.name\..*\.sasl)\.`),
 		"users are stored in the cluster (see cpnode user add), or have tokens of the provider in sasl.oauthbearer.*"},
 	{regexp.MustCompile(`^(ssl|listener\.name\..*\.ssl)\.`),
@@ -101,6 +104,15 @@ func whyIgnored(kafkaKey string) string {
 }
 
 const importHint = "`cpnode config import` converts a server.properties file"
+
+// unknownKeyHint follows "unknown key". otherKeys claims whole families such as ssl.*, so a near key of the same family goes first.
+func unknownKeyHint(name string, known []string) string {
+	family, _, _ := strings.Cut(name, ".")
+	if importedAs(name) == "" && strings.HasPrefix(spelling.Nearest(name, known), family+".") {
+		return spelling.Suggest(name, known)
+	}
+	return cmp.Or(kafkaHint(name), spelling.Suggest(name, known))
+}
 
 // kafkaHint follows "unknown key" for one of Kafka's; empty for any other.
 func kafkaHint(name string) string {

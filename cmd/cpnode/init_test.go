@@ -211,3 +211,47 @@ func TestInitAddFollowsAFolderWhoseBrokersAreAdministrators(t *testing.T) {
 	require.Equal(t, files["prod/hosts/a/admins/cpnode-broker"], files["prod/hosts/d/admins/cpnode-broker"])
 	require.Equal(t, files["prod/hosts/a/admins/cpnode-broker"], files["prod/hosts/e/broker.password"])
 }
+
+func editHosts(t *testing.T, edit func(config string) string) {
+	t.Helper()
+	for path, text := range filesBelow(t, "prod/hosts") {
+		if filepath.Base(path) == "cpnode.yaml" {
+			require.NoError(t, os.WriteFile(path, []byte(edit(text)), 0o600))
+		}
+	}
+}
+
+func TestInitFollowsChangedPorts(t *testing.T) {
+	inEmptyFolder(t)
+	mustRun(t, initLine("prod", threeNodes...)...)
+	editHosts(t, strings.NewReplacer(":7490", ":22490", ":7443", ":22443", ":9093", ":22093").Replace)
+	require.Contains(t, mustRun(t, "init", "add", "prod", "--node", "d,z1", "--broker", "e,z2"), "cluster join d=d:22490")
+	mustRun(t, "init", "remove", "prod", "c")
+	mustRun(t, "init", "client", "prod", "shop")
+	files := filesBelow(t, "prod")
+	require.Contains(t, files["prod/hosts/d/cpnode.yaml"], "peers: a=a:22490,b=b:22490,d=d:22490\n")
+	require.Contains(t, files["prod/hosts/e/broker.env"], "=https://a:22443,https://b:22443,https://d:22443\n")
+	require.Contains(t, files["prod/clients/shop.kcat"], "=a:22093,b:22093,d:22093\n")
+	for _, host := range []string{"a", "d", "e"} {
+		require.NotRegexp(t, ":(7490|7443|9093)", files["prod/hosts/"+host+"/cpnode.yaml"])
+	}
+}
+
+func TestInitClientFollowsTheEnabledMechanisms(t *testing.T) {
+	inEmptyFolder(t)
+	mustRun(t, initLine("prod", threeNodes...)...)
+	const key = "sasl.enabled.mechanisms: "
+	for i, c := range []struct{ enabled, java, librdkafka, says string }{
+		{"SCRAM-SHA-512,OAUTHBEARER", "=SCRAM-SHA-512\n.*ScramLoginModule", "=SCRAM-SHA-512\n", "^FILE"},
+		{"[scram-sha-256, plain]", "=SCRAM-SHA-256\n.*ScramLoginModule", "=PLAIN\n", "^FILE"},
+		{"PLAIN", "=PLAIN\n.*plain.PlainLoginModule", "=PLAIN\n", "^FILE"},
+		{"OAUTHBEARER", "=SCRAM-SHA-512\n", "=SCRAM-SHA-512\n", "cannot log in with a password"},
+	} {
+		editHosts(t, func(config string) string { return strings.Split(config, key)[0] + key + c.enabled + "\n" })
+		user := fmt.Sprint("user", i)
+		require.Regexp(t, c.says, typing(t, exitOK, "", "init client prod "+user))
+		files := filesBelow(t, "prod/clients")
+		require.Regexp(t, c.java, files["prod/clients/"+user+".properties"])
+		require.Regexp(t, c.librdkafka, files["prod/clients/"+user+".kcat"])
+	}
+}

@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/ops"
 )
 
 // userName is what needs no escape in a file name, a properties file or a JAAS entry.
@@ -26,22 +30,54 @@ func ClientFiles(dir, user string) Client {
 }
 
 // AddClient writes a new password for a user, and the settings of clients that log in with it.
-func AddClient(dir, user string) error {
+func AddClient(dir, user string) (warnings []string, _ error) {
 	switch {
 	case !userName.MatchString(user):
-		return fmt.Errorf("user %q: must be up to 64 letters, digits, '.', '_', '@' and '-', and begin with a letter or digit", user)
+		return nil, fmt.Errorf("user %q: must be up to 64 letters, digits, '.', '_', '@' and '-', and begin with a letter or digit", user)
 	case user == brokerUser:
-		return fmt.Errorf("user %s is that of the brokers: choose another name", user)
+		return nil, fmt.Errorf("user %s is that of the brokers: choose another name", user)
 	}
 	t, err := readTopology(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	files := tree{}
 	if err := addClient(files, dir, t, user, newPassword()); err != nil {
-		return err
+		return nil, err
 	}
-	return files.create(dir)
+	if !slices.ContainsFunc(javaMechanisms, t.enables) {
+		warnings = append(warnings,
+			"Kafka clients cannot log in with a password: add "+ops.ScramSHA512+" to "+mechanismsKey+" on all hosts")
+	}
+	return warnings, files.create(dir)
+}
+
+const mechanismsKey = "sasl.enabled.mechanisms"
+
+// The mechanisms for a password, the preferred one first. librdkafka prefers PLAIN, because its SCRAM fails before version 2.6.1.
+var (
+	javaMechanisms       = []string{ops.ScramSHA512, ops.ScramSHA256, access.Plain}
+	librdkafkaMechanisms = []string{access.Plain, ops.ScramSHA512, ops.ScramSHA256}
+)
+
+// enables reports whether all hosts accept a mechanism, since a client may connect to any of them.
+func (t *topology) enables(mechanism string) bool {
+	return !slices.ContainsFunc(t.hosts, func(h Host) bool { return len(h.mechanisms) > 0 && !slices.Contains(h.mechanisms, mechanism) })
+}
+
+// mechanismOf returns the first that the hosts accept, or else the one that AddClient tells the operator to enable.
+func (t *topology) mechanismOf(preferred []string) string {
+	if i := slices.IndexFunc(preferred, t.enables); i >= 0 {
+		return preferred[i]
+	}
+	return ops.ScramSHA512
+}
+
+func loginModuleOf(mechanism string) string {
+	if mechanism == access.Plain {
+		return "plain.PlainLoginModule"
+	}
+	return "scram.ScramLoginModule"
 }
 
 const javaSettings = `# For Java clients and Kafka's tools. On another machine, copy ca.pem there and correct its path.
@@ -49,16 +85,15 @@ bootstrap.servers=%s
 security.protocol=SASL_SSL
 ssl.truststore.type=PEM
 ssl.truststore.location=%s
-sasl.mechanism=SCRAM-SHA-512
-sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="%s" password="%s";
+sasl.mechanism=%s
+sasl.jaas.config=org.apache.kafka.common.security.%s required username="%s" password="%s";
 `
 
-// librdkafkaSettings use PLAIN, because SCRAM fails before librdkafka 2.6.1.
 const librdkafkaSettings = `# For kcat and other clients of librdkafka. On another machine, copy ca.pem there and correct its path.
 bootstrap.servers=%s
 security.protocol=SASL_SSL
 ssl.ca.location=%s
-sasl.mechanism=PLAIN
+sasl.mechanism=%s
 sasl.username=%s
 sasl.password=%s
 `
@@ -70,8 +105,13 @@ func addClient(files tree, dir string, t *topology, user string, password []byte
 	}
 	names, brokers, secret := ClientFiles("", user), strings.Join(t.bootstrapServers(), ","), bytes.TrimSpace(password)
 	files[names.Password] = password
-	files[names.Java] = fmt.Appendf(nil, javaSettings, brokers, escapeForJava(ca), user, secret)
-	files[names.Librdkafka] = fmt.Appendf(nil, librdkafkaSettings, brokers, ca, user, secret)
+	ofJava := t.mechanismOf(javaMechanisms)
+	files[names.Java] = fmt.Appendf(nil, javaSettings, brokers, escapeForJava(ca), ofJava, loginModuleOf(ofJava), user, secret)
+	ofLibrdkafka := t.mechanismOf(librdkafkaMechanisms)
+	files[names.Librdkafka] = fmt.Appendf(nil, librdkafkaSettings, brokers, ca, ofLibrdkafka, user, secret)
+	if ofLibrdkafka != access.Plain {
+		files[names.Librdkafka] = append(files[names.Librdkafka], "# SCRAM needs librdkafka 2.6.1 or later.\n"...)
+	}
 	return nil
 }
 

@@ -112,7 +112,7 @@ func Create(dir string, hosts []Host, store Store) (*Result, error) {
 	return result, files.createIn(dir)
 }
 
-// Add writes the folders of further hosts. They get the settings of the first node that are not its own. After an error
+// Add writes the folders of further hosts. They get the ports of the first node, and its settings that are not its own. After an error
 // nothing is left.
 func Add(dir string, hosts []Host) (*Result, error) {
 	t, err := readTopology(dir)
@@ -126,6 +126,10 @@ func Add(dir string, hosts []Host) (*Result, error) {
 	w, err := writerLike(dir, t.nodes()[0])
 	if err != nil {
 		return nil, err
+	}
+	hosts = slices.Clone(hosts)
+	for i := range hosts {
+		hosts[i].ports = w.model.ports
 	}
 	if err := t.add(hosts); err != nil {
 		return nil, err

@@ -10,14 +10,7 @@ import (
 	"strings"
 )
 
-const (
-	raftPort  = "7490"
-	httpPort  = "7480"
-	httpsPort = "7443"
-	kafkaPort = "9093"
-
-	maxNodeID = 64
-)
+const maxNodeID = 64
 
 var (
 	// hostName ends in a label with a letter, so that a mistyped IP address does not pass for a name.
@@ -33,6 +26,9 @@ type Host struct {
 	// Subnets are those of the clients in its zone.
 	Subnets []netip.Prefix
 	Broker  bool
+
+	ports      map[string]string // by key, as its folder has them
+	mechanisms []string          // of SASL; empty for all
 }
 
 // ParseHost reads HOST,ZONE[,SUBNET...].
@@ -97,7 +93,7 @@ func (h Host) ID() string {
 }
 
 // Peer is the host's entry in peers, and the argument of `cpnode cluster join`.
-func (h Host) Peer() string { return h.ID() + "=" + h.addr(raftPort) }
+func (h Host) Peer() string { return h.ID() + "=" + h.advertised(raftListener) }
 
 // Local reports whether the host is a loopback address, and so shares the operator's machine with the others.
 func (h Host) Local() bool { return h.ip().IsLoopback() }
@@ -109,14 +105,6 @@ func (h Host) ip() netip.Addr {
 }
 
 func (h Host) addr(port string) string { return net.JoinHostPort(h.Name, port) }
-
-// listenAddr is on all interfaces, because the host's name may be that of a NAT. Local hosts would then share their ports.
-func (h Host) listenAddr(port string) string {
-	if h.Local() {
-		return h.addr(port)
-	}
-	return ":" + port
-}
 
 // topology is all hosts of a cluster, with the zones of its subnets.
 type topology struct {
@@ -201,11 +189,11 @@ func (t *topology) peers() string { return strings.Join(each(t.nodes(), Host.Pee
 func (t *topology) subnetMap() string { return strings.Join(each(t.subnets, zoneSubnet.String), ",") }
 
 func (t *topology) endpoints() []string {
-	return each(t.nodes(), func(h Host) string { return "https://" + h.addr(httpsPort) })
+	return each(t.nodes(), func(h Host) string { return "https://" + h.advertised(httpsListener) })
 }
 
 func (t *topology) bootstrapServers() []string {
-	return each(t.nodes(), func(h Host) string { return h.addr(kafkaPort) })
+	return each(t.nodes(), func(h Host) string { return h.advertised(kafkaListener) })
 }
 
 // warnings name what works, but costs more or tolerates less than the operator may expect.

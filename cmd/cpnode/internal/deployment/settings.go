@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/internal/properties"
 )
 
 // The keys by which a folder tells which host it belongs to.
@@ -102,17 +103,19 @@ func configText(h Host, own []section, shared []Setting) ([]byte, error) {
 // ownSections are the settings that follow from the host and the topology.
 func ownSections(h Host, t *topology, hasBrokersDir bool) []section {
 	listeners := section{"Clients use TLS. Plaintext HTTP stays on loopback.", []Setting{
-		{"kafka.tls.listen.addr", h.listenAddr(kafkaPort)},
-		{"kafka.tls.advertised.addr", h.addr(kafkaPort)},
-		{"https.addr", h.listenAddr(httpsPort)},
-		{advertiseKey, h.addr(httpsPort)},
+		{kafkaListener.listenKey, h.listenAddr(kafkaListener)},
+		{kafkaListener.advertiseKey, h.advertised(kafkaListener)},
+		{httpsListener.listenKey, h.listenAddr(httpsListener)},
+		{httpsListener.advertiseKey, h.advertised(httpsListener)},
 		{"tls.cert.file", inFolder(certFile)},
 		{"tls.key.file", inFolder(keyFile)},
 	}}
 	dataDir := "/var/lib/cpnode"
 	if h.Local() {
-		listeners.settings = append(listeners.settings, Setting{"http.addr", h.addr(httpPort)})
+		listeners.settings = append(listeners.settings, Setting{httpListener.listenKey, h.listenAddr(httpListener)})
 		dataDir = inFolder("data")
+	} else if port := h.listenPort(httpListener); port != httpListener.defaultPort {
+		listeners.settings = append(listeners.settings, Setting{httpListener.listenKey, "127.0.0.1:" + port})
 	}
 	zones := section{"A client in one of these subnets uses only the brokers of its zone, and so pays no traffic between zones.",
 		[]Setting{{zoneKey, h.Zone}, {subnetsKey, t.subnetMap()}}}
@@ -122,8 +125,8 @@ func ownSections(h Host, t *topology, hasBrokersDir bool) []section {
 	identity := section{"The ID is permanent.", []Setting{{nodeIDKey, h.ID()}, {"data.dir", dataDir}}}
 	raft := section{"The nodes know each other by their certificates.", []Setting{
 		{"peers", t.peers()},
-		{"raft.addr", h.listenAddr(raftPort)},
-		{"raft.advertise", h.addr(raftPort)},
+		{raftListener.listenKey, h.listenAddr(raftListener)},
+		{raftListener.advertiseKey, h.advertised(raftListener)},
 		{"raft.tls.cert.file", inFolder(certFile)},
 		{"raft.tls.key.file", inFolder(keyFile)},
 		{"raft.tls.ca.file", inFolder(caFile)},
@@ -219,6 +222,8 @@ func (t *topology) readHost(folder string) error {
 	if h.ID() != filepath.Base(folder) {
 		return fmt.Errorf("%s: %s must name the host %s, as its folder does", path, advertiseKey, filepath.Base(folder))
 	}
+	h.ports = portsOf(values)
+	h.mechanisms = properties.List(strings.ToUpper(values[mechanismsKey]))
 	t.hosts = append(t.hosts, h)
 	for _, item := range strings.FieldsFunc(values[subnetsKey], func(r rune) bool { return r == ',' }) {
 		text, zone, _ := strings.Cut(item, "=")

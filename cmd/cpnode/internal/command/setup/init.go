@@ -81,7 +81,7 @@ A zone that the cluster has already needs no subnets. No other file changes.`,
 		if err != nil {
 			return cli.Usage(err)
 		}
-		return printInit(cmd, format, args[0], result, "", func(p *output.Printer) { printJoin(p, args[0], hosts) })
+		return printInit(cmd, format, args[0], result, "", func(p *output.Printer) { printJoin(p, args[0], result.Hosts) })
 	}
 	return c
 }
@@ -117,9 +117,11 @@ one for kcat and librdkafka. It does not create the user: cpnode user add does.`
 	format := output.AddFlag(c)
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		dir, user := args[0], args[1]
-		if err := deployment.AddClient(dir, user); err != nil {
+		warnings, err := deployment.AddClient(dir, user)
+		if err != nil {
 			return cli.Usage(err)
 		}
+		output.WarnOfEach(cmd, warnings)
 		files := deployment.ClientFiles(dir, user)
 		return format.Print(cmd, files, func(p *output.Printer) {
 			p.Row(files.Password, "the password")

@@ -36,10 +36,30 @@ func (s *Survey) Restrict(visible func(resourceType, name string) bool) *Survey 
 		o.RecordsRead += max(0, o.Groups[i].RecordsRead)
 	}
 	for _, b := range s.all.Waiting {
-		o.Waiting = append(o.Waiting, b.restrict(visible, seesCluster))
+		part := b.restrict(visible, seesCluster)
+		if b.Kind == kindTransaction {
+			for i, item := range part.Items {
+				part.Items[i].Partitions = s.visiblePartitions(item, visible, seesCluster)
+			}
+		}
+		o.Waiting = append(o.Waiting, part)
 	}
 	o.Waiting = slices.DeleteFunc(o.Waiting, func(b Backlog) bool { return b.Kind == kindTransaction && len(b.Items) == 0 })
 	return &Survey{all: o, groups: groups}
+}
+
+// visiblePartitions counts those of a transaction. If the scan has not looked up its topics, the count goes by the cluster's resource.
+func (s *Survey) visiblePartitions(transaction WaitingItem, visible func(resourceType, name string) bool, seesCluster bool) (count int64) {
+	topics, known := s.transactions[transaction.Name]
+	if !known && seesCluster {
+		return transaction.Partitions
+	}
+	for topic, partitions := range topics {
+		if visible(ops.ResourceTopic, topic) {
+			count += partitions
+		}
+	}
+	return count
 }
 
 func (o *Overview) addTopic(t *TopicSize) {

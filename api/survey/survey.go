@@ -37,6 +37,8 @@ type Survey struct {
 	baselines []*baseline    // oldest first
 	// switching holds, for each topic that is being switched to diskless, when a scan first saw that.
 	switching map[string]int64
+	// transactions has the partition count of each topic, by transactional id. It lacks those beyond maxTransactionPartitions.
+	transactions map[string]map[string]int64
 }
 
 func emptySurvey() *Survey { return &Survey{all: Overview{SurveyedAt: unknown}} }

@@ -13,6 +13,30 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
+func TestATransactionCountsOnlyPartitionsOfVisibleTopics(t *testing.T) {
+	s := newState(t)
+	s.create("own", 1)
+	s.create("other", 2)
+	s.do(&ops.InitProducerRequest{TransactionalID: "t", TimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
+	add := &ops.AddToTransactionRequest{TransactionalID: "t"}
+	add.Partitions = []ops.LogRef{{TopicID: idOf("own")}, {TopicID: idOf("other")}, {TopicID: idOf("other"), Partition: 1}}
+	require.NoError(t, s.store.View(func(tx *store.ReadTx) error {
+		row, _, err := tx.Transaction("t")
+		add.ProducerID = row.Producer.ID
+		return err
+	}))
+	s.do(add)
+	s.after(time.Second)
+	without := func(hidden string) int64 {
+		return s.last.Restrict(func(_, name string) bool { return name != hidden }).all.Waiting[4].Items[0].Partitions
+	}
+	require.EqualValues(t, 1, without("other"))
+	require.EqualValues(t, 3, without("nothing"))
+	s.last.transactions = nil // as for a transaction that is too large to look up
+	require.EqualValues(t, 0, without(ops.ClusterName))
+	require.EqualValues(t, 3, without("nothing"))
+}
+
 func TestGroupsAreRankedByTime(t *testing.T) {
 	s := newState(t)
 	for _, topic := range []string{"a", "cut", "gone"} {

@@ -139,17 +139,44 @@ func (sc *scan) scanDeletingFiles() error {
 	})
 }
 
+// maxTransactionPartitions bounds the partitions of open transactions whose topics one scan looks up.
+const maxTransactionPartitions = 10_000
+
 // scanOpenTransactions fills the backlog of open transactions, each of which is due at its timeout. Like scanDeletingFiles,
 // it reads only the oldest MaxRows.
 func (sc *scan) scanOpenTransactions() error {
+	sc.result.transactions = map[string]map[string]int64{}
 	return sc.read(func(tx *store.ReadTx) error {
+		var lookupErr error
+		left := int64(maxTransactionPartitions)
 		err := tx.OpenTransactions(func(id string, t *store.Transaction) bool {
 			item := WaitingItem{Name: id, Partitions: t.Partitions, Bytes: unknown, Since: t.StartedAt}
 			pace := Pace{Grace: time.Duration(t.TimeoutMs) * time.Millisecond, Interval: time.Second}
 			sc.open.add(pace.withDueTime(item, item.Since, sc.now()))
-			return sc.open.Count < MaxRows
+			if t.Partitions <= left {
+				left -= t.Partitions
+				sc.result.transactions[id], lookupErr = partitionsByTopic(tx, t.Producer.ID)
+			}
+			return lookupErr == nil && sc.open.Count < MaxRows
 		})
 		sc.open.Count = tx.Meta().Totals.OpenTransactions
-		return err
+		return cmp.Or(err, lookupErr)
 	})
+}
+
+// partitionsByTopic counts the partitions of a producer's open transaction. A topic that has been purged has the empty name.
+func partitionsByTopic(tx *store.ReadTx, producerID int64) (map[string]int64, error) {
+	logs, err := tx.TransactionLogs(producerID)
+	if err != nil {
+		return nil, err
+	}
+	counts := map[string]int64{}
+	for _, l := range logs {
+		topic, _, err := tx.Topic(l.Key.Topic)
+		if err != nil {
+			return nil, err
+		}
+		counts[topic.Name]++
+	}
+	return counts, nil
 }

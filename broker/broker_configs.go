@@ -2,6 +2,7 @@ package broker
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"math"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/broker/internal/cluster"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -22,13 +24,16 @@ import (
 const protocolVersion = "3.9-IV0"
 
 // brokerEntries are the settings of this broker that Kafka has a name for. Clients cannot change them.
-func (b *Broker) brokerEntries(id int32) []configEntry {
+func (b *Broker) brokerEntries(ctx context.Context, id int32) []configEntry {
 	var values, builtIn configValues
 	values.addOfBroker(&b.config, id, b.topicDefaults())
 	values.addOfCluster(b.plane.Settings())
 	values.addListeners(b.ownListeners())
 	builtIn.addOfBroker(new(DefaultConfig()), -1, nil)
 	builtIn.addOfCluster(defaultClusterSettings())
+	replicas := cluster.DefaultReplicationFactor(b.brokers.List(ctx)) // no key sets it, so it is always the default
+	values.add("default.replication.factor", kmsg.ConfigTypeInt, replicas)
+	builtIn.add("default.replication.factor", kmsg.ConfigTypeInt, replicas)
 	defaults := map[string]string{}
 	for _, e := range builtIn {
 		defaults[e.Name] = *e.Value
@@ -72,7 +77,6 @@ func (v *configValues) addOfBroker(c *Config, id int32, newTopics map[string]str
 	v.add("broker.id", kmsg.ConfigTypeInt, id)
 	v.add("broker.rack", kmsg.ConfigTypeString, c.Rack)
 	v.add("connections.max.reauth.ms", kmsg.ConfigTypeLong, millis(c.MaxReauth))
-	v.add("default.replication.factor", kmsg.ConfigTypeInt, 1)
 	v.add("delete.topic.enable", kmsg.ConfigTypeBoolean, !c.DisableTopicDeletion)
 	v.add("fetch.max.bytes", kmsg.ConfigTypeInt, c.MaxFetchBytes)
 	v.add("inter.broker.protocol.version", kmsg.ConfigTypeString, protocolVersion)

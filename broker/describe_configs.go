@@ -68,7 +68,7 @@ func (b *Broker) configsOf(ctx context.Context, c *call, kind kmsg.ConfigResourc
 		} else if name != strconv.Itoa(int(id)) {
 			return nil, errorStatus(kerr.InvalidRequest, fmt.Sprintf("this is broker %d; each broker describes only its own config", id))
 		}
-		return b.brokerEntries(id), itemStatus{}
+		return b.brokerEntries(ctx, id), itemStatus{}
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return b.groupEntries(ctx, name)
 	case kmsg.ConfigResourceTypeBrokerLogger, kmsg.ConfigResourceTypeClientMetrics:

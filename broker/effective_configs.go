@@ -1,6 +1,8 @@
 package broker
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api/console"
@@ -25,7 +27,7 @@ func (c *Config) EffectiveGroupConfig(set map[string]string) []console.Config {
 // EffectiveConfig returns what DescribeConfigs says of this broker.
 func (b *Broker) EffectiveConfig() []console.Config {
 	id, _ := b.brokers.Self()
-	return consoleConfigs(b.brokerEntries(id))
+	return consoleConfigs(b.brokerEntries(context.Background(), id))
 }
 
 func consoleConfigs(entries []configEntry) []console.Config {

@@ -42,6 +42,11 @@ func replicationFactor(asked int16, zones, brokers int) int {
 	return min(cmp.Or(int(asked), max(defaultReplicas, zones)), brokers)
 }
 
+// DefaultReplicationFactor is how many replicas a topic that asks for no factor is shown with.
+func DefaultReplicationFactor(brokers []Broker) int {
+	return max(replicationFactor(0, len(ZonesOf(brokers)), len(brokers)), 1)
+}
+
 // Replicas begins with a partition's leader. Next come the brokers that have its range in the other zones, and then
 // the neighbors of all these.
 func (z Zones) Replicas(topic *ops.TopicInfo, partition int32, leader *Broker) []int32 {

@@ -158,6 +158,17 @@ func (p *produceCall) validate(ctx context.Context, topic *kmsg.ProduceRequestTo
 	if info == nil {
 		return nil, &batchError{code: code}
 	}
+	batch, problem := p.validateForTopic(ctx, info, sent, result, now)
+	if problem != nil {
+		p.rejectedTopics = append(p.rejectedTopics, info)
+	}
+	return batch, problem
+}
+
+// validateForTopic is the part of validate that follows once the producer may write to the partition.
+func (p *produceCall) validateForTopic(ctx context.Context, info *ops.TopicInfo, sent *kmsg.ProduceRequestTopicPartition,
+	result *kmsg.ProduceResponseTopicPartition, now time.Time) (*write.Batch, *batchError) {
+	b := p.broker
 	if err := b.readOnly(); err != nil {
 		return nil, rejectBatch(kerr.PolicyViolation, "%v", err)
 	}
@@ -351,11 +362,16 @@ func (p *produceCall) warn(line, topic string, id store.TopicID, result *kmsg.Pr
 	})
 }
 
-// nameOf returns the name of a topic that the request gives by its ID, or that ID if no batch of it was accepted.
+// nameOf returns the name of a topic that the request gives by its ID, or that ID if the topic was not found.
 func (p *produceCall) nameOf(id store.TopicID) string {
 	for _, batch := range p.batches {
 		if batch.Log.TopicID == id {
 			return batch.Topic
+		}
+	}
+	for _, topic := range p.rejectedTopics {
+		if topic.TopicID == id {
+			return topic.TopicName
 		}
 	}
 	return id.String()

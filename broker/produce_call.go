@@ -10,6 +10,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/schemacheck"
 	"github.com/cpnode/cpnode/broker/internal/traffic"
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
 
@@ -37,4 +38,6 @@ type produceCall struct {
 	explained    int
 	recompressed int64           // bytes of memory for batches with another codec
 	leaders      cluster.Leaders // nil until a batch is redirected
+
+	rejectedTopics []*ops.TopicInfo // for their names in the log
 }

@@ -182,3 +182,27 @@ func TestSchemasOfAnotherRegistry(t *testing.T) {
 	})
 	assert.Equal(t, "7", string(valuesInUI(t, node, "", "n")[0].JSON.Bytes))
 }
+
+func TestCommandsExplainSchemaValidation(t *testing.T) {
+	t.Parallel()
+	d := runDev(t, "--kafka.listen.addr=127.0.0.1:0", "--schema.registry.addr=127.0.0.1:0")
+	at := " " + d.endpoints()
+	const values, keys = " --config confluent.value.schema.validation=true", " --config confluent.key.schema.validation=true"
+	const byRecord = " --config confluent.value.subject.name.strategy=io.confluent.kafka.serializers.subject.RecordNameStrategy"
+	const declared = "topics:\n  - {name: %s, partitions: 1, config: {confluent.value.schema.validation: true}}\n"
+	runSteps(t, []step{
+		{exitOK, "", "topic create a" + values + at, "^warning: .*the subject a-value does not exist"},
+		{exitOK, "", "topic alter a" + keys + at, "^warning: .*the subject a-key does not exist.*\ntopic a"},
+		{exitOK, "", "topic alter a --config retention.ms=-1" + at, "^topic a"},
+		{exitOK, "", "topic create b" + values + byRecord + at, "^topic b"},
+		{exitOK, "", "topic alter b --unset confluent.value.subject.name.strategy" + at, "the subject b-value does not exist"},
+		{exitOK, fmt.Sprintf(declared, "c"), "apply -f - --dry-run" + at, "the subject c-value does not exist"},
+		{exitOK, "", "topic create c" + at, "^topic c"},
+		{exitOK, fmt.Sprintf(declared, "c"), "apply -f - --dry-run" + at, "the subject c-value does not exist"},
+		{exitOK, avroOrder(""), "schema register d-value -" + at, "version 1"},
+		{exitOK, "", "topic create d" + values + at, "^topic d"},
+		{exitFailed, "x\n", "topic produce d" + at, `\(with confluent.value.schema.validation=true, each value must [^;]*\)`},
+		{exitFailed, "n\n", "topic delete _schemas" + at, "topics with schema validation"},
+	})
+	require.Regexp(t, `rejected a record batch.* topic=d `, d.said())
+}

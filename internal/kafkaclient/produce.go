@@ -219,7 +219,7 @@ func (p *producer) result() (*Produced, error) {
 		err = fmt.Errorf("%s: its batch exceeds max.message.bytes of topic %s; raise that, or try another --compression",
 			kerr.MessageTooLarge.Message, p.Topic)
 	case errors.Is(err, kerr.InvalidRecord):
-		err = fmt.Errorf("%w (a compacted topic requires a key)", err)
+		err = fmt.Errorf("%w (%s)", err, p.config.recordRules())
 	}
 	return all, fmt.Errorf("line %d: %w", p.failedLine, err)
 }

@@ -1,6 +1,7 @@
 package kafkaclient
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -57,4 +58,24 @@ func (c topicConfig) expiry(age time.Duration) string {
 			"raise it and write them again, or leave the timestamps out", retention)
 	}
 	return ""
+}
+
+// recordRules says what may have caused an INVALID_RECORD, because the client library drops the broker's own reason.
+func (c topicConfig) recordRules() string {
+	const keyRule = "a compacted topic requires a key"
+	if len(c) == 0 {
+		return keyRule + ", and one with schema validation a registered schema; the broker's log has the reason"
+	}
+	var rules []string
+	if c.hasPolicy("compact") {
+		rules = append(rules, keyRule)
+	}
+	const schemaRule = "with %s=true, each %s must be encoded with a schema of the topic's subject"
+	if enable := topicconfig.KeySchema.Enable; enable.Of(c) {
+		rules = append(rules, fmt.Sprintf(schemaRule, enable.Name, "key"))
+	}
+	if enable := topicconfig.ValueSchema.Enable; enable.Of(c) {
+		rules = append(rules, fmt.Sprintf(schemaRule, enable.Name, "value"))
+	}
+	return cmp.Or(strings.Join(rules, "; "), "the broker's log has the reason")
 }

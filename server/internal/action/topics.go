@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/cpnode/cpnode/internal/schemaadmin"
 	"github.com/cpnode/cpnode/internal/topicadmin"
 	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/ops"
@@ -35,12 +38,25 @@ func createTopic(ctx context.Context, s *session, in *newTopic) (*plan, error) {
 	}
 	p := &plan{}
 	p.Warnings = append(topicadmin.NameInTrashWarnings(ctx, s.plane, in.Name), topicadmin.InertWarnings(topic.Config)...)
+	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, in.Name, nil, topic.Config)...)
 	p.facts = []any{p.Warnings}
 	p.apply = func(ctx context.Context) (string, error) {
 		_, err := topicadmin.Create(ctx, s.plane, topic)
 		return fmt.Sprintf("Topic %s was created with %s.", in.Name, words.Counted(int(in.Partitions), "partition")), err
 	}
 	return p, nil
+}
+
+// registryFor is a [schemaadmin.RegistryFor].
+func (s *session) registryFor(subject string) (*sr.Client, error) {
+	if s.config.Schemas == nil {
+		return nil, errors.New(noRegistry)
+	}
+	registry, err := s.config.Schemas.ClientFor(s.user, subject)
+	if err != nil {
+		return nil, err
+	}
+	return registry.Client, nil
 }
 
 // validate rejects a bad config before the user is asked anything.
@@ -85,6 +101,7 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	compactionLoss := topicadmin.CompactionLoss(t, config)
 	tableLoss := topicadmin.TableLoss(t, config)
 	p := &plan{Preview: Preview{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}}
+	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, t.TopicName, t.Config, config)...)
 	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" "+tableLoss+" Change topic "+t.TopicName+"?"), " ")
 	p.Destructive = lost > 0 || compactionLoss != "" || tableLoss != ""
 	// Records age while the user reads the question, so only another order of magnitude asks again.

@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -15,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/lists"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/internal/schemaadmin"
 	"github.com/cpnode/cpnode/registry/serde"
 )
 
@@ -57,6 +59,23 @@ func registryOfNodes(cluster api.ClientConfig) serde.Config {
 		c.Transport = cluster.HTTP.Transport
 	}
 	return c
+}
+
+// WarnOfMissingSubjects prints [schemaadmin.ValidationWarnings]. It asks the nodes' registry, since the brokers use that one.
+func (s *Session) WarnOfMissingSubjects(ctx context.Context, topic string, have, change map[string]string) {
+	var registry *serde.Client
+	open := func(string) (_ *sr.Client, err error) {
+		if registry == nil {
+			if registry, err = serde.New(registryOfNodes(s.config)); err != nil {
+				return nil, err
+			}
+		}
+		return registry.Client, nil
+	}
+	output.WarnOfEach(s.Cmd, schemaadmin.ValidationWarnings(ctx, open, topic, have, change))
+	if registry != nil {
+		registry.Close()
+	}
 }
 
 // ErrOnlyKafka is why a command that was given only Kafka's address finds no registry.

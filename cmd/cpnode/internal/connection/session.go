@@ -16,6 +16,8 @@ type Session struct {
 	*api.Client
 	Cmd   *cobra.Command
 	Flags *Flags
+
+	config api.ClientConfig // of Client
 }
 
 // action is what a command does with a cluster.
@@ -34,12 +36,16 @@ func (f *Flags) Command(c *cobra.Command, act action) *cobra.Command {
 
 // Run connects, and has act do the command's work.
 func (f *Flags) Run(cmd *cobra.Command, args []string, act action) error {
-	client, err := f.Connect(f.Patience)
+	config, err := f.ClientConfig(f.Patience)
+	if err != nil {
+		return err
+	}
+	client, err := api.NewClient(config)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	return act(cmd.Context(), &Session{client, cmd, f}, args)
+	return act(cmd.Context(), &Session{client, cmd, f, config}, args)
 }
 
 // Print writes an answer as the API does, or what text prints.
@@ -74,5 +80,5 @@ func OwnSession(cmd *cobra.Command, dataDir string, fallback api.ClientConfig) (
 	}
 	f.Endpoints = c.Endpoints
 	client, err := api.NewClient(c)
-	return &Session{client, cmd, f}, err
+	return &Session{client, cmd, f, c}, err
 }

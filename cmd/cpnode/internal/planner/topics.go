@@ -66,6 +66,7 @@ func (p *plan) planTopic(ctx context.Context, want declaration.Topic, trash []op
 	for _, key := range slices.Sorted(maps.Keys(want.Config)) {
 		details = append(details, key+"="+want.Config[key])
 	}
+	p.WarnOfMissingSubjects(ctx, want.Name, nil, topic.Config)
 	p.addTopic(ctx, actionCreate, topic, details)
 	return nil
 }
@@ -103,6 +104,7 @@ func (p *plan) planAlter(ctx context.Context, want declaration.Topic, have *ops.
 	if err := topicadmin.CheckSchemasTopic(have, change); err != nil {
 		return err
 	}
+	p.WarnOfMissingSubjects(ctx, want.Name, have.Config, change.Config)
 	if len(details) > 0 {
 		p.addTopic(ctx, actionUpdate, change, details)
 	}

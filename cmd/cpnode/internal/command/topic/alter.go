@@ -73,6 +73,7 @@ func applyAlter(
 	if err := checkRepeatedKeys(ctx, s, topic, change.Config); err != nil {
 		return err
 	}
+	s.WarnOfMissingSubjects(ctx, topic.TopicName, topic.Config, change.Config)
 	if err := confirmLoss(ctx, s, yes, topic, change.Config); err != nil {
 		return err
 	}

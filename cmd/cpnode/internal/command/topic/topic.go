@@ -70,6 +70,7 @@ replicas Kafka clients are told of.`,
 			topic.Config = nil
 		} else {
 			output.WarnOfEach(s.Cmd, topicadmin.NameInTrashWarnings(ctx, s.Client, topic.TopicName))
+			s.WarnOfMissingSubjects(ctx, topic.TopicName, nil, config)
 		}
 		answer, err := createWithReplicas(ctx, s, topic, present != nil)
 		if err == nil {

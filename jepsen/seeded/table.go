@@ -72,8 +72,8 @@ var clusterBugs = []mutation.Row{
 	{"delete-records takes the batch that straddles, from Kafka clients", "ops/logs_delete_records.go",
 		"return b.LastOffset < d.target }", "return b.BaseOffset < d.target }", kafka(10, checker.CheckKept)},
 	{"refused records written all the same", "broker/produce.go",
-		"	if problem != nil {\n",
-		`	if problem != nil {
+		"		p.rejectedTopics = append(p.rejectedTopics, info)\n",
+		`		p.rejectedTopics = append(p.rejectedTopics, info)
 		b.writer.Add(new(write.Sender), []*write.Batch{{Log: ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition}, Records: sent.Records,
 			Deadline: time.Now().Add(minProduceTimeout), Done: func(write.Result) {}}})
 `,

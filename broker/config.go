@@ -13,11 +13,11 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/broker/group"
 	"github.com/cpnode/cpnode/broker/internal/cluster"
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/internal/zones"
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/hostport"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/schemaid"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/clientlib"
-	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 )
 
 func TestLibrdkafkaAbortsATransactionThatWasNotOpened(t *testing.T) {

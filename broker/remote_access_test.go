@@ -13,7 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 )
 

@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/schemaid"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 )

@@ -17,7 +17,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/internal/buffers"
-	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
+	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/broker/internal/migration/source"
-	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 )
 

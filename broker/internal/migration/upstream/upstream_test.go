@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/broker/internal/write"
+	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/jonboulle/clockwork"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/merge/internal/latest"
 	"github.com/cpnode/cpnode/broker/merge/internal/rewrite"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/scratchkey"
 	"github.com/cpnode/cpnode/internal/sleep"
 )

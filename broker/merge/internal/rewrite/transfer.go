@@ -14,9 +14,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/internal/downlink"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/internal/storestall"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"

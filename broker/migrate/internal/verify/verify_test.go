@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/broker/migrate/internal/sidetest"
 	"github.com/cpnode/cpnode/broker/migrate/internal/verify"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

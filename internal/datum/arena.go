@@ -15,8 +15,15 @@ type Arena struct {
 	Loss string
 	// Count is the number of values since the last Reset.
 	Count int
+	// Budget bounds each record. The zero value stands for MaxBudget.
+	Budget Budget
+	// Spent is what all records have cost.
+	Spent Budget
 
-	values []Value
+	values   []Value
+	metering bool
+	left     Budget
+	exceeded error
 }
 
 // Reset ends the life of all values.
@@ -26,9 +33,10 @@ func (a *Arena) Reset() {
 	a.Count = 0
 }
 
-// Values returns n nulls.
+// Values returns n nulls, and charges a step for each.
 func (a *Arena) Values(n int) []Value {
 	const block = 16 << 10
+	a.Charge(n, 0)
 	a.Count += n
 	if n > block {
 		return make([]Value, n)

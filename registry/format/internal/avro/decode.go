@@ -44,6 +44,9 @@ type decoder struct {
 	in, out []byte
 	values  int
 	err     error
+
+	arena   *datum.Arena // nil for Decode
+	charged int          // of out
 }
 
 func (d *decoder) fail(err error) {
@@ -104,6 +107,35 @@ func (d *decoder) value(n *node, depth int) {
 	if len(d.out) > limit.RecordBytes {
 		d.fail(limit.ErrRecordBytes)
 	}
+	if d.arena != nil {
+		d.arena.Charge(1, len(d.out)-d.charged)
+		d.charged = len(d.out)
+	}
+}
+
+// fits reports whether the JSON has room for text from the record, in which a control character takes up to six bytes.
+func (d *decoder) fits(text []byte) bool {
+	const maxEscaped = 6
+	size := len(d.out) + len(text)
+	if len(d.out)+maxEscaped*len(text) > limit.RecordBytes {
+		for _, c := range text {
+			if c < ' ' && !strings.ContainsRune("\b\t\n\f\r", rune(c)) {
+				size += maxEscaped - 1
+			}
+		}
+	}
+	if size > limit.RecordBytes {
+		d.fail(limit.ErrRecordBytes)
+	}
+	return d.err == nil
+}
+
+// text reads a string that fits.
+func (d *decoder) text() string {
+	if b := d.take(d.long()); d.fits(b) {
+		return string(b)
+	}
+	return ""
 }
 
 func (d *decoder) record(n *node, depth int) {
@@ -156,7 +188,7 @@ func (d *decoder) collection(n *node, depth int) {
 			d.raw(separator)
 			separator = ","
 			if n.kind == "map" {
-				d.key(string(d.take(d.long())))
+				d.key(d.text())
 			}
 			d.value(n.element, depth)
 		}
@@ -191,7 +223,7 @@ func (d *decoder) scalar(n *node) {
 			d.float(math.Float64frombits(binary.LittleEndian.Uint64(b)), 64)
 		}
 	case "string":
-		d.out = document.AppendString(d.out, string(d.take(d.long())))
+		d.out = document.AppendString(d.out, d.text())
 	case "bytes":
 		d.bytes(n, d.take(d.long()))
 	case "fixed":
@@ -220,6 +252,9 @@ func (d *decoder) float(f float64, bits int) {
 func (d *decoder) bytes(n *node, b []byte) {
 	if n.isDecimal() && len(b) <= maxDecimalBytes {
 		d.out = document.AppendString(d.out, datum.DecimalText(b, n.scale))
+		return
+	}
+	if !d.fits(b) {
 		return
 	}
 	text := make([]byte, 0, len(b))

@@ -93,7 +93,11 @@ func (t *typed) setScalarType() {
 func (t *typed) Type() *datum.Type { return t.typ }
 
 func (t *typed) Read(record []byte, a *datum.Arena) (datum.Value, error) {
-	d := decoder{in: record}
+	return a.Meter(func() (datum.Value, error) { return t.readRecord(record, a) })
+}
+
+func (t *typed) readRecord(record []byte, a *datum.Arena) (datum.Value, error) {
+	d := decoder{in: record, arena: a}
 	v := t.read(&d, a)
 	if d.err == nil && len(d.in) > 0 {
 		d.err = fmt.Errorf("%d bytes follow the record", len(d.in))
@@ -141,11 +145,16 @@ func (t *typed) record(d *decoder, a *datum.Arena) datum.Value {
 func (t *typed) collection(d *decoder, a *datum.Arena) datum.Value {
 	const reserved = 64 // the count is the record's claim, which may be false
 	var items []datum.Value
+	prepaid := 0
 	for count := d.blockCount(); count > 0; count = d.blockCount() {
 		if items == nil {
 			items = a.Values(len(t.typ.Fields) * int(min(count, reserved)))[:0]
+			prepaid = cap(items)
 		}
 		for ; count > 0 && d.err == nil; count-- {
+			if len(items) >= prepaid {
+				a.Charge(len(t.typ.Fields), 0)
+			}
 			if t.typ.Kind == datum.Map {
 				items = append(items, datum.Bytes(d.take(d.long())))
 			}
@@ -191,7 +200,7 @@ func (t *typed) scalar(d *decoder, a *datum.Arena) datum.Value {
 		return t.bytes(d.take(int64(t.node.size)), a)
 	case "enum":
 		if i, ok := d.index(t.node, len(t.symbols)); ok {
-			return datum.Bytes(t.symbols[i])
+			return a.Text(t.symbols[i])
 		}
 	}
 	return datum.Value{}
@@ -218,5 +227,5 @@ func (t *typed) bytes(b []byte, a *datum.Arena) datum.Value {
 	case t.typ.Kind == datum.Decimal:
 		return a.Decimal(t.name, b, t.typ.Precision)
 	}
-	return datum.Bytes([]byte(datum.DecimalText(b, t.node.scale)))
+	return a.Text([]byte(datum.DecimalText(b, t.node.scale)))
 }

@@ -21,20 +21,20 @@ type typed struct {
 func (t *typed) Type() *datum.Type { return t.typ }
 
 func (t *typed) Read(record []byte, a *datum.Arena) (datum.Value, error) {
-	v, err := document.ParseRecord(record)
-	if err != nil {
-		return datum.Value{}, err
-	}
-	return t.convert(v, a), nil
+	return a.Meter(func() (datum.Value, error) {
+		a.Charge(0, len(record)) // for the copies of its text; only values multiply
+		v, err := document.ParseRecord(record)
+		if err != nil {
+			return datum.Value{}, err
+		}
+		return t.convert(v, a), nil
+	})
 }
 
 func (t *typed) convert(v *document.Value, a *datum.Arena) datum.Value {
-	const maxValues = 1 << 20 // an empty object takes a value for each property of its schema
 	switch kind := t.typ.Kind; {
 	case v.Kind == document.Null:
 		return datum.Value{}
-	case a.Count > maxValues:
-		return a.Lose(t.name, "has too many values")
 	case kind == datum.JSON:
 		return datum.Bytes(v.Append(nil, false))
 	case kind == datum.Boolean && v.Kind == document.Boolean:

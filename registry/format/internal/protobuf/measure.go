@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"github.com/cpnode/cpnode/internal/datum"
 	"github.com/cpnode/cpnode/registry/format/internal/limit"
 )
 
@@ -21,10 +22,15 @@ type measurer struct {
 	values, bytes int
 	unknown       bool // the record has a field that the schema lacks
 	extended      bool // it has an extension
+
+	arena *datum.Arena // nil for Decode
 }
 
 func (m *measurer) add(values, bytes int) error {
 	m.values, m.bytes = m.values+values, m.bytes+bytes
+	if m.arena != nil {
+		m.arena.Charge(values, bytes)
+	}
 	switch {
 	case m.values > limit.Values:
 		return limit.ErrValues
@@ -58,7 +64,7 @@ func (m *measurer) message(wire []byte, descriptor message, depth int) error {
 	}
 	fields, names := descriptor.Fields(), 0
 	for i := range fields.Len() {
-		names += len(fields.Get(i).Name())
+		names += len(fields.Get(i).Name()) + len(defaultSymbol(fields.Get(i)))
 	}
 	err := m.add(messageValues+fields.Len(), names)
 	for err == nil && len(wire) > 0 {
@@ -68,11 +74,27 @@ func (m *measurer) message(wire []byte, descriptor message, depth int) error {
 		}
 		if f := m.field(descriptor, number); f != nil {
 			_, _, tagSize := protowire.ConsumeTag(wire)
-			err = m.value(f, wireType, wire[tagSize:size], depth)
+			err = cmp.Or(m.extensionName(f), m.value(f, wireType, wire[tagSize:size], depth))
 		}
 		wire = wire[size:]
 	}
 	return err
+}
+
+// defaultSymbol is what JSON and tables show for an enum that the wire omits.
+func defaultSymbol(f field) protoreflect.Name {
+	if f.Kind() != protoreflect.EnumKind || f.HasPresence() || f.IsList() || f.Enum().Values().Len() == 0 {
+		return ""
+	}
+	return f.Enum().Values().Get(0).Name()
+}
+
+// extensionName counts a name that is not among the fields of its message.
+func (m *measurer) extensionName(f field) error {
+	if !f.IsExtension() {
+		return nil
+	}
+	return m.add(0, len(f.FullName()))
 }
 
 func (m *measurer) field(descriptor message, number protowire.Number) field {

@@ -48,7 +48,11 @@ func (s *Schema) Reader(sample []byte, position []int) (datum.Reader, error) {
 func (r *reader) Type() *datum.Type { return r.typ }
 
 func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
-	measured := measurer{types: r.codec.types}
+	return a.Meter(func() (datum.Value, error) { return r.read(record, a) })
+}
+
+func (r *reader) read(record []byte, a *datum.Arena) (datum.Value, error) {
+	measured := measurer{types: r.codec.types, arena: a}
 	m, err := measured.unmarshal(record, r.message, 0)
 	if err != nil {
 		return datum.Value{}, plain(err)
@@ -104,7 +108,7 @@ func (b *typeBuilder) json(name string) typed {
 		if err != nil || json.Compact(&compact, text) != nil {
 			return a.Lose(name, "has no form in JSON")
 		}
-		return datum.Bytes(compact.Bytes())
+		return a.Text(compact.Bytes())
 	}}
 }
 
@@ -124,7 +128,7 @@ func (b *typeBuilder) collectionAsJSON(f protoreflect.FieldDescriptor) typed {
 	collection := b.collection(f)
 	return typed{datum.Of(datum.JSON), func(v protoreflect.Value, a *datum.Arena) datum.Value {
 		items := collection.convert(v, a)
-		return datum.Bytes(datum.AppendJSON(nil, collection.typ, &items))
+		return datum.Bytes(a.AppendJSON(nil, collection.typ, &items))
 	}}
 }
 
@@ -187,9 +191,10 @@ func (b *typeBuilder) single(f protoreflect.FieldDescriptor) typed {
 	case protoreflect.DoubleKind:
 		return scalar(datum.Of(datum.Double), floating)
 	case protoreflect.BytesKind:
-		return scalar(datum.Of(datum.Binary), func(v protoreflect.Value) datum.Value { return datum.Bytes(v.Bytes()) })
+		return typed{datum.Of(datum.Binary), func(v protoreflect.Value, a *datum.Arena) datum.Value { return a.Text(v.Bytes()) }}
 	case protoreflect.StringKind:
 		return typed{datum.Of(datum.String), func(v protoreflect.Value, a *datum.Arena) datum.Value {
+			a.Charge(0, len(v.String())) // it may be a default from the schema
 			return a.String(name, []byte(v.String()))
 		}}
 	case protoreflect.EnumKind:

@@ -102,7 +102,7 @@ func decimalOf(f protoreflect.FieldDescriptor) (_ typed, isDecimal bool) {
 		case len(unscaled) > maxDecimalBytes || max(scale, -scale) > maxDecimalScale:
 			return a.Lose(name, "has too many digits")
 		case typ.Kind == datum.String:
-			return datum.Bytes([]byte(datum.DecimalText(unscaled, scale)))
+			return a.Text([]byte(datum.DecimalText(unscaled, scale)))
 		case scale > typ.Scale:
 			return a.Lose(name, "has a larger scale than its schema")
 		case scale < typ.Scale:

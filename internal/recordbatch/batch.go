@@ -1,8 +1,12 @@
 // Package recordbatch reads and changes Kafka's record batches in place. They are stored and served as
 // they came, so most work needs only the header (batch.go). Records are read in a stream (records.go, reader.go),
 // through decoders that the whole process shares and whose memory is bounded (decoders.go, codecs.go).
-// Only compaction takes batches apart (unpack.go) and makes new ones (builder.go). A topic may ask for another
-// codec (recompress.go, encoders.go).
+// A topic may ask for another codec (recompress.go, encoders.go).
+//
+// A small batch can hold 256 MiB, in one record or in millions. So all who read stored records share one loop that holds
+// none of them (walk.go), and each keeps a bounded part: tables and the schema registry the fields of one record (walker.go),
+// the web UI their beginnings (preview.go), and compaction and migration the encoded records (unpack.go), of which they make new
+// batches (builder.go, filter.go). Where franz-go decodes records, decompressor.go measures them first.
 package recordbatch
 
 import (

@@ -21,14 +21,19 @@ var (
 	ordinarySlots    = make(chan struct{}, max(8, 2*runtime.GOMAXPROCS(0)))
 	ordinaryDecoders = sync.Pool{New: func() any { return new(decoder) }}
 
-	// One decoder serves all larger windows, one at a time. The garbage collector may free it while it is idle.
-	// The lock guards the pointer, and is held for as long as the decoder is in use.
-	largeDecoderMu sync.Mutex
-	largeDecoder   weak.Pointer[decoder]
+	// Readers that wait have a large decoder of their own, and take no slot: what they wait for may need one. They are as few as the
+	// workers that convert tables and compact topics.
+	sharedLarge, waitingLarge largeDecoder
 )
 
+// largeDecoder serves all larger windows, one at a time. The garbage collector may free it while it is idle.
+type largeDecoder struct {
+	mu   sync.Mutex // guards the pointer, and is held for as long as the decoder is in use
+	idle weak.Pointer[decoder]
+}
+
 // withDecoder waits for a decoder, and calls read with it opened on the compressed records.
-func withDecoder(codec int16, in []byte, read func(*decoder) error) error {
+func withDecoder(codec int16, in []byte, mayWait bool, read func(*decoder) error) error {
 	window, err := windowOf(codec, in)
 	var d *decoder
 	switch {
@@ -37,15 +42,21 @@ func withDecoder(codec int16, in []byte, read func(*decoder) error) error {
 	case window > MaxWindowBytes:
 		return fmt.Errorf("%w: the codec needs a window of %d bytes, and the limit is %d", ErrTooLarge, window, MaxWindowBytes)
 	case window > ordinaryWindow:
-		largeDecoderMu.Lock()
-		defer largeDecoderMu.Unlock()
-		if d = largeDecoder.Value(); d == nil {
+		large := &sharedLarge
+		if mayWait {
+			large = &waitingLarge
+		}
+		large.mu.Lock()
+		defer large.mu.Unlock()
+		if d = large.idle.Value(); d == nil {
 			d = new(decoder)
-			largeDecoder = weak.Make(d)
+			large.idle = weak.Make(d)
 		}
 	default:
-		ordinarySlots <- struct{}{}
-		defer func() { <-ordinarySlots }()
+		if !mayWait {
+			ordinarySlots <- struct{}{}
+			defer func() { <-ordinarySlots }()
+		}
 		d, _ = ordinaryDecoders.Get().(*decoder)
 		defer ordinaryDecoders.Put(d)
 	}

@@ -1,6 +1,7 @@
 package recordbatch
 
-import "encoding/binary"
+// slackBytes is for a batch that its producer has compressed far better than a broker does.
+const slackBytes = 16 << 20
 
 // EraseBelow returns a row that has passed CheckRow without its records below an offset. The result covers the same
 // offsets from baseOffset on, and the records that are left keep their producer, sequence and transaction.
@@ -20,27 +21,13 @@ func EraseBelow(row []byte, baseOffset, offset int64) ([]byte, error) {
 
 // appendFrom appends a batch without its records below an offset delta.
 func appendFrom(out []byte, b Batch, delta int64) ([]byte, error) {
-	records, err := new(Unpacker).Unpack(b, 0)
-	if err != nil {
+	kept, err := b.Filter(0, 2*len(b)+slackBytes, func(_ int, offset int64) bool { return offset >= delta })
+	switch {
+	case err != nil:
 		return nil, err
-	}
-	var builder Builder
-	builder.Begin(0, b)
-	for i := range records {
-		if records[i].Offset >= delta {
-			builder.Add(&records[i])
-		}
-	}
-	if builder.count == 0 {
+	case kept == nil:
 		return AppendGap(out, int64(b.LastDelta())+1), nil
 	}
-	start := len(out)
-	if out, err = builder.Finish(out); err != nil {
-		return nil, err
-	}
-	kept := Batch(out[start:])
-	binary.BigEndian.PutUint32(kept[atLastDelta:], uint32(b.LastDelta()))
-	copy(kept[atProducerID:atRecords], b[atProducerID:atRecords])
-	kept.seal(kept.attributes() | b.attributes()&transactionalBit)
-	return out, nil
+	kept.Place(0, 0)
+	return append(out, kept...), nil
 }

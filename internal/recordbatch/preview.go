@@ -69,32 +69,16 @@ func (p *Previewer) Matches(content []byte) bool {
 func (p *Previewer) Each(b Batch, baseOffset, from, to int64, fn func(*Preview) bool) error {
 	return b.read(func(r *reader) error {
 		defer func() { p.Decoded += r.position() }()
-		before := int64(-1)
-		for range b.Count() {
-			start := r.startRecord()
-			if start.offsetDelta <= before || start.offsetDelta > int64(b.LastDelta()) {
-				r.malformed("record offset deltas are out of order")
+		b.walk(r, baseOffset, from, func(at place) bool {
+			if at.offset >= to {
+				return false
 			}
-			offset := baseOffset + start.offsetDelta
-			before = start.offsetDelta
-			if r.err != nil || offset >= to {
-				break
-			}
-			if offset < from {
-				r.skip(start.end - r.position())
-				continue
-			}
-			p.readFields(r, start.end)
-			p.record.Offset = offset
-			p.record.Timestamp = b.int64At(atFirstTimestamp) + start.timestampDelta
-			if b.HasAppendTime() {
-				p.record.Timestamp = b.MaxTimestamp()
-			}
-			matches := p.found || p.Also[offset]
-			if r.err != nil || (matches && !fn(&p.record)) {
-				break
-			}
-		}
+			p.readFields(r, at.end)
+			p.record.Offset = at.offset
+			p.record.Timestamp = at.timestamp
+			matches := p.found || p.Also[at.offset]
+			return r.err == nil && (!matches || fn(&p.record))
+		})
 		return r.err
 	})
 }
@@ -110,6 +94,10 @@ func (p *Previewer) readFields(r *reader, end int64) {
 	full := len(p.kept) + p.keep
 	for i := int64(0); i < record.HeaderCount && r.err == nil; i++ {
 		shown := i < maxPreviewHeaders && len(p.kept) < full
+		if !shown && p.found && r.position() <= end { // there may be millions more
+			r.skip(end - r.position())
+			break
+		}
 		if !shown {
 			full = len(p.kept)
 		}

@@ -26,13 +26,19 @@ type reader struct {
 	err     error
 }
 
-// read calls fn with a reader at the first record.
-func (b Batch) read(fn func(*reader) error) error {
-	codec := b.attributes() & codecBits
+// read calls fn with a reader at the first record. fn holds up a shared decoder: it must neither wait nor read another batch.
+func (b Batch) read(fn func(*reader) error) error { return b.readWith(false, fn) }
+
+// readWith is read, with a decoder that holds up no producer if fn may wait.
+func (b Batch) readWith(mayWait bool, fn func(*reader) error) error {
+	return readRecords(b.attributes()&codecBits, b[HeaderBytes:], mayWait, fn)
+}
+
+func readRecords(codec int16, in []byte, mayWait bool, fn func(*reader) error) error {
 	if codec == codecNone {
-		return fn(&reader{chunk: b[HeaderBytes:]})
+		return fn(&reader{chunk: in})
 	}
-	return withDecoder(codec, b[HeaderBytes:], func(d *decoder) error { return fn(&reader{decoder: d}) })
+	return withDecoder(codec, in, mayWait, func(d *decoder) error { return fn(&reader{decoder: d}) })
 }
 
 func (r *reader) position() int64 { return r.before + int64(r.at) }

@@ -46,14 +46,7 @@ func (b Batch) Recompress(c Compression, recordsBytes int64, maxBytes int) (Batc
 
 // writeRecords writes them without compression.
 func (b Batch) writeRecords(w io.Writer) error {
-	return b.read(func(r *reader) error {
-		for ; r.more(); r.at = len(r.chunk) {
-			if _, err := w.Write(r.chunk); err != nil {
-				return err
-			}
-		}
-		return r.err
-	})
+	return b.read(func(r *reader) error { return r.copyRest(w) })
 }
 
 // boundedBuffer never has a capacity above its limit.

@@ -111,7 +111,7 @@ func (o *output) add(ctx context.Context, w *window, r *sourceRow, f *filtered) 
 // makeRoom opens a piece that can take a batch.
 func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error {
 	open := o.piece.Replaced > 0
-	size := len(o.body) - o.rowFrom + o.builder.Size() + 2*recordbatch.HeaderBytes + len(f.Batch)
+	size := len(o.body) - o.rowFrom + o.builder.Size() + 2*recordbatch.HeaderBytes + len(f.content())
 	full := o.rowRecords > 0 && f.count > 0 && (size > o.sizes.row || o.spansTooLong(r, f))
 	if open && !full && (r == o.lastRow || o.piece.Replaced < ops.MaxReplaced) {
 		return nil
@@ -121,7 +121,7 @@ func (o *output) makeRoom(ctx context.Context, r *sourceRow, f *filtered) error 
 	}
 	extends := open && !full && len(o.request.Batches) < o.sizes.items
 	if !extends {
-		if err := o.ensureRoom(ctx, max(o.sizes.row, len(f.Batch))); err != nil {
+		if err := o.ensureRoom(ctx, max(o.sizes.row, len(f.content()))); err != nil {
 			return err
 		}
 		o.rowFrom = len(o.body)
@@ -172,10 +172,10 @@ func (o *output) recordTimes(r *sourceRow, f *filtered) {
 }
 
 func (o *output) copyBatch(f *filtered) {
-	o.body = append(o.body, f.Batch...)
+	o.body = append(o.body, f.content()...)
 	o.covered = f.end
 	if f.changed {
-		recordbatch.Batch(o.body[len(o.body)-len(f.Batch):]).MakePlain()
+		recordbatch.Batch(o.body[len(o.body)-len(f.content()):]).MakePlain()
 	}
 }
 

@@ -94,6 +94,12 @@ func (p *pass) indexRow(ctx context.Context, w *window, r *sourceRow, from, to i
 			continue
 		}
 		records, err := p.unpacker.Unpack(b.Batch, b.base)
+		if errors.Is(err, recordbatch.ErrOverBudget) {
+			if err := p.indexLarge(ctx, b); err != nil {
+				return err
+			}
+			continue
+		}
 		if err != nil {
 			p.unread = min(p.unread, b.base)
 			continue
@@ -202,6 +208,21 @@ type filtered struct {
 	size               int // of those, without compression
 	firstTime, maxTime int64
 	removed            int
+	// rewritten is copied in place of a verbatim batch, if that is too large for records.
+	rewritten recordbatch.Batch
+}
+
+// unfiltered is a batch whose records are not looked at.
+func unfiltered(b sourceBatch) filtered {
+	return filtered{sourceBatch: b, verbatim: true, count: 1, firstTime: b.MaxTimestamp(), maxTime: b.MaxTimestamp()}
+}
+
+// content is what is copied of a verbatim batch.
+func (f *filtered) content() recordbatch.Batch {
+	if f.rewritten != nil {
+		return f.rewritten
+	}
+	return f.Batch
 }
 
 // joinBelow is the size without compression from which a batch that loses no record is not worth encoding again.
@@ -209,7 +230,7 @@ const joinBelow = 16 << 10
 
 func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered, err error) {
 	f = filtered{sourceBatch: b, maxTime: recordbatch.NoTimestamp}
-	whole := filtered{sourceBatch: b, verbatim: true, count: 1, firstTime: b.MaxTimestamp(), maxTime: b.MaxTimestamp()}
+	whole := unfiltered(b)
 	switch {
 	case b.IsControl() && b.end > w.logStart && (b.base >= p.unread || b.end == p.HighWatermark):
 		return whole, nil
@@ -219,6 +240,9 @@ func (p *pass) filter(ctx context.Context, w *window, b sourceBatch) (f filtered
 		return f, nil
 	}
 	records, err := p.unpacker.Unpack(b.Batch, b.base)
+	if errors.Is(err, recordbatch.ErrOverBudget) {
+		return p.filterLarge(ctx, w, b)
+	}
 	if err != nil {
 		p.recordUnread(b.base, err)
 		return whole, nil

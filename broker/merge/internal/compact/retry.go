@@ -65,7 +65,7 @@ func (c *Compactor) readRow(ctx context.Context, l ops.LogToCompact) error {
 	var unpacker recordbatch.Unpacker
 	for b := range r.batches(at.from, at.to) {
 		if b.end > w.logStart && !b.IsControl() {
-			_, err = unpacker.Unpack(b.Batch, b.base)
+			err = checkRecords(&unpacker, b)
 		}
 	}
 	return err

@@ -3,12 +3,15 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/recordbatch"
 )
 
 const (
@@ -111,7 +114,27 @@ func (c *Cluster) FindRecord(ctx context.Context, t *Topic, partition int32, off
 		return offset, false, cmp.Or(err, errOmitted)
 	}
 	options := kgo.ProcessFetchPartitionOpts{Topic: t.Name, Partition: partition, Offset: offset}
-	fetched, next := kgo.ProcessFetchPartition(options, &response.Topics[0].Partitions[0], kgo.DefaultDecompressor(), nil)
-	found = slices.ContainsFunc(fetched.Records, func(r *kgo.Record) bool { return own < 0 || r.ProducerID != own })
-	return next, found, fetched.Err
+	result := &response.Topics[0].Partitions[0]
+	fetched, next := kgo.ProcessFetchPartition(options, result, &recordbatch.Decompressor{MaxBytes: peekMemoryBytes}, nil)
+	isOther := func(producerID int64) bool { return own < 0 || producerID != own }
+	if large, ok := errors.AsType[*kgo.ErrDecompressTooLarge](fetched.Err); ok { // it has records, and its header says whose
+		return large.NextOffset, isOther(producerAt(result.RecordBatches, large.Offset)), nil
+	}
+	if errors.Is(fetched.Err, recordbatch.ErrDeferred) {
+		return next, false, nil
+	}
+	return next, slices.ContainsFunc(fetched.Records, func(r *kgo.Record) bool { return isOther(r.ProducerID) }), fetched.Err
+}
+
+// peekMemoryBytes bounds the records that FindRecord decodes.
+const peekMemoryBytes = 32 << 20
+
+// producerAt returns the producer id of the batch that begins at an offset, or -1.
+func producerAt(batches []byte, offset int64) int64 {
+	for b, rest, ok := recordbatch.Cut(batches); ok; b, rest, ok = recordbatch.Cut(rest) {
+		if b.BaseOffset() == offset && !recordbatch.OtherFormat(b) {
+			return b.ProducerID()
+		}
+	}
+	return -1
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/migrate/internal/giveback"
 	"github.com/cpnode/cpnode/broker/migrate/internal/sidetest"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -34,12 +35,16 @@ type revert struct {
 }
 
 func newRevert(t *testing.T, words string) *revert {
+	return newRevertOf(t, "200", func(here *sidetest.Side) { here.Write(words) })
+}
+
+func newRevertOf(t *testing.T, maxBytesAtSource string, write func(here *sidetest.Side)) *revert {
 	t.Parallel()
 	proxy, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { proxy.Close() })
 	r := &revert{t: t, here: sidetest.Start(t, ops.CreateTopic{SourceClusterID: "source", SourceTopicID: sidetest.TopicID}, "")}
-	r.source = sidetest.Start(t, ops.CreateTopic{Config: map[string]string{"max.message.bytes": "200"}}, proxy.Addr().String())
+	r.source = sidetest.Start(t, ops.CreateTopic{Config: map[string]string{"max.message.bytes": maxBytesAtSource}}, proxy.Addr().String())
 	go func() {
 		for client, err := proxy.Accept(); err == nil; client, err = proxy.Accept() {
 			go r.relay(client)
@@ -54,7 +59,7 @@ func newRevert(t *testing.T, words string) *revert {
 	}})
 	require.NoError(t, err)
 	require.Equal(t, ops.None, sealed.Responses[0].Error)
-	r.here.Write(words)
+	write(r.here)
 	r.act(ops.MigrationBeginRevert)
 	return r
 }
@@ -155,6 +160,24 @@ func TestCommittedRecordsAndGroupsGoBack(t *testing.T) {
 		r.complete(map[int64]int64{1: 1, 2: 2, 3: 3, 5: 3, 6: 4, 7: 5, 8: 5, 10: 7, 11: 8, 12: 8, 99: 8})
 		r.requireAtSource("a b c d txn e f txn")
 	}
+}
+
+func TestABatchThatIsTooLargeToHoldGoesBack(t *testing.T) {
+	r := newRevertOf(t, "1000000", func(here *sidetest.Side) {
+		producer := here.Connect(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(64<<20), kgo.ManualFlushing())
+		for value := range strings.FieldsSeq(largeWords()) {
+			producer.Produce(t.Context(), sidetest.Record(value), nil)
+		}
+		require.NoError(t, producer.Flush(t.Context()))
+	})
+	r.complete(nil)
+	r.requireAtSource("a b " + largeWords())
+}
+
+// largeWords take more than one portion, and the last but one is an oversize record.
+func largeWords() string {
+	half := strings.Repeat("x", recordbatch.MaxPartBytes/2)
+	return strings.Join([]string{"c", half, half, "d", half + half, "e"}, " ")
 }
 
 func TestNoFaultRepeatsARecord(t *testing.T) {

@@ -165,7 +165,12 @@ func (p *partition) appendAll(ctx context.Context) error {
 // build returns the batch in flight or else the next one, and the offset after it. The batch is nil if it would have no record.
 func (p *partition) build(ctx context.Context, cursor *records.Cursor) (b recordbatch.Batch, end int64, err error) {
 	var count int64
+	var oversize *records.Record
 	err = eachCommitted(ctx, cursor, p.Next, cmp.Or(p.Pending, p.log.HighWatermark), func(r *records.Record) bool {
+		if r.Oversize { // it gets a batch of its own
+			oversize = r
+			return false
+		}
 		if count == 0 {
 			p.builder.Begin(0, r.Batch)
 		} else if p.Pending == 0 && recordbatch.MaxBytesInAnyCodec(int64(p.builder.Size()+r.Size())) > int64(p.batchBytes) {
@@ -181,8 +186,15 @@ func (p *partition) build(ctx context.Context, cursor *records.Cursor) (b record
 	if err != nil {
 		return nil, 0, err
 	}
+	switch {
+	case oversize == nil:
+		end = max(end, p.Pending)
+	case count == 0:
+		b, err = oversize.Batch.Extract(oversize.Offset, 2*len(oversize.Batch)+p.batchBytes)
+		return b, oversize.Offset + 1, err
+	}
 	b, err = p.builder.Finish(nil)
-	return b, max(end, p.Pending), err
+	return b, end, err
 }
 
 func (p *partition) send(ctx context.Context, b recordbatch.Batch) error {

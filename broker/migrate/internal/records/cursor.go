@@ -52,7 +52,8 @@ type Cursor struct {
 	page     page
 	aborting map[int64]int64 // by producer: the offset up to which its records are aborted, unless a marker comes first
 	unpacker recordbatch.Unpacker
-	records  []recordbatch.Record // the rest of current.Batch
+	records  []recordbatch.Record // the rest of a portion of current.Batch
+	resumeAt int64                // where its next portion begins; 0 if there is none
 	current  Record
 }
 
@@ -75,6 +76,10 @@ func (c *Cursor) Seek(ctx context.Context, offset int64) (*Record, error) {
 		case len(c.records) > 0 && c.records[0].Offset < c.end:
 			c.current.Record = c.records[0]
 			return &c.current, nil
+		case len(c.records) == 0 && c.resumeAt > 0 && offset < c.unread:
+			if err := c.unpackFrom(max(offset, c.resumeAt)); err != nil {
+				return nil, err
+			}
 		case from >= c.end:
 			return nil, nil
 		case len(c.page.batches) > 0:
@@ -106,18 +111,30 @@ func (c *Cursor) read(ctx context.Context, from int64) error {
 	return nil
 }
 
-func (c *Cursor) unpack() (err error) {
+func (c *Cursor) unpack() error {
 	b := c.page.batches[0]
 	c.page.batches = c.page.batches[1:]
 	c.unread = lastOffset(b) + 1
+	c.resumeAt = 0
 	c.current = Record{Batch: b, Kind: c.kindOf(b)}
 	if b.Count() <= 0 {
 		c.current.Kind = Gap
 		c.records = []recordbatch.Record{{Offset: lastOffset(b)}}
 		return nil
 	}
-	if c.records, err = c.unpacker.Unpack(b, b.BaseOffset()); err != nil {
+	return c.unpackFrom(b.BaseOffset())
+}
+
+func (c *Cursor) unpackFrom(offset int64) error {
+	b := c.current.Batch
+	portion, more, err := c.unpacker.Portion(b, offset)
+	if err != nil {
 		return fmt.Errorf("the record batch at offset %d: %w", b.BaseOffset(), err)
+	}
+	c.records = portion
+	c.resumeAt = 0
+	if more {
+		c.resumeAt = portion[len(portion)-1].Offset + 1
 	}
 	return nil
 }

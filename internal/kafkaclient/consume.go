@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/recordbatch"
 )
 
 const (
@@ -21,6 +23,8 @@ const (
 	writeBytes = 32 << 10
 	// fetchPartitionBytes is large, because a fetch of old records takes as long as a read of the object store.
 	fetchPartitionBytes = 8 << 20
+	// maxBatchMemory bounds what the records of a compressed batch grow to. It has room for the largest value that a broker accepts.
+	maxBatchMemory = 512 << 20
 )
 
 // Format appends a record of a topic with so many partitions.
@@ -69,6 +73,8 @@ type consumer struct {
 	lookAt  time.Time // when to look for added partitions
 	silent  bool      // the user knows that no broker answers
 
+	decompressor *recordbatch.Decompressor
+
 	partitionCount int // of the topic, as far as it is known; it can grow
 
 	undecided map[transactionKey]bool // transactions with printed records, whose marker has not come yet
@@ -105,9 +111,11 @@ func (c *Client) newConsumer(ctx context.Context, out io.Writer, o ConsumeOption
 	if r.starts, err = c.resolve(ctx, o.Topic, only(r.spans, o.Partitions), o.From, o.ReadCommitted); err != nil {
 		return nil, err
 	}
+	r.decompressor = &recordbatch.Decompressor{MaxBytes: maxBatchMemory}
 	// Transaction markers are not printed, but a partition may end in one.
 	options := []kgo.Opt{kgo.KeepControlRecords(), kgo.FetchIsolationLevel(isolationLevel(o.ReadCommitted)),
-		kgo.FetchMaxPartitionBytes(fetchPartitionBytes), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+		kgo.FetchMaxPartitionBytes(fetchPartitionBytes), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+		kgo.WithDecompressor(r.decompressor)}
 	if o.Group != "" {
 		options = append(options, r.groupOptions()...)
 	} else {
@@ -186,6 +194,7 @@ func (r *consumer) poll(ctx context.Context) error {
 	wait, cancel := context.WithTimeout(ctx, r.patience())
 	defer cancel()
 	fetches := r.kafka.PollFetches(wait)
+	r.decompressor.Reset() // for the fetches that run while these are printed
 	defer r.kafka.AllowRebalance()
 	r.noteResets(fetches)
 	reached, err := r.print(ctx, fetches)
@@ -218,8 +227,11 @@ func (r *consumer) patience() time.Duration {
 // fetchError is the first that the client library does not recover from.
 func (r *consumer) fetchError(fetches kgo.Fetches) error {
 	for _, f := range fetches.Errors() {
+		large, isLarge := errors.AsType[*kgo.ErrDecompressTooLarge](f.Err)
 		switch {
-		case errors.Is(f.Err, context.DeadlineExceeded):
+		case errors.Is(f.Err, context.DeadlineExceeded), errors.Is(f.Err, recordbatch.ErrDeferred):
+		case isLarge:
+			return r.tooLarge(large)
 		case errors.As(f.Err, new(*kgo.ErrDataLoss)), errors.Is(f.Err, kerr.UnknownMemberID), errors.Is(f.Err, kerr.IllegalGeneration):
 			r.Warn(f.Err.Error())
 		case errors.Is(f.Err, kerr.UnknownTopicID), errors.Is(f.Err, kerr.UnknownTopicOrPartition):
@@ -229,6 +241,16 @@ func (r *consumer) fetchError(fetches kgo.Fetches) error {
 		}
 	}
 	return nil
+}
+
+// tooLarge does not skip the batch, because whoever reads the output would not notice that records are missing.
+func (r *consumer) tooLarge(e *kgo.ErrDecompressTooLarge) error {
+	cure := fmt.Sprintf("continue after it with --partitions %d --offset %d", e.Partition, e.NextOffset)
+	if r.Group != "" {
+		cure = fmt.Sprintf("to continue after it, reset group %s to offset %d in that partition", r.Group, e.NextOffset)
+	}
+	return fmt.Errorf("the record batch at offset %d of partition %d is too large to decode within %d MiB; %s",
+		e.Offset, e.Partition, maxBatchMemory>>20, cure)
 }
 
 // print returns the offset that follows the last record that it has written, by partition.

@@ -12,13 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/internal/recordbatch"
 )
 
 // Transaction markers, aborted records and the gaps of compaction have offsets too, so only reading a partition tells
 // where its last records begin. Beyond these bounds, each offset counts as a record.
 const (
 	maxTailRecords = 10_000
-	maxTailBytes   = 32 << 20 // fetched from one partition
+	maxTailBytes   = 32 << 20 // fetched from one partition, and in memory for one batch
 )
 
 // tailReaders is how many partitions are read at a time.
@@ -89,7 +91,7 @@ func (r *partitionReader) offsetsIn(ctx context.Context, s span) (offsets []int6
 			return nil, false, nil
 		}
 		records, after, err := r.fetch(ctx, next)
-		if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.OffsetOutOfRange) {
+		if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.OffsetOutOfRange) || errors.Is(err, kgo.ErrMaxDecompress) {
 			return nil, false, nil
 		}
 		if err != nil || after <= next {
@@ -131,7 +133,10 @@ func (r *partitionReader) fetch(ctx context.Context, offset int64) (_ []*kgo.Rec
 	r.fetched += len(answer.RecordBatches)
 	found, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: offset, IsolationLevel: isolationLevel(r.committed), Topic: *r.topic.Topic, Partition: asked.Partition,
-	}, answer, kgo.DefaultDecompressor(), nil)
+	}, answer, &recordbatch.Decompressor{MaxBytes: maxTailBytes}, nil)
+	if errors.Is(found.Err, recordbatch.ErrDeferred) { // the batches before it had no record for a consumer
+		return nil, next, nil
+	}
 	return found.Records, next, found.Err
 }
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/registry/internal/records"
 	"github.com/cpnode/cpnode/store"
 )
@@ -22,10 +22,7 @@ import (
 // client sends Kafka requests to the broker of this process. kgo.Client cannot be told a producer's id and epoch.
 type client struct{ dial func() (net.Conn, error) }
 
-var (
-	formatter    = kmsg.NewRequestFormatter(kmsg.FormatterClientID("cpnode-schema-registry"))
-	decompressor = kgo.DefaultDecompressor()
-)
+var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("cpnode-schema-registry"))
 
 // flexibleHeaderBytes are the correlation id, and an empty list of tags.
 const flexibleHeaderBytes = 5
@@ -94,12 +91,14 @@ func (c client) createTopic(ctx context.Context) error {
 
 const (
 	fetchBytes = 8 << 20
+	// Once the records of a response take heldBytes of memory, no further batch is read; at maxHeldBytes, no further record.
+	heldBytes, maxHeldBytes = 32 << 20, 128 << 20
 	// fetchWaitMillis is for a broker whose state is behind the leader's.
 	fetchWaitMillis = 500
 )
 
-// fetch returns the records of whole batches from an offset on, and the offset to continue at.
-func (c client) fetch(ctx context.Context, topic store.TopicID, offset int64) ([]*kgo.Record, int64, error) {
+// fetch returns records from an offset on, and the offset to continue at.
+func (c client) fetch(ctx context.Context, topic store.TopicID, offset int64) ([]recordbatch.Entry, int64, error) {
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes = offset, fetchBytes
 	request := kmsg.NewPtrFetchRequest()
@@ -113,9 +112,37 @@ func (c client) fetch(ctx context.Context, topic store.TopicID, offset int64) ([
 	if len(result.Topics) == 0 || len(result.Topics[0].Partitions) == 0 {
 		return nil, offset, kerr.ErrorForCode(result.ErrorCode)
 	}
-	options := kgo.ProcessFetchPartitionOpts{Topic: Topic, Offset: offset}
-	fetched, next := kgo.ProcessFetchPartition(options, &result.Topics[0].Partitions[0], decompressor, nil)
-	return fetched.Records, next, fetched.Err
+	found := &result.Topics[0].Partitions[0]
+	entries, next, err := entriesOf(found.RecordBatches, offset)
+	return entries, next, cmp.Or(kerr.ErrorForCode(found.ErrorCode), err)
+}
+
+// entriesOf copies the records of a response from an offset on, and returns the offset to continue at. It ends within a batch only if
+// that is larger than any of a registry, because the records of one change are applied together.
+func entriesOf(batches []byte, offset int64) (entries []recordbatch.Entry, next int64, _ error) {
+	var walker recordbatch.Walker
+	var held int64
+	next = offset
+	for b, rest, ok := recordbatch.Cut(batches); ok && held < heldBytes; b, rest, ok = recordbatch.Cut(rest) {
+		if !b.Intact() {
+			return nil, offset, fmt.Errorf("the record batch at offset %d has a wrong checksum", b.BaseOffset())
+		}
+		err := walker.Each(b, next, func(e *recordbatch.Entry) bool {
+			if !b.IsControl() {
+				entries = append(entries, e.Clone())
+			}
+			held += e.Size()
+			next = e.Offset + 1
+			return held < maxHeldBytes
+		})
+		if err != nil {
+			return nil, offset, fmt.Errorf("the record batch at offset %d: %w", b.BaseOffset(), err)
+		}
+		if held < maxHeldBytes {
+			next = max(next, b.BaseOffset()+int64(b.LastDelta())+1)
+		}
+	}
+	return entries, next, nil
 }
 
 // produce returns the offset of the batch, or of the one that it is a duplicate of.

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/registry/internal/index"
 	"github.com/cpnode/cpnode/registry/internal/records"
 )
@@ -44,13 +46,13 @@ func (j *Journal) noteAwaited(applied []index.Entry) {
 const minShare = 256
 
 // decodeAll uses all processors, since decoding is most of the time that a start takes.
-func (j *Journal) decodeAll(fetched []*kgo.Record) []index.Entry {
+func (j *Journal) decodeAll(fetched []recordbatch.Entry) []index.Entry {
 	entries, share := make([]index.Entry, len(fetched)), max(len(fetched)/runtime.GOMAXPROCS(0)+1, minShare)
 	var decoding sync.WaitGroup
 	for first := 0; first < len(fetched); first += share {
 		decoding.Go(func() {
 			for i := first; i < min(first+share, len(fetched)); i++ {
-				entries[i] = j.decode(fetched[i])
+				entries[i] = j.decode(&fetched[i])
 			}
 		})
 	}
@@ -58,8 +60,11 @@ func (j *Journal) decodeAll(fetched []*kgo.Record) []index.Entry {
 	return entries
 }
 
-func (j *Journal) decode(r *kgo.Record) index.Entry {
-	record, err := records.Decode(r)
+func (j *Journal) decode(r *recordbatch.Entry) index.Entry {
+	record, err := records.Decode(&kgo.Record{Key: r.Key, Value: r.Value, Headers: r.Headers})
+	if r.LeftOut != "" { // a missing value would pass for a tombstone
+		err = errors.New(r.LeftOut)
+	}
 	if err == nil {
 		return index.Prepare(record)
 	}

@@ -12,7 +12,7 @@ var tableBugs = []mutation.Row{
 	{"tables: merge without its condition", "ops/tables_commit.go", "if t.Version != r.Version {", "if t.Version < r.Version {",
 		workload("tables", "stalled-pass", tables.RowLost)},
 	{"tables: aborted record", "tables/internal/convert/batch.go",
-		"&transactionalBit != 0 && slices", "&transactionalBit > transactionalBit && slices",
+		"b.OfTransaction() && slices", "b.IsControl() && slices",
 		workload("tables", "calm", tables.RowAborted)},
 	{"tables: file deleted within the window", "tables/sweeper.go",
 		"t.Mark.At >= horizon.Before || t.Mark.Index > horizon.Floor", "horizon.Floor == 0",

@@ -1,40 +1,22 @@
 package convert
 
 import (
-	"encoding/binary"
 	"iter"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/internal/recordbatch"
 )
 
-// recordBatch is an encoded record batch of version 2, the only one that a broker stores.
-type recordBatch []byte
-
-// The positions of fields in its header.
-const (
-	lengthAt, lengthEnd = 8, 12
-	attributesAt        = 22 // their low byte
-	lastOffsetDeltaAt   = 23
-	producerIDAt        = 43
-	headerEnd           = 61
-)
-
-const transactionalBit, controlBit = 1 << 4, 1 << 5
-
-func (b recordBatch) lastOffset() int64 {
-	return int64(binary.BigEndian.Uint64(b)) + int64(binary.BigEndian.Uint32(b[lastOffsetDeltaAt:]))
-}
+func lastOffset(b recordbatch.Batch) int64 { return b.BaseOffset() + int64(b.LastDelta()) }
 
 // batchesOf returns the whole batches in a response.
-func batchesOf(records []byte) iter.Seq[recordBatch] {
-	return func(yield func(recordBatch) bool) {
-		for len(records) >= headerEnd {
-			size := lengthEnd + int(binary.BigEndian.Uint32(records[lengthAt:]))
-			if size < headerEnd || size > len(records) || !yield(records[:size]) {
-				return
-			}
-			records = records[size:]
+func batchesOf(records []byte) iter.Seq[recordbatch.Batch] {
+	return func(yield func(recordbatch.Batch) bool) {
+		b, rest, ok := recordbatch.Cut(records)
+		for ok && yield(b) {
+			b, rest, ok = recordbatch.Cut(rest)
 		}
 	}
 }
@@ -51,12 +33,12 @@ func newAborts(listed []kmsg.FetchResponseTopicPartitionAbortedTransaction) abor
 }
 
 // hides reports whether a batch is a marker or is aborted. It must be shown all batches, in order.
-func (a aborts) hides(b recordBatch) bool {
-	producer := int64(binary.BigEndian.Uint64(b[producerIDAt:]))
-	hasBegun := func(first int64) bool { return first <= b.lastOffset() }
-	if b[attributesAt]&controlBit != 0 {
+func (a aborts) hides(b recordbatch.Batch) bool {
+	producer := b.ProducerID()
+	hasBegun := func(first int64) bool { return first <= lastOffset(b) }
+	if b.IsControl() {
 		a[producer] = slices.DeleteFunc(a[producer], hasBegun)
 		return true
 	}
-	return b[attributesAt]&transactionalBit != 0 && slices.ContainsFunc(a[producer], hasBegun)
+	return b.OfTransaction() && slices.ContainsFunc(a[producer], hasBegun)
 }

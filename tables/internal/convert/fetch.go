@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -27,6 +27,8 @@ const (
 	fetchWaitMillis = 500
 	// stallTimeout is how long a partition may yield nothing before the round goes on without it.
 	stallTimeout = 15 * time.Second
+	// checkBytes is after how much of the records a round is asked whether it has enough. One response may grow to many gigabytes.
+	checkBytes = 16 << 10
 )
 
 // cursor is a round's position in one partition.
@@ -45,20 +47,24 @@ type fetcher struct {
 	topic   store.TopicID
 	pending []*cursor
 	frame   []byte
+	walker  recordbatch.Walker
+	// isDone says whether the round has read enough. It may be nil.
+	isDone    func() bool
+	unchecked int64 // the size of the records since it was asked
 	// failure is why a partition was left out, if one was.
 	failure error
 }
 
-var (
-	formatter    = kmsg.NewRequestFormatter(kmsg.FormatterClientID("cpnode-tables"))
-	decompressor = kgo.DefaultDecompressor()
-)
+var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("cpnode-tables"))
 
 // errFull ends a round before the record that it was returned for.
 var errFull = errors.New("the round is full")
 
-// fetch makes one request, and passes its records to take, which must copy them.
-func (f *fetcher) fetch(ctx context.Context, take func(*cursor, *kgo.Record) error) error {
+// takeFunc is given a record, which it must copy.
+type takeFunc func(*cursor, *recordbatch.Entry) error
+
+// fetch makes one request, and passes its records to take.
+func (f *fetcher) fetch(ctx context.Context, take takeFunc) error {
 	asked := f.pending[:min(len(f.pending), fetchPartitions)]
 	results, err := f.exchange(ctx, asked)
 	if err != nil {
@@ -68,7 +74,7 @@ func (f *fetcher) fetch(ctx context.Context, take func(*cursor, *kgo.Record) err
 	for _, c := range asked {
 		before := c.To
 		result := results[c.Partition]
-		fault, err := c.read(result, take)
+		fault, err := f.read(c, result, take)
 		switch {
 		case err != nil:
 			return err
@@ -140,8 +146,8 @@ func (f *fetcher) roundTrip(request []byte) error {
 }
 
 // read passes the committed records of a response to take, and moves the cursor past them. fault is an error of the partition, and err
-// one of take. It decompresses one record batch at a time, because a whole response may grow a thousandfold.
-func (c *cursor) read(result *kmsg.FetchResponseTopicPartition, take func(*cursor, *kgo.Record) error) (fault, err error) {
+// one of take, or errFull.
+func (f *fetcher) read(c *cursor, result *kmsg.FetchResponseTopicPartition, take takeFunc) (fault, err error) {
 	if result == nil {
 		return nil, nil
 	}
@@ -151,25 +157,54 @@ func (c *cursor) read(result *kmsg.FetchResponseTopicPartition, take func(*curso
 			break
 		}
 		c.largestBatch = max(c.largestBatch, len(batch))
-		if aborted.hides(batch) {
-			c.To = min(max(c.To, batch.lastOffset()+1), c.end)
-			continue
-		}
-		single := &kmsg.FetchResponseTopicPartition{RecordBatches: batch}
-		fetched, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: c.To}, single, decompressor, nil)
-		if fetched.Err != nil {
-			return fetched.Err, nil
-		}
-		for _, record := range fetched.Records {
-			if record.Offset >= c.end {
-				break
+		if !aborted.hides(batch) && lastOffset(batch) >= c.To {
+			if recordbatch.OtherFormat(batch) || !batch.Intact() {
+				return recordbatch.ErrDamaged, nil
 			}
-			if err := take(c, record); err != nil {
+			if err := f.readBatch(c, batch, take); err != nil {
 				return nil, err
 			}
-			c.To = record.Offset + 1
 		}
-		c.To = min(max(c.To, next), c.end)
+		c.To = min(max(c.To, lastOffset(batch)+1), c.end)
 	}
 	return kerr.ErrorForCode(result.ErrorCode), nil
+}
+
+// readBatch passes on one record at a time. The batch is as it was stored, so what cannot be read now never can. Those offsets
+// become one record that says so, and the table goes on.
+func (f *fetcher) readBatch(c *cursor, batch recordbatch.Batch, take takeFunc) (err error) {
+	f.walker.MayWait = true // for the registry, and for a core
+	unreadable := f.walker.Each(batch, c.To, func(record *recordbatch.Entry) bool {
+		if record.Offset >= c.end {
+			return false
+		}
+		err = f.pass(c, record, take)
+		return err == nil
+	})
+	first := max(c.To, batch.BaseOffset())
+	last := min(lastOffset(batch), c.end-1)
+	if unreadable == nil || first > last {
+		return err
+	}
+	reason := fmt.Sprintf("offsets %d to %d are left out: %.300v", first, last, unreadable)
+	return f.pass(c, &recordbatch.Entry{Offset: first, Timestamp: batch.MaxTimestamp(), LeftOut: reason}, take)
+}
+
+// pass gives a record to take, unless the round has enough.
+func (f *fetcher) pass(c *cursor, record *recordbatch.Entry, take takeFunc) error {
+	if f.unchecked >= checkBytes {
+		f.unchecked = 0
+		if f.isDone != nil && f.isDone() {
+			return errFull
+		}
+	}
+	if err := take(c, record); err != nil {
+		return err
+	}
+	c.To = record.Offset + 1
+	f.unchecked += record.Size()
+	if record.LeftOut != "" { // the part that is missing was decompressed too
+		f.unchecked += checkBytes
+	}
+	return nil
 }

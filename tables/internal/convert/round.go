@@ -11,11 +11,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/datum"
-	"github.com/cpnode/cpnode/internal/recordtime"
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables/internal/columns"
 	"github.com/cpnode/cpnode/tables/internal/datafile"
@@ -74,8 +72,10 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	r := newRound(job)
 	cursors := cursorsOf(job.Table.Partitions)
 	f := &fetcher{conn: conn, topic: job.Table.TopicID, pending: slices.Clone(cursors)}
-	take := func(c *cursor, record *kgo.Record) error { return r.take(ctx, c, record) }
-	for began := time.Now(); err == nil && len(f.pending) > 0 && r.days.expectedBytes() < job.MaxBytes && time.Since(began) < maxReading; {
+	take := func(c *cursor, record *recordbatch.Entry) error { return r.take(ctx, c, record) }
+	began := time.Now()
+	f.isDone = func() bool { return r.days.expectedBytes() >= job.MaxBytes || time.Since(began) >= maxReading }
+	for err == nil && len(f.pending) > 0 && !f.isDone() {
 		err = f.fetch(ctx, take)
 	}
 	result := &Result{Failure: f.failure, Ranges: rangesOf(cursors)}
@@ -116,7 +116,7 @@ func rangesOf(cursors []*cursor) (ranges []ops.TableRange) {
 }
 
 // take adds a record to the round, unless it returns an error.
-func (r *round) take(ctx context.Context, c *cursor, record *kgo.Record) error {
+func (r *round) take(ctx context.Context, c *cursor, record *recordbatch.Entry) error {
 	timestampMs, err := r.timestampOf(ctx, c, record)
 	if err != nil {
 		return err
@@ -129,6 +129,9 @@ func (r *round) take(ctx context.Context, c *cursor, record *kgo.Record) error {
 	if err != nil {
 		return err
 	}
+	if record.LeftOut != "" {
+		value = decoding{reason: record.LeftOut}
+	}
 	if len(r.days.byReaders) >= maxLookups {
 		return errFull
 	}
@@ -140,8 +143,8 @@ func (r *round) take(ctx context.Context, c *cursor, record *kgo.Record) error {
 }
 
 // timestampOf returns the append time for a record whose own timestamp is missing, or is beyond what engines can show.
-func (r *round) timestampOf(ctx context.Context, c *cursor, record *kgo.Record) (int64, error) {
-	if ms := recordtime.Millis(record); ms > 0 && ms <= datum.MaxMicros/1000 {
+func (r *round) timestampOf(ctx context.Context, c *cursor, record *recordbatch.Entry) (int64, error) {
+	if ms := record.Timestamp; ms > 0 && ms <= datum.MaxMicros/1000 {
 		return ms, nil
 	}
 	if record.Offset < c.appendedBelow {

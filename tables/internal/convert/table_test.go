@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/registry/serde"
@@ -118,7 +118,8 @@ func (x *table) commit(schema *columns.Schema) {
 func (x *table) convert(values ...[]byte) {
 	r := newRound(x.job())
 	for _, value := range values {
-		require.NoError(x, r.take(x.ctx, &cursor{}, &kgo.Record{Value: value, Offset: x.offset, Timestamp: time.UnixMilli(1)}))
+		record := &recordbatch.Entry{Value: value, Offset: x.offset, Timestamp: 1, Tombstone: value == nil}
+		require.NoError(x, r.take(x.ctx, &cursor{}, record))
 		x.offset++
 	}
 	entries, err := r.days.finish(x.ctx)

@@ -51,13 +51,13 @@ func (a *Arena) Charge(steps, bytes int) {
 	if !a.metering {
 		return
 	}
-	if steps > a.left.Steps || bytes > a.left.Bytes {
-		a.exceed(steps > a.left.Steps)
-	}
 	a.left.Steps -= steps
 	a.left.Bytes -= bytes
 	a.Spent.Steps += steps
 	a.Spent.Bytes += bytes
+	if a.left.Steps < 0 || a.left.Bytes < 0 {
+		a.exceed(a.left.Steps < 0)
+	}
 }
 
 func (a *Arena) exceed(inSteps bool) {

@@ -16,7 +16,7 @@ import (
 // maxSteps bounds the values and bytes that are tried. Each branch of a union may be, at each level.
 const maxSteps = 8 * limit.Values
 
-var errTooComplex = errors.New(`the record takes too long to encode: name the branches of unions, as in {"Branch": value}`)
+var errTooComplex = limit.Exceeded(`the record takes too long to encode: name the branches of unions, as in {"Branch": value}`)
 
 // Encode turns JSON into the binary encoding.
 func (s *Schema) Encode(text []byte) ([]byte, error) {

@@ -39,8 +39,8 @@ func TestRecordsThatGrowExceedTheBudget(t *testing.T) {
 	}{
 		"Avro's symbols": {format.Avro, `{"type": "array", "items": {"type": "enum", "name": "E", "symbols": ["` + long + long + `"]}}`,
 			avroList, false},
-		"Avro's names in a union": {format.Avro, `{"type": "array", "items": [{"type": "record", "name": "R", "fields": [{"name": "` + long +
-			`", "type": "null"}]}, "int"]}`, avroList, false},
+		"Avro's names in a union": {format.Avro, `{"type": "array", "items": [{"type": "record", "name": "R", "fields": [
+			{"name": "` + long + `", "type": "null"}]}, "int"]}`, avroList, false},
 		"Protobuf's default symbols": {format.Protobuf, `syntax = "proto3"; message R { repeated M m = 1; } message M { E e = 1; }
 			enum E { ` + long + ` = 0; }`, messages, false},
 		"Protobuf's extensions": {format.Protobuf, `syntax = "proto2"; message R { repeated R r = 1; extensions 2; }

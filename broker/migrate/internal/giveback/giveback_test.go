@@ -164,7 +164,8 @@ func TestCommittedRecordsAndGroupsGoBack(t *testing.T) {
 
 func TestABatchThatIsTooLargeToHoldGoesBack(t *testing.T) {
 	r := newRevertOf(t, "1000000", func(here *sidetest.Side) {
-		producer := here.Connect(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(64<<20), kgo.ManualFlushing())
+		producer := here.Connect(kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.ProducerBatchMaxBytes(64<<20),
+			kgo.ManualFlushing())
 		for value := range strings.FieldsSeq(largeWords()) {
 			producer.Produce(t.Context(), sidetest.Record(value), nil)
 		}

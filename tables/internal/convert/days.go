@@ -36,6 +36,7 @@ type days struct {
 	encoded  atomic.Int64 // bytes of those that are in row groups
 	written  atomic.Int64 // bytes of those row groups
 	failed   atomic.Int64 // rows with an error
+	work     atomic.Int64 // of the encoders
 }
 
 type day struct {
@@ -130,13 +131,13 @@ func (d *days) flush(ctx context.Context, number iceberg.Day) error {
 }
 
 func (d *days) encode(file *openFile, waiting *buffer) error {
-	group := file.BeginRowGroup()
-	failed, err := encode(waiting.rows, group)
-	if err != nil {
+	e := encoder{group: file.BeginRowGroup()}
+	if err := e.encode(waiting.rows); err != nil {
 		return err
 	}
-	size, err := group.Commit()
-	d.failed.Add(failed)
+	size, err := e.group.Commit()
+	d.failed.Add(e.failed)
+	d.work.Add(e.work())
 	d.written.Add(size)
 	d.encoded.Add(waiting.size)
 	return err

@@ -197,6 +197,7 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 		if err == nil && reader.EndsRowGroup() {
 			_, err = c.group.Commit()
 			c.group = to.BeginRowGroup()
+			c.arena.Spent = datum.Budget{}
 		}
 		if err != nil {
 			return err
@@ -223,10 +224,11 @@ func (c *rowCopier) add(stored *datum.Value, decoded *shape) error {
 	}
 	value, _ := wholeValue(stored, c.retired)
 	r := row{shape: decoded, value: value, reason: "the value does not fit the schema of table.value.subject"}
+	c.allow(&r)
 	before := c.arena.Count
 	v := r.decodeAnew(stored, &c.arena)
-	if !c.group.Add(c.typeOf(decoded), &v, c.arena.Count-before) {
-		r.giveUp()
+	if !c.group.Add(c.typeOf(r.shape), &v, c.arena.Count-before) {
+		r.giveUp(errColumns)
 		v = r.decodeAnew(stored, &c.arena)
 		c.group.Add(c.typeOf(r.shape), &v, 0)
 	}

@@ -74,7 +74,9 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	f := &fetcher{conn: conn, topic: job.Table.TopicID, pending: slices.Clone(cursors)}
 	take := func(c *cursor, record *recordbatch.Entry) error { return r.take(ctx, c, record) }
 	began := time.Now()
-	f.isDone = func() bool { return r.days.expectedBytes() >= job.MaxBytes || time.Since(began) >= maxReading }
+	f.isDone = func() bool {
+		return r.days.expectedBytes() >= job.MaxBytes || r.days.work.Load() >= 2*maxWork || time.Since(began) >= maxReading
+	}
 	for err == nil && len(f.pending) > 0 && !f.isDone() {
 		err = f.fetch(ctx, take)
 	}
@@ -129,16 +131,13 @@ func (r *round) take(ctx context.Context, c *cursor, record *recordbatch.Entry) 
 	if err != nil {
 		return err
 	}
-	if record.LeftOut != "" {
-		value = decoding{reason: record.LeftOut}
-	}
 	if len(r.days.byReaders) >= maxLookups {
 		return errFull
 	}
 	return r.days.add(ctx, row{
 		shape: r.days.of(key.reader, value.reader), timestampMs: timestampMs, partition: c.Partition, offset: record.Offset,
 		key: record.Key, keyFrom: int32(key.from), value: record.Value, valueFrom: int32(value.from), reason: value.reason,
-		headers: record.Headers, schemaID: int32(value.schemaID),
+		headers: record.Headers, schemaID: int32(value.schemaID), leftOut: record.LeftOut, isTombstone: record.Tombstone,
 	})
 }
 

@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"errors"
 	"runtime"
 	"strings"
 
@@ -25,6 +26,8 @@ type row struct {
 	key, value         []byte
 	headers            []kgo.RecordHeader
 	reason             string // why the value has no reader
+	leftOut            string // which parts of the record were too large to keep
+	isTombstone        bool
 }
 
 // rowBytes and headerBytes are about what a row and a header take beside their bytes.
@@ -38,7 +41,7 @@ type buffer struct {
 }
 
 func (b *buffer) add(r row) (size int64) {
-	size = int64(rowBytes + len(r.key) + len(r.value) + len(r.reason))
+	size = int64(rowBytes + len(r.key) + len(r.value) + len(r.reason) + len(r.leftOut))
 	r.key = b.keep(r.key)
 	r.value = b.keep(r.value)
 	r.headers = append([]kgo.RecordHeader(nil), r.headers...)
@@ -73,21 +76,21 @@ type encoder struct {
 	failed int64 // rows with an error
 }
 
-// encode decodes rows into a row group, and returns how many of them have an error.
-func encode(rows []row, group *datafile.RowGroup) (failed int64, err error) {
-	e := encoder{group: group}
+// encode decodes rows into the row group.
+func (e *encoder) encode(rows []row) (err error) {
 	for i := 0; i < len(rows) && err == nil; i++ {
 		r := rows[i]
+		e.allow(&r)
 		before := e.arena.Count
 		v := r.decode(&e.arena)
-		if !group.Add(r.shape.typ, &v, e.arena.Count-before) {
-			r.giveUp()
+		if !e.group.Add(r.shape.typ, &v, e.arena.Count-before) {
+			r.giveUp(errColumns)
 			v = r.decode(&e.arena)
-			group.Add(r.shape.typ, &v, 0)
+			e.group.Add(r.shape.typ, &v, 0)
 		}
 		err = e.endRow(&v)
 	}
-	return e.failed, err
+	return err
 }
 
 // endRow follows each row that was added to the group.
@@ -110,9 +113,17 @@ func (e *encoder) endRow(added *datum.Value) error {
 func hasError(row *datum.Value) bool { return row.Items[columns.Kafka].Items[columns.Error].Present }
 
 // giveUp leaves the row only its bytes.
-func (r *row) giveUp() {
+func (r *row) giveUp(reason error) {
 	r.shape = undecoded[r.shape.isLegacy]
-	r.reason = "the record has too many values for the table's columns"
+	r.reason = reason.Error()
+}
+
+var errColumns = errors.New("the record has too many values for the table's columns")
+
+// shortText is for text from a schema that many rows may repeat.
+func shortText(text string) []byte {
+	const maxBytes = 1000
+	return []byte(strings.ToValidUTF8(text[:min(len(text), maxBytes)], "\uFFFD"))
 }
 
 func nullable(b []byte) datum.Value { return datum.Value{Present: b != nil, Bytes: b} }
@@ -129,14 +140,14 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 	kafka[columns.Headers] = headersOf(r.headers, a)
 	if r.shape.key != nil {
 		// A key that does not decode is no error: its bytes are there anyway, and a plain number may look like a schema's id.
-		if key, err := r.shape.key.Read(r.key[r.keyFrom:], a); err == nil {
+		if key, err := a.Read(r.shape.key, r.key[r.keyFrom:]); err == nil {
 			kafka[len(kafka)-1] = key
 		}
 	}
 	if !r.shape.isLegacy {
 		kafka[columns.SchemaID] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
 		kafka[columns.SchemaName] = r.shape.name
-		kafka[columns.Tombstone] = datum.Bool(r.value == nil && r.reason == "")
+		kafka[columns.Tombstone] = datum.Bool(r.isTombstone)
 	}
 	r.decodeInto(fields, a)
 	return datum.Nested(fields)
@@ -144,10 +155,14 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 
 // decodeInto completes the fields of a row that has its _timestamp and _kafka.
 func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) {
-	if reason := r.decodeValue(fields[columns.Builtins:], a); reason != "" {
+	reason := r.decodeValue(fields[columns.Builtins:], a)
+	if r.leftOut != "" {
+		reason = strings.TrimSuffix(r.leftOut+"; "+reason, "; ")
+	}
+	if reason != "" {
 		kafka := fields[columns.Kafka].Items
 		kafka[columns.RawValue] = nullable(r.value)
-		kafka[columns.Error] = datum.Bytes([]byte(strings.ToValidUTF8(reason, "\uFFFD")))
+		kafka[columns.Error] = datum.Bytes(shortText(reason))
 	}
 }
 
@@ -157,8 +172,10 @@ func (r *row) decodeValue(fields []datum.Value, a *datum.Arena) (reason string) 
 		return r.reason
 	}
 	a.Loss = ""
-	value, err := r.shape.value.Read(r.value[r.valueFrom:], a)
+	value, err := a.Read(r.shape.value, r.value[r.valueFrom:])
 	switch {
+	case errors.Is(err, datum.ErrBudget):
+		return err.Error()
 	case err != nil:
 		return "the value does not fit its schema: " + err.Error()
 	case r.shape.isStruct:

@@ -200,7 +200,7 @@ func (l *lookups) reader(key readerKey, record []byte, message []int) (datum.Rea
 	}
 	reader, err := l.newReader(key, record, message)
 	if err == nil {
-		_, err = reader.Read(record, &datum.Arena{})
+		_, err = new(datum.Arena).Read(reader, record)
 	}
 	if err == nil {
 		l.readers[key] = reader

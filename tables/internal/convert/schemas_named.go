@@ -77,6 +77,10 @@ type transcoder struct {
 
 func (t *transcoder) Read(text []byte, a *datum.Arena) (datum.Value, error) {
 	record, err := t.schema.Encode(text, t.message)
+	a.Charge(0, len(record)) // it has the schema's defaults
+	if errors.Is(err, datum.ErrBudget) {
+		a.Charge(0, format.MaxRecordBytes)
+	}
 	if err != nil {
 		return datum.Value{}, err
 	}

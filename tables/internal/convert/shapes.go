@@ -20,9 +20,15 @@ func newShape(schema *columns.Schema, key, value datum.Reader) *shape {
 	s := &shape{key: key, value: value, typ: schema.RowType(typeOf(key), typeOf(value)), isLegacy: schema.IsLegacy()}
 	if t := typeOf(value); t != nil {
 		s.isStruct = t.Kind == datum.Struct
-		s.name = datum.Value{Present: t.Name != "", Bytes: []byte(t.Name)}
+		s.name = datum.Value{Present: t.Name != "", Bytes: shortText(t.Name)}
 	}
 	return s
+}
+
+// decodes reports whether a row of this shape can be larger than its record.
+func (s *shape) decodes() bool {
+	_, isPlain := s.value.(*plain)
+	return s.key != nil || (s.value != nil && !isPlain)
 }
 
 func typeOf(r datum.Reader) *datum.Type {

@@ -17,6 +17,8 @@ type binding struct {
 	lasting [][]source
 	// partial means that the columns may not hold all of a value.
 	partial bool
+	// longestName is that of any field within typ. It is set only for a row.
+	longestName int
 }
 
 // source is a field with its binding to one column.

@@ -80,3 +80,43 @@ func (b *binding) appendRest(text []byte, v *datum.Value) []byte {
 		return text
 	})
 }
+
+// spelledBytes returns the size of the names that are written as JSON for v, because their fields have no columns. A list repeats them
+// for each item.
+func (b *binding) spelledBytes(v *datum.Value) (size int) {
+	switch {
+	case !b.partial:
+		return 0
+	case b.IsLeaf():
+		return nameBytes(b.typ, v)
+	}
+	for i := range v.Items {
+		if !v.Items[i].Present {
+			continue
+		}
+		field := b.typ.Fields[i%len(b.typ.Fields)]
+		switch holder := b.holderOf(v, i); {
+		case holder == nil:
+			size += len(field.Name) + nameBytes(field.Type, &v.Items[i])
+		case holder.partial:
+			size += len(field.Name) + holder.spelledBytes(&v.Items[i])
+		}
+	}
+	return size
+}
+
+func nameBytes(t *datum.Type, v *datum.Value) (size int) {
+	for i := range v.Items {
+		if field := t.Fields[i%len(t.Fields)]; v.Items[i].Present {
+			size += len(field.Name) + nameBytes(field.Type, &v.Items[i])
+		}
+	}
+	return size
+}
+
+func longestName(t *datum.Type) (longest int) {
+	for _, f := range t.Fields {
+		longest = max(longest, len(f.Name), longestName(f.Type))
+	}
+	return longest
+}

@@ -11,15 +11,23 @@ const (
 	maxRowCells = 1 << 20
 	// The columns get their values in portions that fit into the processor's cache, but of several rows.
 	flushCells, flushRows = 2 << 10, 8
+	// flushBytes bounds the text that waits, of which a few rows may have a lot.
+	flushBytes = 1 << 20
 )
 
 // RowGroup collects rows for a file. Several can be filled at once.
 type RowGroup struct {
+	// Budget bounds the cells of a row, and the names of its fields where those are written as JSON.
+	Budget datum.Budget
+
 	file     *File
 	writer   *parquet.ConcurrentRowGroupWriter
 	bindings map[*datum.Type]*binding
 	values   [][]parquet.Value // by column
 	cells    int
+	bytes    int          // of the values
+	flushed  datum.Budget // the cells and bytes before those
+	size     int64
 }
 
 // BeginRowGroup returns an empty row group.
@@ -27,7 +35,8 @@ func (f *File) BeginRowGroup() *RowGroup {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	values := make([][]parquet.Value, len(f.Layout.leaves))
-	return &RowGroup{file: f, writer: f.writer.BeginRowGroup(), bindings: map[*datum.Type]*binding{}, values: values}
+	writer := f.writer.BeginRowGroup()
+	return &RowGroup{Budget: datum.MaxBudget, file: f, writer: writer, bindings: map[*datum.Type]*binding{}, values: values}
 }
 
 // Add adds a row of a RowType to which the file's schema has evolved. size is the number of values within it. The row's bytes
@@ -36,15 +45,33 @@ func (g *RowGroup) Add(t *datum.Type, row *datum.Value, size int) bool {
 	b := g.bindings[t]
 	if b == nil {
 		b = bind(g.file.Layout.Schema, g.file.Layout.root, t)
+		b.longestName = longestName(t)
 		g.bindings[t] = b
 	}
-	if size*len(g.values) > maxRowCells && b.cells(row) > maxRowCells {
+	if !g.affords(b, row, size) {
 		return false
 	}
 	b.keepRest(row)
 	g.add(b, row, 0, 0)
 	return true
 }
+
+// affords walks a row only if its size leaves doubt.
+func (g *RowGroup) affords(b *binding, row *datum.Value, size int) bool {
+	maxCells := min(maxRowCells, g.Budget.Steps)
+	if size*len(g.values) > maxCells && b.cells(row) > maxCells {
+		return false
+	}
+	return size*b.longestName <= g.Budget.Bytes || b.spelledBytes(row) <= g.Budget.Bytes
+}
+
+// Added returns the cells of all rows as steps, and their bytes.
+func (g *RowGroup) Added() datum.Budget {
+	return datum.Budget{Steps: g.flushed.Steps + g.cells, Bytes: g.flushed.Bytes + g.bytes}
+}
+
+// Size is about the memory that the columns took after the last Flush.
+func (g *RowGroup) Size() int64 { return g.size }
 
 // add appends v to the columns of b. ifNull is the definition level of a null.
 func (g *RowGroup) add(b *binding, v *datum.Value, repetition, ifNull int) {
@@ -58,6 +85,7 @@ func (g *RowGroup) add(b *binding, v *datum.Value, repetition, ifNull int) {
 		leaf := b.leaves[0]
 		g.values[leaf] = append(g.values[leaf], b.valueOf(v).Level(repetition, b.defined, leaf))
 		g.cells++
+		g.bytes += len(v.Bytes)
 	case b.Kind == datum.Struct:
 		g.addNulls(b.absent, repetition, b.defined)
 		for _, part := range b.parts {
@@ -84,7 +112,9 @@ func (g *RowGroup) addNulls(leaves []int, repetition, definition int) {
 }
 
 // NeedsFlush reports whether enough values wait for a Flush.
-func (g *RowGroup) NeedsFlush() bool { return g.cells >= max(flushCells, flushRows*len(g.values)) }
+func (g *RowGroup) NeedsFlush() bool {
+	return g.cells >= max(flushCells, flushRows*len(g.values)) || g.bytes >= flushBytes
+}
 
 // Flush copies the values of the rows so far to their columns, which compress them.
 func (g *RowGroup) Flush() error {
@@ -94,7 +124,10 @@ func (g *RowGroup) Flush() error {
 		}
 		g.values[i] = g.values[i][:0]
 	}
+	g.flushed = g.Added()
+	g.size = g.writer.Size()
 	g.cells = 0
+	g.bytes = 0
 	return nil
 }
 

@@ -104,6 +104,7 @@ func (s *reading) release() {
 	const maxStack = 4096
 	s.reset(nil)
 	s.arena = nil
+	s.stack = slices.Delete(s.stack, 0, len(s.stack)) // the budget may have ended a list
 	if cap(s.stack) <= maxStack {
 		readings.Put(s)
 	}

@@ -107,7 +107,8 @@ func (b *binding) spelledBytes(v *datum.Value) (size int) {
 
 func nameBytes(t *datum.Type, v *datum.Value) (size int) {
 	for i := range v.Items {
-		if field := t.Fields[i%len(t.Fields)]; v.Items[i].Present {
+		if v.Items[i].Present {
+			field := t.Fields[i%len(t.Fields)]
 			size += len(field.Name) + nameBytes(field.Type, &v.Items[i])
 		}
 	}

@@ -82,6 +82,7 @@ golden: build ## Replay the recorded traces with the built binary.
 	bin/cpnode replay --verify --feature-level 7 testdata/golden/level-3/maintenance-*.jsonl testdata/golden/level-6/*.jsonl testdata/golden/level-7/*.jsonl
 	bin/cpnode replay --verify --feature-level 8 testdata/golden/level-8/*.jsonl
 	bin/cpnode replay --verify --feature-level 9 testdata/golden/level-9/*.jsonl
+	bin/cpnode replay --verify --feature-level 10 testdata/golden/level-10/*.jsonl
 
 # A run that is bounded by time would end red now and then, though nothing was found.
 fuzz: ## Run every fuzz target FUZZTIME times.

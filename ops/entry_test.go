@@ -54,7 +54,8 @@ func sampleCommands() []Command {
 			Totals: store.TableTotals{Rows: 4, Files: 3, Bytes: 2, Undecoded: 1}, Ranges: []TableRange{{1, 20, 300}},
 			DropsBefore: 86_400_000,
 		}},
-		&requestCommand[ReportTableRequest, *TableResult, *ReportTableRequest]{ReportTableRequest{idA, true, "a is lost"}},
+		&requestCommand[ReportTableRequest, *TableResult, *ReportTableRequest]{ReportTableRequest{idA, true, "a is lost", false}},
+		&requestCommand[AlterTableRequest, *TableResult, *AlterTableRequest]{AlterTableRequest{idA, "b", true}},
 		&requestCommand[UndeleteTableRequest, *TableResult, *UndeleteTableRequest]{UndeleteTableRequest{idA}},
 		&dropTable{idA, 86_400_000},
 		&advanceTableMark{AdvanceTableMark{idA, 3, true}},
@@ -187,6 +188,20 @@ func TestEntryOfRetentionThatKeepsAtLeast(t *testing.T) {
 	e, err := Decode(data)
 	require.NoError(t, err)
 	require.Equal(t, cmd, e.Command)
+}
+
+// So it is with the fields of commit-table and report-table, below TableRewritesLevel.
+func TestEntriesOfRewrittenAndSplitTables(t *testing.T) {
+	for _, cmd := range []Command{
+		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{Ranges: []TableRange{}, Rewritten: 2}},
+		&requestCommand[ReportTableRequest, *TableResult, *ReportTableRequest]{ReportTableRequest{Text: "a", IsSplit: true}},
+	} {
+		data, err := Encode(cmd, 1)
+		require.NoError(t, err)
+		e, err := Decode(data)
+		require.NoError(t, err)
+		require.Equal(t, cmd, e.Command)
+	}
 }
 
 func TestEntriesDecodeToWhatWasEncoded(t *testing.T) {

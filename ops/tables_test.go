@@ -222,3 +222,49 @@ func TestTheMarkOfATableMovesOnlyAfterASweep(t *testing.T) {
 	c.change(&ops.AdvanceTableMark{TableID: id, Version: 3})
 	require.Zero(t, c.row(id).Mark, "an idle table needs no further sweep")
 }
+
+func TestARenamedTableFreesItsName(t *testing.T) {
+	c := newTabled(t, "")
+	c.level(ops.TableRewritesLevel)
+	old := c.table()
+	c.takes(&ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{smallTopic}}, c.now)
+	topic := ops.CreateTopic{TopicID: store.TopicID{110}, TopicName: "small", NumPartitions: 1}
+	topic.Config = map[string]string{"table.enable": "true"}
+	c.takes(&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}}, c.now)
+	recreated := c.find(ops.DescribeTableRequest{Name: "small_2"}).TableID
+	rename := func(id store.TableID, name string) ops.Code {
+		return c.change(&ops.AlterTableRequest{TableID: id, Name: name})
+	}
+
+	entries := len(c.log)
+	require.Equal(t, ops.DuplicateResource, c.change(&ops.AlterTableRequest{TableID: recreated, Name: "small", Rewrite: true}))
+	require.Equal(t, ops.None, rename(recreated, "small_2"))
+	require.Len(t, c.log, entries)
+	require.Equal(t, ops.None, rename(old.TableID, "small_old"))
+	require.Equal(t, ops.None, rename(recreated, "small"))
+	require.Equal(t, recreated, c.table().TableID)
+	require.Equal(t, old.Folder, c.find(ops.DescribeTableRequest{Name: "small_old"}).Folder)
+	require.Equal(t, ops.ResourceNotFound, c.find(ops.DescribeTableRequest{Name: "small_2"}).Error)
+
+	c.change(&ops.DropTableRequest{TableID: old.TableID})
+	require.Equal(t, ops.ResourceNotFound, rename(old.TableID, "other"))
+	for _, name := range []string{"Small", "a-b", "a.b", "a b"} {
+		require.Error(t, (&ops.AlterTableRequest{Name: name}).Validate(ops.DefaultLimits()), name)
+	}
+}
+
+func TestACommitServesTheRequestsForARewrite(t *testing.T) {
+	c := newTabled(t, "")
+	c.level(ops.TableRewritesLevel)
+	id := c.table().TableID
+	c.change(&ops.ReportTableRequest{TableID: id, IsSplit: true, Text: "total is also in total_2"})
+	for range 2 {
+		require.Equal(t, ops.None, c.change(&ops.AlterTableRequest{TableID: id, Rewrite: true}))
+	}
+	commit := c.request(0, 0, 0)
+	commit.Rewritten = 1
+	require.Equal(t, ops.None, c.change(commit))
+	table := c.table()
+	require.Equal(t, []any{"total is also in total_2", "", int64(2), int64(1)},
+		[]any{table.Split, table.Problem, table.Rewrites, table.Rewritten})
+}

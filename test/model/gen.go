@@ -129,6 +129,9 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	}
 	if m.cfg.FeatureLevel >= tablesLevel && g.one(5) {
 		chosen = pick(g, tableGenerators...)
+		if m.cfg.FeatureLevel >= tableRewritesLevel && g.one(6) {
+			chosen = generator{op: "alter-table", make: (*Gen).alterTable}
+		}
 		plain = true
 	}
 	if m.cfg.FeatureLevel >= replicaListsLevel && g.one(12) {

@@ -56,7 +56,15 @@ func (g *Gen) describeTable(m *Model) any {
 }
 
 func (g *Gen) reportTable(m *Model) any {
-	return reportTable{g.table(m).ID, g.one(2), pick(g, "", "a file is lost")}
+	r := reportTable{ID: g.table(m).ID, IsDamage: g.one(2), Text: pick(g, "", "a file is lost")}
+	r.IsSplit = m.cfg.FeatureLevel >= tableRewritesLevel && g.one(2)
+	return r
+}
+
+// alterTable also picks names that other tables have, or that a new one would get.
+func (g *Gen) alterTable(m *Model) any {
+	name := pick(g, "", "", "renamed", g.table(m).Name, m.freeTableName(g.topicName()), "no-Name")
+	return alterTable{g.table(m).ID, name, g.one(2)}
 }
 
 // about usually returns n, and otherwise a neighbour.
@@ -92,6 +100,9 @@ func (g *Gen) commitTable(m *Model) any {
 	}
 	if g.one(6) {
 		r.DropsBefore = g.clockMs - 5000 + pick[int64](g, -1, 0, 1)
+	}
+	if m.cfg.FeatureLevel >= tableRewritesLevel {
+		r.Rewritten = natural(pick(g, x.Rewritten, x.Rewrites))
 	}
 	if g.one(40) {
 		slices.Reverse(r.Ranges)

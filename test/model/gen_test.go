@@ -149,6 +149,12 @@ func TestGeneratorReachesReplicasAndSourceDefaults(t *testing.T) {
 	reachOutcomes(t, atLevel(replicaListsLevel), []string{"list-topics replicas", "list-topics inherited"})
 }
 
+func TestGeneratorReachesTableRewrites(t *testing.T) {
+	reachOutcomes(t, atLevel(tableRewritesLevel), []string{
+		"alter-table NONE", "alter-table DUPLICATE_RESOURCE", "alter-table RESOURCE_NOT_FOUND", "alter-table error INVALID_REQUEST",
+		"describe-table split", "describe-table rewrites", "describe-table rewritten"})
+}
+
 func TestGeneratorReachesMoves(t *testing.T) {
 	reachOutcomes(t, atLevel(reclaimLevel), []string{"move-batches NONE", "move-batches UNKNOWN_TOPIC_OR_PARTITION",
 		"move-batches OFFSET_OUT_OF_RANGE", "move-batches INVALID_REQUEST", "move-batches error OBJECT_KEY_CONFLICT"})

@@ -267,6 +267,7 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"update-migration":                decoded((*Model).updateMigration),
 	"commit-table":                    decoded((*Model).commitTable),
 	"report-table":                    decoded((*Model).reportTable),
+	"alter-table":                     decoded((*Model).alterTable),
 	"drop-table":                      decoded((*Model).dropTable),
 	"undelete-table":                  decoded((*Model).undeleteTable),
 	"describe-table":                  decoded((*Model).describeTable),

@@ -16,6 +16,9 @@ import (
 // tablesLevel is the feature level that added tables.
 const tablesLevel = 9
 
+// tableRewritesLevel is the feature level that added alter-table.
+const tableRewritesLevel = 10
+
 // tableWaitMs is how long retention and compaction wait for a table.
 const tableWaitMs = 86_400_000
 
@@ -50,6 +53,9 @@ type tableRow struct {
 	PurgeAt     int64             `json:"purge_at,omitempty"`
 	Damage      string            `json:"damage,omitempty"`
 	Problem     string            `json:"problem,omitempty"`
+	Split       string            `json:"split,omitempty"`
+	Rewrites    int64             `json:"rewrites,omitempty"`
+	Rewritten   int64             `json:"rewritten,omitempty"`
 }
 
 type tableTotals struct {

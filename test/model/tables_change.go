@@ -1,6 +1,9 @@
 package model
 
-import "cmp"
+import (
+	"cmp"
+	"regexp"
+)
 
 const staleVersion = "INVALID_UPDATE_VERSION"
 
@@ -18,6 +21,7 @@ type commitTable struct {
 	Ranges      []tableRange `json:"ranges,omitempty"`
 	DropsBefore int64        `json:"drops_before,omitempty"`
 	Rewinds     bool         `json:"rewinds,omitempty"`
+	Rewritten   natural      `json:"rewritten,omitempty"`
 }
 
 type tableRange struct {
@@ -56,6 +60,7 @@ func (m *Model) commitTable(r commitTable) (any, string) {
 	x.Metadata = r.Metadata
 	x.Writer = r.Writer
 	x.Totals = r.Totals
+	x.Rewritten = int64(r.Rewritten)
 	x.CommittedAt = m.now
 	x.mark = cmp.Or(x.mark, x.Version)
 	if r.Rewinds {
@@ -101,6 +106,7 @@ type reportTable struct {
 	ID       topicID `json:"table_id"`
 	IsDamage bool    `json:"is_damage"`
 	Text     string  `json:"text"`
+	IsSplit  bool    `json:"is_split,omitempty"`
 }
 
 func (m *Model) reportTable(r reportTable) (any, string) {
@@ -109,11 +115,41 @@ func (m *Model) reportTable(r reportTable) (any, string) {
 		return tableResult{notFound}, ""
 	}
 	text := &x.Problem
-	if r.IsDamage {
+	switch {
+	case r.IsDamage:
 		text = &x.Damage
+	case r.IsSplit:
+		text = &x.Split
 	}
 	m.changed = *text != r.Text
 	*text = r.Text
+	return tableResult{noError}, ""
+}
+
+type alterTable struct {
+	ID      topicID `json:"table_id"`
+	Name    string  `json:"name,omitempty"`
+	Rewrite bool    `json:"rewrite,omitempty"`
+}
+
+var tableName = regexp.MustCompile(`^[a-z0-9_]{0,200}$`)
+
+func (m *Model) alterTable(r alterTable) (any, string) {
+	x := m.tables[r.ID]
+	switch holder := m.tableNamed(r.Name); {
+	case !tableName.MatchString(r.Name):
+		return nil, invalidRequest
+	case x == nil || x.PurgeAt != 0:
+		return tableResult{notFound}, ""
+	case holder != nil && holder != x:
+		return tableResult{"DUPLICATE_RESOURCE"}, ""
+	}
+	name := cmp.Or(r.Name, x.Name)
+	m.changed = name != x.Name || r.Rewrite
+	x.Name = name
+	if r.Rewrite {
+		x.Rewrites++
+	}
 	return tableResult{noError}, ""
 }
 

@@ -57,6 +57,8 @@ type Auditor interface {
 const (
 	methodNone    = "none"
 	methodSession = "session"
+
+	methodCatalogToken = "catalog_token"
 )
 
 var methodOfKind = map[Kind]string{

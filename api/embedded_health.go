@@ -27,7 +27,7 @@ const (
 // are healthy, so that it leaves service only if its problem is its own, and not one of the whole object store. Reports expire, so
 // those from an earlier term as leader do not count.
 type healthBoard struct {
-	// mu guards the fields up to addresses, which has its own lock. Neither is held while the other is taken.
+	// mu guards the fields before addresses. The others have their own locks. None is held while another is taken.
 	mu      sync.Mutex
 	reports map[reporter]healthReport
 	sweptAt time.Time
@@ -38,7 +38,8 @@ type healthBoard struct {
 	// standbyAt is when a broker last reported that it is withdrawn.
 	standbyAt time.Time
 
-	addresses addressBoard
+	addresses     addressBoard
+	nonConverters nonConverters
 }
 
 // reporter identifies a process. It includes the broker's id, because several brokers without disks may have one name.
@@ -174,6 +175,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 		response.HasSuccessor = false
 	}
 	response.Dial, response.Missed = e.health.addresses.add(r)
+	response.NonConverters = e.health.nonConverters.add(r)
 	return response, nil
 }
 

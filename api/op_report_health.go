@@ -38,6 +38,8 @@ type ReportHealthRequest struct {
 	Rounds      []ProbeRound `json:"rounds,omitzero" default:"[]" doc:"Its recent rounds of the probe, the newest first."`
 	StuckMs     int64        `json:"stuck_ms,omitzero" default:"0" doc:"For how long its transfers of records have not got through intact."`
 	HasAuditLog bool         `json:"has_audit_log,omitzero" default:"false" doc:"It writes an audit log."`
+
+	NoConversion bool `json:"no_conversion,omitzero" default:"false" doc:"Its broker converts no tables."`
 }
 
 // ProbeRound is one run of the probe with which a process tests its path to the object store.
@@ -63,6 +65,8 @@ type ReportHealthResponse struct {
 
 	Dial   []string `json:"dial" doc:"Listeners whose advertised address it should try."`
 	Missed []string `json:"missed" doc:"Listeners at which clients should have reached it, and other brokers reach themselves."`
+
+	NonConverters []string `json:"non_converters,omitzero" doc:"The names of the brokers that convert no tables."`
 }
 
 // The causes of ReportHealthRequest. Only the first two make a broker leave service.

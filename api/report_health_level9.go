@@ -22,6 +22,7 @@ func (r *ReportHealthRequest) atLevel(level uint64) *ReportHealthRequest {
 	old.Rounds = nil
 	old.StuckMs = 0
 	old.HasAuditLog = false
+	old.NoConversion = false
 	old.Uploaded = e.PassesSmall(outlier.MinProbation)
 	old.Unthrottled = old.Uploaded
 	old.UploadedLarge = e.PassesLarge(1, outlier.Limit)

@@ -21,13 +21,15 @@ type listenerKey struct{}
 
 // listenerInfo describes the listener on which a request has arrived.
 type listenerInfo struct {
-	addr  net.Addr
-	owner bool
+	addr        net.Addr
+	owner       bool
+	onlyCatalog bool
 }
 
 func withListener(l net.Listener) context.Context {
 	_, owner := l.(ownerListener)
-	return context.WithValue(context.Background(), listenerKey{}, listenerInfo{l.Addr(), owner})
+	_, onlyCatalog := l.(catalogListener)
+	return context.WithValue(context.Background(), listenerKey{}, listenerInfo{l.Addr(), owner, onlyCatalog})
 }
 
 // listenerOf returns the zero value if the request comes from an embedder's own server, which calls ServeHTTP.
@@ -49,15 +51,18 @@ func (s *Server) logIn(r *http.Request) (*access.Identity, error) {
 		s.embedded.guard.Record(owner, access.AuditEvent{Kind: access.AuditLogin, Outcome: access.AuditOK, Routine: true})
 		return owner, nil
 	}
-	return authenticate(s.embedded.guard, s.peerOf(r), r)
+	guard := s.embedded.guard
+	if token := bearerToken(r); token != "" && s.isForCatalog(r) && !ignoresCredentials(guard, s.peerOf(r)) {
+		return guard.CatalogToken(r.Context(), s.peerOf(r), token)
+	}
+	return authenticate(guard, s.peerOf(r), r)
 }
 
 // authenticate identifies the caller by a password, a token or a client certificate, or as anonymous.
 func authenticate(guard *access.Guard, peer access.Peer, r *http.Request) (*access.Identity, error) {
-	// In a cluster that has never had a user, credentials must be meant for a proxy in front of it, and are ignored. An OAuth token is
-	// the exception, since it needs no stored user.
+	// An OAuth token is never ignored, since it needs no stored user.
 	isOAuth := guard.AcceptsOAuth() && oauth.IsJWT(bearerToken(r))
-	meantForProxy := !isOAuth && guard.Version() == 0 && !guard.Asks(peer)
+	meantForProxy := !isOAuth && ignoresCredentials(guard, peer)
 	if !hasCredentials(r) || meantForProxy {
 		return guard.Unnamed(peer)
 	}
@@ -65,6 +70,11 @@ func authenticate(guard *access.Guard, peer access.Peer, r *http.Request) (*acce
 		return guard.Password(r.Context(), peer, name, password)
 	}
 	return guard.Token(r.Context(), peer, bearerToken(r))
+}
+
+// ignoresCredentials is true in a cluster that has never had a user. Credentials must then be meant for a proxy in front of it.
+func ignoresCredentials(guard *access.Guard, peer access.Peer) bool {
+	return guard.Version() == 0 && !guard.Asks(peer)
 }
 
 // identify is logIn for clients that can retry at another node. If this node is not ready, it may lack a new user, so a failed login

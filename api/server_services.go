@@ -7,19 +7,15 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 )
 
-// CatalogPath is where a node's HTTP listeners serve Iceberg's REST catalog.
-const CatalogPath = "/iceberg"
-
 // routeFor also finds the schema registry and the catalog, which have routes and methods of their own, and the actions of the web UI.
 func (s *Server) routeFor(r *http.Request) (route, bool) {
 	switch {
+	case s.isForCatalog(r):
+		return s.catalogRoute(r), true
+	case listenerOf(r).onlyCatalog:
+		return s.beyondCatalogRoute(r), true
 	case s.config.SchemaRegistry != nil && strings.HasPrefix(r.URL.Path, SchemaRegistryPath+"/"):
 		return s.serviceRoute(r, SchemaRegistryPath, s.config.SchemaRegistry), true
-	case s.config.Catalog != nil && strings.HasPrefix(r.URL.Path, CatalogPath+"/"):
-		if r.Header.Get("Authorization") == "Bearer None" { // this is how PyIceberg says that it has no token
-			r.Header.Del("Authorization")
-		}
-		return s.serviceRoute(r, CatalogPath, s.config.Catalog), true
 	case s.isAction(r):
 		return route{[]string{http.MethodPost}, s.serveAction}, true
 	}

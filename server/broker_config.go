@@ -48,6 +48,8 @@ func (c *BrokerConfig) withKafkaListener() Config {
 		config.KafkaAddr = DefaultKafkaAddr
 	}
 	config.KafkaOptional = false
+	config.Tables.CatalogAddr = "" // only nodes serve the catalog
+	config.Tables.CatalogTLSAddr = ""
 	return config
 }
 

@@ -196,7 +196,7 @@ func (c *Config) SuperPrincipals() (principals []string) {
 
 // allowedHosts is AllowedHosts with the node's own names.
 func (c *Config) allowedHosts() string {
-	return c.AllowedHosts + "," + c.HTTPAddr + "," + c.HTTPAdvertise
+	return c.AllowedHosts + "," + c.HTTPAddr + "," + c.HTTPAdvertise + "," + c.Tables.CatalogAddr
 }
 
 func networkPolicy(insecure bool) access.Policy {

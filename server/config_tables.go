@@ -19,6 +19,11 @@ type Tables struct {
 	StoreURL string
 	// RegistryClientFile is a properties file that names another schema registry than the cluster's, with its login.
 	RegistryClientFile string
+	// CatalogAddr and CatalogTLSAddr are the host:port of a node's listeners that serve only the catalog, without and with TLS.
+	// Config.HTTPInsecure applies to CatalogAddr. A broker without disks ignores both.
+	CatalogAddr, CatalogTLSAddr string
+	// DisableConversion leaves the writing and the maintenance of tables to the other brokers.
+	DisableConversion bool
 }
 
 // tableStoreConfig returns the configuration of Tables.StoreURL. On the service of the object store, it has the same endpoint and

@@ -53,7 +53,7 @@ func (t *TLS) requestsCertificates() bool { return t.clientAuthType() != tls.NoC
 
 // servedTLS has the settings of each client listener that uses TLS.
 func (c *Config) servedTLS() (all []TLS) {
-	if c.HTTPSAddr != "" || c.SchemaRegistry.TLSAddr != "" {
+	if c.HTTPSAddr != "" || c.SchemaRegistry.TLSAddr != "" || c.Tables.CatalogTLSAddr != "" {
 		all = append(all, c.TLS)
 	}
 	kafka, err := c.kafkaListeners()
@@ -175,6 +175,8 @@ func (c *Config) validateTLS() error {
 		return errors.New("tls.cert.file, tls.key.file: set both or neither")
 	case c.SchemaRegistry.TLSAddr != "" && t.CertFile == "":
 		return errors.New("tls.cert.file, tls.key.file: are required with schema.registry.tls.addr")
+	case c.Tables.CatalogTLSAddr != "" && t.CertFile == "":
+		return errors.New("tls.cert.file, tls.key.file: are required with table.catalog.tls.addr")
 	case slices.ContainsFunc(c.servedTLS(), func(t TLS) bool { return t.CertFile == "" }):
 		return errors.New(
 			"tls.cert.file, tls.key.file: are required with https.addr or kafka.tls.listen.addr, or a listener with SSL or SASL_SSL")

@@ -15,7 +15,7 @@ import (
 // Validate checks the configuration without reading a file or opening a socket. Start calls it.
 func (c *Config) Validate() error {
 	return cmp.Or(c.validateNode(), c.validateHTTP(), c.validateWorkers(), c.validateTLS(), c.validateKafka(), c.ValidateObjectStore(),
-		c.validateRestore(), c.validateInitialAccess(), c.validateSchemaRegistry(), c.OAuth.Validate())
+		c.validateRestore(), c.validateInitialAccess(), c.validateSchemaRegistry(), c.validateCatalog(), c.OAuth.Validate())
 }
 
 // Warnings lists settings that are valid but probably not intended. Start logs them.

@@ -35,6 +35,7 @@ func (s *Server) startHTTP() error {
 	if !hostnet.IsSimulated(hostnet.Of(&s.config)) { // simulated time stands still while a goroutine waits for a real socket
 		s.serveOwner(server)
 	}
+	s.serveCatalog(server)
 	s.serveHTTP(server, s.listeners.forHTTP())
 	return nil
 }

@@ -89,6 +89,7 @@ type listeners struct {
 	kafka       []*listener // all are open
 
 	schemas, schemasTLS listener // of the schema registry
+	catalog, catalogTLS listener // of the Iceberg catalog alone
 
 	keys   watchedTLS
 	policy tlsport.Policy
@@ -113,12 +114,12 @@ func (h *host) listen() error {
 		return nil
 	})
 	err = cmp.Or(l.http.open(h, "http.addr", c.HTTPAddr, c.HTTPAdvertise),
-		h.listenForKafka(), l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise), h.listenForSchemas())
+		h.listenForKafka(), l.https.open(h, "https.addr", c.HTTPSAddr, c.HTTPSAdvertise), h.listenForSchemas(), h.listenForCatalog())
 	if err != nil {
 		return err
 	}
 	http, kafka := connectionLimits(c.ServesKafka())
-	shareConnections(http, append(l.forHTTP(), l.forSchemas()...))
+	shareConnections(http, slices.Concat(l.forHTTP(), l.forSchemas(), l.forCatalog()))
 	shareConnections(kafka, l.kafka)
 	return nil
 }
@@ -200,7 +201,9 @@ func (l *listener) open(h *host, key, addr, advertised string) error {
 
 func (l *listeners) forHTTP() []*listener { return onlyOpen(&l.http, &l.https) }
 
-func (l *listeners) all() []*listener { return slices.Concat(l.forHTTP(), l.kafka, l.forSchemas()) }
+func (l *listeners) all() []*listener {
+	return slices.Concat(l.forHTTP(), l.kafka, l.forSchemas(), l.forCatalog())
+}
 
 // advertisedHosts returns those of the listeners whose certificate is in files.
 func (l *listeners) advertisedHosts(files keyfiles.Files) (hosts []string) {

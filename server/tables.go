@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/cpnode/cpnode/access"
@@ -61,7 +62,7 @@ func (h *host) snapshotRetention() time.Duration {
 
 // startConverter runs this broker's share of the tables. It comes after startKafka, so that it stops before the broker that it reads from.
 func (h *host) startConverter(plane tablePlane, name string, clusterID func() string, lineage func() store.Lineage) error {
-	if h.tableStore == nil || len(h.listeners.kafka) == 0 {
+	if h.tableStore == nil || len(h.listeners.kafka) == 0 || h.config.Tables.DisableConversion {
 		return nil
 	}
 	other, err := h.config.Tables.openRegistryClient()
@@ -81,11 +82,26 @@ func (h *host) startConverter(plane tablePlane, name string, clusterID func() st
 	}
 	guard := &tableStoreGuard{nodes: plane, wasHeard: func() bool { return h.health.WasHeard() }}
 	h.onceReady(tables.NewConverter(tables.Config{
-		Plane: plane, Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
+		Plane: convertersOnly{plane, h.health.Converts},
+		Store: *h.tableStore, Broker: name, Dial: h.dialKafka, ClusterID: clusterID, Lineage: lineage, Registry: openRegistry,
 		DefaultMaxLag: h.config.Kafka.TableMaxLag, SnapshotRetention: h.snapshotRetention(), Logger: h.logger, Registerer: h.registry,
 		CheckStore: guard.check, Produced: h.produceRequests,
 	}).Run)
 	return nil
+}
+
+// convertersOnly hides the brokers that have table.conversion.enable=false from a converter, so that no table waits for one of them.
+type convertersOnly struct {
+	tablePlane
+	converts func(broker string) bool
+}
+
+func (p convertersOnly) ListTables(ctx context.Context, r *ops.ListTablesRequest, options ...api.Option) (*ops.ListTablesResponse, error) {
+	listed, err := p.tablePlane.ListTables(ctx, r, options...)
+	if err == nil {
+		listed.Brokers = slices.DeleteFunc(listed.Brokers, func(broker string) bool { return !p.converts(broker) })
+	}
+	return listed, err
 }
 
 func (h *host) produceRequests() (count uint64) {

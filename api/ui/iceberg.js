@@ -1,9 +1,10 @@
 // @ts-check
 // The Iceberg table of a topic.
-/** @import {IcebergTable, TablePartition} from './types.js' */
+/** @import {IcebergColumn, IcebergField, IcebergTable, TablePartition} from './types.js' */
 /** @import {Child} from './dom.js' */
-import { read } from './api.js';
+import { read, request } from './api.js';
 import { h } from './dom.js';
+import { engines } from './engines.js';
 import { Feed } from './feed.js';
 import { about, count, dash, dateAndTime, exact, size, span } from './format.js';
 import { denied, empty, facts, from, prose, section, table, tag } from './parts.js';
@@ -14,6 +15,35 @@ export const tableFeed = topic => new Feed(() => read('describe-table', { topic_
 
 /** It is false too if the node rejects the request, for a missing permission or a low feature level. @param {Feed<IcebergTable>} feed */
 export const hasTable = feed => feed.value?.error === 'NONE';
+
+/** @param {IcebergField['type']} type @returns {string} */
+function typeName(type) {
+  if (typeof type === 'string') return type;
+  if (type.type === 'list') return `list<${typeName(type.element)}>`;
+  if (type.type === 'map') return `map<${typeName(type.key)}, ${typeName(type.value)}>`;
+  return `struct<${type.fields.map(f => `${f.name}: ${typeName(f.type)}`).join(', ')}>`;
+}
+
+/** A field of a struct is named by its path. @param {IcebergField[]} fields @returns {IcebergColumn[]} */
+const flatten = (fields, prefix = '') => fields.flatMap(({ name, type, doc }) => (typeof type !== 'string' && type.type === 'struct'
+  ? flatten(type.fields, `${prefix}${name}.`) : [{ name: prefix + name, type: typeName(type), doc }]));
+
+/**
+ * Loads the table as an engine does. That reads from the bucket, so it is repeated only after a commit.
+ * @param {Feed<IcebergTable>} described @returns {Feed<IcebergColumn[]>}
+ */
+export function columnsFeed(described) {
+  let loaded = { metadata: '', columns: /** @type {IcebergColumn[]} */ ([]) };
+  return new Feed(async () => {
+    const t = described.value;
+    if (t?.metadata && t.metadata !== loaded.metadata) {
+      const { metadata } = JSON.parse((await request('GET', `iceberg/v1/namespaces/kafka/tables/${t.name}`)).text);
+      const schema = metadata.schemas.find((/** @type {any} */ s) => s['schema-id'] === metadata['current-schema-id']);
+      loaded = { metadata: t.metadata, columns: flatten(schema.fields) };
+    }
+    return loaded.columns;
+  }, columns => (columns.length > 0 ? 10_000 : 500));
+}
 
 /** @type {Record<string, string>} */
 const stateNotes = { paused: ' `table.enable=true` resumes it.', waiting: ' It starts when the migration of its topic is finished.' };
@@ -31,6 +61,9 @@ function lag(t, now) {
 const faults = t => [
   t.problem && h('p.caveat', h('b', 'New records do not reach the table: '), t.problem),
   t.damage?.trim().split('\n').map(line => h('p.caveat', h('b', 'Damage: '), line)),
+  t.split?.trim().split('\n').map(line => h('p.caveat', h('b', 'Split column: '), line, '. ',
+    h('code', `cpnode table rewrite kafka.${t.name}`), ' corrects that.')),
+  (t.rewritten ?? 0) < (t.rewrites ?? 0) && h('p.caveat', 'A rewrite of the table is under way.'),
 ];
 
 /** @param {TablePartition[]} partitions */
@@ -63,8 +96,15 @@ const describe = (t, now) => [
   gaps(t.partitions),
 ];
 
-/** @param {Feed<IcebergTable>} feed @param {string} topic @param {number} now by the cluster's clock */
-export function tableTab(feed, topic, now) {
+/** @param {IcebergColumn[]} columns */
+const columnTable = columns => (columns.length === 0 ? empty('Loading…') : table(columns, [
+  ['Column', c => h('code', c.name), 'breaks'], ['Type', c => c.type, 'breaks'], ['Note', c => c.doc || dash, 'wide.breaks'],
+]));
+
+/** @param {Feed<IcebergTable>} feed @param {Feed<IcebergColumn[]>} columns @param {string} topic @param {number} now by the cluster's clock */
+export function tableTab(feed, columns, topic, now) {
   if (feed.error?.status === 403) return denied(feed.error, `--allow describe --topic ${topic}`);
-  return from(feed, t => (hasTable(feed) ? describe(t, now) : empty(prose('This topic has no table. `table.enable=true` creates one.'))));
+  return from(feed, t => (hasTable(feed)
+    ? [describe(t, now), t.version > 0 && [section('Columns', false, from(columns, columnTable, `--allow read --topic ${topic}`)), engines(t.name)]]
+    : empty(prose('This topic has no table. `table.enable=true` creates one.'))));
 }

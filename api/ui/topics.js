@@ -13,7 +13,7 @@ import { alterTopic, createTopic, deleteTopic, produce } from './forms.js';
 import { groupTable } from './groups.js';
 import { thisNode } from './health.js';
 import { historyFeed, historySection } from './history.js';
-import { hasTable, tableFeed, tableTab } from './iceberg.js';
+import { columnsFeed, hasTable, tableFeed, tableTab } from './iceberg.js';
 import { denied, empty, facts, from, heading, link, name, prose, search, section, share, to } from './parts.js';
 import { RecordsPanel } from './records.js';
 import { sortable } from './sorting.js';
@@ -136,7 +136,7 @@ function tabBar(topic, current, withTable) {
 /** @param {URLSearchParams} query @returns {View} */
 export function topicView(query) {
   const topic = query.get('name') ?? '', survey = surveyFeed({ limit: listRows, topic }, 'groups');
-  const history = historyFeed({ topic }), configs = configFeed({ topic }), table = tableFeed(topic);
+  const history = historyFeed({ topic }), configs = configFeed({ topic }), table = tableFeed(topic), columns = columnsFeed(table);
   const tab = Object.keys(tabs).find(t => t === query.get('tab')) ?? 'records', records = new RecordsPanel(query);
   /** @type {Feed<Described>} The answer has all partitions, so a topic with thousands is asked less often. */
   const described = new Feed(() => read('describe-topic', { topic_name: topic }), t => 2000 + 3 * t.logs.length);
@@ -145,7 +145,7 @@ export function topicView(query) {
     const now = survey.value?.now_ms ?? Date.now();
     if (tab === 'partitions') return [compaction(t, now), partitions(t, Number(query.get('from')) || 0, now)];
     if (tab === 'charts') return historySection(history, charts);
-    if (tab === 'table') return tableTab(table, topic, now);
+    if (tab === 'table') return tableTab(table, columns, topic, now);
     if (tab !== 'groups') return tab === 'config' ? settings(t, configs) : records.draw(t.partitions);
     return section('Consumer groups', 'Lag is across all topics of each group', surveyed(survey, o => groupTable(o, 'No group consumes this topic.', true)));
   };
@@ -159,6 +159,6 @@ export function topicView(query) {
   return {
     title: `Topic ${topic}`, draw, handle: event => records.handle(event), changed: () => records.reload(),
     forms: { produce: () => (nextRecord ??= produce(topic)), alter: () => alterTopic(/** @type {Described} */ (described.value)), delete: () => deleteTopic(topic) },
-    get feeds() { return [described, survey, table, ...{ records: [records.listing.feed], charts: [history], config: [configs] }[tab] ?? []]; },
+    get feeds() { return [described, survey, table, ...{ records: [records.listing.feed], charts: [history], table: [columns], config: [configs] }[tab] ?? []]; },
   };
 }

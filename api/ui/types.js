@@ -36,7 +36,10 @@
  *   gap_to: number}} TablePartition
  * @typedef {{error: string, name: string, state: string, version: number, location: string, committed_at: number, writer: string,
  *   totals: {rows: number, files: number, bytes: number, undecoded: number}, problem?: string, damage?: string,
- *   partitions: TablePartition[]}} IcebergTable
+ *   metadata: string, split?: string, rewrites?: number, rewritten?: number, partitions: TablePartition[]}} IcebergTable
+ * @typedef {{name: string, doc?: string, type: string | {type: 'struct', fields: IcebergField[]} |
+ *   {type: 'list', element: IcebergField['type']} | {type: 'map', key: IcebergField['type'], value: IcebergField['type']}}} IcebergField
+ * @typedef {{name: string, type: string, doc?: string}} IcebergColumn
  * @typedef {{topic_id: string, topic_name: string, partitions: number, deleted_at: number, purge_at?: number}} ListedTopic
  *
  * @typedef {{name: string, role: string, credentials: {mechanism: string}[], tokens: {token_id: string, expires_at: number}[]}} User

@@ -391,6 +391,8 @@ await tell({
     asShop('topic alter page-views --config table.enable=true --config table.max.lag.ms=1000');
     await tab('Table');
     await sees('.pairs', /Namekafka.page_viewsStateactiveRows3Undecoded rows1;.*Data files1Size[\d.]+ KiBLagnone/);
+    await sees('tr', /^_kafka.offsetlong/);
+    await sees('.engine', /CLIENT_ID 'ada', CLIENT_SECRET '<password>'/);
 
     asShop('topic alter page-views --config table.enable=false');
     asShop('topic produce page-views', 'missed\nmissed too\nwaiting\n');
@@ -400,6 +402,8 @@ await tell({
     await sees('.pairs', /Statepaused.*Lag1 offset, of which the oldest has waited \d+ s/);
     await sees('tbody', /^023 to 4$/);
     await sees('.caveat', /^Damage: .*parquet is missing/);
+    await callAsShop('report-table', { table_id, is_split: true, text: 'total is also in total_2' });
+    await sees('.caveat', /^Split column: total is also in total_2. cpnode table rewrite kafka.page_views/);
     await picture('table');
     await go('Bucket');
     await sees('tr', /Tables at their current size[\d.]+ KiB/);

@@ -17,6 +17,9 @@ var brokerKeyNames = []string{
 }
 
 func (k Key) ofBroker() bool {
+	if strings.HasPrefix(k.Name, "table.catalog.") { // only nodes serve the catalog
+		return false
+	}
 	same := func(other Key) bool { return other.Name == k.Name }
 	return slices.Contains(brokerKeyNames, k.Name) ||
 		slices.ContainsFunc(slices.Concat(kafkaKeys, consumerGroupKeys, shareGroupKeys), same) ||
@@ -43,7 +46,7 @@ func OnlyOfNodes(flag string) bool {
 func brokerReference() string {
 	return "\n## Brokers without disks\n\n" +
 		"[`cpnode broker`](scaling.md) takes the keys of the tables Kafka, Groups of the consumer protocol, Share groups,\n" +
-		"TLS for clients, OAuth, Object store and Schema registry, and `" +
+		"TLS for clients, OAuth, Object store and Schema registry, those of tables except `table.catalog.*`, and `" +
 		strings.Join(brokerKeyNames, "`, `") + "`.\n" +
 		"It ignores the other keys in a file or the environment, so it can share them with the nodes, and rejects them as flags.\n" +
 		"`http.addr` defaults to a free loopback port. Without a Kafka listener it uses `" +

@@ -39,6 +39,7 @@ func createTopic(ctx context.Context, s *session, in *newTopic) (*plan, error) {
 	p := &plan{}
 	p.Warnings = append(topicadmin.NameInTrashWarnings(ctx, s.plane, in.Name), topicadmin.InertWarnings(topic.Config)...)
 	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, in.Name, nil, topic.Config)...)
+	p.Warnings = append(p.Warnings, topicadmin.TableNameWarnings(ctx, s.plane, in.Name, topic.Config)...)
 	p.facts = []any{p.Warnings}
 	p.apply = func(ctx context.Context) (string, error) {
 		_, err := topicadmin.Create(ctx, s.plane, topic)
@@ -102,6 +103,7 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	tableLoss := topicadmin.TableLoss(t, config)
 	p := &plan{Preview: Preview{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}}
 	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, t.TopicName, t.Config, config)...)
+	p.Warnings = append(p.Warnings, topicadmin.TableNameWarnings(ctx, s.plane, t.TopicName, config)...)
 	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" "+tableLoss+" Change topic "+t.TopicName+"?"), " ")
 	p.Destructive = lost > 0 || compactionLoss != "" || tableLoss != ""
 	// Records age while the user reads the question, so only another order of magnitude asks again.
@@ -159,8 +161,11 @@ func deleteTopic(ctx context.Context, s *session, in *topicDeletion) (*plan, err
 		return nil, err
 	}
 	magnitude := bits.Len64(uint64(topicadmin.ByteSize(t))) // a topic in use grows all the time, but seldom doubles
-	p := &plan{facts: []any{t.TopicID, t.Partitions, magnitude, strings.HasSuffix(outlook, topicadmin.Final)}}
-	p.Question, p.Warnings, p.Destructive = topicadmin.DeleteQuestion(t)+" "+outlook, topicadmin.SchemasWarnings(t.TopicName), true
+	tableWarnings, table := topicadmin.TableStaysWarnings(ctx, s.plane, &t.TopicInfo)
+	p := &plan{facts: []any{t.TopicID, table, t.Partitions, magnitude, strings.HasSuffix(outlook, topicadmin.Final)}}
+	p.Question = topicadmin.DeleteQuestion(t) + " " + outlook
+	p.Warnings = append(topicadmin.SchemasWarnings(t.TopicName), tableWarnings...)
+	p.Destructive = true
 	p.apply = func(ctx context.Context) (string, error) {
 		deleted, err := topicadmin.Delete(ctx, s.plane, t.TopicID, in.Permanent)
 		if err != nil || deleted.PurgeAt == 0 {

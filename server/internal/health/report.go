@@ -56,6 +56,7 @@ func (w *Watcher) report(ctx context.Context, e *examination) *outlier.Verdict {
 		last.verdict = outlier.Verdict{}
 		return nil
 	}
+	w.nonConverters.Store(&r.NonConverters)
 	w.wasHeard.Store(true)
 	w.checkAddresses(ctx, r)
 	last.verdict = outlier.Verdict{
@@ -79,7 +80,7 @@ func (w *Watcher) shownProblem(e *examination) problem {
 
 func (w *Watcher) newReport(e *examination, shown problem) *api.ReportHealthRequest {
 	r := &api.ReportHealthRequest{
-		Version: 1, Name: w.Name, IsNode: w.Node != nil, Listeners: []string{},
+		Version: 1, Name: w.Name, IsNode: w.Node != nil, Listeners: []string{}, NoConversion: w.NoConversion,
 		Cause: shown.cause, Detail: shown.detail, Withdrawn: w.standing.State.IsOut(), HandsOver: e.handsOver,
 		Rounds: e.Rounds, StuckMs: e.Stuck.Milliseconds(),
 		OAuthSettings: w.OAuthSettings, TableStore: w.TableStore, HasAuditLog: w.AuditDropped != nil, AuditDropped: w.recentAuditDrops(),

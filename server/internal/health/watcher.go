@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -70,9 +71,10 @@ type Config struct {
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 
-	// OAuthSettings and TableStore are as in api.ReportHealthRequest.
+	// OAuthSettings, TableStore and NoConversion are as in api.ReportHealthRequest.
 	OAuthSettings []string
 	TableStore    string
+	NoConversion  bool
 	// AuditDropped counts the dropped events since the start. It is nil without an audit log.
 	AuditDropped func() int64
 	// RejectedCertificate, unless nil, returns what api.ReportHealthRequest has under that name.
@@ -82,10 +84,11 @@ type Config struct {
 // Watcher watches one process. Only Withdrawn, HasStandby and WasHeard may be called concurrently with Run.
 type Watcher struct {
 	Config
-	metrics    metrics
-	withdrawn  atomic.Pointer[problem] // why the broker is out; nil while it is not
-	hasStandby atomic.Bool
-	wasHeard   atomic.Bool
+	metrics       metrics
+	withdrawn     atomic.Pointer[problem] // why the broker is out; nil while it is not
+	hasStandby    atomic.Bool
+	wasHeard      atomic.Bool
+	nonConverters atomic.Pointer[[]string] // nil until the leader has responded
 
 	addresses []*addressCheck
 	dialing   sync.WaitGroup
@@ -125,6 +128,12 @@ func (w *Watcher) HasStandby() bool { return w.hasStandby.Load() }
 
 // WasHeard reports whether a leader has taken a report of this process.
 func (w *Watcher) WasHeard() bool { return w.wasHeard.Load() }
+
+// Converts reports whether a broker takes its share of the tables, as far as the leader has last said.
+func (w *Watcher) Converts(broker string) bool {
+	names := w.nonConverters.Load()
+	return names == nil || !slices.Contains(*names, broker)
+}
 
 // Run watches until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {

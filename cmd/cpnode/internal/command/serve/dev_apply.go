@@ -74,5 +74,7 @@ func withoutListeners(c server.Config) server.Config {
 	c.TLS = server.TLS{}
 	c.SchemaRegistry.Addr = ""
 	c.SchemaRegistry.TLSAddr = ""
+	c.Tables.CatalogAddr = ""
+	c.Tables.CatalogTLSAddr = ""
 	return c
 }

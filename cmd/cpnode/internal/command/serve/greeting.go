@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/release"
@@ -25,6 +26,7 @@ func logAddresses(_ io.Writer, c config.Config, s *server.Server) (ready func())
 		"kafka", a.Kafka.Listen, "data", c.Node.DataDir, "https", listenerURL("https", a.HTTPS), "kafka_tls", a.KafkaTLS.Advertised)
 	logNamedListeners(c.Logger, s.KafkaListeners())
 	logSchemaRegistry(c.Logger, s.SchemaRegistryAddresses())
+	logCatalog(c.Logger, s)
 	return func() { c.Logger.Info("ready") }
 }
 
@@ -40,6 +42,13 @@ func logNamedListeners(logger *slog.Logger, all []server.KafkaListener) {
 func logSchemaRegistry(logger *slog.Logger, a server.SchemaRegistryAddresses) {
 	for _, url := range schemaRegistryURLs(a) {
 		logger.Info("schema registry", "url", url)
+	}
+}
+
+func logCatalog(logger *slog.Logger, s *server.Server) {
+	plain, secure := s.CatalogAddresses()
+	for url := range strings.FieldsSeq(listenerURL("http", plain) + " " + listenerURL("https", secure)) {
+		logger.Info("table catalog", "url", url+api.CatalogPath)
 	}
 }
 

@@ -1,0 +1,96 @@
+package topicadmin
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/internal/words"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// maxTableName is the length at which the control plane cuts a topic's name, before it adds a suffix.
+	maxTableName = 200
+	// maxSuffixesTried bounds the search for the name that a table will get.
+	maxSuffixesTried = 20
+)
+
+var tableSuffix = regexp.MustCompile(`^_[0-9]+$`)
+
+// plainTableName is the name that the control plane gives a topic's table if it is free.
+func plainTableName(topic string) string {
+	name := strings.NewReplacer(".", "_", "-", "_").Replace(strings.ToLower(topic))
+	return name[:min(len(name), maxTableName)]
+}
+
+// findTable returns nil if there is no such table, or it cannot be described.
+func findTable(ctx context.Context, plane Plane, r *ops.DescribeTableRequest) (*ops.DescribeTableResponse, error) {
+	t, err := plane.DescribeTable(ctx, r)
+	if err != nil || t.Error != ops.None {
+		return nil, err
+	}
+	return t, nil
+}
+
+// TableNameWarnings says if a config that enables a topic's table leaves it with a suffix, because another table has the name. It may
+// be called before or after the change. Only afterwards does it notice another table that the user may not describe.
+func TableNameWarnings(ctx context.Context, plane Plane, topic string, config map[string]string) []string {
+	if !topicconfig.TableEnable.Of(config) {
+		return nil
+	}
+	plain := plainTableName(topic)
+	own, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic})
+	if own != nil && !tableSuffix.MatchString(strings.TrimPrefix(own.Name, plain)) {
+		return nil
+	}
+	other, err := findTable(ctx, plane, &ops.DescribeTableRequest{Name: plain})
+	isHidden := own != nil && ops.HasCode(err, ops.Unauthorized)
+	if other == nil && !isHidden {
+		return nil
+	}
+	var name string
+	if own != nil {
+		name = own.Name
+	} else {
+		name = freeTableName(ctx, plane, plain)
+	}
+	return []string{fmt.Sprintf("topic %[1]s gets the table kafka.%[3]s, because an older table is named kafka.%[2]s, "+
+		"and queries of that name read the older one; to give the name to the new table, run "+
+		"`cpnode table rename kafka.%[2]s %.196[2]s_old` and then `cpnode table rename kafka.%[3]s %[2]s`", topic, plain, name)}
+}
+
+func freeTableName(ctx context.Context, plane Plane, plain string) string {
+	for suffix := 2; suffix < maxSuffixesTried; suffix++ {
+		name := fmt.Sprint(plain, "_", suffix)
+		if t, _ := findTable(ctx, plane, &ops.DescribeTableRequest{Name: name}); t == nil {
+			return name
+		}
+	}
+	return plain + "_N"
+}
+
+// TableStaysWarnings say what the deletion of a topic means for its table. They also return the table's id, which is zero without one.
+func TableStaysWarnings(ctx context.Context, plane Plane, topic *ops.TopicInfo) (warnings []string, _ store.TableID) {
+	t, _ := findTable(ctx, plane, &ops.DescribeTableRequest{TopicName: topic.TopicName})
+	if t == nil || t.TopicID != topic.TopicID {
+		return nil, store.TableID{}
+	}
+	warnings = append(warnings, fmt.Sprintf("the table kafka.%s stays, with its rows; `cpnode table drop %[1]s` deletes it", t.Name))
+	if ms := topicconfig.TableRetentionMs.Of(t.Config); ms >= 0 {
+		warnings = append(warnings,
+			fmt.Sprintf("table.retention.ms=%d goes on dropping its days, and cannot be changed without the topic", ms))
+	}
+	var lacking int64
+	for _, p := range t.Partitions {
+		lacking += p.EndOffset - p.Offset
+	}
+	if lacking > 0 {
+		warnings = append(warnings,
+			fmt.Sprintf("the table lacks the last %s of the topic, and will not get them", words.Counted(lacking, "offset")))
+	}
+	return warnings, t.TableID
+}

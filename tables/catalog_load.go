@@ -1,0 +1,84 @@
+package tables
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/cpnode/cpnode/access"
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// maxLoads bounds the metadata files that are read at a time.
+const maxLoads = 32
+
+// loadAction is the name of a load in the audit log.
+const loadAction = "load-table"
+
+// find returns the table of a request. One that the caller may not describe does not exist for them, but the audit log has the
+// denial of that action.
+func (c *Catalog) find(r *http.Request, caller *access.Identity, action string) (*ops.TableInfo, error) {
+	name := strings.ToLower(r.PathValue("table"))
+	missing := &catalogError{http.StatusNotFound, "NoSuchTableException", fmt.Sprintf("there is no table %s.%.200s", Namespace, name)}
+	if c.plane.FeatureLevel() < ops.TablesLevel || ops.CheckTopicName(name) != nil {
+		return nil, missing
+	}
+	request := &ops.DescribeTableRequest{Name: name}
+	t, err := c.plane.DescribeTable(r.Context(), request)
+	if err != nil { // queries go on without a leader
+		t, err = c.plane.DescribeTable(r.Context(), request, api.Stale())
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case t.Error != ops.None || c.authorize(caller, access.Describe, &t.TableInfo, action) != nil:
+		return nil, missing
+	case t.Version == 0:
+		missing.message += " yet: cpnode table describe says what it waits for"
+		return nil, missing
+	}
+	return &t.TableInfo, nil
+}
+
+// authorize checks a permission on the topic of a table. The denial names the table too, whose name may differ from the topic's.
+func (c *Catalog) authorize(caller *access.Identity, operation access.Operation, t *ops.TableInfo, action string) error {
+	return c.guard.AuthorizeRequest(caller, operation.Topic(t.TopicName), fmt.Sprintf("%s %q", action, t.Name))
+}
+
+func (c *Catalog) tableExists(r *http.Request, caller *access.Identity) (any, error) {
+	return c.find(r, caller, "table-exists")
+}
+
+// loadedTable is the catalog's response for a table.
+type loadedTable struct {
+	Location string            `json:"metadata-location"`
+	Metadata json.RawMessage   `json:"metadata"`
+	Config   map[string]string `json:"config"`
+}
+
+func (c *Catalog) loadTable(r *http.Request, caller *access.Identity) (any, error) {
+	t, err := c.find(r, caller, loadAction)
+	if err == nil {
+		err = c.authorize(caller, access.Read, t, loadAction)
+	}
+	if err == nil {
+		err = c.loads.Acquire(r.Context(), 1)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer c.loads.Release(1)
+	folder := c.store.folderOf(t)
+	metadata, _, err := folder.ReadMetadata(r.Context(), t.Metadata)
+	if err != nil {
+		return nil, explainLoad(folder, t, err)
+	}
+	c.guard.Record(caller, access.AuditEvent{
+		Kind: access.AuditRead, Action: loadAction, Resource: fmt.Sprintf("TABLE %q, %s %q", t.Name, ops.ResourceTopic, t.TopicName),
+		Details: fmt.Sprintf("table %s, version %d", t.TableID, t.Version), Outcome: access.AuditOK, Routine: true,
+	})
+	content, err := metadata.Encode()
+	return &loadedTable{t.Location + "/" + t.Metadata, content, map[string]string{}}, err
+}

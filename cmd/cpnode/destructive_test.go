@@ -71,6 +71,7 @@ var destructiveCases = map[string]destructiveCase{
 	"topic delete":         {"orders", "--now=false --now", "''", true, false},
 	"topic delete-records": {"orders --before 0=1", "--before 1=0,0=-1", "orders", true, false},
 	"table drop":           {"orders", twoProfiles, "''", true, false},
+	"table rewrite":        {"orders", twoProfiles, "''", true, false},
 	"txn abort":            {"billing-1", twoProfiles, "''", false, false},
 	"user delete":          {"shop", twoProfiles, "''", true, false},
 	"user password":        {"shop", twoProfiles, "''", false, false},
@@ -86,7 +87,8 @@ var harmlessCommands = []string{
 	"migrate verify", "profile list", "profile use", "purge status", "quota list", "replay", "schema check", "schema get",
 	"schema list", "schema register", "serve", "store check", "switch begin", "switch status", "switch watch", "token create",
 	"token list", "topic consume", "topic create", "topic describe", "topic list", "topic produce", "topic undelete",
-	"table describe", "table list", "table undelete", "txn describe", "txn list", "user add", "user list", "version", "worker run",
+	"table describe", "table list", "table rename", "table undelete",
+	"txn describe", "txn list", "user add", "user list", "version", "worker run",
 	"kubernetes await", "kubernetes certificate", "kubernetes check", "kubernetes operate", "kubernetes prepare", "kubernetes zone",
 }
 

@@ -2,12 +2,14 @@ package main
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/certs"
 )
 
 func TestCommandsSayWhatATableWillNotGet(t *testing.T) {
@@ -26,10 +28,102 @@ func TestCommandsSayWhatATableWillNotGet(t *testing.T) {
 	at := " --endpoints http://" + s.Addresses().HTTP.Advertised
 	runSteps(t, []step{
 		{exitOK, "", "topic delete-records orders --before 0=3 --yes" + at, "the table kafka.orders lacks 3 offsets of those"},
-		{exitOK, "", "topic delete-records orders --before 0=-1 --yes" + at, "lacks 7 offsets"},
+		{exitOK, "", "topic delete-records orders --before 0=-1 --yes" + at, "(?s)kafka.orders keeps its rows.*lacks 7 offsets"},
 		{exitOK, "", "topic delete orders --yes" + at, "goes on dropping its days"},
 		{exitFailed, "", "table describe orders" + at, "(?s)retention days older than .* gets none while it is detached"},
-		{exitOK, "", "topic create orders --config table.enable=true" + at, ""},
+		{exitOK, "", "topic create orders --config table.enable=true" + at, "gets the table kafka.orders_2, because"},
 		{exitFailed, "", "table describe orders" + at, "for kafka.orders of topic .* for kafka.orders_2 of topic"},
+		{exitFailed, "", "table rename kafka.orders_2 orders" + at, "another table is named orders"},
+		{exitUsage, "", "table rename kafka.orders Old-orders" + at, "only lower-case letters"},
+		{exitOK, "", "table rename kafka.orders orders_old" + at, "is now kafka.orders_old"},
+		{exitOK, "", "table rename kafka.orders_2 orders" + at, "is now kafka.orders;"},
+		{exitOK, "", "topic alter orders --config table.enable=true" + at, "^topic orders was updated"},
+		{exitOK, "topics: [{name: Orders, config: {table.enable: true}}]", "apply -f - --dry-run" + at, "gets the table kafka.orders_2"},
+		{
+			exitOK, "topics: [{name: a.b, config: {table.enable: true}}, {name: a-b, config: {table.enable: true}}]", "apply -f -" + at,
+			"topic a-b gets the table kafka.a_b_2",
+		},
 	})
+}
+
+// startWithCommittedTable starts a node without a broker, whose table orders has its first commit.
+func startWithCommittedTable(t *testing.T, c server.Config) (*server.Server, *ops.DescribeTableResponse) {
+	withBroker := c
+	withBroker.KafkaAddr = "127.0.0.1:0"
+	s, err := server.Start(t.Context(), withBroker)
+	require.NoError(t, err)
+	require.NoError(t, s.WaitReady(t.Context()))
+	mustRun(t, "topic", "create", "orders", "--config", "table.enable=true", "--endpoints=http://"+s.Addresses().HTTP.Advertised)
+	table := awaitTable(t, s, func(table *ops.DescribeTableResponse) bool { return table.Version > 0 })
+	require.NoError(t, s.Close())
+	s, err = server.Start(t.Context(), c)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, s.Close()) })
+	require.NoError(t, s.WaitReady(t.Context()))
+	return s, table
+}
+
+func awaitTable(t *testing.T, s *server.Server, done func(*ops.DescribeTableResponse) bool) (table *ops.DescribeTableResponse) {
+	require.Eventually(t, func() bool {
+		var err error
+		table, err = s.Plane().DescribeTable(t.Context(), &ops.DescribeTableRequest{Name: "orders"})
+		return err == nil && done(table)
+	}, time.Minute, 10*time.Millisecond)
+	return table
+}
+
+// The test makes the broker's requests itself, so that the commands see each stage.
+func TestRewritingATable(t *testing.T) {
+	t.Parallel()
+	s, table := startWithCommittedTable(t, tableNodeConfig(t, t.TempDir()))
+	report := func(r ops.ReportTableRequest) {
+		r.TableID = table.TableID
+		_, err := s.Plane().ReportTable(t.Context(), &r)
+		require.NoError(t, err)
+	}
+	report(ops.ReportTableRequest{IsSplit: true, Text: "total is also in total_2\nid is also in id_2\n"})
+	at := " --endpoints http://" + s.Addresses().HTTP.Advertised
+	runSteps(t, []step{
+		{exitOK, "", "table describe orders" + at, "\nwarning +total is .*; `cpnode table rewrite kafka.orders`.*\nwarning +id "},
+		{exitFailed, "n\n", "table rewrite orders" + at, "(?s)total_2.*types of columns may change.*0 rows in 0 files.*aborted"},
+		{exitOK, "", "table rewrite orders --yes --no-wait" + at, "is being rewritten"},
+		{exitOK, "", "table describe orders" + at, "rewrite +under way"},
+		{exitOK, "", "table list" + at, "active, split columns, rewriting"},
+	})
+
+	report(ops.ReportTableRequest{Text: "the bucket is full"})
+	waited := make(chan string, 1)
+	go func() {
+		defer close(waited)
+		waited <- typing(t, exitOK, "", "table rewrite orders --yes"+at)
+	}()
+	table = awaitTable(t, s, func(table *ops.DescribeTableResponse) bool { return table.Rewrites == 2 })
+	for rewritten := range int64(3) {
+		_, err := s.Plane().CommitTable(t.Context(), &ops.CommitTableRequest{
+			TableID: table.TableID, Version: table.Version + rewritten, Location: table.Location, Metadata: table.Metadata,
+			Rewritten: rewritten, Totals: store.TableTotals{Rows: rewritten},
+		})
+		require.NoError(t, err)
+	}
+	require.Contains(t, <-waited, "table kafka.orders rewritten: 2 rows")
+}
+
+func TestTheLinesForEnginesHaveTheCAAndTheUserButNoSecret(t *testing.T) {
+	t.Parallel()
+	c := tableNodeConfig(t, t.TempDir())
+	files := certs.New(t).Issue(t.TempDir())
+	c.HTTPSAddr = "127.0.0.1:0"
+	c.TLS = server.TLS{CertFile: files.CertFile, KeyFile: files.KeyFile}
+	s, _ := startWithCommittedTable(t, c)
+	const password = "a-long-password-of-ada"
+	owner := " --data-dir " + c.Node.DataDir
+	typing(t, exitOK, "{users: [{name: ada, role: admin, password_file: "+certs.SecretFile(t, password)+"}], require_login: true}",
+		"apply -f - --yes"+owner)
+	url := "https://" + s.Addresses().HTTPS.Advertised
+	described := typing(t, exitOK, "", "table describe orders --endpoints "+url+" --ca-file "+files.CAFile+
+		" --user ada --password-file "+certs.SecretFile(t, password))
+	require.NotContains(t, described, password)
+	require.Contains(t, described, "SET ca_cert_file = '"+files.CAFile+"'")
+	require.Contains(t, described, `uri="`+url+`/iceberg", credential="ada:<password>", ssl={"cabundle": "`+files.CAFile+`"}`)
+	require.Contains(t, typing(t, exitOK, "", "table describe orders"+owner), `uri="`+url+`/iceberg", credential="<user>:<password>"`)
 }

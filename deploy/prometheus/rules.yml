@@ -539,3 +539,12 @@ groups:
           action: >-
             "cpnode table describe" names them, and queries that need them fail. Restore them from a copy of the bucket, and check its
             lifecycle rules. "cpnode worker run table-sweeper" then checks the tables again.
+
+      - alert: CpnodeTableSplit
+        expr: max by (job) (cpnode_tables_split) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a field of an Iceberg table has its values in several columns"
+          action: >-
+            A schema has changed a field's type, so queries of its first column miss the newer rows. "cpnode table list" shows the table,
+            and "cpnode table describe" names the columns. "cpnode table rewrite" joins them.

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/permission"
 	"github.com/cpnode/cpnode/internal/topicadmin"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/internal/topicname"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -133,6 +134,10 @@ func (p *plan) pruneTopic(ctx context.Context, t ops.TopicInfo) error {
 	outlook, err := topicadmin.DeletionOutlook(ctx, p.Client, t.TopicID, false)
 	if err != nil {
 		return err
+	}
+	if _, isSet := t.Config[topicconfig.TableEnable.Name]; isSet {
+		warnings, _ := topicadmin.TableStaysWarnings(ctx, p.Client, &t)
+		output.WarnOfEach(p.Cmd, warnings)
 	}
 	p.add(actionDelete, "topic", t.TopicName, []string{outlook}, func() error { return topicadmin.Prune(ctx, p.Client, t.TopicID) })
 	return nil

@@ -113,8 +113,13 @@ func (p *plan) planAlter(ctx context.Context, want declaration.Topic, have *ops.
 
 func (p *plan) addTopic(ctx context.Context, action string, topic ops.CreateTopic, details []string) {
 	output.WarnOfEach(p.Cmd, topicadmin.InertWarnings(topic.Config))
+	foreseen := topicadmin.TableNameWarnings(ctx, p.Client, topic.TopicName, topic.Config)
+	output.WarnOfEach(p.Cmd, foreseen)
 	p.add(action, "topic", topic.TopicName, details, func() error {
 		_, err := topicadmin.Create(ctx, p.Client, topic)
+		if err == nil && len(foreseen) == 0 { // an earlier change of this plan may have taken the name
+			output.WarnOfEach(p.Cmd, topicadmin.TableNameWarnings(ctx, p.Client, topic.TopicName, topic.Config))
+		}
 		return err
 	})
 }

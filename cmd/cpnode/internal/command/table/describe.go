@@ -9,12 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/safetext"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables"
@@ -48,7 +46,8 @@ do not reach it, or if one of its files is lost or damaged.`,
 		return cli.Verdict(described.Problem == "" && t.Damage == "" && !staysEmpty, s.Print(described, func(p *output.Printer) {
 			printTable(p, described)
 			if isListed {
-				printQueries(p, t.Name, safetext.WithoutCredentials(s.Flags.Endpoints[0]))
+				p.Line("")
+				accessOf(ctx, s).print(p, t.Name)
 			}
 		}))
 	})
@@ -107,12 +106,22 @@ func printTable(p *output.Printer, t *describedTable) {
 	for line := range strings.Lines(t.Damage) {
 		p.Linef("damage    %s", strings.TrimSpace(line))
 	}
+	printSplit(p, &t.TableInfo)
 	if len(t.Columns) > 0 {
 		p.Line("")
 		for _, c := range t.Columns {
 			p.Row(c.Name, c.Type, cmp.Or(c.Doc, "-"))
 		}
 		p.Table("COLUMN", "TYPE", "NOTE")
+	}
+}
+
+func printSplit(p *output.Printer, t *ops.TableInfo) {
+	for line := range strings.Lines(t.Split) {
+		p.Linef("warning   %s; `%s table rewrite %s` corrects that", strings.TrimSpace(line), cli.Program, topicinfo.TableName(t))
+	}
+	if isRewriting(t) {
+		p.Line("rewrite   under way")
 	}
 }
 
@@ -140,23 +149,4 @@ func printGaps(p *output.Printer, partitions []ops.TablePartition) {
 	if gaps > shown {
 		p.Linef("gap       %s more; -o json lists them", output.Counted(gaps-shown, "partition"))
 	}
-}
-
-func printQueries(p *output.Printer, table, endpoint string) {
-	catalog := strings.TrimSuffix(endpoint, "/") + api.CatalogPath
-	quoted := table
-	if table[0] >= '0' && table[0] <= '9' {
-		quoted = `"` + table + `"`
-	}
-	p.Line("")
-	p.Line("DuckDB:")
-	p.Linef("  ATTACH '' AS cpnode (TYPE iceberg, ENDPOINT '%s', AUTHORIZATION_TYPE 'none');", catalog)
-	p.Linef("  SELECT * FROM cpnode.%s.%s LIMIT 10;", tables.Namespace, quoted)
-	p.Line("Spark, with iceberg-spark-runtime:")
-	p.Line("  --conf spark.sql.catalog.cpnode=org.apache.iceberg.spark.SparkCatalog")
-	p.Linef("  --conf spark.sql.catalog.cpnode.type=rest --conf spark.sql.catalog.cpnode.uri=%s", catalog)
-	p.Line("PyIceberg:")
-	p.Linef(`  pyiceberg.catalog.load_catalog("cpnode", uri="%s").load_table("%s.%s").scan(limit=10).to_arrow()`,
-		catalog, tables.Namespace, table)
-	p.Line("Engines read the files with their own credentials. If the cluster requires a login, give them a token too.")
 }

@@ -24,7 +24,7 @@ import (
 // Command returns `cpnode table`.
 func Command() *cobra.Command {
 	return cli.Family("table", "Query topics as Iceberg tables",
-		listCommand(), describeCommand(), dropCommand(), undeleteCommand())
+		listCommand(), describeCommand(), renameCommand(), rewriteCommand(), dropCommand(), undeleteCommand())
 }
 
 const enableTableHint = "topic alter TOPIC --config table.enable=true"
@@ -54,13 +54,20 @@ func listCommand() *cobra.Command {
 }
 
 func stateWithTrouble(t *ops.TableInfo) string {
+	state := t.State
 	switch {
 	case t.Problem != "":
-		return t.State + ", failing"
+		state += ", failing"
 	case t.Damage != "":
-		return t.State + ", damaged"
+		state += ", damaged"
 	}
-	return t.State
+	if t.Split != "" {
+		state += ", split columns"
+	}
+	if isRewriting(t) {
+		state += ", rewriting"
+	}
+	return state
 }
 
 // findTable takes the name of a table or of a live topic. It does not guess if those are different tables.

@@ -82,6 +82,7 @@ func applyAlter(
 		return err
 	}
 	warnIfUnmarked(ctx, s, topic.TopicID, change.Config)
+	output.WarnOfEach(s.Cmd, topicadmin.TableNameWarnings(ctx, s.Client, topic.TopicName, change.Config))
 	if topic.Origin != store.OriginClassic.String() {
 		output.WarnOfEach(s.Cmd, topicadmin.InertWarnings(change.Config, unset...))
 	}

@@ -41,7 +41,8 @@ brokers, and below feature level 5. The confirmation prompt says when it is.`,
 			return err
 		}
 		output.WarnOfEach(s.Cmd, topicadmin.SchemasWarnings(topic.TopicName))
-		warnOfTable(ctx, s, topic)
+		tableWarnings, _ := topicadmin.TableStaysWarnings(ctx, s.Client, &topic.TopicInfo)
+		output.WarnOfEach(s.Cmd, tableWarnings)
 		if err := guard.Confirm(s.Cmd, *yes, topicadmin.DeleteQuestion(topic)+" "+outlook); err != nil {
 			return err
 		}

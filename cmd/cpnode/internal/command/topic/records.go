@@ -26,7 +26,7 @@ func deleteRecordsCommand() *cobra.Command {
 		SuggestFor: []string{"empty", "truncate", "clear", "purge"},
 		Short:      "Delete the oldest records of a topic, or empty it",
 		Long: `Advances the log start offset of partitions and deletes the records before it.
--1 means the high watermark: all current records.
+-1 means the high watermark: all current records. The topic's table keeps its rows.
 
 --all, instead of --before, empties every partition. The topic keeps its
 configuration, and offsets continue where they were.`,
@@ -60,7 +60,7 @@ configuration, and offsets continue where they were.`,
 			what = fmt.Sprintf("all records of topic %s (%s)", topic.TopicName, output.Size(topicadmin.ByteSize(topic)))
 		}
 		output.WarnOfEach(s.Cmd, topicadmin.SchemasWarnings(topic.TopicName))
-		warnOfTableGap(ctx, s, topic.TopicName, r.Requests)
+		warnOfTableRows(ctx, s, topic.TopicName, r.Requests)
 		if err := guard.Confirm(s.Cmd, *yes, "Delete "+what+"? This cannot be undone."); err != nil {
 			return err
 		}

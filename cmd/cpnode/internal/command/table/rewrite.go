@@ -1,0 +1,105 @@
+package table
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+)
+
+const rewritePoll = 500 * time.Millisecond
+
+func rewriteCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use: "rewrite TABLE", Short: "Rewrite a table, so that each field has one column",
+		Long: `Has a broker write all rows of a table again, so that a field whose values lie in
+several columns gets one. The types of columns may change, and a table of release
+0.5.0 gets the rules of new tables. The table may be paused, or have lost its topic.
+
+The command waits for the end of the rewrite. Interrupting it does not stop that.`,
+		Example: "  cpnode table rewrite orders\n  cpnode table rewrite kafka.orders --yes --no-wait",
+	}
+	yes := guard.AddYesFlag(c)
+	noWait := c.Flags().Bool("no-wait", false, "return once the rewrite is requested")
+	return connection.Command(c, func(ctx context.Context, s *connection.Session, args []string) error {
+		t, err := findTable(ctx, s, args[0])
+		if err != nil {
+			return err
+		}
+		if err := confirmRewrite(s, *yes, &t.TableInfo); err != nil {
+			return err
+		}
+		if t.Version == 0 {
+			return s.Print(t, func(p *output.Printer) {
+				p.Linef("table %s has no commit, so there is nothing to rewrite", topicinfo.TableName(&t.TableInfo))
+			})
+		}
+		t, err = changeTable(ctx, s, t.TableID)(s.AlterTable(ctx, &ops.AlterTableRequest{TableID: t.TableID, Rewrite: true}))
+		if err == nil && !*noWait {
+			t, err = awaitRewrite(ctx, s, t)
+		}
+		return s.Report(t, err, func(p *output.Printer) {
+			name := topicinfo.TableName(&t.TableInfo)
+			if *noWait {
+				p.Linef("table %s is being rewritten; `%s table describe %[1]s` shows that until it ends", name, cli.Program)
+				return
+			}
+			p.Linef("table %s rewritten: %s", name, describeSize(&t.TableInfo))
+		})
+	})
+}
+
+func isRewriting(t *ops.TableInfo) bool { return t.Rewritten < t.Rewrites && t.PurgeAt == 0 }
+
+func describeSize(t *ops.TableInfo) string {
+	return fmt.Sprintf("%s in %s of %s",
+		output.Counted(t.Totals.Rows, "row"), output.Counted(t.Totals.Files, "file"), output.Size(t.Totals.Bytes))
+}
+
+func confirmRewrite(s *connection.Session, yes bool, t *ops.TableInfo) error {
+	for line := range strings.Lines(t.Split) {
+		output.Warn(s.Cmd, strings.TrimSpace(line))
+	}
+	if isRewriting(t) {
+		output.Warn(s.Cmd, "a rewrite is already under way, and this requests another")
+	}
+	output.Warn(s.Cmd, "the types of columns may change, and a table of release 0.5.0 gets the rules of new tables; check its queries")
+	return guard.Confirm(s.Cmd, yes, fmt.Sprintf("Rewrite table %s, with %s?", topicinfo.TableName(t), describeSize(t)))
+}
+
+// awaitRewrite polls until the rewrites that were requested so far are served. A problem does not end the wait, since brokers retry.
+func awaitRewrite(ctx context.Context, s *connection.Session, t *ops.DescribeTableResponse) (*ops.DescribeTableResponse, error) {
+	name := topicinfo.TableName(&t.TableInfo)
+	progress := output.ProgressOn(s.Cmd.ErrOrStderr())
+	defer progress("")
+	shown := ""
+	for wanted := t.Rewrites; t.Rewritten < wanted; {
+		if t.Problem != "" && t.Problem != shown {
+			progress("")
+			output.Warn(s.Cmd, "the table has a problem, and its broker keeps trying: "+t.Problem)
+			shown = t.Problem
+		}
+		progress("rewriting " + describeSize(&t.TableInfo))
+		err := sleep.For(ctx, rewritePoll)
+		if err == nil {
+			t, err = s.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: t.TableID})
+		}
+		if err != nil {
+			return nil, guard.Unfinished(fmt.Errorf("the rewrite goes on, as `%s table describe %s` shows: %w", cli.Program, name, err))
+		}
+		if t.Error != ops.None || t.PurgeAt != 0 {
+			return nil, fmt.Errorf("table %s was dropped during its rewrite", name)
+		}
+	}
+	return t, nil
+}

@@ -84,7 +84,7 @@ func TestRewritingATable(t *testing.T) {
 	report(ops.ReportTableRequest{IsSplit: true, Text: "total is also in total_2\nid is also in id_2\n"})
 	at := " --endpoints http://" + s.Addresses().HTTP.Advertised
 	runSteps(t, []step{
-		{exitOK, "", "table describe orders" + at, "\nwarning +total is .*; `cpnode table rewrite kafka.orders`.*\nwarning +id "},
+		{exitOK, "", "table describe orders" + at, "\nwarning +total is .*; `.* table rewrite kafka.orders`.*\nwarning +id "},
 		{exitFailed, "n\n", "table rewrite orders" + at, "(?s)total_2.*types of columns may change.*0 rows in 0 files.*aborted"},
 		{exitOK, "", "table rewrite orders --yes --no-wait" + at, "is being rewritten"},
 		{exitOK, "", "table describe orders" + at, "rewrite +under way"},

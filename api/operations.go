@@ -382,6 +382,13 @@ func (o Operations) EnforceRetention(ctx context.Context, r *ops.EnforceRetentio
 	return do[ops.EnforceRetentionResponse](ctx, o.by, "enforce-retention", r, opts)
 }
 
+// EraseTableRows asks the broker of an Iceberg table to remove the rows with certain keys, or with certain values in some
+// columns. It has only digests of those: each is the first 16 bytes of the SHA-256 of the table's id, in 16 bytes, and the value as text.
+// See [ops.EraseTableRowsRequest].
+func (o Operations) EraseTableRows(ctx context.Context, r *ops.EraseTableRowsRequest, opts ...Option) (*ops.EraseTableRowsResponse, error) {
+	return do[ops.EraseTableRowsResponse](ctx, o.by, "erase-table-rows", r, opts)
+}
+
 // ExpireAborts forgets aborted transactions whose marker is below the log start offset, or was passed by compaction.
 // The entries that remove the markers do not, because one merged batch can hold thousands. The leader runs this every 10
 // minutes.
@@ -510,6 +517,11 @@ func (o Operations) GetProducerState(ctx context.Context, r *ops.GetProducerStat
 // GetSharePartitions reads rows of share groups.
 func (o Operations) GetSharePartitions(ctx context.Context, r *ops.GetSharePartitionsRequest, opts ...Option) (*ops.GetSharePartitionsResponse, error) {
 	return do[ops.GetSharePartitionsResponse](ctx, o.by, "get-share-partitions", r, opts)
+}
+
+// GetTableErasures returns the erasures that wait for the broker of an Iceberg table.
+func (o Operations) GetTableErasures(ctx context.Context, r *ops.GetTableErasuresRequest, opts ...Option) (*ops.GetTableErasuresResponse, error) {
+	return do[ops.GetTableErasuresResponse](ctx, o.by, "get-table-erasures", r, opts)
 }
 
 // IndexFiles takes one bounded step in counting the live bytes of files from before feature level 8. Repeat it until

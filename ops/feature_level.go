@@ -173,6 +173,9 @@ const TablesLevel = 9
 // TableRewritesLevel is the first feature level at which tables can be renamed and rewritten, and new ones keep each field in one column.
 const TableRewritesLevel = 10
 
+// TableErasuresLevel is the first feature level at which rows can be erased from a table.
+const TableErasuresLevel = 10
+
 // ProducerFilterLevel is the first feature level at which every node can read the state of selected producers.
 const ProducerFilterLevel = 9
 

@@ -377,6 +377,13 @@ func init() {
 		"alter-table", "Rename an Iceberg table, or have it rewritten.",
 		TableRewritesLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
 		runsWhenFull, leavesObjects, ignoresAges)
+	simpleWrite[EraseTableRowsRequest, TableResult](
+		"erase-table-rows", "Have rows erased from an Iceberg table.",
+		TableErasuresLevel, policy.Write(policy.Operators, policy.Audited, policy.NotIdempotent),
+		runsWhenFull, leavesObjects, ignoresAges)
+	read[GetTableErasuresRequest, GetTableErasuresResponse](
+		"get-table-erasures", "Get the erasures that wait for an Iceberg table.",
+		TableErasuresLevel, policy.Brokers)
 	read[DescribeTableRequest, DescribeTableResponse](
 		"describe-table", "Describe an Iceberg table and its offsets.",
 		TablesLevel, policy.Observers)

@@ -48,6 +48,9 @@ type tableChange struct {
 func changeTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs int64) (c tableChange, rejection *Error, err error) {
 	enable := topicconfig.TableEnable.Of(t.Config)
 	id, row, exists, err := tableOfTopic(tx, topic)
+	if rejection := checkTableMode(row.Config, t.Config, exists); rejection != nil && (exists || enable) {
+		return c, rejection, err
+	}
 	switch {
 	case err != nil || (!exists && !enable):
 		return c, nil, err
@@ -60,6 +63,25 @@ func changeTable(tx *store.ReadTx, topic store.TopicID, t *store.Topic, nowMs in
 	}
 	row.Config = tableConfig(t)
 	return tableChange{id: id, row: row}, nil, nil
+}
+
+// checkTableMode takes the configs of a topic's table, if that exists, and the topic's new ones.
+func checkTableMode(old, config map[string]string, exists bool) *Error {
+	const again = "to convert the topic anew, drop the table first"
+	mode := topicconfig.TableMode.Of(config)
+	hasSubject := func(config map[string]string) bool { return topicconfig.TableSubject.Of(config) != "" }
+	switch {
+	case exists && mode != topicconfig.TableMode.Of(old):
+		return Errorf(InvalidConfig, "table.mode: the topic's table has the mode %s for good; %s", topicconfig.TableMode.Of(old), again)
+	case mode != topicconfig.ModeUpsert:
+	case topicconfig.TableRetentionMs.Of(config) >= 0:
+		return Errorf(InvalidConfig, "table.retention.ms: an upsert table keeps each row until its key is deleted; unset this config")
+	case exists && topicconfig.TableFormat.Of(config) != topicconfig.TableFormat.Of(old):
+		return Errorf(InvalidConfig, "table.format: an upsert table has the format %s for good; %s", topicconfig.TableFormat.Of(old), again)
+	case exists && hasSubject(config) != hasSubject(old):
+		return Errorf(InvalidConfig, "table.value.subject: an upsert table cannot gain or lose its subject; %s", again)
+	}
+	return nil
 }
 
 // tableConfig returns the configs of a topic that its table keeps.
@@ -171,6 +193,9 @@ type ReportTableResponse = TableResult
 // AlterTableResponse is the response of alter-table.
 type AlterTableResponse = TableResult
 
+// EraseTableRowsResponse is the response of erase-table-rows.
+type EraseTableRowsResponse = TableResult
+
 // DropTableResponse is the response of drop-table.
 type DropTableResponse = TableResult
 
@@ -204,5 +229,5 @@ func putTable(id store.TableID, row store.Table) tableDecision {
 
 // markOf returns a mark at a table's current version.
 func markOf(tx *store.WriteTx, t *store.Table, nowMs int64) store.TableMark {
-	return store.TableMark{Version: t.Version, Metadata: t.Metadata, At: nowMs, Index: tx.EntryIndex()}
+	return store.TableMark{Version: t.Version, Metadata: t.Metadata, At: nowMs, Index: tx.EntryIndex(), Erased: t.Erased}
 }

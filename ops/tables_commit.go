@@ -24,6 +24,7 @@ type CommitTableRequest struct {
 	DropsBefore int64             `json:"drops_before" default:"0" doc:"Unix ms before which the commit drops rows by retention; 0 = none."`
 	Rewinds     bool              `json:"rewinds,omitzero" default:"false" doc:"The commit removes the ranges instead of adding them."`
 	Rewritten   int64             `json:"rewritten,omitzero" min:"0" default:"0" doc:"The requests for a rewrite that this version has served."`
+	Erased      int64             `json:"erased,omitzero" min:"0" default:"0" doc:"The erasures that it has served. That never decreases."`
 }
 
 // TableRange is the offsets [From, To) of a partition.
@@ -48,8 +49,13 @@ func (r *CommitTableRequest) Validate(lim Limits) error {
 
 // Begin returns steps that log one entry, or none if the commit is rejected.
 func (r *CommitTableRequest) Begin(Settings) Steps {
-	if r.Rewritten != 0 {
+	switch {
+	case r.Rewritten != 0:
 		return gate(stepsForRequest(r), TableRewritesLevel, "rewritten")
+	case r.Erased != 0:
+		return gate(stepsForRequest(r), TableErasuresLevel, "erased")
+	case r.Totals.Keyless != 0 || r.Totals.Erased != 0:
+		return gate(stepsForRequest(r), TableErasuresLevel, "totals")
 	}
 	return stepsForRequest(r)
 }
@@ -101,6 +107,9 @@ func (r *CommitTableRequest) whyNotNow(tx *store.ReadTx, t *store.Table, nowMs i
 	if len(r.Ranges) > 0 && tableState(t, &topic, exists) != TableActive {
 		return "the table is " + tableState(t, &topic, exists), err
 	}
+	if r.Erased < t.Erased || r.Erased > t.Erased+int64(len(t.Erasures)) {
+		return "erased: a commit can neither undo an erasure nor serve one that nobody has asked for", err
+	}
 	retention := topicconfig.TableRetentionMs.Of(t.Config)
 	if r.DropsBefore != 0 && (retention < 0 || r.DropsBefore > nowMs-retention) {
 		return "drops_before: table.retention.ms keeps those rows", err
@@ -144,6 +153,8 @@ func (r *CommitTableRequest) write(tx *store.WriteTx, t store.Table, offsets []s
 	t.Writer = r.Writer
 	t.Totals = r.Totals
 	t.Rewritten = r.Rewritten
+	t.Erasures = t.Erasures[r.Erased-t.Erased:]
+	t.Erased = r.Erased
 	t.CommittedAt = nowMs
 	if t.Mark.Version == 0 || r.Rewinds { // the rewound table may need files that the marked version did not
 		t.Mark = markOf(tx, &t, nowMs)

@@ -38,6 +38,10 @@ type TableInfo struct {
 	Split       string            `json:"split,omitzero" doc:"A line for each field whose values lie in several columns, until a rewrite."`
 	Rewrites    int64             `json:"rewrites,omitzero" doc:"The number of requests for a rewrite."`
 	Rewritten   int64             `json:"rewritten,omitzero" doc:"How many of them have been served."`
+	Erasures    int64             `json:"erasures,omitzero" doc:"The number of requests for an erasure."`
+	Erased      int64             `json:"erased,omitzero" doc:"How many of them have ended, so that no query finds their rows."`
+	Purged      int64             `json:"purged,omitzero" doc:"How many of those have no rows left in any file."`
+	ErasureAt   int64             `json:"erasure_at,omitzero" doc:"Unix ms of the oldest request that has not ended."`
 }
 
 // tableState takes the row of the table's topic, if that exists.
@@ -64,6 +68,10 @@ func tableInfo(tx *store.ReadTx, id store.TableID, t *store.Table) (TableInfo, e
 		Config: map[string]string{}, Version: t.Version, Location: t.Location, Metadata: t.Metadata, CommittedAt: t.CommittedAt,
 		Writer: t.Writer, Totals: t.Totals, PurgeAt: t.PurgeAt, Damage: t.Damage, Folder: t.Folder,
 		Split: t.Split, Rewrites: t.Rewrites, Rewritten: t.Rewritten,
+		Erasures: t.Erased + int64(len(t.Erasures)), Erased: t.Erased, Purged: t.Purged,
+	}
+	if len(t.Erasures) > 0 {
+		info.ErasureAt = t.Erasures[0].RequestedAt
 	}
 	if t.PurgeAt == 0 {
 		info.Problem = t.Problem

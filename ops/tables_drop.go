@@ -83,6 +83,9 @@ func (r *UndeleteTableRequest) decide(tx *store.ReadTx, _ int64) (tableDecision,
 	if err != nil {
 		return tableDecision{}, err
 	}
+	if topic.Name != "" && checkTableMode(t.Config, topic.Config, true) != nil {
+		return rejectTableChange(InvalidConfig, "the topic's table.* configs have changed, and no longer fit the table; set them back"), nil
+	}
 	t.PurgeAt = 0
 	t.TopicName = cmp.Or(topic.Name, t.TopicName) // it may have been restored under another name meanwhile
 	_, taken, err := tx.TableByName(t.Name)

@@ -14,6 +14,8 @@ type AdvanceTableMark struct {
 	TableID store.TableID
 	Version int64
 	Release bool
+	// Incomplete means that some of those files were spared, so that erased rows may still be in them.
+	Incomplete bool `json:"incomplete,omitzero"`
 }
 
 // Validate accepts any update.
@@ -33,12 +35,15 @@ func (r *AdvanceTableMark) decide(tx *store.ReadTx, nowMs int64) (tableDecision,
 		return rejectTableChange(InvalidRequest, "the table is not due to leave the trash"), nil
 	}
 	return acceptTableChange(func(tx *store.WriteTx) error {
+		if !r.Release && !r.Incomplete {
+			t.Purged = max(t.Purged, t.Mark.Erased)
+		}
 		switch {
 		case r.Release:
 			t.Mark = markOf(tx, &store.Table{Version: math.MaxInt64}, nowMs)
 		case t.Purging():
 			return tx.RemoveTable(r.TableID)
-		case t.Version > t.Mark.Version:
+		case t.Version > t.Mark.Version || t.Purged < t.Erased:
 			t.Mark = markOf(tx, &t, nowMs)
 		default:
 			t.Mark = store.TableMark{}

@@ -43,6 +43,8 @@ func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
 	lost := n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 })
 	n.loseCommits(kept, lost)
 	n.findDamage()
-	n.await(func(t *ops.DescribeTableResponse) bool { return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == "" })
+	n.await(func(t *ops.DescribeTableResponse) bool {
+		return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == ""
+	})
 	require.ElementsMatch(t, []any{1.0, 2.5}, column(n.rows(), "total"))
 }

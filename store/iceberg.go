@@ -37,6 +37,16 @@ type Table struct {
 	Split string
 	// Rewrites counts the requests for a rewrite, and Rewritten those that the current version has served.
 	Rewrites, Rewritten int64
+	// Erased counts the erasures that have ended, and Purged those whose files are deleted too. Erasures are the later ones.
+	Erased, Purged int64
+	Erasures       []TableErasure
+}
+
+// TableErasure is a request to remove the rows that have certain values in some columns, or else certain keys.
+type TableErasure struct {
+	RequestedAt int64
+	Columns     []string
+	Digests     string
 }
 
 // TableTotals describe the current snapshot of a table.
@@ -45,6 +55,8 @@ type TableTotals struct {
 	Files     int64 `json:"files" doc:"Data files."`
 	Bytes     int64 `json:"bytes" doc:"Of the data files."`
 	Undecoded int64 `json:"undecoded" doc:"Rows that were ever added with a reason in _kafka.error."`
+	Keyless   int64 `json:"keyless,omitzero" default:"0" doc:"Records that an upsert table has left out, because they have no key."`
+	Erased    int64 `json:"erased,omitzero" default:"0" doc:"Rows that erasures have removed."`
 }
 
 // TableMark is a past version of a table. Once no query and no restore can reach a state from before it, the files that were
@@ -54,6 +66,7 @@ type TableMark struct {
 	Metadata string // empty for a table that has left the trash, which refers to no file
 	At       int64
 	Index    uint64 // of the log entry that set the mark
+	Erased   int64  // as the table had it then
 }
 
 // Purging reports whether the table has left the trash, and only waits for the deletion of its files.

@@ -1,5 +1,7 @@
 package store
 
+import "slices"
+
 // appendTable encodes a payload of the table iceberg_tables.
 func appendTable(b []byte, t *Table) []byte {
 	b = append(b, t.TopicID[:]...)
@@ -11,13 +13,49 @@ func appendTable(b []byte, t *Table) []byte {
 	b = appendInts(b, t.Totals.Rows, t.Totals.Files, t.Totals.Bytes, t.Totals.Undecoded)
 	b = appendUints(b, t.Mark.Index)
 	if t.hasLevel10Fields() {
-		b = appendInts(appendString(b, t.Split), t.Rewrites, t.Rewritten)
+		b = appendLevel10Fields(b, t)
 	}
 	return b
 }
 
+func appendLevel10Fields(b []byte, t *Table) []byte {
+	b = appendString(b, t.Split)
+	for _, number := range t.level10Numbers() {
+		b = appendInts(b, *number)
+	}
+	b = appendUints(b, uint64(len(t.Erasures)))
+	for _, e := range t.Erasures {
+		b = appendString(appendInts(b, e.RequestedAt), e.Digests)
+		b = appendUints(b, uint64(len(e.Columns)))
+		for _, path := range e.Columns {
+			b = appendString(b, path)
+		}
+	}
+	return b
+}
+
+func (r *rowReader) level10Fields(t *Table) {
+	t.Split = r.string()
+	for _, number := range t.level10Numbers() {
+		*number = r.int()
+	}
+	for range r.count() {
+		e := TableErasure{RequestedAt: r.int(), Digests: r.string()}
+		for range r.count() {
+			e.Columns = append(e.Columns, r.string())
+		}
+		t.Erasures = append(t.Erasures, e)
+	}
+}
+
+func (t *Table) level10Numbers() []*int64 {
+	return []*int64{&t.Rewrites, &t.Rewritten, &t.Erased, &t.Purged, &t.Mark.Erased, &t.Totals.Keyless, &t.Totals.Erased}
+}
+
 // hasLevel10Fields is false for every row that an earlier release can write, so that such a row keeps its bytes.
-func (t *Table) hasLevel10Fields() bool { return t.Split != "" || t.Rewrites != 0 || t.Rewritten != 0 }
+func (t *Table) hasLevel10Fields() bool {
+	return t.Split != "" || len(t.Erasures) > 0 || slices.ContainsFunc(t.level10Numbers(), func(n *int64) bool { return *n != 0 })
+}
 
 func (t *Table) texts() []*string {
 	return []*string{&t.Name, &t.TopicName, &t.Folder, &t.Location, &t.Metadata, &t.Writer, &t.Mark.Metadata, &t.Damage, &t.Problem}
@@ -37,12 +75,10 @@ func decodeTable(key, payload []byte) (t Table, _ error) {
 	for _, number := range []*int64{&t.CreatedAt, &t.EnabledAt, &t.Version, &t.CommittedAt, &t.PurgeAt, &t.Mark.Version, &t.Mark.At} {
 		*number = r.int()
 	}
-	t.Totals = TableTotals{r.int(), r.int(), r.int(), r.int()}
+	t.Totals = TableTotals{Rows: r.int(), Files: r.int(), Bytes: r.int(), Undecoded: r.int()}
 	t.Mark.Index = r.uint()
 	if len(r.buf) > 0 {
-		t.Split = r.string()
-		t.Rewrites = r.int()
-		t.Rewritten = r.int()
+		r.level10Fields(&t)
 	}
 	return t, r.done(bucketIcebergTables, key)
 }
@@ -81,6 +117,10 @@ func tableValues(key, payload []byte) (values, error) {
 		v["split"] = t.Split
 		v["rewrites"] = t.Rewrites
 		v["rewritten"] = t.Rewritten
+		v["keyless"] = t.Totals.Keyless
+		v["erasures"] = values{ // without the digests, from which short values could be guessed
+			"waiting": int64(len(t.Erasures)), "erased": t.Erased, "marked": t.Mark.Erased, "purged": t.Purged, "rows": t.Totals.Erased,
+		}
 	}
 	return v, err
 }

@@ -66,7 +66,7 @@ type Converter struct {
 	brokers   atomic.Pointer[[]string]
 	now       func() time.Time
 
-	rows, undecoded, commits, failures, written prometheus.Counter
+	rows, undecoded, keyless, commits, failures, written prometheus.Counter
 }
 
 // NewConverter returns a converter, which does nothing until it is run.
@@ -79,6 +79,7 @@ func NewConverter(config Config) *Converter {
 	m := worker.Metrics{Prefix: "table", Registerer: config.Registerer}
 	c.rows = m.Counter("rows_total", "Rows that this broker has committed to Iceberg tables.")
 	c.undecoded = m.Counter("undecoded_rows_total", "Those of them that have a reason in _kafka.error.")
+	c.keyless = m.Counter("keyless_records_total", "Records without a key that this broker has left out of upsert tables.")
 	c.commits = m.Counter("commits_total", "Snapshots that this broker has committed, of new rows or of maintenance.")
 	c.written = m.Counter("written_bytes_total", "Bytes of the data files of new rows that this broker has committed.")
 	c.failures = m.Counter("failures_total", "Conversions and maintenance passes that failed on this broker. They are retried.")

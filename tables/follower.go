@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/convert"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -26,6 +27,8 @@ const (
 	minPoll = 20 * time.Millisecond
 	// maxPoll is how soon the table's broker notices a new config or a large backlog.
 	maxPoll = 5 * time.Second
+	// fullPause is the longest time between the rounds of an upsert table that has too many keys.
+	fullPause = time.Minute
 	// standbyPoll is how often the other brokers look.
 	standbyPoll = 20 * time.Second
 )
@@ -118,6 +121,8 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 	}
 	maintained := f.table != nil && f.maintain(ctx, t)
 	switch {
+	case errors.Is(err, convert.ErrTooManyKeys) && !maintained: // each attempt reads the hashes of all keys
+		return max(retries.Delay(f.failed), min(maxLag, fullPause))
 	case err != nil:
 		return retries.Delay(f.failed)
 	case maintained:
@@ -132,6 +137,8 @@ func (f *follower) dueIn(t *ops.DescribeTableResponse, backlog Backlog, maxLag t
 	case t.State != ops.TableActive:
 		return maxLag
 	case t.Version == 0 || backlog.Bytes >= 4*f.fileBytes:
+		return 0
+	case t.Erased < t.Erasures && !hasAllBefore(t, t.ErasureAt):
 		return 0
 	}
 	reserve := min(max(2*f.roundTime, maxLag/10), maxLag/2)
@@ -220,10 +227,7 @@ func (f *follower) load(ctx context.Context, t *ops.DescribeTableResponse) error
 		return nil
 	}
 	if t.Metadata == "" {
-		f.table = iceberg.NewTable(f.id.String(), columns.New())
-		if !f.hasLevel10() {
-			f.table = iceberg.NewTable(f.id.String(), columns.NewLegacy())
-		}
+		f.table = iceberg.NewTable(f.id.String(), f.firstSchema(t))
 		return nil
 	}
 	table, err := f.folder.Load(ctx, t.Metadata)
@@ -232,6 +236,16 @@ func (f *follower) load(ctx context.Context, t *ops.DescribeTableResponse) error
 	}
 	f.table = table
 	return nil
+}
+
+func (f *follower) firstSchema(t *ops.DescribeTableResponse) *columns.Schema {
+	switch {
+	case isKeyed(&t.TableInfo):
+		return columns.NewKeyed()
+	case f.hasLevel10():
+		return columns.New()
+	}
+	return columns.NewLegacy()
 }
 
 // confirmDamage returns the error of reading the files of t. A file counts as lost only if t is still the current version: while this
@@ -260,13 +274,12 @@ func explainLoad(folder *iceberg.Folder, t *ops.TableInfo, err error) error {
 	return err
 }
 
-// commit writes the metadata of a change, if there is one, and commits the request.
+// commit writes the metadata of a change, and commits the request. Without a change, the request must have the totals.
 func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, change *iceberg.Change, r *ops.CommitTableRequest) error {
 	next := f.table
 	r.TableID = f.id
 	r.Version = t.Version
 	r.Writer = f.Broker
-	r.Totals = t.Totals
 	if change != nil {
 		change.Offsets = offsetsAfter(t, r)
 		if !f.hasLevel10() { // an earlier release takes such entries for damage
@@ -282,6 +295,7 @@ func (f *follower) commit(ctx context.Context, t *ops.DescribeTableResponse, cha
 	r.Location = next.Location
 	r.Metadata = next.Path
 	r.Rewritten = next.Rewritten
+	r.Erased = next.Erased
 	// If the outcome is unknown, the next step finds it in the state. Files that were not committed are left to the sweeper.
 	result, err := f.Plane.CommitTable(ctx, r)
 	switch {

@@ -13,7 +13,12 @@ func (f *follower) convert(ctx context.Context, backlog Backlog) error {
 	// Files are seldom larger than the records in the log, but those may be compressed, and wait in memory as they are.
 	const slack, expansion = 2 << 20, 8
 	maxBytes := min(2*backlog.Bytes+slack, f.fileBytes)
-	return f.withMemory(ctx, maxBytes+min(expansion*backlog.Bytes, workBytes), func() error {
+	memory := maxBytes + min(expansion*backlog.Bytes, workBytes)
+	if f.table.Schema().IsKeyed { // its records wait as they are, beside the file and the searches
+		maxBytes = min(expansion*backlog.Bytes+slack, f.fileBytes/2)
+		memory = 2*maxBytes + workBytes/4
+	}
+	return f.withMemory(ctx, memory, func() error {
 		t, err := f.current(ctx)
 		if err != nil || t.State != ops.TableActive {
 			return err
@@ -35,34 +40,32 @@ func (f *follower) convert(ctx context.Context, backlog Backlog) error {
 func (f *follower) conversion(t *ops.DescribeTableResponse) *convert.Job {
 	return &convert.Job{
 		Plane: f.Plane, Dial: f.Dial, Registry: f.registry(), Cores: f.cores, Table: t, Folder: f.folder, Schema: f.table.Schema(),
-		Origin: iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()),
+		Base: f.table, MaxKeys: convert.MaxKeys, Origin: iceberg.NewOrigin(t.Version+1, f.now(), f.ClusterID()),
 	}
 }
 
 func (f *follower) commitRound(ctx context.Context, t *ops.DescribeTableResponse, origin iceberg.Origin, result *convert.Result) error {
 	request := &ops.CommitTableRequest{Ranges: result.Ranges}
-	if len(result.Entries) == 0 && t.Version > 0 {
-		if len(result.Ranges) == 0 {
-			return nil
-		}
-		return f.commit(ctx, t, nil, request) // markers and aborted records move the offsets, but need no snapshot
-	}
-	now := f.now()
-	change := &iceberg.Change{
-		Origin: origin, Operation: iceberg.Append, Schema: result.Schema, Kept: f.table.Manifests, Open: result.Entries,
-		Totals: t.Totals, Now: now, ExpireBefore: now.Add(-f.SnapshotRetention),
-	}
-	change.Totals.Undecoded += result.Undecoded
-	for _, e := range result.Entries {
-		change.Totals.Files++
-		change.Totals.Rows += e.File.Rows
-		change.Totals.Bytes += e.File.Bytes
+	change := result.Change(f.table, t.Totals)
+	switch {
+	case result.ChangesRows() || t.Version == 0:
+		change.Origin = origin
+		change.Now = f.now()
+		change.ExpireBefore = change.Now.Add(-f.SnapshotRetention)
+	case len(result.Ranges) == 0:
+		return nil
+	default: // markers, aborted records and those without a key move the offsets, but need no snapshot
+		request.Totals = change.Totals
+		change = nil
 	}
 	if err := f.commit(ctx, t, change, request); err != nil {
 		return err
 	}
-	f.rows.Add(float64(change.Totals.Rows - t.Totals.Rows))
-	f.written.Add(float64(change.Totals.Bytes - t.Totals.Bytes))
+	for _, e := range result.Entries {
+		f.rows.Add(float64(e.File.Rows))
+		f.written.Add(float64(e.File.Bytes))
+	}
 	f.undecoded.Add(float64(result.Undecoded))
+	f.keyless.Add(float64(result.Keyless))
 	return nil
 }

@@ -74,24 +74,49 @@ func (f *follower) maintain(ctx context.Context, t *ops.DescribeTableResponse) (
 // serveRequests runs a pass of the work that users have asked for, and reports whether that has made a commit.
 func (f *follower) serveRequests(ctx context.Context, t *ops.DescribeTableResponse) (committed bool) {
 	u := &f.upkeep
-	if f.table.Path == "" || t.Rewrites <= f.table.Rewritten {
+	if f.nextTask(t) == nil {
 		u.obstacle = nil
 		return false
 	}
 	if f.now().Before(u.retryAt) {
 		return false
 	}
-	err := f.withMemory(ctx, f.passBytes(t), func() error { return f.rewrite(ctx) })
+	err := f.withMemory(ctx, f.passBytes(t), func() error {
+		current, err := f.current(ctx)
+		if err != nil {
+			return err
+		}
+		if task := f.nextTask(current); task != nil {
+			return task(ctx, current)
+		}
+		return errOvertaken
+	})
 	switch {
 	case err == nil:
 		u.obstacle = nil
 	case isFailure(ctx, err):
 		f.failures.Inc()
 		f.passOver(ctx, t, err)
-		u.obstacle = fmt.Errorf("the rewrite waits: %w", err)
+		u.obstacle = fmt.Errorf("a rewrite or an erasure waits: %w", err)
 		u.retryAt = f.now().Add(retries.Max)
 	}
 	return err == nil
+}
+
+// nextTask returns nil if there is none. One that has begun ends before the next, since they share Tasks.RedoBelow.
+func (f *follower) nextTask(t *ops.DescribeTableResponse) func(context.Context, *ops.DescribeTableResponse) error {
+	switch tasks := &f.table.Tasks; {
+	case f.table.Path == "":
+	case tasks.Erased < tasks.Erasing:
+		return f.erase
+	case tasks.RedoBelow != 0:
+		return f.rewrite
+	case tasks.Erased < t.Erasures && hasAllBefore(t, t.ErasureAt):
+		return f.erase
+	case tasks.Rewritten < t.Rewrites:
+		return f.rewrite
+	}
+	return nil
 }
 
 // passBytes is the memory of a pass.

@@ -22,6 +22,7 @@ var (
 	errNoCommitLost   = errors.New("a single lost file does not make the table go back")
 	errNoWholeVersion = errors.New("no earlier version that is whole was found")
 	errRecordsGone    = errors.New("the table cannot go back, because its topic has deleted or compacted later records")
+	errErased         = errors.New("the table cannot go back, because the earlier versions have rows that were erased")
 )
 
 // rewindAttempt is the last attempt that has failed.
@@ -48,7 +49,7 @@ func (f *follower) tryRewind(ctx context.Context, t *ops.DescribeTableResponse) 
 		return true
 	}
 	pause := passPause
-	if slices.Contains([]error{errNoCommitLost, errNoWholeVersion, errRecordsGone}, err) {
+	if slices.Contains([]error{errNoCommitLost, errNoWholeVersion, errRecordsGone, errErased}, err) {
 		pause = checkInterval(&t.TableInfo)
 	}
 	f.lastRewind = rewindAttempt{t.Damage, f.now().Add(pause), err}
@@ -87,7 +88,7 @@ func (f *follower) rewind(ctx context.Context) error {
 	now := f.now()
 	change := &iceberg.Change{
 		Origin: iceberg.NewOrigin(t.Version+1, now, f.ClusterID()), Operation: iceberg.Replace, Schema: earlier.Schema(),
-		Kept: earlier.Manifests, Totals: earlier.Progress.Totals, Now: now, ExpireBefore: now.Add(f.SnapshotRetention),
+		Kept: earlier.Manifests, Totals: earlier.Progress.Totals, Now: now, ExpireAll: true,
 	}
 	if current != nil {
 		change.Schema = earlier.Schema().Continuing(current.Schema())
@@ -146,6 +147,9 @@ func (f *follower) newestWhole(ctx context.Context, t *ops.DescribeTableResponse
 			continue
 		}
 		earlier, err := f.folder.Load(ctx, path)
+		if err == nil && earlier.Erased < t.Erased {
+			return nil, errErased
+		}
 		if err != nil || isBehind(earlier.Progress, t) {
 			return earlier, err
 		}

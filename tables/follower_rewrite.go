@@ -34,11 +34,7 @@ func describeSplits(all []string) string {
 }
 
 // rewrite runs one pass of a rewrite that a user has asked for.
-func (f *follower) rewrite(ctx context.Context) error {
-	t, err := f.current(ctx)
-	if err != nil || t.Rewrites <= f.table.Rewritten {
-		return err
-	}
+func (f *follower) rewrite(ctx context.Context, t *ops.DescribeTableResponse) (err error) {
 	job := f.conversion(t)
 	tasks := f.table.Tasks
 	if tasks.RedoBelow == 0 {

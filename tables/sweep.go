@@ -23,6 +23,7 @@ type sweep struct {
 
 	needed  map[uint64]bool // by the hash of the path; a collision only spares a file
 	deleted int64
+	spared  bool // a file of another cluster that nothing here needs
 }
 
 func (s *sweep) run(ctx context.Context) error {
@@ -58,8 +59,12 @@ func (s *sweep) run(ctx context.Context) error {
 
 func (s *sweep) isGarbage(path string) bool {
 	origin, isOwn := iceberg.OriginOf(path)
-	return isOwn && origin.Version <= s.table.Mark.Version && !s.needed[xxh3.HashString(path)] &&
-		(origin.ClusterID == s.clusterID || s.inherits)
+	isUnneeded := isOwn && origin.Version <= s.table.Mark.Version && !s.needed[xxh3.HashString(path)]
+	mayDelete := origin.ClusterID == s.clusterID || s.inherits
+	if isUnneeded && !mayDelete {
+		s.spared = true
+	}
+	return isUnneeded && mayDelete
 }
 
 func (s *sweep) delete(ctx context.Context, paths []string) error {

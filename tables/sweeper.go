@@ -171,5 +171,8 @@ func (s *Sweeper) advance(ctx context.Context, info *ops.TableInfo, totals *Swee
 	if err != nil && (!isDamage(err) || t.Location != sweep.folder.URL) {
 		return explainLoad(sweep.folder, info, err)
 	}
+	if err != nil || sweep.spared {
+		update.Incomplete = t.Purged < t.Mark.Erased
+	}
 	return s.Propose(ctx, update)
 }

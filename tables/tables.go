@@ -28,6 +28,7 @@ type Plane interface {
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 	ListTables(context.Context, *ops.ListTablesRequest, ...api.Option) (*ops.ListTablesResponse, error)
 	DescribeTable(context.Context, *ops.DescribeTableRequest, ...api.Option) (*ops.DescribeTableResponse, error)
+	GetTableErasures(context.Context, *ops.GetTableErasuresRequest, ...api.Option) (*ops.GetTableErasuresResponse, error)
 	CommitTable(context.Context, *ops.CommitTableRequest, ...api.Option) (*ops.CommitTableResponse, error)
 	ReportTable(context.Context, *ops.ReportTableRequest, ...api.Option) (*ops.ReportTableResponse, error)
 }
@@ -41,6 +42,10 @@ func list(ctx context.Context, plane Plane) (*ops.ListTablesResponse, error) {
 }
 
 func isDropped(t *ops.TableInfo) bool { return t.PurgeAt != 0 }
+
+func isKeyed(t *ops.TableInfo) bool {
+	return topicconfig.TableMode.Of(t.Config) == topicconfig.ModeUpsert
+}
 
 // maxLagOf takes the default of this process, or 0 for that of the config.
 func maxLagOf(t *ops.TableInfo, ownDefault time.Duration) time.Duration {

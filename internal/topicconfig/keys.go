@@ -19,6 +19,9 @@ const (
 	FormatJSON  = "json"
 	FormatRaw   = "raw"
 
+	ModeAppend = "append"
+	ModeUpsert = "upsert"
+
 	// ProducerCompression keeps the codec that the producer chose.
 	ProducerCompression = "producer"
 
@@ -83,11 +86,12 @@ var (
 
 	TableFormat = oneOf("table.format", []string{FormatBytes, FormatText, FormatJSON, FormatRaw},
 		effective, since(tablesLevel), valueSince(FormatJSON, tableColumnsLevel), valueSince(FormatRaw, tableColumnsLevel))
+	TableMode    = oneOf("table.mode", []string{ModeAppend, ModeUpsert}, effective, since(tableColumnsLevel))
 	TableSubject = reference("table.value.subject", effective, since(tableColumnsLevel))
 	TableMessage = reference("table.value.message", effective, since(tableColumnsLevel))
 
 	// TableKeys are those that a table keeps when its topic is gone.
-	TableKeys = []*Key{TableFormat.Key, TableMaxLagMs.Key, TableRetentionMs.Key, TableSubject.Key, TableMessage.Key}
+	TableKeys = []*Key{TableFormat.Key, TableMaxLagMs.Key, TableRetentionMs.Key, TableSubject.Key, TableMessage.Key, TableMode.Key}
 )
 
 // SchemaValidation is the pair of keys that makes brokers check the schema ids of one part of each record.

@@ -92,8 +92,9 @@ func (f *Folder) Needs(ctx context.Context, m *Metadata) (map[string]bool, error
 }
 
 type file struct {
-	url  string
-	rows int64
+	url       string
+	rows      int64
+	isDeletes bool
 }
 
 // filesOf returns the live files in those manifests of a snapshot that are not seen yet, and marks all as seen.
@@ -111,7 +112,7 @@ func (f *Folder) filesOf(ctx context.Context, s Snapshot, seen map[string]bool) 
 		entries, err = f.readAvro(ctx, url)
 		for _, e := range entries {
 			described := e["data_file"].(Row)
-			listed := file{described["file_path"].(string), described["record_count"].(int64)}
+			listed := file{described["file_path"].(string), described["record_count"].(int64), described["content"].(int32) != 0}
 			if e["status"].(int32) != deleted {
 				seen[f.pathOf(listed.url)] = true
 				live = append(live, listed)

@@ -25,14 +25,43 @@ func (f *Folder) RowsAt(ctx context.Context, m *Metadata, s Snapshot) (all []Row
 	if err != nil {
 		return nil, err
 	}
+	deleted, err := f.deletedIn(ctx, files)
+	for i := 0; i < len(files) && err == nil; i++ {
+		if files[i].isDeletes {
+			continue
+		}
+		var rows []Row
+		rows, err = f.rowsOf(ctx, files[i], m.Schema())
+		for position, row := range rows {
+			if !deleted[place{files[i].url, int64(position)}] {
+				all = append(all, row)
+			}
+		}
+	}
+	return all, err
+}
+
+// place is a row of a data file.
+type place struct {
+	url      string
+	position int64
+}
+
+func (f *Folder) deletedIn(ctx context.Context, files []file) (map[place]bool, error) {
+	deleted := map[place]bool{}
 	for _, file := range files {
-		rows, err := f.rowsOf(ctx, file, m.Schema())
+		if !file.isDeletes {
+			continue
+		}
+		rows, err := f.rowsOf(ctx, file, nil)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, rows...)
+		for _, row := range rows {
+			deleted[place{row["file_path"].(string), row["pos"].(int64)}] = true
+		}
 	}
-	return all, nil
+	return deleted, nil
 }
 
 func (f *Folder) rowsOf(ctx context.Context, file file, schema *Type) ([]Row, error) {

@@ -29,16 +29,21 @@ type Schema struct {
 	Root         *Column
 	// Generation is 0 for a table that keeps the rules of release 0.5.0. Otherwise it grows whenever a rewrite begins or ends.
 	Generation int
+	// IsKeyed marks an upsert table.
+	IsKeyed bool
 }
 
 // New returns the schema of a table without rows.
-func New() *Schema { return empty(1) }
+func New() *Schema { return empty(&Schema{Generation: 1}) }
+
+// NewKeyed is New for an upsert table.
+func NewKeyed() *Schema { return empty(&Schema{Generation: 1, IsKeyed: true}) }
 
 // NewLegacy is New for a cluster whose brokers may be of release 0.5.0.
-func NewLegacy() *Schema { return empty(0) }
+func NewLegacy() *Schema { return empty(&Schema{}) }
 
-func empty(generation int) *Schema {
-	s := &Schema{Root: &Column{Kind: datum.Struct}, Generation: generation}
+func empty(s *Schema) *Schema {
+	s.Root = &Column{Kind: datum.Struct}
 	s = s.Evolve(s.RowType(nil, nil))
 	s.ID = 0
 	return s

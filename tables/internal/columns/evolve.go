@@ -26,7 +26,9 @@ type evolution struct {
 }
 
 func (s *Schema) evolution() *evolution {
-	next := Schema{ID: s.ID + 1, LastColumnID: s.LastColumnID, Root: s.Root.clone(), Generation: s.Generation}
+	next := *s
+	next.ID++
+	next.Root = s.Root.clone()
 	return &evolution{Schema: next, room: MaxColumns - len(s.Root.Leaves())}
 }
 

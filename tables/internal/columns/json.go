@@ -122,12 +122,8 @@ func (c *Column) jsonType() *jsonType {
 
 // Doc says which field the column holds, and whether as JSON. It is empty if the name and the type say it all.
 func (c *Column) Doc() string {
-	inner := c
-	for inner.Kind == datum.List || inner.Kind == datum.Map {
-		inner = inner.Children[len(inner.Children)-1]
-	}
 	switch {
-	case inner.Kind == datum.JSON:
+	case c.innermost().Kind == datum.JSON:
 		return docPrefix + strconv.Quote(c.Source) + docJSON
 	case c.Source != c.Name:
 		return docPrefix + strconv.Quote(c.Source)

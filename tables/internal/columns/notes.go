@@ -30,12 +30,13 @@ type Note struct {
 // Notes are stored beside the current schema.
 type Notes struct {
 	Generation int          `json:"generation"`
+	IsKeyed    bool         `json:"keyed,omitempty"`
 	ByColumn   map[int]Note `json:"columns,omitempty"`
 }
 
 // Notes returns what MarshalJSON leaves out.
 func (s *Schema) Notes() Notes {
-	notes := Notes{s.Generation, map[int]Note{}}
+	notes := Notes{s.Generation, s.IsKeyed, map[int]Note{}}
 	s.Root.each(func(c *Column) {
 		if !reflect.ValueOf(c.Note).IsZero() {
 			notes.ByColumn[c.ID] = c.Note
@@ -47,6 +48,7 @@ func (s *Schema) Notes() Notes {
 // SetNotes completes a schema that has just been decoded.
 func (s *Schema) SetNotes(notes Notes) {
 	s.Generation = notes.Generation
+	s.IsKeyed = notes.IsKeyed
 	s.Root.each(func(c *Column) { c.Note = notes.ByColumn[c.ID] })
 }
 

@@ -28,6 +28,8 @@ const (
 	SchemaID    // a legacy table lacks this field and the next two
 	SchemaName
 	Tombstone
+	KeyHash // only an upsert table has this field and the next
+	SourcePosition
 )
 
 // plainName is the field of a value that is not a struct.
@@ -49,6 +51,9 @@ var kafkaFields = []datum.Field{
 	SchemaID:    {Name: "schema_id", Type: datum.Of(datum.Int)},
 	SchemaName:  {Name: "schema_name", Type: datum.Of(datum.String)},
 	Tombstone:   {Name: "tombstone", Type: datum.Of(datum.Boolean)},
+
+	KeyHash:        {Name: "key_hash", Type: datum.Of(datum.Binary)},
+	SourcePosition: {Name: "source_position", Type: datum.Of(datum.Long)},
 }
 
 // PlainType returns the type of a value that has no schema, and is kept whole.
@@ -68,8 +73,11 @@ func (s *Schema) OwnType() (_ *datum.Type, room int) {
 // struct is the one field named value. A decoded key is the last field of _kafka.
 func (s *Schema) RowType(key, value *datum.Type) *datum.Type {
 	kafka := &datum.Type{Kind: datum.Struct, Fields: slices.Clone(kafkaFields)}
-	if s.IsLegacy() {
+	switch {
+	case s.IsLegacy():
 		kafka.Fields = kafka.Fields[:SchemaID]
+	case !s.IsKeyed:
+		kafka.Fields = kafka.Fields[:KeyHash]
 	}
 	if key != nil {
 		kafka.Fields = append(kafka.Fields, datum.Field{Name: "decoded_key", Type: key})

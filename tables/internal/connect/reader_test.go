@@ -169,7 +169,7 @@ func TestAvroDecimalsAndOthers(t *testing.T) {
 		{variable, `{"scale": -20, "value": "\u0001"}`, "decimal(38,18)", `null`, "more than 38 digits"},
 		{variable, `{"scale": -2147483648, "value": "\u0001"}`, "decimal(38,18)", `null`, "too many digits"},
 		{debezium("string", "data.Json"), `"{\"a\": 1, \"a\": 2}"`, "json", `{"a": 1, "a": 2}`, ""},
-		{debezium("string", "data.Json"), `"__debezium_unavailable_value"`, "json", `null`, "not JSON"},
+		{debezium("string", "data.Json"), `"{"`, "json", `null`, "not JSON"},
 		{fmt.Sprintf(fixed, 16, "uuid"), `"0123456789abcdef"`, "string", `"30313233-3435-3637-3839-616263646566"`, ""},
 		{fmt.Sprintf(fixed, 1, "uuid"), `"0"`, "binary", `"MA=="`, ""},
 		{fmt.Sprintf(fixed, 12, "duration"), `"\u0001\u0000\u0000\u0000\u0002\u0000\u0000\u0000\u0000\u0004\u0000\u0000"`,

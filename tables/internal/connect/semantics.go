@@ -103,8 +103,14 @@ func fieldIndex(t *datum.Type, name string, kinds ...datum.Kind) int {
 	return slices.IndexFunc(t.Fields, func(f datum.Field) bool { return f.Name == name && slices.Contains(kinds, f.Type.Kind) })
 }
 
+// Placeholder is what Debezium sends for a large value of PostgreSQL that an update has not changed.
+const Placeholder = "__debezium_unavailable_value"
+
 func jsonText(a *datum.Arena, field string, v *datum.Value) datum.Value {
-	if !jsontext.Value(v.Bytes).IsValid(jsontext.AllowDuplicateNames(true)) { // such as Debezium's placeholder for an unavailable value
+	if string(v.Bytes) == Placeholder {
+		return datum.Bytes([]byte(`"` + Placeholder + `"`))
+	}
+	if !jsontext.Value(v.Bytes).IsValid(jsontext.AllowDuplicateNames(true)) {
 		return a.Lose(field, "is not JSON")
 	}
 	return *v

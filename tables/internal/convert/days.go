@@ -26,6 +26,7 @@ const (
 // however many days there are.
 type days struct {
 	*Job
+	*decoders
 	*shapes
 	byDay    map[iceberg.Day]*day
 	outdated []*openFile // have an earlier layout
@@ -50,8 +51,7 @@ type openFile struct {
 	encoding sync.WaitGroup
 }
 
-// add takes a row, or returns errFull.
-func (d *days) add(ctx context.Context, r row) error {
+func (d *days) add(ctx context.Context, r row, key, value decoding) error {
 	if d.buffered >= groupBytes {
 		if err := d.flushLargest(ctx); err != nil {
 			return err
@@ -64,11 +64,15 @@ func (d *days) add(ctx context.Context, r row) error {
 		}
 		d.byDay[number] = &day{}
 	}
+	d.observe(value, r.value)
+	r.shape = d.of(key.reader, value.reader)
 	size := d.byDay[number].add(r)
 	d.buffered += size
 	d.taken += size
 	return nil
 }
+
+func (d *days) isFull() bool { return d.expectedBytes() >= d.MaxBytes || d.work.Load() >= 2*maxWork }
 
 // expectedBytes estimates the size of the files, if the round ended now.
 func (d *days) expectedBytes() int64 {
@@ -143,8 +147,8 @@ func (d *days) encode(file *openFile, waiting *buffer) error {
 	return err
 }
 
-// finish stores all files, and returns their entries.
-func (d *days) finish(ctx context.Context) ([]iceberg.Entry, error) {
+// finish stores all files.
+func (d *days) finish(ctx context.Context, result *Result) error {
 	entries := make([]iceberg.Entry, 2*len(d.byDay)+len(d.outdated)) // the last flush may outdate a file of each day
 	count := 0
 	group, ctx := errgroup.WithContext(ctx)
@@ -170,5 +174,8 @@ func (d *days) finish(ctx context.Context) ([]iceberg.Entry, error) {
 	for _, file := range d.outdated {
 		upload(file)
 	}
-	return entries[:count], cmp.Or(group.Wait(), d.encoders.Wait(), flushErr)
+	err := cmp.Or(group.Wait(), d.encoders.Wait(), flushErr)
+	result.Entries = entries[:count]
+	result.Undecoded = d.failed.Load()
+	return err
 }

@@ -89,8 +89,14 @@ func (d *decoders) ofUnframed(ctx context.Context, value []byte) (decoding, erro
 	if reader := d.envelopes.Reader(value); reader != nil {
 		return decoding{reader: reader}, nil
 	}
-	d.inference.Observe(value)
 	return decoding{reader: observed}, nil
+}
+
+// observe must see each value that gets a row, before its shape is settled.
+func (d *decoders) observe(how decoding, value []byte) {
+	if how.reader == observed {
+		d.inference.Observe(value)
+	}
 }
 
 // plain reads a value without a schema whole.

@@ -76,12 +76,9 @@ func (x *table) convertBatches(end int64, batches ...recordbatch.Batch) cost {
 	require.NoError(x, fault)
 	require.NoError(x, err)
 	require.Equal(x, end, c.To)
-	entries, err := r.days.finish(x.ctx)
-	require.NoError(x, err)
+	x.finish(r)
 	runtime.ReadMemStats(&after)
-	x.files = append(x.files, entries...)
-	x.commit(r.days.layout.Schema)
-	return cost{int64(after.TotalAlloc - before.TotalAlloc), r.days.work.Load()}
+	return cost{int64(after.TotalAlloc - before.TotalAlloc), r.sink.(*days).work.Load()}
 }
 
 // offsets reads all rows as a rewrite does, and returns their offsets.
@@ -89,7 +86,7 @@ func (x *table) offsets() (offsets []int64) {
 	for _, entry := range x.files {
 		content, err := x.folder.Read(x.ctx, entry.File.Path, entry.File.Bytes)
 		require.NoError(x, err)
-		reader, err := datafile.NewReader(bytes.NewReader(content), entry.File.Bytes, entry.File.Rows, x.current.Schema().Root)
+		reader, err := datafile.NewReader(datafile.InMemory(content, entry.File.Rows), x.current.Schema().Root)
 		require.NoError(x, err)
 		for range entry.File.Rows {
 			row, err := reader.Read(&datum.Arena{})
@@ -203,12 +200,9 @@ func TestManyRecordsThatGrowSpareTheirNeighbours(t *testing.T) {
 		require.NoError(t, r.take(x.ctx, &cursor{}, &recordbatch.Entry{Offset: offset, Timestamp: 1, Value: framed(1, record+"\x00")}))
 	}
 	require.NoError(t, r.take(x.ctx, &cursor{}, &recordbatch.Entry{Offset: count, Timestamp: 1, Value: framed(1, "\x00")}))
-	entries, err := r.days.finish(x.ctx)
-	require.NoError(t, err)
-	require.Less(t, entries[0].File.Bytes, int64(frugalBytes+4<<20))
-	x.files = entries
+	x.finish(r)
+	require.Less(t, x.files[0].File.Bytes, int64(frugalBytes+4<<20))
 	x.offset = count + 1
-	x.commit(r.days.layout.Schema)
 	reasons := x.kafka("error")
 	require.Contains(t, reasons[count-1], "grows too large")
 	require.Nil(t, reasons[count])

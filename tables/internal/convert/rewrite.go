@@ -1,7 +1,6 @@
 package convert
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -38,11 +37,7 @@ func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast boo
 	w := &rewriter{Job: job, decoders: newDecoders(job)}
 	w.shapes = newShapes(job.Schema, w.inference)
 	files := make([]storedFile, len(entries))
-	err := eachAtOnce(ctx, len(files), func(ctx context.Context, i int) (err error) {
-		files[i].DataFile = &entries[i].File
-		files[i].content, err = job.Folder.Read(ctx, files[i].Path, files[i].Bytes)
-		return err
-	})
+	err := eachAtOnce(ctx, len(files), func(ctx context.Context, i int) error { return files[i].load(ctx, job.Folder, &entries[i]) })
 	for i := 0; i < len(files) && err == nil; i++ {
 		err = w.findShapes(ctx, &files[i])
 	}
@@ -89,21 +84,29 @@ type rewriter struct {
 type storedFile struct {
 	*iceberg.DataFile
 	content []byte
-	// shapes has one for each row whose value is decoded anew, and nil for any other. It is empty if there can be no such row.
+	live    *datafile.Positions
+	// shapes has one for each live row whose value is decoded anew, and nil for any other. It is empty if there can be no such row.
 	shapes []*shape
 }
 
+func (f *storedFile) load(ctx context.Context, folder *iceberg.Folder, e *iceberg.Entry) error {
+	f.DataFile = &e.File
+	deleted, err := folder.ReadDeletes(ctx, e)
+	if err != nil {
+		return err
+	}
+	f.live = deleted.Others(f.Rows)
+	f.content, err = folder.Read(ctx, f.Path, f.Bytes)
+	return err
+}
+
 func (f *storedFile) open(root *columns.Column) (*datafile.Reader, error) {
-	reader, err := datafile.NewReader(bytes.NewReader(f.content), int64(len(f.content)), f.Rows, root)
+	reader, err := datafile.NewReader(datafile.InMemory(f.content, f.Rows), root)
+	reader.Only = f.live
 	return reader, f.damage(err)
 }
 
-func (f *storedFile) damage(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &iceberg.Damage{Path: f.Path, Err: err}
-}
+func (f *storedFile) damage(err error) error { return iceberg.AsDamage(f.DataFile, err) }
 
 // retiredOf returns the positions of the fields of a stored row whose values are decoded anew.
 func (w *rewriter) retiredOf(stored *datum.Type) (positions []int) {
@@ -138,7 +141,7 @@ func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 	}
 	retired := w.retiredOf(reader.Type)
 	var arena datum.Arena
-	for len(retired) > 0 && len(f.shapes) < int(f.Rows) {
+	for len(retired) > 0 && len(f.shapes) < int(f.live.Len()) {
 		arena.Reset()
 		stored, err := reader.Read(&arena)
 		if err != nil {
@@ -150,6 +153,7 @@ func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
 			if err != nil {
 				return err
 			}
+			w.observe(d, value)
 			found = w.shapes.of(nil, d.reader)
 		}
 		f.shapes = append(f.shapes, found)
@@ -180,11 +184,13 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 	}
 	c := rowCopier{stored: reader.Type, retired: w.retiredOf(reader.Type), types: map[*shape]*datum.Type{}}
 	c.group = to.BeginRowGroup()
+	group := 0
 	for n := 0; ctx.Err() == nil; n++ {
 		stored, err := reader.Read(&c.arena)
 		if errors.Is(err, io.EOF) {
 			w.failed.Add(c.failed)
-			return nil
+			_, err = c.group.Commit()
+			return err
 		}
 		if err != nil {
 			return f.damage(err)
@@ -193,11 +199,14 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 		if len(f.shapes) > 0 {
 			decoded = f.shapes[n]
 		}
-		err = c.add(&stored, decoded)
-		if err == nil && reader.EndsRowGroup() {
+		if reader.RowGroup() != group {
+			group = reader.RowGroup()
 			_, err = c.group.Commit()
 			c.group = to.BeginRowGroup()
 			c.arena.Spent = datum.Budget{}
+		}
+		if err == nil {
+			err = c.add(&stored, decoded)
 		}
 		if err != nil {
 			return err

@@ -37,19 +37,11 @@ type Job struct {
 	Table  *ops.DescribeTableResponse
 	Folder *iceberg.Folder
 	Origin iceberg.Origin
+	Base   *iceberg.Table
 	Schema *columns.Schema
-	// MaxBytes is about the size of all files together.
+	// MaxBytes is about the size of all files together, and for an upsert table that of its records.
 	MaxBytes int64
-}
-
-// Result is what a round has stored. It is part of the table only once it is committed.
-type Result struct {
-	Schema    *columns.Schema
-	Entries   []iceberg.Entry
-	Ranges    []ops.TableRange
-	Undecoded int64
-	// Failure is why some records were left for a later round, or nil.
-	Failure error
+	MaxKeys  int64 // of an upsert table
 }
 
 // maxReading ends a round whose records compress so well that they do not fill a file, so that other tables get their turn.
@@ -58,7 +50,16 @@ const maxReading = 30 * time.Second
 type round struct {
 	*Job
 	*decoders
-	days *days
+	*shapes
+	sink sink
+}
+
+// sink turns the rows of a round into files.
+type sink interface {
+	// add takes a row that has no shape yet, or returns errFull.
+	add(_ context.Context, _ row, key, value decoding) error
+	isFull() bool
+	finish(context.Context, *Result) error
 }
 
 // Run runs one round.
@@ -74,9 +75,7 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	f := &fetcher{conn: conn, topic: job.Table.TopicID, pending: slices.Clone(cursors)}
 	take := func(c *cursor, record *recordbatch.Entry) error { return r.take(ctx, c, record) }
 	began := time.Now()
-	f.isDone = func() bool {
-		return r.days.expectedBytes() >= job.MaxBytes || r.days.work.Load() >= 2*maxWork || time.Since(began) >= maxReading
-	}
+	f.isDone = func() bool { return r.sink.isFull() || time.Since(began) >= maxReading }
 	for err == nil && len(f.pending) > 0 && !f.isDone() {
 		err = f.fetch(ctx, take)
 	}
@@ -84,15 +83,22 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	if !errors.Is(err, errFull) { // the records before an error are committed all the same
 		result.Failure = cmp.Or(err, f.failure)
 	}
-	result.Entries, err = r.days.finish(ctx)
-	result.Schema = r.days.layout.Schema
-	result.Undecoded = r.days.failed.Load()
-	return result, cmp.Or(err, r.lookups.confirmMisses(ctx))
+	return result, r.finish(ctx, result)
+}
+
+func (r *round) finish(ctx context.Context, result *Result) error {
+	err := r.sink.finish(ctx, result)
+	result.Schema = r.layout.Schema
+	return cmp.Or(err, r.confirmMisses(ctx))
 }
 
 func newRound(job *Job) *round {
 	d := newDecoders(job)
-	return &round{job, d, &days{Job: job, shapes: newShapes(job.Schema, d.inference), byDay: map[iceberg.Day]*day{}}}
+	s := newShapes(job.Schema, d.inference)
+	if job.Schema.IsKeyed {
+		return &round{job, d, s, newUpserts(job, d, s)}
+	}
+	return &round{job, d, s, &days{Job: job, decoders: d, shapes: s, byDay: map[iceberg.Day]*day{}}}
 }
 
 // cursorsOf returns the partitions that have new records. Those that have waited longest come first.
@@ -131,14 +137,14 @@ func (r *round) take(ctx context.Context, c *cursor, record *recordbatch.Entry) 
 	if err != nil {
 		return err
 	}
-	if len(r.days.byReaders) >= maxLookups {
+	if len(r.byReaders) >= maxLookups {
 		return errFull
 	}
-	return r.days.add(ctx, row{
-		shape: r.days.of(key.reader, value.reader), timestampMs: timestampMs, partition: c.Partition, offset: record.Offset,
+	return r.sink.add(ctx, row{
+		timestampMs: timestampMs, partition: c.Partition, offset: record.Offset,
 		key: record.Key, keyFrom: int32(key.from), value: record.Value, valueFrom: int32(value.from), reason: value.reason,
 		headers: record.Headers, schemaID: int32(value.schemaID), leftOut: record.LeftOut, isTombstone: record.Tombstone,
-	})
+	}, key, value)
 }
 
 // timestampOf returns the append time for a record whose own timestamp is missing, or is beyond what engines can show.

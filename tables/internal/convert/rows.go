@@ -12,9 +12,6 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/datafile"
 )
 
-// undecoded is the shape of a row that has only bytes, by whether its table is a legacy one. Every table has its columns.
-var undecoded = map[bool]*shape{false: newShape(columns.New(), nil, nil), true: newShape(columns.NewLegacy(), nil, nil)}
-
 // row is a record that waits for its row group.
 type row struct {
 	shape              *shape
@@ -114,7 +111,7 @@ func hasError(row *datum.Value) bool { return row.Items[columns.Kafka].Items[col
 
 // giveUp leaves the row only its bytes.
 func (r *row) giveUp(reason error) {
-	r.shape = undecoded[r.shape.isLegacy]
+	r.shape = r.shape.undecoded
 	r.reason = reason.Error()
 }
 

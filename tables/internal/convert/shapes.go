@@ -14,10 +14,16 @@ type shape struct {
 	isStruct   bool        // the value's fields are columns of their own
 	isLegacy   bool        // of the table
 	name       datum.Value // of the value's type
+	// undecoded is the shape of a row that has only bytes. Every table has its columns.
+	undecoded *shape
 }
 
 func newShape(schema *columns.Schema, key, value datum.Reader) *shape {
 	s := &shape{key: key, value: value, typ: schema.RowType(typeOf(key), typeOf(value)), isLegacy: schema.IsLegacy()}
+	s.undecoded = s
+	if key != nil || value != nil {
+		s.undecoded = newShape(schema, nil, nil)
+	}
 	if t := typeOf(value); t != nil {
 		s.isStruct = t.Kind == datum.Struct
 		s.name = datum.Value{Present: t.Name != "", Bytes: shortText(t.Name)}

@@ -99,7 +99,7 @@ func (x *table) job() *Job {
 	described := &ops.DescribeTableResponse{TableInfo: ops.TableInfo{TopicName: "orders", Config: x.config}}
 	return &Job{
 		Registry: x.registry, Cores: datafile.NewCores(1, func() uint64 { return 0 }), Table: described, Folder: x.folder,
-		Origin: iceberg.NewOrigin(x.version+1, time.Now(), "own"), Schema: x.current.Schema(),
+		Origin: iceberg.NewOrigin(x.version+1, time.Now(), "own"), Schema: x.current.Schema(), Base: x.current,
 	}
 }
 
@@ -122,10 +122,14 @@ func (x *table) convert(values ...[]byte) {
 		require.NoError(x, r.take(x.ctx, &cursor{}, record))
 		x.offset++
 	}
-	entries, err := r.days.finish(x.ctx)
-	require.NoError(x, err)
-	x.files = append(x.files, entries...)
-	x.commit(r.days.layout.Schema)
+	x.finish(r)
+}
+
+func (x *table) finish(r *round) {
+	result := &Result{}
+	require.NoError(x, r.finish(x.ctx, result))
+	x.files = append(x.files, result.Entries...)
+	x.commit(result.Schema)
 }
 
 func (x *table) convertText(values ...string) {

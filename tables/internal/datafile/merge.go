@@ -14,21 +14,24 @@ import (
 // rowGroupBytes is the size from which a merged file begins another row group.
 const rowGroupBytes = 16 << 20
 
-// Append adds the rows of a file that was written with this schema or an earlier one. It must not be mixed with BeginRowGroup.
-// After an error the file is unusable.
-func (f *File) Append(content []byte, rows int64) error {
+// Append adds the rows of a file that was written with this schema or an earlier one, except for those that are omitted.
+// It must not be mixed with BeginRowGroup. After an error the file is unusable.
+func (f *File) Append(content []byte, rows int64, omitted *Positions) error {
 	return read(content, func(source *parquet.File) error {
 		if source.NumRows() != rows {
 			return fmt.Errorf("it has %d rows instead of %d", source.NumRows(), rows)
 		}
 		present := map[int]*parquet.Column{}
 		indexColumns(source.Root(), present)
+		var first int64
 		for _, group := range source.RowGroups() {
+			isOmitted := func(row int64) bool { return omitted.Has(first + row) }
 			for i, leaf := range f.Layout.leaves {
-				if err := leaf.copyColumn(f.writer.ColumnWriters()[i], group, present); err != nil {
+				if err := leaf.copyColumn(f.writer.ColumnWriters()[i], group, present, isOmitted); err != nil {
 					return err
 				}
 			}
+			first += group.NumRows()
 			if f.writer.Size()-f.content.size < rowGroupBytes {
 				continue
 			}
@@ -59,13 +62,13 @@ func read(content []byte, use func(*parquet.File) error) error {
 // recoverInvalid turns a panic into an error. A footer has no checksum, and the library trusts what it says.
 func recoverInvalid(err *error) {
 	if cause := recover(); cause != nil {
-		*err = fmt.Errorf("invalid Parquet: %v", cause)
+		*err = fmt.Errorf("the Parquet library has failed: %v", cause)
 	}
 }
 
 func open(content io.ReaderAt, size int64, use func(*parquet.File) error) (err error) {
 	defer recoverInvalid(&err)
-	source, err := parquet.OpenFile(content, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true))
+	source, err := parquet.OpenFile(content, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.SkipMagicBytes(true))
 	if err != nil {
 		return err
 	}
@@ -83,7 +86,9 @@ func indexColumns(c *parquet.Column, byID map[int]*parquet.Column) {
 
 // copyColumn writes the values that a row group has for the primitive column n. If the column was added later, they are nulls. Their
 // levels must then agree with the structs and lists around the column, so they are derived from another column within the same struct.
-func (n *node) copyColumn(to *parquet.ColumnWriter, group parquet.RowGroup, present map[int]*parquet.Column) error {
+func (n *node) copyColumn(
+	to *parquet.ColumnWriter, group parquet.RowGroup, present map[int]*parquet.Column, isOmitted func(row int64) bool,
+) error {
 	shared := n
 	for shared.parent != nil && present[shared.ID] == nil {
 		shared = shared.parent
@@ -96,15 +101,19 @@ func (n *node) copyColumn(to *parquet.ColumnWriter, group parquet.RowGroup, pres
 	err := eachPage(group.ColumnChunks()[from.Index()], func(values []parquet.Value) error {
 		kept := values[:0]
 		for _, v := range values {
-			switch repetition := v.RepetitionLevel(); {
+			repetition := v.RepetitionLevel()
+			if repetition == 0 {
+				rows++
+			}
+			switch {
+			case isOmitted(rows - 1):
 			case shared == n:
 				kept = append(kept, n.promote(v).Level(repetition, v.DefinitionLevel(), n.leaves[0]))
 			case repetition <= shared.repeated:
 				kept = append(kept, parquet.Value{}.Level(repetition, min(v.DefinitionLevel(), shared.defined), n.leaves[0]))
 			}
 		}
-		written, err := to.WriteRowValues(kept)
-		rows += int64(written)
+		_, err := to.WriteRowValues(kept)
 		return err
 	})
 	if err == nil && rows != group.NumRows() {

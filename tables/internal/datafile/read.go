@@ -11,15 +11,20 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/columns"
 )
 
-// Reader reads the rows of a file that was written with a schema or an earlier one.
+// Reader reads the rows of a file that was written with a schema or an earlier one. Its errors are ErrInvalid, or those of its Source.
 type Reader struct {
 	// Type has the fields of those columns that were asked for, and that the file has. It is nil if there are none.
 	Type *datum.Type
+	// Only has the rows that Read returns, unless it is nil.
+	Only *Positions
 
-	root    *node
-	groups  []parquet.RowGroup
-	left    int64 // rows in the current row group
-	cursors []cursor
+	window   *window
+	root     *node
+	file     *parquet.File
+	group    int   // the next row group
+	next     int64 // the position of the next row
+	groupEnd int64 // that of the next row group
+	cursors  []cursor
 }
 
 // cursor is a position in a primitive column.
@@ -32,14 +37,14 @@ type cursor struct {
 }
 
 // NewReader takes the root of a schema, or a selection of it.
-func NewReader(content io.ReaderAt, size, rows int64, root *columns.Column) (*Reader, error) {
-	r := &Reader{}
-	return r, open(content, size, func(source *parquet.File) error {
-		if source.NumRows() != rows {
-			return fmt.Errorf("it has %d rows instead of %d", source.NumRows(), rows)
+func NewReader(source Source, root *columns.Column) (*Reader, error) {
+	r := &Reader{window: newWindow(source)}
+	return r, r.window.explain(open(r.window, source.Size, func(file *parquet.File) error {
+		if file.NumRows() != source.Rows {
+			return fmt.Errorf("it has %d rows instead of %d", file.NumRows(), source.Rows)
 		}
 		present := map[int]*parquet.Column{}
-		indexColumns(source.Root(), present)
+		indexColumns(file.Root(), present)
 		selected := root.Select(func(c *columns.Column) bool { return present[c.ID] != nil })
 		if selected == nil {
 			return nil
@@ -47,39 +52,77 @@ func NewReader(content io.ReaderAt, size, rows int64, root *columns.Column) (*Re
 		layout := NewLayout(&columns.Schema{Root: selected})
 		r.Type = selected.Type()
 		r.root = layout.root
-		r.groups = source.RowGroups()
+		r.file = file
 		for _, leaf := range layout.leaves {
 			r.cursors = append(r.cursors, cursor{index: present[leaf.ID].Index()})
 		}
 		return nil
-	})
+	}))
 }
 
 // Read returns the next row, or io.EOF. Its nested values are in the arena.
-func (r *Reader) Read(a *datum.Arena) (row datum.Value, err error) {
-	defer recoverInvalid(&err)
-	for r.left == 0 {
-		if len(r.groups) == 0 {
-			return row, io.EOF
-		}
-		r.enter(r.groups[0])
-		r.groups = r.groups[1:]
+func (r *Reader) Read(a *datum.Arena) (datum.Value, error) {
+	row, found, err := r.advance(a)
+	if err == nil && !found {
+		return row, io.EOF
 	}
-	r.left--
-	row = r.fields(r.root, a)
-	for i := 0; i < len(r.cursors) && err == nil; i++ {
-		err = r.cursors[i].err
-	}
-	return row, err
+	return row, r.window.explain(err)
 }
 
-// EndsRowGroup reports whether the row that was just read is the last of its row group.
-func (r *Reader) EndsRowGroup() bool { return r.left == 0 }
+func (r *Reader) advance(a *datum.Arena) (row datum.Value, found bool, err error) {
+	defer recoverInvalid(&err)
+	for !found && err == nil && r.enter() {
+		found = r.Only == nil || r.Only.Has(r.next)
+		r.next++
+		row = r.fields(r.root, a)
+		for i := 0; i < len(r.cursors) && err == nil; i++ {
+			err = r.cursors[i].err
+		}
+	}
+	return row, found, err
+}
 
-// enter begins a row group. Pages are neither closed nor released, since the values of earlier rows refer to them.
-func (r *Reader) enter(group parquet.RowGroup) {
-	r.left = group.NumRows()
-	chunks := group.ColumnChunks()
+// Position returns that of the row which was just read.
+func (r *Reader) Position() int64 { return r.next - 1 }
+
+// RowGroup returns the number of that row's row group.
+func (r *Reader) RowGroup() int { return r.group - 1 }
+
+// enter reports whether there is another row, and begins the next row group that has a wanted one if need be.
+func (r *Reader) enter() bool {
+	for r.next == r.groupEnd {
+		if r.file == nil || r.group == len(r.file.RowGroups()) {
+			return false
+		}
+		r.groupEnd += r.file.RowGroups()[r.group].NumRows()
+		if r.isWanted() {
+			r.openPages()
+		} else {
+			r.next = r.groupEnd
+		}
+		r.group++
+	}
+	return true
+}
+
+func (r *Reader) isWanted() bool {
+	for row := r.next; row < r.groupEnd; row++ {
+		if r.Only == nil || r.Only.Has(row) {
+			return true
+		}
+	}
+	return false
+}
+
+// openPages neither closes nor releases the earlier pages, since the values of earlier rows refer to them.
+func (r *Reader) openPages() {
+	var wanted []part
+	for _, c := range r.cursors {
+		chunk := &r.file.Metadata().RowGroups[r.group].Columns[c.index].MetaData
+		wanted = append(wanted, part{from: chunk.DataPageOffset, to: chunk.DataPageOffset + chunk.TotalCompressedSize})
+	}
+	r.window.move(wanted)
+	chunks := r.file.RowGroups()[r.group].ColumnChunks()
 	for i := range r.cursors {
 		c := &r.cursors[i]
 		c.pages = chunks[c.index].Pages()

@@ -47,7 +47,12 @@ const (
 	partitionFieldID = 1000
 )
 
-var entrySchema = newSchema(func() string {
+var (
+	entrySchema      = newSchema(func() string { return entryRecord(optional(partitionFieldID, columns.PartitionField, avroDate)) })
+	keyedEntrySchema = newSchema(func() string { return entryRecord() })
+)
+
+func entryRecord(partitionFields ...string) string {
 	return record("manifest_entry",
 		field(0, "status", avroInt),
 		optional(1, "snapshot_id", avroLong),
@@ -57,7 +62,7 @@ var entrySchema = newSchema(func() string {
 			field(134, "content", avroInt),
 			field(100, "file_path", avroString),
 			field(101, "file_format", avroString),
-			field(102, "partition", record("r102", optional(partitionFieldID, columns.PartitionField, avroDate))),
+			field(102, "partition", record("r102", partitionFields...)),
 			field(103, "record_count", avroLong),
 			field(104, "file_size_in_bytes", avroLong),
 			optional(109, "value_counts", byColumn(119, 120, avroLong)),
@@ -66,7 +71,7 @@ var entrySchema = newSchema(func() string {
 			optional(128, "upper_bounds", byColumn(129, 130, avroBytes)),
 			optional(132, "split_offsets", listOf(133, avroLong)),
 		)))
-})
+}
 
 var manifestSchema = newSchema(func() string {
 	return record("manifest_file",

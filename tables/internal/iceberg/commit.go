@@ -20,8 +20,7 @@ const (
 	// maxSnapshots has room for a day of commits every five minutes, with their maintenance.
 	maxSnapshots = 400
 	// maxSchemas bounds the metadata file of a wide table whose schema changes with every commit.
-	maxSchemas   = 16
-	operationKey = "operation"
+	maxSchemas = 16
 )
 
 // Change is the difference between a table's current snapshot and the next.
@@ -38,12 +37,16 @@ type Change struct {
 	Totals  store.TableTotals
 	Tasks   *Tasks  // nil if they stay as they are
 	Offsets []int64 // the table's after the change, by partition
-	// Snapshots from before ExpireBefore leave the metadata.
+	// Snapshots from before ExpireBefore leave the metadata, and with ExpireAll every earlier one does.
 	Now, ExpireBefore time.Time
+	ExpireAll         bool
 }
 
 // Prepare writes the metadata of the next version. That becomes the table once its path is committed to the log.
 func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, error) {
+	if err := f.followMove(ctx, c); err != nil {
+		return nil, err
+	}
 	suffix := compressedSuffix
 	if c.Schema.IsLegacy() {
 		suffix = metadataSuffix
@@ -65,6 +68,7 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 	for _, m := range next.Live() {
 		next.ManifestPaths = append(next.ManifestPaths, f.PathOf(&m))
 	}
+	next.Current().Summary = summarize(c, next.Manifests)
 	if len(c.Offsets) > 0 {
 		next.Progress = &Progress{Offsets: c.Offsets, Totals: c.Totals}
 	}
@@ -87,7 +91,7 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 func (f *Folder) nextMetadata(base *Metadata, c *Change) *Metadata {
 	snapshot := Snapshot{
 		ID: 1 + rand.Int64N(math.MaxInt64), SequenceNumber: 1, TimestampMs: c.Now.UnixMilli(),
-		ManifestList: f.urlOf(c.Origin.listPath()), Summary: summarize(c), SchemaID: c.Schema.ID,
+		ManifestList: f.urlOf(c.Origin.listPath()), SchemaID: c.Schema.ID,
 	}
 	if len(base.Snapshots) > 0 {
 		parent := base.Current()
@@ -103,7 +107,8 @@ func (f *Folder) nextMetadata(base *Metadata, c *Change) *Metadata {
 	oldestSchema := m.Schemas[max(len(m.Schemas)-maxSchemas, 0)].ID
 	kept := 1
 	for _, s := range slices.Backward(base.Snapshots) {
-		if kept == maxSnapshots || s.TimestampMs < c.ExpireBefore.UnixMilli() || s.SchemaID < oldestSchema || base.Location != f.URL {
+		isExpired := c.ExpireAll || s.TimestampMs < c.ExpireBefore.UnixMilli()
+		if isExpired || kept == maxSnapshots || s.SchemaID < oldestSchema || base.Location != f.URL {
 			break
 		}
 		kept++
@@ -118,18 +123,13 @@ type newManifest struct {
 }
 
 func (c *Change) newManifests(snapshot *Snapshot) []newManifest {
-	all := []newManifest{{openSuffix, listedIn(snapshot, c.Open)}}
+	data, deletes := byContent(c.Open)
+	all := []newManifest{{openSuffix, listedIn(snapshot, data)}, {openSuffix, listedIn(snapshot, deletes)}}
 	for _, entries := range c.Settled {
 		all = append(all, newManifest{settledSuffix, listedIn(snapshot, entries)})
 	}
-	removed := slices.Clone(c.Removed)
-	for i := range removed {
-		e := &removed[i]
-		e.Status = statusDeleted
-		e.SnapshotID = snapshot.ID
-		e.File.dropStatistics()
-	}
-	return append(all, newManifest{removedSuffix, removed})
+	data, deletes = byContent(c.Removed)
+	return append(all, newManifest{removedSuffix, removedIn(snapshot, data)}, newManifest{removedSuffix, removedIn(snapshot, deletes)})
 }
 
 func listedIn(snapshot *Snapshot, entries []Entry) []Entry {
@@ -138,40 +138,22 @@ func listedIn(snapshot *Snapshot, entries []Entry) []Entry {
 		e := &entries[i]
 		e.Status = statusExisting
 		if e.SnapshotID == 0 {
-			*e = Entry{statusAdded, snapshot.ID, snapshot.SequenceNumber, snapshot.SequenceNumber, e.File}
+			*e = Entry{statusAdded, snapshot.ID, snapshot.SequenceNumber, snapshot.SequenceNumber, e.File, nil}
 		}
 	}
 	return entries
 }
 
-// summarize returns the counts that engines use for their plans, and by which they follow a table.
-func summarize(c *Change) map[string]string {
-	added := TotalsOf(slices.DeleteFunc(slices.Concat(slices.Concat(c.Settled...), c.Open), func(e Entry) bool { return e.SnapshotID != 0 }))
-	counts := map[string]int64{
-		"added-data-files": added.Files, "added-records": added.Rows, "added-files-size": added.Bytes,
-		"total-data-files": c.Totals.Files, "total-records": c.Totals.Rows, "total-files-size": c.Totals.Bytes,
-		"total-delete-files": 0, "total-position-deletes": 0, "total-equality-deletes": 0,
-	}
-	if removed := TotalsOf(c.Removed); removed.Files > 0 {
-		counts["deleted-data-files"] = removed.Files
-		counts["deleted-records"] = removed.Rows
-		counts["removed-files-size"] = removed.Bytes
-	}
-	summary := map[string]string{operationKey: string(c.Operation)}
-	for key, count := range counts {
-		summary[key] = strconv.FormatInt(count, 10)
-	}
-	return summary
-}
-
-// TotalsOf sums up data files.
-func TotalsOf(entries []Entry) (sum store.TableTotals) {
+func removedIn(snapshot *Snapshot, entries []Entry) []Entry {
 	for i := range entries {
-		sum.Files++
-		sum.Rows += entries[i].File.Rows
-		sum.Bytes += entries[i].File.Bytes
+		e := &entries[i]
+		e.Status = statusDeleted
+		e.SnapshotID = snapshot.ID
+		if e.File.Content == contentData {
+			e.File.dropStatistics()
+		}
 	}
-	return sum
+	return entries
 }
 
 func (f *Folder) encodeManifest(m *Metadata, path string, entries []Entry) ([]byte, Manifest, error) {
@@ -182,11 +164,16 @@ func (f *Folder) encodeManifest(m *Metadata, path string, entries []Entry) ([]by
 	if err != nil {
 		return nil, Manifest{}, err
 	}
-	content, err := encodeAll(entrySchema, map[string][]byte{
-		"schema": schema, "schema-id": digits(m.Schema().ID), "content": []byte("data"),
-		"partition-spec": []byte(partitionFields), "partition-spec-id": digits(0),
+	avro := entrySchema
+	if m.Schema().IsKeyed {
+		avro = keyedEntrySchema
+	}
+	kind := map[int32]string{contentData: "data", contentDeletes: "deletes"}[entries[0].File.Content]
+	content, err := encodeAll(avro, map[string][]byte{
+		"schema": schema, "schema-id": digits(m.Schema().ID), "content": []byte(kind),
+		"partition-spec": []byte(m.partitionFields()), "partition-spec-id": digits(0),
 	}, entries)
-	return content, describeManifest(f.urlOf(path), len(content), m.Current(), entries), err
+	return content, describeManifest(f.urlOf(path), len(content), m.Current(), entries, m.Schema().IsKeyed), err
 }
 
 func encodeList(t *Table) ([]byte, error) {

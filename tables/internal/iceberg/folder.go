@@ -165,8 +165,11 @@ func DayOf(ms int64) Day { return Day(ms / msPerDay) }
 // StartOf is the reverse of DayOf.
 func StartOf(day Day) int64 { return int64(day) * msPerDay }
 
-// DataPath returns the path of a commit's nth data file.
+// DataPath returns the path of a commit's nth data file. The files of an upsert table have the day 0, and no folder for it.
 func (o Origin) DataPath(day Day, n int) string {
+	if day == 0 {
+		return fmt.Sprintf("data/%s.%d.parquet", o, n)
+	}
 	return fmt.Sprintf("data/%s/%s.%d.parquet", time.UnixMilli(StartOf(day)).UTC().Format(time.DateOnly), o, n)
 }
 

@@ -31,6 +31,28 @@ func live(manifests []Manifest) []Manifest {
 	return slices.DeleteFunc(slices.Clone(manifests), func(m Manifest) bool { return m.Files() == 0 })
 }
 
+// EachFile calls visit for the data files of a table, always in the same order, after it has skipped so many.
+func (f *Folder) EachFile(ctx context.Context, t *Table, skip int, visit func(*Entry) error) error {
+	visitAll := func(entries []Entry, err error) error {
+		for i := skip; i < len(entries) && err == nil; i++ {
+			err = visit(&entries[i])
+		}
+		return err
+	}
+	if t.Schema().IsKeyed {
+		return visitAll(f.ReadFiles(ctx, t))
+	}
+	for _, m := range t.Live() {
+		if skip < m.Files() {
+			if err := visitAll(f.ReadManifest(ctx, &m)); err != nil {
+				return err
+			}
+		}
+		skip = max(skip-m.Files(), 0)
+	}
+	return nil
+}
+
 // ReadMetadata returns a metadata file. If that is lost or damaged, it returns the copy in the manifest list, with the damage.
 func (f *Folder) ReadMetadata(ctx context.Context, path string) (m *Metadata, repaired *Damage, err error) {
 	content, err := f.Read(ctx, path, 0)
@@ -97,7 +119,7 @@ func (f *Folder) rebuildList(ctx context.Context, m *Metadata) (manifests []Mani
 		// The snapshot that wrote a manifest is at least as new as its newest file, and added it unless it only moved entries.
 		newest := slices.MaxFunc(entries, func(a, b Entry) int { return cmp.Compare(a.SequenceNumber, b.SequenceNumber) })
 		writer := &Snapshot{ID: newest.SnapshotID, SequenceNumber: newest.SequenceNumber}
-		manifests = append(manifests, describeManifest(m.Location+"/"+path, size, writer, entries))
+		manifests = append(manifests, describeManifest(m.Location+"/"+path, size, writer, entries, m.Schema().IsKeyed))
 	}
 	return manifests, nil
 }

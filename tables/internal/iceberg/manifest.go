@@ -19,7 +19,11 @@ type Entry struct {
 	SequenceNumber     int64    `avro:"sequence_number"`
 	FileSequenceNumber int64    `avro:"file_sequence_number"`
 	File               DataFile `avro:"data_file"`
+	// Deletes is the delete file of a data file, or nil. It has an entry of its own in another manifest.
+	Deletes *Entry `avro:"-"`
 }
+
+const parquetFormat = "PARQUET"
 
 // The values of Entry.Status.
 const statusExisting, statusAdded, statusDeleted = 0, 1, 2
@@ -66,7 +70,7 @@ func (f *Folder) WriteDataFile(ctx context.Context, path string, day Day, file O
 	if err != nil {
 		return Entry{}, err
 	}
-	d := DataFile{Path: path, Format: "PARQUET", Rows: statistics.Rows, Bytes: content.Size(), SplitOffsets: statistics.SplitOffsets}
+	d := DataFile{Path: path, Format: parquetFormat, Rows: statistics.Rows, Bytes: content.Size(), SplitOffsets: statistics.SplitOffsets}
 	d.Partition.Day = day
 	for _, c := range statistics.Columns {
 		id := int32(c.ID)
@@ -113,6 +117,9 @@ func (m *Manifest) IsOpen() bool { return strings.HasSuffix(m.URL, openSuffix) }
 
 // Days returns the first and the last day of its files.
 func (m *Manifest) Days() (first, last Day) {
+	if len(m.Partitions) == 0 {
+		return 0, 0
+	}
 	return Day(binary.LittleEndian.Uint32(m.Partitions[0].Lower)), Day(binary.LittleEndian.Uint32(m.Partitions[0].Upper))
 }
 
@@ -123,9 +130,10 @@ func (f *Folder) HasMoved(m *Manifest) bool { return !strings.HasPrefix(m.URL, f
 func (f *Folder) PathOf(m *Manifest) string { return f.pathOf(m.URL) }
 
 // describeManifest returns the list's item for a manifest with at least one entry.
-func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry) Manifest {
+func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry, isKeyed bool) Manifest {
 	m := Manifest{URL: url, Bytes: int64(size), SnapshotID: snapshot.ID, SequenceNumber: snapshot.SequenceNumber}
 	m.MinSequenceNumber = snapshot.SequenceNumber
+	m.Content = entries[0].File.Content
 	first := entries[0].File.Partition.Day
 	last := first
 	for i := range entries {
@@ -146,7 +154,10 @@ func describeManifest(url string, size int, snapshot *Snapshot, entries []Entry)
 		}
 	}
 	bound := func(day Day) []byte { return binary.LittleEndian.AppendUint32(nil, uint32(day)) }
-	m.Partitions = []partitionSummary{{Lower: bound(first), Upper: bound(last)}}
+	m.Partitions = []partitionSummary{}
+	if !isKeyed {
+		m.Partitions = append(m.Partitions, partitionSummary{Lower: bound(first), Upper: bound(last)})
+	}
 	return m
 }
 
@@ -204,7 +215,7 @@ func (f *Folder) readList(ctx context.Context, path string) (metadata []byte, _ 
 		err = errors.New("it lacks manifests")
 	}
 	for _, m := range manifests {
-		if len(m.Partitions) != 1 || len(m.Partitions[0].Lower) != 4 || len(m.Partitions[0].Upper) != 4 {
+		if slices.ContainsFunc(m.Partitions, func(p partitionSummary) bool { return len(p.Lower) != 4 || len(p.Upper) != 4 }) {
 			err = errors.New("a manifest has no range of days")
 		}
 	}

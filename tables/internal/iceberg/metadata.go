@@ -56,9 +56,10 @@ type Operation string
 
 // The operations. Engines that follow a table read only the files of an Append.
 const (
-	Append  Operation = "append"
-	Replace Operation = "replace" // the same rows, in other files
-	Delete  Operation = "delete"
+	Append    Operation = "append"
+	Replace   Operation = "replace" // the same rows, in other files
+	Delete    Operation = "delete"
+	Overwrite Operation = "overwrite" // some rows have changed or gone
 )
 
 // Schema returns the current schema.
@@ -67,8 +68,15 @@ func (m *Metadata) Schema() *columns.Schema { return m.Schemas[len(m.Schemas)-1]
 // Current returns the current snapshot.
 func (m *Metadata) Current() *Snapshot { return &m.Snapshots[len(m.Snapshots)-1] }
 
-var partitionFields = fmt.Sprintf(`[{"name":%q,"transform":"day","source-id":%d,"field-id":%d}]`,
+var dayFields = fmt.Sprintf(`[{"name":%q,"transform":"day","source-id":%d,"field-id":%d}]`,
 	columns.PartitionField, columns.TimestampID, partitionFieldID)
+
+func (m *Metadata) partitionFields() string {
+	if m.Schema().IsKeyed {
+		return "[]"
+	}
+	return dayFields
+}
 
 // Encode returns the metadata as Iceberg specifies it.
 func (m *Metadata) Encode() ([]byte, error) { return json.Marshal(m.members()) }
@@ -92,7 +100,7 @@ func (m *Metadata) encodeFile() ([]byte, error) {
 // ownMembers has what a broker needs to go on with the table.
 func (m *Metadata) ownMembers() object {
 	members := m.members()
-	if !m.Schema().IsLegacy() {
+	if !m.Schema().IsLegacy() || m.Tasks != (Tasks{}) {
 		members[ownStateKey] = ownState{m.Schema().Notes(), m.Tasks}
 	}
 	return members
@@ -115,7 +123,7 @@ func (m *Metadata) members() object {
 		"last-column-id":        m.Schema().LastColumnID,
 		"schemas":               m.Schemas,
 		"current-schema-id":     m.Schema().ID,
-		"partition-specs":       []object{{"spec-id": 0, "fields": json.RawMessage(partitionFields)}},
+		"partition-specs":       []object{{"spec-id": 0, "fields": json.RawMessage(m.partitionFields())}},
 		"default-spec-id":       0,
 		"last-partition-id":     partitionFieldID,
 		"sort-orders":           []object{{"order-id": 0, "fields": []object{}}},

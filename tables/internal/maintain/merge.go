@@ -12,11 +12,13 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// merge replaces files of one day with one.
+// merge replaces files of one day with one that lacks their deleted and erased rows.
 type merge struct {
-	day    iceberg.Day
-	inputs []*file
-	output *file
+	day     iceberg.Day
+	inputs  []*file
+	output  *file // nil if no row is left
+	rows    int64 // that it must have
+	settles bool
 }
 
 func (m *merge) bytes() (sum int64) {
@@ -38,12 +40,14 @@ func (p *pass) runMerges(ctx context.Context, merges []*merge) error {
 	for n, m := range merges {
 		merged := datafile.NewFile(layout)
 		for i := 0; i < len(m.inputs) && err == nil; i++ {
-			err = p.append(ctx, merged, <-downloads)
+			err = p.append(ctx, m, merged, <-downloads)
 		}
 		if err != nil {
 			break
 		}
-		uploads.Go(func() error { return p.store(ctx, m, n, merged) })
+		if m.rows > 0 {
+			uploads.Go(func() error { return p.store(ctx, m, n, merged) })
+		}
 	}
 	return cmp.Or(err, uploads.Wait())
 }
@@ -53,6 +57,7 @@ type download struct {
 	*file
 	done    chan struct{}
 	content []byte
+	omitted *datafile.Positions
 	err     error
 	release func()
 }
@@ -73,7 +78,7 @@ func (p *pass) download(ctx context.Context, merges []*merge) <-chan *download {
 				d := &download{file: f, done: make(chan struct{}), release: func() { memory.Release(weight) }}
 				go func() {
 					defer close(d.done)
-					d.content, d.err = p.Folder.Read(ctx, f.File.Path, f.File.Bytes)
+					d.err = d.read(ctx, p.Folder)
 				}()
 				queue <- d
 			}
@@ -82,7 +87,19 @@ func (p *pass) download(ctx context.Context, merges []*merge) <-chan *download {
 	return queue
 }
 
-func (p *pass) append(ctx context.Context, merged *datafile.File, d *download) error {
+func (d *download) read(ctx context.Context, folder *iceberg.Folder) (err error) {
+	d.omitted, err = folder.ReadDeletes(ctx, &d.Entry)
+	if err != nil {
+		return err
+	}
+	for row := range cmp.Or(d.erased, &datafile.Positions{}).All() {
+		d.omitted.Add(row)
+	}
+	d.content, err = folder.Read(ctx, d.File.Path, d.File.Bytes)
+	return err
+}
+
+func (p *pass) append(ctx context.Context, m *merge, merged *datafile.File, d *download) error {
 	if d == nil {
 		return ctx.Err()
 	}
@@ -96,7 +113,8 @@ func (p *pass) append(ctx context.Context, merged *datafile.File, d *download) e
 		return err
 	}
 	defer release()
-	if err := merged.Append(d.content, d.File.Rows); err != nil {
+	m.rows += d.File.Rows - d.omitted.Len()
+	if err := merged.Append(d.content, d.File.Rows, d.omitted); err != nil {
 		return &iceberg.Damage{Path: d.File.Path, Err: err}
 	}
 	return nil
@@ -104,13 +122,9 @@ func (p *pass) append(ctx context.Context, merged *datafile.File, d *download) e
 
 func (p *pass) store(ctx context.Context, m *merge, n int, merged *datafile.File) error {
 	entry, err := p.Folder.WriteDataFile(ctx, p.Origin.DataPath(m.day, n), m.day, merged)
-	m.output = &file{Entry: entry}
-	var rows int64
-	for _, input := range m.inputs {
-		rows += input.File.Rows
-	}
-	if err == nil && entry.File.Rows != rows {
-		return fmt.Errorf("%s has %d rows instead of %d", entry.File.Path, entry.File.Rows, rows)
+	m.output = &file{Entry: entry, settled: m.settles}
+	if err == nil && entry.File.Rows != m.rows {
+		return fmt.Errorf("%s has %d rows instead of %d", entry.File.Path, entry.File.Rows, m.rows)
 	}
 	return err
 }

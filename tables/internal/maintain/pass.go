@@ -53,6 +53,9 @@ func newPass(job *Job) *pass {
 func Run(ctx context.Context, job *Job) (Result, error) {
 	p := newPass(job)
 	p.changed = job.needsCommit(job.Folder, job.Table)
+	if job.Table.Schema().IsKeyed {
+		return p.compact(ctx)
+	}
 	files, err := p.take(ctx, func(m *iceberg.Manifest) bool { return m.IsOpen() || p.isUrgent(p.Folder, m) })
 	if err != nil {
 		return Result{}, err
@@ -69,6 +72,9 @@ func Run(ctx context.Context, job *Job) (Result, error) {
 
 // take reads the oldest manifests that are wanted, up to maxReadFiles, and drops their expired days. It returns the number of files.
 func (p *pass) take(ctx context.Context, wanted func(*iceberg.Manifest) bool) (files int, _ error) {
+	if p.Table.Schema().IsKeyed {
+		return p.takeAll(ctx)
+	}
 	var taken, kept []iceberg.Manifest
 	for _, m := range p.kept {
 		isWanted := wanted(&m) && !p.Damaged[p.Folder.PathOf(&m)]
@@ -95,7 +101,7 @@ func (p *pass) take(ctx context.Context, wanted func(*iceberg.Manifest) bool) (f
 	}
 	for i := range taken {
 		for _, e := range entries[i] {
-			p.add(&file{e, !taken[i].IsOpen()})
+			p.add(&file{Entry: e, settled: !taken[i].IsOpen()})
 		}
 	}
 	p.kept = kept
@@ -114,15 +120,8 @@ func (p *pass) add(f *file) {
 }
 
 func (p *pass) remove(f *file) {
-	p.count(f, -1)
+	f.AddTo(&p.totals, -1)
 	p.removed = append(p.removed, f.Entry)
-}
-
-// count adds a file to the totals, or with -1 removes it.
-func (p *pass) count(f *file, sign int64) {
-	p.totals.Files += sign
-	p.totals.Rows += sign * f.File.Rows
-	p.totals.Bytes += sign * f.File.Bytes
 }
 
 // finishedDays returns the days that have files to settle and expect no more, in order.
@@ -175,11 +174,8 @@ func (p *pass) mergeAll(ctx context.Context, finished []iceberg.Day) error {
 			p.more = p.more || len(m.inputs) < len(small)
 		}
 	}
-	if err := p.runMerges(ctx, merges); err != nil {
+	if err := p.mergeEach(ctx, merges); err != nil {
 		return err
-	}
-	for _, m := range merges {
-		p.replace(m)
 	}
 	for day, files := range p.byDay {
 		_, isFinished := slices.BinarySearch(finished, day)
@@ -188,13 +184,25 @@ func (p *pass) mergeAll(ctx context.Context, finished []iceberg.Day) error {
 	return nil
 }
 
+func (p *pass) mergeEach(ctx context.Context, merges []*merge) error {
+	if err := p.runMerges(ctx, merges); err != nil {
+		return err
+	}
+	for _, m := range merges {
+		p.replace(m)
+	}
+	return nil
+}
+
 func (p *pass) replace(m *merge) {
 	for _, input := range m.inputs {
 		p.remove(input)
 	}
-	p.count(m.output, 1)
-	others := slices.DeleteFunc(p.byDay[m.day], func(f *file) bool { return slices.Contains(m.inputs, f) })
-	p.byDay[m.day] = append(others, m.output)
+	p.byDay[m.day] = slices.DeleteFunc(p.byDay[m.day], func(f *file) bool { return slices.Contains(m.inputs, f) })
+	if m.output != nil {
+		m.output.AddTo(&p.totals, 1)
+		p.byDay[m.day] = append(p.byDay[m.day], m.output)
+	}
 	p.changed = true
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/tables/internal/datafile"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
@@ -38,7 +39,7 @@ type Rules struct {
 	ExpireBefore time.Time
 	// Damaged has the paths that cannot be read. They are left as they are.
 	Damaged map[string]bool
-	// RedoBelow is the sequence number below which files wait for a rewrite, which no merge may anticipate.
+	// RedoBelow is the sequence number below which files wait for a rewrite or an erasure, which no merge may anticipate.
 	RedoBelow int64
 }
 
@@ -59,6 +60,9 @@ func (r *Rules) needsCommit(folder *iceberg.Folder, t *iceberg.Table) bool {
 // IsDue reports whether a pass may change a table. It reads no file. A day finishes without a commit, so a past day in an open manifest
 // counts only once in QuietFor after the pass at lastPass.
 func (r *Rules) IsDue(folder *iceberg.Folder, t *iceberg.Table, lastPass time.Time) bool {
+	if t.Schema().IsKeyed { // it has few files, and each commit can make any of them wasteful
+		return t.Current().TimestampMs >= lastPass.UnixMilli() || r.needsCommit(folder, t)
+	}
 	var manifests, files int
 	for _, m := range t.Live() {
 		first, last := m.Days()
@@ -79,10 +83,14 @@ func (r *Rules) IsDue(folder *iceberg.Folder, t *iceberg.Table, lastPass time.Ti
 type file struct {
 	iceberg.Entry
 	settled bool
+	erased  *datafile.Positions // the rows that an erasure has found in it, or nil
 }
 
-func (r *Rules) isSmall(f *file) bool {
-	return f.File.Bytes < r.FileBytes/2 && !r.Damaged[f.File.Path] && !r.awaitsRedo(f)
+func (r *Rules) isSmall(f *file) bool { return f.File.Bytes < r.FileBytes/2 && r.mayMerge(f) }
+
+func (r *Rules) mayMerge(f *file) bool {
+	hasDamagedDeletes := f.Deletes != nil && r.Damaged[f.Deletes.File.Path]
+	return !r.Damaged[f.File.Path] && !hasDamagedDeletes && !r.awaitsRedo(f)
 }
 
 func (r *Rules) awaitsRedo(f *file) bool { return f.SnapshotID != 0 && f.SequenceNumber < r.RedoBelow }
@@ -114,6 +122,6 @@ func pick(small []*file, finished bool, maxBytes int64, maxFiles int) []*file {
 	}
 	picked := small[:count]
 	// In the order in which they were written, so that the statistics of row groups stay narrow.
-	slices.SortFunc(picked, func(a, b *file) int { return cmp.Compare(a.SequenceNumber, b.SequenceNumber) })
+	slices.SortFunc(picked, func(a, b *file) int { return cmp.Compare(a.FileSequenceNumber, b.FileSequenceNumber) })
 	return picked
 }

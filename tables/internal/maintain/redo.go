@@ -8,52 +8,49 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// Replacer stores a new file for each of some entries. areLast means that no others remain to be replaced.
+// Replacer stores a new file for the live rows of each of some entries. areLast means that no others remain to be replaced.
 type Replacer func(ctx context.Context, entries []iceberg.Entry, areLast bool) ([]iceberg.Entry, error)
 
 // Redo runs a pass that replaces some of the files from before Rules.RedoBelow. It has More unless they were the last.
 func Redo(ctx context.Context, job *Job, replace Replacer) (Result, error) {
-	p := newPass(job)
-	p.FirstDay = 0
-	p.Damaged = nil // no file may be left behind
-	isOld := func(m iceberg.Manifest) bool { return m.MinSequenceNumber < p.RedoBelow }
-	if _, err := p.take(ctx, func(m *iceberg.Manifest) bool { return isOld(*m) }); err != nil {
+	p, old, err := beginRedo(ctx, job)
+	if err != nil {
 		return Result{}, err
 	}
-	picked := p.pickOld()
-	p.more = p.more || slices.ContainsFunc(p.kept, isOld)
-	entries := make([]iceberg.Entry, len(picked))
-	for i, f := range picked {
-		entries[i] = f.Entry
+	var entries []iceberg.Entry
+	bytesLeft := p.FileBytes / 2 // less than a merge takes, because rows cost more than columns
+	for _, f := range old {
+		isFull := f.File.Bytes > bytesLeft || len(entries) == maxMergedFiles
+		if isFull && len(entries) > 0 {
+			p.more = true
+			break
+		}
+		entries = append(entries, f.Entry)
+		bytesLeft -= f.File.Bytes
 	}
 	replacements, err := replace(ctx, entries, !p.more)
 	if err != nil {
 		return Result{}, err
 	}
-	for i, f := range picked {
+	for i, f := range old[:len(entries)] {
 		p.remove(f)
 		f.Entry = replacements[i]
-		p.count(f, 1)
+		f.AddTo(&p.totals, 1)
 	}
-	p.changed = true
 	return p.result(), nil
 }
 
-// pickOld returns at least one file if there is any. It takes fewer bytes than a merge, because rows cost more than columns.
-func (p *pass) pickOld() (picked []*file) {
-	bytesLeft := p.FileBytes / 2
-	for _, day := range slices.Sorted(maps.Keys(p.byDay)) {
-		for _, f := range p.byDay[day] {
-			isFull := f.File.Bytes > bytesLeft || len(picked) == maxMergedFiles
-			switch {
-			case !p.awaitsRedo(f):
-			case isFull && len(picked) > 0:
-				p.more = true
-			default:
-				picked = append(picked, f)
-				bytesLeft -= f.File.Bytes
-			}
-		}
+// beginRedo returns a pass with some of the files from before Rules.RedoBelow. It has more if there are others.
+func beginRedo(ctx context.Context, job *Job) (_ *pass, old []*file, _ error) {
+	p := newPass(job)
+	p.FirstDay = 0
+	p.Damaged = nil // no file may be left behind
+	p.changed = true
+	if _, err := p.take(ctx, func(m *iceberg.Manifest) bool { return m.MinSequenceNumber < p.RedoBelow }); err != nil {
+		return nil, nil, err
 	}
-	return picked
+	for _, day := range slices.Sorted(maps.Keys(p.byDay)) {
+		old = append(old, slices.DeleteFunc(slices.Clone(p.byDay[day]), func(f *file) bool { return !p.awaitsRedo(f) })...)
+	}
+	return p, old, nil
 }

@@ -1,0 +1,101 @@
+package ops
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+const (
+	// tableDigestBytes is the length of a digest of a key or a value.
+	tableDigestBytes = 16
+	// The erasures that wait are a part of their table's row, so they are bounded.
+	maxWaitingErasures, maxWaitingDigests = 100, 20_000
+	maxErasedColumns, maxColumnBytes      = 8, 512
+)
+
+// EraseTableRowsRequest asks the broker of an Iceberg table to remove the rows with certain keys, or with certain values in some
+// columns. It has only digests of those: each is the first 16 bytes of the SHA-256 of the table's id, in 16 bytes, and the value as text.
+//
+// The erasure gets the next number in the table's `erasures`. Its rows are gone when `erased` has reached that number, and their
+// files when `purged` has. The request returns `POLICY_VIOLATION` if 100 erasures or 20,000 digests would wait.
+type EraseTableRowsRequest struct {
+	TableID store.TableID `json:"table_id"`
+	Columns []string      `json:"columns" default:"[]" doc:"Paths such as after.email; empty = the digests are those of keys."`
+	Digests Bytes         `json:"digests" doc:"One after the other."`
+}
+
+// Validate requires whole digests.
+func (r *EraseTableRowsRequest) Validate(Limits) error {
+	if len(r.Digests) == 0 || len(r.Digests)%tableDigestBytes != 0 {
+		return invalid("digests", fmt.Sprintf("it must have one or more digests of %d bytes", tableDigestBytes))
+	}
+	if slices.ContainsFunc(r.Columns, func(path string) bool { return path == "" || len(path) > maxColumnBytes }) {
+		return invalid("columns", fmt.Sprintf("each must have 1 to %d bytes", maxColumnBytes))
+	}
+	if err := atMost("columns", len(r.Columns), maxErasedColumns); err != nil {
+		return err
+	}
+	return atMost("digests", len(r.Digests)/tableDigestBytes, maxWaitingDigests)
+}
+
+// withoutSecrets returns a copy of the request with zeros for its digests, from which short values could be guessed: see WithoutSecrets.
+func (r *EraseTableRowsRequest) withoutSecrets() any {
+	return &EraseTableRowsRequest{r.TableID, r.Columns, make(Bytes, min(len(r.Digests), tableDigestBytes))}
+}
+
+// Begin returns steps that log one entry, or none if the request is rejected.
+func (r *EraseTableRowsRequest) Begin(Settings) Steps { return stepsForRequest(r) }
+
+func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDecision, error) {
+	t, exists, err := tx.Table(r.TableID)
+	if err != nil || !exists || t.PurgeAt != 0 {
+		return rejectTableChange(ResourceNotFound, noSuchTable), err
+	}
+	t.Erasures = append(t.Erasures, store.TableErasure{RequestedAt: nowMs, Columns: r.Columns, Digests: string(r.Digests)})
+	var digests int
+	for _, e := range t.Erasures {
+		digests += len(e.Digests) / tableDigestBytes
+	}
+	if len(t.Erasures) > maxWaitingErasures || digests > maxWaitingDigests {
+		return rejectTableChange(PolicyViolation, "too many erasures wait for the table; repeat this one when they have ended"), nil
+	}
+	return putTable(r.TableID, t), nil
+}
+
+// GetTableErasuresRequest returns the erasures that wait for the broker of an Iceberg table.
+type GetTableErasuresRequest struct {
+	TableID store.TableID `json:"table_id"`
+}
+
+// GetTableErasuresResponse has them oldest first.
+type GetTableErasuresResponse struct {
+	Error    Code           `json:"error"`
+	Erasures []TableErasure `json:"erasures"`
+}
+
+// TableErasure is a request of erase-table-rows.
+type TableErasure struct {
+	Number      int64    `json:"number"`
+	RequestedAt int64    `json:"requested_at" doc:"Unix ms."`
+	Columns     []string `json:"columns"`
+	Digests     Bytes    `json:"digests"`
+}
+
+// Validate accepts any request.
+func (*GetTableErasuresRequest) Validate(Limits) error { return nil }
+
+// Query reads the row of the table.
+func (r *GetTableErasuresRequest) Query(tx *store.ReadTx, _ Limits) (any, error) {
+	response := &GetTableErasuresResponse{Error: None, Erasures: []TableErasure{}}
+	t, exists, err := tx.Table(r.TableID)
+	if !exists {
+		response.Error = ResourceNotFound
+	}
+	for i, e := range t.Erasures {
+		listed := TableErasure{t.Erased + 1 + int64(i), e.RequestedAt, append([]string{}, e.Columns...), Bytes(e.Digests)}
+		response.Erasures = append(response.Erasures, listed)
+	}
+	return response, err
+}

@@ -1,0 +1,72 @@
+package server_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/tables"
+)
+
+func (n *tableNode) erase(t *ops.DescribeTableResponse, value string, columns ...string) *ops.DescribeTableResponse {
+	request := &ops.EraseTableRowsRequest{TableID: t.TableID, Columns: columns, Digests: tables.Digests(t.TableID, []string{value})}
+	result, err := n.Plane().EraseTableRows(n.Context(), request)
+	require.NoError(n, err)
+	require.NoError(n, result.Err())
+	return n.await(func(now *ops.DescribeTableResponse) bool { return now.Erased > t.Erased })
+}
+
+func TestAnErasureTakesTheBacklogAndTheHistoryToo(t *testing.T) {
+	n := startTableNode(t, nil)
+	n.configure("table.format", "json")
+	before := n.commit(`{"to": {"id": 1}}`, `{"to": {"id": 2}}`, `{"to": {"id": 1.0}}`, `not JSON`)
+	request := &ops.EraseTableRowsRequest{Columns: []string{"to.id_2"}, Digests: tables.Digests(before.TableID, []string{"1"})}
+	count, err := n.store.CountRows(t.Context(), &before.TableInfo, request, "")
+	require.NoError(t, err)
+	require.Equal(t, &tables.RowCount{Columns: []string{"to.id"}, Rows: 2, Unsearched: 1}, count)
+
+	n.configure("table.max.lag.ms", "3600000")
+	produce(t, n.Server, `{"to": {"id": 1}}`)
+	erased := n.erase(before, "1", "to.id")
+	require.EqualValues(t, 3, erased.Totals.Erased)
+	require.Len(t, n.rows(), 2)
+	metadata, err := n.folderOf(erased).Load(t.Context(), erased.Metadata)
+	require.NoError(t, err)
+	require.Len(t, metadata.Snapshots, 1)
+}
+
+func TestATableDoesNotGoBackOverAnErasure(t *testing.T) {
+	n := startTableNode(t, nil)
+	kept := n.commit("one", "two")
+	n.loseCommits(kept, n.erase(kept, "one", "value"))
+	n.findDamage()
+	stopped := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
+	require.Contains(t, stopped.Problem, "rows that were erased")
+}
+
+func TestAnUpsertTableHasTheNewestRowOfEachKey(t *testing.T) {
+	n := startTableNode(t, nil)
+	client := kafkaClient(t, n.Server)
+	alter := func(name, value string) error {
+		responses, err := kadm.NewClient(client).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, "orders")
+		require.NoError(t, err)
+		return responses[0].Err
+	}
+	require.ErrorIs(t, alter("table.mode", "upsert"), kerr.InvalidConfig)
+	_, err := n.Plane().DropTable(t.Context(), &ops.DropTableRequest{TableID: n.commit().TableID})
+	require.NoError(t, err)
+	n.configure("table.mode", "upsert")
+	n.configure("table.enable", "true")
+	require.ErrorIs(t, alter("table.retention.ms", "1000"), kerr.InvalidConfig)
+
+	n.produce(client, kgo.KeyStringRecord("a", "1"), kgo.KeyStringRecord("b", "2"), kgo.KeyStringRecord("c", "3"))
+	n.rows()
+	n.produce(client, kgo.KeyStringRecord("a", "4"), &kgo.Record{Key: []byte("b")}, kgo.StringRecord("no key"))
+	require.ElementsMatch(t, []any{"3", "4"}, column(n.rows(), "value"))
+	require.EqualValues(t, 1, n.erase(n.commit(), "c").Totals.Keyless)
+	require.Equal(t, []any{"4"}, column(n.rows(), "value"))
+}

@@ -1,0 +1,144 @@
+package convert
+
+import (
+	"bytes"
+	"encoding/base64"
+	"slices"
+	"strconv"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/connect"
+)
+
+// event is what a value means for an upsert table. The zero value sets its key's row.
+type event struct {
+	op string // Debezium's
+	// position is the place of the change in the database's log, or 0.
+	position int64
+	// lacksFields means that some field has Debezium's placeholder.
+	lacksFields bool
+}
+
+// The values of event.op that do not set a row.
+const opDelete, opTruncate = "d", "t"
+
+// deletedField is how Debezium marks a deletion in a record that was unwrapped before.
+const deletedField = "__deleted"
+
+func fieldOf(t *datum.Type, name string) int {
+	return slices.IndexFunc(t.Fields, func(f datum.Field) bool { return f.Name == name })
+}
+
+// envelope reads the row in Debezium's envelope.
+type envelope struct {
+	whole             datum.Reader
+	op, after, source int // fields of whole
+}
+
+// envelopeOf returns nil for a reader of anything else.
+func envelopeOf(r datum.Reader) *envelope {
+	t := r.Type()
+	e := &envelope{r, fieldOf(t, "op"), fieldOf(t, "after"), fieldOf(t, "source")}
+	if t.Kind != datum.Struct || min(e.op, e.after, e.source, fieldOf(t, "before")) < 0 {
+		return nil
+	}
+	return e
+}
+
+func (e *envelope) Type() *datum.Type { return e.whole.Type().Fields[e.after].Type }
+
+func (e *envelope) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	v, err := e.whole.Read(record, a)
+	if err != nil || !v.Present {
+		return datum.Value{}, err
+	}
+	return v.Items[e.after], nil
+}
+
+// eventOf takes a value of the whole envelope.
+func (e *envelope) eventOf(v *datum.Value) event {
+	found := event{op: string(v.Items[e.op].Bytes), lacksFields: lacksFields(e.Type(), &v.Items[e.after])}
+	source := &v.Items[e.source]
+	if at := fieldOf(e.whole.Type().Fields[e.source].Type, "lsn"); at >= 0 && source.Present {
+		found.position = source.Items[at].Int
+	}
+	return found
+}
+
+// eventOfRow takes a value without an envelope.
+func eventOfRow(t *datum.Type, v *datum.Value) event {
+	if at := fieldOf(t, deletedField); at >= 0 && datum.TextOf(t.Fields[at].Type, &v.Items[at]) == "true" {
+		return event{op: opDelete}
+	}
+	return event{lacksFields: lacksFields(t, v)}
+}
+
+// eventOfJSON takes a value of plain JSON, and returns the text of its row too.
+func eventOfJSON(value []byte) (_ event, row []byte) {
+	var whole struct {
+		Op      string         `json:"op"`
+		Before  jsontext.Value `json:"before"`
+		After   jsontext.Value `json:"after"`
+		Source  jsontext.Value `json:"source"`
+		Deleted jsontext.Value `json:"__deleted"`
+	}
+	var source struct {
+		LSN int64 `json:"lsn"`
+	}
+	lacks := slices.ContainsFunc(placeholdersInJSON, func(form []byte) bool { return bytes.Contains(value, form) })
+	switch err := json.Unmarshal(value, &whole); {
+	case err != nil:
+	case string(bytes.Trim(whole.Deleted, `"`)) == "true":
+		return event{op: opDelete}, value
+	case whole.Op != "" && whole.Source.Kind() == '{' && len(whole.Before)+len(whole.After) > 0:
+		_ = json.Unmarshal(whole.Source, &source) // other databases than PostgreSQL have no such number
+		return event{whole.Op, source.LSN, lacks}, whole.After
+	}
+	return event{lacksFields: lacks}, value
+}
+
+const placeholder = connect.Placeholder
+
+var (
+	placeholderInBase64 = base64.StdEncoding.EncodeToString([]byte(placeholder))
+	placeholdersInJSON  = [][]byte{[]byte(placeholder), []byte(placeholderInBase64), []byte(placeholderInNumbers())}
+	// placeholderTexts are its forms in a text, in bytes that JSON has made a text, in JSON, in an hstore, and in an array of UUIDs.
+	placeholderTexts = []string{
+		placeholder, placeholderInBase64, `"` + placeholder + `"`, `{"` + placeholder + `":"` + placeholder + `"}`, placeholderUUID,
+	}
+)
+
+// placeholderUUID is the UUID of version 3 whose name is the placeholder.
+const placeholderUUID = "b68a35a7-17ad-35b3-af2a-ae46edb4545a"
+
+func placeholderInNumbers() string {
+	var numbers []byte
+	for _, c := range []byte(placeholder) {
+		numbers = strconv.AppendInt(append(numbers, ','), int64(c), 10)
+	}
+	return string(numbers[1:])
+}
+
+func lacksFields(t *datum.Type, v *datum.Value) bool {
+	for i := 0; i < len(v.Items) && t.Kind == datum.Struct; i++ {
+		if isPlaceholder(t.Fields[i].Type, &v.Items[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+func isPlaceholder(t *datum.Type, v *datum.Value) bool {
+	switch {
+	case !v.Present || t.Kind == datum.Struct:
+		return false
+	case len(v.Items) == len(t.Fields) && len(v.Items) > 0: // a list or a map of one
+		return isPlaceholder(t.Fields[0].Type, &v.Items[0])
+	case t.Kind == datum.List:
+		return slices.EqualFunc(v.Items, []byte(placeholder), func(item datum.Value, c byte) bool { return item.Int == int64(c) })
+	}
+	return slices.ContainsFunc(placeholderTexts, func(form string) bool { return string(v.Bytes) == form })
+}

@@ -1,0 +1,213 @@
+package convert
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/zeebo/xxh3"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/topicconfig"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
+	"github.com/cpnode/cpnode/tables/internal/rowkey"
+)
+
+// MaxKeys bounds the rows of an upsert table, since each round reads the hashes of all their keys.
+const MaxKeys = 50_000_000
+
+// ErrTooManyKeys ends a round that would take an upsert table beyond its limit.
+var ErrTooManyKeys = errors.New("an upsert table has a limit")
+
+// maxRoundSteps ends a round whose records expand, as their size does otherwise.
+const maxRoundSteps = 100_000_000
+
+// keyHash stands for a key. With 96 bits, a full table that gets a million records a day meets a collision once in 10^12 years.
+type keyHash [12]byte
+
+// upserts collects the records of a round of an upsert table. They stay in memory, because only the last of each key is written.
+type upserts struct {
+	*Job
+	*decoders
+	*shapes
+	buffer
+	changes []change // one for each row of the buffer
+	newest  map[keyHash]int32
+	// truncation is the newest one of the table, and truncates means that it is in this round.
+	truncation *iceberg.Moment
+	truncates  bool
+	keyless    int64
+
+	envelopes map[datum.Reader]*envelope
+	arena     datum.Arena
+}
+
+// change is what a record does to the row of its key.
+type change struct {
+	event
+	hash    keyHash
+	earlier int32 // the key's record before it in this round, or -1
+	// isStale means that the table has a newer row from another partition.
+	isStale bool
+	// isWritten is set once the row is in a file.
+	isWritten bool
+}
+
+func newUpserts(job *Job, d *decoders, s *shapes) *upserts {
+	return &upserts{
+		Job: job, decoders: d, shapes: s, truncation: job.Base.Truncation,
+		newest: map[keyHash]int32{}, envelopes: map[datum.Reader]*envelope{},
+	}
+}
+
+func (u *upserts) isFull() bool {
+	return u.size >= u.MaxBytes || int64(u.arena.Spent.Bytes) >= u.MaxBytes || u.arena.Spent.Steps >= maxRoundSteps
+}
+
+func (u *upserts) momentOf(i int32) *iceberg.Moment { return momentOf(&u.rows[i], u.changes[i].event) }
+
+func momentOf(r *row, e event) *iceberg.Moment {
+	return &iceberg.Moment{TimestampMs: r.timestampMs, Position: e.position, Partition: r.partition, Offset: r.offset}
+}
+
+func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
+	if u.isFull() {
+		return errFull
+	}
+	c := change{earlier: -1}
+	c.event, value = u.unwrap(&r, value)
+	moment := momentOf(&r, c.event)
+	switch {
+	case c.op == opTruncate:
+		if u.truncation == nil || u.truncation.Precedes(moment) {
+			u.truncation = moment
+			u.truncates = true
+		}
+		return nil
+	case r.key == nil:
+		u.keyless++
+		return nil
+	case c.op == opDelete:
+		r.value = nil
+		r.headers = nil
+		value = decoding{}
+	}
+	c.hash = u.hashOf(r.key, key)
+	if earlier, isKnown := u.newest[c.hash]; isKnown {
+		if moment.Precedes(u.momentOf(earlier)) {
+			return nil
+		}
+		c.earlier = earlier
+	}
+	u.observe(value, r.value)
+	r.shape = u.of(key.reader, value.reader)
+	u.newest[c.hash] = int32(len(u.rows))
+	u.changes = append(u.changes, c)
+	u.buffer.add(r)
+	return nil
+}
+
+// unwrap returns what a value means, and how the row in it is read. A value that cannot be read still replaces its key's row.
+func (u *upserts) unwrap(r *row, value decoding) (event, decoding) {
+	switch value.reader {
+	case nil:
+		if r.isTombstone {
+			return event{op: opDelete}, value
+		}
+		return event{}, value
+	case plainBytes, plainText:
+		return event{}, value
+	case observed:
+		var e event
+		e, r.value = eventOfJSON(r.value)
+		return e, value
+	}
+	u.arena.Reset()
+	v, err := u.arena.Read(value.reader, r.value[value.from:])
+	wrapper, isKnown := u.envelopes[value.reader]
+	if !isKnown {
+		wrapper = envelopeOf(value.reader)
+		u.envelopes[value.reader] = wrapper
+	}
+	var e event
+	switch {
+	case err != nil:
+	case !v.Present: // Kafka Connect can write a tombstone as a null payload
+		e.op = opDelete
+	case wrapper != nil:
+		e = wrapper.eventOf(&v)
+	default:
+		e = eventOfRow(value.reader.Type(), &v)
+	}
+	if wrapper != nil {
+		value.reader = wrapper
+	}
+	return e, value
+}
+
+// hashOf takes the bytes of a key that does not decode whole.
+func (u *upserts) hashOf(key []byte, d decoding) keyHash {
+	text := key
+	if d.reader != nil {
+		u.arena.Reset()
+		u.arena.Loss = ""
+		if v, err := u.arena.Read(d.reader, key[d.from:]); err == nil && v.Present && u.arena.Loss == "" {
+			text = rowkey.Of(d.reader.Type(), &v)
+		}
+	} else if u.format == topicconfig.FormatJSON {
+		text = rowkey.OfJSON(key)
+	}
+	sum := xxh3.Hash128(text).Bytes()
+	return keyHash(sum[:])
+}
+
+// setsRow reports whether the newest record of a key leaves a row.
+func (u *upserts) setsRow(i int32) bool {
+	return u.changes[i].op != opDelete && !u.changes[i].isStale && !u.isTruncated(u.momentOf(i))
+}
+
+func (u *upserts) isTruncated(m *iceberg.Moment) bool {
+	return u.truncation != nil && m.Precedes(u.truncation)
+}
+
+// finish deletes the rows that the records replace, and stores the new ones.
+func (u *upserts) finish(ctx context.Context, result *Result) error {
+	for i := range u.rows {
+		u.rows[i].shape = u.settle(u.rows[i].shape)
+	}
+	result.Keyless = u.keyless
+	if u.truncates {
+		result.truncation = u.truncation
+	}
+	if len(u.rows) == 0 && !u.truncates {
+		return nil
+	}
+	files, err := u.findReplaced(ctx)
+	if err == nil {
+		err = u.checkLimit(files)
+	}
+	if err == nil {
+		err = u.writeRows(ctx, files, result)
+	}
+	if err != nil {
+		return err
+	}
+	return u.writeDeletes(ctx, files, result)
+}
+
+func (u *upserts) checkLimit(files []*keyedFile) error {
+	var keys int64
+	for _, f := range files {
+		keys += f.liveRows()
+	}
+	for _, i := range u.newest {
+		if u.setsRow(i) {
+			keys++
+		}
+	}
+	if keys > u.MaxKeys && keys > u.Table.Totals.Rows {
+		return fmt.Errorf("%w of %d keys, which the next records exceed: erase rows, or drop the table and enable it without table.mode",
+			ErrTooManyKeys, u.MaxKeys)
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package convert
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
+)
+
+// scans is how many files a round searches at a time.
+const scans = 8
+
+// keyedFile is a data file of an upsert table during a round.
+type keyedFile struct {
+	iceberg.Entry
+	deleted *datafile.Positions // nil until a row may have to go
+	// heirs are the records that take fields from the rows which they replace, by the positions of those.
+	heirs map[int64]int32
+}
+
+func (f *keyedFile) liveRows() int64 {
+	if f.deleted == nil {
+		return f.LiveRows()
+	}
+	return f.File.Rows - f.deleted.Len()
+}
+
+// findReplaced returns the table's files, with the rows that the round deletes.
+func (u *upserts) findReplaced(ctx context.Context) ([]*keyedFile, error) {
+	entries, err := u.Folder.ReadFiles(ctx, u.Base)
+	if err != nil {
+		return nil, err
+	}
+	var files []*keyedFile
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(scans)
+	for _, e := range entries {
+		f := &keyedFile{Entry: e, heirs: map[int64]int32{}}
+		files = append(files, f)
+		group.Go(func() error {
+			err := u.search(ctx, f, u.truncates)
+			if errors.Is(err, errNeedsMoments) {
+				return u.search(ctx, f, true)
+			}
+			return err
+		})
+	}
+	return files, group.Wait()
+}
+
+// errNeedsMoments ends a search that has met a key from another partition, whose offset does not say which record is newer.
+var errNeedsMoments = errors.New("a key has moved")
+
+// search reads the hashes of a file's keys. No two searches touch the same change, because a key has only one row that is not deleted.
+func (u *upserts) search(ctx context.Context, f *keyedFile, withMoments bool) error {
+	fields := []int{columns.Partition, columns.KeyHash}
+	if withMoments {
+		fields = []int{columns.Partition, columns.Offset, columns.KeyHash, columns.SourcePosition}
+	}
+	kafka := u.Schema.Root.Children[columns.Kafka].Children
+	selected := u.Schema.Root.Select(func(c *columns.Column) bool {
+		isTime := withMoments && c.ID == columns.TimestampID
+		return isTime || slices.ContainsFunc(fields, func(field int) bool { return kafka[field] == c })
+	})
+	return u.Folder.Scan(ctx, &f.File, selected, nil, func(row *iceberg.Row) (err error) {
+		hash, stored := identityOf(&row.Value, withMoments)
+		i, isChanged := u.newest[hash]
+		isTruncated := withMoments && u.isTruncated(&stored)
+		if !isChanged && !isTruncated {
+			return nil
+		}
+		if f.deleted == nil {
+			f.deleted, err = u.Folder.ReadDeletes(ctx, &f.Entry)
+		}
+		switch {
+		case err != nil || f.deleted.Has(row.Position):
+			return err
+		case isTruncated:
+		case stored.Partition == u.rows[i].partition:
+		case !withMoments:
+			return errNeedsMoments
+		case !stored.Precedes(u.momentOf(i)):
+			u.changes[i].isStale = true
+			return nil
+		}
+		f.deleted.Add(row.Position)
+		if !isTruncated && u.changes[i].lacksFields {
+			f.heirs[row.Position] = i
+		}
+		return nil
+	})
+}
+
+// identityOf takes a row with the columns that search has selected.
+func identityOf(row *datum.Value, withMoments bool) (hash keyHash, m iceberg.Moment) {
+	kafka := row.Items[len(row.Items)-1].Items
+	m.Partition = int32(kafka[0].Int)
+	if !withMoments {
+		copy(hash[:], kafka[1].Bytes)
+		return hash, m
+	}
+	copy(hash[:], kafka[2].Bytes)
+	return hash, iceberg.Moment{TimestampMs: row.Items[0].Int / 1000, Position: kafka[3].Int, Partition: m.Partition, Offset: kafka[1].Int}
+}
+
+// writeDeletes gives each file that has lost rows a new delete file, or removes it if it has none left.
+func (u *upserts) writeDeletes(ctx context.Context, files []*keyedFile, result *Result) error {
+	result.listsAll = true
+	for _, f := range files {
+		result.deletes = result.deletes || f.liveRows() < f.LiveRows()
+		if f.liveRows() == 0 {
+			result.removed = append(result.removed, f.Entry)
+		} else if f.liveRows() < f.LiveRows() && f.Deletes != nil {
+			result.removed = append(result.removed, *f.Deletes)
+		}
+	}
+	files = slices.DeleteFunc(files, func(f *keyedFile) bool { return f.liveRows() == 0 })
+	err := eachAtOnce(ctx, len(files), func(ctx context.Context, n int) (err error) {
+		if f := files[n]; f.liveRows() < f.LiveRows() {
+			f.Deletes, err = u.Folder.WriteDeletes(ctx, u.Origin, n, &f.Entry, f.deleted)
+		}
+		return err
+	})
+	for _, f := range files {
+		result.kept = append(result.kept, f.Entry)
+	}
+	return err
+}

@@ -1,0 +1,293 @@
+package convert
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+	"github.com/cpnode/cpnode/tables/internal/erase"
+	"github.com/cpnode/cpnode/tables/internal/iceberg"
+	"github.com/cpnode/cpnode/tables/internal/maintain"
+	"github.com/cpnode/cpnode/test/tablerows"
+)
+
+// upsertTable commits as a follower does.
+type upsertTable struct {
+	*table
+	totals  store.TableTotals
+	maxKeys int64
+	waiting []placed
+	clock   int64
+}
+
+type placed struct {
+	partition int32
+	recordbatch.Entry
+}
+
+func newUpsertTable(t require.TestingT, format string) *upsertTable {
+	return &upsertTable{table: newTable(t, columns.NewKeyed(), format), maxKeys: MaxKeys}
+}
+
+// produce takes "" for null.
+func (x *upsertTable) produce(partition int32, key, value string) {
+	x.clock++
+	x.offset++
+	record := recordbatch.Entry{Offset: x.offset, Timestamp: x.clock, Tombstone: value == ""}
+	if key != "" {
+		record.Key = []byte(key)
+	}
+	if value != "" {
+		record.Value = []byte(value)
+	}
+	x.waiting = append(x.waiting, placed{partition, record})
+}
+
+func (x *upsertTable) round() error {
+	job := x.job()
+	job.MaxBytes = 1 << 20
+	job.MaxKeys = x.maxKeys
+	job.Table.Totals = x.totals
+	r := newRound(job)
+	for _, p := range x.waiting {
+		require.NoError(x, r.take(x.ctx, &cursor{TableRange: ops.TableRange{Partition: p.partition}}, &p.Entry))
+	}
+	x.waiting = nil
+	result := &Result{}
+	if err := r.finish(x.ctx, result); err != nil {
+		return err
+	}
+	change := result.Change(x.current, x.totals)
+	change.Origin = job.Origin
+	x.apply(change)
+	return nil
+}
+
+func (x *upsertTable) apply(change *iceberg.Change) {
+	if change == nil {
+		return
+	}
+	next, err := x.folder.Prepare(x.ctx, x.current, change)
+	require.NoError(x, err)
+	x.current, err = x.folder.Load(x.ctx, next.Path)
+	require.NoError(x, err)
+	x.totals = change.Totals
+	x.version++
+}
+
+func (x *upsertTable) pass(redoBelow int64) *maintain.Job {
+	job := x.job()
+	rules := maintain.Rules{Now: time.Now(), FileBytes: 1 << 20, RedoBelow: redoBelow}
+	return &maintain.Job{Rules: rules, Folder: x.folder, Table: x.current, Totals: x.totals, Origin: job.Origin, Cores: job.Cores}
+}
+
+func (x *upsertTable) compact() {
+	result, err := maintain.Run(x.ctx, x.pass(0))
+	require.NoError(x, err)
+	x.apply(result.Change)
+}
+
+func (x *upsertTable) rewrite() {
+	job := x.job()
+	var err error
+	job.Schema, err = BeginRewrite(x.ctx, job)
+	require.NoError(x, err)
+	var rewritten *Result
+	replace := func(ctx context.Context, old []iceberg.Entry, areLast bool) ([]iceberg.Entry, error) {
+		rewritten, err = Rewrite(ctx, job, old, areLast)
+		require.NoError(x, err)
+		return rewritten.Entries, nil
+	}
+	result, err := maintain.Redo(x.ctx, x.pass(x.current.Current().SequenceNumber+1), replace)
+	require.NoError(x, err)
+	result.Change.Schema = rewritten.Schema
+	x.apply(result.Change)
+}
+
+func (x *upsertTable) erase(text string, paths ...string) {
+	digest := erase.DigestOf(store.TableID{}, []byte(text))
+	search := erase.NewSearch(store.TableID{}, x.current.Schema(), []ops.TableErasure{{Columns: paths, Digests: digest[:]}})
+	find := func(ctx context.Context, file *iceberg.DataFile) (*datafile.Positions, error) {
+		found, err := search.Find(ctx, x.folder, file)
+		return &found.Rows, err
+	}
+	result, err := maintain.Erase(x.ctx, x.pass(x.current.Current().SequenceNumber+1), find)
+	require.NoError(x, err)
+	require.False(x, result.More)
+	x.apply(result.Change)
+}
+
+// content returns the values of some columns in each row.
+func (x *upsertTable) content(names ...string) []string {
+	require.NoError(x, x.round())
+	folder := tablerows.Open(x.objects, "orders")
+	metadata, err := folder.Load(x.ctx, x.current.Path)
+	require.NoError(x, err)
+	rows, err := folder.Rows(x.ctx, metadata)
+	require.NoError(x, err)
+	require.Len(x, rows, int(x.totals.Rows))
+	described := []string{}
+	for _, row := range rows {
+		var values []any
+		for _, name := range names {
+			values = append(values, row[name])
+		}
+		described = append(described, fmt.Sprint(values))
+	}
+	return described
+}
+
+func debeziumJSON(op string, lsn int64, after map[string]any) string {
+	text, _ := json.Marshal(map[string]any{"op": op, "before": nil, "after": after, "source": map[string]any{"lsn": lsn}})
+	return string(text)
+}
+
+// A database with three partitions. Its notes are large, so an update leaves them out unless it changes them.
+func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		x := newUpsertTable(t, "json")
+		require.NoError(t, x.round())
+		notes := map[int]string{}
+		counts := map[int]int{}
+		check := func(*rapid.T) {
+			want := []string{}
+			for id, note := range notes {
+				want = append(want, fmt.Sprint([]any{id, counts[id], note}))
+			}
+			require.ElementsMatch(t, want, x.content("id", "count", "note"))
+		}
+		change := func(t *rapid.T) {
+			id := rapid.IntRange(1, 12).Draw(t, "id")
+			key := fmt.Sprintf(`{"id":%d}`, id)
+			counts[id]++
+			after := map[string]any{"id": id, "count": counts[id], "note": placeholder}
+			switch choice := rapid.IntRange(0, 30).Draw(t, "change"); {
+			case choice == 30:
+				clear(notes)
+				x.produce(0, "", debeziumJSON(opTruncate, x.offset, nil))
+				return
+			case choice > 24:
+				delete(notes, id)
+				x.produce(int32(id%3), key, rapid.SampledFrom([]string{"", debeziumJSON(opDelete, x.offset, nil)}).Draw(t, "deletion"))
+				return
+			case choice > 16 || notes[id] == "":
+				notes[id] = fmt.Sprint("note ", x.offset%5)
+				after["note"] = notes[id]
+			}
+			x.produce(int32(id%3), key, debeziumJSON("u", x.offset, after))
+		}
+		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
+			for range rapid.IntRange(1, 20).Draw(t, "changes") {
+				change(t)
+			}
+			check(t)
+			switch rapid.IntRange(0, 4).Draw(t, "task") {
+			case 1:
+				x.compact()
+			case 2:
+				x.rewrite()
+			case 3:
+				x.erase("note 1", "note")
+				maps.DeleteFunc(notes, func(_ int, note string) bool { return note == "note 1" })
+			case 4:
+				x.erase("3")
+				delete(notes, 3)
+			}
+		}
+		check(t)
+	})
+}
+
+func TestKeysAreComparedByValue(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	const region = `"name": "region", "type": ["null", "string"], "default": null`
+	for i, key := range [][]byte{
+		x.avro("Key", `"name": "id", "type": "int"`)(`{"id": 7}`),
+		x.avro("Key", `"name": "id", "type": "long"`, region)(`{"id": 7}`),
+		x.protobuf("int64 id = 1;")(`{"id": 7}`),
+	} {
+		x.produce(0, string(key), fmt.Sprint(i))
+		require.Equal(t, []string{fmt.Sprintf("[%d]", i)}, x.content("value"))
+	}
+	x.produce(0, string(x.avro("Key", `"name": "id", "type": "long"`, region)(`{"id": 7, "region": "eu"}`)), "other")
+	x.produce(0, "", "no key")
+	require.ElementsMatch(t, []string{"[2]", "[other]"}, x.content("value"))
+	require.EqualValues(t, 1, x.totals.Keyless)
+}
+
+func TestAnEnvelopeWithASchemaIsUnwrapped(t *testing.T) {
+	x := newUpsertTable(t, "bytes")
+	encode := x.avro("Envelope", `"name": "before", "type": "null"`, `"name": "op", "type": "string"`, `"name": "source", "type": "string"`,
+		`"name": "after", "type": ["null", {"type": "record", "name": "Value", "fields": [{"name": "n", "type": "int"},
+			{"name": "doc", "type": {"type": "string", "connect.name": "io.debezium.data.Json"}}]}]`)
+	send := func(key, op, after string) {
+		x.produce(0, key, string(encode(fmt.Sprintf(`{"before": null, "source": "", "op": %q, "after": %s}`, op, after))))
+	}
+	send("a", "r", `{"n": 1, "doc": "[1]"}`)
+	send("b", "c", `{"n": 2, "doc": "[2]"}`)
+	require.NoError(t, x.round())
+	send("a", "u", `{"n": 3, "doc": "`+placeholder+`"}`)
+	send("b", "d", "null")
+	require.Equal(t, []string{"[3 [1]]"}, x.content("n", "doc"))
+	require.Equal(t, []string{"n int", "doc string"}, x.types())
+	require.Zero(t, x.totals.Undecoded)
+
+	send("c", "u", `{"n": 4, "doc": "`+placeholder+`"}`)
+	require.Contains(t, x.content("n", "doc"), "[4 <nil>]")
+	require.EqualValues(t, 1, x.totals.Undecoded, "a value that the table never had is reported")
+}
+
+func TestBetweenPartitionsTheLaterTimestampWins(t *testing.T) {
+	x := newUpsertTable(t, "json")
+	x.clock = 100
+	x.produce(1, "moved", `{"n": 2}`)
+	x.produce(1, "kept", `{"n": 5}`)
+	require.NoError(t, x.round())
+	x.clock = 10
+	x.produce(0, "moved", `{"n": 1}`)
+	x.produce(0, "early", `{"n": 3}`)
+	require.ElementsMatch(t, []string{"[2]", "[3]", "[5]"}, x.content("n"))
+	x.clock = 50
+	x.produce(0, "", debeziumJSON(opTruncate, 0, nil))
+	require.NoError(t, x.round())
+	x.clock = 20
+	x.produce(2, "late", `{"n": 4}`)
+	x.produce(1, "kept", `{"n": 6, "__deleted": "true"}`)
+	require.Equal(t, []string{"[2]"}, x.content("n"), "a truncation takes what was written before it, whenever that arrives")
+}
+
+func TestAFullUpsertTableStops(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	x.maxKeys = 2
+	for _, key := range []string{"a", "b", "a", "b"} {
+		x.produce(0, key, "first")
+		require.NoError(t, x.round())
+	}
+	x.produce(0, "c", "third")
+	require.ErrorIs(t, x.round(), ErrTooManyKeys)
+}
+
+func TestDeletedRowsStayDeletedWhenTheFolderMoves(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	for i := range 10 {
+		x.produce(0, fmt.Sprint(i), "old")
+	}
+	require.NoError(t, x.round())
+	x.produce(0, "1", "")
+	require.NoError(t, x.round())
+	x.folder = iceberg.NewFolder(x.objects, "s3://copy", "orders")
+	x.compact()
+	require.Equal(t, "s3://copy/orders", x.current.Location)
+	require.Len(t, x.content("value"), 9)
+}

@@ -1,0 +1,96 @@
+package datafile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// ErrInvalid is a file that is not what was written.
+var ErrInvalid = errors.New("invalid Parquet")
+
+// Source is a stored file, of which a Reader fetches only the parts that it needs.
+type Source struct {
+	Size, Rows int64
+	Fetch      func(from, size int64) ([]byte, error)
+}
+
+// InMemory returns the Source of a file that has been read.
+func InMemory(content []byte, rows int64) Source {
+	return Source{int64(len(content)), rows, func(from, size int64) ([]byte, error) { return content[from : from+size], nil }}
+}
+
+// part is a range of a file.
+type part struct {
+	from, to int64
+	content  []byte
+}
+
+// window has the parts of a file that the Parquet library is about to read in small pieces.
+type window struct {
+	Source
+	tail  part // has the footer, and all of a small file
+	parts []part
+	err   error // of Fetch
+}
+
+func newWindow(source Source) *window {
+	const tailBytes = 256 << 10
+	w := &window{Source: source, tail: part{from: max(source.Size-tailBytes, 0), to: source.Size}}
+	w.fetch(&w.tail)
+	return w
+}
+
+func (w *window) fetch(p *part) {
+	if w.err == nil && p.from >= 0 && p.from < p.to && p.to <= w.Size {
+		p.content, w.err = w.Fetch(p.from, p.to-p.from)
+	}
+}
+
+// move replaces the parts. It fetches those with small gaps between them in one request.
+func (w *window) move(wanted []part) {
+	const maxGap = 256 << 10
+	slices.SortFunc(wanted, func(a, b part) int { return cmp.Compare(a.from, b.from) })
+	w.parts = nil
+	for _, p := range wanted {
+		switch last := len(w.parts) - 1; {
+		case p.from >= w.tail.from:
+		case last >= 0 && p.from <= w.parts[last].to+maxGap:
+			w.parts[last].to = max(w.parts[last].to, p.to)
+		default:
+			w.parts = append(w.parts, p)
+		}
+	}
+	for i := range w.parts {
+		w.fetch(&w.parts[i])
+	}
+}
+
+func (p *part) has(wanted *part) bool {
+	return p.content != nil && p.from <= wanted.from && wanted.to <= p.to
+}
+
+func (w *window) ReadAt(into []byte, from int64) (int, error) {
+	wanted := &part{from: from, to: from + int64(len(into))}
+	holder := &w.tail
+	for i := 0; i < len(w.parts) && !holder.has(wanted); i++ {
+		holder = &w.parts[i]
+	}
+	if !holder.has(wanted) {
+		w.fetch(wanted)
+		holder = wanted
+	}
+	if holder.content == nil {
+		return 0, cmp.Or(w.err, fmt.Errorf("it has no bytes from %d to %d", wanted.from, wanted.to))
+	}
+	return copy(into, holder.content[from-holder.from:]), nil
+}
+
+// explain returns the error of Fetch if that is behind a failure of the library, and otherwise ErrInvalid.
+func (w *window) explain(failure error) error {
+	if failure == nil || w.err != nil {
+		return w.err
+	}
+	return fmt.Errorf("%w: %w", ErrInvalid, failure)
+}

@@ -1,0 +1,58 @@
+package iceberg
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+	"github.com/cpnode/cpnode/tables/internal/datafile"
+)
+
+// Row is a row of a data file. It has those of the selected columns that the file has.
+type Row struct {
+	Position int64
+	Type     *datum.Type
+	Value    datum.Value
+}
+
+// Scan reads some columns of a data file. It calls visit for each row, or only for some unless that set is nil. visit may keep the
+// bytes of a row, and nothing else of it.
+func (f *Folder) Scan(ctx context.Context, file *DataFile, selected *columns.Column, only *datafile.Positions, visit func(*Row) error) error {
+	fetch := func(from, size int64) (content []byte, err error) {
+		err = retry(ctx, size, func(ctx context.Context) (err error) {
+			content, err = objectstore.GetRange(ctx, f.store, file.Path, from, size)
+			return err
+		})
+		return content, err
+	}
+	reader, err := datafile.NewReader(datafile.Source{Size: file.Bytes, Rows: file.Rows, Fetch: fetch}, selected)
+	if err != nil {
+		return AsDamage(file, err)
+	}
+	reader.Only = only
+	var arena datum.Arena
+	for row := (Row{Type: reader.Type}); err == nil; {
+		arena.Reset()
+		row.Value, err = reader.Read(&arena)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return AsDamage(file, err)
+		}
+		row.Position = reader.Position()
+		err = visit(&row)
+	}
+	return err
+}
+
+// AsDamage returns a *Damage if an error of a datafile.Reader is the file's fault, and otherwise the error.
+func AsDamage(file *DataFile, err error) error {
+	if errors.Is(err, datafile.ErrInvalid) || errors.Is(err, objectstore.ErrNotFound) {
+		return &Damage{file.Path, err}
+	}
+	return err
+}

@@ -1,0 +1,60 @@
+package iceberg
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// summarize returns the counts that engines use for their plans, and by which they follow a table. It takes the new snapshot's manifests.
+func summarize(c *Change, manifests []Manifest) map[string]string {
+	data, deletes := byContent(slices.Concat(slices.Concat(c.Settled...), c.Open))
+	isOld := func(e Entry) bool { return e.SnapshotID != 0 }
+	added := sumOf(slices.DeleteFunc(data, isOld))
+	addedDeletes := sumOf(slices.DeleteFunc(deletes, isOld))
+	data, deletes = byContent(c.Removed)
+	removed := sumOf(data)
+	removedDeletes := sumOf(deletes)
+	var allDeletes store.TableTotals
+	for _, m := range manifests {
+		if m.Content == contentDeletes {
+			allDeletes.Files += int64(m.Files())
+			allDeletes.Rows += m.AddedRows + m.ExistingRows
+		}
+	}
+	summary := map[string]string{"operation": string(c.Operation)}
+	for key, count := range map[string]int64{
+		"added-data-files": added.Files, "added-records": added.Rows, "added-files-size": added.Bytes + addedDeletes.Bytes,
+		"total-data-files": c.Totals.Files, "total-records": c.Totals.Rows + allDeletes.Rows, "total-files-size": c.Totals.Bytes,
+		"total-delete-files": allDeletes.Files, "total-position-deletes": allDeletes.Rows, "total-equality-deletes": 0,
+	} {
+		summary[key] = strconv.FormatInt(count, 10)
+	}
+	for key, count := range map[string]int64{
+		"deleted-data-files": removed.Files, "deleted-records": removed.Rows, "removed-files-size": removed.Bytes + removedDeletes.Bytes,
+		"added-delete-files": addedDeletes.Files, "added-position-deletes": addedDeletes.Rows,
+		"removed-delete-files": removedDeletes.Files, "removed-position-deletes": removedDeletes.Rows,
+	} {
+		if count > 0 {
+			summary[key] = strconv.FormatInt(count, 10)
+		}
+	}
+	return summary
+}
+
+func sumOf(entries []Entry) (sum store.TableTotals) {
+	for i := range entries {
+		sum.Files++
+		sum.Rows += entries[i].File.Rows
+		sum.Bytes += entries[i].File.Bytes
+	}
+	return sum
+}
+
+// AddTo counts a data file in the totals of its table, or with the sign -1 takes it out.
+func (e *Entry) AddTo(totals *store.TableTotals, sign int64) {
+	totals.Files += sign
+	totals.Rows += sign * e.LiveRows()
+	totals.Bytes += sign * e.File.Bytes
+}

@@ -122,6 +122,7 @@ duration.general      := 5m
 duration.schemas      := 10m
 duration.scaling      := 15m
 duration.tables       := 15m
+duration.upserts      := 15m
 duration.compaction   := 30m
 duration.groups       := 30m
 duration.shares       := 30m

@@ -43,6 +43,7 @@ var workloads = []runner.Workload{
 	migration.Workload,
 	schemas.Workload,
 	tables.Workload,
+	tables.Upserts,
 	progress.Workload,
 }
 

@@ -293,6 +293,22 @@ func TestASweepSparesWhatMayStillBeCommittedAndWhatIsNotItsOwn(t *testing.T) {
 	require.Empty(t, l.damage())
 }
 
+func TestASweepTakesWhatAnEarlierClusterWroteAfterTheRestoredMoment(t *testing.T) {
+	l := newLife(t)
+	lost := l.writeRow(iceberg.NewOrigin(9, l.rules.Now, "earlier"), l.rules.Now, 0).File.Path
+	l.wait(time.Minute)
+	l.append(l.rules.Now)
+	l.mark()
+	l.writeRow(iceberg.NewOrigin(2, l.rules.Now.Add(time.Hour), "successor"), l.rules.Now, 0)
+	s := sweep{folder: l.folder, table: &l.row, clusterID: "own"}
+	require.NoError(t, s.run(t.Context()))
+	require.True(t, s.spared)
+	s.inherits = true
+	require.NoError(t, s.run(t.Context()))
+	require.EqualValues(t, 1, s.deleted)
+	require.NotContains(t, l.paths(), lost)
+}
+
 func TestLostMetadataIsRebuilt(t *testing.T) {
 	for name, pathOf := range map[string]func(*life) string{
 		"metadata": func(l *life) string { return l.table.Path },

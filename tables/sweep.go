@@ -59,12 +59,20 @@ func (s *sweep) run(ctx context.Context) error {
 
 func (s *sweep) isGarbage(path string) bool {
 	origin, isOwn := iceberg.OriginOf(path)
-	isUnneeded := isOwn && origin.Version <= s.table.Mark.Version && !s.needed[xxh3.HashString(path)]
+	isPast := origin.Version <= s.table.Mark.Version || s.isOfLostFuture(origin)
+	isUnneeded := isOwn && isPast && !s.needed[xxh3.HashString(path)]
 	mayDelete := origin.ClusterID == s.clusterID || s.inherits
 	if isUnneeded && !mayDelete {
 		s.spared = true
 	}
 	return isUnneeded && mayDelete
+}
+
+// isOfLostFuture reports whether an earlier cluster wrote a file after the moment that this one was restored to. An idle table might
+// never reach its version.
+func (s *sweep) isOfLostFuture(file iceberg.Origin) bool {
+	marked, _ := iceberg.OriginOf(s.table.Mark.Metadata)
+	return marked.ClusterID == s.clusterID && file.ClusterID != s.clusterID && file.Time.Before(marked.Time)
 }
 
 func (s *sweep) delete(ctx context.Context, paths []string) error {

@@ -20,6 +20,8 @@ const (
 	abortedRecords   = "aborted records"
 	overtakenBrokers = "overtaken brokers"
 	rewrites         = "rewrites"
+	erasures         = "erasures"
+	searchedFiles    = "files searched for erased rows"
 	restores         = "restores"
 )
 
@@ -87,7 +89,8 @@ func (s *scenario) requireFiles(t *ops.DescribeTableResponse, err error) {
 
 func (s *scenario) checkRows(ctx context.Context, t *ops.DescribeTableResponse, rows []row) {
 	s.clients.consumeTo(ctx, offsetsOf(t))
-	compare(rows, s.clients.consumed, offsetsOf(t), s.violations)
+	expected := expectation{s.clients.consumed, offsetsOf(t), s.values.isUpsert, s.markers, t.Erased}
+	expected.compare(rows, s.violations)
 	must.Hold(len(s.violations) == 0, "the run ends at its first violation")
 	must.Hold(t.Totals.Rows == int64(len(rows)), "the table has %d rows, and its description says %d", len(rows), t.Totals.Rows)
 	s.counts[comparedRows] += len(rows)

@@ -2,7 +2,6 @@ package tables
 
 import (
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	random "math/rand/v2"
@@ -53,11 +52,12 @@ func newKafkaClient(brokers []string, options ...kgo.Opt) *kgo.Client {
 		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))...))
 }
 
-func createTopic(ctx context.Context, brokers []string) {
+func createTopic(ctx context.Context, brokers []string, mode string) {
 	client := newKafkaClient(brokers)
 	defer client.Close()
 	config := map[string]*string{
 		"table.enable": new("true"), "table.format": new("json"), "table.max.lag.ms": new("1000"), "retention.ms": new("-1"),
+		"table.mode": &mode,
 	}
 	must.Retry(ctx, "the topic", func() {
 		_, err := kadm.NewClient(client).CreateTopic(ctx, quietPartition+1, -1, config, topic)
@@ -102,10 +102,11 @@ func (c *clients) repeat(step func()) {
 	})
 }
 
-// newRecords returns a few records with unique keys. Some are large, some are tombstones, and some are of past days.
+// newRecords returns a few records. Some are large, some are tombstones, and some are of past days.
 func (c *clients) newRecords(prefix string) (records []*kgo.Record) {
 	for range 1 + random.N(4) {
-		r := &kgo.Record{Partition: random.Int32N(busyPartitions), Key: []byte(prefix + rand.Text()), Value: c.values.next(16)}
+		r := &kgo.Record{Partition: random.Int32N(busyPartitions), Value: c.values.next(16)}
+		r.Key = c.values.key(prefix, r.Partition)
 		switch random.N(20) {
 		case 0:
 			r.Value = c.values.next(2 * largeBytes)

@@ -94,6 +94,7 @@ func (s *scenario) restore(ctx context.Context, started func(context.Context, pa
 	s.RestoreFrom(ctx, source, func() {
 		shortenRetention(s.Cluster)
 		t = s.tableIn(s.Nodes[0].Dir)
+		s.markers.forgetAfter(t)
 		s.Say("  the restored table is at version %d, which is %.1f s old", t.Version, time.Since(time.UnixMilli(t.CommittedAt)).Seconds())
 		if t.Version > 0 {
 			s.requireFiles(t, must.Try(func() { rows = s.files.rows(ctx, s.load(ctx, t)) }))

@@ -16,7 +16,19 @@ import (
 
 // values makes JSON records with a text and a number. The number's field is n1, n2 and so on. It is whole in the newest of those and
 // has a fraction in the one before, so each new field splits a column.
-type values struct{ newest atomic.Int64 }
+type values struct {
+	newest   atomic.Int64
+	isUpsert bool
+}
+
+// key returns a unique key, except for an upsert table. There each partition has some keys that change often, and many that do not.
+func (v *values) key(prefix string, partition int32) []byte {
+	const keys = 300
+	if !v.isUpsert || prefix == abortedPrefix {
+		return []byte(prefix + rand.Text())
+	}
+	return fmt.Appendf(nil, "%d-%d", partition, random.N(1+random.N(keys)))
+}
 
 func (v *values) next(textBytes int) []byte {
 	var text strings.Builder

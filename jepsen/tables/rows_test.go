@@ -28,7 +28,7 @@ func TestCompareNamesEachViolation(t *testing.T) {
 		{[]row{first, {tombstone.position, content{key: "b"}}}, []string{RowDiffers}},
 	} {
 		found := report.Violations{}
-		compare(c.rows, consumed, map[int32]int64{0: 3}, found)
+		(&expectation{consumed: consumed, offsets: map[int32]int64{0: 3}}).compare(c.rows, found)
 		require.Equal(t, c.want, slices.Sorted(maps.Keys(found)), "%v", c.rows)
 	}
 }

@@ -2,6 +2,7 @@ package tables
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"path"
 	"strings"
@@ -105,7 +106,7 @@ func (s *scenario) overtake(ctx context.Context, victim *localcluster.Node, mean
 
 	producer := newKafkaClient([]string{others[0].KafkaAddr})
 	defer producer.Close()
-	record := &kgo.Record{Partition: quietPartition, Key: []byte("quiet"), Value: s.values.next(16)}
+	record := &kgo.Record{Partition: quietPartition, Key: []byte(fmt.Sprint("quiet-", s.counts[overtakenBrokers])), Value: s.values.next(16)}
 	bounded, cancel := context.WithTimeout(ctx, localcluster.Patience)
 	defer cancel()
 	must.Do(producer.ProduceSync(bounded, record).FirstErr())

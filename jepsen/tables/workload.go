@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/jepsen/cluster"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
 	"github.com/cpnode/cpnode/jepsen/report"
@@ -20,24 +21,33 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-// Workload is this package's row of the runner's table.
-var Workload = runner.Workload{
-	Name: "tables", Run: run, Bucket: true,
-	Faults: []runner.Fault{
-		runner.Own("calm", (*scenario).check),
-		runner.Own("stalled-round", (*scenario).stallRound),
-		runner.Own("stalled-pass", (*scenario).stallPass),
-		runner.Own("stalled-read", (*scenario).stallRead),
-		runner.Own("rewrite", duringRewrite((*scenario).check)),
-		runner.Own("stalled-rewrite", duringRewrite((*scenario).stallPass)),
-		runner.Own("restore-rewritten", duringRewrite((*scenario).restoreOldest)),
-		runner.Own("restore", (*scenario).restoreNewest),
-		runner.Own("restore-earlier", (*scenario).restoreOldest),
-		runner.Own("restore-stale", (*scenario).restoreStale),
-		runner.Own("restore-backup", (*scenario).restoreBackup),
-	},
-	Shared: nemesis.Names(),
-	Quick:  []string{"stalled-round", "restore-earlier"},
+// Workload and Upserts are this package's rows of the runner's table.
+var (
+	Workload = runner.Workload{
+		Name: "tables", Run: runIn(topicconfig.ModeAppend), Bucket: true, Faults: faults, Shared: nemesis.Names(),
+		Quick: []string{"stalled-round", "restore-earlier"},
+	}
+	Upserts = runner.Workload{
+		Name: "upserts", Run: runIn(topicconfig.ModeUpsert), Bucket: true, Faults: faults, Shared: nemesis.Names(),
+		Quick: []string{"erase"},
+	}
+)
+
+var faults = []runner.Fault{
+	runner.Own("calm", (*scenario).check),
+	runner.Own("stalled-round", (*scenario).stallRound),
+	runner.Own("stalled-pass", (*scenario).stallPass),
+	runner.Own("stalled-read", (*scenario).stallRead),
+	runner.Own("rewrite", duringRewrite((*scenario).check)),
+	runner.Own("stalled-rewrite", duringRewrite((*scenario).stallPass)),
+	runner.Own("restore-rewritten", duringRewrite((*scenario).restoreOldest)),
+	runner.Own("restore", (*scenario).restoreNewest),
+	runner.Own("restore-earlier", (*scenario).restoreOldest),
+	runner.Own("restore-stale", (*scenario).restoreStale),
+	runner.Own("restore-backup", (*scenario).restoreBackup),
+	runner.Own("erase", duringErasure((*scenario).check)),
+	runner.Own("stalled-erasure", duringErasure((*scenario).stallPass)),
+	runner.Own("restore-erased", duringErasure((*scenario).restoreOldest)),
 }
 
 const (
@@ -59,20 +69,26 @@ var pace = []string{
 type scenario struct {
 	*runner.Testbed
 	values     values
+	markers    markers
 	clients    *clients
 	files      *files
 	counts     report.Counts
 	violations report.Violations
 }
 
-func run(ctx context.Context, t *runner.Testbed) {
+func runIn(mode string) func(context.Context, *runner.Testbed) {
+	return func(ctx context.Context, t *runner.Testbed) { run(ctx, t, mode) }
+}
+
+func run(ctx context.Context, t *runner.Testbed, mode string) {
 	must.Hold(must.Get(cluster.HasFaults(t.Binary())), "the binary was built without the tag %s", cluster.FaultsTag)
-	s := &scenario{Testbed: t, counts: report.Counts{}, violations: report.Violations{}}
+	s := &scenario{Testbed: t, counts: report.Counts{}, violations: report.Violations{}, markers: markers{}}
+	s.values.isUpsert = mode == topicconfig.ModeUpsert
 	t.OpenBucket(ctx, s3sim.Latency{Put: 10 * time.Millisecond})
 	t.CreateBrokers(pace)
 	shortenRetention(t.Cluster)
 	must.Do(t.Cluster.Start(ctx))
-	createTopic(ctx, t.KafkaAddrs())
+	createTopic(ctx, t.KafkaAddrs(), mode)
 	s.files = newFiles(t.Objects, s.describe(ctx))
 	s.clients = startClients(ctx, t.KafkaAddrs(), &s.values)
 	failure := must.Try(func() {
@@ -95,9 +111,11 @@ func shortenRetention(c *localcluster.Cluster) {
 	c.Environ = append(os.Environ(), fmt.Sprint("CPNODE_FAULT_SNAPSHOT_RETENTION_MS=", snapshotRetention.Milliseconds()))
 }
 
-// Meet implements runner.Target. Each fault begins while a rewrite is due.
+// Meet implements runner.Target. Each fault begins while a rewrite or an erasure is due.
 func (s *scenario) Meet(ctx context.Context, fault string) {
-	s.askForRewrite(ctx)
-	s.Inject(ctx, fault)
-	s.awaitRewrite(ctx)
+	during := duringRewrite
+	if s.counts[rewrites] > s.counts[erasures] {
+		during = duringErasure
+	}
+	during(func(s *scenario, ctx context.Context) { s.Inject(ctx, fault) })(s, ctx)
 }

@@ -1,18 +1,13 @@
 package tablerows
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"path"
 	"strconv"
 	"strings"
-
-	"github.com/twmb/avro/ocf"
 
 	"github.com/cpnode/cpnode/objectstore"
 )
@@ -51,18 +46,14 @@ type Snapshot struct {
 // Load reads a metadata file.
 func (f *Folder) Load(ctx context.Context, path string) (*Metadata, error) {
 	content, err := f.Read(ctx, path)
-	if err != nil {
-		return nil, err
-	}
-	var text io.Reader = bytes.NewReader(content)
-	if strings.HasSuffix(path, ".gz.metadata.json") {
-		text, err = gzip.NewReader(text)
+	if err == nil && strings.HasSuffix(path, compressedSuffix) {
+		content, err = gunzip(content)
 	}
 	if err != nil {
 		return nil, err
 	}
 	m := &Metadata{}
-	return m, json.NewDecoder(text).Decode(m)
+	return m, json.Unmarshal(content, m)
 }
 
 // Read returns a whole file.
@@ -122,24 +113,10 @@ func (f *Folder) filesOf(ctx context.Context, s Snapshot, seen map[string]bool) 
 	return live, err
 }
 
-func (f *Folder) readAvro(ctx context.Context, url string) (items []Row, _ error) {
+func (f *Folder) readAvro(ctx context.Context, url string) ([]Row, error) {
 	content, err := f.Read(ctx, f.pathOf(url))
 	if err != nil {
 		return nil, err
 	}
-	r, err := ocf.NewReader(bytes.NewReader(content))
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close() //nolint:errcheck // only read
-	for {
-		var item Row
-		switch err := r.Decode(&item); {
-		case errors.Is(err, io.EOF):
-			return items, nil
-		case err != nil:
-			return nil, err
-		}
-		items = append(items, item)
-	}
+	return decodeAvro(content)
 }

@@ -15,6 +15,7 @@ var itemErrors = map[ops.Code]*kerr.Error{
 	ops.OutOfOrderSequence:      kerr.OutOfOrderSequenceNumber,
 	ops.TopicAlreadyExists:      kerr.TopicAlreadyExists,
 	ops.InvalidRequest:          kerr.InvalidRequest,
+	ops.InvalidConfig:           kerr.InvalidConfig,
 	ops.ResourceNotFound:        kerr.ResourceNotFound,
 	ops.PolicyViolation:         kerr.PolicyViolation,
 

@@ -226,7 +226,7 @@ func TestARewriteTakesEachEarlierFileOnceAndNoMergeAnticipatesIt(t *testing.T) {
 		l.wait(24 * time.Hour)
 		l.maintain()
 		job := &maintain.Job{Rules: l.rules, Folder: l.folder, Table: l.table, Totals: l.row.Totals, Origin: l.origin()}
-		result, err := maintain.Redo(t.Context(), job, func(_ context.Context, files []iceberg.Entry, areLast bool) ([]iceberg.Entry, error) {
+		replace := func(_ context.Context, files []iceberg.Entry, areLast bool) ([]iceberg.Entry, error) {
 			require.LessOrEqual(t, len(files), 2)
 			for i := range files {
 				replaced = append(replaced, files[i].File.Path)
@@ -234,7 +234,8 @@ func TestARewriteTakesEachEarlierFileOnceAndNoMergeAnticipatesIt(t *testing.T) {
 			}
 			require.Equal(t, len(replaced) == len(old), areLast)
 			return files, nil
-		})
+		}
+		result, err := maintain.Redo(t.Context(), job, replace)
 		require.NoError(t, err)
 		l.commit(result.Change)
 		more = result.More

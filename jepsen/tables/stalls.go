@@ -106,7 +106,8 @@ func (s *scenario) overtake(ctx context.Context, victim *localcluster.Node, mean
 
 	producer := newKafkaClient([]string{others[0].KafkaAddr})
 	defer producer.Close()
-	record := &kgo.Record{Partition: quietPartition, Key: []byte(fmt.Sprint("quiet-", s.counts[overtakenBrokers])), Value: s.values.next(16)}
+	key := fmt.Append(nil, "quiet-", s.counts[overtakenBrokers])
+	record := &kgo.Record{Partition: quietPartition, Key: key, Value: s.values.next(16)}
 	bounded, cancel := context.WithTimeout(ctx, localcluster.Patience)
 	defer cancel()
 	must.Do(producer.ProduceSync(bounded, record).FirstErr())

@@ -25,7 +25,8 @@ func (c *Column) splits(path string) (lines []string) {
 			for _, member := range group {
 				described = append(described, fmt.Sprintf("%s%s (%.60s)", path, member.Name, member.TypeName()))
 			}
-			lines = append(lines, fmt.Sprintf("the field %.100q is split over the columns %s", group[0].Source, strings.Join(described, " and ")))
+			all := strings.Join(described, " and ")
+			lines = append(lines, fmt.Sprintf("the field %.100q is split over the columns %s", group[0].Source, all))
 		}
 	}
 	for _, child := range c.Children {

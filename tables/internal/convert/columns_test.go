@@ -19,7 +19,8 @@ func (x *table) protobuf(fields string) func(string) []byte {
 }
 
 func decimalField(precision, scale int) string {
-	return fmt.Sprintf(`"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": %d, "scale": %d}`, precision, scale)
+	return fmt.Sprintf(`"name": "total", "type": {"type": "bytes", "logicalType": "decimal", "precision": %d, "scale": %d}`,
+		precision, scale)
 }
 
 func TestARewriteJoinsTheColumnsOfAField(t *testing.T) {
@@ -30,7 +31,8 @@ func TestARewriteJoinsTheColumnsOfAField(t *testing.T) {
 			after := x.avro("Order", decimalField(12, 4), `"name": "note", "type": "string"`)
 			x.convert(before(`{"total": "-250.00", "note": ""}`))
 			x.convert(after(`{"total": "1008.5001", "note": ""}`))
-			require.Equal(t, []string{`the field "total" is split over the columns total (decimal(10, 2)) and total_2 (decimal(12, 4))`}, x.splits())
+			const split = `the field "total" is split over the columns total (decimal(10, 2)) and total_2 (decimal(12, 4))`
+			require.Equal(t, []string{split}, x.splits())
 
 			x.rewriteOne()
 			x.convert(before(`{"total": "1.00", "note": ""}`))

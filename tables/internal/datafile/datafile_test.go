@@ -143,7 +143,8 @@ func TestFieldsBeyondTheLastColumnAreJSON(t *testing.T) {
 		wide.Fields = append(wide.Fields, datum.Field{Name: fmt.Sprint("f", i), Type: datum.Of(datum.Int)})
 		values = append(values, datum.Integer(int64(i)))
 	}
-	typ := columns.New().RowType(nil, structOf(datum.Field{Name: "after", Type: wide}, datum.Field{Name: "op", Type: datum.Of(datum.String)}))
+	value := structOf(datum.Field{Name: "after", Type: wide}, datum.Field{Name: "op", Type: datum.Of(datum.String)})
+	typ := columns.New().RowType(nil, value)
 	schema := columns.New().Evolve(typ)
 	require.Len(t, schema.Root.Leaves(), columns.MaxColumns)
 	require.Same(t, schema, schema.Evolve(typ))
@@ -155,7 +156,8 @@ func TestFieldsBeyondTheLastColumnAreJSON(t *testing.T) {
 
 func TestBoundsEncloseAllValues(t *testing.T) {
 	price := &datum.Type{Kind: datum.Decimal, Precision: 30, Scale: 2}
-	typ := columns.New().RowType(nil, structOf(datum.Field{Name: "text", Type: datum.Of(datum.String)}, datum.Field{Name: "price", Type: price}))
+	value := structOf(datum.Field{Name: "text", Type: datum.Of(datum.String)}, datum.Field{Name: "price", Type: price})
+	typ := columns.New().RowType(nil, value)
 	long := "a" + strings.Repeat("é", 40)
 	_, statistics := write(t, columns.New().Evolve(typ), []typedRow{
 		{typ, []datum.Value{datum.Bytes([]byte(long)), datum.Bytes([]byte{0xff, 0x7f})}},

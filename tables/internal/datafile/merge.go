@@ -68,7 +68,8 @@ func recoverInvalid(err *error) {
 
 func open(content io.ReaderAt, size int64, use func(*parquet.File) error) (err error) {
 	defer recoverInvalid(&err)
-	source, err := parquet.OpenFile(content, size, parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.SkipMagicBytes(true))
+	source, err := parquet.OpenFile(content, size,
+		parquet.SkipPageIndex(true), parquet.SkipBloomFilters(true), parquet.SkipMagicBytes(true))
 	if err != nil {
 		return err
 	}

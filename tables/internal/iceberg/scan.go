@@ -20,7 +20,9 @@ type Row struct {
 
 // Scan reads some columns of a data file. It calls visit for each row, or only for some unless that set is nil. visit may keep the
 // bytes of a row, and nothing else of it.
-func (f *Folder) Scan(ctx context.Context, file *DataFile, selected *columns.Column, only *datafile.Positions, visit func(*Row) error) error {
+func (f *Folder) Scan(
+	ctx context.Context, file *DataFile, selected *columns.Column, only *datafile.Positions, visit func(*Row) error,
+) error {
 	fetch := func(from, size int64) (content []byte, err error) {
 		err = retry(ctx, size, func(ctx context.Context) (err error) {
 			content, err = objectstore.GetRange(ctx, f.store, file.Path, from, size)

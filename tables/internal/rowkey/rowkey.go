@@ -59,7 +59,8 @@ func next(d *jsontext.Decoder, depth int) []byte {
 	for i := 0; d.PeekKind() == '"'; i++ {
 		name := string(next(d, 0))
 		isNull := d.PeekKind() == 'n'
-		if text := next(d, depth+1); !isNull {
+		text := next(d, depth+1)
+		if !isNull {
 			members = append(members, member{i, name, text})
 		}
 	}

@@ -50,6 +50,7 @@ func TestKafkajsAndPlatformaticGetOneLeader(t *testing.T) {
 	require.Len(t, dialWith(t, p.direct[0], "platformatic-kafka").leadersAs("c", 13), 1)
 	require.Len(t, dialWith(t, p.direct[0], "kgo").leadersAs("c", platformaticMetadata), 4)
 	require.Len(t, dialKafkaGo(t, p.direct[0]).leadersAs("c", kafkajsMetadata), 4)
+	require.Len(t, first.leadersAs("kafka_exporter", kafkajsMetadata), 4, "its panels show the balance of leaders")
 }
 
 func TestKafkaGoReconnectsToTheBalancerAfterABrokerHasLeft(t *testing.T) {

@@ -61,7 +61,8 @@ func (f *follower) maintain(ctx context.Context, t *ops.DescribeTableResponse) (
 		committed, err = f.pass(ctx)
 		return err
 	})
-	if !committed && !f.passOver(ctx, t, err) {
+	waitsForCommit := err == nil && isKeyed(&t.TableInfo) // nothing else makes the pass of an upsert table due
+	if !committed && !waitsForCommit && !f.passOver(ctx, t, err) {
 		u.notBefore = f.now().Add(min(passPause, f.SnapshotRetention))
 	}
 	if isFailure(ctx, err) {

@@ -6,6 +6,17 @@ import "github.com/twmb/franz-go/pkg/kmsg"
 // ApiVersions is that of the application, so it cannot tell the releases apart.
 const saramaKeepsOrder = 8
 
+// exporterClientID is that of kafka_exporter. By default its sarama sends no ApiVersions, and asks for metadata as kafkajs does.
+const exporterClientID = "kafka_exporter"
+
+// For returns the library of a request with this client ID. An exporter needs no rule, and must see the real leaders.
+func (l Library) For(clientID string) Library {
+	if clientID == exporterClientID && !l.negotiated {
+		return Library{name: exporterClientID, negotiated: true}
+	}
+	return l
+}
+
 // saramaNeeds has the rules of sarama, as seen with 1.62.0. Its releases and settings that send no name are not recognized.
 func (l Library) saramaNeeds(rule Rule, request kmsg.Request) bool {
 	if l.name != "sarama" {

@@ -58,7 +58,7 @@ nodes:
   replicas: 3 # new nodes join by themselves; before you lower it, run cpnode cluster remove
   kafka: true # whether the nodes are brokers too
   cpu: "1"
-  cpuLimit: "" # none
+  cpuLimit: "" # none; otherwise at least cpu
   memoryMiB: 3072 # request and limit; the default bounds add up to 2184, or 832 without kafka
   storage: 20Gi # a larger value expands the volumes
   storageClass: ""
@@ -72,7 +72,7 @@ brokers:
   # Each listed zone gets its own pool, to which replicas and autoscaling apply. Empty spreads one pool over all zones.
   zones: []
   cpu: "1"
-  cpuLimit: "" # none
+  cpuLimit: "" # none; otherwise at least cpu
   memoryMiB: 2048 # request and limit; the default bounds add up to 1352
   autoscaling:
     enabled: false

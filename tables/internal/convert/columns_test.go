@@ -172,6 +172,27 @@ func TestJSONBeyondTheLastColumnIsKept(t *testing.T) {
 	require.Equal(t, "{"+strings.Join(members[len(x.types()):], ",")+"}", x.kafka("other_fields")[0])
 }
 
+func TestJSONIsReadAsProgramsWriteIt(t *testing.T) {
+	x := newTable(t, columns.New(), "json")
+	x.convertText("\uFEFF"+`{"n": 1}`, `{"n": 2, "s": "cut \ud83d"}`, `{"n": 3, "`+"\xff"+`": 0}`)
+	require.Equal(t, []any{int64(1), int64(2), nil}, x.column("n"))
+	require.Equal(t, []any{nil, "cut \uFFFD", nil}, x.column("s"))
+	require.Contains(t, x.kafka("error")[1], "half of a character")
+	require.Len(t, x.types(), 2)
+}
+
+func TestARewriteDecodesTheRowsThatKeptTheirBytes(t *testing.T) {
+	x := newTable(t, columns.New(), "bytes")
+	x.config["table.value.subject"] = "orders-value"
+	x.avro("Wrong", `"name": "z", "type": "int"`)
+	x.convertText(`{"n": 1}`, "\x00\x00\x00\x00\x02\x04", `junk`)
+	x.avro("Right", `"name": "n", "type": "int"`)
+	x.rewrite()
+	require.Equal(t, []any{int32(1), int32(2), nil}, x.column("n"))
+	require.Equal(t, []any{nil, nil, "junk"}, x.kafka("value"))
+	require.Equal(t, []any{"Right", "Right", nil}, x.kafka("schema_name"))
+}
+
 func TestASubjectAppliesToRecordsWithoutAnID(t *testing.T) {
 	x := newTable(t, columns.New(), "bytes")
 	x.config["table.value.subject"] = "orders-value"

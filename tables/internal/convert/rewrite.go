@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"slices"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
@@ -45,9 +44,9 @@ func Rewrite(ctx context.Context, job *Job, entries []iceberg.Entry, areLast boo
 		return nil, err
 	}
 	for i := range files {
-		for n, waiting := range files[i].shapes {
-			if waiting != nil {
-				files[i].shapes[n] = w.shapes.settle(waiting)
+		for n, how := range files[i].anew {
+			if how.shape != nil {
+				files[i].anew[n].shape = w.shapes.settle(how.shape)
 			}
 		}
 	}
@@ -85,8 +84,7 @@ type storedFile struct {
 	*iceberg.DataFile
 	content []byte
 	live    *datafile.Positions
-	// shapes has one for each live row whose value is decoded anew, and nil for any other. It is empty if there can be no such row.
-	shapes []*shape
+	anew    []anew // for each live row; empty if none is decoded anew
 }
 
 func (f *storedFile) load(ctx context.Context, folder *iceberg.Folder, e *iceberg.Entry) error {
@@ -107,59 +105,6 @@ func (f *storedFile) open(root *columns.Column) (*datafile.Reader, error) {
 }
 
 func (f *storedFile) damage(err error) error { return iceberg.AsDamage(f.DataFile, err) }
-
-// retiredOf returns the positions of the fields of a stored row whose values are decoded anew.
-func (w *rewriter) retiredOf(stored *datum.Type) (positions []int) {
-	for _, c := range w.Schema.Root.Children {
-		at := slices.IndexFunc(stored.Fields, func(f datum.Field) bool { return f.ColumnID == c.ID })
-		if c.Retired && at >= 0 {
-			positions = append(positions, at)
-		}
-	}
-	return positions
-}
-
-// wholeValue returns the value of a stored row that has nothing but that, in a retired column.
-func wholeValue(stored *datum.Value, retired []int) (value []byte, found bool) {
-	for at := columns.Builtins; at < len(stored.Items); at++ {
-		switch {
-		case !stored.Items[at].Present:
-		case !slices.Contains(retired, at):
-			return nil, false
-		default:
-			value = append([]byte{}, stored.Items[at].Bytes...)
-			found = true
-		}
-	}
-	return value, found
-}
-
-func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
-	reader, err := f.open(w.Schema.Root)
-	if err != nil {
-		return err
-	}
-	retired := w.retiredOf(reader.Type)
-	var arena datum.Arena
-	for len(retired) > 0 && len(f.shapes) < int(f.live.Len()) {
-		arena.Reset()
-		stored, err := reader.Read(&arena)
-		if err != nil {
-			return f.damage(err)
-		}
-		var found *shape
-		if value, isWhole := wholeValue(&stored, retired); isWhole {
-			d, err := w.ofUnframed(ctx, value)
-			if err != nil {
-				return err
-			}
-			w.observe(d, value)
-			found = w.shapes.of(nil, d.reader)
-		}
-		f.shapes = append(f.shapes, found)
-	}
-	return nil
-}
 
 func (w *rewriter) replace(ctx context.Context, f *storedFile, layout *datafile.Layout, n int) (iceberg.Entry, error) {
 	release, err := w.Cores.Acquire(ctx)
@@ -195,9 +140,9 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 		if err != nil {
 			return f.damage(err)
 		}
-		var decoded *shape
-		if len(f.shapes) > 0 {
-			decoded = f.shapes[n]
+		var how anew
+		if len(f.anew) > 0 {
+			how = f.anew[n]
 		}
 		if reader.RowGroup() != group {
 			group = reader.RowGroup()
@@ -206,56 +151,11 @@ func (w *rewriter) copyRows(ctx context.Context, f *storedFile, to *datafile.Fil
 			c.arena.Spent = datum.Budget{}
 		}
 		if err == nil {
-			err = c.add(&stored, decoded)
+			err = c.add(&stored, how)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return ctx.Err()
-}
-
-// rowCopier writes the rows of one stored file.
-type rowCopier struct {
-	encoder
-	stored  *datum.Type
-	retired []int
-	types   map[*shape]*datum.Type
-}
-
-func (c *rowCopier) add(stored *datum.Value, decoded *shape) error {
-	if hasError(stored) {
-		c.failed-- // it was counted when it was added
-	}
-	if decoded == nil {
-		c.group.Add(c.stored, stored, 0)
-		return c.endRow(stored)
-	}
-	value, _ := wholeValue(stored, c.retired)
-	r := row{shape: decoded, value: value, reason: "the value does not fit the schema of table.value.subject"}
-	c.allow(&r)
-	before := c.arena.Count
-	v := r.decodeAnew(stored, &c.arena)
-	if !c.group.Add(c.typeOf(r.shape), &v, c.arena.Count-before) {
-		r.giveUp(errColumns)
-		v = r.decodeAnew(stored, &c.arena)
-		c.group.Add(c.typeOf(r.shape), &v, 0)
-	}
-	return c.endRow(&v)
-}
-
-// typeOf returns a shape's type with the stored _timestamp and _kafka.
-func (c *rowCopier) typeOf(s *shape) *datum.Type {
-	if c.types[s] == nil {
-		fields := slices.Concat(c.stored.Fields[:columns.Builtins], s.typ.Fields[columns.Builtins:])
-		c.types[s] = &datum.Type{Kind: datum.Struct, Fields: fields}
-	}
-	return c.types[s]
-}
-
-func (r *row) decodeAnew(stored *datum.Value, a *datum.Arena) datum.Value {
-	fields := a.Values(len(r.shape.typ.Fields))
-	copy(fields, stored.Items[:columns.Builtins])
-	r.decodeInto(fields, a)
-	return datum.Nested(fields)
 }

@@ -155,7 +155,7 @@ func (u *upserts) hashOf(key []byte, d decoding) keyHash {
 			text = rowkey.Of(d.reader.Type(), &v)
 		}
 	} else if u.format == topicconfig.FormatJSON {
-		text = rowkey.OfJSON(key)
+		text = rowkey.OfPlain(key)
 	}
 	sum := xxh3.Hash128(text).Bytes()
 	return keyHash(sum[:])

@@ -88,7 +88,7 @@ func (x *upsertTable) apply(change *iceberg.Change) {
 
 func (x *upsertTable) pass(redoBelow int64) *maintain.Job {
 	job := x.job()
-	rules := maintain.Rules{Now: time.Now(), FileBytes: 1 << 20, RedoBelow: redoBelow}
+	rules := maintain.Rules{Now: time.Now(), FileBytes: 64 << 10, RedoBelow: redoBelow}
 	return &maintain.Job{Rules: rules, Folder: x.folder, Table: x.current, Totals: x.totals, Origin: job.Origin, Cores: job.Cores}
 }
 
@@ -224,6 +224,14 @@ func TestKeysAreComparedByValue(t *testing.T) {
 	x.produce(0, "", "no key")
 	require.ElementsMatch(t, []string{"[2]", "[other]"}, x.content("value"))
 	require.EqualValues(t, 1, x.totals.Keyless)
+}
+
+func TestOfPlainKeysOnlyObjectsAreJSON(t *testing.T) {
+	x := newUpsertTable(t, "json")
+	for i, key := range []string{`1.1`, `1.10`, `"1.1"`, `{"a": 1, "b": "x"}`, `{"b":"x","a":1.0}`} {
+		x.produce(0, key, fmt.Sprintf(`{"n": %d}`, i))
+	}
+	require.ElementsMatch(t, []string{"[0]", "[1]", "[2]", "[4]"}, x.content("n"))
 }
 
 func TestAnEnvelopeWithASchemaIsUnwrapped(t *testing.T) {

@@ -130,7 +130,9 @@ func (s *Search) matches(f *datum.Field, v *datum.Value, digests map[Digest]bool
 	switch {
 	case has(rowkey.Of(f.Type, v)):
 		return true
-	case f.ColumnID == s.keyID || f.Type.Kind == datum.JSON:
+	case f.ColumnID == s.keyID:
+		return has(rowkey.OfPlain(v.Bytes))
+	case f.Type.Kind == datum.JSON:
 		return has(rowkey.OfJSON(v.Bytes))
 	}
 	return f.Type.Kind == datum.Decimal && has([]byte(datum.TextOf(f.Type, v)))

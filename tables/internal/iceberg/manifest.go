@@ -45,6 +45,11 @@ type DataFile struct {
 	SplitOffsets []int64              `avro:"split_offsets"`
 }
 
+// IsAllNull reports whether the statistics show that a column has no value in the file.
+func (d *DataFile) IsAllNull(columnID int) bool {
+	return slices.Contains(d.NullCounts, columnStat[int64]{int32(columnID), d.Rows})
+}
+
 // dropStatistics is for a file that leaves the table, so that none of its values stays behind.
 func (d *DataFile) dropStatistics() {
 	d.ValueCounts = nil

@@ -22,7 +22,6 @@ type Inference struct {
 	reader *reader
 
 	scanner
-	record  []byte
 	isValid bool // of the record, once that was checked
 }
 
@@ -33,7 +32,6 @@ func New(known *datum.Type, room int) *Inference {
 
 // Observe extends the type so that it holds a record. A record that is not JSON changes nothing.
 func (in *Inference) Observe(record []byte) {
-	in.record = record
 	in.isValid = false
 	in.reset(record)
 	if in.PeekKind() == '{' {
@@ -45,8 +43,8 @@ func (in *Inference) Observe(record []byte) {
 
 // mayChange must precede each change. It checks the record only then, since most records change nothing.
 func (in *Inference) mayChange() bool {
-	in.isValid = in.isValid || jsontext.Value(in.record).IsValid(lenient)
-	if !in.isValid {
+	in.isValid = in.isValid || jsontext.Value(in.text).IsValid(lenient)
+	if !in.isValid || in.failed {
 		in.failed = true
 		return false
 	}

@@ -166,8 +166,12 @@ func (s *reading) convert(r *reader, kind datum.Kind, text []byte) datum.Value {
 	case datum.Double:
 		return s.arena.Double(r.name, string(text))
 	case datum.String:
+		isExact := true
 		if kind == datum.String {
-			text = unquoted(text)
+			text, isExact = unquoted(text)
+		}
+		if !isExact {
+			s.arena.Lose(r.name, "has half of a character")
 		}
 		return datum.Bytes(text)
 	case datum.Struct:

@@ -2,15 +2,20 @@ package infer
 
 import (
 	"bytes"
+	"errors"
 	"strconv"
+	"unicode/utf8"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// lenient lets a name be repeated, because checking that is slow. The reader notices it anyway.
-var lenient = jsontext.AllowDuplicateNames(true)
+// lenient lets a name be repeated, and a string have half of an escaped pair, as when JavaScript has cut an emoji. The reader reports both.
+var lenient = json.JoinOptions(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+
+const byteOrderMark = "\uFEFF"
 
 // scanner walks one record. After a mistake in the text it has failed, and finds no more values.
 type scanner struct {
@@ -22,11 +27,15 @@ type scanner struct {
 }
 
 func (s *scanner) reset(record []byte) {
+	record = bytes.TrimPrefix(record, []byte(byteOrderMark))
 	s.source = *bytes.NewBuffer(record)
 	s.Reset(&s.source, lenient)
 	s.text = record
 	s.failed = false
 	s.err = nil
+	if !utf8.Valid(record) {
+		s.check(errors.New("it is not UTF-8"))
+	}
 }
 
 func (s *scanner) check(err error) {
@@ -105,15 +114,19 @@ func (s *scanner) more() bool {
 	return false
 }
 
-func (s *scanner) name() []byte { return unquoted(s.value()) }
+func (s *scanner) name() []byte {
+	name, _ := unquoted(s.value())
+	return name
+}
 
-func unquoted(text []byte) []byte {
+// unquoted has the replacement character for half of an escaped pair, and is then not exact.
+func unquoted(text []byte) (_ []byte, isExact bool) {
 	switch {
 	case len(text) < 2:
-		return nil
+		return nil, true
 	case bytes.IndexByte(text, '\\') < 0:
-		return text[1 : len(text)-1]
+		return text[1 : len(text)-1], true
 	}
-	plain, _ := jsontext.AppendUnquote([]byte{}, text) // the decoder has checked it
-	return plain
+	plain, err := jsontext.AppendUnquote([]byte{}, text)
+	return plain, err == nil
 }

@@ -41,8 +41,9 @@ func (p *pass) compact(ctx context.Context) (Result, error) {
 	return p.result(), nil
 }
 
-// pickWasteful returns as many as fill a file.
+// pickWasteful returns as many as fill a file, or none if that would free too little to be worth a snapshot.
 func (p *pass) pickWasteful(files []*file) (picked []*file) {
+	var freed int64
 	bytesLeft := p.FileBytes
 	for _, f := range slices.SortedFunc(slices.Values(files), func(a, b *file) int { return cmp.Compare(liveShare(a), liveShare(b)) }) {
 		liveBytes := int64(liveShare(f) * float64(f.File.Bytes))
@@ -50,7 +51,11 @@ func (p *pass) pickWasteful(files []*file) (picked []*file) {
 		if fits && isWasteful(&f.Entry) && len(picked) < maxMergedFiles {
 			picked = append(picked, f)
 			bytesLeft -= liveBytes
+			freed += f.File.Bytes - liveBytes
 		}
+	}
+	if freed < p.FileBytes/128 {
+		return nil
 	}
 	return picked
 }

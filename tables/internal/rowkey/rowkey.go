@@ -33,6 +33,14 @@ func Of(t *datum.Type, v *datum.Value) []byte {
 	return []byte(datum.TextOf(t, v))
 }
 
+// OfPlain is Of for a key without a schema. Only an object counts as JSON, because keys such as 1.1 and 1.10 are usually text.
+func OfPlain(key []byte) []byte {
+	if !bytes.HasPrefix(key, []byte("{")) {
+		return key
+	}
+	return OfJSON(key)
+}
+
 // OfJSON is Of for a value in JSON. Anything else is its own text.
 func OfJSON(value []byte) []byte {
 	if !jsontext.Value(value).IsValid() {

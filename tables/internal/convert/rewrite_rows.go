@@ -1,0 +1,175 @@
+package convert
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/tables/internal/columns"
+)
+
+// A rewrite decodes a row anew if that still has its value whole: in a retired column, or in _kafka.value because of an error.
+
+// anew is how a stored row is decoded. The zero value leaves it as it is.
+type anew struct {
+	shape               *shape
+	valueFrom, schemaID int32
+}
+
+// retiredOf returns the positions of the fields of a stored row whose values are decoded anew.
+func (w *rewriter) retiredOf(stored *datum.Type) (positions []int) {
+	for _, c := range w.Schema.Root.Children {
+		at := slices.IndexFunc(stored.Fields, func(f datum.Field) bool { return f.ColumnID == c.ID })
+		if c.Retired && at >= 0 {
+			positions = append(positions, at)
+		}
+	}
+	return positions
+}
+
+// wholeValue returns nil for a row that no longer has its value.
+func wholeValue(stored *datum.Value, retired []int) (value []byte) {
+	if raw := stored.Items[columns.Kafka].Items[columns.RawValue]; raw.Present {
+		return append([]byte{}, raw.Bytes...)
+	}
+	for at := columns.Builtins; at < len(stored.Items); at++ {
+		switch {
+		case !stored.Items[at].Present:
+		case !slices.Contains(retired, at):
+			return nil
+		default:
+			value = append([]byte{}, stored.Items[at].Bytes...)
+		}
+	}
+	return value
+}
+
+func storedHeaders(stored *datum.Value) (headers []kgo.RecordHeader) {
+	for _, pair := range stored.Items[columns.Kafka].Items[columns.Headers].Items {
+		headers = append(headers, kgo.RecordHeader{Key: string(pair.Items[0].Bytes), Value: pair.Items[1].Bytes})
+	}
+	return headers
+}
+
+// findShapes leaves the rows of an upsert table alone, since their values may be envelopes, or lack fields.
+func (w *rewriter) findShapes(ctx context.Context, f *storedFile) error {
+	reader, err := f.open(w.Schema.Root)
+	if err != nil || w.Schema.IsKeyed {
+		return err
+	}
+	retired := w.retiredOf(reader.Type)
+	rawID := w.Schema.Root.Children[columns.Kafka].Children[columns.RawValue].ID
+	if len(retired) == 0 && f.IsAllNull(rawID) {
+		return nil
+	}
+	f.anew = make([]anew, f.live.Len())
+	var arena datum.Arena
+	for n := 0; n < len(f.anew) && err == nil; n++ {
+		arena.Reset()
+		var stored datum.Value
+		stored, err = reader.Read(&arena)
+		if err != nil {
+			return f.damage(err)
+		}
+		f.anew[n], err = w.anewOf(ctx, &stored, retired, &arena)
+	}
+	return err
+}
+
+func (w *rewriter) anewOf(ctx context.Context, stored *datum.Value, retired []int, a *datum.Arena) (_ anew, err error) {
+	value := wholeValue(stored, retired)
+	hasRaw := stored.Items[columns.Kafka].Items[columns.RawValue].Present
+	var d decoding
+	switch {
+	case value == nil:
+		return anew{}, nil
+	case hasRaw:
+		d, err = w.ofValue(ctx, value, storedHeaders(stored))
+	default:
+		d, err = w.ofUnframed(ctx, value)
+	}
+	if hasRaw && (errors.Is(err, errFull) || !canRead(d, value, a)) { // the row keeps the fields that it has
+		return anew{}, ignoringFull(err)
+	}
+	w.observe(d, value)
+	return anew{w.shapes.of(nil, d.reader), int32(d.from), int32(d.schemaID)}, err
+}
+
+func ignoringFull(err error) error {
+	if errors.Is(err, errFull) {
+		return nil
+	}
+	return err
+}
+
+func canRead(d decoding, value []byte, a *datum.Arena) bool {
+	if d.reader == nil {
+		return false
+	}
+	_, err := a.Read(d.reader, value[d.from:])
+	return err == nil
+}
+
+// rowCopier writes the rows of one stored file.
+type rowCopier struct {
+	encoder
+	stored  *datum.Type
+	retired []int
+	types   map[*shape]*datum.Type
+}
+
+func (c *rowCopier) add(stored *datum.Value, how anew) error {
+	if hasError(stored) {
+		c.failed-- // it was counted when it was added
+	}
+	if how.shape == nil {
+		c.group.Add(c.stored, stored, 0)
+		return c.endRow(stored)
+	}
+	r := row{
+		shape: how.shape, value: wholeValue(stored, c.retired), valueFrom: how.valueFrom, schemaID: how.schemaID,
+		reason: "the value does not fit the schema of table.value.subject",
+	}
+	c.nameSchema(stored, &r)
+	c.allow(&r)
+	before := c.arena.Count
+	v := r.decodeAnew(stored, &c.arena)
+	if !c.group.Add(c.typeOf(r.shape), &v, c.arena.Count-before) {
+		r.giveUp(errColumns)
+		v = r.decodeAnew(stored, &c.arena)
+		c.group.Add(c.typeOf(r.shape), &v, 0)
+	}
+	return c.endRow(&v)
+}
+
+// nameSchema does nothing in a file of a legacy table, which lacks those columns.
+func (c *rowCopier) nameSchema(stored *datum.Value, r *row) {
+	kafka := stored.Items[columns.Kafka].Items
+	if at := fieldOf(c.stored.Fields[columns.Kafka].Type, "schema_id"); at >= 0 {
+		kafka[at] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
+		kafka[at+1] = r.shape.name
+	}
+}
+
+// typeOf returns a shape's type with the stored _timestamp and _kafka.
+func (c *rowCopier) typeOf(s *shape) *datum.Type {
+	if c.types[s] == nil {
+		fields := slices.Concat(c.stored.Fields[:columns.Builtins], s.typ.Fields[columns.Builtins:])
+		c.types[s] = &datum.Type{Kind: datum.Struct, Fields: fields}
+	}
+	return c.types[s]
+}
+
+func (r *row) decodeAnew(stored *datum.Value, a *datum.Arena) datum.Value {
+	fields := a.Values(len(r.shape.typ.Fields))
+	copy(fields, stored.Items[:columns.Builtins])
+	kafka := fields[columns.Kafka].Items
+	if kafka[columns.RawValue].Present {
+		clear(kafka[columns.RawValue : columns.OtherFields+1])
+	}
+	r.decodeInto(fields, a)
+	return datum.Nested(fields)
+}

@@ -57,7 +57,7 @@ def differences(want: Any, got: Any, path: str) -> list[str]:
         is_same = isinstance(got, float) and math.isnan(got)
     else:
         is_same = want == got and isinstance(want, bool) == isinstance(got, bool)
-    return [] if is_same else [f"{path}: the consumer has {want!r:.200}, and the engine {got!r:.200}"]
+    return [] if is_same else [f"{path}: the engine has {got!r:.200} instead of {want!r:.200}"]
 
 
 def compare(records: list[Json], rows: list[Json], columns: tuple[NestedField, ...]) -> None:

@@ -1,13 +1,13 @@
 """A topic for each format, with all its types at their limits. Each function returns the topic and the types of its columns."""
 import base64
 import math
-from datetime import UTC, date, datetime, time
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
 from formats import Json, avro, json_schema, protobuf, record
-from topics import Cluster, Topic
+from topics import EPOCH, Cluster, Topic
 
 Case = tuple[Topic, dict[str, str]]
 
@@ -44,12 +44,12 @@ def avro_types(cluster: Cluster) -> Case:
         "millis": (logical("long", "timestamp-millis"), "timestamptz", [first, datetime(1969, 12, 31, 1, 2, 3, 4000, UTC), last]),
         "micros": (logical("long", "timestamp-micros"), "timestamptz", [first, datetime(1582, 10, 10, tzinfo=UTC), last]),
         "local": (logical("long", "local-timestamp-micros"), "timestamp", [datetime(2026, 3, 29, 2, 30, 0, 1)] * 3),
-        "nanos": (logical("long", "timestamp-nanos"), "long", [-1, 0, 2**62]),
-        "clock": (logical("int", "time-millis"), "int", [time(0), time(1), time(23)]),
+        "nanos": (logical("long", "timestamp-nanos"), "timestamptz", [-1000, 0, 2**52 * 1000]),
+        "clock": (logical("int", "time-millis"), "string", [time(0), time(1), time(23, 59, 59)]),
         "uuid": (logical("string", "uuid"), "string", [UUID(int=n) for n in (0, 1, 2**128 - 1)]),
         "fixed_decimal": (logical("fixed", "decimal", name="Money", size=8, precision=12, scale=3), "decimal(12, 3)",
                           [Decimal("-1.001"), Decimal("0.000"), Decimal("128.000")]),
-        "huge": (decimal(50), "string", [Decimal("9" * 48 + ".99"), Decimal("-0.01"), Decimal("0.00")]),
+        "huge": (decimal(50), "decimal(38, 2)", [Decimal("9" * 36 + ".99"), Decimal("-0.01"), Decimal("0.00")]),
         "lines": (array(["null", record("Line", sku="string", sizes=array("int"))]), "list<struct<sku: string, sizes: list<int>>>",
                   [[], [None, {"sku": "a", "sizes": []}], [{"sku": "b", "sizes": [1, 2]}, {"sku": "c", "sizes": [3]}]]),
         "grid": (["null", array(array("long"))], "list<list<long>>", [None, [[]], [[1], [], [2, 3]]]),
@@ -66,7 +66,7 @@ def avro_types(cluster: Cluster) -> Case:
         most = "9" * (digits - 2) + ".99"
         fields[f"decimal{digits}"] = (decimal(digits), f"decimal({digits}, 2)", [Decimal("-" + most), Decimal("-0.01"), Decimal(most)])
     codec = avro(cluster.registry, record("Row", **{name: field[0] for name, field in fields.items()}), adjust={
-        "clock": lambda clock: clock.hour * 3_600_000, "uuid": str, "huge": str,
+        "clock": str, "uuid": str, "nanos": lambda count: EPOCH + timedelta(microseconds=count // 1000),
         "either": lambda value: {"int" if isinstance(value, int) else "string": value}})
     topic = Topic(cluster, "avro-types")
     for i in range(3):
@@ -102,7 +102,7 @@ def protobuf_types(cluster: Cluster) -> Case:
         "wrapped": ("google.protobuf.StringValue", "string", ["", "a"]),
         "free": ("google.protobuf.Struct", "string", [{}, {"a": [1.5, None, {"b": "c"}]}]),
         "tree": ("Tree", "struct<n: int, next: string>", [{}, {"n": 1, "next": {"n": 2, "next": {"n": 3}}}]),
-        "amount": ("confluent.type.Decimal", "string", [confluent_decimal(-125, 2), confluent_decimal(5, 0)]),
+        "amount": ("confluent.type.Decimal", "decimal(38, 18)", [confluent_decimal(-125, 2), confluent_decimal(5, 0)]),
     }
     declarations = "".join(f"{field[0]} {name} = {number};" for number, (name, field) in enumerate(fields.items(), 1))
     codec = protobuf(cluster.registry, """
@@ -116,7 +116,7 @@ def protobuf_types(cluster: Cluster) -> Case:
           oneof payment { string card = 100; int32 cash = 101; }
           confluent.type.Decimal price = 102 [(confluent.field_meta) = {
             params: [{key: "precision", value: "10"}, {key: "scale", value: "2"}]}];
-        }""", adjust={"amount": str})
+        }""")
     topic = Topic(cluster, "protobuf-types")
     for i, rest in enumerate([{"card": "", "price": confluent_decimal(-128, 2)}, {"cash": 0, "price": confluent_decimal(-7, 0)}]):
         topic.write(codec, {name: field[2][i] for name, field in fields.items()} | rest)

@@ -19,7 +19,7 @@ from google.protobuf import descriptor_pb2, descriptor_pool, duration_pb2, messa
 from google.protobuf.descriptor import FieldDescriptor
 from google.protobuf.json_format import MessageToDict, ParseDict
 from google.protobuf.message import Message
-from google.type import date_pb2
+from google.type import date_pb2, timeofday_pb2
 from grpc_tools import protoc
 
 Json = dict[str, Any]
@@ -60,9 +60,10 @@ def json_schema(registry: SchemaRegistryClient, properties: Json, in_header: boo
     return Codec(JSONSerializer(schema, registry, conf=config(in_header)), adjusted(JSONDeserializer(schema), adjust))
 
 
-def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False, adjust: Adjustments | None = None) -> Codec:
-    """The records are of the message Row, and are given in Protobuf's JSON form."""
-    row = compile_row(text)
+def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False, adjust: Adjustments | None = None,
+             name: str = "Row") -> Codec:
+    """The records are of the message with that name, and are given in Protobuf's JSON form."""
+    row = compile_row(text, name)
     serializer = ProtobufSerializer(row, registry, config(in_header))
     deserializer = ProtobufDeserializer(row)
     return Codec(
@@ -70,10 +71,10 @@ def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False,
         adjusted(lambda data, context: message_value(deserializer(data, context)), adjust))
 
 
-def compile_row(text: str) -> type[Message]:
+def compile_row(text: str, name: str) -> type[Message]:
     """Each version gets a pool of its own, because they all have the same names."""
     imports = descriptor_pb2.FileDescriptorSet()
-    for module in descriptor_pb2, duration_pb2, struct_pb2, timestamp_pb2, wrappers_pb2, date_pb2, meta_pb2, decimal_pb2:
+    for module in descriptor_pb2, duration_pb2, struct_pb2, timestamp_pb2, wrappers_pb2, date_pb2, timeofday_pb2, meta_pb2, decimal_pb2:
         module.DESCRIPTOR.CopyToProto(imports.file.add())
     with tempfile.TemporaryDirectory() as folder:
         Path(folder, "imports").write_bytes(imports.SerializeToString())
@@ -84,7 +85,7 @@ def compile_row(text: str) -> type[Message]:
     pool = descriptor_pool.DescriptorPool()
     for file in files.file:
         pool.Add(file)
-    return message_factory.GetMessageClass(pool.FindMessageTypeByName("Row"))
+    return message_factory.GetMessageClass(pool.FindMessageTypeByName(name))
 
 
 def message_value(message: Any) -> Any:

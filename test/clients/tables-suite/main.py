@@ -1,81 +1,25 @@
 """main.py BROKER REGISTRY HOME WORK directory|s3 [CHECK...]: the checks of test/clients/tables. It reports all that fail."""
-import os
 import re
 import sys
 import time
-import traceback
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from datetime import UTC, datetime
 from pathlib import Path
 
 import every_type
 import unusual
-from compare import compare
-from engines import Bucket, DuckDB, Engine, PyIceberg, Setup, Spark
+from database import database
+from engines import Bucket, DuckDB, PyIceberg, Setup
 from every_type import Case
-from evolution import FILTERS, Evolution
+from evolution import Evolution
 from formats import avro, record
+from suite import Suite
 from topics import Cluster, Topic, cpnode
 
 CASES: list[Callable[[Cluster], Case]] = [
     every_type.avro_types, every_type.protobuf_types, every_type.json_types,
     unusual.names, unusual.wide, unusual.deep, unusual.deep_protobuf,
     unusual.mixed, unusual.transactions, unusual.debezium, unusual.empty]
-
-
-class Suite:
-    def __init__(self, cluster: Cluster, setup: Setup) -> None:
-        self.cluster = cluster
-        self.setup = setup
-        self.passed = 0
-        self.failed = 0
-        self.duckdb = DuckDB(setup)
-        self.pyiceberg = PyIceberg(setup)
-        self.engines: list[Engine] = [self.duckdb, self.pyiceberg]
-        if not os.environ.get("NO_SPARK"):
-            self.engines.append(Spark(setup))
-
-    @contextmanager
-    def check(self, what: str, engine: Engine | None = None) -> Iterator[None]:
-        try:
-            yield
-            self.passed += 1
-        except Exception as error:
-            self.failed += 1
-            traceback.print_exc()
-            print(f"FAILED: {what}{f' in {type(engine).__name__}' if engine else ''}: {type(error).__name__}: {error!s:.1500}", flush=True)
-
-    def same_rows(self, topic: Topic, types: dict[str, str]) -> None:
-        columns = self.pyiceberg.load(topic.table).schema().fields
-        with self.check(f"the columns of {topic.name}"):
-            found = {column.name: re.sub(r"\d+: (\S+: )optional | \(The field .*?\)", r"\1", str(column.field_type)) for column in columns}
-            wrong = {name: found.get(name) for name, kind in types.items() if found.get(name) != kind}
-            assert not wrong, wrong
-        for engine in self.engines:
-            with self.check(f"the rows of {topic.name}", engine):
-                compare(topic.rows, engine.rows(topic.table), columns)
-
-    def filters(self, topic: Topic) -> None:
-        records = [row["fields"] for row in topic.rows]
-        wanted = {"added IS NULL": [fields["n"] for fields in records if "added" not in fields]}
-        for name, condition, matches in FILTERS:
-            wanted[f"{name} {condition}"] = [fields["n"] for fields in records if name in fields and matches(fields[name])]
-        for where, want in wanted.items():
-            assert 0 < len(want) < len(records), f"{where} tells nothing"
-            for engine in self.engines:
-                with self.check(f"the filter {where} on {len(records)} rows", engine):
-                    got = sorted(row["n"] for row in engine.rows(topic.table, where, "n"))
-                    assert got == want, f"{got} instead of {want}"
-
-    def rejects(self, what: str, engine: Engine, message: str, action: Callable[[], object]) -> None:
-        with self.check(what, engine):
-            try:
-                action()
-            except Exception as error:
-                assert re.search(message, str(error)), error
-            else:
-                raise AssertionError("it has succeeded")
 
 
 def types(suite: Suite) -> None:
@@ -153,7 +97,7 @@ def manual(suite: Suite) -> None:
 
 def on_directory(cluster: Cluster, setup: Setup, chosen: list[str]) -> Suite:
     suite = Suite(cluster, setup)
-    for part in types, versions, days, manual:
+    for part in types, versions, days, manual, database:
         if part.__name__ in chosen or not chosen:
             part(suite)
     return suite

@@ -36,6 +36,7 @@ def check_delivery(error: KafkaError | None, _: Message) -> None:
 class Cluster:
     def __init__(self, broker: str, registry_url: str) -> None:
         self.broker = broker
+        self.registry_url = registry_url
         self.registry = SchemaRegistryClient({"url": registry_url})
         self.registry.set_compatibility(level="NONE")
         self.producer = Producer({"bootstrap.servers": broker, "enable.idempotence": True, "on_delivery": check_delivery})
@@ -44,14 +45,14 @@ class Cluster:
 class Topic:
     """A header of each record says which codecs have written it, so that the consumer reads it with the writer's schema."""
 
-    def __init__(self, cluster: Cluster, name: str, partitions: int = 1, is_text: bool = False) -> None:
+    def __init__(self, cluster: Cluster, name: str, partitions: int = 1, table_format: str = "bytes") -> None:
         self.cluster = cluster
         self.name = name
         self.partitions = partitions
-        self.is_text = is_text
+        self.is_text = table_format == "text"
         self.codecs: list[tuple[Codec | None, Codec | None, str | None]] = []
         self.rows: list[Json] = []  # as of the last call of consume
-        configs = ["table.enable=true", "table.max.lag.ms=1000", "retention.ms=-1", f"table.format={'text' if is_text else 'bytes'}"]
+        configs = ["table.enable=true", "table.max.lag.ms=1000", "retention.ms=-1", f"table.format={table_format}"]
         cpnode("topic", "create", name, "--partitions", str(partitions), *[f"--config={config}" for config in configs])
         self.table: str = self.describe()["name"]
 
@@ -78,11 +79,14 @@ class Topic:
 
     def consume(self) -> None:
         self.await_table()
+        self.rows = [self.row_of(message) for message in self.messages()]
+
+    def messages(self) -> list[Message]:
         consumer = Consumer({
             "bootstrap.servers": self.cluster.broker, "group.id": "tables", "isolation.level": "read_committed",
             "enable.partition.eof": True, "enable.auto.commit": False, "fetch.wait.max.ms": 10})
         consumer.assign([TopicPartition(self.name, partition, 0) for partition in range(self.partitions)])
-        self.rows = []
+        messages = []
         ended = 0
         while ended < self.partitions:
             message = consumer.poll(60)
@@ -91,8 +95,9 @@ class Topic:
                 assert message.error().code() == KafkaError._PARTITION_EOF, message.error()
                 ended += 1
             else:
-                self.rows.append(self.row_of(message))
+                messages.append(message)
         consumer.close()
+        return messages
 
     def row_of(self, message: Message) -> Json:
         headers = message.headers()

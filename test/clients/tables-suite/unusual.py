@@ -1,5 +1,5 @@
 """Topics with unusual schemas and records. Each function returns the topic and the types of some of its columns."""
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Any
 
@@ -86,7 +86,7 @@ def mixed(cluster: Cluster) -> Case:
 
 
 def transactions(cluster: Cluster) -> Case:
-    topic = Topic(cluster, "transactions", partitions=2, is_text=True)
+    topic = Topic(cluster, "transactions", partitions=2, table_format="text")
     producers = [Producer({"bootstrap.servers": cluster.broker, "transactional.id": name}) for name in ("commits", "aborts")]
     for producer in producers:
         producer.init_transactions(60)
@@ -113,7 +113,10 @@ def debezium(cluster: Cluster) -> Case:
     source = record("Source", connector="string", ts_ms="long", snapshot=[named("string", "data.Enum"), "null"], lsn=["null", "long"])
     envelope = record("Envelope", before=["null", row], after=["null", "Value"], source=source, op="string", ts_ms=["null", "long"],
                       transaction=["null", record("block", id="string", total_order="long")])
-    codec = avro(cluster.registry, envelope | {"namespace": "shop.public.customers"})
+
+    def with_date(row: Json) -> Json:
+        return row | {"born": date(1970, 1, 1) + timedelta(days=row["born"])}
+    codec = avro(cluster.registry, envelope | {"namespace": "shop.public.customers"}, adjust={"before": with_date, "after": with_date})
     key_codec = avro(cluster.registry, record("Key", id="int"))
     old = {"id": 1, "email": None, "balance": Decimal("-0.50"), "born": 7000, "seen": datetime(2026, 1, 1, tzinfo=UTC), "ratio": None}
     new = old | {"email": "a@example.com", "ratio": {"scale": 2, "value": b"\x7f"}}
@@ -123,7 +126,7 @@ def debezium(cluster: Cluster) -> Case:
         value = {"before": before, "after": after, "source": origin, "op": op, "ts_ms": 2, "transaction": None}
         topic.write(codec, value, {"id": 1}, key_codec)
     topic.write(None, None, {"id": 1}, key_codec)
-    columns = "struct<id: int, email: string, balance: decimal(10, 2), born: int, seen: timestamptz, "
+    columns = "struct<id: int, email: string, balance: decimal(10, 2), born: date, seen: timestamptz, "
     columns += "ratio: struct<scale: int, value: binary>>"
     return topic, {"before": columns, "after": columns, "op": "string"}
 

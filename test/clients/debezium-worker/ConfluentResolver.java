@@ -1,0 +1,76 @@
+import com.fasterxml.jackson.databind.ObjectMapper;
+import io.apicurio.registry.resolver.ParsedSchema;
+import io.apicurio.registry.resolver.SchemaLookupResult;
+import io.apicurio.registry.resolver.SchemaParser;
+import io.apicurio.registry.resolver.SchemaResolver;
+import io.apicurio.registry.resolver.data.Record;
+import io.apicurio.registry.resolver.strategy.ArtifactReference;
+import io.apicurio.registry.resolver.strategy.ArtifactReferenceResolverStrategy;
+import io.apicurio.registry.rest.client.RegistryClient;
+import io.apicurio.registry.serde.data.KafkaSerdeMetadata;
+import java.io.IOException;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.util.Map;
+import org.apache.avro.Schema;
+
+/** Lets Apicurio's Avro converter register its schemas through Confluent's API, which is the one that cpnode serves. */
+public class ConfluentResolver implements SchemaResolver<Schema, Object> {
+    private final ObjectMapper json = new ObjectMapper();
+    private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private SchemaParser<Schema, Object> parser;
+    private String url;
+
+    @Override
+    public void configure(Map<String, ?> config, SchemaParser<Schema, Object> parser) {
+        this.parser = parser;
+        url = (String) config.get("schema.registry.url");
+    }
+
+    @Override
+    public SchemaLookupResult<Schema> resolveSchema(Record<Object> record) {
+        var metadata = (KafkaSerdeMetadata) record.metadata();
+        ParsedSchema<Schema> schema = parser.getSchemaFromData(record, true);
+        try {
+            long id = register(metadata.getTopic() + (metadata.isKey() ? "-key" : "-value"), schema.getParsedSchema());
+            return SchemaLookupResult.<Schema>builder().parsedSchema(schema).globalId(id).contentId(id).build();
+        } catch (IOException | InterruptedException e) {
+            throw new IllegalStateException(e);
+        }
+    }
+
+    private long register(String subject, Schema schema) throws IOException, InterruptedException {
+        var request = HttpRequest.newBuilder(URI.create(url + "/subjects/" + subject + "/versions"))
+            .header("Content-Type", "application/json")
+            .POST(HttpRequest.BodyPublishers.ofString(json.writeValueAsString(Map.of("schema", schema.toString()))));
+        var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+        if (response.statusCode() != 200) {
+            throw new IOException("the registry has rejected a schema of " + subject + ": " + response.body());
+        }
+        return json.readTree(response.body()).get("id").asLong();
+    }
+
+    @Override
+    public SchemaLookupResult<Schema> resolveSchemaByArtifactReference(ArtifactReference reference) {
+        throw new UnsupportedOperationException("this resolver is for source connectors");
+    }
+
+    @Override
+    public SchemaParser<Schema, Object> getSchemaParser() {
+        return parser;
+    }
+
+    @Override
+    public void setClient(RegistryClient client) {}
+
+    @Override
+    public void setArtifactResolverStrategy(ArtifactReferenceResolverStrategy<Schema, Object> strategy) {}
+
+    @Override
+    public void reset() {}
+
+    @Override
+    public void close() {}
+}

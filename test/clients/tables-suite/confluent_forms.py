@@ -1,0 +1,90 @@
+"""Rewrites records of Kafka's JsonConverter in the forms of Confluent's converters for Protobuf and JSON Schema.
+
+Those converters are not on Maven Central, so this is a model of them, for the types that Debezium writes for PostgreSQL.
+"""
+import json
+from datetime import timedelta
+from typing import Any
+
+from confluent_kafka.schema_registry import Schema
+
+from formats import Json, protobuf
+from topics import EPOCH, Topic
+
+CONNECT = "org.apache.kafka.connect.data."
+MESSAGES = {CONNECT + "Decimal": "confluent.type.Decimal", CONNECT + "Date": "google.type.Date",
+            CONNECT + "Time": "google.type.TimeOfDay", CONNECT + "Timestamp": "google.protobuf.Timestamp"}
+IMPORTS = ["confluent/meta", "confluent/type/decimal", "google/type/date", "google/type/timeofday", "google/protobuf/timestamp"]
+
+
+def protobuf_message(schema: Json) -> str:
+    """With optional.for.nullables=true. Fields are numbered by their position, and lose the names of Debezium's types."""
+    nested = {}
+    fields = []
+    for number, field in enumerate(schema["fields"], 1):
+        item = field.get("items", field)
+        kind = MESSAGES.get(item.get("name")) or {"boolean": "bool", "int16": "int32"}.get(item["type"], item["type"])
+        if kind == "struct":
+            kind = item["name"].split(".")[-1]
+            nested[kind] = protobuf_message(item)
+        label = "repeated" if "items" in field else "optional" if field["optional"] else ""
+        options = ""
+        if kind == "confluent.type.Decimal":
+            params = [f'{{key: "{key.split(".")[-1]}", value: "{value}"}}' for key, value in item["parameters"].items()]
+            options = f"[(confluent.field_meta) = {{params: [{', '.join(params)}]}}]"
+        fields.append(f"{label} {kind} {field['field']} = {number} {options};")
+    return f"message {schema['name'].split('.')[-1]} {{ {' '.join([*fields, *nested.values()])} }}"
+
+
+def protobuf_value(schema: Json, value: Any) -> Any:
+    if value is None:
+        return None
+    match MESSAGES.get(schema.get("name"), schema["type"]):
+        case "struct":
+            return {field["field"]: protobuf_value(field, value[field["field"]]) for field in schema["fields"]}
+        case "array":
+            return [protobuf_value(schema["items"], item) for item in value]
+        case "confluent.type.Decimal":
+            return {"value": value, "scale": int(schema["parameters"]["scale"])}
+        case "google.type.Date":
+            day = EPOCH + timedelta(days=value)
+            return {"year": day.year, "month": day.month, "day": day.day}
+        case "google.type.TimeOfDay":
+            clock = EPOCH + timedelta(milliseconds=value)
+            return {"hours": clock.hour, "minutes": clock.minute, "seconds": clock.second, "nanos": clock.microsecond * 1000}
+        case "google.protobuf.Timestamp":
+            return (EPOCH + timedelta(milliseconds=value)).isoformat()
+    return value
+
+
+def write_protobuf(topic: Topic, schema: Json, payload: Json) -> None:
+    package = schema["name"].rpartition(".")[0]
+    text = f"package {package};" + "".join(f'import "{name}.proto";' for name in IMPORTS) + protobuf_message(schema)
+    topic.write(protobuf(topic.cluster.registry, text, name=schema["name"]), protobuf_value(schema, payload))
+
+
+def json_schema_of(schema: Json) -> Json:
+    match kind := schema["type"]:
+        case "struct":
+            properties = {field["field"]: json_schema_of(field) | {"connect.index": i} for i, field in enumerate(schema["fields"])}
+            own = {"type": "object", "properties": properties}
+        case "array":
+            own = {"type": "array", "items": json_schema_of(schema["items"])}
+        case "bytes":
+            own = {"type": "number" if schema.get("name") == CONNECT + "Decimal" else "string", "connect.type": kind}
+        case "float" | "double":
+            own = {"type": "number", "connect.type": "float32" if kind == "float" else "float64"}
+        case "string" | "boolean":
+            own = {"type": kind}
+        case _:
+            own = {"type": "integer", "connect.type": kind}
+    for source, target in ("name", "title"), ("parameters", "connect.parameters"):
+        if source in schema:
+            own[target] = schema[source]
+    return {"oneOf": [{"type": "null"}, own]} if schema["optional"] else own
+
+
+def write_json_schema(topic: Topic, schema: Json, payload: Json) -> None:
+    """Decimals stay in base64, although their schema calls them numbers. That is the converter's default."""
+    schema_id = topic.cluster.registry.register_schema(f"{topic.name}-value", Schema(json.dumps(json_schema_of(schema)), "JSON"))
+    topic.write(None, b"\0" + schema_id.to_bytes(4) + json.dumps(payload).encode())

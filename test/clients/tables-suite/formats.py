@@ -31,6 +31,7 @@ Adjustments = dict[str, Callable[[Any], Any]]
 class Codec:
     write: Callable[[Any, SerializationContext], bytes]
     read: Callable[[bytes, SerializationContext], Any]
+    name: str | None  # of the record, the message or the object
 
 
 def adjusted(read: Callable[[bytes, SerializationContext], Any], adjust: Adjustments | None) -> Callable[..., Any]:
@@ -52,12 +53,13 @@ def record(name: str, /, **fields: Any) -> Json:
 
 
 def avro(registry: SchemaRegistryClient, schema: Any, in_header: bool = False, adjust: Adjustments | None = None) -> Codec:
-    return Codec(AvroSerializer(registry, json.dumps(schema), conf=config(in_header)), adjusted(AvroDeserializer(registry), adjust))
+    name = ".".join(schema[part] for part in ("namespace", "name") if part in schema) if isinstance(schema, dict) else None
+    return Codec(AvroSerializer(registry, json.dumps(schema), conf=config(in_header)), adjusted(AvroDeserializer(registry), adjust), name)
 
 
 def json_schema(registry: SchemaRegistryClient, properties: Json, in_header: bool = False, adjust: Adjustments | None = None) -> Codec:
     schema = json.dumps({"title": "Row", "type": "object", "properties": properties})
-    return Codec(JSONSerializer(schema, registry, conf=config(in_header)), adjusted(JSONDeserializer(schema), adjust))
+    return Codec(JSONSerializer(schema, registry, conf=config(in_header)), adjusted(JSONDeserializer(schema), adjust), "Row")
 
 
 def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False, adjust: Adjustments | None = None,
@@ -68,7 +70,7 @@ def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False,
     deserializer = ProtobufDeserializer(row)
     return Codec(
         lambda value, context: serializer(ParseDict(value, row()), context),
-        adjusted(lambda data, context: message_value(deserializer(data, context)), adjust))
+        adjusted(lambda data, context: message_value(deserializer(data, context)), adjust), name)
 
 
 def compile_row(text: str, name: str) -> type[Message]:

@@ -108,6 +108,9 @@ class Topic:
         if key_codec:
             kafka["decoded_key"] = key_codec.read(message.key(), SerializationContext(self.name, MessageField.KEY, headers))
         value = message.value()
+        kafka |= {"tombstone": value is None, "schema_name": codec.name if codec and value is not None else None}
+        if value and value[0] == 0 and len(value) >= 5 and "__value_schema_id" not in dict(headers):  # that header has a GUID
+            kafka["schema_id"] = int.from_bytes(value[1:5])
         if error:
             kafka |= {"value": value, "error": error}
         if codec:

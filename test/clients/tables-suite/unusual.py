@@ -6,7 +6,7 @@ from typing import Any
 from confluent_kafka import Producer
 
 from every_type import Case, array, decimal, logical
-from formats import Json, avro, json_schema, protobuf, record
+from formats import Codec, Json, avro, json_schema, protobuf, record
 from topics import Cluster, Topic
 
 
@@ -79,7 +79,8 @@ def mixed(cluster: Cluster) -> Case:
     topic.write(None, b"")
     topic.write(None, b"\0\0\1\0\0unknown", error="schema 65536")
     known = registry.get_version("mixed-value", 1).schema_id
-    topic.write(None, b"\0" + known.to_bytes(4) + b"\x80", error="schema")
+    unreadable = Codec(lambda data, _: data, lambda *_: None, "Row")
+    topic.write(unreadable, b"\0" + known.to_bytes(4) + b"\x80", error="schema")
     lossy = json_schema(registry, {"id": {"type": "integer"}}, adjust={"extra": lambda _: None})
     topic.write(lossy, {"id": 1, "extra": 2}, error='"extra" is not in the schema')
     return topic, {"id": "long"}

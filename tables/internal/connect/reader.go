@@ -11,15 +11,23 @@ import (
 )
 
 // Reader returns a reader in which each field with a known semantic has its real type. That is r itself if no field changes.
+// Fields keep their names, aliases and numbers, except for the numbers that a converter has made up.
 func Reader(r datum.Reader) datum.Reader {
 	if approximate, is := r.(datum.Approximate); is {
 		r = approximate.Exact()
 	}
 	root := planOf(r.Type(), "value")
-	if root == nil {
+	typ := r.Type()
+	if root != nil {
+		typ = root.typ
+	}
+	if hasPositionalNumbers(typ) {
+		typ = withoutNumbers(typ)
+	}
+	if typ == r.Type() {
 		return r
 	}
-	return &reader{r, root}
+	return &reader{r, typ, root}
 }
 
 // Upgrade returns the conversion of a present value that release 0.5.0 stored for a field to which Reader now gives the type typed. It
@@ -34,10 +42,11 @@ func Upgrade(stored, typed *datum.Type) func(a *datum.Arena, v *datum.Value) dat
 
 type reader struct {
 	inner datum.Reader
-	root  *plan
+	typ   *datum.Type
+	root  *plan // nil if no value changes
 }
 
-func (r *reader) Type() *datum.Type { return r.root.typ }
+func (r *reader) Type() *datum.Type { return r.typ }
 
 func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 	v, err := r.inner.Read(record, a)

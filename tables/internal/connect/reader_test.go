@@ -231,6 +231,27 @@ func TestReaderKeepsNamesAndLeavesTheInnerTypeAlone(t *testing.T) {
 	assert.Equal(t, "shop.R", plain.Type().Name)
 }
 
+func TestAConvertersNumbersIdentifyNoField(t *testing.T) {
+	const envelope = `message Envelope { Value before = 1; Value after = 2; string op = 3; message Value { int32 id = 1; } }`
+	for schema, number := range map[string]string{
+		`package shop.public.orders; ` + envelope:                     "",
+		`package shop.public.orders; message Value { int32 id = 1; }`: "",
+		`package shop.public.orders; message Key { int32 id = 1; }`:   "",
+		`message ConnectDefault1 { int32 id = 1; }`:                   "",
+		`package shop.events; message Envelope { int32 id = 1; }`:     "shop.events.Envelope#1",
+		`package shop; message Value { int32 id = 1; }`:               "shop.Value#1",
+	} {
+		plain, record := plainReader(t, format.Protobuf, `syntax = "proto3"; `+schema, `{}`)
+		r := connect.Reader(plain)
+		for typ := r.Type(); typ.Kind == datum.Struct; typ = typ.Fields[0].Type {
+			assert.Equal(t, number, typ.Fields[0].Number, schema)
+		}
+		assert.NotEmpty(t, plain.Type().Fields[0].Number)
+		_, _, loss := readField(t, r, record)
+		assert.Empty(t, loss)
+	}
+}
+
 func TestUpgrade(t *testing.T) {
 	wider := &datum.Type{Kind: datum.Decimal, Precision: 38, Scale: 4, Semantic: datum.ConnectDecimal}
 	var a datum.Arena

@@ -3,7 +3,6 @@ package connect
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"strconv"
 	"sync"
 
@@ -12,13 +11,9 @@ import (
 	"github.com/cpnode/cpnode/internal/datum"
 )
 
-// maxValues bounds the values of a record. Its size does not, since an empty object takes a value for each field of its schema.
-const maxValues = 1 << 20
-
 var (
 	errOtherSchema = errors.New("the record has another schema")
 	errEnd         = errors.New("the record does not end after its payload")
-	errValues      = fmt.Errorf("the record has more than %d values", maxValues)
 )
 
 // envelopeReader reads the payloads of one schema, in the kinds of their encoding.
@@ -30,11 +25,16 @@ type envelopeReader struct {
 func (r *envelopeReader) Type() *datum.Type { return r.root.typ }
 
 func (r *envelopeReader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
+	return a.Meter(func() (datum.Value, error) { return r.read(record, a) })
+}
+
+func (r *envelopeReader) read(record []byte, a *datum.Arena) (datum.Value, error) {
 	rest, _ := cutTokens(record, "{", `"schema"`, ":")
 	payload, matches := payloadAfter(rest, r.schema)
 	if !matches {
 		return datum.Value{}, errOtherSchema
 	}
+	a.Charge(0, len(payload)) // for the copies of its text; only values multiply
 	d := newDecoder(payload)
 	defer d.release()
 	v := r.root.read(d, a)
@@ -57,7 +57,6 @@ type decoder struct {
 	tokens jsontext.Decoder
 	buffer bytes.Buffer
 	text   []byte
-	values int
 	err    error
 }
 
@@ -73,7 +72,6 @@ func (d *decoder) reset(text []byte) {
 	d.buffer = *bytes.NewBuffer(text)
 	d.tokens.Reset(&d.buffer, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	d.text = text
-	d.values = 0
 	d.err = nil
 }
 
@@ -116,14 +114,6 @@ func (d *decoder) more() bool {
 	return false
 }
 
-func (d *decoder) take(a *datum.Arena, n int) []datum.Value {
-	d.values += n
-	if d.values > maxValues && d.err == nil {
-		d.err = errValues
-	}
-	return a.Values(n)
-}
-
 func (n *node) read(d *decoder, a *datum.Arena) datum.Value {
 	switch next := d.peek(); {
 	case n.typ.Kind == datum.Struct && next == '{':
@@ -141,7 +131,7 @@ func (n *node) read(d *decoder, a *datum.Arena) datum.Value {
 }
 
 func (n *node) object(d *decoder, a *datum.Arena) datum.Value {
-	items := d.take(a, len(n.children))
+	items := a.Values(len(n.children))
 	for d.bracket(); d.more(); {
 		name, _ := unquote(d.raw())
 		i, isDeclared := n.ordinals[string(name)]
@@ -159,7 +149,7 @@ func (n *node) object(d *decoder, a *datum.Arena) datum.Value {
 }
 
 func (n *node) pair(d *decoder, a *datum.Arena) datum.Value {
-	items := d.take(a, len(n.children))
+	items := a.Values(len(n.children))
 	d.bracket()
 	for i := 0; d.more(); i++ {
 		if i < len(items) {
@@ -176,7 +166,7 @@ func (n *node) collection(d *decoder, a *datum.Arena) datum.Value {
 	var items []datum.Value
 	for d.bracket(); d.more(); {
 		if len(items) == cap(items) { // the capacity is even, so an entry of a map fits
-			items = append(d.take(a, max(2*len(items), 4))[:0], items...)
+			items = append(a.Values(max(2*len(items), 4))[:0], items...)
 		}
 		if n.typ.Kind == datum.Map {
 			key, isText := unquote(d.raw())

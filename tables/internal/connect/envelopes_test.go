@@ -120,7 +120,7 @@ func TestEnvelopeBounds(t *testing.T) {
 	wide := envelope(`"type":"array","items":{"type":"struct","fields":[`+strings.Join(fields, ",")+`]}`, emptyObjects)
 	var a datum.Arena
 	_, err := e.Reader(wide).Read(wide, &a)
-	require.Error(t, err)
+	require.ErrorIs(t, err, datum.ErrBudget)
 	assert.Less(t, a.Count, 2<<20)
 }
 

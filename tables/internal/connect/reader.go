@@ -49,12 +49,14 @@ type reader struct {
 func (r *reader) Type() *datum.Type { return r.typ }
 
 func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
-	v, err := r.inner.Read(record, a)
-	if err != nil {
-		return datum.Value{}, err
-	}
-	r.root.apply(a, &v)
-	return v, nil
+	return a.Meter(func() (datum.Value, error) {
+		v, err := r.inner.Read(record, a)
+		if err != nil {
+			return datum.Value{}, err
+		}
+		r.root.apply(a, &v)
+		return v, nil
+	})
 }
 
 // plan converts the values of a type, either whole or by their parts.
@@ -100,6 +102,7 @@ func (p *plan) apply(a *datum.Arena, v *datum.Value) {
 	case p == nil || !v.Present:
 	case p.convert != nil:
 		*v = p.convert(a, p.field, v)
+		a.Charge(0, len(v.Bytes))
 	default:
 		for i := range v.Items {
 			p.parts[i%len(p.parts)].apply(a, &v.Items[i])

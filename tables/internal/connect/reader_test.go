@@ -252,6 +252,16 @@ func TestAConvertersNumbersIdentifyNoField(t *testing.T) {
 	}
 }
 
+func TestConvertedTextIsChargedToTheBudget(t *testing.T) {
+	times := fmt.Sprintf(avroRecord, `{"type": "array", "items": `+debezium("int", "time.Time")+`}`)
+	plain, record := plainReader(t, format.Avro, times, `{"f": [`+strings.Repeat("1,", 100)+`1]}`)
+	a := datum.Arena{Budget: datum.Budget{Steps: 1000, Bytes: 1000}}
+	_, err := plain.Read(record, &a)
+	require.NoError(t, err)
+	_, err = connect.Reader(plain).Read(record, &a)
+	require.ErrorIs(t, err, datum.ErrBudget)
+}
+
 func TestUpgrade(t *testing.T) {
 	wider := &datum.Type{Kind: datum.Decimal, Precision: 38, Scale: 4, Semantic: datum.ConnectDecimal}
 	var a datum.Arena

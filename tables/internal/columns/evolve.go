@@ -129,14 +129,8 @@ func (e *evolution) identify(parent, c *Column, f *datum.Field, t *datum.Type) {
 	switch {
 	case e.IsLegacy():
 	case f.Number != "":
-		e.note(&c.Numbers, f.Number)
-		// A column that has the field's new name was made for this field too, unless it has another number in this message.
-		message, _, _ := strings.Cut(f.Number, "#")
-		isOfMessage := func(number string) bool { return strings.HasPrefix(number, message+"#") }
-		for _, other := range parent.ownChildren() {
-			if other.isNamed(f) && !slices.ContainsFunc(other.Numbers, isOfMessage) {
-				e.note(&other.Numbers, f.Number)
-			}
+		if !c.hasNumberIn(f) && !parent.hasNumberForAnother(f, t) {
+			e.note(&c.Numbers, f.Number)
 		}
 	case c.Source != f.Name || len(f.Aliases) > 0:
 		for _, name := range slices.Concat([]string{f.Name}, f.Aliases) {
@@ -152,4 +146,18 @@ func (e *evolution) note(list *[]string, item string) {
 	before := len(*list)
 	*list = with(*list, item)
 	e.changed = e.changed || len(*list) > before
+}
+
+// hasNumberIn reports whether the column has a number in the message of a field.
+func (c *Column) hasNumberIn(f *datum.Field) bool {
+	message, _, _ := strings.Cut(f.Number, "#")
+	return slices.ContainsFunc(c.Numbers, func(number string) bool { return strings.HasPrefix(number, message+"#") })
+}
+
+// hasNumberForAnother reports whether a field's number is that of a child whose own field is in t too. It is then no new name of that.
+func (c *Column) hasNumberForAnother(f *datum.Field, t *datum.Type) bool {
+	return slices.ContainsFunc(c.Children, func(child *Column) bool {
+		isOwn := func(other datum.Field) bool { return other.Name != f.Name && child.hasName(other.Name) }
+		return byNumber(child, f) && slices.ContainsFunc(t.Fields, isOwn)
+	})
 }

@@ -16,8 +16,9 @@ func byOtherName(c *Column, f *datum.Field) bool { return slices.Contains(c.Also
 func bySource(c *Column, f *datum.Field) bool    { return c.Source == f.Name }
 func byAlias(c *Column, f *datum.Field) bool     { return slices.ContainsFunc(f.Aliases, c.hasName) }
 
-// A renamed field comes before a new one that has taken its first name.
-var matchers = []matcher{byNumber, byOtherName, bySource, byAlias}
+// A renamed field comes before a new one that has taken its first name. Numbers come after names, because the converters of Kafka
+// Connect number fields by their positions, so that dropping one changes the numbers of the others.
+var matchers = []matcher{byOtherName, bySource, byAlias, byNumber}
 
 // place returns, for each field of t, the position among c's children of the column that it goes to, or -1.
 func (s *Schema) place(c *Column, t *datum.Type) []int {

@@ -92,11 +92,24 @@ func TestARenamedFieldKeepsItsColumn(t *testing.T) {
 
 func TestAFieldThatTakesAnothersFirstNameIsAnotherField(t *testing.T) {
 	x := newTable(t, columns.New(), "bytes")
-	x.convert(x.protobuf("int64 amount = 1;")(`{"amount": 1}`))
-	x.convert(x.protobuf("int64 amount = 2; int64 cents = 1;")(`{"cents": 2, "amount": 20}`))
+	const amount, cents = `"name": "amount", "type": "long"`, `"name": "cents", "type": "long", "aliases": ["amount"]`
+	x.convert(x.avro("Order", amount)(`{"amount": 1}`), x.avro("Order", cents)(`{"cents": 2}`))
+	x.convert(x.avro("Order", amount, cents)(`{"cents": 3, "amount": 30}`))
 	require.Empty(t, x.splits())
-	require.Equal(t, []any{int64(1), int64(2)}, x.column("amount"))
-	require.Equal(t, []any{nil, int64(20)}, x.column("amount_2"))
+	require.Equal(t, []any{int64(1), int64(2), int64(3)}, x.column("amount"))
+	require.Equal(t, []any{nil, nil, int64(30)}, x.column("amount_2"))
+}
+
+func TestFieldsThatAreNumberedByPositionKeepTheirColumns(t *testing.T) {
+	for _, schema := range []*columns.Schema{columns.New(), columns.NewLegacy()} {
+		x := newTable(t, schema, "bytes")
+		x.convert(x.protobuf("int64 a = 1; int64 b = 2;")(`{"a": 1, "b": 10}`))
+		x.convert(x.protobuf("int64 b = 1;")(`{"b": 20}`))
+		x.convert(x.protobuf("int64 b = 1; int64 c = 2;")(`{"b": 30, "c": 300}`))
+		x.rewrite()
+		require.Equal(t, []string{"a long", "b long", "c long"}, x.types())
+		require.Equal(t, []any{int64(10), int64(20), int64(30)}, x.column("b"))
+	}
 }
 
 func TestARewriteGivesALegacyTableTheTypesOfItsDatabase(t *testing.T) {

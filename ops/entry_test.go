@@ -56,9 +56,12 @@ func sampleCommands() []Command {
 		}},
 		&requestCommand[ReportTableRequest, *TableResult, *ReportTableRequest]{ReportTableRequest{idA, true, "a is lost", false}},
 		&requestCommand[AlterTableRequest, *TableResult, *AlterTableRequest]{AlterTableRequest{idA, "b", true}},
+		&requestCommand[EraseTableRowsRequest, *TableResult, *EraseTableRowsRequest]{
+			EraseTableRowsRequest{idA, []string{"after.email"}, Bytes("0123456789abcdef")},
+		},
 		&requestCommand[UndeleteTableRequest, *TableResult, *UndeleteTableRequest]{UndeleteTableRequest{idA}},
 		&dropTable{idA, 86_400_000},
-		&advanceTableMark{AdvanceTableMark{idA, 3, true}},
+		&advanceTableMark{AdvanceTableMark{idA, 3, true, false}},
 		&doubtTiers{store.TierDoubt{Index: 70, CreatedMs: 1_700_000_000_000}},
 		&fenceFile{key: "wal/1", fence: true, fenceMs: 604_800_000},
 		&mergeBatches{digest: "000102030405060708090a0b0c0d0e0f", before: "\x00\x02", object: MergeBatchesRequest{ObjectKey: "merged/1", Format: 1, UploaderBrokerID: 4, FileSize: 300,
@@ -190,11 +193,15 @@ func TestEntryOfRetentionThatKeepsAtLeast(t *testing.T) {
 	require.Equal(t, cmd, e.Command)
 }
 
-// So it is with the fields of commit-table and report-table, below TableRewritesLevel.
-func TestEntriesOfRewrittenAndSplitTables(t *testing.T) {
+// So it is with the fields of commit-table, report-table and advance-table-mark, below TableRewritesLevel.
+func TestEntriesWithTheLaterFieldsOfTables(t *testing.T) {
 	for _, cmd := range []Command{
 		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{Ranges: []TableRange{}, Rewritten: 2}},
 		&requestCommand[ReportTableRequest, *TableResult, *ReportTableRequest]{ReportTableRequest{Text: "a", IsSplit: true}},
+		&requestCommand[CommitTableRequest, *TableResult, *CommitTableRequest]{CommitTableRequest{
+			Ranges: []TableRange{}, Erased: 2, Totals: store.TableTotals{Keyless: 3, Erased: 4},
+		}},
+		&advanceTableMark{AdvanceTableMark{Incomplete: true}},
 	} {
 		data, err := Encode(cmd, 1)
 		require.NoError(t, err)

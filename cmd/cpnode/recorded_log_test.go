@@ -459,11 +459,18 @@ func propose(t *testing.T, nodes []embeddedNode, w ops.Write) (answer any) {
 	return answer
 }
 
-// proposeTableMark finishes a sweep and a rewrite of the examples' table.
+// proposeTableMark finishes a rewrite, an erasure and some sweeps of the examples' table.
 func proposeTableMark(t *testing.T, nodes []embeddedNode) {
 	id, err := store.ParseTopicID("fd44201b-9145-5d16-9049-d2747d29c7aa")
 	require.NoError(t, err)
 	propose(t, nodes, &ops.AdvanceTableMark{TableID: id, Version: 1})
 	propose(t, nodes, &ops.ReportTableRequest{TableID: id, IsSplit: true, Text: "total is also in total_2"})
 	propose(t, nodes, &ops.CommitTableRequest{TableID: id, Version: 1, Location: "s3://lake/views", Metadata: "metadata/2", Rewritten: 1})
+	propose(t, nodes, &ops.CommitTableRequest{
+		TableID: id, Version: 2, Location: "s3://lake/views", Metadata: "metadata/3", Rewritten: 1, Erased: 1,
+		Totals: store.TableTotals{Keyless: 2, Erased: 3},
+	})
+	propose(t, nodes, &ops.AdvanceTableMark{TableID: id, Version: 2})
+	propose(t, nodes, &ops.AdvanceTableMark{TableID: id, Version: 3, Incomplete: true})
+	propose(t, nodes, &ops.AdvanceTableMark{TableID: id, Version: 3})
 }

@@ -129,8 +129,8 @@ func (g *Gen) Next(m *Model) (op string, nowMs int64, request []byte) {
 	}
 	if m.cfg.FeatureLevel >= tablesLevel && g.one(5) {
 		chosen = pick(g, tableGenerators...)
-		if m.cfg.FeatureLevel >= tableRewritesLevel && g.one(6) {
-			chosen = generator{op: "alter-table", make: (*Gen).alterTable}
+		if m.cfg.FeatureLevel >= tableRewritesLevel && g.one(4) {
+			chosen = pick(g, laterTableGenerators...)
 		}
 		plain = true
 	}

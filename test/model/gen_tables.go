@@ -19,6 +19,15 @@ var tableGenerators = slices.Concat(
 	},
 )
 
+// laterTableGenerators cover those of tableRewritesLevel.
+var laterTableGenerators = []generator{
+	{op: "alter-table", make: (*Gen).alterTable},
+	{op: "alter-table", make: (*Gen).alterTable},
+	{op: "erase-table-rows", make: (*Gen).eraseTableRows},
+	{op: "erase-table-rows", make: (*Gen).eraseTableRows},
+	{op: "get-table-erasures", make: (*Gen).tableRef},
+}
+
 func (g *Gen) configureTable(m *Model) any {
 	r := createTopic{TopicID: g.target(m).TopicID, Name: g.topicName(), NumPartitions: 1, Config: map[string]string{}}
 	if t := m.topics[r.TopicID]; t != nil {
@@ -28,6 +37,9 @@ func (g *Gen) configureTable(m *Model) any {
 		if !g.one(3) {
 			r.Config[key] = pick(g, tableConfigs[key]...)
 		}
+	}
+	if m.cfg.FeatureLevel >= tableRewritesLevel && g.one(3) {
+		r.Config["table.mode"] = pick(g, "append", "upsert", "upsert")
 	}
 	return topicsOf[createTopic]{[]createTopic{r}}
 }
@@ -67,6 +79,12 @@ func (g *Gen) alterTable(m *Model) any {
 	return alterTable{g.table(m).ID, name, g.one(2)}
 }
 
+func (g *Gen) eraseTableRows(m *Model) any {
+	size := g.about(digestBytes * (1 + g.upTo(2)))
+	columns := pick(g, nil, nil, []string{"email"}, []string{"email", "to.id"}, []string{""})
+	return eraseTableRows{g.table(m).ID, columns, slices.Repeat([]byte{byte(g.upTo(255))}, int(size))}
+}
+
 // about usually returns n, and otherwise a neighbour.
 func (g *Gen) about(n int64) int64 {
 	if g.one(8) {
@@ -79,7 +97,7 @@ func (g *Gen) commitTable(m *Model) any {
 	x := g.table(m)
 	r := commitTable{
 		ID: x.ID, Version: natural(g.about(x.Version)), Location: "s3://lake/" + x.Name, Metadata: fmt.Sprint("metadata/", x.Version+1),
-		Writer: pick(g, "a", "b"), Totals: tableTotals{g.upTo(100), g.upTo(10), g.upTo(1000), g.upTo(2)},
+		Writer: pick(g, "a", "b"), Totals: tableTotals{Rows: g.upTo(100), Files: g.upTo(10), Bytes: g.upTo(1000), Undecoded: g.upTo(2)},
 	}
 	for p := range partition(partitions) {
 		l := m.log(target{x.TopicID, p})
@@ -103,6 +121,9 @@ func (g *Gen) commitTable(m *Model) any {
 	}
 	if m.cfg.FeatureLevel >= tableRewritesLevel {
 		r.Rewritten = natural(pick(g, x.Rewritten, x.Rewrites))
+		r.Erased = natural(g.about(x.Erased + g.upTo(x.Erasures-x.Erased)))
+		r.Totals.Keyless = g.upTo(2)
+		r.Totals.Erased = g.upTo(2)
 	}
 	if g.one(40) {
 		slices.Reverse(r.Ranges)
@@ -117,5 +138,5 @@ func (g *Gen) NextTableMark(m *Model) TableMarkUpdate {
 	if len(trash) > 0 && g.one(2) {
 		x = m.tables[pick(g, trash...)]
 	}
-	return TableMarkUpdate{x.ID, g.about(x.mark), g.one(3)}
+	return TableMarkUpdate{x.ID, g.about(x.mark), g.one(3), x.Purged < x.markedErased && g.one(3)}
 }

@@ -149,10 +149,12 @@ func TestGeneratorReachesReplicasAndSourceDefaults(t *testing.T) {
 	reachOutcomes(t, atLevel(replicaListsLevel), []string{"list-topics replicas", "list-topics inherited"})
 }
 
-func TestGeneratorReachesTableRewrites(t *testing.T) {
+func TestGeneratorReachesTableRewritesAndErasures(t *testing.T) {
 	reachOutcomes(t, atLevel(tableRewritesLevel), []string{
 		"alter-table NONE", "alter-table DUPLICATE_RESOURCE", "alter-table RESOURCE_NOT_FOUND", "alter-table error INVALID_REQUEST",
-		"describe-table split", "describe-table rewrites", "describe-table rewritten"})
+		"describe-table split", "describe-table rewrites", "describe-table rewritten",
+		"erase-table-rows NONE", "erase-table-rows RESOURCE_NOT_FOUND", "erase-table-rows error INVALID_REQUEST",
+		"get-table-erasures erasures", "describe-table erased", "describe-table erasure_at", "undelete-table INVALID_CONFIG"})
 }
 
 func TestGeneratorReachesMoves(t *testing.T) {

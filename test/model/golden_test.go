@@ -30,7 +30,7 @@ func TestGoldenTraces(t *testing.T) {
 		patterns []string
 	}{{2, []string{"*"}}, {3, []string{"level-3/*", "datapath-*"}}, {4, []string{"level-3/*", "level-4/*", "datapath-*"}},
 		{5, []string{"level-5/*"}}, {6, []string{"level-6/*"}}, {7, []string{"level-7/*"}}, {8, []string{"level-8/*"}},
-		{9, []string{"level-9/*"}}} {
+		{9, []string{"level-9/*"}}, {10, []string{"level-10/*"}}} {
 		for _, pattern := range of.patterns {
 			files, err := filepath.Glob("../../testdata/golden/" + pattern + ".jsonl")
 			require.NoError(t, err)

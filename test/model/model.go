@@ -268,6 +268,8 @@ var operations = map[string]func(*Model, []byte) (any, string){
 	"commit-table":                    decoded((*Model).commitTable),
 	"report-table":                    decoded((*Model).reportTable),
 	"alter-table":                     decoded((*Model).alterTable),
+	"erase-table-rows":                decoded((*Model).eraseTableRows),
+	"get-table-erasures":              decoded((*Model).getTableErasures),
 	"drop-table":                      decoded((*Model).dropTable),
 	"undelete-table":                  decoded((*Model).undeleteTable),
 	"describe-table":                  decoded((*Model).describeTable),

@@ -16,7 +16,7 @@ import (
 // tablesLevel is the feature level that added tables.
 const tablesLevel = 9
 
-// tableRewritesLevel is the feature level that added alter-table.
+// tableRewritesLevel is the feature level that added alter-table, erasures and table.mode.
 const tableRewritesLevel = 10
 
 // tableWaitMs is how long retention and compaction wait for a table.
@@ -34,6 +34,9 @@ type table struct {
 	enabledAt int64 // 0 while it is paused
 	mark      int64 // a version, 0 for none, or never once it has left the trash
 	offsets   map[partition]tableOffset
+
+	waiting      []tableErasure // never changed in place
+	markedErased int64          // the erasures that had ended when the mark was set
 }
 
 type tableRow struct {
@@ -56,6 +59,10 @@ type tableRow struct {
 	Split       string            `json:"split,omitempty"`
 	Rewrites    int64             `json:"rewrites,omitempty"`
 	Rewritten   int64             `json:"rewritten,omitempty"`
+	Erasures    int64             `json:"erasures,omitempty"`
+	Erased      int64             `json:"erased,omitempty"`
+	Purged      int64             `json:"purged,omitempty"`
+	ErasureAt   int64             `json:"erasure_at,omitempty"` // only in responses
 }
 
 type tableTotals struct {
@@ -63,6 +70,8 @@ type tableTotals struct {
 	Files     int64 `json:"files"`
 	Bytes     int64 `json:"bytes"`
 	Undecoded int64 `json:"undecoded"`
+	Keyless   int64 `json:"keyless,omitempty"`
+	Erased    int64 `json:"erased,omitempty"`
 }
 
 type tableOffset struct {
@@ -109,6 +118,32 @@ func (m *Model) freeTableName(topicName string) string {
 		name = fmt.Sprint(base, "_", suffix)
 	}
 	return name
+}
+
+// checkTableMode says whether the configs that a request leads to fit the topic's table, or the one that they create.
+func (m *Model) checkTableMode(r createTopic) string {
+	if m.topics[r.TopicID] == nil && r.FirstPartition == r.NumPartitions {
+		return noError
+	}
+	config, _ := m.configAfter(r)
+	before := config
+	if x := m.tableOf(r.TopicID); x != nil {
+		before = x.Config
+	} else if config["table.enable"] != "true" {
+		return noError
+	}
+	if !keepsTableMode(before, config) {
+		return "INVALID_CONFIG"
+	}
+	return noError
+}
+
+func keepsTableMode(before, after map[string]string) bool {
+	if after["table.mode"] != "upsert" {
+		return before["table.mode"] != "upsert"
+	}
+	keepsRows := number(after, "table.retention.ms") == none
+	return before["table.mode"] == "upsert" && keepsRows && before["table.format"] == after["table.format"]
 }
 
 // configureTable follows a change of a topic by create-topics.
@@ -182,6 +217,9 @@ func (m *Model) tableRow(x *table) tableRow {
 	row.State = m.tableState(x)
 	if x.PurgeAt != 0 {
 		row.Problem = ""
+	}
+	if len(x.waiting) > 0 {
+		row.ErasureAt = x.waiting[0].RequestedAt
 	}
 	return row
 }

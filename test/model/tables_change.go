@@ -3,6 +3,7 @@ package model
 import (
 	"cmp"
 	"regexp"
+	"slices"
 )
 
 const staleVersion = "INVALID_UPDATE_VERSION"
@@ -22,6 +23,7 @@ type commitTable struct {
 	DropsBefore int64        `json:"drops_before,omitempty"`
 	Rewinds     bool         `json:"rewinds,omitempty"`
 	Rewritten   natural      `json:"rewritten,omitempty"`
+	Erased      natural      `json:"erased,omitempty"`
 }
 
 type tableRange struct {
@@ -62,9 +64,10 @@ func (m *Model) commitTable(r commitTable) (any, string) {
 	x.Totals = r.Totals
 	x.Rewritten = int64(r.Rewritten)
 	x.CommittedAt = m.now
-	x.mark = cmp.Or(x.mark, x.Version)
-	if r.Rewinds {
-		x.mark = x.Version
+	x.Erased = int64(r.Erased)
+	x.waiting = slices.DeleteFunc(slices.Clone(x.waiting), func(e tableErasure) bool { return e.Number <= x.Erased })
+	if x.mark == 0 || r.Rewinds {
+		x.markNow()
 	}
 	m.changed = true
 	return tableResult{noError}, ""
@@ -79,6 +82,8 @@ func (m *Model) checkTableCommit(x *table, r *commitTable) string {
 	case x.Version != int64(r.Version):
 		return staleVersion
 	case len(r.Ranges) > 0 && m.tableState(x) != "active":
+		return invalidRequest
+	case int64(r.Erased) < x.Erased || int64(r.Erased) > x.Erasures:
 		return invalidRequest
 	case r.DropsBefore != 0 && (retention == none || r.DropsBefore > m.now-retention):
 		return invalidRequest
@@ -180,6 +185,9 @@ func (m *Model) undeleteTable(r tableRef) (any, string) {
 		return tableResult{"DUPLICATE_RESOURCE"}, ""
 	}
 	if t := m.topics[x.TopicID]; t != nil {
+		if !keepsTableMode(x.Config, t.config) {
+			return tableResult{"INVALID_CONFIG"}, ""
+		}
 		x.TopicName = t.name
 	}
 	if m.tableNamed(x.Name) != nil {
@@ -192,9 +200,15 @@ func (m *Model) undeleteTable(r tableRef) (any, string) {
 
 // TableMarkUpdate is the request of advance-table-mark. Only the leader proposes that, so it has no wire format and is in no trace.
 type TableMarkUpdate struct {
-	TableID topicID
-	Version int64
-	Release bool
+	TableID    topicID
+	Version    int64
+	Release    bool
+	Incomplete bool
+}
+
+func (x *table) markNow() {
+	x.mark = x.Version
+	x.markedErased = x.Erased
 }
 
 func (m *Model) advanceTableMark(r TableMarkUpdate) (any, string) {
@@ -208,11 +222,21 @@ func (m *Model) advanceTableMark(r TableMarkUpdate) (any, string) {
 		x.mark = never
 	case x.mark == never:
 		delete(m.tables, x.ID)
-	case x.mark == x.Version:
-		x.mark = 0
 	default:
-		x.mark = x.Version
+		x.endSweep(r.Incomplete)
 	}
 	m.changed = true
 	return tableResult{noError}, ""
+}
+
+// endSweep keeps a mark for as long as there is a newer version, or the files of an erasure may be left.
+func (x *table) endSweep(isIncomplete bool) {
+	if !isIncomplete {
+		x.Purged = max(x.Purged, x.markedErased)
+	}
+	if x.mark == x.Version && x.Purged == x.Erased {
+		x.mark = 0
+		return
+	}
+	x.markNow()
 }

@@ -74,6 +74,9 @@ func (m *Model) createTopics(r topicsOf[createTopic]) (any, string) {
 			item.Error = m.checkReplicas(t)
 		}
 		if item.Error == noError {
+			item.Error = m.checkTableMode(t)
+		}
+		if item.Error == noError {
 			item.Created = m.createTopic(t)
 		}
 		answer.Topics = append(answer.Topics, item)
@@ -131,6 +134,8 @@ func legalConfig(key, value string) bool {
 	switch key {
 	case "cleanup.policy":
 		return legalPolicy.MatchString(value)
+	case "table.mode":
+		return value == "append" || value == "upsert"
 	case "retention.ms", "retention.bytes":
 		return legalRetention.MatchString(value)
 	case "diskless.enable", "remote.storage.enable", "unclean.leader.election.enable":

@@ -47,7 +47,11 @@ func (e *Embedded) authorize(ctx context.Context, identity *access.Identity, op 
 		return e.guard.Check(identity)
 	}
 	if operation, table := tablePermission(req); table != nil && !e.hasClusterPermission(identity, op.need) {
-		return e.authorizeTable(ctx, identity, op, operation, table)
+		err := e.authorizeTable(ctx, identity, op, operation, table)
+		if _, isCount := req.(*CountTableRowsRequest); isCount && err == nil { // a count shows whether the table has a value
+			err = e.authorizeTable(ctx, identity, op, access.Read, table)
+		}
+		return err
 	}
 	var topics []topicPermission
 	// While access control is off, the guard records which permissions anonymous clients would need. For their changes it should record

@@ -27,6 +27,8 @@ var adminVerbs = []*verb{
 		policy.Observers, getCost),
 	adminQuery("get-group-lag", "Get the lag of a consumer group, by partition.",
 		policy.Observers, getGroupLag),
+	adminQuery("count-table-rows", "Count the rows that an erasure would remove from an Iceberg table.",
+		policy.Brokers, countTableRows),
 	adminVerb("cluster-join", "Add a node to the cluster.", true,
 		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent),
 		func(ctx context.Context, e *Embedded, r *ClusterJoinRequest) (*ClusterJoinResponse, error) {
@@ -117,6 +119,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	if w := e.workers.Load(); w != nil && w.Archive.Status != nil {
 		response.Archive = w.Archive.Status()
 	}
+	response.ErasureBoundMs = e.erasureBoundMs()
 	response.Archive.InheritedHoldUntil = e.inheritedHoldUntil(ctx)
 	for i, m := range s.Members {
 		response.Members[i] = MemberStatus{
@@ -152,7 +155,7 @@ func (e *Embedded) localStatus(read raftnode.ReadOptions) (any, Info, error) {
 		ConfigurationIndex: -1, FeatureLevel: int64(e.node.FeatureLevel()), FailuresTolerated: -1,
 		StateClockAheadMs: s.Clock.StateAhead.Milliseconds(),
 		DeletionWaitsMs:   s.Clock.Waits.Milliseconds(), DeletionWaitsFor: s.Clock.WaitsFor,
-		Members: []MemberStatus{},
+		Members: []MemberStatus{}, ErasureBoundMs: e.erasureBoundMs(),
 	}
 	peers := s.Peers
 	if !slices.ContainsFunc(peers, func(p raftnode.Peer) bool { return p.ID == s.NodeID }) {
@@ -200,6 +203,8 @@ type Workers struct {
 	Migrator Migrator
 	// Deletion is how the node deletes objects.
 	Deletion DeletionHooks
+	// Tables is how the node reads the files of tables.
+	Tables TableHooks
 }
 
 // SetWorkers connects the node's workers. Until it is called, calls about workers are rejected.

@@ -32,6 +32,8 @@ type ClusterStatusResponse struct {
 	BrokerProblems     []BrokerProblem        `json:"broker_problems,omitzero" doc:"What nodes and brokers report about themselves."`
 	TimedOutBrokers    []TimedOutBroker       `json:"timed_out_brokers,omitzero" doc:"Brokers without disks lost in the last ten minutes."`
 
+	ErasureBoundMs int64 `json:"erasure_bound_ms,omitzero" doc:"The responding node's reclaim.max.dead.age.ms."`
+
 	Storage store.ObjectBytes `json:"storage,omitzero" doc:"The size of the objects with records; absent from one node's local view."`
 }
 

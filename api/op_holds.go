@@ -16,6 +16,15 @@ type DeletionHooks struct {
 	// LongestHold is the longest time for which a backup may keep objects from being deleted; 0 means that there is no limit. It
 	// follows from the erasure bound, reclaim.max.dead.age.ms: the time within which deleted records must be physically gone.
 	LongestHold time.Duration
+	// ErasureBound is that bound; 0 means that there is none.
+	ErasureBound time.Duration
+}
+
+func (e *Embedded) erasureBoundMs() int64 {
+	if w := e.workers.Load(); w != nil {
+		return w.Deletion.ErasureBound.Milliseconds()
+	}
+	return 0
 }
 
 // HoldObjectsRequest keeps the objects that the state refers to, for a backup that is taken afterwards. Until the hold

@@ -829,6 +829,13 @@ func (o Operations) CommitFiles(ctx context.Context, r *CommitFilesRequest, opts
 	return do[CommitFilesResponse](ctx, o.by, "commit-files", r, opts)
 }
 
+// CountTableRows counts the rows of an Iceberg table that erase-table-rows would remove. It reads the table's files for a few
+// seconds, so repeat it with `after` until `next` is empty, and add up the counts. All pages are of the same version of the table.
+// See [CountTableRowsRequest].
+func (o Operations) CountTableRows(ctx context.Context, r *CountTableRowsRequest, opts ...Option) (*CountTableRowsResponse, error) {
+	return do[CountTableRowsResponse](ctx, o.by, "count-table-rows", r, opts)
+}
+
 // FinishMigration reads the group offsets of switched topics a last time, and forgets their source.
 func (o Operations) FinishMigration(ctx context.Context, r *FinishMigrationRequest, opts ...Option) (*FinishMigrationResponse, error) {
 	return do[FinishMigrationResponse](ctx, o.by, "finish-migration", r, opts)

@@ -44,6 +44,8 @@ func tablePermission(req ops.Request) (access.Operation, *ops.DescribeTableReque
 		return access.Alter, &ops.DescribeTableRequest{TableID: r.TableID}
 	case *ops.EraseTableRowsRequest:
 		return access.Delete, &ops.DescribeTableRequest{TableID: r.TableID}
+	case *CountTableRowsRequest:
+		return access.Delete, &ops.DescribeTableRequest{TableID: r.TableID}
 	case *ops.DropTableRequest:
 		return access.Delete, &ops.DescribeTableRequest{TableID: r.TableID}
 	case *ops.UndeleteTableRequest:

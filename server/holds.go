@@ -9,7 +9,7 @@ import (
 // deletionHooks returns what the API needs to know for holds: how long this node keeps an object that no batch refers to, and how
 // long a backup may extend that.
 func (s *Server) deletionHooks() api.DeletionHooks {
-	hooks := api.DeletionHooks{LongestHold: s.config.longestHold()}
+	hooks := api.DeletionHooks{LongestHold: s.config.longestHold(), ErasureBound: s.config.Merge.MaxDeadAge}
 	if s.objects != nil && s.config.runs(fileCleaner) {
 		hooks.Grace = s.window
 	}

@@ -130,7 +130,7 @@ func (w *workerSet) startTableWorkers() {
 	}
 	w.node.WhileLeading(tables.NewGauges(w.plane, w.config.Kafka.TableMaxLag, w.deps).Run)
 	onLeader(w, tableSweeper, tables.NewSweeper(tables.SweeperConfig{
-		Plane: w.plane, Store: *w.tableStore, View: w.viewState, Horizon: w.tableHorizon, ClusterID: w.clusterID,
+		Plane: w.sweeperPlane(), Store: *w.tableStore, View: w.viewState, Horizon: w.tableHorizon, ClusterID: w.clusterID,
 		SnapshotRetention: w.snapshotRetention(), Deps: w.deps,
 		Propose: func(ctx context.Context, update *ops.AdvanceTableMark) error {
 			_, err := w.node.Propose(ctx, update)

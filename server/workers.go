@@ -84,6 +84,7 @@ func (s *Server) startWorkers() error {
 		w.unavailable(name, "is disabled by the program that embeds this node")
 	}
 	w.hooks.Deletion = s.deletionHooks()
+	w.hooks.Tables = s.tableHooks()
 	s.plane.SetSchedule(s.cleanupSchedule())
 	s.plane.SetWorkers(w.hooks)
 	return nil

@@ -64,7 +64,19 @@ const faults = t => [
   t.split?.trim().split('\n').map(line => h('p.caveat', h('b', 'Split column: '), line, '. ',
     h('code', `cpnode table rewrite kafka.${t.name}`), ' corrects that.')),
   (t.rewritten ?? 0) < (t.rewrites ?? 0) && h('p.caveat', 'A rewrite of the table is under way.'),
+  t.erasure_at !== undefined && h('p.caveat',
+    `Rows are being erased: ${count((t.erasures ?? 0) - (t.erased ?? 0), 'request')}, the oldest since ${dateAndTime(t.erasure_at)}.`),
 ];
+
+/** @param {IcebergTable} t */
+function erased({ erased: ended = 0, purged = 0, totals }) {
+  if (ended === 0) return 'none';
+  const files = purged < ended ? `the files of the last ${count(ended - purged, 'erasure')} are not deleted yet` : 'all files that had them are deleted';
+  return `${count(totals.erased ?? 0, 'row')} by ${count(ended, 'erasure')}; ${files}`;
+}
+
+/** @param {IcebergTable} t */
+const mode = t => [t.config['table.mode'] ?? 'append', t.totals.keyless ? `; ${count(t.totals.keyless, 'record')} left out for lack of a key` : ''];
 
 /** @param {TablePartition[]} partitions */
 function gaps(partitions) {
@@ -85,8 +97,10 @@ const describe = (t, now) => [
   h('section.card.pairs', facts([
     ['Name', h('code', `kafka.${t.name}`)],
     ['State', [tag(t.state === 'active' ? 'healthy' : '', t.state), prose(stateNotes[t.state] ?? '')]],
+    ['Mode', mode(t)],
     ['Rows', exact(t.totals.rows)],
     ['Undecoded rows', [about(t.totals.undecoded), t.totals.undecoded > 0 && prose('; `_kafka.error` has the reasons')]],
+    ['Erased', erased(t)],
     ['Data files', exact(t.totals.files)],
     ['Size', size(t.totals.bytes)],
     ['Lag', lag(t, now)],

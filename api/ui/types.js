@@ -35,7 +35,8 @@
  * @typedef {{partition: number, offset: number, end_offset: number, pending_since: number, passed: number, gap_from: number,
  *   gap_to: number}} TablePartition
  * @typedef {{error: string, name: string, state: string, version: number, location: string, committed_at: number, writer: string,
- *   totals: {rows: number, files: number, bytes: number, undecoded: number}, problem?: string, damage?: string,
+ *   totals: {rows: number, files: number, bytes: number, undecoded: number, keyless?: number, erased?: number},
+ *   problem?: string, damage?: string, config: Record<string, string>, erasures?: number, erased?: number, purged?: number, erasure_at?: number,
  *   metadata: string, split?: string, rewrites?: number, rewritten?: number, partitions: TablePartition[]}} IcebergTable
  * @typedef {{name: string, doc?: string, type: string | {type: 'struct', fields: IcebergField[]} |
  *   {type: 'list', element: IcebergField['type']} | {type: 'map', key: IcebergField['type'], value: IcebergField['type']}}} IcebergField

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/ops"
@@ -61,6 +62,20 @@ func TableNameWarnings(ctx context.Context, plane Plane, topic string, config ma
 	return []string{fmt.Sprintf("topic %[1]s gets the table kafka.%[3]s, because an older table is named kafka.%[2]s, "+
 		"and queries of that name read the older one; to give the name to the new table, run "+
 		"`cpnode table rename kafka.%[2]s %.196[2]s_old` and then `cpnode table rename kafka.%[3]s %[2]s`", topic, plain, name)}
+}
+
+// TableErasureWarnings says if a config enables a table in a cluster that bounds how long deleted records stay. A user who may not
+// describe the cluster gets no warning, so the leader logs one too.
+func TableErasureWarnings(ctx context.Context, plane Plane, topic string, config map[string]string) []string {
+	if !topicconfig.TableEnable.Of(config) {
+		return nil
+	}
+	status, err := plane.ClusterStatus(ctx, &api.ClusterStatusRequest{}, api.Stale())
+	if err != nil || status.ErasureBoundMs == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("reclaim.max.dead.age.ms does not cover the table of topic %s, which keeps the rows of deleted records "+
+		"until `cpnode table erase` removes them", topic)}
 }
 
 func freeTableName(ctx context.Context, plane Plane, plain string) string {

@@ -16,6 +16,7 @@ import (
 
 // Plane is the control plane, with the permissions of the user who makes a change.
 type Plane interface {
+	ClusterStatus(context.Context, *api.ClusterStatusRequest, ...api.Option) (*api.ClusterStatusResponse, error)
 	CreateTopics(context.Context, *ops.CreateTopicsRequest, ...api.Option) (*ops.CreateTopicsResponse, error)
 	DeleteTopics(context.Context, *ops.DeleteTopicsRequest, ...api.Option) (*ops.DeleteTopicsResponse, error)
 	DescribeAcls(context.Context, *ops.DescribeAclsRequest, ...api.Option) (*ops.DescribeAclsResponse, error)

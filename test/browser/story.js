@@ -390,7 +390,7 @@ await tell({
     await sees('.tabs', /ChartsConfiguration$/);
     asShop('topic alter page-views --config table.enable=true --config table.max.lag.ms=1000');
     await tab('Table');
-    await sees('.pairs', /Namekafka.page_viewsStateactiveRows3Undecoded rows1;.*Data files1Size[\d.]+ KiBLagnone/);
+    await sees('.pairs', /Namekafka.page_viewsStateactiveModeappendRows3Undecoded rows1;.*Data files1Size[\d.]+ KiBLagnone/);
     await sees('tr', /^_kafka.offsetlong/);
     await sees('.engine', /CLIENT_ID 'ada', CLIENT_SECRET '<password>'/);
 

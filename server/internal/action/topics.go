@@ -40,6 +40,7 @@ func createTopic(ctx context.Context, s *session, in *newTopic) (*plan, error) {
 	p.Warnings = append(topicadmin.NameInTrashWarnings(ctx, s.plane, in.Name), topicadmin.InertWarnings(topic.Config)...)
 	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, in.Name, nil, topic.Config)...)
 	p.Warnings = append(p.Warnings, topicadmin.TableNameWarnings(ctx, s.plane, in.Name, topic.Config)...)
+	p.Warnings = append(p.Warnings, topicadmin.TableErasureWarnings(ctx, s.plane, in.Name, topic.Config)...)
 	p.facts = []any{p.Warnings}
 	p.apply = func(ctx context.Context) (string, error) {
 		_, err := topicadmin.Create(ctx, s.plane, topic)
@@ -104,6 +105,7 @@ func alterTopic(ctx context.Context, s *session, in *topicChange) (*plan, error)
 	p := &plan{Preview: Preview{Table: changeTable(t, change), Warnings: changeWarnings(t, change, in.Unset)}}
 	p.Warnings = append(p.Warnings, schemaadmin.ValidationWarnings(ctx, s.registryFor, t.TopicName, t.Config, config)...)
 	p.Warnings = append(p.Warnings, topicadmin.TableNameWarnings(ctx, s.plane, t.TopicName, config)...)
+	p.Warnings = append(p.Warnings, topicadmin.TableErasureWarnings(ctx, s.plane, t.TopicName, config)...)
 	p.Question = strings.Join(strings.Fields(retentionLoss+" "+compactionLoss+" "+tableLoss+" Change topic "+t.TopicName+"?"), " ")
 	p.Destructive = lost > 0 || compactionLoss != "" || tableLoss != ""
 	// Records age while the user reads the question, so only another order of magnitude asks again.

@@ -15,8 +15,8 @@ var DestructiveCommands = []string{
 	"access off", "access on", "acl delete", "apply", "archive abandon", "archive claim", "backup", "check", "cluster remove",
 	"cluster upgrade", "files release", "group delete", "group reset", "migrate finish", "migrate revert", "migrate revert-group",
 	"migrate switch", "profile delete", "profile set", "purge run", "quota delete", "quota set", "recover", "restore",
-	"schema delete", "switch override", "table drop", "table rewrite", "token revoke", "topic alter", "topic compact",
-	"topic delete", "topic delete-records", "txn abort", "user delete", "user password", "user role",
+	"schema delete", "switch override", "table drop", "table erase", "table rewrite", "token revoke", "topic alter",
+	"topic compact", "topic delete", "topic delete-records", "txn abort", "user delete", "user password", "user role",
 }
 
 // addressFlags say which cluster a command acts on.

@@ -113,6 +113,7 @@ func (p *plan) planAlter(ctx context.Context, want declaration.Topic, have *ops.
 
 func (p *plan) addTopic(ctx context.Context, action string, topic ops.CreateTopic, details []string) {
 	output.WarnOfEach(p.Cmd, topicadmin.InertWarnings(topic.Config))
+	output.WarnOfEach(p.Cmd, topicadmin.TableErasureWarnings(ctx, p.Client, topic.TopicName, topic.Config))
 	foreseen := topicadmin.TableNameWarnings(ctx, p.Client, topic.TopicName, topic.Config)
 	output.WarnOfEach(p.Cmd, foreseen)
 	p.add(action, "topic", topic.TopicName, details, func() error {

@@ -80,9 +80,13 @@ func printTable(p *output.Printer, t *describedTable) {
 	p.Linef("table     %s  %s", topicinfo.TableName(&t.TableInfo), t.TableID)
 	p.Linef("topic     %s", t.TopicName)
 	p.Linef("state     %s%s", t.State, tableStateNotes[t.State])
+	p.Linef("mode      %s", topicconfig.TableMode.Of(t.Config))
 	p.Linef("rows      %d, in %s of %s", t.Totals.Rows, output.Counted(t.Totals.Files, "file"), output.Size(t.Totals.Bytes))
 	if t.Totals.Undecoded > 0 {
 		p.Linef("undecoded %s; _kafka.error has the reasons", output.Counted(t.Totals.Undecoded, "row"))
+	}
+	if t.Totals.Keyless > 0 {
+		p.Linef("keyless   %s left out for lack of a key", output.Counted(t.Totals.Keyless, "record"))
 	}
 	if ms := topicconfig.TableRetentionMs.Of(t.Config); ms >= 0 {
 		p.Linef("retention days older than %s are dropped", output.Duration(ms/1000))
@@ -107,6 +111,7 @@ func printTable(p *output.Printer, t *describedTable) {
 		p.Linef("damage    %s", strings.TrimSpace(line))
 	}
 	printSplit(p, &t.TableInfo)
+	printErasures(p, &t.DescribeTableResponse)
 	if len(t.Columns) > 0 {
 		p.Line("")
 		for _, c := range t.Columns {
@@ -123,6 +128,23 @@ func printSplit(p *output.Printer, t *ops.TableInfo) {
 	if isRewriting(t) {
 		p.Line("rewrite   under way")
 	}
+}
+
+func printErasures(p *output.Printer, t *ops.DescribeTableResponse) {
+	if isErasing(&t.TableInfo) {
+		p.Linef("erasing   %s, the oldest since %s", output.Counted(t.Erasures-t.Erased, "request"), output.Time(t.ErasureAt))
+	}
+	if erasureAwaitsBacklog(t) {
+		p.Linef("erasing   %s", backlogNote(t))
+	}
+	if t.Erased == 0 {
+		return
+	}
+	files := "all files that had them are deleted"
+	if t.Purged < t.Erased {
+		files = fmt.Sprintf("the files of the last %s are not deleted yet", output.Counted(t.Erased-t.Purged, "erasure"))
+	}
+	p.Linef("erased    %s by %s; %s", output.Counted(t.Totals.Erased, "row"), output.Counted(t.Erased, "erasure"), files)
 }
 
 func describeBacklog(b tables.Backlog) string {

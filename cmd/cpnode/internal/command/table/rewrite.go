@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -13,11 +12,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/topicinfo"
-	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
 )
-
-const rewritePoll = 500 * time.Millisecond
 
 func rewriteCommand() *cobra.Command {
 	c := &cobra.Command{
@@ -77,29 +73,13 @@ func confirmRewrite(s *connection.Session, yes bool, t *ops.TableInfo) error {
 	return guard.Confirm(s.Cmd, yes, fmt.Sprintf("Rewrite table %s, with %s?", topicinfo.TableName(t), describeSize(t)))
 }
 
-// awaitRewrite polls until the rewrites that were requested so far are served. A problem does not end the wait, since brokers retry.
+// awaitRewrite waits until the rewrites that were requested so far are served.
 func awaitRewrite(ctx context.Context, s *connection.Session, t *ops.DescribeTableResponse) (*ops.DescribeTableResponse, error) {
-	name := topicinfo.TableName(&t.TableInfo)
-	progress := output.ProgressOn(s.Cmd.ErrOrStderr())
-	defer progress("")
-	shown := ""
-	for wanted := t.Rewrites; t.Rewritten < wanted; {
-		if t.Problem != "" && t.Problem != shown {
-			progress("")
-			output.Warn(s.Cmd, "the table has a problem, and its broker keeps trying: "+t.Problem)
-			shown = t.Problem
-		}
-		progress("rewriting " + describeSize(&t.TableInfo))
-		err := sleep.For(ctx, rewritePoll)
-		if err == nil {
-			t, err = s.DescribeTable(ctx, &ops.DescribeTableRequest{TableID: t.TableID})
-		}
-		if err != nil {
-			return nil, guard.Unfinished(fmt.Errorf("the rewrite goes on, as `%s table describe %s` shows: %w", cli.Program, name, err))
-		}
-		if t.Error != ops.None || t.PurgeAt != 0 {
-			return nil, fmt.Errorf("table %s was dropped during its rewrite", name)
-		}
+	wait := tableWait{
+		task:     "rewrite",
+		isOver:   func(now *ops.DescribeTableResponse) bool { return now.Rewritten >= t.Rewrites },
+		progress: func(now *ops.DescribeTableResponse) string { return "rewriting " + describeSize(&now.TableInfo) },
 	}
-	return t, nil
+	now, err := wait.run(ctx, s, t)
+	return now, goesOn("rewrite", t, err)
 }

@@ -24,7 +24,7 @@ import (
 // Command returns `cpnode table`.
 func Command() *cobra.Command {
 	return cli.Family("table", "Query topics as Iceberg tables",
-		listCommand(), describeCommand(), renameCommand(), rewriteCommand(), dropCommand(), undeleteCommand())
+		listCommand(), describeCommand(), renameCommand(), rewriteCommand(), eraseCommand(), dropCommand(), undeleteCommand())
 }
 
 const enableTableHint = "topic alter TOPIC --config table.enable=true"
@@ -66,6 +66,9 @@ func stateWithTrouble(t *ops.TableInfo) string {
 	}
 	if isRewriting(t) {
 		state += ", rewriting"
+	}
+	if isErasing(t) {
+		state += ", erasing"
 	}
 	return state
 }

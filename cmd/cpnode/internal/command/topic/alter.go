@@ -83,6 +83,7 @@ func applyAlter(
 	}
 	warnIfUnmarked(ctx, s, topic.TopicID, change.Config)
 	output.WarnOfEach(s.Cmd, topicadmin.TableNameWarnings(ctx, s.Client, topic.TopicName, change.Config))
+	output.WarnOfEach(s.Cmd, topicadmin.TableErasureWarnings(ctx, s.Client, topic.TopicName, change.Config))
 	if topic.Origin != store.OriginClassic.String() {
 		output.WarnOfEach(s.Cmd, topicadmin.InertWarnings(change.Config, unset...))
 	}

@@ -18,7 +18,8 @@ func warnOfTableRows(ctx context.Context, s *connection.Session, topicName strin
 	if err != nil || t.Error != ops.None {
 		return
 	}
-	output.Warn(s.Cmd, fmt.Sprintf("the table %s keeps its rows of those records; `%s table drop %[1]s` deletes the whole table",
+	output.Warn(s.Cmd, fmt.Sprintf("the table %s keeps its rows of those records; `%s table erase` removes rows by key or value, "+
+		"and `%[2]s table drop %[1]s` deletes the whole table",
 		topicinfo.TableName(&t.TableInfo), cli.Program))
 	var lacking int64
 	for _, d := range deletions {

@@ -77,6 +77,7 @@ replicas Kafka clients are told of.`,
 			warnIfUnmarked(ctx, s, topic.TopicID, config)
 			output.WarnOfEach(s.Cmd, topicadmin.InertWarnings(config))
 			output.WarnOfEach(s.Cmd, topicadmin.TableNameWarnings(ctx, s.Client, topic.TopicName, config))
+			output.WarnOfEach(s.Cmd, topicadmin.TableErasureWarnings(ctx, s.Client, topic.TopicName, config))
 		}
 		return s.Report(answer, err, func(p *output.Printer) {
 			created := answer.Topics[0]

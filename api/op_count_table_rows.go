@@ -1,0 +1,96 @@
+package api
+
+import (
+	"context"
+	"time"
+
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
+)
+
+// TableHooks connect the API to the files of Iceberg tables. The zero value means that the node has no store for them.
+type TableHooks struct {
+	// CountRows fills in the columns, the counts and the cursor of a response. It takes a table that has a commit.
+	CountRows func(context.Context, *ops.TableInfo, *CountTableRowsRequest) (*CountTableRowsResponse, error)
+	// Keep returns the least time for which the node keeps a file that its table no longer needs.
+	Keep func() time.Duration
+}
+
+// CountTableRowsRequest counts the rows of an Iceberg table that erase-table-rows would remove. It reads the table's files for a few
+// seconds, so repeat it with `after` until `next` is empty, and add up the counts. All pages are of the same version of the table.
+//
+// A node runs two counts at a time, and rejects more with `OVERLOADED`.
+type CountTableRowsRequest struct {
+	TableID store.TableID `json:"table_id"`
+	Columns []string      `json:"columns" default:"[]" doc:"As in erase-table-rows."`
+	Digests ops.Bytes     `json:"digests" doc:"As in erase-table-rows."`
+	After   string        `json:"after" default:"" maxlen:"512" doc:"The next of the previous response; empty = from the start."`
+}
+
+// CountTableRowsResponse is the count of a part of the table.
+type CountTableRowsResponse struct {
+	Columns    []string `json:"columns" doc:"The paths to give to erase-table-rows, which stay valid after a rewrite."`
+	Rows       int64    `json:"rows"`
+	Unsearched int64    `json:"unsearched" doc:"Rows that have nothing in those columns, but a value that is not or not fully decoded."`
+	Next       string   `json:"next" doc:"Empty at the end of the table."`
+	KeepMs     int64    `json:"keep_ms" doc:"The files with erased rows are deleted after once to twice this time."`
+	HeldUntil  int64    `json:"held_until" doc:"Unix ms at which the last hold of a backup ends, which delays that; 0 if there is none."`
+}
+
+// Erasure returns the request whose rows are counted.
+func (r *CountTableRowsRequest) Erasure() *ops.EraseTableRowsRequest {
+	return &ops.EraseTableRowsRequest{TableID: r.TableID, Columns: r.Columns, Digests: r.Digests}
+}
+
+// Validate applies the rules of erase-table-rows.
+func (r *CountTableRowsRequest) Validate(limits ops.Limits) error {
+	return r.Erasure().Validate(limits)
+}
+
+// countTableRows reads the files after the transaction has ended, since that takes seconds.
+func countTableRows(
+	ctx context.Context, e *Embedded, r *CountTableRowsRequest, read raftnode.ReadOptions,
+) (*CountTableRowsResponse, raftnode.ReadInfo, error) {
+	var described any
+	var holds store.Holds
+	readInfo, err := e.node.View(ctx, read, func(tx *store.ReadTx) (err error) {
+		described, err = (&ops.DescribeTableRequest{TableID: r.TableID}).Query(tx, e.limits)
+		if err == nil {
+			holds, err = tx.Holds()
+		}
+		return err
+	})
+	if err != nil {
+		return nil, readInfo, err
+	}
+	response, err := e.countRowsOf(ctx, described.(*ops.DescribeTableResponse), r)
+	if err != nil {
+		return nil, readInfo, err
+	}
+	for _, hold := range holds {
+		if hold.Until > e.nowMs() {
+			response.HeldUntil = max(response.HeldUntil, hold.Until)
+		}
+	}
+	return response, readInfo, nil
+}
+
+func (e *Embedded) countRowsOf(
+	ctx context.Context, t *ops.DescribeTableResponse, r *CountTableRowsRequest,
+) (*CountTableRowsResponse, error) {
+	w := e.workers.Load()
+	switch {
+	case t.Error != ops.None || t.PurgeAt != 0:
+		return nil, ops.Errorf(ops.InvalidRequest, "table_id: there is no such table, or it is dropped")
+	case t.Version == 0:
+		return nil, ops.Errorf(ops.InvalidRequest, "table_id: the table has no commit yet, so it has neither columns nor rows")
+	case w == nil || w.Tables.CountRows == nil:
+		return nil, ops.Errorf(ops.InvalidRequest, "node %s has no store for tables: give all nodes the same object store", e.id)
+	}
+	response, err := w.Tables.CountRows(ctx, &t.TableInfo, r)
+	if err == nil {
+		response.KeepMs = w.Tables.Keep().Milliseconds()
+	}
+	return response, err
+}

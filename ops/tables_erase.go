@@ -1,7 +1,6 @@
 package ops
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/cpnode/cpnode/store"
@@ -29,10 +28,10 @@ type EraseTableRowsRequest struct {
 // Validate requires whole digests.
 func (r *EraseTableRowsRequest) Validate(Limits) error {
 	if len(r.Digests) == 0 || len(r.Digests)%tableDigestBytes != 0 {
-		return invalid("digests", fmt.Sprintf("it must have one or more digests of %d bytes", tableDigestBytes))
+		return invalid("digests", "it must have one or more digests of %d bytes", tableDigestBytes)
 	}
 	if slices.ContainsFunc(r.Columns, func(path string) bool { return path == "" || len(path) > maxColumnBytes }) {
-		return invalid("columns", fmt.Sprintf("each must have 1 to %d bytes", maxColumnBytes))
+		return invalid("columns", "each must have 1 to %d bytes", maxColumnBytes)
 	}
 	if err := atMost("columns", len(r.Columns), maxErasedColumns); err != nil {
 		return err

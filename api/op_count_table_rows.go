@@ -32,7 +32,7 @@ type CountTableRowsRequest struct {
 type CountTableRowsResponse struct {
 	Columns    []string `json:"columns" doc:"The paths to give to erase-table-rows, which stay valid after a rewrite."`
 	Rows       int64    `json:"rows"`
-	Unsearched int64    `json:"unsearched" doc:"Rows that have nothing in those columns, but a value that is not or not fully decoded."`
+	Unsearched int64    `json:"unsearched" doc:"Rows that cannot be searched, because their key or value is not fully decoded."`
 	Next       string   `json:"next" doc:"Empty at the end of the table."`
 	KeepMs     int64    `json:"keep_ms" doc:"The files with erased rows are deleted after once to twice this time."`
 	HeldUntil  int64    `json:"held_until" doc:"Unix ms at which the last hold of a backup ends, which delays that; 0 if there is none."`

@@ -35,7 +35,7 @@ func Digests(table store.TableID, values []string) (digests []byte) {
 type RowCount struct {
 	// Columns are the paths under which the erasure must be asked for, so that it finds its columns also after a rewrite.
 	Columns []string
-	// Rows would be erased. Unsearched rows have nothing in those columns, but have a value that is not decoded, or not all of it.
+	// Rows would be erased. Unsearched rows have the sought key or value, if at all, only in bytes that are not decoded.
 	Rows, Unsearched int64
 	// Next continues the count. It is empty at the end of the table.
 	Next string
@@ -64,6 +64,8 @@ func (s Store) CountRows(ctx context.Context, t *ops.TableInfo, r *ops.EraseTabl
 	c.search = erase.NewSearch(t.TableID, table.Schema(), []ops.TableErasure{{Columns: r.Columns, Digests: r.Digests}})
 	if len(r.Columns) > 0 {
 		c.search.CountUnsearched()
+	} else {
+		c.search.CountUndecodedKeys()
 	}
 	return &c.RowCount, c.count(ctx, table, at)
 }

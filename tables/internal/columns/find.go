@@ -38,6 +38,11 @@ func (c *Column) fieldNamed(name string) []*Column {
 	if at := slices.IndexFunc(c.Children, isNamed); at >= 0 && !c.isJoining(c.Children[at]) {
 		return c.Children[at : at+1 : at+1]
 	}
+	for _, group := range c.fields() { // the field may have been renamed
+		if slices.ContainsFunc(group, func(child *Column) bool { return child.hasName(name) }) {
+			return group
+		}
+	}
 	return nil
 }
 

@@ -32,7 +32,8 @@ type upserts struct {
 	*shapes
 	buffer
 	changes []change // one for each row of the buffer
-	newest  map[keyHash]int32
+	// newest also has the hash of the bytes of each decoded key, which its row has if the schema was unknown at that time.
+	newest map[keyHash]int32
 	// truncation is the newest one of the table, and truncates means that it is in this round.
 	truncation *iceberg.Moment
 	truncates  bool
@@ -102,6 +103,9 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 	u.observe(value, r.value)
 	r.shape = u.of(key.reader, value.reader)
 	u.newest[c.hash] = int32(len(u.rows))
+	if key.reader != nil {
+		u.newest[hashOfText(r.key)] = int32(len(u.rows))
+	}
 	u.changes = append(u.changes, c)
 	u.buffer.add(r)
 	return nil
@@ -157,13 +161,27 @@ func (u *upserts) hashOf(key []byte, d decoding) keyHash {
 	} else if u.format == topicconfig.FormatJSON {
 		text = rowkey.OfPlain(key)
 	}
+	return hashOfText(text)
+}
+
+func hashOfText(text []byte) keyHash {
 	sum := xxh3.Hash128(text).Bytes()
 	return keyHash(sum[:])
 }
 
-// setsRow reports whether the newest record of a key leaves a row.
+// newestOf returns the last record of the key that a stored row has, if the round has any.
+func (u *upserts) newestOf(hash keyHash) (int32, bool) {
+	i, isChanged := u.newest[hash]
+	if isChanged {
+		i = u.newest[u.changes[i].hash]
+	}
+	return i, isChanged
+}
+
+// setsRow reports whether a record is the newest of its key, and leaves a row.
 func (u *upserts) setsRow(i int32) bool {
-	return u.changes[i].op != opDelete && !u.changes[i].isStale && !u.isTruncated(u.momentOf(i))
+	c := &u.changes[i]
+	return u.newest[c.hash] == i && c.op != opDelete && !c.isStale && !u.isTruncated(u.momentOf(i))
 }
 
 func (u *upserts) isTruncated(m *iceberg.Moment) bool {
@@ -200,7 +218,7 @@ func (u *upserts) checkLimit(files []*keyedFile) error {
 	for _, f := range files {
 		keys += f.liveRows()
 	}
-	for _, i := range u.newest {
+	for i := range int32(len(u.rows)) {
 		if u.setsRow(i) {
 			keys++
 		}

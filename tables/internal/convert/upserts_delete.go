@@ -70,7 +70,7 @@ func (u *upserts) search(ctx context.Context, f *keyedFile, withMoments bool) er
 	})
 	return u.Folder.Scan(ctx, &f.File, selected, nil, func(row *iceberg.Row) (err error) {
 		hash, stored := identityOf(&row.Value, withMoments)
-		i, isChanged := u.newest[hash]
+		i, isChanged := u.newestOf(hash)
 		isTruncated := withMoments && u.isTruncated(&stored)
 		if !isChanged && !isTruncated {
 			return nil

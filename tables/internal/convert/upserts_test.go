@@ -226,6 +226,27 @@ func TestKeysAreComparedByValue(t *testing.T) {
 	require.EqualValues(t, 1, x.totals.Keyless)
 }
 
+func TestAKeyStaysTheSameWhenItsSchemaBecomesKnown(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	const frame = "\x00\x00\x00\x00\x01"
+	x.produce(0, frame+"\x02", "old")
+	x.produce(0, frame+"\x04", "old")
+	require.NoError(t, x.round())
+
+	search := erase.NewSearch(store.TableID{}, x.current.Schema(), []ops.TableErasure{{}})
+	search.CountUndecodedKeys()
+	files, err := x.folder.ReadFiles(x.ctx, x.current)
+	require.NoError(t, err)
+	found, err := search.Find(x.ctx, x.folder, &files[0].File)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, found.Unsearched.Len(), "an erasure by key says that it cannot search these rows")
+
+	x.avro("Key", `"name": "id", "type": "int"`)
+	x.produce(0, frame+"\x02", "new")
+	x.produce(0, frame+"\x04", "")
+	require.Equal(t, []string{"[new]"}, x.content("value"))
+}
+
 func TestOfPlainKeysOnlyObjectsAreJSON(t *testing.T) {
 	x := newUpsertTable(t, "json")
 	for i, key := range []string{`1.1`, `1.10`, `"1.1"`, `{"a": 1, "b": "x"}`, `{"b":"x","a":1.0}`} {

@@ -46,9 +46,7 @@ func (u *upserts) writeRows(ctx context.Context, files []*keyedFile, result *Res
 		err = w.writeHeirs(ctx, files[i])
 	}
 	for i := int32(0); int(i) < len(u.rows) && err == nil; i++ {
-		if u.newest[u.changes[i].hash] == i {
-			err = w.write(ctx, i, nil)
-		}
+		err = w.write(ctx, i, nil)
 	}
 	if err == nil {
 		err = w.endGroup(ctx, true)

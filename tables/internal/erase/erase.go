@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/cpnode/cpnode/internal/datum"
+	"github.com/cpnode/cpnode/internal/schemaframe"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables/internal/columns"
@@ -36,7 +37,8 @@ type Search struct {
 	selected map[int]bool // the primitive columns that are read
 	keyID    int          // of _kafka.key
 	// bytesIDs are the columns that hold values whole, or those fields that have no column.
-	bytesIDs map[int]bool
+	bytesIDs   map[int]bool
+	countsKeys bool // that name a schema, but are not decoded
 }
 
 // NewSearch takes erasures whose columns the schema may lack. Those match no row.
@@ -79,6 +81,9 @@ func (s *Search) CountUnsearched() {
 	}
 }
 
+// CountUndecodedKeys makes Find count the rows whose keys name a schema that was unknown.
+func (s *Search) CountUndecodedKeys() { s.countsKeys = true }
+
 // Found is the result for one file. It includes rows that are deleted.
 type Found struct {
 	Rows datafile.Positions
@@ -116,8 +121,11 @@ func (s *Search) look(t *datum.Type, v *datum.Value, seen *sighting) {
 		if !item.Present {
 			continue
 		}
+		if s.countsKeys && f.ColumnID == s.keyID {
+			_, seen.hasBytes = schemaframe.OfKey(item.Bytes, nil)
+		}
 		if digests := s.wanted[f.ColumnID]; digests != nil {
-			seen.hasValue = true
+			seen.hasValue = seen.hasValue || f.ColumnID != s.keyID
 			seen.matches = seen.matches || s.matches(f, item, digests)
 		}
 		seen.hasBytes = seen.hasBytes || s.bytesIDs[f.ColumnID]

@@ -63,8 +63,12 @@ func (e *erasure) describeCount(values int) string {
 // warnOfUncounted says where the data may be although the count did not find it.
 func (e *erasure) warnOfUncounted() {
 	if e.result.Unsearched > 0 {
-		output.Warn(e.s.Cmd, fmt.Sprintf("%s could not be searched, and will stay: they have nothing in those columns, "+
-			"but a value that is not fully decoded; erase those by --key", output.Counted(e.result.Unsearched, "row")))
+		reason := "they have nothing in those columns, but a value that is not fully decoded; " +
+			"erase those by --key, or rewrite the table first"
+		if len(e.columns) == 0 {
+			reason = "their keys name a schema that was unknown; erase those by --column"
+		}
+		output.Warn(e.s.Cmd, fmt.Sprintf("%s could not be searched, and will stay: %s", output.Counted(e.result.Unsearched, "row"), reason))
 	}
 	if e.result.Found > 0 {
 		return

@@ -10,7 +10,9 @@ import (
 // each library's file says why it does.
 
 // needs reports whether the client's library needs a rule for this request.
-func (c *call) needs(rule clientlib.Rule) bool { return c.conn.library().For(c.clientID).Needs(rule, c.Request) }
+func (c *call) needs(rule clientlib.Rule) bool {
+	return c.conn.library().For(c.clientID).Needs(rule, c.Request)
+}
 
 // needs reports whether the client's library needs a rule whatever it sends.
 func (c *connection) needs(rule clientlib.Rule) bool { return c.library().Needs(rule, nil) }

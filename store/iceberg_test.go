@@ -12,7 +12,7 @@ func sampleTables(t testing.TB, tx *WriteTx) {
 		CreatedAt: 1, EnabledAt: 2,
 		Version: 3, Location: "s3://lake/orders", Metadata: "metadata/3", CommittedAt: 4, Writer: "n1",
 		Totals: TableTotals{5, 6, 7, 8, 11, 12},
-		Mark: TableMark{2, "metadata/2", 9, 10, 13}, Folder: "Orders-07", Damage: "a is lost", Problem: "no registry",
+		Mark:   TableMark{2, "metadata/2", 9, 10, 13}, Folder: "Orders-07", Damage: "a is lost", Problem: "no registry",
 		Split: "n", Rewrites: 14, Rewritten: 15, Erased: 16, Purged: 17, Erasures: []TableErasure{{18, []string{"a", "b"}, "digests"}},
 	}
 	require.NoError(t, tx.PutTable(TableID{7}, table))

@@ -34,6 +34,7 @@ type upserts struct {
 	changes []change // one for each row of the buffer
 	// newest also has the hash of the bytes of each decoded key, which its row has if the schema was unknown at that time.
 	newest map[keyHash]int32
+	moved  map[keyHash]bool // the keys with records in several partitions
 	// truncation is the newest one of the table, and truncates means that it is in this round.
 	truncation *iceberg.Moment
 	truncates  bool
@@ -57,7 +58,7 @@ type change struct {
 func newUpserts(job *Job, d *decoders, s *shapes) *upserts {
 	return &upserts{
 		Job: job, decoders: d, shapes: s, truncation: job.Base.Truncation,
-		newest: map[keyHash]int32{}, envelopes: map[datum.Reader]*envelope{},
+		newest: map[keyHash]int32{}, moved: map[keyHash]bool{}, envelopes: map[datum.Reader]*envelope{},
 	}
 }
 
@@ -95,10 +96,13 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 	}
 	c.hash = u.hashOf(r.key, key)
 	if earlier, isKnown := u.newest[c.hash]; isKnown {
-		if moment.Precedes(u.momentOf(earlier)) {
-			return nil
-		}
 		c.earlier = earlier
+		if u.rows[earlier].partition != r.partition {
+			u.moved[c.hash] = true
+		}
+		if r.isTombstone && u.rows[earlier].partition == r.partition {
+			c.position = u.changes[earlier].position // that of the deletion which Debezium sends before it
+		}
 	}
 	u.observe(value, r.value)
 	r.shape = u.of(key.reader, value.reader)
@@ -193,6 +197,7 @@ func (u *upserts) finish(ctx context.Context, result *Result) error {
 	for i := range u.rows {
 		u.rows[i].shape = u.settle(u.rows[i].shape)
 	}
+	u.orderMovedKeys()
 	result.Keyless = u.keyless
 	if u.truncates {
 		result.truncation = u.truncation

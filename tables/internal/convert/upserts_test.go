@@ -1,10 +1,12 @@
 package convert
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
@@ -160,7 +162,9 @@ func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 		require.NoError(t, x.round())
 		notes := map[int]string{}
 		counts := map[int]int{}
+		var moves int // each makes all keys go to other partitions
 		check := func(*rapid.T) {
+			slices.SortStableFunc(x.waiting, func(a, b placed) int { return cmp.Compare(a.partition, b.partition) })
 			want := []string{}
 			for id, note := range notes {
 				want = append(want, fmt.Sprint([]any{id, counts[id], note}))
@@ -171,6 +175,8 @@ func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 			id := rapid.IntRange(1, 12).Draw(t, "id")
 			key := fmt.Sprintf(`{"id":%d}`, id)
 			counts[id]++
+			moves += rapid.SampledFrom([]int{0, 0, 0, 0, 1}).Draw(t, "moves")
+			partition := int32((id + moves) % 3)
 			after := map[string]any{"id": id, "count": counts[id], "note": placeholder}
 			switch choice := rapid.IntRange(0, 30).Draw(t, "change"); {
 			case choice == 30:
@@ -179,13 +185,13 @@ func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 				return
 			case choice > 24:
 				delete(notes, id)
-				x.produce(int32(id%3), key, rapid.SampledFrom([]string{"", debeziumJSON(opDelete, x.offset, nil)}).Draw(t, "deletion"))
+				x.produce(partition, key, rapid.SampledFrom([]string{"", debeziumJSON(opDelete, x.offset, nil)}).Draw(t, "deletion"))
 				return
 			case choice > 16 || notes[id] == "":
 				notes[id] = fmt.Sprint("note ", x.offset%5)
 				after["note"] = notes[id]
 			}
-			x.produce(int32(id%3), key, debeziumJSON("u", x.offset, after))
+			x.produce(partition, key, debeziumJSON("u", x.offset, after))
 		}
 		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
 			for range rapid.IntRange(1, 20).Draw(t, "changes") {

@@ -94,7 +94,7 @@ func (r *reader) Read(record []byte, a *datum.Arena) (datum.Value, error) {
 		s.check(errors.New("more text follows its end"))
 	}
 	if s.failed {
-		return datum.Value{}, fmt.Errorf("it is not valid JSON: %.200v", s.err)
+		return datum.Value{}, fmt.Errorf("it is not valid JSON: %.200w", s.err)
 	}
 	return v, nil
 }

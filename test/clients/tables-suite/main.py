@@ -1,5 +1,4 @@
 """main.py BROKER REGISTRY HOME WORK directory|s3 [CHECK...]: the checks of test/clients/tables. It reports all that fail."""
-import re
 import sys
 import time
 from collections.abc import Callable
@@ -8,6 +7,7 @@ from pathlib import Path
 
 import every_type
 import unusual
+from copies import copies
 from database import database
 from engines import Bucket, DuckDB, PyIceberg, Setup
 from every_type import Case
@@ -71,19 +71,15 @@ def days(suite: Suite) -> None:
 
 
 def manual(suite: Suite) -> None:
-    """Runs the view of the manual, the queries that table describe prints, and writes."""
-    topic = Topic(suite.cluster, "customers", partitions=2)
+    """Runs an upsert table, the queries that table describe prints, and writes."""
+    topic = Topic(suite.cluster, "customers", partitions=2, mode="upsert")
     codec = avro(suite.cluster.registry, record("Row", id="int", city="string"))
     for key, city in (1, "Ulm"), (2, "Bonn"), (1, "Kiel"), (3, "Jena"), (2, None), (3, None), (3, "Hof"):
         topic.write(codec if city else None, city and {"id": key, "city": city}, str(key).encode())
     moved_at = int(time.time() * 1000)
     for step, (partition, city) in enumerate([(0, "Ulm")] * 10 + [(1, "Gera")]):  # the newest row has the lower offset
         topic.write(codec, {"id": 4, "city": city}, b"4", partition=partition, timestamp=moved_at + step)
-    topic.consume()
-    with suite.check("the view of the manual"):
-        page = (Path(__file__).parents[3] / "docs/tables.md").read_text()
-        suite.duckdb.db.sql(re.findall(r"CREATE VIEW customers [^;]*;", page)[0])
-        assert suite.duckdb.db.sql("SELECT id, city FROM customers ORDER BY id").fetchall() == [(1, "Kiel"), (3, "Hof"), (4, "Gera")]
+    topic.await_table()
     with suite.check("the printed queries"):
         assert len(suite.duckdb.sql(suite.duckdb.printed_query)) == 1
         assert len(suite.pyiceberg.run_printed()) == 1
@@ -92,12 +88,13 @@ def manual(suite: Suite) -> None:
         assert {"name": "customers"} in suite.duckdb.sql("SHOW TABLES FROM cpnode.kafka")
     for engine in suite.engines:
         suite.rejects("a write", engine, "read-only|does not support endpoint", lambda: engine.delete_all(topic.table))
-    suite.same_rows(topic, {"id": "int"})
+        with suite.check("the newest row of each key", engine):
+            assert sorted((row["id"], row["city"]) for row in engine.rows(topic.table)) == [(1, "Kiel"), (3, "Hof"), (4, "Gera")]
 
 
 def on_directory(cluster: Cluster, setup: Setup, chosen: list[str]) -> Suite:
     suite = Suite(cluster, setup)
-    for part in types, versions, days, manual, database:
+    for part in types, versions, days, manual, database, copies:
         if part.__name__ in chosen or not chosen:
             part(suite)
     return suite

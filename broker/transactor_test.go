@@ -133,7 +133,11 @@ func (p *transactor) sendOffset(offset int64) {
 }
 
 func (p *transactor) finish(commit bool) {
+	const attempts = 5
 	a := p.ask(p.endRequest(commit)).(*kmsg.EndTxnResponse)
+	for n := 1; n < attempts && a.ErrorCode == kerr.CoordinatorLoadInProgress.Code; n++ { // as clients do, if the machine is busy
+		a = p.ask(p.endRequest(commit)).(*kmsg.EndTxnResponse)
+	}
 	require.NoError(p.t, firstError(a))
 	if p.protocol == secondProtocol {
 		require.Equal(p.t, p.epoch+1, a.ProducerEpoch)

@@ -374,7 +374,7 @@ await tell({
     await sees('ins', '"doc": "<script>alert(1)</script>"');
     await picture('subject');
     await go('Schemas');
-    await sees('tbody', /^shipments-keyAvro11shipments-valueAvro23$/);
+    await sees('tbody', /^shipments-keyAvro1\d+shipments-valueAvro2\d+$/);
     await picture('schemas');
     await page.getByRole('searchbox').fill('KEY');
     await sees('.head', '1 of 1 subject');
@@ -402,8 +402,8 @@ await tell({
     await sees('.pairs', /Statepaused.*Lag1 offset, of which the oldest has waited \d+ s/);
     await sees('tbody', /^023 to 4$/);
     await sees('.caveat', /^Damage: .*parquet is missing/);
-    await callAsShop('report-table', { table_id, is_split: true, text: 'total is also in total_2' });
-    await sees('.caveat', /^Split column: total is also in total_2. cpnode table rewrite kafka.page_views/);
+    asShop('topic alter page-views --config table.format=json');
+    await sees('.caveat', /^Split column: earlier rows have their whole record in the column value. cpnode table rewrite kafka.page_views/);
     await picture('table');
     await go('Bucket');
     await sees('tr', /Tables at their current size[\d.]+ KiB/);

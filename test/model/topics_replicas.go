@@ -53,7 +53,9 @@ func (t *topic) setReplicas(lists []replicaList) bool {
 	}
 	maps.DeleteFunc(replicas, func(_ partition, brokers []int32) bool { return len(brokers) == 0 })
 	changed := !maps.EqualFunc(replicas, t.replicas, slices.Equal)
-	t.replicas = replicas
+	if changed {
+		t.replicas = replicas
+	}
 	return changed
 }
 

@@ -62,6 +62,8 @@ class Copies:
         for statement in ("ALTER TABLE people ADD city text; UPDATE people SET city = 'Ulm' WHERE id < 9",
                           "TRUNCATE people", "ALTER TABLE people ALTER id TYPE bigint"):
             self.change()
+            if "ALTER id" in statement:  # the keys then go to other partitions, so the manual asks for a table without a backlog
+                self.compare("before the keys change", [])
             self.db.run(statement)
             self.change()
             self.columns = list(self.db.rows("SELECT * FROM people LIMIT 1")[0])

@@ -125,10 +125,16 @@ func skippedKeys(source admin.Config, level uint64) []string {
 	return filter(slices.Sorted(maps.Keys(source.Own)), func(key string) bool { return !slices.Contains(copied, key) })
 }
 
+// ownsDefaults reports whether a copy was made below ops.SourceDefaultsLevel. An upgrade leaves its configs as they are.
+func ownsDefaults(t *ops.TopicInfo, config copyConfig) bool {
+	isOwn := func(key string) bool { _, has := t.Config[key]; return has }
+	return len(t.Defaults) == 0 && slices.ContainsFunc(slices.Collect(maps.Keys(config.defaults)), isOwn)
+}
+
 // mirror gives a copy the partitions and configs of its source, and creates it if need be.
 func (c *Controller) mirror(ctx context.Context, t *ops.TopicInfo, source *admin.Topic) error {
 	config := c.copyConfigOf(source.Config, t)
-	if c.config.FeatureLevel() < ops.SourceDefaultsLevel {
+	if c.config.FeatureLevel() < ops.SourceDefaultsLevel || ownsDefaults(t, config) {
 		config = copyConfig{own: config.values()}
 	}
 	change := ops.CreateTopic{

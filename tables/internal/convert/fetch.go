@@ -39,6 +39,9 @@ type cursor struct {
 	largestBatch   int   // a smaller share of a request would get nothing
 	appendedBelow  int64 // appendedAt is the append time of the current batch, which ends here
 	appendedAt     int64
+	// latestMs is the latest timestamp that has been read, or 0. beganMs is what it was before the last response with records.
+	latestMs, beganMs int64
+	hasFailed         bool
 }
 
 // fetcher reads a topic as a consumer with read_committed does, from the broker of this process. kgo.Client would follow the leaders.
@@ -48,6 +51,8 @@ type fetcher struct {
 	pending []*cursor
 	frame   []byte
 	walker  recordbatch.Walker
+	// inStep makes the partitions wait for the one that is furthest behind in time.
+	inStep bool
 	// isDone says whether the round has read enough. It may be nil.
 	isDone    func() bool
 	unchecked int64 // the size of the records since it was asked
@@ -63,27 +68,60 @@ var errFull = errors.New("the round is full")
 // takeFunc is given a record, which it must copy.
 type takeFunc func(*cursor, *recordbatch.Entry) error
 
+// fetchAll reads until the cursors are at their ends or have failed, or until it has enough.
+func (f *fetcher) fetchAll(ctx context.Context, take takeFunc) (err error) {
+	for err == nil && len(f.pending) > 0 && !f.isDone() {
+		err = f.fetch(ctx, take)
+	}
+	if errors.Is(err, errFull) {
+		return nil
+	}
+	return err
+}
+
+// due moves the partitions that need not wait to the front of those pending, and counts them. A partition waits once a whole
+// response of it lies beyond the slowest one. The slowest is always due.
+func (f *fetcher) due() int {
+	if !f.inStep {
+		return len(f.pending)
+	}
+	slowest := slices.MinFunc(f.pending, func(a, b *cursor) int { return cmp.Compare(a.latestMs, b.latestMs) })
+	var due, ahead []*cursor
+	for _, c := range f.pending {
+		if c.beganMs <= slowest.latestMs {
+			due = append(due, c)
+		} else {
+			ahead = append(ahead, c)
+		}
+	}
+	f.pending = slices.Concat(due, ahead)
+	return len(due)
+}
+
 // fetch makes one request, and passes its records to take.
 func (f *fetcher) fetch(ctx context.Context, take takeFunc) error {
-	asked := f.pending[:min(len(f.pending), fetchPartitions)]
+	count := min(f.due(), fetchPartitions)
+	asked := f.pending[:count]
 	results, err := f.exchange(ctx, asked)
 	if err != nil {
 		return err
 	}
 	var served, unserved []*cursor
 	for _, c := range asked {
-		before := c.To
+		before := *c
 		result := results[c.Partition]
 		fault, err := f.read(c, result, take)
 		switch {
 		case err != nil:
 			return err
 		case c.To == c.end || errors.Is(fault, kerr.OffsetOutOfRange): // the next round begins at the new log start offset
-		case c.To > before:
+		case c.To > before.To:
+			c.beganMs = before.latestMs
 			c.stalledSince = time.Time{}
 			served = append(served, c)
 		case fault != nil || (!c.stalledSince.IsZero() && time.Since(c.stalledSince) > stallTimeout):
 			fault = cmp.Or(fault, errors.New("the object store does not respond"))
+			c.hasFailed = true
 			f.failure = fmt.Errorf("partition %d cannot be read at offset %d: %w", c.Partition, c.To, fault)
 		default:
 			unserved = append(unserved, c)

@@ -5,7 +5,6 @@ package convert
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -23,6 +22,7 @@ import (
 // Plane is what a round needs of the control plane.
 type Plane interface {
 	FindBatches(context.Context, *ops.FindBatchesRequest, ...api.Option) (*ops.FindBatchesResponse, error)
+	ListOffsets(context.Context, *ops.ListOffsetsRequest, ...api.Option) (*ops.ListOffsetsResponse, error)
 	ListTopics(context.Context, *ops.ListTopicsRequest, ...api.Option) (*ops.ListTopicsResponse, error)
 }
 
@@ -72,18 +72,24 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	r := newRound(job)
 	cursors := cursorsOf(job.Table.Partitions)
-	f := &fetcher{conn: conn, topic: job.Table.TopicID, pending: slices.Clone(cursors)}
-	take := func(c *cursor, record *recordbatch.Entry) error { return r.take(ctx, c, record) }
-	began := time.Now()
-	f.isDone = func() bool { return r.sink.isFull() || time.Since(began) >= maxReading }
-	for err == nil && len(f.pending) > 0 && !f.isDone() {
-		err = f.fetch(ctx, take)
+	failure := r.read(ctx, conn, cursors, r.sink.isFull) // the records before a failure are committed all the same
+	if u, isKeyed := r.sink.(*upserts); isKeyed {
+		u.endTogether(cursors)
+		if err := r.lookBack(ctx, conn, u); err != nil {
+			return nil, err
+		}
 	}
-	result := &Result{Failure: f.failure, Ranges: rangesOf(cursors)}
-	if !errors.Is(err, errFull) { // the records before an error are committed all the same
-		result.Failure = cmp.Or(err, f.failure)
-	}
+	result := &Result{Failure: failure, Ranges: rangesOf(cursors)}
 	return result, r.finish(ctx, result)
+}
+
+// read passes records to the sink, and returns why some were left for a later round.
+func (r *round) read(ctx context.Context, conn net.Conn, cursors []*cursor, isFull func() bool) error {
+	began := time.Now()
+	f := &fetcher{conn: conn, topic: r.Table.TopicID, pending: slices.Clone(cursors), inStep: r.Schema.IsKeyed}
+	f.isDone = func() bool { return isFull() || time.Since(began) >= maxReading }
+	err := f.fetchAll(ctx, func(c *cursor, record *recordbatch.Entry) error { return r.take(ctx, c, record) })
+	return cmp.Or(err, f.failure)
 }
 
 func (r *round) finish(ctx context.Context, result *Result) error {
@@ -140,11 +146,15 @@ func (r *round) take(ctx context.Context, c *cursor, record *recordbatch.Entry) 
 	if len(r.byReaders) >= maxLookups {
 		return errFull
 	}
-	return r.sink.add(ctx, row{
+	err = r.sink.add(ctx, row{
 		timestampMs: timestampMs, partition: c.Partition, offset: record.Offset,
 		key: record.Key, keyFrom: int32(key.from), value: record.Value, valueFrom: int32(value.from), reason: value.reason,
 		headers: record.Headers, schemaID: int32(value.schemaID), leftOut: record.LeftOut, isTombstone: record.Tombstone,
 	}, key, value)
+	if err == nil {
+		c.latestMs = max(c.latestMs, timestampMs)
+	}
+	return err
 }
 
 // timestampOf returns the append time for a record whose own timestamp is missing, or is beyond what engines can show.

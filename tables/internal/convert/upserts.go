@@ -39,6 +39,8 @@ type upserts struct {
 	truncation *iceberg.Moment
 	truncates  bool
 	keyless    int64
+	// isLookingBack means that the records which come now are in the table already.
+	isLookingBack bool
 
 	envelopes map[datum.Reader]*envelope
 	arena     datum.Arena
@@ -47,9 +49,13 @@ type upserts struct {
 // change is what a record does to the row of its key.
 type change struct {
 	event
-	hash    keyHash
-	earlier int32 // the key's record before it in this round, or -1
-	// isStale means that the table has a newer row from another partition.
+	hash         keyHash
+	isKeyDecoded bool
+	earlier      int32 // the key's record before it in this round, or -1
+	oldest       int32 // of the key's records up to this one, the one with the earliest timestamp
+	// isRepeated means that an earlier round has applied the record. It can only replace the row that it wrote then.
+	isRepeated bool
+	// isStale means that the table has a newer row from another partition, or no longer has the row of a repeated record.
 	isStale bool
 	// isWritten is set once the row is in a file.
 	isWritten bool
@@ -66,53 +72,74 @@ func (u *upserts) isFull() bool {
 	return u.size >= u.MaxBytes || int64(u.arena.Spent.Bytes) >= u.MaxBytes || u.arena.Spent.Steps >= maxRoundSteps
 }
 
-func (u *upserts) momentOf(i int32) *iceberg.Moment { return momentOf(&u.rows[i], u.changes[i].event) }
-
-func momentOf(r *row, e event) *iceberg.Moment {
-	return &iceberg.Moment{TimestampMs: r.timestampMs, Position: e.position, Partition: r.partition, Offset: r.offset}
+func (u *upserts) momentOf(i int32) *iceberg.Moment {
+	r := &u.rows[i]
+	c := &u.changes[i]
+	if r.isTombstone && c.earlier >= 0 && u.rows[c.earlier].partition == r.partition {
+		c = &u.changes[c.earlier] // the deletion that Debezium sends before it has the position
+	}
+	return &iceberg.Moment{TimestampMs: r.timestampMs, Position: c.position, Partition: r.partition, Offset: r.offset}
 }
 
 func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
-	if u.isFull() {
+	if !u.isLookingBack && u.isFull() {
 		return errFull
 	}
-	c := change{earlier: -1}
+	c := change{earlier: -1, isKeyDecoded: key.reader != nil, isRepeated: u.isLookingBack, isStale: u.isLookingBack}
+	if r.key != nil {
+		c.hash = u.hashOf(r.key, key)
+	}
+	if u.isLookingBack && !u.overtook(&r, c.hash) {
+		return nil
+	}
 	c.event, value = u.unwrap(&r, value)
-	moment := momentOf(&r, c.event)
-	switch {
-	case c.op == opTruncate:
-		if u.truncation == nil || u.truncation.Precedes(moment) {
-			u.truncation = moment
-			u.truncates = true
-		}
-		return nil
-	case r.key == nil:
-		u.keyless++
-		return nil
-	case c.op == opDelete:
+	if c.op == opDelete || c.op == opTruncate || r.key == nil {
 		r.value = nil
 		r.headers = nil
 		value = decoding{}
 	}
-	c.hash = u.hashOf(r.key, key)
-	if earlier, isKnown := u.newest[c.hash]; isKnown {
-		c.earlier = earlier
-		if u.rows[earlier].partition != r.partition {
-			u.moved[c.hash] = true
-		}
-		if r.isTombstone && u.rows[earlier].partition == r.partition {
-			c.position = u.changes[earlier].position // that of the deletion which Debezium sends before it
-		}
-	}
 	u.observe(value, r.value)
 	r.shape = u.of(key.reader, value.reader)
-	u.newest[c.hash] = int32(len(u.rows))
-	if key.reader != nil {
-		u.newest[hashOfText(r.key)] = int32(len(u.rows))
-	}
 	u.changes = append(u.changes, c)
 	u.buffer.add(r)
 	return nil
+}
+
+// index notes what the records from this one on do, once it is certain that they are part of the round.
+func (u *upserts) index(from int) {
+	for i := int32(from); int(i) < len(u.rows); i++ {
+		switch {
+		case u.changes[i].op == opTruncate:
+			if moment := u.momentOf(i); u.truncation == nil || u.truncation.Precedes(moment) {
+				u.truncation = moment
+				u.truncates = true
+			}
+		case u.rows[i].key == nil:
+			u.keyless++
+		default:
+			u.link(i)
+		}
+	}
+}
+
+// link makes a record the newest of its key.
+func (u *upserts) link(i int32) {
+	r := &u.rows[i]
+	c := &u.changes[i]
+	c.oldest = i
+	if earlier, isKnown := u.newest[c.hash]; isKnown {
+		c.earlier = earlier
+		if oldest := u.changes[earlier].oldest; u.rows[oldest].timestampMs <= r.timestampMs {
+			c.oldest = oldest
+		}
+		if u.rows[earlier].partition != r.partition || c.isRepeated {
+			u.moved[c.hash] = true
+		}
+	}
+	u.newest[c.hash] = i
+	if c.isKeyDecoded {
+		u.newest[hashOfText(r.key)] = i
+	}
 }
 
 // unwrap returns what a value means, and how the row in it is read. A value that cannot be read still replaces its key's row.
@@ -185,7 +212,8 @@ func (u *upserts) newestOf(hash keyHash) (int32, bool) {
 // setsRow reports whether a record is the newest of its key, and leaves a row.
 func (u *upserts) setsRow(i int32) bool {
 	c := &u.changes[i]
-	return u.newest[c.hash] == i && c.op != opDelete && !c.isStale && !u.isTruncated(u.momentOf(i))
+	newest, hasKey := u.newest[c.hash]
+	return hasKey && newest == i && c.op != opDelete && !c.isStale && !u.isTruncated(u.momentOf(i))
 }
 
 func (u *upserts) isTruncated(m *iceberg.Moment) bool {
@@ -202,7 +230,7 @@ func (u *upserts) finish(ctx context.Context, result *Result) error {
 	if u.truncates {
 		result.truncation = u.truncation
 	}
-	if len(u.rows) == 0 && !u.truncates {
+	if len(u.newest) == 0 && !u.truncates {
 		return nil
 	}
 	files, err := u.findReplaced(ctx)

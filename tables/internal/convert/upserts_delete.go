@@ -82,9 +82,14 @@ func (u *upserts) search(ctx context.Context, f *keyedFile, withMoments bool) er
 		case err != nil || f.deleted.Has(row.Position):
 			return err
 		case isTruncated:
-		case stored.Partition == u.rows[i].partition:
+		case stored.Partition == u.rows[i].partition && !u.changes[i].isRepeated:
 		case !withMoments:
 			return errNeedsMoments
+		case u.changes[i].isRepeated:
+			if stored.Partition != u.rows[i].partition || stored.Offset != u.rows[i].offset {
+				return nil
+			}
+			u.changes[i].isStale = false
 		case !stored.Precedes(u.momentOf(i)):
 			u.changes[i].isStale = true
 			return nil

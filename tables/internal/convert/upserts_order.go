@@ -2,11 +2,110 @@ package convert
 
 import (
 	"cmp"
+	"context"
+	"math"
+	"net"
 	"slices"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/ops"
 )
 
-// A round reads its partitions in any order. A key has records in several of them after partitions were added, and also after its
-// schema has changed, because producers choose the partition by the key's bytes.
+// A key has records in several partitions after partitions were added, and also after its schema has changed, because producers
+// choose the partition by the key's bytes. The table keeps no trace of a deletion, nor of where a row has inherited a field from.
+// So a round that has a record of such a key must also have the key's later records that the table has taken. endTogether keeps
+// the table from taking those first, and lookBack reads them again if they were first in the log.
+
+// endTogether leaves the records that lie beyond an unfinished partition to a later round. A partition that has not had its turn
+// does not count, or a round with very many partitions would keep nothing. The next round begins with it.
+func (u *upserts) endTogether(cursors []*cursor) {
+	endMs := int64(math.MaxInt64)
+	byPartition := map[int32]*cursor{}
+	for _, c := range cursors {
+		byPartition[c.Partition] = c
+		if c.To < c.end && (c.latestMs > 0 || c.hasFailed) {
+			endMs = min(endMs, c.latestMs)
+		}
+	}
+	kept := 0
+	for i, r := range u.rows {
+		c := byPartition[r.partition]
+		if r.timestampMs > endMs {
+			c.To = min(c.To, r.offset)
+		}
+		if r.offset < c.To {
+			u.rows[kept] = r
+			u.changes[kept] = u.changes[i]
+			kept++
+		}
+	}
+	u.rows = u.rows[:kept]
+	u.changes = u.changes[:kept]
+	u.index(0)
+}
+
+const (
+	// maxLookBack is how many records a round reads again at most, in all partitions together. A topic whose timestamps are in no
+	// order reaches it in each round.
+	maxLookBack = 100_000
+	// maxRepeatedBytes bounds those of them that the round keeps.
+	maxRepeatedBytes = 8 << 20
+)
+
+// lookBack adds the records that the table has taken although they are later than one of this round with their key.
+func (r *round) lookBack(ctx context.Context, conn net.Conn, u *upserts) error {
+	cursors, err := u.overlap(ctx)
+	if err != nil {
+		return err
+	}
+	own := len(u.rows)
+	maxBytes := u.size + maxRepeatedBytes
+	u.isLookingBack = true
+	// A failure is ignored, because a lost object with records that the table has must not stop it.
+	_ = r.read(ctx, conn, cursors, func() bool { return u.size >= maxBytes })
+	u.index(own)
+	return ctx.Err()
+}
+
+// overlap returns the table's last records of each partition that are not older than all records of the round.
+func (u *upserts) overlap(ctx context.Context) ([]*cursor, error) {
+	partitions := u.Table.Partitions
+	if len(u.newest) == 0 || len(partitions) == 1 {
+		return nil, nil
+	}
+	oldest := slices.MinFunc(u.rows, func(a, b row) int { return cmp.Compare(a.timestampMs, b.timestampMs) })
+	var cursors []*cursor
+	for some := range slices.Chunk(partitions, fetchPartitions) {
+		request := &ops.ListOffsetsRequest{}
+		for _, p := range some {
+			request.Requests = append(request.Requests,
+				ops.ListOffset{TopicID: u.Table.TopicID, Partition: p.Partition, Timestamp: oldest.timestampMs})
+		}
+		response, err := u.Plane.ListOffsets(ctx, request, api.Stale())
+		if err != nil {
+			return nil, err
+		}
+		for i, found := range response.Responses {
+			if p := some[i]; found.Offset >= 0 && found.Offset < p.Offset {
+				cursors = append(cursors, &cursor{TableRange: ops.TableRange{Partition: p.Partition, To: found.Offset}, end: p.Offset})
+			}
+		}
+	}
+	for _, c := range cursors {
+		c.To = max(c.To, c.end-int64(maxLookBack/len(cursors)))
+	}
+	return cursors, nil
+}
+
+// overtook reports whether a record that the table has is later than one of the round that has its key, in another partition.
+func (u *upserts) overtook(r *row, hash keyHash) bool {
+	i, isChanged := u.newest[hash]
+	if !isChanged || r.key == nil {
+		return false
+	}
+	oldest := &u.rows[u.changes[i].oldest]
+	return oldest.partition != r.partition && oldest.timestampMs <= r.timestampMs
+}
 
 // orderMovedKeys puts the records of each such key in the order of their timestamps.
 func (u *upserts) orderMovedKeys() {
@@ -15,7 +114,7 @@ func (u *upserts) orderMovedKeys() {
 		for i := u.newest[hash]; i >= 0; i = u.changes[i].earlier {
 			records = append(records, i)
 		}
-		slices.Reverse(records)
+		slices.SortFunc(records, func(a, b int32) int { return cmp.Compare(u.rows[a].offset, u.rows[b].offset) })
 		u.sortByTime(records)
 		earlier := int32(-1)
 		for _, i := range records {
@@ -26,7 +125,7 @@ func (u *upserts) orderMovedKeys() {
 	}
 }
 
-// sortByTime takes records in the order in which they were read, and keeps that within each partition. So a tombstone, which has no
+// sortByTime takes records in the order of their offsets, and keeps that within each partition. So a tombstone, which has no
 // position, follows the deletion that it belongs to.
 func (u *upserts) sortByTime(records []int32) {
 	latest := map[int32]instant{} // by partition

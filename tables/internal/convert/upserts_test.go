@@ -1,19 +1,16 @@
 package convert
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
-	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables/internal/columns"
@@ -27,53 +24,63 @@ import (
 // upsertTable commits as a follower does.
 type upsertTable struct {
 	*table
-	totals  store.TableTotals
-	maxKeys int64
-	waiting []placed
-	clock   int64
-}
-
-type placed struct {
-	partition int32
-	recordbatch.Entry
+	topic
+	totals            store.TableTotals
+	maxKeys, maxBytes int64
+	clock             int64
 }
 
 func newUpsertTable(t require.TestingT, format string) *upsertTable {
-	return &upsertTable{table: newTable(t, columns.NewKeyed(), format), maxKeys: MaxKeys}
+	return &upsertTable{table: newTable(t, columns.NewKeyed(), format), topic: topic{perResponse: 100}, maxKeys: MaxKeys, maxBytes: 1 << 20}
 }
 
 // produce takes "" for null.
 func (x *upsertTable) produce(partition int32, key, value string) {
 	x.clock++
-	x.offset++
-	record := recordbatch.Entry{Offset: x.offset, Timestamp: x.clock, Tombstone: value == ""}
+	m := message{timestampMs: x.clock}
 	if key != "" {
-		record.Key = []byte(key)
+		m.key = []byte(key)
 	}
 	if value != "" {
-		record.Value = []byte(value)
+		m.value = []byte(value)
 	}
-	x.waiting = append(x.waiting, placed{partition, record})
+	p := &x.partitions[partition]
+	p.records = append(p.records, m)
+	if p.unsent > 0 {
+		p.unsent++
+	}
+}
+
+// delayLast keeps the last record of a partition in its producer, and so all later ones.
+func (x *upsertTable) delayLast(partition int32) {
+	x.partitions[partition].unsent = max(x.partitions[partition].unsent, 1)
+}
+
+func (x *upsertTable) deliver() {
+	for i := range x.partitions {
+		x.partitions[i].unsent = 0
+	}
 }
 
 func (x *upsertTable) round() error {
 	job := x.job()
-	job.MaxBytes = 1 << 20
+	job.Plane = &x.topic
+	job.Dial = x.dial
+	job.MaxBytes = x.maxBytes
 	job.MaxKeys = x.maxKeys
 	job.Table.Totals = x.totals
-	r := newRound(job)
-	for _, p := range x.waiting {
-		require.NoError(x, r.take(x.ctx, &cursor{TableRange: ops.TableRange{Partition: p.partition}}, &p.Entry))
-	}
-	x.waiting = nil
-	result := &Result{}
-	if err := r.finish(x.ctx, result); err != nil {
+	job.Table.Partitions = x.describe()
+	result, err := Run(x.ctx, job)
+	if err != nil {
 		return err
+	}
+	for _, r := range result.Ranges {
+		x.partitions[r.Partition].taken = r.To
 	}
 	change := result.Change(x.current, x.totals)
 	change.Origin = job.Origin
 	x.apply(change)
-	return nil
+	return result.Failure
 }
 
 func (x *upsertTable) apply(change *iceberg.Change) {
@@ -132,7 +139,9 @@ func (x *upsertTable) erase(text string, paths ...string) {
 
 // content returns the values of some columns in each row.
 func (x *upsertTable) content(names ...string) []string {
-	require.NoError(x, x.round())
+	for x.hasBacklog() {
+		require.NoError(x, x.round())
+	}
 	folder := tablerows.Open(x.objects, "orders")
 	metadata, err := folder.Load(x.ctx, x.current.Path)
 	require.NoError(x, err)
@@ -155,16 +164,19 @@ func debeziumJSON(op string, lsn int64, after map[string]any) string {
 	return string(text)
 }
 
-// A database with three partitions. Its notes are large, so an update leaves them out unless it changes them.
+// A database with three partitions. Its notes are large, so an update leaves them out unless it changes them. Keys move, records
+// arrive late, and rounds end early.
 func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		x := newUpsertTable(t, "json")
 		require.NoError(t, x.round())
+		x.perResponse = rapid.IntRange(1, 8).Draw(t, "records in a response")
+		x.maxBytes = rapid.SampledFrom([]int64{1 << 10, 4 << 10, 1 << 20}).Draw(t, "bytes in a round")
 		notes := map[int]string{}
 		counts := map[int]int{}
 		var moves int // each makes all keys go to other partitions
 		check := func(*rapid.T) {
-			slices.SortStableFunc(x.waiting, func(a, b placed) int { return cmp.Compare(a.partition, b.partition) })
+			x.deliver()
 			want := []string{}
 			for id, note := range notes {
 				want = append(want, fmt.Sprint([]any{id, counts[id], note}))
@@ -172,7 +184,7 @@ func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 			require.ElementsMatch(t, want, x.content("id", "count", "note"))
 		}
 		change := func(t *rapid.T) {
-			id := rapid.IntRange(1, 12).Draw(t, "id")
+			id := rapid.IntRange(1, 6).Draw(t, "id")
 			key := fmt.Sprintf(`{"id":%d}`, id)
 			counts[id]++
 			moves += rapid.SampledFrom([]int{0, 0, 0, 0, 1}).Draw(t, "moves")
@@ -181,22 +193,26 @@ func TestAnUpsertTableEqualsItsDatabase(t *testing.T) {
 			switch choice := rapid.IntRange(0, 30).Draw(t, "change"); {
 			case choice == 30:
 				clear(notes)
-				x.produce(0, "", debeziumJSON(opTruncate, x.offset, nil))
+				x.produce(0, "", debeziumJSON(opTruncate, x.clock, nil))
 				return
 			case choice > 24:
 				delete(notes, id)
-				x.produce(partition, key, rapid.SampledFrom([]string{"", debeziumJSON(opDelete, x.offset, nil)}).Draw(t, "deletion"))
+				x.produce(partition, key, rapid.SampledFrom([]string{"", debeziumJSON(opDelete, x.clock, nil)}).Draw(t, "deletion"))
 				return
 			case choice > 16 || notes[id] == "":
-				notes[id] = fmt.Sprint("note ", x.offset%5)
+				notes[id] = fmt.Sprint("note ", x.clock%5)
 				after["note"] = notes[id]
 			}
-			x.produce(partition, key, debeziumJSON("u", x.offset, after))
+			x.produce(partition, key, debeziumJSON("u", x.clock, after))
+			if rapid.IntRange(0, 5).Draw(t, "delay") == 0 {
+				x.delayLast(partition)
+			}
 		}
 		for range rapid.IntRange(1, 5).Draw(t, "rounds") {
 			for range rapid.IntRange(1, 20).Draw(t, "changes") {
 				change(t)
 			}
+			require.NoError(t, x.round())
 			check(t)
 			switch rapid.IntRange(0, 4).Draw(t, "task") {
 			case 1:
@@ -300,6 +316,60 @@ func TestBetweenPartitionsTheLaterTimestampWins(t *testing.T) {
 	x.produce(2, "late", `{"n": 4}`)
 	x.produce(1, "kept", `{"n": 6, "__deleted": "true"}`)
 	require.Equal(t, []string{"[2]"}, x.content("n"), "a truncation takes what was written before it, whenever that arrives")
+}
+
+func TestALateRecordDoesNotUndoWhatFollowedItInAnotherPartition(t *testing.T) {
+	x := newUpsertTable(t, "json")
+	for _, key := range []string{"deleted", "updated", "erased"} {
+		x.produce(0, key, `{"n": 1, "note": "first"}`)
+	}
+	require.NoError(t, x.round())
+	for _, key := range []string{"deleted", "updated", "erased"} {
+		x.produce(0, key, `{"n": 2, "note": "second"}`)
+		x.delayLast(0)
+	}
+	x.produce(1, "deleted", "")
+	x.produce(1, "updated", `{"n": 3, "note": "`+placeholder+`"}`)
+	x.produce(1, "erased", `{"n": 4, "note": "third"}`)
+	require.NoError(t, x.round())
+	x.erase("erased")
+	require.Equal(t, []string{"[3 first]"}, x.content("n", "note"))
+	x.deliver()
+	require.Equal(t, []string{"[3 second]"}, x.content("n", "note"))
+}
+
+func TestABacklogIsTakenInTheOrderOfItsTimestamps(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	x.maxBytes = 64 << 10
+	x.perResponse = 10
+	const records = 2000
+	for partition, value := range []string{"row", ""} {
+		for i := range records {
+			x.produce(int32(partition), fmt.Sprint(i), value)
+		}
+	}
+	for x.partitions[0].taken < records {
+		require.Zero(t, x.partitions[1].taken, "the deletions wait for their rows")
+		require.NoError(t, x.round())
+	}
+	require.Empty(t, x.content("value"))
+	require.Less(t, x.served, 2*records*5/4, "a partition that waits is not read")
+}
+
+func TestAnUpsertTableWaitsForAPartitionThatCannotBeRead(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	x.produce(0, "a", "row")
+	x.produce(1, "a", "")
+	x.partitions[0].isUnreadable = true
+	require.ErrorContains(t, x.round(), "partition 0 cannot be read at offset 0")
+	require.Zero(t, x.partitions[1].taken)
+	x.partitions[0].isUnreadable = false
+	require.Empty(t, x.content("value"))
+
+	x.partitions[1].isUnreadable = true
+	x.clock = 0
+	x.produce(0, "b", "row")
+	require.Equal(t, []string{"[row]"}, x.content("value"), "it does not wait for records that it has")
 }
 
 func TestAFullUpsertTableStops(t *testing.T) {

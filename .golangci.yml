@@ -136,7 +136,7 @@ linters:
           deny:
             - {pkg: github.com/cpnode/cpnode/registry$, desc: only server runs the registry; readers use its REST API}
         archive:
-          files: ["${base-path}/archive/*.go", "!$test"]
+          files: ["${base-path}/archive/**.go", "!$test"]
           deny:
             - {pkg: github.com/cpnode/cpnode/broker, desc: the archive holds log entries and knows nothing of Kafka}
             - {pkg: github.com/cpnode/cpnode/cmd, desc: it is further up}

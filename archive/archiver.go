@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/internal/configerr"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/wake"
@@ -61,7 +62,7 @@ const (
 type Archiver struct {
 	config  Config
 	node    *raftnode.Node
-	bucket  bucket
+	bucket  layout.Bucket
 	logger  *slog.Logger
 	metrics *metrics
 	health  health
@@ -74,7 +75,7 @@ type Archiver struct {
 type term struct {
 	*Archiver
 	ctx      context.Context // ends with the leadership
-	at       location
+	at       layout.Location
 	writer   *writer   // nil until the archive has been listed
 	claimAt  time.Time // when a first claim is tried again
 	claimErr error
@@ -86,14 +87,14 @@ type term struct {
 
 // NewArchiver returns an archiver that does nothing until it runs. config must be valid; r may be nil.
 func NewArchiver(config Config, node *raftnode.Node, objects objectstore.Store, logger *slog.Logger, r prometheus.Registerer) *Archiver {
-	a := &Archiver{config: config, node: node, bucket: bucket{objects}, logger: logger.With("worker", "archiver"), terms: make(chan *term, 1)}
+	a := &Archiver{config: config, node: node, bucket: layout.Bucket{Objects: objects}, logger: logger.With("worker", "archiver"), terms: make(chan *term, 1)}
 	a.metrics = newMetrics(a, r)
 	return a
 }
 
 // Run archives until ctx ends, and then uploads what it has collected. Pass it to Node.WhileLeading.
 func (a *Archiver) Run(ctx context.Context) {
-	t := &term{Archiver: a, ctx: ctx, at: location(a.node.Status().ClusterID)}
+	t := &term{Archiver: a, ctx: ctx, at: layout.Location(a.node.Status().ClusterID)}
 	for ctx.Err() == nil {
 		pause := min(pollInterval, a.config.Interval/2)
 		if err := t.step(ctx, false); err != nil && !errors.Is(err, errCopied) {
@@ -193,7 +194,7 @@ func (t *term) step(ctx context.Context, now bool) error {
 func (t *term) write(ctx context.Context, lineage store.Lineage, now bool) (err error) {
 	if t.writer == nil {
 		t.health.fallBehind()
-		if t.writer, err = newWriter(ctx, t, Owner{lineage.Claim, string(t.at)}); err != nil {
+		if t.writer, err = newWriter(ctx, t, layout.Owner{Number: lineage.Claim, ClusterID: string(t.at)}); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -66,18 +67,18 @@ func (a *Archiver) lastMark(ctx context.Context, before int64) (index uint64, er
 }
 
 func (w *writer) raiseFloor(ctx context.Context, wanted uint64, windowStart int64) error {
-	old, _ := w.catalog.newestBase(func(b base) bool { return b.timeMs < windowStart })
-	floor := w.firstRestorable(max(wanted, old.index))
-	if max(wanted, old.index) <= w.node.Lineage().Floor || floor == 0 {
+	old, _ := w.catalog.NewestBase(func(b layout.Base) bool { return b.TimeMs < windowStart })
+	floor := w.firstRestorable(max(wanted, old.Index))
+	if max(wanted, old.Index) <= w.node.Lineage().Floor || floor == 0 {
 		w.removeLeftovers(ctx)
 		return nil
 	}
 	// A restore puts ended and then reads the floor. With the opposite order here, it sees this floor, or this
 	// cluster sees its end before anything is deleted.
-	if err := w.bucket.put(ctx, w.at.floor(floor), []byte("\n")); err != nil {
+	if err := w.bucket.Put(ctx, w.at.Floor(floor), []byte("\n")); err != nil {
 		return err
 	}
-	w.catalog.floors = append(w.catalog.floors, floor)
+	w.catalog.Floors = append(w.catalog.Floors, floor)
 	if err := w.lookForEnd(ctx); err != nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func (w *writer) removeLeftovers(ctx context.Context) {
 
 // firstRestorable is the lowest index from the given one on that can be restored, or 0 if there is none.
 func (w *writer) firstRestorable(index uint64) uint64 {
-	for _, r := range w.catalog.ranges() {
+	for _, r := range w.catalog.Ranges() {
 		if r.Last >= index {
 			return max(index, r.First)
 		}
@@ -118,20 +119,20 @@ func (w *writer) firstRestorable(index uint64) uint64 {
 
 // removeObsolete deletes what lies below a committed floor, and once in a term the archives of earlier owners.
 func (w *writer) removeObsolete(ctx context.Context, floor uint64) error {
-	if err := w.bucket.delete(ctx, w.catalog.dropBelow(floor)...); err != nil || w.removedEnded {
+	if err := w.bucket.Delete(ctx, w.catalog.DropBelow(floor)...); err != nil || w.removedEnded {
 		return err
 	}
-	owners, err := w.bucket.owners(ctx)
+	owners, err := w.bucket.Owners(ctx)
 	if err != nil {
 		return err
 	}
-	for _, o := range othersThan(owners, w.owner.ClusterID) {
-		if o.key() > w.owner.key() {
+	for _, o := range layout.OthersThan(owners, w.owner.ClusterID) {
+		if o.Key() > w.owner.Key() {
 			break
 		}
-		c, err := w.bucket.catalog(ctx, o.ClusterID)
-		if err == nil && c.ended {
-			err = w.bucket.delete(ctx, c.dropAll()...)
+		c, err := w.bucket.Catalog(ctx, o.ClusterID)
+		if err == nil && c.Ended {
+			err = w.bucket.Delete(ctx, c.DropAll()...)
 		}
 		if err != nil {
 			return err

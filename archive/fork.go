@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
@@ -60,18 +61,18 @@ func (w *writer) compareEntry(index uint64, archived string) comparison {
 	return sameHistory
 }
 
-func (w *writer) compareBase(ctx context.Context, b base) (comparison, error) {
-	var m manifest
-	err := w.bucket.getJSON(ctx, w.at.manifest(b), &m)
-	if err != nil && !isLost(err) {
+func (w *writer) compareBase(ctx context.Context, b layout.Base) (comparison, error) {
+	var m layout.Manifest
+	err := w.bucket.GetJSON(ctx, w.at.Manifest(b), &m)
+	if err != nil && !layout.IsLost(err) {
 		return unknownHistory, err
 	}
-	return w.compareEntry(b.index, m.Entry), nil
+	return w.compareEntry(b.Index, m.Entry), nil
 }
 
 // compareSegments compares the last entry of the newest one that can be decoded.
-func (w *writer) compareSegments(ctx context.Context, segments ...segment) (comparison, error) {
-	last, err := w.bucket.lastEntry(ctx, &catalog{at: w.at, segments: segments})
+func (w *writer) compareSegments(ctx context.Context, segments ...layout.Segment) (comparison, error) {
+	last, err := lastEntry(ctx, w.bucket, &layout.Catalog{At: w.at, Segments: segments})
 	if last == nil {
 		return unknownHistory, err
 	}
@@ -94,16 +95,16 @@ func (w *writer) isAhead(ctx context.Context, index uint64) (ahead bool, _ error
 
 // compareTail compares the end of the archive with the log.
 func (w *writer) compareTail(ctx context.Context) (comparison, error) {
-	tail := w.catalog.tail()
+	tail := w.catalog.Tail()
 	if ahead, err := w.isAhead(ctx, tail); ahead || err != nil {
 		return otherHistory, err
 	}
-	bySegments, err := w.compareSegments(ctx, w.catalog.segments...)
+	bySegments, err := w.compareSegments(ctx, w.catalog.Segments...)
 	if err != nil || bySegments == otherHistory {
 		return bySegments, err
 	}
-	newest, ok := w.catalog.newestBase(func(b base) bool { return b.index == tail })
-	if !ok || slices.ContainsFunc(w.catalog.segments, func(s segment) bool { return s.last == tail }) {
+	newest, ok := w.catalog.NewestBase(func(b layout.Base) bool { return b.Index == tail })
+	if !ok || slices.ContainsFunc(w.catalog.Segments, func(s layout.Segment) bool { return s.Last == tail }) {
 		return bySegments, nil
 	}
 	return w.compareBase(ctx, newest)
@@ -117,49 +118,49 @@ func (w *writer) checkTail(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		w.forked = found == otherHistory || found == unknownHistory && w.catalog.forked
+		w.forked = found == otherHistory || found == unknownHistory && w.catalog.Forked
 	}
 	return w.recordFork(ctx)
 }
 
 // checkAdditions compares what a new listing has beyond the writer's catalog with the log. A put that timed out, or the
 // last one of the previous leader, also adds to it.
-func (w *writer) checkAdditions(ctx context.Context, listed *catalog) error {
-	ahead, err := w.isAhead(ctx, listed.tail())
+func (w *writer) checkAdditions(ctx context.Context, listed *layout.Catalog) error {
+	ahead, err := w.isAhead(ctx, listed.Tail())
 	if err != nil {
 		return err
 	}
 	w.forked = w.forked || ahead
 	floor := w.node.Lineage().Floor                         // what a failed deletion has left below it may be much
-	known := make(map[string]bool, len(w.catalog.segments)) // keys of segments, and nonces of bases
-	for _, s := range w.catalog.segments {
-		known[w.at.segment(s)] = true
+	known := make(map[string]bool, len(w.catalog.Segments)) // keys of segments, and nonces of bases
+	for _, s := range w.catalog.Segments {
+		known[w.at.Segment(s)] = true
 	}
-	for _, s := range listed.segments {
-		if w.forked || s.last <= floor || known[w.at.segment(s)] {
+	for _, s := range listed.Segments {
+		if w.forked || s.Last <= floor || known[w.at.Segment(s)] {
 			continue
 		}
 		found, err := w.compareSegments(ctx, s)
 		if err != nil {
 			return err
 		}
-		w.noteAddition(s.last, found)
+		w.noteAddition(s.Last, found)
 	}
-	for _, b := range w.catalog.completeBases() {
-		known[b.nonce] = true
+	for _, b := range w.catalog.CompleteBases() {
+		known[b.Nonce] = true
 	}
 	if w.base != nil {
 		known[w.base.nonce] = true
 	}
-	for _, b := range listed.completeBases() {
-		if w.forked || b.index < floor || known[b.nonce] {
+	for _, b := range listed.CompleteBases() {
+		if w.forked || b.Index < floor || known[b.Nonce] {
 			continue
 		}
 		found, err := w.compareBase(ctx, b)
 		if err != nil {
 			return err
 		}
-		w.noteAddition(b.index, found)
+		w.noteAddition(b.Index, found)
 	}
 	return nil
 }
@@ -176,8 +177,8 @@ func (w *writer) recordFork(ctx context.Context) error {
 	if !w.forked {
 		return nil
 	}
-	if !w.catalog.forked {
-		if err := w.bucket.put(ctx, w.at.forked(), []byte("\n")); err != nil {
+	if !w.catalog.Forked {
+		if err := w.bucket.Put(ctx, w.at.Forked(), []byte("\n")); err != nil {
 			return errors.Join(errForked, err) // the next step tries again
 		}
 	}
@@ -186,7 +187,7 @@ func (w *writer) recordFork(ctx context.Context) error {
 
 // copyErr is errCopied if the other side of a fork has left the marker.
 func (w *writer) copyErr() error {
-	if w.catalog.forked {
+	if w.catalog.Forked {
 		return errCopied
 	}
 	return nil
@@ -206,7 +207,7 @@ func (a *Archiver) CheckSoleWriter(ctx context.Context) error {
 		switch err := t.step(ctx, true); {
 		case err != nil:
 			return err
-		case t.writer != w || w.listDue || w.catalog.abandoned || w.unverified > t.node.Lineage().Floor:
+		case t.writer != w || w.listDue || w.catalog.Abandoned || w.unverified > t.node.Lineage().Floor:
 			return errUnverified
 		}
 		return nil
@@ -216,15 +217,15 @@ func (a *Archiver) CheckSoleWriter(ctx context.Context) error {
 // CheckHistory returns why the archive of a cluster shows that a copy of its data directories has run, or nil. It calls
 // committed after the listing, for an index that is at least that of the cluster's last committed entry.
 func CheckHistory(ctx context.Context, objects objectstore.Store, clusterID string, committed func() (uint64, error)) error {
-	c, err := bucket{objects}.catalog(ctx, clusterID)
+	c, err := layout.Bucket{Objects: objects}.Catalog(ctx, clusterID)
 	if err != nil {
 		return err
 	}
 	index, err := committed()
 	switch {
-	case err != nil || c.tail() > index:
+	case err != nil || c.Tail() > index:
 		return cmp.Or(err, errForked)
-	case c.forked:
+	case c.Forked:
 		return errCopied
 	}
 	return nil
@@ -232,8 +233,8 @@ func CheckHistory(ctx context.Context, objects objectstore.Store, clusterID stri
 
 // DescribeFork returns a sentence for operators if the archive of a cluster has the marker of a fork, and else "".
 func DescribeFork(ctx context.Context, objects objectstore.Store, clusterID string) (string, error) {
-	c, err := bucket{objects}.catalog(ctx, clusterID)
-	if err != nil || !c.forked {
+	c, err := layout.Bucket{Objects: objects}.Catalog(ctx, clusterID)
+	if err != nil || !c.Forked {
 		return "", err
 	}
 	return "two copies of this cluster's data directories have run, and the archive lacks the records of one of them", nil

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -46,7 +47,7 @@ func mayForm(ctx context.Context, objects objectstore.Store) error {
 }
 
 func warnOfObjects(ctx context.Context, objects objectstore.Store, logger *slog.Logger) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	ctx, cancel := context.WithTimeout(ctx, layout.RequestTimeout)
 	defer cancel()
 	_ = objects.List(ctx, "", "", func(o objectstore.Object) bool { // only a warning depends on it
 		if !ops.IsArchiveKey(o.Key) {

@@ -4,8 +4,19 @@ import (
 	"context"
 	"slices"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
 )
+
+// Range is a run of log entries, each of which can be restored. Times are Unix ms, and FirstTime errs upwards.
+type Range struct {
+	First     uint64 `json:"first_index"`
+	Last      uint64 `json:"last_index"`
+	FirstTime int64  `json:"first_time"`
+	LastTime  int64  `json:"last_time"`
+}
+
+func (r Range) String() string { return layout.Range(r).String() }
 
 // Summary describes the archive of one owner.
 type Summary struct {
@@ -24,30 +35,33 @@ type Summary struct {
 
 // Inspect summarizes the archive of each owner of a prefix, the oldest owner first. It only lists the store.
 func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) {
-	b := bucket{objects}
-	owners, err := b.owners(ctx)
+	b := layout.Bucket{Objects: objects}
+	owners, err := b.Owners(ctx)
 	if err != nil {
 		return nil, err
 	}
 	summaries := []Summary{}
 	for i, o := range owners {
-		if slices.ContainsFunc(owners[i+1:], func(later Owner) bool { return later.ClusterID == o.ClusterID }) {
+		if slices.ContainsFunc(owners[i+1:], func(later layout.Owner) bool { return later.ClusterID == o.ClusterID }) {
 			continue
 		}
-		c, err := b.catalog(ctx, o.ClusterID)
+		c, err := b.Catalog(ctx, o.ClusterID)
 		if err != nil {
 			return nil, err
 		}
 		s := Summary{
-			Owner: o, Ended: c.ended, Abandoned: c.abandoned, Forked: c.forked,
-			Floor: c.floor(), Ranges: append([]Range{}, c.ranges()...), Tail: c.settledTail(),
-			Bases: len(c.completeBases()), Segments: len(c.segments),
+			Owner: Owner(o), Ended: c.Ended, Abandoned: c.Abandoned, Forked: c.Forked,
+			Floor: c.Floor(), Ranges: []Range{}, Tail: c.SettledTail(),
+			Bases: len(c.CompleteBases()), Segments: len(c.Segments),
 		}
-		for _, base := range c.bases {
-			s.Bytes += base.size
+		for _, r := range c.Ranges() {
+			s.Ranges = append(s.Ranges, Range(r))
 		}
-		for _, segment := range c.segments {
-			s.Bytes += segment.size
+		for _, base := range c.Bases {
+			s.Bytes += base.Size
+		}
+		for _, segment := range c.Segments {
+			s.Bytes += segment.Size
 		}
 		summaries = append(summaries, s)
 	}
@@ -56,16 +70,16 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 
 // NodesOf returns the raft addresses of a cluster's nodes at the time of its newest base. Releases before 0.5.0 wrote none.
 func NodesOf(ctx context.Context, objects objectstore.Store, cluster string) ([]string, error) {
-	b := bucket{objects}
-	c, err := b.catalog(ctx, cluster)
+	b := layout.Bucket{Objects: objects}
+	c, err := b.Catalog(ctx, cluster)
 	if err != nil {
 		return nil, err
 	}
-	bases := c.completeBases()
+	bases := c.CompleteBases()
 	if len(bases) == 0 {
 		return nil, nil
 	}
-	var m manifest
-	err = b.getJSON(ctx, c.at.manifest(bases[len(bases)-1]), &m)
+	var m layout.Manifest
+	err = b.GetJSON(ctx, c.At.Manifest(bases[len(bases)-1]), &m)
 	return m.Members, err
 }

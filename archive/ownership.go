@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -66,8 +67,8 @@ func (t *term) settleOwnership(ctx context.Context, now bool) error {
 	if !now && time.Now().Before(t.claimAt) {
 		return t.claimErr
 	}
-	owner, err := t.bucket.claimFirst(ctx, string(t.at), t.newClaim())
-	if errors.Is(err, ErrOwned) {
+	owner, err := t.bucket.ClaimFirst(ctx, string(t.at), t.newClaim())
+	if errors.Is(err, layout.ErrOwned) {
 		t.claimAt = time.Now().Add(claimRetry/2 + rand.N(claimRetry))
 		t.claimErr = fmt.Errorf("%w; this cluster has no archive until it has a prefix of its own, "+
 			"or cpnode archive claim --force ends the other", err)
@@ -80,8 +81,8 @@ func (t *term) settleOwnership(ctx context.Context, now bool) error {
 	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: owner.Number})
 }
 
-func (t *term) newClaim() claim {
-	return claim{format, t.node.Now().UnixMilli(), t.node.Lineage().LeaderEpoch}
+func (t *term) newClaim() layout.Claim {
+	return layout.Claim{Format: layout.Format, ClaimedAt: t.node.Now().UnixMilli(), LeaderEpoch: t.node.Lineage().LeaderEpoch}
 }
 
 func (t *term) takeOver(ctx context.Context) error {
@@ -92,13 +93,13 @@ func (t *term) takeOver(ctx context.Context) error {
 	if lineage.Archive == store.ArchiveEnded {
 		return ops.NotOwner(lineage)
 	}
-	owners, err := t.bucket.owners(ctx)
+	owners, err := t.bucket.Owners(ctx)
 	if err != nil {
 		return err
 	}
-	own := Owner{lineage.Claim, string(t.at)}
+	own := layout.Owner{Number: lineage.Claim, ClusterID: string(t.at)}
 	if lineage.Archive != store.ArchiveOwned || len(owners) == 0 || owners[len(owners)-1] != own {
-		own = nextOwner(owners, own.ClusterID, lineage.Claim)
+		own = layout.NextOwner(owners, own.ClusterID, lineage.Claim)
 		t.stopWriting()
 		if err := t.claimAs(ctx, own, lineage); err != nil {
 			return err
@@ -107,7 +108,7 @@ func (t *term) takeOver(ctx context.Context) error {
 	return t.becomeOwner(ctx, own)
 }
 
-func (t *term) becomeOwner(ctx context.Context, own Owner) error {
+func (t *term) becomeOwner(ctx context.Context, own layout.Owner) error {
 	if err := t.update(ctx, ops.UpdateArchive{State: store.ArchiveOwned, Claim: own.Number, Inherits: true}); err != nil {
 		return err
 	}
@@ -118,18 +119,18 @@ func (t *term) becomeOwner(ctx context.Context, own Owner) error {
 	return t.abandon(ctx)
 }
 
-func (t *term) claimAs(ctx context.Context, own Owner, lineage store.Lineage) error {
+func (t *term) claimAs(ctx context.Context, own layout.Owner, lineage store.Lineage) error {
 	if lineage.Archive == store.ArchiveAbandoned { // what is left of it may lack objects
 		t.cleared = false
 		if err := t.clearAbandoned(ctx); err != nil {
 			return err
 		}
 		t.cleared = false
-		if err := t.bucket.delete(ctx, t.at.abandoned()); err != nil {
+		if err := t.bucket.Delete(ctx, t.at.Abandoned()); err != nil {
 			return err
 		}
 	}
-	if err := t.bucket.takeOver(ctx, own, t.newClaim()); err != nil {
+	if err := t.bucket.TakeOver(ctx, own, t.newClaim()); err != nil {
 		return err
 	}
 	t.logger.Info("took the object store prefix over", "claim", own.Number)
@@ -140,7 +141,7 @@ func (t *term) claimAs(ctx context.Context, own Owner, lineage store.Lineage) er
 func (t *term) abandon(ctx context.Context) error {
 	t.stopWriting()
 	t.cleared, t.forked = false, false
-	if err := t.bucket.put(ctx, t.at.abandoned(), []byte("\n")); err != nil {
+	if err := t.bucket.Put(ctx, t.at.Abandoned(), []byte("\n")); err != nil {
 		t.logger.Warn("the archive is not yet marked as abandoned", "error", err)
 	}
 	return t.update(ctx, ops.UpdateArchive{State: store.ArchiveAbandoned})
@@ -150,15 +151,15 @@ func (t *term) clearAbandoned(ctx context.Context) error {
 	if t.cleared {
 		return nil
 	}
-	c, err := t.bucket.catalog(ctx, string(t.at))
-	if err == nil && !c.abandoned {
-		err = t.bucket.put(ctx, t.at.abandoned(), []byte("\n"))
+	c, err := t.bucket.Catalog(ctx, string(t.at))
+	if err == nil && !c.Abandoned {
+		err = t.bucket.Put(ctx, t.at.Abandoned(), []byte("\n"))
 	}
 	if err == nil {
-		err = t.bucket.delete(ctx, c.dropAll()...)
+		err = t.bucket.Delete(ctx, c.DropAll()...)
 	}
-	if err == nil && c.forked {
-		err = t.bucket.delete(ctx, t.at.forked())
+	if err == nil && c.Forked {
+		err = t.bucket.Delete(ctx, t.at.Forked())
 	}
 	t.cleared = err == nil
 	return err
@@ -167,7 +168,7 @@ func (t *term) clearAbandoned(ctx context.Context) error {
 // lookForEnd commits the end of this cluster if another one has taken the prefix over.
 func (t *term) lookForEnd(ctx context.Context) error {
 	t.lookedAt = time.Now()
-	by, err := EndedBy(ctx, t.bucket.objects, string(t.at))
+	by, err := EndedBy(ctx, t.bucket.Objects, string(t.at))
 	if by == "" {
 		return err
 	}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/archive/internal/replay"
 	"github.com/cpnode/cpnode/internal/storeretry"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
@@ -43,7 +45,7 @@ type Takeover struct {
 // repeated.
 func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Peer) (raftnode.RestoreReport, Point, error) {
 	ctx = storeretry.Patient(ctx)
-	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: bucket{o.Objects}, self: self}
+	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: layout.Bucket{Objects: o.Objects}, self: self}
 	report, err := datadir.RestoreFrom(r, dir, self)
 	if err != nil && r.claimed {
 		err = fmt.Errorf("%w; the prefix is claimed already, so the previous cluster may have ended: run the restore again", err)
@@ -55,10 +57,10 @@ func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Pe
 type restorer struct {
 	RestoreOptions
 	ctx     context.Context
-	bucket  bucket
+	bucket  layout.Bucket
 	self    raftnode.Peer
-	cluster string  // the new one
-	known   []Owner // before the replay
+	cluster string         // the new one
+	known   []layout.Owner // before the replay
 	claimed bool
 	point   Point
 }
@@ -68,33 +70,33 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 	r.cluster = cluster
 	path := filepath.Join(workDir, datadir.StateFile)
 	var err error
-	if r.known, err = r.bucket.owners(r.ctx); err != nil {
+	if r.known, err = r.bucket.Owners(r.ctx); err != nil {
 		return err
 	}
-	replay, err := listAndReplay(r.ctx, r.Source, path)
+	replayed, err := replay.Run(r.ctx, replay.Source(r.Source), path)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = replay.state.Close() }() // the file is removed
-	holds, err := r.laterHolds(replay, workDir)
+	defer func() { _ = replayed.State.Close() }() // the file is removed
+	holds, err := r.laterHolds(replayed, workDir)
 	if err != nil {
 		return err
 	}
-	if err := r.confirm(replay); err != nil {
+	if err := r.confirm(replayed); err != nil {
 		return err
 	}
-	lineage, err := r.claim(replay.machine.Lineage())
+	lineage, err := r.claim(replayed.Machine.Lineage())
 	if err == nil && !r.ReadOnly {
-		err = r.catchUp(replay, path)
+		err = r.catchUp(replayed, path)
 	}
 	if err != nil {
 		return err
 	}
-	if err := addHolds(replay.state, holds); err != nil {
+	if err := addHolds(replayed.State, holds); err != nil {
 		return err
 	}
-	r.point = replay.point
-	snapshot, err := replay.state.Snapshot()
+	r.point = Point(replayed.Point)
+	snapshot, err := replayed.State.Snapshot()
 	if err != nil {
 		return err
 	}
@@ -102,8 +104,8 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 	return errors.Join(install(stream, &lineage), stream.Close())
 }
 
-func (r *restorer) confirm(replay *replayer) error {
-	fork, err := DescribeFork(r.ctx, r.Objects, replay.point.ClusterID)
+func (r *restorer) confirm(replayed *replay.Replayer) error {
+	fork, err := DescribeFork(r.ctx, r.Objects, replayed.Point.ClusterID)
 	if err != nil {
 		return err
 	}
@@ -111,14 +113,14 @@ func (r *restorer) confirm(replay *replayer) error {
 		r.notify("warning: %s", fork)
 	}
 	if r.Confirm != nil {
-		if err := r.Confirm(replay.point); err != nil {
+		if err := r.Confirm(Point(replayed.Point)); err != nil {
 			return err
 		}
 	}
 	if r.BeforeClaim == nil || r.ReadOnly {
 		return nil
 	}
-	nodes, err := r.formerNodes(replay)
+	nodes, err := r.formerNodes(replayed)
 	if err != nil {
 		return err
 	}
@@ -126,16 +128,16 @@ func (r *restorer) confirm(replay *replayer) error {
 }
 
 // formerNodes are the members of the newest configuration in the segments, or else those at the time of the base.
-func (r *restorer) formerNodes(replay *replayer) (addrs []string, _ error) {
-	members, _ := replay.machine.Members()
+func (r *restorer) formerNodes(replayed *replay.Replayer) (addrs []string, _ error) {
+	members, _ := replayed.Machine.Members()
 	for _, s := range members.Servers {
 		addrs = append(addrs, string(s.Address))
 	}
 	if len(addrs) > 0 {
 		return addrs, nil
 	}
-	var m manifest
-	err := r.bucket.getJSON(r.ctx, replay.manifest, &m)
+	var m layout.Manifest
+	err := r.bucket.GetJSON(r.ctx, replayed.Manifest, &m)
 	if errors.Is(err, objectstore.ErrNotFound) { // a running owner has replaced the base, which the caller finds out
 		return nil, nil
 	}
@@ -144,11 +146,11 @@ func (r *restorer) formerNodes(replay *replayer) (addrs []string, _ error) {
 
 // claim takes the prefix over, unless the restore is read-only, and returns the new cluster's lineage.
 func (r *restorer) claim(replayed store.Lineage) (store.Lineage, error) {
-	owners, err := r.bucket.owners(r.ctx)
+	owners, err := r.bucket.Owners(r.ctx)
 	if err != nil || len(owners) == 0 {
-		return store.Lineage{}, cmp.Or(err, ErrNoArchive)
+		return store.Lineage{}, cmp.Or(err, layout.ErrNoArchive)
 	}
-	used, err := r.bucket.highestEpoch(r.ctx, owners)
+	used, err := r.bucket.HighestEpoch(r.ctx, owners)
 	if err != nil {
 		return store.Lineage{}, err
 	}
@@ -162,32 +164,32 @@ func (r *restorer) claim(replayed store.Lineage) (store.Lineage, error) {
 	if newest := owners[len(owners)-1]; !slices.Contains(r.known, newest) {
 		return lineage, errOvertaken(newest.ClusterID)
 	}
-	own := nextOwner(owners, r.cluster, 0)
+	own := layout.NextOwner(owners, r.cluster, 0)
 	lineage.Archive, lineage.Claim, lineage.ClaimedAt, lineage.Inherits = store.ArchiveOwned, own.Number, now.UnixMilli(), true
-	err = r.bucket.takeOver(r.ctx, own, claim{format, lineage.ClaimedAt, lineage.LeaderEpoch})
-	r.claimed = !errors.Is(err, ErrOwned)
+	err = r.bucket.TakeOver(r.ctx, own, layout.Claim{Format: layout.Format, ClaimedAt: lineage.ClaimedAt, LeaderEpoch: lineage.LeaderEpoch})
+	r.claimed = !errors.Is(err, layout.ErrOwned)
 	return lineage, err
 }
 
 // catchUp reads the archive again. Until it found that it has ended, the previous owner may have added segments, or
 // raised the floor and deleted objects.
-func (r *restorer) catchUp(replay *replayer, path string) error {
-	c, err := r.bucket.catalog(r.ctx, replay.point.ClusterID)
+func (r *restorer) catchUp(replayed *replay.Replayer, path string) error {
+	c, err := r.bucket.Catalog(r.ctx, replayed.Point.ClusterID)
 	if err != nil {
 		return err
 	}
-	if c.abandoned || len(c.completeBases()) == 0 { // its floors are gone too
-		return fmt.Errorf("%w: it was abandoned or removed during the restore", ErrNoArchive)
+	if c.Abandoned || len(c.CompleteBases()) == 0 { // its floors are gone too
+		return fmt.Errorf("%w: it was abandoned or removed during the restore", layout.ErrNoArchive)
 	}
-	if replay.advance(r.ctx, c) == nil {
+	if replayed.Advance(r.ctx, c) == nil {
 		return nil
 	}
-	if err := replay.state.Close(); err != nil { // a newer base may have replaced the segments that follow
+	if err := replayed.State.Close(); err != nil { // a newer base may have replaced the segments that follow
 		return err
 	}
-	again, err := startReplay(r.ctx, r.Source, c, path)
+	again, err := replay.Start(r.ctx, replay.Source(r.Source), c, path)
 	if err == nil {
-		*replay = *again
+		*replayed = *again
 	}
 	return err
 }
@@ -197,9 +199,9 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 	if r.ReadOnly {
 		return nil
 	}
-	timeMs, members := max(time.Now().UnixMilli(), r.point.TimeMs), newManifest([]raftnode.Peer{r.self})
-	first := base{index: state.Index(), timeMs: timeMs, nonce: newNonce()}
-	if _, err := r.bucket.writeBase(r.ctx, location(r.cluster), first, state, members); err != nil {
+	timeMs, members := max(time.Now().UnixMilli(), r.point.TimeMs), layout.NewManifest([]raftnode.Peer{r.self})
+	first := layout.Base{Index: state.Index(), TimeMs: timeMs, Nonce: layout.NewNonce()}
+	if _, err := r.bucket.WriteBase(r.ctx, layout.Location(r.cluster), first, state, members); err != nil {
 		return err
 	}
 	by, err := EndedBy(r.ctx, r.Objects, r.cluster)
@@ -211,5 +213,5 @@ func (r *restorer) Installed(state *datadir.Sending) error {
 }
 
 func errOvertaken(by string) error {
-	return fmt.Errorf("%w: %s claimed it during this restore", ErrOwned, by)
+	return fmt.Errorf("%w: %s claimed it during this restore", layout.ErrOwned, by)
 }

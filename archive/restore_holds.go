@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/archive/internal/replay"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -15,12 +16,12 @@ import (
 // laterHolds returns the active holds that the selected state lacks. A backup is often taken just before a rollback, and
 // its objects would be deleted without them. An archive whose end cannot be read is a reason for --to, so that only causes
 // a warning.
-func (r *restorer) laterHolds(replay *replayer, workDir string) (later store.Holds, _ error) {
+func (r *restorer) laterHolds(replayed *replay.Replayer, workDir string) (later store.Holds, _ error) {
 	sources := r.laterSources()
 	if len(sources) == 0 {
 		return nil, nil
 	}
-	known, err := holdsOf(replay.state)
+	known, err := holdsOf(replayed.State)
 	if err != nil {
 		return nil, err
 	}
@@ -42,7 +43,7 @@ func (r *restorer) laterHolds(replay *replayer, workDir string) (later store.Hol
 	if len(later) == 0 {
 		return nil, nil
 	}
-	if replay.machine.FeatureLevel() < ops.HoldsLevel {
+	if replayed.Machine.FeatureLevel() < ops.HoldsLevel {
 		r.notify("warning: the holds of later backups end, because this state is below feature level %d: "+
 			"those backups can then lose records", ops.HoldsLevel)
 		return nil, nil
@@ -67,12 +68,12 @@ func (r *restorer) laterSources() (sources []Source) {
 
 func (r *restorer) replayHolds(from Source, path string) (store.Holds, error) {
 	defer os.Remove(path) //nolint:errcheck // its directory is removed later
-	replay, err := listAndReplay(r.ctx, from, path)
+	replayed, err := replay.Run(r.ctx, replay.Source(from), path)
 	if err != nil {
 		return nil, err
 	}
-	holds, err := holdsOf(replay.state)
-	return holds, errors.Join(err, replay.state.Close())
+	holds, err := holdsOf(replayed.State)
+	return holds, errors.Join(err, replayed.State.Close())
 }
 
 func (r *restorer) notify(format string, args ...any) {

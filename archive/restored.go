@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -10,11 +11,11 @@ import (
 // findOwner decides for a restored or recovered cluster. Only the recovery of the newest owner takes over by itself:
 // a restore may be a drill, which must not end production.
 func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error {
-	owners, err := t.bucket.owners(ctx)
+	owners, err := t.bucket.Owners(ctx)
 	if err != nil {
 		return err
 	}
-	others := othersThan(owners, string(t.at)) // a takeover may have been interrupted
+	others := layout.OthersThan(owners, string(t.at)) // a takeover may have been interrupted
 	if len(others) == 0 {
 		return t.update(ctx, ops.UpdateArchive{State: store.ArchiveNone})
 	}
@@ -30,7 +31,7 @@ func (t *term) findOwner(ctx context.Context, origin store.RestoreOrigin) error 
 
 // succeed takes the prefix over from the cluster that this one was recovered from, unless its archive is ahead. The new
 // owner would delete that archive, which may be the only copy of acknowledged records.
-func (t *term) succeed(ctx context.Context, owners []Owner, origin store.RestoreOrigin) error {
+func (t *term) succeed(ctx context.Context, owners []layout.Owner, origin store.RestoreOrigin) error {
 	if origin.Index == 0 { // the log has grown by a few entries since the recovery
 		committed, err := t.node.Committed(ctx)
 		if err != nil {
@@ -48,7 +49,7 @@ func (t *term) succeed(ctx context.Context, owners []Owner, origin store.Restore
 	if err := ops.NotOwner(lineage); err != nil {
 		return err
 	}
-	own := nextOwner(owners, string(t.at), lineage.Claim)
+	own := layout.NextOwner(owners, string(t.at), lineage.Claim)
 	if err := t.claimAs(ctx, own, lineage); err != nil {
 		return err
 	}
@@ -61,7 +62,7 @@ func (t *term) succeed(ctx context.Context, owners []Owner, origin store.Restore
 
 // yieldIfBehind makes the cluster read-only if the archive has entries that the recovered log lacks.
 func (t *term) yieldIfBehind(ctx context.Context, origin store.RestoreOrigin) (yielded bool, _ error) {
-	ahead, newest, err := Ahead(ctx, t.bucket.objects, origin)
+	ahead, newest, err := Ahead(ctx, t.bucket.Objects, origin)
 	if err != nil || !ahead {
 		return false, err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )
@@ -26,8 +26,8 @@ type scrubber struct {
 	err      error  // of the last attempt
 	after    time.Time
 	pause    time.Duration
-	finished bool            // at least once in this term
-	intact   map[wanted]bool // bases by their prefix
+	finished bool                   // at least once in this term
+	intact   map[layout.Wanted]bool // bases by their prefix
 	// baseFrom is the index that a new base must reach to take the place of damaged objects; 0 without any.
 	baseFrom uint64
 }
@@ -39,29 +39,25 @@ func (s *scrubber) sound() bool { return s.finished && s.baseFrom == 0 }
 type scrub struct {
 	cancel context.CancelFunc
 	done   chan struct{}
-	base   base
-	chain  []segment
+	base   layout.Base
+	chain  []layout.Segment
 
-	intact          map[wanted]bool
+	intact          map[layout.Wanted]bool
 	baseDamage      error
 	lacksMembers    bool // the base is of a release before 0.5.0
-	damagedSegments []segment
+	damagedSegments []layout.Segment
 	err             error
 }
 
-// isLost tells an object that no retry brings back from a request that failed.
-func isLost(err error) bool {
-	return errors.Is(err, errDamaged) || errors.Is(err, objectstore.ErrNotFound)
-}
-
 func (w *writer) startScrub() {
-	newest, ok := w.catalog.newestBase(func(base) bool { return true })
+	newest, ok := w.catalog.NewestBase(func(layout.Base) bool { return true })
 	if !ok { // a base is due anyway
 		w.scrubber.due, w.scrubber.finished = false, true
 		return
 	}
 	ctx, cancel := context.WithCancel(w.ctx)
-	s := &scrub{cancel: cancel, done: make(chan struct{}), base: newest, chain: w.catalog.chain(newest.index), intact: map[wanted]bool{}}
+	s := &scrub{cancel: cancel, done: make(chan struct{}), base: newest, chain: w.catalog.Chain(newest.Index)}
+	s.intact = map[layout.Wanted]bool{}
 	w.scrubber.due, w.scrubber.running = false, s
 	known := w.scrubber.intact // it is replaced, and never changed
 	go func() {
@@ -73,14 +69,14 @@ func (w *writer) startScrub() {
 	}()
 }
 
-func (s *scrub) readBase(ctx context.Context, b bucket, at location, known map[wanted]bool) error {
-	object := wanted{at.base(s.base), s.base.size}
+func (s *scrub) readBase(ctx context.Context, b layout.Bucket, at layout.Location, known map[layout.Wanted]bool) error {
+	object := layout.Wanted{Key: at.Base(s.base), Size: s.base.Size}
 	if !known[object] {
-		m, err := b.readManifest(ctx, at, s.base)
+		m, err := b.ReadManifest(ctx, at, s.base)
 		if err == nil {
-			err = b.readParts(ctx, at, s.base, discardStream)
+			err = b.ReadParts(ctx, at, s.base, discardStream)
 		}
-		if isLost(err) {
+		if layout.IsLost(err) {
 			s.baseDamage = err
 			return nil
 		}
@@ -102,25 +98,25 @@ func discardStream(stream io.Reader) error {
 	return err
 }
 
-func (s *scrub) readSegments(ctx context.Context, b bucket, at location, known map[wanted]bool) error {
-	var unread []segment
-	var objects []wanted
+func (s *scrub) readSegments(ctx context.Context, b layout.Bucket, at layout.Location, known map[layout.Wanted]bool) error {
+	var unread []layout.Segment
+	var objects []layout.Wanted
 	for _, segment := range s.chain {
-		if object := at.segmentObject(segment); known[object] {
+		if object := at.SegmentObject(segment); known[object] {
 			s.intact[object] = true
 		} else {
 			unread, objects = append(unread, segment), append(objects, object)
 		}
 	}
-	contents := b.prefetch(ctx, objects)
-	defer contents.close()
+	contents := b.Prefetch(ctx, objects)
+	defer contents.Close()
 	for i, segment := range unread {
-		content, err := contents.next()
+		content, err := contents.Next()
 		if err == nil {
-			_, _, err = openSegment(at, segment, content)
+			_, _, err = layout.OpenSegment(at, segment, content)
 		}
 		switch {
-		case isLost(err):
+		case layout.IsLost(err):
 			s.damagedSegments = append(s.damagedSegments, segment)
 		case err != nil:
 			return err
@@ -157,36 +153,36 @@ const maxScrubPause = 10 * time.Second
 
 // repair writes damaged segments again from the Raft log. Where that is not possible, it makes a base due.
 func (w *writer) repair(ctx context.Context, s *scrub) error {
-	newest, _ := w.catalog.newestBase(func(base) bool { return true })
-	if s.baseDamage != nil && newest.nonce == s.base.nonce {
+	newest, _ := w.catalog.NewestBase(func(layout.Base) bool { return true })
+	if s.baseDamage != nil && newest.Nonce == s.base.Nonce {
 		w.logger.Error("the newest base of the archive is damaged; a new one is needed", "error", s.baseDamage)
-		w.requireBase(s.base.index)
+		w.requireBase(s.base.Index)
 	}
-	if s.lacksMembers && newest.nonce == s.base.nonce {
+	if s.lacksMembers && newest.Nonce == s.base.Nonce {
 		if err := w.addMembers(ctx, newest); err != nil {
 			return err
 		}
 	}
 	// What a newer base has replaced meanwhile may have been deleted on purpose.
-	for _, damaged := range slices.DeleteFunc(s.damagedSegments, func(s segment) bool { return s.last <= newest.index }) {
+	for _, damaged := range slices.DeleteFunc(s.damagedSegments, func(s layout.Segment) bool { return s.Last <= newest.Index }) {
 		switch err := w.rewrite(ctx, damaged); {
 		case errors.Is(err, raftnode.ErrCompacted):
-			w.logger.Error("a segment of the archive is damaged; a new base is needed", "key", w.at.segment(damaged))
-			w.requireBase(damaged.last)
+			w.logger.Error("a segment of the archive is damaged; a new base is needed", "key", w.at.Segment(damaged))
+			w.requireBase(damaged.Last)
 		case err != nil:
 			w.health.fallBehind()
 			w.scrubber.finished = false
 			return err
 		default:
-			w.logger.Warn("a damaged segment of the archive was written again", "key", w.at.segment(damaged))
+			w.logger.Warn("a damaged segment of the archive was written again", "key", w.at.Segment(damaged))
 		}
 	}
 	return nil
 }
 
 // addMembers puts a base's manifest again, with the addresses at which a standby finds nodes that have lost the bucket.
-func (w *writer) addMembers(ctx context.Context, b base) error {
-	return w.bucket.putJSON(ctx, w.at.manifest(b), newManifest(w.node.Status().Peers))
+func (w *writer) addMembers(ctx context.Context, b layout.Base) error {
+	return w.bucket.PutJSON(ctx, w.at.Manifest(b), layout.NewManifest(w.node.Status().Peers))
 }
 
 func (w *writer) requireBase(index uint64) {
@@ -196,18 +192,18 @@ func (w *writer) requireBase(index uint64) {
 }
 
 // rewrite puts a segment again under its key. It has no digest: the state has moved on.
-func (w *writer) rewrite(ctx context.Context, s segment) error {
-	var again pendingSegment
+func (w *writer) rewrite(ctx context.Context, s layout.Segment) error {
+	var again layout.PendingSegment
 	var entry raft.Log
-	for index := s.first; index <= s.last; index++ {
+	for index := s.First; index <= s.Last; index++ {
 		if err := w.node.Entry(index, &entry); err != nil {
 			return err
 		}
-		if err := again.add(&entry); err != nil {
+		if err := again.Add(&entry); err != nil {
 			return err
 		}
 	}
-	return w.putSegment(ctx, s, again.encode(w.at))
+	return w.putSegment(ctx, s, again.Encode(w.at))
 }
 
 func isClosed(done <-chan struct{}) bool {

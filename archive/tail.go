@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 )
@@ -15,18 +16,18 @@ import (
 const tailSegments = 4
 
 // lastEntry returns the last entry of the newest segment that can be decoded, or nil if there is none.
-func (b bucket) lastEntry(ctx context.Context, c *catalog) (*raft.Log, error) {
-	newestFirst := slices.SortedFunc(slices.Values(c.segments), func(x, y segment) int { return cmp.Compare(y.last, x.last) })
+func lastEntry(ctx context.Context, b layout.Bucket, c *layout.Catalog) (*raft.Log, error) {
+	newestFirst := slices.SortedFunc(slices.Values(c.Segments), func(x, y layout.Segment) int { return cmp.Compare(y.Last, x.Last) })
 	for _, s := range newestFirst[:min(len(newestFirst), tailSegments)] {
-		object := c.at.segmentObject(s)
-		content, err := b.get(ctx, object.key, object.size)
-		if isLost(err) {
+		object := c.At.SegmentObject(s)
+		content, err := b.Get(ctx, object.Key, object.Size)
+		if layout.IsLost(err) {
 			continue
 		}
 		if err != nil {
 			return nil, err
 		}
-		if _, entries, err := decodeSegment(c.at, s, content); err == nil {
+		if _, entries, err := layout.DecodeSegment(c.At, s, content); err == nil {
 			return entries[len(entries)-1], nil
 		}
 	}
@@ -37,14 +38,14 @@ func (b bucket) lastEntry(ctx context.Context, c *catalog) (*raft.Log, error) {
 // returns the archive's newest index. As in an election, terms decide before indexes: a deposed leader's log can be
 // longer than the committed one. Without a term, only the indexes are compared.
 func Ahead(ctx context.Context, objects objectstore.Store, log store.RestoreOrigin) (ahead bool, newest uint64, _ error) {
-	b := bucket{objects}
-	c, err := b.catalog(ctx, log.ClusterID)
-	if err != nil || c.abandoned {
+	b := layout.Bucket{Objects: objects}
+	c, err := b.Catalog(ctx, log.ClusterID)
+	if err != nil || c.Abandoned {
 		return false, 0, err
 	}
-	if newest = c.tail(); newest > log.Index || log.Term == 0 {
+	if newest = c.Tail(); newest > log.Index || log.Term == 0 {
 		return newest > log.Index, newest, nil
 	}
-	last, err := b.lastEntry(ctx, c)
+	last, err := lastEntry(ctx, b, c)
 	return last != nil && last.Term > log.Term, newest, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -22,19 +23,19 @@ const (
 
 // encodedSegment is a segment with its object.
 type encodedSegment struct {
-	segment
+	layout.Segment
 	content []byte
 }
 
 // upload collects committed entries, and puts them if they are due.
 func (w *writer) upload(ctx context.Context, now bool) error {
 	readErr := w.collect(ctx)
-	for readErr == nil && w.pending.full() && w.backlog && w.mayQueue() {
-		w.queued = append(w.queued, encodedSegment{w.pending.segment, w.pending.encode(w.at)})
-		w.pending.reset()
+	for readErr == nil && w.pending.Full() && w.backlog && w.mayQueue() {
+		w.queued = append(w.queued, encodedSegment{w.pending.Segment, w.pending.Encode(w.at)})
+		w.pending.Reset()
 		readErr = w.collect(ctx)
 	}
-	due := w.pending.full() || (w.pending.changes && (now || !time.Now().Before(w.putBy)))
+	due := w.pending.Full() || (w.pending.Changes && (now || !time.Now().Before(w.putBy)))
 	return cmp.Or(w.putCollected(ctx, due), readErr)
 }
 
@@ -50,21 +51,21 @@ func (w *writer) collect(ctx context.Context) error {
 		return err
 	}
 	defer w.health.read(committed.AppliedIndex, readAt)
-	hadChanges := w.pending.changes
+	hadChanges := w.pending.Changes
 	var entry raft.Log
-	for ; w.next <= committed.AppliedIndex && !w.pending.full(); w.next++ {
+	for ; w.next <= committed.AppliedIndex && !w.pending.Full(); w.next++ {
 		if err = w.node.Entry(w.next, &entry); err == nil {
-			err = w.pending.add(&entry)
+			err = w.pending.Add(&entry)
 		}
 		if err != nil {
 			break
 		}
 	}
-	if w.pending.last == committed.AppliedIndex {
-		w.pending.digestIndex = committed.AppliedIndex
-		w.pending.digest = committed.Digest
+	if w.pending.Last == committed.AppliedIndex {
+		w.pending.DigestIndex = committed.AppliedIndex
+		w.pending.Digest = committed.Digest
 	}
-	if w.pending.changes && !hadChanges {
+	if w.pending.Changes && !hadChanges {
 		w.putBy = time.Now().Add(w.config.Interval - 2*pollInterval) // it may have waited for one poll, and may for another
 		w.health.fallBehind()
 	}
@@ -77,7 +78,7 @@ func (w *writer) collect(ctx context.Context) error {
 
 // skipTo leaves a hole where Raft has dropped entries that the archive lacks. The next base closes it.
 func (w *writer) skipTo(ctx context.Context, index uint64) error {
-	if err := w.putCollected(ctx, w.pending.first > 0); err != nil {
+	if err := w.putCollected(ctx, w.pending.First > 0); err != nil {
 		return err
 	}
 	w.logger.Warn("Raft has dropped entries that were not archived; a new base is needed", "first", w.next, "last", index)
@@ -91,7 +92,7 @@ func (w *writer) skipTo(ctx context.Context, index uint64) error {
 func (w *writer) putCollected(ctx context.Context, pendingIsDue bool) error {
 	segments := slices.Clone(w.queued)
 	if pendingIsDue {
-		segments = append(segments, encodedSegment{w.pending.segment, w.pending.encode(w.at)})
+		segments = append(segments, encodedSegment{w.pending.Segment, w.pending.Encode(w.at)})
 	}
 	if len(segments) == 0 {
 		return nil
@@ -101,15 +102,15 @@ func (w *writer) putCollected(ctx context.Context, pendingIsDue bool) error {
 	for i := range segments {
 		s := &segments[i]
 		if i > 0 {
-			s.stored = w.uploaded()
+			s.Stored = w.uploaded()
 		}
-		uploads.Go(func() { errs[i] = w.bucket.put(ctx, w.at.segment(s.segment), s.content) })
+		uploads.Go(func() { errs[i] = w.bucket.Put(ctx, w.at.Segment(s.Segment), s.content) })
 	}
 	uploads.Wait()
 	for i, s := range segments {
 		if errs[i] == nil {
-			w.noteStored(s.segment, len(s.content))
-			w.forget(s.segment)
+			w.noteStored(s.Segment, len(s.content))
+			w.forget(s.Segment)
 		}
 	}
 	w.review()
@@ -117,24 +118,24 @@ func (w *writer) putCollected(ctx context.Context, pendingIsDue bool) error {
 }
 
 // forget drops a segment that needs no upload any more.
-func (w *writer) forget(s segment) {
-	w.queued = slices.DeleteFunc(w.queued, func(queued encodedSegment) bool { return queued.first == s.first })
-	if w.pending.first == s.first {
-		w.pending.reset()
+func (w *writer) forget(s layout.Segment) {
+	w.queued = slices.DeleteFunc(w.queued, func(queued encodedSegment) bool { return queued.First == s.First })
+	if w.pending.First == s.First {
+		w.pending.Reset()
 	}
 }
 
-func (w *writer) putSegment(ctx context.Context, s segment, content []byte) error {
-	if err := w.bucket.put(ctx, w.at.segment(s), content); err != nil {
+func (w *writer) putSegment(ctx context.Context, s layout.Segment, content []byte) error {
+	if err := w.bucket.Put(ctx, w.at.Segment(s), content); err != nil {
 		return err
 	}
 	w.noteStored(s, len(content))
 	return nil
 }
 
-func (w *writer) noteStored(s segment, size int) {
-	s.size = int64(size)
+func (w *writer) noteStored(s layout.Segment, size int) {
+	s.Size = int64(size)
 	w.metrics.segments.Inc()
-	w.metrics.bytes.Add(float64(s.size))
-	w.catalog.addSegment(s)
+	w.metrics.bytes.Add(float64(s.Size))
+	w.catalog.AddSegment(s)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/archive/internal/layout"
 )
 
 const (
@@ -23,8 +25,8 @@ const (
 // writer uploads segments and bases for the owner of the prefix.
 type writer struct {
 	*term
-	owner    Owner
-	catalog  *catalog
+	owner    layout.Owner
+	catalog  *layout.Catalog
 	listedAt time.Time
 	listDue  bool   // before ListInterval has passed
 	end      uint64 // catalog.end()
@@ -36,7 +38,7 @@ type writer struct {
 
 	next    uint64           // the index to read next
 	queued  []encodedSegment // full segments before pending, which are not archived yet
-	pending pendingSegment
+	pending layout.PendingSegment
 	putBy   time.Time // when pending is due, if it has changes
 	backlog bool      // more is committed than fitted into pending
 
@@ -53,12 +55,12 @@ type baseUpload struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	nonce  string
-	base   base
+	base   layout.Base
 	err    error
 }
 
 // newWriter goes on where the archive ends, or at the committed index if it is empty.
-func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
+func newWriter(ctx context.Context, t *term, owner layout.Owner) (*writer, error) {
 	w := &writer{term: t, owner: owner}
 	if err := w.list(ctx); err != nil {
 		return nil, err
@@ -70,10 +72,10 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	tail := w.catalog.settledTail()
+	tail := w.catalog.SettledTail()
 	w.next = cmp.Or(tail, committed.AppliedIndex) + 1
 	// A base may be ahead of the segments. The entries between belong to the window too.
-	if ranges := w.catalog.ranges(); len(ranges) > 1 && ranges[len(ranges)-1].First == tail {
+	if ranges := w.catalog.Ranges(); len(ranges) > 1 && ranges[len(ranges)-1].First == tail {
 		if missing := ranges[len(ranges)-2].Last + 1; t.node.Entry(missing, new(raft.Log)) == nil {
 			w.next = missing
 		}
@@ -85,14 +87,14 @@ func newWriter(ctx context.Context, t *term, owner Owner) (*writer, error) {
 // list reads the catalog. A leader whose store lacks the cluster's claim must not write there: the floor would rise
 // on the strength of an archive that no restore finds.
 func (w *writer) list(ctx context.Context) error {
-	owners, err := w.bucket.owners(ctx)
+	owners, err := w.bucket.Owners(ctx)
 	if err != nil {
 		return err
 	}
 	if !slices.Contains(owners, w.owner) {
 		return w.explainMissingClaim(owners)
 	}
-	c, err := w.bucket.catalog(ctx, w.owner.ClusterID)
+	c, err := w.bucket.Catalog(ctx, w.owner.ClusterID)
 	if err == nil && w.catalog != nil {
 		err = w.checkAdditions(ctx, c)
 	}
@@ -103,13 +105,13 @@ func (w *writer) list(ctx context.Context) error {
 	return nil
 }
 
-func (w *writer) explainMissingClaim(owners []Owner) error {
-	if slices.ContainsFunc(owners, func(o Owner) bool { return o.ClusterID == w.owner.ClusterID }) {
+func (w *writer) explainMissingClaim(owners []layout.Owner) error {
+	if slices.ContainsFunc(owners, func(o layout.Owner) bool { return o.ClusterID == w.owner.ClusterID }) {
 		return fmt.Errorf("the leader's object store lacks this cluster's claim, %s, but has an earlier one: "+
-			"if the cluster has claimed another prefix by mistake, run cpnode archive claim here", w.owner.key())
+			"if the cluster has claimed another prefix by mistake, run cpnode archive claim here", w.owner.Key())
 	}
 	return fmt.Errorf("the leader's object store lacks this cluster's claim, %s: "+
-		"check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.key())
+		"check its object.store.* settings, or run cpnode archive claim if the object was deleted", w.owner.Key())
 }
 
 func (w *writer) step(ctx context.Context, now bool) error {
@@ -142,13 +144,13 @@ func (w *writer) step(ctx context.Context, now bool) error {
 // uploaded is the last entry before which none waits for its upload.
 func (w *writer) uploaded() uint64 {
 	if len(w.queued) > 0 {
-		return w.queued[0].first - 1
+		return w.queued[0].First - 1
 	}
-	return cmp.Or(w.pending.first, w.next) - 1
+	return cmp.Or(w.pending.First, w.next) - 1
 }
 
 // hasChanges reports whether entries that are worth a put wait for their upload.
-func (w *writer) hasChanges() bool { return len(w.queued) > 0 || w.pending.changes }
+func (w *writer) hasChanges() bool { return len(w.queued) > 0 || w.pending.Changes }
 
 // holds reports whether all changes up to an index can be restored.
 func (w *writer) holds(index uint64) bool {
@@ -157,19 +159,19 @@ func (w *writer) holds(index uint64) bool {
 
 // review derives from the catalog how far it can be restored, and whether a base is due.
 func (w *writer) review() {
-	w.end = w.catalog.end()
-	newest, _ := w.catalog.newestBase(func(base) bool { return true })
-	since, size := w.catalog.chain(newest.index), int64(0)
+	w.end = w.catalog.End()
+	newest, _ := w.catalog.NewestBase(func(layout.Base) bool { return true })
+	since, size := w.catalog.Chain(newest.Index), int64(0)
 	for _, s := range since {
-		size += min(s.size, maxSegmentWeight)
+		size += min(s.Size, maxSegmentWeight)
 	}
 	hole := w.end == 0 || w.end < w.uploaded() || w.scrubber.baseFrom > 0
-	w.baseDue = hole || size > max(newest.size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments
+	w.baseDue = hole || size > max(newest.Size, w.config.BaseBytes) || len(since) >= w.config.BaseSegments
 	// Inline records in a base leave the state by a later change, so a base without segments after it holds none. An idle
 	// cluster therefore stops putting bases.
 	w.baseDueAt = 0
 	if w.config.MaxBaseAge > 0 && len(since) > 0 {
-		w.baseDueAt = newest.timeMs + w.config.MaxBaseAge.Milliseconds()
+		w.baseDueAt = newest.TimeMs + w.config.MaxBaseAge.Milliseconds()
 	}
 	if hole {
 		w.health.fallBehind()
@@ -179,7 +181,7 @@ func (w *writer) review() {
 
 func (w *writer) startBase() {
 	ctx, cancel := context.WithCancel(w.ctx)
-	u := &baseUpload{cancel: cancel, done: make(chan struct{}), nonce: newNonce()}
+	u := &baseUpload{cancel: cancel, done: make(chan struct{}), nonce: layout.NewNonce()}
 	w.base = u
 	go func() {
 		defer close(u.done)
@@ -189,10 +191,10 @@ func (w *writer) startBase() {
 			return
 		}
 		defer backup.Release()
-		m := newManifest(w.node.Status().Peers)
+		m := layout.NewManifest(w.node.Status().Peers)
 		m.Entry = w.fingerprintAt(backup.Index())
-		to := base{index: backup.Index(), timeMs: w.node.Now().UnixMilli(), nonce: u.nonce}
-		u.base, u.err = w.bucket.writeBase(ctx, w.at, to, backup, m)
+		to := layout.Base{Index: backup.Index(), TimeMs: w.node.Now().UnixMilli(), Nonce: u.nonce}
+		u.base, u.err = w.bucket.WriteBase(ctx, w.at, to, backup, m)
 	}()
 }
 
@@ -202,8 +204,8 @@ func (w *writer) finishBase() {
 	if u == nil || !isClosed(u.done) {
 		return
 	}
-	if w.base, w.baseErr = nil, u.err; u.base.nonce != "" {
-		w.catalog.addBase(u.base) // the parts of a failed one are removed with the other old ones
+	if w.base, w.baseErr = nil, u.err; u.base.Nonce != "" {
+		w.catalog.AddBase(u.base) // the parts of a failed one are removed with the other old ones
 	}
 	if u.err != nil {
 		w.basePause = min(max(2*w.basePause, retryPause), maxBasePause)
@@ -211,12 +213,12 @@ func (w *writer) finishBase() {
 		return
 	}
 	w.basePause = 0
-	if u.base.index >= w.scrubber.baseFrom {
+	if u.base.Index >= w.scrubber.baseFrom {
 		w.scrubber.baseFrom = 0
 	}
 	w.metrics.bases.Inc()
-	w.metrics.bytes.Add(float64(u.base.size))
-	w.logger.Info("archived a base", "index", u.base.index, "bytes", u.base.size)
+	w.metrics.bytes.Add(float64(u.base.Size))
+	w.logger.Info("archived a base", "index", u.base.Index, "bytes", u.base.Size)
 	w.review()
 }
 

@@ -33,7 +33,7 @@ var epochMutations = []mutation.Row{
 		"return tx.AmendLastEntry()", "return nil", test("./raftnode/datadir", "TestFormerBrokersAreFencedAtEveryLevel")},
 	{"restore: a read-only cluster uploads records", "broker/produce.go",
 		"b.readOnly(); err != nil", "b.readOnly(); false", test("./broker", "TestReadOnlyClusterRefusesProduce")},
-	{"archive: listing not sorted", "archive/bucket.go",
+	{"archive: listing not sorted", "archive/internal/layout/bucket.go",
 		"return strings.Compare(x.Key, y.Key)", "return 0", test("./archive", "TestStoreThatListsUnsorted")},
 	{"archive: damage is not replaced", "archive/scrub.go",
 		"r.err = w.repair(ctx, s)", "r.err = nil", test("./archive", "TestUpToDateMeansRestorableAfterDamage")},

@@ -1,4 +1,4 @@
-package archive
+package layout
 
 import (
 	"context"
@@ -21,8 +21,8 @@ const (
 	partAttempts = 3
 )
 
-// manifest is the content of the object that completes a base. The stream has a checksum of its own.
-type manifest struct {
+// Manifest is the content of the object that completes a base. The stream has a checksum of its own.
+type Manifest struct {
 	Format int `json:"format"`
 	// Members are the raft addresses of the cluster's nodes. Releases before 0.5.0 wrote none.
 	Members []string `json:"members,omitempty"`
@@ -33,8 +33,10 @@ type manifest struct {
 // maxMemberBytes of addresses keep a manifest below maxNoteBytes, even if JSON escapes every byte.
 const maxMemberBytes = 600
 
-func newManifest(members []raftnode.Peer) manifest {
-	m, size := manifest{Format: format}, 0
+// NewManifest returns a manifest with as many of the members as fit.
+func NewManifest(members []raftnode.Peer) Manifest {
+	m := Manifest{Format: Format}
+	size := 0
 	for _, p := range members {
 		if size += len(p.Addr) + 1; size <= maxMemberBytes {
 			m.Members = append(m.Members, p.Addr)
@@ -43,14 +45,15 @@ func newManifest(members []raftnode.Peer) manifest {
 	return m
 }
 
-func newNonce() string {
+// NewNonce returns the random part of a new base's key.
+func NewNonce() string {
 	var nonce [8]byte
 	rand.Read(nonce[:]) // never fails
 	return hex.EncodeToString(nonce[:])
 }
 
-// writeBase uploads a backup stream of the state under the index, time and nonce of to.
-func (b bucket) writeBase(ctx context.Context, at location, to base, state io.WriterTo, m manifest) (base, error) {
+// WriteBase uploads a backup stream of the state under the index, time and nonce of to.
+func (b Bucket) WriteBase(ctx context.Context, at Location, to Base, state io.WriterTo, m Manifest) (Base, error) {
 	w := &partWriter{ctx: ctx, bucket: b, at: at, base: to}
 	compressed, err := zstd.NewWriter(w, encoderOptions...)
 	if err != nil {
@@ -66,8 +69,8 @@ func (b bucket) writeBase(ctx context.Context, at location, to base, state io.Wr
 		return w.base, err
 	}
 	complete := w.base
-	complete.parts = len(complete.listed)
-	if err := b.putJSON(ctx, at.manifest(complete), m); err != nil {
+	complete.Parts = len(complete.listed)
+	if err := b.PutJSON(ctx, at.Manifest(complete), m); err != nil {
 		return w.base, err
 	}
 	return complete, nil
@@ -76,16 +79,17 @@ func (b bucket) writeBase(ctx context.Context, at location, to base, state io.Wr
 // partWriter cuts a stream into parts and uploads them.
 type partWriter struct {
 	ctx    context.Context
-	bucket bucket
-	at     location
-	base   base
+	bucket Bucket
+	at     Location
+	base   Base
 	part   []byte
 }
 
 func (w *partWriter) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
 		n := min(len(rest), partBytes-len(w.part))
-		w.part, rest = append(w.part, rest[:n]...), rest[n:]
+		w.part = append(w.part, rest[:n]...)
+		rest = rest[n:]
 		if len(w.part) == partBytes {
 			if err := w.flush(); err != nil {
 				return 0, err
@@ -101,7 +105,7 @@ func (w *partWriter) flush() error {
 	}
 	n := len(w.base.listed)
 	for attempt := 1; ; attempt++ {
-		err := w.bucket.put(w.ctx, w.at.part(w.base, n), w.part)
+		err := w.bucket.Put(w.ctx, w.at.part(w.base, n), w.part)
 		if err == nil {
 			break
 		}
@@ -109,43 +113,47 @@ func (w *partWriter) flush() error {
 			return err
 		}
 	}
-	w.base.listed, w.base.size, w.part = append(w.base.listed, n), w.base.size+int64(len(w.part)), w.part[:0]
+	w.base.listed = append(w.base.listed, n)
+	w.base.Size = w.base.Size + int64(len(w.part))
+	w.part = w.part[:0]
 	return nil
 }
 
-// extractBase writes the state file of a complete base to path, and verifies it.
-func (b bucket) extractBase(ctx context.Context, at location, from base, path string) error {
+// ExtractBase writes the state file of a complete base to path, and verifies it.
+func (b Bucket) ExtractBase(ctx context.Context, at Location, from Base, path string) error {
 	return b.readBase(ctx, at, from, func(stream io.Reader) error {
 		info, err := store.Extract(stream, path)
-		if err == nil && info.Index != from.index {
-			return fmt.Errorf("%s %w: it holds the state at index %d", at.base(from), errDamaged, info.Index)
+		if err == nil && info.Index != from.Index {
+			return fmt.Errorf("%s %w: it holds the state at index %d", at.Base(from), ErrDamaged, info.Index)
 		}
 		return err
 	})
 }
 
 // readBase passes the backup stream of a complete base to consume.
-func (b bucket) readBase(ctx context.Context, at location, from base, consume func(io.Reader) error) error {
-	if _, err := b.readManifest(ctx, at, from); err != nil {
+func (b Bucket) readBase(ctx context.Context, at Location, from Base, consume func(io.Reader) error) error {
+	if _, err := b.ReadManifest(ctx, at, from); err != nil {
 		return err
 	}
-	return b.readParts(ctx, at, from, consume)
+	return b.ReadParts(ctx, at, from, consume)
 }
 
-func (b bucket) readManifest(ctx context.Context, at location, of base) (m manifest, _ error) {
-	if err := b.getJSON(ctx, at.manifest(of), &m); err != nil {
+// ReadManifest returns the manifest of a complete base.
+func (b Bucket) ReadManifest(ctx context.Context, at Location, of Base) (m Manifest, _ error) {
+	if err := b.GetJSON(ctx, at.Manifest(of), &m); err != nil {
 		return m, err
 	}
-	return m, checkFormat(at.manifest(of), m.Format)
+	return m, checkFormat(at.Manifest(of), m.Format)
 }
 
-func (b bucket) readParts(ctx context.Context, at location, from base, consume func(io.Reader) error) error {
-	objects := make([]wanted, from.parts)
+// ReadParts passes the backup stream of a complete base to consume, without a look at its manifest.
+func (b Bucket) ReadParts(ctx context.Context, at Location, from Base, consume func(io.Reader) error) error {
+	objects := make([]Wanted, from.Parts)
 	for n := range objects {
-		objects[n] = wanted{at.part(from, n), min(from.size, partBytes)}
+		objects[n] = Wanted{at.part(from, n), min(from.Size, partBytes)}
 	}
-	parts := &partReader{fetcher: b.prefetch(ctx, objects)}
-	defer parts.close()
+	parts := &partReader{Fetcher: b.Prefetch(ctx, objects)}
+	defer parts.Close()
 	stream, err := zstd.NewReader(parts, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(8*compressionWindow))
 	if err != nil {
 		return err
@@ -156,21 +164,21 @@ func (b bucket) readParts(ctx context.Context, at location, from base, consume f
 	case parts.err != nil && !errors.Is(parts.err, io.EOF):
 		return parts.err
 	case errors.Is(err, store.ErrStream):
-		return fmt.Errorf("%s %w: %w", at.base(from), errDamaged, err)
+		return fmt.Errorf("%s %w: %w", at.Base(from), ErrDamaged, err)
 	}
 	return err
 }
 
 // partReader joins the parts of a base.
 type partReader struct {
-	*fetcher
+	*Fetcher
 	part []byte
 	err  error
 }
 
 func (r *partReader) Read(p []byte) (int, error) {
 	for len(r.part) == 0 && r.err == nil {
-		r.part, r.err = r.next()
+		r.part, r.err = r.Next()
 	}
 	n := copy(p, r.part)
 	r.part = r.part[n:]

@@ -1,4 +1,4 @@
-package archive
+package layout
 
 import (
 	"cmp"
@@ -15,16 +15,16 @@ const (
 	prefetchBytes   = 24 << 20
 )
 
-// wanted is an object, and a bound on its size.
-type wanted struct {
-	key  string
-	size int64
+// Wanted is an object, and a bound on its size.
+type Wanted struct {
+	Key  string
+	Size int64
 }
 
-func (w wanted) weight() int64 { return min(w.size, prefetchBytes) }
+func (w Wanted) weight() int64 { return min(w.Size, prefetchBytes) }
 
-// fetcher reads objects ahead of their use, and returns them in order.
-type fetcher struct {
+// Fetcher reads objects ahead of their use, and returns them in order.
+type Fetcher struct {
 	ctx     context.Context
 	cancel  context.CancelFunc
 	running sync.WaitGroup
@@ -33,14 +33,15 @@ type fetcher struct {
 }
 
 type fetch struct {
-	wanted
+	Wanted
 	done    chan struct{}
 	content []byte
 	err     error
 }
 
-func (b bucket) prefetch(ctx context.Context, objects []wanted) *fetcher {
-	f := &fetcher{memory: semaphore.NewWeighted(prefetchBytes), queue: make(chan *fetch, prefetchObjects)}
+// Prefetch begins to read objects. The caller closes the result.
+func (b Bucket) Prefetch(ctx context.Context, objects []Wanted) *Fetcher {
+	f := &Fetcher{memory: semaphore.NewWeighted(prefetchBytes), queue: make(chan *fetch, prefetchObjects)}
 	f.ctx, f.cancel = context.WithCancel(ctx)
 	f.running.Go(func() {
 		defer close(f.queue)
@@ -48,10 +49,10 @@ func (b bucket) prefetch(ctx context.Context, objects []wanted) *fetcher {
 			if f.memory.Acquire(f.ctx, w.weight()) != nil {
 				return
 			}
-			next := &fetch{wanted: w, done: make(chan struct{})}
+			next := &fetch{Wanted: w, done: make(chan struct{})}
 			f.running.Go(func() {
 				defer close(next.done)
-				next.content, next.err = b.getWithRetries(f.ctx, w.key, w.size)
+				next.content, next.err = b.GetWithRetries(f.ctx, w.Key, w.Size)
 			})
 			select {
 			case f.queue <- next:
@@ -63,8 +64,8 @@ func (b bucket) prefetch(ctx context.Context, objects []wanted) *fetcher {
 	return f
 }
 
-// next returns the content of the next object, or io.EOF after the last.
-func (f *fetcher) next() ([]byte, error) {
+// Next returns the content of the next object, or io.EOF after the last.
+func (f *Fetcher) Next() ([]byte, error) {
 	next, ok := <-f.queue
 	if !ok {
 		return nil, cmp.Or(f.ctx.Err(), io.EOF)
@@ -74,7 +75,8 @@ func (f *fetcher) next() ([]byte, error) {
 	return next.content, next.err
 }
 
-func (f *fetcher) close() {
+// Close ends the reads, and waits for them.
+func (f *Fetcher) Close() {
 	f.cancel()
 	f.running.Wait()
 }

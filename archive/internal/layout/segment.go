@@ -1,4 +1,4 @@
-package archive
+package layout
 
 import (
 	"bytes"
@@ -44,7 +44,10 @@ var (
 	segmentMagic = [7]byte{'c', 'p', 'n', 'o', 'd', 'e', 'S'}
 	castagnoli   = crc32.MakeTable(crc32.Castagnoli)
 
-	encoderOptions = []zstd.EOption{zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithWindowSize(compressionWindow), zstd.WithSingleSegment(false)}
+	encoderOptions = []zstd.EOption{
+		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
+		zstd.WithWindowSize(compressionWindow), zstd.WithSingleSegment(false),
+	}
 	// The options are constant, so these cannot fail.
 	segmentEncoder = sync.OnceValue(func() *zstd.Encoder {
 		e, _ := zstd.NewWriter(nil, encoderOptions...)
@@ -56,66 +59,73 @@ var (
 	})
 )
 
-// pendingSegment collects committed entries until they are uploaded.
-type pendingSegment struct {
-	segment
+// PendingSegment collects committed entries until they are uploaded.
+type PendingSegment struct {
+	Segment
 	frames      []byte // of the first entries
 	framed      int    // their size before
 	entries     []byte // the others
-	changes     bool   // an entry is worth a put
-	digestIndex uint64
-	digest      store.Digest
+	Changes     bool   // an entry is worth a put
+	DigestIndex uint64
+	Digest      store.Digest
 }
 
-func (p *pendingSegment) full() bool { return p.framed+len(p.entries) >= segmentBytes }
+// Full reports whether the segment is due by its size.
+func (p *PendingSegment) Full() bool { return p.framed+len(p.entries) >= segmentBytes }
 
-// reset keeps the buffer of a frame for the next segment, unless the load has dropped.
-func (p *pendingSegment) reset() {
-	buffer, busy := p.entries, p.framed > 0
-	if *p = (pendingSegment{}); busy && cap(buffer) <= 4*frameBytes {
+// Reset keeps the buffer of a frame for the next segment, unless the load has dropped.
+func (p *PendingSegment) Reset() {
+	buffer := p.entries
+	busy := p.framed > 0
+	*p = PendingSegment{}
+	if busy && cap(buffer) <= 4*frameBytes {
 		p.entries = buffer[:0]
 	}
 }
 
-// add appends the next entry.
-func (p *pendingSegment) add(entry *raft.Log) error {
+// Add appends the next entry.
+func (p *PendingSegment) Add(entry *raft.Log) error {
 	if entry.Type == raft.LogCommand {
 		op, timeMs, err := ops.Peek(entry.Data)
 		if err != nil {
 			return fmt.Errorf("entry %d: %w", entry.Index, err)
 		}
-		p.changes, p.timeMs = p.changes || ops.Restorable(op), max(p.timeMs, timeMs)
+		p.Changes = p.Changes || ops.Restorable(op)
+		p.timeMs = max(p.timeMs, timeMs)
 	}
-	if p.first == 0 {
-		p.first = entry.Index
+	if p.First == 0 {
+		p.First = entry.Index
 	}
-	p.last = entry.Index
+	p.Last = entry.Index
 	p.entries = binary.AppendUvarint(append(p.entries, byte(entry.Type)), entry.Term)
 	p.entries = append(binary.AppendUvarint(p.entries, uint64(len(entry.Data))), entry.Data...)
 	if len(p.entries) >= frameBytes {
 		if cap(p.frames)-len(p.frames) < len(p.entries) { // append grows by only a quarter
 			p.frames = slices.Grow(p.frames, max(len(p.entries), min(len(p.frames), segmentBytes/2)))
 		}
-		p.frames, p.framed, p.entries = segmentEncoder().EncodeAll(p.entries, p.frames), p.framed+len(p.entries), p.entries[:0]
+		p.frames = segmentEncoder().EncodeAll(p.entries, p.frames)
+		p.framed = p.framed + len(p.entries)
+		p.entries = p.entries[:0]
 	}
 	return nil
 }
 
-func (p *pendingSegment) encode(at location) []byte {
-	h := segmentHeader{Magic: segmentMagic, Format: format, First: p.first, Last: p.last, DigestIndex: p.digestIndex}
+// Encode returns the object of the segment.
+func (p *PendingSegment) Encode(at Location) []byte {
+	h := segmentHeader{Magic: segmentMagic, Format: Format, First: p.First, Last: p.Last, DigestIndex: p.DigestIndex}
 	copy(h.Cluster[:], at)
-	copy(h.Digest[:], p.digest.String())
+	copy(h.Digest[:], p.Digest.String())
 	content, _ := binary.Append(make([]byte, 0, len(p.frames)+len(p.entries)+1<<10), binary.BigEndian, h) // h has a fixed size
 	content = segmentEncoder().EncodeAll(p.entries, append(content, p.frames...))
 	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
 }
 
-func damagedSegment(at location, s segment) func(why string) error {
-	return func(why string) error { return fmt.Errorf("%s %w: %s", at.segment(s), errDamaged, why) }
+func damagedSegment(at Location, s Segment) func(why string) error {
+	return func(why string) error { return fmt.Errorf("%s %w: %s", at.Segment(s), ErrDamaged, why) }
 }
 
-// openSegment verifies the header and the checksum of the object of s, and returns its compressed entries.
-func openSegment(at location, s segment, content []byte) (h segmentHeader, frames []byte, _ error) {
+// OpenSegment verifies the header and the checksum of the object of s, and returns its compressed entries.
+func OpenSegment(at Location, s Segment, content []byte) (h segmentHeader, frames []byte, _ error) {
 	damaged := damagedSegment(at, s)
 	end := len(content) - crc32.Size
 	n, err := binary.Decode(content[:max(end, 0)], binary.BigEndian, &h)
@@ -124,17 +134,17 @@ func openSegment(at location, s segment, content []byte) (h segmentHeader, frame
 		return h, nil, damaged("it has no segment header")
 	case crc32.Checksum(content[:end], castagnoli) != binary.BigEndian.Uint32(content[end:]):
 		return h, nil, damaged("checksum mismatch")
-	case h.Format > format:
-		return h, nil, checkFormat(at.segment(s), int(h.Format))
-	case !bytes.Equal(h.Cluster[:], []byte(at)) || h.First != s.first || h.Last != s.last:
+	case h.Format > Format:
+		return h, nil, checkFormat(at.Segment(s), int(h.Format))
+	case !bytes.Equal(h.Cluster[:], []byte(at)) || h.First != s.First || h.Last != s.Last:
 		return h, nil, damaged(fmt.Sprintf("it holds entries %d to %d of cluster %q", h.First, h.Last, h.Cluster))
 	}
 	return h, content[n:end], nil
 }
 
-// decodeSegment verifies the object of s, and returns its entries.
-func decodeSegment(at location, s segment, content []byte) (_ segmentHeader, entries []*raft.Log, _ error) {
-	h, frames, err := openSegment(at, s, content)
+// DecodeSegment verifies the object of s, and returns its entries.
+func DecodeSegment(at Location, s Segment, content []byte) (_ segmentHeader, entries []*raft.Log, _ error) {
+	h, frames, err := OpenSegment(at, s, content)
 	if err != nil {
 		return h, nil, err
 	}
@@ -167,6 +177,8 @@ func cutEntry(raw []byte, entry *raft.Log) (rest []byte) {
 		return nil
 	}
 	rest = raw[1+n+m:]
-	entry.Type, entry.Term, entry.Data = raft.LogType(raw[0]), term, rest[:size]
+	entry.Type = raft.LogType(raw[0])
+	entry.Term = term
+	entry.Data = rest[:size]
 	return rest[size:]
 }

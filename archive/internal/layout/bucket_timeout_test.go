@@ -1,4 +1,4 @@
-package archive
+package layout
 
 import (
 	"context"
@@ -22,8 +22,8 @@ func TestASegmentPassesANarrowLink(t *testing.T) {
 			}
 			return do()
 		})
-		require.NoError(t, bucket{narrow}.put(t.Context(), "segment", make([]byte, size)))
-		_, err := bucket{narrow}.get(t.Context(), "segment", size)
+		require.NoError(t, Bucket{narrow}.Put(t.Context(), "segment", make([]byte, size)))
+		_, err := Bucket{narrow}.Get(t.Context(), "segment", size)
 		require.NoError(t, err)
 	})
 }

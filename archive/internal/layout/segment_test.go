@@ -1,4 +1,4 @@
-package archive
+package layout
 
 import (
 	"bytes"
@@ -9,19 +9,20 @@ import (
 )
 
 func TestSegmentBufferIsReusedWhileTheLoadLasts(t *testing.T) {
-	const at = location("0123456789abcdef0123456789abcdef")
-	var p pendingSegment
+	const at = Location("0123456789abcdef0123456789abcdef")
+	var p PendingSegment
 	index := uint64(0)
 	roundTrip := func(entries int) {
 		var want []*raft.Log
 		for range entries {
 			index++
 			want = append(want, &raft.Log{Index: index, Term: 1, Type: raft.LogNoop, Data: bytes.Repeat([]byte{byte(index)}, 1000)})
-			require.NoError(t, p.add(want[len(want)-1]))
+			require.NoError(t, p.Add(want[len(want)-1]))
 		}
-		content, s := p.encode(at), p.segment
-		p.reset()
-		_, got, err := decodeSegment(at, s, content)
+		content := p.Encode(at)
+		s := p.Segment
+		p.Reset()
+		_, got, err := DecodeSegment(at, s, content)
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}

@@ -1,0 +1,146 @@
+package layout
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/backoff"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+const (
+	// RequestTimeout bounds a request, with one more second for each timeoutBytes of its body. That rate is low because a segment
+	// which times out is put again with more entries, so the archive would never catch up on a link below it. The stores give up a
+	// request that makes no progress much sooner.
+	RequestTimeout = 10 * time.Second
+	timeoutBytes   = 16 << 10
+	// ListTimeout bounds a whole listing, which may have hundreds of pages.
+	ListTimeout = 2 * time.Minute
+	// MaxNoteBytes bounds the small JSON objects: claims, manifests and ended.
+	MaxNoteBytes = 4 << 10
+	deleteBatch  = 1000
+)
+
+// Bucket is an object store whose requests are bounded, and whose errors name the key.
+type Bucket struct{ Objects objectstore.Store }
+
+func withTimeout(ctx context.Context, size int64) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, RequestTimeout+time.Duration(size/timeoutBytes)*time.Second)
+}
+
+// Put stores an object.
+func (b Bucket) Put(ctx context.Context, key string, content []byte) error {
+	ctx, cancel := withTimeout(ctx, int64(len(content)))
+	defer cancel()
+	if err := b.Objects.Put(ctx, key, bytes.NewReader(content), int64(len(content))); err != nil {
+		return fmt.Errorf("put %s: %w", key, err)
+	}
+	return nil
+}
+
+// Get reads an object of at most limit bytes.
+func (b Bucket) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
+	ctx, cancel := withTimeout(ctx, limit)
+	defer cancel()
+	body, err := b.Objects.Get(ctx, key)
+	if err != nil {
+		return nil, fmt.Errorf("get %s: %w", key, err)
+	}
+	defer body.Close()
+	content := bytes.NewBuffer(make([]byte, 0, limit+bytes.MinRead))
+	switch n, err := content.ReadFrom(io.LimitReader(body, limit+1)); {
+	case err != nil:
+		return nil, fmt.Errorf("get %s: %w", key, err)
+	case n > limit:
+		return nil, fmt.Errorf("%s %w: it is larger than %d bytes", key, ErrDamaged, limit)
+	}
+	return content.Bytes(), nil
+}
+
+// Stat returns the metadata of an object.
+func (b Bucket) Stat(ctx context.Context, key string) (objectstore.Object, error) {
+	ctx, cancel := withTimeout(ctx, 0)
+	defer cancel()
+	o, err := b.Objects.Stat(ctx, key)
+	if err != nil {
+		return o, fmt.Errorf("look up %s: %w", key, err)
+	}
+	return o, nil
+}
+
+var requestBackoff = backoff.Policy{First: 150 * time.Millisecond, Max: time.Second}
+
+// GetWithRetries is for a restore, which one failed request among thousands must not end.
+func (b Bucket) GetWithRetries(ctx context.Context, key string, limit int64) (content []byte, err error) {
+	const attempts = 4
+	for attempt := 1; ; attempt++ {
+		content, err = b.Get(ctx, key, limit)
+		if err == nil || attempt == attempts || ctx.Err() != nil || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, ErrDamaged) {
+			return content, err
+		}
+		_ = requestBackoff.Wait(ctx, attempt-1) // the next attempt fails if ctx has ended
+	}
+}
+
+// PutJSON stores a small object.
+func (b Bucket) PutJSON(ctx context.Context, key string, value any) error {
+	content, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	return b.Put(ctx, key, append(content, '\n'))
+}
+
+// GetJSON reads a small object into value.
+func (b Bucket) GetJSON(ctx context.Context, key string, value any) error {
+	content, err := b.Get(ctx, key, MaxNoteBytes)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(content, value); err != nil {
+		return fmt.Errorf("%s %w: %w", key, ErrDamaged, err)
+	}
+	return nil
+}
+
+// List calls fn with each object below prefix, and the rest of its key, in the order of the keys. It sorts them itself,
+// because some services do not, such as S3 Express.
+func (b Bucket) List(ctx context.Context, prefix string, timeout time.Duration, fn func(name string, o objectstore.Object)) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var listed []objectstore.Object
+	err := b.Objects.List(ctx, prefix, "", func(o objectstore.Object) bool {
+		listed = append(listed, o)
+		return true
+	})
+	if err != nil {
+		return fmt.Errorf("list %s: %w", prefix, err)
+	}
+	slices.SortFunc(listed, func(x, y objectstore.Object) int { return strings.Compare(x.Key, y.Key) })
+	for _, o := range slices.CompactFunc(listed, func(x, y objectstore.Object) bool { return x.Key == y.Key }) {
+		if name, ok := strings.CutPrefix(o.Key, prefix); ok {
+			fn(name, o)
+		}
+	}
+	return nil
+}
+
+// Delete deletes objects in the order of keys, and stops at the first batch with a failure.
+func (b Bucket) Delete(ctx context.Context, keys ...string) error {
+	for batch := range slices.Chunk(keys, deleteBatch) {
+		bounded, cancel := context.WithTimeout(ctx, time.Minute)
+		errs := b.Objects.Delete(bounded, batch)
+		cancel()
+		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
+			return fmt.Errorf("delete %s: %w", batch[i], errs[i])
+		}
+	}
+	return nil
+}

@@ -1,0 +1,266 @@
+package layout
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// Base is a backup of the state at one index.
+type Base struct {
+	Index  uint64
+	TimeMs int64  // when it was taken; no entry in it is later
+	Nonce  string // two leaders may take a base at the same index
+	Parts  int    // by its manifest; 0 without one
+	listed []int  // the parts that exist, in order
+	Size   int64
+	PutAt  time.Time // of its manifest, by the store's clock; only a listing has it
+}
+
+func (b *Base) complete() bool {
+	return b.Parts > 0 && len(b.listed) == b.Parts && b.listed[b.Parts-1] == b.Parts-1
+}
+
+// Segment is a run of consecutive log entries.
+type Segment struct {
+	First, Last uint64
+	timeMs      int64
+	Size        int64
+	// Stored is the last entry that was archived when its upload began. It is 0 unless earlier segments were still being uploaded.
+	Stored uint64
+	PutAt  time.Time // by the store's clock; only a listing has it
+}
+
+// Catalog is the listing of one cluster's archive.
+type Catalog struct {
+	At               Location
+	Bases            []Base    // by index, complete or not
+	Segments         []Segment // by first index
+	Floors           []uint64  // ascending
+	Ended, Abandoned bool
+	Forked           bool
+}
+
+// Catalog lists the archive of a cluster.
+func (b Bucket) Catalog(ctx context.Context, cluster string) (*Catalog, error) {
+	c := &Catalog{At: Location(cluster)}
+	return c, b.List(ctx, c.At.Prefix(), ListTimeout, c.add)
+}
+
+// add takes keys in order, and ignores those that it does not know.
+func (c *Catalog) add(name string, o objectstore.Object) {
+	if m := segmentName.FindStringSubmatch(name); m != nil {
+		c.Segments = append(c.Segments, Segment{number(m[1]), number(m[2]), int64(number(m[3])), o.Size, number(m[4]), o.ModifiedAt})
+	} else if m := floorName.FindStringSubmatch(name); m != nil {
+		c.Floors = append(c.Floors, number(m[1]))
+	} else if m := baseName.FindStringSubmatch(name); m != nil {
+		if n := len(c.Bases); n == 0 || c.Bases[n-1].Nonce != m[3] {
+			c.Bases = append(c.Bases, Base{Index: number(m[1]), TimeMs: int64(number(m[2])), Nonce: m[3]})
+		}
+		b := &c.Bases[len(c.Bases)-1]
+		if m[4] != "" {
+			b.Parts = int(number(m[5]))
+			b.PutAt = o.ModifiedAt
+		} else {
+			b.listed = append(b.listed, int(number(m[5])))
+			b.Size = b.Size + o.Size
+		}
+	}
+	c.Ended = c.Ended || name == "ended"
+	c.Abandoned = c.Abandoned || name == "abandoned"
+	c.Forked = c.Forked || name == "forked"
+}
+
+// AddSegment replaces a segment with the same key.
+func (c *Catalog) AddSegment(s Segment) {
+	c.Segments = slices.DeleteFunc(c.Segments, func(old Segment) bool {
+		return old.First == s.First && old.Last == s.Last && old.timeMs == s.timeMs && old.Stored == s.Stored
+	})
+	i, _ := slices.BinarySearchFunc(c.Segments, s.First, func(s Segment, first uint64) int { return cmp.Compare(s.First, first) })
+	c.Segments = slices.Insert(c.Segments, i, s)
+}
+
+// AddBase replaces a base with the same nonce.
+func (c *Catalog) AddBase(b Base) {
+	c.Bases = append(slices.DeleteFunc(c.Bases, func(other Base) bool { return other.Nonce == b.Nonce }), b)
+	slices.SortStableFunc(c.Bases, func(x, y Base) int { return cmp.Compare(x.Index, y.Index) })
+}
+
+// Floor is the oldest index that may be restored, or 0.
+func (c *Catalog) Floor() uint64 {
+	if len(c.Floors) == 0 {
+		return 0
+	}
+	return slices.Max(c.Floors)
+}
+
+// Oldest changes whenever the owner raises the floor, or deletes what lies below it.
+func (c *Catalog) Oldest() (indexes [3]uint64) {
+	indexes[0] = c.Floor()
+	if bases := c.CompleteBases(); len(bases) > 0 {
+		indexes[1] = bases[0].Index
+	}
+	if len(c.Segments) > 0 {
+		indexes[2] = c.Segments[0].First
+	}
+	return indexes
+}
+
+// CompleteBases returns the bases that can be restored, the oldest first.
+func (c *Catalog) CompleteBases() []Base {
+	return slices.DeleteFunc(slices.Clone(c.Bases), func(b Base) bool { return !b.complete() })
+}
+
+// NewestBase returns the newest complete base that is wanted.
+func (c *Catalog) NewestBase(wanted func(Base) bool) (_ Base, ok bool) {
+	for _, b := range slices.Backward(c.Bases) {
+		if b.complete() && wanted(b) {
+			return b, true
+		}
+	}
+	return Base{}, false
+}
+
+// Tail is the highest index in the archive, whether or not it can be restored.
+func (c *Catalog) Tail() (index uint64) {
+	for _, s := range c.Segments {
+		index = max(index, s.Last)
+	}
+	newest, _ := c.NewestBase(func(Base) bool { return true })
+	return max(index, newest.Index)
+}
+
+// SettledTail is tail without the segments that have overtaken one whose upload never ended. A gap before it is damage, while one
+// after it is the end of the archive.
+func (c *Catalog) SettledTail() uint64 {
+	newest, _ := c.NewestBase(func(Base) bool { return true })
+	index := newest.Index
+	for _, s := range c.Segments {
+		index = max(index, cmp.Or(s.Stored, s.Last))
+	}
+	if chain := c.Chain(index); len(chain) > 0 {
+		return chain[len(chain)-1].Last
+	}
+	return index
+}
+
+// Chain returns segments that hold the entries after an index, up to the first gap. They may overlap.
+func (c *Catalog) Chain(after uint64) (chain []Segment) {
+	for i := 0; ; {
+		best := Segment{Last: after}
+		for ; i < len(c.Segments) && c.Segments[i].First <= after+1; i++ {
+			if c.Segments[i].Last > best.Last {
+				best = c.Segments[i]
+			}
+		}
+		if best.Last == after {
+			return chain
+		}
+		chain = append(chain, best)
+		after = best.Last
+	}
+}
+
+// Range is a run of log entries, each of which can be restored. Times are Unix ms, and FirstTime errs upwards.
+type Range struct {
+	First     uint64
+	Last      uint64
+	FirstTime int64
+	LastTime  int64
+}
+
+func (r Range) String() string {
+	return fmt.Sprintf("index %d to %d (%s to %s)", r.First, r.Last, formatTime(r.FirstTime), formatTime(r.LastTime))
+}
+
+func formatTime(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// Ranges returns what can be restored, the oldest first. There is more than one if the archive has a hole.
+func (c *Catalog) Ranges() (ranges []Range) {
+	floor := c.Floor()
+	for _, b := range c.CompleteBases() {
+		if len(ranges) > 0 && b.Index <= ranges[len(ranges)-1].Last {
+			continue
+		}
+		r := Range{b.Index, b.Index, b.TimeMs, b.TimeMs}
+		for _, s := range c.Chain(b.Index) {
+			r.Last = s.Last
+			r.LastTime = max(r.LastTime, s.timeMs)
+			if r.First < floor && floor <= s.Last {
+				r.First = floor
+				r.FirstTime = r.LastTime
+			}
+		}
+		if r.Last >= floor {
+			ranges = append(ranges, r)
+		}
+	}
+	return ranges
+}
+
+// End is the newest index that can be restored, or 0.
+func (c *Catalog) End() uint64 {
+	if ranges := c.Ranges(); len(ranges) > 0 {
+		return ranges[len(ranges)-1].Last
+	}
+	return 0
+}
+
+// DescribeRanges says for an error what can be restored instead.
+func DescribeRanges(ranges []Range) string {
+	if len(ranges) == 0 {
+		return "nothing else can be restored from this archive"
+	}
+	const most = 5
+	var texts []string
+	for _, r := range ranges[max(0, len(ranges)-most):] {
+		texts = append(texts, r.String())
+	}
+	return "--to can restore " + strings.Join(texts, ", or ")
+}
+
+// DropBelow removes from the catalog what no state from floor on needs, and returns its keys.
+func (c *Catalog) DropBelow(floor uint64) (keys []string) {
+	needed, _ := c.NewestBase(func(b Base) bool { return b.Index <= floor })
+	return c.drop(func(b Base) bool { return b.Index < needed.Index }, needed.Index, floor)
+}
+
+// DropAll is dropBelow for a whole archive. Its markers stay.
+func (c *Catalog) DropAll() (keys []string) {
+	const all = ^uint64(0)
+	return c.drop(func(Base) bool { return true }, all, all)
+}
+
+// drop lists floors last: while anything is left that lies below one, it must exist.
+func (c *Catalog) drop(obsolete func(Base) bool, lastEntry, floor uint64) (keys []string) {
+	c.Bases = slices.DeleteFunc(c.Bases, func(b Base) bool {
+		if !obsolete(b) {
+			return false
+		}
+		if b.Parts > 0 {
+			keys = append(keys, c.At.Manifest(b))
+		}
+		for _, n := range b.listed {
+			keys = append(keys, c.At.part(b, n))
+		}
+		return true
+	})
+	c.Segments = slices.DeleteFunc(c.Segments, func(s Segment) bool {
+		if s.Last <= lastEntry {
+			keys = append(keys, c.At.Segment(s))
+		}
+		return s.Last <= lastEntry
+	})
+	c.Floors = slices.DeleteFunc(c.Floors, func(index uint64) bool {
+		if index < floor {
+			keys = append(keys, c.At.Floor(index))
+		}
+		return index < floor
+	})
+	return keys
+}

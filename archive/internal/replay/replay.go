@@ -1,0 +1,321 @@
+// Package replay builds a state from the bases and segments of an archive, and verifies their digests.
+package replay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/fsm"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
+)
+
+// Source selects a state in an archive.
+type Source struct {
+	Objects objectstore.Store
+	// ClusterID names the archive. Empty means that of the newest owner that has a base.
+	ClusterID string
+	// ToIndex is the last entry to apply, and ToTime the latest time of one. If both are zero, all are applied.
+	ToIndex uint64
+	ToTime  time.Time
+}
+
+// Point is the state that a replay has reached.
+type Point struct {
+	ClusterID string
+	Index     uint64
+	TimeMs    int64 // of its last change
+	Digest    string
+	BaseIndex uint64
+	Segments  int // applied to the base
+	// BeyondGap is the newest archived entry if it cannot be restored, because the upload of an earlier segment has not ended.
+	BeyondGap uint64
+}
+
+// ErrDigest begins the error for a segment that belongs to another history than the state.
+var ErrDigest = errors.New("the replayed state has digest")
+
+// replayAttempts bounds the replays of an archive whose owner keeps deleting what they read.
+const replayAttempts = 3
+
+// Run lists the archive and replays it. It starts again if it fails while a running owner deletes the oldest part of the archive.
+func Run(ctx context.Context, from Source, path string) (*Replayer, error) {
+	c, err := from.catalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for attempt := 1; ; attempt++ {
+		r, err := Start(ctx, from, c, path)
+		if err == nil {
+			return r, nil
+		}
+		again, listErr := from.catalog(ctx)
+		switch {
+		case listErr != nil || again.Oldest() == c.Oldest():
+			return nil, err
+		case attempt == replayAttempts:
+			return nil, fmt.Errorf("%w: %w", layout.ErrOutOfWindow, err)
+		}
+		c = again
+	}
+}
+
+// catalog lists the archive that the source selects.
+func (s Source) catalog(ctx context.Context) (*layout.Catalog, error) {
+	b := layout.Bucket{Objects: s.Objects}
+	owners, err := b.Owners(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if s.ClusterID != "" {
+		owners = slices.DeleteFunc(owners, func(o layout.Owner) bool { return o.ClusterID != s.ClusterID })
+		if len(owners) == 0 {
+			return nil, fmt.Errorf("%w of cluster %q: cpnode archive status lists the clusters that have one",
+				layout.ErrNoArchive, s.ClusterID)
+		}
+	}
+	if len(owners) == 0 {
+		return nil, fmt.Errorf("%w: there is nothing below %s; check the object store and its prefix",
+			layout.ErrNoArchive, layout.OwnersPrefix)
+	}
+	for _, o := range slices.Backward(owners) {
+		switch c, err := b.Catalog(ctx, o.ClusterID); {
+		case err != nil:
+			return nil, err
+		case c.Abandoned:
+			return nil, fmt.Errorf("%w: the archive of cluster %s was abandoned; restore a backup file instead",
+				layout.ErrNoArchive, o.ClusterID)
+		case len(c.CompleteBases()) > 0:
+			return c, nil
+		}
+	}
+	return nil, fmt.Errorf("%w: cluster %s has no complete base; restore a backup file instead",
+		layout.ErrNoArchive, owners[len(owners)-1].ClusterID)
+}
+
+// after reports whether an entry lies beyond the selected state.
+func (s Source) after(index uint64, timeMs int64) bool {
+	return (s.ToIndex > 0 && index > s.ToIndex) || (!s.ToTime.IsZero() && timeMs > s.ToTime.UnixMilli())
+}
+
+// Replayer applies segments to a base.
+type Replayer struct {
+	from    Source
+	State   *store.Store
+	Machine *fsm.FSM
+	Point   Point
+	Last    uint64 // the last entry that was read; the state's index leaves out Raft's own entries
+	arrived bool   // the next entry lies beyond the selected state
+
+	Manifest string // the key of the base's manifest
+
+	// Observe, if set, is shown the state after each batch of entries. It misses no object and no version of a table.
+	Observe func(*store.ReadTx) error
+}
+
+// Start brings the state at path as far as the catalog allows. The caller closes the replayer's state.
+func Start(ctx context.Context, from Source, c *layout.Catalog, path string) (*Replayer, error) {
+	r, err := Open(ctx, from, c, path)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.Advance(ctx, c); err != nil {
+		return nil, errors.Join(err, r.State.Close())
+	}
+	return r, nil
+}
+
+// Open is Start without the segments: the state is that of the newest base before the selected one.
+func Open(ctx context.Context, from Source, c *layout.Catalog, path string) (*Replayer, error) {
+	r := &Replayer{from: from, Point: Point{ClusterID: string(c.At)}}
+	if err := r.extract(ctx, c, path); err != nil {
+		return nil, err
+	}
+	var err error
+	if r.State, err = store.Open(path, store.Options{Sync: store.SyncNever}); err != nil {
+		return nil, err
+	}
+	if r.Machine, err = fsm.New(r.State, fsm.Owner{Stopped: func(error) {}, NoSpace: func(error) bool { return false }}); err == nil {
+		err = r.notePoint()
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.State.Close())
+	}
+	return r, nil
+}
+
+// extract takes the newest base before the selected state, or an older one if that is damaged.
+func (r *Replayer) extract(ctx context.Context, c *layout.Catalog, path string) error {
+	var damage error
+	for _, b := range slices.Backward(c.CompleteBases()) {
+		if r.from.after(b.Index, b.TimeMs) {
+			continue
+		}
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		err := layout.Bucket{Objects: r.from.Objects}.ExtractBase(ctx, c.At, b, path)
+		if !errors.Is(err, layout.ErrDamaged) {
+			r.Last = b.Index
+			r.Point.BaseIndex = b.Index
+			r.Manifest = c.At.Manifest(b)
+			return err
+		}
+		damage = errors.Join(damage, err)
+	}
+	if damage != nil {
+		return fmt.Errorf("no base can be read: %w", damage)
+	}
+	return fmt.Errorf("--to is before the oldest base; %s; "+
+		"for the archive of an earlier cluster, see cpnode archive status and add --cluster ID",
+		layout.DescribeRanges(c.Ranges()))
+}
+
+// Advance applies the segments that follow the state, and checks that it may be restored.
+func (r *Replayer) Advance(ctx context.Context, c *layout.Catalog) error {
+	r.Point.BeyondGap = 0
+	err := r.applyChain(ctx, c)
+	if err != nil && ctx.Err() == nil {
+		return fmt.Errorf("%w; %s", err, layout.DescribeRanges(without(c, r.Point.Index).Ranges()))
+	}
+	switch done := r.arrived || r.Last == r.from.ToIndex; {
+	case err != nil:
+		return err
+	case !done && r.Last < c.SettledTail():
+		return fmt.Errorf("the archive has a hole: the segment after entry %d is missing; %s", r.Last, layout.DescribeRanges(c.Ranges()))
+	case !done && r.from.ToIndex > 0:
+		return fmt.Errorf("--to is after the newest entry; %s", layout.DescribeRanges(c.Ranges()))
+	case r.Point.Index < c.Floor():
+		return fmt.Errorf("entry %d is below the floor, so its objects may be deleted; %s",
+			r.Point.Index, layout.DescribeRanges(c.Ranges()))
+	case !done && r.Last < c.Tail():
+		r.Point.BeyondGap = c.Tail()
+	}
+	return nil
+}
+
+// without is the catalog as it would be if the segments that lead on from an index were missing.
+func without(c *layout.Catalog, index uint64) *layout.Catalog {
+	rest := *c
+	rest.Segments = slices.DeleteFunc(slices.Clone(c.Segments), func(s layout.Segment) bool { return s.First <= index+1 && index < s.Last })
+	return &rest
+}
+
+func (r *Replayer) applyChain(ctx context.Context, c *layout.Catalog) error {
+	chain := slices.DeleteFunc(c.Chain(r.Last), func(s layout.Segment) bool { return r.arrived || r.from.after(s.First, 0) })
+	objects := make([]layout.Wanted, len(chain))
+	for i, s := range chain {
+		objects[i] = c.At.SegmentObject(s)
+	}
+	contents := layout.Bucket{Objects: r.from.Objects}.Prefetch(ctx, objects)
+	defer contents.Close()
+	for i := 0; i < len(chain) && !r.arrived && r.Last != r.from.ToIndex; i++ {
+		content, err := contents.Next()
+		if err != nil {
+			return err
+		}
+		if err := r.ApplySegment(c.At, chain[i], content); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// applyBatch is how many entries share a transaction, as on a node.
+const applyBatch = 256
+
+// ApplySegment verifies the object of a segment that continues the state, and applies its entries after Last.
+func (r *Replayer) ApplySegment(at layout.Location, s layout.Segment, content []byte) error {
+	h, entries, err := layout.DecodeSegment(at, s, content)
+	if err != nil {
+		return err
+	}
+	batch := make([]*raft.Log, 0, applyBatch)
+	for _, entry := range entries[r.Last+1-s.First:] {
+		if r.arrived = r.from.after(entry.Index, r.timeOf(entry)); r.arrived {
+			break
+		}
+		r.Last = entry.Index
+		if entry.Type == raft.LogCommand || entry.Type == raft.LogConfiguration {
+			batch = append(batch, entry)
+		}
+		if len(batch) < applyBatch && entry.Index != h.DigestIndex && !r.endsBatch(entry) {
+			continue
+		}
+		if err := r.apply(batch); err != nil {
+			return err
+		}
+		batch = batch[:0]
+		if entry.Index == h.DigestIndex {
+			if err := r.checkDigest(string(h.Digest[:])); err != nil {
+				return fmt.Errorf("%s: %w", at.Segment(s), err)
+			}
+		}
+	}
+	if err := r.apply(batch); err != nil {
+		return err
+	}
+	r.Point.Segments++
+	return r.notePoint()
+}
+
+// endsBatch reports whether Observe must see the state after an entry. The next commit of a table replaces the name of its metadata
+// file, while the rows of objects stay until the floor has passed them.
+func (r *Replayer) endsBatch(entry *raft.Log) bool {
+	if r.Observe == nil || entry.Type != raft.LogCommand {
+		return false
+	}
+	op, _, _ := ops.Peek(entry.Data) // an entry that does not decode fails when it is applied
+	return op == "commit-table"
+}
+
+// timeOf is 0 where the time does not matter. An entry that does not decode fails when it is applied.
+func (r *Replayer) timeOf(entry *raft.Log) (timeMs int64) {
+	if entry.Type == raft.LogCommand && !r.from.ToTime.IsZero() {
+		_, timeMs, _ = ops.Peek(entry.Data)
+	}
+	return timeMs
+}
+
+func (r *Replayer) apply(batch []*raft.Log) error {
+	if len(batch) == 0 {
+		return nil
+	}
+	r.Machine.ApplyBatch(batch)
+	if err := r.Machine.Err(); errors.Is(err, ops.ErrEntry) {
+		return fmt.Errorf("%w; a newer release may have written it", err)
+	} else if err != nil {
+		return err
+	}
+	if err := ops.Supported(r.Machine.FeatureLevel()); err != nil || r.Observe == nil {
+		return err
+	}
+	return r.State.View(r.Observe)
+}
+
+func (r *Replayer) checkDigest(want string) error {
+	return r.State.View(func(tx *store.ReadTx) error {
+		if got := tx.Meta().Digest.String(); got != want {
+			return fmt.Errorf("%w %s at entry %d, but the cluster had %s", ErrDigest, got, r.Last, want)
+		}
+		return nil
+	})
+}
+
+func (r *Replayer) notePoint() error {
+	return r.State.View(func(tx *store.ReadTx) error {
+		r.Point.Index = tx.Meta().AppliedIndex
+		r.Point.TimeMs = tx.Meta().LastClockMs
+		r.Point.Digest = tx.Meta().Digest.String()
+		return nil
+	})
+}

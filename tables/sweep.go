@@ -30,8 +30,8 @@ func (s *sweep) run(ctx context.Context) error {
 	const batch = 1000
 	s.needed = map[uint64]bool{}
 	if !s.table.Purging() {
-		if err := s.findNeeded(ctx); err != nil {
-			return err
+		if damage, err := eachFile(ctx, s.folder, s.table.Mark.Metadata, s.need); damage != nil || err != nil {
+			return cmp.Or(err, damage)
 		}
 	}
 	var garbage []string
@@ -92,37 +92,4 @@ func (s *sweep) need(path string) bool {
 	isNew := !s.needed[hash]
 	s.needed[hash] = true
 	return isNew
-}
-
-func (s *sweep) findNeeded(ctx context.Context) error {
-	s.need(s.table.Mark.Metadata)
-	metadata, repaired, err := s.folder.ReadMetadata(ctx, s.table.Mark.Metadata)
-	if err != nil {
-		return err
-	}
-	if repaired != nil { // the copy lacks the earlier snapshots, which later versions may have
-		return repaired
-	}
-	for i := range metadata.Snapshots {
-		s.need(s.folder.ListPath(&metadata.Snapshots[i]))
-		manifests, err := s.folder.ReadList(ctx, &metadata.Snapshots[i])
-		for j := 0; j < len(manifests) && err == nil; j++ {
-			err = s.needManifest(ctx, &manifests[j])
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (s *sweep) needManifest(ctx context.Context, m *iceberg.Manifest) error {
-	if !s.need(s.folder.PathOf(m)) {
-		return nil
-	}
-	entries, err := s.folder.ReadManifest(ctx, m)
-	for _, e := range entries {
-		s.need(e.File.Path)
-	}
-	return err
 }

@@ -17,8 +17,6 @@ import (
 const (
 	// partBytes is the size of a base's parts, one of which is in memory at a time.
 	partBytes = 8 << 20
-	// partAttempts keeps one failed put from costing a whole base.
-	partAttempts = 3
 )
 
 // Manifest is the content of the object that completes a base. The stream has a checksum of its own.
@@ -104,14 +102,8 @@ func (w *partWriter) flush() error {
 		return nil
 	}
 	n := len(w.base.listed)
-	for attempt := 1; ; attempt++ {
-		err := w.bucket.Put(w.ctx, w.at.part(w.base, n), w.part)
-		if err == nil {
-			break
-		}
-		if attempt == partAttempts || requestBackoff.Wait(w.ctx, attempt-1) != nil {
-			return err
-		}
+	if err := w.bucket.PutWithRetries(w.ctx, w.at.part(w.base, n), w.part); err != nil {
+		return err
 	}
 	w.base.listed = append(w.base.listed, n)
 	w.base.Size = w.base.Size + int64(len(w.part))

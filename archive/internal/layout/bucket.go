@@ -89,6 +89,17 @@ func (b Bucket) GetWithRetries(ctx context.Context, key string, limit int64) (co
 	}
 }
 
+// PutWithRetries keeps one failed put from costing a whole base, or a transfer between regions.
+func (b Bucket) PutWithRetries(ctx context.Context, key string, content []byte) error {
+	const attempts = 3
+	for attempt := 1; ; attempt++ {
+		err := b.Put(ctx, key, content)
+		if err == nil || attempt == attempts || requestBackoff.Wait(ctx, attempt-1) != nil {
+			return err
+		}
+	}
+}
+
 // PutJSON stores a small object.
 func (b Bucket) PutJSON(ctx context.Context, key string, value any) error {
 	content, err := json.Marshal(value)

@@ -49,7 +49,7 @@ const replayAttempts = 3
 
 // Run lists the archive and replays it. It starts again if it fails while a running owner deletes the oldest part of the archive.
 func Run(ctx context.Context, from Source, path string) (*Replayer, error) {
-	c, err := from.catalog(ctx)
+	c, err := from.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func Run(ctx context.Context, from Source, path string) (*Replayer, error) {
 		if err == nil {
 			return r, nil
 		}
-		again, listErr := from.catalog(ctx)
+		again, listErr := from.Catalog(ctx)
 		switch {
 		case listErr != nil || again.Oldest() == c.Oldest():
 			return nil, err
@@ -69,8 +69,8 @@ func Run(ctx context.Context, from Source, path string) (*Replayer, error) {
 	}
 }
 
-// catalog lists the archive that the source selects.
-func (s Source) catalog(ctx context.Context) (*layout.Catalog, error) {
+// Catalog lists the archive that the source selects.
+func (s Source) Catalog(ctx context.Context) (*layout.Catalog, error) {
 	b := layout.Bucket{Objects: s.Objects}
 	owners, err := b.Owners(ctx)
 	if err != nil {
@@ -178,6 +178,13 @@ func (r *Replayer) extract(ctx context.Context, c *layout.Catalog, path string) 
 	return fmt.Errorf("--to is before the oldest base; %s; "+
 		"for the archive of an earlier cluster, see cpnode archive status and add --cluster ID",
 		layout.DescribeRanges(c.Ranges()))
+}
+
+// Continue is Advance for another selected state, or in another store that has the same archive.
+func (r *Replayer) Continue(ctx context.Context, from Source, c *layout.Catalog) error {
+	r.from = from
+	r.arrived = false
+	return r.Advance(ctx, c)
 }
 
 // Advance applies the segments that follow the state, and checks that it may be restored.

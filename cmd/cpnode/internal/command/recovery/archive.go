@@ -24,7 +24,7 @@ import (
 // ArchiveCommand returns `cpnode archive`.
 func ArchiveCommand() *cobra.Command {
 	return cli.Family("archive", "Inspect and manage the archive of the state in the object store",
-		archiveStatusCommand(), archiveVerifyCommand(), archiveClaimCommand(), archiveAbandonCommand())
+		archiveStatusCommand(), archiveVerifyCommand(), archiveMirrorCommand(), archiveClaimCommand(), archiveAbandonCommand())
 }
 
 func archiveStatusCommand() *cobra.Command {

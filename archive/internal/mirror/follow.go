@@ -1,0 +1,192 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+
+	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/archive/internal/replay"
+	"github.com/cpnode/cpnode/store"
+)
+
+// A batch ends after so many segments, or bytes of them.
+const (
+	batchSegments = 64
+	batchBytes    = 24 << 20
+)
+
+// batch is some segments that the scratch state has, and the copy lacks.
+type batch struct {
+	// after is the index of the state before them.
+	after    uint64
+	segments []fetchedSegment
+	objects  []object
+	versions []version
+	copied   *keySet
+}
+
+type fetchedSegment struct {
+	key     string
+	content []byte
+}
+
+func (m *mirror) scratchPath() string { return filepath.Join(m.dir, "state.db") }
+
+// resume replays the copy. Its newest state has all its objects, so the mirror is in step with that.
+func (m *mirror) resume(ctx context.Context) error {
+	note, err := m.target.ReadNote(ctx)
+	if err != nil {
+		return err
+	}
+	if note.CaughtUpAt > 0 {
+		m.metrics.caughtUpAt.Store(note.CaughtUpAt)
+		m.metrics.lost.Store(note.LostObjects)
+	}
+	from := replay.Source{Objects: m.Target}
+	c, err := from.Catalog(ctx)
+	if errors.Is(err, layout.ErrNoArchive) {
+		m.backlog = &backlog{}
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if m.scratch, err = replay.Open(ctx, from, c, m.scratchPath()); err != nil {
+		return err
+	}
+	m.baseIndex = m.scratch.Point.BaseIndex
+	if err := m.scratch.Advance(ctx, c); err != nil {
+		m.Logger.Warn("the copy cannot be replayed to its end, so it gets a new base", "error", err)
+		return m.fallBehind()
+	}
+	m.Logger.Info("resuming the copy", "cluster", m.scratch.Point.ClusterID, "index", m.scratch.Point.Index)
+	return m.beInStep()
+}
+
+func (m *mirror) beInStep() error {
+	m.backlog = nil
+	m.refs = &references{}
+	if err := m.scratch.State.View(m.refs.skipAll); err != nil {
+		return stop("the scratch state cannot be read: %w", err)
+	}
+	return nil
+}
+
+// follow copies the next batch of segments. It writes a base whenever the source has, which bounds a restore and lets old inline
+// records go.
+func (m *mirror) follow(ctx context.Context) error {
+	if m.pending == nil {
+		if err := m.readBatch(ctx); err != nil || m.backlog != nil {
+			return err
+		}
+	}
+	if m.pending != nil {
+		if err := m.copyBatch(ctx, m.pending); err != nil || m.backlog != nil {
+			return err
+		}
+		m.pending = nil
+	}
+	if index := m.upstream.newestBase().Index; m.baseIndex < index && index <= m.scratch.Point.Index {
+		return m.publishBase(ctx)
+	}
+	return nil
+}
+
+// readBatch applies segments of the source to the scratch state, and makes them the pending batch.
+func (m *mirror) readBatch(ctx context.Context) error {
+	c := m.upstream.listed
+	chain := c.Chain(m.scratch.Last)
+	var wanted []layout.Wanted
+	for size := int64(0); len(wanted) < min(len(chain), batchSegments) && size < batchBytes; {
+		next := c.At.SegmentObject(chain[len(wanted)])
+		wanted = append(wanted, next)
+		size += next.Size
+	}
+	contents := m.source.Prefetch(ctx, wanted)
+	defer contents.Close()
+	b := &batch{after: m.scratch.Point.Index, copied: newKeySet()}
+	m.scratch.Observe = func(tx *store.ReadTx) error { return m.refs.added(tx, b) }
+	defer func() { m.scratch.Observe = nil }()
+	for i, w := range wanted {
+		content, err := contents.Next()
+		if err == nil {
+			err = m.apply(chain[i], content)
+		}
+		if err != nil {
+			return m.unreadable(err)
+		}
+		b.segments = append(b.segments, fetchedSegment{w.Key, content})
+		m.pending = b
+	}
+	return nil
+}
+
+// unreadable passes a segment that is lost or damaged if a newer base makes up for it.
+func (m *mirror) unreadable(err error) error {
+	if layout.IsLost(err) && m.upstream.newestBase().Index > m.scratch.Last {
+		return m.fallBehind()
+	}
+	return err
+}
+
+// apply leaves the scratch state unchanged if the segment is damaged. After any other error that state is useless.
+func (m *mirror) apply(s layout.Segment, content []byte) error {
+	err := m.scratch.ApplySegment(m.upstream.listed.At, s, content)
+	switch {
+	case err == nil || layout.IsLost(err):
+		return err
+	case errors.Is(err, replay.ErrDigest):
+		return errOtherHistory(err)
+	}
+	return stop("the archive cannot be replayed: %w", err)
+}
+
+func errOtherHistory(err error) error {
+	return stop("the source has another history than the copy (%w): %s", err, useAnotherTarget)
+}
+
+func (b *batch) addObject(o object) error {
+	b.objects = append(b.objects, o)
+	return nil
+}
+
+func (b *batch) addVersion(v version) error {
+	b.versions = append(b.versions, v)
+	return nil
+}
+
+// copyBatch publishes the segments of a batch.
+//
+// Invariant: a segment is put only when the copy has every object and table file that the states in it refer to, and after the
+// segment before it. So the copy can be restored wherever this is interrupted, and two mirrors only repeat each other's puts.
+func (m *mirror) copyBatch(ctx context.Context, b *batch) error {
+	t := m.newTransfer(ctx, b.copied)
+	for _, o := range b.objects {
+		_ = t.addObject(o) // finish returns the error
+	}
+	for _, v := range b.versions {
+		_ = t.addVersion(v)
+	}
+	lost, err := t.finish(m.scratch.Point.ClusterID, b.after)
+	if errors.Is(err, errOutdated) {
+		return m.fallBehind()
+	}
+	if err != nil {
+		return err
+	}
+	m.metrics.lost.Add(lost)
+	b.objects = nil
+	b.versions = nil
+	if _, err := m.ownClaims(ctx); err != nil {
+		return err
+	}
+	for ; len(b.segments) > 0; b.segments = b.segments[1:] {
+		s := b.segments[0]
+		if err := m.target.Put(ctx, s.key, s.content); err != nil {
+			return err
+		}
+		m.metrics.count(len(s.content))
+	}
+	return nil
+}

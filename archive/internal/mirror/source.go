@@ -1,0 +1,120 @@
+package mirror
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/archive/internal/layout"
+)
+
+// upstream is what the mirror knows of the source. A poll lists only the newest segments, and a review all of the archive.
+type upstream struct {
+	// owner is the newest claim whose archive can be restored, and listed that archive.
+	owner  layout.Owner
+	listed *layout.Catalog
+	// earlierBase is the index of the newest base at the review before the last.
+	earlierBase          uint64
+	listedAt, reviewedAt time.Time
+}
+
+func (m *mirror) reviewInterval() time.Duration { return 10 * m.Interval }
+
+// look brings the listing of the source up to date.
+func (m *mirror) look(ctx context.Context) (err error) {
+	began := time.Now()
+	if m.backlog != nil || time.Since(m.upstream.reviewedAt) >= m.reviewInterval() {
+		err = m.review(ctx)
+		m.upstream.reviewedAt = began
+	} else {
+		err = m.source.ListNewSegments(ctx, m.upstream.listed)
+	}
+	m.upstream.listedAt = began
+	return err
+}
+
+// review decides which archive is followed, and whether the mirror may go on at all.
+func (m *mirror) review(ctx context.Context) error {
+	copied, err := m.checkTarget(ctx)
+	if err != nil {
+		return err
+	}
+	owners, err := m.source.Owners(ctx)
+	if err != nil {
+		return err
+	}
+	if len(owners) == 0 {
+		return errors.New("no cluster has claimed the source: check its prefix; if it was emptied, restore from the copy")
+	}
+	if len(copied) > 0 {
+		cluster := copied[len(copied)-1].ClusterID
+		at := slices.IndexFunc(owners, func(o layout.Owner) bool { return o.ClusterID == cluster })
+		if at < 0 {
+			return stop("the target is a copy of cluster %s, but the source belongs to cluster %s and has no claim of that one: %s",
+				cluster, owners[len(owners)-1].ClusterID, useAnotherTarget)
+		}
+		owners = owners[at:]
+	}
+	return m.choose(ctx, owners)
+}
+
+const useAnotherTarget = "the copy is unchanged; to mirror the source as it is now, use an empty prefix"
+
+func (m *mirror) choose(ctx context.Context, owners []layout.Owner) error {
+	for _, o := range slices.Backward(owners) {
+		c, err := m.source.Catalog(ctx, o.ClusterID)
+		switch {
+		case err != nil:
+			return err
+		case c.Abandoned:
+			return stop("cluster %s has abandoned its archive: run cpnode archive claim there, and start the mirror again", o.ClusterID)
+		case c.Forked:
+			return stop("two copies of the data directories of cluster %s have run: settle that, and then use an empty prefix", o.ClusterID)
+		case len(c.CompleteBases()) > 0:
+			if m.upstream.listed != nil {
+				m.upstream.earlierBase = m.upstream.newestBase().Index
+			}
+			m.upstream.owner = o
+			m.upstream.listed = c
+			return nil
+		}
+	}
+	return fmt.Errorf("the archive of cluster %s at the source has no complete base", owners[len(owners)-1].ClusterID)
+}
+
+func (u *upstream) newestBase() layout.Base {
+	b, _ := u.listed.NewestBase(func(layout.Base) bool { return true })
+	return b
+}
+
+// isLeftBehind reports whether no segments lead from the copy to the source's newest state. A base is often put just before the
+// segment with its last entry, so it counts only from the next review on.
+func (m *mirror) isLeftBehind() bool {
+	u := &m.upstream
+	last := m.scratch.Last
+	if u.owner.ClusterID != m.scratch.Point.ClusterID {
+		return true
+	}
+	return m.pending == nil && len(u.listed.Chain(last)) == 0 && max(u.listed.Floor(), u.earlierBase) > last && u.newestBase().Index > last
+}
+
+// endsAt reports whether the source has nothing after an entry. It returns an error if segments will not change that.
+func (u *upstream) endsAt(last uint64) (bool, error) {
+	switch {
+	case u.listed.Tail() < last:
+		return false, fmt.Errorf("the source's archive ends at entry %d, before the copy's %d: it has lost segments", u.listed.Tail(), last)
+	case len(u.listed.Chain(last)) > 0 || u.newestBase().Index > last:
+		return false, nil
+	case u.listed.SettledTail() > last:
+		return false, fmt.Errorf("the source's archive lacks the segment after entry %d, and has no newer base yet", last)
+	}
+	return true, nil
+}
+
+// hasLeftWindow reports whether the cluster may have deleted objects of the state at an index. It puts its floor before it deletes.
+func (m *mirror) hasLeftWindow(ctx context.Context, cluster string, index uint64) (bool, error) {
+	c, err := m.source.Catalog(ctx, cluster)
+	return err == nil && (c.Abandoned || len(c.CompleteBases()) == 0 || c.Floor() > index), err
+}

@@ -1,0 +1,160 @@
+package mirror
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// sweep raises the copy's floor to the newest state that had arrived before a time, and deletes what no state from there on needs.
+// It decides by the copy alone. Afterwards it copies what the newest state needs and the target lacks.
+//
+// Invariant: before is by the target's clock, and lies before a moment at which the copy had all of the source's archive. An object is
+// copied only once that archive refers to it. So an object that was put earlier belongs to a state that this sweep sees, and not to
+// one that a mirror is about to publish.
+func (m *mirror) sweep(ctx context.Context, before time.Time) error {
+	archives, err := m.listArchives(ctx)
+	if err != nil {
+		return err
+	}
+	oldest, index := findFloor(archives, before)
+	kept := &survivors{mirror: m, ctx: ctx, before: before, keys: newKeySet(), folders: map[string]bool{}}
+	defer kept.close()
+	for i, c := range archives[oldest:] {
+		if i > 0 {
+			index = 0
+		}
+		if err := kept.addArchive(c, index); err != nil {
+			return err
+		}
+	}
+	if kept.newest == nil || archives[len(archives)-1].End() < archives[len(archives)-1].SettledTail() {
+		return errors.New("its archive lacks a base or a segment")
+	}
+	obsolete, err := m.raiseFloor(ctx, archives[:oldest+1], kept.floor)
+	if err == nil {
+		err = m.target.Delete(ctx, obsolete...)
+	}
+	if err != nil {
+		return err
+	}
+	present, err := m.listTarget(ctx, kept.isGarbage)
+	if err != nil {
+		return err
+	}
+	if err := m.copyState(ctx, kept.newest, present); !errors.Is(err, errOutdated) {
+		return err
+	}
+	return nil
+}
+
+// listArchives returns the archives in the copy that have anything, the oldest first.
+func (m *mirror) listArchives(ctx context.Context) (archives []*layout.Catalog, _ error) {
+	m.mirrored = map[layout.Owner]bool{}
+	owners, err := m.ownClaims(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i, o := range owners {
+		if slices.ContainsFunc(owners[i+1:], func(later layout.Owner) bool { return later.ClusterID == o.ClusterID }) {
+			continue
+		}
+		c, err := m.target.Catalog(ctx, o.ClusterID)
+		if err != nil {
+			return nil, err
+		}
+		if len(c.Bases)+len(c.Segments) > 0 {
+			archives = append(archives, c)
+		}
+	}
+	return archives, nil
+}
+
+// findFloor returns the newest state that can be restored and had arrived before a time. If there is none, it returns zeros.
+func findFloor(archives []*layout.Catalog, before time.Time) (archive int, index uint64) {
+	for i, c := range slices.Backward(archives) {
+		ranges := c.Ranges()
+		consider := func(candidate uint64, putAt time.Time) {
+			isRestorable := slices.ContainsFunc(ranges, func(r layout.Range) bool { return r.First <= candidate && candidate <= r.Last })
+			if isRestorable && putAt.Before(before) {
+				index = max(index, candidate)
+			}
+		}
+		for _, b := range c.CompleteBases() {
+			consider(b.Index, b.PutAt)
+		}
+		for _, s := range c.Segments {
+			consider(s.Last, s.PutAt)
+		}
+		if index > 0 {
+			return i, index
+		}
+	}
+	return 0, 0
+}
+
+// raiseFloor gives the last of the archives a floor, and the others one beyond their ends. It returns the keys of what lies below.
+func (m *mirror) raiseFloor(ctx context.Context, archives []*layout.Catalog, floor uint64) (obsolete []string, _ error) {
+	for i, c := range archives {
+		isLast := i == len(archives)-1
+		index := c.Tail() + 1
+		if isLast {
+			index = floor
+		}
+		if index > c.Floor() {
+			if err := m.target.Put(ctx, c.At.Floor(index), []byte("\n")); err != nil {
+				return nil, err
+			}
+			c.Floors = append(c.Floors, index)
+		}
+		// A restore puts its claim and ended, and then reads the floor. With the opposite order here, it sees this floor, or this
+		// sweep sees its claim before anything is deleted.
+		if by, err := m.target.EndedBy(ctx, string(c.At)); by != "" || err != nil {
+			return nil, cmp.Or(err, errClaimed(by))
+		}
+		if isLast {
+			obsolete = append(obsolete, c.DropBelow(index)...)
+		} else {
+			obsolete = append(obsolete, c.DropAll()...)
+		}
+	}
+	return obsolete, nil
+}
+
+// listTarget returns the keys in the target, after it has deleted the garbage. isGarbage may be nil.
+func (m *mirror) listTarget(ctx context.Context, isGarbage func(objectstore.Object) bool) (*keySet, error) {
+	const batch = 1000
+	present := newKeySet()
+	var garbage []string
+	var failure error
+	remove := func() {
+		if failure = m.target.Delete(ctx, garbage...); failure == nil {
+			m.metrics.deleted.Add(int64(len(garbage)))
+		}
+		garbage = garbage[:0]
+	}
+	err := m.Target.List(ctx, "", "", func(o objectstore.Object) bool {
+		if isGarbage != nil && isGarbage(o) {
+			garbage = append(garbage, o.Key)
+		} else {
+			present.add(o.Key)
+		}
+		if len(garbage) == batch {
+			remove()
+		}
+		return failure == nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("list the target: %w", err)
+	}
+	if failure == nil {
+		remove()
+	}
+	return present, failure
+}

@@ -1,0 +1,59 @@
+package mirror
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+// sweepsPerWindow makes garbage stay for a quarter of a window longer than it must.
+const sweepsPerWindow = 4
+
+// sweeps runs one sweep at a time beside the mirror's steps, since a sweep replays a whole window.
+type sweeps struct {
+	dueAt time.Time
+	end   context.CancelFunc
+	done  chan error // nil unless one was started, and not yet waited for
+}
+
+func (m *mirror) sweepIfDue(ctx context.Context, before time.Time) {
+	s := &m.sweeps
+	if len(s.done) > 0 {
+		if err := s.wait(); err != nil {
+			m.metrics.failures.Add(1)
+			m.Logger.Warn("old parts of the copy were not deleted", "error", err)
+			m.baseIndex = 0 // if the copy's archive is damaged, a new base makes its end restorable again
+		}
+	}
+	if s.done != nil || time.Now().Before(s.dueAt) {
+		return
+	}
+	s.dueAt = time.Now().Add(m.Window / sweepsPerWindow)
+	done := make(chan error, 1)
+	s.done = done
+	ctx, s.end = context.WithCancel(ctx)
+	// It shares only what is safe for concurrent use.
+	apart := &mirror{Config: m.Config, source: m.source, target: m.target, dir: m.dir, metrics: m.metrics}
+	go func() { done <- apart.sweep(ctx, before) }()
+}
+
+func (s *sweeps) wait() error {
+	if s.done == nil {
+		return nil
+	}
+	err := <-s.done
+	s.end()
+	s.done = nil
+	if err != nil {
+		return fmt.Errorf("sweep the copy: %w", err)
+	}
+	return nil
+}
+
+func (s *sweeps) cancel() {
+	if s.done != nil {
+		s.end()
+		_ = s.wait() // the next one does its work
+		s.dueAt = time.Time{}
+	}
+}

@@ -1,0 +1,72 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/archive/internal/mirror"
+	"github.com/cpnode/cpnode/internal/configerr"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/store"
+)
+
+// MirrorConfig configures [Mirror].
+type MirrorConfig struct {
+	// Source is the cluster's store, which is only read. Target must be empty, or a copy of it.
+	Source, Target objectstore.Store
+	// SourceLocation names the source for those who look at the copy.
+	SourceLocation string
+	// SourceTables is the store of the cluster's table.store.url, or nil.
+	SourceTables objectstore.Store
+	// TableFiles is tables.EachFile, which this package does not link.
+	TableFiles func(_ context.Context, _ objectstore.Store, _ *store.Table, after int64, visit func(key string) bool) (bool, error)
+
+	// Window is how long each state stays restorable in the copy, and Interval how often the source is polled.
+	Window, Interval time.Duration
+	// BytesPerSecond limits the first copy, and any later catching up from a base. 0 means no limit.
+	BytesPerSecond int64
+	// Once ends the mirror when the copy has caught up.
+	Once bool
+	// ScratchDir needs room for two states. Empty means the system's temporary directory.
+	ScratchDir string
+	// Logger and Registerer may be nil.
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// MirrorReport is what a mirror has done.
+type MirrorReport struct {
+	// ClusterID, Index and TimeMs describe the copy's newest state, after a mirror with Once has succeeded.
+	ClusterID string `json:"cluster_id"`
+	Index     uint64 `json:"index"`
+	TimeMs    int64  `json:"time"`
+	// Objects and Bytes were copied. Lost counts the objects that neither store has.
+	Objects int64 `json:"copied_objects"`
+	Bytes   int64 `json:"copied_bytes"`
+	Lost    int64 `json:"lost_objects"`
+}
+
+// ErrMirrorStopped: a mirror has found that it must not go on. The copy can still be restored.
+var ErrMirrorStopped = mirror.ErrStopped
+
+// Mirror keeps a copy of a cluster's archive, objects and tables in another store, from which [Restore] works at every moment. It
+// needs no connection to the cluster, and outlasts failures of both stores. It returns when ctx ends, with Once when the copy has
+// caught up or several attempts have failed, and with ErrMirrorStopped.
+func Mirror(ctx context.Context, c MirrorConfig) (MirrorReport, error) {
+	if c.Source == nil || c.Target == nil || c.TableFiles == nil {
+		return MirrorReport{}, errors.New("a mirror needs Source, Target and TableFiles")
+	}
+	err := cmp.Or(configerr.AtLeast("Window", c.Window, 0), configerr.AtLeast("Interval", c.Interval, time.Millisecond),
+		configerr.AtLeast("BytesPerSecond", c.BytesPerSecond, 0))
+	if err != nil {
+		return MirrorReport{}, err
+	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	report, err := mirror.Run(ctx, mirror.Config(c))
+	return MirrorReport(report), err
+}

@@ -1,0 +1,149 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/serve"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/tables"
+)
+
+// mirrorFlags are the command line of archive mirror, without the source's keys.
+type mirrorFlags struct {
+	target, targetFile      string
+	window, interval, rate  string
+	scratchDir, metricsAddr string
+	once                    bool
+	output                  *output.Format
+}
+
+func archiveMirrorCommand() *cobra.Command {
+	var f mirrorFlags
+	c := &cobra.Command{
+		Use:   "mirror --target URL",
+		Short: "Keep a copy of the cluster's object store in another region or account",
+		Long: `Copies the archive, the objects and the tables of a cluster into another object store, in such an
+order that cpnode restore --from-bucket works on the copy at every moment. The source is
+configured as for serve, and is only read. The command needs no connection to the cluster.
+
+The target must be empty at first. --target-config names a file with its object.store.* keys, for
+another endpoint or other credentials. Use the same file to verify the copy, and to restore it.
+
+The mirror outlasts failures of both stores, and resumes when it is started again. It stops if
+the source is no longer the same cluster, or if a cluster has claimed the copy. With
+--metrics-addr it then stays up, so that its alert fires.`,
+		Example: `  cpnode archive mirror --object.store.url s3://records/prod --target s3://records-copy/prod
+  cpnode archive mirror --config source.yaml --target-config copy.yaml --metrics-addr :7485
+  cpnode archive mirror --config source.yaml --target file:///backup/prod --once`,
+	}
+	flags := c.Flags()
+	flags.StringVar(&f.target, "target", "", "URL of the copy, in the form of object.store.url")
+	flags.StringVar(&f.targetFile, "target-config", "", "configuration file with the object.store.* keys of the copy")
+	flags.StringVar(&f.window, "window", "24h", "how long each state stays restorable in the copy")
+	flags.StringVar(&f.interval, "interval", "2s", "how often to look for new segments")
+	flags.StringVar(&f.rate, "rate", "", "most bytes a second for the first copy, such as 50MB (default: no limit)")
+	flags.BoolVar(&f.once, "once", false, "exit when the copy has caught up; exit 1 if objects are lost")
+	flags.StringVar(&f.scratchDir, "scratch-dir", "", "directory with room for two copies of the state (default: the temporary one)")
+	flags.StringVar(&f.metricsAddr, "metrics-addr", "", "host:port at which to serve /metrics, without TLS or a login")
+	config.AddObjectStoreFlags(flags)
+	f.output = output.AddFlag(c)
+	c.RunE = func(cmd *cobra.Command, _ []string) error { return f.run(cmd) }
+	return c
+}
+
+func (f *mirrorFlags) parse() (c archive.MirrorConfig, err error) {
+	c = archive.MirrorConfig{TableFiles: tables.EachFile, Once: f.once, ScratchDir: f.scratchDir}
+	if f.target == "" && f.targetFile == "" {
+		return c, cli.Usagef("--target or --target-config: is required")
+	}
+	const leastInterval = 10 * time.Millisecond
+	if c.Interval, err = config.ParseDuration(f.interval); err != nil || c.Interval < leastInterval {
+		return c, cli.Usagef("--interval: %q is not a duration of at least %s, such as 2s", f.interval, leastInterval)
+	}
+	if c.Window, err = config.ParseDuration(f.window); err != nil || c.Window < time.Second {
+		return c, cli.Usagef("--window: %q is not a duration of at least 1s, such as 24h or 7d", f.window)
+	}
+	if f.rate == "" {
+		return c, nil
+	}
+	if c.BytesPerSecond, err = config.ParseBytes(f.rate); err != nil || c.BytesPerSecond <= 0 {
+		return c, cli.Usagef("--rate: %q is not a number of bytes for each second, such as 50MB", f.rate)
+	}
+	return c, nil
+}
+
+func (f *mirrorFlags) run(cmd *cobra.Command) error {
+	c, err := f.parse()
+	if err != nil {
+		return err
+	}
+	stores, err := loadMirrorStores(cmd, f.targetFile, f.target)
+	if err != nil {
+		return err
+	}
+	c.Logger = serve.NewLogger(cmd.ErrOrStderr(), stores.source.Config)
+	closeStores, err := stores.open(&c)
+	if err != nil {
+		return err
+	}
+	defer closeStores()
+	if f.metricsAddr != "" {
+		registry := prometheus.NewRegistry()
+		c.Registerer = registry
+		closeListener, err := serveMetrics(f.metricsAddr, registry, c.Logger)
+		if err != nil {
+			return err
+		}
+		defer closeListener()
+	}
+	report, err := archive.Mirror(cmd.Context(), c)
+	switch {
+	case f.once && err == nil:
+		return cli.Verdict(report.Lost == 0, f.output.Print(cmd, report, func(p *output.Printer) { printMirrored(p, report) }))
+	case f.once:
+	case errors.Is(err, context.Canceled): // that is how a service ends
+		return nil
+	case errors.Is(err, archive.ErrMirrorStopped) && f.metricsAddr != "":
+		c.Logger.Error("the mirror has stopped", "reason", err)
+		<-cmd.Context().Done()
+	}
+	return err
+}
+
+func printMirrored(p *output.Printer, r archive.MirrorReport) {
+	p.Linef("copied %s, %s", output.Counted(r.Objects, "object"), output.Size(r.Bytes))
+	p.Line("the copy has " + describePoint(archive.Point{ClusterID: r.ClusterID, Index: r.Index, TimeMs: r.TimeMs}))
+	if r.Lost > 0 {
+		p.Linef("it LACKS %s, which the source has lost: run `%s check --objects` on the cluster",
+			output.Counted(r.Lost, "object"), cli.Program)
+	}
+}
+
+func serveMetrics(addr string, registry *prometheus.Registry, logger *slog.Logger) (closeListener func(), _ error) {
+	listener, err := net.Listen("tcp", addr)
+	if err != nil {
+		return nil, fmt.Errorf("--metrics-addr: %w", err)
+	}
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	const concurrentScrapes, timeout = 4, 10 * time.Second
+	routes := http.NewServeMux()
+	routes.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: concurrentScrapes}))
+	server := &http.Server{Handler: routes, ReadTimeout: timeout, WriteTimeout: timeout}
+	go func() { _ = server.Serve(listener) }() // it ends with Close
+	logger.Info("serving metrics", "addr", listener.Addr().String())
+	return func() { _ = server.Close() }, nil
+}

@@ -1,0 +1,74 @@
+package recovery
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// mirrorStores are the configurations of a mirror's two sides.
+type mirrorStores struct{ source, target *config.Loaded }
+
+func loadMirrorStores(cmd *cobra.Command, targetFile, targetURL string) (s mirrorStores, err error) {
+	if s.source, err = settings.LoadStore(cmd); err != nil {
+		return s, err
+	}
+	s.source.WatchAccessKey(cmd.Flags(), os.Environ())
+	if s.target, err = settings.LoadOtherStore(cmd, targetFile, targetURL); err != nil {
+		return s, err
+	}
+	if s.target.Tables.StoreURL != "" {
+		return s, cli.Usagef("%s: table.store.url: the copy has its tables below its own prefix, so remove this key", targetFile)
+	}
+	source := storeURL(s.source.ObjectStore)
+	target := storeURL(s.target.ObjectStore)
+	isSameService := s.source.ObjectStore.S3.Endpoint == s.target.ObjectStore.S3.Endpoint &&
+		(s.source.ObjectStore.Type != objectstore.TypeAzure || s.source.ObjectStore.S3.AccessKey == s.target.ObjectStore.S3.AccessKey)
+	if isSameService && (strings.HasPrefix(source, target) || strings.HasPrefix(target, source)) {
+		return s, cli.Usagef("--target: %s overlaps the source, %s: use another bucket, or a prefix beside it", target, source)
+	}
+	return s, nil
+}
+
+// storeURL names a store without its credentials, in the form of object.store.url.
+func storeURL(c objectstore.Config) string {
+	c, _ = c.Resolve() // it is validated
+	if c.Type == objectstore.TypeDirectory {
+		directory, _ := filepath.Abs(c.Directory)
+		return "file://" + strings.TrimSuffix(cmp.Or(directory, c.Directory), "/") + "/" + c.Prefix
+	}
+	scheme := map[string]string{objectstore.TypeS3: "s3", objectstore.TypeGCS: "gs", objectstore.TypeAzure: "azblob"}[c.Type]
+	return scheme + "://" + c.S3.Bucket + "/" + c.Prefix
+}
+
+// open makes no request, so that a mirror can start while a store is unavailable.
+func (s mirrorStores) open(c *archive.MirrorConfig) (closeAll func(), _ error) {
+	source, sourceErr := s.source.LazyObjectStore()
+	target, targetErr := s.target.LazyObjectStore()
+	tables, tablesErr := s.source.LazyTableStore()
+	if err := cmp.Or(sourceErr, targetErr, tablesErr); err != nil {
+		return nil, err
+	}
+	c.Source = source
+	c.Target = target
+	c.SourceLocation = storeURL(s.source.ObjectStore)
+	opened := []*objectstore.Lazy{source, target}
+	if tables != nil {
+		c.SourceTables = tables
+		opened = append(opened, tables)
+	}
+	return func() {
+		for _, objects := range opened {
+			_ = objects.Close() // every put was confirmed
+		}
+	}, nil
+}

@@ -148,7 +148,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode, desc: object stores know nothing of the control plane}
         leaves:
           files: ["${base-path}/internal/**", "!${base-path}/internal/localcluster/**", "!${base-path}/internal/storeprobe/**",
-            "!${base-path}/internal/highwater/**", "!${base-path}/internal/topicadmin/**", "!$test"]
+            "!${base-path}/internal/highwater/**", "!${base-path}/internal/topicadmin/**", "!${base-path}/internal/filecheck/**", "!$test"]
           list-mode: lax
           allow: [github.com/cpnode/cpnode/internal]
           deny:
@@ -160,6 +160,7 @@ linters:
             - {pkg: github.com/cpnode/cpnode/internal/storeprobe, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/highwater, desc: it is not a leaf}
             - {pkg: github.com/cpnode/cpnode/internal/topicadmin, desc: it is not a leaf}
+            - {pkg: github.com/cpnode/cpnode/internal/filecheck, desc: it is not a leaf}
         tables:
           files: ["$all", "!${base-path}/tables/**", "!${base-path}/server/**", "!${base-path}/cmd/**", "!${base-path}/jepsen/**",
             "!${base-path}/test/**", "!${base-path}/bench/**", "!$test"]

@@ -122,6 +122,9 @@ const archiveLagLimit = time.Minute
 // findings returns what the archive's status means for an operator.
 func (a *ArchiveStatus) findings() (found []Finding) {
 	switch lag := time.Duration(a.LagMs) * time.Millisecond; {
+	case a.State == "ended" && a.Owner == "(unknown)": // the marker names no cluster
+		found = append(found, Finding{Down, "", "this cluster has ended", "its object store has the marker of cpnode archive end",
+			"Stop its nodes, and point the clients at the cluster that replaces it."})
 	case a.State == "ended":
 		found = append(found, Finding{Down, "", "this cluster has ended", "cluster " + a.Owner + " has taken over its object store prefix",
 			"Stop its nodes, and point the clients at the other cluster."})

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -36,14 +37,20 @@ func mayForm(ctx context.Context, objects objectstore.Store) error {
 	if err != nil {
 		return fmt.Errorf("a new cluster forms only once the object store shows that its prefix has no owner: %w", err)
 	}
-	if len(owners) > 0 {
-		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: "+
-			"if that cluster still runs, list its current nodes in peers; if it has lost its disks, stop this node, empty its data "+
-			"directory and run cpnode restore --from-bucket, or set restore.cluster.id to its ID; "+
-			"or set another object.store.prefix for a new one",
-			owners[len(owners)-1].ClusterID)
+	if len(owners) == 0 {
+		return nil
 	}
-	return nil
+	owner := owners[len(owners)-1]
+	if copied, _ := copyOf(ctx, layout.Bucket{Objects: objects}, layout.Owner(owner)); copied != nil { // only the text depends on it
+		return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix, which is a mirror's copy of %s: "+
+			"to join that cluster, give this node its object store; to fail over, stop this node, empty its data directory and run "+
+			"cpnode restore --from-bucket; or set another object.store.prefix for a new cluster",
+			owner.ClusterID, cmp.Or(copied.Source, "that cluster's bucket"))
+	}
+	return fmt.Errorf("this node is empty, but cluster %s owns its object store prefix: "+
+		"if that cluster still runs, list its current nodes in peers; if it has lost its disks, stop this node, empty its data "+
+		"directory and run cpnode restore --from-bucket, or set restore.cluster.id to its ID; "+
+		"or set another object.store.prefix for a new one", owner.ClusterID)
 }
 
 func warnOfObjects(ctx context.Context, objects objectstore.Store, logger *slog.Logger) {

@@ -31,9 +31,11 @@ type Summary struct {
 	Bases    int    `json:"bases"`
 	Segments int    `json:"segments"`
 	Bytes    int64  `json:"bytes"`
+	// Copy is set if a mirror has put the claim here, so that the cluster has never run on this prefix.
+	Copy *Copy `json:"copy,omitempty"`
 }
 
-// Inspect summarizes the archive of each owner of a prefix, the oldest owner first. It only lists the store.
+// Inspect summarizes the archive of each owner of a prefix, the oldest owner first. It changes nothing in the store.
 func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) {
 	b := layout.Bucket{Objects: objects}
 	owners, err := b.Owners(ctx)
@@ -53,6 +55,9 @@ func Inspect(ctx context.Context, objects objectstore.Store) ([]Summary, error) 
 			Owner: Owner(o), Ended: c.Ended, Abandoned: c.Abandoned, Forked: c.Forked,
 			Floor: c.Floor(), Ranges: []Range{}, Tail: c.SettledTail(),
 			Bases: len(c.CompleteBases()), Segments: len(c.Segments),
+		}
+		if s.Copy, err = copyOf(ctx, b, o); err != nil {
+			return nil, err
 		}
 		for _, r := range c.Ranges() {
 			s.Ranges = append(s.Ranges, Range(r))

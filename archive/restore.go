@@ -26,6 +26,11 @@ type RestoreOptions struct {
 	ReadOnly bool
 	// Notice, if set, is told before Confirm what becomes of the holds that were made after the selected state.
 	Notice func(string)
+	// OnLoss, if set, has the objects of the state looked up, and is told before Confirm if some are missing. It is told again after
+	// the claim if the archive has grown meanwhile, and objects are missing then. An error cancels the restore.
+	OnLoss func(Loss) error
+	// OnTables, if set, is shown the tables of the state before Confirm.
+	OnTables func([]store.Table)
 	// Confirm, if set, is shown the replayed state before anything is claimed. An error cancels the restore.
 	Confirm func(Point) error
 	// BeforeClaim, if set, follows Confirm unless the restore is read-only. An error cancels the restore.
@@ -63,6 +68,9 @@ type restorer struct {
 	known   []layout.Owner // before the replay
 	claimed bool
 	point   Point
+
+	checkedIndex uint64 // the state whose objects were looked up
+	checkedFile  uint64 // the files up to this id have their objects
 }
 
 // Stream replays the archive, claims the prefix, and passes the state to install.
@@ -78,6 +86,9 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 		return err
 	}
 	defer func() { _ = replayed.State.Close() }() // the file is removed
+	if err := r.checkObjects(replayed, workDir); err != nil {
+		return err
+	}
 	holds, err := r.laterHolds(replayed, workDir)
 	if err != nil {
 		return err
@@ -88,6 +99,9 @@ func (r *restorer) Stream(cluster, workDir string, install func(io.Reader, *stor
 	lineage, err := r.claim(replayed.Machine.Lineage())
 	if err == nil && !r.ReadOnly {
 		err = r.catchUp(replayed, path)
+	}
+	if err == nil && r.claimed { // the archive may have grown
+		err = r.checkObjects(replayed, workDir)
 	}
 	if err != nil {
 		return err
@@ -111,6 +125,9 @@ func (r *restorer) confirm(replayed *replay.Replayer) error {
 	}
 	if fork != "" {
 		r.notify("warning: %s", fork)
+	}
+	if err := r.showTables(replayed); err != nil {
+		return err
 	}
 	if r.Confirm != nil {
 		if err := r.Confirm(Point(replayed.Point)); err != nil {

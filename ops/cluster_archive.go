@@ -109,6 +109,9 @@ func WriteRefusal(l store.Lineage, op *Operation) error {
 func NotOwner(l store.Lineage) error {
 	switch l.Archive {
 	case store.ArchiveEnded:
+		if l.Other == "(unknown)" { // the marker names no cluster
+			return Errorf(ClusterReadOnly, "this cluster has ended: its object store has the marker of cpnode archive end; stop its nodes")
+		}
 		return Errorf(ClusterReadOnly, "this cluster has ended: cluster %s has taken over its object store prefix; stop its nodes", l.Other)
 	case store.ArchiveReadOnly:
 		return Errorf(ClusterReadOnly, "this restored cluster is read-only: cluster %s owns its object store prefix; "+

@@ -13,6 +13,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeretry"
+	"github.com/cpnode/cpnode/internal/words"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/peer"
@@ -113,12 +114,25 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 		return err
 	}
 	s.logger.Info("all nodes are empty: replaying the archive", "cluster", before.ClusterID)
+	var choice error // that only the operator can make
+	confirmed := false
 	report, point, err := archive.Restore(ctx, archive.RestoreOptions{
 		Source: archive.Source{Objects: s.objects},
+		OnLoss: func(loss archive.Loss) error {
+			choice = s.weighLoss(loss)
+			if confirmed {
+				return choice
+			}
+			return nil // a cluster that still runs must disarm the key, whatever its bucket lacks
+		},
 		BeforeClaim: func(t archive.Takeover) error {
 			if err := s.confirmLost(ctx, note, before, self, t.FormerNodes); err != nil {
 				return err
 			}
+			if choice != nil {
+				return choice
+			}
+			confirmed = true
 			// The note comes first, so that a restart recognizes the claim whenever the restore is interrupted.
 			note.Claims = append(note.Claims, t.ClusterID)
 			return note.Save(dir)
@@ -129,7 +143,27 @@ func (s *Server) restore(ctx context.Context, note *datadir.RestoreNote) error {
 	}
 	s.logger.Warn("restored from the archive; cpnode check --objects verifies the records", "from", point.ClusterID,
 		"cluster", report.ClusterID, "index", point.Index, "last_change", time.UnixMilli(point.TimeMs).UTC())
+	if before.Copy != nil {
+		s.logger.Warn("the prefix was a mirror's copy, so the old cluster was NOT ended: "+
+			"run cpnode archive end --cluster "+before.ClusterID+" on its own object store", "source", before.Copy.Source)
+	}
 	return datadir.RemoveRestoreNote(dir)
+}
+
+// weighLoss returns an error if missing objects leave a choice between two states. The node then does not start, and looks again
+// at its next start, so a copy that is still catching up needs no operator.
+func (s *Server) weighLoss(loss archive.Loss) error {
+	since := time.UnixMilli(loss.SinceMs).UTC()
+	if loss.Complete == nil {
+		s.logger.Warn("objects are missing, and no state in the window has all of its own: some records will be unreadable",
+			"objects", loss.Objects, "oldest", since)
+		return nil
+	}
+	back := time.Duration(max(0, loss.At.TimeMs-loss.Complete.TimeMs)) * time.Millisecond
+	return fmt.Errorf("nothing is restored, because the newest state lacks %s, the oldest from %s: start this node again once the store "+
+		"is complete, or run cpnode restore --from-bucket on its empty data directory, either with --to %d, which loses the last %s "+
+		"and %s, or with --allow-missing-objects, which leaves those objects' records unreadable",
+		words.Counted(loss.Objects, "object"), since.Format(time.RFC3339), loss.Complete.Index, back, words.Counted(loss.LaterOffsets, "offset"))
 }
 
 // awaitEmptyPeers runs a node that never forms a cluster, to ask the peers over their authenticated transport.

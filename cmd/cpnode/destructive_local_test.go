@@ -21,6 +21,7 @@ import (
 // localTrials are for the destructive commands that act on files, where no endpoint can count or interrupt requests.
 var localTrials = map[string]struct{ wrongCluster, interruption func(*testing.T) }{
 	"restore":        {restoreOfAnotherCluster, interruptRestore},
+	"archive end":    {endOfAnotherCluster, interruptEnd},
 	"recover":        {recoverOfAnotherCluster, interruptRecover},
 	"profile delete": {changesOnlyItsProfile("profile delete prod"), interruptProfileChange("profile delete prod")},
 	"profile set":    {changesOnlyItsProfile("profile set prod --user ada"), interruptProfileChange("profile set prod --user ada")},

@@ -42,6 +42,7 @@ var destructiveCases = map[string]destructiveCase{
 	"apply":           {"-f FILE --prune topics", twoProfiles, "-f DIR --prune topics", true, false},
 	"archive abandon": {"", twoProfiles, "--data-dir ''", true, false},
 	"archive claim":   {"", twoProfiles, "--data-dir ''", true, false},
+	"archive end":     {"", "--cluster a --cluster b", "--cluster ''", false, true},
 	"backup":          {"FILE", twoProfiles, "''", true, false},
 	"check": {
 		"--objects --delete --object.store.type directory --object.store.directory DIR",

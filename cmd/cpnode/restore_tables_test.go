@@ -78,6 +78,8 @@ func TestRestoreAndVerifyNameATableThatLacksItsMetadata(t *testing.T) {
 		require.Equal(t, exitFailed, verified.code)
 		require.Regexp(t, `table orders is DAMAGED: .*`+suffix+` is lost`, verified.stdout)
 	}
+	unconfirmed := run("restore", "--from-bucket", "--data-dir", t.TempDir(), "--node-id", "a")
+	require.Regexp(t, `(?s)warning: table orders is DAMAGED.*Take the prefix over`, unconfirmed.stderr)
 	for _, source := range [][]string{{backup}, {"--from-bucket", "--yes"}} {
 		restored := run(slices.Concat([]string{"restore", "--data-dir", t.TempDir(), "--node-id", "a"}, source)...)
 		require.Equal(t, exitOK, restored.code, restored.stderr)

@@ -120,6 +120,8 @@ type Replayer struct {
 
 	// Observe, if set, is shown the state after each batch of entries. It misses no object and no version of a table.
 	Observe func(*store.ReadTx) error
+	// observesEach makes each entry a batch.
+	observesEach bool
 }
 
 // Start brings the state at path as far as the catalog allows. The caller closes the replayer's state.
@@ -282,7 +284,7 @@ func (r *Replayer) endsBatch(entry *raft.Log) bool {
 		return false
 	}
 	op, _, _ := ops.Peek(entry.Data) // an entry that does not decode fails when it is applied
-	return op == "commit-table"
+	return r.observesEach || op == "commit-table"
 }
 
 // timeOf is 0 where the time does not matter. An entry that does not decode fails when it is applied.

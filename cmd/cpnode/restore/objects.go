@@ -5,20 +5,15 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"sync"
 
-	"github.com/zeebo/xxh3"
-	"golang.org/x/sync/errgroup"
-
+	"github.com/cpnode/cpnode/internal/filecheck"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
 )
 
 const (
-	concurrentStats = 64
-	// maxStats take about five seconds on S3.
-	maxStats       = 10_000
+	maxStats       = filecheck.MaxStats
 	maxMissingKeys = 10
 )
 
@@ -55,65 +50,13 @@ func CheckObjects(ctx context.Context, dir string, objects objectstore.Store, op
 // fileScan calls fn for the files of a state, until it returns false.
 type fileScan func(fn func(store.File) bool) (store.Meta, error)
 
-// lookUp counts the missing objects. A request for each of millions would take most of the restore's time, so with useListing it asks
-// only for the first that a listing lacks.
-func (o *Objects) lookUp(ctx context.Context, files fileScan, objects objectstore.Store, useListing bool) (err error) {
-	var unlisted map[xxh3.Uint128]int64
-	if useListing {
-		unlisted, err = findUnlisted(ctx, files, objects)
-		if err != nil {
-			return err
-		}
+// lookUp counts the missing objects.
+func (o *Objects) lookUp(ctx context.Context, files fileScan, objects objectstore.Store, useListing bool) error {
+	scan := func(fn func(store.File) bool) error {
+		_, err := files(fn)
+		return err
 	}
-	var mu sync.Mutex
-	addMissing := func(key string) {
-		mu.Lock()
-		defer mu.Unlock()
-		o.addMissing(key)
-	}
-	group, running := errgroup.WithContext(ctx)
-	group.SetLimit(concurrentStats)
-	stats := 0
-	_, err = files(func(f store.File) bool {
-		_, isUnlisted := unlisted[xxh3.HashString128(f.ObjectKey)]
-		switch {
-		case f.State != store.FileUploaded || (useListing && !isUnlisted):
-		case stats == maxStats:
-			addMissing(f.ObjectKey)
-		default:
-			stats++
-			group.Go(func() error {
-				object, err := objects.Stat(running, f.ObjectKey)
-				if errors.Is(err, objectstore.ErrNotFound) || (err == nil && object.Size != f.Size) {
-					addMissing(f.ObjectKey)
-					return nil
-				}
-				return err
-			})
-		}
-		return running.Err() == nil
-	})
-	return errors.Join(err, group.Wait())
-}
-
-// findUnlisted returns the sizes of the objects that a listing lacks or shows with another size, by the hashes of their keys.
-func findUnlisted(ctx context.Context, files fileScan, objects objectstore.Store) (map[xxh3.Uint128]int64, error) {
-	sizes := map[xxh3.Uint128]int64{}
-	_, err := files(func(f store.File) bool {
-		if f.State == store.FileUploaded {
-			sizes[xxh3.HashString128(f.ObjectKey)] = f.Size
-		}
-		return true
-	})
-	if err != nil {
-		return nil, err
-	}
-	return sizes, objects.List(ctx, "", "", func(o objectstore.Object) bool {
-		if hash := xxh3.HashString128(o.Key); sizes[hash] == o.Size {
-			delete(sizes, hash)
-		}
-		return len(sizes) > 0
-	})
+	return filecheck.Missing(ctx, scan, objects, useListing, func(f store.File) { o.addMissing(f.ObjectKey) })
 }
 
 func (o *Objects) addMissing(key string) {

@@ -51,12 +51,17 @@ type TableStores struct {
 }
 
 // CheckTables reads the metadata of the tables of the state in dir.
-func CheckTables(ctx context.Context, dir string, stores TableStores) (found Tables) {
+func CheckTables(ctx context.Context, dir string, stores TableStores) Tables {
 	all, err := store.ReadTables(filepath.Join(dir, datadir.StateFile))
 	if err != nil {
 		return Tables{Problem: err.Error()}
 	}
-	all = slices.DeleteFunc(all, func(t store.Table) bool { return t.Version == 0 || t.PurgeAt != 0 })
+	return stores.Check(ctx, all)
+}
+
+// Check reads the metadata of tables.
+func (s *TableStores) Check(ctx context.Context, all []store.Table) (found Tables) {
+	all = slices.DeleteFunc(slices.Clone(all), func(t store.Table) bool { return t.Version == 0 || t.PurgeAt != 0 })
 	slices.SortFunc(all, func(a, b store.Table) int { return strings.Compare(a.Name, b.Name) })
 	found.Needed = len(all)
 	findings := make([]TableFinding, len(all))
@@ -67,7 +72,7 @@ func CheckTables(ctx context.Context, dir string, stores TableStores) (found Tab
 	defer stop(nil)
 	for i := range all {
 		group.Go(func() error {
-			damage, err := stores.check(ctx, &all[i], stop)
+			damage, err := s.check(ctx, &all[i], stop)
 			findings[i] = TableFinding{all[i].Name, damage != "", damage}
 			if err != nil {
 				findings[i].Reason = err.Error()
@@ -85,21 +90,37 @@ func CheckTables(ctx context.Context, dir string, stores TableStores) (found Tab
 }
 
 func (s *TableStores) check(ctx context.Context, t *store.Table, stop context.CancelCauseFunc) (damage string, _ error) {
-	storeURL := strings.TrimSuffix(t.Location, "/"+t.Folder)
-	objects := s.Own
-	switch {
-	case s.Err != nil:
+	if s.Err != nil {
 		return "", s.Err
-	case objects != nil:
-	case strings.HasSuffix(storeURL, tables.DefaultPrefix):
-		objects = objectstore.WithPrefix(s.Objects, tables.DefaultPrefix+"/")
-	default:
+	}
+	storeURL := strings.TrimSuffix(t.Location, "/"+t.Folder)
+	objects, isHere, err := s.storeOf(ctx, storeURL, t.Folder)
+	if err == nil && !isHere {
 		return "", fmt.Errorf("it lies in %s: set table.store.url in the file of --config, or in the environment", storeURL)
 	}
-	damage, err := tables.Store{Objects: objects, URL: storeURL}.CheckMetadata(ctx, &ops.TableInfo{Folder: t.Folder, Metadata: t.Metadata})
+	if err == nil {
+		damage, err = tables.Store{Objects: objects, URL: storeURL}.CheckMetadata(ctx, &ops.TableInfo{Folder: t.Folder, Metadata: t.Metadata})
+	}
 	if err == nil {
 		return damage, nil
 	}
 	stop(err)
 	return "", context.Cause(ctx)
+}
+
+// storeOf returns where the restored cluster will look for a table that was written to storeURL, and whether that is a place for it.
+// A copy of a bucket has all folders in the default place, wherever the source had them.
+func (s *TableStores) storeOf(ctx context.Context, storeURL, folder string) (_ objectstore.Store, isHere bool, err error) {
+	if s.Own != nil {
+		return s.Own, true, nil
+	}
+	objects := objectstore.WithPrefix(s.Objects, tables.DefaultPrefix+"/")
+	if strings.HasSuffix(storeURL, tables.DefaultPrefix) {
+		return objects, true, nil
+	}
+	err = objects.List(ctx, folder+"/", "", func(objectstore.Object) bool {
+		isHere = true
+		return false
+	})
+	return objects, isHere, err
 }

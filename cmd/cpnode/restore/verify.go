@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 
@@ -17,6 +18,8 @@ type Verification struct {
 	State   store.Report  `json:"state"`
 	Objects Objects       `json:"objects"`
 	Tables  Tables        `json:"tables,omitzero"`
+	// Loss is set if objects are missing, and names the newest state that has all of its own.
+	Loss *archive.Loss `json:"loss,omitempty"`
 	// Fork says that two copies of the cluster have run, so that the archive may lack acknowledged records.
 	Fork string `json:"fork,omitempty"`
 }
@@ -59,6 +62,12 @@ func verifyOnce(ctx context.Context, from archive.Source, stores TableStores) (v
 		return v, err
 	}
 	v.Objects = CheckObjects(ctx, dir, from.Objects, nil)
+	if v.Objects.Missing > 0 && v.State.Err() == nil {
+		v.Loss, err = archive.FindLoss(ctx, from.Objects, v.Point, path)
+		if err != nil && !errors.Is(err, archive.ErrOutOfWindow) { // the caller starts again after that
+			return v, err
+		}
+	}
 	v.Tables = CheckTables(ctx, dir, stores)
 	if v.Fork, err = archive.DescribeFork(ctx, from.Objects, v.Point.ClusterID); err != nil {
 		return v, err

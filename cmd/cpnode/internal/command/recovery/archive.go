@@ -24,7 +24,8 @@ import (
 // ArchiveCommand returns `cpnode archive`.
 func ArchiveCommand() *cobra.Command {
 	return cli.Family("archive", "Inspect and manage the archive of the state in the object store",
-		archiveStatusCommand(), archiveVerifyCommand(), archiveMirrorCommand(), archiveClaimCommand(), archiveAbandonCommand())
+		archiveStatusCommand(), archiveVerifyCommand(), archiveMirrorCommand(),
+		archiveClaimCommand(), archiveAbandonCommand(), archiveEndCommand())
 }
 
 func archiveStatusCommand() *cobra.Command {
@@ -32,7 +33,8 @@ func archiveStatusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the owners of the prefix, and what can be restored",
 		Long: `Lists the archive in the object store, which is configured as for serve. It needs no running
-cluster and changes nothing. The last owner listed is the current one.`,
+cluster and changes nothing. The last owner listed is the current one. On a mirror's copy, it
+also shows the source, and when the mirror had last caught up.`,
 		Example: "  cpnode archive status --config cpnode.yaml",
 	}
 	config.AddObjectStoreFlags(c.Flags())
@@ -49,7 +51,8 @@ cluster and changes nothing. The last owner listed is the current one.`,
 		}
 		return format.Print(cmd, struct {
 			Owners []archive.Summary `json:"owners"`
-		}{owners}, func(p *output.Printer) { printOwners(p, owners) })
+			Copy   *archive.Copy     `json:"copy,omitempty"`
+		}{owners, currentCopy(owners)}, func(p *output.Printer) { printOwners(p, owners) })
 	}
 	return c
 }
@@ -58,15 +61,11 @@ func printOwners(p *output.Printer, owners []archive.Summary) {
 	if len(owners) == 0 {
 		p.Line("this prefix has no owner and no archive")
 	}
-	for _, o := range owners {
-		state := "owner"
-		switch {
-		case o.Ended:
-			state = "ended"
-		case o.Abandoned:
-			state = "owner, archive abandoned"
-		}
-		p.Linef("claim %d: cluster %s (%s)", o.Number, o.ClusterID, state)
+	if copied := currentCopy(owners); copied != nil {
+		p.Line(describeCopy(copied))
+	}
+	for i, o := range owners {
+		p.Linef("claim %d: cluster %s (%s)", o.Number, o.ClusterID, stateOfClaim(&o, i == len(owners)-1))
 		p.Linef("  %s and %s, %s; floor %d, newest entry %d",
 			output.Counted(o.Bases, "base"), output.Counted(o.Segments, "segment"), output.Size(o.Bytes), o.Floor, o.Tail)
 		if o.Forked {
@@ -82,6 +81,44 @@ func printOwners(p *output.Printer, owners []archive.Summary) {
 		}
 	}
 }
+
+func stateOfClaim(o *archive.Summary, isNewest bool) string {
+	switch {
+	case o.Copy != nil && o.Ended:
+		return "mirrored, and replaced here"
+	case o.Copy != nil && isNewest:
+		return "mirrored"
+	case o.Copy != nil:
+		return "mirrored, superseded"
+	case o.Ended:
+		return "ended"
+	case o.Abandoned:
+		return "owner, archive abandoned"
+	}
+	return "owner"
+}
+
+// currentCopy is nil unless the prefix is a mirror's copy that no cluster has claimed.
+func currentCopy(owners []archive.Summary) *archive.Copy {
+	if len(owners) == 0 {
+		return nil
+	}
+	return owners[len(owners)-1].Copy
+}
+
+func describeCopy(c *archive.Copy) string {
+	if c.CaughtUpAt == 0 {
+		return "this prefix is a copy, whose mirror has not caught up yet"
+	}
+	text := fmt.Sprintf("this prefix is a copy of %s; its mirror had last caught up at %s (%s ago)",
+		c.Source, output.Time(c.CaughtUpAt), ageOf(c.CaughtUpAt))
+	if c.LostObjects > 0 {
+		text += "; it lacks " + output.Counted(c.LostObjects, "object") + " that the source had LOST"
+	}
+	return text
+}
+
+func ageOf(ms int64) time.Duration { return max(0, time.Since(time.UnixMilli(ms))).Round(time.Second) }
 
 // sourceFlags select a state in the archive.
 type sourceFlags struct {
@@ -100,7 +137,7 @@ func addSourceFlags(c *cobra.Command, when string) *sourceFlags {
 func (f *sourceFlags) source() (s archive.Source, _ error) {
 	s.ClusterID = f.cluster
 	if f.cluster != "" && !settings.IsClusterID(f.cluster) {
-		return s, cli.Usagef("--cluster: %q is not a cluster ID, which has 32 lower-case hexadecimal digits", f.cluster)
+		return s, errClusterFlag(f.cluster)
 	}
 	if f.to == "" && !f.flags.Changed("to") { // an unset shell variable must not restore everything
 		return s, nil
@@ -120,9 +157,13 @@ func (f *sourceFlags) source() (s archive.Source, _ error) {
 	return s, nil
 }
 
+func errClusterFlag(value string) error {
+	return cli.Usagef("--cluster: %q is not a cluster ID, which has 32 lower-case hexadecimal digits", value)
+}
+
 func describePoint(p archive.Point) string {
 	return fmt.Sprintf("cluster %s at index %d, last changed %s (%s ago)",
-		p.ClusterID, p.Index, output.Time(p.TimeMs), max(0, time.Since(time.UnixMilli(p.TimeMs))).Round(time.Second))
+		p.ClusterID, p.Index, output.Time(p.TimeMs), ageOf(p.TimeMs))
 }
 
 // warnOfGap says that a state is older than the archive's newest segments.
@@ -177,6 +218,9 @@ func PrintVerified(p *output.Printer, v restore.Verification) {
 		p.Line("problem: " + problem)
 	}
 	printMissingObjects(p, v.Objects)
+	if v.Loss != nil {
+		printLoss(p, v.Loss)
+	}
 	printTableCount(p, v.Tables)
 	for _, line := range tableFindings(v.Tables) {
 		p.Line("  " + line)

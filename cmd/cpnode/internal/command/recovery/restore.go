@@ -24,6 +24,8 @@ type restoreFlags struct {
 	dir                  string
 	self                 raftnode.Peer
 	fromBucket, readOnly bool
+	allowMissing         bool
+	endSource            string
 	source               *sourceFlags
 	yes                  *bool
 	output               *output.Format
@@ -42,12 +44,18 @@ With --from-bucket instead of FILE, the state comes from the archive in the obje
 which is configured as for serve. The command shows the time that it has reached, and asks. Then
 it takes the prefix over, which ends the previous cluster: stop its nodes first.
 
+If objects are missing, and an earlier state has all of its own, it changes nothing and
+prints two commands: --to goes back to that state, and --allow-missing-objects keeps the
+newest. In a copy of a bucket, the old cluster does not see the claim: --end-source ends it
+through its own bucket, and so does cpnode archive end later.
+
 A backup file does not include objects. If the object store is configured, restore checks
 that they still exist. If one is missing from a store set by flags or --config,
 the directory is still created, and the exit code is 1. If another cluster owns the prefix,
 the new one accepts writes, but archives and deletes nothing until cpnode archive claim.`,
 		Example: `  cpnode restore --from-bucket --config cpnode.yaml --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490
   cpnode restore --from-bucket --to -15m --read-only --config cpnode.yaml --data-dir drill --node-id drill
+  cpnode restore --from-bucket --config copy.yaml --end-source cpnode.yaml --data-dir data-n1 --node-id n1
   cpnode restore state.cpnode --data-dir data-n1 --node-id n1 --raft-advertise 10.0.0.1:7490`,
 		Args: f.checkArgs,
 	}
@@ -56,6 +64,10 @@ the new one accepts writes, but archives and deletes nothing until cpnode archiv
 	c.Flags().StringVar(&f.self.Addr, "raft-advertise", config.Default().Node.RaftAddr, "raft address advertised to other nodes, host:port")
 	c.Flags().BoolVar(&f.fromBucket, "from-bucket", false, "restore from the archive in the object store")
 	c.Flags().BoolVar(&f.readOnly, "read-only", false, "leave the store and its owner alone; the new cluster serves only consumers")
+	c.Flags().BoolVar(&f.allowMissing, allowMissingFlag, false,
+		"with --from-bucket: keep the selected state even if objects are missing, whose records are then unreadable")
+	c.Flags().StringVar(&f.endSource, endSourceFlag, "",
+		"with --from-bucket on a copy: end the old cluster through its own object store, given as a configuration file or a URL")
 	f.source, f.yes = addSourceFlags(c, "with --from-bucket: "), guard.AddYesFlag(c)
 	config.AddObjectStoreFlags(c.Flags())
 	f.output = output.AddFlag(c)
@@ -79,8 +91,14 @@ func (f *restoreFlags) checkArgs(cmd *cobra.Command, args []string) error {
 	switch {
 	case f.fromBucket && len(args) > 0:
 		return cli.Usagef("--from-bucket takes no backup file, but %q was given", args[0])
+	case cmd.Flags().Changed(endSourceFlag) && f.endSource == "":
+		return cli.Usagef("--end-source: is empty; give the old cluster's configuration file, or the URL of its object store")
+	case f.endSource != "" && f.readOnly:
+		return cli.Usagef("--end-source contradicts --read-only, which leaves the old cluster alone")
 	case f.fromBucket:
 		return nil
+	case f.allowMissing || f.endSource != "":
+		return cli.Usagef("--allow-missing-objects and --end-source need --from-bucket")
 	case cmd.Flags().Changed("to") || f.source.cluster != "":
 		return cli.Usagef("--to and --cluster need --from-bucket")
 	}
@@ -93,6 +111,8 @@ type restoreResult struct {
 	Objects restore.Objects `json:"objects"`
 	From    *archive.Point  `json:"from,omitempty"`
 	Tables  restore.Tables  `json:"tables,omitzero"`
+	// Source is set after a restore from a copy of a bucket.
+	Source *sourceResult `json:"source,omitempty"`
 }
 
 // runFromFile fails over objects only if the command line names their store: one that the environment names for serve
@@ -121,7 +141,7 @@ func (f *restoreFlags) runFromFile(cmd *cobra.Command, file string) error {
 		fmt.Fprintln(cmd.ErrOrStderr(), notice)
 	}
 	found := restore.CheckObjects(cmd.Context(), f.dir, objects, openErr)
-	tables := checkRestoredTables(cmd, f.dir, objects, openErr)
+	tables := checkRestoredTables(cmd, f.dir, objects, openErr, nil)
 	return cli.Verdict(!named || found.Complete(), f.print(cmd, restoreResult{RestoreReport: report, Objects: found, Tables: tables}))
 }
 
@@ -141,34 +161,6 @@ func ownerNotice(level uint64, owner string, storeKnown bool) string {
 	return ""
 }
 
-func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
-	source, err := f.source.source()
-	if err != nil {
-		return err
-	}
-	objects, err := settings.OpenObjects(cmd)
-	if err != nil {
-		return err
-	}
-	defer objects.Close() //nolint:errcheck // every put was confirmed
-	source.Objects = objects
-	notice := func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), output.Printable(text)) }
-	report, point, err := archive.Restore(cmd.Context(),
-		archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: notice, Confirm: func(p archive.Point) error {
-			fmt.Fprintln(cmd.ErrOrStderr(), "replayed "+describePoint(p))
-			warnOfGap(cmd, p)
-			guard.NameCluster(cmd, "Cluster "+p.ClusterID)
-			return guard.Confirm(cmd, *f.yes || f.readOnly,
-				"Take the prefix over with this state? The previous cluster ends, and what it acknowledged later is lost.")
-		}}, f.dir, f.self)
-	if err != nil {
-		return err
-	}
-	found := restore.CheckObjects(cmd.Context(), f.dir, objects, nil)
-	tables := checkRestoredTables(cmd, f.dir, objects, nil)
-	return cli.Verdict(found.Complete(), f.print(cmd, restoreResult{report, found, &point, tables}))
-}
-
 func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 	nodefiles.NoteRootOwner(cmd, f.dir)
 	warnOfDefaultAddress(cmd, f.self, f.readOnly)
@@ -184,6 +176,7 @@ func (f *restoreFlags) print(cmd *cobra.Command, r restoreResult) error {
 			}
 		}
 		printTableCount(p, r.Tables)
+		printSource(p, r.Source)
 		if omitted {
 			p.Line("The next line leaves out your listeners and TLS, so that clients do not take this drill for the real cluster.")
 		}

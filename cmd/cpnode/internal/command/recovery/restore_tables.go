@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -31,12 +32,15 @@ func openTableStores(cmd *cobra.Command, objects objectstore.Store, openErr erro
 }
 
 // checkRestoredTables warns of each table that lacks its metadata. That is no reason to fail, since the topics do not need it.
-func checkRestoredTables(cmd *cobra.Command, dir string, objects objectstore.Store, openErr error) restore.Tables {
+// It does not repeat the warnings in said.
+func checkRestoredTables(cmd *cobra.Command, dir string, objects objectstore.Store, openErr error, said []string) restore.Tables {
 	stores, closeOwn := openTableStores(cmd, objects, openErr)
 	defer closeOwn()
 	found := restore.CheckTables(cmd.Context(), dir, stores)
 	for _, line := range tableFindings(found) {
-		output.Warn(cmd, line)
+		if !slices.Contains(said, line) {
+			output.Warn(cmd, line)
+		}
 	}
 	return found
 }

@@ -1,0 +1,49 @@
+package archive
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/cpnode/cpnode/archive/internal/replay"
+	"github.com/cpnode/cpnode/store"
+)
+
+// checkObjects tells OnLoss of missing objects. A later call looks only at the files that were added since.
+func (r *restorer) checkObjects(replayed *replay.Replayer, workDir string) error {
+	if r.OnLoss == nil || r.checkedIndex == replayed.Point.Index {
+		return nil
+	}
+	finder := lossFinder{objects: r.Objects, state: replayed.State, scratch: filepath.Join(workDir, "earlier.db")}
+	loss, err := finder.find(r.ctx, Point(replayed.Point), r.checkedFile)
+	switch {
+	case errors.Is(err, ErrOutOfWindow) && !r.claimed: // the owner still runs; the claim stops it, and the state then catches up
+		return nil
+	case err != nil:
+		return fmt.Errorf("the objects of the state could not be looked up: %w", err)
+	case loss != nil:
+		r.checkedIndex = replayed.Point.Index // checkedFile stays, so that a later Loss includes this one
+		return r.OnLoss(*loss)
+	}
+	return replayed.State.View(func(tx *store.ReadTx) error {
+		r.checkedIndex, r.checkedFile = replayed.Point.Index, tx.Meta().LastFileID
+		return nil
+	})
+}
+
+func (r *restorer) showTables(replayed *replay.Replayer) error {
+	if r.OnTables == nil {
+		return nil
+	}
+	var all []store.Table
+	err := replayed.State.View(func(tx *store.ReadTx) error {
+		return tx.Tables(store.TableID{}, func(_ store.TableID, t *store.Table) (bool, error) {
+			all = append(all, *t)
+			return true, nil
+		})
+	})
+	if err == nil {
+		r.OnTables(all)
+	}
+	return err
+}

@@ -1,0 +1,112 @@
+package recovery
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/guard"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
+	"github.com/cpnode/cpnode/cmd/cpnode/restore"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/tables"
+)
+
+// bucketRestore is one run of `cpnode restore --from-bucket`.
+type bucketRestore struct {
+	*restoreFlags
+	cmd     *cobra.Command
+	objects objectstore.Store
+
+	tables        []store.Table
+	tableWarnings []string
+	confirmed     bool
+	mirrored      *archive.Summary // the newest cluster that a mirror has copied here; nil unless the state is from a copy
+}
+
+func (f *restoreFlags) runFromBucket(cmd *cobra.Command) error {
+	source, err := f.source.source()
+	if err != nil {
+		return err
+	}
+	oldStore, err := loadEndSource(cmd, f.endSource)
+	if err != nil {
+		return err
+	}
+	objects, err := settings.OpenObjects(cmd)
+	if err != nil {
+		return err
+	}
+	defer objects.Close() //nolint:errcheck // every put was confirmed
+	source.Objects = objects
+	r := &bucketRestore{restoreFlags: f, cmd: cmd, objects: objects}
+	options := archive.RestoreOptions{Source: source, ReadOnly: f.readOnly, Notice: r.say, Confirm: r.confirm}
+	options.OnTables = func(all []store.Table) { r.tables = all }
+	if !f.allowMissing {
+		options.OnLoss = r.weighLoss
+	}
+	report, point, err := archive.Restore(cmd.Context(), options, f.dir, f.self)
+	if err != nil {
+		return err
+	}
+	result := restoreResult{RestoreReport: report, From: &point}
+	result.Source = r.endOldCluster(oldStore, point.ClusterID, report.ClusterID)
+	result.Objects = restore.CheckObjects(cmd.Context(), f.dir, objects, nil)
+	result.Tables = checkRestoredTables(cmd, f.dir, objects, nil, r.tableWarnings)
+	return cli.Verdict(result.Objects.Complete() || (f.allowMissing && result.Objects.Checked), f.print(cmd, result))
+}
+
+func (r *bucketRestore) say(text string) { fmt.Fprintln(r.cmd.ErrOrStderr(), output.Printable(text)) }
+
+func (r *bucketRestore) confirm(p archive.Point) error {
+	r.say("replayed " + describePoint(p))
+	warnOfGap(r.cmd, p)
+	owners, err := archive.Inspect(r.cmd.Context(), r.objects)
+	if err != nil {
+		return err
+	}
+	r.mirrored = mirroredCluster(owners, p.ClusterID)
+	question := "Take the prefix over with this state? The previous cluster ends, and what it acknowledged later is lost."
+	if copied := currentCopy(owners); copied != nil {
+		r.say(describeCopy(copied))
+		if !r.readOnly {
+			r.say("The restore stops the mirror for good.")
+		}
+		question = "Take the copy over with this state? What the old cluster acknowledged later is lost."
+	}
+	r.warnOfTables()
+	guard.NameCluster(r.cmd, "Cluster "+p.ClusterID)
+	err = guard.Confirm(r.cmd, *r.yes || r.readOnly, question)
+	r.confirmed = err == nil
+	return err
+}
+
+// mirroredCluster goes by the claim of the restored cluster, since an interrupted restore may have left its own above that.
+func mirroredCluster(owners []archive.Summary, restored string) (newest *archive.Summary) {
+	if claim := claimOf(owners, restored); claim == nil || claim.Copy == nil {
+		return nil
+	}
+	for i := range owners {
+		if owners[i].Copy != nil {
+			newest = &owners[i]
+		}
+	}
+	return newest
+}
+
+func (r *bucketRestore) warnOfTables() {
+	stores, closeOwn := openTableStores(r.cmd, r.objects, nil)
+	defer closeOwn()
+	if r.mirrored != nil && stores.Own != nil && len(r.tables) > 0 {
+		output.Warn(r.cmd, "table.store.url is set, but the copy has the tables in its own folder "+tables.DefaultPrefix+
+			": unset that key, unless you have moved them; in the old place, both clusters would write and delete the same files")
+	}
+	r.tableWarnings = tableFindings(stores.Check(r.cmd.Context(), r.tables))
+	for _, line := range r.tableWarnings {
+		output.Warn(r.cmd, line)
+	}
+}

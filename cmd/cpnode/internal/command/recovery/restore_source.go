@@ -1,0 +1,124 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/cmd/cpnode/config"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/settings"
+)
+
+const (
+	endSourceFlag = "end-source"
+	// endSourceTimeout is all that a failover waits for the bucket that has failed.
+	endSourceTimeout = 10 * time.Second
+)
+
+// sourceResult says what has become of the cluster whose bucket was copied.
+type sourceResult struct {
+	ClusterID string `json:"cluster_id"`
+	// Ended means that its bucket has the marker. Otherwise Problem says why not, and EndCommand is what to run later.
+	Ended      bool          `json:"ended"`
+	Problem    string        `json:"problem,omitempty"`
+	EndCommand string        `json:"end_command,omitempty"`
+	Copy       *archive.Copy `json:"copy,omitempty"`
+}
+
+func isURL(text string) bool { return strings.Contains(text, "://") }
+
+// loadEndSource returns nil without the flag.
+func loadEndSource(cmd *cobra.Command, fileOrURL string) (l *config.Loaded, err error) {
+	switch {
+	case fileOrURL == "":
+		return nil, nil
+	case isURL(fileOrURL):
+		l, err = settings.LoadOtherStore(cmd, "", fileOrURL)
+	default:
+		l, err = settings.LoadOtherStore(cmd, fileOrURL, "")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--%s: %w", endSourceFlag, err)
+	}
+	return l, nil
+}
+
+// endOldCluster follows the restore, which does not depend on it. It returns nil if nothing suggests that the prefix was a copy.
+func (r *bucketRestore) endOldCluster(oldStore *config.Loaded, restored, by string) *sourceResult {
+	if r.readOnly || (r.mirrored == nil && oldStore == nil) {
+		return nil
+	}
+	result := &sourceResult{ClusterID: restored, Problem: "--" + endSourceFlag + " was not given"}
+	if r.mirrored != nil {
+		result.ClusterID, result.Copy = r.mirrored.ClusterID, r.mirrored.Copy
+	}
+	if oldStore != nil {
+		err := r.endThrough(oldStore, result.ClusterID, by)
+		if err == nil {
+			result.Ended, result.Problem = true, ""
+			return result
+		}
+		result.Problem = err.Error()
+	}
+	result.EndCommand = fmt.Sprintf("%s archive end --cluster %s %s", cli.Program, result.ClusterID, oldStoreWords(result.Copy))
+	output.Warn(r.cmd, fmt.Sprintf("the old cluster %s was NOT ended: %s", result.ClusterID, result.Problem))
+	return result
+}
+
+func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) error {
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), endSourceTimeout)
+	defer cancel()
+	objects, err := settings.OpenLoadedStore(ctx, oldStore)
+	if objects != nil {
+		defer objects.Close() //nolint:errcheck // the put was confirmed
+	}
+	if err != nil {
+		return err
+	}
+	if err := archive.End(ctx, objects, cluster, by); err != nil {
+		return err
+	}
+	owners, err := archive.Inspect(ctx, objects)
+	switch {
+	case err != nil:
+		output.Warn(r.cmd, "the marker is put, but the owners of the old object store could not be listed: "+err.Error())
+	case claimOf(owners, cluster) == nil:
+		output.Warn(r.cmd, noClaimWarning(cluster))
+	}
+	if n := len(owners); n > 0 && !owners[n-1].Ended {
+		output.Warn(r.cmd, fmt.Sprintf("cluster %s owns the old object store now, and was NOT ended: the copy has nothing of it",
+			owners[n-1].ClusterID))
+	}
+	return nil
+}
+
+// oldStoreWords do not repeat --end-source, which may be what was wrong.
+func oldStoreWords(copied *archive.Copy) string {
+	if copied != nil && isURL(copied.Source) {
+		return "--object.store.url " + cli.ShellWord(copied.Source)
+	}
+	return "--config OLD_CONFIG"
+}
+
+func printSource(p *output.Printer, s *sourceResult) {
+	if s == nil {
+		return
+	}
+	if s.Ended {
+		p.Line("the old " + describeEnd(s.ClusterID))
+		return
+	}
+	place := "its object store"
+	if s.Copy != nil {
+		place = sourceOf(s.Copy)
+	}
+	p.Linef("The old cluster was NOT ended: if it comes back, it accepts writes that the new one never sees. "+
+		"Stop its nodes, and once %s can be reached, run this with its credentials:", place)
+	p.Line("  " + s.EndCommand)
+}

@@ -40,7 +40,8 @@ func TestTheNewestCompleteStateIsFoundWithinASegment(t *testing.T) {
 	objects := newBucket()
 	n := startOwner(t, objects)
 	n.mustWrite()
-	late, last := n.mustWrite(), n.mustWrite()
+	late := n.mustWrite()
+	last := n.mustWrite()
 	n.mustWrite()
 	require.NoError(t, n.Close())
 	require.Nil(t, lossOf(t, objects, 0))
@@ -88,7 +89,8 @@ func TestAnEarlierStateNeedsObjectsThatTheNewestHasDropped(t *testing.T) {
 }
 
 func (n *node) deleteRecordsBefore(offset int64) {
-	_, err := n.Plane().DeleteRecords(n.t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: orders, Offset: offset}}})
+	request := &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: orders, Offset: offset}}}
+	_, err := n.Plane().DeleteRecords(n.t.Context(), request)
 	require.NoError(n.t, err)
 	n.nextMillisecond()
 }
@@ -133,7 +135,8 @@ func TestALossIsToldBeforeTheClaimAndForSegmentsAfterIt(t *testing.T) {
 	require.ErrorIs(t, err, errRefused)
 	require.ErrorContains(t, err, "run the restore again")
 	require.Len(t, told, 2)
-	options.Confirm, options.ToIndex = nil, told[1].Complete.Index
+	options.Confirm = nil
+	options.ToIndex = told[1].Complete.Index
 	require.EqualValues(t, 1, startRestored(t, objects.another(), options).highWatermark())
 }
 

@@ -26,7 +26,8 @@ func (r *restorer) checkObjects(replayed *replay.Replayer, workDir string) error
 		return r.OnLoss(*loss)
 	}
 	return replayed.State.View(func(tx *store.ReadTx) error {
-		r.checkedIndex, r.checkedFile = replayed.Point.Index, tx.Meta().LastFileID
+		r.checkedIndex = replayed.Point.Index
+		r.checkedFile = tx.Meta().LastFileID
 		return nil
 	})
 }

@@ -163,7 +163,8 @@ func (s *Server) weighLoss(loss archive.Loss) error {
 	return fmt.Errorf("nothing is restored, because the newest state lacks %s, the oldest from %s: start this node again once the store "+
 		"is complete, or run cpnode restore --from-bucket on its empty data directory, either with --to %d, which loses the last %s "+
 		"and %s, or with --allow-missing-objects, which leaves those objects' records unreadable",
-		words.Counted(loss.Objects, "object"), since.Format(time.RFC3339), loss.Complete.Index, back, words.Counted(loss.LaterOffsets, "offset"))
+		words.Counted(loss.Objects, "object"), since.Format(time.RFC3339), loss.Complete.Index,
+		back, words.Counted(loss.LaterOffsets, "offset"))
 }
 
 // awaitEmptyPeers runs a node that never forms a cluster, to ask the peers over their authenticated transport.

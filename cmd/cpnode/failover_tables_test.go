@@ -33,7 +33,8 @@ type tableCluster struct {
 }
 
 func startTableCluster(t *testing.T, c server.Config) tableCluster {
-	c.KafkaAddr, c.Kafka.TableMaxLag = "127.0.0.1:0", 100*time.Millisecond
+	c.KafkaAddr = "127.0.0.1:0"
+	c.Kafka.TableMaxLag = 100*time.Millisecond
 	s, err := server.Start(t.Context(), c)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
@@ -114,7 +115,9 @@ func (c tableCluster) scanAsAnEngine(t require.TestingT, table string) (urls []s
 	require.NoError(t, json.NewDecoder(response.Body).Decode(&loaded))
 	urls = []string{loaded.File, loaded.Metadata.Location}
 	for _, snapshot := range loaded.Metadata.Snapshots {
-		urls, rows, deletes = append(urls, snapshot.List), 0, 0
+		urls = append(urls, snapshot.List)
+		rows = 0
+		deletes = 0
 		for _, m := range readAvro(t, snapshot.List) {
 			urls = append(urls, m.Manifest)
 			for _, e := range readAvro(t, m.Manifest) {
@@ -124,7 +127,9 @@ func (c tableCluster) scanAsAnEngine(t require.TestingT, table string) (urls []s
 				case e.File.Content == 0:
 					rows += e.File.Rows
 				default:
-					urls, rows, deletes = append(urls, string(e.File.Bounds[0].Value)), rows-e.File.Rows, deletes+1
+					urls = append(urls, string(e.File.Bounds[0].Value))
+					rows = rows-e.File.Rows
+					deletes = deletes+1
 				}
 			}
 		}

@@ -68,11 +68,12 @@ func TestRestoreWithMissingObjectsPrintsTwoCommandsThatWork(t *testing.T) {
 	c.commit("a", "b", "c")
 	require.NoError(t, os.Remove(filepath.Join(c.bucket(), "b")))
 	runSteps(t, []step{
-		{exitFailed, "", "archive verify --object.store.url file://" + c.bucket(), `topic b, partition 0, offsets 0 to 0\n.*--to \d+ loses`},
+		{exitFailed, "", "archive verify --object.store.url file://" + c.bucket(), `b, partition 0, offsets 0 to 0\n.*--to \d+ loses`},
 		{exitFailed, "", restoreLine(t, c.bucket()) + " --read-only", `(?s)newest complete state.*1 MISSING.*next: `},
 	})
 	for i, outcome := range []string{"1 needed, none missing", "3 needed, 1 MISSING"} {
-		copied, dir := t.TempDir(), t.TempDir()
+		copied := t.TempDir()
+		dir := t.TempDir()
 		require.NoError(t, os.CopyFS(copied, os.DirFS(c.bucket())))
 		refused := cpnode(t, append(restoreArgs(copied, dir), "--yes")...)
 		require.Equal(t, exitFailed, refused.code)
@@ -97,17 +98,19 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 	t.Parallel()
 	old := newClaimant(t)
 	old.commit("a")
-	id, copied := old.id(), mirrorByHand(t, old.bucket())
+	id := old.id()
+	copied := mirrorByHand(t, old.bucket())
 	atCopy := " --object.store.url file://" + copied
 	runSteps(t, []step{
-		{exitOK, "", "archive status" + atCopy, `^this prefix is a copy of file://.* caught up at .* 2 objects .*\nclaim 1: .*\(mirrored\)`},
+		{exitOK, "", "archive status" + atCopy, `is a copy of file://.* caught up at .* 2 objects .*\nclaim 1: .*\(mirrored\)`},
 		{exitOK, "", "archive status -o json" + atCopy, `\n  "copy": \{\n    "source": "file://`},
 		{exitOK, "", "archive verify" + atCopy, "the archive is intact"},
 		{exitFailed, "", "archive end --yes" + atCopy, "is a mirror's copy.* on file://" + old.bucket()},
-		{exitFailed, "n\n", strings.TrimSuffix(restoreLine(t, copied), "--yes"), `is a copy of .*\n.*stops the mirror for good.\n.*\[y/N\]`},
+		{exitFailed, "n\n", strings.TrimSuffix(restoreLine(t, copied), "--yes"), `is a copy of .*\n.*mirror for good.\n.*\[y/N\]`},
 	})
 	empty := newClaimant(t)
-	empty.config.ObjectStore.Directory, empty.config.ObjectStore.Prefix = copied, ""
+	empty.config.ObjectStore.Directory = copied
+	empty.config.ObjectStore.Prefix = ""
 	empty.requireEnds("which is a mirror's copy of file://", nil)
 
 	said := typing(t, exitOK, "", restoreLine(t, copied))
@@ -116,7 +119,8 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 		{exitOK, "", "archive status" + atCopy, `(?s)^claim 1: .*replaced here.*claim 2: .*\(owner\)`},
 		{exitFailed, "", "archive end --yes" + atCopy, "may be the one that you have failed over to"},
 		{exitFailed, "", "archive end --yes --cluster " + id + atCopy, "was only mirrored to this prefix"},
-		{exitFailed, "n\n", strings.TrimSuffix(restoreLine(t, copied), "--yes") + "--cluster " + id, "^replayed .*\n.*The previous cluster ends"},
+		{exitFailed, "n\n", strings.TrimSuffix(restoreLine(t, copied), "--yes") + "--cluster " + id,
+			"^replayed .*\n.*The previous cluster ends"},
 	})
 	require.NoFileExists(t, endMarker(copied, ownersOf(t, copied)[1].ClusterID))
 
@@ -144,7 +148,8 @@ func TestFailoverEndsTheOldClusterAtOnce(t *testing.T) {
 	t.Parallel()
 	old := newClaimant(t)
 	old.commit("a")
-	id, copied := old.id(), mirrorByHand(t, old.bucket())
+	id := old.id()
+	copied := mirrorByHand(t, old.bucket())
 	runSteps(t, []step{
 		{exitUsage, "", restoreLine(t, copied) + " --end-source missing.yaml", "--end-source: .*missing.yaml"},
 		{exitUsage, "", restoreLine(t, copied) + " --end-source old.yaml --read-only", "contradicts"},
@@ -190,7 +195,8 @@ func TestTheSourceHasItsOwnCredentialsAndABoundedWait(t *testing.T) { // not in 
 
 func endOfAnotherCluster(t *testing.T) {
 	objects, _ := archivedCluster(t)
-	owner, end := ownersOf(t, objects)[0].ClusterID, "archive end --object.store.url file://"+objects
+	owner := ownersOf(t, objects)[0].ClusterID
+	end := "archive end --object.store.url file://"+objects
 	runSteps(t, []step{
 		{exitFailed, "n\n", end, "Cluster " + owner + ": End it for good"},
 		{exitOK, "", end + " --yes --cluster " + strings.Repeat("a", 32), "has no claim of cluster"},

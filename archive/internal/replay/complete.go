@@ -75,8 +75,11 @@ func (s *search) replay(ctx context.Context, base, until uint64, path string) er
 	if err != nil {
 		return err
 	}
-	r.from.ToIndex, r.Observe, r.observesEach = until, s.observe, true
-	s.lastFile, s.missing = 0, nil
+	r.from.ToIndex = until
+	r.Observe = s.observe
+	r.observesEach = true
+	s.lastFile = 0
+	s.missing = nil
 	err = r.State.View(s.observe)
 	if err == nil {
 		err = r.applyChain(ctx, s.catalog)

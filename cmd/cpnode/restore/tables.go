@@ -99,7 +99,8 @@ func (s *TableStores) check(ctx context.Context, t *store.Table, stop context.Ca
 		return "", fmt.Errorf("it lies in %s: set table.store.url in the file of --config, or in the environment", storeURL)
 	}
 	if err == nil {
-		damage, err = tables.Store{Objects: objects, URL: storeURL}.CheckMetadata(ctx, &ops.TableInfo{Folder: t.Folder, Metadata: t.Metadata})
+		info := &ops.TableInfo{Folder: t.Folder, Metadata: t.Metadata}
+		damage, err = tables.Store{Objects: objects, URL: storeURL}.CheckMetadata(ctx, info)
 	}
 	if err == nil {
 		return damage, nil

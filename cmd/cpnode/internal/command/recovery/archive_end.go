@@ -38,7 +38,8 @@ bucket that was emptied. A mirror's copy is rejected, because no cluster reads i
 	}
 	config.AddObjectStoreFlags(c.Flags())
 	cluster := c.Flags().String("cluster", "", "ID of the cluster to end (default: the owner of the prefix)")
-	yes, format := guard.AddYesFlag(c), output.AddFlag(c)
+	yes := guard.AddYesFlag(c)
+	format := output.AddFlag(c)
 	c.RunE = func(cmd *cobra.Command, _ []string) error {
 		switch {
 		case *cluster == "" && cmd.Flags().Changed("cluster"): // an unset shell variable must not end the owner
@@ -91,7 +92,7 @@ func clusterToEnd(owners []archive.Summary, named string) (string, error) {
 	case named != "":
 		return named, nil
 	case len(owners) == 0:
-		return "", errors.New("this prefix has no owner: check the object store, or name the cluster with --cluster if its bucket was emptied")
+		return "", errors.New("this prefix has no owner: check the object store, or, if it was emptied, name the cluster with --cluster")
 	case len(owners) > 1:
 		return "", fmt.Errorf("cluster %s has replaced cluster %s on this prefix, so it may be the one that you have failed over to: "+
 			"check the object store, and name the cluster to end with --cluster",

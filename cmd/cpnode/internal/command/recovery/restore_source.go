@@ -56,12 +56,14 @@ func (r *bucketRestore) endOldCluster(oldStore *config.Loaded, restored, by stri
 	}
 	result := &sourceResult{ClusterID: restored, Problem: "--" + endSourceFlag + " was not given"}
 	if r.mirrored != nil {
-		result.ClusterID, result.Copy = r.mirrored.ClusterID, r.mirrored.Copy
+		result.ClusterID = r.mirrored.ClusterID
+		result.Copy = r.mirrored.Copy
 	}
 	if oldStore != nil {
 		err := r.endThrough(oldStore, result.ClusterID, by)
 		if err == nil {
-			result.Ended, result.Problem = true, ""
+			result.Ended = true
+			result.Problem = ""
 			return result
 		}
 		result.Problem = err.Error()

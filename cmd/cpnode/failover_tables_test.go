@@ -34,7 +34,7 @@ type tableCluster struct {
 
 func startTableCluster(t *testing.T, c server.Config) tableCluster {
 	c.KafkaAddr = "127.0.0.1:0"
-	c.Kafka.TableMaxLag = 100*time.Millisecond
+	c.Kafka.TableMaxLag = 100 * time.Millisecond
 	s, err := server.Start(t.Context(), c)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
@@ -128,8 +128,8 @@ func (c tableCluster) scanAsAnEngine(t require.TestingT, table string) (urls []s
 					rows += e.File.Rows
 				default:
 					urls = append(urls, string(e.File.Bounds[0].Value))
-					rows = rows-e.File.Rows
-					deletes = deletes+1
+					rows = rows - e.File.Rows
+					deletes = deletes + 1
 				}
 			}
 		}

@@ -196,7 +196,7 @@ func TestTheSourceHasItsOwnCredentialsAndABoundedWait(t *testing.T) { // not in 
 func endOfAnotherCluster(t *testing.T) {
 	objects, _ := archivedCluster(t)
 	owner := ownersOf(t, objects)[0].ClusterID
-	end := "archive end --object.store.url file://"+objects
+	end := "archive end --object.store.url file://" + objects
 	runSteps(t, []step{
 		{exitFailed, "n\n", end, "Cluster " + owner + ": End it for good"},
 		{exitOK, "", end + " --yes --cluster " + strings.Repeat("a", 32), "has no claim of cluster"},

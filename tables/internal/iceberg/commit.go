@@ -51,7 +51,7 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 	if c.Schema.IsLegacy() {
 		suffix = metadataSuffix
 	}
-	next := &Table{Metadata: f.nextMetadata(base.Metadata, c), Path: c.Origin.metadataPath(base.Path, suffix), Manifests: live(c.Kept)}
+	next := &Table{Metadata: f.nextMetadata(base, c), Path: c.Origin.metadataPath(base.Path, suffix), Manifests: live(c.Kept)}
 	files := map[string][]byte{}
 	for n, m := range c.newManifests(next.Current()) {
 		if len(m.entries) == 0 {
@@ -88,7 +88,7 @@ func (f *Folder) Prepare(ctx context.Context, base *Table, c *Change) (*Table, e
 	return next, writes.Wait()
 }
 
-func (f *Folder) nextMetadata(base *Metadata, c *Change) *Metadata {
+func (f *Folder) nextMetadata(base *Table, c *Change) *Metadata {
 	snapshot := Snapshot{
 		ID: 1 + rand.Int64N(math.MaxInt64), SequenceNumber: 1, TimestampMs: c.Now.UnixMilli(),
 		ManifestList: f.urlOf(c.Origin.listPath()), SchemaID: c.Schema.ID,
@@ -105,10 +105,12 @@ func (f *Folder) nextMetadata(base *Metadata, c *Change) *Metadata {
 		m.Schemas = append(slices.Clip(m.Schemas), c.Schema)
 	}
 	oldestSchema := m.Schemas[max(len(m.Schemas)-maxSchemas, 0)].ID
+	// After a move, snapshots go on naming the old place until maintenance has rewritten the last manifest. None of those may stay.
+	hasMoved := base.Location != f.URL || slices.ContainsFunc(base.Manifests, func(m Manifest) bool { return f.HasMoved(&m) })
 	kept := 1
 	for _, s := range slices.Backward(base.Snapshots) {
 		isExpired := c.ExpireAll || s.TimestampMs < c.ExpireBefore.UnixMilli()
-		if isExpired || kept == maxSnapshots || s.SchemaID < oldestSchema || base.Location != f.URL {
+		if isExpired || kept == maxSnapshots || s.SchemaID < oldestSchema || hasMoved {
 			break
 		}
 		kept++

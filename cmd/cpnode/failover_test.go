@@ -65,6 +65,7 @@ func (c *claimant) requireEnds(message string, meanwhile func()) {
 func TestRestoreWithMissingObjectsPrintsTwoCommandsThatWork(t *testing.T) {
 	t.Parallel()
 	c := newClaimant(t)
+	c.commit() // the first base precedes the objects
 	c.commit("a", "b", "c")
 	require.NoError(t, os.Remove(filepath.Join(c.bucket(), "b")))
 	runSteps(t, []step{

@@ -17,7 +17,8 @@ const variableScale = 18
 // The bounds keep the arithmetic on a value cheap.
 const maxDecimalBytes, maxDecimalText, maxDecimalScale = 128, 1000, 400
 
-// unscaledPrefix begins the semantic of a decimal that is read from bare bytes. Their scale follows, since Upgrade has no other source.
+// unscaledPrefix begins the semantic of a decimal that is read from bare bytes, or from those in base64. Their scale follows, since
+// Upgrade has no other source.
 const unscaledPrefix = datum.ConnectDecimal + " of scale "
 
 // setDecimal makes typed the decimal that holds the values of t.
@@ -35,7 +36,7 @@ func setDecimal(typed, t *datum.Type) {
 	if declared.Scale == typed.Scale && declared.Precision >= max(typed.Scale, 1) {
 		typed.Precision = min(declared.Precision, datum.MaxPrecision)
 	}
-	if t.Kind == datum.Binary {
+	if t.Kind == datum.Binary || t.Semantic == datum.Base64 {
 		typed.Semantic = unscaledPrefix + strconv.Itoa(declared.Scale)
 	}
 }
@@ -43,10 +44,11 @@ func setDecimal(typed, t *datum.Type) {
 func decimalConversion(from, to *datum.Type) conversion {
 	isConnect := to.Semantic == datum.ConnectDecimal
 	scaleText, isUnscaled := strings.CutPrefix(to.Semantic, unscaledPrefix)
+	scale, _ := strconv.ParseInt(scaleText, 10, 64)
 	switch {
 	case from.Kind == datum.Struct && to.Semantic == datum.VariableScaleDecimal:
 		return decimalOfStruct(from, to)
-	case from.Kind == datum.String && isConnect && to.Precision == datum.MaxPrecision: // a shorter one never was text
+	case from.Kind == datum.String && isConnect:
 		return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
 			return decimalOfText(a, field, string(v.Bytes), to)
 		}
@@ -55,9 +57,12 @@ func decimalConversion(from, to *datum.Type) conversion {
 			return decimalOfText(a, field, strconv.FormatFloat(v.Float64(), 'e', -1, 64), to)
 		}
 	case from.Kind == datum.Binary && isUnscaled:
-		scale, _ := strconv.ParseInt(scaleText, 10, 64)
 		return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
 			return decimalOfBytes(a, field, v.Bytes, scale, to)
+		}
+	case from.Kind == datum.String && isUnscaled:
+		return func(a *datum.Arena, field string, v *datum.Value) datum.Value {
+			return decimalOfBase64(a, field, v.Bytes, scale, to)
 		}
 	}
 	return nil
@@ -94,12 +99,16 @@ func decimalOfJSON(declared *datum.Digits, to *datum.Type) conversion {
 		if err != nil || declared == nil {
 			return a.Lose(field, "is not a decimal with a scale")
 		}
-		unscaled := base64Bytes(a, field, new(datum.Bytes(text)))
-		if !unscaled.Present {
-			return unscaled
-		}
-		return decimalOfBytes(a, field, unscaled.Bytes, int64(declared.Scale), to)
+		return decimalOfBase64(a, field, text, int64(declared.Scale), to)
 	}
+}
+
+func decimalOfBase64(a *datum.Arena, field string, text []byte, scale int64, to *datum.Type) datum.Value {
+	unscaled := base64Bytes(a, field, new(datum.Bytes(text)))
+	if !unscaled.Present {
+		return unscaled
+	}
+	return decimalOfBytes(a, field, unscaled.Bytes, scale, to)
 }
 
 func decimalOfBytes(a *datum.Arena, field string, unscaled []byte, scale int64, to *datum.Type) datum.Value {

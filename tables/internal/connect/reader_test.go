@@ -66,7 +66,7 @@ func plainReader(t *testing.T, typ format.Type, schema, text string) (datum.Read
 	message, err := s.Message("")
 	require.NoError(t, err)
 	record := []byte(text)
-	if typ != format.JSON { // Confluent's converter writes decimals that its own schema rejects
+	if typ != format.JSON { // a decimal in base64 may have the type number
 		record, err = s.Encode(record, message)
 		require.NoError(t, err)
 	}
@@ -193,6 +193,18 @@ func TestProtobuf(t *testing.T) {
 	})
 }
 
+func TestProtobufDecimalsKeepDigitsThatAreNotImported(t *testing.T) {
+	const list = `confluent.type.Decimal f = 1 [(confluent.field_meta) = {
+		params: [{value: "4", key: "precision"}, {value: "2", key: "scale"}]}]`
+	const dotted = `confluent.type.Decimal f = 1 [deprecated = true, (confluent.field_meta).params = {key: "scale", value: "3"}]`
+	checkFields(t, format.Protobuf, strings.Replace(protobufMessage, `import "confluent/meta.proto";`, "", 1), []field{
+		{list, `{"value": "AfQ=", "scale": 2}`, "decimal(4,2)", `"5.00"`, ""},
+		{list, `{"value": "AfQ="}`, "decimal(4,2)", `null`, "more than 4 digits"},
+		{dotted, `{"value": "AfQ=", "scale": 3}`, "decimal(38,3)", `"0.500"`, ""},
+		{strings.Replace(list, "field_meta", "other", 1), `{"value": "AQ=="}`, "decimal(38,18)", `"1.000000000000000000"`, ""},
+	})
+}
+
 const jsonObject = `{"type": "object", "title": "shop.R", "properties": {"f": {"oneOf": [{"type": "null"}, %s]}}}`
 
 func TestJSONSchema(t *testing.T) {
@@ -200,11 +212,15 @@ func TestJSONSchema(t *testing.T) {
 		"connect.parameters": {"scale": "2", "connect.decimal.precision": "20"}}`
 	const variable = `{"type": "object", "title": "io.debezium.data.VariableScaleDecimal",
 		"properties": {"scale": {"type": "integer"}, "value": {"type": "string", "connect.type": "bytes"}}}`
+	text := strings.Replace(decimal, "number", "string", 1)
 	checkFields(t, format.JSON, jsonObject, []field{
 		{decimal, `"AfQ="`, "decimal(20,2)", `"5.00"`, ""},
 		{decimal, `19.9`, "decimal(20,2)", `"19.90"`, ""},
 		{decimal, `123456789012345678.91`, "decimal(20,2)", `"123456789012345678.91"`, ""},
 		{decimal, `true`, "decimal(20,2)", `null`, "not a finite number"},
+		{text, `"AfQ="`, "decimal(20,2)", `"5.00"`, ""},
+		{text, `"5.00"`, "decimal(20,2)", `null`, "base64"},
+		{strings.Replace(text, `"scale"`, `"other"`, 1), `"AfQ="`, "binary", `"AfQ="`, ""},
 		{variable, `{"scale": 1, "value": "AfQ="}`, "decimal(38,18)", `"50.000000000000000000"`, ""},
 		{variable, `{"value": "AfQ="}`, "decimal(38,18)", `null`, "lacks its scale"},
 		{`{"type": "integer", "title": "io.debezium.time.Date"}`, `1`, "date", `"1970-01-02"`, ""},
@@ -279,7 +295,6 @@ func TestUpgrade(t *testing.T) {
 		{datum.Of(datum.Binary), wider},
 		{datum.Of(datum.JSON), wider},
 		{{Kind: datum.Decimal, Precision: 10, Scale: 2}, wider},
-		{datum.Of(datum.String), {Kind: datum.Decimal, Precision: 10, Semantic: datum.ConnectDecimal}},
 	} {
 		assert.Nil(t, connect.Upgrade(pair[0], pair[1]), "%s to %s", typeText(pair[0]), typeText(pair[1]))
 	}

@@ -64,6 +64,8 @@ func realType(t *datum.Type) *datum.Type {
 	typed := &datum.Type{Name: t.Name, Semantic: t.Semantic}
 	r, hasRule := rules[t.Semantic]
 	switch {
+	case t.Semantic == datum.Base64 && t.Declared != nil:
+		setDecimal(typed, t)
 	case hasRule:
 		typed.Kind = r.to
 	case t.Semantic == datum.ProtobufTimeOfDay:

@@ -31,22 +31,31 @@ func (b *typeBuilder) annotate(t *datum.Type, facets []*subschema) {
 		case t.Kind == datum.Struct:
 			t.Name = cmp.Or(t.Name, title)
 		case t.Kind == datum.Double && title == datum.ConnectDecimal:
-			b.annotateDecimal(t, source.Member("connect.parameters"))
+			b.annotateDecimal(t, source)
 		case t.Kind == datum.String && connectType == "bytes":
 			t.Semantic = datum.Base64
+			if title == datum.ConnectDecimal {
+				t.Declared = digitsOf(source)
+			}
 		}
 	}
 }
 
-func (b *typeBuilder) annotateDecimal(t *datum.Type, parameters *document.Value) {
+func (b *typeBuilder) annotateDecimal(t *datum.Type, source *document.Value) {
 	b.hasDecimals = true
 	if b.exactDecimals {
 		t.Kind = datum.JSON
 	}
+	t.Declared = digitsOf(source)
+}
+
+// digitsOf returns nil for a decimal without a scale.
+func digitsOf(source *document.Value) *datum.Digits {
+	parameters := source.Member("connect.parameters")
 	if parameters == nil {
-		return
+		return nil
 	}
-	t.Declared = datum.ConnectDigits(func(name string) string {
+	return datum.ConnectDigits(func(name string) string {
 		value, _ := parameters.StringMember(name)
 		return value
 	})

@@ -23,13 +23,14 @@ var errEditions = errors.New("a file of an edition must compile")
 
 // looseLinker has the files that are built so far. Several of them may declare the same type.
 type looseLinker struct {
-	files map[string]protoreflect.FileDescriptor
-	types map[string][]protoreflect.Descriptor // by full name after a dot
+	files  map[string]protoreflect.FileDescriptor
+	types  map[string][]protoreflect.Descriptor // by full name after a dot
+	digits looseDigits
 }
 
 // parseLoosely is Parse for a schema that does not compile. Unless stored is set, it rejects what no client can use.
 func parseLoosely(text string, references []document.Named, stored bool) (*Schema, error) {
-	l := looseLinker{files: map[string]protoreflect.FileDescriptor{}, types: map[string][]protoreflect.Descriptor{}}
+	l := looseLinker{files: map[string]protoreflect.FileDescriptor{}, types: map[string][]protoreflect.Descriptor{}, digits: looseDigits{}}
 	for _, reference := range references {
 		if err := l.add(reference.Name, reference.Text); err != nil {
 			return nil, fmt.Errorf("reference %q: %w", reference.Name, err)
@@ -42,7 +43,7 @@ func parseLoosely(text string, references []document.Named, stored bool) (*Schem
 	if root.file.GetSyntax() == "editions" { // their options decide the encoding, and Confluent's registry takes none
 		return nil, errEditions
 	}
-	s := &Schema{canonical: (&writer{source: root}).write(), loose: true}
+	s := &Schema{canonical: (&writer{source: root}).write(), loose: true, digits: l.digits}
 	eachMessage(root.file.MessageType, func(m *messageProto) { s.countsMaps = s.countsMaps || isSpelledOut(m) })
 	if fault := repair(root, imported); fault != nil && !stored {
 		return nil, fault
@@ -225,6 +226,7 @@ func (l *looseLinker) build(path, text string) (protoreflect.FileDescriptor, err
 	if err != nil {
 		return nil, err
 	}
+	l.digits.add(s)
 	_ = repair(s, imported) // only a stored schema has a fault here
 	file, err := protodesc.NewFile(s.file, imported)
 	if err != nil { // extensions are the one thing that a repair leaves unchecked

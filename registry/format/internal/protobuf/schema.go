@@ -30,8 +30,9 @@ type Schema struct {
 	// countsMaps means that the source declares the entries of maps as messages, so that they have positions.
 	countsMaps bool
 	// loose means that the text does not compile, and file is a repaired descriptor.
-	loose bool
-	codec func() (*codec, error) // made for the first record
+	loose  bool
+	digits looseDigits            // only of a loose schema
+	codec  func() (*codec, error) // made for the first record
 }
 
 // Parse reads .proto text, or a FileDescriptorProto in base64. If stored is set, even fields may share a number.

@@ -39,7 +39,7 @@ func (s *Schema) Reader(sample []byte, position []int) (datum.Reader, error) {
 	if err != nil {
 		return nil, plain(err)
 	}
-	b := typeBuilder{codec: c}
+	b := typeBuilder{codec: c, digits: s.digits}
 	root := b.message(m.Descriptor(), "value")
 	root.typ.Name = string(m.Descriptor().FullName()) // also of a message without fields
 	return &reader{root, c, m.Descriptor()}, nil
@@ -69,6 +69,7 @@ func (r *reader) read(record []byte, a *datum.Arena) (datum.Value, error) {
 
 type typeBuilder struct {
 	codec     *codec
+	digits    looseDigits
 	expansion datum.Expansion[protoreflect.FullName]
 }
 
@@ -200,7 +201,7 @@ func (b *typeBuilder) single(f protoreflect.FieldDescriptor) typed {
 	case protoreflect.EnumKind:
 		return scalar(datum.Of(datum.String), func(v protoreflect.Value) datum.Value { return enumName(f.Enum(), v.Enum()) })
 	}
-	if decimal, isDecimal := decimalOf(f); isDecimal {
+	if decimal, isDecimal := b.decimal(f); isDecimal {
 		return decimal
 	}
 	return b.message(f.Message(), name)

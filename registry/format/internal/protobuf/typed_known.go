@@ -87,14 +87,17 @@ func dateOf(name string, v protoreflect.Value, a *datum.Arena) datum.Value {
 // The bounds keep the arithmetic on a decimal cheap.
 const maxDecimalBytes, maxDecimalScale = 128, 300
 
-// decimalOf is for Confluent's Decimal, of which each value has its own scale. It is text unless the field's options fix one.
-func decimalOf(f protoreflect.FieldDescriptor) (_ typed, isDecimal bool) {
+// decimal is for Confluent's Decimal, of which each value has its own scale. It is text unless the field's options fix one.
+func (b *typeBuilder) decimal(f protoreflect.FieldDescriptor) (_ typed, isDecimal bool) {
 	m := f.Message()
 	if m.FullName() != "confluent.type.Decimal" || !hasFields(m, protoreflect.BytesKind, protoreflect.Uint32Kind, protoreflect.Int32Kind) {
 		return typed{}, false
 	}
 	name := string(f.Name())
 	typ := declaredDecimal(f)
+	if digits := b.digits.of(f); digits != nil { // it stays text, as in the tables of release 0.5.0
+		typ.Declared = digits
+	}
 	return typed{typ, func(v protoreflect.Value, a *datum.Arena) datum.Value {
 		unscaled := fieldOf(v, 1).Bytes()
 		scale := int(fieldOf(v, 3).Int())

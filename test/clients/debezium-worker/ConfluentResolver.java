@@ -13,41 +13,58 @@ import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import org.apache.avro.Schema;
+import org.apache.kafka.connect.errors.RetriableException;
 
 /** Lets Apicurio's Avro converter register its schemas through Confluent's API, which is the one that cpnode serves. */
 public class ConfluentResolver implements SchemaResolver<Schema, Object> {
     private final ObjectMapper json = new ObjectMapper();
     private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private final Map<List<String>, Long> ids = new HashMap<>(); // by subject and schema
     private SchemaParser<Schema, Object> parser;
-    private String url;
+    private String[] urls;
 
     @Override
     public void configure(Map<String, ?> config, SchemaParser<Schema, Object> parser) {
         this.parser = parser;
-        url = (String) config.get("schema.registry.url");
+        urls = ((String) config.get("schema.registry.url")).split(",");
     }
 
     @Override
     public SchemaLookupResult<Schema> resolveSchema(Record<Object> record) {
         var metadata = (KafkaSerdeMetadata) record.metadata();
         ParsedSchema<Schema> schema = parser.getSchemaFromData(record, true);
-        try {
-            long id = register(metadata.getTopic() + (metadata.isKey() ? "-key" : "-value"), schema.getParsedSchema());
-            return SchemaLookupResult.<Schema>builder().parsedSchema(schema).globalId(id).contentId(id).build();
-        } catch (IOException | InterruptedException e) {
-            throw new IllegalStateException(e);
-        }
+        String subject = metadata.getTopic() + (metadata.isKey() ? "-key" : "-value");
+        String text = schema.getParsedSchema().toString();
+        long id = ids.computeIfAbsent(List.of(subject, text), key -> registerAtAny(subject, text));
+        return SchemaLookupResult.<Schema>builder().parsedSchema(schema).globalId(id).contentId(id).build();
     }
 
-    private long register(String subject, Schema schema) throws IOException, InterruptedException {
+    private long registerAtAny(String subject, String schema) {
+        var failure = new RetriableException("no registry is available");
+        for (String url : urls) {
+            try {
+                return register(url, subject, schema);
+            } catch (IOException | InterruptedException e) {
+                failure.addSuppressed(e);
+            }
+        }
+        throw failure;
+    }
+
+    private long register(String url, String subject, String schema) throws IOException, InterruptedException {
         var request = HttpRequest.newBuilder(URI.create(url + "/subjects/" + subject + "/versions"))
             .header("Content-Type", "application/json")
-            .POST(HttpRequest.BodyPublishers.ofString(json.writeValueAsString(Map.of("schema", schema.toString()))));
+            .POST(HttpRequest.BodyPublishers.ofString(json.writeValueAsString(Map.of("schema", schema))));
         var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+        if (response.statusCode() >= 500) {
+            throw new IOException(response.body());
+        }
         if (response.statusCode() != 200) {
-            throw new IOException("the registry has rejected a schema of " + subject + ": " + response.body());
+            throw new IllegalStateException("the registry has rejected a schema of " + subject + ": " + response.body());
         }
         return json.readTree(response.body()).get("id").asLong();
     }

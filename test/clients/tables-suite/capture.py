@@ -15,6 +15,10 @@ from typing import Any
 from formats import Json
 from topics import Cluster, wait_until
 
+# Confluent's converters are not on Maven Central. Whoever has them names their plugin.path here.
+CONFLUENT_PLUGINS = os.environ.get("CONFLUENT_PLUGINS", "")
+CONFLUENT_CLASSES = {"avro": "AvroConverter", "json": "JsonSchemaConverter", "protobuf": "ProtobufConverter"}
+
 
 def converter(name: str, options: Json) -> Json:
     """Returns the configs of a connector whose keys and values have this converter."""
@@ -31,6 +35,11 @@ def avro_converter(cluster: Cluster) -> Json:
     return converter("io.apicurio.registry.utils.converter.AvroConverter", {
         "apicurio.registry.schema-resolver": "ConfluentResolver", "schema.registry.url": cluster.registry_url,
         "apicurio.registry.as-confluent": "true", "apicurio.registry.headers.enabled": "false"})
+
+
+def confluent_converter(cluster: Cluster, package: str, options: Json | None = None) -> Json:
+    name = f"io.confluent.connect.{package}.{CONFLUENT_CLASSES[package]}"
+    return converter(name, {"schema.registry.url": cluster.registry_url} | (options or {}))
 
 
 @contextmanager
@@ -79,7 +88,7 @@ def postgres(work: Path) -> Iterator[Postgres]:
         initdb = [db.programs / "initdb", "-D", folder, "-U", "postgres", "--auth=trust", "--no-sync", "--no-locale", "-E", "UTF8"]
         subprocess.run(initdb, user=user, cwd=folder, check=True, stdout=subprocess.DEVNULL, timeout=120)
         settings = ["listen_addresses=127.0.0.1", f"port={db.port}", "unix_socket_directories=", "wal_level=logical", "fsync=off",
-                    "timezone=UTC"]
+                    "timezone=UTC", "max_replication_slots=20", "max_wal_senders=20"]
         command = [db.programs / "postgres", "-D", folder, *[f"--{setting}" for setting in settings]]
         with running(command, work / "postgres.log", signal.SIGQUIT, user=user, cwd=folder) as server:
             wait_until("PostgreSQL is ready", lambda: server.poll() is not None or db.is_ready())
@@ -93,10 +102,11 @@ class Debezium:
         self.db = db
         self.url = f"http://127.0.0.1:{os.environ['CONNECT_PORT']}"
 
-    def call(self, path: str, body: Json | None = None) -> Any:
-        request = urllib.request.Request(self.url + path, body and json.dumps(body).encode(), {"Content-Type": "application/json"})
+    def call(self, path: str, body: Json | None = None, method: str | None = None) -> Any:
+        data = body and json.dumps(body).encode()
+        request = urllib.request.Request(self.url + path, data, {"Content-Type": "application/json"}, method=method)
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120) as response:
-            return json.load(response)
+            return json.loads(response.read() or "null")
 
     def is_ready(self) -> bool:
         try:
@@ -111,6 +121,13 @@ class Debezium:
             "topic.prefix": name, "database.hostname": "127.0.0.1", "database.port": self.db.port, "database.user": "postgres",
             "database.dbname": "postgres"} | config})
 
+    def stop(self, name: str) -> None:
+        def has_stopped() -> bool:
+            status = self.call(f"/connectors/{name}/status")
+            return status["connector"]["state"] == "STOPPED" and not status["tasks"]
+        self.call(f"/connectors/{name}/stop", method="PUT")
+        wait_until(f"the connector {name} has stopped", has_stopped)
+
     def check_tasks(self) -> None:
         for name, connector in self.call("/connectors?expand=status").items():
             for task in connector["status"]["tasks"]:
@@ -123,6 +140,8 @@ def debezium(cluster: Cluster, db: Postgres, work: Path) -> Iterator[Debezium]:
     worker = Debezium(db)
     properties = json_converter() | {"bootstrap.servers": cluster.broker, "listeners": worker.url, "plugin.discovery": "service_load",
                                      "offset.storage.file.filename": work / "offsets"}
+    if CONFLUENT_PLUGINS:  # their jars have no service manifests, so the worker has to scan them
+        properties |= {"plugin.path": CONFLUENT_PLUGINS, "plugin.discovery": "hybrid_warn"}
     (work / "worker.properties").write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
     command = ["java", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
                "-cp", f"{home}/classes:{home}/lib/*", "org.apache.kafka.connect.cli.ConnectStandalone", work / "worker.properties"]

@@ -1,6 +1,6 @@
 """Rewrites records of Kafka's JsonConverter in the forms of Confluent's converters for Protobuf and JSON Schema.
 
-Those converters are not on Maven Central, so this is a model of them, for the types that Debezium writes for PostgreSQL.
+This model of them is for runs without CONFLUENT_PLUGINS. It has the types that Debezium writes for PostgreSQL.
 """
 import json
 from datetime import timedelta
@@ -14,11 +14,14 @@ from topics import EPOCH, Topic
 CONNECT = "org.apache.kafka.connect.data."
 MESSAGES = {CONNECT + "Decimal": "confluent.type.Decimal", CONNECT + "Date": "google.type.Date",
             CONNECT + "Time": "google.type.TimeOfDay", CONNECT + "Timestamp": "google.protobuf.Timestamp"}
-IMPORTS = ["confluent/meta", "confluent/type/decimal", "google/type/date", "google/type/timeofday", "google/protobuf/timestamp"]
+IMPORTS = ["confluent/type/decimal", "google/type/date", "google/type/timeofday", "google/protobuf/timestamp"]
 
 
 def protobuf_message(schema: Json) -> str:
-    """With optional.for.nullables=true. Fields are numbered by their position, and lose the names of Debezium's types."""
+    """With optional.for.nullables=true. Fields are numbered by their position, and lose the names of Debezium's types.
+
+    The converter does not import the option that it uses.
+    """
     nested = {}
     fields = []
     for number, field in enumerate(schema["fields"], 1):
@@ -71,7 +74,7 @@ def json_schema_of(schema: Json) -> Json:
         case "array":
             own = {"type": "array", "items": json_schema_of(schema["items"])}
         case "bytes":
-            own = {"type": "number" if schema.get("name") == CONNECT + "Decimal" else "string", "connect.type": kind}
+            own = {"type": "string", "connect.type": kind}
         case "float" | "double":
             own = {"type": "number", "connect.type": "float32" if kind == "float" else "float64"}
         case "string" | "boolean":
@@ -85,6 +88,6 @@ def json_schema_of(schema: Json) -> Json:
 
 
 def write_json_schema(topic: Topic, schema: Json, payload: Json) -> None:
-    """Decimals stay in base64, although their schema calls them numbers. That is the converter's default."""
+    """Decimals stay in base64, which is the converter's default."""
     schema_id = topic.cluster.registry.register_schema(f"{topic.name}-value", Schema(json.dumps(json_schema_of(schema)), "JSON"))
     topic.write(None, b"\0" + schema_id.to_bytes(4) + json.dumps(payload).encode())

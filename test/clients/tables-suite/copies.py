@@ -1,85 +1,180 @@
-"""Debezium feeds upsert tables while the database changes at random. The engines must return exactly PostgreSQL's rows."""
+"""copies.py PORT HOME WORK: the checks of test/clients/copies. It reports all that fail."""
+import os
 import random
+import signal
+import sys
+from collections.abc import Callable
+from datetime import UTC, datetime
+from pathlib import Path
 
-from capture import Debezium, avro_converter, debezium, json_converter, postgres
+from brokers import HTTP, KAFKA, NODES, REGISTRY, Brokers
+from capture import CONFLUENT_PLUGINS, Debezium, avro_converter, confluent_converter, debezium, json_converter, postgres
 from engines import Engine
 from formats import Json
-from suite import Suite
-from topics import Topic, cpnode, wait_until
+from people import FILL, People
+from suite import Suite, first_setup
+from topics import Cluster, Topic, cpnode, wait_until
 
-# The notes are so large that PostgreSQL stores them outside the row, and Debezium leaves them out of an update that keeps them.
-NOTE = "(SELECT string_agg(md5(random()::text), '') FROM generate_series(1, 300))"
+
+def all_feeds(cluster: Cluster) -> dict[str, tuple[Json, str]]:
+    """Returns the config of each connector, and the format of its table."""
+    feeds = {"avro": (avro_converter(cluster), "bytes"), "json": (json_converter(), "json"),
+             "plain": (json_converter({"schemas.enable": "false"}) | {"decimal.handling.mode": "string"}, "json")}
+    if CONFLUENT_PLUGINS:
+        feeds["protobuf"] = (confluent_converter(cluster, "protobuf", {"optional.for.nullables": "true"}), "bytes")
+    else:
+        print("Protobuf is left out, because CONFLUENT_PLUGINS is not set.", flush=True)
+    return feeds
 
 
 class Copies:
-    def __init__(self, suite: Suite, worker: Debezium) -> None:
+    def __init__(self, suite: Suite, brokers: Brokers, worker: Debezium, seed: int) -> None:
         self.suite = suite
+        self.brokers = brokers
         self.worker = worker
         self.db = worker.db
-        self.columns = ["id", "total", "note", "tags"]
-        self.db.run("""CREATE TABLE people (id int PRIMARY KEY, total numeric(10,2), note text, tags text[]);
-                       ALTER TABLE people ALTER note SET STORAGE EXTERNAL, ALTER tags SET STORAGE EXTERNAL""")
-        self.change()  # for the snapshot
-        self.feeds = {"copy_avro": (avro_converter(suite.cluster), "bytes"), "copy_json": (json_converter(), "json"),
-                      "copy_plain": (json_converter({"schemas.enable": "false"}) | {"decimal.handling.mode": "string"}, "json")}
-        self.topics = [Topic(suite.cluster, f"{name}.public.people", 3, table_format, "upsert")
-                       for name, (_, table_format) in self.feeds.items()]
-        for name, (config, _) in self.feeds.items():
-            worker.capture(name, config | {"skipped.operations": "none"})
+        self.random = random.Random(seed)
+        self.people = People(self.db, seed)
+        self.topics: dict[str, Topic] = {}  # by the name of the connector
+        for name, (config, table_format) in all_feeds(suite.cluster).items():
+            self.topics[name] = Topic(suite.cluster, f"{name}.public.people", 3, table_format, "upsert")
+            worker.capture(name, config | {"skipped.operations": "none", "errors.retry.timeout": "-1",
+                                           "producer.override.metadata.max.age.ms": "1000"})
 
-    def change(self) -> None:
-        statements = []
-        for _ in range(150):
-            key = random.randrange(60)
-            statements.append(random.choice([
-                f"INSERT INTO people (id, total, note, tags) VALUES ({key}, {key}.25, {NOTE}, ARRAY[{NOTE}]) ON CONFLICT DO NOTHING",
-                f"INSERT INTO people (id, note) VALUES ({key}, 'short') ON CONFLICT DO NOTHING",
-                f"UPDATE people SET total = total + 1.5 WHERE id = {key}",
-                f"UPDATE people SET total = total - 0.25 WHERE id % 20 = {key}",
-                f"UPDATE people SET note = {NOTE} WHERE id = {key}",
-                f"DELETE FROM people WHERE id = {key}"]))
-        self.db.run(";\n".join(statements))
+    def differences(self, engine: Engine, topic: Topic, where: str = "true") -> list[str]:
+        wanted = {row["id"]: row for row in self.db.rows(f"SELECT * FROM people WHERE {where}")}
+        assert wanted, "the database has no rows to compare"
+        found = []
+        for row in engine.rows(topic.table):
+            place = f"the key {row['id']} from partition {row['_kafka']['partition']}, offset {row['_kafka']['offset']}"
+            want = wanted.pop(row["id"], None)
+            if want is None:
+                found.append(f"{place} is a row too many")
+                continue
+            if topic.name.startswith("protobuf"):  # it has no null for a list
+                want["tags"] = want["tags"] or []
+            found += [f"{place} has the {name} {row.get(name)!s:.40} instead of {value!s:.40}"
+                      for name, value in want.items() if str(row.get(name)) != str(value)]
+        return found + [f"the key {key} is missing" for key in wanted]
 
-    def texts(self, rows: list[Json]) -> list[list[str]]:
-        return sorted([str(row.get(name)) for name in self.columns] for row in rows)
+    def has_arrived(self, topic: Topic) -> bool:
+        self.worker.check_tasks()
+        return topic.describe()["version"] > 0 and not self.differences(self.suite.duckdb, topic)
 
-    def equals_database(self, engine: Engine, topic: Topic) -> bool:
-        return self.texts(engine.rows(topic.table)) == self.texts(self.db.rows("SELECT * FROM people"))
+    def same_rows(self, step: str, topic: Topic, where: str = "true") -> None:
+        for engine in self.suite.engines:
+            with self.suite.check(f"{topic.name} {step}", engine):
+                wrong = self.differences(engine, topic, where)
+                assert not wrong, f"{len(wrong)} differences:\n" + "\n".join(wrong[:10])
 
-    def compare(self, step: str, engines: list[Engine]) -> None:
-        for topic in self.topics:
-            def has_arrived() -> bool:
-                self.worker.check_tasks()
-                return topic.describe()["version"] > 0 and self.equals_database(self.suite.duckdb, topic)
+    def compare(self, step: str) -> None:
+        for topic in self.topics.values():
             with self.suite.check(f"{topic.name} {step}", self.suite.duckdb):
-                wait_until("the table equals the database's", has_arrived)
-            for engine in engines:
-                with self.suite.check(f"{topic.name} {step}", engine):
-                    assert self.equals_database(engine, topic)
+                wait_until("the table equals the database's", lambda: self.has_arrived(topic))
+            self.same_rows(step, topic)
+        rows = self.db.run("SELECT count(*) FROM people").strip()
+        print(f"{step}: compared {rows} rows, after {self.people.changes} changes and {self.brokers.kills} kills", flush=True)
 
-    def run(self) -> None:
-        self.compare("after the snapshot", [])
-        for statement in ("ALTER TABLE people ADD city text; UPDATE people SET city = 'Ulm' WHERE id < 9",
-                          "TRUNCATE people", "ALTER TABLE people ALTER id TYPE bigint"):
-            self.change()
-            if "ALTER id" in statement:  # the keys then go to other partitions, so the manual asks for a table without a backlog
-                self.compare("before the keys change", [])
-            self.db.run(statement)
-            self.change()
-            self.columns = list(self.db.rows("SELECT * FROM people LIMIT 1")[0])
-            self.compare(f"after {statement}", self.suite.engines)
-        self.erase()
+    def await_some_changes(self) -> None:
+        self.people.await_changes(self.random.randrange(15, 150))
+
+    def await_commits(self) -> None:
+        def has_committed(topic: Topic, version: int) -> bool:
+            self.worker.check_tasks()
+            return topic.describe()["version"] > version
+        for topic, version in [(topic, topic.describe()["version"]) for topic in self.topics.values()]:
+            wait_until(f"the table of {topic.name} has another commit", lambda: has_committed(topic, version))
+
+    def under_kills(self, step: str, action: Callable[[], object]) -> None:
+        """Kills each broker once. The action comes right after one of the kills, when the tables are likely to have a backlog."""
+        chosen = self.random.choice(NODES)
+        with self.people.changing():
+            for node in self.random.sample(NODES, len(NODES)):
+                self.await_some_changes()
+                self.brokers.kill(node)
+                self.await_some_changes()
+                if node == chosen:
+                    action()
+                if self.random.random() < 0.5:  # otherwise the broker may be back before others have taken over its tables
+                    self.await_commits()
+                self.brokers.start(node)
+                self.brokers.await_ready()
+            self.await_commits()
+        self.compare(step)
+
+    def add_partitions(self) -> None:
+        for topic in self.topics.values():
+            topic.partitions += 2
+            cpnode("topic", "alter", topic.name, "--partitions", str(topic.partitions))
+
+    def check_new_partitions(self) -> None:
+        for topic in self.topics.values():
+            with self.suite.check(f"keys of {topic.name} have moved to the new partitions"):
+                assert {row["_kafka"]["partition"] for row in self.suite.duckdb.rows(topic.table)} == set(range(topic.partitions))
+
+    def restore(self) -> None:
+        """The restore loses deletes, and the schemas of a new column."""
+        point = datetime.now(UTC).isoformat()
+        with self.people.changing():
+            self.db.run("DELETE FROM people WHERE id % 7 = 0; ALTER TABLE people ADD born int; UPDATE people SET born = id WHERE id < 99")
+        self.compare("before the restore")
+        cpnode("worker", "run", "archiver")
+        with self.people.changing():
+            self.await_some_changes()
+            self.brokers.restore(point)
+            self.await_commits()
+            for name, topic in self.topics.items():
+                with self.suite.check(f"the restore has lost deletes of {topic.name}"):
+                    assert sum(line.endswith("a row too many") for line in self.differences(self.suite.duckdb, topic)) > 30
+                self.new_snapshot(name, topic)
+            self.await_commits()
+        self.compare("after the restore and a new snapshot")
+
+    def new_snapshot(self, connector: str, topic: Topic) -> None:
+        """Follows "Take a new snapshot" in docs/table-upserts.md."""
+        self.worker.stop(connector)
+        self.worker.call(f"/connectors/{connector}/offsets", method="DELETE")
+        cpnode("topic", "delete-records", topic.name, "--all", "--yes")
+        cpnode("table", "drop", topic.name, "--yes")
+        cpnode("topic", "alter", topic.name, "--config", "table.enable=true")
+        self.worker.call(f"/connectors/{connector}/resume", method="PUT")
 
     def erase(self) -> None:
         key = self.db.rows("SELECT min(id) AS id FROM people")[0]["id"]
-        for topic in self.topics:
+        for topic in self.topics.values():
             cpnode("table", "erase", topic.name, "--key", str(key), "--yes")
-            for engine in self.suite.engines:
-                with self.suite.check(f"the erasure of a key of {topic.name}", engine):
-                    assert self.texts(engine.rows(topic.table)) == self.texts(self.db.rows(f"SELECT * FROM people WHERE id <> {key}"))
+            self.same_rows("after the erasure of a key", topic, f"id <> {key}")
+
+    def run(self) -> None:
+        self.compare("after the snapshot")
+        for step, statements in [
+                ("after a new column", "ALTER TABLE people ADD city text; UPDATE people SET city = 'Ulm' WHERE id < 99"),
+                ("after a truncation", f"TRUNCATE people; {FILL}"),
+                ("after the key became bigint", "ALTER TABLE people ALTER id TYPE bigint")]:
+            self.under_kills(step, lambda: self.db.run(statements))
+        self.under_kills("after new partitions", self.add_partitions)
+        self.check_new_partitions()
+        self.restore()
+        self.erase()
 
 
-def copies(suite: Suite) -> None:
-    work = suite.setup.work
-    with postgres(work) as db, debezium(suite.cluster, db, work) as worker:
-        Copies(suite, worker).run()
+def main() -> None:
+    port, home, work = int(sys.argv[1]), Path(sys.argv[2]), Path(sys.argv[3])
+    seed = int(os.environ.get("SEED") or random.randrange(1 << 32))
+    print(f"SEED={seed}", flush=True)
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers end too
+    brokers = Brokers(os.environ["CPNODE"], port, work)
+    os.environ["CPNODE_ENDPOINTS"] = brokers.addresses(HTTP, "http://")
+    try:
+        brokers.start_all()
+        brokers.await_ready()
+        cluster = Cluster(brokers.addresses(KAFKA), brokers.addresses(REGISTRY, "http://"))
+        suite = Suite(cluster, first_setup(cluster, home, work))
+        with postgres(work) as db, debezium(cluster, db, work) as worker:
+            Copies(suite, brokers, worker, seed).run()
+    finally:
+        brokers.kill_all()
+    suite.exit()
+
+
+main()

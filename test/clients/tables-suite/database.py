@@ -4,10 +4,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from decimal import Decimal
 
-from capture import Debezium, avro_converter, debezium, json_converter, postgres
+from capture import CONFLUENT_PLUGINS, Debezium, avro_converter, confluent_converter, debezium, json_converter, postgres
 from compare import differences
 from confluent_forms import write_json_schema, write_protobuf
-from database_types import COLUMNS, CONNECT_TIMES, ISO_TEXT, JSON_SCHEMA, PROTOBUF, Overrides, value_of
+from database_types import COLUMNS, CONNECT_TIMES, ISO_TEXT, JSON_SCHEMA, PROTOBUF, PROTOBUF_DEFAULTS, Overrides, value_of
 from engines import Engine, PyIceberg
 from formats import Json
 from suite import Suite, type_name
@@ -39,6 +39,10 @@ class Feed:
     def is_flat(self) -> bool:
         return "transforms" in self.config
 
+    def has_limits(self) -> bool:
+        """Confluent's converter for Protobuf fails its task on a timestamp of infinity, or leaves it a number."""
+        return not self.source and not self.name.startswith("protobuf")
+
     def rows(self, engine: Engine, table: str) -> list[Json]:
         rows = [row if self.is_flat() else row["after"] | {"_kafka": row["_kafka"]} for row in engine.rows(self.topics[table].table)]
         return sorted(rows, key=lambda row: row["id"])
@@ -50,9 +54,24 @@ def all_feeds(cluster: Cluster) -> list[Feed]:
     flat = json_converter({"decimal.format": "NUMERIC"}) | {
         "time.precision.mode": "isostring", "interval.handling.mode": "string",
         "transforms": "unwrap", "transforms.unwrap.type": "io.debezium.transforms.ExtractNewRecordState"}
-    return [Feed("avro", avro_converter(cluster)), defaults, connect, Feed("flat", flat, ISO_TEXT, "json"),
-            Feed("protobuf", overrides=PROTOBUF, source=connect, rewrite=write_protobuf),
+    feeds = [Feed("avro", avro_converter(cluster)), defaults, connect, Feed("flat", flat, ISO_TEXT, "json")]
+    if CONFLUENT_PLUGINS:
+        print(f"Confluent's converters run from {CONFLUENT_PLUGINS}", flush=True)
+        return feeds + confluent_feeds(cluster)
+    print("Confluent's converters do NOT run, because CONFLUENT_PLUGINS is not set. A script imitates their records.", flush=True)
+    return [*feeds, Feed("protobuf", overrides=PROTOBUF, source=connect, rewrite=write_protobuf),
             Feed("jsonschema", overrides=JSON_SCHEMA, source=defaults, rewrite=write_json_schema)]
+
+
+def confluent_feeds(cluster: Cluster) -> list[Feed]:
+    def protobuf_with(option: str) -> Json:
+        return confluent_converter(cluster, "protobuf", {option: "true"}) | {"time.precision.mode": "connect"}
+    return [Feed("protobuf", protobuf_with("optional.for.nullables"), PROTOBUF),
+            Feed("protobuf_wrappers", protobuf_with("wrapper.for.nullables"), PROTOBUF),
+            Feed("protobuf_defaults", confluent_converter(cluster, "protobuf"), PROTOBUF_DEFAULTS),
+            Feed("jsonschema", confluent_converter(cluster, "json"), JSON_SCHEMA),
+            Feed("jsonschema_numeric", confluent_converter(cluster, "json", {"decimal.format": "NUMERIC"}), JSON_SCHEMA),
+            Feed("confluent_avro", confluent_converter(cluster, "avro"))]
 
 
 class Capture:
@@ -70,10 +89,11 @@ class Capture:
         self.insert_types(0)
         for feed in self.feeds:
             for table in TABLES:
-                if table != "limits" or not feed.source:
+                if table != "limits" or feed.has_limits():
                     feed.topics[table] = Topic(self.suite.cluster, f"{feed.name}.public.{table}", table_format=feed.table_format)
             if not feed.source:
-                self.worker.capture(feed.name, feed.config)
+                tables = ",".join(f"public.{table}" for table in feed.topics)
+                self.worker.capture(feed.name, feed.config | {"table.include.list": tables})
         self.catch_up("types")
 
     def insert_types(self, position: int) -> None:

@@ -64,6 +64,17 @@ CONNECT_TIMES: Overrides = {
 PROTOBUF: Overrides = CONNECT_TIMES | {
     "paid": ("string", """to_char({}, 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')"""),
     **{name: (column.kind, "coalesce({}, '{{}}')") for name, column in COLUMNS.items() if column.kind.startswith("list")}}
+# With no setting at all, a null becomes the zero of its type, and dates and times stay as Debezium has encoded them.
+ZEROS = {"boolean": "false", "int": "0", "long": "0", "float": "0", "double": "0", "string": "''", "binary": "''"}
+ENCODED: Overrides = {
+    "day": ("int", "{} - '1970-01-01'"), "days": ("list<int>", "ARRAY(SELECT unnest({}) - '1970-01-01')"),
+    "clock": ("long", MICROSECONDS), "clock_ms": ("int", MICROSECONDS + " / 1000"),
+    "placed": ("long", MICROSECONDS), "placed_ms": ("long", MICROSECONDS + " / 1000"),
+    "padded": ("string", "rpad({}, 3)"), "address": ("string", "abbrev({})"),
+    **{name: ("string", "{}::text") for name in ("token", "markup", "state")}}
+PROTOBUF_DEFAULTS: Overrides = {
+    name: (kind, f"coalesce({query}, {ZEROS[kind]})" if kind in ZEROS else query)
+    for name, (kind, query) in ({name: (column.kind, column.query) for name, column in COLUMNS.items()} | PROTOBUF | ENCODED).items()}
 JSON_SCHEMA: Overrides = {"small": ("long", "{}"), "whole": ("long", "{}"), "single": ("double", "{}"), "sizes": ("list<long>", "{}")}
 
 

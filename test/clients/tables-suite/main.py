@@ -7,13 +7,12 @@ from pathlib import Path
 
 import every_type
 import unusual
-from copies import copies
 from database import database
 from engines import Bucket, DuckDB, PyIceberg, Setup
 from every_type import Case
 from evolution import Evolution
 from formats import avro, record
-from suite import Suite
+from suite import Suite, first_setup
 from topics import Cluster, Topic, cpnode
 
 CASES: list[Callable[[Cluster], Case]] = [
@@ -94,7 +93,7 @@ def manual(suite: Suite) -> None:
 
 def on_directory(cluster: Cluster, setup: Setup, chosen: list[str]) -> Suite:
     suite = Suite(cluster, setup)
-    for part in types, versions, days, manual, database, copies:
+    for part in types, versions, days, manual, database:
         if part.__name__ in chosen or not chosen:
             part(suite)
     return suite
@@ -131,13 +130,9 @@ def on_s3(cluster: Cluster, setup: Setup) -> Suite:
 def main() -> None:
     broker, registry, home, work, store, *chosen = sys.argv[1:]
     cluster = Cluster(broker, registry)
-    first = Topic(cluster, "1st.Table")
-    first.write(None, b"a row")
-    first.await_table()
-    setup = Setup(Path(home), Path(work), cpnode("table", "describe", first.name), None, None)
+    setup = first_setup(cluster, Path(home), Path(work))
     suite = on_s3(cluster, setup) if store == "s3" else on_directory(cluster, setup, chosen)
-    print(f"{suite.passed} checks have passed, and {suite.failed} have failed")
-    sys.exit(suite.failed > 0 or suite.passed == 0)
+    suite.exit()
 
 
 main()

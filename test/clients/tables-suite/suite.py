@@ -1,21 +1,31 @@
 """Runs checks on all engines, and counts those that pass and fail."""
 import os
 import re
+import sys
 import traceback
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from pyiceberg.types import IcebergType
 
 from compare import compare
 from engines import DuckDB, Engine, PyIceberg, Setup, Spark
 from evolution import FILTERS
-from topics import Cluster, Topic
+from topics import Cluster, Topic, cpnode
 
 
 def type_name(kind: IcebergType) -> str:
     """Returns a type without the ids and the notes of its fields."""
     return re.sub(r"\d+: (\S+: )optional | \(The field .*?\)", r"\1", str(kind))
+
+
+def first_setup(cluster: Cluster, home: Path, work: Path) -> Setup:
+    """Creates the table whose description sets the engines up."""
+    first = Topic(cluster, "1st.Table")
+    first.write(None, b"a row")
+    first.await_table()
+    return Setup(home, work, cpnode("table", "describe", first.name), None, None)
 
 
 class Suite:
@@ -39,6 +49,10 @@ class Suite:
             self.failed += 1
             traceback.print_exc()
             print(f"FAILED: {what}{f' in {type(engine).__name__}' if engine else ''}: {type(error).__name__}: {error!s:.1500}", flush=True)
+
+    def exit(self) -> None:
+        print(f"{self.passed} checks have passed, and {self.failed} have failed")
+        sys.exit(self.failed > 0 or self.passed == 0)
 
     def same_rows(self, topic: Topic, types: dict[str, str]) -> None:
         columns = self.pyiceberg.load(topic.table).schema().fields

@@ -7,8 +7,9 @@ from datetime import timedelta
 from typing import Any
 
 from confluent_kafka.schema_registry import Schema
+from google.protobuf.json_format import ParseDict
 
-from formats import Json, protobuf
+from formats import Json, compile_row
 from topics import EPOCH, Topic
 
 CONNECT = "org.apache.kafka.connect.data."
@@ -18,10 +19,7 @@ IMPORTS = ["confluent/type/decimal", "google/type/date", "google/type/timeofday"
 
 
 def protobuf_message(schema: Json) -> str:
-    """With optional.for.nullables=true. Fields are numbered by their position, and lose the names of Debezium's types.
-
-    The converter does not import the option that it uses.
-    """
+    """With optional.for.nullables=true. Fields are numbered by their position, and lose the names of Debezium's types."""
     nested = {}
     fields = []
     for number, field in enumerate(schema["fields"], 1):
@@ -60,10 +58,18 @@ def protobuf_value(schema: Json, value: Any) -> Any:
     return value
 
 
+def write_framed(topic: Topic, schema: Schema, data: bytes) -> None:
+    schema_id = topic.cluster.registry.register_schema(f"{topic.name}-value", schema)
+    topic.write(None, b"\0" + schema_id.to_bytes(4) + data)
+
+
 def write_protobuf(topic: Topic, schema: Json, payload: Json) -> None:
     package = schema["name"].rpartition(".")[0]
     text = f"package {package};" + "".join(f'import "{name}.proto";' for name in IMPORTS) + protobuf_message(schema)
-    topic.write(protobuf(topic.cluster.registry, text, name=schema["name"]), protobuf_value(schema, payload))
+    row = compile_row('import "confluent/meta.proto";' + text, schema["name"])  # the converter uses its option without this import
+    first_message = b"\0"
+    data = ParseDict(protobuf_value(schema, payload), row()).SerializeToString()
+    write_framed(topic, Schema('syntax = "proto3";' + text, "PROTOBUF"), first_message + data)
 
 
 def json_schema_of(schema: Json) -> Json:
@@ -89,5 +95,4 @@ def json_schema_of(schema: Json) -> Json:
 
 def write_json_schema(topic: Topic, schema: Json, payload: Json) -> None:
     """Decimals stay in base64, which is the converter's default."""
-    schema_id = topic.cluster.registry.register_schema(f"{topic.name}-value", Schema(json.dumps(json_schema_of(schema)), "JSON"))
-    topic.write(None, b"\0" + schema_id.to_bytes(4) + json.dumps(payload).encode())
+    write_framed(topic, Schema(json.dumps(json_schema_of(schema)), "JSON"), json.dumps(payload).encode())

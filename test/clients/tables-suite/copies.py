@@ -117,6 +117,7 @@ class Copies:
         point = datetime.now(UTC).isoformat()
         with self.people.changing():
             self.db.run("DELETE FROM people WHERE id % 7 = 0; ALTER TABLE people ADD born int; UPDATE people SET born = id WHERE id < 99")
+            self.await_some_changes()
         self.compare("before the restore")
         cpnode("worker", "run", "archiver")
         with self.people.changing():

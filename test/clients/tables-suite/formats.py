@@ -62,15 +62,14 @@ def json_schema(registry: SchemaRegistryClient, properties: Json, in_header: boo
     return Codec(JSONSerializer(schema, registry, conf=config(in_header)), adjusted(JSONDeserializer(schema), adjust), "Row")
 
 
-def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False, adjust: Adjustments | None = None,
-             name: str = "Row") -> Codec:
-    """The records are of the message with that name, and are given in Protobuf's JSON form."""
-    row = compile_row(text, name)
+def protobuf(registry: SchemaRegistryClient, text: str, in_header: bool = False, adjust: Adjustments | None = None) -> Codec:
+    """The records are of the message Row, and are given in Protobuf's JSON form."""
+    row = compile_row(text, "Row")
     serializer = ProtobufSerializer(row, registry, config(in_header))
     deserializer = ProtobufDeserializer(row)
     return Codec(
         lambda value, context: serializer(ParseDict(value, row()), context),
-        adjusted(lambda data, context: message_value(deserializer(data, context)), adjust), name)
+        adjusted(lambda data, context: message_value(deserializer(data, context)), adjust), "Row")
 
 
 def compile_row(text: str, name: str) -> type[Message]:

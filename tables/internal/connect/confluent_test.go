@@ -37,11 +37,13 @@ func columnOf(t *testing.T, r datum.Reader, record []byte, column string) (*datu
 	root, err := r.Read(record, &a)
 	require.NoError(t, err)
 	assert.Empty(t, a.Loss)
-	typ, v := r.Type(), &root
+	typ := r.Type()
+	v := &root
 	for _, name := range []string{"after", column} {
 		at := slices.IndexFunc(typ.Fields, func(f datum.Field) bool { return f.Name == name })
 		require.GreaterOrEqual(t, at, 0, name)
-		typ, v = typ.Fields[at].Type, &v.Items[at]
+		typ = typ.Fields[at].Type
+		v = &v.Items[at]
 	}
 	return typ, v
 }

@@ -221,3 +221,13 @@ func TestASubjectAppliesToRecordsWithoutAnID(t *testing.T) {
 	require.Equal(t, []string{"n long"}, x.types())
 	require.Equal(t, "[1 2 3 <nil> 4]", fmt.Sprint(x.column("n")))
 }
+
+func TestAValueThatDoesNotDecodeHasNoNameWhereverItLies(t *testing.T) {
+	x := newTable(t, columns.New(), "bytes")
+	good := x.avro("Row", `"name": "id", "type": "long"`)(`{"id": 1}`)
+	bad := append(good[:5:5], 0x80)
+	x.convert(bad, good, bad)
+	require.Equal(t, []any{nil, "Row", nil}, x.kafka("schema_name"))
+	x.rewrite()
+	require.Equal(t, []any{nil, "Row", nil}, x.kafka("schema_name"))
+}

@@ -141,18 +141,20 @@ func (r *row) decode(a *datum.Arena) datum.Value {
 			kafka[len(kafka)-1] = key
 		}
 	}
+	isDecoded := r.decodeInto(fields, a)
 	if !r.shape.isLegacy {
 		kafka[columns.SchemaID] = datum.Value{Present: r.schemaID != 0, Int: int64(r.schemaID)}
-		kafka[columns.SchemaName] = r.shape.name
 		kafka[columns.Tombstone] = datum.Bool(r.isTombstone)
+		if isDecoded { // otherwise it would have no reader, and so no name, if it were the round's first with its schema
+			kafka[columns.SchemaName] = r.shape.name
+		}
 	}
-	r.decodeInto(fields, a)
 	return datum.Nested(fields)
 }
 
 // decodeInto completes the fields of a row that has its _timestamp and _kafka.
-func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) {
-	reason := r.decodeValue(fields[columns.Builtins:], a)
+func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) (isDecoded bool) {
+	isDecoded, reason := r.decodeValue(fields[columns.Builtins:], a)
 	if r.leftOut != "" {
 		reason = strings.TrimSuffix(r.leftOut+"; "+reason, "; ")
 	}
@@ -161,26 +163,27 @@ func (r *row) decodeInto(fields []datum.Value, a *datum.Arena) {
 		kafka[columns.RawValue] = nullable(r.value)
 		kafka[columns.Error] = datum.Bytes(shortText(reason))
 	}
+	return isDecoded
 }
 
 // decodeValue sets the fields of the record's value. It returns the reason if they do not hold all of it.
-func (r *row) decodeValue(fields []datum.Value, a *datum.Arena) (reason string) {
+func (r *row) decodeValue(fields []datum.Value, a *datum.Arena) (isDecoded bool, reason string) {
 	if r.shape.value == nil {
-		return r.reason
+		return false, r.reason
 	}
 	a.Loss = ""
 	value, err := a.Read(r.shape.value, r.value[r.valueFrom:])
 	switch {
 	case errors.Is(err, datum.ErrBudget):
-		return err.Error()
+		return false, err.Error()
 	case err != nil:
-		return "the value does not fit its schema: " + err.Error()
+		return false, "the value does not fit its schema: " + err.Error()
 	case r.shape.isStruct:
 		copy(fields, value.Items)
 	default:
 		fields[0] = value
 	}
-	return a.Loss
+	return true, a.Loss
 }
 
 func headersOf(headers []kgo.RecordHeader, a *datum.Arena) datum.Value {

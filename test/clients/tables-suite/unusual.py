@@ -79,7 +79,7 @@ def mixed(cluster: Cluster) -> Case:
     topic.write(None, b"")
     topic.write(None, b"\0\0\1\0\0unknown", error="schema 65536")
     known = registry.get_version("mixed-value", 1).schema_id
-    unreadable = Codec(lambda data, _: data, lambda *_: None, "Row")
+    unreadable = Codec(lambda data, _: data, lambda *_: None, None)
     topic.write(unreadable, b"\0" + known.to_bytes(4) + b"\x80", error="schema")
     lossy = json_schema(registry, {"id": {"type": "integer"}}, adjust={"extra": lambda _: None})
     topic.write(lossy, {"id": 1, "extra": 2}, error='"extra" is not in the schema')

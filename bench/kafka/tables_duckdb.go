@@ -7,46 +7,60 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
-
-	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/ops"
 )
 
-// scan returns the time in which DuckDB reads every column of the table, without the time of its start.
-func (u *upsertLoad) scan(ctx context.Context) (time.Duration, error) {
-	t, err := u.plane.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: u.topic})
-	if err != nil {
-		return 0, err
-	}
+// scanTurns is how often each version is scanned. The versions alternate, so that a change of the machine's speed affects them all.
+const scanTurns = 3
+
+// compareScans reports the median scans.
+func (u *upsertLoad) compareScans(ctx context.Context) error {
 	home, err := exec.CommandContext(ctx, "test/clients/run", "--home", "duckdb").Output()
 	if err != nil {
-		return 0, fmt.Errorf("installing DuckDB, which needs the root of a checkout as the working directory: %w", err)
+		return fmt.Errorf("installing DuckDB, which needs the root of a checkout as the working directory: %w", err)
 	}
-	bucket := u.bucket.S3Config()
-	setUp := fmt.Sprintf(`CREATE SECRET (TYPE s3, KEY_ID '%s', SECRET '%s', REGION '%s', ENDPOINT '%s', URL_STYLE 'path', USE_SSL false);
-		ATTACH '' AS cpnode (TYPE iceberg, ENDPOINT '%s', AUTHORIZATION_TYPE 'none');`, bucket.AccessKey, bucket.SecretKey, bucket.Region,
-		strings.TrimPrefix(bucket.Endpoint, "http://"), u.cluster.Nodes[0].URL()+api.CatalogPath)
-	idle, err := timeDuckDB(ctx, string(bytes.TrimSpace(home)), setUp+"SELECT 1 AS ready", "ready")
-	if err != nil {
-		return 0, err
+	versions := []*tableVersion{&u.fresh, &u.mostDeletes, &u.mostFiles}
+	times := make([][]time.Duration, len(versions))
+	for range scanTurns {
+		for i, v := range versions {
+			took, err := u.scan(ctx, string(bytes.TrimSpace(home)), v)
+			if err != nil {
+				return err
+			}
+			times[i] = append(times[i], took)
+		}
 	}
-	query := "SELECT 'rows: ' || count(*), max(hash(t)) FROM cpnode.kafka." + t.Name + " t"
-	took, err := timeDuckDB(ctx, string(bytes.TrimSpace(home)), setUp+query, fmt.Sprint("rows: ", u.rows, " "))
-	return took - idle, err
+	var medians []time.Duration
+	for i, v := range versions {
+		slices.Sort(times[i])
+		medians = append(medians, times[i][scanTurns/2])
+		u.run.note("a full scan in DuckDB of "+v.String(), medians[i].Seconds(), " s")
+	}
+	u.run.atMost("a full scan at the worst moment, against a fresh table", ratio(slices.Max(medians[1:]), medians[0]), 2, " times")
+	return nil
 }
 
-func timeDuckDB(ctx context.Context, home, sql, expected string) (time.Duration, error) {
+// scan returns the time in which a new process of DuckDB reads every column of the table, without the time of its start.
+func (u *upsertLoad) scan(ctx context.Context, home string, v *tableVersion) (time.Duration, error) {
+	bucket := u.bucket.S3Config()
+	sql := fmt.Sprintf(`CREATE SECRET (TYPE s3, KEY_ID '%s', SECRET '%s', REGION '%s', ENDPOINT '%s', URL_STYLE 'path', USE_SSL false);
+		SET VARIABLE began = now();
+		CREATE TABLE result AS SELECT count(*) AS n, max(hash(t)) FROM iceberg_scan('s3://%s/%s', metadata_compression_codec = 'gzip') t;
+		SELECT format('rows: {}, ms: {}', n, epoch_ms(now()) - epoch_ms(getvariable('began'))) AS scan FROM result`,
+		bucket.AccessKey, bucket.SecretKey, bucket.Region, strings.TrimPrefix(bucket.Endpoint, "http://"), bucket.Bucket, v.key)
 	cmd := exec.CommandContext(ctx, "python3", "-B", filepath.Join(home, "query.py"), "-c", sql)
 	cmd.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(home, "lib"))
-	began := time.Now()
 	output, err := cmd.CombinedOutput()
-	if err == nil && !bytes.Contains(output, []byte(expected)) {
-		err = fmt.Errorf("its result lacks %q", expected)
-	}
 	if err != nil {
 		return 0, fmt.Errorf("DuckDB: %w: %s", err, output)
 	}
-	return time.Since(began), nil
+	var ms int64
+	_, rest, _ := strings.Cut(string(output), fmt.Sprintf("rows: %d, ms: ", u.rows))
+	if _, err := fmt.Sscan(rest, &ms); err != nil {
+		return 0, fmt.Errorf("DuckDB has not returned %d rows: %s", u.rows, output)
+	}
+	fmt.Fprintf(os.Stderr, "   scan of %s: %d ms, %.1f s of CPU\n", v, ms, (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
+	return time.Duration(ms) * time.Millisecond, nil
 }

@@ -3,15 +3,21 @@ package kafka
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
+	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/tables"
 )
@@ -20,20 +26,26 @@ const (
 	upsertRowBytes = 200
 	// upsertInterval is the time that each commit stands for. The benchmark does not wait for it.
 	upsertInterval = 5 * time.Minute
-	// worstCommit is the last before the first files are rewritten, at which almost a fifth of their rows are deleted.
-	worstCommit = 21
 )
+
+// upsertFlags leave a broker little memory beside that of the table, and free the bucket of the records that have been converted.
+var upsertFlags = []string{
+	"--fetch.cache.max.bytes=16777216", "--clock.settle.ms=0", "--file.cleaner.interval.ms=2000", "--file.cleaner.retention.period.ms=5000",
+}
 
 // upsertLoad is a table of which a hundredth changes for each commit.
 type upsertLoad struct {
 	*lake
+	*tableWatch
 	topic    string
 	producer *kgo.Client
 	rows     int64
 	random   *rand.Rand
 
-	slowest time.Duration // CPU time of a commit, with the maintenance after it
-	written int64
+	cpu, slowest time.Duration // of all commits and of one, with the maintenance after it
+	written      int64
+	// A scan is slowest at one of the last two, which are from before the maintenance.
+	fresh, mostDeletes, mostFiles tableVersion
 }
 
 // tablesUpserts simulates a day of commits, or the time of `--for`.
@@ -41,20 +53,44 @@ func tablesUpserts(ctx context.Context, r *run) error {
 	rows := size[int64](r, 10_000_000, 100_000)
 	commits := int(r.length(24*time.Hour, 2*time.Hour) / upsertInterval)
 	r.describe("an upsert table of %s rows of %d bytes, of which 1 %% change for each of %d commits", number(rows), upsertRowBytes, commits)
-	err := r.onLake(ctx, func(ctx context.Context, l *lake) error {
-		u := &upsertLoad{lake: l, rows: rows, random: rand.New(rand.NewPCG(1, 2))}
-		if err := u.fill(ctx); err != nil {
+	r.setting("`" + strings.Join(upsertFlags, " ") + "`")
+	return r.onLake(ctx, func(ctx context.Context, l *lake) error {
+		objects, err := objectstore.OpenS3(ctx, l.bucket.S3Config())
+		if err != nil {
 			return err
 		}
-		r.peakMemory = 0
-		return u.change(ctx, commits)
-	}, noMerging...)
-	if err == nil {
-		r.atMost("peak memory of a whole broker", float64(r.peakMemory)/mebi, 512, " MiB")
-	}
-	return err
+		defer objects.Close() //nolint:errcheck // it has written nothing
+		u := &upsertLoad{lake: l, tableWatch: watchTable(l.bucket, objects), rows: rows, random: rand.New(rand.NewPCG(1, 2))}
+		err = u.withoutLatency(func() error { return u.simulate(ctx, commits) })
+		if err != nil {
+			return err
+		}
+		return errors.Join(u.compareScans(ctx), u.takeOver(ctx))
+	}, slices.Concat(noMerging, upsertFlags)...)
 }
 
+func (u *upsertLoad) simulate(ctx context.Context, commits int) error {
+	r := u.run
+	err := u.fill(ctx)
+	r.peakMemory = 0
+	for n := 1; n <= commits && err == nil; n++ {
+		err = u.commit(ctx, n)
+	}
+	if err != nil {
+		return err
+	}
+	r.note("CPU of a commit, with maintenance and the brokers' other work", u.cpu.Seconds()/float64(commits), " s")
+	r.atMost("the same, of the slowest", u.slowest.Seconds(), 30, " s")
+	r.atMost("peak memory of a whole broker", float64(r.peakMemory)/mebi, 512, " MiB")
+	r.atMost("bytes written for a changed byte", ratio(u.written, int64(commits)*u.rows/100*upsertRowBytes), 10, "")
+	return nil
+}
+
+func (u *upsertLoad) describe(ctx context.Context) (*ops.DescribeTableResponse, error) {
+	return u.plane.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: u.topic})
+}
+
+// fill ends with a restart, so that its memory does not count.
 func (u *upsertLoad) fill(ctx context.Context) error {
 	configs := map[string]*string{"table.mode": new("upsert"), "table.format": new("json"), "table.max.lag.ms": new("1000")}
 	created, err := u.createTopicWith(ctx, backlogPartitions, configs)
@@ -66,13 +102,22 @@ func (u *upsertLoad) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = u.withoutLatency(func() error {
-		if err := u.produce(ctx, u.rows, func(n int64) int64 { return n }); err != nil {
-			return err
-		}
-		return u.convert(ctx)
-	})
-	return cmp.Or(err, u.emptyCaches(ctx))
+	if err := u.produce(ctx, u.rows, func(n int64) int64 { return n }); err != nil {
+		return err
+	}
+	if err := u.convert(ctx); err != nil {
+		return err
+	}
+	t, err := u.describe(ctx)
+	if err != nil {
+		return err
+	}
+	u.fresh, err = u.readVersion(ctx, path.Join(tables.DefaultPrefix, t.Folder, t.Metadata))
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(os.Stderr, "   fresh:", &u.fresh)
+	return u.restart(ctx, slices.Concat(noMerging, upsertFlags)...)
 }
 
 func (u *upsertLoad) produce(ctx context.Context, count int64, id func(n int64) int64) error {
@@ -89,17 +134,17 @@ func (u *upsertLoad) produce(ctx context.Context, count int64, id func(n int64) 
 	return first.Err()
 }
 
-// convert resumes the table until it has all records, so that they become one commit if they fit.
+// convert resumes the table until it has all records, so that they become one commit if they fit. It then waits for the maintenance.
 func (u *upsertLoad) convert(ctx context.Context) error {
 	if err := u.alter(ctx, u.topic, "table.enable", "true"); err != nil {
 		return err
 	}
 	err := localcluster.Within(ctx, 4*conversionPatience, "the rows of "+u.topic, func() (bool, error) {
-		t, err := u.plane.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: u.topic})
+		t, err := u.describe(ctx)
 		if err != nil || t.Problem != "" {
 			return false, cmp.Or(err, fmt.Errorf("the table of %s: %s", u.topic, t.Problem))
 		}
-		return tables.BacklogOf(t).Records == 0 && t.Totals.Rows == u.rows, nil
+		return tables.BacklogOf(t).Records == 0 && t.Totals.Rows == u.rows && u.isMaintained(), nil
 	})
 	return cmp.Or(err, u.alter(ctx, u.topic, "table.enable", "false"))
 }
@@ -108,40 +153,55 @@ func (u *upsertLoad) produceChanges(ctx context.Context) error {
 	return u.produce(ctx, u.rows/100, func(int64) int64 { return u.random.Int64N(u.rows) })
 }
 
-func (u *upsertLoad) change(ctx context.Context, commits int) error {
-	fresh, err := u.scan(ctx)
-	var worst time.Duration
-	for n := 1; n <= commits && err == nil; n++ {
-		var measured phase
-		measured, err = u.measure(ctx, "commit", func() error { return cmp.Or(u.produceChanges(ctx), u.convert(ctx)) })
-		u.slowest = max(u.slowest, measured.cpu)
-		u.written += measured.billed.Matching(func(key string) bool { return strings.HasPrefix(key, tables.DefaultPrefix) }).PutBytes
-		if err == nil && (n == worstCommit || n == commits) {
-			var took time.Duration
-			took, err = u.scan(ctx)
-			worst = max(worst, took)
-		}
-	}
+// commit measures the nth commit with its maintenance.
+func (u *upsertLoad) commit(ctx context.Context, n int) error {
+	measured, err := u.measure(ctx, fmt.Sprint("commit-", n), func() error { return cmp.Or(u.produceChanges(ctx), u.convert(ctx)) })
 	if err != nil {
 		return err
 	}
-	r := u.run
-	r.atMost("CPU of the slowest commit, with maintenance and the brokers' other work", u.slowest.Seconds(), 30, " s")
-	r.atMost("bytes written for a changed byte", ratio(u.written, int64(commits)*u.rows/100*upsertRowBytes), 10, "")
-	r.atMost("a full scan in DuckDB at the worst moment, against a fresh table", ratio(worst, fresh), 2, " times")
-	return u.takeOver(ctx)
+	requests := measured.billed.WithPrefix(tables.DefaultPrefix)
+	v, err := u.firstVersion(ctx, requests)
+	if err != nil {
+		return err
+	}
+	u.cpu += measured.cpu
+	u.slowest = max(u.slowest, measured.cpu)
+	u.written += requests.PutBytes
+	if n == 1 {
+		u.fresh.uses = v.uses
+	}
+	if v.DeletedRows > u.mostDeletes.DeletedRows {
+		u.mostDeletes = v
+	}
+	if cmp.Or(cmp.Compare(v.DataFiles, u.mostFiles.DataFiles), cmp.Compare(v.DeletedRows, u.mostFiles.DeletedRows)) > 0 {
+		u.mostFiles = v
+	}
+	u.watchNodes() // updates the peak
+	fmt.Fprintf(os.Stderr, "   commit %d: %s; %.1f s of CPU, %.0f MB read, %.0f MB written, peak memory %d MiB\n",
+		n, &v, measured.cpu.Seconds(), float64(requests.GetBytes)/mega, float64(requests.PutBytes)/mega, u.run.peakMemory/mebi)
+	return errors.Join(u.deleteRecords(ctx), u.deleteDataFilesExcept(ctx, v, u.fresh, u.mostDeletes, u.mostFiles))
+}
+
+func (u *upsertLoad) deleteRecords(ctx context.Context) error {
+	admin := kadm.NewClient(u.producer)
+	ends, err := admin.ListEndOffsets(ctx, u.topic)
+	if err != nil {
+		return err
+	}
+	deleted, err := admin.DeleteRecords(ctx, ends.Offsets())
+	return cmp.Or(err, deleted.Error())
 }
 
 // takeOver measures from the death of the table's broker, so it includes the time until the others notice that.
 func (u *upsertLoad) takeOver(ctx context.Context) error {
-	t, err := u.plane.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: u.topic})
+	t, err := u.describe(ctx)
 	if err = cmp.Or(err, u.produceChanges(ctx), u.alter(ctx, u.topic, "table.enable", "true")); err != nil {
 		return err
 	}
 	u.cluster.Node(t.Writer).Kill()
 	began := time.Now()
 	err = localcluster.Within(ctx, 2*upsertInterval, "another broker's commit", func() (bool, error) {
-		now, err := u.plane.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: u.topic})
+		now, err := u.describe(ctx)
 		return err == nil && now.Writer != t.Writer, nil
 	})
 	u.run.atMost("first commit of a broker that takes over", time.Since(began).Seconds(), upsertInterval.Seconds(), " s")

@@ -8,9 +8,9 @@ import (
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
-// A file of an upsert table is rewritten once one in maxWaste of its rows is deleted. So a scan reads at most a quarter more than the
-// table has, and a changed row causes four others to be rewritten.
-const maxWaste = 5
+// An upsert table is compacted once one in maxWaste of its bytes belongs to deleted rows, and each such merge frees at least that share
+// of what it reads. A limit for each file instead would make all files of one age due at once, and would copy more rows.
+const maxWaste = 8
 
 // takeAll is take for an upsert table, whose files all count as those of day 0, and never settle.
 func (p *pass) takeAll(ctx context.Context) (files int, _ error) {
@@ -22,7 +22,7 @@ func (p *pass) takeAll(ctx context.Context) (files int, _ error) {
 	return len(entries), err
 }
 
-// compact makes one merge in an upsert table: of the files with many deleted rows, or else of small ones.
+// compact makes one merge in an upsert table: to drop deleted rows, or else of small files.
 func (p *pass) compact(ctx context.Context) (Result, error) {
 	if _, err := p.takeAll(ctx); err != nil {
 		return Result{}, err
@@ -41,25 +41,44 @@ func (p *pass) compact(ctx context.Context) (Result, error) {
 	return p.result(), nil
 }
 
-// pickWasteful returns as many as fill a file, or none if that would free too little to be worth a snapshot.
-func (p *pass) pickWasteful(files []*file) (picked []*file) {
-	var freed int64
-	bytesLeft := p.FileBytes
-	for _, f := range slices.SortedFunc(slices.Values(files), func(a, b *file) int { return cmp.Compare(liveShare(a), liveShare(b)) }) {
-		liveBytes := int64(liveShare(f) * float64(f.File.Bytes))
-		fits := len(picked) == 0 || liveBytes <= bytesLeft
-		if fits && isWasteful(&f.Entry) && len(picked) < maxMergedFiles {
-			picked = append(picked, f)
-			bytesLeft -= liveBytes
-			freed += f.File.Bytes - liveBytes
+// pickWasteful returns the wasteful file that frees the most, and small ones to fill the room. It returns none while the table has
+// little waste, or if the merge would free too little to be worth a snapshot.
+func (p *pass) pickWasteful(files []*file) []*file {
+	var table, merged usage
+	var first *file
+	for _, f := range files {
+		u := usageOf(f)
+		table = table.plus(u)
+		if u.isWasteful() && u.dead > merged.dead {
+			first = f
+			merged = u
 		}
 	}
-	if freed < p.FileBytes/128 {
+	if first == nil || !table.isWasteful() {
+		return nil
+	}
+	picked := []*file{first}
+	for _, f := range slices.SortedFunc(slices.Values(files), func(a, b *file) int { return cmp.Compare(usageOf(a).live, usageOf(b).live) }) {
+		with := merged.plus(usageOf(f))
+		if f != first && with.live <= p.FileBytes && with.isWasteful() && len(picked) < maxMergedFiles {
+			picked = append(picked, f)
+			merged = with
+		}
+	}
+	if merged.dead < p.FileBytes/128 {
 		return nil
 	}
 	return picked
 }
 
-func liveShare(f *file) float64 { return float64(f.LiveRows()) / float64(f.File.Rows) }
+// usage estimates the bytes of the rows that files still have, and of those that are deleted.
+type usage struct{ live, dead int64 }
 
-func isWasteful(e *iceberg.Entry) bool { return (e.File.Rows-e.LiveRows())*maxWaste >= e.File.Rows }
+func usageOf(f *file) usage {
+	live := int64(float64(f.File.Bytes) * float64(f.LiveRows()) / float64(f.File.Rows))
+	return usage{live, f.File.Bytes - live}
+}
+
+func (u usage) plus(other usage) usage { return usage{u.live + other.live, u.dead + other.dead} }
+
+func (u usage) isWasteful() bool { return u.dead*maxWaste >= u.live+u.dead }

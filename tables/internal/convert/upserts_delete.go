@@ -2,7 +2,9 @@ package convert
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
+	"math/bits"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -37,6 +39,7 @@ func (u *upserts) findReplaced(ctx context.Context) ([]*keyedFile, error) {
 	if err != nil {
 		return nil, err
 	}
+	rows := u.candidates()
 	var files []*keyedFile
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(scans)
@@ -44,9 +47,9 @@ func (u *upserts) findReplaced(ctx context.Context) ([]*keyedFile, error) {
 		f := &keyedFile{Entry: e, heirs: map[int64]int32{}}
 		files = append(files, f)
 		group.Go(func() error {
-			err := u.search(ctx, f, u.truncates)
+			err := u.search(ctx, f, rows, u.truncates)
 			if errors.Is(err, errNeedsMoments) {
-				return u.search(ctx, f, true)
+				return u.search(ctx, f, rows, true)
 			}
 			return err
 		})
@@ -54,11 +57,34 @@ func (u *upserts) findReplaced(ctx context.Context) ([]*keyedFile, error) {
 	return files, group.Wait()
 }
 
+// candidates selects the stored rows that the round may delete. Nearly all have other keys. A bitmap rejects most of those, because it
+// fits into the processor's cache and the map does not.
+func (u *upserts) candidates() datafile.Selection {
+	if u.truncates {
+		return datafile.Selection{}
+	}
+	const bitsPerKey = 16
+	mask := uint32(1)<<bits.Len(uint(bitsPerKey*len(u.newest))) - 1
+	bitOf := func(hash []byte) int64 { return int64(binary.LittleEndian.Uint32(hash) & mask) }
+	var bitmap datafile.Positions
+	for hash := range u.newest {
+		bitmap.Add(bitOf(hash[:]))
+	}
+	isChanged := func(hash []byte) bool {
+		if len(hash) != len(keyHash{}) || !bitmap.Has(bitOf(hash)) {
+			return false
+		}
+		_, found := u.newest[keyHash(hash)]
+		return found
+	}
+	return datafile.Selection{ColumnID: u.Schema.Root.Children[columns.Kafka].Children[columns.KeyHash].ID, Accepts: isChanged}
+}
+
 // errNeedsMoments ends a search that has met a key from another partition, whose offset does not say which record is newer.
 var errNeedsMoments = errors.New("a key has moved")
 
 // search reads the hashes of a file's keys. No two searches touch the same change, because a key has only one row that is not deleted.
-func (u *upserts) search(ctx context.Context, f *keyedFile, withMoments bool) error {
+func (u *upserts) search(ctx context.Context, f *keyedFile, rows datafile.Selection, withMoments bool) error {
 	fields := []int{columns.Partition, columns.KeyHash}
 	if withMoments {
 		fields = []int{columns.Partition, columns.Offset, columns.KeyHash, columns.SourcePosition}
@@ -68,7 +94,7 @@ func (u *upserts) search(ctx context.Context, f *keyedFile, withMoments bool) er
 		isTime := withMoments && c.ID == columns.TimestampID
 		return isTime || slices.ContainsFunc(fields, func(field int) bool { return kafka[field] == c })
 	})
-	return u.Folder.Scan(ctx, &f.File, selected, nil, func(row *iceberg.Row) (err error) {
+	return u.Folder.Scan(ctx, &f.File, selected, rows, func(row *iceberg.Row) (err error) {
 		hash, stored := identityOf(&row.Value, withMoments)
 		i, isChanged := u.newestOf(hash)
 		isTruncated := withMoments && u.isTruncated(&stored)

@@ -63,7 +63,7 @@ func (w *rowWriter) writeHeirs(ctx context.Context, f *keyedFile) error {
 	for position := range f.heirs {
 		only.Add(position)
 	}
-	return w.Folder.Scan(ctx, &f.File, w.Schema.Root, only, func(stored *iceberg.Row) error {
+	return w.Folder.Scan(ctx, &f.File, w.Schema.Root, datafile.Selection{Only: only}, func(stored *iceberg.Row) error {
 		return w.write(ctx, f.heirs[stored.Position], &typedRow{stored.Type, stored.Value})
 	})
 }

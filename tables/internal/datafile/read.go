@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -15,8 +16,7 @@ import (
 type Reader struct {
 	// Type has the fields of those columns that were asked for, and that the file has. It is nil if there are none.
 	Type *datum.Type
-	// Only has the rows that Read returns, unless it is nil.
-	Only *Positions
+	Selection
 
 	window   *window
 	root     *node
@@ -27,8 +27,19 @@ type Reader struct {
 	cursors  []cursor
 }
 
+// Selection says which rows Read returns. The zero value selects all.
+type Selection struct {
+	// Only has those rows, unless it is nil.
+	Only *Positions
+	// Accepts, unless it is nil, chooses rows by their bytes in the column ColumnID, which must be among those that are read. The other
+	// rows cost little. None of the columns may lie within a list or a map.
+	Accepts  func(value []byte) bool
+	ColumnID int
+}
+
 // cursor is a position in a primitive column.
 type cursor struct {
+	id     int
 	index  int // in the file
 	pages  parquet.Pages
 	buffer []parquet.Value
@@ -54,7 +65,7 @@ func NewReader(source Source, root *columns.Column) (*Reader, error) {
 		r.root = layout.root
 		r.file = file
 		for _, leaf := range layout.leaves {
-			r.cursors = append(r.cursors, cursor{index: present[leaf.ID].Index()})
+			r.cursors = append(r.cursors, cursor{id: leaf.ID, index: present[leaf.ID].Index()})
 		}
 		return nil
 	}))
@@ -72,14 +83,46 @@ func (r *Reader) Read(a *datum.Arena) (datum.Value, error) {
 func (r *Reader) advance(a *datum.Arena) (row datum.Value, found bool, err error) {
 	defer recoverInvalid(&err)
 	for !found && err == nil && r.enter() {
-		found = r.Only == nil || r.Only.Has(r.next)
-		r.next++
-		row = r.fields(r.root, a)
+		if rejected := r.countRejected(); rejected > 0 {
+			r.dropRows(rejected)
+		} else {
+			found = r.Only == nil || r.Only.Has(r.next)
+			r.next++
+			row = r.fields(r.root, a)
+		}
 		for i := 0; i < len(r.cursors) && err == nil; i++ {
 			err = r.cursors[i].err
 		}
 	}
 	return row, found, err
+}
+
+// countRejected returns how many of the next rows Accepts rejects. It looks no further than the end of a page.
+func (r *Reader) countRejected() (count int) {
+	if r.Accepts == nil {
+		return 0
+	}
+	c := &r.cursors[slices.IndexFunc(r.cursors, func(c cursor) bool { return c.id == r.ColumnID })]
+	c.peek()
+	values := c.values[:min(int64(len(c.values)), r.groupEnd-r.next)]
+	for count < len(values) && !r.Accepts(values[count].ByteArray()) {
+		count++
+	}
+	return count
+}
+
+// dropRows takes rows that have one value in each column.
+func (r *Reader) dropRows(count int) {
+	r.next += int64(count)
+	for i := range r.cursors {
+		c := &r.cursors[i]
+		for left := count; left > 0 && c.err == nil; {
+			c.next() // reads a page if need be
+			others := min(left-1, len(c.values))
+			c.values = c.values[others:]
+			left -= 1 + others
+		}
+	}
 }
 
 // Position returns that of the row which was just read.

@@ -98,7 +98,7 @@ func (s *Search) Find(ctx context.Context, folder *iceberg.Folder, file *iceberg
 	if selected == nil {
 		return found, nil
 	}
-	return found, folder.Scan(ctx, file, selected, nil, func(row *iceberg.Row) error {
+	return found, folder.Scan(ctx, file, selected, datafile.Selection{}, func(row *iceberg.Row) error {
 		var seen sighting
 		s.look(row.Type, &row.Value, &seen)
 		switch {

@@ -18,10 +18,10 @@ type Row struct {
 	Value    datum.Value
 }
 
-// Scan reads some columns of a data file. It calls visit for each row, or only for some unless that set is nil. visit may keep the
-// bytes of a row, and nothing else of it.
+// Scan reads some columns of a data file. It calls visit for each of the selected rows. visit may keep the bytes of a row, and
+// nothing else of it.
 func (f *Folder) Scan(
-	ctx context.Context, file *DataFile, selected *columns.Column, only *datafile.Positions, visit func(*Row) error,
+	ctx context.Context, file *DataFile, selected *columns.Column, rows datafile.Selection, visit func(*Row) error,
 ) error {
 	fetch := func(from, size int64) (content []byte, err error) {
 		err = retry(ctx, size, func(ctx context.Context) (err error) {
@@ -34,7 +34,7 @@ func (f *Folder) Scan(
 	if err != nil {
 		return AsDamage(file, err)
 	}
-	reader.Only = only
+	reader.Selection = rows
 	var arena datum.Arena
 	for row := (Row{Type: reader.Type}); err == nil; {
 		arena.Reset()

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-
-	"github.com/cpnode/cpnode/tables/internal/iceberg"
 )
 
 // An upsert table is compacted once one in maxWaste of its bytes belongs to deleted rows, and each such merge frees at least that share
@@ -24,21 +22,25 @@ func (p *pass) takeAll(ctx context.Context) (files int, _ error) {
 
 // compact makes one merge in an upsert table: to drop deleted rows, or else of small files.
 func (p *pass) compact(ctx context.Context) (Result, error) {
+	p.FileBytes /= 2 // a full file is read whole, and is in memory beside the one that replaces it
 	if _, err := p.takeAll(ctx); err != nil {
 		return Result{}, err
 	}
-	usable := slices.DeleteFunc(slices.Clone(p.byDay[0]), func(f *file) bool { return !p.mayMerge(f) })
-	inputs := p.pickWasteful(usable)
-	if len(inputs) == 0 {
-		inputs = pick(slices.DeleteFunc(usable, func(f *file) bool { return !p.isSmall(f) }), false, p.FileBytes, maxMergedFiles)
-	}
-	if len(inputs) > 0 {
+	if inputs := p.pickKeyed(p.byDay[0]); len(inputs) > 0 {
 		p.more = true
 		if err := p.mergeEach(ctx, []*merge{{inputs: inputs}}); err != nil {
 			return Result{}, err
 		}
 	}
 	return p.result(), nil
+}
+
+func (p *pass) pickKeyed(files []*file) []*file {
+	usable := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return !p.mayMerge(f) })
+	if inputs := p.pickWasteful(usable); len(inputs) > 0 {
+		return inputs
+	}
+	return pick(slices.DeleteFunc(usable, func(f *file) bool { return !p.isSmall(f) }), false, p.FileBytes, maxMergedFiles)
 }
 
 // pickWasteful returns the wasteful file that frees the most, and small ones to fill the room. It returns none while the table has

@@ -139,7 +139,7 @@ func (u *upsertLoad) convert(ctx context.Context) error {
 	if err := u.alter(ctx, u.topic, "table.enable", "true"); err != nil {
 		return err
 	}
-	err := localcluster.Within(ctx, 4*conversionPatience, "the rows of "+u.topic, func() (bool, error) {
+	err := localcluster.Within(ctx, 8*conversionPatience, "the rows of "+u.topic, func() (bool, error) {
 		t, err := u.describe(ctx)
 		if err != nil || t.Problem != "" {
 			return false, cmp.Or(err, fmt.Errorf("the table of %s: %s", u.topic, t.Problem))
@@ -179,7 +179,7 @@ func (u *upsertLoad) commit(ctx context.Context, n int) error {
 	u.watchNodes() // updates the peak
 	fmt.Fprintf(os.Stderr, "   commit %d: %s; %.1f s of CPU, %.0f MB read, %.0f MB written, peak memory %d MiB\n",
 		n, &v, measured.cpu.Seconds(), float64(requests.GetBytes)/mega, float64(requests.PutBytes)/mega, u.run.peakMemory/mebi)
-	return errors.Join(u.deleteRecords(ctx), u.deleteDataFilesExcept(ctx, v, u.fresh, u.mostDeletes, u.mostFiles))
+	return errors.Join(u.deleteRecords(ctx), u.deleteReplaced(ctx, v, u.fresh, u.mostDeletes, u.mostFiles))
 }
 
 func (u *upsertLoad) deleteRecords(ctx context.Context) error {

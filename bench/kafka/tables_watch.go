@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -97,12 +98,15 @@ func (w *tableWatch) readVersion(ctx context.Context, key string) (v tableVersio
 	return v, nil
 }
 
-// deleteDataFilesExcept bounds the bucket. The leader would keep all files for a day, which are tens of gigabytes.
-func (w *tableWatch) deleteDataFilesExcept(ctx context.Context, kept ...tableVersion) error {
+// deleteReplaced deletes the data files from before the current version that neither it nor the others use. The leader would keep them
+// for a day, and they are tens of gigabytes.
+func (w *tableWatch) deleteReplaced(ctx context.Context, current tableVersion, others ...tableVersion) error {
+	kept := slices.Concat(others, []tableVersion{current})
 	var unused []string
 	err := w.objects.List(ctx, tables.DefaultPrefix, "", func(o objectstore.Object) bool {
 		isData := strings.HasSuffix(o.Key, ".parquet") && !strings.HasSuffix(o.Key, ".deletes.parquet")
-		if isData && !slices.ContainsFunc(kept, func(v tableVersion) bool { return v.uses[o.Key] != s3sim.KeyStats{} }) {
+		isEarlier := path.Base(o.Key) < path.Base(current.key) // a name begins with its version
+		if isData && isEarlier && !slices.ContainsFunc(kept, func(v tableVersion) bool { return v.uses[o.Key] != s3sim.KeyStats{} }) {
 			unused = append(unused, o.Key)
 		}
 		return true

@@ -16,7 +16,7 @@ import (
 )
 
 // scans is how many files a round searches at a time.
-const scans = 8
+const scans = 4
 
 // keyedFile is a data file of an upsert table during a round.
 type keyedFile struct {

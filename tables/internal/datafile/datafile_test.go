@@ -127,7 +127,7 @@ func TestMergedFilesOfEarlierSchemasEqualOneThatWasWrittenAtOnce(t *testing.T) {
 
 		merged := datafile.NewFile(datafile.NewLayout(stored))
 		for _, content := range files {
-			require.NoError(t, merged.Append(content, 4, &datafile.Positions{}))
+			require.NoError(t, merged.Append(datafile.InMemory(content, 4), &datafile.Positions{}))
 		}
 		content, statistics := closed(t, merged)
 		direct, expected := write(t, schema, all)
@@ -208,7 +208,7 @@ func TestNoChangedByteGoesUnnoticedOrPanics(t *testing.T) {
 	require.NoError(t, datafile.Verify(content))
 	content[at]++
 	require.Error(t, datafile.Verify(content))
-	require.Error(t, datafile.NewFile(datafile.NewLayout(schema)).Append(content, 1, &datafile.Positions{}))
+	require.Error(t, datafile.NewFile(datafile.NewLayout(schema)).Append(datafile.InMemory(content, 1), &datafile.Positions{}))
 	require.Error(t, datafile.Verify(content[:len(content)/2]))
 }
 

@@ -15,32 +15,41 @@ import (
 const rowGroupBytes = 16 << 20
 
 // Append adds the rows of a file that was written with this schema or an earlier one, except for those that are omitted.
-// It must not be mixed with BeginRowGroup. After an error the file is unusable.
-func (f *File) Append(content []byte, rows int64, omitted *Positions) error {
-	return read(content, func(source *parquet.File) error {
-		if source.NumRows() != rows {
-			return fmt.Errorf("it has %d rows instead of %d", source.NumRows(), rows)
+// It must not be mixed with BeginRowGroup. Its errors are ErrInvalid, or those of the Source. After one, the file is unusable.
+func (f *File) Append(source Source, omitted *Positions) error {
+	w := newWindow(source)
+	return w.explain(open(w, source.Size, func(file *parquet.File) error {
+		if file.NumRows() != source.Rows {
+			return fmt.Errorf("it has %d rows instead of %d", file.NumRows(), source.Rows)
 		}
 		present := map[int]*parquet.Column{}
-		indexColumns(source.Root(), present)
+		indexColumns(file.Root(), present)
 		var first int64
-		for _, group := range source.RowGroups() {
-			isOmitted := func(row int64) bool { return omitted.Has(first + row) }
-			for i, leaf := range f.Layout.leaves {
-				if err := leaf.copyColumn(f.writer.ColumnWriters()[i], group, present, isOmitted); err != nil {
-					return err
-				}
+		for i, group := range file.RowGroups() {
+			var wanted []part
+			for _, chunk := range file.Metadata().RowGroups[i].Columns {
+				wanted = append(wanted, partOf(&chunk.MetaData))
 			}
-			first += group.NumRows()
-			if f.writer.Size()-f.content.size < rowGroupBytes {
-				continue
-			}
-			if err := f.writer.Flush(); err != nil {
+			w.move(wanted)
+			if err := f.appendGroup(group, present, func(row int64) bool { return omitted.Has(first + row) }); err != nil {
 				return err
 			}
+			first += group.NumRows()
 		}
 		return nil
-	})
+	}))
+}
+
+func (f *File) appendGroup(group parquet.RowGroup, present map[int]*parquet.Column, isOmitted func(row int64) bool) error {
+	for i, leaf := range f.Layout.leaves {
+		if err := leaf.copyColumn(f.writer.ColumnWriters()[i], group, present, isOmitted); err != nil {
+			return err
+		}
+	}
+	if f.writer.Size()-f.content.size < rowGroupBytes {
+		return nil
+	}
+	return f.writer.Flush()
 }
 
 // Verify reads all pages of a file, which have checksums.

@@ -161,8 +161,7 @@ func (r *Reader) isWanted() bool {
 func (r *Reader) openPages() {
 	var wanted []part
 	for _, c := range r.cursors {
-		chunk := &r.file.Metadata().RowGroups[r.group].Columns[c.index].MetaData
-		wanted = append(wanted, part{from: chunk.DataPageOffset, to: chunk.DataPageOffset + chunk.TotalCompressedSize})
+		wanted = append(wanted, partOf(&r.file.Metadata().RowGroups[r.group].Columns[c.index].MetaData))
 	}
 	r.window.move(wanted)
 	chunks := r.file.RowGroups()[r.group].ColumnChunks()

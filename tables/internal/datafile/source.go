@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/parquet-go/parquet-go/format"
 )
 
 // ErrInvalid is a file that is not what was written.
 var ErrInvalid = errors.New("invalid Parquet")
 
-// Source is a stored file, of which a Reader fetches only the parts that it needs.
+// Source is a stored file, which is fetched in the parts that are needed, one row group at a time.
 type Source struct {
 	Size, Rows int64
 	Fetch      func(from, size int64) ([]byte, error)
@@ -25,6 +27,10 @@ func InMemory(content []byte, rows int64) Source {
 type part struct {
 	from, to int64
 	content  []byte
+}
+
+func partOf(chunk *format.ColumnMetaData) part {
+	return part{from: chunk.DataPageOffset, to: chunk.DataPageOffset + chunk.TotalCompressedSize}
 }
 
 // window has the parts of a file that the Parquet library is about to read in small pieces.

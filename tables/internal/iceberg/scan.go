@@ -18,11 +18,8 @@ type Row struct {
 	Value    datum.Value
 }
 
-// Scan reads some columns of a data file. It calls visit for each of the selected rows. visit may keep the bytes of a row, and
-// nothing else of it.
-func (f *Folder) Scan(
-	ctx context.Context, file *DataFile, selected *columns.Column, rows datafile.Selection, visit func(*Row) error,
-) error {
+// SourceOf returns a data file that is read in ranges, until ctx ends.
+func (f *Folder) SourceOf(ctx context.Context, file *DataFile) datafile.Source {
 	fetch := func(from, size int64) (content []byte, err error) {
 		err = retry(ctx, size, func(ctx context.Context) (err error) {
 			content, err = objectstore.GetRange(ctx, f.store, file.Path, from, size)
@@ -30,7 +27,15 @@ func (f *Folder) Scan(
 		})
 		return content, err
 	}
-	reader, err := datafile.NewReader(datafile.Source{Size: file.Bytes, Rows: file.Rows, Fetch: fetch}, selected)
+	return datafile.Source{Size: file.Bytes, Rows: file.Rows, Fetch: fetch}
+}
+
+// Scan reads some columns of a data file. It calls visit for each of the selected rows. visit may keep the bytes of a row, and
+// nothing else of it.
+func (f *Folder) Scan(
+	ctx context.Context, file *DataFile, selected *columns.Column, rows datafile.Selection, visit func(*Row) error,
+) error {
+	reader, err := datafile.NewReader(f.SourceOf(ctx, file), selected)
 	if err != nil {
 		return AsDamage(file, err)
 	}
@@ -51,9 +56,9 @@ func (f *Folder) Scan(
 	return err
 }
 
-// AsDamage returns a *Damage if an error of a datafile.Reader is the file's fault, and otherwise the error.
+// AsDamage returns a *Damage if an error of reading a datafile.Source is the file's fault, and otherwise the error.
 func AsDamage(file *DataFile, err error) error {
-	if errors.Is(err, datafile.ErrInvalid) || errors.Is(err, objectstore.ErrNotFound) {
+	if errors.Is(err, datafile.ErrInvalid) || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrShort) {
 		return &Damage{file.Path, err}
 	}
 	return err

@@ -56,7 +56,7 @@ func (p *pass) runMerges(ctx context.Context, merges []*merge) error {
 type download struct {
 	*file
 	done    chan struct{}
-	content []byte
+	source  datafile.Source
 	omitted *datafile.Positions
 	err     error
 	release func()
@@ -78,7 +78,7 @@ func (p *pass) download(ctx context.Context, merges []*merge) <-chan *download {
 				d := &download{file: f, done: make(chan struct{}), release: func() { memory.Release(weight) }}
 				go func() {
 					defer close(d.done)
-					d.err = d.read(ctx, p.Folder)
+					d.err = d.read(ctx, p.Folder, ahead)
 				}()
 				queue <- d
 			}
@@ -87,7 +87,8 @@ func (p *pass) download(ctx context.Context, merges []*merge) <-chan *download {
 	return queue
 }
 
-func (d *download) read(ctx context.Context, folder *iceberg.Folder) (err error) {
+// read leaves a file above maxBytes in the store, from where the merge takes one row group at a time.
+func (d *download) read(ctx context.Context, folder *iceberg.Folder, maxBytes int64) (err error) {
 	d.omitted, err = folder.ReadDeletes(ctx, &d.Entry)
 	if err != nil {
 		return err
@@ -95,7 +96,12 @@ func (d *download) read(ctx context.Context, folder *iceberg.Folder) (err error)
 	for row := range cmp.Or(d.erased, &datafile.Positions{}).All() {
 		d.omitted.Add(row)
 	}
-	d.content, err = folder.Read(ctx, d.File.Path, d.File.Bytes)
+	if d.File.Bytes > maxBytes {
+		d.source = folder.SourceOf(ctx, &d.File)
+		return nil
+	}
+	content, err := folder.Read(ctx, d.File.Path, d.File.Bytes)
+	d.source = datafile.InMemory(content, d.File.Rows)
 	return err
 }
 
@@ -114,10 +120,7 @@ func (p *pass) append(ctx context.Context, m *merge, merged *datafile.File, d *d
 	}
 	defer release()
 	m.rows += d.File.Rows - d.omitted.Len()
-	if err := merged.Append(d.content, d.File.Rows, d.omitted); err != nil {
-		return &iceberg.Damage{Path: d.File.Path, Err: err}
-	}
-	return nil
+	return iceberg.AsDamage(&d.File, merged.Append(d.source, d.omitted))
 }
 
 func (p *pass) store(ctx context.Context, m *merge, n int, merged *datafile.File) error {

@@ -22,7 +22,7 @@ func (p *pass) takeAll(ctx context.Context) (files int, _ error) {
 
 // compact makes one merge in an upsert table: to drop deleted rows, or else of small files.
 func (p *pass) compact(ctx context.Context) (Result, error) {
-	p.FileBytes /= 2 // a full file is read whole, and is in memory beside the one that replaces it
+	p.FileBytes /= 2 // most commits are followed by a merge, whose file is built in memory
 	if _, err := p.takeAll(ctx); err != nil {
 		return Result{}, err
 	}

@@ -61,6 +61,7 @@ func (u *upsertLoad) scan(ctx context.Context, home string, v *tableVersion) (ti
 	if _, err := fmt.Sscan(rest, &ms); err != nil {
 		return 0, fmt.Errorf("DuckDB has not returned %d rows: %s", u.rows, output)
 	}
-	fmt.Fprintf(os.Stderr, "   scan of %s: %d ms, %.1f s of CPU\n", v, ms, (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
+	cpu := cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	fmt.Fprintf(os.Stderr, "   scan of %s: %d ms, %.1f s of CPU\n", v, ms, cpu.Seconds())
 	return time.Duration(ms) * time.Millisecond, nil
 }

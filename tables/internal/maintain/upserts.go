@@ -60,7 +60,8 @@ func (p *pass) pickWasteful(files []*file) []*file {
 		return nil
 	}
 	picked := []*file{first}
-	for _, f := range slices.SortedFunc(slices.Values(files), func(a, b *file) int { return cmp.Compare(usageOf(a).live, usageOf(b).live) }) {
+	bySize := func(a, b *file) int { return cmp.Compare(usageOf(a).live, usageOf(b).live) }
+	for _, f := range slices.SortedFunc(slices.Values(files), bySize) {
 		with := merged.plus(usageOf(f))
 		if f != first && with.live <= p.FileBytes && with.isWasteful() && len(picked) < maxMergedFiles {
 			picked = append(picked, f)

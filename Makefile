@@ -120,6 +120,7 @@ RUN      ?= $(shell mktemp -u -d -t jepsen-XXXXXX)
 # A workload that is not listed here meets each of its faults once.
 duration.general      := 5m
 duration.schemas      := 10m
+duration.mirror       := 15m
 duration.scaling      := 15m
 duration.tables       := 15m
 duration.upserts      := 15m

@@ -40,6 +40,7 @@ var workloads = []runner.Workload{
 	brokers.Scaling,
 	brokers.ScalingQuick,
 	recovery.Workload,
+	recovery.Mirror,
 	migration.Workload,
 	schemas.Workload,
 	tables.Workload,

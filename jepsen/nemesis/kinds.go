@@ -31,11 +31,12 @@ const (
 
 // Names of kinds that other packages treat specially.
 const (
-	KindCut   = "cut"
-	KindSlow  = "slow"
-	KindClock = "clock"
-	KindBoot  = "boot"
-	KindDisk  = "disk"
+	KindCut     = "cut"
+	KindSlow    = "slow"
+	KindClock   = "clock"
+	KindBoot    = "boot"
+	KindDisk    = "disk"
+	KindUpgrade = "upgrade"
 )
 
 // Kinds are the faults that can meet any workload that has what they need, in the order of the documentation.
@@ -46,7 +47,7 @@ var Kinds = []Kind{
 	{"mix", Hooks | Proxies, period, (*Nemesis).mix},
 	{KindSlow, Hooks | Proxies | LogPipes, slowPeriod, (*Nemesis).slow},
 	{"restart", 0, period, (*Nemesis).restartAll},
-	{"upgrade", NextRelease, period, (*Nemesis).upgrade},
+	{KindUpgrade, NextRelease, period, (*Nemesis).upgrade},
 	{"members", 0, period, (*Nemesis).changeMembers},
 	{"transfer", 0, period, (*Nemesis).transfer},
 	{KindClock, Hooks, period, (*Nemesis).skewClock},

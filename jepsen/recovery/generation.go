@@ -43,6 +43,7 @@ type generation struct {
 	*localcluster.Cluster
 	id     string
 	client *api.Client
+	store  []string      // the flags that name its object store
 	from   archive.Point // that it was restored from
 	load   *load
 	// insidePass says that a compaction pass was under way there.
@@ -53,9 +54,18 @@ type generation struct {
 
 // newGeneration makes three nodes with addresses of their own, so that the previous ones can live on.
 func (s *scenario) newGeneration() *generation {
+	return s.addGeneration(s.NewCluster(s.newDir(), pace), s.StoreFlags)
+}
+
+// newDir creates the directory of the next generation.
+func (s *scenario) newDir() string {
 	dir := fmt.Sprint("cluster-", len(s.all)+1)
 	must.Do(os.Mkdir(s.Path(dir), 0o700))
-	g := &generation{Cluster: s.NewCluster(dir, pace)}
+	return dir
+}
+
+func (s *scenario) addGeneration(c *localcluster.Cluster, storeFlags []string) *generation {
+	g := &generation{Cluster: c, store: storeFlags}
 	must.Do(g.Cluster.OpenKafkaPorts())
 	g.client = must.Get(g.Client())
 	s.all = append(s.all, g)
@@ -74,7 +84,7 @@ func (s *scenario) restore(ctx context.Context, g *generation, flags ...string) 
 	args := []string{
 		"restore", "--from-bucket", "--yes", "--data-dir", first.Dir, "--node-id", first.ID, "--raft-advertise", first.RaftAddr,
 	}
-	if err := cluster.RunJSON(ctx, &result, s.Binary(), slices.Concat(args, s.StoreFlags, flags)...); err != nil {
+	if err := cluster.RunJSON(ctx, &result, s.Binary(), slices.Concat(args, g.store, flags)...); err != nil {
 		return err
 	}
 	g.id, g.from = result.ClusterID, result.From

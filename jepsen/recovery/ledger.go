@@ -74,6 +74,13 @@ func (l *ledger) all() map[item]span {
 	return maps.Clone(l.items)
 }
 
+// fork returns a ledger that goes on from this one.
+func (l *ledger) fork() *ledger {
+	forked := &ledger{items: l.all()}
+	forked.numbers.Store(l.numbers.Load())
+	return forked
+}
+
 // losses is what a restore did not bring back.
 type losses struct {
 	count   int

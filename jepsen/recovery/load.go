@@ -46,9 +46,13 @@ type sample struct {
 }
 
 func newKafkaClient(brokers []string, options ...kgo.Opt) *kgo.Client {
+	return must.Get(kgo.NewClient(kafkaOptions(brokers, options...)...))
+}
+
+func kafkaOptions(brokers []string, options ...kgo.Opt) []kgo.Opt {
 	const pause = 100 * time.Millisecond
-	return must.Get(kgo.NewClient(append(options, kgo.SeedBrokers(brokers...), kgo.MetadataMinAge(pause),
-		kgo.RetryBackoffFn(func(int) time.Duration { return pause }))...))
+	return append(options, kgo.SeedBrokers(brokers...), kgo.MetadataMinAge(pause),
+		kgo.RetryBackoffFn(func(int) time.Duration { return pause }))
 }
 
 func createTopics(ctx context.Context, g *generation) {
@@ -63,6 +67,13 @@ func createTopics(ctx context.Context, g *generation) {
 }
 
 func startLoad(ctx context.Context, g *generation, acks *ledger) *load {
+	l := startWriters(ctx, g, acks)
+	l.every(200*time.Millisecond, func() { l.sample(g.client) })
+	return l
+}
+
+// startWriters returns a load that takes no samples.
+func startWriters(ctx context.Context, g *generation, acks *ledger) *load {
 	l := &load{brokers: g.KafkaAddrs()}
 	l.ctx, l.cancel = context.WithCancel(ctx)
 	l.produce(acks, 20*time.Millisecond, uniqueRecords(g.id, keptTopic, 0))
@@ -73,7 +84,6 @@ func startLoad(ctx context.Context, g *generation, acks *ledger) *load {
 	l.transact(acks, g.id)
 	l.commitOffsets(acks)
 	l.addUsers(acks, g.client)
-	l.every(200*time.Millisecond, func() { l.sample(g.client) })
 	return l
 }
 

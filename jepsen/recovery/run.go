@@ -24,16 +24,18 @@ type scenario struct {
 func run(ctx context.Context, t *runner.Testbed) {
 	s := &scenario{Testbed: t, bucket: openBucket(ctx, t), acks: &ledger{items: map[item]span{}}}
 	defer s.bucket.releaseTraps()
-	defer func() {
-		for _, g := range s.all {
-			g.stop()
-		}
-	}()
+	defer s.stopAll()
 	s.begin(ctx)
 	defer s.consumer.stop()
 	s.InjectAll(ctx, s)
 	s.Say("%d restores, %d of them inside a compaction pass; at least %d rows were moved; the consumer was told of %d truncations",
 		s.restores, s.inPasses, s.moved, s.consumer.stop())
+}
+
+func (s *scenario) stopAll() {
+	for _, g := range s.all {
+		g.stop()
+	}
 }
 
 func (s *scenario) begin(ctx context.Context) {

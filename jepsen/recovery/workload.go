@@ -3,6 +3,8 @@
 // Three nodes serve Kafka clients while merging, compaction, retention, reclaiming and erasure run. Each fault ends with the
 // loss of all disks and `cpnode restore --from-bucket`. The restored cluster is checked against what was acknowledged,
 // and meets the next fault. One consumer runs through all of it.
+//
+// The workload [Mirror] has the same producers, and shows that a mirror's copy of the bucket restores a cluster too.
 package recovery
 
 import (
@@ -46,11 +48,16 @@ func fault(name string, inject func(*scenario, context.Context)) runner.Fault {
 func (s *scenario) Meet(ctx context.Context, name string) {
 	s.awaitDeletion(ctx)
 	s.awaitReclaiming(ctx)
+	s.inject(ctx, name)
+	s.healAndLoseDisks(ctx)
+}
+
+// inject has the current generation meet a shared fault.
+func (s *scenario) inject(ctx context.Context, name string) {
 	g := s.current
 	g.disturbed = name == nemesis.KindClock || name == nemesis.KindBoot
 	// A restored node has started without peers. It needs them if the fault wipes it.
 	g.Nodes[0].Flags = []string{"--peers", localcluster.Peers(g.Nodes...)}
 	s.Use(g.Cluster)
 	s.Inject(ctx, name)
-	s.healAndLoseDisks(ctx)
 }

@@ -12,7 +12,7 @@ import (
 // also makes a second change before a tool runs, for a bug that two checks keep out.
 type also struct {
 	change overlay.Change
-	by     tool
+	by     mutation.Catcher
 }
 
 func (a also) String() string { return fmt.Sprint(a.by) }

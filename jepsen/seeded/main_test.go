@@ -13,8 +13,8 @@ func TestBugsApply(t *testing.T) {
 	t.Chdir("../..")
 	require.NoError(t, mutation.Check(bugs))
 	for _, bug := range bugs {
-		if second, ok := bug.By.(also); ok {
-			_, err := second.change.Apply()
+		for further, ok := bug.By.(also); ok; further, ok = further.by.(also) {
+			_, err := further.change.Apply()
 			require.NoError(t, err, bug.Name)
 		}
 	}

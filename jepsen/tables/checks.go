@@ -6,6 +6,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -28,9 +29,14 @@ const (
 // longPatience allows for a cluster whose clock a fault has left ahead, so that it deletes nothing until that time has come.
 const longPatience = 2 * localcluster.Patience
 
-func (s *scenario) describe(ctx context.Context) (t *ops.DescribeTableResponse) {
+func (s *scenario) describe(ctx context.Context) *ops.DescribeTableResponse {
+	return Describe(ctx, s.Control)
+}
+
+// Describe returns the table's current version.
+func Describe(ctx context.Context, control *api.Client) (t *ops.DescribeTableResponse) {
 	must.Retry(ctx, "the table's description", func() {
-		t = must.Get(s.Control.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: topic}))
+		t = must.Get(control.DescribeTable(ctx, &ops.DescribeTableRequest{TopicName: topic}))
 		must.Hold(t.Error == ops.None, "%s", t.Error)
 	})
 	return t

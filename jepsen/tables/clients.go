@@ -68,6 +68,16 @@ func createTopic(ctx context.Context, brokers []string, mode string) {
 }
 
 func startClients(ctx context.Context, brokers []string, v *values) *clients {
+	c := openClients(ctx, brokers, v)
+	c.repeat(func() { c.producer.ProduceSync(c.ctx, c.newRecords("plain-")...) })
+	for i := range 2 {
+		c.repeat(func() { c.transact(fmt.Sprint("producer-", i)) })
+	}
+	return c
+}
+
+// openClients returns clients that write nothing by themselves.
+func openClients(ctx context.Context, brokers []string, v *values) *clients {
 	ctx, cancel := context.WithCancel(ctx)
 	c := &clients{ctx: ctx, brokers: brokers, values: v, consumed: map[position]content{}, next: map[int32]int64{}}
 	c.stop = func() {
@@ -77,10 +87,6 @@ func startClients(ctx context.Context, brokers []string, v *values) *clients {
 	c.producer = c.open(ctx)
 	c.consumer = c.open(ctx, kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
 		kgo.FetchMaxWait(5*clientPause))
-	c.repeat(func() { c.producer.ProduceSync(ctx, c.newRecords("plain-")...) })
-	for i := range 2 {
-		c.repeat(func() { c.transact(fmt.Sprint("producer-", i)) })
-	}
 	return c
 }
 

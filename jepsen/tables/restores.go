@@ -92,7 +92,7 @@ func (s *scenario) restore(ctx context.Context, started func(context.Context, pa
 	var t *ops.DescribeTableResponse
 	var rows []row
 	s.RestoreFrom(ctx, source, func() {
-		shortenRetention(s.Cluster)
+		ShortenRetention(s.Cluster)
 		t = s.tableIn(s.Nodes[0].Dir)
 		s.markers.forgetAfter(t)
 		s.Say("  the restored table is at version %d, which is %.1f s old", t.Version, time.Since(time.UnixMilli(t.CommittedAt)).Seconds())

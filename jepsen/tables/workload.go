@@ -86,7 +86,7 @@ func run(ctx context.Context, t *runner.Testbed, mode string) {
 	s.values.isUpsert = mode == topicconfig.ModeUpsert
 	t.OpenBucket(ctx, s3sim.Latency{Put: 10 * time.Millisecond})
 	t.CreateBrokers(pace)
-	shortenRetention(t.Cluster)
+	ShortenRetention(t.Cluster)
 	must.Do(t.Cluster.Start(ctx))
 	createTopic(ctx, t.KafkaAddrs(), mode)
 	s.files = newFiles(t.Objects, s.describe(ctx))
@@ -106,8 +106,8 @@ func run(ctx context.Context, t *runner.Testbed, mode string) {
 	t.CompareNodes(ctx)
 }
 
-// shortenRetention also reaches the nodes that a fault adds.
-func shortenRetention(c *localcluster.Cluster) {
+// ShortenRetention lets the snapshots of a cluster that has not started expire within seconds. It also reaches the nodes that a fault adds.
+func ShortenRetention(c *localcluster.Cluster) {
 	c.Environ = append(os.Environ(), fmt.Sprint("CPNODE_FAULT_SNAPSHOT_RETENTION_MS=", snapshotRetention.Milliseconds()))
 }
 

@@ -2,7 +2,9 @@ package archive_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -236,6 +238,108 @@ func TestTheFirstCopyEndsAlthoughTheSourceDeletes(t *testing.T) {
 	require.Zero(t, m.mustOnce().Lost)
 	require.True(t, m.has(second))
 	m.requireCaughtUp()
+}
+
+// commitTable gives a table a version with two files. The content of the first is the key of the second.
+func (m *mirrored) commitTable(version int64) (metadata, data string) {
+	const prefix = ops.ArchivePrefix + "tables/"
+	config := map[string]string{"table.enable": "true"}
+	topic := ops.CreateTopic{TopicID: store.TopicID{0xb}, TopicName: "events", NumPartitions: 1, Config: config}
+	_, err := m.owner.Plane().CreateTopics(m.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+	require.NoError(m, err)
+	table, err := m.owner.Plane().DescribeTable(m.Context(), &ops.DescribeTableRequest{TopicName: topic.TopicName})
+	require.NoError(m, err)
+	path := fmt.Sprint("metadata-", version)
+	metadata = prefix + table.Folder + "/" + path
+	data = fmt.Sprint(table.Folder, "/data-", version)
+	require.NoError(m, m.source.Store.Put(m.Context(), prefix+data, strings.NewReader("rows"), 4))
+	require.NoError(m, m.source.Store.Put(m.Context(), metadata, strings.NewReader(data), int64(len(data))))
+	result, err := m.owner.Plane().CommitTable(m.Context(), &ops.CommitTableRequest{
+		TableID: table.TableID, Version: version - 1, Location: "s3://records/" + prefix + table.Folder, Metadata: path,
+	})
+	require.NoError(m, err)
+	require.NoError(m, result.Err())
+	m.owner.mustRun("archiver")
+	return metadata, prefix + data
+}
+
+// eachTableFile is tables.EachFile for the format of commitTable.
+func eachTableFile(ctx context.Context, objects objectstore.Store, t *store.Table, _ int64, visit func(string) bool) (bool, error) {
+	key := t.Folder + "/" + t.Metadata
+	if !visit(key) {
+		return true, nil
+	}
+	body, err := objects.Get(ctx, key)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	visit(string(data))
+	return true, err
+}
+
+func TestAStateIsNotPublishedIfTheSourceHasDeletedTheListOfItsFiles(t *testing.T) {
+	tableStore := "file://" + t.TempDir() // a cluster without one has no tables; it stays empty
+	m := newMirrored(t, func(c *server.Config) { c.Tables.StoreURL = tableStore })
+	m.write()
+	metadata, data := m.commitTable(1)
+	c := m.config()
+	c.Once = true
+	c.TableFiles = eachTableFile
+	m.target.refuse("put", data)
+	_, err := archive.Mirror(t.Context(), c)
+	require.ErrorIs(t, err, errRefused)
+	require.True(t, m.has(metadata))
+	m.target.hook(nil)
+
+	var once sync.Once
+	m.source.hook(func(_, key string) error {
+		if key == metadata {
+			once.Do(func() {
+				m.commitTable(2)
+				m.expire()
+				m.remove(m.source, metadata, data)
+			})
+		}
+		return nil
+	})
+	m.target.hook(func(verb, key string) error {
+		if verb == "put" && strings.Contains(key, "/bases/") && !m.has("/data-") {
+			t.Errorf("%s is put, and the table has no data file", key)
+		}
+		return nil
+	})
+	_, err = archive.Mirror(t.Context(), c)
+	require.NoError(t, err)
+	m.requireCaughtUp()
+}
+
+func TestAStalledMirrorSparesWhatAnotherOneIsAboutToPublish(t *testing.T) {
+	m := newMirrored(t)
+	m.mustOnce()
+	c := m.config()
+	c.Once = true
+	c.Window = time.Millisecond
+	var pending string
+	m.target.hook(func(verb, key string) error {
+		if verb != "put" || key != ops.ArchivePrefix+"mirror" {
+			return nil
+		}
+		pending = m.write()
+		err := m.target.Store.Put(t.Context(), pending, strings.NewReader("record"), 6)
+		for range 3 { // more than the window
+			m.owner.nextMillisecond()
+		}
+		return err
+	})
+	_, err := archive.Mirror(t.Context(), c)
+	require.NoError(t, err)
+	require.NotEmpty(t, pending)
+	require.True(t, m.has(pending))
 }
 
 func TestAFirstCopyResumes(t *testing.T) {

@@ -174,7 +174,8 @@ func (m *mirror) noteProgress(ctx context.Context) error {
 		return err
 	}
 	m.notedAt = time.Now()
-	m.sweepIfDue(ctx, putAt.Add(-m.Window))
+	// The copy is known to have had all that the source had at the last review, which is long ago if this process was stalled.
+	m.sweepIfDue(ctx, putAt.Add(-max(m.Window, time.Since(m.upstream.reviewedAt))))
 	return nil
 }
 

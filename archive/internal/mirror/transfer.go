@@ -47,6 +47,8 @@ type transfer struct {
 	nextAt  time.Time // when the rate allows the next object
 	missing int64
 	named   []string
+	// isPartial means that the files of a table are not all known. The file that lists them may be in the copy, and so not be missed.
+	isPartial bool
 }
 
 func (m *mirror) newTransfer(ctx context.Context, present *keySet) *transfer {
@@ -82,6 +84,7 @@ func (t *transfer) addVersion(v version) error {
 		}
 		return isNew
 	})
+	t.isPartial = t.isPartial || !isWhole
 	if err == nil && !isWhole && t.SourceTables == nil && !strings.HasSuffix(v.table.Location, tablesPrefix+v.table.Folder) {
 		err = errors.New("set table.store.url as the cluster has it")
 	}
@@ -163,7 +166,7 @@ func (t *transfer) miss(o object) {
 // finish waits for the copies, which were for the states of a cluster from an index on. What the source lacks is lost if that index
 // is still in its window. Otherwise the error is errOutdated.
 func (t *transfer) finish(cluster string, index uint64) (lost int64, _ error) {
-	if err := errors.Join(t.group.Wait(), t.parent.Err()); err != nil || t.missing == 0 {
+	if err := errors.Join(t.group.Wait(), t.parent.Err()); err != nil || (t.missing == 0 && !t.isPartial) {
 		return 0, err
 	}
 	isOutdated, err := t.hasLeftWindow(t.parent, cluster, index)
@@ -173,6 +176,8 @@ func (t *transfer) finish(cluster string, index uint64) (lost int64, _ error) {
 	if isOutdated {
 		return 0, errOutdated
 	}
-	t.Logger.Error("objects are lost or damaged at the source, so the copy lacks them too", "objects", t.missing, "first", t.named)
+	if t.missing > 0 {
+		t.Logger.Error("objects are lost or damaged at the source, so the copy lacks them too", "objects", t.missing, "first", t.named)
+	}
 	return t.missing, nil
 }

@@ -46,8 +46,13 @@ func (l *load) copyKept() {
 		if err != nil {
 			return // the run fails for lack of output
 		}
-		defer session.Close()
-		for must.Try(func() { copyOnce(l.ctx, session, pause) }) == nil {
+		ctx, cancel := context.WithCancel(l.ctx)
+		defer cancel()
+		l.running.Go(func() { // only that ends the retries of an idempotent producer
+			<-ctx.Done()
+			session.Close()
+		})
+		for must.Try(func() { copyOnce(ctx, session, pause) }) == nil {
 		}
 	})
 }

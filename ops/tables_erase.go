@@ -52,7 +52,11 @@ func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDeci
 	if err != nil || !exists || t.PurgeAt != 0 {
 		return rejectTableChange(ResourceNotFound, noSuchTable), err
 	}
-	t.Erasures = append(t.Erasures, store.TableErasure{RequestedAt: nowMs, Columns: r.Columns, Digests: string(r.Digests)})
+	ends, err := endsOfTable(tx, &t)
+	if err != nil {
+		return tableDecision{}, err
+	}
+	t.Erasures = append(t.Erasures, store.TableErasure{RequestedAt: nowMs, Columns: r.Columns, Digests: string(r.Digests), Ends: ends})
 	var digests int
 	for _, e := range t.Erasures {
 		digests += len(e.Digests) / tableDigestBytes
@@ -61,6 +65,19 @@ func (r *EraseTableRowsRequest) decide(tx *store.ReadTx, nowMs int64) (tableDeci
 		return rejectTableChange(PolicyViolation, "too many erasures wait for the table; repeat this one when they have ended"), nil
 	}
 	return putTable(r.TableID, t), nil
+}
+
+// endsOfTable returns the high watermarks of a table's topic, which has a bounded number of partitions.
+func endsOfTable(tx *store.ReadTx, t *store.Table) (ends []int64, _ error) {
+	topic, exists, err := tx.Topic(t.TopicID)
+	if err != nil || tableState(t, &topic, exists) == TableDetached {
+		return nil, err
+	}
+	err = tx.LogsOfTopic(t.TopicID, -1, func(_ store.LogKey, l *store.Log) (bool, error) {
+		ends = append(ends, l.HighWatermark)
+		return true, nil
+	})
+	return ends, err
 }
 
 // GetTableErasuresRequest returns the erasures that wait for the broker of an Iceberg table.
@@ -80,6 +97,7 @@ type TableErasure struct {
 	RequestedAt int64    `json:"requested_at" doc:"Unix ms."`
 	Columns     []string `json:"columns"`
 	Digests     Bytes    `json:"digests"`
+	Ends        []int64  `json:"ends,omitzero" default:"[]" doc:"By partition, the first offset that it spares; absent = it spares none."`
 }
 
 // Validate accepts any request.
@@ -93,7 +111,7 @@ func (r *GetTableErasuresRequest) Query(tx *store.ReadTx, _ Limits) (any, error)
 		response.Error = ResourceNotFound
 	}
 	for i, e := range t.Erasures {
-		listed := TableErasure{t.Erased + 1 + int64(i), e.RequestedAt, append([]string{}, e.Columns...), Bytes(e.Digests)}
+		listed := TableErasure{t.Erased + 1 + int64(i), e.RequestedAt, append([]string{}, e.Columns...), Bytes(e.Digests), e.Ends}
 		response.Erasures = append(response.Erasures, listed)
 	}
 	return response, err

@@ -42,7 +42,11 @@ func TestACommitCannotUndoAnErasure(t *testing.T) {
 	require.Equal(t, ops.InvalidRequest, c.change(rewind))
 
 	waiting := c.takes(&ops.GetTableErasuresRequest{TableID: c.table().TableID}, c.now).(*ops.GetTableErasuresResponse)
-	require.Equal(t, []ops.TableErasure{{Number: 2, RequestedAt: c.now, Columns: []string{"email"}, Digests: someDigests(2)}},
+	var ends []int64
+	for _, p := range c.table().Partitions {
+		ends = append(ends, p.EndOffset)
+	}
+	require.Equal(t, []ops.TableErasure{{Number: 2, RequestedAt: c.now, Columns: []string{"email"}, Digests: someDigests(2), Ends: ends}},
 		waiting.Erasures)
 	require.Equal(t, ops.None, c.commitErased(2))
 	table := c.table()

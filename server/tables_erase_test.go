@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
 )
 
@@ -37,6 +38,30 @@ func TestAnErasureTakesTheBacklogAndTheHistoryToo(t *testing.T) {
 	metadata, err := n.folderOf(erased).Load(t.Context(), erased.Metadata)
 	require.NoError(t, err)
 	require.Len(t, metadata.Snapshots, 1)
+}
+
+func TestAnErasureSparesLaterRecords(t *testing.T) {
+	n := startTableNode(t, nil)
+	before := n.commit("ada", "bob")
+	n.configure("table.max.lag.ms", "3600000") // the round that the erasure waits for then takes both records
+	produce(t, n.Server, "ada")
+	request := &ops.EraseTableRowsRequest{TableID: before.TableID, Columns: []string{"value"}}
+	request.Digests = tables.Digests(before.TableID, []string{"ada"})
+	result, err := n.Plane().EraseTableRows(t.Context(), request)
+	require.NoError(t, err)
+	require.NoError(t, result.Err())
+	produce(t, n.Server, "ada")
+	n.configure("table.max.lag.ms", "200")
+	erased := n.await(func(now *ops.DescribeTableResponse) bool { return now.Erased > 0 })
+	require.EqualValues(t, 2, erased.Totals.Erased)
+	require.ElementsMatch(t, []any{"bob", "ada"}, column(n.rows(), "value"))
+}
+
+func TestAnInstantIsFoundInEachSpelling(t *testing.T) {
+	stored := tables.Digests(store.TableID{}, []string{"2026-01-02T12:00:00Z"})
+	for _, spelling := range []string{"2026-01-02T12:00:00.000Z", "2026-01-02T13:00:00+01:00"} {
+		require.Contains(t, string(tables.Digests(store.TableID{}, []string{spelling})), string(stored))
+	}
 }
 
 func TestATableDoesNotGoBackOverAnErasure(t *testing.T) {

@@ -47,6 +47,8 @@ type TableErasure struct {
 	RequestedAt int64
 	Columns     []string
 	Digests     string
+	// Ends are the high watermarks of the topic's partitions at that time, or nil if the topic was deleted.
+	Ends []int64
 }
 
 // TableTotals describe the current snapshot of a table.

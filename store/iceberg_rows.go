@@ -30,6 +30,7 @@ func appendLevel10Fields(b []byte, t *Table) []byte {
 		for _, path := range e.Columns {
 			b = appendString(b, path)
 		}
+		b = appendInts(appendUints(b, uint64(len(e.Ends))), e.Ends...)
 	}
 	return b
 }
@@ -43,6 +44,9 @@ func (r *rowReader) level10Fields(t *Table) {
 		e := TableErasure{RequestedAt: r.int(), Digests: r.string()}
 		for range r.count() {
 			e.Columns = append(e.Columns, r.string())
+		}
+		for range r.count() {
+			e.Ends = append(e.Ends, r.int())
 		}
 		t.Erasures = append(t.Erasures, e)
 	}

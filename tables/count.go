@@ -23,12 +23,23 @@ func Digests(table store.TableID, values []string) (digests []byte) {
 	for _, value := range values {
 		digest := erase.DigestOf(table, []byte(value))
 		digests = append(digests, digest[:]...)
-		if strings.HasPrefix(value, "{") {
-			digest = erase.DigestOf(table, rowkey.OfJSON([]byte(value)))
+		if other := storedSpelling(value); other != value {
+			digest = erase.DigestOf(table, []byte(other))
 			digests = append(digests, digest[:]...)
 		}
 	}
 	return digests
+}
+
+// storedSpelling returns the text under which a search knows a JSON object or an instant. Any other value is its own.
+func storedSpelling(value string) string {
+	if strings.HasPrefix(value, "{") {
+		return string(rowkey.OfJSON([]byte(value)))
+	}
+	if instant, err := time.Parse(time.RFC3339Nano, value); err == nil {
+		return instant.UTC().Format(time.RFC3339Nano)
+	}
+	return value
 }
 
 // RowCount is what an erasure would find in a part of a table.

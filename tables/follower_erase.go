@@ -12,6 +12,7 @@ import (
 )
 
 // An erasure begins once the table has all records from before the request, and ends when it has searched all files of that moment.
+// It spares the rows of later records by their offsets.
 // The table never goes back to a version before that end. So no record is converted again that the erasure should have met, and
 // nothing of it has to be remembered.
 

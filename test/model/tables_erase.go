@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // The bounds of the erasures that wait for a table.
 const (
@@ -21,6 +24,7 @@ type tableErasure struct {
 	RequestedAt int64    `json:"requested_at"`
 	Columns     []string `json:"columns"`
 	Digests     []byte   `json:"digests"`
+	Ends        []int64  `json:"ends,omitempty"`
 }
 
 func (r *eraseTableRows) isWellFormed() bool {
@@ -44,8 +48,15 @@ func (m *Model) eraseTableRows(r eraseTableRows) (any, string) {
 	if len(x.waiting) == maxWaitingErasures || size > maxWaitingDigests*digestBytes {
 		return tableResult{"POLICY_VIOLATION"}, ""
 	}
+	var ends []int64
+	if m.tableState(x) != "detached" {
+		logs := m.topics[x.TopicID].logs
+		for _, p := range slices.Sorted(maps.Keys(logs)) {
+			ends = append(ends, logs[p].highWatermark)
+		}
+	}
 	x.Erasures++
-	x.waiting = append(slices.Clip(x.waiting), tableErasure{x.Erasures, m.now, append([]string{}, r.Columns...), r.Digests})
+	x.waiting = append(slices.Clip(x.waiting), tableErasure{x.Erasures, m.now, append([]string{}, r.Columns...), r.Digests, ends})
 	m.changed = true
 	return tableResult{noError}, ""
 }

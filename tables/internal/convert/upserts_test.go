@@ -28,6 +28,7 @@ type upsertTable struct {
 	totals            store.TableTotals
 	maxKeys, maxBytes int64
 	clock             int64
+	ends              []int64 // of an erasure
 }
 
 func newUpsertTable(t require.TestingT, format string) *upsertTable {
@@ -126,7 +127,7 @@ func (x *upsertTable) rewrite() {
 
 func (x *upsertTable) erase(text string, paths ...string) {
 	digest := erase.DigestOf(store.TableID{}, []byte(text))
-	search := erase.NewSearch(store.TableID{}, x.current.Schema(), []ops.TableErasure{{Columns: paths, Digests: digest[:]}})
+	search := erase.NewSearch(store.TableID{}, x.current.Schema(), []ops.TableErasure{{Columns: paths, Digests: digest[:], Ends: x.ends}})
 	find := func(ctx context.Context, file *iceberg.DataFile) (*datafile.Positions, error) {
 		found, err := search.Find(ctx, x.folder, file)
 		return &found.Rows, err
@@ -370,6 +371,18 @@ func TestAnUpsertTableWaitsForAPartitionThatCannotBeRead(t *testing.T) {
 	x.clock = 0
 	x.produce(0, "b", "row")
 	require.Equal(t, []string{"[row]"}, x.content("value"), "it does not wait for records that it has")
+}
+
+func TestAnErasureEndsAtTheOffsetsOfItsRequest(t *testing.T) {
+	x := newUpsertTable(t, "text")
+	x.produce(0, "earlier", "ada")
+	x.ends = []int64{1, 0}
+	for partition := range int32(3) {
+		x.produce(partition, fmt.Sprint("later in ", partition), "ada")
+	}
+	require.NoError(t, x.round())
+	x.erase("ada", "value")
+	require.Len(t, x.content("value"), 3)
 }
 
 func TestAFullUpsertTableStops(t *testing.T) {

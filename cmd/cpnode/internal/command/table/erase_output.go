@@ -77,7 +77,8 @@ func (e *erasure) warnOfUncounted() {
 	if topicconfig.TableMode.Of(e.table.Config) == topicconfig.ModeUpsert {
 		places = "the table's deleted rows, its history, and the records that it does not have yet"
 	}
-	output.Warn(e.s.Cmd, "no row matches now, so check the spelling; "+places+" may still have the data, and an erasure covers those too")
+	output.Warn(e.s.Cmd, "no row matches now, so check the spelling; "+places+" may still have the data, and an erasure covers those too, "+
+		"except for records behind an open transaction")
 }
 
 func (e *erasure) printOutcome(p *output.Printer, found string) {

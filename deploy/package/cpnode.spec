@@ -28,6 +28,7 @@ cp -a "%{tree}/." "%{buildroot}"
 /usr/bin/cpnode
 /usr/lib/systemd/system/cpnode.service
 /usr/lib/systemd/system/cpnode-broker.service
+/usr/lib/systemd/system/cpnode-mirror.service
 /usr/lib/sysusers.d/cpnode.conf
 /usr/share/bash-completion/completions/cpnode
 /usr/share/fish/vendor_completions.d/cpnode.fish

@@ -17,3 +17,9 @@ scrape_configs:
       # Brokers without disks belong to the same job, with this label. Discover them if they come and go:
       # - targets: ["cpnode-broker-1:7443"]
       #   labels: {role: broker}
+
+  # A mirror of the bucket has no TLS or login. Without its label, the rules would take it for a cluster that has no leader.
+  # - job_name: cpnode-mirror
+  #   static_configs:
+  #     - targets: ["mirror-1:7485"]
+  #       labels: {role: mirror}

@@ -1,12 +1,12 @@
 # Alerts of a cpnode cluster. All targets of one job are the nodes and brokers of one cluster;
-# those of "cpnode broker" have the label role="broker".
+# those of "cpnode broker" have the label role="broker". A mirror has a job of its own, and the label role="mirror".
 # docs/metrics.md describes each metric. The tests are in rules_test.yml.
 groups:
   - name: cpnode-cluster
     rules:
       - alert: CpnodeNoLeader
         # A cluster whose nodes are all down has no series of its own.
-        expr: (max by (job) (cpnode_raft_leader) or 0 * max by (job) (up{job=~".*cpnode.*"})) < 1
+        expr: (max by (job) (cpnode_raft_leader) or 0 * max by (job) (up{job=~".*cpnode.*", role!="mirror"})) < 1
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -16,7 +16,7 @@ groups:
             quorum is permanently lost, follow "Recover from quorum loss" in docs/operating.md.
 
       - alert: CpnodeNodeDown
-        expr: up{job=~".*cpnode.*", role!="broker"} < 1
+        expr: up{job=~".*cpnode.*", role!~"broker|mirror"} < 1
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -440,6 +440,47 @@ groups:
           summary: "{{ $labels.job }}: another cluster has taken over the object store prefix"
           action: >-
             This cluster rejects all writes. Stop its nodes and point the clients at the new one, which "cpnode archive status" names.
+
+  - name: cpnode-mirror
+    rules:
+      - alert: CpnodeMirrorDown
+        expr: up{job=~".*cpnode.*", role="mirror"} < 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the mirror is down, so its copy gets no new records"
+          action: >-
+            Check whether the process is running. If it exited, the last line of its log gives the reason. Start it again, and it
+            resumes. The service listens only on loopback unless /etc/cpnode/mirror.env sets --metrics-addr.
+
+      # The lag of a large state passes a minute while the mirror writes a base.
+      - alert: CpnodeMirrorBehind
+        expr: cpnode_mirror_lag_seconds > 60 unless cpnode_mirror_stopped == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a failover to the copy would lose the last {{ $value | humanizeDuration }}"
+          action: >-
+            This is expected during the first copy, while cpnode_mirror_pending_bytes falls. Otherwise the mirror's log names the store
+            that fails. If neither does, check the bandwidth, and that --rate is above the rate at which the cluster writes.
+
+      - alert: CpnodeMirrorStopped
+        expr: cpnode_mirror_stopped == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the mirror has stopped, and leaves its copy as it is"
+          action: >-
+            Its log gives the reason: another cluster has the source or the copy, or the source's archive is forked or abandoned.
+            docs/mirror.md has the cure for each. Keep the copy until you know that the source is intact.
+
+      - alert: CpnodeMirrorLacksObjects
+        expr: cpnode_mirror_lost_objects > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the source has lost objects before they were copied"
+          action: >-
+            Neither store has them. On the cluster, "cpnode check --objects" lists the affected records, and "cpnode table list" shows
+            damaged tables. Find out who deleted them, and check the bucket's lifecycle rules.
 
   - name: cpnode-access
     rules:

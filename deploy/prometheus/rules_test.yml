@@ -553,3 +553,42 @@ tests:
     promql_expr_test:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeTableSplit", alertstate="firing", job="bad", severity="warning"}', value: 1}]}
+
+  - name: a mirror is down, and is not taken for a node or a cluster
+    interval: 1m
+    input_series:
+      - {series: 'up{job="cpnode-mirror", instance="bad", role="mirror"}', values: '1x10 0x30'}
+      - {series: 'up{job="cpnode-mirror", instance="good", role="mirror"}', values: '1x18 0 1x20'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMirrorDown", alertstate="firing", instance="bad", job="cpnode-mirror", role="mirror", severity="warning"}', value: 1}]}
+
+  - name: a mirror falls behind
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_mirror_lag_seconds{job="cpnode-mirror", instance="bad"}', values: '2x10 60+60x30'}
+      - {series: 'cpnode_mirror_stopped{job="cpnode-mirror", instance="bad"}', values: '0x40'}
+      - {series: 'cpnode_mirror_lag_seconds{job="cpnode-mirror", instance="good"}', values: '2x18 70 130 2x20'}
+      - {series: 'cpnode_mirror_stopped{job="cpnode-mirror", instance="good"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMirrorBehind", alertstate="firing", instance="bad", job="cpnode-mirror", severity="warning"}', value: 1}]}
+
+  - name: a mirror stops, and its lag raises no second alert
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_mirror_lag_seconds{job="cpnode-mirror", instance="bad"}', values: '2x10 60+60x30'}
+      - {series: 'cpnode_mirror_stopped{job="cpnode-mirror", instance="bad"}', values: '0x10 1x30'}
+      - {series: 'cpnode_mirror_stopped{job="cpnode-mirror", instance="good"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMirrorStopped", alertstate="firing", instance="bad", job="cpnode-mirror", severity="critical"}', value: 1}]}
+
+  - name: a mirror's source has lost an object
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_mirror_lost_objects{job="cpnode-mirror", instance="bad"}', values: '0x10 1x30'}
+      - {series: 'cpnode_mirror_lost_objects{job="cpnode-mirror", instance="good"}', values: '0x40'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMirrorLacksObjects", alertstate="firing", instance="bad", job="cpnode-mirror", severity="critical"}', value: 1}]}

@@ -51,6 +51,10 @@ func CheckoutWorks() *Works {
 		{name: "commit-interval", measure: commitIntervals, limit: 12 * time.Minute, extra: true},
 		{name: "large-state", measure: largeState, limit: 40 * time.Minute, extra: true},
 
+		{name: "mirror-live", measure: mirrorLive, limit: 8 * time.Minute, extra: true, set: mirrorSet},
+		{name: "mirror-first", measure: mirrorFirst, limit: 10 * time.Minute, extra: true, set: mirrorSet},
+		{name: "mirror-requests", measure: mirrorRequests, limit: 8 * time.Minute, extra: true, set: mirrorSet},
+
 		{name: "speed-memory", measure: speedMemory, limit: 3 * time.Minute, extra: true, set: speedSet},
 		{name: "speed-cpu", measure: speedCPU, limit: 5 * time.Minute, extra: true, set: speedSet, needsKafka: true},
 		{name: "speed-replay", measure: speedReplay, limit: 4 * time.Minute, extra: true, set: speedSet},

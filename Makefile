@@ -211,7 +211,7 @@ tutorial-test: build ## Run the commands of README and the tutorial, on cpnode's
 guide-test: ## Follow the rest of the guide on containers with systemd.
 	ARCHS=amd64 tools/release/build
 	go build -o bin/deploy-load ./deploy/test/load
-	go build -o bin/slow-bucket test/clients/slow_bucket.go
+	go build -o bin/deploy-buckets ./deploy/test/buckets
 	deploy/test/guide
 	deploy/test/migration
 

@@ -16,6 +16,8 @@ ssh() {
 		env -C /home/ada HOME=/home/ada "${aws_role[@]}" sh -c "${*:2}"
 }
 kcat() { timeout 60 kcat "$@"; }
+create_bucket() { curl -fsS -X PUT "http://192.0.2.1:9000/$1"; }
+destroy_bucket() { curl -fsS -X DELETE "http://192.0.2.1:9000/$1"; }
 
 # scp FILE HOST:FILE
 # shellcheck disable=SC2029
@@ -41,8 +43,9 @@ agree_to_prompts() {
 three_hosts() {
 	exec 9>&2 # a block that fails ends the test while its output is redirected
 	trap '[ $? = 0 ] || { cat "$work/block"; tail -n 20 "$work/said"; show_logs; } >&9 2>&9' EXIT
-	"$repo/bin/slow-bucket" "$work/secret" 192.0.2.1:9000 >/dev/null &
+	"$repo/bin/deploy-buckets" 192.0.2.1:9000 &
 	disown
+	await create_bucket records
 	for name in cpnode-{a,b,c}; do
 		host "$name"
 	done

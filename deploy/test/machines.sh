@@ -7,9 +7,9 @@ fail() {
 	exit 1
 }
 
-# await COMMAND...: it must succeed within a minute.
+# await COMMAND...: it must succeed within a minute, or within $patience seconds.
 await() {
-	local end=$((SECONDS + 60))
+	local end=$((SECONDS + ${patience:-60}))
 	until "$@" >"$work/awaited" 2>&1; do
 		[ $SECONDS -lt $end ] || fail "$*: $(cat "$work/awaited")"
 		sleep 0.1
@@ -60,7 +60,7 @@ isolate() {
 show_logs() {
 	for name in "${machines[@]}"; do
 		echo "-- $name"
-		on "$name" journalctl --no-pager -o cat -n 15 -u cpnode || tail "$work/$name.console"
+		on "$name" journalctl --no-pager -o cat -n 15 -u 'cpnode*' || tail "$work/$name.console"
 	done >&2
 }
 
@@ -103,6 +103,22 @@ boot() {
 			--timezone=off --network-namespace-path "/run/netns/$1" --bind-ro "$work/hosts:/etc/hosts" "${@:2}"
 	) </dev/null >"$work/$1.console" 2>&1 &
 	await on "$1" systemctl is-active default.target
+}
+
+# destroy NAME takes a machine away without a shutdown, and with its disk. The next one of that name has another address.
+destroy() {
+	local init hosts
+	read -r init <"$cgroup/$1/payload/init.scope/cgroup.procs"
+	kill -KILL "$init"
+	await grep -x 'populated 0' "$cgroup/$1/cgroup.events"
+	find "${cgroup:?}/$1" -depth -type d -delete
+	ip link delete "$1"
+	ip netns delete "$1"
+	umount "$work/$1/usr"
+	rm -rf "${work:?}/$1" "/run/layers/$1"
+	hosts=$(sed "/ $1\$/s/.*/# gone/" "$work/hosts") # the file is mounted, so it must not be replaced
+	echo "$hosts" >"$work/hosts"
+	mapfile -t machines < <(printf '%s\n' "${machines[@]}" | grep -vxF "$1")
 }
 
 # on NAME COMMAND... runs a command as root of a machine.

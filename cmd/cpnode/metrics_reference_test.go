@@ -63,6 +63,7 @@ var sections = []section{
 	{"Watches and sessions", "See [watch.md](watch.md).", []string{"watch", "broker"}},
 	{"Kafka clients", "On brokers, and on nodes with `kafka.listen.addr`.", []string{"kafka"}},
 	{"Migration", "With `migration.source.file`. Only the leader counts topics, lag and groups.", []string{"migration"}},
+	{"Mirror", "Only on [`cpnode archive mirror`](mirror.md) with `--metrics-addr`.", []string{"mirror"}},
 	{"Schema registry", "Only with a listener of the [registry](schema-registry.md).", []string{"schema_registry"}},
 	{"Topic purger", "", []string{"topic_purger"}},
 	{"File cleaner", "Only with an object store (`object.store.type`).", []string{"file_cleaner"}},

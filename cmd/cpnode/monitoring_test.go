@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	switchover "github.com/cpnode/cpnode/switch"
 )
 
@@ -39,6 +40,7 @@ func TestMonitoring(t *testing.T) {
 	exported := awaitMetrics(t, c)
 	addMetrics(t, exported, startDiskless(t, "a").readyBroker().URL())
 	addMetrics(t, exported, startMigratingNode(t, addrs[0]))
+	addMetrics(t, exported, startWaitingMirror(t))
 	t.Run("lag", func(t *testing.T) { testLag(t, exported) })
 	t.Run("topics", func(t *testing.T) { testTopicMetrics(t, exported) })
 	t.Run("reference", func(t *testing.T) { testReference(t, exported) })
@@ -146,6 +148,23 @@ func awaitMetrics(t *testing.T, c *localCluster) (all families) {
 func startMigratingNode(t *testing.T, source string) string {
 	file := secretFile(t, "bootstrap.servers="+source)
 	return startDev(t, filepath.Join(t.TempDir(), "data"), "--kafka.listen.addr", "127.0.0.1:0", "--migration.source.file", file).URL()
+}
+
+// startWaitingMirror returns the URL of a mirror whose source is empty, once that has its metrics.
+func startWaitingMirror(t *testing.T) string {
+	self, err := os.Executable()
+	require.NoError(t, err)
+	c, err := nodes.New(self, t.TempDir(), "mirror")
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	mirror := c.Nodes[0]
+	require.NoError(t, mirror.Run("archive", "mirror", "--object.store.url=file://"+t.TempDir(), "--target=file://"+t.TempDir(),
+		"--scratch-dir", t.TempDir(), "--metrics-addr", mirror.HTTPAddr))
+	require.Eventually(t, func() bool {
+		found, err := scrape(mirror.URL())
+		return err == nil && found.has("cpnode_mirror_failures_total") // it is registered last
+	}, monitorTimeout, 50*time.Millisecond)
+	return mirror.URL()
 }
 
 // addMetrics adds those that only the process at url exports.

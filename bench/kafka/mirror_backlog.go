@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
@@ -235,9 +236,12 @@ func (s *stock) countRequests(ctx context.Context, f *farRegion, stored, changes
 	if err := errors.Join(all.Wait(), s.archive(ctx), sleep.For(ctx, length-time.Since(began))); err != nil {
 		return 0, err
 	}
-	atTarget := f.bucket.Stats()
-	if copied := int64(len(atTarget.WithPrefix(stockPrefix).Keys)); copied != changes && !s.peer.run.quick {
-		return 0, fmt.Errorf("the mirror has copied %d of %d objects in %s: lengthen --for", copied, changes, length)
+	err = localcluster.Eventually(ctx, "the copies of the new objects", func() (bool, error) {
+		return int64(len(f.bucket.Stats().WithPrefix(stockPrefix).Keys)) >= changes, nil
+	})
+	if err != nil {
+		return 0, err
 	}
+	atTarget := f.bucket.Stats()
 	return f.door.Hits() - atSource + atTarget.Gets + atTarget.Puts + atTarget.Heads + atTarget.Lists + atTarget.Deleted, nil
 }

@@ -451,7 +451,7 @@ groups:
           summary: "{{ $labels.instance }}: the mirror is down, so its copy gets no new records"
           action: >-
             Check whether the process is running. If it exited, the last line of its log gives the reason. Start it again, and it
-            resumes. The service listens only on loopback unless /etc/cpnode/mirror.env sets --metrics-addr.
+            resumes. The service listens only on loopback unless /etc/cpnode/mirror.env sets MIRROR_METRICS_ADDR.
 
       # The lag of a large state passes a minute while the mirror writes a base.
       - alert: CpnodeMirrorBehind

@@ -56,7 +56,9 @@ func mirrorLive(ctx context.Context, r *run) error {
 	})
 }
 
-func (f *farRegion) measureLive(ctx context.Context, s *stream, mirror *localcluster.Node, rate float64, warmUp, length time.Duration) error {
+func (f *farRegion) measureLive(
+	ctx context.Context, s *stream, mirror *localcluster.Node, rate float64, warmUp, length time.Duration,
+) error {
 	var samples mirrorSamples
 	memory := watchMemory(mirror.PID())
 	watchers, ctx := errgroup.WithContext(ctx)
@@ -142,5 +144,6 @@ func (r *run) reportTransfer(s mirrorSamples, from, to time.Duration) {
 	r.note("bytes copied for a byte produced", factor, "")
 	transfer := factor * billRate * mega * month.Seconds() / cost.Gigabyte * regionPrice
 	r.report("a month of transfer between regions at 10 MB/s", "$"+number(transfer), target{})
-	r.report("a month of the mirror's GETs and PUTs", "$"+number(cost.ListPrices().OfRequests(perSecond(s.puts), perSecond(s.reads))), target{})
+	requests := cost.ListPrices().OfRequests(perSecond(s.puts), perSecond(s.reads))
+	r.report("a month of the mirror's GETs and PUTs", "$"+number(requests), target{})
 }

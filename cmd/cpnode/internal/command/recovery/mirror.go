@@ -120,6 +120,7 @@ func (f *mirrorFlags) run(cmd *cobra.Command) error {
 	case errors.Is(err, archive.ErrMirrorStopped) && f.metricsAddr != "":
 		c.Logger.Error("the mirror has stopped", "reason", err)
 		<-cmd.Context().Done()
+		return nil
 	}
 	return err
 }

@@ -85,7 +85,7 @@ var harmlessCommands = []string{
 	"access status", "acl add", "acl list", "archive status", "archive verify", "bench", "broker", "cluster join", "cluster status",
 	"cluster transfer", "compact", "config example", "config import", "config print", "config reference", "config validate", "cost",
 	"demo", "dev", "dump", "files list", "group describe", "group list", "man", "migrate plan", "migrate start", "migrate status",
-	"init add", "init client", "init remove", "init renew", "init replace-ca",
+	"archive mirror", "init add", "init client", "init remove", "init renew", "init replace-ca",
 	"migrate verify", "profile list", "profile use", "purge status", "quota list", "replay", "schema check", "schema get",
 	"schema list", "schema register", "serve", "store check", "switch begin", "switch status", "switch watch", "token create",
 	"token list", "topic consume", "topic create", "topic describe", "topic list", "topic produce", "topic undelete",

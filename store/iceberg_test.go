@@ -26,7 +26,7 @@ func TestATableRowKeepsItsFieldsOfLevel10(t *testing.T) {
 	table := Table{
 		Config: map[string]string{"table.mode": "upsert"}, Split: "n", Rewrites: 1, Rewritten: 2, Erased: 3, Purged: 4,
 		Totals: TableTotals{Keyless: 5, Erased: 6}, Mark: TableMark{Erased: 7},
-		Erasures: []TableErasure{{8, []string{"a", "b"}, "digests"}},
+		Erasures: []TableErasure{{8, []string{"a", "b"}, "digests", []int64{7, 0}}},
 	}
 	read, err := decodeTable(make([]byte, topicKeySize), appendTable(nil, &table))
 	require.NoError(t, err)

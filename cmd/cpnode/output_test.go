@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/serve"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
 	"github.com/cpnode/cpnode/internal/kafkaclient"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -54,6 +54,6 @@ func TestCredentialsInURLsAreNeverShown(t *testing.T) {
 	}
 	var log strings.Builder
 	const url = "http://id:hunter2@host"
-	serve.NewLogger(&log, config.Default()).With("endpoint", url).Warn("cannot reach "+url, "error", errors.New(url), "all", []string{url})
+	logging.New(&log, config.Default()).With("endpoint", url).Warn("cannot reach "+url, "error", errors.New(url), "all", []string{url})
 	require.Equal(t, 4, strings.Count(log.String(), "http://xxxxx@host"))
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// Keys, below cpnode-archive/. Numbers have a fixed width, so keys sort by them, and a listing alone tells what
-// can be restored.
+// OwnersPrefix begins the keys of claims. Below are all keys within cpnode-archive/. Numbers have a fixed width, so keys sort by
+// them, and a listing alone tells what can be restored.
 //
 //	owners/NUMBER-CLUSTER                      a claim
 //	mirror                                     only in a copy: the mirror's Note

@@ -16,7 +16,6 @@ import (
 	"sync"
 
 	"github.com/cpnode/cpnode/objectstore/s3sim"
-	"github.com/cpnode/cpnode/test/must"
 )
 
 // service has a simulator for each bucket, because one answers to any name.
@@ -39,7 +38,11 @@ func (s *service) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case key == "" && r.Method == http.MethodPut && bucket == nil:
 		defer s.mu.Unlock()
-		s.buckets[name] = must.Get(s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()}))
+		created, err := s3sim.Start(s3sim.Config{Latency: s3sim.S3Latency()})
+		if err != nil {
+			log.Fatal(err)
+		}
+		s.buckets[name] = created
 	case key == "" && r.Method == http.MethodDelete && bucket != nil:
 		defer s.mu.Unlock()
 		delete(s.buckets, name)
@@ -57,7 +60,11 @@ func forward(w http.ResponseWriter, r *http.Request, bucket *s3sim.Server) {
 		fmt.Fprint(w, "<Error><Code>NoSuchBucket</Code><Message>The specified bucket does not exist</Message></Error>")
 		return
 	}
-	proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(bucket.S3Config().Endpoint)))
+	endpoint, err := url.Parse(bucket.S3Config().Endpoint)
+	if err != nil {
+		log.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(endpoint)
 	proxy.ErrorLog = log.New(io.Discard, "", 0) // clients cancel requests all the time
 	proxy.ServeHTTP(w, r)
 }

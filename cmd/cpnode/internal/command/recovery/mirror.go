@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/serve"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/tables"
 )
@@ -95,7 +95,7 @@ func (f *mirrorFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	c.Logger = serve.NewLogger(cmd.ErrOrStderr(), stores.source.Config)
+	c.Logger = logging.New(cmd.ErrOrStderr(), stores.source.Config)
 	closeStores, err := stores.open(&c)
 	if err != nil {
 		return err

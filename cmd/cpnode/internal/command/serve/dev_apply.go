@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/connection"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/declaration"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/planner"
 	"github.com/cpnode/cpnode/server"
@@ -25,7 +26,7 @@ func applyFirst(cmd *cobra.Command, c config.Config, path string) (err error) {
 		return cli.Usage(err)
 	}
 	c.LogLevel = max(c.LogLevel, slog.LevelError) // the run that follows repeats the warnings
-	c.Logger = NewLogger(cmd.ErrOrStderr(), c)
+	c.Logger = logging.New(cmd.ErrOrStderr(), c)
 	ctx := cmd.Context()
 	node, err := server.Start(context.WithoutCancel(ctx), withoutListeners(c.Server()))
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/config"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/heaplimit"
+	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/release"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/shutdown"
 	"github.com/cpnode/cpnode/internal/asyncwriter"
@@ -71,7 +72,8 @@ func runService(
 ) (err error) {
 	defer runtime.KeepAlive(make([]byte, heaplimit.Floor))
 	log := console.SayThrough(cmd, linesMissing(c), readerGone)
-	c.Logger, c.Version = NewLogger(log, c), release.Version()
+	c.Logger = logging.New(log, c)
+	c.Version = release.Version()
 	for _, warning := range c.InputWarnings {
 		c.Logger.Warn(warning)
 	}

@@ -51,7 +51,7 @@ func TestAnErasureSparesLaterRecords(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, result.Err())
 	produce(t, n.Server, "ada")
-	n.configure("table.max.lag.ms", "200")
+	n.configure("table.max.lag.ms", "1000")
 	erased := n.await(func(now *ops.DescribeTableResponse) bool { return now.Erased > 0 })
 	require.EqualValues(t, 2, erased.Totals.Erased)
 	require.ElementsMatch(t, []any{"bob", "ada"}, column(n.rows(), "value"))

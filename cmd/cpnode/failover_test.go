@@ -80,7 +80,7 @@ func TestRestoreWithMissingObjectsPrintsTwoCommandsThatWork(t *testing.T) {
 		require.Equal(t, exitFailed, refused.code)
 		require.Contains(t, refused.stderr, "with 2 offsets")
 		require.Len(t, ownersOf(t, copied), 1)
-		commands := regexp.MustCompile(`(?m)^  \S+ (restore .*)$`).FindAllStringSubmatch(refused.stderr, -1)
+		commands := regexp.MustCompile(`(?m)^  .+ (restore --.*)$`).FindAllStringSubmatch(refused.stderr, -1)
 		require.Len(t, commands, 2, refused.stderr)
 		require.Contains(t, typing(t, exitOK, "", commands[i][1]), outcome)
 	}

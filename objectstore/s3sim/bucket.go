@@ -20,20 +20,46 @@ type object struct {
 	modified time.Time
 }
 
+// openObject stays readable when its object is discarded.
+type openObject struct {
+	*object
+	file *os.File // nil if the content is in memory
+}
+
+func (o *object) open() (opened *openObject, err error) {
+	opened = &openObject{object: o}
+	if o.path != "" {
+		opened.file, err = os.Open(o.path)
+	}
+	return opened, err
+}
+
 // writeRange sends the bytes [from, from+size).
-func (o *object) writeRange(w io.Writer, from, size int64) error {
-	if o.path == "" {
+func (o *openObject) writeRange(w io.Writer, from, size int64) error {
+	if o.file == nil {
 		_, err := w.Write(o.content[from : from+size])
 		return err
 	}
-	file, err := os.Open(o.path)
+	if _, err := o.file.Seek(from, io.SeekStart); err != nil {
+		return err
+	}
+	_, err := io.CopyN(w, o.file, size) // sendfile, where w is a connection
+	return err
+}
+
+func (o *openObject) close() {
+	if o.file != nil {
+		_ = o.file.Close() // it was only read
+	}
+}
+
+func (o *object) writeTo(w io.Writer) error {
+	opened, err := o.open()
 	if err != nil {
 		return err
 	}
-	if _, err = file.Seek(from, io.SeekStart); err == nil {
-		_, err = io.CopyN(w, file, size) // sendfile, where w is a connection
-	}
-	return errors.Join(err, file.Close())
+	defer opened.close()
+	return opened.writeRange(w, 0, o.size)
 }
 
 func (o *object) discard() error {
@@ -90,6 +116,16 @@ func (b *bucket) get(key string) *object {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.objects[key]
+}
+
+// open returns nil if the key has no object. As in S3, a GET that has begun outlasts a PUT or a DELETE of its key.
+func (b *bucket) open(key string) (*openObject, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if o := b.objects[key]; o != nil {
+		return o.open()
+	}
+	return nil, nil
 }
 
 // set stores an object under the key, or deletes the key if o is nil.

@@ -125,12 +125,17 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	if answered {
 		return
 	}
-	o := s.bucket.get(key)
+	o, err := s.bucket.open(key)
+	if err != nil {
+		fail(w, http.StatusInternalServerError)
+		return
+	}
 	if o == nil {
 		s.pauseRead(r, 0)
 		fail(w, http.StatusNotFound)
 		return
 	}
+	defer o.close()
 	if fault.IgnoreRange {
 		from, size, ranged = 0, -1, false
 	}
@@ -154,7 +159,7 @@ func (s *Server) get(w http.ResponseWriter, r *http.Request, key string) {
 	}
 	s.counters.add(key, KeyStats{GetBytes: size})
 	s.pauseRead(r, size)
-	describe(w, o, size)
+	describe(w, o.object, size)
 	w.WriteHeader(status)
 	if fault.Truncate {
 		size /= 2

@@ -84,7 +84,7 @@ func (b *bucket) completeUpload(id, key string) error {
 	go func() {
 		var err error
 		for _, number := range slices.Sorted(maps.Keys(parts)) {
-			err = errors.Join(err, parts[number].writeRange(w, 0, parts[number].size))
+			err = errors.Join(err, parts[number].writeTo(w))
 		}
 		w.CloseWithError(err)
 	}()

@@ -60,6 +60,18 @@ func TestLatency(t *testing.T) {
 	require.ErrorIs(t, objectstore.ReadRange(ctx, store, "a", 0, make([]byte, 1)), context.DeadlineExceeded)
 }
 
+func TestAnOpenObjectOutlastsItsKey(t *testing.T) {
+	server, store := start(t, Config{Directory: t.TempDir()})
+	require.NoError(t, store.Put(t.Context(), "a", strings.NewReader("old"), 3))
+	opened, err := server.bucket.open("a")
+	require.NoError(t, err)
+	defer opened.close()
+	require.NoError(t, store.Put(t.Context(), "a", strings.NewReader("new"), 3))
+	var content bytes.Buffer
+	require.NoError(t, opened.writeRange(&content, 0, opened.size))
+	require.Equal(t, "old", content.String())
+}
+
 // Released nodes sign their payload in chunks, and upload large objects in parts.
 func TestSignedMultipartUpload(t *testing.T) {
 	const partSize = 5 << 20

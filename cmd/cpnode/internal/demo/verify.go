@@ -37,9 +37,14 @@ func (l *Load) Verify(ctx context.Context) (found int, err error) {
 }
 
 func (l *Load) findAll(ctx context.Context, n *member, options []api.Option) (found int, err error) {
+	client, err := newClient(retryFor, n.URL()) // a busy machine may hold an election at any time
+	if err != nil {
+		return 0, err
+	}
+	defer client.Close()
 	for _, t := range l.topics {
 		for p := range t.Partitions {
-			count, err := l.findLog(ctx, n, store.LogKey{Topic: t.ID, Partition: p}, options)
+			count, err := l.findLog(ctx, client, store.LogKey{Topic: t.ID, Partition: p}, options)
 			if err != nil {
 				return found, err
 			}
@@ -50,9 +55,9 @@ func (l *Load) findAll(ctx context.Context, n *member, options []api.Option) (fo
 }
 
 // findLog reads one log from its start to its end.
-func (l *Load) findLog(ctx context.Context, n *member, log store.LogKey, options []api.Option) (found int, err error) {
+func (l *Load) findLog(ctx context.Context, client *api.Client, log store.LogKey, options []api.Option) (found int, err error) {
 	for offset := int64(0); ; {
-		response, err := n.client.FindBatches(ctx, &ops.FindBatchesRequest{
+		response, err := client.FindBatches(ctx, &ops.FindBatchesRequest{
 			Requests: []ops.FindBatches{
 				{TopicID: log.Topic, Partition: log.Partition, StartingOffset: offset, MaxPartitionFetchBytes: math.MaxInt32},
 			},

@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/cpnode/cpnode/internal/backoff"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -37,9 +35,13 @@ func withTimeout(ctx context.Context, size int64) (context.Context, context.Canc
 
 // Put stores an object.
 func (b Bucket) Put(ctx context.Context, key string, content []byte) error {
-	ctx, cancel := withTimeout(ctx, int64(len(content)))
+	return b.putFrom(ctx, key, bytes.NewReader(content), int64(len(content)))
+}
+
+func (b Bucket) putFrom(ctx context.Context, key string, body io.Reader, size int64) error {
+	ctx, cancel := withTimeout(ctx, size)
 	defer cancel()
-	if err := b.Objects.Put(ctx, key, bytes.NewReader(content), int64(len(content))); err != nil {
+	if err := b.Objects.Put(ctx, key, body, size); err != nil {
 		return fmt.Errorf("put %s: %w", key, err)
 	}
 	return nil
@@ -47,21 +49,28 @@ func (b Bucket) Put(ctx context.Context, key string, content []byte) error {
 
 // Get reads an object of at most limit bytes.
 func (b Bucket) Get(ctx context.Context, key string, limit int64) ([]byte, error) {
+	content := bytes.NewBuffer(make([]byte, 0, limit+bytes.MinRead))
+	if _, err := b.getInto(ctx, key, limit, content); err != nil {
+		return nil, err
+	}
+	return content.Bytes(), nil
+}
+
+func (b Bucket) getInto(ctx context.Context, key string, limit int64, w io.Writer) (size int64, _ error) {
 	ctx, cancel := withTimeout(ctx, limit)
 	defer cancel()
 	body, err := b.Objects.Get(ctx, key)
 	if err != nil {
-		return nil, fmt.Errorf("get %s: %w", key, err)
+		return 0, fmt.Errorf("get %s: %w", key, err)
 	}
 	defer body.Close()
-	content := bytes.NewBuffer(make([]byte, 0, limit+bytes.MinRead))
-	switch n, err := content.ReadFrom(io.LimitReader(body, limit+1)); {
+	switch size, err = io.Copy(w, io.LimitReader(body, limit+1)); {
 	case err != nil:
-		return nil, fmt.Errorf("get %s: %w", key, err)
-	case n > limit:
-		return nil, fmt.Errorf("%s %w: it is larger than %d bytes", key, ErrDamaged, limit)
+		return 0, fmt.Errorf("get %s: %w", key, err)
+	case size > limit:
+		return 0, fmt.Errorf("%s %w: it is larger than %d bytes", key, ErrDamaged, limit)
 	}
-	return content.Bytes(), nil
+	return size, nil
 }
 
 // Stat returns the metadata of an object.
@@ -73,31 +82,6 @@ func (b Bucket) Stat(ctx context.Context, key string) (objectstore.Object, error
 		return o, fmt.Errorf("look up %s: %w", key, err)
 	}
 	return o, nil
-}
-
-var requestBackoff = backoff.Policy{First: 150 * time.Millisecond, Max: time.Second}
-
-// GetWithRetries is for a restore, which one failed request among thousands must not end.
-func (b Bucket) GetWithRetries(ctx context.Context, key string, limit int64) (content []byte, err error) {
-	const attempts = 4
-	for attempt := 1; ; attempt++ {
-		content, err = b.Get(ctx, key, limit)
-		if err == nil || attempt == attempts || ctx.Err() != nil || errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, ErrDamaged) {
-			return content, err
-		}
-		_ = requestBackoff.Wait(ctx, attempt-1) // the next attempt fails if ctx has ended
-	}
-}
-
-// PutWithRetries keeps one failed put from costing a whole base, or a transfer between regions.
-func (b Bucket) PutWithRetries(ctx context.Context, key string, content []byte) error {
-	const attempts = 3
-	for attempt := 1; ; attempt++ {
-		err := b.Put(ctx, key, content)
-		if err == nil || attempt == attempts || requestBackoff.Wait(ctx, attempt-1) != nil {
-			return err
-		}
-	}
 }
 
 // PutJSON stores a small object.

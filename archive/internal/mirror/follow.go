@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"errors"
-	"path/filepath"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
@@ -31,7 +30,7 @@ type fetchedSegment struct {
 	content []byte
 }
 
-func (m *mirror) scratchPath() string { return filepath.Join(m.dir, "state.db") }
+func (m *mirror) scratchPath() string { return m.dir.file("state.db") }
 
 // resume replays the copy. Its newest state has all its objects, so the mirror is in step with that.
 func (m *mirror) resume(ctx context.Context) error {
@@ -186,7 +185,7 @@ func (m *mirror) copyBatch(ctx context.Context, b *batch) error {
 		if err := m.target.Put(ctx, s.key, s.content); err != nil {
 			return err
 		}
-		m.metrics.count(len(s.content))
+		m.metrics.count(int64(len(s.content)))
 	}
 	return nil
 }

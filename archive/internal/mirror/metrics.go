@@ -45,7 +45,7 @@ func (m *metrics) isStopped() float64 {
 	return 0
 }
 
-func (m *metrics) count(size int) {
+func (m *metrics) count(size int64) {
 	m.objects.Add(1)
-	m.bytes.Add(int64(size))
+	m.bytes.Add(size)
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -61,7 +60,7 @@ const onceAttempts = 5
 type mirror struct {
 	Config
 	source, target layout.Bucket
-	dir            string
+	dir            *scratchDir
 	metrics        *metrics
 
 	upstream upstream
@@ -81,11 +80,11 @@ type mirror struct {
 
 // Run mirrors until ctx ends, or with Config.Once until the copy has caught up.
 func Run(ctx context.Context, c Config) (Report, error) {
-	dir, err := os.MkdirTemp(c.ScratchDir, "cpnode-mirror-")
+	dir, err := newScratchDir(c.ScratchDir)
 	if err != nil {
 		return Report{}, err
 	}
-	defer os.RemoveAll(dir)
+	defer dir.remove()
 	m := &mirror{
 		Config: c, source: layout.Bucket{Objects: c.Source}, target: layout.Bucket{Objects: c.Target}, dir: dir,
 		metrics: newMetrics(c.Registerer), mirrored: map[layout.Owner]bool{},

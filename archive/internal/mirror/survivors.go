@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -27,7 +26,7 @@ type survivors struct {
 	newest *replay.Replayer
 }
 
-func (s *survivors) path() string { return filepath.Join(s.dir, "sweep.db") }
+func (s *survivors) path() string { return s.dir.file("sweep.db") }
 
 func (s *survivors) close() {
 	if s.newest != nil {

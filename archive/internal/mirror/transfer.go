@@ -19,9 +19,10 @@ import (
 )
 
 const (
-	// An object is in memory between its GET and its PUT, so that either can be repeated alone.
+	// An object is in a scratch file between its GET and its PUT, so that either can be repeated alone. A stream carries less than
+	// 100 MB/s, so a fast copy has more of the large objects in flight than memory should hold.
 	concurrentCopies = 64
-	transferBytes    = 128 << 20
+	spoolBytes       = 512 << 20
 	// maxNamed is how many lost objects a transfer logs.
 	maxNamed = 10
 	// tablesPrefix is where a cluster without table.store.url has its tables, and where the copy has all.
@@ -36,7 +37,7 @@ type transfer struct {
 	*mirror
 	parent, ctx context.Context
 	group       *errgroup.Group
-	memory      *semaphore.Weighted
+	spoolRoom   *semaphore.Weighted
 	// present is what needs no copying. A bulk transfer has the whole target in it, and is limited in rate.
 	present *keySet
 	isBulk  bool
@@ -52,7 +53,7 @@ type transfer struct {
 }
 
 func (m *mirror) newTransfer(ctx context.Context, present *keySet) *transfer {
-	t := &transfer{mirror: m, parent: ctx, memory: semaphore.NewWeighted(transferBytes), present: present}
+	t := &transfer{mirror: m, parent: ctx, spoolRoom: semaphore.NewWeighted(spoolBytes), present: present}
 	t.group, t.ctx = errgroup.WithContext(ctx)
 	t.group.SetLimit(concurrentCopies)
 	return t
@@ -115,27 +116,32 @@ func (t *transfer) copyTableFile(from layout.Bucket, key string) error {
 
 // copy takes an object of the wrong size for a missing one.
 func (t *transfer) copy(from layout.Bucket, key string, o object) error {
-	weight := min(o.size, transferBytes)
 	if err := t.awaitTurn(o.size); err != nil {
 		return err
 	}
-	if err := t.memory.Acquire(t.ctx, weight); err != nil {
+	room := min(o.size, spoolBytes)
+	if err := t.spoolRoom.Acquire(t.ctx, room); err != nil {
 		return err
 	}
-	defer t.memory.Release(weight)
-	content, err := from.GetWithRetries(t.ctx, key, o.size)
-	if layout.IsLost(err) || (err == nil && int64(len(content)) != o.size) {
+	defer t.spoolRoom.Release(room)
+	spool, err := t.dir.spool()
+	if err != nil {
+		return err
+	}
+	defer spool.Close()
+	err = from.Download(t.ctx, key, o.size, spool)
+	if layout.IsLost(err) {
 		t.miss(o)
 		return nil
 	}
 	if err == nil {
-		err = t.target.PutWithRetries(t.ctx, o.key, content)
+		err = t.target.Upload(t.ctx, o.key, o.size, spool)
 	}
 	if err != nil {
 		return err
 	}
 	t.present.add(o.key)
-	t.metrics.count(len(content))
+	t.metrics.count(o.size)
 	return nil
 }
 

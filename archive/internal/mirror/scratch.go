@@ -1,0 +1,66 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/cpnode/cpnode/raftnode/datadir"
+)
+
+const scratchPrefix = "cpnode-mirror-"
+
+// scratchDir has the files of one mirror. Its lock tells other mirrors that it is in use.
+type scratchDir struct {
+	path string
+	lock *datadir.Lock
+}
+
+// newScratchDir also removes the directories that killed mirrors have left in parent.
+func newScratchDir(parent string) (*scratchDir, error) {
+	path, err := os.MkdirTemp(parent, scratchPrefix)
+	if err != nil {
+		return nil, fmt.Errorf("scratch directory: %w", err)
+	}
+	lock, err := datadir.LockDir(path)
+	if err != nil {
+		return nil, errors.Join(err, os.Remove(path))
+	}
+	parent = filepath.Dir(path)
+	neighbours, _ := os.ReadDir(parent) // what cannot be removed only takes space
+	for _, n := range neighbours {
+		if n.IsDir() && strings.HasPrefix(n.Name(), scratchPrefix) {
+			removeIfAbandoned(filepath.Join(parent, n.Name()))
+		}
+	}
+	return &scratchDir{path, lock}, nil
+}
+
+// removeIfAbandoned leaves an empty directory, whose mirror may be about to lock it.
+func removeIfAbandoned(path string) {
+	if files, _ := os.ReadDir(path); len(files) == 0 {
+		return
+	}
+	if lock, err := datadir.LockDir(path); err == nil {
+		(&scratchDir{path, lock}).remove()
+	}
+}
+
+func (d *scratchDir) remove() {
+	_ = os.RemoveAll(d.path) // the next mirror tries again
+	_ = d.lock.Close()
+}
+
+func (d *scratchDir) file(name string) string { return filepath.Join(d.path, name) }
+
+// spool returns a file without a name, which is gone when it is closed.
+func (d *scratchDir) spool() (*os.File, error) {
+	f, err := os.CreateTemp(d.path, "object-")
+	if err != nil {
+		return nil, err
+	}
+	_ = os.Remove(f.Name()) // otherwise it goes with the directory
+	return f, nil
+}

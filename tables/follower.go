@@ -127,6 +127,8 @@ func (f *follower) step(ctx context.Context, rank int) time.Duration {
 		return retries.Delay(f.failed)
 	case maintained:
 		return minPoll
+	case dueIn <= 0 && f.upkeep.obstacle != nil: // the records that are due may be waiting for an erasure
+		return retries.First
 	}
 	return max(min(dueIn, maxLag/10, maxPoll), minPoll)
 }
@@ -138,7 +140,7 @@ func (f *follower) dueIn(t *ops.DescribeTableResponse, backlog Backlog, maxLag t
 		return maxLag
 	case t.Version == 0 || backlog.Bytes >= 4*f.fileBytes:
 		return 0
-	case t.Erased < t.Erasures && !hasAllBefore(t, t.ErasureAt):
+	case t.Erased < t.Erasures && backlog.Records > 0 && backlog.Since.UnixMilli() <= t.ErasureAt:
 		return 0
 	}
 	reserve := min(max(2*f.roundTime, maxLag/10), maxLag/2)

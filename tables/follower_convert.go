@@ -25,6 +25,9 @@ func (f *follower) convert(ctx context.Context, backlog Backlog) error {
 		}
 		job := f.conversion(t)
 		job.MaxBytes = maxBytes
+		if job.ErasureEnds, err = f.erasureEnds(ctx, t); err != nil {
+			return err
+		}
 		result, err := convert.Run(ctx, job)
 		if err == nil {
 			err = f.commitRound(ctx, t, job.Origin, result)

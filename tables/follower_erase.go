@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -16,13 +17,27 @@ import (
 // The table never goes back to a version before that end. So no record is converted again that the erasure should have met, and
 // nothing of it has to be remembered.
 
-// hasAllBefore reports whether a table has the records that were appended up to a time. One that is not active gets no more.
-func hasAllBefore(t *ops.DescribeTableResponse, ms int64) bool {
-	backlog := BacklogOf(t)
-	return t.State != ops.TableActive || backlog.Since.IsZero() || backlog.Since.UnixMilli() > ms
+// hasAllBefore reports whether a table has the stable records that an erasure covers. One that is not active gets no more.
+func hasAllBefore(t *ops.DescribeTableResponse, e *ops.TableErasure) bool {
+	lacksSome := func(p ops.TablePartition) bool {
+		return int(p.Partition) < len(e.Ends) && p.Offset < min(p.EndOffset, e.Ends[p.Partition])
+	}
+	return t.State != ops.TableActive || !slices.ContainsFunc(t.Partitions, lacksSome)
 }
 
-// erase runs one pass of the erasures that users have asked for.
+// erasureEnds returns nil unless an erasure waits for an upsert table.
+func (f *follower) erasureEnds(ctx context.Context, t *ops.DescribeTableResponse) ([]int64, error) {
+	if t.Erased == t.Erasures || !isKeyed(&t.TableInfo) {
+		return nil, nil
+	}
+	waiting, err := f.Plane.GetTableErasures(ctx, &ops.GetTableErasuresRequest{TableID: f.id})
+	if err != nil || len(waiting.Erasures) == 0 {
+		return nil, cmp.Or(err, errOvertaken)
+	}
+	return waiting.Erasures[0].Ends, nil
+}
+
+// erase runs one pass of the erasures that users have asked for. It returns errOvertaken while the table lacks records for the oldest.
 func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) error {
 	waiting, err := f.Plane.GetTableErasures(ctx, &ops.GetTableErasuresRequest{TableID: f.id})
 	if err != nil {
@@ -32,7 +47,7 @@ func (f *follower) erase(ctx context.Context, t *ops.DescribeTableResponse) erro
 	if tasks.RedoBelow == 0 {
 		tasks.RedoBelow = f.table.Current().SequenceNumber + 1
 		for _, e := range waiting.Erasures {
-			if e.Number <= t.Erasures && hasAllBefore(t, e.RequestedAt) {
+			if e.Number <= t.Erasures && hasAllBefore(t, &e) {
 				tasks.Erasing = e.Number
 			}
 		}

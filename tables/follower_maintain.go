@@ -112,7 +112,7 @@ func (f *follower) nextTask(t *ops.DescribeTableResponse) func(context.Context, 
 		return f.erase
 	case tasks.RedoBelow != 0:
 		return f.rewrite
-	case tasks.Erased < t.Erasures && hasAllBefore(t, t.ErasureAt):
+	case tasks.Erased < t.Erasures:
 		return f.erase
 	case tasks.Rewritten < t.Rewrites:
 		return f.rewrite

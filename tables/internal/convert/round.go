@@ -5,6 +5,7 @@ package convert
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -42,6 +43,8 @@ type Job struct {
 	// MaxBytes is about the size of all files together, and for an upsert table that of its records.
 	MaxBytes int64
 	MaxKeys  int64 // of an upsert table
+	// ErasureEnds are the Ends of the oldest erasure that has not ended, or nil.
+	ErasureEnds []int64
 }
 
 // maxReading ends a round whose records compress so well that they do not fill a file, so that other tables get their turn.
@@ -64,6 +67,14 @@ type sink interface {
 
 // Run runs one round.
 func Run(ctx context.Context, job *Job) (*Result, error) {
+	result, err := run(ctx, job, cursorsOf(job.Table.Partitions))
+	if errors.Is(err, errAwaitsErasure) {
+		return run(ctx, job, cursorsOf(job.upToErasure()))
+	}
+	return result, err
+}
+
+func run(ctx context.Context, job *Job, cursors []*cursor) (*Result, error) {
 	conn, err := job.Dial()
 	if err != nil {
 		return nil, err
@@ -71,8 +82,10 @@ func Run(ctx context.Context, job *Job) (*Result, error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	r := newRound(job)
-	cursors := cursorsOf(job.Table.Partitions)
 	failure := r.read(ctx, conn, cursors, r.sink.isFull) // the records before a failure are committed all the same
+	if errors.Is(failure, errAwaitsErasure) {
+		return nil, failure
+	}
 	if u, isKeyed := r.sink.(*upserts); isKeyed {
 		u.endTogether(cursors)
 		if err := r.lookBack(ctx, conn, u); err != nil {

@@ -93,6 +93,9 @@ func (u *upserts) add(_ context.Context, r row, key, value decoding) error {
 		return nil
 	}
 	c.event, value = u.unwrap(&r, value)
+	if c.lacksFields && !u.isLookingBack && u.followsErasure(&r) {
+		return errAwaitsErasure
+	}
 	if c.op == opDelete || c.op == opTruncate || r.key == nil {
 		r.value = nil
 		r.headers = nil

@@ -69,6 +69,7 @@ func (x *upsertTable) round() error {
 	job.Dial = x.dial
 	job.MaxBytes = x.maxBytes
 	job.MaxKeys = x.maxKeys
+	job.ErasureEnds = x.ends
 	job.Table.Totals = x.totals
 	job.Table.Partitions = x.describe()
 	result, err := Run(x.ctx, job)
@@ -383,6 +384,23 @@ func TestAnErasureEndsAtTheOffsetsOfItsRequest(t *testing.T) {
 	require.NoError(t, x.round())
 	x.erase("ada", "value")
 	require.Len(t, x.content("value"), 3)
+}
+
+func TestALaterUpdateInheritsNoErasedValue(t *testing.T) {
+	x := newUpsertTable(t, "json")
+	update := func(large string) string {
+		return fmt.Sprintf(`{"before": null, "after": {"large": %q}, "source": {"connector": "postgresql"}, "op": "u"}`, large)
+	}
+	x.produce(0, "ada", update("erased"))
+	x.produce(1, "bob", update("kept"))
+	x.ends = []int64{1, 1}
+	x.produce(0, "ada", update("__debezium_unavailable_value"))
+	x.produce(1, "bob", update("__debezium_unavailable_value"))
+	require.NoError(t, x.round())
+	x.erase("ada")
+	x.ends = nil
+	require.NoError(t, x.round())
+	require.ElementsMatch(t, []string{"[<nil>]", "[kept]"}, x.content("large"))
 }
 
 func TestAFullUpsertTableStops(t *testing.T) {

@@ -95,3 +95,16 @@ func TestAnUpsertTableHasTheNewestRowOfEachKey(t *testing.T) {
 	require.EqualValues(t, 1, n.erase(n.commit(), "c").Totals.Keyless)
 	require.Equal(t, []any{"4"}, column(n.rows(), "value"))
 }
+
+func TestAnErasureTakesTheNamesOfFieldsExactly(t *testing.T) {
+	n := startTableNode(t, nil)
+	n.configure("table.format", "json")
+	n.produce(kafkaClient(t, n.Server),
+		kgo.KeyStringRecord(`{"user": 7}`, `{"id": 7, "ID": 1}`), kgo.KeyStringRecord(`{"order": 7}`, `{"id": 2, "ID": 3}`),
+		kgo.KeyStringRecord(`{"shop": 7}`, `{"id": 4, "ID": 7}`))
+	require.Len(t, n.rows(), 3)
+	erased := n.erase(n.erase(n.commit(), `{"order":7}`), "7", "ID")
+	require.Equal(t, []any{int64(7)}, column(n.rows(), "id"))
+	n.erase(erased, "7")
+	require.Empty(t, n.rows())
+}

@@ -34,7 +34,7 @@ func Digests(table store.TableID, values []string) (digests []byte) {
 // storedSpelling returns the text under which a search knows a JSON object or an instant. Any other value is its own.
 func storedSpelling(value string) string {
 	if strings.HasPrefix(value, "{") {
-		return string(rowkey.OfJSON([]byte(value)))
+		return string(rowkey.JSONWithNames([]byte(value)))
 	}
 	if instant, err := time.Parse(time.RFC3339Nano, value); err == nil {
 		return instant.UTC().Format(time.RFC3339Nano)

@@ -28,8 +28,20 @@ func (c *Column) innermost() *Column {
 	return c
 }
 
+// fieldNamed ignores the case only if no field has exactly that name, since id and ID can be two fields.
 func (c *Column) fieldNamed(name string) []*Column {
-	isNamed := func(child *Column) bool { return strings.EqualFold(child.Name, name) }
+	if found := c.fieldWith(func(child *Column) bool { return child.Name == name }); found != nil {
+		return found
+	}
+	for _, group := range c.fields() { // the field may have been renamed, or have another name than its column
+		if slices.ContainsFunc(group, func(child *Column) bool { return child.hasName(name) }) {
+			return group
+		}
+	}
+	return c.fieldWith(func(child *Column) bool { return strings.EqualFold(child.Name, name) })
+}
+
+func (c *Column) fieldWith(isNamed func(*Column) bool) []*Column {
 	for _, group := range c.fields() {
 		if slices.ContainsFunc(group, isNamed) {
 			return group
@@ -37,11 +49,6 @@ func (c *Column) fieldNamed(name string) []*Column {
 	}
 	if at := slices.IndexFunc(c.Children, isNamed); at >= 0 && !c.isJoining(c.Children[at]) {
 		return c.Children[at : at+1 : at+1]
-	}
-	for _, group := range c.fields() { // the field may have been renamed
-		if slices.ContainsFunc(group, func(child *Column) bool { return child.hasName(name) }) {
-			return group
-		}
 	}
 	return nil
 }

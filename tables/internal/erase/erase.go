@@ -162,8 +162,12 @@ func (s *Search) match(f *datum.Field, v *datum.Value, digests map[Digest]ends, 
 	switch {
 	case f.ColumnID == s.keyID:
 		try(rowkey.OfPlain(v.Bytes))
+		try(rowkey.JSONWithNames(v.Bytes))
 	case f.Type.Kind == datum.JSON:
 		try(rowkey.OfJSON(v.Bytes))
+		try(rowkey.JSONWithNames(v.Bytes))
+	case f.Type.Kind == datum.Struct:
+		try(rowkey.WithNames(f.Type, v))
 	case f.Type.Kind == datum.Decimal:
 		try([]byte(datum.TextOf(f.Type, v)))
 	}

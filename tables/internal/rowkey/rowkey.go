@@ -22,15 +22,29 @@ func Of(t *datum.Type, v *datum.Value) []byte {
 	case datum.Decimal:
 		return trimFraction([]byte(datum.TextOf(t, v)))
 	case datum.Struct:
-		var members []member
-		for i, f := range t.Fields {
-			if v.Items[i].Present {
-				members = append(members, member{i, f.Name, Of(f.Type, &v.Items[i])})
-			}
-		}
-		return join(members)
+		return join(membersOf(t, v))
 	}
 	return []byte(datum.TextOf(t, v))
+}
+
+// WithNames is Of for a struct, which keeps the name of an only field.
+func WithNames(t *datum.Type, v *datum.Value) []byte { return list(membersOf(t, v)) }
+
+func membersOf(t *datum.Type, v *datum.Value) (members []member) {
+	for i, f := range t.Fields {
+		if v.Items[i].Present {
+			members = append(members, member{i, f.Name, Of(f.Type, &v.Items[i])})
+		}
+	}
+	return members
+}
+
+// JSONWithNames is WithNames for a JSON object. Anything else is its own text.
+func JSONWithNames(value []byte) []byte {
+	if !bytes.HasPrefix(value, []byte("{")) || !jsontext.Value(value).IsValid() {
+		return value
+	}
+	return list(nextMembers(jsontext.NewDecoder(bytes.NewBuffer(value)), 0))
 }
 
 // OfPlain is Of for a key without a schema. Only an object counts as JSON, because keys such as 1.1 and 1.10 are usually text.
@@ -62,7 +76,10 @@ func next(d *jsontext.Decoder, depth int) []byte {
 		}
 		return value
 	}
-	var members []member
+	return join(nextMembers(d, depth))
+}
+
+func nextMembers(d *jsontext.Decoder, depth int) (members []member) {
 	_, _ = d.ReadToken()
 	for i := 0; d.PeekKind() == '"'; i++ {
 		name := string(next(d, 0))
@@ -73,7 +90,7 @@ func next(d *jsontext.Decoder, depth int) []byte {
 		}
 	}
 	_, _ = d.ReadToken()
-	return join(members)
+	return members
 }
 
 func trimFraction(number []byte) []byte {
@@ -93,6 +110,10 @@ func join(members []member) []byte {
 	if len(members) == 1 && members[0].position == 0 {
 		return members[0].text
 	}
+	return list(members)
+}
+
+func list(members []member) []byte {
 	slices.SortFunc(members, func(a, b member) int { return strings.Compare(a.name, b.name) })
 	joined := []byte{0xff} // with which no text begins
 	for _, m := range members {

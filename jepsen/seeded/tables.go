@@ -18,7 +18,7 @@ var tableBugs = []mutation.Row{
 		"folder.ReadDeletes(ctx, &d.Entry)", "folder.ReadDeletes(ctx, &iceberg.Entry{})",
 		workload("upserts", "calm", tables.RowSuperseded)},
 	{"tables: erased row comes back", "tables/follower_erase.go",
-		"backlog.Since.UnixMilli() > ms", "ms > 0", workload("tables", "erase", tables.RowErased)},
+		"p.Offset < min(p.EndOffset, e.Ends[p.Partition])", "false", workload("tables", "erase", tables.RowErased)},
 	{"tables: erased row stays in a snapshot", "ops/tables_sweep.go",
 		"max(t.Purged, t.Mark.Erased)", "t.Erased", workload("tables", "erase", tables.ErasedInFile)},
 	{"tables: file deleted within the window", "tables/sweeper.go",

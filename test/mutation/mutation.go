@@ -47,6 +47,9 @@ func Main(table []Row, jobs int) {
 	flag.IntVar(&jobs, "j", jobs, "how many at a time")
 	flag.Parse()
 	chosen, err := choose(table, *only, *share)
+	if err == nil && len(chosen) == 0 {
+		err = fmt.Errorf("only: no name in share %s contains %q", *share, *only)
+	}
 	if err == nil {
 		err = Try(context.Background(), chosen[min(max(*skip, 0), len(chosen)):], jobs)
 	}

@@ -3,6 +3,7 @@ package archive
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/objectstore"
@@ -20,18 +21,24 @@ type Copy struct {
 
 // copyOf returns nil unless a mirror has put the claim.
 func copyOf(ctx context.Context, b layout.Bucket, o layout.Owner) (*Copy, error) {
-	var claim layout.Claim
-	if err := b.GetJSON(ctx, o.Key(), &claim); err != nil && !layout.IsLost(err) {
+	if isMirrored, err := b.IsMirrored(ctx, o); !isMirrored {
 		return nil, err
-	}
-	if !claim.Mirrored {
-		return nil, nil
 	}
 	note, err := b.ReadNote(ctx)
 	if err != nil {
 		return nil, err
 	}
 	return &Copy{Source: note.Source, CaughtUpAt: note.CaughtUpAt, LostObjects: note.LostObjects}, nil
+}
+
+// IsCopy reports whether a mirror has put the newest claim of a cluster, among the owners of a store. The cluster must not run there.
+func IsCopy(ctx context.Context, objects objectstore.Store, owners []Owner, cluster string) (bool, error) {
+	for _, o := range slices.Backward(owners) {
+		if o.ClusterID == cluster {
+			return layout.Bucket{Objects: objects}.IsMirrored(ctx, layout.Owner(o))
+		}
+	}
+	return false, nil
 }
 
 // End ends a cluster for good through its own object store, which need not have its claim any more. The cluster notices within one

@@ -98,8 +98,15 @@ func (t *term) takeOver(ctx context.Context) error {
 		return err
 	}
 	own := layout.Owner{Number: lineage.Claim, ClusterID: string(t.at)}
-	if lineage.Archive != store.ArchiveOwned || len(owners) == 0 || owners[len(owners)-1] != own {
+	isNewest := lineage.Archive == store.ArchiveOwned && len(owners) > 0 && owners[len(owners)-1] == own
+	isMirrored, err := t.bucket.IsMirrored(ctx, own)
+	if err != nil {
+		return err
+	}
+	if !isNewest {
 		own = layout.NextOwner(owners, own.ClusterID, lineage.Claim)
+	}
+	if !isNewest || isMirrored {
 		t.stopWriting()
 		if err := t.claimAs(ctx, own, lineage); err != nil {
 			return err

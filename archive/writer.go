@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -64,6 +65,9 @@ func newWriter(ctx context.Context, t *term, owner layout.Owner) (*writer, error
 	w := &writer{term: t, owner: owner}
 	if err := w.list(ctx); err != nil {
 		return nil, err
+	}
+	if isMirrored, err := t.bucket.IsMirrored(ctx, owner); isMirrored || err != nil {
+		return nil, cmp.Or(err, errors.New("the leader's object store is a mirror's copy: check its object.store.* settings"))
 	}
 	if err := w.checkTail(ctx); err != nil {
 		return nil, err

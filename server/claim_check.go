@@ -45,6 +45,12 @@ func (s *Server) checkClaim(ctx context.Context, r *api.ArchiveClaimRequest) (ap
 		return found, archiveError(err)
 	}
 	owners, err := archive.Owners(ctx, s.observed)
+	if err == nil {
+		err = s.rejectCopy(ctx, s.observed, owners)
+	}
+	if errors.Is(err, errLacksClaim) {
+		return found, ops.Errorf(ops.InvalidRequest, "%v", err)
+	}
 	if err != nil || hasClaim(owners, s.clusterID()) {
 		return found, archiveError(err)
 	}

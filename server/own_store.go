@@ -149,8 +149,11 @@ func (s *Server) examineStore(ctx context.Context, timeout time.Duration) error 
 
 func (s *Server) findClaim(ctx context.Context) error {
 	owners, err := archive.Owners(ctx, s.objects)
-	if err != nil || hasClaim(owners, s.clusterID()) {
+	if err != nil {
 		return err
+	}
+	if hasClaim(owners, s.clusterID()) {
+		return s.rejectCopy(ctx, s.objects, owners)
 	}
 	const cure = "correct the object.store.* settings, the prefix included, and restart it"
 	owner := currentOwner(owners)
@@ -159,6 +162,15 @@ func (s *Server) findClaim(ctx context.Context) error {
 		return fmt.Errorf("%w, and belongs to cluster %s: %s", errLacksClaim, owner, cure)
 	}
 	return fmt.Errorf("%w: %s; if the bucket was lost or replaced, run cpnode archive claim --force", errLacksClaim, cure)
+}
+
+// rejectCopy returns errLacksClaim for a mirror's copy. It lacks the newest objects, and its mirror may still delete in it.
+func (s *Server) rejectCopy(ctx context.Context, objects objectstore.Store, owners []archive.Owner) error {
+	if isCopy, err := archive.IsCopy(ctx, objects, owners, s.clusterID()); !isCopy {
+		return err
+	}
+	return fmt.Errorf("%w, because it is a mirror's copy: to fail over, run cpnode restore --from-bucket into an empty data directory; "+
+		"to keep this state, in which the newest records may be unreadable, run cpnode archive claim --force", errLacksClaim)
 }
 
 // findOwnObject accepts a store that has any of the first objects that this cluster's brokers wrote, or if there are none.

@@ -21,6 +21,15 @@ type Note struct {
 	LostObjects int64 `json:"lost_objects"`
 }
 
+// IsMirrored reports whether a mirror has put a claim. One that is lost or damaged counts as a cluster's own.
+func (b Bucket) IsMirrored(ctx context.Context, o Owner) (bool, error) {
+	var claim Claim
+	if err := b.GetJSON(ctx, o.Key(), &claim); !IsLost(err) {
+		return err == nil && claim.Mirrored, err
+	}
+	return false, nil
+}
+
 // PutNote replaces the note, and returns when that was by the store's clock.
 func (b Bucket) PutNote(ctx context.Context, n Note) (time.Time, error) {
 	if err := b.PutJSON(ctx, noteKey, n); err != nil {

@@ -128,7 +128,7 @@ func TestFailoverEndsTheOldClusterLater(t *testing.T) {
 	advice := regexp.MustCompile(`archive end --cluster ` + id + `.*`).FindString(said)
 	old.requireEnds("has the marker of cpnode archive end", func() {
 		require.Eventually(t, func() bool { return os.RemoveAll(old.bucket()+"/"+ops.ArchivePrefix) == nil }, time.Minute, time.Millisecond)
-		runSteps(t, []step{{exitOK, "y\n", advice, `(?s)has no claim of cluster.*is ended: it stops within`}})
+		runSteps(t, []step{{exitOK, "y\n", advice, `(?s)has no claim of cluster.*is ended only if`}})
 	})
 }
 
@@ -156,8 +156,8 @@ func TestFailoverEndsTheOldClusterAtOnce(t *testing.T) {
 		{exitUsage, "", restoreLine(t, copied) + " --end-source old.yaml --read-only", "contradicts"},
 	})
 	require.Len(t, ownersOf(t, copied), 1)
-	for store, problem := range map[string]string{"file://" + copied: "holds a copy", "file://" + copied + "/gone": "no such file"} {
-		source := failOver(t, mirrorByHand(t, old.bucket()), store).Source
+	for directory, problem := range map[string]string{copied: "holds a copy", copied + "/gone": "no such file", t.TempDir(): "no claim"} {
+		source := failOver(t, mirrorByHand(t, old.bucket()), "file://"+directory).Source
 		require.False(t, source.Ended)
 		require.Contains(t, source.Problem, problem)
 		require.Contains(t, source.EndCommand, "archive end --cluster "+id)

@@ -23,6 +23,13 @@ type endResult struct {
 	Claimed bool `json:"claimed"`
 }
 
+func (r endResult) describe() string {
+	if r.Claimed {
+		return describeEnd(r.ClusterID)
+	}
+	return "the marker is put: cluster " + r.ClusterID + " is ended only if this is its bucket and prefix, which nothing here shows"
+}
+
 func archiveEndCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "end",
@@ -51,7 +58,7 @@ bucket that was emptied. A mirror's copy is rejected, because no cluster reads i
 		if err != nil {
 			return err
 		}
-		return format.Print(cmd, result, func(p *output.Printer) { p.Line(describeEnd(result.ClusterID)) })
+		return format.Print(cmd, result, func(p *output.Printer) { p.Line(result.describe()) })
 	}
 	return c
 }

@@ -129,7 +129,7 @@ func printMirrored(p *output.Printer, r archive.MirrorReport) {
 	p.Linef("copied %s, %s", output.Counted(r.Objects, "object"), output.Size(r.Bytes))
 	p.Line("the copy has " + describePoint(archive.Point{ClusterID: r.ClusterID, Index: r.Index, TimeMs: r.TimeMs}))
 	if r.Lost > 0 {
-		p.Linef("it LACKS %s, which the source has lost: run `%s check --objects` on the cluster",
+		p.Linef("it LACKS %s, which the source has lost: run `%s check --objects` on the cluster, and compare its table.store.url",
 			output.Counted(r.Lost, "object"), cli.Program)
 	}
 }

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -24,10 +25,11 @@ func loadMirrorStores(cmd *cobra.Command, targetFile, targetURL string) (s mirro
 	}
 	s.source.WatchAccessKey(cmd.Flags(), os.Environ())
 	if s.target, err = settings.LoadOtherStore(cmd, targetFile, targetURL); err != nil {
-		return s, err
+		return s, fmt.Errorf("the target: %w", err)
 	}
 	if s.target.Tables.StoreURL != "" {
-		return s, cli.Usagef("%s: table.store.url: the copy has its tables below its own prefix, so remove this key", targetFile)
+		return s, cli.Usagef("%s: table.store.url: the copy has its tables below its own prefix: "+
+			"check that this is not the source's file, and remove the key", targetFile)
 	}
 	source := storeURL(s.source.ObjectStore)
 	target := storeURL(s.target.ObjectStore)
@@ -50,6 +52,22 @@ func storeURL(c objectstore.Config) string {
 	return scheme + "://" + c.S3.Bucket + "/" + c.Prefix
 }
 
+// storeLocation is storeURL with the parameters that choose the service, so that a command finds the store by it alone.
+func storeLocation(c objectstore.Config) string {
+	c, _ = c.Resolve() // it is validated
+	var parameters []string
+	if c.S3.Endpoint != "" {
+		parameters = append(parameters, "endpoint="+c.S3.Endpoint)
+	}
+	if c.Type == objectstore.TypeAzure && c.S3.AccessKey != "" {
+		parameters = append(parameters, "account="+c.S3.AccessKey)
+	}
+	if len(parameters) == 0 {
+		return storeURL(c)
+	}
+	return storeURL(c) + "?" + strings.Join(parameters, "&")
+}
+
 // open makes no request, so that a mirror can start while a store is unavailable.
 func (s mirrorStores) open(c *archive.MirrorConfig) (closeAll func(), _ error) {
 	source, sourceErr := s.source.LazyObjectStore()
@@ -60,7 +78,7 @@ func (s mirrorStores) open(c *archive.MirrorConfig) (closeAll func(), _ error) {
 	}
 	c.Source = source
 	c.Target = target
-	c.SourceLocation = storeURL(s.source.ObjectStore)
+	c.SourceLocation = storeLocation(s.source.ObjectStore)
 	opened := []*objectstore.Lazy{source, target}
 	if tables != nil {
 		c.SourceTables = tables

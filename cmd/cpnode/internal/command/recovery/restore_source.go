@@ -76,6 +76,7 @@ func (r *bucketRestore) endOldCluster(oldStore *config.Loaded, restored, by stri
 func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) error {
 	ctx, cancel := context.WithTimeout(r.cmd.Context(), endSourceTimeout)
 	defer cancel()
+	location := storeLocation(oldStore.ObjectStore)
 	objects, err := settings.OpenLoadedStore(ctx, oldStore)
 	if objects != nil {
 		defer objects.Close() //nolint:errcheck // the put was confirmed
@@ -87,11 +88,14 @@ func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) 
 		return err
 	}
 	owners, err := archive.Inspect(ctx, objects)
+	// A bucket that was emptied has no claim, so only its name shows that it is the right one.
+	isSource := r.mirrored != nil && strings.TrimSuffix(r.mirrored.Copy.Source, "/") == strings.TrimSuffix(location, "/")
 	switch {
+	case isSource:
 	case err != nil:
-		output.Warn(r.cmd, "the marker is put, but the owners of the old object store could not be listed: "+err.Error())
+		return fmt.Errorf("the marker is put, but nothing shows that the cluster runs on %s: %w", location, err)
 	case claimOf(owners, cluster) == nil:
-		output.Warn(r.cmd, noClaimWarning(cluster))
+		return fmt.Errorf("%s has no claim of it, so it may run on another bucket or prefix", location)
 	}
 	if n := len(owners); n > 0 && !owners[n-1].Ended {
 		output.Warn(r.cmd, fmt.Sprintf("cluster %s owns the old object store now, and was NOT ended: the copy has nothing of it",

@@ -470,8 +470,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the mirror has stopped, and leaves its copy as it is"
           action: >-
-            Its log gives the reason: another cluster has the source or the copy, or the source's archive is forked or abandoned.
-            docs/mirror.md has the cure for each. Keep the copy until you know that the source is intact.
+            Its log gives the reason: another cluster has the source or the copy, or the source's archive is forked or abandoned, or
+            is of a newer release. docs/mirror.md has the cure for each. Keep the copy until you know that the source is intact.
 
       - alert: CpnodeMirrorLacksObjects
         expr: cpnode_mirror_lost_objects > 0
@@ -481,6 +481,16 @@ groups:
           action: >-
             Neither store has them. On the cluster, "cpnode check --objects" lists the affected records, and "cpnode table list" shows
             damaged tables. Find out who deleted them, and check the bucket's lifecycle rules.
+
+      - alert: CpnodeMirrorSweepFails
+        expr: cpnode_mirror_sweep_failing == 1 unless cpnode_mirror_stopped == 1
+        for: 45m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the mirror cannot keep its copy to the window"
+          action: >-
+            Its log gives the reason. If it may not delete in the target, the copy keeps growing, and keeps erased records. If the
+            target has a lifecycle rule, remove that before it deletes parts of the copy.
 
   - name: cpnode-access
     rules:

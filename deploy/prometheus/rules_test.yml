@@ -584,6 +584,15 @@ tests:
       - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 8m, exp_samples: []}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 20m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMirrorStopped", alertstate="firing", instance="bad", job="cpnode-mirror", severity="critical"}', value: 1}]}
 
+  - name: a mirror's sweep fails again
+    interval: 1m
+    input_series:
+      - {series: 'cpnode_mirror_sweep_failing{job="cpnode-mirror", instance="bad"}', values: '1x60'}
+      - {series: 'cpnode_mirror_sweep_failing{job="cpnode-mirror", instance="good"}', values: '1x31 0x30'}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 30m, exp_samples: []}
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 50m, exp_samples: [{labels: 'ALERTS{alertname="CpnodeMirrorSweepFails", alertstate="firing", instance="bad", job="cpnode-mirror", severity="warning"}', value: 1}]}
+
   - name: a mirror's source has lost an object
     interval: 1m
     input_series:

@@ -10,15 +10,20 @@ import (
 
 // ListNewSegments adds the segments that begin after the last one of the catalog, in one request if they are few.
 func (b Bucket) ListNewSegments(ctx context.Context, c *Catalog) error {
-	ctx, cancel := context.WithTimeout(ctx, ListTimeout)
-	defer cancel()
-	prefix := c.At.Prefix() + "segments/"
 	var after string
 	if chain := c.Chain(c.newestBaseIndex()); len(chain) > 0 { // those beyond a gap are listed again, with what fills it
 		after = c.At.Segment(chain[len(chain)-1])
 	} else if n := len(c.Segments); n > 0 && c.Segments[n-1].Last <= c.newestBaseIndex() {
 		after = c.At.Segment(c.Segments[n-1])
 	}
+	return b.listSegments(ctx, c, after)
+}
+
+// listSegments adds those with a later key to the catalog.
+func (b Bucket) listSegments(ctx context.Context, c *Catalog, after string) error {
+	ctx, cancel := context.WithTimeout(ctx, ListTimeout)
+	defer cancel()
+	prefix := c.At.Prefix() + "segments/"
 	added := &Catalog{At: c.At}
 	err := b.Objects.List(ctx, prefix, after, func(o objectstore.Object) bool {
 		added.add(strings.TrimPrefix(o.Key, c.At.Prefix()), o)
@@ -36,4 +41,21 @@ func (b Bucket) ListNewSegments(ctx context.Context, c *Catalog) error {
 func (c *Catalog) newestBaseIndex() uint64 {
 	newest, _ := c.NewestBase(func(Base) bool { return true })
 	return newest.Index
+}
+
+// Reaches reports whether the archive of a cluster can be restored up to an index. Unless it cannot, that takes a listing of its
+// bases and its newest segments, however long its window is.
+func (b Bucket) Reaches(ctx context.Context, at Location, index uint64) (bool, error) {
+	c := &Catalog{At: at}
+	err := b.List(ctx, at.Prefix()+"bases/", ListTimeout, func(name string, o objectstore.Object) { c.add("bases/"+name, o) })
+	if err != nil {
+		return false, err
+	}
+	newest := c.newestBaseIndex()
+	earlier, _ := c.NewestBase(func(base Base) bool { return base.Index < newest }) // a segment may begin before a base, and end after it
+	if err := b.listSegments(ctx, c, at.Segment(Segment{First: earlier.Index})); err != nil || c.End() >= index {
+		return err == nil, err
+	}
+	c, err = b.Catalog(ctx, string(at))
+	return err == nil && c.End() >= index, err
 }

@@ -3,6 +3,7 @@ package mirror
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
 	"github.com/cpnode/cpnode/archive/internal/replay"
@@ -51,7 +52,13 @@ func (m *mirror) resume(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if m.scratch, err = replay.Open(ctx, from, c, m.scratchPath()); err != nil {
+	m.scratch, err = replay.Open(ctx, from, c, m.scratchPath())
+	if errors.Is(err, layout.ErrDamaged) {
+		m.Logger.Error("the copy has no base that can be read, so it gets a new one", "error", err)
+		m.backlog = &backlog{}
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	m.baseIndex = m.scratch.Point.BaseIndex
@@ -105,8 +112,9 @@ func (m *mirror) readBatch(ctx context.Context) error {
 	contents := m.source.Prefetch(ctx, wanted)
 	defer contents.Close()
 	b := &batch{after: m.scratch.Point.Index, copied: newKeySet()}
-	m.scratch.Observe = func(tx *store.ReadTx) error { return m.refs.added(tx, b) }
-	defer func() { m.scratch.Observe = nil }()
+	scratch := m.scratch
+	scratch.Observe = func(tx *store.ReadTx) error { return m.refs.added(tx, b) }
+	defer func() { scratch.Observe = nil }()
 	for i, w := range wanted {
 		content, err := contents.Next()
 		if err == nil {
@@ -137,6 +145,9 @@ func (m *mirror) apply(s layout.Segment, content []byte) error {
 		return err
 	case errors.Is(err, replay.ErrDigest):
 		return errOtherHistory(err)
+	case store.NoSpace(err):
+		m.forget()
+		return fmt.Errorf("the scratch directory is full: %w", err)
 	}
 	return stop("the archive cannot be replayed: %w", err)
 }

@@ -13,7 +13,7 @@ type metrics struct {
 	caughtUpAt                        atomic.Int64 // Unix ms
 	objects, bytes, deleted, failures atomic.Int64
 	lost, pendingBytes                atomic.Int64
-	stopped                           atomic.Bool
+	stopped, sweepFails               atomic.Bool
 }
 
 func newMetrics(r prometheus.Registerer) *metrics {
@@ -28,7 +28,8 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	of := func(n *atomic.Int64) func() float64 { return func() float64 { return float64(n.Load()) } }
 	gauge("lag_seconds", "Time since the copy last had all of the source's archive, or since the start of the first copy.",
 		func() float64 { return time.Since(time.UnixMilli(m.caughtUpAt.Load())).Seconds() })
-	gauge("stopped", "1 if the mirror has stopped, and needs an operator.", m.isStopped)
+	gauge("stopped", "1 if the mirror has stopped, and needs an operator.", oneIf(&m.stopped))
+	gauge("sweep_failing", "1 if the last sweep has failed, or has found a lifecycle rule on the copy.", oneIf(&m.sweepFails))
 	gauge("lost_objects", "Objects and files of tables that the cluster needs, and that neither store has.", of(&m.lost))
 	gauge("pending_bytes", "Bytes of objects that the first copy, or a mirror that is catching up, has still to copy.", of(&m.pendingBytes))
 	counter("copied_bytes_total", "Bytes of objects, files of tables and segments that were copied.", of(&m.bytes))
@@ -38,11 +39,13 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return m
 }
 
-func (m *metrics) isStopped() float64 {
-	if m.stopped.Load() {
-		return 1
+func oneIf(holds *atomic.Bool) func() float64 {
+	return func() float64 {
+		if holds.Load() {
+			return 1
+		}
+		return 0
 	}
-	return 0
 }
 
 func (m *metrics) count(size int64) {

@@ -85,6 +85,11 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		return Report{}, err
 	}
 	defer dir.remove()
+	c.Source = named(c.Source, "the source")
+	c.Target = named(c.Target, "the target")
+	if c.SourceTables != nil {
+		c.SourceTables = named(c.SourceTables, "table.store.url")
+	}
 	m := &mirror{
 		Config: c, source: layout.Bucket{Objects: c.Source}, target: layout.Bucket{Objects: c.Target}, dir: dir,
 		metrics: newMetrics(c.Registerer), mirrored: map[layout.Owner]bool{},
@@ -99,6 +104,16 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		report.TimeMs = m.scratch.Point.TimeMs
 	}
 	return report, err
+}
+
+// named makes the errors of a store say which one it is, since both sides have the same keys.
+func named(s objectstore.Store, name string) objectstore.Store {
+	return objectstore.Intercept(s, func(_ context.Context, _ objectstore.Request, do func() error) error {
+		if err := do(); err != nil {
+			return fmt.Errorf("at %s: %w", name, err)
+		}
+		return nil
+	})
 }
 
 func (m *mirror) run(ctx context.Context) error {
@@ -121,7 +136,7 @@ func (m *mirror) run(ctx context.Context) error {
 			failures++
 			continue
 		case hasCaughtUp && m.Once:
-			return m.sweeps.wait()
+			return m.finishOnce(ctx)
 		case m.backlog == nil && len(m.upstream.listed.Chain(m.scratch.Last)) == 0:
 			_ = sleep.For(ctx, m.Interval-time.Since(began))
 		}
@@ -165,10 +180,7 @@ func (m *mirror) noteProgress(ctx context.Context) error {
 	if time.Since(m.notedAt) < m.reviewInterval() {
 		return nil
 	}
-	note := layout.Note{
-		Format: layout.Format, Source: m.SourceLocation, CaughtUpAt: m.upstream.listedAt.UnixMilli(), LostObjects: m.metrics.lost.Load(),
-	}
-	putAt, err := m.target.PutNote(ctx, note)
+	putAt, err := m.putNote(ctx)
 	if err != nil {
 		return err
 	}
@@ -176,6 +188,21 @@ func (m *mirror) noteProgress(ctx context.Context) error {
 	// The copy is known to have had all that the source had at the last review, which is long ago if this process was stalled.
 	m.sweepIfDue(ctx, putAt.Add(-max(m.Window, time.Since(m.upstream.reviewedAt))))
 	return nil
+}
+
+func (m *mirror) putNote(ctx context.Context) (putAt time.Time, _ error) {
+	return m.target.PutNote(ctx, layout.Note{
+		Format: layout.Format, Source: m.SourceLocation, CaughtUpAt: m.upstream.listedAt.UnixMilli(), LostObjects: m.metrics.lost.Load(),
+	})
+}
+
+// finishOnce notes what the sweep has found, which has counted the lost objects anew.
+func (m *mirror) finishOnce(ctx context.Context) error {
+	if err := m.sweeps.wait(); err != nil {
+		return err
+	}
+	_, err := m.putNote(ctx)
+	return err
 }
 
 // forget returns to the first state.

@@ -17,7 +17,7 @@ type tally struct {
 }
 
 func (t *tally) addObject(o object) error {
-	if !t.present.has(o.key) {
+	if !t.present.has(o.identity()) {
 		t.objects++
 		t.bytes += o.size
 	}

@@ -2,6 +2,8 @@ package mirror
 
 import (
 	"cmp"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/cpnode/cpnode/store"
@@ -13,6 +15,14 @@ type object struct {
 	size int64
 	// isHeld means that only a backup needs it. The source may delete it at any time, since a hold can be released.
 	isHeld bool
+}
+
+// identity has the size too, so that a copy of another size counts as missing. The sizes of a table's files are not known.
+func (o object) identity() string {
+	if strings.HasPrefix(o.key, tablesPrefix) {
+		return o.key
+	}
+	return o.key + " " + strconv.FormatInt(o.size, 10)
 }
 
 // version is that of a table. The files that were written for the versions up to after have been seen before.

@@ -38,6 +38,9 @@ func (m *mirror) look(ctx context.Context) (err error) {
 // review decides which archive is followed, and whether the mirror may go on at all.
 func (m *mirror) review(ctx context.Context) error {
 	copied, err := m.checkTarget(ctx)
+	if err == nil {
+		err = m.checkCopy(ctx)
+	}
 	if err != nil {
 		return err
 	}

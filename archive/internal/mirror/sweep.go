@@ -48,8 +48,11 @@ func (m *mirror) sweep(ctx context.Context, before time.Time) error {
 	if err != nil {
 		return err
 	}
-	if err := m.copyState(ctx, kept.newest, present); !errors.Is(err, errOutdated) {
+	if err := m.copyState(ctx, kept.newest, present); err != nil && !errors.Is(err, errOutdated) {
 		return err
+	}
+	if rule := objectstore.HazardsOf(m.Target).Expiration; rule != "" {
+		return errors.New(rule)
 	}
 	return nil
 }
@@ -127,7 +130,7 @@ func (m *mirror) raiseFloor(ctx context.Context, archives []*layout.Catalog, flo
 	return obsolete, nil
 }
 
-// listTarget returns the keys in the target, after it has deleted the garbage. isGarbage may be nil.
+// listTarget returns the identities of the objects in the target, after it has deleted the garbage. isGarbage may be nil.
 func (m *mirror) listTarget(ctx context.Context, isGarbage func(objectstore.Object) bool) (*keySet, error) {
 	const batch = 1000
 	present := newKeySet()
@@ -143,7 +146,7 @@ func (m *mirror) listTarget(ctx context.Context, isGarbage func(objectstore.Obje
 		if isGarbage != nil && isGarbage(o) {
 			garbage = append(garbage, o.Key)
 		} else {
-			present.add(o.Key)
+			present.add(object{key: o.Key, size: o.Size}.identity())
 		}
 		if len(garbage) == batch {
 			remove()

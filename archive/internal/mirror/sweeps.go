@@ -4,10 +4,16 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/cpnode/cpnode/archive/internal/layout"
 )
 
-// sweepsPerWindow makes garbage stay for a quarter of a window longer than it must.
-const sweepsPerWindow = 4
+const (
+	// sweepsPerWindow makes garbage stay for a quarter of a window longer than it must.
+	sweepsPerWindow = 4
+	// sweepRetry is the pause after a sweep that has failed.
+	sweepRetry = 30 * time.Minute
+)
 
 // sweeps runs one sweep at a time beside the mirror's steps, since a sweep replays a whole window.
 type sweeps struct {
@@ -19,10 +25,15 @@ type sweeps struct {
 func (m *mirror) sweepIfDue(ctx context.Context, before time.Time) {
 	s := &m.sweeps
 	if len(s.done) > 0 {
-		if err := s.wait(); err != nil {
+		err := s.wait()
+		m.metrics.sweepFails.Store(err != nil)
+		if err != nil {
+			s.dueAt = time.Now().Add(min(m.Window/sweepsPerWindow, sweepRetry))
 			m.metrics.failures.Add(1)
-			m.Logger.Warn("old parts of the copy were not deleted", "error", err)
-			m.baseIndex = 0 // if the copy's archive is damaged, a new base makes its end restorable again
+			m.Logger.Warn("the sweep of the copy has failed", "error", err)
+		}
+		if layout.IsLost(err) { // a new base makes the end of a damaged archive restorable again
+			m.baseIndex = 0
 		}
 	}
 	if s.done != nil || time.Now().Before(s.dueAt) {

@@ -13,6 +13,7 @@ import (
 
 // checkTarget returns the claims in the copy, unless the target is not the mirror's to write.
 func (m *mirror) checkTarget(ctx context.Context) ([]layout.Owner, error) {
+	clear(m.mirrored) // a cluster that is moved to its copy replaces the claim
 	owners, err := m.ownClaims(ctx)
 	if err != nil || len(owners) > 0 {
 		return owners, err
@@ -26,6 +27,19 @@ func (m *mirror) checkTarget(ctx context.Context) ([]layout.Owner, error) {
 		return owners, err
 	}
 	return nil, stop("the target is no copy and is not empty, since it has %.200q: use an empty prefix", key)
+}
+
+// checkCopy makes a backlog of a copy that has lost a base or a segment. Later segments would add nothing that can be restored.
+func (m *mirror) checkCopy(ctx context.Context) error {
+	if m.scratch == nil || m.backlog != nil || m.pending != nil {
+		return nil
+	}
+	isWhole, err := m.target.Reaches(ctx, layout.Location(m.scratch.Point.ClusterID), m.scratch.Point.Index)
+	if err != nil || isWhole {
+		return err
+	}
+	m.Logger.Error("the copy has lost a base or a segment, so it gets a new base: find out who deletes in the target")
+	return m.fallBehind()
 }
 
 // ownClaims returns the target's claims if they are all a mirror's.
@@ -51,7 +65,8 @@ func (m *mirror) ownClaims(ctx context.Context) ([]layout.Owner, error) {
 }
 
 func errClaimed(by string) error {
-	return stop("cluster %s has claimed the target, so no mirror may write there: use an empty prefix", by)
+	return stop("cluster %s has claimed the target, so no mirror may write there: "+
+		"that is right after a failover; otherwise check that source and target are not swapped, and use an empty prefix", by)
 }
 
 // anyKey ignores the empty objects that stand for folders in the consoles of the clouds.

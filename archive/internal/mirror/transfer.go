@@ -60,7 +60,7 @@ func (m *mirror) newTransfer(ctx context.Context, present *keySet) *transfer {
 }
 
 func (t *transfer) addObject(o object) error {
-	if !t.present.has(o.key) {
+	if !t.present.has(o.identity()) {
 		t.group.Go(func() error {
 			err := t.copy(t.source, o.key, o)
 			t.doneObjects.Add(1)
@@ -140,7 +140,7 @@ func (t *transfer) copy(from layout.Bucket, key string, o object) error {
 	if err != nil {
 		return err
 	}
-	t.present.add(o.key)
+	t.present.add(o.identity())
 	t.metrics.count(o.size)
 	return nil
 }
@@ -183,7 +183,8 @@ func (t *transfer) finish(cluster string, index uint64) (lost int64, _ error) {
 		return 0, errOutdated
 	}
 	if t.missing > 0 {
-		t.Logger.Error("objects are lost or damaged at the source, so the copy lacks them too", "objects", t.missing, "first", t.named)
+		t.Logger.Error("objects are lost or damaged at the source, so the copy lacks them too; for files of tables, check table.store.url",
+			"objects", t.missing, "first", t.named)
 	}
 	return t.missing, nil
 }

@@ -98,7 +98,7 @@ func (s Source) Catalog(ctx context.Context) (*layout.Catalog, error) {
 			return c, nil
 		}
 	}
-	return nil, fmt.Errorf("%w: cluster %s has no complete base; restore a backup file instead",
+	return nil, fmt.Errorf("%w: cluster %s has no complete base; let its mirror finish the first copy, or restore a backup file instead",
 		layout.ErrNoArchive, owners[len(owners)-1].ClusterID)
 }
 

@@ -18,7 +18,7 @@ var tableBugs = []mutation.Row{
 		"folder.ReadDeletes(ctx, &d.Entry)", "folder.ReadDeletes(ctx, &iceberg.Entry{})",
 		workload("upserts", "calm", tables.RowSuperseded)},
 	{"tables: erased row comes back", "tables/follower_erase.go",
-		"p.Offset < min(p.EndOffset, e.Ends[p.Partition])", "false", workload("tables", "erase", tables.RowErased)},
+		"p.Offset < min(p.EndOffset, e.Ends[p.Partition])", "false", withoutHaste(workload("tables", "erase", tables.RowErased))},
 	{"tables: erased row stays in a snapshot", "ops/tables_sweep.go",
 		"max(t.Purged, t.Mark.Erased)", "t.Erased", workload("tables", "erase", tables.ErasedInFile)},
 	{"tables: file deleted within the window", "tables/sweeper.go",
@@ -38,4 +38,9 @@ func withoutOffsetCheck(by tool) mutation.Catcher {
 // withoutSoleWriterCheck lets the leader delete the files of tables while it cannot write to the archive.
 func withoutSoleWriterCheck(by tool) mutation.Catcher {
 	return also{overlay.Change{File: "server/tables.go", Old: "s.archiver.CheckSoleWriter(ctx)", New: "nil"}, by}
+}
+
+// withoutHaste keeps an erasure from making a round due, which would take the earlier records first all the same.
+func withoutHaste(by tool) mutation.Catcher {
+	return also{overlay.Change{File: "tables/follower.go", Old: "backlog.Since.UnixMilli() <= t.ErasureAt", New: "false"}, by}
 }

@@ -67,6 +67,13 @@ func createTopic(ctx context.Context, brokers []string, mode string) {
 	})
 }
 
+func (c *clients) setMaxLag(ctx context.Context, lag time.Duration) {
+	change := []kadm.AlterConfig{{Name: "table.max.lag.ms", Value: new(fmt.Sprint(lag.Milliseconds()))}}
+	must.Retry(ctx, "the table's lag", func() {
+		must.Do(must.Get(kadm.NewClient(c.producer).AlterTopicConfigs(ctx, change, topic))[0].Err)
+	})
+}
+
 func startClients(ctx context.Context, brokers []string, v *values) *clients {
 	c := openClients(ctx, brokers, v)
 	c.repeat(func() { c.producer.ProduceSync(c.ctx, c.newRecords("plain-")...) })

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -40,18 +41,24 @@ func (m markers) forgetAfter(t *ops.DescribeTableResponse) {
 	}
 }
 
-// askForErasure writes a marker, once before the table's last commit and once just before the request.
-func (s *scenario) askForErasure(ctx context.Context) {
+func (s *scenario) writeMarker(ctx context.Context, marker string, partition int32) {
+	ctx, cancel := context.WithTimeout(ctx, localcluster.Patience)
+	defer cancel()
+	record := &kgo.Record{Partition: partition, Key: []byte(rand.Text()), Value: fmt.Appendf(nil, `{"text":%q}`, marker)}
+	must.Do(s.clients.producer.ProduceSync(ctx, record).FirstErr())
+}
+
+// plantMarker returns a new marker, once the table has a row with it.
+func (s *scenario) plantMarker(ctx context.Context) string {
 	marker := markerPrefix + rand.Text()
-	write := func(partition int32) {
-		bounded, cancel := context.WithTimeout(ctx, localcluster.Patience)
-		defer cancel()
-		record := &kgo.Record{Partition: partition, Key: []byte(rand.Text()), Value: fmt.Appendf(nil, `{"text":%q}`, marker)}
-		must.Do(s.clients.producer.ProduceSync(bounded, record).FirstErr())
-	}
-	write(0)
+	s.writeMarker(ctx, marker, 0)
 	s.check(ctx)
-	write(quietPartition) // where no open transaction holds it back
+	return marker
+}
+
+// askForErasure writes the marker again just before the request.
+func (s *scenario) askForErasure(ctx context.Context, marker string) {
+	s.writeMarker(ctx, marker, quietPartition) // where no open transaction holds it back
 	before := s.describe(ctx)
 	request := &ops.EraseTableRowsRequest{TableID: before.TableID, Columns: []string{"text"}}
 	request.Digests = tables.Digests(before.TableID, []string{marker})
@@ -65,7 +72,6 @@ func (s *scenario) awaitErasure(ctx context.Context) {
 		must.Hold(t.Erased == t.Erasures, "%d of %d are served. %s", t.Erased, t.Erasures, t.Problem)
 	})
 	s.counts[erasures]++
-	s.check(ctx)
 }
 
 // awaitPurge then reads every file of the folder.
@@ -97,9 +103,21 @@ const statisticsBytes = 16
 // duringErasure returns a fault that meets an erasure.
 func duringErasure(fault func(*scenario, context.Context)) func(*scenario, context.Context) {
 	return func(s *scenario, ctx context.Context) {
-		s.askForErasure(ctx)
+		s.askForErasure(ctx, s.plantMarker(ctx))
 		fault(s, ctx)
 		s.awaitErasure(ctx)
+		s.check(ctx)
 		s.awaitPurge(ctx)
 	}
+}
+
+// eraseFromBacklog delays the table's rounds, so that only the erasure can make it take the marker's last record in time.
+func (s *scenario) eraseFromBacklog(ctx context.Context) {
+	marker := s.plantMarker(ctx)
+	s.clients.setMaxLag(ctx, time.Hour)
+	s.askForErasure(ctx, marker)
+	s.awaitErasure(ctx)
+	s.clients.setMaxLag(ctx, time.Second)
+	s.check(ctx)
+	s.awaitPurge(ctx)
 }

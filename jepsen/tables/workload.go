@@ -45,7 +45,7 @@ var faults = []runner.Fault{
 	runner.Own("restore-earlier", (*scenario).restoreOldest),
 	runner.Own("restore-stale", (*scenario).restoreStale),
 	runner.Own("restore-backup", (*scenario).restoreBackup),
-	runner.Own("erase", duringErasure((*scenario).check)),
+	runner.Own("erase", (*scenario).eraseFromBacklog),
 	runner.Own("stalled-erasure", duringErasure((*scenario).stallPass)),
 	runner.Own("restore-erased", duringErasure((*scenario).restoreOldest)),
 }

@@ -53,7 +53,7 @@ func Restore(ctx context.Context, o RestoreOptions, dir string, self raftnode.Pe
 	r := &restorer{RestoreOptions: o, ctx: ctx, bucket: layout.Bucket{Objects: o.Objects}, self: self}
 	report, err := datadir.RestoreFrom(r, dir, self)
 	if err != nil && r.claimed {
-		err = fmt.Errorf("%w; the prefix is claimed already, so the previous cluster may have ended: run the restore again", err)
+		err = fmt.Errorf("%w; the prefix may be claimed already, and the previous cluster ended: run the restore again", err)
 	}
 	return report, r.point, err
 }

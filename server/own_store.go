@@ -170,7 +170,8 @@ func (s *Server) rejectCopy(ctx context.Context, objects objectstore.Store, owne
 		return err
 	}
 	return fmt.Errorf("%w, because it is a mirror's copy: to fail over, run cpnode restore --from-bucket into an empty data directory; "+
-		"to keep this state, in which the newest records may be unreadable, run cpnode archive claim --force", errLacksClaim)
+		"to keep this state, in which the newest records may be unreadable and tables lost, run cpnode archive claim --force",
+		errLacksClaim)
 }
 
 // findOwnObject accepts a store that has any of the first objects that this cluster's brokers wrote, or if there are none.

@@ -148,7 +148,7 @@ func TestAnInterruptedRestoreGoesOnWhileItsClaimIsTheNewest(t *testing.T) {
 	interrupt := func(c server.Config, at string) {
 		c.Objects = failingPuts{objects, at}
 		_, err := server.Start(t.Context(), c)
-		require.ErrorContains(t, err, "the prefix is claimed already")
+		require.ErrorContains(t, err, "the prefix may be claimed already")
 	}
 	for _, at := range []string{"/ended", "/bases/", "/owners/"} {
 		interrupt(first, at)

@@ -84,20 +84,19 @@ func (r *bucketRestore) endThrough(oldStore *config.Loaded, cluster, by string) 
 	if err != nil {
 		return err
 	}
+	owners, err := archive.Inspect(ctx, objects)
+	if err != nil {
+		return err
+	}
+	// A bucket that was emptied has no claim, so only its name shows that it is the right one.
+	isSource := r.mirrored != nil && strings.TrimSuffix(r.mirrored.Copy.Source, "/") == strings.TrimSuffix(location, "/")
+	if !isSource && claimOf(owners, cluster) == nil {
+		return fmt.Errorf("%s has no claim of it, so it may run on another bucket or prefix", location)
+	}
 	if err := archive.End(ctx, objects, cluster, by); err != nil {
 		return err
 	}
-	owners, err := archive.Inspect(ctx, objects)
-	// A bucket that was emptied has no claim, so only its name shows that it is the right one.
-	isSource := r.mirrored != nil && strings.TrimSuffix(r.mirrored.Copy.Source, "/") == strings.TrimSuffix(location, "/")
-	switch {
-	case isSource:
-	case err != nil:
-		return fmt.Errorf("the marker is put, but nothing shows that the cluster runs on %s: %w", location, err)
-	case claimOf(owners, cluster) == nil:
-		return fmt.Errorf("%s has no claim of it, so it may run on another bucket or prefix", location)
-	}
-	if n := len(owners); n > 0 && !owners[n-1].Ended {
+	if n := len(owners); n > 0 && !owners[n-1].Ended && owners[n-1].ClusterID != cluster {
 		output.Warn(r.cmd, fmt.Sprintf("cluster %s owns the old object store now, and was NOT ended: the copy has nothing of it",
 			owners[n-1].ClusterID))
 	}

@@ -37,11 +37,15 @@ func TestAMirrorReplacesWhatIsDamagedInTheCopy(t *testing.T) {
 	m.target.spoil(t, key, emptied)
 	require.EqualValues(t, 1, m.mustOnce().Objects)
 
-	m.target.spoil(t, m.target.keys(t, "/000000")[0], flipped)
+	m.target.spoil(t, m.target.keys(t, "bases/")[0], emptied)
 	m.write()
-	_, _ = m.once() // its sweep fails until the damaged base has left the window
-	_, got, err := m.missing(0)
+	_, err := m.once()
+	require.ErrorContains(t, err, "until a damaged part of the archive has left the window")
+	m.remove(m.target, key)
+	_, _ = m.once() // it fails in the same way, after its repairs
+	missing, got, err := m.missing(0)
 	require.NoError(t, err)
+	require.Empty(t, missing)
 	want, err := replay(t, archive.Source{Objects: m.source})
 	require.NoError(t, err)
 	require.Equal(t, want.Digest, got.Digest)
@@ -67,6 +71,24 @@ func TestTheNoteForgetsAnObjectThatIsFound(t *testing.T) {
 	owners, err := archive.Inspect(t.Context(), m.target)
 	require.NoError(t, err)
 	require.Zero(t, owners[0].Copy.LostObjects)
+}
+
+func TestACopyOfACopyNamesTheStoreOfTheCluster(t *testing.T) {
+	m := newMirrored(t)
+	var notes []archive.Copy
+	for _, location := range []string{"the cluster's", "the first copy"} {
+		c := m.config()
+		c.Once = true
+		c.SourceLocation = location
+		_, err := archive.Mirror(t.Context(), c)
+		require.NoError(t, err)
+		owners, err := archive.Inspect(t.Context(), m.target)
+		require.NoError(t, err)
+		notes = append(notes, *owners[0].Copy)
+		m.source = m.target
+		m.target = newBucket()
+	}
+	require.Equal(t, notes[0], notes[1])
 }
 
 func TestAClusterRunsOnItsCopyOnlyAfterAForcedClaim(t *testing.T) {

@@ -40,3 +40,13 @@ func TestAMirrorRemovesTheScratchFilesOfKilledOnes(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"cpnode-mirror-running/state.db", "other/state.db"}, left)
 }
+
+func TestAMirrorOutlastsItsScratchDirectory(t *testing.T) {
+	m := newMirrored(t)
+	c := m.config()
+	m.runWith(c)
+	m.awaitCopyOf(m.write())
+	eventually(t, func() bool { return os.RemoveAll(c.ScratchDir) == nil }, "the removal")
+	require.NoError(t, os.Mkdir(c.ScratchDir, 0o700))
+	m.awaitCopyOf(m.write())
+}

@@ -71,6 +71,10 @@ func (m *mirrored) mustOnce() archive.MirrorReport {
 func (m *mirrored) run(r prometheus.Registerer) (stopped func() error) {
 	c := m.config()
 	c.Registerer = r
+	return m.runWith(c)
+}
+
+func (m *mirrored) runWith(c archive.MirrorConfig) (stopped func() error) {
 	ctx, cancel := context.WithTimeout(m.Context(), 2*time.Minute)
 	done := make(chan error, 1)
 	go func() {

@@ -84,7 +84,6 @@ func Run(ctx context.Context, c Config) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	defer dir.remove()
 	c.Source = named(c.Source, "the source")
 	c.Target = named(c.Target, "the target")
 	if c.SourceTables != nil {
@@ -94,6 +93,7 @@ func Run(ctx context.Context, c Config) (Report, error) {
 		Config: c, source: layout.Bucket{Objects: c.Source}, target: layout.Bucket{Objects: c.Target}, dir: dir,
 		metrics: newMetrics(c.Registerer), mirrored: map[layout.Owner]bool{},
 	}
+	defer func() { m.dir.remove() }()
 	defer m.forget()
 	err = m.run(ctx)
 	m.metrics.stopped.Store(errors.Is(err, ErrStopped))
@@ -149,6 +149,9 @@ func (m *mirror) run(ctx context.Context) error {
 
 // step copies a part of what the copy lacks. It reports whether that was all that the source had.
 func (m *mirror) step(ctx context.Context) (hasCaughtUp bool, _ error) {
+	if err := m.keepScratchDir(); err != nil {
+		return false, err
+	}
 	if err := m.look(ctx); err != nil {
 		return false, err
 	}
@@ -190,10 +193,22 @@ func (m *mirror) noteProgress(ctx context.Context) error {
 	return nil
 }
 
+// putNote describes the cluster's own store, also if the source is a copy of that. A failover must end the cluster there.
 func (m *mirror) putNote(ctx context.Context) (putAt time.Time, _ error) {
-	return m.target.PutNote(ctx, layout.Note{
+	note := layout.Note{
 		Format: layout.Format, Source: m.SourceLocation, CaughtUpAt: m.upstream.listedAt.UnixMilli(), LostObjects: m.metrics.lost.Load(),
-	})
+	}
+	isChained, err := m.source.IsMirrored(ctx, m.upstream.owner)
+	if isChained {
+		var earlier layout.Note
+		earlier, err = m.source.ReadNote(ctx)
+		note.Source = earlier.Source
+		note.CaughtUpAt = min(note.CaughtUpAt, earlier.CaughtUpAt)
+	}
+	if err != nil {
+		return time.Time{}, err
+	}
+	return m.target.PutNote(ctx, note)
 }
 
 // finishOnce notes what the sweep has found, which has counted the lost objects anew.

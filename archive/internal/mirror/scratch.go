@@ -3,6 +3,7 @@ package mirror
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -36,6 +37,21 @@ func newScratchDir(parent string) (*scratchDir, error) {
 		}
 	}
 	return &scratchDir{path, lock}, nil
+}
+
+// keepScratchDir begins anew if somebody has removed the directory, as cleaners of temporary files do.
+func (m *mirror) keepScratchDir() error {
+	if _, err := os.Stat(m.dir.path); !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	dir, err := newScratchDir(m.ScratchDir)
+	if err != nil {
+		return err
+	}
+	m.forget()
+	m.dir.remove()
+	m.dir = dir
+	return nil
 }
 
 // removeIfAbandoned leaves an empty directory, whose mirror may be about to lock it.

@@ -9,16 +9,52 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/archive/internal/replay"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
-// sweep raises the copy's floor to the newest state that had arrived before a time, and deletes what no state from there on needs.
+// sweep prunes the copy, and copies again what its newest state lacks. An error for which layout.IsLost holds means that this state
+// cannot be restored.
+func (m *mirror) sweep(ctx context.Context, before time.Time) error {
+	err := m.prune(ctx, before)
+	if layout.IsLost(err) { // nothing shows which objects the states behind the damage need
+		damage := fmt.Errorf("nothing is deleted until a damaged part of the archive has left the window: %s", err.Error())
+		return cmp.Or(m.repairOnly(ctx), damage)
+	}
+	if rule := objectstore.HazardsOf(m.Target).Expiration; err == nil && rule != "" {
+		return errors.New(rule)
+	}
+	return err
+}
+
+func (m *mirror) repairOnly(ctx context.Context) (err error) {
+	s := &survivors{mirror: m}
+	defer s.close()
+	if s.newest, err = replay.Run(ctx, replay.Source{Objects: m.Target}, s.path()); err != nil {
+		return err
+	}
+	return m.repair(ctx, s.newest, nil)
+}
+
+// repair deletes the garbage, and copies what a state needs and the target lacks.
+func (m *mirror) repair(ctx context.Context, newest *replay.Replayer, isGarbage func(objectstore.Object) bool) error {
+	present, err := m.listTarget(ctx, isGarbage)
+	if err != nil {
+		return err
+	}
+	if err := m.copyState(ctx, newest, present); !errors.Is(err, errOutdated) {
+		return err
+	}
+	return nil
+}
+
+// prune raises the copy's floor to the newest state that had arrived before a time, and deletes what no state from there on needs.
 // It decides by the copy alone. Afterwards it copies what the newest state needs and the target lacks.
 //
 // Invariant: before is by the target's clock, and lies before a moment at which the copy had all of the source's archive. An object is
 // copied only once that archive refers to it. So an object that was put earlier belongs to a state that this sweep sees, and not to
 // one that a mirror is about to publish.
-func (m *mirror) sweep(ctx context.Context, before time.Time) error {
+func (m *mirror) prune(ctx context.Context, before time.Time) error {
 	archives, err := m.listArchives(ctx)
 	if err != nil {
 		return err
@@ -44,17 +80,7 @@ func (m *mirror) sweep(ctx context.Context, before time.Time) error {
 	if err != nil {
 		return err
 	}
-	present, err := m.listTarget(ctx, kept.isGarbage)
-	if err != nil {
-		return err
-	}
-	if err := m.copyState(ctx, kept.newest, present); err != nil && !errors.Is(err, errOutdated) {
-		return err
-	}
-	if rule := objectstore.HazardsOf(m.Target).Expiration; rule != "" {
-		return errors.New(rule)
-	}
-	return nil
+	return m.repair(ctx, kept.newest, kept.isGarbage)
 }
 
 // listArchives returns the archives in the copy that have anything, the oldest first.

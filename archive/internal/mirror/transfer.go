@@ -128,7 +128,7 @@ func (t *transfer) copy(from layout.Bucket, key string, o object) error {
 	if err != nil {
 		return err
 	}
-	defer spool.Close()
+	defer spool.Close() //nolint:errcheck // it has no name, and is of no further use
 	err = from.Download(t.ctx, key, o.size, spool)
 	if layout.IsLost(err) {
 		t.miss(o)

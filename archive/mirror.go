@@ -32,7 +32,7 @@ type MirrorConfig struct {
 	BytesPerSecond int64
 	// Once ends the mirror when the copy has caught up.
 	Once bool
-	// ScratchDir needs room for two states, and for 512 MiB of objects in transit. Empty means the system's temporary directory.
+	// ScratchDir needs room for two states, and for 1 GiB of objects in transit. Empty means the system's temporary directory.
 	ScratchDir string
 	// Logger and Registerer may be nil.
 	Logger     *slog.Logger

@@ -22,7 +22,7 @@ const (
 	// An object is in a scratch file between its GET and its PUT, so that either can be repeated alone. A stream carries less than
 	// 100 MB/s, so a fast copy has more of the large objects in flight than memory should hold.
 	concurrentCopies = 64
-	spoolBytes       = 512 << 20
+	spoolBytes       = 1 << 30
 	// maxNamed is how many lost objects a transfer logs.
 	maxNamed = 10
 	// tablesPrefix is where a cluster without table.store.url has its tables, and where the copy has all.

@@ -57,7 +57,7 @@ the source is no longer the same cluster, or if a cluster has claimed the copy. 
 	flags.StringVar(&f.interval, "interval", "2s", "how often to look for new segments")
 	flags.StringVar(&f.rate, "rate", "", "most bytes a second for the first copy, such as 50MB (default: no limit)")
 	flags.BoolVar(&f.once, "once", false, "exit when the copy has caught up; exit 1 if objects are lost")
-	flags.StringVar(&f.scratchDir, "scratch-dir", "", "directory with room for twice the state and 512 MiB (default: the temporary one)")
+	flags.StringVar(&f.scratchDir, "scratch-dir", "", "directory with room for twice the state and 1 GiB (default: the temporary one)")
 	flags.StringVar(&f.metricsAddr, "metrics-addr", "", "host:port at which to serve /metrics, without TLS or a login")
 	config.AddObjectStoreFlags(flags)
 	f.output = output.AddFlag(c)

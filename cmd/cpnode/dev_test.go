@@ -52,7 +52,7 @@ func (d *devRun) await(text string) string {
 }
 
 func (d *devRun) endpoints() string {
-	return regexp.MustCompile(`--endpoints \S+`).FindString(d.await("Ready."))
+	return regexp.MustCompile(`--endpoints \S+`).FindString(d.await("/ui in a browser")) // the last of the lines after "Ready."
 }
 
 func TestDevAwaitsItsConfigurationAndAppliesTopicsFirst(t *testing.T) {

@@ -26,10 +26,11 @@ func TestAMirrorRemovesTheScratchFilesOfKilledOnes(t *testing.T) {
 	m := newMirrored(t)
 	c := m.config()
 	c.Once = true
-	for _, name := range []string{"cpnode-mirror-killed", "cpnode-mirror-running", "other"} {
+	for _, name := range []string{"cpnode-mirror-killed", "cpnode-mirror-node", "cpnode-mirror-running", "other"} {
 		require.NoError(t, os.Mkdir(filepath.Join(c.ScratchDir, name), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(c.ScratchDir, name, "state.db"), nil, 0o600))
 	}
+	require.NoError(t, os.WriteFile(filepath.Join(c.ScratchDir, "cpnode-mirror-node", "node.json"), nil, 0o600))
 	lock, err := datadir.LockDir(filepath.Join(c.ScratchDir, "cpnode-mirror-running"))
 	require.NoError(t, err)
 	defer lock.Close()
@@ -38,7 +39,9 @@ func TestAMirrorRemovesTheScratchFilesOfKilledOnes(t *testing.T) {
 	require.NoError(t, err)
 	left, err := fs.Glob(os.DirFS(c.ScratchDir), "*/*")
 	require.NoError(t, err)
-	require.Equal(t, []string{"cpnode-mirror-running/state.db", "other/state.db"}, left)
+	require.Equal(t, []string{
+		"cpnode-mirror-node/node.json", "cpnode-mirror-node/state.db", "cpnode-mirror-running/state.db", "other/state.db",
+	}, left)
 }
 
 func TestAMirrorOutlastsItsScratchDirectory(t *testing.T) {

@@ -31,7 +31,7 @@ type fetchedSegment struct {
 	content []byte
 }
 
-func (m *mirror) scratchPath() string { return m.dir.file("state.db") }
+func (m *mirror) scratchPath() string { return m.dir.file(stateFile) }
 
 // resume replays the copy. Its newest state has all its objects, so the mirror is in step with that.
 func (m *mirror) resume(ctx context.Context) error {

@@ -6,12 +6,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/cpnode/cpnode/raftnode/datadir"
 )
 
-const scratchPrefix = "cpnode-mirror-"
+const (
+	scratchPrefix = "cpnode-mirror-"
+	stateFile     = "state.db"
+	sweepFile     = "sweep.db"
+	spoolPrefix   = "object-"
+)
 
 // scratchDir has the files of one mirror. Its lock tells other mirrors that it is in use.
 type scratchDir struct {
@@ -54,9 +60,14 @@ func (m *mirror) keepScratchDir() error {
 	return nil
 }
 
-// removeIfAbandoned leaves an empty directory, whose mirror may be about to lock it.
+func isForeign(f fs.DirEntry) bool {
+	return f.IsDir() || (f.Name() != stateFile && f.Name() != sweepFile && !strings.HasPrefix(f.Name(), spoolPrefix))
+}
+
+// removeIfAbandoned leaves an empty directory, whose mirror may be about to lock it. It also leaves one with other files, since a
+// user may have given such a name to anything, even to the copy.
 func removeIfAbandoned(path string) {
-	if files, _ := os.ReadDir(path); len(files) == 0 {
+	if files, _ := os.ReadDir(path); len(files) == 0 || slices.ContainsFunc(files, isForeign) {
 		return
 	}
 	if lock, err := datadir.LockDir(path); err == nil {
@@ -73,7 +84,7 @@ func (d *scratchDir) file(name string) string { return filepath.Join(d.path, nam
 
 // spool returns a file without a name, which is gone when it is closed.
 func (d *scratchDir) spool() (*os.File, error) {
-	f, err := os.CreateTemp(d.path, "object-")
+	f, err := os.CreateTemp(d.path, spoolPrefix)
 	if err != nil {
 		return nil, err
 	}

@@ -26,7 +26,7 @@ type survivors struct {
 	newest *replay.Replayer
 }
 
-func (s *survivors) path() string { return s.dir.file("sweep.db") }
+func (s *survivors) path() string { return s.dir.file(sweepFile) }
 
 func (s *survivors) close() {
 	if s.newest != nil {

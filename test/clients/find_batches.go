@@ -2,6 +2,7 @@
 
 // Find_batches URL BUCKET TOPIC prints "OFFSET TIMESTAMP" for each record in partition 0 of a topic, as a broker behind
 // find-batches counts them through its rows. The script upgrade builds it within the source of an earlier release.
+// So its imports are those of that release, and do not follow a package that moves.
 package main
 
 import (
@@ -12,7 +13,7 @@ import (
 	"path/filepath"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/recordbatch"
+	"github.com/cpnode/cpnode/broker/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
 

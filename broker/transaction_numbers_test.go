@@ -111,6 +111,15 @@ func (p heldOffsetsPlane) CommitOffsets(
 	return p.Embedded.CommitOffsets(ctx, r, o...)
 }
 
+// requireOneEnd finishes a transaction, and fails if the broker tried a wrong number first. It counts log entries and not attempts,
+// because on a busy machine an attempt can end after a slow read.
+func (b *countedBroker) requireOneEnd(p *transactor, commit bool) {
+	const ends = "end-transaction OK"
+	before := b.planeCalls(p.t)[ends]
+	p.finish(commit)
+	require.Equal(p.t, before+1, b.planeCalls(p.t)[ends])
+}
+
 func TestEndTxnAfterTheCoordinatorMovesBack(t *testing.T) {
 	t.Parallel()
 	b, p := startTransactor(t, firstProtocol)
@@ -118,7 +127,7 @@ func TestEndTxnAfterTheCoordinatorMovesBack(t *testing.T) {
 	p.write(0)
 	p.finish(true)
 	require.NoError(t, other.errorOf(p.addRequest(0)))
-	p.finish(true) // its connection has ended all that it began
+	b.requireOneEnd(p, true) // its connection has ended all that it began
 
 	p.write(0)
 	require.NoError(t, dialLine(t, b.addr).errorOf(p.endRequest(true)))

@@ -81,7 +81,7 @@ func TestLateEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
 		require.Equal(t, kerr.CoordinatorLoadInProgress, abandoned.errorOf(abandoned.endRequest(true)))
 		require.Equal(t, "Ongoing", p.describe().State)
 		require.Equal(t, end, p.highWatermark(0))
-		p.finish(false) // at the first attempt: this connection added the partition
+		b.requireOneEnd(p, false) // this connection added the partition
 	}
 }
 

@@ -296,6 +296,9 @@ func TestASickBrokerStoresItsRecordsWithoutAcksInline(t *testing.T) {
 			time.Sleep(waited)
 			l.Suspend()
 			l.send(0, largeBatch) // it has waited in the socket
+			time.Sleep(reviewInterval / 2)
+			synctest.Wait()
+			require.Equal(t, l.sent, l.plane.logs, "they do not wait for a review, since later records could overtake them")
 			time.Sleep(time.Minute)
 			l.send(0, largeBatch) // its producer has not refreshed its metadata
 			time.Sleep(time.Second)

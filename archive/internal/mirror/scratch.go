@@ -14,6 +14,7 @@ import (
 
 const (
 	scratchPrefix = "cpnode-mirror-"
+	lockedFile    = "locked" // is created once the lock is held, so that a directory in use is never empty
 	stateFile     = "state.db"
 	sweepFile     = "sweep.db"
 	spoolPrefix   = "object-"
@@ -35,6 +36,7 @@ func newScratchDir(parent string) (*scratchDir, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(path))
 	}
+	d := &scratchDir{path, lock}
 	parent = filepath.Dir(path)
 	neighbours, _ := os.ReadDir(parent) // what cannot be removed only takes space
 	for _, n := range neighbours {
@@ -42,7 +44,8 @@ func newScratchDir(parent string) (*scratchDir, error) {
 			removeIfAbandoned(filepath.Join(parent, n.Name()))
 		}
 	}
-	return &scratchDir{path, lock}, nil
+	_ = os.WriteFile(d.file(lockedFile), nil, 0o600) // without it, a kill may leave an empty directory
+	return d, nil
 }
 
 // keepScratchDir begins anew if somebody has removed the directory, as cleaners of temporary files do.
@@ -61,7 +64,8 @@ func (m *mirror) keepScratchDir() error {
 }
 
 func isForeign(f fs.DirEntry) bool {
-	return f.IsDir() || (f.Name() != stateFile && f.Name() != sweepFile && !strings.HasPrefix(f.Name(), spoolPrefix))
+	isKnown := slices.Contains([]string{lockedFile, stateFile, sweepFile}, f.Name()) || strings.HasPrefix(f.Name(), spoolPrefix)
+	return f.IsDir() || !isKnown
 }
 
 // removeIfAbandoned leaves an empty directory, whose mirror may be about to lock it. It also leaves one with other files, since a

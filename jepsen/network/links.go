@@ -38,7 +38,21 @@ func (l *Links) Between(from, to, addr string) (string, error) {
 		}
 		l.links[p] = k
 	}
-	return l.links[p].listener.Addr().String(), nil
+	return l.links[p].addr, nil
+}
+
+// Refuse refuses the connections that from makes to node to, as the port of a dead process does, until accept is called.
+// Otherwise the proxy accepts them, and a client that has several addresses may never try the next one.
+func (l *Links) Refuse(from, to string) (accept func() error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	k := l.links[pair{from, to}]
+	k.listener.Close() //nolint:errcheck // a closed listener refuses too
+	return func() error {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return k.listen()
+	}
 }
 
 // Cut holds up all that node from sends to node to, on connections of either's making,
@@ -90,27 +104,36 @@ func (l *Links) Close() {
 
 // link is the proxy of one pair.
 type link struct {
+	addr        string
 	listener    net.Listener
 	target      string
-	there, back gate               // of what the one that connects sends, and of what it is sent
-	end         context.CancelFunc // of its connections
+	there, back gate            // of what the one that connects sends, and of what it is sent
+	ctx         context.Context // of its connections
+	end         context.CancelFunc
 	done        sync.WaitGroup
 }
 
 func newLink(target string) (*link, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		return nil, err
-	}
-	ctx, end := context.WithCancel(context.Background())
-	k := &link{listener: l, target: target, end: end}
-	k.done.Go(func() { k.accept(ctx) })
-	return k, nil
+	k := &link{addr: "127.0.0.1:0", target: target}
+	k.ctx, k.end = context.WithCancel(context.Background())
+	return k, k.listen()
 }
 
-func (k *link) accept(ctx context.Context) {
+// listen takes a free port the first time, and later the same one.
+func (k *link) listen() error {
+	l, err := net.Listen("tcp", k.addr)
+	if err != nil {
+		return err
+	}
+	k.listener = l
+	k.addr = l.Addr().String()
+	k.done.Go(func() { k.accept(k.ctx, l) })
+	return nil
+}
+
+func (k *link) accept(ctx context.Context, l net.Listener) {
 	for {
-		conn, err := k.listener.Accept()
+		conn, err := l.Accept()
 		if err != nil {
 			return // it is closed
 		}

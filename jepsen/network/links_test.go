@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"io"
 	"net"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -52,6 +53,19 @@ func silent(t *testing.T, c net.Conn) {
 	var late net.Error
 	require.ErrorAs(t, err, &late)
 	require.True(t, late.Timeout())
+}
+
+func TestALinkRefusesAndAcceptsAtTheSameAddress(t *testing.T) {
+	l := New()
+	t.Cleanup(l.Close)
+	addr := connect(t, l).near.RemoteAddr().String()
+	accept := l.Refuse("a", "b")
+	_, err := net.Dial("tcp", addr)
+	require.ErrorIs(t, err, syscall.ECONNREFUSED)
+	require.NoError(t, accept())
+	conn, err := net.Dial("tcp", addr)
+	require.NoError(t, err)
+	require.NoError(t, conn.Close())
 }
 
 // One direction is cut, the other is not, whoever made the connection; what was held up

@@ -77,11 +77,15 @@ func sicken(
 
 func (r *running) playSickness(ctx context.Context, e *verify.Episode, s nemesis.Sickness, victims []*localcluster.Node) {
 	e.Victims = localcluster.IDs(victims)
-	length := faultLength
+	hold := func() { r.hold(ctx, e, faultLength) }
 	if e.Want.Crash {
-		length = crashLength
+		hold = func() {
+			accept := r.links.Refuse(clientSide, victims[0].ID)
+			r.hold(ctx, e, crashLength)
+			must.Do(accept())
+		}
 	}
-	r.play(ctx, e, func() { r.Sicken(ctx, s, victims, func() { r.hold(ctx, e, length) }) })
+	r.play(ctx, e, func() { r.Sicken(ctx, s, victims, hold) })
 }
 
 func (r *running) leader(ctx context.Context) []*localcluster.Node {

@@ -180,7 +180,8 @@ linters:
         highwater:
           files: ["${base-path}/internal/highwater/**", "!$test"]
           list-mode: lax
-          allow: [github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops, github.com/cpnode/cpnode/store]
+          allow: [github.com/cpnode/cpnode/internal/longlock, github.com/cpnode/cpnode/objectstore, github.com/cpnode/cpnode/ops,
+            github.com/cpnode/cpnode/store]
           deny:
             - {pkg: github.com/cpnode/cpnode, desc: the mark needs only the object store and the state}
         storeprobe:

@@ -13,9 +13,9 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"sync"
 	"sync/atomic"
 
+	"github.com/cpnode/cpnode/internal/longlock"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -46,7 +46,7 @@ type Keeper struct {
 	// View reads the state linearizably, so that a deposed leader does not take its successor's mark for a copy's.
 	View func(context.Context, func(*store.ReadTx) error) error
 
-	mu     sync.Mutex
+	mu     longlock.Mutex
 	copied bool // also while the verdict could not be put
 	// known is the outcome of the last look. It is read without mu, which is held during requests.
 	known atomic.Bool

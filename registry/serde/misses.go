@@ -3,10 +3,11 @@ package serde
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sr"
+
+	"github.com/cpnode/cpnode/internal/longlock"
 )
 
 const (
@@ -21,7 +22,7 @@ var errNotListed = errors.New("not looked up: the registry lacks many ids of the
 // request for each would slow a reader down to the registry's pace. Beyond the bound, the ids that the registry lists
 // are still looked up, so that real schemas among false ones are found.
 type misses struct {
-	mu       sync.Mutex
+	mu       longlock.Mutex
 	paidAt   time.Time // when the failures so far no longer count
 	listed   map[int]bool
 	listedAt time.Time

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/longlock"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -60,7 +61,7 @@ type Registry struct {
 	sessionTimer *time.Timer   // fires at sessionEnd
 
 	// lifecycle is held by Start, Suspend, Resume and Leave, and guards ctx, stop and left. It is taken before the other two locks.
-	lifecycle        sync.Mutex
+	lifecycle        longlock.Mutex
 	ctx              context.Context    // of Start; nil before
 	stop             context.CancelFunc // ends the registration loop; nil while none runs
 	left             bool

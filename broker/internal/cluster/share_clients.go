@@ -2,11 +2,11 @@ package cluster
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/longlock"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -24,7 +24,7 @@ type ShareClients struct {
 	known atomic.Pointer[clientSet]
 
 	// mu guards failedAt. It is held while the IDs are read, so that concurrent callers share one read. Reading known needs no lock.
-	mu       sync.Mutex
+	mu       longlock.Mutex
 	failedAt time.Time
 }
 

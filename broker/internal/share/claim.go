@@ -193,8 +193,10 @@ func (h *Holder) sendClaim(ctx context.Context, self identity, candidates []*can
 	if len(candidates) == 0 {
 		return nil
 	}
-	h.unpinner.order.RLock()
-	defer h.unpinner.order.RUnlock()
+	if err := h.unpinner.order.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer h.unpinner.order.Release(1)
 	request := &ops.ClaimSharePartitionsRequest{BrokerID: self.id, BrokerEpoch: self.epoch, Pin: h.pins()}
 	if request.Pin {
 		candidates = h.notePins(candidates)

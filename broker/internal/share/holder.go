@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
@@ -120,6 +121,7 @@ func New(plane Plane, reader *read.Reader, config Config) *Holder {
 	h.metrics = newMetrics(config.Registerer, h)
 	h.writer = writer{holder: h, wake: make(chan struct{}, 1)}
 	h.unpinner = unpinner{holder: h, wake: make(chan struct{}, 1), pending: map[ops.SharePartition]struct{}{}}
+	h.unpinner.order = semaphore.NewWeighted(wholeOrder)
 	h.roster.known.Store(&members{})
 	h.running.Go(h.writer.run)
 	h.running.Go(h.unpinner.run)

@@ -2,7 +2,9 @@ package share
 
 import (
 	"context"
-	"sync"
+	"math"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/wake"
@@ -13,12 +15,15 @@ import (
 type unpinner struct {
 	holder *Holder
 	wake   chan struct{}
-	// order keeps a removal, which holds it exclusively, from overtaking a new claim of the same row and fencing that. It is
+	// order keeps a removal, which holds all of it, from overtaking a new claim of the same row and fencing that. It is
 	// taken before the holder's lock.
-	order sync.RWMutex
+	order *semaphore.Weighted
 	// pending needs the holder's lock.
 	pending map[ops.SharePartition]struct{}
 }
+
+// wholeOrder is the size of unpinner.order, of which each claim holds one.
+const wholeOrder = math.MaxInt32
 
 // pins reports whether claims pin their partitions. Otherwise a partition moves at once with its leader.
 func (h *Holder) pins() bool { return h.config.FeatureLevel() >= ops.SharePinLevel }
@@ -40,8 +45,10 @@ func (u *unpinner) run() {
 // send removes some pins. A row that refuses has none of this broker.
 func (u *unpinner) send() error {
 	h := u.holder
-	u.order.Lock()
-	defer u.order.Unlock()
+	if err := u.order.Acquire(h.ctx, wholeOrder); err != nil {
+		return err
+	}
+	defer u.order.Release(wholeOrder)
 	request := u.take()
 	if len(request.Partitions) == 0 {
 		return nil

@@ -4,12 +4,12 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group"
+	"github.com/cpnode/cpnode/internal/longlock"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -28,7 +28,7 @@ const (
 type roster struct {
 	known atomic.Pointer[members]
 	// mu is held during a refresh, so that concurrent callers share one. Reading known needs no lock.
-	mu sync.Mutex
+	mu longlock.Mutex
 }
 
 // members is one state of a roster. It is never changed.

@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"time"
 
 	"go.etcd.io/bbolt"
+
+	"golang.org/x/sys/unix"
 )
 
 // ErrPagesInUse is returned while a reader, a snapshot or the recovery point may still need a free page.
@@ -78,7 +79,8 @@ func (e *Engine) releasePendingPages() error {
 		if err := btx.Rollback(); err != nil || e.db.Stats().PendingPageN == 0 {
 			return err
 		}
-		time.Sleep(time.Millisecond) //nolint:forbidigo // waits for readers, outside of any transaction
+		// This waits for a millisecond of real time. Simulated time would stand still as soon as another goroutine wants one of the locks.
+		_, _ = unix.Poll(nil, 1)
 	}
 	return ErrPagesInUse
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/group/internal/partition"
+	"github.com/cpnode/cpnode/internal/longlock"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -36,7 +37,7 @@ type Entry struct {
 type Catalog struct {
 	plane Plane
 	// loading is held while the topics are listed, so that concurrent callers share one listing. It is taken before mu.
-	loading sync.Mutex
+	loading longlock.Mutex
 	changes chan struct{}
 
 	// mu guards the fields below and the content of the table. It is not held during a call to the control plane.

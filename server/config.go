@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/broker"
 	"github.com/cpnode/cpnode/broker/merge"
 	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/pruner"
@@ -140,10 +141,14 @@ type Config struct {
 	Version string
 
 	networkSetting //nolint:unused // package hostnet calls its methods
+	tableSetting   //nolint:unused // package tableoverride calls its method
 }
 
 // networkSetting lets the simulator replace the network.
 type networkSetting = hostnet.Setting //nolint:unused // as for its field
+
+// tableSetting lets the simulator run tables.
+type tableSetting = tableoverride.Setting //nolint:unused // as for its field
 
 // The default addresses.
 const (

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/registry/serde"
@@ -68,7 +69,7 @@ func (c *Config) tableStoreURL() string {
 	if url := engineURL(c.namedStore()); url != "" && c.Objects == nil {
 		return url + tables.DefaultPrefix
 	}
-	return ""
+	return tableoverride.Of(c).StoreURL
 }
 
 // engineURL returns what query engines put before the key of an object, or "" for a store that they cannot read.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/tableoverride"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
@@ -57,7 +58,7 @@ func (h *host) openTableStore(lineage func() store.Lineage) error {
 }
 
 func (h *host) snapshotRetention() time.Duration {
-	return cmp.Or(faultSnapshotRetention(), tables.SnapshotRetention)
+	return cmp.Or(faultSnapshotRetention(), tableoverride.Of(&h.config).SnapshotRetention, tables.SnapshotRetention)
 }
 
 // startConverter runs this broker's share of the tables. It comes after startKafka, so that it stops before the broker that it reads from.

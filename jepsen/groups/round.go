@@ -47,10 +47,15 @@ func (r *round) locked(do func()) {
 
 func (r *round) count(what string, n int) { r.locked(func() { r.counts[what] += n }) }
 
+func (t *running) newRound(name string) *round {
+	r := &round{running: t, name: name, counts: report.Counts{}}
+	r.history = verify.History{Read: map[string][]int64{}, Ends: map[string]int64{}, Seen: report.Violations{}}
+	return r
+}
+
 // runRound checks the history even if a step fails, since a violation is the likely cause.
 func (t *running) runRound(ctx context.Context, number int) report.Counts {
-	r := &round{running: t, name: fmt.Sprint("r", number), counts: report.Counts{}}
-	r.history = verify.History{Read: map[string][]int64{}, Ends: map[string]int64{}, Seen: report.Violations{}}
+	r := t.newRound(fmt.Sprint("r", number))
 	err := must.Try(func() { r.work(ctx) })
 	r.Conclude(&r.history, verify.Check(&r.history).Lines(), err)
 	must.Do(r.counts.Require(report.Counts{grants: 20, taken: 5, records: 20}))

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/jepsen/cluster"
+	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/report"
 	"github.com/cpnode/cpnode/jepsen/runner"
 	"github.com/cpnode/cpnode/test/must"
@@ -73,5 +74,6 @@ func (t *running) connect(options ...kgo.Opt) *kgo.Client {
 	for _, i := range rand.Perm(len(t.Nodes)) {
 		seeds = append(seeds, t.Nodes[i].KafkaAddr)
 	}
-	return must.Get(kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(200*time.Millisecond))...))
+	options = append(options, kgo.SeedBrokers(seeds...), kgo.Dialer(kafka.DialOver(t.Network)), kgo.MetadataMinAge(200*time.Millisecond))
+	return must.Get(kgo.NewClient(options...))
 }

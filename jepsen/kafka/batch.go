@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -36,6 +37,28 @@ func encode(b *kmsg.RecordBatch) []byte {
 	binary.BigEndian.PutUint32(encoded[atLength:], uint32(len(encoded)-afterLength))
 	binary.BigEndian.PutUint32(encoded[atChecksum:], crc32.Checksum(encoded[atAttributes:], crc32.MakeTable(crc32.Castagnoli)))
 	return encoded
+}
+
+// Batch encodes records with their timestamps. The producer's id, epoch and sequence are -1 unless it is idempotent.
+func Batch(producerID int64, epoch int16, sequence int32, records []*kgo.Record) []byte {
+	first := records[0].Timestamp.UnixMilli()
+	latest := first
+	var encoded []kmsg.Record
+	for _, r := range records {
+		next := kmsg.Record{Key: r.Key, Value: r.Value, TimestampDelta64: r.Timestamp.UnixMilli() - first}
+		for _, header := range r.Headers {
+			next.Headers = append(next.Headers, kmsg.Header{Key: header.Key, Value: header.Value})
+		}
+		encoded = append(encoded, next)
+		latest = max(latest, r.Timestamp.UnixMilli())
+	}
+	b := newBatch(encoded...)
+	b.FirstTimestamp = first
+	b.MaxTimestamp = latest
+	b.ProducerID = producerID
+	b.ProducerEpoch = epoch
+	b.FirstSequence = sequence
+	return encode(b)
 }
 
 // TransactionalBatch is an encoded batch of one record.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/jepsen/checker"
 	"github.com/cpnode/cpnode/jepsen/nemesis"
@@ -31,7 +32,8 @@ type Testbed struct {
 	Options Options
 	Dir     string
 	Out     io.Writer
-	Random  *rand.Rand // for the goroutine of Workload.Run
+	Random  *rand.Rand      // for the goroutine of Workload.Run
+	Network hostnet.Network // of the clients
 
 	// OpenBucket or OpenDirectory sets these.
 	Bucket     *s3sim.Server // nil for a directory
@@ -55,9 +57,23 @@ type Testbed struct {
 
 func newTestbed(p plan, o Options, dir string, out io.Writer) *Testbed {
 	t := &Testbed{Options: o, Out: out, Random: rand.New(rand.NewPCG(o.Seed, faultStream)), plan: p, Dir: dir, met: report.Counts{}}
+	t.Network = hostnet.System
 	t.disks = map[*localcluster.Cluster]*nemesis.SmallDisk{}
 	t.clock = func() int64 { return int64(time.Since(t.began)) }
 	t.nemesis = nemesis.Nemesis{Random: t.Random, Now: t.Now, Doors: map[*localcluster.Node]*s3sim.Door{}}
+	return t
+}
+
+// Borrow returns a testbed on a cluster that the simulator runs and disturbs. It has only what clients need: Random, Network, Control,
+// Now, and the Kafka addresses of Nodes.
+func Borrow(seed uint64, network hostnet.Network, control *api.Client, kafkaAddrs []string) *Testbed {
+	t := newTestbed(plan{}, Options{Seed: seed}, "", io.Discard)
+	t.began = time.Now()
+	t.Network = network
+	t.Control = control
+	for _, addr := range kafkaAddrs {
+		t.Nodes = append(t.Nodes, &localcluster.Node{KafkaAddr: addr})
+	}
 	return t
 }
 

@@ -19,8 +19,6 @@ const (
 	versionsPerSubject = 20
 	// deleteEvery is how many of a client's registrations there are for one that it deletes.
 	deleteEvery = 5
-	// tick starts all clients at the same moment, so that they race for the same id.
-	tick = 50 * time.Millisecond
 	// keptPrefix begins the subjects that are never deleted.
 	keptPrefix = "kept-"
 )
@@ -33,7 +31,8 @@ type load struct {
 	stop       func()
 }
 
-func startLoad(ctx context.Context, registries []registry, ledger *ledger) *load {
+// startLoad lets all clients register at each tick, so that they race for the same id.
+func startLoad(ctx context.Context, registries []registry, ledger *ledger, tick time.Duration) *load {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	l := &load{registries: registries, ledger: ledger, acked: make([]atomic.Int64, len(registries))}
@@ -80,6 +79,16 @@ func (l *load) step(ctx context.Context, at, n int) {
 func (l *load) advance(ctx context.Context, more int64) {
 	for i := range l.acked {
 		target := l.acked[i].Load() + more
-		must.Await(ctx, "registrations at "+string(l.registries[i]), func() bool { return l.acked[i].Load() >= target })
+		must.Await(ctx, "registrations at "+l.registries[i].url, func() bool { return l.acked[i].Load() >= target })
+	}
+}
+
+// compare checks that each broker has what was acknowledged.
+func (l *load) compare(ctx context.Context) {
+	for _, r := range l.registries {
+		before := l.ledger.length()
+		var listed []version
+		must.Retry(ctx, "the list of schemas", func() { listed = must.Get(r.list(ctx)) })
+		l.ledger.compare(before, listed)
 	}
 }

@@ -11,8 +11,11 @@ import (
 	"time"
 )
 
-// registry is the URL of one broker's registry.
-type registry string
+// registry is that of one broker.
+type registry struct {
+	url    string
+	client *http.Client
+}
 
 // version is a schema in a subject.
 type version struct {
@@ -30,11 +33,11 @@ const patience = 3 * time.Second
 func (r registry) call(ctx context.Context, method, path string, body []byte, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, string(r)+path, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, r.url+path, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	response, err := http.DefaultClient.Do(request)
+	response, err := r.client.Do(request)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,9 @@ package schemas
 
 import (
 	"context"
+	"net/http"
 	"slices"
+	"time"
 
 	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/loopback"
@@ -45,6 +47,9 @@ const addrVariable = "CPNODE_SCHEMA_REGISTRY_ADDR"
 // stride is how many registrations each broker acknowledges before and after a fault.
 const stride = 30
 
+// tick is the time between two registrations of a client.
+const tick = 50 * time.Millisecond
+
 // scenario is one run.
 type scenario struct {
 	*runner.Testbed
@@ -59,7 +64,7 @@ func run(ctx context.Context, t *runner.Testbed) {
 	t.CreateBrokers(cluster.Judged, pace)
 	s.openRegistries()
 	must.Do(t.Cluster.Start(ctx))
-	s.load = startLoad(ctx, s.registries, s.ledger)
+	s.load = startLoad(ctx, s.registries, s.ledger, tick)
 	failure := must.Try(func() {
 		s.load.advance(ctx, stride)
 		t.InjectAll(ctx, s)
@@ -83,7 +88,7 @@ func (s *scenario) openRegistries() {
 			n.Env = map[string]string{}
 		}
 		n.Env[addrVariable] = addr
-		s.registries = append(s.registries, registry("http://"+addr))
+		s.registries = append(s.registries, registry{"http://" + addr, http.DefaultClient})
 	}
 }
 
@@ -96,12 +101,7 @@ func (s *scenario) Meet(ctx context.Context, fault string) {
 // calm lets the clients go on, and then compares each broker with what was acknowledged.
 func (s *scenario) calm(ctx context.Context) {
 	s.load.advance(ctx, stride)
-	for _, r := range s.registries {
-		before := s.ledger.length()
-		var listed []version
-		must.Retry(ctx, "the list of schemas", func() { listed = must.Get(r.list(ctx)) })
-		s.ledger.compare(before, listed)
-	}
+	s.load.compare(ctx)
 	must.Hold(!s.ledger.violated(), "the run ends at its first violation")
 }
 
@@ -116,7 +116,7 @@ func (s *scenario) restore(ctx context.Context) {
 	s.Restore(ctx, s.openRegistries, cluster.Judged, pace)
 	// The restored node has started without peers. It needs them if a fault wipes it.
 	s.Nodes[0].Flags = slices.Concat(s.Nodes[0].Flags, []string{"--peers", localcluster.Peers(s.Nodes...)})
-	s.load = startLoad(ctx, s.registries, s.ledger)
+	s.load = startLoad(ctx, s.registries, s.ledger, tick)
 	s.calm(ctx)
 }
 
@@ -133,6 +133,6 @@ func (s *scenario) deleteTopic(ctx context.Context) {
 	s.load.stop() // what it was told until now may be of the old topic
 	s.ledger.mayLoseFrom(0)
 	s.ledger.losing.Store(false)
-	s.load = startLoad(ctx, s.registries, s.ledger)
+	s.load = startLoad(ctx, s.registries, s.ledger, tick)
 	s.calm(ctx)
 }

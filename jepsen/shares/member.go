@@ -87,7 +87,7 @@ func (m *member) consume(ctx context.Context, p partition) {
 	s := &session{client: m.connect(kgo.ClientID(m.clientID)), group: m.name, member: fmt.Sprint(m.id, slices.Index(m.partitions, p))}
 	s.partition = p
 	defer s.client.Close()
-	for sleep.For(ctx, 20*time.Millisecond) == nil {
+	for sleep.For(ctx, m.pollEvery) == nil {
 		if assigned := *m.assigned.Load(); !slices.Contains(assigned, p) && (p != m.extra || len(assigned) == 0) {
 			continue
 		}

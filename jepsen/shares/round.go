@@ -25,15 +25,22 @@ const (
 	rowsSeen    = "rows seen"
 )
 
-const (
-	members = 6
-	// patience allows for an election, a broker's session and several locks.
-	patience = 40 * time.Second
-)
+// patience allows for an election, a broker's session and several locks.
+const patience = 40 * time.Second
+
+// scale is the size of a round's load.
+type scale struct {
+	members               int
+	plainPartitions       int32
+	pollEvery, writeEvery time.Duration
+}
+
+var fullScale = scale{members: 6, plainPartitions: 4, pollEvery: 20 * time.Millisecond, writeEvery: 100 * time.Millisecond}
 
 // round has topics, a group and a history of its own.
 type round struct {
 	*running
+	scale
 	name       string // of the group, and the prefix of the topics
 	partitions []partition
 	scripts    int
@@ -57,10 +64,15 @@ func (r *round) violate(kind, format string, args ...any) {
 	must.Fail("a violation was seen")
 }
 
+func (t *running) newRound(name string, s scale) *round {
+	r := &round{running: t, scale: s, name: name, latest: map[string]int64{}, counts: report.Counts{}}
+	r.history = verify.History{DeliveryLimit: deliveryLimit, Rows: map[string][]ops.SharePartitionState{}, Seen: report.Violations{}}
+	return r
+}
+
 // runRound checks the history even if a step fails, since a violation is the likely cause.
 func (t *running) runRound(ctx context.Context, number int) report.Counts {
-	r := &round{running: t, name: fmt.Sprint("r", number), latest: map[string]int64{}, counts: report.Counts{}}
-	r.history = verify.History{DeliveryLimit: deliveryLimit, Rows: map[string][]ops.SharePartitionState{}, Seen: report.Violations{}}
+	r := t.newRound(fmt.Sprint("r", number), fullScale)
 	err := must.Try(func() { r.work(ctx) })
 	r.Conclude(&r.history, verify.Check(&r.history).Lines(), err)
 	must.Do(r.counts.Require(report.Counts{delivered: 100, redelivered: 5, confirmed: 50, rowsSeen: 20}))
@@ -74,6 +86,11 @@ func (r *round) work(ctx context.Context) {
 	defer r.stopClients()
 	r.settle(ctx)
 	r.InjectRound(ctx, r)
+	r.finish(ctx)
+}
+
+// finish lets the members take all that was written.
+func (r *round) finish(ctx context.Context) {
 	r.stopWriters()
 	r.awaitNoLag(ctx)
 	r.stopMembers()
@@ -96,7 +113,7 @@ func together(ctx context.Context, clients ...func(context.Context)) (stop func(
 
 func (r *round) startClients(ctx context.Context) {
 	clients := []func(context.Context){r.observe}
-	for i := range members {
+	for i := range r.members {
 		clients = append(clients, func(ctx context.Context) { r.runMembers(ctx, i) })
 	}
 	r.stopMembers, r.stopWriters = together(ctx, clients...), together(ctx, r.write, r.writeTransactions)
@@ -113,7 +130,7 @@ func (r *round) observe(ctx context.Context) {
 	for _, p := range r.partitions {
 		request.Partitions = append(request.Partitions, ops.SharePartition{GroupID: r.name, TopicID: p.id, Partition: p.index})
 	}
-	for sleep.For(ctx, 20*time.Millisecond) == nil {
+	for sleep.For(ctx, r.pollEvery) == nil {
 		found, err := r.Control.GetSharePartitions(ctx, request)
 		if err != nil {
 			continue

@@ -113,5 +113,6 @@ func (t *running) startAll(ctx context.Context) {
 
 // connect returns a client of the present cluster.
 func (t *running) connect(options ...kgo.Opt) *kgo.Client {
-	return must.Get(kgo.NewClient(append(options, kgo.SeedBrokers(t.KafkaAddrs()...), kgo.MetadataMinAge(200*time.Millisecond))...))
+	options = append(options, kgo.SeedBrokers(t.KafkaAddrs()...), kgo.Dialer(kafka.DialOver(t.Network)))
+	return must.Get(kgo.NewClient(append(options, kgo.MetadataMinAge(200*time.Millisecond))...))
 }

@@ -29,7 +29,7 @@ type partition struct {
 func (p partition) String() string { return fmt.Sprint(p.topic, "/", p.index) }
 
 func (r *round) createTopics(ctx context.Context) {
-	r.partitions = r.createTopic(ctx, r.name+plain, 4, nil)
+	r.partitions = r.createTopic(ctx, r.name+plain, r.plainPartitions, nil)
 	for _, p := range r.partitions {
 		r.history.Complete = append(r.history.Complete, p.String())
 	}

@@ -34,7 +34,7 @@ func newRecord(p partition) *kgo.Record {
 func (r *round) write(ctx context.Context) {
 	client := r.connect(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MaxBufferedRecords(200))
 	defer client.Close()
-	for sleep.For(ctx, 100*time.Millisecond) == nil {
+	for sleep.For(ctx, r.writeEvery) == nil {
 		for _, p := range r.partitions {
 			for range 1 + mathrand.N(2) {
 				client.TryProduce(context.WithoutCancel(ctx), newRecord(p), nil)

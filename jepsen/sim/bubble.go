@@ -8,6 +8,10 @@ import (
 	"time"
 )
 
+// beginning is when each run starts. Simulated time begins in the year 2000, when the time in an object's key had too few digits for
+// ops.IsBrokerKey.
+var beginning = time.Date(2030, time.January, 1, 0, 0, 0, 0, time.UTC)
+
 // inBubble runs fn on simulated time, which passes when all that fn has begun waits.
 // What is still blocked when fn has returned stays where it is: see leftBehind.
 func inBubble(t *testing.T, fn func()) {
@@ -18,6 +22,7 @@ func inBubble(t *testing.T, fn func()) {
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
+		time.Sleep(time.Until(beginning))
 		fn()
 		ended = true
 	})

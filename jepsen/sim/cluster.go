@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/netip"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -37,11 +39,14 @@ type cluster struct {
 	machines []*machine // the nodes, and then the brokers without disks
 	random   *rand.Rand // of the workers
 	result   *Result
+	// lost is the id of the cluster that has lost all disks. No process starts while isRebuilding.
+	lost         string
+	isRebuilding bool
 }
 
 func newCluster(s *Scenario, dir string, verbose bool) *cluster {
 	c := &cluster{
-		scenario: s, dir: dir, network: simnet.New(s.Seed), bucket: simbucket.New(s.Seed), objects: newObjects(),
+		scenario: s, dir: dir, network: simnet.New(s.Seed), bucket: simbucket.New("records", s.Seed), objects: newObjects(),
 		began: time.Now(), verbose: verbose, random: rand.New(rand.NewPCG(s.Seed, 2)), result: NewResult(),
 	}
 	c.busy, c.rest = context.WithCancel(context.Background())
@@ -60,9 +65,10 @@ func (c *cluster) addMachine() *machine {
 	m := &machine{
 		cluster: c, name: machineName(number), ip: netip.AddrFrom4([4]byte{127, 0, 0, byte(1 + number)}),
 		zone: kafka.Zones[number%len(kafka.Zones)], isNode: number < c.scenario.Nodes,
-		disk: newDisk(filepath.Join(c.dir, machineName(number))), bucket: c.bucket.NewPath(),
+		disk:   newDisk(filepath.Join(c.dir, machineName(number))),
 		random: rand.New(rand.NewPCG(c.scenario.Seed, uint64(1000+number))), orders: make(chan order),
 	}
+	m.bucket.Store(c.bucket.NewPath())
 	c.machines = append(c.machines, m)
 	return m
 }
@@ -92,11 +98,14 @@ func (c *cluster) start(ctx context.Context) {
 	}
 }
 
+// maxFailures bounds those of one run, since one violation often causes many.
+const maxFailures = 10
+
 // fail notes what must not be, once: a process that cannot start would fail every second.
 func (c *cluster) fail(format string, args ...any) {
 	failure := fmt.Sprintf(format, args...)
 	c.mu.Lock()
-	isNew := !slices.Contains(c.result.Failures, failure)
+	isNew := !slices.Contains(c.result.Failures, failure) && len(c.result.Failures) < maxFailures
 	if isNew {
 		c.result.Failures = append(c.result.Failures, failure)
 	}
@@ -104,6 +113,19 @@ func (c *cluster) fail(format string, args ...any) {
 	if isNew {
 		c.say("%s", failure)
 	}
+}
+
+func (c *cluster) hasFailed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.result.Failures) > 0
+}
+
+func (c *cluster) logger(machine string) *slog.Logger {
+	if !c.verbose {
+		return slog.New(slog.DiscardHandler)
+	}
+	return slog.New(slog.NewTextHandler(os.Stderr, nil)).With("machine", machine)
 }
 
 // maxDiary bounds the diary of one run.
@@ -140,24 +162,6 @@ func (c *cluster) countOperations(counted map[string]int) {
 	defer c.mu.Unlock()
 	for name, count := range counted {
 		c.result.Operations[name] += count
-	}
-}
-
-// countMetrics adds the countedMetrics of a process that has ended to the result.
-func (c *cluster) countMetrics(p *process) {
-	if p.metrics == nil {
-		return
-	}
-	families, _ := p.metrics.Gather() // the gauges of a closed node may fail, and its counters do not
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for _, family := range families {
-		if !slices.Contains(countedMetrics, family.GetName()) {
-			continue
-		}
-		for _, metric := range family.GetMetric() {
-			c.result.Metrics[family.GetName()] += int(metric.GetCounter().GetValue())
-		}
 	}
 }
 

@@ -54,6 +54,9 @@ const (
 	BucketSlow   Kind = "bucket slow"   // each request is delayed
 	BucketNarrow Kind = "bucket narrow" // its bandwidth is limited
 	BucketLags   Kind = "bucket lags"   // new objects appear late
+	LostReplies  Kind = "lost replies"  // a percentage of what a node sends to other machines breaks its connection
+	LateRequests Kind = "late requests" // or of what they send to it does, and arrives all the same, after its retry
+	LateApply    Kind = "late apply"    // a node applies entries late
 )
 
 // The values of Fault.Node that are no machine's number.
@@ -96,9 +99,9 @@ func (f Fault) detail() string {
 		return ", to " + machineName(f.To)
 	case KillAtLog, KillAtState, PowerAtLog, PowerAtState:
 		return fmt.Sprintf(", at write %d", f.Arg)
-	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags:
+	case SlowNet, SlowLog, Clock, WrongBoot, BucketSlow, BucketLags, LateApply:
 		return fmt.Sprintf(", by %d ms", f.Arg)
-	case BucketFails, BucketSilent, BucketUnsure, BucketBusy:
+	case BucketFails, BucketSilent, BucketUnsure, BucketBusy, LostReplies, LateRequests:
 		return fmt.Sprintf(", %d %% of the requests", f.Arg)
 	case BucketNarrow:
 		return fmt.Sprintf(", %d KiB/s", f.Arg)

@@ -3,6 +3,8 @@ package sim
 import (
 	"errors"
 	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"syscall"
@@ -12,6 +14,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/raftnode/datadir"
 )
 
 // logDisk keeps the log of one data directory, as raftnode.LogDisk: what it has stored
@@ -191,4 +194,22 @@ func (l *logDisk) wipe() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.entries, l.promises = nil, map[string][]byte{}
+}
+
+// adoptRestored takes the place of the real log that a restore has left, which has only a term.
+func (l *logDisk) adoptRestored() error {
+	const termKey = "CurrentTerm"
+	path := filepath.Join(l.disk.dir, datadir.LogFile)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	file, err := raftboltdb.NewBoltStore(path)
+	if err != nil {
+		return err
+	}
+	term, err := file.Get([]byte(termKey))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.promises[termKey] = term
+	return errors.Join(err, file.Close(), os.Remove(path))
 }

@@ -27,7 +27,8 @@ type machine struct {
 	zone    string
 	isNode  bool
 	disk    *disk
-	bucket  *simbucket.Path
+	bucket  atomic.Pointer[simbucket.Path]
+	lag     atomic.Int64 // nanoseconds by which it applies entries late
 	skew    atomic.Int64 // nanoseconds that its clock is ahead
 	random  *rand.Rand   // of what power cuts leave; one process at a time draws from it
 	// excused says that its disk has done what a node must not go on from.
@@ -57,6 +58,10 @@ func (m *machine) peer() raftnode.Peer { return raftnode.Peer{ID: m.name, Addr: 
 // supervise runs processes one after the other until ctx ends, or the machine is retired.
 func (m *machine) supervise(ctx context.Context) {
 	for ctx.Err() == nil && !m.retired.Load() {
+		if !m.cluster.mayStart() {
+			sleep.For(ctx, look)
+			continue
+		}
 		p, err := m.start()
 		if err != nil {
 			m.failedToStart(p, err)
@@ -64,7 +69,7 @@ func (m *machine) supervise(ctx context.Context) {
 			m.set(p)
 			m.attend(ctx, p)
 			m.set(nil)
-			m.cluster.countMetrics(p)
+			m.cluster.countMetrics(p.metrics)
 		}
 		sleep.For(ctx, max(restartAfter/10, m.takeDown()))
 	}
@@ -177,11 +182,13 @@ func (m *machine) check(err error, what string) {
 	}
 }
 
-func (m *machine) logger() *slog.Logger {
-	if !m.cluster.verbose {
-		return slog.New(slog.DiscardHandler)
-	}
-	return slog.New(slog.NewTextHandler(os.Stderr, nil)).With("machine", m.name)
+func (m *machine) logger() *slog.Logger { return m.cluster.logger(m.name) }
+
+// isVacant reports whether the last process has been cleared away.
+func (m *machine) isVacant() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.process == nil
 }
 
 func (m *machine) set(p *process) {

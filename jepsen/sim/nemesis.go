@@ -48,6 +48,9 @@ func (c *cluster) disturb(ctx context.Context, clock *history.Recorder) (done []
 			done = append(done, d) // a fault that was given up may have had an effect too
 		})
 	}
+	if c.scenario.Mix != nil { // its faults may be few, and early
+		sleep.For(ctx, mixedLength)
+	}
 	all.Wait()
 	return done
 }
@@ -100,6 +103,10 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		at.skew.Add(int64(ms(f.Arg)))
 		sleep.For(ctx, f.For)
 		at.skew.Add(-int64(ms(f.Arg)))
+	case LateApply:
+		at.lag.Add(int64(ms(f.Arg)))
+		sleep.For(ctx, f.For)
+		at.lag.Add(-int64(ms(f.Arg)))
 	case SlowLog:
 		slowDown(ctx, ms(f.Arg), f.For, at)
 	case LyingSync:
@@ -267,6 +274,10 @@ func (n *nemesis) disconnect(ctx context.Context, at *machine, f Fault) {
 			l.Delay += time.Duration(by) * ms(f.Arg)
 		case BadNet:
 			l.Breaks += float64(by) * breakChance
+		case LostReplies:
+			l.Breaks += float64(int64(by)*f.Arg) / 100
+		case LateRequests:
+			l.Strays += float64(int64(by)*f.Arg) / 100
 		default:
 			l.Cuts += by
 		}
@@ -294,14 +305,15 @@ func (n *nemesis) links(at *machine, f Fault) (all []direction) {
 	switch {
 	case f.Kind == Cut || f.Kind == OneWay:
 		others = []netip.Addr{n.other(at, f).ip}
+	case f.Kind == LostReplies || f.Kind == LateRequests:
 	case f.To%2 == 0:
 		others = append(others, clientsIP)
 	}
 	for _, other := range others {
-		if f.Kind != Deaf {
+		if f.Kind != Deaf && f.Kind != LateRequests {
 			all = append(all, direction{at.ip, other})
 		}
-		if f.Kind != Dumb && f.Kind != OneWay {
+		if !slices.Contains([]Kind{Dumb, OneWay, LostReplies}, f.Kind) {
 			all = append(all, direction{other, at.ip})
 		}
 	}

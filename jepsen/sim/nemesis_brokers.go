@@ -65,7 +65,7 @@ func disturbBucket(ctx context.Context, f Fault, machines ...*machine) {
 		fault.HiddenFor = ms(f.Arg)
 	}
 	for _, m := range machines {
-		defer m.bucket.Inject(fault)()
+		defer m.bucket.Load().Inject(fault)()
 	}
 	sleep.For(ctx, f.For)
 }

@@ -48,12 +48,20 @@ func (m *machine) nodeConfig(p *process) raftnode.Config {
 	c.Surroundings = raftnode.Surroundings{
 		Listen:    func(addr string) (net.Listener, error) { return p.host.Listen(addr) },
 		Dial:      p.host.Dial,
-		Log:       func() (raftnode.LogDisk, error) { return &logUse{m.disk.log, p}, nil },
+		Log:       func() (raftnode.LogDisk, error) { return &logUse{m.disk.log, p}, m.disk.log.adoptRestored() },
 		State:     p.watch(),
+		Apply:     func(taken time.Time) { m.applyLate(p, taken) },
 		FreeBytes: m.disk.free,
 		BootID:    m.disk.bootID,
 	}
 	return c
+}
+
+// applyLate holds committed entries back while the machine has a lag, so that its reads are stale.
+func (m *machine) applyLate(p *process, taken time.Time) {
+	for lag := time.Duration(m.lag.Load()); lag > 0 && time.Since(taken) < lag && !p.dead(); lag = time.Duration(m.lag.Load()) {
+		time.Sleep(look / 2)
+	}
 }
 
 // call carries out a call of a client. What a process answers after its end, nobody

@@ -30,9 +30,10 @@ type Result struct {
 	Trace string
 
 	Simulated  time.Duration  // time in the cluster
+	CPU        time.Duration  // of the run's process; set by whoever has started that
 	Nodes      int            // of the cluster
 	Operations map[string]int // attempts of clients, refused ones included, by name
-	Metrics    map[string]int // some counters of the brokers, summed over all processes
+	Situations map[string]int // 1 for each that has come about
 	Faults     map[Kind]int   // carried out
 	Skipped    map[Kind]int   // not carried out, since it was not the time for them
 	Expired    int            // batches that went by time
@@ -42,7 +43,7 @@ type Result struct {
 
 // NewResult returns a result without counts.
 func NewResult() *Result {
-	return &Result{Operations: map[string]int{}, Metrics: map[string]int{}, Faults: map[Kind]int{}, Skipped: map[Kind]int{}}
+	return &Result{Operations: map[string]int{}, Situations: map[string]int{}, Faults: map[Kind]int{}, Skipped: map[Kind]int{}}
 }
 
 // The bounds of waits for what comes without anybody's help once all faults are over.
@@ -81,9 +82,13 @@ type run struct {
 func Run(t *testing.T, s *Scenario, dir string, verbose bool) *Result {
 	defer seedGlobals(s.Seed)()
 	r := &run{}
-	r.load = &planeLoad{run: r}
-	if s.Brokers {
+	switch {
+	case s.Mix != nil:
+		r.load = &mixedLoad{run: r}
+	case s.Brokers:
 		r.load = &kafkaLoad{run: r}
+	default:
+		r.load = &planeLoad{run: r}
 	}
 	inBubble(t, func() {
 		r.cluster = newCluster(s, dir, verbose)

@@ -2,10 +2,12 @@ package sim
 
 import (
 	"cmp"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/raftnode"
 )
 
@@ -23,8 +25,13 @@ type Scenario struct {
 	PartRows                        int64 // that one log entry may remove
 
 	// Brokers makes it a whole cluster with Kafka clients. The fields below are for that.
-	Brokers     bool
-	Diskless    int  // brokers beside those of the nodes
+	Brokers  bool
+	Diskless int // brokers beside those of the nodes
+
+	// Mix makes it a short seed, with Limits. The fields after those are for long seeds.
+	Mix    *mix.Plan
+	Limits Limits
+
 	SmallInline bool // the limits of inline writes are so low that a light load meets them
 	Heavy       bool // one producer writes about 1 MB/s
 	// JudgesHealth says that the only fault is one of the bucket, so that it is known which brokers may leave service.
@@ -116,6 +123,15 @@ func pick(r *rand.Rand) Kind {
 		}
 	}
 	panic("the weights do not add up")
+}
+
+// Describe says what the seed has decided beside its faults.
+func (s *Scenario) Describe() string {
+	text := fmt.Sprintf("%d nodes, %d brokers without disks, %d rows in an entry", s.Nodes, s.Diskless, s.PartRows)
+	if s.Mix != nil {
+		text += fmt.Sprintf("\nlimits %+v\n%s", s.Limits, s.Mix)
+	}
+	return text
 }
 
 // Only is the scenario with these of its faults, by their place.

@@ -17,9 +17,9 @@ var plannedKinds = []Kind{Stop, Stop, Stop, Transfer, Join, Leave}
 // machineKinds are those faults of nodes that a broker without disks can have too.
 var machineKinds = []Kind{Kill, Power, Stop, Isolate, Deaf, Dumb, Cut, OneWay, SlowNet, BadNet}
 
-// GenerateWithBrokers is the scenario of a seed for a whole cluster. Two seeds in five have many faults at once. The others have one
+// GenerateLong is a scenario for a whole cluster with default time-outs. Two seeds in five have many faults at once. The others have one
 // at a time, under which clients must go on too: planned changes, or a sickness of the bucket that outlasts the bound on a pause.
-func GenerateWithBrokers(seed uint64) *Scenario {
+func GenerateLong(seed uint64) *Scenario {
 	r := rand.New(rand.NewPCG(seed, 1))
 	s := &Scenario{
 		Seed: seed, Nodes: 3, TrailingLogs: 512 << r.IntN(4), SnapshotThreshold: 512 << r.IntN(3), PartRows: 16 << r.IntN(6),

@@ -16,8 +16,8 @@ func TestScenariosWithBrokers(t *testing.T) {
 	kinds := map[Kind]bool{}
 	calm := 0
 	for seed := range uint64(seeds) {
-		s := GenerateWithBrokers(seed)
-		require.Equal(t, s, GenerateWithBrokers(seed))
+		s := GenerateLong(seed)
+		require.Equal(t, s, GenerateLong(seed))
 		if s.isCalm() {
 			calm++
 		}

@@ -14,9 +14,10 @@ import (
 
 // The ports of every machine.
 const (
-	raftPort  = 7400
-	httpPort  = 7480
-	kafkaPort = 9092
+	raftPort     = 7400
+	httpPort     = 7480
+	kafkaPort    = 9092
+	registryPort = 8081
 )
 
 const (
@@ -33,8 +34,6 @@ func (m *machine) addr(port uint16) string { return netip.AddrPortFrom(m.ip, por
 // startServer starts a node with its broker, as cpnode serve does.
 func (m *machine) startServer(p *process) error {
 	c := m.serverConfig(p)
-	c.Node = m.nodeConfig(p)
-	c.Node.Settings.UndeleteWindowMs = workEvery.Milliseconds()
 	s, err := server.Start(context.Background(), c)
 	if err != nil {
 		return err
@@ -61,22 +60,35 @@ func (m *machine) startBroker(p *process) error {
 	return err
 }
 
-// serverConfig has the default time-outs, since the bound on a client's pause is a promise about those. Only the background work is
-// so much quicker that a run of two minutes sees all of it.
 func (m *machine) serverConfig(p *process) server.Config {
 	c := server.DefaultConfig()
 	hostnet.Set(&c, p.host)
 	c.HTTPAddr = m.addr(httpPort)
 	c.KafkaAddr = m.addr(kafkaPort)
-	c.Objects = m.bucket.NewClient(p.over)
+	c.Objects = m.bucket.Load().NewClient(p.over)
 	c.Logger = m.logger()
 	c.Registry = prometheus.NewRegistry()
 	p.metrics = c.Registry
 
 	c.Kafka.Rack = m.zone
+	c.Kafka.MinSessionTimeout = time.Second
+	if m.isNode {
+		c.Node = m.nodeConfig(p)
+	}
+	if m.cluster.scenario.Mix != nil {
+		m.applyMixed(&c)
+	} else {
+		m.applyLong(&c)
+	}
+	return c
+}
+
+// applyLong leaves the default time-outs, since the bound on a client's pause is a promise about those. Only the background work is
+// so much quicker that a run of two minutes sees all of it.
+func (m *machine) applyLong(c *server.Config) {
+	c.Node.Settings.UndeleteWindowMs = workEvery.Milliseconds()
 	c.Kafka.DrainTime = drainTime
 	c.Kafka.CacheBytes = cacheBytes
-	c.Kafka.MinSessionTimeout = time.Second
 	if m.cluster.scenario.SmallInline {
 		c.Kafka.InlineMaxBytes = kafka.LargeBytes
 		c.InlineBytes = smallInlineBytes
@@ -90,15 +102,7 @@ func (m *machine) serverConfig(p *process) server.Config {
 	c.FileCleaner.Interval = workEvery
 	c.FileCleaner.Retention = keepDeletedFor
 	c.ArchiveWindow = keepDeletedFor
-	return c
 }
 
 // smallInlineBytes are reached within seconds while nothing is gathered.
 const smallInlineBytes = 256 << 10
-
-// countedMetrics show that a run has taken each path. They are summed over all processes.
-var countedMetrics = []string{
-	"cpnode_kafka_produced_bytes_total", "cpnode_kafka_inline_bytes_total", "cpnode_kafka_inline_refused_total",
-	"cpnode_kafka_batches_not_committed_total", "cpnode_kafka_object_puts_hedged_total", "cpnode_kafka_held_back_bytes_total",
-	"cpnode_gatherer_objects_total", "cpnode_merger_objects_total", "cpnode_archive_segments_total", "cpnode_archive_bases_total",
-}

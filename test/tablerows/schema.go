@@ -3,9 +3,11 @@ package tablerows
 import (
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/parquet-go/parquet-go"
 )
@@ -70,7 +72,8 @@ func (t *Type) project(stored *parquet.Column, value any) any {
 	}
 }
 
-// untyped undoes, at one level, the Go types that the library makes up for the values of maps. Bytes become a string.
+// untyped undoes, at one level, the Go types that the library makes up for the values of maps. Bytes become a string, and a decimal a
+// *big.Float.
 func untyped(value any) any {
 	v := reflect.Indirect(reflect.ValueOf(value))
 	row := Row{}
@@ -87,6 +90,12 @@ func untyped(value any) any {
 		}
 		return list
 	case reflect.Struct:
+		switch scalar := v.Interface().(type) {
+		case time.Time:
+			return scalar
+		case big.Float:
+			return &scalar
+		}
 		for field, member := range v.Fields() {
 			name, _, _ := strings.Cut(field.Tag.Get("parquet"), ",")
 			row[name] = member.Interface()

@@ -23,8 +23,8 @@ var ErrToolchain = errors.New("seeds are repeated exactly with an unchanged " + 
 // Tag is the build tag with which franz-go can run on simulated time.
 const Tag = "synctests"
 
-// command is what is built: each of its children is one run of a seed.
-const command = "github.com/cpnode/cpnode/jepsen/sim/run"
+// Command is what is built: each of its children is one run of a seed.
+const Command = "github.com/cpnode/cpnode/jepsen/sim/run"
 
 // Build builds the simulator's command in dir and returns its path. It runs anywhere in
 // the module. below is the path of a map for go build -overlay that is laid over too,
@@ -40,10 +40,10 @@ func Build(ctx context.Context, dir, below string) (binary string, err error) {
 		return "", err
 	}
 	binary = filepath.Join(dir, "exact")
-	build := exec.CommandContext(ctx, "go", "build", "-tags", Tag, "-overlay", path, "-o", binary, command)
+	build := exec.CommandContext(ctx, "go", "build", "-tags", Tag, "-overlay", path, "-o", binary, Command)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // no threads of others
 	if out, err := build.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s does not build: %w\n%s", command, err, out)
+		return "", fmt.Errorf("%s does not build: %w\n%s", Command, err, out)
 	}
 	return binary, nil
 }

@@ -33,17 +33,14 @@ const resultFile = "result.json"
 // try is one run of a scenario.
 type try struct {
 	seed    uint64
-	brokers bool
+	shape   shape
 	keep    []int // nil: all of its faults
 	verbose bool
 	history bool // is kept if the run fails
 }
 
 func (t try) scenario() *sim.Scenario {
-	s := sim.Generate(t.seed)
-	if t.brokers {
-		s = sim.GenerateWithBrokers(t.seed)
-	}
+	s := t.shape.scenario(t.seed)
 	if t.keep != nil {
 		s = s.Only(t.keep)
 	}
@@ -59,6 +56,7 @@ type children struct {
 	exact  bool   // as built by package exact
 	base   string // of the runs' directories
 	limit  time.Duration
+	counts string // the directory for the counts of statements, or empty
 }
 
 // run runs the scenario in a child process. What became of that, if it did not come to
@@ -76,7 +74,7 @@ func (c children) run(ctx context.Context, t try) (*sim.Result, error) {
 	limited, cancel := context.WithTimeout(ctx, c.limit)
 	defer cancel()
 	cmd := exec.CommandContext(limited, c.binary, childArg,
-		strconv.FormatUint(t.seed, 10), keep, strconv.FormatBool(t.verbose), strconv.FormatBool(t.brokers))
+		strconv.FormatUint(t.seed, 10), keep, strconv.FormatBool(t.verbose), string(must.Get(json.Marshal(t.shape))))
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGQUIT) } // it says where it was
 	cmd.WaitDelay = toSay
 	cmd.Dir = dir // whose name is another one each time, and is in no message
@@ -98,7 +96,8 @@ func (c children) run(ctx context.Context, t try) (*sim.Result, error) {
 	if err := errors.Join(err, json.Unmarshal(data, r)); err != nil {
 		return nil, err
 	}
-	if len(r.Failures) > 0 && t.history {
+	r.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	if len(r.Failures) > 0 && t.history && t.scenario().Mix == nil {
 		r.Diary = append(r.Diary, c.keepHistory(t, dir))
 	}
 	return r, nil
@@ -135,6 +134,9 @@ func (c children) environment() []string {
 	if c.exact {
 		return append(fixed, "GOGC=off", "GOMEMLIMIT=8GiB")
 	}
+	if c.counts != "" {
+		fixed = append(fixed, "GOCOVERDIR="+c.counts)
+	}
 	return slices.Concat([]string{"GOGC=400"}, os.Environ(), fixed)
 }
 
@@ -149,7 +151,7 @@ func (c children) excerpt(t try, said []byte) string {
 	}
 	shown := said
 	if bytes.Contains(said, []byte("SIGQUIT")) {
-		shown = keepingTimeStill(said)
+		shown = append([]byte("It got SIGQUIT at its --limit. "), describeStandstill(said)...)
 	}
 	shown = shown[:min(len(shown), maxSaid)]
 	path, err := keepFile(fmt.Sprintf("seed-%d-*.txt", t.seed), said)
@@ -159,25 +161,17 @@ func (c children) excerpt(t try, said []byte) string {
 	return fmt.Sprintf("%s\n... (all of it: %s)", shown, path)
 }
 
-// keepingTimeStill selects the goroutines of a dump that simulated time waits for: those that run, or wait for a mutex.
-func keepingTimeStill(dump []byte) []byte {
-	selected := []byte("It got SIGQUIT at its --limit. Each goroutine that simulated time was waiting for follows.")
-	for stack := range bytes.SplitSeq(dump, []byte("\n\n")) {
-		head, _, _ := bytes.Cut(stack, []byte("\n"))
-		if bytes.Contains(head, []byte("synctest bubble")) && !bytes.Contains(head, []byte("(durable)")) {
-			selected = fmt.Appendf(selected, "\n\n%s", stack)
-		}
-	}
-	return selected
-}
-
 // child runs one scenario in the working directory, and ends the process. Simulated time
 // is to be had in tests only, so this is one.
 func child(args []string) (err error) {
 	defer must.Catch(&err)
 	seed := must.Get(strconv.ParseUint(args[0], 10, 64))
 	keep := must.Get(numbers(args[1]))
-	t := try{seed: seed, keep: keep, verbose: args[2] == "true", brokers: args[3] == "true"}
+	t := try{seed: seed, keep: keep, verbose: args[2] == "true"}
+	must.Do(json.Unmarshal([]byte(args[3]), &t.shape))
+	if os.Getenv("GOGC") != "off" { // an exact run must not depend on real time
+		go watchForStandstill()
+	}
 	testing.Init()
 	must.Do(flag.CommandLine.Parse(nil))
 	testing.Main(func(string, string) (bool, error) { return true, nil }, []testing.InternalTest{{Name: "scenario", F: func(tt *testing.T) {

@@ -1,7 +1,7 @@
 // Command run simulates clusters, one a seed, and judges them.
 //
 //	go run ./jepsen/sim/run [--seed S] [--seeds N] [--for 60s] [--keep 0,3,4] [--exact] [-v]
-//	go run -tags synctests ./jepsen/sim/run --brokers [the same flags]
+//	go run -tags synctests ./jepsen/sim/run --brokers [--with tables,mirror] [--long] [--reach FILE] [the same flags]
 //
 // The first simulates the control plane, and the second whole clusters with Kafka clients.
 //
@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/jepsen/sim/exact"
+	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/command"
 	"github.com/cpnode/cpnode/test/must"
@@ -49,7 +50,8 @@ type options struct {
 	limit    time.Duration // of real time, for one run
 	dir      string
 	verbose  bool
-	brokers  bool   // whole clusters
+	shape    shape
+	reach    string // the file for the coverage profile; empty: statements are not counted
 	exact    bool   // each run of a seed is the same
 	overlay  string // for go build -overlay, of an exact child
 }
@@ -60,13 +62,18 @@ func start(ctx context.Context, args []string, out io.Writer) (err error) {
 	dir := must.Get(os.MkdirTemp(o.dir, "cpnode-sim-"))
 	defer os.RemoveAll(dir)
 	r := runner{options: o, children: children{exact: o.exact, base: dir, limit: o.limit}, out: out}
-	if !o.exact {
-		r.children.binary = must.Get(os.Executable())
-		return r.run(ctx)
-	}
-	built := must.Get(os.MkdirTemp("", "cpnode-exact-")) // nothing may be executed in memory, often
+	built := must.Get(os.MkdirTemp("", "cpnode-sim-build-")) // nothing may be executed in memory, often
 	defer os.RemoveAll(built)
-	r.children.binary = must.Get(exact.Build(ctx, built, o.overlay))
+	switch {
+	case o.exact:
+		r.children.binary = must.Get(exact.Build(ctx, built, o.overlay))
+	case o.reach != "":
+		r.children.binary = buildCounting(ctx, built)
+		r.children.counts = must.Get(os.MkdirTemp(dir, "counts-"))
+		defer reportStatements(ctx, out, r.children.counts, o.reach)
+	default:
+		r.children.binary = must.Get(os.Executable())
+	}
 	return r.run(ctx)
 }
 
@@ -84,14 +91,20 @@ func parse(args []string) (o options) {
 	keep := flags.String("keep", "", "only these faults of the seed, by their number")
 	flags.BoolVar(&o.exact, "exact", false, "repeat each seed exactly, with a runtime of Go changed for it; needs "+exact.Release)
 	flags.StringVar(&o.overlay, "overlay", "", "with --exact: build the simulator with this map of files, as go build -overlay")
-	flags.BoolVar(&o.brokers, "brokers", false, "simulate whole clusters with Kafka clients; needs the build tag "+exact.Tag)
+	flags.BoolVar(&o.shape.Brokers, "brokers", false, "simulate whole clusters with Kafka clients; needs the build tag "+exact.Tag)
+	flags.BoolVar(&o.shape.Long, "long", false, "with --brokers: only long seeds, which have the default time-outs")
+	flags.Func("with", "with --brokers: only short seeds, with these `features` on: "+featureList(mix.Features()), o.shape.addFeatures)
+	flags.StringVar(&o.reach, "reach", "", "count the statements that the seeds reach, and write the coverage profile to this `file`")
 	flags.BoolVar(&o.verbose, "v", false, "print the nodes' logs")
 	must.Do(flags.Parse(args))
 	must.In("--keep", func() { o.keep = must.Get(numbers(*keep)) })
 	if (o.seeds == 0 && o.length == 0) || *keep != "" {
 		o.seeds = 1
 	}
-	must.Hold(!o.brokers || o.exact || hasTag, "--brokers needs a build of franz-go for simulated time: go run -tags %s", exact.Tag)
+	must.Hold(!o.shape.Brokers || o.exact || hasTag, "--brokers needs a build of franz-go for simulated time: go run -tags %s", exact.Tag)
+	must.Hold(o.shape.Brokers || (!o.shape.Long && o.shape.With == nil), "--long and --with are for --brokers")
+	must.Hold(!o.shape.Long || o.shape.With == nil, "--with is for short seeds, so leave out --long")
+	must.Hold(o.reach == "" || !o.exact, "--reach and --exact each need a build of their own, so give only one")
 	must.Hold(o.overlay == "" || o.exact, "--overlay is for --exact")
 	must.Hold(flags.NArg() == 0 && o.seeds >= 0 && o.parallel >= 1 && o.times >= 1 && o.stop >= 1,
 		"there are no arguments but flags; --parallel, --times and --failures are at least 1")

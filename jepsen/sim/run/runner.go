@@ -41,7 +41,7 @@ func (r *runner) run(ctx context.Context) error {
 	for range r.parallel {
 		all.Go(func() {
 			for seed, ok := r.begin(began); ok && ctx.Err() == nil; seed, ok = r.begin(began) {
-				r.note(ctx, try{seed: seed, brokers: r.brokers, keep: r.keep, verbose: r.verbose, history: true})
+				r.note(ctx, try{seed: seed, shape: r.shape, keep: r.keep, verbose: r.verbose, history: true})
 			}
 		})
 	}
@@ -88,7 +88,8 @@ func (r *runner) note(ctx context.Context, t try) {
 	r.total.Simulated += result.Simulated
 	r.nodes += result.Simulated * time.Duration(result.Nodes)
 	add(r.total.Operations, result.Operations)
-	add(r.total.Metrics, result.Metrics)
+	add(r.total.Situations, result.Situations)
+	r.total.CPU += result.CPU
 	add(r.total.Faults, result.Faults)
 	r.total.Expired += result.Expired
 	r.total.Pruned += result.Pruned
@@ -121,7 +122,7 @@ func add[K comparable](to, from map[K]int) {
 
 // show prints a failure: what was to happen, what did, and what is wrong with it.
 func (r *runner) show(t try, result *sim.Result) {
-	fmt.Fprintf(r.out, "seed %d FAILS\n\n", t.seed)
+	fmt.Fprintf(r.out, "seed %d FAILS\n\n%s\n\n", t.seed, t.scenario().Describe())
 	for i, f := range t.scenario().Faults {
 		fmt.Fprintf(r.out, "  fault %2d  %s\n", i, f)
 	}
@@ -139,8 +140,8 @@ func (r *runner) show(t try, result *sim.Result) {
 // again is the command that runs this one.
 func (r *runner) again() string {
 	command := "go run ./jepsen/sim/run"
-	if r.brokers {
-		command = "go run -tags " + exact.Tag + " ./jepsen/sim/run --brokers"
+	if r.shape.Brokers {
+		command = "go run -tags " + exact.Tag + " ./jepsen/sim/run" + r.shape.flags()
 	}
 	if r.exact {
 		command += " --exact"
@@ -160,8 +161,8 @@ func (r *runner) summarize(took time.Duration) {
 		fmt.Fprintf(w, "%s\t%d\n", name, r.total.Operations[name])
 		operations += r.total.Operations[name]
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.total.Metrics)) {
-		fmt.Fprintf(w, "%s\t%d\n", name, r.total.Metrics[name])
+	if r.shape.Brokers {
+		reportSituations(w, r.total.Situations)
 	}
 	for _, n := range r.total.Faults {
 		faults += n
@@ -169,12 +170,12 @@ func (r *runner) summarize(took time.Duration) {
 	_ = w.Flush() // as little can be done as about the lines before
 	fmt.Fprintf(r.out, "\nseeds %d to %d: %d runs, %d operations, %d faults\n",
 		r.seed, r.seed+uint64(max(0, r.next-1)/r.times), r.runs, operations, faults)
-	if !r.brokers {
+	if !r.shape.Brokers {
 		fmt.Fprintf(r.out, "%d batches went by time, %d since remote storage has them; %d times an operator had to clean that first\n",
 			r.total.Expired, r.total.Pruned, r.total.Blocked)
 	}
-	fmt.Fprintf(r.out, "%.2f cluster-hours (%.2f node-hours) in %s: %.2f cluster-hours a minute\n",
-		r.total.Simulated.Hours(), r.nodes.Hours(), took.Round(time.Second), r.total.Simulated.Hours()/took.Minutes())
+	fmt.Fprintf(r.out, "%.2f cluster-hours (%.2f node-hours) in %s, with %s of CPU\n",
+		r.total.Simulated.Hours(), r.nodes.Hours(), took.Round(time.Second), r.total.CPU.Round(time.Second))
 	if r.exact {
 		fmt.Fprintf(r.out, "%d of %d seeds had one trace in all their runs\n", len(r.traces)-len(r.differ), len(r.traces))
 	}
@@ -191,7 +192,7 @@ func (r *runner) shrink(ctx context.Context, t try) {
 		return
 	}
 	s := shrinking{tries: r.tries, times: unsure, fails: func(keep []int) bool {
-		result, err := r.children.run(ctx, try{seed: t.seed, brokers: t.brokers, keep: keep})
+		result, err := r.children.run(ctx, try{seed: t.seed, shape: t.shape, keep: keep})
 		return err == nil && len(result.Failures) > 0
 	}}
 	if r.exact {
@@ -205,7 +206,7 @@ func (r *runner) shrink(ctx context.Context, t try) {
 	}
 	fewest := s.run(kept)
 	fmt.Fprintf(r.out, "fewest faults found with which seed %d fails, in %d runs:\n", t.seed, r.tries-s.tries)
-	all := try{seed: t.seed, brokers: t.brokers}.scenario().Faults
+	all := try{seed: t.seed, shape: t.shape}.scenario().Faults
 	for _, i := range fewest {
 		fmt.Fprintf(r.out, "  fault %2d  %s\n", i, all[i])
 	}

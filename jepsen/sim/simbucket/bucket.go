@@ -14,7 +14,11 @@ import (
 
 // Bucket has the objects that all machines share. It is safe for concurrent use.
 type Bucket struct {
+	name    string
 	objects *objectstore.Memory
+
+	changing sync.Mutex // is held while an object changes
+	changed  func(key string)
 
 	mu      sync.Mutex // also guards the paths
 	random  *rand.Rand
@@ -26,9 +30,9 @@ type Bucket struct {
 }
 
 // New returns an empty bucket whose latencies and errors follow from the seed.
-func New(seed uint64) *Bucket {
+func New(name string, seed uint64) *Bucket {
 	return &Bucket{
-		objects: objectstore.NewMemory(nil), random: rand.New(rand.NewPCG(seed, 3)),
+		name: name, objects: objectstore.NewMemory(nil), random: rand.New(rand.NewPCG(seed, 3)),
 		created: map[string]time.Time{}, deleted: map[string]bool{}, archivedAt: time.Now(),
 	}
 }

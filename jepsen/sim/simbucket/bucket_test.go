@@ -19,7 +19,7 @@ func put(t *testing.T, c *Client, key string, size int) error {
 func TestWhichFailedPutsTakeEffect(t *testing.T) {
 	for fault, isStored := range map[Fault]bool{{Errors: 1}: false, {Silence: 1}: false, {LostResponses: 1}: true} {
 		synctest.Test(t, func(t *testing.T) {
-			b := New(1)
+			b := New("records", 1)
 			sick := b.NewPath()
 			end := sick.Inject(fault)
 			require.Error(t, put(t, sick.NewClient(nil), "key", 1))
@@ -33,7 +33,7 @@ func TestWhichFailedPutsTakeEffect(t *testing.T) {
 
 func TestTransfersShareTheBandwidth(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		path := New(1).NewPath()
+		path := New("records", 1).NewPath()
 		path.Inject(Fault{BytesPerSecond: 100 << 10})
 		began := time.Now()
 		var puts sync.WaitGroup
@@ -49,7 +49,7 @@ func TestTransfersShareTheBandwidth(t *testing.T) {
 
 func TestANewObjectAppearsLateAndADeletedOneIsMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := New(1)
+		b := New("records", 1)
 		path := b.NewPath()
 		path.Inject(Fault{HiddenFor: time.Minute})
 		c := path.NewClient(nil)
@@ -68,7 +68,7 @@ func TestANewObjectAppearsLateAndADeletedOneIsMissed(t *testing.T) {
 func TestACrashedProcessChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		crashed := make(chan struct{})
-		c := New(1).NewPath().NewClient(crashed)
+		c := New("records", 1).NewPath().NewClient(crashed)
 		require.NoError(t, put(t, c, "old", 1))
 		close(crashed)
 		require.ErrorIs(t, put(t, c, "new", 1), errCrashed)

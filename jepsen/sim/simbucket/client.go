@@ -1,6 +1,7 @@
 package simbucket
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -137,11 +138,18 @@ func (c *Client) Put(ctx context.Context, key string, body io.Reader, size int64
 		if err := c.alive(); err != nil {
 			return err
 		}
-		if err := c.bucket.objects.Put(ctx, key, body, size); err != nil {
+		// The body may be a download, which takes time.
+		content, err := io.ReadAll(body)
+		if err != nil {
 			return err
 		}
-		c.bucket.notePut(key)
-		return nil
+		return c.bucket.change(key, func() error {
+			if err := c.bucket.objects.Put(ctx, key, bytes.NewReader(content), size); err != nil {
+				return err
+			}
+			c.bucket.notePut(key)
+			return nil
+		})
 	})
 }
 
@@ -151,11 +159,14 @@ func (c *Client) Delete(ctx context.Context, keys []string) (errs []error) {
 		if err := c.alive(); err != nil {
 			return err
 		}
-		errs = c.bucket.objects.Delete(ctx, keys)
-		for i, key := range keys {
-			if errs[i] == nil {
+		for _, key := range keys {
+			errs = append(errs, c.bucket.change(key, func() error {
+				if err := c.bucket.objects.Delete(ctx, []string{key})[0]; err != nil {
+					return err
+				}
 				c.bucket.noteDeleted(key)
-			}
+				return nil
+			}))
 		}
 		return nil
 	})

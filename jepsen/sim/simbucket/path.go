@@ -40,6 +40,9 @@ type Path struct {
 // NewPath returns a path without a fault.
 func (b *Bucket) NewPath() *Path { return &Path{bucket: b, turn: make(chan struct{}, 1)} }
 
+// Bucket is where the path leads.
+func (p *Path) Bucket() *Bucket { return p.bucket }
+
 // Inject adds a fault until end is called.
 func (p *Path) Inject(f Fault) (end func()) {
 	p.bucket.mu.Lock()

@@ -62,8 +62,16 @@ func (c *conn) Write(p []byte) (int, error) {
 		c.in.send(segment{end: errReset}, transit{delay: 2 * t.delay})
 	case !c.peer.in.send(segment{data: slices.Clone(p)}, t):
 		return 0, os.ErrDeadlineExceeded // nothing was acknowledged for long
+	case t.strays:
+		time.AfterFunc(minDelay, c.abandon) // a request may take several writes
 	}
 	return len(p), nil
+}
+
+// abandon breaks this end. The other one learns of that only when it has had the time to serve what is on its way.
+func (c *conn) abandon() {
+	c.peer.in.send(segment{end: errReset}, transit{delay: 2 * maxStray})
+	c.in.fail(errReset)
 }
 
 // transit needs mu.

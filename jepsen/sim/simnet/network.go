@@ -26,6 +26,9 @@ type Link struct {
 	Cuts   int           // by how many faults it is cut
 	Delay  time.Duration // beyond the usual one
 	Breaks float64       // the chance that sending breaks the connection
+	// Strays is the chance that the sender sees its connection break, while what it has just sent arrives late. A proxy does that to a
+	// request, which then follows its own retry.
+	Strays float64
 }
 
 const (
@@ -33,6 +36,8 @@ const (
 	maxDelay = 2 * time.Millisecond
 	// retransmit is about how long TCP takes to find out that a cut is over.
 	retransmit = 200 * time.Millisecond
+	// maxStray is how late the bytes of a broken connection arrive at most.
+	maxStray = 3 * time.Second
 )
 
 // New returns a network whose delays follow from the seed.
@@ -87,6 +92,7 @@ func (nw *Network) link(from, to netip.Addr) *Link {
 type transit struct {
 	delay  time.Duration
 	breaks bool // the connection
+	strays bool
 	held   bool // by a cut, or because no machine responds
 }
 
@@ -99,6 +105,10 @@ func (nw *Network) transit(from, to netip.Addr, r *rand.Rand) transit {
 		t.delay += l.Delay/2 + time.Duration(r.Int64N(int64(l.Delay)))
 	}
 	t.breaks = r.Float64() < l.Breaks
+	if l.Strays > 0 && r.Float64() < l.Strays {
+		t.strays = true
+		t.delay += time.Duration(r.Int64N(int64(maxStray)))
+	}
 	t.held = l.Cuts > 0 || nw.hosts[to] == nil || nw.hosts[to].isOff
 	return t
 }

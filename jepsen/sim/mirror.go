@@ -1,0 +1,120 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
+	"github.com/cpnode/cpnode/tables"
+	"github.com/cpnode/cpnode/test/must"
+)
+
+// mirrorWindow is how long each state stays restorable in the copy.
+const mirrorWindow = 4 * time.Second
+
+// mirror runs one process of cpnode archive mirror after the other. While the cluster's faults come, it has faults of its own.
+type mirror struct {
+	*cluster
+	target   *simbucket.Bucket
+	from, to *simbucket.Path
+	random   *rand.Rand
+	calmAt   time.Time
+	stop     func()
+	claimed  chan struct{} // closed when a mirror has stopped because a cluster runs on its copy
+}
+
+func (c *cluster) startMirror(ctx context.Context) *mirror {
+	m := &mirror{
+		cluster: c, target: simbucket.New("copy", c.scenario.Seed+1), from: c.bucket.NewPath(),
+		random: rand.New(rand.NewPCG(c.scenario.Seed, 5)), calmAt: time.Now().Add(mixedLength), claimed: make(chan struct{}),
+	}
+	m.to = m.target.NewPath()
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { m.supervise(ctx) })
+	m.stop = func() {
+		cancel()
+		running.Wait()
+	}
+	return m
+}
+
+// supervise leaves a mirror down for up to several windows of its source.
+func (m *mirror) supervise(ctx context.Context) {
+	for sleep.For(ctx, m.upTo(oneOf(m.random, time.Second, 8*time.Second))) == nil {
+		err := m.live(ctx)
+		switch {
+		case errors.Is(err, archive.ErrMirrorStopped) && m.lostCluster() != "":
+			close(m.claimed)
+			return
+		case err != nil:
+			m.fail("the mirror has stopped by itself: %v", err)
+			return
+		}
+	}
+}
+
+func (m *mirror) upTo(d time.Duration) time.Duration { return time.Duration(m.random.Int64N(int64(d))) }
+
+// live runs one process. It returns nil if that was killed.
+func (m *mirror) live(ctx context.Context) error {
+	ctx, kill := context.WithCancel(ctx)
+	var faults sync.WaitGroup
+	defer faults.Wait()
+	defer kill()
+	faults.Go(func() { m.disturb(ctx, kill) })
+	scratch := filepath.Join(m.dir, "mirror")
+	if err := os.MkdirAll(scratch, 0o700); err != nil {
+		return err
+	}
+	registry := prometheus.NewRegistry()
+	defer m.countMetrics(registry)
+	_, err := archive.Mirror(ctx, archive.MirrorConfig{
+		Source: m.from.NewClient(ctx.Done()), Target: m.to.NewClient(ctx.Done()), SourceLocation: m.bucket.Name(), TableFiles: tables.EachFile,
+		Window: mirrorWindow, Interval: quickly, ScratchDir: scratch, Logger: m.logger("mirror"), Registerer: registry,
+	})
+	if ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// disturb kills a process, or disturbs one of its stores.
+func (m *mirror) disturb(ctx context.Context, kill func()) {
+	for sleep.For(ctx, m.upTo(8*time.Second)) == nil && time.Now().Before(m.calmAt) {
+		if m.random.IntN(3) == 0 {
+			m.say("the mirror is killed")
+			m.reach(mirrorKilled)
+			kill()
+			return
+		}
+		fault := oneOf(m.random, simbucket.Fault{Errors: 0.3}, simbucket.Fault{LostResponses: 0.2}, simbucket.Fault{Delay: time.Second})
+		m.say("a store of the mirror has the fault %+v", fault)
+		end := oneOf(m.random, m.from, m.to).Inject(fault)
+		sleep.For(ctx, m.upTo(3*time.Second))
+		end()
+	}
+}
+
+// awaitSweep waits until the copy has none of the objects that the source has deleted.
+func (m *mirror) awaitSweep(ctx context.Context, deleted []string) {
+	if m.lostCluster() != "" { // the cluster runs on the copy
+		return
+	}
+	within(ctx, settleWithin, "the mirror's copy keeps deleted records", func() {
+		for _, key := range deleted {
+			_, err := m.target.Objects().Stat(ctx, key)
+			must.Hold(err != nil, "it has %s", key)
+		}
+	})
+	m.reach(copySwept)
+}

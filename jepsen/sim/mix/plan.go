@@ -1,0 +1,169 @@
+package mix
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/topicconfig"
+)
+
+// Feature is a part of the product that a seed may use.
+type Feature string
+
+// The features. Idempotent producers and consumers without a group are in every seed.
+const (
+	Transactions   Feature = "transactions"
+	Compaction     Feature = "compaction"
+	Retention      Feature = "retention"
+	DeleteRecords  Feature = "delete-records"
+	Merging        Feature = "merging"
+	Reclaiming     Feature = "reclaiming" // with a bound on the age of dead bytes
+	Lookups        Feature = "lookups"
+	Bulk           Feature = "bulk"
+	TopicChanges   Feature = "topic-changes"
+	ClassicGroups  Feature = "classic-groups"
+	ConsumerGroups Feature = "consumer-groups" // of KIP-848
+	ShareGroups    Feature = "share-groups"
+	Offsets        Feature = "offsets"
+	Administration Feature = "administration"
+	Balancer       Feature = "balancer" // one address for all brokers
+	Registry       Feature = "registry"
+	Tables         Feature = "tables"
+	Upserts        Feature = "upserts"
+	Rewrites       Feature = "rewrites"
+	Erasures       Feature = "erasures"
+	Mirror         Feature = "mirror"
+	Restore        Feature = "restore" // from the mirror's copy if there is one
+
+	// These are workloads of the fault runner.
+	Copiers      Feature = "copiers"
+	GroupMembers Feature = "group-members"
+	ShareMembers Feature = "share-members"
+)
+
+// percentages say in how many seeds a feature is on. Those that cost little are on more often.
+var percentages = []struct {
+	feature Feature
+	percent int
+}{
+	{Transactions, 50}, {Compaction, 40}, {Retention, 35}, {DeleteRecords, 25}, {Merging, 60}, {Reclaiming, 20}, {Lookups, 40}, {Bulk, 15},
+	{TopicChanges, 20}, {ClassicGroups, 20}, {ConsumerGroups, 20}, {ShareGroups, 20}, {Offsets, 25}, {Administration, 15}, {Balancer, 12},
+	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
+	{Copiers, 12}, {GroupMembers, 18}, {ShareMembers, 15},
+}
+
+// Features returns all that there are.
+func Features() (all []Feature) {
+	for _, p := range percentages {
+		all = append(all, p.feature)
+	}
+	return all
+}
+
+// Plan is what a seed decides about the clients.
+type Plan struct {
+	Seed     uint64
+	Features []Feature
+	Topics   []Topic
+}
+
+// Topic is the settings of a topic.
+type Topic struct {
+	Name       string
+	Partitions int32
+	// Latency and Compression are the topic's configs, unless they are empty.
+	Latency, Compression string
+	AppendTime           bool
+
+	Compacted               bool
+	MinLag, DeleteRetention time.Duration
+	// Retention and RetentionBytes are 0 for no limit.
+	Retention      time.Duration
+	RetentionBytes int
+	// Trimmed says that records are deleted on request.
+	Trimmed bool
+
+	// TableMode is empty for a topic without a table.
+	TableMode string
+	Format    Format
+}
+
+// Draw returns the plan of a seed. The features of with are on in any case.
+func Draw(seed uint64, with ...Feature) *Plan {
+	r := rand.New(rand.NewPCG(seed, 4))
+	p := &Plan{Seed: seed}
+	for _, f := range percentages {
+		if r.IntN(100) < f.percent || slices.Contains(with, f.feature) {
+			p.Features = append(p.Features, f.feature)
+		}
+	}
+	if !p.Has(Tables) && !p.Has(Upserts) {
+		p.drop(Rewrites, Erasures)
+	}
+	if p.Has(ShareGroups) || p.Has(ShareMembers) { // their members need an address for each broker
+		p.drop(Balancer)
+	}
+	for i := range 2 {
+		p.Topics = append(p.Topics, p.drawTopic(r, i))
+	}
+	return p
+}
+
+// Has reports whether a feature is on.
+func (p *Plan) Has(f Feature) bool { return slices.Contains(p.Features, f) }
+
+func (p *Plan) drop(features ...Feature) {
+	p.Features = slices.DeleteFunc(p.Features, func(f Feature) bool { return slices.Contains(features, f) })
+}
+
+// drawTopic gives each feature to one topic for certain, and to the other by chance.
+func (p *Plan) drawTopic(r *rand.Rand, number int) Topic {
+	gets := func(f Feature, certainAt int) bool { return p.Has(f) && (number == certainAt || r.IntN(3) == 0) }
+	t := Topic{Name: fmt.Sprint("shared-", number), Partitions: 1 + r.Int32N(3), AppendTime: r.IntN(6) == 0, Format: PlainJSON}
+	t.Latency = oneOf(r, "", "", "", "bucket")
+	t.Compression = oneOf(r, "", "", "", "", "uncompressed", "gzip", "snappy", "lz4", "zstd")
+	if gets(Compaction, 0) {
+		t.Compacted = true
+		t.MinLag = oneOf(r, 0, 0, 2*time.Second)
+		t.DeleteRetention = oneOf(r, time.Second, 3*time.Second, time.Hour)
+	}
+	if gets(Retention, 1) {
+		t.Retention = oneOf(r, 3*time.Second, 6*time.Second, 0)
+		if t.Retention == 0 {
+			t.RetentionBytes = 4 << 10 << r.IntN(4)
+		}
+	}
+	switch {
+	case p.Has(Upserts) && number == 0:
+		t.TableMode = topicconfig.ModeUpsert
+		t.Format = oneOf(r, PlainJSON, PlainJSON, Avro, Debezium, Debezium)
+	case gets(Tables, 1):
+		t.TableMode = topicconfig.ModeAppend
+		t.Format = oneOf(r, PlainJSON, PlainJSON, Avro, Connect)
+	}
+	// A table would miss the deleted records, and the check of a size limit must know where rows begin.
+	t.Trimmed = p.Has(DeleteRecords) && t.TableMode == "" && t.RetentionBytes == 0
+	return t
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// NeedsRegistry reports whether any client registers schemas.
+func (p *Plan) NeedsRegistry() bool {
+	return p.Has(Registry) || slices.ContainsFunc(p.Topics, func(t Topic) bool { return t.Format == Avro })
+}
+
+func (p *Plan) String() string {
+	var names []string
+	for _, f := range p.Features {
+		names = append(names, string(f))
+	}
+	lines := []string{"features: " + strings.Join(names, ", ")}
+	for _, t := range p.Topics {
+		lines = append(lines, fmt.Sprintf("topic %+v", t))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,45 @@
+package mix
+
+// Situation is a rare event that the seeds are meant to bring about.
+type Situation string
+
+var situations []Situation
+
+func situation(name Situation) Situation {
+	situations = append(situations, name)
+	return name
+}
+
+// Situations returns all that the clients can reach.
+func Situations() []Situation { return situations }
+
+var (
+	repeatedBatch     = situation("a stored batch is sent again")
+	unknownBatch      = situation("a batch is stored, and its producer gets an error")
+	sequenceGap       = situation("a batch that skips a sequence number is rejected")
+	formerEpoch       = situation("a batch of a former epoch is rejected")
+	unknownCommit     = situation("a transaction commits, and its producer gets an error")
+	fencedProducer    = situation("a fenced producer tries to commit")
+	timedOut          = situation("a transaction times out")
+	openTransaction   = situation("a fetch ends at an open transaction")
+	overtakenReader   = situation("the log start overtakes a reader")
+	foundByTime       = situation("a look-up by time finds a record")
+	compactedLog      = situation("a log is compacted to one record for each key")
+	expiredLog        = situation("retention empties a log")
+	addedPartition    = situation("a topic gains a partition under load")
+	undeletedTopic    = situation("a deleted topic is restored")
+	recreatedTopic    = situation("a deleted topic's name is used again")
+	unknownOffset     = situation("an offset is committed, and its client gets an error")
+	redelivered       = situation("a share group delivers a record again")
+	comparedTable     = situation("a table is compared with its topic")
+	comparedUpserts   = situation("an upsert table is compared with its topic")
+	keptLargeValue    = situation("an update leaves out a large value")
+	rewrittenTable    = situation("a table is rewritten")
+	purgedErasure     = situation("the files with erased rows are deleted")
+	repairedTable     = situation("a table loses its current metadata")
+	lostByRestore     = situation("a restore loses acknowledged records")
+	emptiedCluster    = situation("all that was stored for deleted topics is gone")
+	emptiedBucket     = situation("the bucket has no records left, orphans included")
+	completedTour     = situation("all administrative requests are checked")
+	unauthorizedWrite = situation("a user without permission is rejected")
+)

@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/jepsen/sim/mix"
+)
+
+// longEvery is how many seeds of whole clusters there are for each long one, which takes as much CPU as six short ones.
+const longEvery = 24
+
+// GenerateCluster is the scenario of a seed for a whole cluster. Most are short, and mix features. The others have the default
+// time-outs, and judge pauses and health.
+func GenerateCluster(seed uint64) *Scenario {
+	if seed%longEvery == 0 {
+		return GenerateLong(seed / longEvery)
+	}
+	return GenerateMixed(seed)
+}
+
+// mixedLength is how long faults come in a short seed.
+const mixedLength = 14 * time.Second
+
+// Faults of short seeds, by what they need. One that stands twice comes twice as often.
+var (
+	// The bucket's faults are those that a store may have without breaking its contract.
+	mixedKinds = []Kind{
+		Kill, Kill, KillAtLog, KillAtLog, Power, PowerAtState, Stop, Stop, SlowLog, SlowNet, BadNet, Isolate,
+		BucketFails, BucketSilent, BucketUnsure, BucketUnsure, BucketBusy, BucketSlow, BucketSlow, BucketNarrow,
+	}
+	disklessKinds = []Kind{Join, Leave, LostReplies, LostReplies, LateRequests, LateRequests, Deaf, Dumb}
+	quorumKinds   = []Kind{Transfer, Transfer, Cut, OneWay, Blackout, LateApply, LateApply, LateApply, LostReplies, LateRequests}
+)
+
+// GenerateMixed is a short scenario, in which a few features meet under small limits. Those of with are among them.
+func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
+	r := rand.New(rand.NewPCG(seed, 1))
+	s := &Scenario{
+		Seed: seed, Nodes: oneOf(r, 1, 1, 1, 3), TrailingLogs: 32 << r.IntN(5), SnapshotThreshold: 128 << r.IntN(4), PartRows: 1 << r.IntN(8),
+		Brokers: true, Mix: mix.Draw(seed, with...),
+	}
+	s.Diskless = oneOf(r, 0, 1, 1, 2)
+	if s.Nodes > 1 {
+		s.Diskless = r.IntN(2)
+	}
+	s.Limits = drawLimits(r)
+	kinds := mixedKinds
+	if s.Diskless > 0 {
+		kinds = slices.Concat(kinds, disklessKinds)
+	}
+	if s.Nodes > 1 {
+		kinds = slices.Concat(kinds, quorumKinds)
+	}
+	for range r.IntN(6) {
+		s.Faults = append(s.Faults, s.mixedFault(r, oneOf(r, kinds...)))
+	}
+	s.sortFaults()
+	return s
+}
+
+func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+func (s *Scenario) mixedFault(r *rand.Rand, kind Kind) Fault {
+	f := Fault{Kind: kind, Node: r.IntN(s.Nodes), To: r.IntN(s.Nodes), For: ms(100 + r.Int64N(1000)<<r.IntN(3))}
+	f.At = ms(1000 + r.Int64N((mixedLength - 3*time.Second).Milliseconds()))
+	isOfAnyMachine := slices.Contains(machineKinds, kind) || slices.Contains(bucketKinds, kind)
+	switch {
+	case kind == Leave:
+		f.Node = s.Nodes + r.IntN(s.Diskless)
+	case kind == Transfer, kind != LateApply && r.IntN(4) == 0:
+		f.Node = Leader
+	case isOfAnyMachine:
+		f.Node = r.IntN(s.Nodes + s.Diskless)
+	}
+	switch kind {
+	case KillAtLog:
+		f.Arg = 1 + r.Int64N(40)
+	case PowerAtState:
+		f.Arg = 1 + r.Int64N(200)
+	case SlowNet, SlowLog:
+		f.Arg = 20 << r.IntN(5)
+	case LateApply, BucketSlow:
+		f.Arg = 100 << r.IntN(5)
+	case BucketFails, BucketSilent, BucketUnsure, BucketBusy:
+		f.Arg = min(10+r.Int64N(120), 100)
+	case BucketNarrow:
+		f.Arg = 16 << r.IntN(5)
+	case LostReplies, LateRequests:
+		f.Arg = 5 << r.IntN(3)
+		f.For *= 2
+	}
+	return f
+}

@@ -111,6 +111,10 @@ sim-long: ## Simulate it for half an hour.
 sim-brokers: ## Simulate whole clusters with Kafka clients for three minutes.
 	go run -tags synctests ./jepsen/sim/run --brokers --for 3m
 
+sim-reach: ## Report the packages and the named situations that ten minutes of those seeds reach on one core.
+	mkdir -p bin
+	go run -tags synctests ./jepsen/sim/run --brokers --seed 1 --for 10m --parallel 1 --reach bin/reach.out
+
 # The run and its verdict are left in RUN. OLD names the binary of an earlier release for the workload scaling.
 WORKLOAD ?= general
 FAULTS   ?= $(if $(filter general all,$(WORKLOAD)),all)

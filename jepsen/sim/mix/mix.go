@@ -83,6 +83,9 @@ func (g *generation) startWriters() {
 		g.write("first", (*actor).transact)
 		g.write("second", (*actor).transact)
 	}
+	if g.plan.Has(Upserts) {
+		g.write("mover", (*actor).moveKeys)
+	}
 	if g.plan.Has(Offsets) {
 		g.write("committer", (*actor).commitOffsets)
 	}

@@ -52,7 +52,7 @@ var percentages = []struct {
 	{Transactions, 50}, {Compaction, 40}, {Retention, 35}, {DeleteRecords, 25}, {Merging, 60}, {Reclaiming, 20}, {Lookups, 40}, {Bulk, 15},
 	{TopicChanges, 20}, {ClassicGroups, 20}, {ConsumerGroups, 20}, {ShareGroups, 20}, {Offsets, 25}, {Administration, 15}, {Balancer, 12},
 	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
-	{Copiers, 12}, {GroupMembers, 18}, {ShareMembers, 15},
+	{Copiers, 18}, {GroupMembers, 20}, {ShareMembers, 18},
 }
 
 // Features returns all that there are.
@@ -100,16 +100,30 @@ func Draw(seed uint64, with ...Feature) *Plan {
 			p.Features = append(p.Features, f.feature)
 		}
 	}
-	if !p.Has(Tables) && !p.Has(Upserts) {
-		p.drop(Rewrites, Erasures)
-	}
-	if p.Has(ShareGroups) || p.Has(ShareMembers) { // their members need an address for each broker
-		p.drop(Balancer)
-	}
+	p.resolve(with)
 	for i := range 2 {
 		p.Topics = append(p.Topics, p.drawTopic(r, i))
 	}
 	return p
+}
+
+// resolve drops the features that lack another, or exclude one, unless they were asked for.
+func (p *Plan) resolve(asked []Feature) {
+	hasTable := p.Has(Tables) || p.Has(Upserts)
+	switch {
+	case hasTable:
+	case slices.Contains(asked, Rewrites) || slices.Contains(asked, Erasures):
+		p.Features = append(p.Features, Tables)
+	default:
+		p.drop(Rewrites, Erasures)
+	}
+	// The members of share groups need an address for each broker.
+	switch {
+	case slices.Contains(asked, Balancer):
+		p.drop(ShareGroups, ShareMembers)
+	case p.Has(ShareGroups) || p.Has(ShareMembers):
+		p.drop(Balancer)
+	}
 }
 
 // Has reports whether a feature is on.

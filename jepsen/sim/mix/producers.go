@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// hotKeys are in each partition. No key is in two.
+	// hotKeys are in each partition. Only the keys of moveKeys are in several.
 	hotKeys = 12
 	// transactionTimeout is short, so that a transaction outlasts it within a seed.
 	transactionTimeout = 3 * time.Second
@@ -108,6 +108,24 @@ func (a *actor) produce(ctx context.Context) {
 func (a *actor) produceBulk(ctx context.Context) {
 	for a.busy.Err() == nil {
 		a.newProducer(kgo.ProducerBatchMaxBytes(256<<10)).live(ctx, 100*time.Millisecond, 8<<10<<a.random.IntN(4))
+	}
+}
+
+// movingPrefix begins the keys that move between partitions.
+const movingPrefix = "moving"
+
+// moveKeys changes some keys of an upsert table one after the other, each time in any partition. Their timestamps tell the order.
+func (a *actor) moveKeys(ctx context.Context) {
+	p := a.newProducer()
+	defer p.closeClient()
+	for a.goesOn(300 * time.Millisecond) {
+		s := a.draft(oneOf(a.random, partitionsOf(a.shared[0])...))
+		s.key = fmt.Sprint(movingPrefix, a.random.IntN(hotKeys/2))
+		s.record.Key = s.log.encodeKey(s.key)
+		s.record.Timestamp = time.Now().Truncate(time.Millisecond)
+		p.send(s)
+		p.flush(ctx)
+		time.Sleep(2 * time.Millisecond)
 	}
 }
 

@@ -46,7 +46,7 @@ func (a *actor) produceRaw(ctx context.Context) {
 		s := sequencers[p]
 		switch n := a.random.IntN(100); {
 		case n < 20:
-			_ = a.submit(ctx, a.anyBroker(), a.newBatch(p, "", -1, -1, -1)) // it is sent once, so it is stored at most once
+			a.sendPlain(ctx, p)
 		case n < 55 || len(s.recent) == 0:
 			s.sendWindow(ctx)
 		case n < 85:
@@ -106,6 +106,34 @@ func (a *actor) submit(ctx context.Context, to *kgo.Broker, b *batch) error {
 	return err
 }
 
+// sendPlain pipelines batches without a producer id. Each is sent once, so it is stored at most once. If none fails, they are in order.
+func (a *actor) sendPlain(ctx context.Context, p partition) {
+	to := a.anyBroker()
+	failures := make([]error, 1+a.random.IntN(maxInFlight))
+	var writes []*write
+	var inFlight sync.WaitGroup
+	for i := range failures {
+		b := a.newBatch(p, "", -1, -1, -1)
+		writes = append(writes, b.writes...)
+		inFlight.Go(func() { failures[i] = a.submit(ctx, to, b) })
+		a.stagger()
+	}
+	inFlight.Wait()
+	if errors.Join(failures...) != nil {
+		return
+	}
+	a.ledger.update(func() {
+		for _, w := range writes {
+			w.producer = fmt.Sprint("plain-", writes[0].id)
+		}
+	})
+}
+
+// stagger lets a request leave before the next.
+func (a *actor) stagger() {
+	time.Sleep(time.Microsecond + oneOf(a.random, 0, a.upTo(30*time.Millisecond)))
+}
+
 // sendWindow has several batches in flight, and then repeats those that have failed, in order.
 func (s *sequencer) sendWindow(ctx context.Context) {
 	var window []*batch
@@ -128,7 +156,7 @@ func (s *sequencer) sendWindow(ctx context.Context) {
 		}
 		broker := to
 		inFlight.Go(func() { failures[i] = s.submit(ctx, broker, b) })
-		time.Sleep(time.Microsecond + oneOf(s.random, 0, s.upTo(30*time.Millisecond))) // they leave in order
+		s.stagger()
 	}
 	inFlight.Wait()
 	for i, b := range window {
@@ -166,7 +194,7 @@ func (s *sequencer) sendInvalid(ctx context.Context, epoch int16, sequence int32
 		}
 	})
 	err := s.submit(ctx, s.anyBroker(), b)
-	if errors.Is(err, kerr.OutOfOrderSequenceNumber) || errors.Is(err, kerr.InvalidProducerEpoch) {
+	if _, isRejection := errors.AsType[*kerr.Error](err); isRejection {
 		s.observer.Reach(reached)
 	}
 	*s = *s.newSequencer(ctx, s.log)

@@ -1,10 +1,12 @@
 package mix
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/test/tablerows"
@@ -33,8 +35,8 @@ func (l *ledger) compareTable(t *table, v version) {
 		if p.Passed > 0 {
 			c.fail("a table has missed records", "%+v", p)
 		}
-		c.comparePartition(l.logOf(partition{t.topic, p.Partition}), p.Offset)
 	}
+	c.compareWrites()
 	l.observer.Reach(comparedTable)
 	if c.isUpsert() {
 		l.observer.Reach(comparedUpserts)
@@ -76,24 +78,45 @@ type keyHistory struct {
 
 func (w *write) deletesRow() bool { return w.document == nil || w.document.isDeletion }
 
-func (c *comparison) comparePartition(log *log, end int64) {
+func (w *write) moves() bool { return strings.HasPrefix(w.key, movingPrefix) }
+
+func (c *comparison) compareWrites() {
+	ends := map[int32]int64{}
+	for _, p := range c.version.Partitions {
+		ends[p.Partition] = p.Offset
+	}
 	keys := map[string]*keyHistory{}
-	for _, w := range log.writes {
+	var stored []*write
+	for _, w := range c.writes {
+		if w.log.topic != c.table.topic {
+			continue
+		}
 		if keys[w.key] == nil {
 			keys[w.key] = &keyHistory{}
 		}
 		mayBeTaken := !w.isStored() && !w.isRejected && w.isVisible() && !w.log.keepsAll()
 		keys[w.key].isUncertain = keys[w.key].isUncertain || mayBeTaken
+		if w.isStored() {
+			stored = append(stored, w)
+		}
 	}
-	stored := log.stored()
+	slices.SortFunc(stored, func(a, b *write) int { return cmp.Compare(a.rankInKey(), b.rankInKey()) })
 	for _, w := range stored {
-		if w.isVisible() && w.offset < end {
+		if w.isVisible() && w.offset < ends[w.log.index] {
 			keys[w.key].take(w)
 		}
 	}
 	for _, w := range stored {
-		c.compareWrite(w, keys[w.key], end)
+		c.compareWrite(w, keys[w.key], ends[w.log.index])
 	}
+}
+
+// rankInKey orders the records of one key.
+func (w *write) rankInKey() int64 {
+	if w.moves() {
+		return int64(w.id)
+	}
+	return w.offset
 }
 
 func (h *keyHistory) take(w *write) {

@@ -114,7 +114,8 @@ func (a *actor) loseMetadata(ctx context.Context, t *table) {
 	must.Do(FolderOf(a.site.Objects, lost.Folder).Delete(ctx, []string{lost.Metadata})[0])
 	insist(ctx, "the repair of the table of "+t.Name, func(ctx context.Context) {
 		a.runWorker(ctx, "table-sweeper")
-		must.Hold(a.describeTable(ctx, t).Version > lost.Version, "it has no new version")
+		described := a.describeTable(ctx, t)
+		must.Hold(described.Metadata != lost.Metadata && described.Damage == "", "it has %s. %s", described.Metadata, described.Damage)
 	})
 	a.ledger.compareTable(t, a.awaitTable(ctx, t))
 	a.observer.Reach(repairedTable)
@@ -132,7 +133,8 @@ func (a *actor) checkCatalog(ctx context.Context, t *table) {
 		}
 		a.askCatalog(ctx, "tables/"+described.Name, &loaded)
 		// Without a leader it may be stale.
-		must.Hold(tablerows.VersionOf(loaded.Location) >= described.Version, "it has %s after version %d", loaded.Location, described.Version)
+		isCurrent := tablerows.VersionOf(loaded.Location) >= tablerows.VersionOf(described.Metadata)
+		must.Hold(isCurrent, "it has %s after %s", loaded.Location, described.Metadata)
 	})
 }
 

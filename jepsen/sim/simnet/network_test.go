@@ -125,3 +125,21 @@ func TestAPausedListenerRefusesConnections(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+func TestStrayRequestArrivesAfterItsSenderHasFailed(t *testing.T) {
+	withPair(t, func(t *testing.T, p *pair) {
+		p.Change(clientIP, serverIP, func(l *Link) { l.Strays = 1 })
+		began := time.Now()
+		send(t, p.near, "request")
+		_, err := p.near.Read(make([]byte, 1))
+		require.ErrorIs(t, err, syscall.ECONNRESET)
+		failed := time.Since(began)
+		require.NoError(t, p.near.Close())
+
+		request := make([]byte, len("request"))
+		_, err = io.ReadFull(p.far, request)
+		require.NoError(t, err)
+		require.Equal(t, "request", string(request))
+		require.Greater(t, time.Since(began), failed)
+	})
+}

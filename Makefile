@@ -64,7 +64,7 @@ RACE := go test -race -short -vet=off -count=1
 race: ## Run the short tests of PACKAGES with the race detector.
 	$(RACE) $(PACKAGES)
 
-RACY := ./api ./archive ./broker ./broker/group ./broker/internal/clientconn ./broker/internal/link \
+RACY := ./api ./archive ./broker ./broker/brokertest ./broker/group ./broker/internal/clientconn ./broker/internal/link \
 	./broker/internal/read ./broker/internal/write ./broker/merge/... ./fsm ./pruner ./purger \
 	./raftnode/peer ./server ./sessions ./switch ./worker
 

@@ -556,7 +556,7 @@ func TestAMirrorStopsAtAnotherHistory(t *testing.T) {
 	require.NoError(t, err)
 	content, err := objectstore.GetRange(t.Context(), m.source, last, 0, found.Size)
 	require.NoError(t, err)
-	require.NoError(t, m.source.Store.Put(t.Context(), last, strings.NewReader(string(archive.WithOtherDigest(content))), found.Size))
+	require.NoError(t, m.source.Store.Put(t.Context(), last, strings.NewReader(string(withOtherDigest(content))), found.Size))
 	_, err = m.once()
 	require.ErrorContains(t, err, "the source has another history")
 	require.Equal(t, before.Index, m.requireWhole().Index)

@@ -3,7 +3,9 @@ package archive_test
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
+	"hash/crc32"
 	"io"
 	"os"
 	"strings"
@@ -299,7 +301,7 @@ func TestBadArchivesAreRefusedBeforeTheClaim(t *testing.T) {
 		{want: "checksum mismatch; --to can restore index", damage: flip(middle)},
 		{want: "is damaged: it has no segment header", damage: func(all map[string][]byte) { all[middle] = nil }},
 		{want: "is damaged: it holds entries", damage: func(all map[string][]byte) { all[middle] = all[segments[len(segments)-1]] }},
-		{want: "but the cluster had", damage: func(all map[string][]byte) { all[middle] = archive.WithOtherDigest(all[middle]) }},
+		{want: "but the cluster had", damage: func(all map[string][]byte) { all[middle] = withOtherDigest(all[middle]) }},
 		{want: "no complete base", damage: func(all map[string][]byte) { delete(all, manifest) }},
 		{want: "no complete base", damage: func(all map[string][]byte) { delete(all, part) }},
 		{want: "no base can be read", damage: flip(part)},
@@ -384,4 +386,12 @@ func TestArchiveThatIsRemovedBeforeTheClaimStopsTheRestore(t *testing.T) {
 		return errors.Join(objects.Delete(t.Context(), append(objects.keys(t, "/bases/"), objects.keys(t, "/segments/")...))...)
 	}})
 	require.ErrorIs(t, err, archive.ErrNoArchive)
+}
+
+// withOtherDigest changes the digest in a segment's object, and keeps its checksum valid.
+func withOtherDigest(content []byte) []byte {
+	content = content[:len(content)-crc32.Size]
+	const headerBytes = 96 // which end with the digest
+	content[headerBytes-1] = 'x'
+	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, crc32.MakeTable(crc32.Castagnoli)))
 }

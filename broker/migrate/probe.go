@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -56,31 +55,5 @@ func (p *Probe) probe(ctx context.Context, s *source.Source) (clusterID string, 
 	if err := ownsBucket(p.lineage()); err != nil {
 		return "", err
 	}
-	cluster, err := admin.Describe(ctx, s)
-	if err != nil {
-		return "", err
-	}
-	if err := cluster.Ping(ctx); err != nil {
-		return "", err
-	}
-	if err := p.checkBootstrap(ctx, cluster.ID); err != nil {
-		return "", err
-	}
-	return cluster.ID, nil
-}
-
-// checkBootstrap connects anew. The probe's own client keeps to the brokers that it knows, so it would not notice that the bootstrap
-// name was pointed at another cluster, whereas the connections of new producers are forwarded there and fail.
-func (p *Probe) checkBootstrap(ctx context.Context, clusterID string) error {
-	fresh := source.New(p.sourceFile, nil)
-	defer fresh.Close()
-	cluster, err := admin.Describe(ctx, fresh)
-	if err != nil {
-		return err
-	}
-	if cluster.ID != clusterID {
-		return fmt.Errorf("its bootstrap.servers now leads to cluster %s, so new producers wait; "+
-			"give it addresses that stay with the source", cluster.ID)
-	}
-	return nil
+	return admin.Probe(ctx, s, p.sourceFile)
 }

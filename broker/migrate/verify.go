@@ -2,12 +2,16 @@ package migrate
 
 import (
 	"context"
+	"time"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 	"github.com/cpnode/cpnode/broker/migrate/internal/verify"
 	"github.com/cpnode/cpnode/ops"
 )
+
+// verifyStepTime is for how long one request to verify begins new reads.
+const verifyStepTime = 3 * time.Second
 
 // Verify compares one page of records.
 func (c *Controller) Verify(ctx context.Context, r *api.VerifyMigrationRequest) (*api.VerifyMigrationResponse, error) {
@@ -38,7 +42,7 @@ func (c *Controller) Verify(ctx context.Context, r *api.VerifyMigrationRequest) 
 	if err := checkAddedPartitions(ctx, cluster, topics[0]); err != nil {
 		return nil, err
 	}
-	config := verify.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source}
+	config := verify.Config{Plane: c.plane, Objects: c.config.Objects, Source: c.source, StepTime: verifyStepTime}
 	t := topics[0]
 	l := &logs[r.Topic][r.Partition]
 	result, err := verify.Partition(ctx, config, t, l, r.Offset)

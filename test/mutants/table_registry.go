@@ -6,9 +6,9 @@ import "github.com/cpnode/cpnode/test/mutation"
 var registryMutations = []mutation.Row{
 	{"another broker's batch taken for one's own", "registry/internal/journal/update.go",
 		"if j.awaited.Load() != nil {", "if j.awaited.Load() != nil && j.refused.generation < 0 {",
-		test("./registry/internal/journal", "TestAnOvertakenBatchIsNotAppended")},
+		test("./registry", "TestAnOvertakenBatchIsNotAppended")},
 	{"two restores of one state give the same ids", "registry/internal/journal/ids.go",
-		"claims*restoreGap", "min(claims, 1)*restoreGap", test("./registry/internal/journal", "TestRestoresGiveDisjointIDs")},
+		"claims*restoreGap", "min(claims, 1)*restoreGap", test("./registry", "TestRestoresGiveDisjointIDs")},
 	{"id of a compacted schema given again", "registry/internal/index/apply.go",
 		"max(x.marker.MaxID, r.Marker.MaxID)", "x.marker.MaxID", test("./registry/internal/index", "TestTheMarkerKeepsTheHighestID")},
 	{"another registry's text registered twice", "registry/internal/catalog/identity.go",

@@ -1,4 +1,6 @@
 // Package sidetest runs one side of a migration in a test: a node without a copier or a controller.
+//
+// All tests of migration that start servers lie in this folder, so that they share one binary.
 package sidetest
 
 import (

@@ -17,14 +17,13 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// stepTime is for how long one call begins new reads.
-const stepTime = 3 * time.Second
-
-// Config names both sides.
+// Config names both sides, and bounds a step.
 type Config struct {
 	Plane   *api.Embedded
 	Objects objectstore.Store
 	Source  *source.Source
+	// StepTime is for how long one call begins new reads. With 0, it compares a single offset.
+	StepTime time.Duration
 }
 
 // Result is that of one step. Markers are compared, but not counted.
@@ -35,9 +34,9 @@ type Result struct {
 	NextOffset int64  // where the next step begins; -1 at the end, and after a difference
 }
 
-// Partition compares a log for a few seconds, from an offset up to its seal or, before the seal, its high watermark.
+// Partition compares a log for config.StepTime, from an offset up to its seal or, before the seal, its high watermark.
 func Partition(ctx context.Context, config Config, t *ops.TopicInfo, l *ops.LogInfo, from int64) (Result, error) {
-	return newComparison(config, t, l).run(ctx, max(from, l.LogStartOffset), time.Now().Add(stepTime))
+	return newComparison(config, t, l).run(ctx, max(from, l.LogStartOffset), time.Now().Add(config.StepTime))
 }
 
 type comparison struct {

@@ -1,4 +1,4 @@
-package verify_test
+package sidetest_test
 
 import (
 	"bytes"
@@ -27,7 +27,7 @@ type pair struct {
 func newPair(t *testing.T, words string) *pair {
 	t.Parallel()
 	p := &pair{t: t, here: sidetest.Start(t, ops.CreateTopic{}, ""), source: sidetest.Start(t, ops.CreateTopic{}, "")}
-	p.config = verify.Config{Plane: p.here.Embedded, Objects: p.here.Objects, Source: p.source.AsSource()}
+	p.config = verify.Config{Plane: p.here.Embedded, Objects: p.here.Objects, Source: p.source.AsSource(), StepTime: time.Hour}
 	p.topic, _ = p.here.Describe()
 	p.topic.Migration.SourceTopicID = sidetest.TopicID
 	p.write(words, words)
@@ -55,9 +55,11 @@ func (p *pair) verify(from, seal int64) verify.Result {
 	logs[0].Copy.Seal = cmp.Or(seal, -1)
 	whole, err := verify.Partition(p.t.Context(), p.config, p.topic, &logs[0], from)
 	require.NoError(p.t, err)
+	shortest := p.config
+	shortest.StepTime = 0
 	sum := verify.Result{NextOffset: from}
 	for sum.NextOffset >= 0 {
-		step, err := verify.ShortestStep(p.t.Context(), p.config, p.topic, &logs[0], sum.NextOffset)
+		step, err := verify.Partition(p.t.Context(), shortest, p.topic, &logs[0], sum.NextOffset)
 		require.NoError(p.t, err)
 		require.LessOrEqual(p.t, step.Equal, int64(1))
 		step.Equal, step.Explained = step.Equal+sum.Equal, step.Explained+sum.Explained

@@ -1,4 +1,4 @@
-package migrate_test
+package sidetest_test
 
 import (
 	"os"
@@ -9,8 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/broker/brokertest"
 	"github.com/cpnode/cpnode/broker/internal/migration/source"
-	"github.com/cpnode/cpnode/broker/migrate"
-	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/broker/migrate/internal/admin"
 )
 
 func TestProbeNoticesThatTheBootstrapAddressLeadsElsewhere(t *testing.T) {
@@ -20,16 +19,13 @@ func TestProbeNoticesThatTheBootstrapAddressLeadsElsewhere(t *testing.T) {
 		require.NoError(t, os.WriteFile(path, []byte("bootstrap.servers="+brokertest.StartCluster(t, 1).Bootstrap()), 0o600))
 		return path
 	}
-	probeOf := func(file string) *migrate.Probe {
-		return migrate.NewProbe(file, func() store.Lineage { return store.Lineage{} }, nil)
-	}
 	original := fileOfNewCluster()
 	connected := source.New(original, nil)
 	defer connected.Close()
-	_, err := migrate.ProbeOnce(probeOf(original), t.Context(), connected)
+	_, err := admin.Probe(t.Context(), connected, original)
 	require.NoError(t, err)
 
 	repointed := fileOfNewCluster() // as if the name in the file led there now
-	_, err = migrate.ProbeOnce(probeOf(repointed), t.Context(), connected)
+	_, err = admin.Probe(t.Context(), connected, repointed)
 	require.ErrorContains(t, err, "now leads to cluster")
 }

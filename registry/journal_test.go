@@ -1,4 +1,4 @@
-package journal_test
+package registry_test
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 	"github.com/cpnode/cpnode/store"
 )
 
-// startNode returns the configuration of a journal on a new node.
-func startNode(t *testing.T) journal.Config {
+// startJournalNode returns the configuration of a journal on a new node.
+func startJournalNode(t *testing.T) journal.Config {
 	c := server.DefaultConfig()
 	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr = "a", t.TempDir(), "127.0.0.1:0"
 	c.HTTPAddr, c.KafkaAddr, c.Logger = "", "127.0.0.1:0", slog.New(slog.DiscardHandler)
@@ -56,7 +56,7 @@ func TestAnOvertakenBatchIsNotAppended(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			config := startNode(t)
+			config := startJournalNode(t)
 			// Without RecordSchemaID, as below feature level 9, only the log can tell the slow broker that it was overtaken.
 			config.Plane = struct{ journal.Plane }{config.Plane}
 			slow, fast := journal.New(config), journal.New(config)
@@ -81,7 +81,7 @@ func TestAnOvertakenBatchIsNotAppended(t *testing.T) {
 
 func TestTheEpochOfTheProducerRunsOut(t *testing.T) {
 	t.Parallel()
-	config := startNode(t)
+	config := startJournalNode(t)
 	add(t, journal.New(config), "first")
 	kafka, err := kgo.NewClient(kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return config.Dial() }))
 	require.NoError(t, err)
@@ -117,7 +117,7 @@ func (c deafConn) Read(p []byte) (int, error) {
 
 func TestABatchWhoseResponseIsLostCountsOnce(t *testing.T) {
 	t.Parallel()
-	config := startNode(t)
+	config := startJournalNode(t)
 	other := journal.New(config)
 	add(t, other, "first")
 	for subject, meanwhile := range map[string]func(){"alone": func() {}, "followed": func() { add(t, other, "next") }} {
@@ -139,7 +139,7 @@ func TestABatchWhoseResponseIsLostCountsOnce(t *testing.T) {
 
 func TestRestoresGiveDisjointIDs(t *testing.T) {
 	t.Parallel()
-	config := startNode(t)
+	config := startJournalNode(t)
 	restored := func(epoch int32, claim uint64) *journal.Journal {
 		c := config
 		c.Lineage = func() store.Lineage { return store.Lineage{LeaderEpoch: epoch, Claim: claim} }

@@ -1,4 +1,4 @@
-package giveback_test
+package sidetest_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package migrate_test
+package sidetest_test
 
 import (
 	"context"

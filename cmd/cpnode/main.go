@@ -42,7 +42,11 @@ func main() {
 
 // run carries out one command line and returns the exit code.
 func run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	root := rootCommand()
+	return execute(ctx, rootFor(args), args, stdin, stdout, stderr)
+}
+
+// execute is run with a given tree of commands.
+func execute(ctx context.Context, root *cobra.Command, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.PersistentPreRunE = func(cmd *cobra.Command, own []string) error { return guard.CheckCommandLine(cmd, args, own) }
 	root.SetIn(stdin)

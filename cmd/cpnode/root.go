@@ -31,8 +31,116 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/command/workers"
 )
 
-// rootCommand lists the commands, in the groups of the help.
+// topCommand is a command directly below the root. Its name is known before it is built.
+type topCommand struct {
+	name  string
+	build func() *cobra.Command
+}
+
+// helpGroups lists the commands, in the groups of the help.
+var helpGroups = []struct {
+	title    string
+	commands []topCommand
+}{
+	{"Work with topics and consumers:", []topCommand{
+		{"topic", topic.Command},
+		{"group", group.Command},
+		{"schema", schema.Command},
+		{"table", table.Command},
+		{"txn", txn.Command},
+		{"profile", profiles.Command},
+	}},
+	{"Run a node or a broker:", []topCommand{
+		{"init", setup.Command},
+		{"serve", serve.Command},
+		{"broker", serve.BrokerCommand},
+		{"dev", serve.DevCommand},
+		{"demo", demo.Command},
+		{"config", configuration.Command},
+	}},
+	{"Manage a cluster:", []topCommand{
+		{"cluster", cluster.Command},
+		{"apply", apply.Command},
+		{"cost", cost.Command},
+		{"migrate", migrate.Command},
+		{"store", storecheck.Command},
+	}},
+	{"Access control:", []topCommand{
+		{"user", accesscontrol.UserCommand},
+		{"token", accesscontrol.TokenCommand},
+		{"acl", accesscontrol.ACLCommand},
+		{"quota", accesscontrol.QuotaCommand},
+		{"access", accesscontrol.AccessCommand},
+	}},
+	{"Back up and recover:", []topCommand{
+		{"archive", recovery.ArchiveCommand},
+		{"backup", recovery.BackupCommand},
+		{"restore", recovery.RestoreCommand},
+		{"recover", recovery.RecoverCommand},
+	}},
+	{help.AdvancedGroup, []topCommand{
+		{"bench", bench.Command},
+		{"check", inspection.CheckCommand},
+		{"compact", inspection.CompactCommand},
+		{"dump", inspection.DumpCommand},
+		{"files", files.Command},
+		{"purge", files.PurgeCommand},
+		{"replay", inspection.ReplayCommand},
+		{"switch", switching.Command},
+		{"worker", workers.Command},
+	}},
+	{"", []topCommand{
+		{"version", version.Command},
+		{"man", help.ManCommand},
+		{"kubernetes", chart.Command},
+	}},
+}
+
+// rootFor returns a root that can carry out a command line. Building all commands with their flags takes longer than most
+// of them run, so it builds only the one that the line begins with, unless the outcome can depend on the others.
+func rootFor(args []string) *cobra.Command {
+	if len(args) == 0 {
+		return rootCommand()
+	}
+	root := rootWith(func(name string) bool { return name == args[0] })
+	found, _, err := root.Find(args)
+	if err != nil || readsOtherCommands(found) {
+		return rootCommand()
+	}
+	return root
+}
+
+// readsOtherCommands reports whether c may look at commands outside its own family.
+func readsOtherCommands(c *cobra.Command) bool {
+	// The root is found for help, for completion, for a mistyped command, and if a flag comes first.
+	isRoot := !c.HasParent()
+	// A family answers an unknown verb with a suggestion from any family.
+	isFamily := c.HasSubCommands()
+	return isRoot || isFamily || c.Name() == "man"
+}
+
+// rootCommand returns the root with all commands.
 func rootCommand() *cobra.Command {
+	return rootWith(func(string) bool { return true })
+}
+
+// rootWith returns the root with the commands whose names are wanted.
+func rootWith(wanted func(name string) bool) *cobra.Command {
+	root := bareRoot()
+	for _, listed := range helpGroups {
+		var commands []*cobra.Command
+		for _, c := range listed.commands {
+			if wanted(c.name) {
+				commands = append(commands, c.build())
+			}
+		}
+		cli.AddCommands(root, listed.title, commands...)
+	}
+	return root
+}
+
+// bareRoot returns the root with its flags, and no command below it.
+func bareRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "cpnode",
 		Short: "A Kafka broker that stores records in object storage",
@@ -51,20 +159,5 @@ cluster and manages it, with no ZooKeeper and no database.`,
 	root.SetFlagErrorFunc(cli.FlagError)
 	help.Add(root)
 	version.AddFlag(root)
-	cli.AddCommands(root, "Work with topics and consumers:",
-		topic.Command(), group.Command(), schema.Command(), table.Command(), txn.Command(), profiles.Command())
-	cli.AddCommands(root, "Run a node or a broker:",
-		setup.Command(), serve.Command(), serve.BrokerCommand(), serve.DevCommand(), demo.Command(), configuration.Command())
-	cli.AddCommands(root, "Manage a cluster:",
-		cluster.Command(), apply.Command(), cost.Command(), migrate.Command(), storecheck.Command())
-	cli.AddCommands(root, "Access control:",
-		accesscontrol.UserCommand(), accesscontrol.TokenCommand(), accesscontrol.ACLCommand(), accesscontrol.QuotaCommand(),
-		accesscontrol.AccessCommand())
-	cli.AddCommands(root, "Back up and recover:",
-		recovery.ArchiveCommand(), recovery.BackupCommand(), recovery.RestoreCommand(), recovery.RecoverCommand())
-	cli.AddCommands(root, help.AdvancedGroup,
-		bench.Command(), inspection.CheckCommand(), inspection.CompactCommand(), inspection.DumpCommand(),
-		files.Command(), files.PurgeCommand(), inspection.ReplayCommand(), switching.Command(), workers.Command())
-	cli.AddCommands(root, "", version.Command(), help.ManCommand(), chart.Command())
 	return root
 }

@@ -35,11 +35,9 @@ type diskless struct {
 }
 
 func newDiskless(t *testing.T, ids ...string) *diskless {
-	self, err := os.Executable()
+	cluster, err := nodes.New(childBinary(t), t.TempDir(), ids...)
 	require.NoError(t, err)
-	d := &diskless{t: t, objects: t.TempDir()}
-	d.Cluster, err = nodes.New(self, t.TempDir(), ids...)
-	require.NoError(t, err)
+	d := &diskless{t: t, objects: t.TempDir(), Cluster: cluster}
 	t.Cleanup(d.Close)
 	d.config = "--config=" + secretFile(t, "object.store.url: file://"+d.objects+`
 auto.create.topics.enable: true

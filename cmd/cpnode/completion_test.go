@@ -62,8 +62,9 @@ func TestCompletionGivesUpOnASilentNode(t *testing.T) {
 }
 
 func TestCompletionNamesVerbsThatExist(t *testing.T) {
+	root := rootCommand()
 	for verb := range completion.FirstArguments {
-		c, rest, err := rootCommand().Find(strings.Fields(verb))
+		c, rest, err := root.Find(strings.Fields(verb))
 		require.NoError(t, err)
 		require.Empty(t, rest, verb)
 		require.NotNil(t, c.ValidArgsFunction, verb)

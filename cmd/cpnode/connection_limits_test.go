@@ -22,8 +22,7 @@ import (
 
 // limited is this program under a limit of open files.
 func limited(t *testing.T, files int) (binary string) {
-	self, err := os.Executable()
-	require.NoError(t, err)
+	self := childBinary(t)
 	binary = filepath.Join(t.TempDir(), "limited")
 	script := fmt.Sprintf("#!/bin/sh\nulimit -n %d\nexec '%s' \"$@\"\n", files, self)
 	require.NoError(t, os.WriteFile(binary, []byte(script), 0o700)) //nolint:gosec // it is to be run

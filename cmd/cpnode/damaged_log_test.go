@@ -11,7 +11,7 @@ import (
 // A node whose log is damaged says how it comes back, and does.
 func TestDamagedLogSaysHowTheNodeComesBack(t *testing.T) {
 	t.Parallel()
-	c, err := startCluster(t.Context(), t.TempDir())
+	c, err := startCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	n := c.nodes[0]

@@ -35,7 +35,7 @@ func TestDemoHoldsWhatItTells(t *testing.T) {
 }
 
 func testCluster(t *testing.T) *localCluster {
-	c, err := startCluster(t.Context(), t.TempDir())
+	c, err := startCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
@@ -48,7 +48,7 @@ func TestNothingAcknowledgedIsLost(t *testing.T) {
 		t.Skip("-short: starts three processes, and kills the leader twice under load")
 	}
 	t.Parallel()
-	c, err := newCluster(t.TempDir())
+	c, err := newCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	c.Flags = []string{noPurger} // the default timeouts
@@ -199,9 +199,7 @@ func TestDataDirectoryOfARunningNode(t *testing.T) {
 // startDev starts `cpnode dev` as a child, without its Kafka port unless flags name one, and
 // waits until it is ready.
 func startDev(t *testing.T, dir string, flags ...string) *child {
-	self, err := os.Executable()
-	require.NoError(t, err)
-	c, err := nodes.New(self, t.TempDir(), "dev")
+	c, err := nodes.New(childBinary(t), t.TempDir(), "dev")
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	n := c.Nodes[0]

@@ -24,13 +24,14 @@ func TestGuideNamesOnlyCommandsAndFlagsThatExist(t *testing.T) {
 	t.Parallel()
 	pages, err := filepath.Glob("../../docs/guide/*.md")
 	require.NoError(t, err)
+	root := rootCommand()
 	checked := 0
 	for _, page := range pages {
 		text, err := os.ReadFile(page)
 		require.NoError(t, err)
 		code := strings.Join(shellBlock.FindAllString(string(text), -1), "\n")
 		for _, match := range guideCommand.FindAllStringSubmatch(strings.ReplaceAll(code, "\\\n", ""), -1) {
-			c, _, err := rootCommand().Find(strings.Fields(match[1]))
+			c, _, err := root.Find(strings.Fields(match[1]))
 			require.NoError(t, err)
 			assert.True(t, c.HasParent(), "%s: cpnode %s", page, match[1])
 			for _, flag := range guideFlag.FindAllStringSubmatch(match[1], -1) {

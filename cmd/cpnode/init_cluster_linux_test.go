@@ -42,8 +42,7 @@ func (c *initCluster) cpnode(stdin string, args ...string) (string, error) {
 }
 
 func (c *initCluster) command(args ...string) *exec.Cmd {
-	self, err := os.Executable()
-	require.NoError(c, err)
+	self := childBinary(c.T)
 	cmd := exec.CommandContext(c.Context(), self, args...)
 	cmd.Env, cmd.SysProcAttr = append(os.Environ(), "XDG_CONFIG_HOME="+c.profiles), localcluster.DiesWithUs()
 	return cmd

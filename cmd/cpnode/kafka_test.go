@@ -70,7 +70,7 @@ func TestDevKeepsTheRecordsOfKafkaClients(t *testing.T) {
 // startBrokers starts three nodes that are Kafka brokers too, and returns where clients find them.
 func startBrokers(t *testing.T) (c *localCluster, addrs []string) {
 	dir := t.TempDir()
-	c, err := newCluster(dir)
+	c, err := newCluster(t, dir)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	objects := filepath.Join(dir, "objects")

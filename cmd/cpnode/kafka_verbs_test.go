@@ -437,7 +437,7 @@ func TestGroupDescribeOutlastsADeadBroker(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: starts three processes and waits for a session to end")
 	}
-	c, err := newCluster(t.TempDir())
+	c, err := newCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	c.Flags = append(c.Flags, "--kafka.listen.addr=127.0.0.1:0",

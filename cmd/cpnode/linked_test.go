@@ -14,6 +14,9 @@ const maxLinkedPackages = 950
 
 // Each linked package adds to the binary's size, to every build, and to what a vulnerability can be in.
 func TestLinkedPackagesAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: runs the go command")
+	}
 	t.Parallel()
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps", ".")
 	list.Env = append(os.Environ(), "GOOS=linux", "GOARCH=amd64", "CGO_ENABLED=0") // as in a release

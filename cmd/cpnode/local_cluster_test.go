@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"os"
 	"slices"
 	"testing"
 	"time"
@@ -49,12 +48,12 @@ func awaitFiles(t *testing.T, l *demo.Load, files int) {
 }
 
 // startCluster starts three nodes under dir and waits until all are ready.
-func startCluster(ctx context.Context, dir string) (*localCluster, error) {
-	c, err := newCluster(dir)
+func startCluster(t *testing.T, dir string) (*localCluster, error) {
+	c, err := newCluster(t, dir)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.Start(ctx); err != nil {
+	if err := c.Start(t.Context()); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -65,15 +64,12 @@ func startCluster(ctx context.Context, dir string) (*localCluster, error) {
 const noPurger = "--topic.purger.interval.ms=86400000"
 
 // newCluster prepares three nodes under dir, without a purger. Their timeouts keep a busy machine from causing an election.
-func newCluster(dir string) (*localCluster, error) {
-	self, err := os.Executable()
+func newCluster(t *testing.T, dir string) (*localCluster, error) {
+	cluster, err := nodes.New(childBinary(t), dir, "a", "b", "c")
 	if err != nil {
 		return nil, err
 	}
-	c := &localCluster{}
-	if c.Cluster, err = nodes.New(self, dir, "a", "b", "c"); err != nil {
-		return nil, err
-	}
+	c := &localCluster{Cluster: cluster}
 	c.Flags = []string{noPurger, "--raft.heartbeat.timeout.ms=2s", "--raft.election.timeout.ms=2s", "--raft.leader.lease.timeout.ms=2s"}
 	for _, n := range c.Nodes {
 		client, err := newClient(0, n.URL())

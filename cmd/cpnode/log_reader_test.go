@@ -76,9 +76,7 @@ func TestReaderOfTheLogStandsStill(t *testing.T) {
 
 // newSingle is a cluster of one node, which does not run yet.
 func newSingle(t *testing.T) *nodes.Cluster {
-	self, err := os.Executable()
-	require.NoError(t, err)
-	c, err := nodes.New(self, t.TempDir(), "a")
+	c, err := nodes.New(childBinary(t), t.TempDir(), "a")
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
@@ -122,8 +120,7 @@ func TestAttendedCommandsEnd(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			self, err := os.Executable()
-			require.NoError(t, err)
+			self := childBinary(t)
 			temp := t.TempDir()
 			command := exec.CommandContext(t.Context(), self, c.args...)
 			command.Env = append(os.Environ(), "TMPDIR="+temp)

@@ -30,6 +30,17 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// childBinary returns the program for a child process, and skips a short test.
+func childBinary(t *testing.T) string {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("-short: starts a child process; those take most of this package's CPU")
+	}
+	self, err := os.Executable()
+	require.NoError(t, err)
+	return self
+}
+
 // result is what a command line came to.
 type result struct {
 	code           int

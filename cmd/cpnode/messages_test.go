@@ -95,7 +95,7 @@ func TestBackupTellsOfEachEndpoint(t *testing.T) {
 // A node that waits for others says so, in lines that a program can read.
 func TestNodeSaysWhereItIsAndWhenItIsReady(t *testing.T) {
 	t.Parallel()
-	c, err := newCluster(t.TempDir())
+	c, err := newCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	c.Flags = append(c.Flags, "--log-format=json")

@@ -152,9 +152,7 @@ func startMigratingNode(t *testing.T, source string) string {
 
 // startWaitingMirror returns the URL of a mirror whose source is empty, once that has its metrics.
 func startWaitingMirror(t *testing.T) string {
-	self, err := os.Executable()
-	require.NoError(t, err)
-	c, err := nodes.New(self, t.TempDir(), "mirror")
+	c, err := nodes.New(childBinary(t), t.TempDir(), "mirror")
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	mirror := c.Nodes[0]

@@ -23,7 +23,7 @@ func TestRaftPortMovesToTLS(t *testing.T) {
 
 func moveToTLS(t *testing.T, before ...string) {
 	t.Parallel()
-	c, err := newCluster(t.TempDir())
+	c, err := newCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	peers := c.nodes[0].Flags

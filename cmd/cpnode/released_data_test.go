@@ -139,9 +139,7 @@ var releasedDataFlags = []string{
 
 // newReleasedNode prepares the node in dir/id, with free ports.
 func newReleasedNode(t *testing.T, dir, id, bucket string) *nodes.Node {
-	self, err := os.Executable()
-	require.NoError(t, err)
-	c, err := nodes.New(self, t.TempDir())
+	c, err := nodes.New(childBinary(t), t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	c.Flags = append([]string{"--object.store.type=directory", "--object.store.directory", bucket}, releasedDataFlags...)

@@ -141,6 +141,9 @@ var (
 )
 
 func TestReleasedGoAPI(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: type-checks the public packages and what they import")
+	}
 	t.Parallel()
 	public := func(path string) bool { return !privatePackage.MatchString(path) }
 	found, err := goapi.Read(releases.Root(t), "github.com/cpnode/cpnode", public)

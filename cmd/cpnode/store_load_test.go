@@ -137,10 +137,8 @@ func TestStoreLoadCleansUpAfterAnInterrupt(t *testing.T) {
 		uploaded.CompareAndSwap(false, isRecordUpload(r))
 		return s3sim.Fault{}
 	})
-	self, err := os.Executable()
-	require.NoError(t, err)
 	var output strings.Builder
-	scratch, cmd := t.TempDir(), exec.CommandContext(t.Context(), self, "store", "check", "--load")
+	scratch, cmd := t.TempDir(), exec.CommandContext(t.Context(), childBinary(t), "store", "check", "--load")
 	cmd.Stderr, cmd.SysProcAttr = &output, localcluster.DiesWithUs()
 	cmd.Env = append(os.Environ(), "TMPDIR="+scratch, "CPNODE_OBJECT_STORE_URL="+c.ObjectStore.URL,
 		"CPNODE_OBJECT_STORE_ACCESS_KEY="+c.ObjectStore.S3.AccessKey, "CPNODE_OBJECT_STORE_SECRET_KEY_FILE="+c.ObjectSecretFile)

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -153,9 +152,7 @@ func (n *tlsNode) testNewCertificate(t *testing.T) {
 
 func TestStatusWithoutALeaderUsesTheCertificates(t *testing.T) {
 	t.Parallel()
-	self, err := os.Executable()
-	require.NoError(t, err)
-	c, err := nodes.New(self, t.TempDir(), "a", "b", "c")
+	c, err := nodes.New(childBinary(t), t.TempDir(), "a", "b", "c")
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	https, err := loopback.FreeAddr()

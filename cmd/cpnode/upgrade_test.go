@@ -34,7 +34,7 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	after := filepath.Join(t.TempDir(), "cpnode")
 	require.NoError(t, nextrelease.Build(t.Context(), after))
-	c, err := newCluster(t.TempDir())
+	c, err := newCluster(t, t.TempDir())
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	before := c.nodes[0].Binary

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/test/releases"
@@ -39,7 +41,10 @@ func addReleasedData(t *testing.T, file string) {
 	data := releasedData{Node: "n1", Archive: true}
 	bucket := filepath.Join(dir, "objects")
 	require.NoError(t, os.Mkdir(bucket, 0o700))
-	n := newReleasedNode(t, dir, data.Node, bucket)
+	// The state names a table by its absolute path. That must not begin with dir, which the recorded outputs call $DIR.
+	link := filepath.Join(t.TempDir(), "objects")
+	require.NoError(t, os.Symlink(bucket, link))
+	n := newReleasedNode(t, dir, data.Node, link)
 	n.Flags = []string{
 		"--peers", nodes.Peers(n), "--inline.gather.max.age.ms=86400000", "--produce.commit.interval.ms=5",
 		"--schema.registry.addr=127.0.0.1:0", fmt.Sprint("--transaction.max.timeout.ms=", math.MaxInt32),
@@ -88,6 +93,8 @@ func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	do("", "acl add shop --allow write --topic orders")
 	do("", "quota set shop --produce 1MiB")
 	do("", "token create shop --for 3650d")
+	do("topics: [{name: pruned}]", "apply -f - --yes")
+	do(noTopics, "apply -f - --prune topics --yes")
 	do("", "schema register orders-value --type avro "+secretFile(t, `"string"`))
 
 	do("", "topic create orders --partitions 2 --config retention.ms=-1")
@@ -102,6 +109,9 @@ func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	do("a:1\nb:2\na:3\nb:\n", "topic produce profiles --key-separator : --tombstone")
 	do("", "group reset billing --topic orders --to end --yes")
 	do("", "group reset workers --share --topic orders --to start --yes")
+	do("", "topic create validated --config confluent.value.schema.validation=true")
+	storeReplicaLists(t, n)
+	storeTable(t, n, do)
 
 	producer := releasedClient(t, n.KafkaAddr, kgo.TransactionalID("payments"), kgo.TransactionTimeout(math.MaxInt32*time.Millisecond))
 	begin := func(value string) {
@@ -113,4 +123,35 @@ func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	begin("aborted")
 	require.NoError(t, producer.EndTransaction(t.Context(), kgo.TryAbort))
 	begin("open")
+}
+
+// storeReplicaLists creates a topic as a tool does that places replicas.
+func storeReplicaLists(t *testing.T, n *nodes.Node) {
+	client := releasedClient(t, n.KafkaAddr)
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
+	require.NoError(t, err)
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = []kmsg.CreateTopicsRequestTopic{{
+		Topic: "placed", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{metadata.Brokers[0].NodeID}}},
+	}}
+	response, err := request.RequestWith(t.Context(), client)
+	require.NoError(t, err)
+	require.NoError(t, kerr.ErrorForCode(response.Topics[0].ErrorCode))
+}
+
+// storeTable leaves an upsert table with a replaced row and an erased one.
+func storeTable(t *testing.T, n *nodes.Node, do func(input, line string)) {
+	do("", "topic create customers --config table.enable=true --config table.mode=upsert --config table.format=json "+
+		"--config table.max.lag.ms=1000")
+	produce := func(records string, rows int) {
+		do(records, "topic produce customers -K =")
+		require.Eventually(t, func() bool {
+			described := cpnode(t, "table", "describe", "customers", "--data-dir", n.Dir, "-o", "json")
+			return strings.Contains(described.stdout, fmt.Sprintf(`"rows": %d,`, rows))
+		}, time.Minute, 50*time.Millisecond)
+	}
+	produce(`a={"visits": 1}`+"\n"+`b={"visits": 1}`+"\n", 2)
+	produce(`a={"visits": 2}`+"\n"+`c={"visits": 1}`+"\n", 3)
+	do("", "table erase customers --key b --yes")
 }

@@ -1,4 +1,4 @@
-package store_test
+package storetest_test
 
 import (
 	"encoding/json"
@@ -51,7 +51,14 @@ func isStep(e event) bool {
 	return e.Op != store.OpWrite || filepath.Base(e.Path) != "state.db"
 }
 
-func init() {
+func TestMain(m *testing.M) {
+	registerLife()
+	store.ChildMain()
+	os.Exit(m.Run())
+}
+
+// registerLife registers the task of a child that kills itself before a given change to its files.
+func registerLife() {
 	store.RegisterChildTask("crash-life", func(args []string) (any, error) {
 		at, err := strconv.Atoi(args[1])
 		if err != nil {
@@ -75,6 +82,9 @@ func init() {
 // TestKilledProcesses kills real processes before changes from the first on, when
 // there is no state yet.
 func TestKilledProcesses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: starts and kills processes")
+	}
 	h := makeHistory()
 	total := len(recordLife(t, true))
 	r := rand.New(rand.NewPCG(*crashSeed, 1))

@@ -1,4 +1,4 @@
-package store_test
+package storetest_test
 
 import (
 	"bytes"
@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"path/filepath"
+	"reflect"
 	"sync"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/store/internal/engine"
 )
 
 var (
@@ -180,8 +182,14 @@ func (l *life) open() {
 
 func (l *life) unpin() {
 	if !l.pinned {
-		l.store.Unpin()
+		engineOf(l.store).Unpin()
 	}
+}
+
+// engineOf reads an unexported field. These tests import ops, which Go would compile again if they lay beside the store's inner tests.
+func engineOf(s *store.Store) *engine.Engine {
+	field := reflect.ValueOf(s).Elem().FieldByName("engine")
+	return (*engine.Engine)(field.UnsafePointer())
 }
 
 func (l *life) run() {

@@ -38,6 +38,9 @@ func readTrace(t testing.TB, path string) []traceLine {
 
 func TestGoldenTraces(t *testing.T) {
 	for name, settings := range map[string]ops.Settings{"whole": ops.DefaultSettings(), "split": rows(1)} {
+		if name == "split" && testing.Short() {
+			continue // an entry for each row takes the larger part of the time
+		}
 		for level, patterns := range map[uint64][]string{ops.TiersLevel - 1: {"*"}, ops.TiersLevel: {"level-3/*", "datapath-*"}, ops.GroupsLevel: {"level-3/*", "level-4/*", "datapath-*"}, ops.UndeleteLevel: {"level-5/*"}, ops.InlineLevel: {"level-5/*", "level-6/*"},
 			ops.RetentionLevel: {"level-3/maintenance-*", "level-6/*", "level-7/*"}, ops.MigrationLevel: {"level-8/*"},
 			ops.TablesLevel: {"level-9/*"}, ops.TableRewritesLevel: {"level-10/*"}} {

@@ -80,10 +80,10 @@ func TestCheckInChild(t *testing.T) {
 // TestFlippedBytes flips one byte of a state file, anywhere: the check calls the
 // file damaged or, where the byte means nothing, comes to the same state.
 func TestFlippedBytes(t *testing.T) {
-	flips := 1000
 	if testing.Short() {
-		flips = 100
+		t.Skip("-short: starts a process for each check")
 	}
+	const flips = 1000
 	const seed = 2
 	t.Logf("seed %d", seed)
 	base, _ := variedState(t, 500)

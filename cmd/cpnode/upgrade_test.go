@@ -1,3 +1,7 @@
+//go:build long
+
+// This test builds the next release. It has the build tag, so that the short tests need not compile the fault harness.
+
 package main
 
 import (
@@ -29,9 +33,6 @@ func (n *child) become(t *testing.T, binary string) {
 // why, and spoils nothing.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("-short: builds the next release and restarts three nodes")
-	}
 	after := filepath.Join(t.TempDir(), "cpnode")
 	require.NoError(t, nextrelease.Build(t.Context(), after))
 	c, err := newCluster(t, t.TempDir())

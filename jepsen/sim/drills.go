@@ -40,7 +40,8 @@ type drills struct {
 }
 
 func (c *cluster) startDrills(ctx context.Context, bucket *simbucket.Bucket) *drills {
-	d := &drills{cluster: c, bucket: bucket, random: rand.New(rand.NewPCG(c.scenario.Seed, 6)), every: drillEvery, newest: map[string]uint64{}}
+	d := &drills{cluster: c, bucket: bucket, random: rand.New(rand.NewPCG(c.scenario.Seed, 6)), every: drillEvery}
+	d.newest = map[string]uint64{}
 	if bucket != c.bucket {
 		d.every = copyDrillEvery
 	}

@@ -36,13 +36,14 @@ type Limits struct {
 
 func drawLimits(r *rand.Rand) Limits {
 	return Limits{
-		CacheBytes: oneOf[int64](r, 0, 8<<10, 64<<10, 4<<20), MemoryBytes: oneOf[int64](r, 512<<10, 256<<20),
+		CacheBytes: oneOf[int64](r, 0, 8<<10, 64<<10, 4<<20), MemoryBytes: oneOf[int64](r, mix.MaxRequestBytes, 256<<20),
 		MaxFetchBytes: oneOf[int32](r, 2<<10, 64<<10, 55<<20), CommitInterval: ms(oneOf[int64](r, 20, 100, 250)),
 		InlineMaxBytes: oneOf(r, 0, 400, kafka.LargeBytes, kafka.LargeBytes, 64<<10), InlineBytes: oneOf[int64](r, 8<<10, 64<<10, 64<<20),
 		InlineRateBytes: oneOf[int64](r, 4<<10, 384<<10), InlineBudgetBytes: oneOf[int64](r, 0, 16<<10, broker.DefaultInlineBudget),
 		RowsPerSecond: oneOf[int64](r, 20, 60_000), Coalesce: r.IntN(4) > 0,
-		GatherAge: ms(oneOf[int64](r, 300, 1000, 3000)), GatherBytes: oneOf[int64](r, 4<<10, 4<<20), MergeAge: ms(oneOf[int64](r, 0, 1000, 3000)),
-		CompactionBytes: oneOf[int64](r, 288, 1<<10, 1<<20), BaseSegments: oneOf(r, 3, 10, 1000), Window: ms(oneOf[int64](r, 2000, 4000)),
+		GatherAge: ms(oneOf[int64](r, 300, 1000, 3000)), GatherBytes: oneOf[int64](r, 4<<10, 4<<20),
+		MergeAge: ms(oneOf[int64](r, 0, 1000, 3000)), CompactionBytes: oneOf[int64](r, 288, 1<<10, 1<<20),
+		BaseSegments: oneOf(r, 3, 10, 1000), Window: ms(oneOf[int64](r, 2000, 4000)),
 	}
 }
 

@@ -79,8 +79,9 @@ func (m *mirror) live(ctx context.Context) error {
 	registry := prometheus.NewRegistry()
 	defer m.countMetrics(registry)
 	_, err := archive.Mirror(ctx, archive.MirrorConfig{
-		Source: m.from.NewClient(ctx.Done()), Target: m.to.NewClient(ctx.Done()), SourceLocation: m.bucket.Name(), TableFiles: tables.EachFile,
-		Window: mirrorWindow, Interval: quickly, ScratchDir: scratch, Logger: m.logger("mirror"), Registerer: registry,
+		Source: m.from.NewClient(ctx.Done()), Target: m.to.NewClient(ctx.Done()), SourceLocation: m.bucket.Name(),
+		TableFiles: tables.EachFile, Window: mirrorWindow, Interval: quickly, ScratchDir: scratch,
+		Logger: m.logger("mirror"), Registerer: registry,
 	})
 	if ctx.Err() != nil {
 		return nil

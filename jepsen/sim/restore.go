@@ -22,7 +22,8 @@ const (
 // restore loses all disks under load, and restores the cluster from its bucket, or from the mirror's copy if there is one.
 func (l *mixedLoad) restore(ctx context.Context) {
 	random := rand.New(rand.NewPCG(l.scenario.Seed, 7))
-	source, patience := l.bucket, archivedWithin
+	source := l.bucket
+	patience := archivedWithin
 	if l.mirror != nil {
 		source = l.mirror.target
 		patience = settleWithin

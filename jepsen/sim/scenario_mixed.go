@@ -38,8 +38,8 @@ var (
 func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 	r := rand.New(rand.NewPCG(seed, 1))
 	s := &Scenario{
-		Seed: seed, Nodes: oneOf(r, 1, 1, 1, 3), TrailingLogs: 32 << r.IntN(5), SnapshotThreshold: 128 << r.IntN(4), PartRows: 1 << r.IntN(8),
-		Brokers: true, Mix: mix.Draw(seed, with...),
+		Seed: seed, Nodes: oneOf(r, 1, 1, 1, 3), TrailingLogs: 32 << r.IntN(5), SnapshotThreshold: 128 << r.IntN(4),
+		PartRows: 1 << r.IntN(8), Brokers: true, Mix: mix.Draw(seed, with...),
 	}
 	s.Diskless = oneOf(r, 0, 1, 1, 2)
 	if s.Nodes > 1 {

@@ -117,7 +117,8 @@ func (a *actor) run(group *sync.WaitGroup, work func(*actor, context.Context)) {
 func (a *actor) connect(options ...kgo.Opt) (_ *kgo.Client, closeClient func()) {
 	client := must.Get(kgo.NewClient(slices.Concat([]kgo.Opt{
 		kgo.SeedBrokers(a.site.kafkaAddrs()...), kgo.Dialer(kafka.DialOver(a.site.Network)), kgo.ClientID(a.clientID()),
-		kgo.MetadataMinAge(retryPause), kgo.MetadataMaxAge(requestTimeout), kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }),
+		kgo.MetadataMinAge(retryPause), kgo.MetadataMaxAge(requestTimeout),
+		kgo.RetryBackoffFn(func(int) time.Duration { return retryPause }),
 		kgo.RequestTimeoutOverhead(requestTimeout), kgo.ProduceRequestTimeout(requestTimeout),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1),
 	}, options)...))

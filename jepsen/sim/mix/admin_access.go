@@ -33,10 +33,12 @@ func (a *actor) produceOnce(ctx context.Context, topic string, bytes int, option
 func (a *actor) limitClient(ctx context.Context, name string) {
 	must.Get(a.admin.CreateTopic(ctx, 1, -1, nil, name))
 	entity := kadm.ClientQuotaEntity{{Type: "client-id", Name: &name}}
+	filter := []kadm.DescribeClientQuotaComponent{{Type: "client-id", MatchName: &name}}
 	change := func(op kadm.AlterClientQuotaOp, quotas int) {
-		must.Do(must.Get(a.admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: []kadm.AlterClientQuotaOp{op}}}))[0].Err)
+		entries := []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: []kadm.AlterClientQuotaOp{op}}}
+		must.Do(must.Get(a.admin.AlterClientQuotas(ctx, entries))[0].Err)
 		eventually(ctx, func() {
-			described := must.Get(a.admin.DescribeClientQuotas(ctx, true, []kadm.DescribeClientQuotaComponent{{Type: "client-id", MatchName: &name}}))
+			described := must.Get(a.admin.DescribeClientQuotas(ctx, true, filter))
 			must.Hold(len(described) == quotas, "%s has the quotas %+v", name, described)
 		})
 	}

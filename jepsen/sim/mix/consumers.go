@@ -60,8 +60,8 @@ func (a *actor) consumerOptions(isCommitted bool) []kgo.Opt {
 		kgo.ConsumeTopics(a.sharedNames()...), kgo.FetchIsolationLevel(isolation(isCommitted)),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.FetchMaxWait(oneOf(a.random, 300*time.Millisecond, 2*time.Second)), kgo.FetchMinBytes(oneOf[int32](a.random, 1, 1, 1000)),
-		kgo.FetchMaxPartitionBytes(oneOf[int32](a.random, 500, 8<<10, fullFetch)), kgo.FetchMaxBytes(oneOf[int32](a.random, 8<<10, fullFetch)),
-		kgo.Rack(oneOf(a.random, "", "a", "b")),
+		kgo.FetchMaxPartitionBytes(oneOf[int32](a.random, 500, 8<<10, fullFetch)),
+		kgo.FetchMaxBytes(oneOf[int32](a.random, 8<<10, fullFetch)), kgo.Rack(oneOf(a.random, "", "a", "b")),
 	}
 }
 

@@ -49,7 +49,8 @@ func connectStruct(name string, fields ...object) object {
 
 func connectSchema(name string, d *document) object {
 	fields := []object{
-		connectField("person", "string"), connectField("note", "string"), connectField("amount", []string{"int32", "int64", "double"}[d.shape]),
+		connectField("person", "string"), connectField("note", "string"),
+		connectField("amount", []string{"int32", "int64", "double"}[d.shape]),
 		{"field": "tags", "type": "array", "items": object{"type": "string"}},
 		{"field": "place", "type": "map", "keys": object{"type": "string"}, "values": object{"type": "string"}},
 	}

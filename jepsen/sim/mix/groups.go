@@ -8,7 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/jepsen/groups"
+	"github.com/cpnode/cpnode/jepsen/shares"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/test/must"
 )
@@ -106,7 +108,10 @@ func (a *actor) consumeInShareGroup(ctx context.Context) {
 	})
 }
 
+// pollAndAcknowledge gives up some records in their first delivery, after it has finished those around them. They must come again,
+// also if their broker fails meanwhile.
 func (a *actor) pollAndAcknowledge(ctx context.Context, client *kgo.Client, au *audience) {
+	var unfinished []*kgo.Record
 	for r := range client.PollFetches(ctx).RecordsAll() {
 		w := a.ledger.see(a.name, a.sharedPartition(r.Topic, r.Partition), r, true)
 		isFirst := r.DeliveryCount() == 1
@@ -114,10 +119,15 @@ func (a *actor) pollAndAcknowledge(ctx context.Context, client *kgo.Client, au *
 			a.observer.Reach(redelivered)
 		}
 		if w == nil || (isFirst && a.chance(10)) {
-			r.Ack(kgo.AckRelease)
+			unfinished = append(unfinished, r)
 			continue
 		}
 		au.add(w.id)
 		r.Ack(kgo.AckAccept)
+	}
+	if len(unfinished) > 0 {
+		_ = client.FlushAcks(ctx) // or else those records come again
+		sleep.For(a.busy, a.upTo(shares.Limits.LockDuration))
+		client.MarkAcks(kgo.AckRelease, unfinished...)
 	}
 }

@@ -26,7 +26,7 @@ type register struct {
 }
 
 // commitOffsets has several clients commit to the same groups at once, so that their commits share log entries.
-func (a *actor) commitOffsets(ctx context.Context) {
+func (a *actor) commitOffsets(context.Context) {
 	if len(a.offsets) == 0 {
 		for _, group := range []string{"bookmarks", "notes"} {
 			for _, t := range a.shared {

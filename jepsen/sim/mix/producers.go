@@ -20,6 +20,9 @@ const (
 	transactionTimeout = 3 * time.Second
 )
 
+// MaxRequestBytes is the largest request that the clients send.
+const MaxRequestBytes = 512 << 10
+
 // sent is a record with its entry in the ledger.
 type sent struct {
 	*write
@@ -107,7 +110,8 @@ func (a *actor) produce(ctx context.Context) {
 // produceBulk fills objects, caches and responses.
 func (a *actor) produceBulk(ctx context.Context) {
 	for a.busy.Err() == nil {
-		a.newProducer(kgo.ProducerBatchMaxBytes(256<<10)).live(ctx, 100*time.Millisecond, 8<<10<<a.random.IntN(4))
+		p := a.newProducer(kgo.ProducerBatchMaxBytes(MaxRequestBytes/2), kgo.BrokerMaxWriteBytes(MaxRequestBytes))
+		p.live(ctx, 100*time.Millisecond, 8<<10<<a.random.IntN(4))
 	}
 }
 

@@ -82,8 +82,8 @@ func (a *actor) erase(ctx context.Context, t *table) {
 		}
 	}
 	request.Digests = tables.Digests(before.TableID, []string{e.key + e.person})
-	// The command counts first.
-	_, _ = a.control.CountTableRows(ctx, &api.CountTableRowsRequest{TableID: before.TableID, Columns: request.Columns, Digests: request.Digests})
+	count := &api.CountTableRowsRequest{TableID: before.TableID, Columns: request.Columns, Digests: request.Digests}
+	_, _ = a.control.CountTableRows(ctx, count) // the command counts first, and the result is out of date at once
 	a.ledger.update(func() { t.erasures = append(t.erasures, e) })
 	must.Do(must.Get(a.control.EraseTableRows(ctx, request)).Err())
 	a.ledger.update(func() { e.confirmed = time.Now() })

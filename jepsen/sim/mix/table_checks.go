@@ -202,7 +202,8 @@ func (c *comparison) compareRow(w *write, row tablerows.Row, key *keyHistory) {
 	want["tombstone"] = w.document == nil
 	for _, field := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {
 		if fmt.Sprint(got[field]) != fmt.Sprint(want[field]) {
-			c.fail("a row differs from its record", "%s has %v in %s instead of %v; error: %v", w, got[field], field, want[field], kafka["error"])
+			c.fail("a row differs from its record", "%s has %v in %s instead of %v; error: %v",
+				w, got[field], field, want[field], kafka["error"])
 			break
 		}
 	}

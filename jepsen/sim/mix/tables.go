@@ -90,6 +90,9 @@ func (a *actor) watchTable(ctx context.Context, t *table) {
 func (a *actor) awaitTable(ctx context.Context, t *table) (v version) {
 	insist(ctx, "the table of "+t.Name+" to catch up", func(ctx context.Context) {
 		described := a.describeTable(ctx, t)
+		if described.State == ops.TablePaused { // by a request that has arrived after its retry, and after the next change
+			a.enableTable(ctx, t, true)
+		}
 		must.Hold(described.Damage == "", "it is damaged: %s", described.Damage)
 		must.Hold(described.Rewritten == described.Rewrites, "a rewrite waits. %s", described.Problem)
 		must.Hold(described.Erased == described.Erasures, "an erasure waits. %s", described.Problem)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"sync"
 
 	"github.com/hashicorp/raft"
 	"github.com/klauspost/compress/zstd"
@@ -48,16 +47,17 @@ var (
 		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 		zstd.WithWindowSize(compressionWindow), zstd.WithSingleSegment(false),
 	}
-	// The options are constant, so these cannot fail.
-	segmentEncoder = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, encoderOptions...)
-		return e
-	})
-	segmentDecoder = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxSegmentBytes))
-		return d
-	})
+	// Both are complete when the process starts. They contain channels, and a channel that a test on simulated time has created
+	// cannot be used by any other test.
+	segmentEncoder    = newSegmentEncoder()
+	segmentDecoder, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxSegmentBytes))
 )
+
+func newSegmentEncoder() *zstd.Encoder {
+	e, _ := zstd.NewWriter(nil, encoderOptions...) // the options are constant, so it cannot fail
+	e.EncodeAll([]byte{0}, nil)                    // an encoder creates its channel at its first use
+	return e
+}
 
 // PendingSegment collects committed entries until they are uploaded.
 type PendingSegment struct {
@@ -103,7 +103,7 @@ func (p *PendingSegment) Add(entry *raft.Log) error {
 		if cap(p.frames)-len(p.frames) < len(p.entries) { // append grows by only a quarter
 			p.frames = slices.Grow(p.frames, max(len(p.entries), min(len(p.frames), segmentBytes/2)))
 		}
-		p.frames = segmentEncoder().EncodeAll(p.entries, p.frames)
+		p.frames = segmentEncoder.EncodeAll(p.entries, p.frames)
 		p.framed = p.framed + len(p.entries)
 		p.entries = p.entries[:0]
 	}
@@ -116,7 +116,7 @@ func (p *PendingSegment) Encode(at Location) []byte {
 	copy(h.Cluster[:], at)
 	copy(h.Digest[:], p.Digest.String())
 	content, _ := binary.Append(make([]byte, 0, len(p.frames)+len(p.entries)+1<<10), binary.BigEndian, h) // h has a fixed size
-	content = segmentEncoder().EncodeAll(p.entries, append(content, p.frames...))
+	content = segmentEncoder.EncodeAll(p.entries, append(content, p.frames...))
 	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
 }
 
@@ -149,7 +149,7 @@ func DecodeSegment(at Location, s Segment, content []byte) (_ segmentHeader, ent
 		return h, nil, err
 	}
 	damaged := damagedSegment(at, s)
-	raw, err := segmentDecoder().DecodeAll(frames, nil)
+	raw, err := segmentDecoder.DecodeAll(frames, nil)
 	if err != nil {
 		return h, nil, damaged(err.Error())
 	}

@@ -22,11 +22,11 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
 	"github.com/cpnode/cpnode/access"
-	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 const (
@@ -42,21 +42,21 @@ type auditLine struct {
 
 // auditedCluster is a node and a broker without disks that share the file of their audit log.
 type auditedCluster struct {
-	*testing.T
+	*testbed.Bed
 	file   string
 	node   *server.Server
 	broker *server.Broker
 	token  string // of the broker
 }
 
-func startAudited(t *testing.T) *auditedCluster {
+func startAudited(t *testbed.Bed) *auditedCluster {
 	c := actionsConfig(t)
 	c.AuditLogFile = filepath.Join(c.Node.DataDir, "audit", "audit.log")
 	c.AccessInitiallyOn = true
 	c.AdminPasswordsDir = t.TempDir()
 	c.Kafka.AutoCreateTopics = true
 	require.NoError(t, os.WriteFile(filepath.Join(c.AdminPasswordsDir, "ada"), []byte(auditedPassword), 0o600))
-	a := &auditedCluster{T: t, file: c.AuditLogFile, node: startReady(t, c)}
+	a := &auditedCluster{Bed: t, file: c.AuditLogFile, node: t.StartReadyNode(c)}
 
 	allow(t, a.node, "broker", access.Alter.Cluster(), access.ClusterAction.Cluster())
 	var request *ops.CreateTokenRequest
@@ -66,10 +66,9 @@ func startAudited(t *testing.T) *auditedCluster {
 	c.AdminPasswordsDir = ""
 	c.AccessInitiallyOn = false
 	c.Kafka.NodeID = "b1"
-	b := server.BrokerConfig{Config: c, ControlPlane: api.DefaultClientConfig("http://" + a.node.Addresses().HTTP.Advertised)}
+	b := t.BrokerConfig(c, a.node)
 	b.ControlPlane.Token = a.token
-	a.broker = launchBroker(t, b)
-	require.NoError(t, a.broker.WaitReady(t.Context()))
+	a.broker = t.StartReadyBroker(b)
 	return a
 }
 
@@ -95,16 +94,13 @@ func (a *auditedCluster) closeAndRead(event string) (lines []auditLine) {
 	return lines
 }
 
-func (a *auditedCluster) kafka(login sasl.Mechanism) *kgo.Client {
-	client, err := kgo.NewClient(kgo.SeedBrokers(a.broker.Addresses().Kafka.Advertised), kgo.SASL(login),
-		kgo.MetadataMinAge(10*time.Millisecond))
-	require.NoError(a, err)
-	a.Cleanup(client.Close)
-	return client
+func (a *auditedCluster) kafka(login sasl.Mechanism, opts ...kgo.Opt) *kgo.Client {
+	opts = append(opts, kgo.SASL(login), kgo.MetadataMinAge(10*time.Millisecond))
+	return a.Kafka(a.broker.Addresses().Kafka.Advertised, opts...)
 }
 
 func (a *auditedCluster) addAdmin(name string) {
-	allow(a.T, a.node, name)
+	allow(a.Bed, a.node, name)
 	_, err := a.node.Plane().PutUser(a.Context(), &ops.PutUserRequest{Name: name, Role: ops.RoleAdmin})
 	require.NoError(a, err)
 }
@@ -171,7 +167,7 @@ func (a *auditedCluster) changeThroughKafka() []string {
 func (a *auditedCluster) changeThroughRegistry() (changes []string) {
 	url := "http://ada:" + auditedPassword + "@" + a.broker.SchemaRegistryAddresses().HTTP.Advertised
 	send := func(method, path, body string) {
-		status, response := request(a.T, method, url+path, body, map[string]string{"Content-Type": "application/json"})
+		status, response := a.Request(method, url+path, body, map[string]string{"Content-Type": "application/json"})
 		require.Equal(a, http.StatusOK, status, response)
 	}
 	const schema, subject = `{"schema":"\"string\""}`, `SUBJECT "s"`
@@ -196,12 +192,12 @@ func (a *auditedCluster) changeThroughRegistry() (changes []string) {
 func (a *auditedCluster) changeThroughWebUI() []string {
 	a.addAdmin("prepares")
 	a.addAdmin("clicks")
-	steps := everyAction(page{a.T, a.node, "prepares"})
+	steps := everyAction(page{a.Bed, a.node, "prepares"})
 	for _, step := range steps {
 		if step.name == "produce" {
 			step.input["value"] = "a record's value"
 		}
-		page{a.T, a.node, "clicks"}.do(step.name, step.input, "")
+		page{a.Bed, a.node, "clicks"}.do(step.name, step.input, "")
 	}
 	return []string{
 		`create-topics TOPIC "new"`, `create-topics TOPIC "kept"`, `trash-topics TOPIC "doomed"`, `ui-produce TOPIC "kept"`,
@@ -211,154 +207,155 @@ func (a *auditedCluster) changeThroughWebUI() []string {
 }
 
 func TestEveryChangeIsInTheAuditLogOnce(t *testing.T) {
-	t.Parallel()
-	a := startAudited(t)
-	want := map[string][]string{
-		"Node:a":      {"set-access ", "put-user "},
-		"User:ada":    slices.Concat(a.changeThroughRegistry(), a.changeThroughKafka()),
-		"User:clicks": a.changeThroughWebUI(),
-	}
-	got := map[string][]string{}
-	for _, l := range a.closeAndRead("change") {
-		if l.User == "User:prepares" || l.Outcome == "NOT_COORDINATOR" || l.Outcome == "COORDINATOR_LOAD_IN_PROGRESS" {
-			continue
+	testbed.Run(t, func(t *testbed.Bed) {
+		a := startAudited(t)
+		want := map[string][]string{
+			"Node:a":      {"set-access ", "put-user "},
+			"User:ada":    slices.Concat(a.changeThroughRegistry(), a.changeThroughKafka()),
+			"User:clicks": a.changeThroughWebUI(),
 		}
-		if l.Resource == `TOPIC "rejected"` {
-			require.Equal(t, "INVALID_CONFIG", l.Outcome)
-			continue
+		got := map[string][]string{}
+		for _, l := range a.closeAndRead("change") {
+			if l.User == "User:prepares" || l.Outcome == "NOT_COORDINATOR" || l.Outcome == "COORDINATOR_LOAD_IN_PROGRESS" {
+				continue
+			}
+			if l.Resource == `TOPIC "rejected"` {
+				require.Equal(t, "INVALID_CONFIG", l.Outcome)
+				continue
+			}
+			if l.Action == "OffsetCommit" {
+				require.Regexp(t, `^(orders|kept):[01]=`, l.Details)
+			}
+			require.Equal(t, "OK", l.Outcome, "%+v", l)
+			require.Equal(t, strings.HasPrefix(l.User, "User:"), l.Address == "127.0.0.1", "%+v", l)
+			got[l.User] = append(got[l.User], l.Action+" "+l.Resource)
 		}
-		if l.Action == "OffsetCommit" {
-			require.Regexp(t, `^(orders|kept):[01]=`, l.Details)
+		require.Len(t, got, len(want), "%v", got)
+		for user, changes := range want {
+			require.ElementsMatch(t, changes, got[user], user)
 		}
-		require.Equal(t, "OK", l.Outcome, "%+v", l)
-		require.Equal(t, strings.HasPrefix(l.User, "User:"), l.Address == "127.0.0.1", "%+v", l)
-		got[l.User] = append(got[l.User], l.Action+" "+l.Resource)
-	}
-	require.Len(t, got, len(want), "%v", got)
-	for user, changes := range want {
-		require.ElementsMatch(t, changes, got[user], user)
-	}
-	require.True(t, slices.ContainsFunc(a.closeAndRead("relay"), func(l auditLine) bool {
-		return l.Process == "a" && l.User == "User:broker" && l.Action == "create-topics" && l.Resource == `TOPIC "orders"`
-	}))
+		require.True(t, slices.ContainsFunc(a.closeAndRead("relay"), func(l auditLine) bool {
+			return l.Process == "a" && l.User == "User:broker" && l.Action == "create-topics" && l.Resource == `TOPIC "orders"`
+		}))
+	})
 }
 
 func TestLoginsDenialsAndReadsAreInTheAuditLog(t *testing.T) {
-	t.Parallel()
-	a := startAudited(t)
-	allow(t, a.node, "bob", access.Read.Topic("open"))
-	open := ops.CreateTopic{TopicID: store.TopicID{1}, TopicName: "open", NumPartitions: 1}
-	_, err := a.node.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{open}})
-	require.NoError(t, err)
-	for _, topic := range []string{"open", "closed", "closed", "closed"} {
-		browsing := console.RecordsRequest{Topic: topic, Limit: 1, FieldBytes: 1024}
-		post(t, a.node, "records", browsing, func(r *http.Request) { r.SetBasicAuth("bob", "bob") })
-	}
-	registry := a.node.SchemaRegistryAddresses().HTTP.Advertised
-	request(t, http.MethodPost, "http://ada:"+auditedPassword+"@"+registry+"/subjects/s/versions", `{"schema":"\"string\""}`,
-		map[string]string{"Content-Type": "application/json"})
-	request(t, http.MethodGet, "http://bob:bob@"+registry+"/schemas/ids/1", "", nil)
-	version := "http://" + a.node.Addresses().HTTP.Advertised + "/version"
-	request(t, http.MethodGet, version, "", nil)
-	request(t, http.MethodGet, strings.Replace(version, "//", "//"+a.token+":x@", 1), "", nil)
-	require.Error(t, a.kafka(plain.Auth{User: hostileText, Pass: auditedPassword}.AsMechanism()).Ping(t.Context()))
-	require.Error(t, a.kafka(scram.Auth{User: "ada", Pass: "wrong"}.AsSha512Mechanism()).Ping(t.Context()))
-	_, err = kadm.NewClient(a.kafka(plain.Auth{User: "ada", Pass: auditedPassword}.AsMechanism())).ListBrokers(t.Context())
-	require.NoError(t, err)
+	testbed.Run(t, func(t *testbed.Bed) {
+		a := startAudited(t)
+		allow(t, a.node, "bob", access.Read.Topic("open"))
+		open := ops.CreateTopic{TopicID: store.TopicID{1}, TopicName: "open", NumPartitions: 1}
+		_, err := a.node.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{open}})
+		require.NoError(t, err)
+		for _, topic := range []string{"open", "closed", "closed", "closed"} {
+			browsing := console.RecordsRequest{Topic: topic, Limit: 1, FieldBytes: 1024}
+			post(t, a.node, "records", browsing, func(r *http.Request) { r.SetBasicAuth("bob", "bob") })
+		}
+		registry := a.node.SchemaRegistryAddresses().HTTP.Advertised
+		t.Request(http.MethodPost, "http://ada:"+auditedPassword+"@"+registry+"/subjects/s/versions", `{"schema":"\"string\""}`,
+			map[string]string{"Content-Type": "application/json"})
+		t.Request(http.MethodGet, "http://bob:bob@"+registry+"/schemas/ids/1", "", nil)
+		version := testbed.URL(a.node) + "/version"
+		t.Request(http.MethodGet, version, "", nil)
+		t.Request(http.MethodGet, strings.Replace(version, "//", "//"+a.token+":x@", 1), "", nil)
+		require.Error(t, a.kafka(plain.Auth{User: hostileText, Pass: auditedPassword}.AsMechanism()).Ping(t.Context()))
+		require.Error(t, a.kafka(scram.Auth{User: "ada", Pass: "wrong"}.AsSha512Mechanism()).Ping(t.Context()))
+		_, err = kadm.NewClient(a.kafka(plain.Auth{User: "ada", Pass: auditedPassword}.AsMechanism())).ListBrokers(t.Context())
+		require.NoError(t, err)
 
-	var logins []string
-	for _, l := range a.closeAndRead("login") {
-		logins = append(logins, strings.Join([]string{l.Port, l.Method, l.User, l.Outcome}, " | "))
-	}
-	slices.Sort(logins)
-	const unknown = " | the user does not exist or has no password"
-	require.Equal(t, []string{
-		"http | none |  | authentication required: provide a user name and password, a token or a client certificate",
-		"http | password | User:(unknown)" + unknown,
-		"http | password | User:ada | OK",
-		"http | password | User:bob | OK",
-		"http | token | User:broker | OK",
-		"kafka | PLAIN | User:(unknown)" + unknown,
-		"kafka | PLAIN | User:ada | OK",
-		"kafka | SCRAM-SHA-512 | User:ada | wrong password",
-	}, slices.Compact(logins))
-	denied := auditLine{
-		Process: "a", Event: "denial", User: "User:bob", Address: "127.0.0.1", Port: "http",
-		Action: "READ", Resource: `TOPIC "closed"`, Details: "ui-records", Outcome: "denied",
-	}
-	repeated := denied
-	repeated.Count = 2
-	deniedSchema := denied
-	deniedSchema.Action = "DESCRIBE"
-	deniedSchema.Resource = `SUBJECT "s"`
-	deniedSchema.Details = "GET /schemas/ids/{id}"
-	require.ElementsMatch(t, []auditLine{denied, repeated, deniedSchema}, a.closeAndRead("denial"))
-	require.Equal(t, []auditLine{{
-		Process: "a", Event: "read", User: "User:bob", Address: "127.0.0.1", Port: "http",
-		Action: "ui-records", Resource: `TOPIC "open"`, Details: "[]", Outcome: "OK",
-	}}, a.closeAndRead("read"))
+		var logins []string
+		for _, l := range a.closeAndRead("login") {
+			logins = append(logins, strings.Join([]string{l.Port, l.Method, l.User, l.Outcome}, " | "))
+		}
+		slices.Sort(logins)
+		const unknown = " | the user does not exist or has no password"
+		require.Equal(t, []string{
+			"http | none |  | authentication required: provide a user name and password, a token or a client certificate",
+			"http | password | User:(unknown)" + unknown,
+			"http | password | User:ada | OK",
+			"http | password | User:bob | OK",
+			"http | token | User:broker | OK",
+			"kafka | PLAIN | User:(unknown)" + unknown,
+			"kafka | PLAIN | User:ada | OK",
+			"kafka | SCRAM-SHA-512 | User:ada | wrong password",
+		}, slices.Compact(logins))
+		denied := auditLine{
+			Process: "a", Event: "denial", User: "User:bob", Address: "127.0.0.1", Port: "http",
+			Action: "READ", Resource: `TOPIC "closed"`, Details: "ui-records", Outcome: "denied",
+		}
+		repeated := denied
+		repeated.Count = 2
+		deniedSchema := denied
+		deniedSchema.Action = "DESCRIBE"
+		deniedSchema.Resource = `SUBJECT "s"`
+		deniedSchema.Details = "GET /schemas/ids/{id}"
+		require.ElementsMatch(t, []auditLine{denied, repeated, deniedSchema}, a.closeAndRead("denial"))
+		require.Equal(t, []auditLine{{
+			Process: "a", Event: "read", User: "User:bob", Address: "127.0.0.1", Port: "http",
+			Action: "ui-records", Resource: `TOPIC "open"`, Details: "[]", Outcome: "OK",
+		}}, a.closeAndRead("read"))
+	})
 }
 
 func TestFirstReadsAndWritesOfKafkaClientsAreInTheAuditLog(t *testing.T) {
-	t.Parallel()
-	a := startAudited(t)
-	ctx := a.Context()
-	connect := func(user string, opts ...kgo.Opt) *kgo.Client {
-		a.addAdmin(user)
-		client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(a.broker.Addresses().Kafka.Advertised),
-			kgo.SASL(plain.Auth{User: user, Pass: user}.AsMechanism()), kgo.MetadataMinAge(10*time.Millisecond))...)
+	testbed.Run(t, func(t *testbed.Bed) {
+		a := startAudited(t)
+		ctx := a.Context()
+		connect := func(user string, opts ...kgo.Opt) *kgo.Client {
+			a.addAdmin(user)
+			return a.kafka(plain.Auth{User: user, Pass: user}.AsMechanism(), opts...)
+		}
+		writer := connect("writer")
+		_, err := kadm.NewClient(writer).CreateTopics(ctx, 1, -1, nil, "orders", "empty")
 		require.NoError(t, err)
-		t.Cleanup(client.Close)
-		return client
-	}
-	writer := connect("writer")
-	_, err := kadm.NewClient(writer).CreateTopics(ctx, 1, -1, nil, "orders", "empty")
-	require.NoError(t, err)
-	_, err = writer.Request(ctx, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "jobs", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-		{Topic: "orders", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)},
-	}})
-	require.NoError(t, err)
-	reader := connect("reader", kgo.ConsumeTopics("orders", "empty"))
-	for range 3 {
-		send(t, writer, "orders", "a record's value")
-		require.NoError(t, reader.PollFetches(ctx).Err())
-	}
-	worker := connect("worker", kgo.ShareGroup("jobs"), kgo.ConsumeTopics("orders"))
-	require.NoError(t, worker.PollFetches(ctx).Err())
-	worker.Close()
-	reader.Close()
+		_, err = writer.Request(ctx, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "jobs", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+			{Topic: "orders", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)},
+		}})
+		require.NoError(t, err)
+		reader := connect("reader", kgo.ConsumeTopics("orders", "empty"))
+		for range 3 {
+			send(t, writer, "orders", "a record's value")
+			require.NoError(t, reader.PollFetches(ctx).Err())
+		}
+		worker := connect("worker", kgo.ShareGroup("jobs"), kgo.ConsumeTopics("orders"))
+		require.NoError(t, worker.PollFetches(ctx).Err())
+		worker.Close()
+		reader.Close()
 
-	var got []string
-	for _, l := range slices.Concat(a.closeAndRead("write"), a.closeAndRead("read")) {
-		got = append(got, strings.Join([]string{l.Event, l.User, l.Address, l.Port, l.Action, l.Resource, l.Outcome}, " "))
-	}
-	require.Equal(t, []string{
-		`write User:writer 127.0.0.1 kafka Produce TOPIC "orders" OK`,
-		`read User:reader 127.0.0.1 kafka Fetch TOPIC "orders" OK`,
-		`read User:worker 127.0.0.1 kafka ShareFetch TOPIC "orders" OK`,
-	}, got)
+		var got []string
+		for _, l := range slices.Concat(a.closeAndRead("write"), a.closeAndRead("read")) {
+			got = append(got, strings.Join([]string{l.Event, l.User, l.Address, l.Port, l.Action, l.Resource, l.Outcome}, " "))
+		}
+		require.Equal(t, []string{
+			`write User:writer 127.0.0.1 kafka Produce TOPIC "orders" OK`,
+			`read User:reader 127.0.0.1 kafka Fetch TOPIC "orders" OK`,
+			`read User:worker 127.0.0.1 kafka ShareFetch TOPIC "orders" OK`,
+		}, got)
+	})
 }
 
 func TestUnusableAuditLogStopsTheStart(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.AuditLogFile = t.TempDir()
-	require.ErrorContains(t, c.CheckFiles(t.Context()), "audit.log.file: ")
-	_, err := server.Start(t.Context(), c)
-	require.ErrorContains(t, err, "audit.log.file: ")
-	entries, err := os.ReadDir(c.Node.DataDir)
-	require.NoError(t, err)
-	require.Empty(t, entries)
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.AuditLogFile = t.TempDir()
+		require.ErrorContains(t, c.CheckFiles(t.Context()), "audit.log.file: ")
+		_, err := server.Start(t.Context(), c)
+		require.ErrorContains(t, err, "audit.log.file: ")
+		entries, err := os.ReadDir(c.Node.DataDir)
+		require.NoError(t, err)
+		require.Empty(t, entries)
+	})
 }
 
 func TestStatusShowsDroppedAuditEvents(t *testing.T) {
-	t.Parallel()
-	a := startAudited(t)
-	eventually(t, "a directory in place of the file", func() bool { // a line may create the file again in between
-		return os.Remove(a.file) == nil && os.Mkdir(a.file, 0o700) == nil
+	testbed.Run(t, func(t *testbed.Bed) {
+		a := startAudited(t)
+		t.Eventually("a directory in place of the file", func() bool { // a line may create the file again in between
+			return os.Remove(a.file) == nil && os.Mkdir(a.file, 0o700) == nil
+		})
+		admin := kadm.NewClient(a.kafka(scram.Auth{User: "ada", Pass: auditedPassword}.AsSha256Mechanism()))
+		_, err := admin.CreateTopic(t.Context(), 1, -1, nil, "unrecorded")
+		require.NoError(t, err)
+		awaitFinding(t, a.node, "its audit log has recently dropped events")
 	})
-	admin := kadm.NewClient(a.kafka(scram.Auth{User: "ada", Pass: auditedPassword}.AsSha256Mechanism()))
-	_, err := admin.CreateTopic(t.Context(), 1, -1, nil, "unrecorded")
-	require.NoError(t, err)
-	awaitFinding(t, a.node, "its audit log has recently dropped events")
 }

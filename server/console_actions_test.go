@@ -1,10 +1,8 @@
 package server_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -26,20 +24,21 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/server/internal/action"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 type fields = map[string]any
 
 // page calls the actions as the web UI does. The password of its user, if it has one, is the user's name.
 type page struct {
-	*testing.T
+	*testbed.Bed
 	server *server.Server
 	user   string
 }
 
 func (p page) send(name string, input fields, c *action.Confirmation) (status int, response action.Response, body string) {
 	p.Helper()
-	status, text := post(p.T, p.server, "actions/"+name, fields{"input": input, "confirmation": c}, func(r *http.Request) {
+	status, text := post(p.Bed, p.server, "actions/"+name, fields{"input": input, "confirmation": c}, func(r *http.Request) {
 		r.Header.Set("X-Cpnode-Page", "1")
 		if p.user != "" {
 			r.SetBasicAuth(p.user, p.user)
@@ -109,8 +108,8 @@ func (p page) write(topic string, values ...string) {
 	}
 }
 
-func actionsConfig(t *testing.T) server.Config {
-	c := testConfig(t)
+func actionsConfig(t *testbed.Bed) server.Config {
+	c := t.NodeConfig()
 	c.SchemaRegistry.Addr, c.Kafka.AutoCreateTopics = "127.0.0.1:0", false
 	return c
 }
@@ -121,15 +120,14 @@ const (
 )
 
 func TestWebUIActions(t *testing.T) {
-	t.Parallel()
-	s := startReady(t, actionsConfig(t))
 	for name, test := range map[string]func(page){
 		"create": testCreating, "alter": testAltering, "delete": testDeleting, "produce": testProducing,
 		"reset": testResetting, "group with members": testActiveGroup, "schemas": testSchemas,
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(page{T: t, server: s})
+			testbed.Run(t, func(t *testbed.Bed) {
+				test(page{Bed: t, server: t.StartReadyNode(actionsConfig(t))})
+			})
 		})
 	}
 }
@@ -153,7 +151,7 @@ func testCreating(p page) {
 func testAltering(p page) {
 	p.do("create-topic", fields{"name": "aging", "partitions": 1}, "Topic")
 	old := &kgo.Record{Topic: "aging", Timestamp: time.Now().Add(-48 * time.Hour)}
-	require.NoError(p, kafkaClient(p.T, p.server).ProduceSync(p.Context(), old).FirstErr())
+	require.NoError(p, kafkaClient(p.Bed, p.server).ProduceSync(p.Context(), old).FirstErr())
 	shorter := fields{"name": "aging", "config": fields{"retention.ms": "1d"}}
 	asked := p.preview("alter-topic", shorter)
 	require.Equal(p, "With this change, retention permanently deletes about 1 record of topic aging. Change topic aging?", asked.Question)
@@ -188,7 +186,7 @@ func testDeleting(p page) {
 	p.outdated("delete-topic", remove, asked) // it was about the first topic of that name
 	p.fails("undelete-topic", fields{"id": first}, `restore this one under another name"`)
 	p.do("undelete-topic", fields{"id": first, "name": "carts-old"}, "Topic carts-old was restored")
-	require.Equal(p, []string{"socks"}, gists(browseAll(p.T, p.server, console.RecordsRequest{Topic: "carts-old"})))
+	require.Equal(p, []string{"socks"}, gists(browseAll(p.Bed, p.server, console.RecordsRequest{Topic: "carts-old"})))
 
 	remove["permanent"] = true
 	require.Contains(p, p.preview("delete-topic", remove).Question, "This cannot be undone.")
@@ -201,7 +199,7 @@ func testProducing(p page) {
 		"The record was written to partition 1 of prices, at offset 0.")
 	p.do("produce", fields{"topic": "prices", "partition": 1, "key": "empty", "value": ""}, "The record")
 	p.do("produce", fields{"topic": "prices", "partition": 1, "key": "gone"}, "The record")
-	records := browseAll(p.T, p.server, console.RecordsRequest{Topic: "prices"})
+	records := browseAll(p.Bed, p.server, console.RecordsRequest{Topic: "prices"})
 	require.Equal(p, []any{"two\nlines\n", "ada", int64(0), int64(-1)},
 		[]any{string(records[0].Value.Bytes), string(records[0].Headers[0].Value.Bytes), records[1].Value.Size, records[2].Value.Size})
 	p.fails("produce", fields{"topic": "prices", "value": "v"}, "a compacted topic requires a key")
@@ -241,7 +239,7 @@ func testActiveGroup(p page) {
 	p.write("jobs", "a")
 	reset := fields{"group_id": "workers", "topic": "jobs", "to": "end"}
 	asked := p.preview("reset-group", reset)
-	member := kafkaClient(p.T, p.server, kgo.ConsumerGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.DisableAutoCommit())
+	member := kafkaClient(p.Bed, p.server, kgo.ConsumerGroup("workers"), kgo.ConsumeTopics("jobs"), kgo.DisableAutoCommit())
 	require.NoError(p, member.PollFetches(p.Context()).Err())
 	_, _, body := p.send("reset-group", reset, &asked.Confirmation)
 	require.Contains(p, body, "stop its consumers first")
@@ -268,7 +266,7 @@ func testSchemas(p page) {
 	p.do("produce", record, "The record")
 	record["value"] = `{"id":"one"}`
 	p.fails("produce", record, "value: ")
-	records := browseAll(p.T, p.server, console.RecordsRequest{Topic: "orders"})
+	records := browseAll(p.Bed, p.server, console.RecordsRequest{Topic: "orders"})
 	require.Len(p, records, 1)
 	require.Equal(p, `{"id":9007199254740993}`, string(records[0].Value.Decoded.JSON.Bytes))
 
@@ -303,83 +301,68 @@ func everyAction(p page) []step {
 }
 
 func TestWebUIActionsHaveTheUsersPermissionsQuotasAndAuditLines(t *testing.T) {
-	t.Parallel()
-	c := actionsConfig(t)
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	require.NoError(t, err)
-	t.Cleanup(func() { log.Close() })
-	c.Logger = slog.New(slog.NewTextHandler(log, nil))
-	s := startReady(t, c)
-	steps := everyAction(page{T: t, server: s})
-	base := []access.Right{
-		access.Describe.Cluster(), access.Describe.Group("*"), access.Read.Topic("*"), access.AlterConfigs.Topic("kept"),
-	}
-	allow(t, s, "observer", base...)
-	allow(t, s, "writer", access.Write.Topic("*"), access.Delete.Topic("*"))
-	for _, step := range steps {
-		allow(t, s, step.name, append(base, step.right)...)
-	}
-	_, err = s.Plane().AlterQuota(t.Context(), &ops.AlterQuotaRequest{Entity: ops.QuotaEntity{User: "produce"}, ProducerByteRate: 1000})
-	require.NoError(t, err)
-	_, err = s.Plane().SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
-	require.NoError(t, err)
-
-	for _, step := range steps {
-		for _, caller := range []struct {
-			user   string
-			status int
-		}{{"", http.StatusUnauthorized}, {"observer", http.StatusForbidden}, {step.name, http.StatusOK}} {
-			status, body := page{t, s, caller.user}.try(step.name, step.input)
-			require.Equal(t, caller.status, status, "%s as %q: %s", step.name, caller.user, body)
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := actionsConfig(t)
+		log, err := os.Create(filepath.Join(t.TempDir(), "log"))
+		require.NoError(t, err)
+		t.Cleanup(func() { log.Close() })
+		c.Logger = slog.New(slog.NewTextHandler(log, nil))
+		s := t.StartReadyNode(c)
+		steps := everyAction(page{Bed: t, server: s})
+		base := []access.Right{
+			access.Describe.Cluster(), access.Describe.Group("*"), access.Read.Topic("*"), access.AlterConfigs.Topic("kept"),
 		}
-	}
-	page{t, s, "writer"}.fails("produce", fields{"topic": "_schemas", "key": "k", "value": "v"}, "also alter on the cluster")
-	page{t, s, "writer"}.fails("delete-topic", fields{"name": "_schemas"}, "UNAUTHORIZED")
+		allow(t, s, "observer", base...)
+		allow(t, s, "writer", access.Write.Topic("*"), access.Delete.Topic("*"))
+		for _, step := range steps {
+			allow(t, s, step.name, append(base, step.right)...)
+		}
+		_, err = s.Plane().AlterQuota(t.Context(), &ops.AlterQuotaRequest{Entity: ops.QuotaEntity{User: "produce"}, ProducerByteRate: 1000})
+		require.NoError(t, err)
+		_, err = s.Plane().SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
+		require.NoError(t, err)
 
-	lines, err := os.ReadFile(log.Name())
-	require.NoError(t, err)
-	for _, user := range []string{"create-topic", "alter-topic", "delete-topic", "undelete-topic", "delete-group"} {
-		require.Regexp(t, `cluster change requested.* user=User:`+user+` address=127.0.0.1`, string(lines))
-	}
-	eventually(t, "the quota throttles its user", func() bool {
-		page{t, s, "produce"}.try("produce", steps[3].input)
-		_, metrics := request(t, http.MethodGet, "http://observer:observer@"+s.Addresses().HTTP.Advertised+"/metrics", "", nil)
-		return throttled.MatchString(metrics)
+		for _, step := range steps {
+			for _, caller := range []struct {
+				user   string
+				status int
+			}{{"", http.StatusUnauthorized}, {"observer", http.StatusForbidden}, {step.name, http.StatusOK}} {
+				status, body := page{t, s, caller.user}.try(step.name, step.input)
+				require.Equal(t, caller.status, status, "%s as %q: %s", step.name, caller.user, body)
+			}
+		}
+		page{t, s, "writer"}.fails("produce", fields{"topic": "_schemas", "key": "k", "value": "v"}, "also alter on the cluster")
+		page{t, s, "writer"}.fails("delete-topic", fields{"name": "_schemas"}, "UNAUTHORIZED")
+
+		lines, err := os.ReadFile(log.Name())
+		require.NoError(t, err)
+		for _, user := range []string{"create-topic", "alter-topic", "delete-topic", "undelete-topic", "delete-group"} {
+			require.Regexp(t, `cluster change requested.* user=User:`+user+` address=127.0.0.1`, string(lines))
+		}
+		t.Eventually("the quota throttles its user", func() bool {
+			page{t, s, "produce"}.try("produce", steps[3].input)
+			_, metrics := t.Request(http.MethodGet, "http://observer:observer@"+s.Addresses().HTTP.Advertised+"/metrics", "", nil)
+			return throttled.MatchString(metrics)
+		})
 	})
 }
 
 var throttled = regexp.MustCompile(`throttle\w*_seconds_total\{[^}]*\} [1-9]`)
 
-func request(t *testing.T, method, url, body string, header map[string]string) (int, string) {
-	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
-	require.NoError(t, err)
-	for name, value := range header {
-		r.Header.Set(name, value)
-	}
-	r.Host = cmp.Or(header["Host"], r.Host)
-	response, err := http.DefaultClient.Do(r)
-	require.NoError(t, err)
-	defer response.Body.Close()
-	text, err := io.ReadAll(response.Body)
-	require.NoError(t, err)
-	return response.StatusCode, string(text)
-}
-
 func TestOtherSitesChangeNothing(t *testing.T) {
-	t.Parallel()
 	for _, host := range []string{"127.0.0.1", "0.0.0.0"} {
 		t.Run(host, func(t *testing.T) {
-			t.Parallel()
-			c := actionsConfig(t)
-			c.HTTPAddr, c.SchemaRegistry.Addr, c.HTTPInsecure, c.AllowedHosts = host+":0", host+":0", true, "proxy.test"
-			c.HTTPAdvertise = "127.0.0.1:7480"
-			testOtherSites(t, startReady(t, c), host == "127.0.0.1")
+			testbed.Run(t, func(t *testbed.Bed) {
+				c := actionsConfig(t)
+				c.HTTPAddr, c.SchemaRegistry.Addr, c.HTTPInsecure, c.AllowedHosts = host+":0", host+":0", true, "proxy.test"
+				c.HTTPAdvertise = "127.0.0.1:7480"
+				testOtherSites(t, t.StartReadyNode(c), host == "127.0.0.1")
+			})
 		})
 	}
 }
 
-func testOtherSites(t *testing.T, s *server.Server, loopback bool) {
+func testOtherSites(t *testbed.Bed, s *server.Server, loopback bool) {
 	type headers = map[string]string
 	at := func(a server.Address) string {
 		_, port, _ := net.SplitHostPort(a.Listen)
@@ -398,7 +381,7 @@ func testOtherSites(t *testing.T, s *server.Server, loopback bool) {
 			sent++
 			all := headers{"X-Cpnode-Page": "1", "Content-Type": "application/json"}
 			maps.Copy(all, more)
-			return request(t, http.MethodPost, url, strings.ReplaceAll(format, "#", fmt.Sprint(sent)), all)
+			return t.Request(http.MethodPost, url, strings.ReplaceAll(format, "#", fmt.Sprint(sent)), all)
 		}
 		for why, h := range map[string]headers{
 			"another site":         {"Origin": "https://other.test", "Sec-Fetch-Site": "cross-site"},
@@ -425,70 +408,70 @@ func testOtherSites(t *testing.T, s *server.Server, loopback bool) {
 		}
 	}
 	const form = `{"input": {"name": "form", "partitions": 1}}`
-	_, body := request(t, http.MethodPost, node+create, form, headers{"Content-Type": "text/plain"})
+	_, body := t.Request(http.MethodPost, node+create, form, headers{"Content-Type": "text/plain"})
 	require.Contains(t, body, "X-Cpnode-Page: is missing")
-	status, _ := request(t, http.MethodGet, node+create, "", headers{"X-Cpnode-Page": "1"})
+	status, _ := t.Request(http.MethodGet, node+create, "", headers{"X-Cpnode-Page": "1"})
 	require.Equal(t, http.StatusMethodNotAllowed, status)
-	require.Equal(t, ops.UnknownTopicOrPartition, page{T: t, server: s}.topic("form").Error)
+	require.Equal(t, ops.UnknownTopicOrPartition, page{Bed: t, server: s}.topic("form").Error)
 }
 
 func TestReadOnlyWebUI(t *testing.T) {
-	t.Parallel()
-	c := actionsConfig(t)
-	s := startReady(t, c)
-	steps := everyAction(page{T: t, server: s})
-	require.NoError(t, s.Close())
-	c.UIReadOnly = true
-	p := page{T: t, server: startReady(t, c)}
-	for _, step := range steps {
-		p.fails(step.name, step.input, "`ui.read.only` is set")
-	}
-	_, _, offered := p.send("list", nil, nil)
-	require.Contains(t, offered, `"read_only":true`)
-	createTopic(t, p.server, "by-a-client", 1, nil)
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := actionsConfig(t)
+		s := t.StartReadyNode(c)
+		steps := everyAction(page{Bed: t, server: s})
+		require.NoError(t, s.Close())
+		c.UIReadOnly = true
+		p := page{Bed: t, server: t.StartReadyNode(c)}
+		for _, step := range steps {
+			p.fails(step.name, step.input, "`ui.read.only` is set")
+		}
+		_, _, offered := p.send("list", nil, nil)
+		require.Contains(t, offered, `"read_only":true`)
+		createTopic(t, p.server, "by-a-client", 1, nil)
+	})
 }
 
 func TestWebUISaysWhatItsNodeCannotDo(t *testing.T) {
-	t.Parallel()
-	other := startReady(t, actionsConfig(t))
-	c := testConfig(t)
-	c.KafkaAddr, c.SchemaRegistry.UIURL = "", "http://"+other.SchemaRegistryAddresses().HTTP.Advertised
-	p := page{T: t, server: startReady(t, c)}
-	p.do("create-topic", fields{"name": "orders", "partitions": 1}, "Topic")
-	_, _, offered := p.send("list", nil, nil)
-	for _, name := range []string{"produce", "reset-group", "delete-group"} {
-		p.fails(name, nil, "this node has no Kafka listener")
-		require.Contains(t, offered, `"`+name+`":"this node has no Kafka listener`)
-	}
-	p.fails("register-schema", fields{"subject": "s", "text": `"string"`}, "the web UI only reads it")
+	testbed.RunReal(t, func(t *testbed.Bed) {
+		other := t.StartReadyNode(actionsConfig(t))
+		c := t.NodeConfig()
+		c.KafkaAddr, c.SchemaRegistry.UIURL = "", "http://"+other.SchemaRegistryAddresses().HTTP.Advertised
+		p := page{Bed: t, server: t.StartReadyNode(c)}
+		p.do("create-topic", fields{"name": "orders", "partitions": 1}, "Topic")
+		_, _, offered := p.send("list", nil, nil)
+		for _, name := range []string{"produce", "reset-group", "delete-group"} {
+			p.fails(name, nil, "this node has no Kafka listener")
+			require.Contains(t, offered, `"`+name+`":"this node has no Kafka listener`)
+		}
+		p.fails("register-schema", fields{"subject": "s", "text": `"string"`}, "the web UI only reads it")
+	})
 }
 
 // The brokers have no listener named PLAINTEXT, as in a cluster that has only TLS.
 func TestWebUIChangesGroupsOfOtherCoordinators(t *testing.T) {
-	t.Parallel()
-	c := actionsConfig(t)
-	c.KafkaAddr, c.KafkaListeners, c.KafkaProtocolMap = "", "INSIDE://127.0.0.1:0", "INSIDE:PLAINTEXT"
-	p := page{T: t, server: startReady(t, c)}
-	b := server.BrokerConfig{Config: c, ControlPlane: api.DefaultClientConfig("http://" + p.server.Addresses().HTTP.Advertised)}
-	require.NoError(t, launchBroker(t, b).WaitReady(t.Context()))
-	client, err := kgo.NewClient(kgo.SeedBrokers(p.server.KafkaListeners()[0].Advertised), kgo.MetadataMinAge(10*time.Millisecond))
-	require.NoError(t, err)
-	defer client.Close()
-	admin := kadm.NewClient(client)
-	eventually(t, "the node knows both brokers", func() bool {
-		brokers, _ := admin.ListBrokers(t.Context())
-		return len(brokers) == 2
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := actionsConfig(t)
+		c.KafkaAddr, c.KafkaListeners, c.KafkaProtocolMap = "", "INSIDE://127.0.0.1:0", "INSIDE:PLAINTEXT"
+		p := page{Bed: t, server: t.StartReadyNode(c)}
+		b := t.BrokerConfig(c, p.server)
+		t.StartReadyBroker(b)
+		admin := kadm.NewClient(t.Kafka(p.server.KafkaListeners()[0].Advertised, kgo.MetadataMinAge(10*time.Millisecond)))
+		t.Eventually("the node knows both brokers", func() bool {
+			brokers, _ := admin.ListBrokers(t.Context())
+			return len(brokers) == 2
+		})
+		p.do("create-topic", fields{"name": "orders", "partitions": 1}, "Topic")
+		p.write("orders", "a")
+		p.do("register-schema", fields{"subject": "orders-value", "text": `"string"`}, "The schema was registered")
+		coordinators := map[int32]bool{}
+		for i := 0; len(coordinators) < 2; i++ {
+			require.Less(t, i, 40)
+			group := fmt.Sprint("group-", i)
+			p.do("reset-group", fields{"group_id": group, "topic": "orders", "to": "end"}, "The offsets")
+			require.Equal(t, []int64{1}, p.committed(group))
+			coordinators[admin.FindGroupCoordinators(t.Context(), group)[group].NodeID] = true
+			p.do("delete-group", fields{"group_id": group}, "Group")
+		}
 	})
-	p.do("create-topic", fields{"name": "orders", "partitions": 1}, "Topic")
-	p.write("orders", "a")
-	p.do("register-schema", fields{"subject": "orders-value", "text": `"string"`}, "The schema was registered")
-	coordinators := map[int32]bool{}
-	for i := 0; len(coordinators) < 2; i++ {
-		require.Less(t, i, 40)
-		group := fmt.Sprint("group-", i)
-		p.do("reset-group", fields{"group_id": group, "topic": "orders", "to": "end"}, "The offsets")
-		require.Equal(t, []int64{1}, p.committed(group))
-		coordinators[admin.FindGroupCoordinators(t.Context(), group)[group].NodeID] = true
-		p.do("delete-group", fields{"group_id": group}, "Group")
-	}
 }

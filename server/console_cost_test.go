@@ -20,10 +20,11 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 // repeatingStore has the same content under every key that begins with "row-". It notes the bytes read by key, so that a
-// GET counts once even if a busy machine has it hedged. A hedged GET may end after its request, and still counts for that one.
+// GET counts once even if it is hedged. A hedged GET may end after its request, and still counts for that one.
 type repeatingStore struct {
 	objectstore.Store
 	content []byte
@@ -85,7 +86,7 @@ func recordBatch(records int32, timestamp int64) []byte {
 }
 
 // commitRows gives each partition of a new topic so many rows, with timestamps from 1 on.
-func commitRows(t *testing.T, s *server.Server, name string, partitions, rows int, size, records int64) {
+func commitRows(t *testbed.Bed, s *server.Server, name string, partitions, rows int, size, records int64) {
 	id := store.TopicID{byte(len(name))}
 	_, err := s.Plane().CreateTopics(t.Context(),
 		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: id, TopicName: name, NumPartitions: int32(partitions)}}})
@@ -112,49 +113,52 @@ func TestBrowsingReadsLittleOfALongLog(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: browses rows of 40,000 records")
 	}
-	t.Parallel()
-	const timestamp, rowRecords = 1000, 40_000
-	batch := recordBatch(100, timestamp)
-	// The content is as large as a merged row.
-	objects := &repeatingStore{Store: objectstore.NewMemory(nil), read: map[string]int64{}, content: bytes.Repeat(batch, rowRecords/100)}
-	c, rowBytes := testConfig(t), int64(len(objects.content))
-	c.Objects, c.KafkaAddr, c.DisabledWorkers = objects, "", []string{"merger"}
-	s := startReady(t, c)
-	commitRows(t, s, "long", 1, 250, rowBytes, rowRecords)
-	commitRows(t, s, "small", 1, 300, int64(len(batch)), 100)
-	commitRows(t, s, "partitioned", 100, 2, rowBytes, rowRecords)
+	testbed.Run(t, func(t *testbed.Bed) {
+		const timestamp, rowRecords = 1000, 40_000
+		batch := recordBatch(100, timestamp)
+		// The content is as large as a merged row.
+		content := bytes.Repeat(batch, rowRecords/100)
+		objects := &repeatingStore{Store: objectstore.NewMemory(nil), read: map[string]int64{}, content: content}
+		c, rowBytes := t.NodeConfig(), int64(len(objects.content))
+		c.Objects, c.KafkaAddr, c.DisabledWorkers = objects, "", []string{"merger"}
+		s := t.StartReadyNode(c)
+		commitRows(t, s, "long", 1, 250, rowBytes, rowRecords)
+		commitRows(t, s, "small", 1, 300, int64(len(batch)), 100)
+		commitRows(t, s, "partitioned", 100, 2, rowBytes, rowRecords)
 
-	for _, c := range []struct {
-		request           console.RecordsRequest
-		first, gets, size int64 // without a first offset, the request must end at a bound
-	}{
-		{console.RecordsRequest{Topic: "long", Backward: true}, 9_999_999, 1, rowBytes},
-		{console.RecordsRequest{Topic: "long", Offset: 5_012_345}, 5_012_345, 1, rowBytes},
-		{console.RecordsRequest{Topic: "long", Since: 200}, 199 * rowRecords, 1, rowBytes},
-		{console.RecordsRequest{Topic: "small", Backward: true}, 29_999, 1, int64(len(batch))},
-		{console.RecordsRequest{Topic: "partitioned", Backward: true}, 2*rowRecords - 1, 16, 64 << 20},
-		{console.RecordsRequest{Topic: "long", Filter: "absent"}, -1, 16, 64 << 20},
-		{console.RecordsRequest{Topic: "small", Filter: "absent", Backward: true}, -1, 256, 256 * int64(len(batch))},
-	} {
-		page, what := browse(t, s, c.request), fmt.Sprintf("%+v", c.request)
-		gets, size := objects.take()
-		require.LessOrEqual(t, gets, c.gets, what)
-		require.LessOrEqual(t, size, c.size, what)
-		require.Positive(t, size, what)
-		if c.first < 0 {
-			require.True(t, page.Limited && page.Scanned > 0 && len(page.Rest) == 1, what)
-			continue
+		for _, c := range []struct {
+			request           console.RecordsRequest
+			first, gets, size int64 // without a first offset, the request must end at a bound
+		}{
+			{console.RecordsRequest{Topic: "long", Backward: true}, 9_999_999, 1, rowBytes},
+			{console.RecordsRequest{Topic: "long", Offset: 5_012_345}, 5_012_345, 1, rowBytes},
+			{console.RecordsRequest{Topic: "long", Since: 200}, 199 * rowRecords, 1, rowBytes},
+			{console.RecordsRequest{Topic: "small", Backward: true}, 29_999, 1, int64(len(batch))},
+			{console.RecordsRequest{Topic: "partitioned", Backward: true}, 2*rowRecords - 1, 16, 64 << 20},
+			{console.RecordsRequest{Topic: "long", Filter: "absent"}, -1, 16, 64 << 20},
+			{console.RecordsRequest{Topic: "small", Filter: "absent", Backward: true}, -1, 256, 256 * int64(len(batch))},
+		} {
+			page, what := browse(t, s, c.request), fmt.Sprintf("%+v", c.request)
+			gets, size := objects.take()
+			require.LessOrEqual(t, gets, c.gets, what)
+			require.LessOrEqual(t, size, c.size, what)
+			require.Positive(t, size, what)
+			if c.first < 0 {
+				require.True(t, page.Limited && page.Scanned > 0 && len(page.Rest) == 1, what)
+				continue
+			}
+			require.Len(t, page.Records, 50, what)
+			require.Equal(t, c.first, page.Records[0].Offset, what)
 		}
-		require.Len(t, page.Records, 50, what)
-		require.Equal(t, c.first, page.Records[0].Offset, what)
-	}
+	})
 }
 
 func TestBrowsingWithoutAnObjectStoreSaysSo(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.KafkaAddr, c.ObjectStore.Type = "", server.NoObjectStore
-	s := startReady(t, c)
-	commitRows(t, s, "elsewhere", 1, 1, 100, 1)
-	require.Contains(t, browse(t, s, console.RecordsRequest{Topic: "elsewhere"}).Problem, "this node has none")
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.KafkaAddr, c.ObjectStore.Type = "", server.NoObjectStore
+		s := t.StartReadyNode(c)
+		commitRows(t, s, "elsewhere", 1, 1, 100, 1)
+		require.Contains(t, browse(t, s, console.RecordsRequest{Topic: "elsewhere"}).Problem, "this node has none")
+	})
 }

@@ -1,16 +1,15 @@
 package server_test
 
 import (
-	"testing"
-
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
-func testFieldFilter(t *testing.T, s *server.Server) {
+func testFieldFilter(t *testbed.Bed, s *server.Server) {
 	createTopic(t, s, "fields", 1, nil)
 	records := []*kgo.Record{
 		{Key: []byte("ada"), Value: []byte(`{"customer": {"id": 42}, "status": "Paid", "items": [{"sku": "tea"}, {"sku": "milk"}]}`)},

@@ -15,12 +15,13 @@ import (
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 // read calls a route of the web UI as the page's user, and returns the response.
 func (p page) read(route string, request fields, wantStatus int) string {
 	p.Helper()
-	status, body := post(p.T, p.server, route, request, func(r *http.Request) {
+	status, body := post(p.Bed, p.server, route, request, func(r *http.Request) {
 		r.Header.Set("Content-Type", "application/json")
 		r.SetBasicAuth(p.user, p.user)
 	})
@@ -38,9 +39,9 @@ func readAs[Response any](p page, route string, request fields) (response Respon
 var hiddenID = store.TopicID{2}
 
 // startTeams returns the page of a team, and that of an observer. Neither may see what has "secret" in its name.
-func startTeams(t *testing.T) (team, observer page) {
-	c := testConfig(t)
-	s := startReady(t, c)
+func startTeams(t *testbed.Bed) (team, observer page) {
+	c := t.NodeConfig()
+	s := t.StartReadyNode(c)
 	ctx := t.Context()
 	_, err := s.Plane().CreateTopics(ctx, &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
 		{TopicID: store.TopicID{1}, TopicName: "orders", NumPartitions: 2},
@@ -77,7 +78,7 @@ func startTeams(t *testing.T) (team, observer page) {
 		}}})
 		require.NoError(t, err)
 	}
-	eventually(t, "the survey has everything", func() bool {
+	t.Eventually("the survey has everything", func() bool {
 		o, err := s.Plane().GetOverview(ctx, &api.GetOverviewRequest{Limit: 10})
 		members := askConsole[console.Group](t, s, "group", console.GroupRequest{GroupID: "billing"}).Members
 		return err == nil && o.GroupCount == 2 && len(o.Waiting) == 5 && len(members) == 1 && len(members[0].Assigned) == 2
@@ -86,34 +87,35 @@ func startTeams(t *testing.T) (team, observer page) {
 }
 
 func TestWebUIShowsOnlyWhatAUserMayDescribe(t *testing.T) {
-	t.Parallel()
-	team, observer := startTeams(t)
-	for _, p := range []page{team, observer} {
-		p.seesNoSecretName()
-		p.seesNoSecretFigure()
-		p.isDeniedSecrets()
-	}
+	testbed.Run(t, func(t *testbed.Bed) {
+		team, observer := startTeams(t)
+		for _, p := range []page{team, observer} {
+			p.seesNoSecretName()
+			p.seesNoSecretFigure()
+			p.isDeniedSecrets()
+		}
 
-	for _, route := range []string{"cluster", "history", "configs", "metrics"} {
-		team.read(route, fields{}, http.StatusForbidden)
-		require.NotContains(t, observer.read(route, fields{}, http.StatusOK), `"secret`)
-	}
-	require.NotContains(t, observer.read("cluster", fields{}, http.StatusOK), hiddenID.String())
-	require.Empty(t, readAs[api.ClusterHealthResponse](team, "cluster-health", fields{}).Status.Members)
-	require.Len(t, readAs[api.ClusterHealthResponse](observer, "cluster-health", fields{}).Status.Members, 1)
-	require.Empty(t, readAs[api.GetOverviewResponse](team, "get-overview", fields{}).BytesWritten)
-	bill := readAs[api.GetCostResponse](team, "get-cost", fields{"storage_price": "1000000"})
-	require.Empty(t, bill.Items)
-	require.Len(t, bill.Topics, 2)
-	require.Positive(t, bill.Bill.Cents)
-	require.Equal(t, bill.Topics[0].Bill.Cents+bill.Topics[1].Bill.Cents, bill.Bill.Cents)
+		for _, route := range []string{"cluster", "history", "configs", "metrics"} {
+			team.read(route, fields{}, http.StatusForbidden)
+			require.NotContains(t, observer.read(route, fields{}, http.StatusOK), `"secret`)
+		}
+		require.NotContains(t, observer.read("cluster", fields{}, http.StatusOK), hiddenID.String())
+		require.Empty(t, readAs[api.ClusterHealthResponse](team, "cluster-health", fields{}).Status.Members)
+		require.Len(t, readAs[api.ClusterHealthResponse](observer, "cluster-health", fields{}).Status.Members, 1)
+		require.Empty(t, readAs[api.GetOverviewResponse](team, "get-overview", fields{}).BytesWritten)
+		bill := readAs[api.GetCostResponse](team, "get-cost", fields{"storage_price": "1000000"})
+		require.Empty(t, bill.Items)
+		require.Len(t, bill.Topics, 2)
+		require.Positive(t, bill.Bill.Cents)
+		require.Equal(t, bill.Topics[0].Bill.Cents+bill.Topics[1].Bill.Cents, bill.Bill.Cents)
 
-	// Programs get all or nothing, as before.
-	for user, want := range map[string]string{"team": "UNAUTHORIZED", "observer": "secret-group"} {
-		url := "http://" + user + ":" + user + "@" + team.server.Addresses().HTTP.Advertised + "/v1/get-overview"
-		_, body := request(t, http.MethodPost, url, "{}", map[string]string{"Content-Type": "application/json"})
-		require.Contains(t, body, want)
-	}
+		// Programs get all or nothing, as before.
+		for user, want := range map[string]string{"team": "UNAUTHORIZED", "observer": "secret-group"} {
+			url := "http://" + user + ":" + user + "@" + team.server.Addresses().HTTP.Advertised + "/v1/get-overview"
+			_, body := t.Request(http.MethodPost, url, "{}", map[string]string{"Content-Type": "application/json"})
+			require.Contains(t, body, want)
+		}
+	})
 }
 
 func (p page) seesNoSecretName() {
@@ -182,17 +184,18 @@ func (p page) isDeniedSecrets() {
 }
 
 func TestSubjectsOfAnotherRegistryAreFilteredToo(t *testing.T) {
-	t.Parallel()
-	other := startReady(t, actionsConfig(t))
-	for _, subject := range []string{"orders-value", "secret-value"} {
-		page{t, other, ""}.do("register-schema", fields{"subject": subject, "text": `"string"`}, "")
-	}
-	c := testConfig(t)
-	c.SchemaRegistry.UIURL = "http://" + other.SchemaRegistryAddresses().HTTP.Advertised
-	team := page{t, startReady(t, c), "team"}
-	allow(t, team.server, "team", access.Read.Topic("orders"))
-	list := readAs[console.SchemaSubjects](team, "subjects", fields{})
-	require.Equal(t, []any{1, "orders-value"}, []any{list.Total, list.Subjects[0].Subject})
-	team.read("subject", fields{"subject": "orders-value"}, http.StatusOK)
-	team.read("subject", fields{"subject": "secret-value"}, http.StatusForbidden)
+	testbed.RunReal(t, func(t *testbed.Bed) {
+		other := t.StartReadyNode(actionsConfig(t))
+		for _, subject := range []string{"orders-value", "secret-value"} {
+			page{t, other, ""}.do("register-schema", fields{"subject": subject, "text": `"string"`}, "")
+		}
+		c := t.NodeConfig()
+		c.SchemaRegistry.UIURL = "http://" + other.SchemaRegistryAddresses().HTTP.Advertised
+		team := page{t, t.StartReadyNode(c), "team"}
+		allow(t, team.server, "team", access.Read.Topic("orders"))
+		list := readAs[console.SchemaSubjects](team, "subjects", fields{})
+		require.Equal(t, []any{1, "orders-value"}, []any{list.Total, list.Subjects[0].Subject})
+		team.read("subject", fields{"subject": "orders-value"}, http.StatusOK)
+		team.read("subject", fields{"subject": "secret-value"}, http.StatusForbidden)
+	})
 }

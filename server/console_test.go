@@ -21,18 +21,19 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 // post calls a route of the web UI, and returns the status and the body.
-func post(t *testing.T, s *server.Server, route string, request any, prepare func(*http.Request)) (int, []byte) {
+func post(t *testbed.Bed, s *server.Server, route string, request any, prepare func(*http.Request)) (int, []byte) {
 	t.Helper()
 	body, err := json.Marshal(request)
 	require.NoError(t, err)
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
-		"http://"+s.Addresses().HTTP.Advertised+"/ui/api/"+route, bytes.NewReader(body))
+		testbed.URL(s)+"/ui/api/"+route, bytes.NewReader(body))
 	require.NoError(t, err)
 	prepare(r)
-	response, err := http.DefaultClient.Do(r)
+	response, err := t.HTTP.Do(r)
 	require.NoError(t, err)
 	defer response.Body.Close()
 	body, err = io.ReadAll(response.Body)
@@ -40,7 +41,7 @@ func post(t *testing.T, s *server.Server, route string, request any, prepare fun
 	return response.StatusCode, body
 }
 
-func askConsole[Response any](t *testing.T, s *server.Server, route string, request any) (response Response) {
+func askConsole[Response any](t *testbed.Bed, s *server.Server, route string, request any) (response Response) {
 	t.Helper()
 	status, body := post(t, s, route, request, func(*http.Request) {})
 	require.Equal(t, http.StatusOK, status, string(body))
@@ -49,7 +50,7 @@ func askConsole[Response any](t *testing.T, s *server.Server, route string, requ
 }
 
 // browse asks as the web UI does, unless the request says otherwise.
-func browse(t *testing.T, s *server.Server, r console.RecordsRequest) console.RecordsPage {
+func browse(t *testbed.Bed, s *server.Server, r console.RecordsRequest) console.RecordsPage {
 	t.Helper()
 	if r.Limit == 0 {
 		r.Limit = 50
@@ -58,7 +59,7 @@ func browse(t *testing.T, s *server.Server, r console.RecordsRequest) console.Re
 	return askConsole[console.RecordsPage](t, s, "records", r)
 }
 
-func browseAll(t *testing.T, s *server.Server, r console.RecordsRequest) (all []console.Record) {
+func browseAll(t *testbed.Bed, s *server.Server, r console.RecordsRequest) (all []console.Record) {
 	t.Helper()
 	for {
 		page := browse(t, s, r)
@@ -88,13 +89,13 @@ func gists(records []console.Record) (all []string) {
 	return all
 }
 
-func createTopic(t *testing.T, s *server.Server, name string, partitions int32, configs map[string]*string) {
+func createTopic(t *testbed.Bed, s *server.Server, name string, partitions int32, configs map[string]*string) {
 	t.Helper()
 	_, err := kadm.NewClient(kafkaClient(t, s)).CreateTopic(t.Context(), partitions, -1, configs, name)
 	require.NoError(t, err)
 }
 
-func send(t *testing.T, client *kgo.Client, topic string, values ...string) {
+func send(t *testbed.Bed, client *kgo.Client, topic string, values ...string) {
 	t.Helper()
 	for _, value := range values {
 		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
@@ -107,36 +108,33 @@ func TestBrowsingRecords(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: browses megabytes of records")
 	}
-	t.Parallel()
-	objects := newFlakyStore(objectstore.NewMemory(nil))
-	c := testConfig(t)
-	c.Objects, c.Merge.MinAge = objects, time.Hour
-	s := startReady(t, c)
-	mixed := writeMixed(t, s)
-	t.Run("pages", func(t *testing.T) { testPages(t, s, mixed) })
-	t.Run("a huge record", func(t *testing.T) { testHugeRecord(t, s) })
-	t.Run("a filter by field", func(t *testing.T) { testFieldFilter(t, s) })
-	t.Run("transactions", func(t *testing.T) { testTransactions(t, s) })
-	t.Run("compaction", func(t *testing.T) { testCompacted(t, s) })
-	t.Run("damage", func(t *testing.T) { testDamage(t, s, objects) })
+	testbed.Run(t, func(t *testbed.Bed) {
+		objects := newFlakyStore(objectstore.NewMemory(nil))
+		c := t.NodeConfig()
+		c.Objects, c.Merge.MinAge = objects, time.Hour
+		s := t.StartReadyNode(c)
+		mixed := writeMixed(t, s)
+		testPages(t, s, mixed)
+		testHugeRecord(t, s)
+		testFieldFilter(t, s)
+		testTransactions(t, s)
+		testCompacted(t, s)
+		testDamage(t, s, objects)
 
-	createTopic(t, s, "padding", 1, inBucket)
-	send(t, kafkaClient(t, s, kgo.ProducerLinger(0)), "padding", make([]string, 32)...) // few objects are not worth merging
-	require.NoError(t, s.Close())
-	c.Merge.MinAge, c.Merge.Interval = 0, 20*time.Millisecond
-	s = startReady(t, c)
-	eventually(t, "merging", func() bool { return rowsOf(t, s, "mixed")[0].Merged })
-	t.Run("merged pages", func(t *testing.T) { testPages(t, s, mixed) })
-	t.Run("following", func(t *testing.T) {
-		newer := browse(t, s, console.RecordsRequest{Topic: "mixed", Backward: true}).Newer
-		send(t, kafkaClient(t, s), "mixed", "later")
-		require.Equal(t, []string{"later"}, gists(browseAll(t, s, console.RecordsRequest{Topic: "mixed", Backward: true, Ranges: newer})))
+		createTopic(t, s, "padding", 1, inBucket)
+		send(t, kafkaClient(t, s, kgo.ProducerLinger(0)), "padding", make([]string, 32)...) // few objects are not worth merging
+		require.NoError(t, s.Close())
+		c.Merge.MinAge, c.Merge.Interval = 0, 20*time.Millisecond
+		s = t.StartReadyNode(c)
+		t.Eventually("merging", func() bool { return rowsOf(t, s, "mixed")[0].Merged })
+		testPages(t, s, mixed)
+		testFollowing(t, s)
+		testRefusals(t, s)
 	})
-	t.Run("refusals", func(t *testing.T) { testRefusals(t, s) })
 }
 
 // rowsOf are those of a topic's first partition.
-func rowsOf(t *testing.T, s *server.Server, name string) []ops.FoundBatch {
+func rowsOf(t *testbed.Bed, s *server.Server, name string) []ops.FoundBatch {
 	topic, err := s.Plane().DescribeTopic(t.Context(), &ops.DescribeTopicRequest{TopicName: name})
 	require.NoError(t, err)
 	found, err := s.Plane().FindBatches(t.Context(), &ops.FindBatchesRequest{FetchMaxBytes: 1 << 20, Objects: true,
@@ -149,7 +147,7 @@ func rowsOf(t *testing.T, s *server.Server, name string) []ops.FoundBatch {
 var mixedBegan = time.Now().Add(-time.Hour)
 
 // writeMixed spreads records of every codec unevenly over three partitions, and returns their values.
-func writeMixed(t *testing.T, s *server.Server) (values []string) {
+func writeMixed(t *testbed.Bed, s *server.Server) (values []string) {
 	createTopic(t, s, "mixed", 3, inBucket)
 	for _, codec := range []kgo.CompressionCodec{
 		kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression(),
@@ -167,7 +165,7 @@ func writeMixed(t *testing.T, s *server.Server) (values []string) {
 	return values
 }
 
-func testPages(t *testing.T, s *server.Server, values []string) {
+func testPages(t *testbed.Bed, s *server.Server, values []string) {
 	for _, limit := range []int{1, 7, 500} {
 		for _, backward := range []bool{false, true} {
 			read := func(r console.RecordsRequest) []string {
@@ -191,7 +189,13 @@ func testPages(t *testing.T, s *server.Server, values []string) {
 	require.Equal(t, map[string]bool{"none": true, "gzip": true, "snappy": true, "lz4": true, "zstd": true}, codecs)
 }
 
-func testHugeRecord(t *testing.T, s *server.Server) {
+func testFollowing(t *testbed.Bed, s *server.Server) {
+	newer := browse(t, s, console.RecordsRequest{Topic: "mixed", Backward: true}).Newer
+	send(t, kafkaClient(t, s), "mixed", "later")
+	require.Equal(t, []string{"later"}, gists(browseAll(t, s, console.RecordsRequest{Topic: "mixed", Backward: true, Ranges: newer})))
+}
+
+func testHugeRecord(t *testbed.Bed, s *server.Server) {
 	createTopic(t, s, "huge", 1, inBucket)
 	value := bytes.Repeat([]byte("a"), 10<<20)
 	copy(value[8<<20-20:], "a needle that lies across the end of a chunk")
@@ -220,7 +224,7 @@ func testHugeRecord(t *testing.T, s *server.Server) {
 	require.Equal(t, []console.Range{{From: page.Scanned, To: 14}}, page.Rest)
 }
 
-func testTransactions(t *testing.T, s *server.Server) {
+func testTransactions(t *testbed.Bed, s *server.Server) {
 	client := kafkaClient(t, s, kgo.TransactionalID("t"))
 	createTopic(t, s, "payments", 1, nil)
 	for _, commit := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
@@ -234,7 +238,7 @@ func testTransactions(t *testing.T, s *server.Server) {
 		gists(browseAll(t, s, console.RecordsRequest{Topic: "payments"})))
 }
 
-func testCompacted(t *testing.T, s *server.Server) {
+func testCompacted(t *testbed.Bed, s *server.Server) {
 	createTopic(t, s, "stock", 1, map[string]*string{
 		"cleanup.policy": new("compact"), "segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0"), "diskless.latency": new("bucket"),
 	})
@@ -247,16 +251,17 @@ func testCompacted(t *testing.T, s *server.Server) {
 		require.NoError(t, client.ProduceSync(t.Context(), r).FirstErr())
 	}
 	var records []console.Record
-	for deadline := time.Now().Add(30 * time.Second); len(records) != 3 && time.Now().Before(deadline); {
+	t.Eventually("compaction", func() bool {
 		_, err := runWorker(t, s, "compactor")
 		require.NoError(t, err)
 		records = browseAll(t, s, console.RecordsRequest{Topic: "stock", Backward: true, Limit: 1})
-	}
+		return len(records) == 3
+	})
 	require.Equal(t, []string{"null", "b5", "a0"}, gists(records))
 	require.EqualValues(t, 5, records[1].Offset)
 }
 
-func testDamage(t *testing.T, s *server.Server, objects *flakyStore) {
+func testDamage(t *testbed.Bed, s *server.Server, objects *flakyStore) {
 	createTopic(t, s, "damaged", 1, inBucket)
 	send(t, kafkaClient(t, s), "damaged", "first", "missing", "short", "corrupt", "last")
 	rows := rowsOf(t, s, "damaged")
@@ -275,7 +280,7 @@ func testDamage(t *testing.T, s *server.Server, objects *flakyStore) {
 	require.Equal(t, []console.Range{{To: 5}}, page.Rest, "nothing is skipped")
 }
 
-func testRefusals(t *testing.T, s *server.Server) {
+func testRefusals(t *testbed.Bed, s *server.Server) {
 	valid := console.RecordsRequest{Topic: "mixed", Limit: 1, FieldBytes: 100}
 	for want, change := range map[string]func(*console.RecordsRequest, *http.Header){
 		"does not exist":           func(r *console.RecordsRequest, _ *http.Header) { r.Topic = "absent" },
@@ -312,7 +317,7 @@ func testRefusals(t *testing.T, s *server.Server) {
 }
 
 // allow adds a user whose password is its name.
-func allow(t *testing.T, s *server.Server, user string, rights ...access.Right) {
+func allow(t *testbed.Bed, s *server.Server, user string, rights ...access.Right) {
 	credentials, err := access.Credentials(user)
 	require.NoError(t, err)
 	_, err = s.Plane().PutUser(t.Context(), &ops.PutUserRequest{Name: user, Credentials: credentials})
@@ -327,36 +332,35 @@ func allow(t *testing.T, s *server.Server, user string, rights ...access.Right) 
 }
 
 func TestWebUISeesBrokersWithoutDisksAndTheirGroups(t *testing.T) {
-	t.Parallel()
-	s, c := startControlPlane(t)
-	c.Kafka.Rack = "zone-b"
-	b := launchBroker(t, c)
-	require.NoError(t, b.WaitReady(t.Context()))
-	address := b.Addresses().Kafka.Advertised
-	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.ClientID("till"),
-		kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.MetadataMinAge(10*time.Millisecond))
-	require.NoError(t, err)
-	defer client.Close()
-	_, err = kadm.NewClient(client).CreateTopic(t.Context(), 2, -1, inBucket, "orders")
-	require.NoError(t, err)
-	value := fmt.Sprint(rand.Perm(100))
-	send(t, client, "orders", value)
-	require.NoError(t, client.PollFetches(t.Context()).Err())
+	testbed.Run(t, func(t *testbed.Bed) {
+		s, c := startControlPlane(t)
+		c.Kafka.Rack = "zone-b"
+		b := t.StartReadyBroker(c)
+		address := b.Addresses().Kafka.Advertised
+		client := t.Kafka(address, kgo.ClientID("till"), kgo.MetadataMinAge(10*time.Millisecond),
+			kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
+		_, err := kadm.NewClient(client).CreateTopic(t.Context(), 2, -1, inBucket, "orders")
+		require.NoError(t, err)
+		value := fmt.Sprint(rand.Perm(100))
+		send(t, client, "orders", value)
+		require.NoError(t, client.PollFetches(t.Context()).Err())
 
-	require.Equal(t, []string{value}, gists(browseAll(t, s, console.RecordsRequest{Topic: "orders"})), "on a node without a Kafka listener")
-	g := askConsole[console.Group](t, s, "group", console.GroupRequest{GroupID: "billing"})
-	require.Equal(t, "till", g.Members[0].ClientID)
-	require.Equal(t, []console.Assignment{{Topic: "orders", Partitions: []int32{0, 1}}}, g.Members[0].Assigned)
+		records := browseAll(t, s, console.RecordsRequest{Topic: "orders"})
+		require.Equal(t, []string{value}, gists(records), "on a node without a Kafka listener")
+		g := askConsole[console.Group](t, s, "group", console.GroupRequest{GroupID: "billing"})
+		require.Equal(t, "till", g.Members[0].ClientID)
+		require.Equal(t, []console.Assignment{{Topic: "orders", Partitions: []int32{0, 1}}}, g.Members[0].Assigned)
 
-	var cluster console.Cluster
-	eventually(t, "a heartbeat reports the traffic", func() bool {
-		cluster = askConsole[console.Cluster](t, s, "cluster", struct{}{})
-		return cluster.Brokers[0].Usage != nil && cluster.Brokers[0].Usage.Long.FetchedBytes > 0
+		var cluster console.Cluster
+		t.Eventually("a heartbeat reports the traffic", func() bool {
+			cluster = askConsole[console.Cluster](t, s, "cluster", struct{}{})
+			return cluster.Brokers[0].Usage != nil && cluster.Brokers[0].Usage.Long.FetchedBytes > 0
+		})
+		shown := cluster.Brokers[0]
+		require.Equal(t, []any{true, "zone-b", address}, []any{shown.Diskless, shown.Zone, shown.Listeners[0].Addr})
+		require.Equal(t, shown.Usage.Long.ProducedBytes, shown.Usage.Long.FetchedBytes)
+		require.Positive(t, shown.Usage.Long.Put.Count)
+		require.Positive(t, shown.Usage.Connections)
+		require.Positive(t, cluster.Nodes[0].Usage.Long.Get.Count)
 	})
-	shown := cluster.Brokers[0]
-	require.Equal(t, []any{true, "zone-b", address}, []any{shown.Diskless, shown.Zone, shown.Listeners[0].Addr})
-	require.Equal(t, shown.Usage.Long.ProducedBytes, shown.Usage.Long.FetchedBytes)
-	require.Positive(t, shown.Usage.Long.Put.Count)
-	require.Positive(t, shown.Usage.Connections)
-	require.Positive(t, cluster.Nodes[0].Usage.Long.Get.Count)
 }

@@ -7,17 +7,15 @@ import (
 	"errors"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -26,6 +24,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 var zstdMagic = []byte{0x28, 0xb5, 0x2f, 0xfd}
@@ -51,7 +50,7 @@ func holds(decoder *zstd.Decoder, content, marker []byte) bool {
 }
 
 // copiesOf returns the files below the directories that hold a marker.
-func copiesOf(t require.TestingT, marker []byte, dirs ...string) (paths []string) {
+func copiesOf(t *testbed.Bed, marker []byte, dirs ...string) (paths []string) {
 	decoder, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
 	require.NoError(t, err)
 	defer decoder.Close()
@@ -93,7 +92,7 @@ func (s *lostResponses) Put(ctx context.Context, key string, body io.Reader, siz
 // erasure is a node with a short bound, and the markers that were written to it, by topic.
 type erasure struct {
 	*server.Server
-	t       *testing.T
+	t       *testbed.Bed
 	admin   *kadm.Client
 	objects *lostResponses
 	dirs    []string
@@ -102,11 +101,9 @@ type erasure struct {
 
 const erasureBound = 6 * time.Second
 
-func startErasure(t *testing.T, archive bool) (*erasure, server.Config) {
-	c := testConfig(t)
-	directory, err := objectstore.OpenDirectory(c.ObjectStore.Directory)
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, directory.Close()) })
+func startErasure(t *testbed.Bed, archive bool) (*erasure, server.Config) {
+	c := t.NodeConfig()
+	directory := t.OpenDirectory(c.ObjectStore.Directory)
 	e := &erasure{
 		t: t, objects: &lostResponses{Store: directory}, markers: map[string][]byte{},
 		// Inline records move from the node to the store. In the other order, a search could miss them in both.
@@ -117,7 +114,7 @@ func startErasure(t *testing.T, archive bool) (*erasure, server.Config) {
 	c.Node.ClockSettle, c.Node.StateSyncInterval, c.Archive.Interval = 0, often/10, often
 	c.ArchiveWindow, c.FileCleaner.Retention, c.FileCleaner.Interval = time.Second, time.Second, often
 	c.Merge.Interval, c.Merge.MinAge, c.TopicPurger.Interval, c.Compact.Interval = often, often, often, often
-	e.Server = startReady(t, c)
+	e.Server = t.StartReadyNode(c)
 	e.admin = kadm.NewClient(kafkaClient(t, e.Server))
 	return e, c
 }
@@ -178,51 +175,49 @@ func (e *erasure) deleteAllButKept() {
 }
 
 func TestErasureCoversEveryCopy(t *testing.T) {
-	t.Parallel()
 	for name, archive := range map[string]bool{"with an archive": true, "without an archive": false} {
 		t.Run(name, func(t *testing.T) {
 			if !archive && testing.Short() {
 				t.Skip("it takes several seconds")
 			}
-			t.Parallel()
-			e, config := startErasure(t, archive)
-			e.writeByEachPath()
-			kept := e.markers["kept"]
-			delete(e.markers, "kept")
+			testbed.Run(t, func(t *testbed.Bed) {
+				e, config := startErasure(t, archive)
+				e.writeByEachPath()
+				kept := e.markers["kept"]
+				delete(e.markers, "kept")
 
-			e.deleteAllButKept()
-			began := time.Now()
-			// Nothing is written from here on. The patience beyond the bound is for busy machines.
-			require.EventuallyWithT(t, func(t *assert.CollectT) {
-				for _, topic := range slices.Sorted(maps.Keys(e.markers)) {
-					require.Empty(t, copiesOf(t, e.markers[topic], e.dirs...), topic)
+				e.deleteAllButKept()
+				time.Sleep(erasureBound) // nothing is written meanwhile
+				synctest.Wait()
+				for topic, marker := range e.markers {
+					require.Empty(t, copiesOf(t, marker, e.dirs...), topic)
 				}
-			}, 10*erasureBound, erasureBound/12)
-			t.Logf("erased after %s; the bound is %s", time.Since(began), erasureBound)
 
-			require.NoError(t, e.Close())
-			for topic, marker := range e.markers {
-				require.Empty(t, copiesOf(t, marker, e.dirs...), topic)
-			}
-			reader := kafkaClient(t, startReady(t, config), kgo.ConsumeTopics("kept", "small", "bulk"))
-			values := map[string][]byte{}
-			for len(values) < 3 {
-				fetches := reader.PollFetches(t.Context())
-				require.NoError(t, fetches.Err())
-				fetches.EachRecord(func(r *kgo.Record) { values[r.Topic] = r.Value[:min(len(r.Value), len(kept))] })
-			}
-			require.Equal(t, map[string][]byte{"kept": kept, "small": []byte("stays"), "bulk": []byte("stays")}, values)
+				require.NoError(t, e.Close())
+				for topic, marker := range e.markers {
+					require.Empty(t, copiesOf(t, marker, e.dirs...), topic)
+				}
+				reader := kafkaClient(t, t.StartReadyNode(config), kgo.ConsumeTopics("kept", "small", "bulk"))
+				values := map[string][]byte{}
+				for len(values) < 3 {
+					fetches := reader.PollFetches(t.Context())
+					require.NoError(t, fetches.Err())
+					fetches.EachRecord(func(r *kgo.Record) { values[r.Topic] = r.Value[:min(len(r.Value), len(kept))] })
+				}
+				require.Equal(t, map[string][]byte{"kept": kept, "small": []byte("stays"), "bulk": []byte("stays")}, values)
+			})
 		})
 	}
 }
 
 func TestSettingsThatKeepOrphansAreNamed(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.OrphanScanner.Interval, c.Node.Settings.ObjectFenceRetentionMs = 0, 1000
-	require.Empty(t, c.Warnings())
-	c.Merge.MaxDeadAge = 24 * time.Hour
-	require.Len(t, c.Warnings(), 2)
-	require.Contains(t, c.Warnings()[0], "orphan.scanner.interval.ms")
-	require.Contains(t, c.Warnings()[1], "object.fence.retention.ms")
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.OrphanScanner.Interval, c.Node.Settings.ObjectFenceRetentionMs = 0, 1000
+		require.Empty(t, c.Warnings())
+		c.Merge.MaxDeadAge = 24 * time.Hour
+		require.Len(t, c.Warnings(), 2)
+		require.Contains(t, c.Warnings()[0], "orphan.scanner.interval.ms")
+		require.Contains(t, c.Warnings()[1], "object.fence.retention.ms")
+	})
 }

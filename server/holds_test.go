@@ -9,65 +9,69 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 // markFile commits a file whose only batch is rejected, so that it is marked for deletion at once.
-func markFile(t *testing.T, s *server.Server, key string) {
+func markFile(t *testbed.Bed, s *server.Server, key string) {
 	batch := ops.PlainBatch([16]byte{1}, 0, 1).At(0, 100)
 	_, err := s.Plane().CommitFile(t.Context(), &ops.CommitFileRequest{ObjectKey: key, FileSize: 100, Batches: []ops.CommitBatch{batch}})
 	require.NoError(t, err)
 }
 
 func TestAHoldKeepsObjectsUntilItIsReleased(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.Archive.Enable, c.Node.ClockSettle, c.FileCleaner.Retention = false, 0, time.Hour
-	s := startReady(t, c)
-	due := func() int {
-		response, err := s.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: 1 << 60})
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.Archive.Enable, c.Node.ClockSettle, c.FileCleaner.Retention = false, 0, time.Hour
+		s := t.StartReadyNode(c)
+		due := func() int {
+			response, err := s.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: 1 << 60})
+			require.NoError(t, err)
+			return len(response.Files)
+		}
+		markFile(t, s, "before")
+		marked := time.Now().UnixMilli()
+		t.Eventually("the clock to advance", func() bool { return s.Node().Now().UnixMilli() > marked })
+
+		asked, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{})
 		require.NoError(t, err)
-		return len(response.Files)
-	}
-	markFile(t, s, "before")
-	marked := time.Now().UnixMilli()
-	require.Eventually(t, func() bool { return s.Node().Now().UnixMilli() > marked }, time.Minute, time.Millisecond)
+		require.Zero(t, asked.HeldUntil)
+		require.Greater(t, asked.CompleteUntil, marked+time.Hour.Milliseconds())
 
-	asked, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{})
-	require.NoError(t, err)
-	require.Zero(t, asked.HeldUntil)
-	require.Greater(t, asked.CompleteUntil, marked+time.Hour.Milliseconds())
+		const twoDays = 48 * 3600_000
+		hold, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: twoDays})
+		require.NoError(t, err)
+		require.Equal(t, hold.HeldFrom+twoDays, hold.CompleteUntil)
+		markFile(t, s, "after")
+		require.Equal(t, 1, due())
 
-	const twoDays = 48 * 3600_000
-	hold, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: twoDays})
-	require.NoError(t, err)
-	require.Equal(t, hold.HeldFrom+twoDays, hold.CompleteUntil)
-	markFile(t, s, "after")
-	require.Equal(t, 1, due())
+		require.NoError(t, s.Close())
+		s = t.StartReadyNode(c)
+		require.Equal(t, 1, due(), "the hold is part of the state")
+		release := &api.ReleaseObjectsRequest{HeldFrom: hold.HeldFrom, HeldUntil: hold.HeldUntil}
+		released, err := s.Plane().ReleaseObjects(t.Context(), release)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, released.Released)
+		require.Equal(t, 2, due())
 
-	require.NoError(t, s.Close())
-	s = startReady(t, c)
-	require.Equal(t, 1, due(), "the hold is part of the state")
-	released, err := s.Plane().ReleaseObjects(t.Context(), &api.ReleaseObjectsRequest{HeldFrom: hold.HeldFrom, HeldUntil: hold.HeldUntil})
-	require.NoError(t, err)
-	require.EqualValues(t, 1, released.Released)
-	require.Equal(t, 2, due())
-
-	_, err = s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: 50})
-	require.NoError(t, err)
-	markFile(t, s, "briefly held")
-	require.Eventually(t, func() bool { return due() == 3 }, time.Minute, 10*time.Millisecond)
+		_, err = s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: 50})
+		require.NoError(t, err)
+		markFile(t, s, "briefly held")
+		t.Eventually("the end of the hold", func() bool { return due() == 3 })
+	})
 }
 
 func TestAHoldBeyondTheErasureBoundIsRejected(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	c.Merge.MaxDeadAge = 40 * time.Hour
-	s := startReady(t, c)
-	_, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (10 * time.Hour).Milliseconds()})
-	require.ErrorContains(t, err, "reclaim.max.dead.age.ms allows at most 9h")
-	_, err = s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (9 * time.Hour).Milliseconds()})
-	require.NoError(t, err)
-	released, err := s.Plane().ReleaseObjects(t.Context(), &api.ReleaseObjectsRequest{All: true})
-	require.NoError(t, err)
-	require.EqualValues(t, 1, released.Released)
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.Merge.MaxDeadAge = 40 * time.Hour
+		s := t.StartReadyNode(c)
+		_, err := s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (10 * time.Hour).Milliseconds()})
+		require.ErrorContains(t, err, "reclaim.max.dead.age.ms allows at most 9h")
+		_, err = s.Plane().HoldObjects(t.Context(), &api.HoldObjectsRequest{KeepMs: (9 * time.Hour).Milliseconds()})
+		require.NoError(t, err)
+		released, err := s.Plane().ReleaseObjects(t.Context(), &api.ReleaseObjectsRequest{All: true})
+		require.NoError(t, err)
+		require.EqualValues(t, 1, released.Released)
+	})
 }

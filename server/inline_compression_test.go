@@ -21,6 +21,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 // jsonRecord has about 1 KiB, which zstd compresses threefold in batches of 16 KiB.
@@ -51,15 +52,15 @@ func (c countedConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-func (w *wireBytes) client() *http.Client {
+func (w *wireBytes) client(t *testbed.Bed) *http.Client {
 	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		conn, err := t.DialContext(ctx, network, addr)
 		return countedConn{conn, w}, err
 	}}}
 }
 
-func loggedBytes(t *testing.T, s *server.Server) float64 {
-	response, err := http.Get("http://" + s.Addresses().HTTP.Advertised + "/metrics")
+func loggedBytes(t *testbed.Bed, s *server.Server) float64 {
+	response, err := t.HTTP.Get(testbed.URL(s) + "/metrics")
 	require.NoError(t, err)
 	defer response.Body.Close()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
@@ -68,7 +69,7 @@ func loggedBytes(t *testing.T, s *server.Server) float64 {
 	return families["cpnode_entry_bytes"].GetMetric()[0].GetHistogram().GetSampleSum()
 }
 
-func archivedBytes(t *testing.T, objects objectstore.Store) (bytes float64) {
+func archivedBytes(t *testbed.Bed, objects objectstore.Store) (bytes float64) {
 	require.NoError(t, objects.List(t.Context(), ops.ArchivePrefix, "", func(o objectstore.Object) bool {
 		if strings.Contains(o.Key, "/segments/") {
 			bytes += float64(o.Size)
@@ -88,52 +89,49 @@ func TestInlineRecordsCrossZonesCompressed(t *testing.T) {
 		"the same zone": {"a", whole},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c, wire := watchedConfig(t, newFlakyStore(objectstore.NewMemory(nil))), new(wireBytes)
-			config := server.BrokerConfig{Config: c}
-			c.KafkaAddr, c.Kafka.Rack = "", "a"
-			node := startReady(t, c)
-			config.ControlPlane, config.Kafka.Rack = api.DefaultClientConfig("http://"+node.Addresses().HTTP.Advertised), test.brokerZone
-			config.ControlPlane.HTTP = wire.client()
-			_, err := node.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
-				{TopicID: store.TopicID{1}, TopicName: "orders", NumPartitions: 1, Config: map[string]string{"diskless.latency": "low"}}}})
-			require.NoError(t, err)
-			_, err = runWorker(t, node, "archiver") // the first base, which would otherwise hold the records
-			require.NoError(t, err)
-			b := launchBroker(t, config)
-			require.NoError(t, b.WaitReady(t.Context()))
-			seed := kgo.SeedBrokers(b.Addresses().Kafka.Advertised)
+			testbed.Run(t, func(t *testbed.Bed) {
+				c, wire := watchedConfig(t, newFlakyStore(objectstore.NewMemory(nil))), new(wireBytes)
+				config := server.BrokerConfig{Config: c}
+				c.KafkaAddr, c.Kafka.Rack = "", "a"
+				node := t.StartReadyNode(c)
+				config.ControlPlane, config.Kafka.Rack = api.DefaultClientConfig(testbed.URL(node)), test.brokerZone
+				config.ControlPlane.HTTP = wire.client(t)
+				_, err := node.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
+					{TopicID: store.TopicID{1}, TopicName: "orders", NumPartitions: 1, Config: map[string]string{"diskless.latency": "low"}},
+				}})
+				require.NoError(t, err)
+				_, err = runWorker(t, node, "archiver") // the first base, which would otherwise hold the records
+				require.NoError(t, err)
+				b := t.StartReadyBroker(config)
+				seed := b.Addresses().Kafka.Advertised
 
-			client, err := kgo.NewClient(seed, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
-			require.NoError(t, err)
-			defer client.Close()
-			random, size := rand.New(rand.NewPCG(1, 2)), 0.0
-			records := make([]*kgo.Record, 1500)
-			for i := range records {
-				records[i] = &kgo.Record{Topic: "orders", Value: jsonRecord(random)}
-				size += float64(len(records[i].Value))
-			}
-			require.NoError(t, client.ProduceSync(t.Context(), slices.Clone(records)...).FirstErr())
-			require.InDelta(t, third, float64(wire.sent.Load())/size, 0.06, "from the broker to the node")
-			require.InDelta(t, third, loggedBytes(t, node)/size, 0.06, "in the log")
-			_, err = runWorker(t, node, "archiver")
-			require.NoError(t, err)
-			require.InDelta(t, third, archivedBytes(t, c.Objects)/size, 0.06, "in the archive")
-
-			before := wire.received.Load()
-			consumer, err := kgo.NewClient(seed, kgo.ConsumeTopics("orders"), kgo.FetchMaxPartitionBytes(4<<20))
-			require.NoError(t, err)
-			defer consumer.Close()
-			for len(records) > 0 {
-				fetches := consumer.PollFetches(t.Context())
-				require.NoError(t, fetches.Err())
-				for _, r := range fetches.Records() {
-					require.Equal(t, records[0].Value, r.Value)
-					require.Zero(t, r.Attrs.CompressionType())
-					records = records[1:]
+				client := t.Kafka(seed, kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(16<<10))
+				random, size := rand.New(rand.NewPCG(1, 2)), 0.0
+				records := make([]*kgo.Record, 1500)
+				for i := range records {
+					records[i] = &kgo.Record{Topic: "orders", Value: jsonRecord(random)}
+					size += float64(len(records[i].Value))
 				}
-			}
-			require.InDelta(t, test.read, float64(wire.received.Load()-before)/size, 0.06, "from the node to the broker")
+				require.NoError(t, client.ProduceSync(t.Context(), slices.Clone(records)...).FirstErr())
+				require.InDelta(t, third, float64(wire.sent.Load())/size, 0.06, "from the broker to the node")
+				require.InDelta(t, third, loggedBytes(t, node)/size, 0.06, "in the log")
+				_, err = runWorker(t, node, "archiver")
+				require.NoError(t, err)
+				require.InDelta(t, third, archivedBytes(t, c.Objects)/size, 0.06, "in the archive")
+
+				before := wire.received.Load()
+				consumer := t.Kafka(seed, kgo.ConsumeTopics("orders"), kgo.FetchMaxPartitionBytes(4<<20))
+				for len(records) > 0 {
+					fetches := consumer.PollFetches(t.Context())
+					require.NoError(t, fetches.Err())
+					for _, r := range fetches.Records() {
+						require.Equal(t, records[0].Value, r.Value)
+						require.Zero(t, r.Attrs.CompressionType())
+						records = records[1:]
+					}
+				}
+				require.InDelta(t, test.read, float64(wire.received.Load()-before)/size, 0.06, "from the node to the broker")
+			})
 		})
 	}
 }

@@ -16,9 +16,10 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
-func createTables(t *testing.T, s *server.Server, names ...string) {
+func createTables(t *testbed.Bed, s *server.Server, names ...string) {
 	r := &ops.CreateTopicsRequest{}
 	for i, name := range names {
 		r.Topics = append(r.Topics, ops.CreateTopic{
@@ -30,8 +31,8 @@ func createTables(t *testing.T, s *server.Server, names ...string) {
 }
 
 // awaitCommits returns the tables once each has a commit. It gives up before a broker would take over another's table.
-func awaitCommits(t *testing.T, s *server.Server) (all []ops.TableInfo) {
-	require.Eventually(t, func() bool {
+func awaitCommits(t *testbed.Bed, s *server.Server) (all []ops.TableInfo) {
+	t.Eventually("a commit of each table", func() bool {
 		listed, err := s.Plane().ListTables(t.Context(), &ops.ListTablesRequest{})
 		if err != nil {
 			return false
@@ -43,18 +44,18 @@ func awaitCommits(t *testing.T, s *server.Server) (all []ops.TableInfo) {
 			}
 		}
 		return true
-	}, time.Minute, 10*time.Millisecond)
+	})
 	return all
 }
 
 // catalogClient calls the catalog's own listener.
 type catalogClient struct {
-	*testing.T
+	*testbed.Bed
 	origin string
 }
 
 func (c catalogClient) get(path, token string) (int, string) {
-	return request(c.T, http.MethodGet, c.origin+path, "", map[string]string{"Authorization": "Bearer " + token})
+	return c.Request(http.MethodGet, c.origin+path, "", map[string]string{"Authorization": "Bearer " + token})
 }
 
 // grant returns the token, or else the status with the body.
@@ -63,7 +64,7 @@ func (c catalogClient) grant(form, authorization string) string {
 	if authorization != "" {
 		header["Authorization"] = authorization
 	}
-	status, body := request(c.T, http.MethodPost, c.origin+"/iceberg/v1/oauth/tokens", form, header)
+	status, body := c.Request(http.MethodPost, c.origin+"/iceberg/v1/oauth/tokens", form, header)
 	if status != http.StatusOK {
 		return fmt.Sprint(status, " ", body)
 	}
@@ -93,97 +94,103 @@ func (c catalogClient) pages(token, size string) (pages []string) {
 }
 
 func TestTheListenerOfTheCatalog(t *testing.T) {
-	t.Parallel()
-	config := testConfig(t)
-	config.Tables.CatalogAddr = "127.0.0.1:0"
-	s := startReady(t, config)
-	createTables(t, s, "a", "b", "c", "d", "hidden")
-	awaitCommits(t, s)
-	address, _ := s.CatalogAddresses()
-	c := catalogClient{t, "http://" + address.Advertised}
-	const credentials = "grant_type=client_credentials&scope=catalog"
-	require.Contains(t, c.grant("", ""), `"BadRequestException"`)
-	require.Equal(t, []string{"[{a} {b} {c} {d} {hidden}]"}, c.pages(c.grant(credentials+"&client_secret=x", ""), ""), "without users")
+	testbed.Run(t, func(t *testbed.Bed) {
+		config := t.NodeConfig()
+		config.Tables.CatalogAddr = "127.0.0.1:0"
+		s := t.StartReadyNode(config)
+		createTables(t, s, "a", "b", "c", "d", "hidden")
+		awaitCommits(t, s)
+		address, _ := s.CatalogAddresses()
+		c := catalogClient{t, "http://" + address.Advertised}
+		const credentials = "grant_type=client_credentials&scope=catalog"
+		require.Contains(t, c.grant("", ""), `"BadRequestException"`)
+		require.Equal(t, []string{"[{a} {b} {c} {d} {hidden}]"}, c.pages(c.grant(credentials+"&client_secret=x", ""), ""), "without users")
 
-	const user = "a+b%41" // also the password
-	allow(t, s, user, access.Describe.Topic("a"), access.Describe.Topic("b"), access.Describe.Topic("c"), access.Describe.Topic("d"))
-	_, err := s.Plane().PutUser(t.Context(), &ops.PutUserRequest{Name: "root", Role: ops.RoleAdmin})
-	require.NoError(t, err)
-	allow(t, s, "root")
-	_, err = s.Plane().SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
-	require.NoError(t, err)
-	stored, create := access.NewToken(user, time.Now().Add(time.Hour))
-	_, err = s.Plane().CreateToken(t.Context(), create)
-	require.NoError(t, err)
+		const user = "a+b%41" // also the password
+		allow(t, s, user, access.Describe.Topic("a"), access.Describe.Topic("b"), access.Describe.Topic("c"), access.Describe.Topic("d"))
+		_, err := s.Plane().PutUser(t.Context(), &ops.PutUserRequest{Name: "root", Role: ops.RoleAdmin})
+		require.NoError(t, err)
+		allow(t, s, "root")
+		_, err = s.Plane().SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
+		require.NoError(t, err)
+		stored, create := access.NewToken(user, time.Now().Add(time.Hour))
+		_, err = s.Plane().CreateToken(t.Context(), create)
+		require.NoError(t, err)
 
-	escaped := url.QueryEscape(user)
-	basic := func(text string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(text+":"+text)) }
-	const exchange = "grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token="
-	token := c.grant(credentials+"&client_id="+escaped+"&client_secret="+escaped, "Bearer expired")
-	for _, issued := range []string{
-		token, c.grant(credentials, basic(user)), c.grant(credentials, basic(escaped)), c.grant(credentials+"&client_secret="+stored, ""),
-		c.grant(exchange+token, "Bearer "+token), c.grant(exchange+"expired", basic(user)),
-	} {
-		require.Equal(t, []string{"[{a} {b}]", "[{c} {d}]"}, c.pages(issued, "2"), issued)
-	}
-	for form, failure := range map[string]string{
-		credentials + "&client_id=root&client_secret=guess": `401 {"error":"invalid_client"`,
-		credentials:                         `401 {"error":"invalid_client"`,
-		exchange + "unknown":                `400 {"error":"invalid_grant"`,
-		exchange + token + "&actor_token=x": `400 {"error":"invalid_request"`,
-		"grant_type=password":               `400 {"error":"unsupported_grant_type"`,
-		"":                                  `"NotAuthorizedException"`,
-	} {
-		require.Contains(t, c.grant(form, ""), failure, form)
-	}
-	status, _ := c.get("/iceberg/v1/namespaces/kafka/tables?pageSize=many", token)
-	require.Equal(t, http.StatusBadRequest, status)
+		escaped := url.QueryEscape(user)
+		basic := func(text string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(text+":"+text)) }
+		const exchange = "grant_type=urn:ietf:params:oauth:grant-type:token-exchange&subject_token="
+		token := c.grant(credentials+"&client_id="+escaped+"&client_secret="+escaped, "Bearer expired")
+		for _, issued := range []string{
+			token, c.grant(credentials, basic(user)), c.grant(credentials, basic(escaped)),
+			c.grant(credentials+"&client_secret="+stored, ""),
+			c.grant(exchange+token, "Bearer "+token), c.grant(exchange+"expired", basic(user)),
+		} {
+			require.Equal(t, []string{"[{a} {b}]", "[{c} {d}]"}, c.pages(issued, "2"), issued)
+		}
+		for form, failure := range map[string]string{
+			credentials + "&client_id=root&client_secret=guess": `401 {"error":"invalid_client"`,
+			credentials:                         `401 {"error":"invalid_client"`,
+			exchange + "unknown":                `400 {"error":"invalid_grant"`,
+			exchange + token + "&actor_token=x": `400 {"error":"invalid_request"`,
+			"grant_type=password":               `400 {"error":"unsupported_grant_type"`,
+			"":                                  `"NotAuthorizedException"`,
+		} {
+			require.Contains(t, c.grant(form, ""), failure, form)
+		}
+		status, _ := c.get("/iceberg/v1/namespaces/kafka/tables?pageSize=many", token)
+		require.Equal(t, http.StatusBadRequest, status)
 
-	main := catalogClient{t, "http://" + s.Addresses().HTTP.Advertised}
-	require.Len(t, main.pages(token, "3"), 2)
-	status, _ = main.get("/version", token)
-	require.Equal(t, http.StatusUnauthorized, status, "the token is for the catalog alone")
-	for _, path := range []string{"/", "/version", "/metrics", "/v1/list-topics", "/session", "/ui/api/viewer"} {
-		status, body := request(t, http.MethodPost, c.origin+path, "{}", map[string]string{"Authorization": basic("root")})
-		require.Equal(t, http.StatusNotFound, status, path)
-		require.Contains(t, body, "only the Iceberg catalog")
-	}
+		main := catalogClient{t, testbed.URL(s)}
+		require.Len(t, main.pages(token, "3"), 2)
+		status, _ = main.get("/version", token)
+		require.Equal(t, http.StatusUnauthorized, status, "the token is for the catalog alone")
+		for _, path := range []string{"/", "/version", "/metrics", "/v1/list-topics", "/session", "/ui/api/viewer"} {
+			status, body := t.Request(http.MethodPost, c.origin+path, "{}", map[string]string{"Authorization": basic("root")})
+			require.Equal(t, http.StatusNotFound, status, path)
+			require.Contains(t, body, "only the Iceberg catalog")
+		}
+	})
 }
 
 func TestTheListenerOfTheCatalogIsValidated(t *testing.T) {
-	for complaint, change := range map[string]func(*server.Config){
-		"passwords need TLS":                   func(c *server.Config) { c.Tables.CatalogAddr = "0.0.0.0:0" },
-		"required with table.catalog.tls.addr": func(c *server.Config) { c.Tables.CatalogTLSAddr = "127.0.0.1:0" },
-	} {
-		c := testConfig(t)
-		change(&c)
-		require.ErrorContains(t, c.Validate(), complaint)
-	}
+	testbed.Run(t, func(t *testbed.Bed) {
+		for complaint, change := range map[string]func(*server.Config){
+			"passwords need TLS":                   func(c *server.Config) { c.Tables.CatalogAddr = "0.0.0.0:0" },
+			"required with table.catalog.tls.addr": func(c *server.Config) { c.Tables.CatalogTLSAddr = "127.0.0.1:0" },
+		} {
+			c := t.NodeConfig()
+			change(&c)
+			require.ErrorContains(t, c.Validate(), complaint)
+		}
+	})
 }
 
 func TestNoTableWaitsForABrokerThatDoesNotConvert(t *testing.T) {
-	t.Parallel()
-	c := testConfig(t)
-	converting := c
-	converting.Kafka.NodeID = "converter"
-	c.Tables.DisableConversion = true
-	s := startReady(t, c)
-	launchBroker(t, brokerOf(converting, s))
-	createTables(t, s, strings.Split("abcdefghijkl", "")...) // the node comes first for about half of them
-	for _, table := range awaitCommits(t, s) {
-		require.Equal(t, "converter", table.Writer)
-	}
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		converting := c
+		converting.Kafka.NodeID = "converter"
+		c.Tables.DisableConversion = true
+		s := t.StartReadyNode(c)
+		t.StartBroker(t.BrokerConfig(converting, s))
+		createTables(t, s, strings.Split("abcdefghijkl", "")...) // the node comes first for about half of them
+		for _, table := range awaitCommits(t, s) {
+			require.Equal(t, "converter", table.Writer)
+		}
+	})
 }
 
 func TestTheWebUIWarnsOfTables(t *testing.T) {
-	t.Parallel()
-	p := page{T: t, server: startReady(t, actionsConfig(t))}
-	enabled := fields{"name": "Page.views", "partitions": 1, "config": fields{"table.enable": "true"}}
-	p.do("create-topic", enabled, "Topic Page.views was created")
-	deletion := fields{"name": "Page.views", "permanent": true}
-	require.Contains(t, fmt.Sprint(p.preview("delete-topic", deletion).Warnings), "the table kafka.page_views stays")
-	p.do("delete-topic", deletion, "Topic Page.views was deleted")
-	require.Contains(t, fmt.Sprint(p.preview("create-topic", enabled).Warnings), "`cpnode table rename kafka.page_views_2 page_views`")
-	p.do("create-topic", fields{"name": "Page.views", "partitions": 1}, "Topic Page.views was created")
-	require.Contains(t, fmt.Sprint(p.preview("alter-topic", enabled).Warnings), "gets the table kafka.page_views_2")
+	testbed.Run(t, func(t *testbed.Bed) {
+		p := page{Bed: t, server: t.StartReadyNode(actionsConfig(t))}
+		enabled := fields{"name": "Page.views", "partitions": 1, "config": fields{"table.enable": "true"}}
+		p.do("create-topic", enabled, "Topic Page.views was created")
+		deletion := fields{"name": "Page.views", "permanent": true}
+		require.Contains(t, fmt.Sprint(p.preview("delete-topic", deletion).Warnings), "the table kafka.page_views stays")
+		p.do("delete-topic", deletion, "Topic Page.views was deleted")
+		require.Contains(t, fmt.Sprint(p.preview("create-topic", enabled).Warnings), "`cpnode table rename kafka.page_views_2 page_views`")
+		p.do("create-topic", fields{"name": "Page.views", "partitions": 1}, "Topic Page.views was created")
+		require.Contains(t, fmt.Sprint(p.preview("alter-topic", enabled).Warnings), "gets the table kafka.page_views_2")
+	})
 }

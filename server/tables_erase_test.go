@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 func (n *tableNode) erase(t *ops.DescribeTableResponse, value string, columns ...string) *ops.DescribeTableResponse {
@@ -22,39 +23,43 @@ func (n *tableNode) erase(t *ops.DescribeTableResponse, value string, columns ..
 }
 
 func TestAnErasureTakesTheBacklogAndTheHistoryToo(t *testing.T) {
-	n := startTableNode(t, nil)
-	n.configure("table.format", "json")
-	before := n.commit(`{"to": {"id": 1}}`, `{"to": {"id": 2}}`, `{"to": {"id": 1.0}}`, `not JSON`)
-	request := &ops.EraseTableRowsRequest{Columns: []string{"to.id_2"}, Digests: tables.Digests(before.TableID, []string{"1"})}
-	count, err := n.store.CountRows(t.Context(), &before.TableInfo, request, "")
-	require.NoError(t, err)
-	require.Equal(t, &tables.RowCount{Columns: []string{"to.id"}, Rows: 2, Unsearched: 1}, count)
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.configure("table.format", "json")
+		before := n.commit(`{"to": {"id": 1}}`, `{"to": {"id": 2}}`, `{"to": {"id": 1.0}}`, `not JSON`)
+		request := &ops.EraseTableRowsRequest{Columns: []string{"to.id_2"}, Digests: tables.Digests(before.TableID, []string{"1"})}
+		count, err := n.store.CountRows(t.Context(), &before.TableInfo, request, "")
+		require.NoError(t, err)
+		require.Equal(t, &tables.RowCount{Columns: []string{"to.id"}, Rows: 2, Unsearched: 1}, count)
 
-	n.configure("table.max.lag.ms", "3600000")
-	produce(t, n.Server, `{"to": {"id": 1}}`)
-	erased := n.erase(before, "1", "to.id")
-	require.EqualValues(t, 3, erased.Totals.Erased)
-	require.Len(t, n.rows(), 2)
-	metadata, err := n.folderOf(erased).Load(t.Context(), erased.Metadata)
-	require.NoError(t, err)
-	require.Len(t, metadata.Snapshots, 1)
+		n.configure("table.max.lag.ms", "3600000")
+		produce(t, n.Server, `{"to": {"id": 1}}`)
+		erased := n.erase(before, "1", "to.id")
+		require.EqualValues(t, 3, erased.Totals.Erased)
+		require.Len(t, n.rows(), 2)
+		metadata, err := n.folderOf(erased).Load(t.Context(), erased.Metadata)
+		require.NoError(t, err)
+		require.Len(t, metadata.Snapshots, 1)
+	})
 }
 
 func TestAnErasureSparesLaterRecords(t *testing.T) {
-	n := startTableNode(t, nil)
-	before := n.commit("ada", "bob")
-	n.configure("table.max.lag.ms", "3600000") // the round that the erasure waits for then takes both records
-	produce(t, n.Server, "ada")
-	request := &ops.EraseTableRowsRequest{TableID: before.TableID, Columns: []string{"value"}}
-	request.Digests = tables.Digests(before.TableID, []string{"ada"})
-	result, err := n.Plane().EraseTableRows(t.Context(), request)
-	require.NoError(t, err)
-	require.NoError(t, result.Err())
-	produce(t, n.Server, "ada")
-	n.configure("table.max.lag.ms", "1000")
-	erased := n.await(func(now *ops.DescribeTableResponse) bool { return now.Erased > 0 })
-	require.EqualValues(t, 2, erased.Totals.Erased)
-	require.ElementsMatch(t, []any{"bob", "ada"}, column(n.rows(), "value"))
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		before := n.commit("ada", "bob")
+		n.configure("table.max.lag.ms", "3600000") // the round that the erasure waits for then takes both records
+		produce(t, n.Server, "ada")
+		request := &ops.EraseTableRowsRequest{TableID: before.TableID, Columns: []string{"value"}}
+		request.Digests = tables.Digests(before.TableID, []string{"ada"})
+		result, err := n.Plane().EraseTableRows(t.Context(), request)
+		require.NoError(t, err)
+		require.NoError(t, result.Err())
+		produce(t, n.Server, "ada")
+		n.configure("table.max.lag.ms", "1000")
+		erased := n.await(func(now *ops.DescribeTableResponse) bool { return now.Erased > 0 })
+		require.EqualValues(t, 2, erased.Totals.Erased)
+		require.ElementsMatch(t, []any{"bob", "ada"}, column(n.rows(), "value"))
+	})
 }
 
 func TestAnInstantIsFoundInEachSpelling(t *testing.T) {
@@ -65,46 +70,53 @@ func TestAnInstantIsFoundInEachSpelling(t *testing.T) {
 }
 
 func TestATableDoesNotGoBackOverAnErasure(t *testing.T) {
-	n := startTableNode(t, nil)
-	kept := n.commit("one", "two")
-	n.loseCommits(kept, n.erase(kept, "one", "value"))
-	n.findDamage()
-	stopped := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
-	require.Contains(t, stopped.Problem, "rows that were erased")
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		kept := n.commit("one", "two")
+		n.loseCommits(kept, n.erase(kept, "one", "value"))
+		n.findDamage()
+		stopped := n.await(func(t *ops.DescribeTableResponse) bool { return t.Problem != "" })
+		require.Contains(t, stopped.Problem, "rows that were erased")
+	})
 }
 
 func TestAnUpsertTableHasTheNewestRowOfEachKey(t *testing.T) {
-	n := startTableNode(t, nil)
-	client := kafkaClient(t, n.Server)
-	alter := func(name, value string) error {
-		responses, err := kadm.NewClient(client).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: name, Value: &value}}, "orders")
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		client := kafkaClient(t, n.Server)
+		alter := func(name, value string) error {
+			config := []kadm.AlterConfig{{Name: name, Value: &value}}
+			responses, err := kadm.NewClient(client).AlterTopicConfigs(t.Context(), config, "orders")
+			require.NoError(t, err)
+			return responses[0].Err
+		}
+		require.ErrorIs(t, alter("table.mode", "upsert"), kerr.InvalidConfig)
+		_, err := n.Plane().DropTable(t.Context(), &ops.DropTableRequest{TableID: n.commit().TableID})
 		require.NoError(t, err)
-		return responses[0].Err
-	}
-	require.ErrorIs(t, alter("table.mode", "upsert"), kerr.InvalidConfig)
-	_, err := n.Plane().DropTable(t.Context(), &ops.DropTableRequest{TableID: n.commit().TableID})
-	require.NoError(t, err)
-	n.configure("table.mode", "upsert")
-	n.configure("table.enable", "true")
-	require.ErrorIs(t, alter("table.retention.ms", "1000"), kerr.InvalidConfig)
+		n.configure("table.mode", "upsert")
+		n.configure("table.enable", "true")
+		require.ErrorIs(t, alter("table.retention.ms", "1000"), kerr.InvalidConfig)
 
-	n.produce(client, kgo.KeyStringRecord("a", "1"), kgo.KeyStringRecord("b", "2"), kgo.KeyStringRecord("c", "3"))
-	n.rows()
-	n.produce(client, kgo.KeyStringRecord("a", "4"), &kgo.Record{Key: []byte("b")}, kgo.StringRecord("no key"))
-	require.ElementsMatch(t, []any{"3", "4"}, column(n.rows(), "value"))
-	require.EqualValues(t, 1, n.erase(n.commit(), "c").Totals.Keyless)
-	require.Equal(t, []any{"4"}, column(n.rows(), "value"))
+		n.produce(client, kgo.KeyStringRecord("a", "1"), kgo.KeyStringRecord("b", "2"), kgo.KeyStringRecord("c", "3"))
+		n.rows()
+		n.produce(client, kgo.KeyStringRecord("a", "4"), &kgo.Record{Key: []byte("b")}, kgo.StringRecord("no key"))
+		require.ElementsMatch(t, []any{"3", "4"}, column(n.rows(), "value"))
+		require.EqualValues(t, 1, n.erase(n.commit(), "c").Totals.Keyless)
+		require.Equal(t, []any{"4"}, column(n.rows(), "value"))
+	})
 }
 
 func TestAnErasureTakesTheNamesOfFieldsExactly(t *testing.T) {
-	n := startTableNode(t, nil)
-	n.configure("table.format", "json")
-	n.produce(kafkaClient(t, n.Server),
-		kgo.KeyStringRecord(`{"user": 7}`, `{"id": 7, "ID": 1}`), kgo.KeyStringRecord(`{"order": 7}`, `{"id": 2, "ID": 3}`),
-		kgo.KeyStringRecord(`{"shop": 7}`, `{"id": 4, "ID": 7}`))
-	require.Len(t, n.rows(), 3)
-	erased := n.erase(n.erase(n.commit(), `{"order":7}`), "7", "ID")
-	require.Equal(t, []any{int64(7)}, column(n.rows(), "id"))
-	n.erase(erased, "7")
-	require.Empty(t, n.rows())
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.configure("table.format", "json")
+		n.produce(kafkaClient(t, n.Server),
+			kgo.KeyStringRecord(`{"user": 7}`, `{"id": 7, "ID": 1}`), kgo.KeyStringRecord(`{"order": 7}`, `{"id": 2, "ID": 3}`),
+			kgo.KeyStringRecord(`{"shop": 7}`, `{"id": 4, "ID": 7}`))
+		require.Len(t, n.rows(), 3)
+		erased := n.erase(n.erase(n.commit(), `{"order":7}`), "7", "ID")
+		require.Equal(t, []any{int64(7)}, column(n.rows(), "id"))
+		n.erase(erased, "7")
+		require.Empty(t, n.rows())
+	})
 }

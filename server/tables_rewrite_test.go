@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 func (n *tableNode) configure(name, value string) {
 	config := []kadm.AlterConfig{{Name: name, Value: &value}}
-	responses, err := kadm.NewClient(kafkaClient(n.T, n.Server)).AlterTopicConfigs(n.Context(), config, "orders")
+	responses, err := kadm.NewClient(kafkaClient(n.Bed, n.Server)).AlterTopicConfigs(n.Context(), config, "orders")
 	require.NoError(n, err)
 	require.NoError(n, responses[0].Err)
 }
@@ -25,26 +26,30 @@ func (n *tableNode) askForRewrite(t *ops.DescribeTableResponse) {
 func isSplit(t *ops.DescribeTableResponse) bool { return t.Split != "" }
 
 func TestARewriteGoesOnUntilNoFieldIsSplit(t *testing.T) {
-	n := startTableNode(t, nil)
-	n.commit(`{"total": 1.5}`)
-	n.configure("table.format", "json")
-	n.commit(`{"total": 2}`)
-	n.configure("table.enable", "false")
-	n.askForRewrite(n.await(isSplit))
-	n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 && !isSplit(t) })
-	require.ElementsMatch(t, []any{1.5, 2.0}, column(n.rows(), "total"))
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.commit(`{"total": 1.5}`)
+		n.configure("table.format", "json")
+		n.commit(`{"total": 2}`)
+		n.configure("table.enable", "false")
+		n.askForRewrite(n.await(isSplit))
+		n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 && !isSplit(t) })
+		require.ElementsMatch(t, []any{1.5, 2.0}, column(n.rows(), "total"))
+	})
 }
 
 func TestATableThatGoesBackBeforeItsRewriteIsRewrittenAgain(t *testing.T) {
-	n := startTableNode(t, nil)
-	n.configure("table.format", "json")
-	kept := n.commit(`{"total": 1}`, `{"total": 2.5}`)
-	n.askForRewrite(kept)
-	lost := n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 })
-	n.loseCommits(kept, lost)
-	n.findDamage()
-	n.await(func(t *ops.DescribeTableResponse) bool {
-		return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == ""
+	testbed.Run(t, func(t *testbed.Bed) {
+		n := startTableNode(t, nil)
+		n.configure("table.format", "json")
+		kept := n.commit(`{"total": 1}`, `{"total": 2.5}`)
+		n.askForRewrite(kept)
+		lost := n.await(func(t *ops.DescribeTableResponse) bool { return t.Rewritten == 1 })
+		n.loseCommits(kept, lost)
+		n.findDamage()
+		n.await(func(t *ops.DescribeTableResponse) bool {
+			return t.Version > lost.Version && t.Rewritten == 1 && t.Damage == ""
+		})
+		require.ElementsMatch(t, []any{1.0, 2.5}, column(n.rows(), "total"))
 	})
-	require.ElementsMatch(t, []any{1.0, 2.5}, column(n.rows(), "total"))
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/testbed"
 )
 
 // unreadableStore accepts uploads, and fails all reads until it is repaired.
@@ -37,22 +38,17 @@ func newUnreadableStore(objects objectstore.Store) *unreadableStore {
 	return u
 }
 
-// brokerOf returns the configuration of a broker that has the settings of a node.
-func brokerOf(c server.Config, node *server.Server) server.BrokerConfig {
-	return server.BrokerConfig{Config: c, ControlPlane: api.DefaultClientConfig("http://" + node.Addresses().HTTP.Advertised)}
-}
-
-func awaitMarker(t *testing.T, s *server.Server) {
+func awaitMarker(t *testbed.Bed, s *server.Server) {
 	t.Helper()
-	eventually(t, "the marker", func() bool {
+	t.Eventually("the marker", func() bool {
 		report := s.Node().StoreReport()
 		return report.Token != "" || report.UnconfirmedToken != ""
 	})
 }
 
-func requireRejectsStore(t *testing.T, b *server.Broker) {
+func requireRejectsStore(t *testbed.Bed, b *server.Broker) {
 	t.Helper()
-	eventually(t, "the verdict", func() bool {
+	t.Eventually("the verdict", func() bool {
 		err := b.Ready()
 		return err == nil || strings.Contains(err.Error(), "is not that of its cluster")
 	})
@@ -60,64 +56,65 @@ func requireRejectsStore(t *testing.T, b *server.Broker) {
 }
 
 func TestBrokerDoesNotFollowANodeThatLacksTheClaim(t *testing.T) {
-	t.Parallel()
-	bucket := objectstore.NewMemory(nil)
-	c := stoppedOwner(t, objectstore.WithPrefix(bucket, "prod/"))
-	c.Objects = objectstore.WithPrefix(bucket, "prd/")
-	s := launch(t, c)
-	awaitUnready(t, s, "lacks its cluster's claim")
-	awaitMarker(t, s)
-	b := launchBroker(t, brokerOf(watchedConfig(t, c.Objects), s))
-	requireRejectsStore(t, b)
+	testbed.Run(t, func(t *testbed.Bed) {
+		bucket := objectstore.NewMemory(nil)
+		c := stoppedOwner(t, objectstore.WithPrefix(bucket, "prod/"))
+		c.Objects = objectstore.WithPrefix(bucket, "prd/")
+		s := t.StartNode(c)
+		awaitUnready(t, s, "lacks its cluster's claim")
+		awaitMarker(t, s)
+		b := t.StartBroker(t.BrokerConfig(watchedConfig(t, c.Objects), s))
+		requireRejectsStore(t, b)
 
-	_, err := s.Plane().ArchiveClaim(t.Context(), &api.ArchiveClaimRequest{})
-	require.NoError(t, err)
-	require.NoError(t, b.WaitReady(t.Context()), "the move to that store is now deliberate")
+		_, err := s.Plane().ArchiveClaim(t.Context(), &api.ArchiveClaimRequest{})
+		require.NoError(t, err)
+		require.NoError(t, b.WaitReady(t.Context()), "the move to that store is now deliberate")
+	})
 }
 
 // A rollout gives a node and a broker the wrong settings at the same moment.
 func TestBrokerDoesNotFollowANodeThatHasYetToCompare(t *testing.T) {
-	t.Parallel()
-	for _, archive := range []bool{true, false} {
-		bucket := objectstore.NewMemory(nil)
-		right := objectstore.WithPrefix(bucket, "prod/")
-		wrong := objectstore.WithPrefix(bucket, "prd/")
-		nodes, configs := startThree(t, archive, right, right, right)
-		for _, s := range nodes {
-			require.NoError(t, s.WaitReady(t.Context()))
-		}
-		require.NoError(t, nodes[0].Close())
-		slow := newUnreadableStore(wrong)
-		configs[0].Objects = slow
-		s := launch(t, configs[0])
-		awaitMarker(t, s)
-		requireRejectsStore(t, launchBroker(t, brokerOf(watchedConfig(t, wrong), s)))
-		require.NoError(t, launchBroker(t, brokerOf(watchedConfig(t, right), s)).WaitReady(t.Context()))
+	testbed.Run(t, func(t *testbed.Bed) {
+		for _, archive := range []bool{true, false} {
+			bucket := objectstore.NewMemory(nil)
+			right := objectstore.WithPrefix(bucket, "prod/")
+			wrong := objectstore.WithPrefix(bucket, "prd/")
+			nodes, configs := startThree(t, archive, right, right, right)
+			t.AwaitReady(nodes...)
+			require.NoError(t, nodes[0].Close())
+			slow := newUnreadableStore(wrong)
+			configs[0].Objects = slow
+			s := t.StartNode(configs[0])
+			awaitMarker(t, s)
+			requireRejectsStore(t, t.StartBroker(t.BrokerConfig(watchedConfig(t, wrong), s)))
+			t.StartReadyBroker(t.BrokerConfig(watchedConfig(t, right), s))
 
-		slow.repaired.Store(true)
-		awaitReason(t, s, "object store is not that of node")
-	}
+			slow.repaired.Store(true)
+			awaitReason(t, s, "object store is not that of node")
+		}
+	})
 }
 
 func TestNodeThatStartsDuringAnOutageChecksItsStoreAfterwards(t *testing.T) {
-	t.Parallel()
-	bucket := objectstore.NewMemory(nil)
-	right := objectstore.WithPrefix(bucket, "prod/")
-	c := stoppedOwner(t, right)
-	objects := newUnreadableStore(objectstore.WithPrefix(bucket, "prd/"))
-	c.Objects = objects
-	s := startReady(t, c)
-	produce(t, s, "small writes still work")
-	objects.repaired.Store(true)
-	awaitReason(t, s, "lacks its cluster's claim")
-	require.NoError(t, s.Close())
+	testbed.Run(t, func(t *testbed.Bed) {
+		bucket := objectstore.NewMemory(nil)
+		right := objectstore.WithPrefix(bucket, "prod/")
+		c := stoppedOwner(t, right)
+		objects := newUnreadableStore(objectstore.WithPrefix(bucket, "prd/"))
+		c.Objects = objects
+		s := t.StartReadyNode(c)
+		produce(t, s, "small writes still work")
+		objects.repaired.Store(true)
+		awaitReason(t, s, "lacks its cluster's claim")
+		require.NoError(t, s.Close())
 
-	objects = newUnreadableStore(right)
-	c.Objects = objects
-	c.InlineBytes = 0
-	s = startReady(t, c)
-	objects.repaired.Store(true)
-	produce(t, s, "in an object")
+		objects = newUnreadableStore(right)
+		c.Objects = objects
+		c.InlineBytes = 0
+		s = t.StartReadyNode(c)
+		objects.repaired.Store(true)
+		produce(t, s, "in an object")
+	})
 }
 
 // hidingStore reports the objects as missing whose keys contain one of the words of a text.
@@ -143,24 +140,24 @@ func (h *hidingStore) hides(key string) bool {
 }
 
 func TestDeletedMarkersTakeNobodyOutWhileTheClaimIsThere(t *testing.T) {
-	t.Parallel()
-	objects := &hidingStore{Store: objectstore.NewMemory(nil)}
-	nodes, _ := startThree(t, true, objects, objects, objects)
-	awaitAgreement(t, nodes)
-	b := launchBroker(t, brokerOf(watchedConfig(t, objects), nodes[0]))
-	require.NoError(t, b.WaitReady(t.Context()))
+	testbed.Run(t, func(t *testbed.Bed) {
+		objects := &hidingStore{Store: objectstore.NewMemory(nil)}
+		nodes, _ := startThree(t, true, objects, objects, objects)
+		awaitAgreement(t, nodes)
+		b := t.StartReadyBroker(t.BrokerConfig(watchedConfig(t, objects), nodes[0]))
 
-	objects.hidden.Store("/nodes/")
-	isAnyRejected := func() bool {
-		return strings.Contains(fmt.Sprint(b.Ready(), nodes[0].Ready(), nodes[1].Ready(), nodes[2].Ready()), "is not that of")
-	}
-	require.Never(t, isAnyRejected, 3*time.Second, 5*time.Millisecond)
+		objects.hidden.Store("/nodes/")
+		isAnyRejected := func() bool {
+			return strings.Contains(fmt.Sprint(b.Ready(), nodes[0].Ready(), nodes[1].Ready(), nodes[2].Ready()), "is not that of")
+		}
+		t.Never("the rejection of a store that has the claim", 3*time.Second, isAnyRejected)
+	})
 }
 
-func awaitAgreement(t *testing.T, nodes []*server.Server) {
+func awaitAgreement(t *testbed.Bed, nodes []*server.Server) {
 	t.Helper()
 	for _, s := range nodes {
-		eventually(t, "all markers to be found, and the prefix to be claimed", func() bool {
+		t.Eventually("all markers to be found, and the prefix to be claimed", func() bool {
 			report := s.Node().StoreReport()
 			return report.Agreeing == len(nodes)-1 && report.Token != "" && s.Node().Lineage().Claim > 0
 		})
@@ -168,26 +165,26 @@ func awaitAgreement(t *testing.T, nodes []*server.Server) {
 }
 
 func TestABrokerThatMissesTheMarkersReturnsWithThem(t *testing.T) {
-	t.Parallel()
-	bucket := objectstore.NewMemory(nil)
-	c := watchedConfig(t, newFlakyStore(bucket))
-	node := startReady(t, c)
-	objects := &hidingStore{Store: bucket}
-	b := launchBroker(t, brokerOf(watchedConfig(t, objects), node))
-	require.NoError(t, b.WaitReady(t.Context()))
-	node.CloseKafka() // a broker that is needed returns without a probation
+	testbed.Run(t, func(t *testbed.Bed) {
+		bucket := objectstore.NewMemory(nil)
+		c := watchedConfig(t, newFlakyStore(bucket))
+		node := t.StartReadyNode(c)
+		objects := &hidingStore{Store: bucket}
+		b := t.StartReadyBroker(t.BrokerConfig(watchedConfig(t, objects), node))
+		node.CloseKafka() // a broker that is needed returns without a probation
 
-	objects.hidden.Store("/")
-	isRejected := func() bool { return strings.Contains(fmt.Sprint(b.Ready()), "is not that of its cluster") }
-	require.Never(t, isRejected, 2*time.Second, 5*time.Millisecond, "a store that hides all objects proves nothing")
-	objects.hidden.Store("/nodes/ /owners/")
-	eventually(t, "the verdict", isRejected)
-	eventually(t, "its broker to leave service", func() bool {
-		status, err := node.Plane().ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
-		return err == nil && len(status.BrokerProblems) == 1 && status.BrokerProblems[0].Withdrawn
+		objects.hidden.Store("/")
+		isRejected := func() bool { return strings.Contains(fmt.Sprint(b.Ready()), "is not that of its cluster") }
+		t.Never("the rejection of a store that hides all objects", 2*time.Second, isRejected)
+		objects.hidden.Store("/nodes/ /owners/")
+		t.Eventually("the verdict", isRejected)
+		t.Eventually("its broker to leave service", func() bool {
+			status, err := node.Plane().ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
+			return err == nil && len(status.BrokerProblems) == 1 && status.BrokerProblems[0].Withdrawn
+		})
+		objects.hidden.Store("")
+		t.Eventually("its return", func() bool { return b.Ready() == nil })
 	})
-	objects.hidden.Store("")
-	eventually(t, "its return", func() bool { return b.Ready() == nil })
 }
 
 // misroutedStore is an endpoint that can lead to another bucket for a while.
@@ -217,37 +214,39 @@ func (m *misroutedStore) List(ctx context.Context, prefix, after string, each fu
 }
 
 func TestARunningNodeLeavesWhileItsEndpointLeadsToAnotherBucket(t *testing.T) {
-	t.Parallel()
-	bucket := objectstore.NewMemory(nil)
-	endpoint := &misroutedStore{Store: bucket, stray: objectstore.NewMemory(nil)}
-	nodes, _ := startThree(t, true, newFlakyStore(bucket), newFlakyStore(bucket), endpoint)
-	awaitAgreement(t, nodes)
-	for range 2 { // the second time, it finds its own marker there
-		endpoint.isMisrouted.Store(true)
-		eventually(t, "the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
-		eventually(t, "its marker in the other bucket", func() bool {
-			_, err := endpoint.stray.Stat(t.Context(), ops.ArchivePrefix+"nodes/"+nodes[2].Node().Instance())
-			return err == nil
-		})
-		endpoint.isMisrouted.Store(false)
-		for _, s := range nodes {
-			eventually(t, "all to agree again", func() bool { return s.Node().StoreReport().Agreeing == 2 && s.Ready() == nil })
+	testbed.Run(t, func(t *testbed.Bed) {
+		bucket := objectstore.NewMemory(nil)
+		endpoint := &misroutedStore{Store: bucket, stray: objectstore.NewMemory(nil)}
+		nodes, _ := startThree(t, true, newFlakyStore(bucket), newFlakyStore(bucket), endpoint)
+		awaitAgreement(t, nodes)
+		for range 2 { // the second time, it finds its own marker there
+			endpoint.isMisrouted.Store(true)
+			t.Eventually("the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
+			t.Eventually("its marker in the other bucket", func() bool {
+				_, err := endpoint.stray.Stat(t.Context(), ops.ArchivePrefix+"nodes/"+nodes[2].Node().Instance())
+				return err == nil
+			})
+			endpoint.isMisrouted.Store(false)
+			for _, s := range nodes {
+				t.Eventually("all to agree again", func() bool { return s.Node().StoreReport().Agreeing == 2 && s.Ready() == nil })
+			}
 		}
-	}
+	})
 }
 
 // The marker of its last process is what a node finds if it has started while its endpoint led to another bucket.
 func TestANodeReplacesAnOutdatedMarker(t *testing.T) {
-	t.Parallel()
-	bucket := objectstore.NewMemory(nil)
-	s := startReady(t, watchedConfig(t, newFlakyStore(bucket)))
-	awaitMarker(t, s)
-	key := ops.ArchivePrefix + "nodes/" + s.Node().Instance()
-	token, err := storeprobe.Read(t.Context(), bucket, key)
-	require.NoError(t, err)
-	require.NoError(t, bucket.Put(t.Context(), key, strings.NewReader("old"), 3))
-	eventually(t, "its own token", func() bool {
-		found, err := storeprobe.Read(t.Context(), bucket, key)
-		return err == nil && found == token
+	testbed.Run(t, func(t *testbed.Bed) {
+		bucket := objectstore.NewMemory(nil)
+		s := t.StartReadyNode(watchedConfig(t, newFlakyStore(bucket)))
+		awaitMarker(t, s)
+		key := ops.ArchivePrefix + "nodes/" + s.Node().Instance()
+		token, err := storeprobe.Read(t.Context(), bucket, key)
+		require.NoError(t, err)
+		require.NoError(t, bucket.Put(t.Context(), key, strings.NewReader("old"), 3))
+		t.Eventually("its own token", func() bool {
+			found, err := storeprobe.Read(t.Context(), bucket, key)
+			return err == nil && found == token
+		})
 	})
 }

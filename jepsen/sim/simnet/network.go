@@ -26,6 +26,8 @@ type Link struct {
 	Cuts   int           // by how many faults it is cut
 	Delay  time.Duration // beyond the usual one
 	Breaks float64       // the chance that sending breaks the connection
+	// IsInstant removes the usual delay, as between the processes of one machine.
+	IsInstant bool
 }
 
 const (
@@ -95,6 +97,9 @@ func (nw *Network) transit(from, to netip.Addr, r *rand.Rand) transit {
 	defer nw.mu.Unlock()
 	l := nw.link(from, to)
 	t := transit{delay: minDelay + time.Duration(r.Int64N(int64(maxDelay-minDelay)))}
+	if l.IsInstant {
+		t.delay = 0
+	}
 	if l.Delay > 0 {
 		t.delay += l.Delay/2 + time.Duration(r.Int64N(int64(l.Delay)))
 	}

@@ -53,8 +53,8 @@ func (c countedConn) Write(p []byte) (int, error) {
 }
 
 func (w *wireBytes) client(t *testbed.Bed) *http.Client {
-	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		conn, err := t.DialContext(ctx, network, addr)
+	return &http.Client{Transport: &http.Transport{DialContext: func(_ context.Context, _, addr string) (net.Conn, error) {
+		conn, err := t.Dial(addr)
 		return countedConn{conn, w}, err
 	}}}
 }
@@ -97,7 +97,8 @@ func TestInlineRecordsCrossZonesCompressed(t *testing.T) {
 				config.ControlPlane, config.Kafka.Rack = api.DefaultClientConfig(testbed.URL(node)), test.brokerZone
 				config.ControlPlane.HTTP = wire.client(t)
 				_, err := node.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{
-					{TopicID: store.TopicID{1}, TopicName: "orders", NumPartitions: 1, Config: map[string]string{"diskless.latency": "low"}},
+					{TopicID: store.TopicID{1}, TopicName: "orders", NumPartitions: 1,
+						Config: map[string]string{"diskless.latency": "low"}},
 				}})
 				require.NoError(t, err)
 				_, err = runWorker(t, node, "archiver") // the first base, which would otherwise hold the records

@@ -3,6 +3,7 @@ package simtime
 import (
 	"context"
 	"net"
+	"net/http"
 	"net/netip"
 	"strconv"
 	"sync/atomic"
@@ -14,20 +15,25 @@ import (
 
 var loopbackIP = netip.MustParseAddr("127.0.0.1")
 
-// firstPort lies above the product's default ports, and below those of outgoing connections.
-const firstPort = 11000
+// firstPort lies above the real ports of package loopback, and below those of outgoing connections. Code that bypasses the
+// simulated network then does not reach the server of another test.
+const firstPort = 30000
 
 // network is the loopback interface of one machine, on which all processes of a test run. It adds what the system offers beyond
 // simnet: port 0, wildcard addresses and the name localhost.
 type network struct {
-	host  *simnet.Host
-	ports atomic.Int64 // how many have been picked
+	machines *simnet.Network
+	host     *simnet.Host
+	http     *http.Client
+	ports    atomic.Int64 // how many have been picked
 }
 
 func newNetwork() *network {
 	machines := simnet.New(0)
 	machines.Change(loopbackIP, loopbackIP, func(l *simnet.Link) { l.IsInstant = true })
-	return &network{host: machines.Start(loopbackIP)}
+	n := &network{machines: machines, host: machines.Start(loopbackIP)}
+	n.http = &http.Client{Transport: &http.Transport{DialContext: dialerOf(n)}}
+	return n
 }
 
 func (n *network) freePort() string { return strconv.FormatInt(firstPort+n.ports.Add(1), 10) }
@@ -46,10 +52,13 @@ func (n *network) Listen(addr string) (hostnet.Listener, error) {
 		port = n.freePort()
 	}
 	l, err := n.host.Listen(onLoopback(port))
-	if err == nil && hostport.Wildcard(addr) {
+	switch {
+	case err != nil:
+		return nil, &net.OpError{Op: "listen " + addr, Net: "tcp", Err: err}
+	case hostport.Wildcard(addr):
 		return wildcardListener{l}, nil
 	}
-	return l, err
+	return l, nil
 }
 
 // Dial implements hostnet.Network.
@@ -67,4 +76,11 @@ type wildcardListener struct{ hostnet.Listener }
 // Addr implements net.Listener.
 func (l wildcardListener) Addr() net.Addr {
 	return &net.TCPAddr{IP: net.IPv4zero, Port: l.Listener.Addr().(*net.TCPAddr).Port}
+}
+
+// DialFunc is the form of a dialer that net/http and franz-go take.
+type DialFunc = func(ctx context.Context, protocol, addr string) (net.Conn, error)
+
+func dialerOf(n hostnet.Network) DialFunc {
+	return func(ctx context.Context, _, addr string) (net.Conn, error) { return n.Dial(ctx, addr) }
 }

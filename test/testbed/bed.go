@@ -60,10 +60,7 @@ func RunReal(t *testing.T, test func(*Bed)) {
 func newBed(t *testing.T, patience time.Duration) *Bed {
 	ctx, cancel := context.WithTimeout(t.Context(), waitsPerTest*patience)
 	t.Cleanup(cancel)
-	b := &Bed{T: t, network: simtime.Network(t), patience: patience, ctx: ctx}
-	b.HTTP = &http.Client{Transport: &http.Transport{DialContext: b.DialContext}}
-	t.Cleanup(b.HTTP.CloseIdleConnections)
-	return b
+	return &Bed{T: t, HTTP: simtime.HTTPClient(t), network: simtime.Network(t), patience: patience, ctx: ctx}
 }
 
 // Context ends with the test, or when the test has taken too long. A call that would wait for ever then fails at its own line.

@@ -18,24 +18,13 @@ import (
 )
 
 // FreeAddr returns a loopback address that nothing else will be given.
-func (b *Bed) FreeAddr() string { return simtime.FreeAddr(b.T) }
+func (b *Bed) FreeAddr() string { return simtime.FreeAddr(b) }
 
 // Listen occupies a free port until the test ends.
-func (b *Bed) Listen() net.Listener {
-	b.Helper()
-	l, err := b.network.Listen(anyPort)
-	require.NoError(b, err)
-	b.Cleanup(func() { _ = l.Close() }) // it fails if the test has closed it
-	return l
-}
+func (b *Bed) Listen() net.Listener { return simtime.Listen(b) }
 
 // Dial opens a connection, which the caller must close.
 func (b *Bed) Dial(addr string) (net.Conn, error) { return b.network.Dial(b.Context(), addr) }
-
-// DialContext is Dial in the form that libraries take.
-func (b *Bed) DialContext(ctx context.Context, _, addr string) (net.Conn, error) {
-	return b.network.Dial(ctx, addr)
-}
 
 // DialTLS opens a connection and completes its handshake. The server's name defaults to the host of addr.
 func (b *Bed) DialTLS(ctx context.Context, addr string, config *tls.Config) (*tls.Conn, error) {
@@ -57,7 +46,7 @@ func (b *Bed) DialTLS(ctx context.Context, addr string, config *tls.Config) (*tl
 // Kafka returns a client of franz-go that bootstraps from an address.
 func (b *Bed) Kafka(addr string, options ...kgo.Opt) *kgo.Client {
 	b.Helper()
-	defaults := []kgo.Opt{kgo.SeedBrokers(addr), kgo.Dialer(b.DialContext)}
+	defaults := []kgo.Opt{kgo.SeedBrokers(addr), kgo.Dialer(simtime.Dialer(b))}
 	client, err := kgo.NewClient(append(defaults, options...)...)
 	require.NoError(b, err)
 	b.Cleanup(client.Close)

@@ -2,7 +2,6 @@ package testbed
 
 import (
 	"log/slog"
-	"net"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 const anyPort = "127.0.0.1:0"
@@ -31,8 +31,7 @@ func (b *Bed) NodeConfig() server.Config {
 	c.Kafka.CommitInterval = time.Millisecond
 
 	hostnet.Set(&c, b.network)
-	c.Node.Surroundings.Listen = func(addr string) (net.Listener, error) { return b.network.Listen(addr) }
-	c.Node.Surroundings.Dial = b.network.Dial
+	c.Node.Surroundings.Listen, c.Node.Surroundings.Dial = simtime.RaftNetwork(b)
 	if !hostnet.IsSimulated(b.network) {
 		outlastStalls(&c.Node)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // startSkewed starts a cluster whose clocks can be set wrong.
@@ -55,66 +56,69 @@ func commitNow(t *testing.T, n *Node) {
 }
 
 func TestLeaderWhoseClockIsOff(t *testing.T) {
-	t.Parallel()
-	c, skews := startSkewed(t)
-	old := c.leader()
-	createTopic(t, c.nodes[old])
-	commitNow(t, c.nodes[old])
-	skews[old].Store(int64(time.Hour))
-	err := retain(t, c.nodes[old])
-	requireCode(t, err, ops.NoLeader)
-	require.ErrorContains(t, err, "clock")
-	next := c.otherLeader(old)
-	require.NoError(t, retain(t, c.nodes[next]))
-	requireSound(t, c)
-	eventually(t, func() bool {
-		return testutil.ToFloat64(c.nodes[old].metrics.yields.WithLabelValues(string(unfitClock))) == 1
-	}, "counted")
-
-	// Elected again and again it does no harm, and says why.
-	for range 3 {
-		leader := c.nodes[c.leader()]
-		to := c.nodes[old].self()
-		eventually(t, func() bool { // raft may stop waiting before the other one is elected
-			err := leader.members.transferOnce(t.Context(), raft.Server{ID: c.nodes[old].id(), Address: raft.ServerAddress(to.Addr)})
-			return err == nil || leader.raft.State() != raft.Leader
-		}, "handed over")
-		for c.nodes[old].raft.State() == raft.Leader {
-			require.Error(t, retain(t, c.nodes[old]))
-		}
-		eventually(t, func() bool { return retain(t, c.nodes[c.otherLeader(old)]) == nil }, "another leader works")
+	simtime.Run(t, func(t *testing.T) {
+		c, skews := startSkewed(t)
+		old := c.leader()
+		createTopic(t, c.nodes[old])
+		commitNow(t, c.nodes[old])
+		skews[old].Store(int64(time.Hour))
+		err := retain(t, c.nodes[old])
+		requireCode(t, err, ops.NoLeader)
+		require.ErrorContains(t, err, "clock")
+		next := c.otherLeader(old)
+		require.NoError(t, retain(t, c.nodes[next]))
 		requireSound(t, c)
-	}
-	skews[old].Store(0)
-	eventually(t, func() bool { // a leader that has only just heard of the other clocks may be yielding itself
-		leader := c.leader()
-		if leader != old && c.nodes[leader].Transfer(t.Context(), c.nodes[old].config.NodeID) != nil {
-			return false
+		eventually(t, func() bool {
+			return testutil.ToFloat64(c.nodes[old].metrics.yields.WithLabelValues(string(unfitClock))) == 1
+		}, "counted")
+
+		// Elected again and again it does no harm, and says why.
+		for range 3 {
+			leader := c.nodes[c.leader()]
+			to := c.nodes[old].self()
+			eventually(t, func() bool { // raft may stop waiting before the other one is elected
+				err := leader.members.transferOnce(t.Context(), raft.Server{ID: c.nodes[old].id(), Address: raft.ServerAddress(to.Addr)})
+				return err == nil || leader.raft.State() != raft.Leader
+			}, "handed over")
+			for c.nodes[old].raft.State() == raft.Leader {
+				require.Error(t, retain(t, c.nodes[old]))
+				pace()
+			}
+			eventually(t, func() bool { return retain(t, c.nodes[c.otherLeader(old)]) == nil }, "another leader works")
+			requireSound(t, c)
 		}
-		return retain(t, c.nodes[old]) == nil
-	}, "its clock is right again")
-	requireSound(t, c)
+		skews[old].Store(0)
+		eventually(t, func() bool { // a leader that has only just heard of the other clocks may be yielding itself
+			leader := c.leader()
+			if leader != old && c.nodes[leader].Transfer(t.Context(), c.nodes[old].config.NodeID) != nil {
+				return false
+			}
+			return retain(t, c.nodes[old]) == nil
+		}, "its clock is right again")
+		requireSound(t, c)
+	})
 }
 
 // With no two clocks near each other nothing is proposed.
 func TestNoMajorityOfClocks(t *testing.T) {
-	t.Parallel()
-	c, skews := startSkewed(t)
-	createTopic(t, c.nodes[c.leader()])
-	commitNow(t, c.nodes[c.leader()])
-	for i, s := range skews {
-		s.Store(int64(i+1) * int64(time.Hour)) // also the leader's, which it sees at once
-	}
-	for i, n := range c.nodes {
-		require.Error(t, retain(t, n), "%d", i)
-	}
-	skews[2].Store(int64(2 * time.Hour)) // two agree: theirs is the time
-	eventually(t, func() bool {
-		_, err := commit(t.Context(), c.nodes[c.leader()], fmt.Sprint(time.Now()), 1)
-		return err == nil
-	}, "a majority agrees")
-	require.NotEqual(t, 0, c.leader(), "the one whose clock is off leads")
-	require.Greater(t, c.settled().LastClockMs, time.Now().Add(50*time.Minute).UnixMilli())
+	simtime.Run(t, func(t *testing.T) {
+		c, skews := startSkewed(t)
+		createTopic(t, c.nodes[c.leader()])
+		commitNow(t, c.nodes[c.leader()])
+		for i, s := range skews {
+			s.Store(int64(i+1) * int64(time.Hour)) // also the leader's, which it sees at once
+		}
+		for i, n := range c.nodes {
+			require.Error(t, retain(t, n), "%d", i)
+		}
+		skews[2].Store(int64(2 * time.Hour)) // two agree: theirs is the time
+		eventually(t, func() bool {
+			_, err := commit(t.Context(), c.nodes[c.leader()], fmt.Sprint(time.Now()), 1)
+			return err == nil
+		}, "a majority agrees")
+		require.NotEqual(t, 0, c.leader(), "the one whose clock is off leads")
+		require.Greater(t, c.settled().LastClockMs, time.Now().Add(50*time.Minute).UnixMilli())
+	})
 }
 
 func TestAgrees(t *testing.T) {

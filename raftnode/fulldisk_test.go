@@ -22,6 +22,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // smallDisk is a file system of its own, below which a node keeps its data.
@@ -121,9 +122,7 @@ func (c *cluster) load() *load {
 				if ctx.Err() == nil {
 					l.note(key, err)
 				}
-				if err != nil {
-					time.Sleep(time.Millisecond)
-				}
+				pace()
 			}
 		})
 	}
@@ -201,75 +200,79 @@ func (l *load) requireFit(codes ...ops.Code) {
 }
 
 func TestOneFullDisk(t *testing.T) {
-	t.Parallel()
-	c, disks := startOnSmallDisks(t, 16<<20)
-	l := c.load()
-	l.more(50, "OK")
-	full := c.leader()
-	disks[full].fill(8 << 20)
-	c.otherLeader(full)
-	l.more(200, "OK")
-	require.NotEmpty(t, c.nodes[full].health.space.shortageReason())
-	disks[full].free()
-	eventually(t, func() bool { return c.nodes[full].health.space.shortageReason() == "" }, "space again")
-	l.more(50, "OK")
-	l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	simtime.Run(t, func(t *testing.T) {
+		c, disks := startOnSmallDisks(t, 16<<20)
+		l := c.load()
+		l.more(50, "OK")
+		full := c.leader()
+		disks[full].fill(8 << 20)
+		c.otherLeader(full)
+		l.more(200, "OK")
+		require.NotEmpty(t, c.nodes[full].health.space.shortageReason())
+		disks[full].free()
+		eventually(t, func() bool { return c.nodes[full].health.space.shortageReason() == "" }, "space again")
+		l.more(50, "OK")
+		l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	})
 }
 
 func TestAllDisksFull(t *testing.T) {
-	t.Parallel()
-	c, disks := startOnSmallDisks(t, 16<<20)
-	require.NoError(t, create(t, c.nodes[c.leader()], 1, 2))
-	l := c.load()
-	l.more(50, "OK")
-	for _, d := range disks {
-		d.fill(8 << 20)
-	}
-	for _, n := range c.nodes {
-		eventually(t, func() bool { return n.health.space.shortageReason() != "" }, "low")
-	}
-	l.more(100, string(ops.StorageFull))
-	eventually(t, func() bool {
-		_, err := c.nodes[c.leader()].Propose(t.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topic(1)}})
-		return err == nil
-	}, "topics can be deleted")
-	for _, d := range disks {
-		d.free()
-	}
-	l.more(100, "OK")
-	l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	simtime.Run(t, func(t *testing.T) {
+		c, disks := startOnSmallDisks(t, 16<<20)
+		require.NoError(t, create(t, c.nodes[c.leader()], 1, 2))
+		l := c.load()
+		l.more(50, "OK")
+		for _, d := range disks {
+			d.fill(8 << 20)
+		}
+		for _, n := range c.nodes {
+			eventually(t, func() bool { return n.health.space.shortageReason() != "" }, "low")
+		}
+		l.more(100, string(ops.StorageFull))
+		eventually(t, func() bool {
+			_, err := c.nodes[c.leader()].Propose(t.Context(), &ops.DeleteTopicsRequest{TopicIDs: []store.TopicID{topic(1)}})
+			return err == nil
+		}, "topics can be deleted")
+		for _, d := range disks {
+			d.free()
+		}
+		l.more(100, "OK")
+		l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	})
 }
 
 // Without a reserve the lack of space reaches raft's log and the state.
 func TestOneDiskWithoutReserveFull(t *testing.T) {
-	t.Parallel()
-	c, disks := startOnSmallDisks(t, 0)
-	l := c.load()
-	l.more(50, "OK")
-	full := c.leader()
-	disks[full].fill(0)
-	l.more(500, "OK")
-	disks[full].free()
-	l.more(50, "OK")
-	l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	simtime.Run(t, func(t *testing.T) {
+		c, disks := startOnSmallDisks(t, 0)
+		l := c.load()
+		l.more(50, "OK")
+		full := c.leader()
+		disks[full].fill(0)
+		l.more(500, "OK")
+		disks[full].free()
+		l.more(50, "OK")
+		l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	})
 }
 
 func TestAllDisksWithoutReserveFull(t *testing.T) {
-	t.Parallel()
-	c, disks := startOnSmallDisks(t, 0)
-	l := c.load()
-	l.more(50, "OK")
-	for _, d := range disks {
-		d.fill(0)
-	}
-	// A segment has its space, but not the state, nor raft.db: a leader that can still
-	// write refuses, and if it goes no other can note its vote.
-	l.more(1000, string(ops.StorageFull), string(ops.NoLeader))
-	for _, d := range disks {
-		d.free()
-	}
-	l.more(100, "OK")
-	l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	simtime.Run(t, func(t *testing.T) {
+		c, disks := startOnSmallDisks(t, 0)
+		l := c.load()
+		l.more(50, "OK")
+		for _, d := range disks {
+			d.fill(0)
+		}
+		// A segment has its space, but not the state, nor raft.db: a leader that can still
+		// write refuses, and if it goes no other can note its vote.
+		l.more(1000, string(ops.StorageFull), string(ops.NoLeader))
+		for _, d := range disks {
+			d.free()
+		}
+		l.more(100, "OK")
+		l.requireFit(ops.StorageFull, ops.NoLeader, ops.OutcomeUnknown)
+	})
 }
 
 // raft counts on an append that follows a cut: see StoreLogs.
@@ -313,26 +316,27 @@ func testAppendAfterACutWaitsForSpace(t *testing.T, kind string) {
 }
 
 func TestStateIsNotFetchedAgainAndAgainIntoAFullDisk(t *testing.T) {
-	t.Parallel()
-	c, disks := startOnSmallDisks(t, 0, func(c *Config) { // only a follower's disk fills
-		steady(c)
-		c.LeaderSlowDisk = steadyTimeout
-		c.OutcomeTimeout = steadyTimeout
-	})
-	require.NoError(t, create(t, c.nodes[c.leader()], 9, 5000))
-	c.settled()
-	bad := c.followers()[0]
-	c.stop(bad)
-	path := filepath.Join(c.configs[bad].DataDir, datadir.StateFile)
-	require.NoError(t, writeAt(path, 32, 0xff))
-	disks[bad].fill(128 << 10)
+	simtime.Run(t, func(t *testing.T) {
+		c, disks := startOnSmallDisks(t, 0, func(c *Config) { // only a follower's disk fills
+			steady(c)
+			c.LeaderSlowDisk = steadyTimeout
+			c.OutcomeTimeout = steadyTimeout
+		})
+		require.NoError(t, create(t, c.nodes[c.leader()], 9, 5000))
+		c.settled()
+		bad := c.followers()[0]
+		c.stop(bad)
+		path := filepath.Join(c.configs[bad].DataDir, datadir.StateFile)
+		require.NoError(t, writeAt(path, 32, 0xff))
+		disks[bad].fill(128 << 10)
 
-	n := c.start(bad)
-	m := n.missingState.Load()
-	eventually(t, func() bool { return strings.Contains(m.reason(), "state.db.damaged may be moved") }, "the cure is named")
-	said := m.lastError.Load()
-	require.Never(t, func() bool { return m.lastError.Load() != said }, 2*refetchRetry, refetchRetry/10, "another try")
-	disks[bad].free()
-	ready(t, n)
-	c.settled()
+		n := c.start(bad)
+		m := n.missingState.Load()
+		eventually(t, func() bool { return strings.Contains(m.reason(), "state.db.damaged may be moved") }, "the cure is named")
+		said := m.lastError.Load()
+		require.Never(t, func() bool { return m.lastError.Load() != said }, 2*refetchRetry, refetchRetry/10, "another try")
+		disks[bad].free()
+		ready(t, n)
+		c.settled()
+	})
 }

@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
@@ -18,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/raftnode/raftlog"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // testLogStore is where the tests' nodes keep raft's entries.
@@ -42,6 +42,8 @@ func TestMain(m *testing.M) {
 func testConfig(t *testing.T, id string) Config {
 	c := DefaultConfig()
 	c.NodeID, c.DataDir, c.RaftAddr = id, filepath.Join(t.TempDir(), id), "127.0.0.1:0"
+	c.Surroundings.Listen, c.Surroundings.Dial = simtime.RaftNetwork(t)
+	c.Surroundings.Apply = func(time.Time) { awaitRelease(c.DataDir) }
 	steady(&c)
 	c.LeaderSlowDisk = steadyTimeout
 	c.RaftLogStore = testLogStore
@@ -104,11 +106,12 @@ type cluster struct {
 
 // newCluster prepares nodes and starts none.
 func newCluster(t *testing.T, change func(*Config)) *cluster {
+	simtime.AddLatency(t)
 	c := &cluster{t: t, configs: make([]Config, 3), nodes: make([]*Node, 3)}
 	var peers []Peer
 	for i := range c.configs {
 		c.configs[i] = testConfig(t, fmt.Sprintf("n%d", i+1))
-		c.configs[i].RaftAddr = freeAddr(t)
+		c.configs[i].RaftAddr = simtime.FreeAddr(t)
 		peers = append(peers, Peer{ID: c.configs[i].NodeID, Addr: c.configs[i].RaftAddr})
 	}
 	for i := range c.configs {
@@ -287,29 +290,30 @@ func (c *cluster) settled() store.Meta {
 	return want
 }
 
+// blocked holds a channel for the data directory of each node that must not apply, which is closed on its release. A lock of
+// the store would do the same, but simulated time stands still while a goroutine waits for a mutex.
+var blocked sync.Map
+
+func awaitRelease(dataDir string) {
+	if released, ok := blocked.Load(dataDir); ok {
+		<-released.(chan struct{})
+	}
+}
+
 // block keeps a node's state machine from applying until the result is called.
 func block(t *testing.T, n *Node) (release func()) {
-	t.Helper()
-	entered, leave, left := make(chan struct{}), make(chan struct{}), make(chan error, 1)
-	errNothing := errors.New("nothing was changed")
-	go func() {
-		left <- n.store.Update(func(*store.WriteTx) error {
-			close(entered)
-			<-leave
-			return errNothing
-		})
-	}()
-	<-entered
-	var once sync.Once
-	release = func() {
-		once.Do(func() {
-			close(leave)
-			require.ErrorIs(t, <-left, errNothing)
-		})
-	}
+	released := make(chan struct{})
+	blocked.Store(n.config.DataDir, released)
+	release = sync.OnceFunc(func() {
+		blocked.Delete(n.config.DataDir)
+		close(released)
+	})
 	t.Cleanup(release)
 	return release
 }
+
+// pace ends each round of a loop that never waits for the network. Simulated time would stand still otherwise.
+func pace() { time.Sleep(time.Millisecond) }
 
 func requireCode(t *testing.T, err error, code ops.Code) {
 	t.Helper()

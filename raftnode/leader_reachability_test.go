@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // oneWay has a link for each direction between two nodes: that of the connections which the first one opens.
@@ -20,15 +22,15 @@ func startOneWay(t *testing.T) (c *cluster, links *oneWay, leader, a, b int) {
 	for from := range c.configs {
 		byAddr := map[string]*link{}
 		for to := range c.configs {
-			links[from][to] = newLink()
+			links[from][to] = newLink(t)
 			byAddr[c.configs[to].RaftAddr] = links[from][to]
 		}
 		c.configs[from].Surroundings.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			out, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			out, err := simtime.Network(c.t).Dial(ctx, addr)
 			if err != nil {
 				return nil, err
 			}
-			return byAddr[addr].relay(out)
+			return byAddr[addr].relay(ctx, out)
 		}
 	}
 	for i := range c.configs {
@@ -76,43 +78,46 @@ func requireLeaderStays(t *testing.T, leader *Node, term uint64) {
 }
 
 func TestUnreachableLeaderHandsOver(t *testing.T) {
-	t.Parallel()
-	c, links, sick, a, b := startOneWay(t)
-	links.block(a, sick)
-	links.block(b, sick)
-	next := c.nodes[c.otherLeader(sick)]
-	term := next.raft.CurrentTerm()
-	next.HandleForwarded(func(_ context.Context, payload []byte) []byte { return payload })
-	for _, healthy := range []int{a, b} {
-		eventually(t, func() bool {
-			_, err := c.nodes[healthy].Forward(t.Context(), []byte("request"))
-			return err == nil
-		}, "the healthy nodes forward")
-	}
-	awaitProblem(t, next, c.configs[sick].NodeID, "its raft port is unreachable, although it runs")
-	requireLeaderStays(t, next, term)
+	simtime.Run(t, func(t *testing.T) {
+		c, links, sick, a, b := startOneWay(t)
+		links.block(a, sick)
+		links.block(b, sick)
+		next := c.nodes[c.otherLeader(sick)]
+		term := next.raft.CurrentTerm()
+		next.HandleForwarded(func(_ context.Context, payload []byte) []byte { return payload })
+		for _, healthy := range []int{a, b} {
+			eventually(t, func() bool {
+				_, err := c.nodes[healthy].Forward(t.Context(), []byte("request"))
+				return err == nil
+			}, "the healthy nodes forward")
+		}
+		awaitProblem(t, next, c.configs[sick].NodeID, "its raft port is unreachable, although it runs")
+		requireLeaderStays(t, next, term)
+	})
 }
 
 func TestLeaderStaysWhenOneFollowerCannotReachIt(t *testing.T) {
-	t.Parallel()
-	c, links, at, a, _ := startOneWay(t)
-	leader := c.nodes[at]
-	term := leader.raft.CurrentTerm()
-	links.block(a, at)
-	awaitProblem(t, leader, c.configs[a].NodeID, "cannot connect to the leader's raft port")
-	requireLeaderStays(t, leader, term)
-	links.restore()
-	eventually(t, func() bool { return c.status()[c.configs[a].NodeID].Problem == "" }, "the problem ends")
+	simtime.Run(t, func(t *testing.T) {
+		c, links, at, a, _ := startOneWay(t)
+		leader := c.nodes[at]
+		term := leader.raft.CurrentTerm()
+		links.block(a, at)
+		awaitProblem(t, leader, c.configs[a].NodeID, "cannot connect to the leader's raft port")
+		requireLeaderStays(t, leader, term)
+		links.restore()
+		eventually(t, func() bool { return c.status()[c.configs[a].NodeID].Problem == "" }, "the problem ends")
+	})
 }
 
 func TestUnreachableLeaderStaysWithoutAReachableSuccessor(t *testing.T) {
-	t.Parallel()
-	c, links, at, a, b := startOneWay(t)
-	leader := c.nodes[at]
-	term := leader.raft.CurrentTerm()
-	links.block(a, b) // so a could not be elected, and b could not be reached
-	links.block(a, at)
-	links.block(b, at)
-	awaitProblem(t, leader, c.configs[at].NodeID, "its raft port is unreachable: nodes")
-	requireLeaderStays(t, leader, term)
+	simtime.Run(t, func(t *testing.T) {
+		c, links, at, a, b := startOneWay(t)
+		leader := c.nodes[at]
+		term := leader.raft.CurrentTerm()
+		links.block(a, b) // so a could not be elected, and b could not be reached
+		links.block(a, at)
+		links.block(b, at)
+		awaitProblem(t, leader, c.configs[at].NodeID, "its raft port is unreachable: nodes")
+		requireLeaderStays(t, leader, term)
+	})
 }

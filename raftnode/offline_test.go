@@ -11,6 +11,7 @@ import (
 
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // stoppedDir is the data directory of a node that took entries and snapshots, and
@@ -36,17 +37,18 @@ func stoppedDir(t *testing.T) (dir string, applied uint64) {
 }
 
 func TestCheckDir(t *testing.T) {
-	t.Parallel()
-	dir, applied := stoppedDir(t)
-	r, err := CheckDir(t.Context(), store.Child{}, dir)
-	require.NoError(t, err)
-	require.NoError(t, r.Err())
-	require.Equal(t, "n1", r.NodeID)
-	require.Len(t, r.ClusterID, 32)
-	require.Equal(t, applied, r.State.AppliedIndex)
-	require.GreaterOrEqual(t, r.Log.LastIndex, applied)
-	require.Greater(t, r.SnapshotIndex, uint64(20))
-	openDirAgain(t, dir)
+	simtime.Run(t, func(t *testing.T) {
+		dir, applied := stoppedDir(t)
+		r, err := CheckDir(t.Context(), store.Child{}, dir)
+		require.NoError(t, err)
+		require.NoError(t, r.Err())
+		require.Equal(t, "n1", r.NodeID)
+		require.Len(t, r.ClusterID, 32)
+		require.Equal(t, applied, r.State.AppliedIndex)
+		require.GreaterOrEqual(t, r.Log.LastIndex, applied)
+		require.Greater(t, r.SnapshotIndex, uint64(20))
+		openDirAgain(t, dir)
+	})
 }
 
 // openDirAgain makes sure that a check left the directory as it was.
@@ -57,7 +59,6 @@ func openDirAgain(t *testing.T, dir string) {
 }
 
 func TestCheckDirFindsWhatIsLost(t *testing.T) {
-	t.Parallel()
 	for name, lose := range map[string]func(t *testing.T, dir string){
 		"log": func(t *testing.T, dir string) {
 			config := Config{DataDir: dir}
@@ -68,23 +69,26 @@ func TestCheckDirFindsWhatIsLost(t *testing.T) {
 		"snapshot": func(t *testing.T, dir string) { require.NoError(t, os.Remove(filepath.Join(dir, datadir.RecordsFile))) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, _ := stoppedDir(t)
-			lose(t, dir)
-			r, err := CheckDir(t.Context(), store.Child{}, dir)
-			require.NoError(t, err)
-			require.ErrorIs(t, r.Err(), ErrLogLost)
+			simtime.Run(t, func(t *testing.T) {
+				dir, _ := stoppedDir(t)
+				lose(t, dir)
+				r, err := CheckDir(t.Context(), store.Child{}, dir)
+				require.NoError(t, err)
+				require.ErrorIs(t, r.Err(), ErrLogLost)
+			})
 		})
 	}
 }
 
 func TestCheckDirPassesDamageOn(t *testing.T) {
-	t.Parallel()
-	dir, _ := stoppedDir(t)
-	require.NoError(t, os.Truncate(filepath.Join(dir, datadir.StateFile), 3*4096))
-	r, err := CheckDir(t.Context(), store.Child{}, dir)
-	require.NoError(t, err)
-	require.ErrorIs(t, r.Err(), store.ErrCorrupt)
-	require.NoError(t, r.Log.Err())
+	simtime.Run(t, func(t *testing.T) {
+		dir, _ := stoppedDir(t)
+		require.NoError(t, os.Truncate(filepath.Join(dir, datadir.StateFile), 3*4096))
+		r, err := CheckDir(t.Context(), store.Child{}, dir)
+		require.NoError(t, err)
+		require.ErrorIs(t, r.Err(), store.ErrCorrupt)
+		require.NoError(t, r.Log.Err())
+	})
 }
 
 func TestCheckDirRefusesOtherDirectories(t *testing.T) {
@@ -98,18 +102,19 @@ func TestCheckDirRefusesOtherDirectories(t *testing.T) {
 }
 
 func TestCopyState(t *testing.T) {
-	t.Parallel()
-	dir, applied := stoppedDir(t)
-	path := filepath.Join(t.TempDir(), "copy.db")
-	require.NoError(t, CopyState(dir, path))
-	r, err := store.CheckInChild(t.Context(), path)
-	require.NoError(t, err)
-	require.NoError(t, r.Err())
-	require.Equal(t, applied, r.AppliedIndex)
-	require.ErrorIs(t, CopyState(dir, path), os.ErrExist)
+	simtime.Run(t, func(t *testing.T) {
+		dir, applied := stoppedDir(t)
+		path := filepath.Join(t.TempDir(), "copy.db")
+		require.NoError(t, CopyState(dir, path))
+		r, err := store.CheckInChild(t.Context(), path)
+		require.NoError(t, err)
+		require.NoError(t, r.Err())
+		require.Equal(t, applied, r.AppliedIndex)
+		require.ErrorIs(t, CopyState(dir, path), os.ErrExist)
 
-	config := testConfig(t, "n1")
-	config.DataDir = dir
-	openNode(t, config)
-	require.ErrorIs(t, CopyState(dir, path+"2"), ErrLocked)
+		config := testConfig(t, "n1")
+		config.DataDir = dir
+		openNode(t, config)
+		require.ErrorIs(t, CopyState(dir, path+"2"), ErrLocked)
+	})
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 var (
@@ -136,7 +137,7 @@ func startProcesses(t *testing.T) []*process {
 	c := newCluster(t, nil)
 	all := make([]*process, len(c.configs))
 	for i, config := range c.configs {
-		control := freeAddr(t)
+		control := simtime.FreeAddr(t)
 		arg, err := json.Marshal(processConfig{
 			ID: config.NodeID, Dir: config.DataDir, Addr: config.RaftAddr, Peers: config.Peers,
 			Control: control, VerifyLeader: *pauseVerify,

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // brake holds up appends to a raft log.
@@ -101,129 +102,136 @@ func (c *cluster) otherLeader(old int) int {
 }
 
 func TestHungLeaderMakesWay(t *testing.T) {
-	t.Parallel()
-	c, brakes := startBraked(t, 2*time.Second)
-	old := c.leader()
-	brakes[old].close()
-	_, err := commit(t.Context(), c.nodes[old], "hung", 0)
-	requireCode(t, err, ops.OutcomeUnknown)
-	next := c.otherLeader(old)
-	for i := range 20 {
-		mustCommit(t, c.nodes[next], fmt.Sprint(i), 0)
-	}
-	require.True(t, brakes[old].holds.Load(), "its disk still hangs")
-	require.ErrorContains(t, c.nodes[old].Ready(), "hangs")
-	for _, n := range c.nodes {
-		echo(n)
-	}
-	eventually(t, func() bool {
-		answer, err := c.nodes[old].Forward(t.Context(), []byte("call"))
-		return err == nil && string(answer) != c.configs[old].NodeID+" call"
-	}, "it forwards to its successor, of which raft cannot learn")
-	_, err = commit(t.Context(), c.nodes[old], "refused", 0)
-	require.ErrorIs(t, err, ErrNotLeader)
-	yields := func(kind unfitKind) float64 {
-		return testutil.ToFloat64(c.nodes[old].metrics.yields.WithLabelValues(string(kind)))
-	}
-	require.EqualValues(t, 1, yields(unfitHangs)+yields(unfitStuck), "nothing committed may be seen before the hang")
+	simtime.Run(t, func(t *testing.T) {
+		c, brakes := startBraked(t, 2*time.Second)
+		old := c.leader()
+		brakes[old].close()
+		_, err := commit(t.Context(), c.nodes[old], "hung", 0)
+		requireCode(t, err, ops.OutcomeUnknown)
+		next := c.otherLeader(old)
+		for i := range 20 {
+			mustCommit(t, c.nodes[next], fmt.Sprint(i), 0)
+		}
+		require.True(t, brakes[old].holds.Load(), "its disk still hangs")
+		require.ErrorContains(t, c.nodes[old].Ready(), "hangs")
+		for _, n := range c.nodes {
+			echo(n)
+		}
+		eventually(t, func() bool {
+			answer, err := c.nodes[old].Forward(t.Context(), []byte("call"))
+			return err == nil && string(answer) != c.configs[old].NodeID+" call"
+		}, "it forwards to its successor, of which raft cannot learn")
+		_, err = commit(t.Context(), c.nodes[old], "refused", 0)
+		require.ErrorIs(t, err, ErrNotLeader)
+		yields := func(kind unfitKind) float64 {
+			return testutil.ToFloat64(c.nodes[old].metrics.yields.WithLabelValues(string(kind)))
+		}
+		require.EqualValues(t, 1, yields(unfitHangs)+yields(unfitStuck), "nothing committed may be seen before the hang")
 
-	brakes[old].open()
-	eventually(t, func() bool {
-		return c.nodes[old].raft.State() == raft.Follower && !c.nodes[old].transport.IsMute()
-	}, "comes back")
-	ready(t, c.nodes[old])
-	c.settled()
+		brakes[old].open()
+		eventually(t, func() bool {
+			return c.nodes[old].raft.State() == raft.Follower && !c.nodes[old].transport.IsMute()
+		}, "comes back")
+		ready(t, c.nodes[old])
+		c.settled()
+	})
 }
 
 func TestLeaderWhoseStateAloneHangsMakesWay(t *testing.T) {
-	t.Parallel()
-	c, _ := startBraked(t, 2*time.Second)
-	old := c.leader()
-	release := block(t, c.nodes[old])
-	_, err := commit(t.Context(), c.nodes[old], "committed, but not applied", 0)
-	requireCode(t, err, ops.OutcomeUnknown)
-	mustCommit(t, c.nodes[c.otherLeader(old)], "after", 0)
-	release()
-	c.settled()
+	simtime.Run(t, func(t *testing.T) {
+		c, _ := startBraked(t, 2*time.Second)
+		old := c.leader()
+		release := block(t, c.nodes[old])
+		_, err := commit(t.Context(), c.nodes[old], "committed, but not applied", 0)
+		requireCode(t, err, ops.OutcomeUnknown)
+		mustCommit(t, c.nodes[c.otherLeader(old)], "after", 0)
+		release()
+		c.settled()
+	})
 }
 
 func TestSlowLeaderHandsOver(t *testing.T) {
-	t.Parallel()
-	c, brakes := startBraked(t, time.Second)
-	old := c.leader()
-	brakes[old].delay.Store(int64(150 * time.Millisecond))
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var load sync.WaitGroup
-	load.Go(func() {
-		for i := 0; ctx.Err() == nil; i++ {
-			_, _ = commit(ctx, c.nodes[old], fmt.Sprint(i), 0)
-		}
+	simtime.Run(t, func(t *testing.T) {
+		c, brakes := startBraked(t, time.Second)
+		old := c.leader()
+		brakes[old].delay.Store(int64(150 * time.Millisecond))
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var load sync.WaitGroup
+		load.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				_, _ = commit(ctx, c.nodes[old], fmt.Sprint(i), 0)
+				pace()
+			}
+		})
+		next := c.otherLeader(old)
+		cancel()
+		load.Wait()
+		// It is counted once raft has reported the end of the transfer.
+		eventually(t, func() bool {
+			return testutil.ToFloat64(c.nodes[old].metrics.yields.WithLabelValues(string(unfitSlow))) == 1
+		}, "counted")
+		require.False(t, c.nodes[old].transport.IsMute(), "it can hand over")
+		mustCommit(t, c.nodes[next], "after", 0)
+		c.settled()
 	})
-	next := c.otherLeader(old)
-	cancel()
-	load.Wait()
-	// It is counted once raft has reported the end of the transfer.
-	eventually(t, func() bool {
-		return testutil.ToFloat64(c.nodes[old].metrics.yields.WithLabelValues(string(unfitSlow))) == 1
-	}, "counted")
-	require.False(t, c.nodes[old].transport.IsMute(), "it can hand over")
-	mustCommit(t, c.nodes[next], "after", 0)
-	c.settled()
 }
 
 func TestSlowFollowerHoldsUpNobody(t *testing.T) {
-	t.Parallel()
-	c, brakes := startBraked(t, steadyTimeout, steady, func(c *Config) { c.OutcomeTimeout = time.Minute })
-	leader := c.leader()
-	slow := (leader + 1) % len(c.nodes)
-	brakes[slow].close()
-	term := c.nodes[leader].leadership.activeTerm().term
-	for i := range 200 {
-		mustCommit(t, c.nodes[leader], fmt.Sprint(i), 0)
-	}
-	eventually(t, func() bool { return brakes[slow].holds.Load() }, "its disk hangs")
-	require.Equal(t, term, c.nodes[leader].leadership.activeTerm().term)
-	brakes[slow].open()
-	c.settled()
+	simtime.Run(t, func(t *testing.T) {
+		c, brakes := startBraked(t, steadyTimeout, steady, func(c *Config) { c.OutcomeTimeout = time.Minute })
+		leader := c.leader()
+		slow := (leader + 1) % len(c.nodes)
+		brakes[slow].close()
+		term := c.nodes[leader].leadership.activeTerm().term
+		for i := range 200 {
+			mustCommit(t, c.nodes[leader], fmt.Sprint(i), 0)
+		}
+		eventually(t, func() bool { return brakes[slow].holds.Load() }, "its disk hangs")
+		require.Equal(t, term, c.nodes[leader].leadership.activeTerm().term)
+		brakes[slow].open()
+		c.settled()
+	})
 }
 
 // With the disks of both followers hung nothing is committed, though both answer
 // heartbeats.
 func TestLeaderWithoutCommitsStepsDown(t *testing.T) {
-	t.Parallel()
-	c, brakes := startBraked(t, 1500*time.Millisecond)
-	old := c.leader()
-	term := c.nodes[old].leadership.activeTerm().term
-	for _, i := range c.followers() {
-		brakes[i].close()
-	}
-	_, err := commit(t.Context(), c.nodes[old], "stuck", 0)
-	requireCode(t, err, ops.OutcomeUnknown)
-	eventually(t, func() bool { return c.nodes[old].raft.State() != raft.Leader }, "steps down")
-	for _, b := range brakes {
-		b.open()
-	}
-	next := c.leader()
-	require.Greater(t, c.nodes[next].raft.CurrentTerm(), term)
-	mustCommit(t, c.nodes[c.leader()], "after", 0)
-	c.settled()
+	simtime.Run(t, func(t *testing.T) {
+		c, brakes := startBraked(t, 1500*time.Millisecond)
+		old := c.leader()
+		term := c.nodes[old].leadership.activeTerm().term
+		for _, i := range c.followers() {
+			brakes[i].close()
+		}
+		_, err := commit(t.Context(), c.nodes[old], "stuck", 0)
+		requireCode(t, err, ops.OutcomeUnknown)
+		eventually(t, func() bool { return c.nodes[old].raft.State() != raft.Leader }, "steps down")
+		for _, b := range brakes {
+			b.open()
+		}
+		next := c.leader()
+		require.Greater(t, c.nodes[next].raft.CurrentTerm(), term)
+		mustCommit(t, c.nodes[c.leader()], "after", 0)
+		c.settled()
+	})
 }
 
 // A sole voter has nobody to make way for.
 func TestSoleVoterStaysLeader(t *testing.T) {
-	t.Parallel()
-	b := &brake{}
-	n := single(t, func(c *Config) {
-		c.beforeAppend, c.LeaderSlowDisk, c.OutcomeTimeout = b.pass, 200*time.Millisecond, 10*time.Second
+	simtime.Run(t, func(t *testing.T) {
+		b := &brake{}
+		n := single(t, func(c *Config) {
+			c.beforeAppend, c.LeaderSlowDisk, c.OutcomeTimeout = b.pass, 200*time.Millisecond, 10*time.Second
+		})
+		b.close()
+		t.Cleanup(b.open)
+		done := start(t, n, t.Context(), "late", 1)
+		eventually(t, func() bool { return n.health.checkFitness(time.Now()) != nil }, "hangs")
+		require.NotNil(t, n.leadership.activeTerm())
+		b.open()
+		require.NoError(t, <-done)
 	})
-	b.close()
-	t.Cleanup(b.open)
-	done := start(t, n, t.Context(), "late", 1)
-	eventually(t, func() bool { return n.health.checkFitness(time.Now()) != nil }, "hangs")
-	require.NotNil(t, n.leadership.activeTerm())
-	b.open()
-	require.NoError(t, <-done)
 }
 
 func TestProgress(t *testing.T) {
@@ -245,14 +253,15 @@ func TestProgress(t *testing.T) {
 }
 
 func TestANodeWithASlowDiskDoesNotBlameTheQuorum(t *testing.T) {
-	t.Parallel()
-	b := &brake{}
-	n := single(t, func(c *Config) {
-		c.beforeAppend = b.pass
-		c.LeaderSlowDisk = time.Second
+	simtime.Run(t, func(t *testing.T) {
+		b := &brake{}
+		n := single(t, func(c *Config) {
+			c.beforeAppend = b.pass
+			c.LeaderSlowDisk = time.Second
+		})
+		b.delay.Store(int64(150 * time.Millisecond))
+		mustCommit(t, n, "slow", 0)
+		n.log.ForgetSlow() // as a leader does that steps down
+		require.ErrorContains(t, n.noLeaderError(), "check its disk")
 	})
-	b.delay.Store(int64(150 * time.Millisecond))
-	mustCommit(t, n, "slow", 0)
-	n.log.ForgetSlow() // as a leader does that steps down
-	require.ErrorContains(t, n.noLeaderError(), "check its disk")
 }

@@ -7,13 +7,16 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 var (
@@ -23,7 +26,8 @@ var (
 
 // link is what connects one node with the others, once it is put in their way.
 type link struct {
-	to string // the node's raft address
+	network hostnet.Network
+	to      string // the node's raft address
 
 	mu      sync.Mutex
 	changed chan struct{}
@@ -32,28 +36,29 @@ type link struct {
 	busy    time.Time
 }
 
-func newLink() *link { return &link{changed: make(chan struct{})} }
+func newLink(t *testing.T) *link {
+	return &link{network: simtime.Network(t), changed: make(chan struct{})}
+}
 
 // joins puts the link in the way of a node, which is the one it is for or another one.
 func (l *link) joins(c *Config, own bool) {
 	c.Surroundings.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
-		var d net.Dialer
-		out, err := d.DialContext(ctx, "tcp", addr)
+		out, err := l.network.Dial(ctx, addr)
 		if err != nil || !own && addr != l.to {
 			return out, err
 		}
-		return l.relay(out)
+		return l.relay(ctx, out)
 	}
 }
 
 // relay makes a connection whose bytes go through the link.
-func (l *link) relay(out net.Conn) (net.Conn, error) {
-	at, err := net.Listen("tcp", "127.0.0.1:0")
+func (l *link) relay(ctx context.Context, out net.Conn) (net.Conn, error) {
+	at, err := l.network.Listen("127.0.0.1:0")
 	if err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
 	defer at.Close()
-	near, err := net.Dial("tcp", at.Addr().String())
+	near, err := l.network.Dial(ctx, at.Addr().String())
 	if err != nil {
 		return nil, errors.Join(err, out.Close())
 	}
@@ -67,7 +72,38 @@ func (l *link) relay(out net.Conn) (net.Conn, error) {
 			_, _ = out.Close(), far.Close()
 		}()
 	}
-	return near, nil
+	return &sender{Conn: near, link: l}, nil
+}
+
+// socketBuffers is about how much a real connection takes while nothing is read. A simulated one takes everything.
+const socketBuffers = 4 << 20
+
+// sender is the end of a connection that leads into a link.
+type sender struct {
+	net.Conn
+	link     *link
+	buffered atomic.Int64 // bytes that were written while the link was frozen
+}
+
+// Write stalls once a frozen link has filled the buffers. It goes on byte by byte, to notice a deadline or the connection's end.
+func (s *sender) Write(p []byte) (int, error) {
+	written := 0
+	if s.link.isFrozen() && s.buffered.Add(int64(len(p))) > socketBuffers {
+		for ; written < len(p) && s.link.isFrozen(); written++ {
+			pace()
+			if _, err := s.Conn.Write(p[written : written+1]); err != nil {
+				return written, err
+			}
+		}
+	}
+	n, err := s.Conn.Write(p[written:])
+	return written + n, err
+}
+
+func (l *link) isFrozen() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.frozen
 }
 
 // carried is what arrives through a link.
@@ -116,7 +152,7 @@ func (l *link) set(frozen bool, rate int) {
 // startLinked starts a cluster whose last node is behind a link, and does not lead.
 func startLinked(t *testing.T, changes ...func(*Config)) (c *cluster, at int, l *link) {
 	t.Helper()
-	l = newLink()
+	l = newLink(t)
 	c = newCluster(t, func(c *Config) {
 		for _, change := range changes {
 			change(c)
@@ -142,42 +178,43 @@ func startLinked(t *testing.T, changes ...func(*Config)) (c *cluster, at int, l 
 // A follower behind a link that could not carry a message in time never caught up. It
 // answered, and so it was counted on: with another one stopped, all writes ended.
 func TestFollowerBehindASlowLink(t *testing.T) {
-	t.Parallel()
-	c, slow, l := startLinked(t)
-	leader := c.nodes[c.leader()]
-	tolerated := func() int {
-		s, err := leader.Cluster(t.Context())
-		require.NoError(t, err)
-		return s.FailuresTolerated
-	}
-	eventually(t, func() bool { return tolerated() == 1 }, "all keep up")
-	c.stop(slow)
-	mustCommit(t, leader, "a", 0)
-	var entry raft.Log
-	require.NoError(t, leader.log.GetLog(leader.raft.LastIndex(), &entry))
-	const padding = 90_000 // which the state does not look at
-	for range *linkBehind / padding {
-		require.NoError(t, leader.raft.ApplyLog(raft.Log{Data: entry.Data, Extensions: make([]byte, padding)}, 0).Error())
-	}
-	l.set(false, *linkRate)
-	began := time.Now()
-	n := c.start(slow)
-	name := c.configs[slow].NodeID
-	eventually(t, func() bool { return c.status()[name].Reachable && tolerated() == 0 }, "it answers, and does not count")
-	eventually(t, func() bool {
-		return c.status()[name].Problem != ""
-	}, "the status says why")
-	require.Contains(t, c.status()[name].Problem, "does not keep up")
-	other := c.configs[(slow+1)%3].NodeID
-	if other == leader.config.NodeID {
-		other = c.configs[(slow+2)%3].NodeID
-	}
-	requireCode(t, leader.Remove(t.Context(), other, false), ops.InvalidRequest)
-	for n.raft.LastIndex() < leader.raft.LastIndex() {
-		require.Less(t, time.Since(began), 10*time.Minute)
-		time.Sleep(10 * time.Millisecond)
-	}
-	t.Logf("%.1f MB over %.1f MB/s: caught up after %s",
-		float64(*linkBehind)/1e6, float64(*linkRate)/1e6, time.Since(began).Round(100*time.Millisecond))
-	eventually(t, func() bool { return tolerated() == 1 }, "it counts again")
+	simtime.Run(t, func(t *testing.T) {
+		c, slow, l := startLinked(t)
+		leader := c.nodes[c.leader()]
+		tolerated := func() int {
+			s, err := leader.Cluster(t.Context())
+			require.NoError(t, err)
+			return s.FailuresTolerated
+		}
+		eventually(t, func() bool { return tolerated() == 1 }, "all keep up")
+		c.stop(slow)
+		mustCommit(t, leader, "a", 0)
+		var entry raft.Log
+		require.NoError(t, leader.log.GetLog(leader.raft.LastIndex(), &entry))
+		const padding = 90_000 // which the state does not look at
+		for range *linkBehind / padding {
+			require.NoError(t, leader.raft.ApplyLog(raft.Log{Data: entry.Data, Extensions: make([]byte, padding)}, 0).Error())
+		}
+		l.set(false, *linkRate)
+		began := time.Now()
+		n := c.start(slow)
+		name := c.configs[slow].NodeID
+		eventually(t, func() bool { return c.status()[name].Reachable && tolerated() == 0 }, "it answers, and does not count")
+		eventually(t, func() bool {
+			return c.status()[name].Problem != ""
+		}, "the status says why")
+		require.Contains(t, c.status()[name].Problem, "does not keep up")
+		other := c.configs[(slow+1)%3].NodeID
+		if other == leader.config.NodeID {
+			other = c.configs[(slow+2)%3].NodeID
+		}
+		requireCode(t, leader.Remove(t.Context(), other, false), ops.InvalidRequest)
+		for n.raft.LastIndex() < leader.raft.LastIndex() {
+			require.Less(t, time.Since(began), 10*time.Minute)
+			time.Sleep(10 * time.Millisecond)
+		}
+		t.Logf("%.1f MB over %.1f MB/s: caught up after %s",
+			float64(*linkBehind)/1e6, float64(*linkRate)/1e6, time.Since(began).Round(100*time.Millisecond))
+		eventually(t, func() bool { return tolerated() == 1 }, "it counts again")
+	})
 }

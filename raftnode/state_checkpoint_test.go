@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func startChecked(t *testing.T, changes ...func(*Config)) *cluster {
@@ -47,54 +48,57 @@ func requireStopped(t *testing.T, n *Node, says string) {
 }
 
 func TestMinorityStops(t *testing.T) {
-	t.Parallel()
 	for _, who := range []string{"leader", "follower"} {
 		t.Run(who, func(t *testing.T) {
-			c := startChecked(t)
-			bad := c.leader()
-			if who == "follower" {
-				bad = c.followers()[0]
-			}
-			diverge(t, c.nodes[bad], "stray")
-			if who == "leader" { // it may stop before it answers
-				_, _ = commit(t.Context(), c.nodes[bad], "a", 0)
-			} else {
-				mustCommit(t, c.nodes[c.leader()], "a", 0)
-			}
-			requireStopped(t, c.nodes[bad], "a majority of the voters")
-			next := c.otherLeader(bad)
-			mustCommit(t, c.nodes[next], "b", 0)
-			for i, n := range c.nodes {
-				if i != bad {
-					require.NoError(t, n.Err())
+			simtime.Run(t, func(t *testing.T) {
+				c := startChecked(t)
+				bad := c.leader()
+				if who == "follower" {
+					bad = c.followers()[0]
 				}
-			}
+				diverge(t, c.nodes[bad], "stray")
+				if who == "leader" { // it may stop before it answers
+					_, _ = commit(t.Context(), c.nodes[bad], "a", 0)
+				} else {
+					mustCommit(t, c.nodes[c.leader()], "a", 0)
+				}
+				requireStopped(t, c.nodes[bad], "a majority of the voters")
+				next := c.otherLeader(bad)
+				mustCommit(t, c.nodes[next], "b", 0)
+				for i, n := range c.nodes {
+					if i != bad {
+						require.NoError(t, n.Err())
+					}
+				}
+			})
 		})
 	}
 }
 
 func TestAllStopWithoutAMajority(t *testing.T) {
-	t.Parallel()
-	c := startChecked(t)
-	for i, n := range c.nodes {
-		diverge(t, n, fmt.Sprint(i))
-	}
-	_, _ = commit(t.Context(), c.nodes[c.leader()], "a", 0)
-	for _, n := range c.nodes {
-		requireStopped(t, n, "no majority")
-	}
+	simtime.Run(t, func(t *testing.T) {
+		c := startChecked(t)
+		for i, n := range c.nodes {
+			diverge(t, n, fmt.Sprint(i))
+		}
+		_, _ = commit(t.Context(), c.nodes[c.leader()], "a", 0)
+		for _, n := range c.nodes {
+			requireStopped(t, n, "no majority")
+		}
+	})
 }
 
 func TestIdleClusterLogsNothing(t *testing.T) {
-	t.Parallel()
-	c := startChecked(t)
-	leader := c.nodes[c.leader()]
-	digest := c.settled().Digest
-	eventually(t, func() bool { return leader.divergence.checkpoints.last().Digest == digest }, "compared")
-	last := leader.raft.LastIndex()
-	require.Never(t, func() bool { return leader.raft.LastIndex() != last }, 500*time.Millisecond, 10*time.Millisecond)
-	mustCommit(t, leader, "a", 0)
-	eventually(t, func() bool { return leader.raft.LastIndex() == last+2 }, "compared again")
+	simtime.Run(t, func(t *testing.T) {
+		c := startChecked(t)
+		leader := c.nodes[c.leader()]
+		digest := c.settled().Digest
+		eventually(t, func() bool { return leader.divergence.checkpoints.last().Digest == digest }, "compared")
+		last := leader.raft.LastIndex()
+		require.Never(t, func() bool { return leader.raft.LastIndex() != last }, 500*time.Millisecond, 10*time.Millisecond)
+		mustCommit(t, leader, "a", 0)
+		eventually(t, func() bool { return leader.raft.LastIndex() == last+2 }, "compared again")
+	})
 }
 
 func TestCompareDigests(t *testing.T) {

@@ -10,14 +10,18 @@ import (
 	"github.com/cpnode/cpnode/fsm"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // What was answered is not at once in the state that readers see: whoever may not
 // miss it must not.
 func TestWhatWasAnsweredIsNotMissed(t *testing.T) {
-	t.Parallel()
 	for _, sync := range []string{StateSyncAlways, StateSyncInterval} {
-		t.Run(sync, func(t *testing.T) { missesNothing(t, single(t, func(c *Config) { c.StateSync = sync })) })
+		t.Run(sync, func(t *testing.T) {
+			simtime.Run(t, func(t *testing.T) {
+				missesNothing(t, single(t, func(c *Config) { c.StateSync = sync }))
+			})
+		})
 	}
 }
 
@@ -60,25 +64,26 @@ func missesNothing(t *testing.T, n *Node) {
 // A snapshot that is being sent when the node closes waits for the open transaction,
 // and raft's end for the snapshot.
 func TestOpenTransactionEndsWhileTheNodeCloses(t *testing.T) {
-	t.Parallel()
-	n := openNode(t, testConfig(t, "n1"))
-	ready(t, n)
-	createTopic(t, n)
-	mustCommit(t, n, "a", 0)
-	entry := raft.Log{}
-	require.NoError(t, n.log.GetLog(n.raft.LastIndex(), &entry))
-	n.cancel()
-	eventually(t, func() bool { return n.raft.State() == raft.Shutdown }, "raft ends")
-	entry.Index++
-	require.NoError(t, n.fsm.ApplyBatch([]*raft.Log{&entry})[0].(fsm.Result).Err)
-	sent := make(chan error, 1)
-	go func() {
-		s, err := n.store.Snapshot()
-		if err == nil {
-			s.Release()
-		}
-		sent <- err
-	}()
-	eventually(t, func() bool { return len(sent) == 1 }, "the snapshot is there")
-	require.NoError(t, <-sent)
+	simtime.Run(t, func(t *testing.T) {
+		n := openNode(t, testConfig(t, "n1"))
+		ready(t, n)
+		createTopic(t, n)
+		mustCommit(t, n, "a", 0)
+		entry := raft.Log{}
+		require.NoError(t, n.log.GetLog(n.raft.LastIndex(), &entry))
+		n.cancel()
+		eventually(t, func() bool { return n.raft.State() == raft.Shutdown }, "raft ends")
+		entry.Index++
+		require.NoError(t, n.fsm.ApplyBatch([]*raft.Log{&entry})[0].(fsm.Result).Err)
+		sent := make(chan error, 1)
+		go func() {
+			s, err := n.store.Snapshot()
+			if err == nil {
+				s.Release()
+			}
+			sent <- err
+		}()
+		eventually(t, func() bool { return len(sent) == 1 }, "the snapshot is there")
+		require.NoError(t, <-sent)
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // damage are ways in which a state file goes bad while its node is down.
@@ -58,44 +59,45 @@ func startedLate(t *testing.T, n *Node) bool {
 }
 
 func TestDamagedStateIsFetched(t *testing.T) {
-	t.Parallel()
 	for name, damage := range damages {
 		t.Run(name, func(t *testing.T) {
-			c := startCluster(t, compacting)
-			createTopic(t, c.nodes[c.leader()])
-			bad := c.followers()[0]
-			l := c.load()
-			l.more(50, "OK")
-			eventually(t, func() bool { return startedLate(t, c.nodes[bad]) }, "the log is compacted")
-			term := c.nodes[bad].raft.CurrentTerm()
-			l.stop()
-			c.stop(bad)
-			damage(t, filepath.Join(c.configs[bad].DataDir, datadir.StateFile))
-
-			l = c.load()
-			n := c.start(bad)
-			if n.missingState.Load() == nil { // found when it is read
-				eventually(t, func() bool { return n.Err() != nil || readAll(n) != nil }, "the damage is found")
-				require.ErrorIs(t, n.Err(), store.ErrCorrupt)
+			simtime.Run(t, func(t *testing.T) {
+				c := startCluster(t, compacting)
+				createTopic(t, c.nodes[c.leader()])
+				bad := c.followers()[0]
+				l := c.load()
+				l.more(50, "OK")
+				eventually(t, func() bool { return startedLate(t, c.nodes[bad]) }, "the log is compacted")
+				term := c.nodes[bad].raft.CurrentTerm()
+				l.stop()
 				c.stop(bad)
-				n = c.start(bad)
-			}
-			require.GreaterOrEqual(t, n.log.Term(), term, "it remembers its vote")
-			l.more(50, "OK")
-			ready(t, n)
-			l.stop()
-			c.settled()
-			require.Empty(t, n.identity.Load().Corrupt)
-			require.Nil(t, n.identity.Load().Replacing)
-			if name != "gone" {
-				require.FileExists(t, filepath.Join(c.configs[bad].DataDir, datadir.StateFile+damagedSuffix))
-			}
-			before := c.settled()
-			c.stop(bad)
-			require.Equal(t, before, meta(t, c.start(bad)), "it starts from the fetched state")
-			c.makeLeader(bad)
-			mustCommit(t, c.nodes[bad], "after", 0)
-			c.settled()
+				damage(t, filepath.Join(c.configs[bad].DataDir, datadir.StateFile))
+
+				l = c.load()
+				n := c.start(bad)
+				if n.missingState.Load() == nil { // found when it is read
+					eventually(t, func() bool { return n.Err() != nil || readAll(n) != nil }, "the damage is found")
+					require.ErrorIs(t, n.Err(), store.ErrCorrupt)
+					c.stop(bad)
+					n = c.start(bad)
+				}
+				require.GreaterOrEqual(t, n.log.Term(), term, "it remembers its vote")
+				l.more(50, "OK")
+				ready(t, n)
+				l.stop()
+				c.settled()
+				require.Empty(t, n.identity.Load().Corrupt)
+				require.Nil(t, n.identity.Load().Replacing)
+				if name != "gone" {
+					require.FileExists(t, filepath.Join(c.configs[bad].DataDir, datadir.StateFile+damagedSuffix))
+				}
+				before := c.settled()
+				c.stop(bad)
+				require.Equal(t, before, meta(t, c.start(bad)), "it starts from the fetched state")
+				c.makeLeader(bad)
+				mustCommit(t, c.nodes[bad], "after", 0)
+				c.settled()
+			})
 		})
 	}
 }
@@ -108,172 +110,179 @@ func readAll(n *Node) error {
 // A node that fetched its state while raft received a snapshot stopped: "snapshot: rename
 // state.db.install: no such file or directory".
 func TestStateIsFetchedBesideASnapshot(t *testing.T) {
-	t.Parallel()
-	n := openNode(t, testConfig(t, "n1"))
-	ready(t, n)
-	createTopic(t, n)
-	mustCommit(t, n, "a", 0)
-	state, err := n.Backup()
-	require.NoError(t, err)
-	defer state.Release()
-	var stream bytes.Buffer
-	_, err = state.WriteTo(&stream)
-	require.NoError(t, err)
-	at := n.raft.AppliedIndex()
-	received := func() string {
-		sink, err := n.snapshots.Create(raft.SnapshotVersionMax, at, n.raft.CurrentTerm(), raft.Configuration{}, 1, nil)
+	simtime.Run(t, func(t *testing.T) {
+		n := openNode(t, testConfig(t, "n1"))
+		ready(t, n)
+		createTopic(t, n)
+		mustCommit(t, n, "a", 0)
+		state, err := n.Backup()
 		require.NoError(t, err)
-		_, err = sink.Write(stream.Bytes())
+		defer state.Release()
+		var stream bytes.Buffer
+		_, err = state.WriteTo(&stream)
 		require.NoError(t, err)
-		require.NoError(t, sink.Close())
-		return sink.ID()
-	}
+		at := n.raft.AppliedIndex()
+		received := func() string {
+			sink, err := n.snapshots.Create(raft.SnapshotVersionMax, at, n.raft.CurrentTerm(), raft.Configuration{}, 1, nil)
+			require.NoError(t, err)
+			_, err = sink.Write(stream.Bytes())
+			require.NoError(t, err)
+			require.NoError(t, sink.Close())
+			return sink.ID()
+		}
 
-	// raft waits behind entries that wait for the state that is fetched.
-	id := received()
-	fetched, err := n.repair.receiveState(bytes.NewReader(stream.Bytes()), int64(stream.Len()))
-	require.NoError(t, err)
-	_, _, err = n.snapshots.Open(id)
-	require.ErrorIs(t, err, datadir.ErrGivenUp, "the state there is must not pass for it")
-	fetched.Abort()
+		// raft waits behind entries that wait for the state that is fetched.
+		id := received()
+		fetched, err := n.repair.receiveState(bytes.NewReader(stream.Bytes()), int64(stream.Len()))
+		require.NoError(t, err)
+		_, _, err = n.snapshots.Open(id)
+		require.ErrorIs(t, err, datadir.ErrGivenUp, "the state there is must not pass for it")
+		fetched.Abort()
 
-	// raft restores it meanwhile.
-	require.Equal(t, id, received())
-	_, r, err := n.snapshots.Open(id)
-	require.NoError(t, err)
-	_, err = n.repair.receiveState(bytes.NewReader(stream.Bytes()), int64(stream.Len()))
-	require.ErrorIs(t, err, store.ErrReceiving)
-	require.NoError(t, (&timedFSM{n.fsm, n}).Restore(r))
-	require.NoError(t, r.Close())
-	fetched, err = n.repair.receiveState(bytes.NewReader(stream.Bytes()), int64(stream.Len()))
-	require.NoError(t, err)
-	fetched.Abort()
+		// raft restores it meanwhile.
+		require.Equal(t, id, received())
+		_, r, err := n.snapshots.Open(id)
+		require.NoError(t, err)
+		_, err = n.repair.receiveState(bytes.NewReader(stream.Bytes()), int64(stream.Len()))
+		require.ErrorIs(t, err, store.ErrReceiving)
+		require.NoError(t, (&timedFSM{n.fsm, n}).Restore(r))
+		require.NoError(t, r.Close())
+		fetched, err = n.repair.receiveState(bytes.NewReader(stream.Bytes()), int64(stream.Len()))
+		require.NoError(t, err)
+		fetched.Abort()
+	})
 }
 
 // A state that arrives when raft has installed a snapshot would be put in place as that
 // of an entry which the log no longer reaches back to.
 func TestFetchedStateIsTooLate(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, nil)
-	createTopic(t, c.nodes[c.leader()])
-	mustCommit(t, c.nodes[c.leader()], "a", 0)
-	c.settled()
-	n, from := c.nodes[c.followers()[0]], c.nodes[c.leader()]
-	members, index := n.fsm.Members()
-	require.NotZero(t, index)
-	require.NoError(t, n.repair.fetchState(from.id(), &missingState{arrived: make(chan struct{})}))
-	now, same := n.fsm.Members()
-	require.Equal(t, members, now)
-	require.Equal(t, index, same)
+	simtime.Run(t, func(t *testing.T) {
+		c := startCluster(t, nil)
+		createTopic(t, c.nodes[c.leader()])
+		mustCommit(t, c.nodes[c.leader()], "a", 0)
+		c.settled()
+		n, from := c.nodes[c.followers()[0]], c.nodes[c.leader()]
+		members, index := n.fsm.Members()
+		require.NotZero(t, index)
+		require.NoError(t, n.repair.fetchState(from.id(), &missingState{arrived: make(chan struct{})}))
+		now, same := n.fsm.Members()
+		require.Equal(t, members, now)
+		require.Equal(t, index, same)
+	})
 }
 
 // Each of two nodes without a state quoted the other's reason in its own, which held the
 // first one's: in half a minute no frame was large enough for it.
 func TestReasonOfAMissingStateQuotesNoOther(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, compacting)
-	createTopic(t, c.nodes[c.leader()])
-	l := c.load()
-	l.more(50, "OK")
-	for i := range c.nodes {
-		eventually(t, func() bool { return startedLate(t, c.nodes[i]) }, "the log is compacted")
-	}
-	l.stop()
-	c.stopAll()
-	for i := range 2 {
-		damages["cut short"](t, filepath.Join(c.configs[i].DataDir, datadir.StateFile))
-		c.start(i)
-	}
-	for i := range 2 {
-		want := c.configs[1-i].NodeID + ": its own state is missing"
-		eventually(t, func() bool {
-			m := c.nodes[i].missingState.Load()
-			return m != nil && strings.Contains(m.reason(), want)
-		}, "%s says that %s", c.configs[i].NodeID, want)
-	}
-	c.start(2)
-	for _, n := range c.nodes {
-		ready(t, n)
-	}
+	simtime.Run(t, func(t *testing.T) {
+		c := startCluster(t, compacting)
+		createTopic(t, c.nodes[c.leader()])
+		l := c.load()
+		l.more(50, "OK")
+		for i := range c.nodes {
+			eventually(t, func() bool { return startedLate(t, c.nodes[i]) }, "the log is compacted")
+		}
+		l.stop()
+		c.stopAll()
+		for i := range 2 {
+			damages["cut short"](t, filepath.Join(c.configs[i].DataDir, datadir.StateFile))
+			c.start(i)
+		}
+		for i := range 2 {
+			want := c.configs[1-i].NodeID + ": its own state is missing"
+			eventually(t, func() bool {
+				m := c.nodes[i].missingState.Load()
+				return m != nil && strings.Contains(m.reason(), want)
+			}, "%s says that %s", c.configs[i].NodeID, want)
+		}
+		c.start(2)
+		for _, n := range c.nodes {
+			ready(t, n)
+		}
+	})
 }
 
 func TestNodeThatDivergedFetchesTheState(t *testing.T) {
-	t.Parallel()
-	c := startChecked(t)
-	bad := c.followers()[0]
-	diverge(t, c.nodes[bad], "stray")
-	mustCommit(t, c.nodes[c.leader()], "a", 0)
-	<-c.nodes[bad].Stopped()
-	c.stop(bad)
-	registry := prometheus.NewRegistry()
-	c.configs[bad].Registerer = registry
-	ready(t, c.start(bad))
-	mustCommit(t, c.nodes[c.leader()], "b", 0)
-	c.settled()
-	require.Empty(t, c.nodes[bad].identity.Load().Corrupt)
-	require.Positive(t, sample(t, registry, "cpnode_state_replaced_timestamp_seconds", ""))
+	simtime.Run(t, func(t *testing.T) {
+		c := startChecked(t)
+		bad := c.followers()[0]
+		diverge(t, c.nodes[bad], "stray")
+		mustCommit(t, c.nodes[c.leader()], "a", 0)
+		<-c.nodes[bad].Stopped()
+		c.stop(bad)
+		registry := prometheus.NewRegistry()
+		c.configs[bad].Registerer = registry
+		ready(t, c.start(bad))
+		mustCommit(t, c.nodes[c.leader()], "b", 0)
+		c.settled()
+		require.Empty(t, c.nodes[bad].identity.Load().Corrupt)
+		require.Positive(t, sample(t, registry, "cpnode_state_replaced_timestamp_seconds", ""))
+	})
 }
 
 // Without anyone to fetch from the node waits, and says so; it answers no reads.
 func TestNobodyToFetchFrom(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, compacting)
-	createTopic(t, c.nodes[c.leader()])
-	for i := range 100 {
-		mustCommit(t, c.nodes[c.leader()], string(rune('a'+i%26))+string(rune('a'+i/26)), 0)
-	}
-	c.stopAll()
-	damages["meta pages"](t, filepath.Join(c.configs[0].DataDir, datadir.StateFile))
-	n := c.start(0)
-	applying := make(chan error, 1)
-	go func() { applying <- n.repair.awaitState() }()
-	eventually(t, func() bool { return n.missingState.Load().lastError.Load() != nil }, "tries")
-	require.ErrorContains(t, n.Ready(), "fetched from another node: n")
-	_, err := n.View(t.Context(), ReadOptions{Level: Stale}, func(*store.ReadTx) error { return nil })
-	requireCode(t, err, ops.NotCaughtUp)
-	_, err = n.Backup()
-	requireCode(t, err, ops.NotCaughtUp)
-	c.stop(0)
-	require.ErrorIs(t, <-applying, errShuttingDown, "an entry waits for as long as the state is missing")
-	c.start(0) // again from the beginning
-	c.start(1) // with one other there is a majority
-	ready(t, c.nodes[0])
-	c.settled()
+	simtime.Run(t, func(t *testing.T) {
+		c := startCluster(t, compacting)
+		createTopic(t, c.nodes[c.leader()])
+		for i := range 100 {
+			mustCommit(t, c.nodes[c.leader()], string(rune('a'+i%26))+string(rune('a'+i/26)), 0)
+		}
+		c.stopAll()
+		damages["meta pages"](t, filepath.Join(c.configs[0].DataDir, datadir.StateFile))
+		n := c.start(0)
+		applying := make(chan error, 1)
+		go func() { applying <- n.repair.awaitState() }()
+		eventually(t, func() bool { return n.missingState.Load().lastError.Load() != nil }, "tries")
+		require.ErrorContains(t, n.Ready(), "fetched from another node: n")
+		_, err := n.View(t.Context(), ReadOptions{Level: Stale}, func(*store.ReadTx) error { return nil })
+		requireCode(t, err, ops.NotCaughtUp)
+		_, err = n.Backup()
+		requireCode(t, err, ops.NotCaughtUp)
+		c.stop(0)
+		require.ErrorIs(t, <-applying, errShuttingDown, "an entry waits for as long as the state is missing")
+		c.start(0) // again from the beginning
+		c.start(1) // with one other there is a majority
+		ready(t, c.nodes[0])
+		c.settled()
+	})
 }
 
 func TestLoneNodeRebuildsFromItsLog(t *testing.T) {
-	t.Parallel()
-	config := testConfig(t, "n1")
-	n, err := Open(config)
-	require.NoError(t, err)
-	ready(t, n)
-	createTopic(t, n)
-	mustCommit(t, n, "a", 0)
-	before := meta(t, n).Digest
-	require.NoError(t, n.Close())
-	damages["meta pages"](t, filepath.Join(config.DataDir, datadir.StateFile))
-	n = openNode(t, config)
-	ready(t, n)
-	eventually(t, func() bool { return meta(t, n).Digest == before }, "rebuilt")
-	mustCommit(t, n, "b", 0)
+	simtime.Run(t, func(t *testing.T) {
+		config := testConfig(t, "n1")
+		n, err := Open(config)
+		require.NoError(t, err)
+		ready(t, n)
+		createTopic(t, n)
+		mustCommit(t, n, "a", 0)
+		before := meta(t, n).Digest
+		require.NoError(t, n.Close())
+		damages["meta pages"](t, filepath.Join(config.DataDir, datadir.StateFile))
+		n = openNode(t, config)
+		ready(t, n)
+		eventually(t, func() bool { return meta(t, n).Digest == before }, "rebuilt")
+		mustCommit(t, n, "b", 0)
+	})
 }
 
 func TestLoneNodeWithHalfALogStops(t *testing.T) {
-	t.Parallel()
-	config := testConfig(t, "n1")
-	compacting(&config)
-	n, err := Open(config)
-	require.NoError(t, err)
-	ready(t, n)
-	createTopic(t, n)
-	l := cluster{t: t, configs: []Config{config}, nodes: []*Node{n, n, n}}
-	load := l.load()
-	eventually(t, func() bool { return startedLate(t, n) }, "the log is compacted")
-	load.stop()
-	require.NoError(t, n.Close())
-	damages["meta pages"](t, filepath.Join(config.DataDir, datadir.StateFile))
-	n = openNode(t, config)
-	<-n.Stopped()
-	require.ErrorIs(t, n.Err(), store.ErrCorrupt)
-	require.ErrorContains(t, n.Err(), "restore a backup")
+	simtime.Run(t, func(t *testing.T) {
+		config := testConfig(t, "n1")
+		compacting(&config)
+		n, err := Open(config)
+		require.NoError(t, err)
+		ready(t, n)
+		createTopic(t, n)
+		l := cluster{t: t, configs: []Config{config}, nodes: []*Node{n, n, n}}
+		load := l.load()
+		eventually(t, func() bool { return startedLate(t, n) }, "the log is compacted")
+		load.stop()
+		require.NoError(t, n.Close())
+		damages["meta pages"](t, filepath.Join(config.DataDir, datadir.StateFile))
+		n = openNode(t, config)
+		<-n.Stopped()
+		require.ErrorIs(t, n.Err(), store.ErrCorrupt)
+		require.ErrorContains(t, n.Err(), "restore a backup")
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func (l line) alter(topic string, validateOnly bool, changes ...configOp) error {
@@ -41,44 +42,46 @@ func unsetting(key string) configOp {
 
 // MirrorMaker 2 sets what its source sets, and deletes every other key that its source knows.
 func TestConfigsAreSyncedAsMirrorMakerDoes(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MaxMessageBytes = 5000 })
-	l, topic := dialLine(t, b.addr), b.addTopics(t, 1, 1)[0]
-	require.NoError(t, l.alter(topic, false, setting("retention.ms", "-1"),
-		setting("max.message.bytes", "9000"), setting("cleanup.policy", ""),
-		setting("remote.copy.lag.ms", "5"), setting("remote.storage.enable", "false"),
-		unsetting("diskless.enable"), unsetting("of.a.later.kafka")))
-	described := l.configs(kmsg.ConfigResourceTypeTopic, topic)
-	require.Equal(t, "-1 DYNAMIC_TOPIC_CONFIG", described["retention.ms"], "it was set, if to its default")
-	require.Equal(t, " DYNAMIC_TOPIC_CONFIG", described["cleanup.policy"])
-	require.Equal(t, "-1 DEFAULT_CONFIG", described["retention.bytes"])
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.MaxMessageBytes = 5000 })
+		l, topic := dialLine(t, b.addr), b.addTopics(t, 1, 1)[0]
+		require.NoError(t, l.alter(topic, false, setting("retention.ms", "-1"),
+			setting("max.message.bytes", "9000"), setting("cleanup.policy", ""),
+			setting("remote.copy.lag.ms", "5"), setting("remote.storage.enable", "false"),
+			unsetting("diskless.enable"), unsetting("of.a.later.kafka")))
+		described := l.configs(kmsg.ConfigResourceTypeTopic, topic)
+		require.Equal(t, "-1 DYNAMIC_TOPIC_CONFIG", described["retention.ms"], "it was set, if to its default")
+		require.Equal(t, " DYNAMIC_TOPIC_CONFIG", described["cleanup.policy"])
+		require.Equal(t, "-1 DEFAULT_CONFIG", described["retention.bytes"])
 
-	require.NoError(t, l.alter(topic, false, unsetting("max.message.bytes"), unsetting("retention.ms")))
-	described = l.configs(kmsg.ConfigResourceTypeTopic, topic)
-	require.Equal(t, "5000 STATIC_BROKER_CONFIG", described["max.message.bytes"])
-	require.Equal(t, "-1 DEFAULT_CONFIG", described["retention.ms"])
-	for _, validateOnly := range []bool{true, false} {
-		require.Equal(t, kerr.InvalidConfig, l.alter(topic, validateOnly, setting("remote.storage.enable", "true")))
-	}
+		require.NoError(t, l.alter(topic, false, unsetting("max.message.bytes"), unsetting("retention.ms")))
+		described = l.configs(kmsg.ConfigResourceTypeTopic, topic)
+		require.Equal(t, "5000 STATIC_BROKER_CONFIG", described["max.message.bytes"])
+		require.Equal(t, "-1 DEFAULT_CONFIG", described["retention.ms"])
+		for _, validateOnly := range []bool{true, false} {
+			require.Equal(t, kerr.InvalidConfig, l.alter(topic, validateOnly, setting("remote.storage.enable", "true")))
+		}
 
-	id, _ := b.brokers.Self()
-	own := l.configs(kmsg.ConfigResourceTypeBroker, fmt.Sprint(id))
-	require.Equal(t, "5000 STATIC_BROKER_CONFIG", own["message.max.bytes"])
-	require.Equal(t, "-1 DEFAULT_CONFIG", own["log.retention.ms"])
+		id, _ := b.brokers.Self()
+		own := l.configs(kmsg.ConfigResourceTypeBroker, fmt.Sprint(id))
+		require.Equal(t, "5000 STATIC_BROKER_CONFIG", own["message.max.bytes"])
+		require.Equal(t, "-1 DEFAULT_CONFIG", own["log.retention.ms"])
+	})
 }
 
 func TestKeysThatKafka4DroppedAreDescribedOnlyIfSet(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	l := dialLine(t, b.addr)
-	topic := b.addTopics(t, 1, 1)[0]
-	require.NotContains(t, l.configs(kmsg.ConfigResourceTypeTopic, topic), "message.format.version")
-	require.NoError(t, l.alter(topic, false, setting("message.format.version", "2.8-IV1"),
-		setting("message.downconversion.enable", "FALSE"), setting("message.timestamp.difference.max.ms", "0")))
-	described := l.configs(kmsg.ConfigResourceTypeTopic, topic)
-	require.Equal(t, "2.8-IV1 DYNAMIC_TOPIC_CONFIG", described["message.format.version"])
-	require.Equal(t, "false DYNAMIC_TOPIC_CONFIG", described["message.downconversion.enable"])
-	require.Equal(t, "0 DYNAMIC_TOPIC_CONFIG", described["message.timestamp.difference.max.ms"])
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		l := dialLine(t, b.addr)
+		topic := b.addTopics(t, 1, 1)[0]
+		require.NotContains(t, l.configs(kmsg.ConfigResourceTypeTopic, topic), "message.format.version")
+		require.NoError(t, l.alter(topic, false, setting("message.format.version", "2.8-IV1"),
+			setting("message.downconversion.enable", "FALSE"), setting("message.timestamp.difference.max.ms", "0")))
+		described := l.configs(kmsg.ConfigResourceTypeTopic, topic)
+		require.Equal(t, "2.8-IV1 DYNAMIC_TOPIC_CONFIG", described["message.format.version"])
+		require.Equal(t, "false DYNAMIC_TOPIC_CONFIG", described["message.downconversion.enable"])
+		require.Equal(t, "0 DYNAMIC_TOPIC_CONFIG", described["message.timestamp.difference.max.ms"])
+	})
 }
 
 // levelSix is a control plane whose other nodes may not know what came with ops.KafkaLevel.
@@ -111,43 +114,45 @@ func TestDeletedConfigIsUnsetFromItsFeatureLevelOn(t *testing.T) {
 }
 
 func TestDefaultRetentionOutlastsChangesOfOtherKeys(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.NewTopics.RetentionMs = 5000 })
-	l := dialLine(t, b.addr)
-	retention := func(topic string) string { return l.configs(kmsg.ConfigResourceTypeTopic, topic)["retention.ms"] }
-	replace := func(topic string) {
-		require.Empty(t, codesIn(l.ask(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
-			Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "segment.ms", Value: new("1000")}}}}})))
-	}
-	const inherited = "5000 STATIC_BROKER_CONFIG"
-	compact := []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}}
-	require.Equal(t, []error{nil, nil}, l.create(7, false, newTopic{Topic: "new", NumPartitions: 1, ReplicationFactor: 1},
-		newTopic{Topic: "without", NumPartitions: 1, ReplicationFactor: 1, Configs: compact}))
-	require.Equal(t, inherited, retention("new"))
-	replace("new")
-	require.Equal(t, inherited, retention("new"))
-	require.NoError(t, l.alter("new", false, unsetting("retention.ms")))
-	require.Equal(t, inherited, retention("new"))
-	require.NoError(t, l.alter("new", false, setting("retention.ms", "5000")))
-	require.Equal(t, "5000 DYNAMIC_TOPIC_CONFIG", retention("new"))
-	replace("new")
-	require.Equal(t, inherited, retention("new"))
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.NewTopics.RetentionMs = 5000 })
+		l := dialLine(t, b.addr)
+		retention := func(topic string) string { return l.configs(kmsg.ConfigResourceTypeTopic, topic)["retention.ms"] }
+		replace := func(topic string) {
+			require.Empty(t, codesIn(l.ask(&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+				Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: "segment.ms", Value: new("1000")}}}}})))
+		}
+		const inherited = "5000 STATIC_BROKER_CONFIG"
+		compact := []kmsg.CreateTopicsRequestTopicConfig{{Name: "cleanup.policy", Value: new("compact")}}
+		require.Equal(t, []error{nil, nil}, l.create(7, false, newTopic{Topic: "new", NumPartitions: 1, ReplicationFactor: 1},
+			newTopic{Topic: "without", NumPartitions: 1, ReplicationFactor: 1, Configs: compact}))
+		require.Equal(t, inherited, retention("new"))
+		replace("new")
+		require.Equal(t, inherited, retention("new"))
+		require.NoError(t, l.alter("new", false, unsetting("retention.ms")))
+		require.Equal(t, inherited, retention("new"))
+		require.NoError(t, l.alter("new", false, setting("retention.ms", "5000")))
+		require.Equal(t, "5000 DYNAMIC_TOPIC_CONFIG", retention("new"))
+		replace("new")
+		require.Equal(t, inherited, retention("new"))
 
-	replace("without")
-	require.Equal(t, "-1 DEFAULT_CONFIG", retention("without"))
-	require.NoError(t, l.alter("without", false, setting("retention.ms", "5000"))) // as a topic of an earlier release has it
-	replace("without")
-	require.Equal(t, "5000 DYNAMIC_TOPIC_CONFIG", retention("without"))
+		replace("without")
+		require.Equal(t, "-1 DEFAULT_CONFIG", retention("without"))
+		require.NoError(t, l.alter("without", false, setting("retention.ms", "5000"))) // as a topic of an earlier release has it
+		replace("without")
+		require.Equal(t, "5000 DYNAMIC_TOPIC_CONFIG", retention("without"))
+	})
 }
 
 func TestTopicDeletionCanBeDisabled(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.DisableTopicDeletion = true })
-	l, topics := dialLine(t, b.addr), b.addTopics(t, 1, 1)
-	for version, want := range map[int16]*kerr.Error{2: kerr.InvalidRequest, 5: kerr.TopicDeletionDisabled} {
-		response := l.ask(&kmsg.DeleteTopicsRequest{Version: version, TopicNames: topics}).(*kmsg.DeleteTopicsResponse)
-		require.Equal(t, want.Code, response.Topics[0].ErrorCode)
-	}
-	require.NotEmpty(t, l.configs(kmsg.ConfigResourceTypeTopic, topics[0]))
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t, func(_ *raftnode.Config, c *Config) { c.DisableTopicDeletion = true })
+		l, topics := dialLine(t, b.addr), b.addTopics(t, 1, 1)
+		for version, want := range map[int16]*kerr.Error{2: kerr.InvalidRequest, 5: kerr.TopicDeletionDisabled} {
+			response := l.ask(&kmsg.DeleteTopicsRequest{Version: version, TopicNames: topics}).(*kmsg.DeleteTopicsResponse)
+			require.Equal(t, want.Code, response.Topics[0].ErrorCode)
+		}
+		require.NotEmpty(t, l.configs(kmsg.ConfigResourceTypeTopic, topics[0]))
+	})
 }

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"fmt"
-	"net"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // countedBroker is a broker with a node of its own, whose control plane counts what it is asked.
@@ -29,7 +29,7 @@ type countedBroker struct {
 }
 
 func startCounted(t testing.TB, options ...func(*raftnode.Config, *Config)) *countedBroker {
-	c, config := raftnode.DefaultConfig(), DefaultConfig()
+	c, config := nodeConfig(t), brokerConfig(t)
 	c.NodeID, c.RaftAddr, c.DataDir = "n", "127.0.0.1:0", t.TempDir()
 	config.NodeID, config.CommitInterval, config.InitialRebalanceDelay = "n", time.Millisecond, 0
 	for _, set := range options {
@@ -44,8 +44,7 @@ func startCounted(t testing.TB, options ...func(*raftnode.Config, *Config)) *cou
 	b.Broker, err = New(planeOf(t, b.embedded), b.bucket, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { b.Close() })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := simtime.Listen(t)
 	go b.Serve(l)
 	b.addr = l.Addr().String()
 	dialLine(t, b.addr).ask(&kmsg.MetadataRequest{}) // waits for the broker's registration

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // deafListener gives the broker one connection whose client reads nothing.
@@ -40,25 +42,27 @@ func (c deafConn) Write([]byte) (int, error) {
 }
 
 func TestCloseDoesNotWaitForAClientThatReadsNothing(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	listener := deafListener{listenLocally(t), make(chan struct{})}
-	go b.Serve(listener)
-	dialLine(t, listener.Addr().String()).send(&kmsg.MetadataRequest{})
-	<-listener.writing
-	closed := make(chan error, 1)
-	go func() { closed <- b.Close() }()
-	until(t, "the broker has closed", func() bool { return len(closed) > 0 })
-	require.NoError(t, <-closed)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		listener := deafListener{simtime.Listen(t), make(chan struct{})}
+		go b.Serve(listener)
+		dialLine(t, listener.Addr().String()).send(&kmsg.MetadataRequest{})
+		<-listener.writing
+		closed := make(chan error, 1)
+		go func() { closed <- b.Close() }()
+		until(t, "the broker has closed", func() bool { return len(closed) > 0 })
+		require.NoError(t, <-closed)
+	})
 }
 
 func TestAStuckFetchLosesItsConnection(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	stuck, idle := dialLine(t, b.addr), dialLine(t, b.addr)
-	stuck.brokers()
-	b.connectionOf(stuck).fetchDue.Store(time.Now().Add(-2 * stuckFetchAfter).UnixNano())
-	b.closeStuckFetches()
-	stuck.requireEnd("the stuck connection")
-	require.Len(t, idle.brokers(), 1)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		stuck, idle := dialLine(t, b.addr), dialLine(t, b.addr)
+		stuck.brokers()
+		b.connectionOf(stuck).fetchDue.Store(time.Now().Add(-2 * stuckFetchAfter).UnixNano())
+		b.closeStuckFetches()
+		stuck.requireEnd("the stuck connection")
+		require.Len(t, idle.brokers(), 1)
+	})
 }

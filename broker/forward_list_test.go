@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // addStoppedGroups makes groups of each type that have no members, and returns their IDs, sorted.
@@ -65,63 +66,64 @@ func (l line) scrapeGroups() (ids []string) {
 func ownAddress(_ int, c *Config) { c.AdvertisedAddr = c.PeerAddr }
 
 func TestAGroupWhoseCoordinatorIsGoneIsListedOnceAndDescribedThere(t *testing.T) {
-	t.Parallel()
 	for name, sharing := range map[string]int{"own addresses": 0, "one address": 3, "two behind one address": 2} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			node := startCounted(t)
-			node.addTopics(t, 1, 1)
-			want := dialLine(t, node.addr).addStoppedGroups(5)
-			require.NoError(t, node.Close())
-			p := startPoolOn(t, node.embedded, node.bucket, 3, func(i int, c *Config) {
-				if i >= sharing {
-					ownAddress(i, c)
+			simtime.Run(t, func(t *testing.T) {
+				node := startCounted(t)
+				node.addTopics(t, 1, 1)
+				want := dialLine(t, node.addr).addStoppedGroups(5)
+				require.NoError(t, node.Close())
+				p := startPoolOn(t, node.embedded, node.bucket, 3, func(i int, c *Config) {
+					if i >= sharing {
+						ownAddress(i, c)
+					}
+				})
+				for range 2 { // without coordinators, and then with them
+					var found []string
+					for _, addr := range p.direct[max(sharing-1, 0):] {
+						found = append(found, dialWith(t, addr, "librdkafka").scrapeGroups()...)
+					}
+					require.ElementsMatch(t, want, found)
 				}
 			})
-			for range 2 { // without coordinators, and then with them
-				var found []string
-				for _, addr := range p.direct[max(sharing-1, 0):] {
-					found = append(found, dialWith(t, addr, "librdkafka").scrapeGroups()...)
-				}
-				require.ElementsMatch(t, want, found)
-			}
 		})
 	}
 }
 
 func TestListingClaimsNoGroupAndDescribingOnlyThoseListed(t *testing.T) {
-	t.Parallel()
-	node := startCounted(t)
-	node.addTopics(t, 1, 1)
-	ids := dialLine(t, node.addr).addStoppedGroups(5)
-	require.NoError(t, node.Close())
-	p := startPoolOn(t, node.embedded, node.bucket, 3, ownAddress)
-	l := dialWith(t, p.direct[0], "librdkafka")
-	claimed := func() (claimed []string) {
-		self, _ := p.brokers[0].brokers.Self()
-		page, err := node.embedded.ListGroups(t.Context(), &ops.ListGroupsRequest{BrokerID: self, Limit: 100})
-		require.NoError(t, err)
-		for _, g := range page.Groups {
-			claimed = append(claimed, g.GroupID)
+	simtime.Run(t, func(t *testing.T) {
+		node := startCounted(t)
+		node.addTopics(t, 1, 1)
+		ids := dialLine(t, node.addr).addStoppedGroups(5)
+		require.NoError(t, node.Close())
+		p := startPoolOn(t, node.embedded, node.bucket, 3, ownAddress)
+		l := dialWith(t, p.direct[0], "librdkafka")
+		claimed := func() (claimed []string) {
+			self, _ := p.brokers[0].brokers.Self()
+			page, err := node.embedded.ListGroups(t.Context(), &ops.ListGroupsRequest{BrokerID: self, Limit: 100})
+			require.NoError(t, err)
+			for _, g := range page.Groups {
+				claimed = append(claimed, g.GroupID)
+			}
+			return claimed
 		}
-		return claimed
-	}
 
-	var listed []string
-	for _, g := range l.ask(&kmsg.ListGroupsRequest{Version: 5}).(*kmsg.ListGroupsResponse).Groups {
-		listed = append(listed, g.Group)
-	}
-	require.Empty(t, claimed())
-	require.Zero(t, valueOf(p.brokers[0].metrics.forwarded))
+		var listed []string
+		for _, g := range l.ask(&kmsg.ListGroupsRequest{Version: 5}).(*kmsg.ListGroupsResponse).Groups {
+			listed = append(listed, g.Group)
+		}
+		require.Empty(t, claimed())
+		require.Zero(t, valueOf(p.brokers[0].metrics.forwarded))
 
-	const claims = "claim-groups OK"
-	before := node.planeCalls(t)[claims]
-	for _, g := range l.ask(&kmsg.DescribeGroupsRequest{Version: 5, Groups: ids}).(*kmsg.DescribeGroupsResponse).Groups {
-		require.Equal(t, !slices.Contains(listed, g.Group), g.ErrorCode == kerr.NotCoordinator.Code, g.Group)
-	}
-	require.Equal(t, listed, claimed())
-	require.Greater(t, node.planeCalls(t)[claims], before)
-	before = node.planeCalls(t)[claims]
-	l.scrapeGroups()
-	require.Equal(t, before, node.planeCalls(t)[claims], "a group is claimed once")
+		const claims = "claim-groups OK"
+		before := node.planeCalls(t)[claims]
+		for _, g := range l.ask(&kmsg.DescribeGroupsRequest{Version: 5, Groups: ids}).(*kmsg.DescribeGroupsResponse).Groups {
+			require.Equal(t, !slices.Contains(listed, g.Group), g.ErrorCode == kerr.NotCoordinator.Code, g.Group)
+		}
+		require.Equal(t, listed, claimed())
+		require.Greater(t, node.planeCalls(t)[claims], before)
+		before = node.planeCalls(t)[claims]
+		l.scrapeGroups()
+		require.Equal(t, before, node.planeCalls(t)[claims], "a group is claimed once")
+	})
 }

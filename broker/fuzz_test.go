@@ -21,6 +21,7 @@ import (
 	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // usual gets requests past the first checks of a broker with the topics t0 and t1. Nothing waits for long with them.
@@ -154,25 +155,26 @@ func TestControlPlaneAcceptsWhatThePortAccepts(t *testing.T) {
 }
 
 func TestBadNamesAndMetadataFailNobodyElse(t *testing.T) {
-	t.Parallel()
-	b := startFuzzed(t)
-	l := dialLine(t, b.addr)
-	found := l.ask(&kmsg.FindCoordinatorRequest{
-		Version:         4,
-		CoordinatorKeys: []string{"\xff", "g", strings.Repeat("g", 1025)},
-	}).(*kmsg.FindCoordinatorResponse)
-	require.Equal(t, []string{"Coordinators.ErrorCode=INVALID_GROUP_ID", "Coordinators.ErrorCode=INVALID_GROUP_ID"}, codesIn(found))
-	require.Zero(t, found.Coordinators[1].ErrorCode)
-	described := l.ask(&kmsg.DescribeGroupsRequest{Groups: []string{"\xff", "h"}})
-	require.Equal(t, []string{"Groups.ErrorCode=INVALID_GROUP_ID"}, codesIn(described))
-	join := &kmsg.JoinGroupRequest{
-		Group: "h", SessionTimeoutMillis: 20, ProtocolType: "\xff", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
-	}
-	require.Equal(t, []string{"ErrorCode=INCONSISTENT_GROUP_PROTOCOL"}, codesIn(l.ask(join)))
+	simtime.Run(t, func(t *testing.T) {
+		b := startFuzzed(t)
+		l := dialLine(t, b.addr)
+		found := l.ask(&kmsg.FindCoordinatorRequest{
+			Version:         4,
+			CoordinatorKeys: []string{"\xff", "g", strings.Repeat("g", 1025)},
+		}).(*kmsg.FindCoordinatorResponse)
+		require.Equal(t, []string{"Coordinators.ErrorCode=INVALID_GROUP_ID", "Coordinators.ErrorCode=INVALID_GROUP_ID"}, codesIn(found))
+		require.Zero(t, found.Coordinators[1].ErrorCode)
+		described := l.ask(&kmsg.DescribeGroupsRequest{Groups: []string{"\xff", "h"}})
+		require.Equal(t, []string{"Groups.ErrorCode=INVALID_GROUP_ID"}, codesIn(described))
+		join := &kmsg.JoinGroupRequest{
+			Group: "h", SessionTimeoutMillis: 20, ProtocolType: "\xff", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+		}
+		require.Equal(t, []string{"ErrorCode=INCONSISTENT_GROUP_PROTOCOL"}, codesIn(l.ask(join)))
 
-	commit := wide(kmsg.OffsetCommit, 8, []string{"t0"}, 1).(*kmsg.OffsetCommitRequest)
-	commit.Topics[0].Partitions[0] = kmsg.OffsetCommitRequestTopicPartition{Offset: -2, LeaderEpoch: -7, Metadata: new("a\xff\xfe")}
-	require.Empty(t, codesIn(l.ask(commit)))
-	stored := l.ask(wide(kmsg.OffsetFetch, 7, []string{"t0"}, 1)).(*kmsg.OffsetFetchResponse).Topics[0].Partitions[0]
-	require.Equal(t, kmsg.OffsetFetchResponseTopicPartition{Offset: -2, LeaderEpoch: -1, Metadata: new("a\ufffd\ufffd")}, stored)
+		commit := wide(kmsg.OffsetCommit, 8, []string{"t0"}, 1).(*kmsg.OffsetCommitRequest)
+		commit.Topics[0].Partitions[0] = kmsg.OffsetCommitRequestTopicPartition{Offset: -2, LeaderEpoch: -7, Metadata: new("a\xff\xfe")}
+		require.Empty(t, codesIn(l.ask(commit)))
+		stored := l.ask(wide(kmsg.OffsetFetch, 7, []string{"t0"}, 1)).(*kmsg.OffsetFetchResponse).Topics[0].Partitions[0]
+		require.Equal(t, kmsg.OffsetFetchResponseTopicPartition{Offset: -2, LeaderEpoch: -1, Metadata: new("a\ufffd\ufffd")}, stored)
+	})
 }

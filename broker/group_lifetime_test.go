@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 	"github.com/cpnode/cpnode/worker"
 )
 
@@ -37,121 +38,126 @@ func (b *countedBroker) storedGroups(t *testing.T) (ids []string) {
 }
 
 func TestOnlyJoinsAndCommitsStoreAGroup(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	b.addTopics(t, 1, 1)
-	l := dialLine(t, b.addr)
-	require.NoError(t, l.errorOf(&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"g", "other"}}))
-	l.requireGroupOffset(true, -1)
-	require.Equal(t, kerr.GroupIDNotFound, l.errorOf(&kmsg.DescribeGroupsRequest{Version: 6, Groups: []string{"g"}}))
-	require.Equal(t, kerr.GroupIDNotFound, l.errorOf(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}}))
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		b.addTopics(t, 1, 1)
+		l := dialLine(t, b.addr)
+		require.NoError(t, l.errorOf(&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: []string{"g", "other"}}))
+		l.requireGroupOffset(true, -1)
+		require.Equal(t, kerr.GroupIDNotFound, l.errorOf(&kmsg.DescribeGroupsRequest{Version: 6, Groups: []string{"g"}}))
+		require.Equal(t, kerr.GroupIDNotFound, l.errorOf(&kmsg.DeleteGroupsRequest{Groups: []string{"g"}}))
 
-	// The members of a group that a restore has removed are told to join again.
-	commit := commitRequest("g", "t0", 1)
-	commit.MemberID, commit.Generation = "m", 2
-	for _, r := range []kmsg.Request{commit, consumerHeartbeatRequest("g", 2), &kmsg.HeartbeatRequest{Group: "g", MemberID: "m"},
-		&kmsg.SyncGroupRequest{Group: "g", MemberID: "m"}, &kmsg.LeaveGroupRequest{Group: "g", MemberID: "m"}} {
-		require.Equal(t, kerr.UnknownMemberID, l.errorOf(r), "%T", r)
-	}
-	require.Empty(t, b.storedGroups(t))
+		// The members of a group that a restore has removed are told to join again.
+		commit := commitRequest("g", "t0", 1)
+		commit.MemberID, commit.Generation = "m", 2
+		for _, r := range []kmsg.Request{commit, consumerHeartbeatRequest("g", 2), &kmsg.HeartbeatRequest{Group: "g", MemberID: "m"},
+			&kmsg.SyncGroupRequest{Group: "g", MemberID: "m"}, &kmsg.LeaveGroupRequest{Group: "g", MemberID: "m"}} {
+			require.Equal(t, kerr.UnknownMemberID, l.errorOf(r), "%T", r)
+		}
+		require.Empty(t, b.storedGroups(t))
 
-	require.NoError(t, l.errorOf(commitRequest("g", "t0", 1)))
-	require.NoError(t, l.errorOf(consumerHeartbeatRequest("joined", 0, "t0")))
-	require.Equal(t, []string{"g", "joined"}, b.storedGroups(t))
+		require.NoError(t, l.errorOf(commitRequest("g", "t0", 1)))
+		require.NoError(t, l.errorOf(consumerHeartbeatRequest("joined", 0, "t0")))
+		require.Equal(t, []string{"g", "joined"}, b.storedGroups(t))
+	})
 }
 
 // A broker of an earlier release serves only groups that are stored for it.
 func TestGroupsOfAnEarlierBrokerAreStoredAtOnce(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	b.addTopics(t, 1, 1)
-	earlier, err := b.embedded.RegisterNodeBroker(t.Context(),
-		&ops.RegisterNodeBrokerRequest{NodeID: "earlier", IncarnationID: "0123", Endpoints: []string{"127.0.0.1:1"}, Transient: true})
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { return len(b.brokers.List(t.Context())) == 2 }, patience, time.Millisecond)
-	l, find := dialLine(t, b.addr), &kmsg.FindCoordinatorRequest{Version: 4}
-	for i := range 40 {
-		find.CoordinatorKeys = append(find.CoordinatorKeys, fmt.Sprintf("g%02d", i))
-	}
-	var its []string
-	for _, c := range l.ask(find).(*kmsg.FindCoordinatorResponse).Coordinators {
-		if c.NodeID == earlier.BrokerID {
-			its = append(its, c.Key)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		b.addTopics(t, 1, 1)
+		earlier, err := b.embedded.RegisterNodeBroker(t.Context(),
+			&ops.RegisterNodeBrokerRequest{NodeID: "earlier", IncarnationID: "0123", Endpoints: []string{"127.0.0.1:1"}, Transient: true})
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { return len(b.brokers.List(t.Context())) == 2 }, patience, time.Millisecond)
+		l, find := dialLine(t, b.addr), &kmsg.FindCoordinatorRequest{Version: 4}
+		for i := range 40 {
+			find.CoordinatorKeys = append(find.CoordinatorKeys, fmt.Sprintf("g%02d", i))
 		}
-	}
-	require.NotEmpty(t, its)
-	require.Equal(t, its, b.storedGroups(t))
+		var its []string
+		for _, c := range l.ask(find).(*kmsg.FindCoordinatorResponse).Coordinators {
+			if c.NodeID == earlier.BrokerID {
+				its = append(its, c.Key)
+			}
+		}
+		require.NotEmpty(t, its)
+		require.Equal(t, its, b.storedGroups(t))
 
-	stored, err := b.embedded.DescribeGroups(t.Context(), &ops.DescribeGroupsRequest{GroupIDs: its[:1]})
-	require.NoError(t, err)
-	_, err = b.embedded.DeleteGroups(t.Context(),
-		&ops.DeleteGroupsRequest{Groups: []ops.DeleteGroup{{GroupID: its[0], GroupEpoch: stored.Groups[0].GroupEpoch}}})
-	require.NoError(t, err)
-	require.Equal(t, kerr.NotCoordinator, l.errorOf(commitRequest(its[0], "t0", 1)), "a broker creates only its own groups")
+		stored, err := b.embedded.DescribeGroups(t.Context(), &ops.DescribeGroupsRequest{GroupIDs: its[:1]})
+		require.NoError(t, err)
+		_, err = b.embedded.DeleteGroups(t.Context(),
+			&ops.DeleteGroupsRequest{Groups: []ops.DeleteGroup{{GroupID: its[0], GroupEpoch: stored.Groups[0].GroupEpoch}}})
+		require.NoError(t, err)
+		require.Equal(t, kerr.NotCoordinator, l.errorOf(commitRequest(its[0], "t0", 1)), "a broker creates only its own groups")
+	})
 }
 
 func TestOffsetsOfATrashedTopicAreWithheld(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	b.addTopics(t, 1, 1)
-	l, id := dialLine(t, b.addr), store.TopicID{1}
-	require.NoError(t, l.errorOf(commitRequest("g", "t0", 40)))
-	fetch := func(version int16, group string) error {
-		return l.errorOf(&kmsg.OffsetFetchRequest{Version: version, Group: group,
-			Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}}})
-	}
-	cached, err := b.topics.Find(t.Context(), "t0", id, 0)
-	require.NoError(t, err)
-	trash := func() {
-		var done api.Info
-		require.NoError(t, b.trashTopic(t.Context(), id, &done))
-		b.topics.Await(t.Context(), done)
-	}
-	trash()
-	require.Equal(t, kerr.UnstableOffsetCommit, fetch(7, "g"))
-	require.Equal(t, kerr.UnknownTopicOrPartition, fetch(6, "g"))
-	require.NoError(t, fetch(7, "without offsets"))
-	b.topics.Apply(&ops.WatchEvent{Topics: []ops.TopicInfo{*cached}})
-	require.Equal(t, kerr.UnstableOffsetCommit, fetch(7, "g"), "the broker has not heard of the deletion yet")
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		b.addTopics(t, 1, 1)
+		l, id := dialLine(t, b.addr), store.TopicID{1}
+		require.NoError(t, l.errorOf(commitRequest("g", "t0", 40)))
+		fetch := func(version int16, group string) error {
+			return l.errorOf(&kmsg.OffsetFetchRequest{Version: version, Group: group,
+				Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}}})
+		}
+		cached, err := b.topics.Find(t.Context(), "t0", id, 0)
+		require.NoError(t, err)
+		trash := func() {
+			var done api.Info
+			require.NoError(t, b.trashTopic(t.Context(), id, &done))
+			b.topics.Await(t.Context(), done)
+		}
+		trash()
+		require.Equal(t, kerr.UnstableOffsetCommit, fetch(7, "g"))
+		require.Equal(t, kerr.UnknownTopicOrPartition, fetch(6, "g"))
+		require.NoError(t, fetch(7, "without offsets"))
+		b.topics.Apply(&ops.WatchEvent{Topics: []ops.TopicInfo{*cached}})
+		require.Equal(t, kerr.UnstableOffsetCommit, fetch(7, "g"), "the broker has not heard of the deletion yet")
 
-	_, err = b.embedded.UndeleteTopic(t.Context(), &ops.UndeleteTopicRequest{TopicID: id})
-	require.NoError(t, err)
-	l.requireGroupOffset(true, 40)
+		_, err = b.embedded.UndeleteTopic(t.Context(), &ops.UndeleteTopicRequest{TopicID: id})
+		require.NoError(t, err)
+		l.requireGroupOffset(true, 40)
 
-	trash()
-	_, err = b.embedded.CreateTopics(t.Context(),
-		&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{2}, TopicName: "t0", NumPartitions: 1}}})
-	require.NoError(t, err)
-	l.requireGroupOffset(true, -1)
+		trash()
+		_, err = b.embedded.CreateTopics(t.Context(),
+			&ops.CreateTopicsRequest{Topics: []ops.CreateTopic{{TopicID: store.TopicID{2}, TopicName: "t0", NumPartitions: 1}}})
+		require.NoError(t, err)
+		l.requireGroupOffset(true, -1)
+	})
 }
 
 func TestOffsetsOfUnsubscribedTopicsExpire(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t, func(c *raftnode.Config, _ *Config) { c.ClockSettle = 0 })
-	b.addTopics(t, 2, 1)
-	l := dialLine(t, b.addr)
-	require.NoError(t, l.errorOf(commitRequest("g", "t0", 5)))
-	require.NoError(t, l.errorOf(commitRequest("g", "t1", 7)))
-	require.NoError(t, l.errorOf(consumerHeartbeatRequest("g", 0, "t0")))
-	expire := func(retention time.Duration) int64 {
-		config := pruner.DefaultConfig()
-		config.OffsetsRetention = retention
-		totals, err := pruner.NewOffsetExpirer(b.embedded, config, worker.Deps{}).RunOnce(t.Context())
-		require.NoError(t, err)
-		return totals.Removed
-	}
-	require.Zero(t, expire(time.Hour))
-	require.Eventually(t, func() bool { return expire(time.Millisecond) == 1 }, patience, time.Millisecond)
-	require.Zero(t, expire(time.Millisecond))
-	l.requireGroupOffset(true, 5)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t, func(c *raftnode.Config, _ *Config) { c.ClockSettle = 0 })
+		b.addTopics(t, 2, 1)
+		l := dialLine(t, b.addr)
+		require.NoError(t, l.errorOf(commitRequest("g", "t0", 5)))
+		require.NoError(t, l.errorOf(commitRequest("g", "t1", 7)))
+		require.NoError(t, l.errorOf(consumerHeartbeatRequest("g", 0, "t0")))
+		expire := func(retention time.Duration) int64 {
+			config := pruner.DefaultConfig()
+			config.OffsetsRetention = retention
+			totals, err := pruner.NewOffsetExpirer(b.embedded, config, worker.Deps{}).RunOnce(t.Context())
+			require.NoError(t, err)
+			return totals.Removed
+		}
+		require.Zero(t, expire(time.Hour))
+		require.Eventually(t, func() bool { return expire(time.Millisecond) == 1 }, patience, time.Millisecond)
+		require.Zero(t, expire(time.Millisecond))
+		l.requireGroupOffset(true, 5)
+	})
 }
 
 func TestBrokerStartsOnALowDisk(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t, func(c *raftnode.Config, _ *Config) {
-		c.DiskMinFree, c.Surroundings.FreeBytes = 100, func() int64 { return 0 }
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t, func(c *raftnode.Config, _ *Config) {
+			c.DiskMinFree, c.Surroundings.FreeBytes = 100, func() int64 { return 0 }
+		})
+		require.True(t, b.InService())
+		require.Equal(t, kerr.CoordinatorNotAvailable, dialLine(t, b.addr).errorOf(consumerHeartbeatRequest("g", 0, "t0")))
+		require.Empty(t, b.storedGroups(t))
 	})
-	require.True(t, b.InService())
-	require.Equal(t, kerr.CoordinatorNotAvailable, dialLine(t, b.addr).errorOf(consumerHeartbeatRequest("g", 0, "t0")))
-	require.Empty(t, b.storedGroups(t))
 }

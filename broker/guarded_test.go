@@ -22,6 +22,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 const (
@@ -37,7 +38,7 @@ type guardedBroker struct {
 }
 
 func startGuarded(t testing.TB, objects objectstore.Store, adjust ...func(*api.EmbeddedConfig, *Config)) *guardedBroker {
-	c := raftnode.DefaultConfig()
+	c := nodeConfig(t)
 	c.NodeID, c.RaftAddr, c.DataDir = "n", "127.0.0.1:0", t.TempDir()
 	node, err := raftnode.Open(c)
 	require.NoError(t, err)
@@ -46,7 +47,7 @@ func startGuarded(t testing.TB, objects objectstore.Store, adjust ...func(*api.E
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	t.Cleanup(func() { log.Close() })
-	plane, config := api.EmbeddedConfig{Logger: slog.New(slog.NewTextHandler(log, nil))}, DefaultConfig()
+	plane, config := api.EmbeddedConfig{Logger: slog.New(slog.NewTextHandler(log, nil))}, brokerConfig(t)
 	config.NodeID, config.CommitInterval, config.AutoCreateTopics, config.CacheBytes = "n", time.Millisecond, true, 0
 	config.Policy.AskBeyondLoopback = true
 	for _, set := range adjust {
@@ -62,8 +63,7 @@ func startGuarded(t testing.TB, objects objectstore.Store, adjust ...func(*api.E
 }
 
 func (g *guardedBroker) listen(t testing.TB, wrap func(net.Listener) net.Listener) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := simtime.Listen(t)
 	go g.Serve(wrap(l))
 	return l.Addr().String()
 }
@@ -75,7 +75,7 @@ type line struct {
 }
 
 func dialLine(t testing.TB, addr string) line {
-	conn, err := net.Dial("tcp", addr)
+	conn, err := simtime.Dial(t, addr)
 	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
 	return line{t, conn}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // In these tests a consumer is here before the copy of its topic appears.
@@ -87,81 +88,97 @@ func (m *migrating) requireEarlyMemberWaits(e *earlyMember) {
 func TestEarlyConsumerWaitsForTheSource(t *testing.T) {
 	for name, regex := range map[string]bool{"names": false, "regex": true} {
 		t.Run(name, func(t *testing.T) {
-			m, e := startWithoutCopy(t).startBroker(), &earlyMember{regex: regex}
-			m.there.writeSequence(0)
-			require.NoError(t, m.there.commitWithoutMember(2))
-			require.NoError(t, m.there.subscribe("old", "t0", 0))
-			m.requireEarlyMemberWaits(e)
-			require.NoError(t, m.there.subscribe("old", "t0", -1))
-			e.await(copyID)
-			m.here.requireGroupOffset(false, 2)
+			simtime.Run(t, func(t *testing.T) {
+				m, e := startWithoutCopy(t).startBroker(), &earlyMember{regex: regex}
+				m.there.writeSequence(0)
+				require.NoError(t, m.there.commitWithoutMember(2))
+				require.NoError(t, m.there.subscribe("old", "t0", 0))
+				m.requireEarlyMemberWaits(e)
+				require.NoError(t, m.there.subscribe("old", "t0", -1))
+				e.await(copyID)
+				m.here.requireGroupOffset(false, 2)
+			})
 		})
 	}
 }
 
 func TestEarlyShareConsumerWaitsAndKeepsItsBacklog(t *testing.T) {
-	m, e := startWithoutCopy(t).startBroker(), &earlyMember{share: true}
-	m.there.writeSequence(0)
-	require.NoError(t, m.there.errorOf(&kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
-		{Topic: "t0", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 3}}},
-	}}))
-	old := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "g", MemberID: "old", SubscribedTopicNames: []string{"t0"}}
-	require.NoError(t, m.there.errorOf(old))
-	m.requireEarlyMemberWaits(e)
-	old.MemberEpoch = -1
-	require.NoError(t, m.there.errorOf(old))
-	e.await(copyID)
+	simtime.Run(t, func(t *testing.T) {
+		m, e := startWithoutCopy(t).startBroker(), &earlyMember{share: true}
+		m.there.writeSequence(0)
+		require.NoError(t,
+			m.there.errorOf(&kmsg.AlterShareGroupOffsetsRequest{GroupID: "g", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{
+				{Topic: "t0", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: 3}}},
+			}}))
+		old := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: "g", MemberID: "old", SubscribedTopicNames: []string{"t0"}}
+		require.NoError(t, m.there.errorOf(old))
+		m.requireEarlyMemberWaits(e)
+		old.MemberEpoch = -1
+		require.NoError(t, m.there.errorOf(old))
+		e.await(copyID)
 
-	rows, err := m.nodes.leader().ListSharePartitions(t.Context(), &ops.ListSharePartitionsRequest{GroupID: "g", Limit: 10})
-	require.NoError(t, err)
-	require.Len(t, rows.Partitions, 3)
-	require.Equal(t, copyID, rows.Partitions[2].TopicID)
-	require.EqualValues(t, 3, rows.Partitions[2].StartOffset)
+		rows, err := m.nodes.leader().ListSharePartitions(t.Context(), &ops.ListSharePartitionsRequest{GroupID: "g", Limit: 10})
+		require.NoError(t, err)
+		require.Len(t, rows.Partitions, 3)
+		require.Equal(t, copyID, rows.Partitions[2].TopicID)
+		require.EqualValues(t, 3, rows.Partitions[2].StartOffset)
+	})
 }
 
 func TestEarlyClassicLeaderAssignsNoNewCopy(t *testing.T) {
-	m := startWithoutCopy(t).startBroker()
-	require.NoError(t, m.there.subscribe("old", "t0", 0))
-	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{"t0"}}
-	leader := m.here.ask(&kmsg.JoinGroupRequest{Version: 3, Group: "g", SessionTimeoutMillis: 30_000, RebalanceTimeoutMillis: 30_000,
-		ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}},
-	}).(*kmsg.JoinGroupResponse)
-	require.Zero(t, leader.ErrorCode)
-	m.createCopy()
+	simtime.Run(t, func(t *testing.T) {
+		m := startWithoutCopy(t).startBroker()
+		require.NoError(t, m.there.subscribe("old", "t0", 0))
+		subscription := kmsg.ConsumerMemberMetadata{Topics: []string{"t0"}}
+		leader := m.here.ask(&kmsg.JoinGroupRequest{Version: 3, Group: "g", SessionTimeoutMillis: 30_000, RebalanceTimeoutMillis: 30_000,
+			ProtocolType: "consumer", Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}},
+		}).(*kmsg.JoinGroupResponse)
+		require.Zero(t, leader.ErrorCode)
+		m.createCopy()
 
-	assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t0", Partitions: []int32{0}}}}
-	sync := &kmsg.SyncGroupRequest{Version: 3, Group: "g", Generation: leader.Generation, MemberID: leader.MemberID,
-		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: leader.MemberID, MemberAssignment: assignment.AppendTo(nil)}}}
-	require.Equal(t, kerr.RebalanceInProgress, m.here.errorOf(sync))
-	require.NoError(t, m.there.subscribe("old", "t0", -1))
-	require.NoError(t, m.here.errorOf(sync))
+		assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "t0", Partitions: []int32{0}}}}
+		sync := &kmsg.SyncGroupRequest{Version: 3, Group: "g", Generation: leader.Generation, MemberID: leader.MemberID,
+			GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: leader.MemberID,
+				MemberAssignment: assignment.AppendTo(nil)}}}
+		require.Equal(t, kerr.RebalanceInProgress, m.here.errorOf(sync))
+		require.NoError(t, m.there.subscribe("old", "t0", -1))
+		require.NoError(t, m.here.errorOf(sync))
+	})
 }
 
 func TestEarlyAssignWaitsForItsOffsets(t *testing.T) {
-	m := startWithoutCopy(t).startBroker()
-	m.here.requireGroupOffset(true, -1)
-	m.there.writeSequence(0)
-	require.NoError(t, m.there.commitWithoutMember(2))
-	_, err := m.here.groupOffset(true)
-	require.Equal(t, kerr.UnstableOffsetCommit, err, "without an offset it would reset its position")
-	m.createCopy().awaitEnd(5)
-	m.here.requireGroupOffset(true, 2)
+	simtime.Run(t, func(t *testing.T) {
+		m := startWithoutCopy(t).startBroker()
+		m.here.requireGroupOffset(true, -1)
+		m.there.writeSequence(0)
+		require.NoError(t, m.there.commitWithoutMember(2))
+		_, err := m.here.groupOffset(true)
+		require.Equal(t, kerr.UnstableOffsetCommit, err, "without an offset it would reset its position")
+		m.createCopy().awaitEnd(5)
+		m.here.requireGroupOffset(true, 2)
+	})
 }
 
 func TestEarlyAssignWaitsForASourceThatIsDown(t *testing.T) {
-	m := startWithoutCopy(t)
-	require.NoError(t, m.source.Close())
-	m.startBroker()
-	_, err := m.here.groupOffset(true)
-	require.Equal(t, kerr.UnstableOffsetCommit, err, "the source may have an offset")
+	simtime.Run(t, func(t *testing.T) {
+		m := startWithoutCopy(t)
+		require.NoError(t, m.source.Close())
+		m.startBroker()
+		_, err := m.here.groupOffset(true)
+		require.Equal(t, kerr.UnstableOffsetCommit, err, "the source may have an offset")
+	})
 }
 
 func TestNewCopyIsNotReadWithoutTheSourcesOffsets(t *testing.T) {
-	m := startMigrating(t)
-	require.NoError(t, m.there.commitWithoutMember(2))
-	require.NoError(t, m.source.Close())
-	m.startBroker()
-	require.Equal(t, kerr.CoordinatorLoadInProgress, m.here.subscribe("new", "t0", 0))
-	fetch := &kmsg.OffsetFetchRequest{Version: 7, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}}}
-	require.Equal(t, kerr.CoordinatorLoadInProgress, m.here.errorOf(fetch))
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t)
+		require.NoError(t, m.there.commitWithoutMember(2))
+		require.NoError(t, m.source.Close())
+		m.startBroker()
+		require.Equal(t, kerr.CoordinatorLoadInProgress, m.here.subscribe("new", "t0", 0))
+		fetch := &kmsg.OffsetFetchRequest{
+			Version: 7, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "t0", Partitions: []int32{0}}},
+		}
+		require.Equal(t, kerr.CoordinatorLoadInProgress, m.here.errorOf(fetch))
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // migrating has a copy of t0 on a broker without disks. Its source is another cluster, and the test is the controller.
@@ -34,7 +35,6 @@ func startMigrating(t *testing.T, options ...func(*raftnode.Config)) *migrating 
 }
 
 func startWithoutCopy(t *testing.T, options ...func(*raftnode.Config)) *migrating {
-	t.Parallel()
 	m := &migrating{t: t, nodes: startNodes(t, 1, options...)}
 	m.source = startCounted(t, func(node *raftnode.Config, c *Config) {
 		node.Settings.InlineBytes, c.ClusterID = ops.DefaultInlineBytes, "source"
@@ -118,100 +118,112 @@ func (m *migrating) requireSameFetch(offset int64) {
 }
 
 func TestCopyHasTheTransactionsOfItsSource(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	p := m.there.initTransactor("app", secondProtocol)
-	for _, commit := range []bool{false, true} {
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		p := m.there.initTransactor("app", secondProtocol)
+		for _, commit := range []bool{false, true} {
+			p.write(0)
+			p.finish(commit)
+		}
 		p.write(0)
-		p.finish(commit)
-	}
-	p.write(0)
-	m.awaitEnd(5)
-	m.requireSameFetch(0)
-	require.Equal(t, ops.InvalidRequest, m.seal(5), "a transaction is open")
+		m.awaitEnd(5)
+		m.requireSameFetch(0)
+		require.Equal(t, ops.InvalidRequest, m.seal(5), "a transaction is open")
 
-	m.update(ops.MigrationAbandonSource, "")
-	require.Equal(t, ops.None, m.seal(6))
-	until(t, "the forced abort is listed", func() bool { return len(m.here.fetchCommitted(0).AbortedTransactions) == 2 })
+		m.update(ops.MigrationAbandonSource, "")
+		require.Equal(t, ops.None, m.seal(6))
+		until(t, "the forced abort is listed", func() bool { return len(m.here.fetchCommitted(0).AbortedTransactions) == 2 })
+	})
 }
 
 func TestCopyFollowsTheLogStart(t *testing.T) {
-	m := startMigrating(t)
-	deleteBelow := func(offset int64) {
-		r := &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: offset}}}
-		_, err := m.source.embedded.DeleteRecords(t.Context(), r)
-		require.NoError(t, err)
-	}
-	m.there.writeSequence(0)
-	m.there.writeSequence(5)
-	deleteBelow(7) // inside a batch
-	m.startBroker().awaitEnd(10)
-	var copied kmsg.RecordBatch
-	until(t, "the broker serves the copy", func() bool { return copied.ReadFrom(m.here.fetchCommitted(7).RecordBatches) == nil })
-	require.EqualValues(t, 9, copied.FirstOffset+int64(copied.LastOffsetDelta))
-	require.EqualValues(t, 3, copied.NumRecords, "deleted records are not copied")
-	deleteBelow(9)
-	until(t, "the log start follows", func() bool { return m.describe().Logs[0].LogStartOffset == 9 })
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t)
+		deleteBelow := func(offset int64) {
+			r := &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: offset}}}
+			_, err := m.source.embedded.DeleteRecords(t.Context(), r)
+			require.NoError(t, err)
+		}
+		m.there.writeSequence(0)
+		m.there.writeSequence(5)
+		deleteBelow(7) // inside a batch
+		m.startBroker().awaitEnd(10)
+		var copied kmsg.RecordBatch
+		until(t, "the broker serves the copy", func() bool { return copied.ReadFrom(m.here.fetchCommitted(7).RecordBatches) == nil })
+		require.EqualValues(t, 9, copied.FirstOffset+int64(copied.LastOffsetDelta))
+		require.EqualValues(t, 3, copied.NumRecords, "deleted records are not copied")
+		deleteBelow(9)
+		until(t, "the log start follows", func() bool { return m.describe().Logs[0].LogStartOffset == 9 })
+	})
 }
 
 func TestCopyStopsBeyondTheEndOfItsSource(t *testing.T) {
-	m := startMigrating(t)
-	m.there.writeSequence(0)
-	r := &ops.CommitCopyRequest{ObjectKey: "k", FileSize: 70, Partitions: []ops.CopiedPartition{
-		{TopicID: copyID, Rows: []ops.CopiedRow{{ByteSize: 70, LastOffset: 7}}},
-	}}
-	_, err := m.nodes.leader().CommitCopy(t.Context(), r)
-	require.NoError(t, err)
-	m.startBroker()
-	until(t, "the copy stops", func() bool { return m.describe().Migration.StopCause == ops.StopTruncated })
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t)
+		m.there.writeSequence(0)
+		r := &ops.CommitCopyRequest{ObjectKey: "k", FileSize: 70, Partitions: []ops.CopiedPartition{
+			{TopicID: copyID, Rows: []ops.CopiedRow{{ByteSize: 70, LastOffset: 7}}},
+		}}
+		_, err := m.nodes.leader().CommitCopy(t.Context(), r)
+		require.NoError(t, err)
+		m.startBroker()
+		until(t, "the copy stops", func() bool { return m.describe().Migration.StopCause == ops.StopTruncated })
+	})
 }
 
 func TestForwardedBatchIsADuplicateAfterTheSeal(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	require.EqualValues(t, 0, m.here.writeSequence(0))
-	require.EqualValues(t, 5, m.here.writeSequence(5))
-	m.awaitEnd(10)
-	require.Equal(t, ops.None, m.seal(10))
-	require.EqualValues(t, 5, m.here.writeSequence(5))
-	require.EqualValues(t, 10, m.here.writeSequence(10))
-	require.EqualValues(t, 10, m.there.highWatermark(0))
-	require.EqualValues(t, 15, m.here.highWatermark(0))
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		require.EqualValues(t, 0, m.here.writeSequence(0))
+		require.EqualValues(t, 5, m.here.writeSequence(5))
+		m.awaitEnd(10)
+		require.Equal(t, ops.None, m.seal(10))
+		require.EqualValues(t, 5, m.here.writeSequence(5))
+		require.EqualValues(t, 10, m.here.writeSequence(10))
+		require.EqualValues(t, 10, m.there.highWatermark(0))
+		require.EqualValues(t, 15, m.here.highWatermark(0))
+	})
 }
 
 func TestConsumersReadTheirForwardedWrites(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	m.update(ops.MigrationStop, ops.StopGap) // so that it stays behind
-	m.here.writeSequence(0)
-	require.EqualValues(t, 5, m.here.highWatermark(0))
-	epochs := m.here.ask(&kmsg.OffsetForLeaderEpochRequest{Version: 4, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
-		{Topic: "t0", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{}}},
-	}})
-	require.EqualValues(t, 5, epochs.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0].EndOffset)
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		m.update(ops.MigrationStop, ops.StopGap) // so that it stays behind
+		m.here.writeSequence(0)
+		require.EqualValues(t, 5, m.here.highWatermark(0))
+		epochs := m.here.ask(&kmsg.OffsetForLeaderEpochRequest{Version: 4, Topics: []kmsg.OffsetForLeaderEpochRequestTopic{
+			{Topic: "t0", Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{{}}},
+		}})
+		require.EqualValues(t, 5, epochs.(*kmsg.OffsetForLeaderEpochResponse).Topics[0].Partitions[0].EndOffset)
 
-	beyond := fetchFrom("t0", 0, 5, time.Millisecond)
-	beyond.Topics[0].Partitions[0].LastFetchedEpoch = 0
-	waiting := m.here.ask(beyond).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-	require.Zero(t, waiting.ErrorCode)
-	require.EqualValues(t, -1, waiting.DivergingEpoch.EndOffset)
+		beyond := fetchFrom("t0", 0, 5, time.Millisecond)
+		beyond.Topics[0].Partitions[0].LastFetchedEpoch = 0
+		waiting := m.here.ask(beyond).(*kmsg.FetchResponse).Topics[0].Partitions[0]
+		require.Zero(t, waiting.ErrorCode)
+		require.EqualValues(t, -1, waiting.DivergingEpoch.EndOffset)
 
-	m.update(ops.MigrationStop, ops.StopSourceChanged)
-	require.Equal(t, kerr.NotEnoughReplicas, m.here.errorOf(producing("t0", -1, batchtest.Of(1, nil))))
+		m.update(ops.MigrationStop, ops.StopSourceChanged)
+		require.Equal(t, kerr.NotEnoughReplicas, m.here.errorOf(producing("t0", -1, batchtest.Of(1, nil))))
+	})
 }
 
 func TestUnsealedCopyRejectsChanges(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	p := m.here.initTransactor("app", secondProtocol)
-	require.Equal(t, kerr.CoordinatorLoadInProgress, p.errorOf(p.addRequest(0)))
-	require.Equal(t, kerr.NotEnoughReplicas, p.errorOf(p.batchRequest(0, transactionalBit)))
-	for _, r := range []kmsg.Request{
-		&kmsg.DeleteTopicsRequest{Version: 1, TopicNames: []string{"t0"}},
-		&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t0", Count: 2}}},
-		&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: 2, ResourceName: "t0"}}},
-		&kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{
-			{Topic: "t0", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{}}},
-		}},
-	} {
-		require.Equal(t, kerr.PolicyViolation, m.here.errorOf(r), kmsg.NameForKey(r.Key()))
-	}
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		p := m.here.initTransactor("app", secondProtocol)
+		require.Equal(t, kerr.CoordinatorLoadInProgress, p.errorOf(p.addRequest(0)))
+		require.Equal(t, kerr.NotEnoughReplicas, p.errorOf(p.batchRequest(0, transactionalBit)))
+		for _, r := range []kmsg.Request{
+			&kmsg.DeleteTopicsRequest{Version: 1, TopicNames: []string{"t0"}},
+			&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "t0", Count: 2}}},
+			&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: 2, ResourceName: "t0"}}},
+			&kmsg.DeleteRecordsRequest{Topics: []kmsg.DeleteRecordsRequestTopic{
+				{Topic: "t0", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{}}},
+			}},
+		} {
+			require.Equal(t, kerr.PolicyViolation, m.here.errorOf(r), kmsg.NameForKey(r.Key()))
+		}
+	})
 }
 
 func (l line) commitWithoutMember(offset int64) error {
@@ -231,81 +243,91 @@ func (l line) joinAsNewMember() error {
 }
 
 func TestGroupMovesOnceItHasLeftTheSource(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	commit, heartbeat := line.commitWithoutMember, line.consumerHeartbeatAt
-	require.NoError(t, commit(m.there, 1))
-	m.here.requireGroupOffset(true, 1)
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		commit, heartbeat := line.commitWithoutMember, line.consumerHeartbeatAt
+		require.NoError(t, commit(m.there, 1))
+		m.here.requireGroupOffset(true, 1)
 
-	require.NoError(t, heartbeat(m.there, 0))
-	require.Equal(t, kerr.CoordinatorLoadInProgress, heartbeat(m.here, 0))
-	require.Equal(t, kerr.CoordinatorLoadInProgress, commit(m.here, 9))
-	require.NoError(t, heartbeat(m.there, -1))
-	require.NoError(t, commit(m.there, 2))
-	m.here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
-	require.NoError(t, heartbeat(m.here, 0))
-	m.awaitMembers(1)
+		require.NoError(t, heartbeat(m.there, 0))
+		require.Equal(t, kerr.CoordinatorLoadInProgress, heartbeat(m.here, 0))
+		require.Equal(t, kerr.CoordinatorLoadInProgress, commit(m.here, 9))
+		require.NoError(t, heartbeat(m.there, -1))
+		require.NoError(t, commit(m.there, 2))
+		m.here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		require.NoError(t, heartbeat(m.here, 0))
+		m.awaitMembers(1)
 
-	require.NoError(t, commit(m.there, 3))
-	groups, err := m.copyOffsets()
-	require.NoError(t, err)
-	require.True(t, groups[0].Moved)
-	m.here.requireGroupOffset(true, 2)
+		require.NoError(t, commit(m.there, 3))
+		groups, err := m.copyOffsets()
+		require.NoError(t, err)
+		require.True(t, groups[0].Moved)
+		m.here.requireGroupOffset(true, 2)
 
-	require.Equal(t, ops.None, m.seal(0))
-	m.here.requireGroupOffset(true, 0)
+		require.Equal(t, ops.None, m.seal(0))
+		m.here.requireGroupOffset(true, 0)
+	})
 }
 
 func TestBrokerWithoutTheSourceFileKeepsGroupsWaiting(t *testing.T) {
-	m := startMigrating(t)
-	r := &ops.CopyOffsetsRequest{Groups: []ops.CopiedGroup{{GroupID: "g", Offsets: []ops.CopiedOffset{{TopicID: copyID, Offset: 1}}}}}
-	_, err := m.nodes.leader().CopyOffsets(t.Context(), r)
-	require.NoError(t, err)
-	here := dialLine(t, m.nodes.startBroker(t, "b").addr)
-	here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
-	require.Equal(t, kerr.CoordinatorLoadInProgress, here.joinAsNewMember())
-	require.Equal(t, kerr.CoordinatorLoadInProgress, here.consumerHeartbeatAt(0))
-	require.Equal(t, kerr.CoordinatorLoadInProgress, here.commitWithoutMember(9))
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t)
+		r := &ops.CopyOffsetsRequest{Groups: []ops.CopiedGroup{{GroupID: "g", Offsets: []ops.CopiedOffset{{TopicID: copyID, Offset: 1}}}}}
+		_, err := m.nodes.leader().CopyOffsets(t.Context(), r)
+		require.NoError(t, err)
+		here := dialLine(t, m.nodes.startBroker(t, "b").addr)
+		here.ask(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		require.Equal(t, kerr.CoordinatorLoadInProgress, here.joinAsNewMember())
+		require.Equal(t, kerr.CoordinatorLoadInProgress, here.consumerHeartbeatAt(0))
+		require.Equal(t, kerr.CoordinatorLoadInProgress, here.commitWithoutMember(9))
+	})
 }
 
 func TestFencedBrokerSendsJoiningMembersAway(t *testing.T) {
-	m := startMigrating(t, shortSessions).startBroker()
-	m.broker.cutOff()
-	until(t, "the broker is fenced", func() bool { return !m.broker.brokers.InService() })
-	require.Equal(t, kerr.NotCoordinator, m.here.joinAsNewMember())
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t, shortSessions).startBroker()
+		m.broker.cutOff()
+		until(t, "the broker is fenced", func() bool { return !m.broker.brokers.InService() })
+		require.Equal(t, kerr.NotCoordinator, m.here.joinAsNewMember())
+	})
 }
 
 func TestRetentionOvertakesTheCopy(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	p := m.there.initTransactor("app", secondProtocol)
-	p.write(0)
-	m.awaitEnd(1)
-	require.NoError(t, m.broker.Close())
-	p.finish(true)
-	m.there.writeSequence(0)
-	m.there.writeSequence(5)
-	r := &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: 7}}}
-	_, err := m.source.embedded.DeleteRecords(t.Context(), r)
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		p := m.there.initTransactor("app", secondProtocol)
+		p.write(0)
+		m.awaitEnd(1)
+		require.NoError(t, m.broker.Close())
+		p.finish(true)
+		m.there.writeSequence(0)
+		m.there.writeSequence(5)
+		r := &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: store.TopicID{1}, Offset: 7}}}
+		_, err := m.source.embedded.DeleteRecords(t.Context(), r)
+		require.NoError(t, err)
 
-	m.startBroker().awaitEnd(12)
-	m.requireSameFetch(7)
-	require.Zero(t, m.describe().Logs[0].Copy.OpenTransactions, "its marker was never copied")
-	require.Equal(t, 6, metric(t, m.broker.registry, "cpnode_migration_skipped_offsets_total"))
+		m.startBroker().awaitEnd(12)
+		m.requireSameFetch(7)
+		require.Zero(t, m.describe().Logs[0].Copy.OpenTransactions, "its marker was never copied")
+		require.Equal(t, 6, metric(t, m.broker.registry, "cpnode_migration_skipped_offsets_total"))
+	})
 }
 
 func TestProducersWaitForAPendingSwitch(t *testing.T) {
-	m := startMigrating(t).startBroker()
-	m.here.writeSequence(0)
-	m.awaitEnd(5)
-	var done api.Info
-	_, err := m.nodes.leader().BeginSwitch(t.Context(), &ops.BeginSwitchRequest{TopicID: copyID}, api.Observe(&done))
-	require.NoError(t, err)
-	m.broker.topics.Await(t.Context(), done)
+	simtime.Run(t, func(t *testing.T) {
+		m := startMigrating(t).startBroker()
+		m.here.writeSequence(0)
+		m.awaitEnd(5)
+		var done api.Info
+		_, err := m.nodes.leader().BeginSwitch(t.Context(), &ops.BeginSwitchRequest{TopicID: copyID}, api.Observe(&done))
+		require.NoError(t, err)
+		m.broker.topics.Await(t.Context(), done)
 
-	held := producing("t0", -1, batchtest.Of(1, nil))
-	m.here.send(held)
-	require.Equal(t, ops.InvalidRequest, m.seal(4), "that is not the high watermark")
-	require.Equal(t, ops.None, m.seal(5))
-	require.EqualValues(t, 5, produced(m.here.receive(held))[0].BaseOffset)
-	require.EqualValues(t, 5, m.there.highWatermark(0))
+		held := producing("t0", -1, batchtest.Of(1, nil))
+		m.here.send(held)
+		require.Equal(t, ops.InvalidRequest, m.seal(4), "that is not the high watermark")
+		require.Equal(t, ops.None, m.seal(5))
+		require.EqualValues(t, 5, produced(m.here.receive(held))[0].BaseOffset)
+		require.EqualValues(t, 5, m.there.highWatermark(0))
+	})
 }

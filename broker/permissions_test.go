@@ -19,6 +19,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 var recordFrom = flag.String("record-from", "", "PLAINTEXT,SASL_PLAINTEXT addresses of an empty Apache Kafka with its authorizer, "+
@@ -251,42 +252,43 @@ func (l line) addReadTopic(name string) target {
 
 // The transcript has what a user without rights hears of each request, and who hears something else.
 func TestEveryRequestNeedsTheRightsThatKafkaAsksFor(t *testing.T) {
-	t.Parallel()
-	sameAsKafka(t, "testdata/rights.txt", func(admin line, addr string) (transcript string) {
-		foreign := admin.addReadTopic("foreign")
-		own, lines := map[string]target{}, map[string]line{}
-		for i, user := range holders {
-			own[user] = admin.addReadTopic(fmt.Sprintf("own%02d", i))
-			foreign.group = own[user].group
-			require.Empty(t, codesIn(admin.ask(foreign.request(kmsg.OffsetCommit, 8))))
-			var acls []kmsg.CreateACLsRequestCreation
-			for right := range strings.SplitSeq(user, "-") {
-				if resource, operation, ok := strings.Cut(right, "."); ok {
-					acls = append(acls, allowing(user, operation, resource, own[user].topic))
+	simtime.Run(t, func(t *testing.T) {
+		sameAsKafka(t, "testdata/rights.txt", func(admin line, addr string) (transcript string) {
+			foreign := admin.addReadTopic("foreign")
+			own, lines := map[string]target{}, map[string]line{}
+			for i, user := range holders {
+				own[user] = admin.addReadTopic(fmt.Sprintf("own%02d", i))
+				foreign.group = own[user].group
+				require.Empty(t, codesIn(admin.ask(foreign.request(kmsg.OffsetCommit, 8))))
+				var acls []kmsg.CreateACLsRequestCreation
+				for right := range strings.SplitSeq(user, "-") {
+					if resource, operation, ok := strings.Cut(right, "."); ok {
+						acls = append(acls, allowing(user, operation, resource, own[user].topic))
+					}
 				}
+				admin.addUser(user, acls...)
 			}
-			admin.addUser(user, acls...)
-		}
-		settle()
-		for _, user := range holders {
-			lines[user] = dialAs(t, addr, user)
-		}
-		for _, p := range probes() {
-			heard := map[string][]string{}
+			settle()
 			for _, user := range holders {
-				r := p.request(own[user])
-				said := outcome(r, lines[user].ask(r), own[user])
-				heard[said] = append(heard[said], user)
+				lines[user] = dialAs(t, addr, user)
 			}
-			transcript += p.name + "\n"
-			for _, said := range slices.Sorted(maps.Keys(heard)) {
-				if heard[said][0] == "nobody" {
-					heard[said] = []string{"without a right"}
+			for _, p := range probes() {
+				heard := map[string][]string{}
+				for _, user := range holders {
+					r := p.request(own[user])
+					said := outcome(r, lines[user].ask(r), own[user])
+					heard[said] = append(heard[said], user)
 				}
-				transcript += fmt.Sprintf("  %s: %s\n", strings.Join(heard[said], " "), said)
+				transcript += p.name + "\n"
+				for _, said := range slices.Sorted(maps.Keys(heard)) {
+					if heard[said][0] == "nobody" {
+						heard[said] = []string{"without a right"}
+					}
+					transcript += fmt.Sprintf("  %s: %s\n", strings.Join(heard[said], " "), said)
+				}
 			}
-		}
-		return transcript
+			return transcript
+		})
 	})
 }
 

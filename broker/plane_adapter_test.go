@@ -20,6 +20,7 @@ import (
 	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 const lacksMethods = "the control plane lacks methods"
@@ -53,30 +54,32 @@ func serveWrapped(t *testing.T, plane ControlPlane) (line, string) {
 }
 
 func TestWrapperThatEmbedsThePlaneKeepsTransactions(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	b.addTopics(t, 1, 1)
-	plane := &tracedPlane{Embedded: b.embedded}
-	l, logged := serveWrapped(t, plane)
-	require.NotContains(t, logged, lacksMethods)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		b.addTopics(t, 1, 1)
+		plane := &tracedPlane{Embedded: b.embedded}
+		l, logged := serveWrapped(t, plane)
+		require.NotContains(t, logged, lacksMethods)
 
-	p := l.initTransactor("app", firstProtocol)
-	p.write(0)
-	p.finish(true)
-	require.Equal(t, "CompleteCommit", p.describe().State)
-	require.Positive(t, plane.commits.Load())
+		p := l.initTransactor("app", firstProtocol)
+		p.write(0)
+		p.finish(true)
+		require.Equal(t, "CompleteCommit", p.describe().State)
+		require.Positive(t, plane.commits.Load())
+	})
 }
 
 func TestWrapperThatHidesMethodsIsLogged(t *testing.T) {
-	t.Parallel()
-	l, logged := serveWrapped(t, narrowPlane{startCounted(t).embedded})
-	require.Equal(t, 1, strings.Count(logged, lacksMethods))
-	for _, feature := range []string{"broker.Guarded", "broker.TransactionPlane", "broker.QuotaPlane", "WatchLogs or FollowLogs)"} {
-		require.Contains(t, logged, feature)
-	}
-	require.Equal(t, kerr.ErrorForCode(transactionDenied), l.errorOf(initRequest("app")))
-	l.addTopic("orders")
-	require.Zero(t, l.produce("orders", batchtest.Of(1, nil)).ErrorCode)
+	simtime.Run(t, func(t *testing.T) {
+		l, logged := serveWrapped(t, narrowPlane{startCounted(t).embedded})
+		require.Equal(t, 1, strings.Count(logged, lacksMethods))
+		for _, feature := range []string{"broker.Guarded", "broker.TransactionPlane", "broker.QuotaPlane", "WatchLogs or FollowLogs)"} {
+			require.Contains(t, logged, feature)
+		}
+		require.Equal(t, kerr.ErrorForCode(transactionDenied), l.errorOf(initRequest("app")))
+		l.addTopic("orders")
+		require.Zero(t, l.produce("orders", batchtest.Of(1, nil)).ErrorCode)
+	})
 }
 
 // levelOnlyPlane passes every check of the feature level, so that only planeFeatures keeps handlers from its missing parts.
@@ -85,17 +88,18 @@ type levelOnlyPlane struct{ ControlPlane }
 func (levelOnlyPlane) FeatureLevel() uint64 { return ops.FeatureLevel }
 
 func TestEveryRequestIsAnsweredWithoutOptionalMethods(t *testing.T) {
-	t.Parallel()
-	embedded := startCounted(t).embedded
-	for name, plane := range map[string]ControlPlane{"narrow": narrowPlane{embedded}, "level": levelOnlyPlane{embedded}} {
-		l, _ := serveWrapped(t, plane)
-		l.addTopic(name)
-		for _, key := range slices.Sorted(maps.Keys(apis)) {
-			if !apis[key].needs.beforeLogin {
-				l.ask(target{topic: name, group: name, transaction: name}.request(kmsg.Key(key), apis[key].max))
+	simtime.Run(t, func(t *testing.T) {
+		embedded := startCounted(t).embedded
+		for name, plane := range map[string]ControlPlane{"narrow": narrowPlane{embedded}, "level": levelOnlyPlane{embedded}} {
+			l, _ := serveWrapped(t, plane)
+			l.addTopic(name)
+			for _, key := range slices.Sorted(maps.Keys(apis)) {
+				if !apis[key].needs.beforeLogin {
+					l.ask(target{topic: name, group: name, transaction: name}.request(kmsg.Key(key), apis[key].max))
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestOwnPlanesLackNothing(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // pacedTimes fills the window of a producer that has caught up, and returns the sum of its throttle times.
@@ -31,7 +32,6 @@ func pacedTimes(t *testing.T, b *countedBroker, software string, transactionalID
 }
 
 func TestOnlyJavasPlainProducerIsPaced(t *testing.T) {
-	t.Parallel()
 	for name, c := range map[string]struct {
 		software         string
 		transactionalID  *string
@@ -43,17 +43,18 @@ func TestOnlyJavasPlainProducerIsPaced(t *testing.T) {
 		"turned off":      {"apache-kafka-java", nil, false, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := startCounted(t, func(_ *raftnode.Config, config *Config) {
-				config.CommitInterval = time.Second
-				config.PaceProducers = c.enabled
+			simtime.Run(t, func(t *testing.T) {
+				b := startCounted(t, func(_ *raftnode.Config, config *Config) {
+					config.CommitInterval = time.Second
+					config.PaceProducers = c.enabled
+				})
+				b.addTopicWith(t, "paced", map[string]string{"diskless.latency": "bucket"})
+				if c.isPaced { // on a busy machine, a commit can take the whole interval
+					until(t, "a throttle time", func() bool { return pacedTimes(t, b, c.software, c.transactionalID) > 0 })
+					return
+				}
+				require.Zero(t, pacedTimes(t, b, c.software, c.transactionalID))
 			})
-			b.addTopicWith(t, "paced", map[string]string{"diskless.latency": "bucket"})
-			if c.isPaced { // on a busy machine, a commit can take the whole interval
-				until(t, "a throttle time", func() bool { return pacedTimes(t, b, c.software, c.transactionalID) > 0 })
-				return
-			}
-			require.Zero(t, pacedTimes(t, b, c.software, c.transactionalID))
 		})
 	}
 }

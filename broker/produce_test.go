@@ -5,7 +5,6 @@ import (
 	"context"
 	"log/slog"
 	"math"
-	"net"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -24,6 +23,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // producing is a request with batches for partition 0 of a topic.
@@ -58,84 +58,88 @@ func ofProducer(id int64, sequence int32) func(*kmsg.RecordBatch) {
 
 // Retention and look-ups by time go by what the state has, and consumers by the stored header.
 func TestTheLargestTimestampIsTheRecords(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	l := dialLine(t, b.addr)
-	topic := l.addTopic("orders")
-	for i, claimed := range []int64{-1, 0, math.MaxInt64} {
-		at := 1000 * int64(i+1)
-		require.Zero(t, l.produce("orders",
-			batchAt([]int64{at, at + 500, at + 1}, func(b *kmsg.RecordBatch) { b.MaxTimestamp = claimed })).ErrorCode)
-		listed, err := b.embedded.ListOffsets(t.Context(),
-			&ops.ListOffsetsRequest{Requests: []ops.ListOffset{{TopicID: topic.id, Timestamp: at}}})
-		require.NoError(t, err)
-		require.Equal(t, at+500, listed.Responses[0].Timestamp)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		l := dialLine(t, b.addr)
+		topic := l.addTopic("orders")
+		for i, claimed := range []int64{-1, 0, math.MaxInt64} {
+			at := 1000 * int64(i+1)
+			require.Zero(t, l.produce("orders",
+				batchAt([]int64{at, at + 500, at + 1}, func(b *kmsg.RecordBatch) { b.MaxTimestamp = claimed })).ErrorCode)
+			listed, err := b.embedded.ListOffsets(t.Context(),
+				&ops.ListOffsetsRequest{Requests: []ops.ListOffset{{TopicID: topic.id, Timestamp: at}}})
+			require.NoError(t, err)
+			require.Equal(t, at+500, listed.Responses[0].Timestamp)
 
-		fetched := l.ask(&kmsg.FetchRequest{Version: 4, ReplicaID: -1, MaxBytes: 1 << 20, Topics: []kmsg.FetchRequestTopic{
-			{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 3 * int64(i), PartitionMaxBytes: 1 << 20}}}}})
-		served := recordbatch.Batch(fetched.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)
-		require.True(t, served.Intact())
-		require.Equal(t, at+500, served.MaxTimestamp())
-	}
+			fetched := l.ask(&kmsg.FetchRequest{Version: 4, ReplicaID: -1, MaxBytes: 1 << 20, Topics: []kmsg.FetchRequestTopic{
+				{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{{FetchOffset: 3 * int64(i), PartitionMaxBytes: 1 << 20}}}}})
+			served := recordbatch.Batch(fetched.(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches)
+			require.True(t, served.Intact())
+			require.Equal(t, at+500, served.MaxTimestamp())
+		}
+	})
 }
 
 func TestRefusalsAreExplainedWithinBounds(t *testing.T) {
-	t.Parallel()
-	var logged bytes.Buffer
-	b := startCounted(t, func(_ *raftnode.Config, c *Config) {
-		c.Logger = slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	})
-	l := dialLine(t, b.addr)
-	l.addTopic("orders")
-	results := produced(l.ask(producing("orders", -1, slices.Repeat([][]byte{batchAt([]int64{5, math.MaxInt64}, nil)}, 1000)...)))
-	require.Equal(t, kerr.InvalidTimestamp.Code, results[999].ErrorCode)
-	require.Contains(t, *results[0].ErrorMessage, "message.timestamp.after.max.ms")
-	require.EqualValues(t, 1, results[maxExplained-1].ErrorRecords[0].RelativeOffset)
-	require.Nil(t, results[maxExplained].ErrorMessage)
+	simtime.Run(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		b := startCounted(t, func(_ *raftnode.Config, c *Config) {
+			c.Logger = slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		})
+		l := dialLine(t, b.addr)
+		l.addTopic("orders")
+		results := produced(l.ask(producing("orders", -1, slices.Repeat([][]byte{batchAt([]int64{5, math.MaxInt64}, nil)}, 1000)...)))
+		require.Equal(t, kerr.InvalidTimestamp.Code, results[999].ErrorCode)
+		require.Contains(t, *results[0].ErrorMessage, "message.timestamp.after.max.ms")
+		require.EqualValues(t, 1, results[maxExplained-1].ErrorRecords[0].RelativeOffset)
+		require.Nil(t, results[maxExplained].ErrorMessage)
 
-	transactional := producing("orders", -1,
-		slices.Repeat([][]byte{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = transactionalBit })}, 1000)...)
-	transactional.TransactionID = kmsg.StringPtr(strings.Repeat("t", 30_000))
-	require.Equal(t, kerr.InvalidRequest.Code, produced(l.ask(transactional))[999].ErrorCode)
-	require.NoError(t, b.Close())
-	require.Equal(t, 2, strings.Count(logged.String(), "rejected a record batch"))
-	require.Less(t, logged.Len(), 2000)
+		transactional := producing("orders", -1,
+			slices.Repeat([][]byte{batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Attributes = transactionalBit })}, 1000)...)
+		transactional.TransactionID = kmsg.StringPtr(strings.Repeat("t", 30_000))
+		require.Equal(t, kerr.InvalidRequest.Code, produced(l.ask(transactional))[999].ErrorCode)
+		require.NoError(t, b.Close())
+		require.Equal(t, 2, strings.Count(logged.String(), "rejected a record batch"))
+		require.Less(t, logged.Len(), 2000)
+	})
 }
 
 func TestAcks(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	l, good := dialLine(t, b.addr), batchtest.Of(1, nil)
-	l.addTopic("orders")
-	for _, acks := range []int16{2, -2} {
-		require.Equal(t, kerr.InvalidRequiredAcks.Code, produced(l.ask(producing("orders", acks, good)))[0].ErrorCode)
-	}
-	l.send(producing("orders", 0, good))
-	require.EqualValues(t, 1, l.produce("orders", good).BaseOffset, "acks=0 is stored, and not answered")
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		l, good := dialLine(t, b.addr), batchtest.Of(1, nil)
+		l.addTopic("orders")
+		for _, acks := range []int16{2, -2} {
+			require.Equal(t, kerr.InvalidRequiredAcks.Code, produced(l.ask(producing("orders", acks, good)))[0].ErrorCode)
+		}
+		l.send(producing("orders", 0, good))
+		require.EqualValues(t, 1, l.produce("orders", good).BaseOffset, "acks=0 is stored, and not answered")
 
-	for name, r := range map[string]*kmsg.ProduceRequest{
-		"an unknown topic":      producing("none", 0, good),
-		"a bad batch":           producing("orders", 0, good, good[:20]),
-		"refused by the commit": producing("orders", 0, batchtest.Of(1, ofProducer(7, 5))),
-	} {
-		l := dialLine(t, b.addr)
-		l.send(r)
-		l.requireEnd(name)
-	}
+		for name, r := range map[string]*kmsg.ProduceRequest{
+			"an unknown topic":      producing("none", 0, good),
+			"a bad batch":           producing("orders", 0, good, good[:20]),
+			"refused by the commit": producing("orders", 0, batchtest.Of(1, ofProducer(7, 5))),
+		} {
+			l := dialLine(t, b.addr)
+			l.send(r)
+			l.requireEnd(name)
+		}
+	})
 }
 
 func TestARepeatedBatchIsToldItsAppendTime(t *testing.T) {
-	t.Parallel()
-	var clock atomic.Int64 // apart from the broker's, and never the same twice
-	b := startCounted(t, func(c *raftnode.Config, _ *Config) {
-		c.Now = func() time.Time { return time.Now().Add(time.Duration(1000+clock.Add(1)) * time.Millisecond) }
+	simtime.Run(t, func(t *testing.T) {
+		var clock atomic.Int64 // apart from the broker's, and never the same twice
+		b := startCounted(t, func(c *raftnode.Config, _ *Config) {
+			c.Now = func() time.Time { return time.Now().Add(time.Duration(1000+clock.Add(1)) * time.Millisecond) }
+		})
+		b.addTopicWith(t, "stamped", map[string]string{"message.timestamp.type": "LogAppendTime"})
+		l, batch := dialLine(t, b.addr), batchAt([]int64{1000}, ofProducer(7, 0))
+		first := l.produce("stamped", batch)
+		require.Zero(t, first.ErrorCode)
+		require.Greater(t, first.LogAppendTime, int64(1000))
+		require.Equal(t, first, l.produce("stamped", batch))
 	})
-	b.addTopicWith(t, "stamped", map[string]string{"message.timestamp.type": "LogAppendTime"})
-	l, batch := dialLine(t, b.addr), batchAt([]int64{1000}, ofProducer(7, 0))
-	first := l.produce("stamped", batch)
-	require.Zero(t, first.ErrorCode)
-	require.Greater(t, first.LogAppendTime, int64(1000))
-	require.Equal(t, first, l.produce("stamped", batch))
 }
 
 // oddBatch draws every field of a header from the values at which rules change.
@@ -208,39 +212,41 @@ func (p *severedPlane) BrokerHeartbeat(
 }
 
 func TestProducersLeaveABrokerThatIsCutOff(t *testing.T) {
-	t.Parallel()
-	config := DefaultConfig()
-	config.NodeID, config.CommitInterval = "severed", time.Millisecond
-	plane := &severedPlane{Embedded: startCounted(t, func(c *raftnode.Config, _ *Config) { c.Settings.BrokerSessionMs = 1000 }).embedded}
-	b, err := New(plane, objectstore.NewMemory(nil), config)
-	require.NoError(t, err)
-	t.Cleanup(func() { b.Close() })
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	go b.Serve(listener)
-	l := dialLine(t, listener.Addr().String())
-	l.addTopic("orders")
-	stores := func(sequence int32) {
-		require.Eventually(t, func() bool {
-			r := l.produce("orders", batchtest.Of(1, ofProducer(7, sequence)))
-			return r.ErrorCode == 0 && r.BaseOffset == int64(sequence)
-		}, patience, 10*time.Millisecond)
-	}
-	stores(0)
+	simtime.Run(t, func(t *testing.T) {
+		config := brokerConfig(t)
+		config.NodeID, config.CommitInterval = "severed", time.Millisecond
+		node := startCounted(t, func(c *raftnode.Config, _ *Config) { c.Settings.BrokerSessionMs = 1000 })
+		plane := &severedPlane{Embedded: node.embedded}
+		b, err := New(plane, objectstore.NewMemory(nil), config)
+		require.NoError(t, err)
+		t.Cleanup(func() { b.Close() })
+		listener := simtime.Listen(t)
+		go b.Serve(listener)
+		l := dialLine(t, listener.Addr().String())
+		l.addTopic("orders")
+		stores := func(sequence int32) {
+			require.Eventually(t, func() bool {
+				r := l.produce("orders", batchtest.Of(1, ofProducer(7, sequence)))
+				return r.ErrorCode == 0 && r.BaseOffset == int64(sequence)
+			}, patience, 10*time.Millisecond)
+		}
+		stores(0)
 
-	plane.cut.Store(true)
-	sent, queued := producing("orders", -1, batchtest.Of(1, ofProducer(7, 1))), producing("orders", -1, batchtest.Of(1, ofProducer(7, 2)))
-	l.send(sent)
-	require.Eventually(t, func() bool { return plane.waiting.Load() > 0 }, patience, time.Millisecond)
-	l.send(queued)
-	require.Equal(t, kerr.RequestTimedOut.Code, produced(l.receive(sent))[0].ErrorCode, "its outcome is unknown")
-	require.Contains(t, []int16{kerr.NotLeaderForPartition.Code, kerr.RequestTimedOut.Code}, produced(l.receive(queued))[0].ErrorCode)
-	require.Equal(t, kerr.NotLeaderForPartition.Code, produced(l.ask(sent))[0].ErrorCode)
-	unacknowledged := dialLine(t, listener.Addr().String())
-	unacknowledged.send(producing("orders", 0, batchtest.Of(1, nil)))
-	unacknowledged.requireEnd("acks=0")
+		plane.cut.Store(true)
+		sent := producing("orders", -1, batchtest.Of(1, ofProducer(7, 1)))
+		queued := producing("orders", -1, batchtest.Of(1, ofProducer(7, 2)))
+		l.send(sent)
+		require.Eventually(t, func() bool { return plane.waiting.Load() > 0 }, patience, time.Millisecond)
+		l.send(queued)
+		require.Equal(t, kerr.RequestTimedOut.Code, produced(l.receive(sent))[0].ErrorCode, "its outcome is unknown")
+		require.Contains(t, []int16{kerr.NotLeaderForPartition.Code, kerr.RequestTimedOut.Code}, produced(l.receive(queued))[0].ErrorCode)
+		require.Equal(t, kerr.NotLeaderForPartition.Code, produced(l.ask(sent))[0].ErrorCode)
+		unacknowledged := dialLine(t, listener.Addr().String())
+		unacknowledged.send(producing("orders", 0, batchtest.Of(1, nil)))
+		unacknowledged.requireEnd("acks=0")
 
-	plane.cut.Store(false)
-	stores(1)
-	stores(2)
+		plane.cut.Store(false)
+		stores(1)
+		stores(2)
+	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // lowerLimit returns once every batch is too large for t0. Its probes are invalid, so that they are never committed.
@@ -22,35 +23,37 @@ func (l line) lowerLimit(t *testing.T) {
 }
 
 func TestAStoredBatchIsAcknowledgedAfterTheLimitWasLowered(t *testing.T) {
-	t.Parallel()
-	b := startDrainable(t)
-	l := dialLine(t, b.addr)
-	for sequence := range int32(2) {
-		require.NoError(t, l.errorOf(sequenced(0, 7, sequence)))
-	}
-	l.lowerLimit(t)
-	retried := l.ask(sequenced(0, 7, 1))
-	require.NoError(t, firstError(retried))
-	require.EqualValues(t, 1, produced(retried)[0].BaseOffset)
-	require.Equal(t, kerr.MessageTooLarge, l.errorOf(sequenced(0, 7, 2)))
+	simtime.Run(t, func(t *testing.T) {
+		b := startDrainable(t)
+		l := dialLine(t, b.addr)
+		for sequence := range int32(2) {
+			require.NoError(t, l.errorOf(sequenced(0, 7, sequence)))
+		}
+		l.lowerLimit(t)
+		retried := l.ask(sequenced(0, 7, 1))
+		require.NoError(t, firstError(retried))
+		require.EqualValues(t, 1, produced(retried)[0].BaseOffset)
+		require.Equal(t, kerr.MessageTooLarge, l.errorOf(sequenced(0, 7, 2)))
+	})
 }
 
 func TestAnOversizedRetryWaitsForItsFirstAttempt(t *testing.T) {
-	t.Parallel()
-	b := startDrainable(t)
-	plane := heldPlane{b.embedded, make(chan *ops.CommitFileRequest, 1), make(chan struct{})}
-	first := b.beside(t, plane, b.bucket, 0)
-	request := sequenced(0, 7, 0)
-	first.send(request)
-	<-plane.held
-	second := dialLine(t, first.RemoteAddr().String())
-	second.lowerLimit(t)
-	second.send(request)
-	other := dialLine(t, first.RemoteAddr().String())
-	require.Equal(t, kerr.MessageTooLarge, other.errorOf(sequenced(0, 8, 0)), "another producer does not wait")
-	close(plane.release)
-	require.NoError(t, firstError(second.receive(request)))
-	require.EqualValues(t, 1, second.highWatermark(0))
+	simtime.Run(t, func(t *testing.T) {
+		b := startDrainable(t)
+		plane := heldPlane{b.embedded, make(chan *ops.CommitFileRequest, 1), make(chan struct{})}
+		first := b.beside(t, plane, b.bucket, 0)
+		request := sequenced(0, 7, 0)
+		first.send(request)
+		<-plane.held
+		second := dialLine(t, first.RemoteAddr().String())
+		second.lowerLimit(t)
+		second.send(request)
+		other := dialLine(t, first.RemoteAddr().String())
+		require.Equal(t, kerr.MessageTooLarge, other.errorOf(sequenced(0, 8, 0)), "another producer does not wait")
+		close(plane.release)
+		require.NoError(t, firstError(second.receive(request)))
+		require.EqualValues(t, 1, second.highWatermark(0))
+	})
 }
 
 // planeWithoutProducers fails each read of a producer's state.
@@ -63,9 +66,10 @@ func (planeWithoutProducers) GetProducerState(
 }
 
 func TestAnOversizedBatchThatMayBeStoredIsRetried(t *testing.T) {
-	t.Parallel()
-	b := startDrainable(t)
-	l := b.beside(t, planeWithoutProducers{b.embedded}, b.bucket, 0)
-	l.lowerLimit(t)
-	require.Equal(t, kerr.RequestTimedOut, l.errorOf(sequenced(0, 7, 0)))
+	simtime.Run(t, func(t *testing.T) {
+		b := startDrainable(t)
+		l := b.beside(t, planeWithoutProducers{b.embedded}, b.bucket, 0)
+		l.lowerLimit(t)
+		require.Equal(t, kerr.RequestTimedOut, l.errorOf(sequenced(0, 7, 0)))
+	})
 }

@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // addUser returns a token of the new user, who also has the password.
@@ -45,7 +45,7 @@ func startGuardedRemote(t *testing.T) (*planeNodes, *remoteBroker) {
 
 // requireRefused wants a new connection closed without an answer.
 func (b *remoteBroker) requireRefused(t *testing.T) {
-	conn, err := net.Dial("tcp", b.addr)
+	conn, err := simtime.Dial(t, b.addr)
 	if err == nil { // the reset may come first
 		defer conn.Close()
 		l := line{t, conn}
@@ -55,61 +55,64 @@ func (b *remoteBroker) requireRefused(t *testing.T) {
 }
 
 func TestRemoteBrokerEnforcesAccess(t *testing.T) {
-	t.Parallel()
-	p, b := startGuardedRemote(t)
-	anonymous := dialLine(t, b.addr)
-	anonymous.send(&kmsg.MetadataRequest{})
-	anonymous.requireEnd("an anonymous client")
+	simtime.Run(t, func(t *testing.T) {
+		p, b := startGuardedRemote(t)
+		anonymous := dialLine(t, b.addr)
+		anonymous.send(&kmsg.MetadataRequest{})
+		anonymous.requireEnd("an anonymous client")
 
-	super := dialAs(t, b.addr, "super") // a super user by the node's configuration
-	super.addUser("shop", allowing("shop", "read", "topic", "orders"))
-	shop := dialAs(t, b.addr, "shop")
-	require.NoError(t, shop.errorOf(fetchFrom("orders", 0, 0, 0)))
-	require.Equal(t, topicDenied, shop.produce("orders", batchtest.Of(1, nil)).ErrorCode)
-	require.Equal(t, kerr.ClusterAuthorizationFailed, shop.errorOf(&kmsg.CreateACLsRequest{
-		Version: 3, Creations: []kmsg.CreateACLsRequestCreation{allowing("shop", "all", "cluster", "")},
-	}))
+		super := dialAs(t, b.addr, "super") // a super user by the node's configuration
+		super.addUser("shop", allowing("shop", "read", "topic", "orders"))
+		shop := dialAs(t, b.addr, "shop")
+		require.NoError(t, shop.errorOf(fetchFrom("orders", 0, 0, 0)))
+		require.Equal(t, topicDenied, shop.produce("orders", batchtest.Of(1, nil)).ErrorCode)
+		require.Equal(t, kerr.ClusterAuthorizationFailed, shop.errorOf(&kmsg.CreateACLsRequest{
+			Version: 3, Creations: []kmsg.CreateACLsRequestCreation{allowing("shop", "all", "cluster", "")},
+		}))
 
-	_, err := p.nodes[0].DeleteUser(t.Context(), &ops.DeleteUserRequest{Name: "shop"})
-	require.NoError(t, err)
-	shop.requireEnd("a deleted user")
+		_, err := p.nodes[0].DeleteUser(t.Context(), &ops.DeleteUserRequest{Name: "shop"})
+		require.NoError(t, err)
+		shop.requireEnd("a deleted user")
 
-	_, err = p.nodes[0].DeleteUser(t.Context(), &ops.DeleteUserRequest{Name: "broker"})
-	require.NoError(t, err)
-	super.requireEnd("the broker itself is revoked")
-	until(t, "it says why", func() bool {
-		return b.remote.Ready() != nil && strings.Contains(b.remote.Ready().Error(), "valid token")
+		_, err = p.nodes[0].DeleteUser(t.Context(), &ops.DeleteUserRequest{Name: "broker"})
+		require.NoError(t, err)
+		super.requireEnd("the broker itself is revoked")
+		until(t, "it says why", func() bool {
+			return b.remote.Ready() != nil && strings.Contains(b.remote.Ready().Error(), "valid token")
+		})
+		b.requireRefused(t)
 	})
-	b.requireRefused(t)
 }
 
 func TestRemoteBrokerThatIsCutOffLetsNobodyIn(t *testing.T) {
-	t.Parallel()
-	p, b := startGuardedRemote(t)
-	l := dialAs(t, b.addr, "super")
-	b.cutOff()
-	l.requireEnd("its rules may be outdated")
-	b.requireRefused(t)
-	b.reconnect(p)
-	awaitReady(t, b.remote)
-	require.NoError(t, dialAs(t, b.addr, "super").errorOf(&kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{}}))
+	simtime.Run(t, func(t *testing.T) {
+		p, b := startGuardedRemote(t)
+		l := dialAs(t, b.addr, "super")
+		b.cutOff()
+		l.requireEnd("its rules may be outdated")
+		b.requireRefused(t)
+		b.reconnect(p)
+		awaitReady(t, b.remote)
+		require.NoError(t, dialAs(t, b.addr, "super").errorOf(&kmsg.MetadataRequest{Version: 9, Topics: []kmsg.MetadataRequestTopic{}}))
+	})
 }
 
 func TestAnonymousRemoteBrokerStopsWhenAccessIsTurnedOn(t *testing.T) {
-	t.Parallel()
-	p := startNodes(t, 1)
-	p.addTopic(t, "orders", 1)
-	b := p.startBroker(t, "b")
-	l := dialLine(t, b.addr)
-	require.NoError(t, l.errorOf(fetchFrom("orders", 0, 0, 0)))
-	until(t, "the cluster knows whom it would shut out", func() bool {
-		status, err := p.nodes[0].AccessStatus(t.Context(), &api.AccessStatusRequest{})
-		return err == nil && slices.ContainsFunc(status.Anonymous, func(s access.Stranger) bool { return s.Port == access.PortKafka })
+	simtime.Run(t, func(t *testing.T) {
+		p := startNodes(t, 1)
+		p.addTopic(t, "orders", 1)
+		b := p.startBroker(t, "b")
+		l := dialLine(t, b.addr)
+		require.NoError(t, l.errorOf(fetchFrom("orders", 0, 0, 0)))
+		until(t, "the cluster knows whom it would shut out", func() bool {
+			status, err := p.nodes[0].AccessStatus(t.Context(), &api.AccessStatusRequest{})
+			return err == nil && slices.ContainsFunc(status.Anonymous, func(s access.Stranger) bool { return s.Port == access.PortKafka })
+		})
+		b.cutOff() // so that it never learns of any user
+		p.addUser(t, "ada", ops.RoleAdmin)
+		p.requireUsers(t)
+		b.reconnect(p)
+		l.requireEnd("an anonymous client")
+		b.requireRefused(t)
 	})
-	b.cutOff() // so that it never learns of any user
-	p.addUser(t, "ada", ops.RoleAdmin)
-	p.requireUsers(t)
-	b.reconnect(p)
-	l.requireEnd("an anonymous client")
-	b.requireRefused(t)
 }

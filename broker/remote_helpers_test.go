@@ -16,11 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/api"
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // planeOf is the control plane of a test's broker. With CPNODE_TEST_REMOTE=1 these tests run over HTTP instead.
@@ -29,7 +30,7 @@ func planeOf(t testing.TB, embedded *api.Embedded) ControlPlane {
 	if os.Getenv("CPNODE_TEST_REMOTE") == "" {
 		return embedded
 	}
-	l := listenLocally(t)
+	l := simtime.Listen(t)
 	server := api.NewServer(embedded, api.ServerConfig{})
 	go server.ServeOwner(l)
 	t.Cleanup(func() { server.Shutdown(t.Context()) })
@@ -38,14 +39,31 @@ func planeOf(t testing.TB, embedded *api.Embedded) ControlPlane {
 	return remote
 }
 
-func listenLocally(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+// nodeConfig is a node on the test's network.
+func nodeConfig(t testing.TB) raftnode.Config {
+	c := raftnode.DefaultConfig()
+	c.Surroundings.Listen, c.Surroundings.Dial = simtime.RaftNetwork(t)
+	return c
+}
+
+// brokerConfig is a broker that reaches the others on the test's network.
+func brokerConfig(t testing.TB) Config {
+	c := DefaultConfig()
+	hostnet.Set(&c, simtime.Network(t))
+	return c
+}
+
+// kafkaClient is a client on the test's network.
+func kafkaClient(t testing.TB, options ...kgo.Opt) *kgo.Client {
+	t.Helper()
+	client, err := kgo.NewClient(append([]kgo.Opt{kgo.Dialer(simtime.Dialer(t))}, options...)...)
 	require.NoError(t, err)
-	t.Cleanup(func() { l.Close() })
-	return l
+	t.Cleanup(client.Close)
+	return client
 }
 
 func connect(t testing.TB, client api.ClientConfig, config api.RemoteConfig) *api.Remote {
+	hostnet.Set(&client, simtime.Network(t))
 	c, err := api.NewClient(client)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
@@ -80,13 +98,11 @@ type planeNodes struct {
 func startNodes(t testing.TB, n int, options ...func(*raftnode.Config)) *planeNodes {
 	peers := make([]raftnode.Peer, n)
 	for i := range peers {
-		addr, err := loopback.FreeAddr()
-		require.NoError(t, err)
-		peers[i] = raftnode.Peer{ID: fmt.Sprint("n", i), Addr: addr}
+		peers[i] = raftnode.Peer{ID: fmt.Sprint("n", i), Addr: simtime.FreeAddr(t)}
 	}
 	p := &planeNodes{bucket: objectstore.NewMemory(nil)}
 	for i, self := range peers {
-		c := raftnode.DefaultConfig()
+		c := nodeConfig(t)
 		c.NodeID, c.RaftAddr, c.DataDir, c.Peers, c.Settings.InlineBytes = self.ID, self.Addr, t.TempDir(), peers, 64<<20
 		if n > 1 { // a busy machine must not cause an election
 			c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 2*time.Second, 2*time.Second, 2*time.Second
@@ -97,7 +113,7 @@ func startNodes(t testing.TB, n int, options ...func(*raftnode.Config)) *planeNo
 		node, err := raftnode.Open(c)
 		require.NoError(t, err)
 		t.Cleanup(func() { node.Close() })
-		l, registry := listenLocally(t), prometheus.NewRegistry()
+		l, registry := simtime.Listen(t), prometheus.NewRegistry()
 		embedded := api.NewEmbedded(node, api.EmbeddedConfig{Registerer: registry, SuperUsers: "User:super", Rack: fmt.Sprint("zone", i)})
 		server := api.NewServer(embedded, api.ServerConfig{})
 		go server.Serve(l)
@@ -165,29 +181,29 @@ type cable struct {
 	conns    []net.Conn
 	received int64 // from nodes
 
-	frozen sync.RWMutex // while it is locked, nothing comes from the node
+	thawed chan struct{} // nothing comes from the node until it is closed; nil unless the cable was frozen
 }
 
 func newCable(t testing.TB, to string) *cable {
-	l := listenLocally(t)
+	l := simtime.Listen(t)
 	c := &cable{url: "http://" + l.Addr().String(), to: to}
 	t.Cleanup(func() { c.plug("") })
 	go func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			c.carry(conn)
+			c.carry(t, conn)
 		}
 	}()
 	return c
 }
 
-func (c *cable) carry(conn net.Conn) {
+func (c *cable) carry(t testing.TB, conn net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.to == "" {
 		conn.Close()
 		return
 	}
-	node, err := net.Dial("tcp", c.to)
+	node, err := simtime.Dial(t, c.to)
 	if err != nil {
 		conn.Close()
 		return
@@ -198,12 +214,25 @@ func (c *cable) carry(conn net.Conn) {
 }
 
 func (c *cable) Write(p []byte) (int, error) {
-	c.frozen.RLock()
-	defer c.frozen.RUnlock()
+	c.mu.Lock()
+	thawed := c.thawed
+	c.mu.Unlock()
+	if thawed != nil {
+		<-thawed
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.received += int64(len(p))
 	return len(p), nil
+}
+
+// freeze holds back what the node sends until the result is called.
+func (c *cable) freeze() (thaw func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	thawed := make(chan struct{})
+	c.thawed = thawed
+	return func() { close(thawed) }
 }
 
 func (c *cable) bytes() int64 {
@@ -234,7 +263,7 @@ type remoteBroker struct {
 type remoteOption func(*api.ClientConfig, *Config)
 
 func (p *planeNodes) startBroker(t testing.TB, name string, options ...remoteOption) *remoteBroker {
-	b, client, config := &remoteBroker{registry: prometheus.NewRegistry()}, api.DefaultClientConfig(), DefaultConfig()
+	b, client, config := &remoteBroker{registry: prometheus.NewRegistry()}, api.DefaultClientConfig(), brokerConfig(t)
 	for _, n := range p.nodes {
 		b.cables = append(b.cables, newCable(t, n.addr))
 		client.Endpoints = append(client.Endpoints, b.cables[len(b.cables)-1].url)
@@ -251,7 +280,7 @@ func (p *planeNodes) startBroker(t testing.TB, name string, options ...remoteOpt
 	b.Broker, err = New(b.remote, p.bucket, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { b.Close() })
-	l := listenLocally(t)
+	l := simtime.Listen(t)
 	go b.Serve(l)
 	b.addr = l.Addr().String()
 	until(t, "the broker is in service", b.brokers.InService)
@@ -280,10 +309,7 @@ func (b *remoteBroker) reconnect(p *planeNodes) {
 }
 
 func (b *remoteBroker) client(t testing.TB, options ...kgo.Opt) *kgo.Client {
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(50 * time.Millisecond)}, options...)...)
-	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	return c
+	return kafkaClient(t, append([]kgo.Opt{kgo.SeedBrokers(b.addr), kgo.MetadataMinAge(50 * time.Millisecond)}, options...)...)
 }
 
 // fetchFrom asks for one partition without a fetch session.

@@ -15,6 +15,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // meteredBroker is a broker with metrics of its own, on a control plane that a test has wrapped.
@@ -25,7 +26,7 @@ type meteredBroker struct {
 }
 
 func startMetered(t *testing.T, plane ControlPlane, bucket objectstore.Store, options ...func(*Config)) *meteredBroker {
-	b, config := &meteredBroker{registry: prometheus.NewRegistry()}, DefaultConfig()
+	b, config := &meteredBroker{registry: prometheus.NewRegistry()}, brokerConfig(t)
 	config.NodeID, config.CommitInterval, config.Registerer = "n0", time.Millisecond, b.registry
 	for _, set := range options {
 		set(&config)
@@ -34,7 +35,7 @@ func startMetered(t *testing.T, plane ControlPlane, bucket objectstore.Store, op
 	b.Broker, err = New(plane, bucket, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { b.Close() })
-	l := listenLocally(t)
+	l := simtime.Listen(t)
 	go b.Serve(l)
 	b.addr = l.Addr().String()
 	until(t, "the broker is in service", b.brokers.InService)
@@ -43,43 +44,46 @@ func startMetered(t *testing.T, plane ControlPlane, bucket objectstore.Store, op
 
 // Twenty requests arrive during each write, from members in turn. The order leaves the rows scattered.
 func TestAcknowledgementsOfManyMembersShareEntries(t *testing.T) {
-	t.Parallel()
-	const members, partitions, duringWrite = 200, 4, 20
-	nodes := startNodes(t, 1)
-	nodes.addTopic(t, "t0", partitions)
-	plane := gatedPuts{nodes.nodes[0].Embedded, make(chan func(func() error) error)}
-	b := startMetered(t, plane, nodes.bucket)
-	q := newQueue(t, plane.Embedded, b.Broker, "t0")
-	dialLine(t, b.addr).fillEach(partitions, members/partitions)
-	all, requests := make([]*queueWorker, members), make([]kmsg.Request, members)
-	for i := range all {
-		w, offset := q.worker(b.addr), int64(i/partitions)
-		w.partitions = []int32{int32(i % partitions)}
-		require.Equal(t, fmt.Sprintf("%d-%d x1", offset, offset), w.fetchExactly(1))
-		all[members-1-i], requests[members-1-i] = w, w.ackRequest(ackOf(offset, offset, ackAccept))
-	}
+	simtime.Run(t, func(t *testing.T) {
+		const members, partitions, duringWrite = 200, 4, 20
+		nodes := startNodes(t, 1)
+		nodes.addTopic(t, "t0", partitions)
+		plane := gatedPuts{nodes.nodes[0].Embedded, make(chan func(func() error) error)}
+		b := startMetered(t, plane, nodes.bucket)
+		q := newQueue(t, plane.Embedded, b.Broker, "t0")
+		dialLine(t, b.addr).fillEach(partitions, members/partitions)
+		all, requests := make([]*queueWorker, members), make([]kmsg.Request, members)
+		for i := range all {
+			w, offset := q.worker(b.addr), int64(i/partitions)
+			w.partitions = []int32{int32(i % partitions)}
+			require.Equal(t, fmt.Sprintf("%d-%d x1", offset, offset), w.fetchExactly(1))
+			all[members-1-i], requests[members-1-i] = w, w.ackRequest(ackOf(offset, offset, ackAccept))
+		}
 
-	before, sent := nodes.nodes[0].node.Status().AppliedIndex, 0
-	acknowledge := func(count int) {
-		for end := min(sent+count, members); sent < end; sent++ {
-			all[sent].send(requests[sent])
+		before, sent := nodes.nodes[0].node.Status().AppliedIndex, 0
+		acknowledge := func(count int) {
+			for end := min(sent+count, members); sent < end; sent++ {
+				all[sent].send(requests[sent])
+			}
+			until(t, "they are applied", func() bool {
+				return metric(t, b.registry, "cpnode_kafka_share_records_total", "accepted") == sent
+			})
 		}
-		until(t, "they are applied", func() bool { return metric(t, b.registry, "cpnode_kafka_share_records_total", "accepted") == sent })
-	}
-	acknowledge(1)
-	for answered := 0; answered < members; {
-		covered, proceed := sent, make(chan struct{})
-		plane.gate <- func(put func() error) error {
-			<-proceed
-			return put()
+		acknowledge(1)
+		for answered := 0; answered < members; {
+			covered, proceed := sent, make(chan struct{})
+			plane.gate <- func(put func() error) error {
+				<-proceed
+				return put()
+			}
+			acknowledge(duringWrite)
+			close(proceed)
+			for ; answered < covered; answered++ {
+				require.NoError(t, firstError(all[answered].receive(requests[answered])), "one write covers all earlier requests")
+			}
 		}
-		acknowledge(duringWrite)
-		close(proceed)
-		for ; answered < covered; answered++ {
-			require.NoError(t, firstError(all[answered].receive(requests[answered])), "one write covers all earlier requests")
-		}
-	}
-	require.LessOrEqual(t, nodes.nodes[0].node.Status().AppliedIndex-before, uint64(members/10))
+		require.LessOrEqual(t, nodes.nodes[0].node.Status().AppliedIndex-before, uint64(members/10))
+	})
 }
 
 // fillEach produces one batch to each partition of t0, in one request and so in one object.
@@ -116,29 +120,30 @@ func TestShareGroupReadsABacklogLikeAConsumerGroup(t *testing.T) {
 	}
 	for name, cacheBytes := range map[string]int64{"within the cache": 256 << 20, "thrice the cache": 18 << 20} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			nodes := startNodes(t, 1, func(c *raftnode.Config) { c.Settings.InlineBytes = 0 })
-			nodes.addTopic(t, "t0", backlogPartitions)
-			plane := agedRows{nodes.nodes[0].Embedded}
-			getsOf := func(work func(*meteredBroker)) int { // without hedged ones, which depend on time
-				b := startMetered(t, plane, nodes.bucket, func(c *Config) {
-					c.CacheBytes, c.MemoryBytes, c.MaxRequestBytes = cacheBytes, cacheBytes, 8<<20
-				})
-				defer b.Close()
-				work(b)
-				return metric(t, b.registry, "cpnode_kafka_cache_misses_total")
-			}
-			getsOf(func(b *meteredBroker) {
-				l := dialLine(t, b.addr)
-				for range backlogObjects {
-					l.fillEach(backlogPartitions, backlogBatch)
+			simtime.Run(t, func(t *testing.T) {
+				nodes := startNodes(t, 1, func(c *raftnode.Config) { c.Settings.InlineBytes = 0 })
+				nodes.addTopic(t, "t0", backlogPartitions)
+				plane := agedRows{nodes.nodes[0].Embedded}
+				getsOf := func(work func(*meteredBroker)) int { // without hedged ones, which depend on time
+					b := startMetered(t, plane, nodes.bucket, func(c *Config) {
+						c.CacheBytes, c.MemoryBytes, c.MaxRequestBytes = cacheBytes, cacheBytes, 8<<20
+					})
+					defer b.Close()
+					work(b)
+					return metric(t, b.registry, "cpnode_kafka_cache_misses_total")
 				}
+				getsOf(func(b *meteredBroker) {
+					l := dialLine(t, b.addr)
+					for range backlogObjects {
+						l.fillEach(backlogPartitions, backlogBatch)
+					}
+				})
+				consumers := getsOf(func(b *meteredBroker) { consumeBacklog(t, b.addr) })
+				members := getsOf(func(b *meteredBroker) { drainBacklog(newQueue(t, plane.Embedded, b.Broker, "t0"), b.addr) })
+				t.Logf("GETs of %d objects: %d for consumers, %d for members", backlogObjects, consumers, members)
+				require.LessOrEqual(t, members, consumers*12/10)
+				require.LessOrEqual(t, members, backlogObjects*3/2, "most objects are read once")
 			})
-			consumers := getsOf(func(b *meteredBroker) { consumeBacklog(t, b.addr) })
-			members := getsOf(func(b *meteredBroker) { drainBacklog(newQueue(t, plane.Embedded, b.Broker, "t0"), b.addr) })
-			t.Logf("GETs of %d objects: %d for consumers, %d for members", backlogObjects, consumers, members)
-			require.LessOrEqual(t, members, consumers*12/10)
-			require.LessOrEqual(t, members, backlogObjects*3/2, "most objects are read once")
 		})
 	}
 }

@@ -59,7 +59,6 @@ func newQueue(t testing.TB, plane *api.Embedded, b *Broker, topic string, config
 
 // startQueue starts a broker whose groups may have any lock duration and window, with the topic t0.
 func startQueue(t *testing.T, partitions int32, config ...string) (*countedBroker, *queue) {
-	t.Parallel()
 	b := startCounted(t, func(_ *raftnode.Config, c *Config) {
 		c.ShareGroups.Min.LockDuration, c.ShareGroups.Min.MaxLocks = time.Millisecond, 1
 	})

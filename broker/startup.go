@@ -136,6 +136,7 @@ func (b *Broker) newWriter(objects objectstore.Store) *write.Writer {
 func (b *Broker) newMigrations() *migration.Service {
 	return migration.New(b.plane, migration.Config{
 		SourceFile:     b.config.MigrationSourceFile,
+		Network:        hostnet.Of(&b.config),
 		Supported:      b.planeHas.migration,
 		Stateless:      b.planeHas.stateless,
 		Limits:         b.planeLimits,

@@ -13,60 +13,63 @@ import (
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestAWaitingBatchStaysOutOfTheNextTransaction(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, firstProtocol)
-	add := func(partition int32) { require.NoError(t, p.errorOf(p.addRequest(partition))) }
-	for name, c := range map[string]struct{ before, meanwhile func() }{
-		"its transaction is aborted":  {func() { add(0) }, func() { p.finish(false) }},
-		"no transaction was open":     {func() {}, func() {}},
-		"its partition was not added": {func() { add(1) }, func() {}},
-	} {
-		for _, inlineBytes := range []int{0, 64 << 10} {
-			plane := heldPlane{b.embedded, make(chan *ops.CommitFileRequest, 1), make(chan struct{})}
-			read := make(leaderReadSignal, 1)
-			slow := b.beside(t, heldBatchesPlane{plane, read}, objectstore.NewMemory(nil), inlineBytes)
-			c.before()
-			late := p.batchRequest(0, transactionalBit)
-			slow.send(late)
-			<-plane.held
-			<-read
-			c.meanwhile()
-			add(0)
-			end := p.highWatermark(0)
-			close(plane.release)
-			require.Equal(t, kerr.InvalidTxnState, firstError(slow.receive(late)), name)
-			require.Equal(t, end, p.write(0), "%s: the next record takes its sequence, and is no duplicate", name)
-			p.finish(true)
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, firstProtocol)
+		add := func(partition int32) { require.NoError(t, p.errorOf(p.addRequest(partition))) }
+		for name, c := range map[string]struct{ before, meanwhile func() }{
+			"its transaction is aborted":  {func() { add(0) }, func() { p.finish(false) }},
+			"no transaction was open":     {func() {}, func() {}},
+			"its partition was not added": {func() { add(1) }, func() {}},
+		} {
+			for _, inlineBytes := range []int{0, 64 << 10} {
+				plane := heldPlane{b.embedded, make(chan *ops.CommitFileRequest, 1), make(chan struct{})}
+				read := make(leaderReadSignal, 1)
+				slow := b.beside(t, heldBatchesPlane{plane, read}, objectstore.NewMemory(nil), inlineBytes)
+				c.before()
+				late := p.batchRequest(0, transactionalBit)
+				slow.send(late)
+				<-plane.held
+				<-read
+				c.meanwhile()
+				add(0)
+				end := p.highWatermark(0)
+				close(plane.release)
+				require.Equal(t, kerr.InvalidTxnState, firstError(slow.receive(late)), name)
+				require.Equal(t, end, p.write(0), "%s: the next record takes its sequence, and is no duplicate", name)
+				p.finish(true)
+			}
 		}
-	}
+	})
 }
 
 func TestWaitingOffsetsStayOutOfTheNextTransaction(t *testing.T) {
-	t.Parallel()
-	held, release := make(chan struct{}), make(chan struct{})
-	b, p := startTransactor(t, firstProtocol)
-	require.NoError(t, b.Close()) // the next broker of its node takes the group over
-	config := DefaultConfig()
-	config.NodeID = "n"
-	read := make(leaderReadSignal, 1)
-	coordinator := serveBeside(t, heldOffsetsPlane{b.embedded, held, release, read}, objectstore.NewMemory(nil), config)
-	require.NoError(t, coordinator.errorOf(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}))
-	p = p.on(dialLine(t, coordinator.RemoteAddr().String()))
+	simtime.Run(t, func(t *testing.T) {
+		held, release := make(chan struct{}), make(chan struct{})
+		b, p := startTransactor(t, firstProtocol)
+		require.NoError(t, b.Close()) // the next broker of its node takes the group over
+		config := brokerConfig(t)
+		config.NodeID = "n"
+		read := make(leaderReadSignal, 1)
+		coordinator := serveBeside(t, heldOffsetsPlane{b.embedded, held, release, read}, objectstore.NewMemory(nil), config)
+		require.NoError(t, coordinator.errorOf(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}))
+		p = p.on(dialLine(t, coordinator.RemoteAddr().String()))
 
-	require.NoError(t, p.errorOf(p.addGroupRequest()))
-	late := p.offsetRequest(5)
-	coordinator.send(late)
-	<-held
-	<-read
-	p.finish(false)
-	require.NoError(t, p.errorOf(p.addGroupRequest()))
-	close(release)
-	require.Equal(t, kerr.InvalidTxnState, firstError(coordinator.receive(late)))
-	p.finish(true)
-	p.requireGroupOffset(true, -1)
+		require.NoError(t, p.errorOf(p.addGroupRequest()))
+		late := p.offsetRequest(5)
+		coordinator.send(late)
+		<-held
+		<-read
+		p.finish(false)
+		require.NoError(t, p.errorOf(p.addGroupRequest()))
+		close(release)
+		require.Equal(t, kerr.InvalidTxnState, firstError(coordinator.receive(late)))
+		p.finish(true)
+		p.requireGroupOffset(true, -1)
+	})
 }
 
 // leaderReadSignal says that a linearizable read of a transaction has ended. A request belongs to the transaction that this read finds,
@@ -121,19 +124,20 @@ func (b *countedBroker) requireOneEnd(p *transactor, commit bool) {
 }
 
 func TestEndTxnAfterTheCoordinatorMovesBack(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, firstProtocol)
-	other := dialLine(t, b.addr)
-	p.write(0)
-	p.finish(true)
-	require.NoError(t, other.errorOf(p.addRequest(0)))
-	b.requireOneEnd(p, true) // its connection has ended all that it began
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, firstProtocol)
+		other := dialLine(t, b.addr)
+		p.write(0)
+		p.finish(true)
+		require.NoError(t, other.errorOf(p.addRequest(0)))
+		b.requireOneEnd(p, true) // its connection has ended all that it began
 
-	p.write(0)
-	require.NoError(t, dialLine(t, b.addr).errorOf(p.endRequest(true)))
-	require.NoError(t, other.errorOf(p.addRequest(0)))
-	require.Equal(t, kerr.CoordinatorLoadInProgress, p.errorOf(p.endRequest(true)), "it may be meant for the transaction before")
-	p.finish(true)
+		p.write(0)
+		require.NoError(t, dialLine(t, b.addr).errorOf(p.endRequest(true)))
+		require.NoError(t, other.errorOf(p.addRequest(0)))
+		require.Equal(t, kerr.CoordinatorLoadInProgress, p.errorOf(p.endRequest(true)), "it may be meant for the transaction before")
+		p.finish(true)
+	})
 }
 
 // electingPlane loses the responses of the next calls about transactions, although it carries them out.
@@ -195,26 +199,28 @@ func TestABrokerRetriesTransactionRequests(t *testing.T) {
 }
 
 func TestARetriedEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, firstProtocol)
-	plane, l := startElecting(t, b)
-	p.write(0)
-	plane.losses.Store(1)
-	plane.meanwhile.Store(new(func() { // the client gave up, learned the result elsewhere, and went on
-		next := &ops.AddToTransactionRequest{TransactionalID: p.name, ProducerID: p.id, ProducerEpoch: p.epoch, GroupIDs: []string{"g"}}
-		_, _ = b.embedded.AddToTransaction(t.Context(), next) // the state below shows a failure
-	}))
-	require.Equal(t, kerr.CoordinatorLoadInProgress, l.errorOf(p.endRequest(true)))
-	require.Equal(t, "Ongoing", p.describe().State)
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, firstProtocol)
+		plane, l := startElecting(t, b)
+		p.write(0)
+		plane.losses.Store(1)
+		plane.meanwhile.Store(new(func() { // the client gave up, learned the result elsewhere, and went on
+			next := &ops.AddToTransactionRequest{TransactionalID: p.name, ProducerID: p.id, ProducerEpoch: p.epoch, GroupIDs: []string{"g"}}
+			_, _ = b.embedded.AddToTransaction(t.Context(), next) // the state below shows a failure
+		}))
+		require.Equal(t, kerr.CoordinatorLoadInProgress, l.errorOf(p.endRequest(true)))
+		require.Equal(t, "Ongoing", p.describe().State)
+	})
 }
 
 func TestBatchesAreNotNumberedBelowTheFeatureLevel(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, firstProtocol)
-	old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
-	old.level.Store(ops.TransactionNumberLevel - 1)
-	p.on(b.beside(t, old, objectstore.NewMemory(nil), 0)).write(0)
-	require.Zero(t, b.planeCalls(t)["describe-transactions OK"])
-	require.NoError(t, b.beside(t, old, objectstore.NewMemory(nil), 0).errorOf(p.endRequest(true)))
-	require.Equal(t, 1, b.planeCalls(t)["describe-transactions OK"], "EndTxn on a new connection reads the number")
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, firstProtocol)
+		old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
+		old.level.Store(ops.TransactionNumberLevel - 1)
+		p.on(b.beside(t, old, objectstore.NewMemory(nil), 0)).write(0)
+		require.Zero(t, b.planeCalls(t)["describe-transactions OK"])
+		require.NoError(t, b.beside(t, old, objectstore.NewMemory(nil), 0).errorOf(p.endRequest(true)))
+		require.Equal(t, 1, b.planeCalls(t)["describe-transactions OK"], "EndTxn on a new connection reads the number")
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestRequestsShareTheNextReadOfTheLeader(t *testing.T) {
@@ -158,24 +159,25 @@ func (c *distantCase) sendHeld(meanwhile func()) error {
 }
 
 func forEachNumberedRequest(t *testing.T, test func(*testing.T, *distantCase)) {
-	t.Parallel()
 	for name, inlineBytes := range map[string]int{"inline batch": 64 << 10, "batch in an object": 0, "offsets": 0} {
 		t.Run(name, func(t *testing.T) {
-			b, p := startTransactor(t, firstProtocol)
-			require.NoError(t, b.Close()) // the next broker of its node takes the group over
-			config := DefaultConfig()
-			config.NodeID = "n"
-			config.InlineMaxBytes = inlineBytes
-			c := &distantCase{plane: &distantPlane{Embedded: b.embedded, arrive: make(chan struct{})}}
-			c.broker = serveBeside(t, c.plane, objectstore.NewMemory(nil), config)
-			require.NoError(t, c.broker.errorOf(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}))
-			c.transactor = p.on(dialLine(t, c.broker.RemoteAddr().String()))
-			c.open()
-			c.request = c.batchRequest(0, transactionalBit)
-			if name == "offsets" {
-				c.request = c.offsetRequest(5)
-			}
-			test(t, c)
+			simtime.Run(t, func(t *testing.T) {
+				b, p := startTransactor(t, firstProtocol)
+				require.NoError(t, b.Close()) // the next broker of its node takes the group over
+				config := brokerConfig(t)
+				config.NodeID = "n"
+				config.InlineMaxBytes = inlineBytes
+				c := &distantCase{plane: &distantPlane{Embedded: b.embedded, arrive: make(chan struct{})}}
+				c.broker = serveBeside(t, c.plane, objectstore.NewMemory(nil), config)
+				require.NoError(t, c.broker.errorOf(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"}))
+				c.transactor = p.on(dialLine(t, c.broker.RemoteAddr().String()))
+				c.open()
+				c.request = c.batchRequest(0, transactionalBit)
+				if name == "offsets" {
+					c.request = c.offsetRequest(5)
+				}
+				test(t, c)
+			})
 		})
 	}
 }

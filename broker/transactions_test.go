@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"fmt"
-	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestEndTxnWritesMarkersAndIsRepeatable(t *testing.T) {
@@ -70,19 +70,20 @@ func TestInitProducerIDFencesAndAborts(t *testing.T) {
 
 // KAFKA-17754: the client gave up on a connection, repeated its EndTxn on another, and began the next transaction.
 func TestLateEndTxnDoesNotEndTheNextTransaction(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, firstProtocol)
-	for range 3 {
-		p.write(0)
-		abandoned := p
-		p = p.on(dialLine(t, b.addr))
-		p.finish(true)
-		end := p.write(0) + 1
-		require.Equal(t, kerr.CoordinatorLoadInProgress, abandoned.errorOf(abandoned.endRequest(true)))
-		require.Equal(t, "Ongoing", p.describe().State)
-		require.Equal(t, end, p.highWatermark(0))
-		b.requireOneEnd(p, false) // this connection added the partition
-	}
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, firstProtocol)
+		for range 3 {
+			p.write(0)
+			abandoned := p
+			p = p.on(dialLine(t, b.addr))
+			p.finish(true)
+			end := p.write(0) + 1
+			require.Equal(t, kerr.CoordinatorLoadInProgress, abandoned.errorOf(abandoned.endRequest(true)))
+			require.Equal(t, "Ongoing", p.describe().State)
+			require.Equal(t, end, p.highWatermark(0))
+			b.requireOneEnd(p, false) // this connection added the partition
+		}
+	})
 }
 
 // Flink commits a checkpointed transaction from another process, without InitProducerId.
@@ -115,7 +116,7 @@ func TestAConnectionRemembersABoundedNumberOfProducers(t *testing.T) {
 
 // beside starts a second broker on the same node.
 func (b *countedBroker) beside(t *testing.T, plane ControlPlane, objects objectstore.Store, inlineBytes int) line {
-	config := DefaultConfig()
+	config := brokerConfig(t)
 	config.CommitInterval, config.InlineMaxBytes = time.Millisecond, inlineBytes
 	return serveBeside(t, plane, objects, config)
 }
@@ -124,8 +125,7 @@ func serveBeside(t *testing.T, plane ControlPlane, objects objectstore.Store, co
 	other, err := New(plane, objects, config)
 	require.NoError(t, err)
 	t.Cleanup(func() { other.Close() })
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	listener := simtime.Listen(t)
 	go other.Serve(listener)
 	l := dialLine(t, listener.Addr().String())
 	l.ask(&kmsg.MetadataRequest{})
@@ -170,12 +170,13 @@ func TestNoBatchLandsBehindItsMarker(t *testing.T) {
 }
 
 func TestSequencesOfTheSecondVersionBeginAtZero(t *testing.T) {
-	t.Parallel()
-	_, p := startTransactor(t, secondProtocol)
-	p.sequences[0] = 3
-	require.Equal(t, kerr.NotEnoughReplicas, p.errorOf(p.batchRequest(0, transactionalBit)), "its predecessor may be at another broker")
-	require.Equal(t, kerr.OutOfOrderSequenceNumber, p.errorOf(p.batchRequest(0, transactionalBit)))
-	require.Equal(t, "Empty", p.describe().State)
+	simtime.Run(t, func(t *testing.T) {
+		_, p := startTransactor(t, secondProtocol)
+		p.sequences[0] = 3
+		require.Equal(t, kerr.NotEnoughReplicas, p.errorOf(p.batchRequest(0, transactionalBit)), "its predecessor may be at another broker")
+		require.Equal(t, kerr.OutOfOrderSequenceNumber, p.errorOf(p.batchRequest(0, transactionalBit)))
+		require.Equal(t, "Empty", p.describe().State)
+	})
 }
 
 func TestOffsetsArePendingUntilTheEnd(t *testing.T) {
@@ -201,87 +202,90 @@ func TestOffsetsArePendingUntilTheEnd(t *testing.T) {
 }
 
 func TestTxnOffsetCommitChecksTheMemberIfNamed(t *testing.T) {
-	t.Parallel()
-	_, p := startTransactor(t, secondProtocol)
-	for version, want := range map[int16]error{5: kerr.IllegalGeneration, 6: kerr.GroupIDNotFound} {
-		r := p.offsetRequest(5)
-		r.Version, r.Generation = version, 1
-		require.Equal(t, want, p.errorOf(r), "before the group exists")
-	}
-	joined := p.ask(&kmsg.JoinGroupRequest{
-		Version:                3,
-		Group:                  "g",
-		SessionTimeoutMillis:   60_000,
-		RebalanceTimeoutMillis: 60_000,
-		ProtocolType:           "consumer",
-		Protocols:              []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
-	}).(*kmsg.JoinGroupResponse)
-	require.Zero(t, joined.ErrorCode)
-	as := func(member string, generation int32) error {
-		r := p.offsetRequest(5)
-		r.MemberID, r.Generation = member, generation
-		return p.errorOf(r)
-	}
-	require.Equal(t, kerr.UnknownMemberID, as("stranger", joined.Generation))
-	require.Equal(t, kerr.IllegalGeneration, as(joined.MemberID, joined.Generation-1))
-	p.requireGroupOffset(true, -1)
-	require.NoError(t, as(joined.MemberID, joined.Generation), "even before SyncGroup")
-	require.NoError(t, as("", -1))
+	simtime.Run(t, func(t *testing.T) {
+		_, p := startTransactor(t, secondProtocol)
+		for version, want := range map[int16]error{5: kerr.IllegalGeneration, 6: kerr.GroupIDNotFound} {
+			r := p.offsetRequest(5)
+			r.Version, r.Generation = version, 1
+			require.Equal(t, want, p.errorOf(r), "before the group exists")
+		}
+		joined := p.ask(&kmsg.JoinGroupRequest{
+			Version:                3,
+			Group:                  "g",
+			SessionTimeoutMillis:   60_000,
+			RebalanceTimeoutMillis: 60_000,
+			ProtocolType:           "consumer",
+			Protocols:              []kmsg.JoinGroupRequestProtocol{{Name: "range"}},
+		}).(*kmsg.JoinGroupResponse)
+		require.Zero(t, joined.ErrorCode)
+		as := func(member string, generation int32) error {
+			r := p.offsetRequest(5)
+			r.MemberID, r.Generation = member, generation
+			return p.errorOf(r)
+		}
+		require.Equal(t, kerr.UnknownMemberID, as("stranger", joined.Generation))
+		require.Equal(t, kerr.IllegalGeneration, as(joined.MemberID, joined.Generation-1))
+		p.requireGroupOffset(true, -1)
+		require.NoError(t, as(joined.MemberID, joined.Generation), "even before SyncGroup")
+		require.NoError(t, as("", -1))
 
-	p.epoch++
-	require.Equal(t, kerr.InvalidProducerEpoch, as(joined.MemberID, joined.Generation))
-	require.NoError(t, p.errorOf(&kmsg.HeartbeatRequest{Group: "g", MemberID: joined.MemberID, Generation: joined.Generation}),
-		"a refused producer does not disturb the group")
+		p.epoch++
+		require.Equal(t, kerr.InvalidProducerEpoch, as(joined.MemberID, joined.Generation))
+		require.NoError(t, p.errorOf(&kmsg.HeartbeatRequest{Group: "g", MemberID: joined.MemberID, Generation: joined.Generation}),
+			"a refused producer does not disturb the group")
+	})
 }
 
 // Every batch of a commit carries its transactional ID.
 func TestLongTransactionalIDsDoNotOverflowACommit(t *testing.T) {
-	t.Parallel()
-	const partitions = 300
-	b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.Limits.EntryBytes = 128 << 10 })
-	b.addTopics(t, 1, partitions)
-	p := dialLine(t, b.addr).initTransactor(strings.Repeat("\x01", ops.MaxTransactionalIDBytes), secondProtocol)
-	r := p.batchRequest(0, transactionalBit)
-	for i := int32(1); i < partitions; i++ {
-		r.Topics[0].Partitions = append(r.Topics[0].Partitions,
-			kmsg.ProduceRequestTopicPartition{Partition: i, Records: r.Topics[0].Partitions[0].Records})
-	}
-	require.NoError(t, p.errorOf(r))
-	require.NotContains(t, b.planeCalls(t), "commit-file REQUEST_TOO_LARGE")
-	p.finish(true)
-	require.EqualValues(t, 2, p.highWatermark(partitions-1))
+	simtime.Run(t, func(t *testing.T) {
+		const partitions = 300
+		b := startCounted(t, func(node *raftnode.Config, _ *Config) { node.Settings.Limits.EntryBytes = 128 << 10 })
+		b.addTopics(t, 1, partitions)
+		p := dialLine(t, b.addr).initTransactor(strings.Repeat("\x01", ops.MaxTransactionalIDBytes), secondProtocol)
+		r := p.batchRequest(0, transactionalBit)
+		for i := int32(1); i < partitions; i++ {
+			r.Topics[0].Partitions = append(r.Topics[0].Partitions,
+				kmsg.ProduceRequestTopicPartition{Partition: i, Records: r.Topics[0].Partitions[0].Records})
+		}
+		require.NoError(t, p.errorOf(r))
+		require.NotContains(t, b.planeCalls(t), "commit-file REQUEST_TOO_LARGE")
+		p.finish(true)
+		require.EqualValues(t, 2, p.highWatermark(partitions-1))
+	})
 }
 
 func TestListTransactionsFilters(t *testing.T) {
-	t.Parallel()
-	_, open := startTransactor(t, secondProtocol)
-	open.write(0)
-	done, idle := open.initTransactor("app-done", secondProtocol), open.initTransactor("idle", secondProtocol)
-	done.write(0)
-	done.finish(true)
-	type request = kmsg.ListTransactionsRequest
-	for want, change := range map[string]func(*request){
-		"[app app-done idle] []": func(*request) {},
-		"[app] []":               func(r *request) { r.StateFilters = []string{"Ongoing"} },
-		"[app-done] [Open]":      func(r *request) { r.StateFilters = []string{"CompleteCommit", "Open", "Dead"} },
-		"[] [Open]":              func(r *request) { r.StateFilters = []string{"Open"} },
-		"[app idle] []":          func(r *request) { r.ProducerIDFilters = []int64{open.id, idle.id} },
-		"[idle] []":              func(r *request) { r.DurationFilterMillis = time.Hour.Milliseconds() },
-		"[app app-done] []":      func(r *request) { r.TransactionalIDPattern = new("app|app-.*|dle") },
-	} {
-		r := &request{Version: 2, DurationFilterMillis: -1}
-		change(r)
-		a := open.ask(r).(*kmsg.ListTransactionsResponse)
-		var ids []string
-		for _, s := range a.TransactionStates {
-			ids = append(ids, s.TransactionalID)
+	simtime.Run(t, func(t *testing.T) {
+		_, open := startTransactor(t, secondProtocol)
+		open.write(0)
+		done, idle := open.initTransactor("app-done", secondProtocol), open.initTransactor("idle", secondProtocol)
+		done.write(0)
+		done.finish(true)
+		type request = kmsg.ListTransactionsRequest
+		for want, change := range map[string]func(*request){
+			"[app app-done idle] []": func(*request) {},
+			"[app] []":               func(r *request) { r.StateFilters = []string{"Ongoing"} },
+			"[app-done] [Open]":      func(r *request) { r.StateFilters = []string{"CompleteCommit", "Open", "Dead"} },
+			"[] [Open]":              func(r *request) { r.StateFilters = []string{"Open"} },
+			"[app idle] []":          func(r *request) { r.ProducerIDFilters = []int64{open.id, idle.id} },
+			"[idle] []":              func(r *request) { r.DurationFilterMillis = time.Hour.Milliseconds() },
+			"[app app-done] []":      func(r *request) { r.TransactionalIDPattern = new("app|app-.*|dle") },
+		} {
+			r := &request{Version: 2, DurationFilterMillis: -1}
+			change(r)
+			a := open.ask(r).(*kmsg.ListTransactionsResponse)
+			var ids []string
+			for _, s := range a.TransactionStates {
+				ids = append(ids, s.TransactionalID)
+			}
+			require.Zero(t, a.ErrorCode)
+			require.Equal(t, want, fmt.Sprint(ids, a.UnknownStateFilters))
 		}
-		require.Zero(t, a.ErrorCode)
-		require.Equal(t, want, fmt.Sprint(ids, a.UnknownStateFilters))
-	}
-	require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: new("(")}))
-	huge := "(?:" + strings.Repeat("ab", 50) + "){1000}"
-	require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: &huge}))
+		require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: new("(")}))
+		huge := "(?:" + strings.Repeat("ab", 50) + "){1000}"
+		require.Equal(t, kerr.InvalidRegularExpression, open.errorOf(&request{Version: 2, TransactionalIDPattern: &huge}))
+	})
 }
 
 // changedPlane is a control plane at another feature level, or read-only.
@@ -295,55 +299,58 @@ func (p changedPlane) FeatureLevel() uint64 { return p.level.Load() }
 func (p changedPlane) ReadOnly() error      { return p.readOnly }
 
 func TestTransactionsNeedTheirFeatureLevelAndPlane(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, secondProtocol)
-	versions := func(l line) (endTxn bool, features map[string]int16) {
-		a := l.ask(&kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}).(*kmsg.ApiVersionsResponse)
-		features = map[string]int16{}
-		for _, f := range a.FinalizedFeatures {
-			features[f.Name] = f.MaxVersionLevel
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, secondProtocol)
+		versions := func(l line) (endTxn bool, features map[string]int16) {
+			request := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: "a", ClientSoftwareVersion: "1"}
+			a := l.ask(request).(*kmsg.ApiVersionsResponse)
+			features = map[string]int16{}
+			for _, f := range a.FinalizedFeatures {
+				features[f.Name] = f.MaxVersionLevel
+			}
+			for _, k := range a.ApiKeys {
+				endTxn = endTxn || k.ApiKey == int16(kmsg.EndTxn)
+			}
+			return endTxn, features
 		}
-		for _, k := range a.ApiKeys {
-			endTxn = endTxn || k.ApiKey == int16(kmsg.EndTxn)
+		old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
+		old.level.Store(ops.TransactionsLevel - 1)
+		lines := []line{
+			b.beside(t, old, objectstore.NewMemory(nil), 0), b.beside(t, struct{ ControlPlane }{b.embedded}, objectstore.NewMemory(nil), 0),
 		}
-		return endTxn, features
-	}
-	old := changedPlane{Embedded: b.embedded, level: new(atomic.Uint64)}
-	old.level.Store(ops.TransactionsLevel - 1)
-	lines := []line{
-		b.beside(t, old, objectstore.NewMemory(nil), 0), b.beside(t, struct{ ControlPlane }{b.embedded}, objectstore.NewMemory(nil), 0),
-	}
-	for _, l := range lines {
-		endTxn, features := versions(l)
-		require.False(t, endTxn)
-		require.NotContains(t, features, transactionFeature)
-		for _, r := range []kmsg.Request{
-			&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: "app"},
-			initRequest("app"),
-			p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0),
-			p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true),
-		} {
-			require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(r), "%T", r)
+		for _, l := range lines {
+			endTxn, features := versions(l)
+			require.False(t, endTxn)
+			require.NotContains(t, features, transactionFeature)
+			for _, r := range []kmsg.Request{
+				&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: "app"},
+				initRequest("app"),
+				p.batchRequest(0, transactionalBit), p.batchRequest(0, 0), p.addRequest(0),
+				p.addGroupRequest(), p.offsetRequest(1), p.endRequest(true),
+			} {
+				require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(r), "%T", r)
+			}
+			older := p.batchRequest(0, transactionalBit)
+			older.Version = firstProtocol.produce
+			require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(older))
 		}
-		older := p.batchRequest(0, transactionalBit)
-		older.Version = firstProtocol.produce
-		require.Equal(t, kerr.TransactionalIDAuthorizationFailed, l.errorOf(older))
-	}
-	old.level.Store(ops.TransactionsLevel)
-	endTxn, features := versions(lines[0])
-	require.True(t, endTxn)
-	require.EqualValues(t, 2, features[transactionFeature])
-	p.on(lines[0]).write(0)
+		old.level.Store(ops.TransactionsLevel)
+		endTxn, features := versions(lines[0])
+		require.True(t, endTxn)
+		require.EqualValues(t, 2, features[transactionFeature])
+		p.on(lines[0]).write(0)
+	})
 }
 
 func TestAReadOnlyClusterOpensNoTransaction(t *testing.T) {
-	t.Parallel()
-	b, p := startTransactor(t, secondProtocol)
-	plane := changedPlane{b.embedded, new(atomic.Uint64), ops.Errorf(ops.ClusterReadOnly, "it was restored without a claim")}
-	plane.level.Store(ops.TransactionsLevel)
-	l := b.beside(t, plane, objectstore.NewMemory(nil), 0)
-	for _, r := range []kmsg.Request{p.batchRequest(0, transactionalBit), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1)} {
-		require.Equal(t, kerr.PolicyViolation, l.errorOf(r), "%T", r)
-	}
-	require.Equal(t, "Empty", p.describe().State)
+	simtime.Run(t, func(t *testing.T) {
+		b, p := startTransactor(t, secondProtocol)
+		plane := changedPlane{b.embedded, new(atomic.Uint64), ops.Errorf(ops.ClusterReadOnly, "it was restored without a claim")}
+		plane.level.Store(ops.TransactionsLevel)
+		l := b.beside(t, plane, objectstore.NewMemory(nil), 0)
+		for _, r := range []kmsg.Request{p.batchRequest(0, transactionalBit), p.addRequest(0), p.addGroupRequest(), p.offsetRequest(1)} {
+			require.Equal(t, kerr.PolicyViolation, l.errorOf(r), "%T", r)
+		}
+		require.Equal(t, "Empty", p.describe().State)
+	})
 }

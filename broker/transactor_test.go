@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/internal/recordbatch/batchtest"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // protocol has the request versions of one version of the transaction protocol.
@@ -20,9 +21,12 @@ type protocol struct{ produce, offsets, end int16 }
 var firstProtocol, secondProtocol = protocol{10, 3, 4}, protocol{12, 5, 5}
 
 func inBothProtocols(t *testing.T, test func(*testing.T, protocol)) {
-	t.Parallel()
 	for i, p := range []protocol{firstProtocol, secondProtocol} {
-		t.Run(fmt.Sprint("version ", i+1), func(t *testing.T) { test(t, p) })
+		t.Run(fmt.Sprint("version ", i+1), func(t *testing.T) {
+			simtime.Run(t, func(t *testing.T) {
+				test(t, p)
+			})
+		})
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // wide is a request with every partition of some topics.
@@ -73,66 +74,73 @@ func testWideRequests(t *testing.T, limits ops.Limits, topicCount, partitions in
 }
 
 func TestWideRequestsAreSplitByTheConfiguredLimits(t *testing.T) {
-	t.Parallel()
-	limits := ops.DefaultLimits()
-	limits.Items, limits.AnswerRows = 50, 120
-	testWideRequests(t, limits, 4, 110)
+	simtime.Run(t, func(t *testing.T) {
+		limits := ops.DefaultLimits()
+		limits.Items, limits.AnswerRows = 50, 120
+		testWideRequests(t, limits, 4, 110)
+	})
 }
 
 func TestRequestsOf100000Partitions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: creates 100,000 partitions")
 	}
-	testWideRequests(t, ops.DefaultLimits(), 10, 10_000)
+	simtime.Run(t, func(t *testing.T) {
+		testWideRequests(t, ops.DefaultLimits(), 10, 10_000)
+	})
 }
 
 func TestRequestsOfManyGroupsAreSplit(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t, func(c *raftnode.Config, _ *Config) { c.Settings.Limits.Items = 100 })
-	l, fetch := dialLine(t, b.addr), &kmsg.OffsetFetchRequest{Version: 8}
-	var ids []string
-	for i := range 450 {
-		ids = append(ids, fmt.Sprint("g", i))
-		fetch.Groups = append(fetch.Groups, kmsg.OffsetFetchRequestGroup{Group: ids[i]})
-	}
-	for _, c := range []struct {
-		request kmsg.Request
-		want    int16
-	}{
-		{&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: ids}, 0},
-		{fetch, 0},
-		{&kmsg.DescribeGroupsRequest{Version: 6, Groups: ids}, kerr.GroupIDNotFound.Code},
-		{&kmsg.DeleteGroupsRequest{Version: 2, Groups: ids}, kerr.GroupIDNotFound.Code},
-	} {
-		response, calls := b.askCounting(l, c.request)
-		require.Equal(t, len(ids),
-			countNumbers(response, "s.ErrorCode", func(code int64) bool { return code == int64(c.want) }), "%T", c.request)
-		require.Less(t, calls, len(ids)/4, "%T", c.request)
-	}
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t, func(c *raftnode.Config, _ *Config) { c.Settings.Limits.Items = 100 })
+		l, fetch := dialLine(t, b.addr), &kmsg.OffsetFetchRequest{Version: 8}
+		var ids []string
+		for i := range 450 {
+			ids = append(ids, fmt.Sprint("g", i))
+			fetch.Groups = append(fetch.Groups, kmsg.OffsetFetchRequestGroup{Group: ids[i]})
+		}
+		for _, c := range []struct {
+			request kmsg.Request
+			want    int16
+		}{
+			{&kmsg.FindCoordinatorRequest{Version: 4, CoordinatorKeys: ids}, 0},
+			{fetch, 0},
+			{&kmsg.DescribeGroupsRequest{Version: 6, Groups: ids}, kerr.GroupIDNotFound.Code},
+			{&kmsg.DeleteGroupsRequest{Version: 2, Groups: ids}, kerr.GroupIDNotFound.Code},
+		} {
+			response, calls := b.askCounting(l, c.request)
+			require.Equal(t, len(ids),
+				countNumbers(response, "s.ErrorCode", func(code int64) bool { return code == int64(c.want) }), "%T", c.request)
+			require.Less(t, calls, len(ids)/4, "%T", c.request)
+		}
+	})
 }
 
 func TestUnknownTopicIsLookedUpOnceARequest(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	response, calls := b.askCounting(dialLine(t, b.addr), wide(kmsg.DeleteRecords, 2, append(b.addTopics(t, 1, 1), "unknown", "\xff"), 500))
-	require.Equal(t, 3*500-1,
-		countNumbers(response, ".ErrorCode", func(code int64) bool { return code == int64(kerr.UnknownTopicOrPartition.Code) }))
-	require.Equal(t, 3, calls, "two look-ups and one delete-records")
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		response, calls := b.askCounting(dialLine(t, b.addr),
+			wide(kmsg.DeleteRecords, 2, append(b.addTopics(t, 1, 1), "unknown", "\xff"), 500))
+		require.Equal(t, 3*500-1,
+			countNumbers(response, ".ErrorCode", func(code int64) bool { return code == int64(kerr.UnknownTopicOrPartition.Code) }))
+		require.Equal(t, 3, calls, "two look-ups and one delete-records")
+	})
 }
 
 func TestWhatARequestRepeatsIsAnsweredOnce(t *testing.T) {
-	t.Parallel()
-	b := startCounted(t)
-	l, name := dialLine(t, b.addr), b.addTopics(t, 1, 3)[0]
-	require.Empty(t, codesIn(l.ask(target{group: "g"}.request(kmsg.FindCoordinator, 4))))
-	names := slices.Repeat([]string{name}, 500)
-	for _, r := range []kmsg.Request{
-		&kmsg.MetadataRequest{Version: 1, Topics: slices.Repeat([]kmsg.MetadataRequestTopic{{Topic: &name}}, 500)},
-		&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 2000,
-			Topics: slices.Repeat([]kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}, 500)},
-		wide(kmsg.OffsetFetch, 7, names, 3), wide(kmsg.DescribeProducers, 0, names, 3), wide(kmsg.DescribeLogDirs, 4, names, 3),
-	} {
-		require.Equal(t, 3, countNumbers(l.ask(r), ".Partition", func(int64) bool { return true }), "%T", r)
-	}
-	require.Len(t, l.ask(&kmsg.DescribeGroupsRequest{Groups: names}).(*kmsg.DescribeGroupsResponse).Groups, 1)
+	simtime.Run(t, func(t *testing.T) {
+		b := startCounted(t)
+		l, name := dialLine(t, b.addr), b.addTopics(t, 1, 3)[0]
+		require.Empty(t, codesIn(l.ask(target{group: "g"}.request(kmsg.FindCoordinator, 4))))
+		names := slices.Repeat([]string{name}, 500)
+		for _, r := range []kmsg.Request{
+			&kmsg.MetadataRequest{Version: 1, Topics: slices.Repeat([]kmsg.MetadataRequestTopic{{Topic: &name}}, 500)},
+			&kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 2000,
+				Topics: slices.Repeat([]kmsg.DescribeTopicPartitionsRequestTopic{{Topic: name}}, 500)},
+			wide(kmsg.OffsetFetch, 7, names, 3), wide(kmsg.DescribeProducers, 0, names, 3), wide(kmsg.DescribeLogDirs, 4, names, 3),
+		} {
+			require.Equal(t, 3, countNumbers(l.ask(r), ".Partition", func(int64) bool { return true }), "%T", r)
+		}
+		require.Len(t, l.ask(&kmsg.DescribeGroupsRequest{Groups: names}).(*kmsg.DescribeGroupsResponse).Groups, 1)
+	})
 }

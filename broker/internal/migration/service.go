@@ -36,6 +36,7 @@ import (
 	"github.com/cpnode/cpnode/broker/internal/migration/source"
 	"github.com/cpnode/cpnode/broker/internal/migration/upstream"
 	"github.com/cpnode/cpnode/broker/internal/read"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -56,6 +57,8 @@ type Plane interface {
 type Config struct {
 	// SourceFile is the client.properties of the source. If it is empty, this broker cannot reach one.
 	SourceFile string
+	// Network is the one on which the source is dialed.
+	Network hostnet.Network
 	// Supported is false if the plane lacks the methods for migrations, which are then never called.
 	Supported bool
 	// Stateless is true on a broker without disks, whose watch does not begin with all topics.
@@ -92,7 +95,7 @@ type Service struct {
 func New(plane Plane, config Config) *Service {
 	s := &Service{plane: plane, config: config}
 	if config.SourceFile != "" && config.Supported {
-		s.source = source.New(config.SourceFile, config.Logger)
+		s.source = source.NewOn(config.Network, config.SourceFile, config.Logger)
 	}
 	s.groupCopier = groupcopy.New(plane, s.source)
 	s.upstream = upstream.New(plane, upstream.Config{

@@ -5,9 +5,11 @@ package source
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"slices"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/cpnode/cpnode/internal/clientconfig"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/internal/properties"
 )
 
@@ -28,8 +31,9 @@ var ErrClosed = errors.New("the connection to the source is closed")
 
 // Source is the client of the source cluster, with its settings. It is safe for concurrent use.
 type Source struct {
-	path   string
-	logger *slog.Logger
+	path    string
+	network hostnet.Network
+	logger  *slog.Logger
 
 	// mu guards the fields below. It is held while the files are read, but not during a request to the source.
 	mu        sync.Mutex
@@ -43,8 +47,11 @@ type Source struct {
 }
 
 // New returns the source that the client.properties file at path describes. The logger may be nil.
-func New(path string, logger *slog.Logger) *Source {
-	return &Source{path: path, logger: cmp.Or(logger, slog.New(slog.DiscardHandler))}
+func New(path string, logger *slog.Logger) *Source { return NewOn(hostnet.System, path, logger) }
+
+// NewOn is New for a broker that may be on a simulated network. A source on such a network cannot use TLS.
+func NewOn(network hostnet.Network, path string, logger *slog.Logger) *Source {
+	return &Source{path: path, network: network, logger: cmp.Or(logger, slog.New(slog.DiscardHandler))}
 }
 
 // Client returns the shared client. Callers do not keep it: a change of the files closes it, and fails its requests in flight.
@@ -122,6 +129,10 @@ func (s *Source) read() ([]kgo.Opt, error) {
 	options, err := optionsOf(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.path, err)
+	}
+	if hostnet.IsSimulated(s.network) {
+		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.network.Dial(ctx, addr) }
+		options = append(options, kgo.Dialer(dial))
 	}
 	return options, nil
 }

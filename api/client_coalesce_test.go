@@ -15,10 +15,10 @@ import (
 
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
-	t.Parallel()
 	const queued = 10
 	for name, c := range map[string]struct {
 		format   wire.Format
@@ -38,37 +38,39 @@ func TestCommitsThatComeAtOnceShareARequest(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := single(t, nil)
-			_, err := s.embedded.CreateTopics(t.Context(), newTopic(32))
-			require.NoError(t, err)
-			node, open := NewServer(s.embedded, ServerConfig{}), make(chan struct{})
-			var shared atomic.Int32
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				<-open
-				if strings.HasSuffix(r.URL.Path, commitFilesName) && shared.Add(1) == 1 && c.together != nil {
-					c.together(node, w, r)
-				} else {
-					node.ServeHTTP(w, r)
+			simtime.Run(t, func(t *testing.T) {
+				s := single(t, nil)
+				_, err := s.embedded.CreateTopics(t.Context(), newTopic(32))
+				require.NoError(t, err)
+				node, open := NewServer(s.embedded, ServerConfig{}), make(chan struct{})
+				var shared atomic.Int32
+				server := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					<-open
+					if strings.HasSuffix(r.URL.Path, commitFilesName) && shared.Add(1) == 1 && c.together != nil {
+						c.together(node, w, r)
+					} else {
+						node.ServeHTTP(w, r)
+					}
+				}))
+				defer server.Close()
+				config := DefaultClientConfig(server.URL)
+				config.Format = c.format
+				client := newClient(t, config)
+				var calls sync.WaitGroup
+				for i := range coalesceAbove + queued {
+					calls.Go(func() { commitsOnce(t, client, i, c.spoil) })
+					awaitCoalesced(t, client, i+1)
 				}
-			}))
-			defer server.Close()
-			config := DefaultClientConfig(server.URL)
-			config.Format = c.format
-			client := newClient(t, config)
-			var calls sync.WaitGroup
-			for i := range coalesceAbove + queued {
-				calls.Go(func() { commitsOnce(t, client, i, c.spoil) })
-				awaitCoalesced(t, client, i+1)
-			}
-			ctx, cancel := context.WithCancel(t.Context())
-			go func() { awaitCoalesced(t, client, coalesceAbove+queued+1); cancel() }()
-			_, err = client.CommitFile(ctx, commitOf("withdrawn", 1))
-			assert.NotErrorIs(t, err, &ops.Error{Code: ops.OutcomeUnknown}, "it was never sent")
-			close(open)
-			calls.Wait()
-			require.Positive(t, shared.Load())
-			require.NotContains(t, string(s.post(t, "list-files", `{}`).body), "withdrawn")
-			awaitCoalesced(t, client, 0)
+				ctx, cancel := context.WithCancel(t.Context())
+				go func() { awaitCoalesced(t, client, coalesceAbove+queued+1); cancel() }()
+				_, err = client.CommitFile(ctx, commitOf("withdrawn", 1))
+				assert.NotErrorIs(t, err, &ops.Error{Code: ops.OutcomeUnknown}, "it was never sent")
+				close(open)
+				calls.Wait()
+				require.Positive(t, shared.Load())
+				require.NotContains(t, string(s.post(t, "list-files", `{}`).body), "withdrawn")
+				awaitCoalesced(t, client, 0)
+			})
 		})
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"io"
 	"log"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
@@ -18,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // leaderPath is a Remote of three nodes, with a proxy before the leader.
@@ -37,8 +37,9 @@ func newLeaderPath(t *testing.T) *leaderPath {
 		target, err := url.Parse(node.url)
 		require.NoError(t, err)
 		proxy := httputil.NewSingleHostReverseProxy(target)
+		proxy.Transport = simtime.HTTPClient(t).Transport
 		proxy.ErrorLog = log.New(io.Discard, "", 0)
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		server := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if strings.HasSuffix(r.URL.Path, "/commit-offsets") {
 				p.commits.Add(1)
 				_ = sleep.For(r.Context(), time.Duration(p.delay.Load()))
@@ -90,55 +91,59 @@ func (p *leaderPath) problems(t *testing.T) []BrokerProblem {
 }
 
 func TestFencedWriteIsRepeatedWhenTheLeaderIsCutOff(t *testing.T) {
-	t.Parallel()
-	p := newLeaderPath(t)
-	request := p.commit(t)
-	p.silent.Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // less than AttemptTimeout
-	defer cancel()
-	response, err := p.CommitOffsets(ctx, request)
-	require.NoError(t, err)
-	require.Equal(t, []ops.Code{ops.None}, response.Commits[0].Errors)
-	require.EqualValues(t, 2, p.commits.Load())
+	simtime.Run(t, func(t *testing.T) {
+		p := newLeaderPath(t)
+		request := p.commit(t)
+		p.silent.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // less than AttemptTimeout
+		defer cancel()
+		response, err := p.CommitOffsets(ctx, request)
+		require.NoError(t, err)
+		require.Equal(t, []ops.Code{ops.None}, response.Commits[0].Errors)
+		require.EqualValues(t, 2, p.commits.Load())
 
-	eventually(t, "the status names the path", func() bool { return len(p.problems(t)) == 1 })
-	require.Equal(t, "broker x cannot reach the leader directly", p.problems(t)[0].finding().Title)
-	p.silent.Store(false)
-	eventually(t, "calls return to the leader", func() bool { return len(p.problems(t)) == 0 && p.client.route.first(false) == 0 })
+		eventually(t, "the status names the path", func() bool { return len(p.problems(t)) == 1 })
+		require.Equal(t, "broker x cannot reach the leader directly", p.problems(t)[0].finding().Title)
+		p.silent.Store(false)
+		eventually(t, "calls return to the leader", func() bool { return len(p.problems(t)) == 0 && p.client.route.first(false) == 0 })
+	})
 }
 
 func TestRejectedRepeatLeavesTheOutcomeUnknown(t *testing.T) {
-	t.Parallel()
-	p := newLeaderPath(t)
-	request := p.commit(t)
-	request.Commits[0].GroupEpoch++
-	p.silent.Store(true)
-	_, err := p.CommitOffsets(t.Context(), request)
-	requireCode(t, err, ops.OutcomeUnknown)
-	require.ErrorIs(t, err, errCutOff)
+	simtime.Run(t, func(t *testing.T) {
+		p := newLeaderPath(t)
+		request := p.commit(t)
+		request.Commits[0].GroupEpoch++
+		p.silent.Store(true)
+		_, err := p.CommitOffsets(t.Context(), request)
+		requireCode(t, err, ops.OutcomeUnknown)
+		require.ErrorIs(t, err, errCutOff)
+	})
 }
 
 func TestUnfencedWriteEndsOnceTheLeaderWouldRejectIt(t *testing.T) {
-	t.Parallel()
-	p := newLeaderPath(t)
-	request := p.commit(t)
-	request.Commits[0].TransactionalID = "without a number"
-	p.silent.Store(true)
-	began := time.Now()
-	_, err := p.CommitOffsets(t.Context(), request)
-	requireCode(t, err, ops.OutcomeUnknown)
-	require.ErrorIs(t, err, errCutOff)
-	require.Greater(t, time.Since(began), maxTransit)
-	require.EqualValues(t, 1, p.commits.Load())
+	simtime.Run(t, func(t *testing.T) {
+		p := newLeaderPath(t)
+		request := p.commit(t)
+		request.Commits[0].TransactionalID = "without a number"
+		p.silent.Store(true)
+		began := time.Now()
+		_, err := p.CommitOffsets(t.Context(), request)
+		requireCode(t, err, ops.OutcomeUnknown)
+		require.ErrorIs(t, err, errCutOff)
+		require.Greater(t, time.Since(began), maxTransit)
+		require.EqualValues(t, 1, p.commits.Load())
+	})
 }
 
 func TestWriteWaitsForASlowLeader(t *testing.T) {
-	t.Parallel()
-	p := newLeaderPath(t)
-	request := p.commit(t)
-	p.delay.Store(int64(3 * defaultSilence))
-	_, err := p.CommitOffsets(t.Context(), request)
-	require.NoError(t, err)
-	require.EqualValues(t, 1, p.commits.Load())
-	require.Empty(t, p.problems(t))
+	simtime.Run(t, func(t *testing.T) {
+		p := newLeaderPath(t)
+		request := p.commit(t)
+		p.delay.Store(int64(3 * defaultSilence))
+		_, err := p.CommitOffsets(t.Context(), request)
+		require.NoError(t, err)
+		require.EqualValues(t, 1, p.commits.Load())
+		require.Empty(t, p.problems(t))
+	})
 }

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -12,21 +11,21 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // frozenEndpoint takes requests, as the kernel does for a process that is stopped, and never answers.
 func frozenEndpoint(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := simtime.Listen(t)
 	t.Cleanup(func() { _ = l.Close() })
 	return "http://" + l.Addr().String()
 }
 
 // freezing passes a connection on to a node, until it is frozen.
 func freezing(t *testing.T, node string, frozen <-chan struct{}) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := simtime.Listen(t)
 	t.Cleanup(func() { _ = l.Close() })
 	go func() {
 		for {
@@ -35,7 +34,7 @@ func freezing(t *testing.T, node string, frozen <-chan struct{}) string {
 				return
 			}
 			t.Cleanup(func() { _ = in.Close() })
-			out, err := net.Dial("tcp", strings.TrimPrefix(node, "http://"))
+			out, err := simtime.Dial(t, strings.TrimPrefix(node, "http://"))
 			if err != nil {
 				return
 			}
@@ -59,8 +58,6 @@ func freezing(t *testing.T, node string, frozen <-chan struct{}) string {
 
 // A frozen node costs one call a second, not all of them their time.
 func TestClientLeavesAFrozenNode(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
 	for name, call := range map[string]func(context.Context, *Client) error{
 		"stale read": func(ctx context.Context, c *Client) error {
 			_, err := c.ListTopics(ctx, &ops.ListTopicsRequest{}, Stale())
@@ -80,54 +77,60 @@ func TestClientLeavesAFrozenNode(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := newClient(t, DefaultClientConfig(frozenEndpoint(t), s.url))
-			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second) // less than AttemptTimeout
-			defer cancel()
-			require.NoError(t, call(ctx, c))
-			require.Equal(t, 1, c.route.first(name == "stale read"), "the next call does not begin there")
+			simtime.Run(t, func(t *testing.T) {
+				s := single(t, nil)
+				c := newClient(t, DefaultClientConfig(frozenEndpoint(t), s.url))
+				ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second) // less than AttemptTimeout
+				defer cancel()
+				require.NoError(t, call(ctx, c))
+				require.Equal(t, 1, c.route.first(name == "stale read"), "the next call does not begin there")
+			})
 		})
 	}
 }
 
 // A write that cannot be repeated has to wait. The next one goes elsewhere.
 func TestFrozenNodeFailsOneWrite(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	frozen := make(chan struct{})
-	c := patientClient(t, DefaultClientConfig(freezing(t, s.url, frozen), s.url))
-	_, err := c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
-	require.NoError(t, err)
-	close(frozen)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second) // long enough to send it
-	defer cancel()
-	_, err = c.DeleteRecords(ctx, &ops.DeleteRecordsRequest{})
-	requireCode(t, err, ops.OutcomeUnknown)
-	_, err = c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		frozen := make(chan struct{})
+		c := patientClient(t, DefaultClientConfig(freezing(t, s.url, frozen), s.url))
+		_, err := c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
+		require.NoError(t, err)
+		close(frozen)
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second) // long enough to send it
+		defer cancel()
+		_, err = c.DeleteRecords(ctx, &ops.DeleteRecordsRequest{})
+		requireCode(t, err, ops.OutcomeUnknown)
+		_, err = c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
+		require.NoError(t, err)
+	})
 }
 
 // A client that is new, such as the command line, sends such a write to no node that is frozen.
 func TestFirstWriteFindsANodeThatAnswers(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	c := newClient(t, DefaultClientConfig(frozenEndpoint(t), s.url))
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
-	defer cancel()
-	_, err := c.DeleteRecords(ctx, &ops.DeleteRecordsRequest{})
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		c := newClient(t, DefaultClientConfig(frozenEndpoint(t), s.url))
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+		defer cancel()
+		_, err := c.DeleteRecords(ctx, &ops.DeleteRecordsRequest{})
+		require.NoError(t, err)
+	})
 }
 
 func TestUnreachableNodeDoesNotUseUpTheRetries(t *testing.T) {
-	t.Parallel()
-	config := DefaultClientConfig()
-	config.Endpoints = []string{"http://" + freeAddr(t), "http://" + freeAddr(t), single(t, nil).url}
-	config.RetryFor = time.Nanosecond
-	c, err := NewClient(config)
-	require.NoError(t, err)
-	defer c.Close()
-	_, err = c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		config := DefaultClientConfig()
+		config.Endpoints = []string{"http://" + simtime.FreeAddr(t), "http://" + simtime.FreeAddr(t), single(t, nil).url}
+		config.RetryFor = time.Nanosecond
+		hostnet.Set(&config, simtime.Network(t))
+		c, err := NewClient(config)
+		require.NoError(t, err)
+		defer c.Close()
+		_, err = c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
+		require.NoError(t, err)
+	})
 }
 
 func TestProxyThatIsAwayHasSentNothing(t *testing.T) {
@@ -135,7 +138,7 @@ func TestProxyThatIsAwayHasSentNothing(t *testing.T) {
 	proxy, err := url.Parse(deadEndpoint(t))
 	require.NoError(t, err)
 	config := DefaultClientConfig("http://node.invalid:7480")
-	config.RetryFor, config.HTTP = 0, &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(proxy)}}
+	config.RetryFor, config.HTTP = 0, &http.Client{Transport: &http.Transport{DialContext: simtime.Dialer(t), Proxy: http.ProxyURL(proxy)}}
 	_, err = newClient(t, config).DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{})
 	requireCode(t, err, ops.NoLeader)
 	require.ErrorContains(t, err, proxy.Host)
@@ -144,25 +147,26 @@ func TestProxyThatIsAwayHasSentNothing(t *testing.T) {
 
 // A watch leaves a node that no longer says that it lives.
 func TestWatchLeavesAFrozenNode(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	url, stop := shortLived(t, s, 20*time.Millisecond)
-	t.Cleanup(stop)
-	frozen := make(chan struct{})
-	proxy := freezing(t, url, frozen)
-	_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // longer than that it would hear nothing
-	defer cancel()
-	for event, err := range newClient(t, DefaultClientConfig(proxy, s.url)).Watch(ctx, 0) {
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		url, stop := shortLived(t, s, 20*time.Millisecond)
+		t.Cleanup(stop)
+		frozen := make(chan struct{})
+		proxy := freezing(t, url, frozen)
+		_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
 		require.NoError(t, err)
-		if event.Kind == ops.WatchResetEnd {
-			close(frozen)
-			_, err := s.embedded.CreateTopics(t.Context(), newTopic(2))
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // longer than that it would hear nothing
+		defer cancel()
+		for event, err := range newClient(t, DefaultClientConfig(proxy, s.url)).Watch(ctx, 0) {
 			require.NoError(t, err)
+			if event.Kind == ops.WatchResetEnd {
+				close(frozen)
+				_, err := s.embedded.CreateTopics(t.Context(), newTopic(2))
+				require.NoError(t, err)
+			}
+			if event.Kind == ops.WatchChange {
+				break
+			}
 		}
-		if event.Kind == ops.WatchChange {
-			break
-		}
-	}
+	})
 }

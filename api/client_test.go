@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"sync/atomic"
@@ -17,11 +16,14 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func newClient(t testing.TB, config ClientConfig) *Client {
 	t.Helper()
+	hostnet.Set(&config, simtime.Network(t))
 	c, err := NewClient(config)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
@@ -31,7 +33,7 @@ func newClient(t testing.TB, config ClientConfig) *Client {
 // deadEndpoint is one where nobody listens.
 func deadEndpoint(t testing.TB) string {
 	t.Helper()
-	return "http://" + freeAddr(t)
+	return "http://" + simtime.FreeAddr(t)
 }
 
 // lossy passes requests on to a node, and loses as many answers as losses says.
@@ -40,6 +42,7 @@ func lossy(t testing.TB, s *served, losses *atomic.Int64) string {
 	target, err := url.Parse(s.url)
 	require.NoError(t, err)
 	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport = simtime.HTTPClient(t).Transport
 	proxy.ModifyResponse = func(*http.Response) error {
 		if losses.Add(-1) >= 0 {
 			return errors.New("lost")
@@ -47,7 +50,7 @@ func lossy(t testing.TB, s *served, losses *atomic.Int64) string {
 		return nil
 	}
 	proxy.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
-	server := httptest.NewServer(proxy)
+	server := simtime.HTTPServer(t, proxy)
 	t.Cleanup(server.Close)
 	return server.URL
 }
@@ -72,109 +75,117 @@ func TestClientConfigNamesTheField(t *testing.T) {
 		config := DefaultClientConfig("http://localhost:1")
 		require.NoError(t, config.Validate())
 		spoil(&config)
+		hostnet.Set(&config, simtime.Network(t))
 		_, err := NewClient(config)
 		require.ErrorContains(t, err, want)
 	}
 }
 
 func TestClientGoesOnToANodeThatAnswers(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	c := newClient(t, DefaultClientConfig(deadEndpoint(t), s.url))
-	_, err := c.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	require.Equal(t, 1, c.route.first(false), "and begins there the next time")
-	_, err = c.ListTopics(t.Context(), &ops.ListTopicsRequest{}, Stale())
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		c := newClient(t, DefaultClientConfig(deadEndpoint(t), s.url))
+		_, err := c.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		require.Equal(t, 1, c.route.first(false), "and begins there the next time")
+		_, err = c.ListTopics(t.Context(), &ops.ListTopicsRequest{}, Stale())
+		require.NoError(t, err)
+	})
 }
 
 func TestClientLearnsWhoLeads(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, nil)
-	c := patientClient(t, DefaultClientConfig(nodes[1].url, nodes[2].url, nodes[0].url))
-	for range 3 {
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, nil)
+		c := patientClient(t, DefaultClientConfig(nodes[1].url, nodes[2].url, nodes[0].url))
+		for range 3 {
+			_, err := c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
+			require.NoError(t, err)
+		}
+		forwarded := testutil.ToFloat64(nodes[0].embedded.metrics.served)
+		require.LessOrEqual(t, forwarded, 2.0)
 		_, err := c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
 		require.NoError(t, err)
-	}
-	forwarded := testutil.ToFloat64(nodes[0].embedded.metrics.served)
-	require.LessOrEqual(t, forwarded, 2.0)
-	_, err := c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.NoError(t, err)
-	require.Equal(t, forwarded, testutil.ToFloat64(nodes[0].embedded.metrics.served), "asks the leader itself")
+		require.Equal(t, forwarded, testutil.ToFloat64(nodes[0].embedded.metrics.served), "asks the leader itself")
+	})
 }
 
 func TestClientOutlivesTheLeader(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, nil)
-	c := newClient(t, DefaultClientConfig(nodes[0].url, nodes[1].url, nodes[2].url))
-	_, err := c.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	require.NoError(t, nodes[0].node.Close())
-	for _, key := range []string{"a", "b", "c"} {
-		answer, err := c.CommitFile(t.Context(), commitOf(key, 1))
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, nil)
+		c := newClient(t, DefaultClientConfig(nodes[0].url, nodes[1].url, nodes[2].url))
+		_, err := c.CreateTopics(t.Context(), newTopic(1))
 		require.NoError(t, err)
-		require.Equal(t, ops.None, answer.Batches[0].Error)
-	}
+		require.NoError(t, nodes[0].node.Close())
+		for _, key := range []string{"a", "b", "c"} {
+			answer, err := c.CommitFile(t.Context(), commitOf(key, 1))
+			require.NoError(t, err)
+			require.Equal(t, ops.None, answer.Batches[0].Error)
+		}
+	})
 }
 
 func TestRetriedCommitIsAnsweredAsTheFirstTime(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	var losses atomic.Int64
-	c := newClient(t, DefaultClientConfig(lossy(t, s, &losses)))
-	losses.Store(2)
-	answer, err := c.CommitFile(t.Context(), commitOf("k", 1))
-	require.NoError(t, err)
-	require.True(t, answer.Replayed)
-	require.Zero(t, answer.Batches[0].AssignedBaseOffset)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		var losses atomic.Int64
+		c := newClient(t, DefaultClientConfig(lossy(t, s, &losses)))
+		losses.Store(2)
+		answer, err := c.CommitFile(t.Context(), commitOf("k", 1))
+		require.NoError(t, err)
+		require.True(t, answer.Replayed)
+		require.Zero(t, answer.Batches[0].AssignedBaseOffset)
+	})
 }
 
 func TestWritesThatMayDoMoreAreNotRepeated(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	_, err = s.embedded.CommitFile(t.Context(), commitOf("k", 1))
-	require.NoError(t, err)
-	var losses atomic.Int64
-	c := newClient(t, DefaultClientConfig(lossy(t, s, &losses)))
-	losses.Store(1)
-	_, err = c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Offset: -1}}})
-	requireCode(t, err, ops.OutcomeUnknown)
-	info, err := c.GetLogInfo(t.Context(), &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: testTopic}}})
-	require.NoError(t, err)
-	require.EqualValues(t, 10, info.Responses[0].LogStartOffset, "it was carried out")
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		_, err = s.embedded.CommitFile(t.Context(), commitOf("k", 1))
+		require.NoError(t, err)
+		var losses atomic.Int64
+		c := newClient(t, DefaultClientConfig(lossy(t, s, &losses)))
+		losses.Store(1)
+		_, err = c.DeleteRecords(t.Context(), &ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: testTopic, Offset: -1}}})
+		requireCode(t, err, ops.OutcomeUnknown)
+		info, err := c.GetLogInfo(t.Context(), &ops.GetLogInfoRequest{Requests: []ops.LogRef{{TopicID: testTopic}}})
+		require.NoError(t, err)
+		require.EqualValues(t, 10, info.Responses[0].LogStartOffset, "it was carried out")
+	})
 }
 
 func TestLostAnswersOfReadsAreAskedForAgain(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	var losses atomic.Int64
-	c := newClient(t, DefaultClientConfig(lossy(t, s, &losses)))
-	losses.Store(2)
-	_, err := c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		var losses atomic.Int64
+		c := newClient(t, DefaultClientConfig(lossy(t, s, &losses)))
+		losses.Store(2)
+		_, err := c.ListTopics(t.Context(), &ops.ListTopicsRequest{})
+		require.NoError(t, err)
+	})
 }
 
 func TestUnknownOutcomeIsNotHiddenByALaterRefusal(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	var losses atomic.Int64
-	config := DefaultClientConfig(lossy(t, s, &losses), deadEndpoint(t))
-	config.RetryFor = 200 * time.Millisecond
-	c := newClient(t, config)
-	losses.Store(1 << 30)
-	_, err := c.CreateTopics(t.Context(), newTopic(1))
-	requireCode(t, err, ops.OutcomeUnknown)
-	require.NotErrorIs(t, err, &ops.Error{Code: ops.NoLeader})
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		var losses atomic.Int64
+		config := DefaultClientConfig(lossy(t, s, &losses), deadEndpoint(t))
+		config.RetryFor = 200 * time.Millisecond
+		c := newClient(t, config)
+		losses.Store(1 << 30)
+		_, err := c.CreateTopics(t.Context(), newTopic(1))
+		requireCode(t, err, ops.OutcomeUnknown)
+		require.NotErrorIs(t, err, &ops.Error{Code: ops.NoLeader})
+	})
 }
 
 // With a node that knows no leader and another that is down, the former says more.
 func TestAnswerOfANodeIsNotHiddenByADeadEndpoint(t *testing.T) {
 	t.Parallel()
-	leaderless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	leaderless := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(protocol.HeaderNode, "n1")
 		send(w, wire.JSON, errorResponse(wire.JSON, nil, ops.Errorf(ops.NoLeader, "a majority is away")))
 	}))
@@ -212,7 +223,7 @@ func TestClientGivesUp(t *testing.T) {
 
 func TestAnswerOfAProxyTellsNothing(t *testing.T) {
 	t.Parallel()
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	proxy := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = io.WriteString(w, "<html>")
 	}))
@@ -224,26 +235,27 @@ func TestAnswerOfAProxyTellsNothing(t *testing.T) {
 }
 
 func TestClientBoundsAnswers(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	config := DefaultClientConfig(s.url)
-	config.MaxAnswerBytes, config.RetryFor = 20, 0
-	_, err = newClient(t, config).ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.ErrorContains(t, err, "exceeds the limit of 20")
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		_, err := s.embedded.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		config := DefaultClientConfig(s.url)
+		config.MaxAnswerBytes, config.RetryFor = 20, 0
+		_, err = newClient(t, config).ListTopics(t.Context(), &ops.ListTopicsRequest{})
+		require.ErrorContains(t, err, "exceeds the limit of 20")
 
-	endless := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		for w.(http.Flusher).Flush(); ; {
-			if _, err := w.Write(make([]byte, 1024)); err != nil {
-				return
+		endless := simtime.HTTPServer(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			for w.(http.Flusher).Flush(); ; {
+				if _, err := w.Write(make([]byte, 1024)); err != nil {
+					return
+				}
 			}
-		}
-	}))
-	defer endless.Close()
-	config.Endpoints = []string{endless.URL}
-	_, err = newClient(t, config).ListTopics(t.Context(), &ops.ListTopicsRequest{})
-	require.ErrorContains(t, err, "exceeds 20 bytes")
+		}))
+		defer endless.Close()
+		config.Endpoints = []string{endless.URL}
+		_, err = newClient(t, config).ListTopics(t.Context(), &ops.ListTopicsRequest{})
+		require.ErrorContains(t, err, "exceeds 20 bytes")
+	})
 }
 
 func TestRouterKeepsAwayFromWhatFails(t *testing.T) {

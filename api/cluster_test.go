@@ -9,10 +9,10 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestContractOfTheCluster(t *testing.T) {
-	t.Parallel()
 	contracts(t, func(t *testing.T, cp ControlPlane, _ *clock) {
 		ctx, admin := t.Context(), cp.(Admin)
 		var status *ClusterStatusResponse
@@ -56,7 +56,6 @@ func TestContractOfTheCluster(t *testing.T) {
 }
 
 func TestClusterRefusals(t *testing.T) {
-	t.Parallel()
 	contracts(t, func(t *testing.T, cp ControlPlane, _ *clock) {
 		ctx, admin := t.Context(), cp.(Admin)
 		_, err := admin.ClusterJoin(ctx, &ClusterJoinRequest{RaftAddr: "127.0.0.1:1"})
@@ -83,42 +82,45 @@ func TestClusterRefusals(t *testing.T) {
 
 // Leadership goes where it is asked to go, whichever node is asked.
 func TestClusterTransfer(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, nil)
-	target := nodes[2].config.NodeID
-	r := nodes[1].post(t, "cluster-transfer", `{"node_id": "`+target+`"}`)
-	require.Equal(t, http.StatusOK, r.status, "%s", r.body)
-	eventually(t, "the node leads", func() bool { return nodes[1].node.LeaderID() == target })
-	require.Regexp(t, `msg="cluster change requested" verb=cluster-transfer request="{.*`+target+`.*}" outcome=OK`, nodes[0].log.String())
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, nil)
+		target := nodes[2].config.NodeID
+		r := nodes[1].post(t, "cluster-transfer", `{"node_id": "`+target+`"}`)
+		require.Equal(t, http.StatusOK, r.status, "%s", r.body)
+		eventually(t, "the node leads", func() bool { return nodes[1].node.LeaderID() == target })
+		require.Regexp(t, `msg="cluster change requested" verb=cluster-transfer request="{.*`+target+`.*}" outcome=OK`,
+			nodes[0].log.String())
+	})
 }
 
 // Without a leader, a node still says what it knows itself.
 func TestStatusOfOneNode(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, nil)
-	// The leader stays: a follower could be handed leadership, and lose it, in between.
-	alone := nodes[0]
-	for _, s := range nodes[1:] {
-		require.NoError(t, s.node.Close())
-	}
-	eventually(t, "no leader is known", func() bool { return alone.node.LeaderID() == "" })
-	alone.post(t, "cluster-status", `{}`).requireCode(t, http.StatusServiceUnavailable, ops.NoLeader,
-		"no leader is known: a quorum of the voters, ")
-	validate := answerValidator(t)
-	r := alone.post(t, "cluster-status?consistency=stale", `{}`)
-	validate("cluster-status", r)
-	var status ClusterStatusResponse
-	require.NoError(t, wire.DecodeAnswer(wire.JSON, r.body, &status))
-	require.False(t, status.Complete)
-	require.Empty(t, status.LeaderID)
-	require.Len(t, status.Members, 3)
-	for _, m := range status.Members {
-		require.Equal(t, m.NodeID == alone.config.NodeID, m.Reachable)
-		if m.Reachable {
-			require.Positive(t, m.LastIndex)
-			require.Contains(t, m.Problem, "no leader")
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, nil)
+		// The leader stays: a follower could be handed leadership, and lose it, in between.
+		alone := nodes[0]
+		for _, s := range nodes[1:] {
+			require.NoError(t, s.node.Close())
 		}
-	}
+		eventually(t, "no leader is known", func() bool { return alone.node.LeaderID() == "" })
+		alone.post(t, "cluster-status", `{}`).requireCode(t, http.StatusServiceUnavailable, ops.NoLeader,
+			"no leader is known: a quorum of the voters, ")
+		validate := answerValidator(t)
+		r := alone.post(t, "cluster-status?consistency=stale", `{}`)
+		validate("cluster-status", r)
+		var status ClusterStatusResponse
+		require.NoError(t, wire.DecodeAnswer(wire.JSON, r.body, &status))
+		require.False(t, status.Complete)
+		require.Empty(t, status.LeaderID)
+		require.Len(t, status.Members, 3)
+		for _, m := range status.Members {
+			require.Equal(t, m.NodeID == alone.config.NodeID, m.Reachable)
+			if m.Reachable {
+				require.Positive(t, m.LastIndex)
+				require.Contains(t, m.Problem, "no leader")
+			}
+		}
+	})
 }
 
 func TestExamplesOfTheCluster(t *testing.T) {

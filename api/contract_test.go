@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // contracts runs a test over every implementation of ControlPlane, each with a
@@ -42,14 +43,15 @@ func contractsWith(t *testing.T, prepare func([]*served), test func(t *testing.T
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var now clock
-			now.ms.Store(time.Now().UnixMilli())
-			// The clock of a trace leaps, which the leader would see before the others.
-			const anySkew = 100 * 365 * 24 * time.Hour
-			nodes := three(t, func(c *raftnode.Config) { c.Now, c.ClockMaxSkew = now.now, anySkew })
-			prepare(nodes)
-			test(t, open(t, nodes), &now)
+			simtime.Run(t, func(t *testing.T) {
+				var now clock
+				now.ms.Store(time.Now().UnixMilli())
+				// The clock of a trace leaps, which the leader would see before the others.
+				const anySkew = 100 * 365 * 24 * time.Hour
+				nodes := three(t, func(c *raftnode.Config) { c.Now, c.ClockMaxSkew = now.now, anySkew })
+				prepare(nodes)
+				test(t, open(t, nodes), &now)
+			})
 		})
 	}
 }
@@ -64,7 +66,6 @@ func method(cp ControlPlane, operation string) reflect.Value {
 }
 
 func TestEveryMethodAnswersItsExample(t *testing.T) {
-	t.Parallel()
 	contracts(t, func(t *testing.T, cp ControlPlane, now *clock) {
 		called := map[string]bool{}
 		lines, later := released(readTrace(t, "examples.jsonl"))
@@ -89,7 +90,6 @@ func TestEveryMethodAnswersItsExample(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
-	t.Parallel()
 	contracts(t, func(t *testing.T, cp ControlPlane, _ *clock) {
 		ctx := t.Context()
 		var info Info
@@ -121,7 +121,6 @@ func TestContract(t *testing.T) {
 }
 
 func TestContractOfRefusals(t *testing.T) {
-	t.Parallel()
 	contracts(t, func(t *testing.T, cp ControlPlane, _ *clock) {
 		ctx := t.Context()
 		refused := func(err error, code ops.Code, message string) {
@@ -190,7 +189,6 @@ func TestReadExamplesIsTheFirstOfEach(t *testing.T) {
 // A partition may have more producers than a request may have items: the entry of its seal
 // bounds them, whichever way it comes.
 func TestContractOfSealsWithManyProducers(t *testing.T) {
-	t.Parallel()
 	contracts(t, func(t *testing.T, cp ControlPlane, _ *clock) {
 		states := make([]ops.ProducerState, ops.DefaultLimits().Items+1)
 		for i := range states {

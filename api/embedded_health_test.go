@@ -10,69 +10,71 @@ import (
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // The reports are those of release 0.5.0.
 func TestWorkMovesOnlyToAProcessThatIsSpared(t *testing.T) {
-	t.Parallel()
-	e := single(t, nil).embedded
-	register := func(name string) int32 {
-		response, err := e.RegisterNodeBroker(t.Context(),
-			&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{name + ":9092"}, Transient: true})
-		require.NoError(t, err)
-		return response.BrokerID
-	}
-	report := func(r ReportHealthRequest) ReportHealthResponse {
-		response, err := e.ReportHealth(t.Context(), &r)
-		require.NoError(t, err)
-		response.Probe = false
-		response.ProbeLarge = false
-		return *response
-	}
-	plaintext := []string{ops.ProtocolPlaintext}
-	sick := ReportHealthRequest{Name: "a", IsNode: true, BrokerID: register("a"), Listeners: plaintext, HandsOver: true}
-	sick.Cause = CauseObjectStore
-	require.Equal(t, ReportHealthResponse{Needed: true}, report(sick), "it is alone")
-	peer := ReportHealthRequest{Name: "b", IsNode: true, BrokerID: register("b"), Listeners: plaintext}
-	require.Zero(t, report(sick), "the peer reports nothing")
-	e.health.firstAt = time.Now().Add(-urgentTTL)
-
-	for name, test := range map[string]struct {
-		cause, peerCause string
-		uploaded         bool
-		moves            bool
-	}{
-		"the peer has uploaded":         {CauseObjectStore, "", true, true},
-		"the peer has not uploaded":     {CauseObjectStore, "", false, false},
-		"both have lost the store":      {CauseObjectStore, CauseObjectStore, true, false},
-		"the peer is stale":             {CauseObjectStore, CauseStaleState, true, false},
-		"stale in an outage of a store": {CauseStaleState, CauseObjectStore, false, true},
-		"both are stale":                {CauseStaleState, CauseStaleState, true, false},
-	} {
-		sick.Cause = test.cause
-		peer.Cause = test.peerCause
-		peer.Uploaded = test.uploaded
-		peer.Unthrottled = test.uploaded
-		peer.UploadedLarge = test.uploaded
-		want := ReportHealthResponse{}
-		if test.moves {
-			want = ReportHealthResponse{HasSuccessor: true, NextLeader: "b"}
+	simtime.Run(t, func(t *testing.T) {
+		e := single(t, nil).embedded
+		register := func(name string) int32 {
+			response, err := e.RegisterNodeBroker(t.Context(),
+				&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{name + ":9092"}, Transient: true})
+			require.NoError(t, err)
+			return response.BrokerID
 		}
-		var got ReportHealthResponse
-		for range 3 { // a report expires if the machine stalls
-			report(peer)
-			if got = report(sick); got.HasSuccessor {
-				break
+		report := func(r ReportHealthRequest) ReportHealthResponse {
+			response, err := e.ReportHealth(t.Context(), &r)
+			require.NoError(t, err)
+			response.Probe = false
+			response.ProbeLarge = false
+			return *response
+		}
+		plaintext := []string{ops.ProtocolPlaintext}
+		sick := ReportHealthRequest{Name: "a", IsNode: true, BrokerID: register("a"), Listeners: plaintext, HandsOver: true}
+		sick.Cause = CauseObjectStore
+		require.Equal(t, ReportHealthResponse{Needed: true}, report(sick), "it is alone")
+		peer := ReportHealthRequest{Name: "b", IsNode: true, BrokerID: register("b"), Listeners: plaintext}
+		require.Zero(t, report(sick), "the peer reports nothing")
+		e.health.firstAt = time.Now().Add(-urgentTTL)
+
+		for name, test := range map[string]struct {
+			cause, peerCause string
+			uploaded         bool
+			moves            bool
+		}{
+			"the peer has uploaded":         {CauseObjectStore, "", true, true},
+			"the peer has not uploaded":     {CauseObjectStore, "", false, false},
+			"both have lost the store":      {CauseObjectStore, CauseObjectStore, true, false},
+			"the peer is stale":             {CauseObjectStore, CauseStaleState, true, false},
+			"stale in an outage of a store": {CauseStaleState, CauseObjectStore, false, true},
+			"both are stale":                {CauseStaleState, CauseStaleState, true, false},
+		} {
+			sick.Cause = test.cause
+			peer.Cause = test.peerCause
+			peer.Uploaded = test.uploaded
+			peer.Unthrottled = test.uploaded
+			peer.UploadedLarge = test.uploaded
+			want := ReportHealthResponse{}
+			if test.moves {
+				want = ReportHealthResponse{HasSuccessor: true, NextLeader: "b"}
 			}
+			var got ReportHealthResponse
+			for range 3 { // a report expires if the machine stalls
+				report(peer)
+				if got = report(sick); got.HasSuccessor {
+					break
+				}
+			}
+			require.Equal(t, want, got, name)
 		}
-		require.Equal(t, want, got, name)
-	}
 
-	peer.Cause = ""
-	report(peer)
-	sick.Listeners = []string{ops.ProtocolPlaintext, "EDGE"}
-	response := report(sick)
-	require.True(t, response.Needed && !response.HasSuccessor, "the peer lacks a listener")
+		peer.Cause = ""
+		report(peer)
+		sick.Listeners = []string{ops.ProtocolPlaintext, "EDGE"}
+		response := report(sick)
+		require.True(t, response.Needed && !response.HasSuccessor, "the peer lacks a listener")
+	})
 }
 
 func TestANewLeaderFirstHearsFromTheWithdrawnBrokers(t *testing.T) {
@@ -106,19 +108,20 @@ func TestBelowLevel10AReportHasOnlyTheFieldsOfRelease050(t *testing.T) {
 }
 
 func TestAStarvedBrokerOfRelease050IsComparedWithTheOthers(t *testing.T) {
-	t.Parallel()
-	e := single(t, nil).embedded
-	probesLarge := func(r ReportHealthRequest) bool {
-		response, err := e.ReportHealth(t.Context(), &r)
-		require.NoError(t, err)
-		return response.ProbeLarge
-	}
-	starved := ReportHealthRequest{Name: "old", Starved: true}
-	require.False(t, probesLarge(starved), "all may be starved")
-	peer := ReportHealthRequest{Name: "new", Version: 1, Rounds: []ProbeRound{{Result: outlier.Passed}}}
-	require.Eventually(t, func() bool { return !probesLarge(starved) && probesLarge(peer) }, time.Minute, time.Millisecond)
-	peer.Rounds = append(peer.Rounds, ProbeRound{Large: true, Result: outlier.Passed})
-	require.Eventually(t, func() bool { return probesLarge(peer) && probesLarge(starved) }, time.Minute, time.Millisecond)
+	simtime.Run(t, func(t *testing.T) {
+		e := single(t, nil).embedded
+		probesLarge := func(r ReportHealthRequest) bool {
+			response, err := e.ReportHealth(t.Context(), &r)
+			require.NoError(t, err)
+			return response.ProbeLarge
+		}
+		starved := ReportHealthRequest{Name: "old", Starved: true}
+		require.False(t, probesLarge(starved), "all may be starved")
+		peer := ReportHealthRequest{Name: "new", Version: 1, Rounds: []ProbeRound{{Result: outlier.Passed}}}
+		require.Eventually(t, func() bool { return !probesLarge(starved) && probesLarge(peer) }, time.Minute, time.Millisecond)
+		peer.Rounds = append(peer.Rounds, ProbeRound{Large: true, Result: outlier.Passed})
+		require.Eventually(t, func() bool { return probesLarge(peer) && probesLarge(starved) }, time.Minute, time.Millisecond)
+	})
 }
 
 func TestAProcessThatLacksASettingIsNoticed(t *testing.T) {

@@ -6,18 +6,21 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestWrapperThatHidesMethodsIsLogged(t *testing.T) {
-	t.Parallel()
-	node := single(t, nil).node
-	var log strings.Builder
-	logger := slog.New(slog.NewTextHandler(&log, nil))
+	simtime.Run(t, func(t *testing.T) {
+		node := single(t, nil).node
+		var log strings.Builder
+		logger := slog.New(slog.NewTextHandler(&log, nil))
 
-	findOptionalMethods(node, logger)
-	require.Empty(t, log.String(), "*raftnode.Node has every method")
+		findOptionalMethods(node, logger)
+		require.Empty(t, log.String(), "*raftnode.Node has every method")
 
-	findOptionalMethods(struct{ Node }{node}, logger)
-	require.Equal(t, 1, strings.Count(log.String(), "\n"))
-	require.Contains(t, log.String(), "keeping objects while a clock is wrong (MarkedBefore)")
+		findOptionalMethods(struct{ Node }{node}, logger)
+		require.Equal(t, 1, strings.Count(log.String(), "\n"))
+		require.Contains(t, log.String(), "keeping objects while a clock is wrong (MarkedBefore)")
+	})
 }

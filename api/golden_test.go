@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 var update = flag.Bool("update", false, "write the answers into examples.jsonl")
@@ -54,7 +55,6 @@ func TestGoldenTracesOverHTTP(t *testing.T) {
 	if testing.Short() {
 		t.Skip("-short: sends each recorded operation over HTTP")
 	}
-	t.Parallel()
 	var files []string
 	for _, pattern := range goldenOfRelease {
 		found, err := filepath.Glob("../testdata/golden/" + pattern + ".jsonl")
@@ -64,11 +64,12 @@ func TestGoldenTracesOverHTTP(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(filepath.Base(file), func(t *testing.T) {
-			t.Parallel()
-			validate := answerValidator(t)
-			replay(t, readTrace(t, file), func(i int, line *traceLine, r reply) {
-				line.matches(t, i, r)
-				validate(line.Op, r)
+			simtime.Run(t, func(t *testing.T) {
+				validate := answerValidator(t)
+				replay(t, readTrace(t, file), func(i int, line *traceLine, r reply) {
+					line.matches(t, i, r)
+					validate(line.Op, r)
+				})
 			})
 		})
 	}
@@ -90,29 +91,30 @@ func released(lines []traceLine) (now, later []traceLine) {
 // TestExamples replays the examples of the reference. With -update it writes the
 // answers that it got.
 func TestExamples(t *testing.T) {
-	t.Parallel()
-	const file = "examples.jsonl"
-	lines, later := released(readTrace(t, file))
-	var out bytes.Buffer
-	validate := answerValidator(t)
-	replay(t, lines, func(i int, line *traceLine, r reply) {
-		require.Equal(t, http.StatusOK, r.status, "line %d: %s", i+1, r.body)
-		validate(line.Op, r)
-		if !*update {
-			line.matches(t, i, r)
-			return
+	simtime.Run(t, func(t *testing.T) {
+		const file = "examples.jsonl"
+		lines, later := released(readTrace(t, file))
+		var out bytes.Buffer
+		validate := answerValidator(t)
+		replay(t, lines, func(i int, line *traceLine, r reply) {
+			require.Equal(t, http.StatusOK, r.status, "line %d: %s", i+1, r.body)
+			validate(line.Op, r)
+			if !*update {
+				line.matches(t, i, r)
+				return
+			}
+			line.Response = r.body
+			text, err := json.Marshal(line)
+			require.NoError(t, err)
+			out.Write(append(text, '\n'))
+		})
+		for i := range later {
+			text, err := json.Marshal(&later[i])
+			require.NoError(t, err)
+			out.Write(append(text, '\n'))
 		}
-		line.Response = r.body
-		text, err := json.Marshal(line)
-		require.NoError(t, err)
-		out.Write(append(text, '\n'))
+		if *update {
+			require.NoError(t, os.WriteFile(file, out.Bytes(), 0o644))
+		}
 	})
-	for i := range later {
-		text, err := json.Marshal(&later[i])
-		require.NoError(t, err)
-		out.Write(append(text, '\n'))
-	}
-	if *update {
-		require.NoError(t, os.WriteFile(file, out.Bytes(), 0o644))
-	}
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -24,10 +23,10 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
-	"github.com/cpnode/cpnode/internal/loopback"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // clock is a wall clock that a test sets.
@@ -67,6 +66,7 @@ func (b *lockedBuffer) String() string {
 func testConfig(t testing.TB, id string) raftnode.Config {
 	c := raftnode.DefaultConfig()
 	c.NodeID, c.DataDir, c.RaftAddr = id, filepath.Join(t.TempDir(), id), "127.0.0.1:0"
+	c.Surroundings.Listen, c.Surroundings.Dial = simtime.RaftNetwork(t)
 	c.CommitTimeout, c.ClockSettle = 10*time.Millisecond, 0
 	return c
 }
@@ -92,8 +92,7 @@ func (s *served) listen(t testing.TB, node Node) {
 	s.embedded = NewEmbedded(node, EmbeddedConfig{Limits: s.config.Settings.Limits, Registerer: s.registry, Clock: sessions,
 		Logger: slog.New(slog.NewTextHandler(&s.log, nil)), Audit: &s.audit})
 	server := NewServer(s.embedded, ServerConfig{Version: "test", Gatherer: s.registry})
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := simtime.Listen(t)
 	s.url = "http://" + l.Addr().String()
 	done := make(chan error, 1)
 	go func() { done <- server.Serve(l) }()
@@ -101,13 +100,6 @@ func (s *served) listen(t testing.TB, node Node) {
 		require.NoError(t, server.Shutdown(context.Background()))
 		require.NoError(t, <-done)
 	})
-}
-
-func freeAddr(t testing.TB) string {
-	t.Helper()
-	addr, err := loopback.FreeAddr()
-	require.NoError(t, err)
-	return addr
 }
 
 func eventually(t testing.TB, what string, cond func() bool) {
@@ -138,7 +130,7 @@ func three(t testing.TB, change func(*raftnode.Config)) []*served {
 	var peers []raftnode.Peer
 	for i := range configs {
 		configs[i] = testConfig(t, fmt.Sprintf("n%d", i+1))
-		configs[i].RaftAddr = freeAddr(t)
+		configs[i].RaftAddr = simtime.FreeAddr(t)
 		peers = append(peers, raftnode.Peer{ID: configs[i].NodeID, Addr: configs[i].RaftAddr})
 	}
 	nodes := make([]*served, 3)
@@ -173,7 +165,7 @@ func (s *served) send(t testing.TB, method, path string, body []byte, headers ..
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Add(headers[i], headers[i+1])
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := simtime.HTTPClient(t).Do(req)
 	require.NoError(t, err)
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)

@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func (s *served) addGroupACL(t *testing.T, permission, group string) {
@@ -22,49 +23,51 @@ func (s *served) addGroupACL(t *testing.T, permission, group string) {
 }
 
 func TestLeaderAuthorizesAnOAuthCallerByItsNameAndGroups(t *testing.T) {
-	t.Parallel()
-	leader := single(t, nil)
-	leader.addUser(t, "ada", access.Describe.Cluster())
-	leader.addGroupACL(t, ops.Allow, "staff")
-	leader.addGroupACL(t, ops.Deny, "interns")
-	leader.accessOn(t)
-	for _, c := range []struct {
-		name   string
-		groups access.Groups
-		want   ops.Code
-	}{
-		{"bob", oauth.GroupsOf("staff"), ""},
-		{"bob", oauth.GroupsOf(), ops.Unauthorized},
-		{"bob", oauth.GroupsOf("staff", "interns"), ops.Unauthorized},
-		{"ada", oauth.GroupsOf("staff"), ops.Unauthenticated}, // the follower did not know the user yet
-	} {
-		by := &access.Identity{Kind: access.ByOAuth, Name: c.name, Groups: c.groups, Port: access.PortHTTP}
-		require.EqualValues(t, access.ByCertificate, appendCaller(nil, by)[0], "a leader of an earlier release knows no later kind")
-		sent := &wireCall{op: leader.embedded.operations["list-topics"], identity: by, body: []byte(`{}`)}
-		frame := appendCall(nil, forwardWithCaller, sent)
-		_, call, err := parseCall(frame)
-		require.NoError(t, err)
-		require.Equal(t, by, call.identity)
-		a, err := parseResponse(leader.embedded.serveForwarded(t.Context(), frame))
-		require.NoError(t, err)
-		require.Equal(t, c.want, a.code, "%v", c)
-	}
+	simtime.Run(t, func(t *testing.T) {
+		leader := single(t, nil)
+		leader.addUser(t, "ada", access.Describe.Cluster())
+		leader.addGroupACL(t, ops.Allow, "staff")
+		leader.addGroupACL(t, ops.Deny, "interns")
+		leader.accessOn(t)
+		for _, c := range []struct {
+			name   string
+			groups access.Groups
+			want   ops.Code
+		}{
+			{"bob", oauth.GroupsOf("staff"), ""},
+			{"bob", oauth.GroupsOf(), ops.Unauthorized},
+			{"bob", oauth.GroupsOf("staff", "interns"), ops.Unauthorized},
+			{"ada", oauth.GroupsOf("staff"), ops.Unauthenticated}, // the follower did not know the user yet
+		} {
+			by := &access.Identity{Kind: access.ByOAuth, Name: c.name, Groups: c.groups, Port: access.PortHTTP}
+			require.EqualValues(t, access.ByCertificate, appendCaller(nil, by)[0], "a leader of an earlier release knows no later kind")
+			sent := &wireCall{op: leader.embedded.operations["list-topics"], identity: by, body: []byte(`{}`)}
+			frame := appendCall(nil, forwardWithCaller, sent)
+			_, call, err := parseCall(frame)
+			require.NoError(t, err)
+			require.Equal(t, by, call.identity)
+			a, err := parseResponse(leader.embedded.serveForwarded(t.Context(), frame))
+			require.NoError(t, err)
+			require.Equal(t, c.want, a.code, "%v", c)
+		}
+	})
 }
 
 func TestAnOlderBrokerIsNotFedADenialThatItWouldDrop(t *testing.T) {
-	t.Parallel()
-	node := single(t, nil)
-	node.addGroupACL(t, ops.Allow, "staff")
-	f := node.embedded.newFeed()
-	f.lacksGroups = !knowsGroupACLs(httptest.NewRequest(http.MethodPost, "/", nil))
-	frame, err := f.nextFrame(t.Context(), 0)
-	require.NoError(t, err)
-	var snapshot access.Snapshot
-	require.NoError(t, json.Unmarshal([]byte(frame.Access), &snapshot))
-	require.Empty(t, snapshot.ACLs)
-	node.addGroupACL(t, ops.Deny, "interns")
-	_, err = f.nextFrame(t.Context(), 0)
-	require.ErrorContains(t, err, "upgrade the broker")
+	simtime.Run(t, func(t *testing.T) {
+		node := single(t, nil)
+		node.addGroupACL(t, ops.Allow, "staff")
+		f := node.embedded.newFeed()
+		f.lacksGroups = !knowsGroupACLs(httptest.NewRequest(http.MethodPost, "/", nil))
+		frame, err := f.nextFrame(t.Context(), 0)
+		require.NoError(t, err)
+		var snapshot access.Snapshot
+		require.NoError(t, json.Unmarshal([]byte(frame.Access), &snapshot))
+		require.Empty(t, snapshot.ACLs)
+		node.addGroupACL(t, ops.Deny, "interns")
+		_, err = f.nextFrame(t.Context(), 0)
+		require.ErrorContains(t, err, "upgrade the broker")
+	})
 }
 
 func TestARejectedBearerTokenIsCalledInvalid(t *testing.T) {

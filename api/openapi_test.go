@@ -17,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/internal/reference"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 const documentURL = "cpnode://openapi.json"
@@ -67,19 +68,20 @@ type described struct {
 }
 
 func TestDocumentDescribesTheRoutes(t *testing.T) {
-	t.Parallel()
-	var d described
-	require.NoError(t, json.Unmarshal(OpenAPI(), &d))
-	s := NewServer(single(t, nil).embedded, ServerConfig{Gatherer: prometheus.NewRegistry()})
-	maps.DeleteFunc(s.routes, func(path string, _ route) bool { return strings.HasPrefix(path, consolePath) }) // private to the web UI
-	for path, route := range s.routes {
-		for _, method := range route.methods {
-			if method != http.MethodHead {
-				require.Contains(t, d.Paths[path], strings.ToLower(method), path)
+	simtime.Run(t, func(t *testing.T) {
+		var d described
+		require.NoError(t, json.Unmarshal(OpenAPI(), &d))
+		s := NewServer(single(t, nil).embedded, ServerConfig{Gatherer: prometheus.NewRegistry()})
+		maps.DeleteFunc(s.routes, func(path string, _ route) bool { return strings.HasPrefix(path, consolePath) }) // private to the web UI
+		for path, route := range s.routes {
+			for _, method := range route.methods {
+				if method != http.MethodHead {
+					require.Contains(t, d.Paths[path], strings.ToLower(method), path)
+				}
 			}
 		}
-	}
-	require.Len(t, d.Paths, len(s.routes))
+		require.Len(t, d.Paths, len(s.routes))
+	})
 }
 
 func TestDocumentDescribesTheErrors(t *testing.T) {

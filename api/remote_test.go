@@ -21,10 +21,12 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/test/certs"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func remoteAt(t *testing.T, token string, endpoints ...string) *Remote {
@@ -34,6 +36,7 @@ func remoteAt(t *testing.T, token string, endpoints ...string) *Remote {
 }
 
 func remoteWith(t *testing.T, config ClientConfig) *Remote {
+	hostnet.Set(&config, simtime.Network(t))
 	client, err := NewClient(config)
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
@@ -67,74 +70,76 @@ func earlierRelease(w http.ResponseWriter, r *http.Request) {
 }
 
 func TestRemoteSaysWhyItIsNotReady(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	old, stranger := httptest.NewServer(http.HandlerFunc(earlierRelease)), httptest.NewServer(http.NotFoundHandler())
-	t.Cleanup(old.Close)
-	t.Cleanup(stranger.Close)
-	gone := httptest.NewServer(http.NotFoundHandler())
-	gone.Close()
-	for text, endpoints := range map[string][]string{
-		"is unreachable":      {gone.URL},
-		"not a cpnode server": {stranger.URL},
-		"upgrade all nodes, then run cpnode cluster upgrade": {gone.URL, old.URL},
-	} {
-		r := remoteAt(t, "", endpoints...)
-		requireProblem(t, r, text)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		old, stranger := simtime.HTTPServer(t, http.HandlerFunc(earlierRelease)), simtime.HTTPServer(t, http.NotFoundHandler())
+		t.Cleanup(old.Close)
+		t.Cleanup(stranger.Close)
+		gone := simtime.HTTPServer(t, http.NotFoundHandler())
+		gone.Close()
+		for text, endpoints := range map[string][]string{
+			"is unreachable":      {gone.URL},
+			"not a cpnode server": {stranger.URL},
+			"upgrade all nodes, then run cpnode cluster upgrade": {gone.URL, old.URL},
+		} {
+			r := remoteAt(t, "", endpoints...)
+			requireProblem(t, r, text)
+			_, err := r.CommitFile(t.Context(), commitOf("k", 1))
+			requireCode(t, err, ops.NoLeader)
+			require.False(t, r.Guard().Current())
+			require.False(t, r.Guard().Allows(&access.Identity{}, access.Read.Topic("t")))
+		}
+
+		node := &atLevel{Node: s.node}
+		node.level.Store(6)
+		behind := simtime.HTTPServer(t, NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
+		t.Cleanup(behind.Close)
+		r := remoteAt(t, "", behind.URL)
+		requireProblem(t, r, "at feature level 6, and brokers without disks require 7; run cpnode cluster upgrade")
+		node.level.Store(7)
+		requireProblem(t, r, "<nil>")
+		require.Equal(t, s.node.Settings(), r.Settings())
+
+		r.client.config.Endpoints[0] = old.URL // nothing reads it while the feed is open
 		_, err := r.CommitFile(t.Context(), commitOf("k", 1))
 		requireCode(t, err, ops.NoLeader)
-		require.False(t, r.Guard().Current())
-		require.False(t, r.Guard().Allows(&access.Identity{}, access.Read.Topic("t")))
-	}
-
-	node := &atLevel{Node: s.node}
-	node.level.Store(6)
-	behind := httptest.NewServer(NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
-	t.Cleanup(behind.Close)
-	r := remoteAt(t, "", behind.URL)
-	requireProblem(t, r, "at feature level 6, and brokers without disks require 7; run cpnode cluster upgrade")
-	node.level.Store(7)
-	requireProblem(t, r, "<nil>")
-	require.Equal(t, s.node.Settings(), r.Settings())
-
-	r.client.config.Endpoints[0] = old.URL // nothing reads it while the feed is open
-	_, err := r.CommitFile(t.Context(), commitOf("k", 1))
-	requireCode(t, err, ops.NoLeader)
-	require.ErrorContains(t, err, "too old")
+		require.ErrorContains(t, err, "too old")
+	})
 }
 
 func TestOnlyAdministratorsAreFed(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	credentials, err := access.Credentials("open sesame")
-	require.NoError(t, err)
-	_, err = s.embedded.PutUser(t.Context(), &ops.PutUserRequest{Name: "b", Credentials: credentials})
-	require.NoError(t, err)
-	token, request := access.NewToken("b", time.Now().Add(time.Hour))
-	_, err = s.embedded.CreateToken(t.Context(), request)
-	require.NoError(t, err)
-	_, err = s.embedded.SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
-	require.NoError(t, err)
-	allow := func(operation access.Operation) {
-		_, err := s.embedded.CreateAcls(t.Context(),
-			&ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: ops.ResourceCluster, ResourceName: ops.ClusterName,
-				PatternType: "LITERAL", Principal: "User:b", Host: "*", Operation: string(operation), Permission: ops.Allow}}})
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		credentials, err := access.Credentials("open sesame")
 		require.NoError(t, err)
-	}
-	requireProblem(t, remoteAt(t, "", s.url), "give the broker a valid token")
-	requireProblem(t, remoteAt(t, "wrong", s.url), "give the broker a valid token")
-	r := remoteAt(t, token, s.url)
-	requireProblem(t, r, "lacks the permission CLUSTER_ACTION")
-	allow(access.ClusterAction)
-	requireProblem(t, r, "lacks the permission ALTER")
-	s.send(t, http.MethodPost, protocol.FeedPath, nil, "Authorization", "Bearer "+token).
-		requireCode(t, http.StatusForbidden, ops.Unauthorized, "ALTER")
-	allow(access.Alter)
-	requireProblem(t, r, "<nil>")
-	_, err = s.embedded.DeleteToken(t.Context(), &ops.DeleteTokenRequest{User: "b", TokenID: request.TokenID})
-	require.NoError(t, err)
-	requireProblem(t, r, "give the broker a valid token")
-	require.False(t, r.Guard().Current())
+		_, err = s.embedded.PutUser(t.Context(), &ops.PutUserRequest{Name: "b", Credentials: credentials})
+		require.NoError(t, err)
+		token, request := access.NewToken("b", time.Now().Add(time.Hour))
+		_, err = s.embedded.CreateToken(t.Context(), request)
+		require.NoError(t, err)
+		_, err = s.embedded.SetAccess(t.Context(), &ops.SetAccessRequest{On: true})
+		require.NoError(t, err)
+		allow := func(operation access.Operation) {
+			_, err := s.embedded.CreateAcls(t.Context(),
+				&ops.CreateAclsRequest{ACLs: []ops.ACL{{ResourceType: ops.ResourceCluster, ResourceName: ops.ClusterName,
+					PatternType: "LITERAL", Principal: "User:b", Host: "*", Operation: string(operation), Permission: ops.Allow}}})
+			require.NoError(t, err)
+		}
+		requireProblem(t, remoteAt(t, "", s.url), "give the broker a valid token")
+		requireProblem(t, remoteAt(t, "wrong", s.url), "give the broker a valid token")
+		r := remoteAt(t, token, s.url)
+		requireProblem(t, r, "lacks the permission CLUSTER_ACTION")
+		allow(access.ClusterAction)
+		requireProblem(t, r, "lacks the permission ALTER")
+		s.send(t, http.MethodPost, protocol.FeedPath, nil, "Authorization", "Bearer "+token).
+			requireCode(t, http.StatusForbidden, ops.Unauthorized, "ALTER")
+		allow(access.Alter)
+		requireProblem(t, r, "<nil>")
+		_, err = s.embedded.DeleteToken(t.Context(), &ops.DeleteTokenRequest{User: "b", TokenID: request.TokenID})
+		require.NoError(t, err)
+		requireProblem(t, r, "give the broker a valid token")
+		require.False(t, r.Guard().Current())
+	})
 }
 
 func TestRemoteAuthenticatesWithACertificate(t *testing.T) {
@@ -156,81 +161,85 @@ func TestRemoteAuthenticatesWithACertificate(t *testing.T) {
 }
 
 func TestRemoteRefusesEndpointsOfTwoClusters(t *testing.T) {
-	t.Parallel()
-	a, b := single(t, nil), single(t, nil)
-	eventually(t, "both answer in time", func() bool {
-		r := remoteAt(t, "", a.url, b.url)
-		defer r.Close()
-		eventually(t, "it has tried", func() bool { return !strings.Contains(fmt.Sprint(r.Ready()), "connecting") })
-		return strings.Contains(fmt.Sprint(r.Ready()), "different clusters")
+	simtime.Run(t, func(t *testing.T) {
+		a, b := single(t, nil), single(t, nil)
+		eventually(t, "both answer in time", func() bool {
+			r := remoteAt(t, "", a.url, b.url)
+			defer r.Close()
+			eventually(t, "it has tried", func() bool { return !strings.Contains(fmt.Sprint(r.Ready()), "connecting") })
+			return strings.Contains(fmt.Sprint(r.Ready()), "different clusters")
+		})
 	})
 }
 
 func TestWriteThatWasLongOnItsWayIsRefused(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	r := remoteAt(t, "", s.url)
-	requireProblem(t, r, "<nil>")
-	_, err := r.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	server := r.client.pin.clocks[0]
-	require.NotEmpty(t, server.id)
-	late := NewServer(s.embedded, ServerConfig{})
-	late.clock = nodeClock{server.id, server.origin.Add(-2 * maxTransit)} // as if it was frozen since the request was sent
-	frozen := httptest.NewServer(late)
-	t.Cleanup(frozen.Close)
-	r.client.config.Endpoints[0] = frozen.URL
-	_, err = r.CommitFile(t.Context(), commitOf("k", 1))
-	require.ErrorContains(t, err, "took more than")
-	_, err = r.CommitFile(t.Context(), commitOf("k", 1))
-	require.NoError(t, err, "the refusal has told the time")
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		r := remoteAt(t, "", s.url)
+		requireProblem(t, r, "<nil>")
+		_, err := r.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		server := r.client.pin.clocks[0]
+		require.NotEmpty(t, server.id)
+		late := NewServer(s.embedded, ServerConfig{})
+		late.clock = nodeClock{server.id, server.origin.Add(-2 * maxTransit)} // as if it was frozen since the request was sent
+		frozen := simtime.HTTPServer(t, late)
+		t.Cleanup(frozen.Close)
+		r.client.config.Endpoints[0] = frozen.URL
+		_, err = r.CommitFile(t.Context(), commitOf("k", 1))
+		require.ErrorContains(t, err, "took more than")
+		_, err = r.CommitFile(t.Context(), commitOf("k", 1))
+		require.NoError(t, err, "the refusal has told the time")
+	})
 }
 
 func TestFeedNamesSubscribedLogsOnce(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	topic := newTopic(2)
-	_, err := s.embedded.CreateTopics(t.Context(), topic)
-	require.NoError(t, err)
-	f, log := s.embedded.newFeed(), ops.LogRef{TopicID: topic.Topics[0].TopicID}
-	var commits int
-	after := func(n int) feedFrame {
-		var done Info
-		for range n {
-			commits++
-			_, err := s.embedded.CommitFile(t.Context(), commitOf(fmt.Sprint(commits), 1), Observe(&done))
-			require.NoError(t, err)
-		}
-		eventually(t, "the changes are visible", func() bool { return s.node.LogChanges(0, nil).Index >= done.Index })
-		frame, err := f.nextFrame(t.Context(), 0)
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		topic := newTopic(2)
+		_, err := s.embedded.CreateTopics(t.Context(), topic)
 		require.NoError(t, err)
-		return frame
-	}
-	first := after(1)
-	require.True(t, first.Reset && first.AllLogs)
-	require.Empty(t, first.Events[0].Topics)
-	require.Empty(t, after(1).Logs)
-	f.subscribe(&brokerFrame{Subscribe: []ops.LogRef{log}})
-	require.Equal(t, []ops.LogRef{log}, after(0).Logs, "it may have changed since the broker looked")
-	require.Equal(t, []ops.LogRef{log}, after(5).Logs)
-	f.subscribe(&brokerFrame{Unsubscribe: []ops.LogRef{log}})
-	require.Empty(t, after(1).Logs)
-	f.subscribe(&brokerFrame{Subscribe: make([]ops.LogRef, maxFeedLogs+1)})
-	require.Contains(t, after(1).Logs, log, "too many subscriptions stand for all")
+		f, log := s.embedded.newFeed(), ops.LogRef{TopicID: topic.Topics[0].TopicID}
+		var commits int
+		after := func(n int) feedFrame {
+			var done Info
+			for range n {
+				commits++
+				_, err := s.embedded.CommitFile(t.Context(), commitOf(fmt.Sprint(commits), 1), Observe(&done))
+				require.NoError(t, err)
+			}
+			eventually(t, "the changes are visible", func() bool { return s.node.LogChanges(0, nil).Index >= done.Index })
+			frame, err := f.nextFrame(t.Context(), 0)
+			require.NoError(t, err)
+			return frame
+		}
+		first := after(1)
+		require.True(t, first.Reset && first.AllLogs)
+		require.Empty(t, first.Events[0].Topics)
+		require.Empty(t, after(1).Logs)
+		f.subscribe(&brokerFrame{Subscribe: []ops.LogRef{log}})
+		require.Equal(t, []ops.LogRef{log}, after(0).Logs, "it may have changed since the broker looked")
+		require.Equal(t, []ops.LogRef{log}, after(5).Logs)
+		f.subscribe(&brokerFrame{Unsubscribe: []ops.LogRef{log}})
+		require.Empty(t, after(1).Logs)
+		f.subscribe(&brokerFrame{Subscribe: make([]ops.LogRef, maxFeedLogs+1)})
+		require.Contains(t, after(1).Logs, log, "too many subscriptions stand for all")
+	})
 }
 
 func TestMalformedFrameEndsAFeed(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	for _, frame := range [][]byte{{0xff, 0xff, 0xff, 0xff}, {0, 0, 0, 1, 0xc1}} {
-		rest, out := io.Pipe()
-		resp, err := http.Post(s.url+protocol.FeedPath, feedMediaType, io.MultiReader(bytes.NewReader(frame), rest))
-		require.NoError(t, err)
-		_, err = io.Copy(io.Discard, resp.Body)
-		require.NoError(t, err)
-		require.NoError(t, resp.Body.Close())
-		require.NoError(t, out.Close())
-	}
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		for _, frame := range [][]byte{{0xff, 0xff, 0xff, 0xff}, {0, 0, 0, 1, 0xc1}} {
+			rest, out := io.Pipe()
+			resp, err := simtime.HTTPClient(t).Post(s.url+protocol.FeedPath, feedMediaType, io.MultiReader(bytes.NewReader(frame), rest))
+			require.NoError(t, err)
+			_, err = io.Copy(io.Discard, resp.Body)
+			require.NoError(t, err)
+			require.NoError(t, resp.Body.Close())
+			require.NoError(t, out.Close())
+		}
+	})
 }
 
 func TestSlowWatcherOfARemoteGetsAReset(t *testing.T) {
@@ -269,22 +278,23 @@ func (n *lagging) View(ctx context.Context, o raftnode.ReadOptions, fn func(*sto
 }
 
 func TestStaleReadsOfARemoteWaitForItsCommits(t *testing.T) {
-	t.Parallel()
-	node := &lagging{Node: single(t, nil).node}
-	server := httptest.NewServer(NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
-	t.Cleanup(server.Close)
-	r := remoteAt(t, "", server.URL)
-	requireProblem(t, r, "<nil>")
-	_, err := r.CreateTopics(t.Context(), newTopic(1))
-	require.NoError(t, err)
-	var done Info
-	_, err = r.CommitFile(t.Context(), commitOf("k", 1), Observe(&done))
-	require.NoError(t, err)
-	_, err = r.ListTopics(t.Context(), &ops.ListTopicsRequest{}, Stale())
-	require.NoError(t, err)
-	node.mu.Lock()
-	defer node.mu.Unlock()
-	require.Equal(t, done.Index, node.minIndex)
+	simtime.Run(t, func(t *testing.T) {
+		node := &lagging{Node: single(t, nil).node}
+		server := simtime.HTTPServer(t, NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
+		t.Cleanup(server.Close)
+		r := remoteAt(t, "", server.URL)
+		requireProblem(t, r, "<nil>")
+		_, err := r.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		var done Info
+		_, err = r.CommitFile(t.Context(), commitOf("k", 1), Observe(&done))
+		require.NoError(t, err)
+		_, err = r.ListTopics(t.Context(), &ops.ListTopicsRequest{}, Stale())
+		require.NoError(t, err)
+		node.mu.Lock()
+		defer node.mu.Unlock()
+		require.Equal(t, done.Index, node.minIndex)
+	})
 }
 
 // Brokers and nodes of different releases read these: a field may be added, but none renamed.
@@ -294,7 +304,8 @@ func TestFeedKeepsItsFieldNames(t *testing.T) {
 	for name := range strings.FieldsSeq(
 		`FeatureLevel Leads Settings Limits Batches Items Partitions ObjectKey AnswerRows EntryBytes RequestBytes ListedMaximum
 		ForgottenKeyRetentionMs ObjectFenceRetentionMs BrokerSessionMs InlineBytes Compaction Lineage LeaderEpoch Archive Other
-		Access Version On DecoyKey Users Created PasswordSet Admin Credentials Mechanism Iterations Salt StoredKey ServerKey Tokens Hash ExpiresAt
+		Access Version On DecoyKey Users Created PasswordSet Admin Credentials Mechanism Iterations Salt StoredKey ServerKey
+			Tokens Hash ExpiresAt
 		ACLs ResourceType ResourceName PatternType Principal Host Operation Permission SuperUsers`) {
 		require.Contains(t, text, `"`+name+`":`)
 	}

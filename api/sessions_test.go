@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // propose carries out a write on the leader's node itself.
@@ -44,30 +45,33 @@ func (s *served) broker(t *testing.T, id int32) (b store.Broker) {
 
 // Any node takes a heartbeat; the leader answers it.
 func TestHeartbeatsAreForwarded(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, nil)
-	epoch := nodes[0].registerBroker(t, 7)
-	for _, s := range nodes {
-		r := s.post(t, "broker-heartbeat", fmt.Sprintf(`{"broker_id":7,"broker_epoch":%d}`, epoch))
-		require.Equal(t, http.StatusOK, r.status)
-		require.JSONEq(t, `{"error":"NONE","fenced":false,"session_ms":9000}`, string(r.body))
-	}
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, nil)
+		epoch := nodes[0].registerBroker(t, 7)
+		for _, s := range nodes {
+			r := s.post(t, "broker-heartbeat", fmt.Sprintf(`{"broker_id":7,"broker_epoch":%d}`, epoch))
+			require.Equal(t, http.StatusOK, r.status)
+			require.JSONEq(t, `{"error":"NONE","fenced":false,"session_ms":9000}`, string(r.body))
+		}
+	})
 }
 
 // A node that serves embeds the sessions: a broker that nobody hears is fenced.
 func TestSilentBrokerIsFenced(t *testing.T) {
-	t.Parallel()
-	s := single(t, func(c *raftnode.Config) { c.Settings.BrokerSessionMs = 100 })
-	s.registerBroker(t, 7)
-	eventually(t, "it is fenced", func() bool { return s.broker(t, 7).Fenced })
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, func(c *raftnode.Config) { c.Settings.BrokerSessionMs = 100 })
+		s.registerBroker(t, 7)
+		eventually(t, "it is fenced", func() bool { return s.broker(t, 7).Fenced })
+	})
 }
 
 func TestStatusNamesABrokerThatTimedOut(t *testing.T) {
-	t.Parallel()
-	s := single(t, func(c *raftnode.Config) { c.Settings.BrokerSessionMs = 100 })
-	s.propose(t, &ops.RegisterNodeBrokerRequest{NodeID: "x", IncarnationID: "a", Endpoints: []string{"host:9092"}, Transient: true})
-	eventually(t, "it is named", func() bool {
-		status, err := s.embedded.ClusterStatus(t.Context(), &ClusterStatusRequest{})
-		return err == nil && slices.ContainsFunc(status.Findings(), func(f Finding) bool { return f.Title == "broker x has timed out" })
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, func(c *raftnode.Config) { c.Settings.BrokerSessionMs = 100 })
+		s.propose(t, &ops.RegisterNodeBrokerRequest{NodeID: "x", IncarnationID: "a", Endpoints: []string{"host:9092"}, Transient: true})
+		eventually(t, "it is named", func() bool {
+			status, err := s.embedded.ClusterStatus(t.Context(), &ClusterStatusRequest{})
+			return err == nil && slices.ContainsFunc(status.Findings(), func(f Finding) bool { return f.Title == "broker x has timed out" })
+		})
 	})
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // The leader's workers answer, whichever node is asked and whatever others have.
 func TestContractOfWorkers(t *testing.T) {
-	t.Parallel()
 	contractsWith(t, func(nodes []*served) {
 		for i, s := range nodes {
 			var reported, starts int
@@ -91,24 +91,26 @@ func TestContractOfWorkers(t *testing.T) {
 }
 
 func TestNodeWithoutWorkers(t *testing.T) {
-	t.Parallel()
-	nodes := three(t, nil)
-	_, err := nodes[1].embedded.RunWorker(t.Context(), &RunWorkerRequest{Worker: "topic-purger"})
-	requireCode(t, err, ops.InvalidRequest)
-	require.ErrorContains(t, err, "runs no workers")
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, nil)
+		_, err := nodes[1].embedded.RunWorker(t.Context(), &RunWorkerRequest{Worker: "topic-purger"})
+		requireCode(t, err, ops.InvalidRequest)
+		require.ErrorContains(t, err, "runs no workers")
+	})
 }
 
 // A leader that runs some workers refuses what is for others.
 func TestReportsThatNobodyTakesAreRefused(t *testing.T) {
-	t.Parallel()
-	s := single(t, nil)
-	s.embedded.SetWorkers(Workers{})
-	for want, r := range map[string]*ReportRemoteOffsetsRequest{
-		"offsets: the leader, ":    {Offsets: []ops.PruneLog{{TopicID: testTopic}}},
-		"log_starts: the leader, ": {LogStarts: []ops.AdvanceLogStart{{TopicID: testTopic}}},
-	} {
-		_, err := s.embedded.ReportRemoteOffsets(t.Context(), r)
-		requireCode(t, err, ops.InvalidRequest)
-		require.ErrorContains(t, err, want)
-	}
+	simtime.Run(t, func(t *testing.T) {
+		s := single(t, nil)
+		s.embedded.SetWorkers(Workers{})
+		for want, r := range map[string]*ReportRemoteOffsetsRequest{
+			"offsets: the leader, ":    {Offsets: []ops.PruneLog{{TopicID: testTopic}}},
+			"log_starts: the leader, ": {LogStarts: []ops.AdvanceLogStart{{TopicID: testTopic}}},
+		} {
+			_, err := s.embedded.ReportRemoteOffsets(t.Context(), r)
+			requireCode(t, err, ops.InvalidRequest)
+			require.ErrorContains(t, err, want)
+		}
+	})
 }

@@ -18,12 +18,13 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
-	"github.com/cpnode/cpnode/internal/loopback"
+	"github.com/cpnode/cpnode/internal/hostnet"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestMain(m *testing.M) {
@@ -138,16 +139,12 @@ type node struct {
 // configOf archives only when a test asks, and has a window of zero.
 func configOf(t testing.TB, objects *view) server.Config {
 	c := server.DefaultConfig()
-	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.Node.ClockSettle = "a", filepath.Join(t.TempDir(), "data"), freeAddr(t), 0
+	c.Node.NodeID, c.Node.DataDir, c.Node.RaftAddr, c.Node.ClockSettle = "a", filepath.Join(t.TempDir(), "data"), simtime.FreeAddr(t), 0
+	hostnet.Set(&c, simtime.Network(t))
+	c.Node.Surroundings.Listen, c.Node.Surroundings.Dial = simtime.RaftNetwork(t)
 	c.HTTPAddr, c.Objects, c.Logger = "", objects, slog.New(slog.DiscardHandler)
 	c.Archive.Interval, c.ArchiveWindow, c.FileCleaner.Retention, c.FileCleaner.Interval = time.Hour, 0, 0, time.Hour
 	return c
-}
-
-func freeAddr(t testing.TB) string {
-	addr, err := loopback.FreeAddr()
-	require.NoError(t, err)
-	return addr
 }
 
 func launch(t testing.TB, c server.Config) *node {

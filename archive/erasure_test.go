@@ -13,48 +13,51 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func TestOldBaseIsReplacedOnceAndKeptForTheWindow(t *testing.T) {
-	t.Parallel()
-	objects := newBucket()
-	n := startOwner(t, objects, func(c *server.Config) { c.Archive.MaxBaseAge, c.ArchiveWindow = time.Millisecond, time.Hour })
-	first := n.meta()
-	n.mustWrite()
-	written := n.meta().AppliedIndex
-	eventually(t, func() bool {
-		n.mustRun("archiver")
-		return len(objects.keys(t, fmt.Sprintf("/bases/%019d", written))) == 2
-	}, "a base follows the change")
-	puts := objects.putCount("")
-	for range 5 {
-		n.nextMillisecond()
-		n.mustRun("archiver")
-		n.mustRun("file-cleaner")
-	}
-	require.Equal(t, puts, objects.putCount(""), "an idle cluster puts no base")
-	reached, err := replay(t, archive.Source{Objects: objects, ToIndex: first.AppliedIndex})
-	require.NoError(t, err)
-	require.Equal(t, first.Digest.String(), reached.Digest)
+	simtime.Run(t, func(t *testing.T) {
+		objects := newBucket()
+		n := startOwner(t, objects, func(c *server.Config) { c.Archive.MaxBaseAge, c.ArchiveWindow = time.Millisecond, time.Hour })
+		first := n.meta()
+		n.mustWrite()
+		written := n.meta().AppliedIndex
+		eventually(t, func() bool {
+			n.mustRun("archiver")
+			return len(objects.keys(t, fmt.Sprintf("/bases/%019d", written))) == 2
+		}, "a base follows the change")
+		puts := objects.putCount("")
+		for range 5 {
+			n.nextMillisecond()
+			n.mustRun("archiver")
+			n.mustRun("file-cleaner")
+		}
+		require.Equal(t, puts, objects.putCount(""), "an idle cluster puts no base")
+		reached, err := replay(t, archive.Source{Objects: objects, ToIndex: first.AppliedIndex})
+		require.NoError(t, err)
+		require.Equal(t, first.Digest.String(), reached.Digest)
+	})
 }
 
 func TestSegmentThatArrivesBelowTheFloorIsDeleted(t *testing.T) {
-	t.Parallel()
-	objects := newBucket()
-	n := startOwner(t, objects, func(c *server.Config) { c.Archive.ListInterval = time.Millisecond })
-	eventually(t, func() bool {
-		n.mustRun("file-cleaner")
-		return n.Node().Lineage().Floor > 0
-	}, "the floor rises to the base")
-	late := fmt.Sprintf("cpnode-archive/%s/segments/%019d-%019d-%015d", n.id(), 1, 2, 3)
-	require.NoError(t, objects.Store.Put(t.Context(), late, strings.NewReader("records"), 7))
-	eventually(t, func() bool {
-		n.mustRun("file-cleaner")
-		return !n.exists(late)
-	}, "the segment goes although the floor stays")
-	n.mustWrite()
-	n.mustRun("archiver")
-	n.requireRestorable()
+	simtime.Run(t, func(t *testing.T) {
+		objects := newBucket()
+		n := startOwner(t, objects, func(c *server.Config) { c.Archive.ListInterval = time.Millisecond })
+		eventually(t, func() bool {
+			n.mustRun("file-cleaner")
+			return n.Node().Lineage().Floor > 0
+		}, "the floor rises to the base")
+		late := fmt.Sprintf("cpnode-archive/%s/segments/%019d-%019d-%015d", n.id(), 1, 2, 3)
+		require.NoError(t, objects.Store.Put(t.Context(), late, strings.NewReader("records"), 7))
+		eventually(t, func() bool {
+			n.mustRun("file-cleaner")
+			return !n.exists(late)
+		}, "the segment goes although the floor stays")
+		n.mustWrite()
+		n.mustRun("archiver")
+		n.requireRestorable()
+	})
 }
 
 func erasureBound(c *server.Config) { c.Merge.MaxDeadAge = 24 * time.Hour }
@@ -76,7 +79,6 @@ func (n *node) deletesOrphanNumber(number int) bool {
 }
 
 func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
-	t.Parallel()
 	abandon := func(n *node) *node {
 		_, err := n.Plane().ArchiveAbandon(n.t.Context(), &api.ArchiveAbandonRequest{})
 		require.NoError(n.t, err)
@@ -119,8 +121,9 @@ func TestOnlyAClusterThatOwnsItsObjectsDeletesOrphans(t *testing.T) {
 		"started from an old copy of its disk": {startFromOldCopy, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			require.Equal(t, test.deletes, test.cluster(t, startOwner(t, oldBucket())).deletesOrphan())
+			simtime.Run(t, func(t *testing.T) {
+				require.Equal(t, test.deletes, test.cluster(t, startOwner(t, oldBucket())).deletesOrphan())
+			})
 		})
 	}
 }

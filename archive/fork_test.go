@@ -12,13 +12,14 @@ import (
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // stopAndCopy returns the configuration of a copy of the node's data directory.
 func (n *node) stopAndCopy() server.Config {
 	require.NoError(n.t, n.Close())
 	c := n.config
-	c.Node.DataDir, c.Node.RaftAddr = filepath.Join(n.t.TempDir(), "copy"), freeAddr(n.t)
+	c.Node.DataDir, c.Node.RaftAddr = filepath.Join(n.t.TempDir(), "copy"), simtime.FreeAddr(n.t)
 	require.NoError(n.t, os.CopyFS(c.Node.DataDir, os.DirFS(n.config.Node.DataDir)))
 	return c
 }
@@ -35,88 +36,90 @@ func (n *node) checkHistory() error {
 }
 
 func TestOldCopyStaysRejectedAfterItsLogPassesTheBase(t *testing.T) {
-	t.Parallel()
 	for name, test := range map[string]struct{ refusedPut, manifest string }{
 		"by the marker, with a base of an earlier release": {refusedPut: "no key", manifest: `{"format":1}`},
 		"by the base, without a marker":                    {refusedPut: "/forked"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			objects := oldBucket()
-			n := startOwner(t, objects, func(c *server.Config) { c.Archive.MaxBaseAge = time.Millisecond })
-			stale := n.stopAndCopy()
-			n = start(t, n.config)
-			newer := n.mustWrite()
-			eventually(t, func() bool {
-				n.mustRun("archiver")
-				n.mustRun("file-cleaner")
-				return len(objects.keys(t, "/segments/")) == 0
-			}, "only a base is left")
-			tail := n.meta().AppliedIndex
-			require.NoError(t, n.Close())
-			if test.manifest != "" {
-				for _, key := range objects.keys(t, "/complete-") {
-					require.NoError(t, objects.Put(t.Context(), key, strings.NewReader(test.manifest), int64(len(test.manifest))))
-				}
-			}
-			objects.refuse("put", test.refusedPut)
-
-			for range 2 {
-				n = start(t, stale)
-				require.ErrorContains(t, n.run("archiver"), "put back from a copy")
-				n.writePast(tail)
-				require.False(t, n.deletesOrphan())
-				require.True(t, n.exists(newer))
+			simtime.Run(t, func(t *testing.T) {
+				objects := oldBucket()
+				n := startOwner(t, objects, func(c *server.Config) { c.Archive.MaxBaseAge = time.Millisecond })
+				stale := n.stopAndCopy()
+				n = start(t, n.config)
+				newer := n.mustWrite()
+				eventually(t, func() bool {
+					n.mustRun("archiver")
+					n.mustRun("file-cleaner")
+					return len(objects.keys(t, "/segments/")) == 0
+				}, "only a base is left")
+				tail := n.meta().AppliedIndex
 				require.NoError(t, n.Close())
-			}
+				if test.manifest != "" {
+					for _, key := range objects.keys(t, "/complete-") {
+						require.NoError(t, objects.Put(t.Context(), key, strings.NewReader(test.manifest), int64(len(test.manifest))))
+					}
+				}
+				objects.refuse("put", test.refusedPut)
+
+				for range 2 {
+					n = start(t, stale)
+					require.ErrorContains(t, n.run("archiver"), "put back from a copy")
+					n.writePast(tail)
+					require.False(t, n.deletesOrphan())
+					require.True(t, n.exists(newer))
+					require.NoError(t, n.Close())
+				}
+			})
 		})
 	}
 }
 
 func TestNeitherOfTwoRunningCopiesDeletesUntilTheOperatorDecides(t *testing.T) {
-	t.Parallel()
-	objects := oldBucket()
-	original := startOwner(t, objects)
-	config := original.stopAndCopy()
-	original = start(t, original.config)
-	original.mustRun("archiver")
-	idle := start(t, config)
-	_ = idle.run("archiver") // it fails if the original has archived something since its start
-	newer := original.mustWrite()
-	original.writePast(idle.meta().AppliedIndex + 10)
-	original.mustRun("archiver")
-	require.ErrorContains(t, idle.checkHistory(), "a copy of them has run")
+	simtime.Run(t, func(t *testing.T) {
+		objects := oldBucket()
+		original := startOwner(t, objects)
+		config := original.stopAndCopy()
+		original = start(t, original.config)
+		original.mustRun("archiver")
+		idle := start(t, config)
+		_ = idle.run("archiver") // it fails if the original has archived something since its start
+		newer := original.mustWrite()
+		original.writePast(idle.meta().AppliedIndex + 10)
+		original.mustRun("archiver")
+		require.ErrorContains(t, idle.checkHistory(), "a copy of them has run")
 
-	require.False(t, idle.deletesOrphan())
-	require.True(t, idle.exists(newer))
-	require.Contains(t, idle.status().Problem, "a copy of them has run")
-	require.NoError(t, idle.Close())
+		require.False(t, idle.deletesOrphan())
+		require.True(t, idle.exists(newer))
+		require.Contains(t, idle.status().Problem, "a copy of them has run")
+		require.NoError(t, idle.Close())
 
-	require.False(t, original.deletesOrphan())
-	require.Contains(t, original.status().Problem, "two copies")
-	require.ErrorContains(t, original.checkHistory(), "two copies")
-	original.mustWrite()
-	require.ErrorContains(t, original.run("archiver"), "two copies")
-	original.requireRestorable()
+		require.False(t, original.deletesOrphan())
+		require.Contains(t, original.status().Problem, "two copies")
+		require.ErrorContains(t, original.checkHistory(), "two copies")
+		original.mustWrite()
+		require.ErrorContains(t, original.run("archiver"), "two copies")
+		original.requireRestorable()
 
-	_, err := original.Plane().ArchiveAbandon(t.Context(), &api.ArchiveAbandonRequest{})
-	require.NoError(t, err)
-	require.NoError(t, original.claim())
-	require.True(t, original.deletesOrphan())
-	require.NoError(t, original.checkHistory())
+		_, err := original.Plane().ArchiveAbandon(t.Context(), &api.ArchiveAbandonRequest{})
+		require.NoError(t, err)
+		require.NoError(t, original.claim())
+		require.True(t, original.deletesOrphan())
+		require.NoError(t, original.checkHistory())
+	})
 }
 
 func TestCopyFindsASegmentOfAnotherHistoryWithinItsLog(t *testing.T) {
-	t.Parallel()
-	original := startOwner(t, oldBucket())
-	other := start(t, original.stopAndCopy())
-	other.mustRun("archiver")
-	original = start(t, original.config)
-	newer := original.mustWrite()
-	original.mustRun("archiver")
-	other.writePast(original.meta().AppliedIndex)
+	simtime.Run(t, func(t *testing.T) {
+		original := startOwner(t, oldBucket())
+		other := start(t, original.stopAndCopy())
+		other.mustRun("archiver")
+		original = start(t, original.config)
+		newer := original.mustWrite()
+		original.mustRun("archiver")
+		other.writePast(original.meta().AppliedIndex)
 
-	require.False(t, other.deletesOrphan())
-	require.True(t, other.exists(newer))
-	require.Contains(t, other.status().Problem, "a copy of them has run")
+		require.False(t, other.deletesOrphan())
+		require.True(t, other.exists(newer))
+		require.Contains(t, other.status().Problem, "a copy of them has run")
+	})
 }

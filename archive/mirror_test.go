@@ -21,6 +21,7 @@ import (
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // mirrored is a cluster's store and its copy, whose clock the test moves.
@@ -32,7 +33,6 @@ type mirrored struct {
 }
 
 func newMirrored(t *testing.T, changes ...func(*server.Config)) *mirrored {
-	t.Parallel()
 	m := &mirrored{T: t, source: newBucket()}
 	m.owner = startOwner(t, m.source.another(), changes...)
 	m.target = &view{Store: objectstore.NewMemory(func() time.Time { return time.Now().Add(time.Duration(m.elapsed.Load())) })}
@@ -161,87 +161,97 @@ func (m *mirrored) remove(from *view, keys ...string) {
 }
 
 func TestACopyRestoresTheCluster(t *testing.T) {
-	m := newMirrored(t)
-	m.write()
-	require.Equal(t, m.owner.id(), m.mustOnce().ClusterID)
-	m.write()
-	m.write()
-	require.EqualValues(t, 4, m.mustOnce().Objects, "two objects and two segments")
-	m.requireCaughtUp()
-	require.EqualValues(t, 3, startRestored(t, m.target.another(), archive.RestoreOptions{}).highWatermark())
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		m.write()
+		require.Equal(t, m.owner.id(), m.mustOnce().ClusterID)
+		m.write()
+		m.write()
+		require.EqualValues(t, 4, m.mustOnce().Objects, "two objects and two segments")
+		m.requireCaughtUp()
+		require.EqualValues(t, 3, startRestored(t, m.target.another(), archive.RestoreOptions{}).highWatermark())
+	})
 }
 
 func TestTheCopyIsWholeAfterEveryPut(t *testing.T) {
-	m := newMirrored(t)
-	m.mustOnce()
-	var mu sync.Mutex
-	m.target.hook(func(verb, key string) error {
-		mu.Lock()
-		defer mu.Unlock()
-		if verb != "put" {
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		m.mustOnce()
+		var mu sync.Mutex
+		m.target.hook(func(verb, key string) error {
+			mu.Lock()
+			defer mu.Unlock()
+			if verb != "put" {
+				return nil
+			}
+			if keys, _, err := m.missing(0); len(keys) > 0 || (err != nil && m.Context().Err() == nil) {
+				t.Errorf("before the put of %s the copy lacks %v: %v", key, keys, err)
+			}
 			return nil
+		})
+		m.run(nil)
+		m.run(nil)
+		for range 5 {
+			m.owner.mustWrite()
+			m.owner.deleteRecords()
+			m.awaitCopyOf(m.write())
 		}
-		if keys, _, err := m.missing(0); len(keys) > 0 || (err != nil && m.Context().Err() == nil) {
-			t.Errorf("before the put of %s the copy lacks %v: %v", key, keys, err)
-		}
-		return nil
+		m.requireCaughtUp()
 	})
-	m.run(nil)
-	m.run(nil)
-	for range 5 {
-		m.owner.mustWrite()
-		m.owner.deleteRecords()
-		m.awaitCopyOf(m.write())
-	}
-	m.requireCaughtUp()
 }
 
 func TestASegmentWaitsForItsObjects(t *testing.T) {
-	m := newMirrored(t)
-	before := m.mustOnce()
-	key := m.write()
-	m.source.refuse("get", key)
-	_, err := m.once()
-	require.ErrorIs(t, err, errRefused)
-	require.Equal(t, before.Index, m.requireWhole().Index)
-	m.source.hook(nil)
-	m.mustOnce()
-	m.requireCaughtUp()
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		before := m.mustOnce()
+		key := m.write()
+		m.source.refuse("get", key)
+		_, err := m.once()
+		require.ErrorIs(t, err, errRefused)
+		require.Equal(t, before.Index, m.requireWhole().Index)
+		m.source.hook(nil)
+		m.mustOnce()
+		m.requireCaughtUp()
+	})
 }
 
 func TestAnObjectThatIsLostAtTheSourceIsReportedAndPassed(t *testing.T) {
-	m := newMirrored(t)
-	m.remove(m.source, m.write())
-	require.EqualValues(t, 1, m.mustOnce().Lost)
-	late := m.write()
-	m.remove(m.source, late)
-	last := m.write()
-	require.EqualValues(t, 2, m.mustOnce().Lost)
-	require.True(t, m.has(last))
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		m.remove(m.source, m.write())
+		require.EqualValues(t, 1, m.mustOnce().Lost)
+		late := m.write()
+		m.remove(m.source, late)
+		last := m.write()
+		require.EqualValues(t, 2, m.mustOnce().Lost)
+		require.True(t, m.has(last))
 
-	require.NoError(t, m.source.Store.Put(t.Context(), late, strings.NewReader("record"), 6))
-	m.remove(m.target, last)
-	require.EqualValues(t, 1, m.mustOnce().Lost, "a sweep copies what the newest state lacks")
-	require.True(t, m.has(late) && m.has(last))
+		require.NoError(t, m.source.Store.Put(t.Context(), late, strings.NewReader("record"), 6))
+		m.remove(m.target, last)
+		require.EqualValues(t, 1, m.mustOnce().Lost, "a sweep copies what the newest state lacks")
+		require.True(t, m.has(late) && m.has(last))
+	})
 }
 
 func TestTheFirstCopyEndsAlthoughTheSourceDeletes(t *testing.T) {
-	m := newMirrored(t)
-	first := m.write()
-	var second string
-	var once sync.Once
-	m.source.hook(func(_, key string) error {
-		if key == first {
-			once.Do(func() {
-				m.expire()
-				second = m.write()
-			})
-		}
-		return nil
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		first := m.write()
+		var second string
+		var once sync.Once
+		m.source.hook(func(_, key string) error {
+			if key == first {
+				once.Do(func() {
+					m.expire()
+					second = m.write()
+				})
+			}
+			return nil
+		})
+		require.Zero(t, m.mustOnce().Lost)
+		require.True(t, m.has(second))
+		m.requireCaughtUp()
 	})
-	require.Zero(t, m.mustOnce().Lost)
-	require.True(t, m.has(second))
-	m.requireCaughtUp()
 }
 
 // commitTable gives a table a version with two files. The content of the first is the key of the second.
@@ -287,202 +297,218 @@ func eachTableFile(ctx context.Context, objects objectstore.Store, t *store.Tabl
 }
 
 func TestAStateIsNotPublishedIfTheSourceHasDeletedTheListOfItsFiles(t *testing.T) {
-	tableStore := "file://" + t.TempDir() // a cluster without one has no tables; it stays empty
-	m := newMirrored(t, func(c *server.Config) { c.Tables.StoreURL = tableStore })
-	m.write()
-	metadata, data := m.commitTable(1)
-	c := m.config()
-	c.Once = true
-	c.TableFiles = eachTableFile
-	m.target.refuse("put", data)
-	_, err := archive.Mirror(t.Context(), c)
-	require.ErrorIs(t, err, errRefused)
-	require.True(t, m.has(metadata))
-	m.target.hook(nil)
+	simtime.Run(t, func(t *testing.T) {
+		tableStore := "file://" + t.TempDir() // a cluster without one has no tables; it stays empty
+		m := newMirrored(t, func(c *server.Config) { c.Tables.StoreURL = tableStore })
+		m.write()
+		metadata, data := m.commitTable(1)
+		c := m.config()
+		c.Once = true
+		c.TableFiles = eachTableFile
+		m.target.refuse("put", data)
+		_, err := archive.Mirror(t.Context(), c)
+		require.ErrorIs(t, err, errRefused)
+		require.True(t, m.has(metadata))
+		m.target.hook(nil)
 
-	var once sync.Once
-	m.source.hook(func(_, key string) error {
-		if key == metadata {
-			once.Do(func() {
-				m.commitTable(2)
-				m.expire()
-				m.remove(m.source, metadata, data)
-			})
-		}
-		return nil
+		var once sync.Once
+		m.source.hook(func(_, key string) error {
+			if key == metadata {
+				once.Do(func() {
+					m.commitTable(2)
+					m.expire()
+					m.remove(m.source, metadata, data)
+				})
+			}
+			return nil
+		})
+		m.target.hook(func(verb, key string) error {
+			if verb == "put" && strings.Contains(key, "/bases/") && !m.has("/data-") {
+				t.Errorf("%s is put, and the table has no data file", key)
+			}
+			return nil
+		})
+		_, err = archive.Mirror(t.Context(), c)
+		require.NoError(t, err)
+		m.requireCaughtUp()
 	})
-	m.target.hook(func(verb, key string) error {
-		if verb == "put" && strings.Contains(key, "/bases/") && !m.has("/data-") {
-			t.Errorf("%s is put, and the table has no data file", key)
-		}
-		return nil
-	})
-	_, err = archive.Mirror(t.Context(), c)
-	require.NoError(t, err)
-	m.requireCaughtUp()
 }
 
 func TestAStalledMirrorSparesWhatAnotherOneIsAboutToPublish(t *testing.T) {
-	m := newMirrored(t)
-	m.mustOnce()
-	c := m.config()
-	c.Once = true
-	c.Window = time.Millisecond
-	var pending string
-	m.target.hook(func(verb, key string) error {
-		if verb != "put" || key != ops.ArchivePrefix+"mirror" {
-			return nil
-		}
-		pending = m.write()
-		err := m.target.Store.Put(t.Context(), pending, strings.NewReader("record"), 6)
-		for range 3 { // more than the window
-			m.owner.nextMillisecond()
-		}
-		return err
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		m.mustOnce()
+		c := m.config()
+		c.Once = true
+		c.Window = time.Millisecond
+		var pending string
+		m.target.hook(func(verb, key string) error {
+			if verb != "put" || key != ops.ArchivePrefix+"mirror" {
+				return nil
+			}
+			pending = m.write()
+			err := m.target.Store.Put(t.Context(), pending, strings.NewReader("record"), 6)
+			for range 3 { // more than the window
+				m.owner.nextMillisecond()
+			}
+			return err
+		})
+		_, err := archive.Mirror(t.Context(), c)
+		require.NoError(t, err)
+		require.NotEmpty(t, pending)
+		require.True(t, m.has(pending))
 	})
-	_, err := archive.Mirror(t.Context(), c)
-	require.NoError(t, err)
-	require.NotEmpty(t, pending)
-	require.True(t, m.has(pending))
 }
 
 func TestAFirstCopyResumes(t *testing.T) {
-	m := newMirrored(t)
-	var keys []string
-	for range 5 {
-		keys = append(keys, m.write())
-	}
-	m.target.refuse("put", "bases/")
-	_, err := m.once()
-	require.ErrorIs(t, err, errRefused)
-	m.target.hook(nil)
-	m.source.refuse("get", keys[0])
-	require.Zero(t, m.mustOnce().Objects)
-	m.requireCaughtUp()
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		var keys []string
+		for range 5 {
+			keys = append(keys, m.write())
+		}
+		m.target.refuse("put", "bases/")
+		_, err := m.once()
+		require.ErrorIs(t, err, errRefused)
+		m.target.hook(nil)
+		m.source.refuse("get", keys[0])
+		require.Zero(t, m.mustOnce().Objects)
+		m.requireCaughtUp()
+	})
 }
 
 func TestAMirrorBehindTheWindowKeepsItsStateUntilItHasANewerOne(t *testing.T) {
 	for name, baseSegments := range map[string]int{"objects are gone": 1000, "segments are gone too": 1} {
 		t.Run(name, func(t *testing.T) {
-			m := newMirrored(t, func(c *server.Config) { c.Archive.BaseSegments = baseSegments })
-			old := m.write()
-			before := m.mustOnce()
-			m.write()
-			m.expire()
-			m.write()
-			m.expire()
-			needed := m.write()
-			m.wait(48 * time.Hour)
-			m.source.refuse("get", needed)
-			_, err := m.once()
-			require.ErrorIs(t, err, errRefused)
-			require.Equal(t, before.Index, m.requireWhole().Index)
+			simtime.Run(t, func(t *testing.T) {
+				m := newMirrored(t, func(c *server.Config) { c.Archive.BaseSegments = baseSegments })
+				old := m.write()
+				before := m.mustOnce()
+				m.write()
+				m.expire()
+				m.write()
+				m.expire()
+				needed := m.write()
+				m.wait(48 * time.Hour)
+				m.source.refuse("get", needed)
+				_, err := m.once()
+				require.ErrorIs(t, err, errRefused)
+				require.Equal(t, before.Index, m.requireWhole().Index)
 
-			m.source.hook(nil)
-			require.Zero(t, m.mustOnce().Lost)
-			m.requireCaughtUp()
-			require.True(t, m.has(old), "the old state stays for a window")
-			m.wait(25 * time.Hour)
-			m.mustOnce()
-			require.False(t, m.has(old))
-			m.requireCaughtUp()
+				m.source.hook(nil)
+				require.Zero(t, m.mustOnce().Lost)
+				m.requireCaughtUp()
+				require.True(t, m.has(old), "the old state stays for a window")
+				m.wait(25 * time.Hour)
+				m.mustOnce()
+				require.False(t, m.has(old))
+				m.requireCaughtUp()
+			})
 		})
 	}
 }
 
 func TestTheCopyHasAWindowOfItsOwn(t *testing.T) {
-	m := newMirrored(t)
-	expired := m.write()
-	before := m.mustOnce()
-	m.wait(time.Hour)
-	m.expire()
-	kept := m.write()
-	require.False(t, m.owner.exists(expired))
-	m.mustOnce()
-	const foreign = "backups/state.cpnode"
-	require.NoError(t, m.target.Put(t.Context(), foreign, strings.NewReader("x"), 1))
-	m.remove(m.source, kept)
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		expired := m.write()
+		before := m.mustOnce()
+		m.wait(time.Hour)
+		m.expire()
+		kept := m.write()
+		require.False(t, m.owner.exists(expired))
+		m.mustOnce()
+		const foreign = "backups/state.cpnode"
+		require.NoError(t, m.target.Put(t.Context(), foreign, strings.NewReader("x"), 1))
+		m.remove(m.source, kept)
 
-	m.wait(23*time.Hour + 30*time.Minute)
-	m.mustOnce()
-	require.True(t, m.has(expired))
-	_, _, err := m.missing(before.Index)
-	require.NoError(t, err)
+		m.wait(23*time.Hour + 30*time.Minute)
+		m.mustOnce()
+		require.True(t, m.has(expired))
+		_, _, err := m.missing(before.Index)
+		require.NoError(t, err)
 
-	m.wait(time.Hour)
-	m.mustOnce()
-	require.False(t, m.has(expired))
-	require.True(t, m.has(kept), "it is missing at the source, and still needed")
-	require.True(t, m.has(foreign))
-	_, _, err = m.missing(before.Index)
-	require.Error(t, err)
-	m.requireCaughtUp()
+		m.wait(time.Hour)
+		m.mustOnce()
+		require.False(t, m.has(expired))
+		require.True(t, m.has(kept), "it is missing at the source, and still needed")
+		require.True(t, m.has(foreign))
+		_, _, err = m.missing(before.Index)
+		require.Error(t, err)
+		m.requireCaughtUp()
+	})
 }
 
 func TestAHeldObjectIsCopiedAndKept(t *testing.T) {
-	m := newMirrored(t)
-	held := m.write()
-	now := time.Now()
-	_, err := m.owner.Node().Propose(t.Context(), &ops.UpdateHolds{NowMs: now.UnixMilli(), Until: now.Add(100 * time.Hour).UnixMilli()})
-	require.NoError(t, err)
-	m.expire()
-	m.mustOnce()
-	m.wait(48 * time.Hour)
-	m.mustOnce()
-	require.True(t, m.has(held))
-	_, err = m.owner.Node().Propose(t.Context(), &ops.UpdateHolds{NowMs: time.Now().UnixMilli(), ReleaseAll: true})
-	require.NoError(t, err)
-	m.write()
-	m.mustOnce()
-	m.wait(25 * time.Hour)
-	m.mustOnce()
-	require.False(t, m.has(held))
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		held := m.write()
+		now := time.Now()
+		_, err := m.owner.Node().Propose(t.Context(), &ops.UpdateHolds{NowMs: now.UnixMilli(), Until: now.Add(100 * time.Hour).UnixMilli()})
+		require.NoError(t, err)
+		m.expire()
+		m.mustOnce()
+		m.wait(48 * time.Hour)
+		m.mustOnce()
+		require.True(t, m.has(held))
+		_, err = m.owner.Node().Propose(t.Context(), &ops.UpdateHolds{NowMs: time.Now().UnixMilli(), ReleaseAll: true})
+		require.NoError(t, err)
+		m.write()
+		m.mustOnce()
+		m.wait(25 * time.Hour)
+		m.mustOnce()
+		require.False(t, m.has(held))
+	})
 }
 
 func TestARestoreFromTheCopyEndsASweepBeforeItDeletes(t *testing.T) {
-	m := newMirrored(t)
-	key := m.write()
-	before := m.mustOnce()
-	m.expire()
-	m.mustOnce()
-	m.wait(48 * time.Hour)
-	var once sync.Once
-	m.target.hook(func(verb, name string) error {
-		if verb == "put" && strings.Contains(name, "/floors/") {
-			once.Do(func() {
-				earlier := archive.RestoreOptions{Source: archive.Source{ToIndex: before.Index}}
-				if _, _, err := restore(t, m.target.another(), earlier); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		return nil
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		key := m.write()
+		before := m.mustOnce()
+		m.expire()
+		m.mustOnce()
+		m.wait(48 * time.Hour)
+		var once sync.Once
+		m.target.hook(func(verb, name string) error {
+			if verb == "put" && strings.Contains(name, "/floors/") {
+				once.Do(func() {
+					earlier := archive.RestoreOptions{Source: archive.Source{ToIndex: before.Index}}
+					if _, _, err := restore(t, m.target.another(), earlier); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			return nil
+		})
+		_, err := m.once()
+		require.ErrorIs(t, err, archive.ErrMirrorStopped)
+		require.True(t, m.has(key))
 	})
-	_, err := m.once()
-	require.ErrorIs(t, err, archive.ErrMirrorStopped)
-	require.True(t, m.has(key))
 }
 
 func TestAMirrorFollowsARestoredCluster(t *testing.T) {
-	m := newMirrored(t)
-	kept := m.write()
-	earlier := m.owner.meta().AppliedIndex
-	undone := m.write()
-	m.run(nil)
-	m.awaitCopyOf(undone)
-	first := m.owner.id()
-	require.NoError(t, m.owner.Close())
-	m.owner = startRestored(t, m.source.another(), archive.RestoreOptions{Source: archive.Source{ToIndex: earlier}})
-	m.awaitCopyOf(m.write())
-	m.requireCaughtUp()
-	_, err := replay(t, archive.Source{Objects: m.target, ClusterID: first})
-	require.NoError(t, err)
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		kept := m.write()
+		earlier := m.owner.meta().AppliedIndex
+		undone := m.write()
+		m.run(nil)
+		m.awaitCopyOf(undone)
+		first := m.owner.id()
+		require.NoError(t, m.owner.Close())
+		m.owner = startRestored(t, m.source.another(), archive.RestoreOptions{Source: archive.Source{ToIndex: earlier}})
+		m.awaitCopyOf(m.write())
+		m.requireCaughtUp()
+		_, err := replay(t, archive.Source{Objects: m.target, ClusterID: first})
+		require.NoError(t, err)
 
-	m.wait(25 * time.Hour)
-	m.mustOnce()
-	require.False(t, m.has(undone) || m.has(first+"/bases/"))
-	require.True(t, m.has(kept))
-	m.requireCaughtUp()
+		m.wait(25 * time.Hour)
+		m.mustOnce()
+		require.False(t, m.has(undone) || m.has(first+"/bases/"))
+		require.True(t, m.has(kept))
+		m.requireCaughtUp()
+	})
 }
 
 func TestAMirrorStopsAndLeavesTheCopyWhole(t *testing.T) {
@@ -513,23 +539,25 @@ func TestAMirrorStopsAndLeavesTheCopyWhole(t *testing.T) {
 		"has claimed the target": func(m *mirrored) { startRestored(m, m.target.another(), archive.RestoreOptions{}) },
 	} {
 		t.Run(want, func(t *testing.T) {
-			m := newMirrored(t)
-			key := m.write()
-			cluster := m.owner.id()
-			registry := prometheus.NewRegistry()
-			stopped := m.run(registry)
-			m.awaitCopyOf(key)
-			happen(m)
-			require.ErrorIs(t, stopped(), archive.ErrMirrorStopped)
-			require.ErrorContains(t, stopped(), want)
-			require.EqualValues(t, 1, gaugeOf(t, registry, "cpnode_mirror_stopped"))
+			simtime.Run(t, func(t *testing.T) {
+				m := newMirrored(t)
+				key := m.write()
+				cluster := m.owner.id()
+				registry := prometheus.NewRegistry()
+				stopped := m.run(registry)
+				m.awaitCopyOf(key)
+				happen(m)
+				require.ErrorIs(t, stopped(), archive.ErrMirrorStopped)
+				require.ErrorContains(t, stopped(), want)
+				require.EqualValues(t, 1, gaugeOf(t, registry, "cpnode_mirror_stopped"))
 
-			m.wait(48 * time.Hour)
-			_, err := m.once()
-			require.ErrorContains(t, err, want)
-			require.True(t, m.has(key))
-			_, err = replay(t, archive.Source{Objects: m.target, ClusterID: cluster})
-			require.NoError(t, err)
+				m.wait(48 * time.Hour)
+				_, err := m.once()
+				require.ErrorContains(t, err, want)
+				require.True(t, m.has(key))
+				_, err = replay(t, archive.Source{Objects: m.target, ClusterID: cluster})
+				require.NoError(t, err)
+			})
 		})
 	}
 }
@@ -547,66 +575,74 @@ func gaugeOf(t *testing.T, registry *prometheus.Registry, name string) float64 {
 }
 
 func TestAMirrorStopsAtAnotherHistory(t *testing.T) {
-	m := newMirrored(t)
-	before := m.mustOnce()
-	m.write()
-	segments := m.source.keys(t, "segments/")
-	last := segments[len(segments)-1]
-	found, err := m.source.Stat(t.Context(), last)
-	require.NoError(t, err)
-	content, err := objectstore.GetRange(t.Context(), m.source, last, 0, found.Size)
-	require.NoError(t, err)
-	require.NoError(t, m.source.Store.Put(t.Context(), last, strings.NewReader(string(withOtherDigest(content))), found.Size))
-	_, err = m.once()
-	require.ErrorContains(t, err, "the source has another history")
-	require.Equal(t, before.Index, m.requireWhole().Index)
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		before := m.mustOnce()
+		m.write()
+		segments := m.source.keys(t, "segments/")
+		last := segments[len(segments)-1]
+		found, err := m.source.Stat(t.Context(), last)
+		require.NoError(t, err)
+		content, err := objectstore.GetRange(t.Context(), m.source, last, 0, found.Size)
+		require.NoError(t, err)
+		require.NoError(t, m.source.Store.Put(t.Context(), last, strings.NewReader(string(withOtherDigest(content))), found.Size))
+		_, err = m.once()
+		require.ErrorContains(t, err, "the source has another history")
+		require.Equal(t, before.Index, m.requireWhole().Index)
+	})
 }
 
 func TestAMirrorRefusesATargetOfSomeoneElse(t *testing.T) {
-	m := newMirrored(t)
-	require.NoError(t, m.target.Put(t.Context(), "notes.txt", strings.NewReader("x"), 1))
-	_, err := m.once()
-	require.ErrorContains(t, err, `is not empty, since it has "notes.txt"`)
-	require.Len(t, m.target.keys(t, ""), 1)
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		require.NoError(t, m.target.Put(t.Context(), "notes.txt", strings.NewReader("x"), 1))
+		_, err := m.once()
+		require.ErrorContains(t, err, `is not empty, since it has "notes.txt"`)
+		require.Len(t, m.target.keys(t, ""), 1)
 
-	m.target = m.source
-	_, err = m.once()
-	require.ErrorContains(t, err, fmt.Sprintf("cluster %s has claimed the target", m.owner.id()))
+		m.target = m.source
+		_, err = m.once()
+		require.ErrorContains(t, err, fmt.Sprintf("cluster %s has claimed the target", m.owner.id()))
+	})
 }
 
 func TestTheWayBackIsAMirrorIntoAnEmptyPrefix(t *testing.T) {
-	m := newMirrored(t)
-	m.write()
-	m.mustOnce()
-	m.source = m.target
-	m.target = newBucket()
-	m.owner = startRestored(t, m.source.another(), archive.RestoreOptions{})
-	m.write()
-	m.mustOnce()
-	m.requireCaughtUp()
-	require.EqualValues(t, 2, startRestored(t, m.target.another(), archive.RestoreOptions{}).highWatermark())
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		m.write()
+		m.mustOnce()
+		m.source = m.target
+		m.target = newBucket()
+		m.owner = startRestored(t, m.source.another(), archive.RestoreOptions{})
+		m.write()
+		m.mustOnce()
+		m.requireCaughtUp()
+		require.EqualValues(t, 2, startRestored(t, m.target.another(), archive.RestoreOptions{}).highWatermark())
+	})
 }
 
 func TestTheRequestsForAChangeDoNotDependOnWhatIsStored(t *testing.T) {
-	m := newMirrored(t)
-	for range 200 {
-		m.owner.mustWrite()
-	}
-	m.run(nil)
-	m.awaitCopyOf(m.write())
-	var touched sync.Map
-	note := func(_, key string) error {
-		if !ops.IsArchiveKey(key) {
-			touched.Store(key, true)
+	simtime.Run(t, func(t *testing.T) {
+		m := newMirrored(t)
+		for range 200 {
+			m.owner.mustWrite()
 		}
-		return nil
-	}
-	m.source.hook(note)
-	m.target.hook(note)
-	key := m.write()
-	m.awaitCopyOf(key)
-	touched.Range(func(other, _ any) bool {
-		require.Equal(t, key, other)
-		return true
+		m.run(nil)
+		m.awaitCopyOf(m.write())
+		var touched sync.Map
+		note := func(_, key string) error {
+			if !ops.IsArchiveKey(key) {
+				touched.Store(key, true)
+			}
+			return nil
+		}
+		m.source.hook(note)
+		m.target.hook(note)
+		key := m.write()
+		m.awaitCopyOf(key)
+		touched.Range(func(other, _ any) bool {
+			require.Equal(t, key, other)
+			return true
+		})
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/archive"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 func (n *node) hold(keep time.Duration) *api.HoldObjectsResponse {
@@ -18,45 +19,47 @@ func (n *node) hold(keep time.Duration) *api.HoldObjectsResponse {
 }
 
 func TestRestoreOfAnEarlierStateKeepsLaterHolds(t *testing.T) {
-	t.Parallel()
-	objects := newBucket()
-	old := startOwner(t, objects)
-	key := old.mustWrite()
-	var notices []string
-	options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) }}
-	options.ToIndex = old.meta().AppliedIndex
-	old.hold(time.Hour)
-	require.NoError(t, old.Close())
+	simtime.Run(t, func(t *testing.T) {
+		objects := newBucket()
+		old := startOwner(t, objects)
+		key := old.mustWrite()
+		var notices []string
+		options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) }}
+		options.ToIndex = old.meta().AppliedIndex
+		old.hold(time.Hour)
+		require.NoError(t, old.Close())
 
-	restored := startRestored(t, objects, options)
-	require.Len(t, notices, 1)
-	require.Contains(t, notices[0], "the holds of later backups are kept")
-	restored.deleteRecords()
-	restored.mustRun("file-cleaner")
-	require.True(t, restored.exists(key))
+		restored := startRestored(t, objects, options)
+		require.Len(t, notices, 1)
+		require.Contains(t, notices[0], "the holds of later backups are kept")
+		restored.deleteRecords()
+		restored.mustRun("file-cleaner")
+		require.True(t, restored.exists(key))
 
-	released, err := restored.Plane().ReleaseObjects(t.Context(), &api.ReleaseObjectsRequest{All: true})
-	require.NoError(t, err)
-	require.EqualValues(t, 1, released.Released)
-	restored.mustRun("file-cleaner")
-	require.False(t, restored.exists(key))
+		released, err := restored.Plane().ReleaseObjects(t.Context(), &api.ReleaseObjectsRequest{All: true})
+		require.NoError(t, err)
+		require.EqualValues(t, 1, released.Released)
+		restored.mustRun("file-cleaner")
+		require.False(t, restored.exists(key))
+	})
 }
 
 func TestRestoreWarnsOfHoldsThatItCannotRead(t *testing.T) {
-	t.Parallel()
-	objects := newBucket()
-	old := startOwner(t, objects)
-	old.archiveWrites(1)
-	var notices []string
-	options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) }}
-	options.ToIndex = old.meta().AppliedIndex
-	old.hold(time.Hour)
-	require.NoError(t, old.Close())
-	segments := objects.keys(t, "/segments/")
-	objects.spoil(t, segments[len(segments)-1], emptied)
+	simtime.Run(t, func(t *testing.T) {
+		objects := newBucket()
+		old := startOwner(t, objects)
+		old.archiveWrites(1)
+		var notices []string
+		options := archive.RestoreOptions{Notice: func(text string) { notices = append(notices, text) }}
+		options.ToIndex = old.meta().AppliedIndex
+		old.hold(time.Hour)
+		require.NoError(t, old.Close())
+		segments := objects.keys(t, "/segments/")
+		objects.spoil(t, segments[len(segments)-1], emptied)
 
-	_, _, err := restore(t, objects, options)
-	require.NoError(t, err)
-	require.Len(t, notices, 1)
-	require.Contains(t, notices[0], "warning: the holds of later backups end")
+		_, _, err := restore(t, objects, options)
+		require.NoError(t, err)
+		require.Len(t, notices, 1)
+		require.Contains(t, notices[0], "warning: the holds of later backups end")
+	})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/cpnode/cpnode/raftnode/datadir"
 	"github.com/cpnode/cpnode/server"
 	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // recoverCopy stops n, recovers a copy of its data directory, and starts n again.
@@ -44,96 +45,99 @@ func setOther(t *testing.T, c server.Config, other string) {
 }
 
 func TestRecoveryFromAStaleDiskLeavesTheArchiveAlone(t *testing.T) {
-	t.Parallel()
 	for _, when := range []string{"before", "during the claim"} {
 		t.Run("archived "+when, func(t *testing.T) {
-			t.Parallel()
-			objects := newBucket()
-			old, c := recoverCopy(t, startOwner(t, objects))
-			if when == "before" {
-				old.archiveWrites(1)
-			} else {
-				c.Objects.(*view).hook(func(verb, key string) error {
-					if verb == "put" && strings.Contains(key, "/owners/") {
-						old.archiveWrites(1)
-					}
-					return nil
-				})
-			}
-			stale := start(t, c)
-			require.Equal(t, store.ArchiveReadOnly, stale.state())
-			require.Equal(t, old.id(), stale.status().Owner)
-			stale.mustRun("file-cleaner")
-			if when == "before" {
-				require.Zero(t, stale.objects.putCount(""))
-			}
-			require.EqualValues(t, 1, startRestored(t, objects.another(), archive.RestoreOptions{}).highWatermark())
+			simtime.Run(t, func(t *testing.T) {
+				objects := newBucket()
+				old, c := recoverCopy(t, startOwner(t, objects))
+				if when == "before" {
+					old.archiveWrites(1)
+				} else {
+					c.Objects.(*view).hook(func(verb, key string) error {
+						if verb == "put" && strings.Contains(key, "/owners/") {
+							old.archiveWrites(1)
+						}
+						return nil
+					})
+				}
+				stale := start(t, c)
+				require.Equal(t, store.ArchiveReadOnly, stale.state())
+				require.Equal(t, old.id(), stale.status().Owner)
+				stale.mustRun("file-cleaner")
+				if when == "before" {
+					require.Zero(t, stale.objects.putCount(""))
+				}
+				require.EqualValues(t, 1, startRestored(t, objects.another(), archive.RestoreOptions{}).highWatermark())
+			})
 		})
 	}
 }
 
 // A deposed leader's log may be longer than the archive, with entries that were never committed.
 func TestArchiveOfALaterTermIsAhead(t *testing.T) {
-	t.Parallel()
-	n := startOwner(t, newBucket())
-	n.archiveWrites(1)
-	at := n.meta()
-	require.Greater(t, at.AppliedTerm, uint64(1))
-	for log, want := range map[store.RestoreOrigin]bool{
-		{Term: at.AppliedTerm, Index: at.AppliedIndex}:           false,
-		{Term: at.AppliedTerm, Index: at.AppliedIndex - 1}:       true,
-		{Term: at.AppliedTerm - 1, Index: at.AppliedIndex + 100}: true,
-		{Term: at.AppliedTerm + 1, Index: at.AppliedIndex + 1}:   false,
-	} {
-		log.ClusterID = n.id()
-		ahead, _, err := archive.Ahead(t.Context(), n.objects, log)
-		require.NoError(t, err)
-		require.Equal(t, want, ahead, log)
-	}
+	simtime.Run(t, func(t *testing.T) {
+		n := startOwner(t, newBucket())
+		n.archiveWrites(1)
+		at := n.meta()
+		require.Greater(t, at.AppliedTerm, uint64(1))
+		for log, want := range map[store.RestoreOrigin]bool{
+			{Term: at.AppliedTerm, Index: at.AppliedIndex}:           false,
+			{Term: at.AppliedTerm, Index: at.AppliedIndex - 1}:       true,
+			{Term: at.AppliedTerm - 1, Index: at.AppliedIndex + 100}: true,
+			{Term: at.AppliedTerm + 1, Index: at.AppliedIndex + 1}:   false,
+		} {
+			log.ClusterID = n.id()
+			ahead, _, err := archive.Ahead(t.Context(), n.objects, log)
+			require.NoError(t, err)
+			require.Equal(t, want, ahead, log)
+		}
+	})
 }
 
 func TestDirectoriesOfAnEarlierReleaseKeepTheirMeaning(t *testing.T) {
-	t.Parallel()
-	production := startOwner(t, newBucket())
-	drill := restoreFile(t, production)
-	setOther(t, drill, "")
-	require.Equal(t, store.ArchiveReadOnly, start(t, drill).state())
+	simtime.Run(t, func(t *testing.T) {
+		production := startOwner(t, newBucket())
+		drill := restoreFile(t, production)
+		setOther(t, drill, "")
+		require.Equal(t, store.ArchiveReadOnly, start(t, drill).state())
 
-	production, recovered := recoverCopy(t, production)
-	require.NoError(t, production.Close())
-	setOther(t, recovered, production.id())
-	require.Equal(t, store.ArchiveOwned, start(t, recovered).state())
+		production, recovered := recoverCopy(t, production)
+		require.NoError(t, production.Close())
+		setOther(t, recovered, production.id())
+		require.Equal(t, store.ArchiveOwned, start(t, recovered).state())
+	})
 }
 
 func TestRestoredFileTakesWritesButDeletesAndArchivesNothing(t *testing.T) {
-	t.Parallel()
-	production := startOwner(t, newBucket())
-	theirs := production.mustWrite()
-	restored := start(t, restoreFile(t, production))
-	later, own := production.mustWrite(), restored.mustWrite()
-	restored.deleteRecords()
-	restored.mustRun("file-cleaner")
-	require.True(t, restored.exists(theirs) && restored.exists(own))
-	due, err := restored.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: math.MaxInt64})
-	require.NoError(t, err)
-	require.Empty(t, due.Files, "other cleaners obey too")
-	for _, key := range []string{later, "of-another-broker"} {
-		safe, err := restored.Plane().IsSafeToDeleteFile(t.Context(), &ops.IsSafeToDeleteFileRequest{ObjectKey: key})
+	simtime.Run(t, func(t *testing.T) {
+		production := startOwner(t, newBucket())
+		theirs := production.mustWrite()
+		restored := start(t, restoreFile(t, production))
+		later, own := production.mustWrite(), restored.mustWrite()
+		restored.deleteRecords()
+		restored.mustRun("file-cleaner")
+		require.True(t, restored.exists(theirs) && restored.exists(own))
+		due, err := restored.Plane().GetFilesToDelete(t.Context(), &ops.GetFilesToDeleteRequest{MarkedBefore: math.MaxInt64})
 		require.NoError(t, err)
-		require.False(t, safe.Safe, key)
-	}
-	require.ErrorContains(t, restored.run("archiver"), "cpnode archive claim")
-	require.Zero(t, restored.objects.putCount(restored.id()))
-	require.Equal(t, []string{"unclaimed", production.id()}, []string{restored.status().State, restored.status().Owner})
-	production.mustRun("archiver")
+		require.Empty(t, due.Files, "other cleaners obey too")
+		for _, key := range []string{later, "of-another-broker"} {
+			safe, err := restored.Plane().IsSafeToDeleteFile(t.Context(), &ops.IsSafeToDeleteFileRequest{ObjectKey: key})
+			require.NoError(t, err)
+			require.False(t, safe.Safe, key)
+		}
+		require.ErrorContains(t, restored.run("archiver"), "cpnode archive claim")
+		require.Zero(t, restored.objects.putCount(restored.id()))
+		require.Equal(t, []string{"unclaimed", production.id()}, []string{restored.status().State, restored.status().Owner})
+		production.mustRun("archiver")
 
-	require.NoError(t, restored.claim())
-	restored.nextMillisecond()
-	restored.mustRun("file-cleaner")
-	require.False(t, restored.exists(theirs) || restored.exists(own))
-	restored.mustRun("archiver")
-	restored.requireRestorable()
-	require.ErrorContains(t, production.run("archiver"), "has ended")
+		require.NoError(t, restored.claim())
+		restored.nextMillisecond()
+		restored.mustRun("file-cleaner")
+		require.False(t, restored.exists(theirs) || restored.exists(own))
+		restored.mustRun("archiver")
+		restored.requireRestorable()
+		require.ErrorContains(t, production.run("archiver"), "has ended")
+	})
 }
 
 func restoreFileReadOnly(t *testing.T, n *node) server.Config {
@@ -143,32 +147,32 @@ func restoreFileReadOnly(t *testing.T, n *node) server.Config {
 }
 
 func TestVerifyBesideDeletionFindsNothing(t *testing.T) {
-	t.Parallel()
 	for name, isRace := range map[string]func(verb, key string) bool{
 		"of an object": func(verb, _ string) bool { return verb == "stat" },
 		"of a segment": func(verb, key string) bool { return verb == "get" && strings.Contains(key, "/complete-") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			objects := newBucket()
-			n := startOwner(t, objects, func(c *server.Config) { c.Archive.BaseSegments = 3 })
-			n.archiveWrites(1)
-			reader, raced, first := objects.another(), false, objects.keys(t, "/bases/")[0]
-			reader.hook(func(verb, key string) error {
-				if !raced && isRace(verb, key) {
-					raced = true
-					eventually(t, func() bool {
-						n.mustWrite()
-						n.deleteRecords()
-						n.mustRun("file-cleaner")
-						return !n.exists(first)
-					}, "the first base is deleted")
-				}
-				return nil
+			simtime.Run(t, func(t *testing.T) {
+				objects := newBucket()
+				n := startOwner(t, objects, func(c *server.Config) { c.Archive.BaseSegments = 3 })
+				n.archiveWrites(1)
+				reader, raced, first := objects.another(), false, objects.keys(t, "/bases/")[0]
+				reader.hook(func(verb, key string) error {
+					if !raced && isRace(verb, key) {
+						raced = true
+						eventually(t, func() bool {
+							n.mustWrite()
+							n.deleteRecords()
+							n.mustRun("file-cleaner")
+							return !n.exists(first)
+						}, "the first base is deleted")
+					}
+					return nil
+				})
+				v, err := internalrestore.Verify(t.Context(), archive.Source{Objects: reader})
+				require.NoError(t, err)
+				require.True(t, raced && v.Clean, v)
 			})
-			v, err := internalrestore.Verify(t.Context(), archive.Source{Objects: reader})
-			require.NoError(t, err)
-			require.True(t, raced && v.Clean, v)
 		})
 	}
 }

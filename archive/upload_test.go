@@ -11,6 +11,7 @@ import (
 	"github.com/cpnode/cpnode/archive"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/test/simtime"
 )
 
 // writeInline commits that many MiB of inline records.
@@ -29,75 +30,78 @@ func (n *node) writeInline(mebibytes int) {
 }
 
 func TestArchiveEndsBeforeAnUploadThatWasOvertaken(t *testing.T) {
-	t.Parallel()
-	objects := newBucket()
-	n := startOwner(t, objects, func(c *server.Config) { c.ArchiveWindow = time.Hour })
-	n.mustWrite()
-	n.mustRun("archiver")
-	before := n.meta()
-	overtaken := fmt.Sprintf("/segments/%019d-", before.AppliedIndex+1)
-	objects.refuse("put", overtaken)
-	stored := len(objects.keys(t, "/segments/"))
-	n.writeInline(17)
-	require.ErrorContains(t, n.run("archiver"), errRefused.Error())
-	require.Len(t, objects.keys(t, "/segments/"), stored+1, "the later segment does not wait")
+	simtime.Run(t, func(t *testing.T) {
+		objects := newBucket()
+		n := startOwner(t, objects, func(c *server.Config) { c.ArchiveWindow = time.Hour })
+		n.mustWrite()
+		n.mustRun("archiver")
+		before := n.meta()
+		overtaken := fmt.Sprintf("/segments/%019d-", before.AppliedIndex+1)
+		objects.refuse("put", overtaken)
+		stored := len(objects.keys(t, "/segments/"))
+		n.writeInline(17)
+		require.ErrorContains(t, n.run("archiver"), errRefused.Error())
+		require.Len(t, objects.keys(t, "/segments/"), stored+1, "the later segment does not wait")
 
-	reached, err := replay(t, archive.Source{Objects: objects})
-	require.NoError(t, err)
-	require.Equal(t, before.Digest.String(), reached.Digest)
-	require.Greater(t, reached.BeyondGap, reached.Index)
-	require.Positive(t, n.status().LagMs)
+		reached, err := replay(t, archive.Source{Objects: objects})
+		require.NoError(t, err)
+		require.Equal(t, before.Digest.String(), reached.Digest)
+		require.Greater(t, reached.BeyondGap, reached.Index)
+		time.Sleep(time.Millisecond)
+		require.Positive(t, n.status().LagMs)
 
-	// The next leader fills the gap from its log, and needs no base for it.
-	require.NoError(t, n.Close())
-	objects.hook(nil)
-	bases := objects.putCount("/complete-")
-	n = start(t, n.config)
-	n.mustWrite()
-	written := n.meta() // a new leader may make entries of its own afterwards
-	n.mustRun("archiver")
-	reached, err = replay(t, archive.Source{Objects: objects, ToIndex: written.AppliedIndex})
-	require.NoError(t, err)
-	require.Equal(t, written.Digest.String(), reached.Digest)
-	reached, err = replay(t, archive.Source{Objects: objects})
-	require.NoError(t, err)
-	require.Zero(t, reached.BeyondGap)
-	require.Equal(t, bases, objects.putCount("/complete-"))
+		// The next leader fills the gap from its log, and needs no base for it.
+		require.NoError(t, n.Close())
+		objects.hook(nil)
+		bases := objects.putCount("/complete-")
+		n = start(t, n.config)
+		n.mustWrite()
+		written := n.meta() // a new leader may make entries of its own afterwards
+		n.mustRun("archiver")
+		reached, err = replay(t, archive.Source{Objects: objects, ToIndex: written.AppliedIndex})
+		require.NoError(t, err)
+		require.Equal(t, written.Digest.String(), reached.Digest)
+		reached, err = replay(t, archive.Source{Objects: objects})
+		require.NoError(t, err)
+		require.Zero(t, reached.BeyondGap)
+		require.Equal(t, bases, objects.putCount("/complete-"))
 
-	// Once later segments have counted on it, its loss is damage.
-	n.mustWrite()
-	n.mustRun("archiver")
-	for _, key := range objects.keys(t, "/segments/") {
-		if strings.Contains(key, overtaken) {
-			require.NoError(t, objects.Delete(t.Context(), []string{key})[0])
+		// Once later segments have counted on it, its loss is damage.
+		n.mustWrite()
+		n.mustRun("archiver")
+		for _, key := range objects.keys(t, "/segments/") {
+			if strings.Contains(key, overtaken) {
+				require.NoError(t, objects.Delete(t.Context(), []string{key})[0])
+			}
 		}
-	}
-	_, err = replay(t, archive.Source{Objects: objects})
-	require.ErrorContains(t, err, "has a hole")
+		_, err = replay(t, archive.Source{Objects: objects})
+		require.ErrorContains(t, err, "has a hole")
+	})
 }
 
 func TestTheLagCountsChangesThatWereMadeDuringAnUpload(t *testing.T) {
-	t.Parallel()
-	objects := newBucket()
-	n := startOwner(t, objects, func(c *server.Config) { c.Archive.Interval = 50 * time.Millisecond })
-	n.mustRun("archiver")
-	began := make(chan struct{}, 10)
-	proceed := make(chan struct{})
-	defer close(proceed)
-	objects.hook(func(verb, key string) error {
-		if verb == "put" && strings.Contains(key, "/segments/") {
-			began <- struct{}{}
-			<-proceed
-		}
-		return nil
+	simtime.Run(t, func(t *testing.T) {
+		objects := newBucket()
+		n := startOwner(t, objects, func(c *server.Config) { c.Archive.Interval = 50 * time.Millisecond })
+		n.mustRun("archiver")
+		began := make(chan struct{}, 10)
+		proceed := make(chan struct{})
+		defer close(proceed)
+		objects.hook(func(verb, key string) error {
+			if verb == "put" && strings.Contains(key, "/segments/") {
+				began <- struct{}{}
+				<-proceed
+			}
+			return nil
+		})
+		n.mustWrite()
+		<-began
+		n.mustWrite()
+		written := time.Now()
+		eventually(t, func() bool { return time.Since(written) > 200*time.Millisecond }, "the second change has aged")
+		proceed <- struct{}{}
+		<-began
+		age := time.Since(written).Milliseconds()
+		require.GreaterOrEqual(t, n.status().LagMs, age)
 	})
-	n.mustWrite()
-	<-began
-	n.mustWrite()
-	written := time.Now()
-	eventually(t, func() bool { return time.Since(written) > 200*time.Millisecond }, "the second change has aged")
-	proceed <- struct{}{}
-	<-began
-	age := time.Since(written).Milliseconds()
-	require.GreaterOrEqual(t, n.status().LagMs, age)
 }

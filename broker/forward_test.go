@@ -219,7 +219,7 @@ func TestLinksAreOnlyForBrokersAndGroups(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
 		p := startPool(t, 2)
 		from, to := p.brokers[0].peerKey, p.brokers[1].peerKey.Public
-		_, err := peerlink.NewKey().Dial(t.Context(), p.direct[1], to, &link.Client{})
+		_, err := peerlink.NewKeyOn(simtime.Network(t)).Dial(t.Context(), p.direct[1], to, &link.Client{})
 		require.Error(t, err, "a key that no broker has registered")
 
 		socket, err := from.Dial(t.Context(), p.direct[1], to, &link.Client{User: access.Identity{Kind: access.Node}})

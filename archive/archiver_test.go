@@ -184,7 +184,7 @@ func TestEntriesThatRaftDroppedLeaveAHoleAndCauseABase(t *testing.T) {
 		}, "Raft drops the entry")
 		require.ErrorContains(t, n.run("file-cleaner"), "archive.enable is false on the leader")
 		require.True(t, n.exists(key))
-		require.Positive(t, n.status().LagMs)
+		n.requireLag()
 		require.NoError(t, n.Close())
 
 		disabled.Archive.Enable, disabled.ArchiveWindow = true, time.Hour

@@ -47,6 +47,13 @@ func (n *node) archiveWrites(count int) {
 	}
 }
 
+// requireLag lets a millisecond pass first, since a lag that has only just begun is reported as 0.
+func (n *node) requireLag() {
+	n.t.Helper()
+	time.Sleep(time.Millisecond)
+	require.Positive(n.t, n.status().LagMs)
+}
+
 func (n *node) awaitUpToDate() {
 	n.t.Helper()
 	isUpToDate := func() bool {
@@ -123,7 +130,7 @@ func TestDamagedSegmentThatRaftDroppedCausesABase(t *testing.T) {
 		objects.refuse("put", "/complete-")
 		n = start(t, n.config)
 		require.ErrorContains(t, n.run("archiver"), errRefused.Error())
-		require.Positive(t, n.status().LagMs)
+		n.requireLag()
 		objects.hook(nil)
 		n.awaitUpToDate()
 		n.requireRestorable()

@@ -47,8 +47,7 @@ func TestArchiveEndsBeforeAnUploadThatWasOvertaken(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, before.Digest.String(), reached.Digest)
 		require.Greater(t, reached.BeyondGap, reached.Index)
-		time.Sleep(time.Millisecond)
-		require.Positive(t, n.status().LagMs)
+		n.requireLag()
 
 		// The next leader fills the gap from its log, and needs no base for it.
 		require.NoError(t, n.Close())

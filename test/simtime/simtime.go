@@ -45,6 +45,12 @@ func Run(t *testing.T, test func(*testing.T)) {
 	t.Setenv("CPNODE_TEST_IS_SERIAL", "true")
 	defer emptyPools()
 	defer allowAbandonedGoroutines()
+	if detectsRaces {
+		// In Go 1.26 all timers of a simulation share one context of the race detector, which can abort with "CHECK failed" if two
+		// threads use it at once.
+		before := runtime.GOMAXPROCS(1)
+		defer runtime.GOMAXPROCS(before)
+	}
 
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {

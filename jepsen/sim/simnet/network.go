@@ -26,6 +26,8 @@ type Link struct {
 	Cuts   int           // by how many faults it is cut
 	Delay  time.Duration // beyond the usual one
 	Breaks float64       // the chance that sending breaks the connection
+	// IsInstant removes the usual delay, as between the processes of one machine.
+	IsInstant bool
 	// Strays is the chance that the sender sees its connection break, while what it has just sent arrives late. A proxy does that to a
 	// request, which then follows its own retry.
 	Strays float64
@@ -101,6 +103,9 @@ func (nw *Network) transit(from, to netip.Addr, r *rand.Rand) transit {
 	defer nw.mu.Unlock()
 	l := nw.link(from, to)
 	t := transit{delay: minDelay + time.Duration(r.Int64N(int64(maxDelay-minDelay)))}
+	if l.IsInstant {
+		t.delay = 0
+	}
 	if l.Delay > 0 {
 		t.delay += l.Delay/2 + time.Duration(r.Int64N(int64(l.Delay)))
 	}

@@ -30,7 +30,7 @@ var simulatedBugs = []mutation.Row{
 		clusters(verify.Paused + "|to read to the end of")},
 }
 
-// clusters finds a bug within ten minutes of seeds.
+// clusters finds a bug within ten minutes of long seeds.
 func clusters(says string) tool {
-	return tool{simulator, []string{"--brokers", "--seed", "1", "--for", "10m", "--tries", "0"}, says}
+	return tool{simulator, []string{"--brokers", "--long", "--seed", "1", "--for", "10m", "--tries", "0"}, says}
 }

@@ -21,7 +21,7 @@ import (
 // A replay costs as much CPU as a second of the cluster, so a bucket gets few drills. A mirror's copy gets more, since it is their subject.
 const (
 	drillEvery     = 12 * time.Second
-	copyDrillEvery = 4 * time.Second
+	copyDrillEvery = 3 * time.Second
 )
 
 // drills test the promise that every state in the window can be restored at every moment. Each takes the bucket as it is right after a

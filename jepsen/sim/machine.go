@@ -46,8 +46,9 @@ type machine struct {
 
 // order is what an operator does to a process that runs.
 type order struct {
-	wipe bool          // end it, and give the machine an empty disk; else stop it properly
-	down time.Duration // until it is started again
+	wipe       bool          // end it, and give the machine an empty disk; else stop it properly
+	down       time.Duration // until it is started again
+	skipsDrain bool
 }
 
 // restartAfter is how soon a supervisor starts a process that ended by itself.
@@ -102,7 +103,9 @@ func (m *machine) attend(ctx context.Context, p *process) {
 			m.check(m.disk.wipe(), "empty the disk")
 			return
 		}
-		p.program.Drain(ctx)
+		if !o.skipsDrain {
+			p.program.Drain(ctx)
+		}
 		m.close(p)
 	case <-ctx.Done():
 		m.close(p)

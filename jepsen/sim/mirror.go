@@ -21,6 +21,9 @@ import (
 // mirrorWindow is how long each state stays restorable in the copy.
 const mirrorWindow = 4 * time.Second
 
+// mirrorFaults are those of either store. Some outlast the retries of one object, and spare the listings.
+var mirrorFaults = []simbucket.Fault{{Errors: 0.6}, {Errors: 1}, {ReadsDenied: true}, {LostResponses: 0.2}, {Delay: time.Second}}
+
 // mirror runs one process of cpnode archive mirror after the other. While the cluster's faults come, it has faults of its own.
 type mirror struct {
 	*cluster
@@ -50,7 +53,7 @@ func (c *cluster) startMirror(ctx context.Context) *mirror {
 
 // supervise leaves a mirror down for up to several windows of its source.
 func (m *mirror) supervise(ctx context.Context) {
-	for sleep.For(ctx, m.upTo(oneOf(m.random, time.Second, 8*time.Second))) == nil {
+	for sleep.For(ctx, m.upTo(oneOf(m.random, time.Second, time.Second, 8*time.Second))) == nil {
 		err := m.live(ctx)
 		switch {
 		case errors.Is(err, archive.ErrMirrorStopped) && m.lostCluster() != "":
@@ -91,14 +94,14 @@ func (m *mirror) live(ctx context.Context) error {
 
 // disturb kills a process, or disturbs one of its stores.
 func (m *mirror) disturb(ctx context.Context, kill func()) {
-	for sleep.For(ctx, m.upTo(8*time.Second)) == nil && time.Now().Before(m.calmAt) {
-		if m.random.IntN(3) == 0 {
+	for sleep.For(ctx, m.upTo(4*time.Second)) == nil && time.Now().Before(m.calmAt) {
+		if m.random.IntN(4) == 0 {
 			m.say("the mirror is killed")
 			m.reach(mirrorKilled)
 			kill()
 			return
 		}
-		fault := oneOf(m.random, simbucket.Fault{Errors: 0.3}, simbucket.Fault{LostResponses: 0.2}, simbucket.Fault{Delay: time.Second})
+		fault := oneOf(m.random, mirrorFaults...)
 		m.say("a store of the mirror has the fault %+v", fault)
 		end := oneOf(m.random, m.from, m.to).Inject(fault)
 		sleep.For(ctx, m.upTo(3*time.Second))

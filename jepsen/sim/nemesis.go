@@ -103,6 +103,8 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		at.skew.Add(int64(ms(f.Arg)))
 		sleep.For(ctx, f.For)
 		at.skew.Add(-int64(ms(f.Arg)))
+	case KillInCommit, StopInCommit, CutInCommit:
+		return n.interruptCommit(ctx, at, f)
 	case LateApply:
 		at.lag.Add(int64(ms(f.Arg)))
 		sleep.For(ctx, f.For)

@@ -3,6 +3,8 @@ package sim
 import (
 	"context"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -68,4 +70,39 @@ func disturbBucket(ctx context.Context, f Fault, machines ...*machine) {
 		defer m.bucket.Load().Inject(fault)()
 	}
 	sleep.For(ctx, f.For)
+}
+
+// uploaders are parts of the keys that tell who has uploaded an object: anybody, one of the workers, or a table.
+var uploaders = []string{"/", "/gathered/", "/merged/", "/compacted/", "/metadata/"}
+
+const (
+	// uploadWithin is how long a fault waits for its upload, and then for any other.
+	uploadWithin = 2 * time.Second
+	// slowCommit is what each write to the logs takes while a fault aims at a commit.
+	slowCommit = 200 * time.Millisecond
+)
+
+// interruptCommit hits a process between the proposal of an object and its result. A fault at a random time seldom does, since that
+// takes milliseconds.
+func (n *nemesis) interruptCommit(ctx context.Context, at *machine, f Fault) bool {
+	awaitPut := func(part string) bool {
+		ctx, cancel := context.WithTimeout(ctx, uploadWithin)
+		defer cancel()
+		return at.bucket.Load().AwaitPut(ctx, func(key string) bool { return strings.Contains(key, part) }) == nil
+	}
+	if !awaitPut(uploaders[f.Arg]) && !awaitPut(uploaders[0]) {
+		return false
+	}
+	var slow sync.WaitGroup
+	defer slow.Wait()
+	slow.Go(func() { slowDown(ctx, slowCommit, 3*slowCommit, n.nodes...) })
+	sleep.For(ctx, time.Duration(n.chance()*1.5*float64(slowCommit)))
+	switch f.Kind {
+	case KillInCommit:
+		return n.crash(at, f, false)
+	case StopInCommit:
+		return n.order(ctx, at, order{down: f.For, skipsDrain: true})
+	}
+	n.disconnect(ctx, at, Fault{Kind: Deaf, For: f.For, To: f.To})
+	return true
 }

@@ -28,9 +28,10 @@ var (
 	// The bucket's faults are those that a store may have without breaking its contract.
 	mixedKinds = []Kind{
 		Kill, Kill, KillAtLog, KillAtLog, Power, PowerAtState, Stop, Stop, SlowLog, SlowNet, BadNet, Isolate,
+		KillInCommit, KillInCommit, KillInCommit, StopInCommit, StopInCommit, StopInCommit,
 		BucketFails, BucketSilent, BucketUnsure, BucketUnsure, BucketBusy, BucketSlow, BucketSlow, BucketNarrow,
 	}
-	disklessKinds = []Kind{Join, Leave, LostReplies, LostReplies, LateRequests, LateRequests, Deaf, Dumb}
+	disklessKinds = []Kind{Join, Leave, LostReplies, LostReplies, LateRequests, LateRequests, Deaf, Dumb, CutInCommit, CutInCommit}
 	quorumKinds   = []Kind{Transfer, Transfer, Cut, OneWay, Blackout, LateApply, LateApply, LateApply, LostReplies, LateRequests}
 )
 
@@ -53,7 +54,7 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 	if s.Nodes > 1 {
 		kinds = slices.Concat(kinds, quorumKinds)
 	}
-	for range r.IntN(6) {
+	for range 1 + r.IntN(6) {
 		s.Faults = append(s.Faults, s.mixedFault(r, oneOf(r, kinds...)))
 	}
 	s.sortFaults()
@@ -65,7 +66,7 @@ func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choi
 func (s *Scenario) mixedFault(r *rand.Rand, kind Kind) Fault {
 	f := Fault{Kind: kind, Node: r.IntN(s.Nodes), To: r.IntN(s.Nodes), For: ms(100 + r.Int64N(1000)<<r.IntN(3))}
 	f.At = ms(1000 + r.Int64N((mixedLength - 3*time.Second).Milliseconds()))
-	isOfAnyMachine := slices.Contains(machineKinds, kind) || slices.Contains(bucketKinds, kind)
+	isOfAnyMachine := slices.Contains(slices.Concat(machineKinds, bucketKinds, []Kind{KillInCommit, StopInCommit, CutInCommit}), kind)
 	switch {
 	case kind == Leave:
 		f.Node = s.Nodes + r.IntN(s.Diskless)
@@ -85,6 +86,8 @@ func (s *Scenario) mixedFault(r *rand.Rand, kind Kind) Fault {
 		f.Arg = 100 << r.IntN(5)
 	case BucketFails, BucketSilent, BucketUnsure, BucketBusy:
 		f.Arg = min(10+r.Int64N(120), 100)
+	case KillInCommit, StopInCommit, CutInCommit:
+		f.Arg = r.Int64N(int64(len(uploaders)))
 	case BucketNarrow:
 		f.Arg = 16 << r.IntN(5)
 	case LostReplies, LateRequests:

@@ -15,11 +15,8 @@ import (
 	"github.com/cpnode/cpnode/test/must"
 )
 
-const (
-	groupSize = 2
-	// memberLife is how long a member stays on average, while the faults come.
-	memberLife = 5 * time.Second
-)
+// memberLife is how long a member stays on average, while the faults come.
+const memberLife = 5 * time.Second
 
 func (a *actor) consumeInClassicGroup(ctx context.Context) {
 	balancer := oneOf(a.random, kgo.RangeBalancer, kgo.CooperativeStickyBalancer)
@@ -36,7 +33,7 @@ func (a *actor) consumeInConsumerGroup(ctx context.Context) {
 func (a *actor) consumeInGroup(ctx context.Context, group string, protocol func(*actor) []kgo.Opt) {
 	group += a.suffix
 	au := newAudience()
-	a.serve(ctx, au, groupSize, func(m *actor, ctx context.Context) {
+	a.serve(ctx, au, a.plan.GroupSize, func(m *actor, ctx context.Context) {
 		isStatic := m.chance(30)
 		for ctx.Err() == nil {
 			options := append(m.consumerOptions(true), protocol(m)...)
@@ -94,7 +91,7 @@ func (a *actor) consumeInShareGroup(ctx context.Context) {
 		must.Get(a.control.PutGroupConfig(ctx, &ops.PutGroupConfigRequest{GroupID: group, Config: config}))
 	})
 	au := newAudience()
-	a.serve(ctx, au, groupSize, func(m *actor, ctx context.Context) {
+	a.serve(ctx, au, a.plan.GroupSize, func(m *actor, ctx context.Context) {
 		for ctx.Err() == nil {
 			options := []kgo.Opt{
 				kgo.ShareGroup(group), kgo.ConsumeTopics(m.sharedNames()...), kgo.FetchMaxWait(300 * time.Millisecond),

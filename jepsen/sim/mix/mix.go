@@ -2,6 +2,7 @@ package mix
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/cpnode/cpnode/jepsen/schemas"
 	"github.com/cpnode/cpnode/test/must"
@@ -80,8 +81,9 @@ func (g *generation) startWriters() {
 		g.write("bulk", (*actor).produceBulk)
 	}
 	if g.plan.Has(Transactions) {
-		g.write("first", (*actor).transact)
-		g.write("second", (*actor).transact)
+		for i := range g.plan.TransactionalIDs {
+			g.write(fmt.Sprint("transactional-", i), (*actor).transact)
+		}
 	}
 	if g.plan.Has(Upserts) {
 		g.write("mover", (*actor).moveKeys)

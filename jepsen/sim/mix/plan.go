@@ -68,6 +68,8 @@ type Plan struct {
 	Seed     uint64
 	Features []Feature
 	Topics   []Topic
+	// TransactionalIDs write at the same time, and GroupSize members are in each group. Some faults need a third party.
+	TransactionalIDs, GroupSize int
 }
 
 // Topic is the settings of a topic.
@@ -104,6 +106,8 @@ func Draw(seed uint64, with ...Feature) *Plan {
 	for i := range 2 {
 		p.Topics = append(p.Topics, p.drawTopic(r, i))
 	}
+	p.TransactionalIDs = 2 + r.IntN(3)
+	p.GroupSize = 2 + r.IntN(2)
 	return p
 }
 

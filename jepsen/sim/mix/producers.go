@@ -158,7 +158,7 @@ func (a *actor) transact(ctx context.Context) {
 	options = append(options, oneOf(a.random, kgo.MaxVersions(kversion.V3_7_0()), a.erratic(), kgo.MaxVersions(kversion.Stable())))
 	for a.goesOn(retryPause / 2) {
 		p := a.newProducer(options...)
-		for a.goesOn(100*time.Millisecond) && must.Try(func() { p.runTransaction(ctx, options) }) == nil {
+		for a.goesOn(200*time.Millisecond) && must.Try(func() { p.runTransaction(ctx, options) }) == nil {
 			continue
 		}
 		p.closeClient()

@@ -131,6 +131,14 @@ func (c *Client) FillRange(ctx context.Context, key string, from int64, into []b
 
 // Put implements objectstore.Store.
 func (c *Client) Put(ctx context.Context, key string, body io.Reader, size int64) error {
+	err := c.put(ctx, key, body, size)
+	if err == nil {
+		c.path.notePut(key)
+	}
+	return err
+}
+
+func (c *Client) put(ctx context.Context, key string, body io.Reader, size int64) error {
 	return c.path.request(ctx, writeLatency, func() error {
 		if err := c.path.transfer(ctx, size); err != nil {
 			return err

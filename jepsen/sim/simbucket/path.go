@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -34,7 +35,10 @@ type Fault struct {
 type Path struct {
 	bucket *Bucket
 	turn   chan struct{} // has an element while a chunk is being sent
-	faults []*Fault      // needs the bucket's mu
+	// These need the bucket's mu.
+	faults  []*Fault
+	lastPut string
+	stored  wake.All // when lastPut changes
 }
 
 // NewPath returns a path without a fault.
@@ -42,6 +46,33 @@ func (b *Bucket) NewPath() *Path { return &Path{bucket: b, turn: make(chan struc
 
 // Bucket is where the path leads.
 func (p *Path) Bucket() *Bucket { return p.bucket }
+
+// AwaitPut returns when a PUT on this path has succeeded whose key is wanted. Its commit is then about to begin.
+func (p *Path) AwaitPut(ctx context.Context, isWanted func(key string) bool) error {
+	for {
+		p.bucket.mu.Lock()
+		next := p.stored.Next()
+		p.bucket.mu.Unlock()
+		select {
+		case <-next:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		p.bucket.mu.Lock()
+		key := p.lastPut
+		p.bucket.mu.Unlock()
+		if isWanted(key) {
+			return nil
+		}
+	}
+}
+
+func (p *Path) notePut(key string) {
+	p.bucket.mu.Lock()
+	defer p.bucket.mu.Unlock()
+	p.lastPut = key
+	p.stored.Wake()
+}
 
 // Inject adds a fault until end is called.
 func (p *Path) Inject(f Fault) (end func()) {

@@ -76,8 +76,11 @@ func (l *mixedLoad) finish(ctx context.Context) {
 		return
 	}
 	l.checkObjects(ctx, l.bucket.WasDeleted)
-	if plan.Has(mix.Restore) {
+	switch {
+	case plan.Has(mix.Restore):
 		l.restore(ctx)
+	case l.mirror != nil:
+		l.awaitCopy(ctx, l.mirror.target)
 	}
 	if l.hasFailed() {
 		return

@@ -42,7 +42,7 @@ func (l *mixedLoad) restore(ctx context.Context) {
 	if random.IntN(2) == 0 {
 		l.restoreByCommand(ctx, source, mark, random)
 	} else {
-		l.awaitCopy(ctx, source)
+		l.awaitCopy(ctx, source) // the nodes would take an archive that grows for that of a running cluster
 	}
 	l.rebuilt()
 	within(ctx, mendWithin, "the cluster is not restored", l.allReady)
@@ -92,8 +92,7 @@ func (l *mixedLoad) restoreByCommand(ctx context.Context, bucket *simbucket.Buck
 	l.reach(restoredEarlier)
 }
 
-// awaitCopy returns when the bucket has all of the lost cluster's archive. Nodes that restore by themselves take an archive that grows
-// for that of a running cluster.
+// awaitCopy returns when the bucket has all that the cluster's archive has now.
 func (l *mixedLoad) awaitCopy(ctx context.Context, bucket *simbucket.Bucket) {
 	want := newestEntry(ctx, l.bucket)
 	within(ctx, settleWithin, "the mirror does not catch up", func() {

@@ -8,7 +8,7 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 )
 
-// longEvery is how many seeds of whole clusters there are for each long one, which takes as much CPU as six short ones.
+// longEvery is how many seeds of whole clusters there are for each long one, which takes as much CPU as several short ones.
 const longEvery = 24
 
 // GenerateCluster is the scenario of a seed for a whole cluster. Most are short, and mix features. The others have the default

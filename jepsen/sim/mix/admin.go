@@ -81,8 +81,10 @@ func (a *actor) describeLogs(ctx context.Context, _ string) {
 	described := must.Get(request.RequestWith(ctx, a.direct)).Topics[0]
 	must.Hold(described.TopicID == t.id && len(described.Partitions) >= least, "%s is described as %+v", t.Name, described)
 	var sizes int
-	for _, dirs := range must.Get(a.admin.DescribeAllLogDirs(ctx, set)) {
-		dirs.EachPartition(func(kadm.DescribedLogDirPartition) { sizes++ })
+	for _, dirs := range must.Get(a.admin.DescribeAllLogDirs(ctx, nil)) {
+		if _, found := dirs.LookupPartition(t.Name, 0); found {
+			sizes++
+		}
 	}
 	must.Hold(sizes > 0, "no broker has a size for %s", t.Name)
 	producers := must.Get(a.admin.DescribeProducers(ctx, set))[t.Name].Partitions[0]

@@ -26,7 +26,9 @@ func (g *generation) startGuests() {
 
 func host(visit func(ctx, busy context.Context, t *runner.Testbed) ([]string, error)) func(*actor, context.Context) {
 	return func(a *actor, ctx context.Context) {
-		violations, err := visit(ctx, a.busy, runner.Borrow(a.random.Uint64(), a.site.Network, a.control, a.site.kafkaAddrs()))
+		// Their clients make no second attempt, so a bootstrap address must not be gone for good.
+		nodes := a.site.kafkaAddrs()[:len(a.site.Endpoints)]
+		violations, err := visit(ctx, a.busy, runner.Borrow(a.random.Uint64(), a.site.Network, a.control, nodes))
 		a.report(violations)
 		must.Do(err)
 	}

@@ -14,7 +14,7 @@ func (l *ledger) check() {
 	l.checkOrder()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, line := range verify.Check(l.history(l.reads)).Lines() {
+	for _, line := range slices.Concat(verify.Check(l.history(l.reads)).Lines(), verify.Check(l.finalHistory()).Lines()) {
 		l.observer.Fail("%s", line)
 	}
 	for p, log := range l.logs {
@@ -42,6 +42,19 @@ func (l *ledger) history(reads []verify.Read) *verify.History {
 			}
 		}
 		h.Writes = append(h.Writes, sent)
+	}
+	return h
+}
+
+// finalHistory leaves out the values that nobody has seen. The checker takes each as a reason for the loss of any record of its key, but
+// the last value of a key would be in the final reads. It needs mu.
+func (l *ledger) finalHistory() *verify.History {
+	h := l.history(slices.DeleteFunc(slices.Clone(l.reads), func(read verify.Read) bool { return read.Phase == verify.UnderLoad }))
+	for i, w := range l.writes {
+		isUnseenValue := !w.isStored() && !w.isTombstone()
+		if isUnseenValue && !w.log.expires() && !w.log.Trimmed {
+			h.Writes[i].Log = ""
+		}
 	}
 	return h
 }

@@ -96,8 +96,13 @@ func TestLedgerTellsRightFromWrong(t *testing.T) {
 		"a gap":              {play: func(s *scene) { s.read(0, 2) }, finding: verify.OldCompacted},
 		"a compacted record": {topic: compacted, play: func(s *scene) { s.read(1, 2) }},
 		"a lost last value":  {topic: compacted, play: func(s *scene) { s.read(0, 2) }, finding: verify.LostValue},
-		"a second offset":    {play: func(s *scene) { s.acknowledge(s.sent[0].write, 3, nil) }, finding: "doubled"},
-		"a shared offset":    {play: func(s *scene) { s.store("c", 2) }, finding: "two records have one offset"},
+		"a last value that is lost behind one that was never stored": {topic: compacted, finding: verify.LostValue, play: func(s *scene) {
+			s.send(&write{log: s.log, key: "a", document: &document{}}, &kgo.Record{})
+			s.read(2)
+			s.reads[0].Phase = verify.Final
+		}},
+		"a second offset": {play: func(s *scene) { s.acknowledge(s.sent[0].write, 3, nil) }, finding: "doubled"},
+		"a shared offset": {play: func(s *scene) { s.store("c", 2) }, finding: "two records have one offset"},
 		"an overtaken record": {finding: "out of order", play: func(s *scene) {
 			s.store("c", 4)
 			s.store("d", 3)

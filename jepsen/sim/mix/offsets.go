@@ -38,7 +38,8 @@ func (a *actor) commitOffsets(context.Context) {
 	defer committers.Wait()
 	for _, r := range a.offsets {
 		a.fork(a.name).run(&committers, func(c *actor, ctx context.Context) {
-			insist(ctx, "the first offset", func(ctx context.Context) { c.checkOffset(ctx, r) })
+			insist(ctx, "the first offset", func(ctx context.Context) { r.acknowledged = c.checkOffset(ctx, r) })
+			r.unknown = nil // no earlier request is still on its way
 			for c.goesOn(400 * time.Millisecond) {
 				c.changeOffset(ctx, r)
 				_ = attempt(ctx, func(ctx context.Context) { c.checkOffset(ctx, r) }) // only a response is checked
@@ -72,7 +73,7 @@ func (a *actor) changeOffset(ctx context.Context, r *register) {
 
 func metadataOf(offset int64) string { return fmt.Sprint("at ", offset) }
 
-func (a *actor) checkOffset(ctx context.Context, r *register) {
+func (a *actor) checkOffset(ctx context.Context, r *register) (offset int64) {
 	fetched := must.Get(a.admin.FetchOffsets(ctx, r.group))
 	must.Do(fetched.Error())
 	got, found := fetched.Lookup(r.log.Name, r.log.index)
@@ -88,4 +89,5 @@ func (a *actor) checkOffset(ctx context.Context, r *register) {
 	default:
 		a.observer.Fail("a committed offset is lost: group %s is at %d of %s instead of %d", r.group, got.At, r.log, r.acknowledged)
 	}
+	return got.At
 }

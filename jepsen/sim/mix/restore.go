@@ -32,7 +32,13 @@ func (m *Mix) AfterRestore(ctx context.Context, site Site) {
 	defer auditor.close()
 	auditor.readFinal(ctx)
 	for _, p := range append(partitionsOf(m.witness), partitionsOf(m.shared...)...) {
-		auditor.checkTruncation(ctx, p, m.ledger.keepPrefix(p))
+		kept := m.ledger.keepPrefix(p)
+		var restored int64
+		insist(ctx, "the end of "+p.String(), func(ctx context.Context) { restored = auditor.listEnd(ctx, p, false) })
+		g.read("the truncation of "+p.String(), func(a *actor, ctx context.Context) {
+			<-a.settled.Done() // so that the log has grown
+			a.checkTruncation(ctx, p, kept, restored)
+		})
 	}
 	m.ledger.check()
 	g.startWriters()
@@ -69,7 +75,7 @@ func (l *ledger) keepPrefix(p partition) (end int64) {
 }
 
 // checkTruncation asks where the epoch before the disaster ends. Consumers rewind to there, so a later offset would hide new records.
-func (a *actor) checkTruncation(ctx context.Context, p partition, keptEnd int64) {
+func (a *actor) checkTruncation(ctx context.Context, p partition, keptEnd, restoredEnd int64) {
 	asked := kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
 	asked.Partition = p.index
 	asked.LeaderEpoch = a.epoch
@@ -78,10 +84,9 @@ func (a *actor) checkTruncation(ctx context.Context, p partition, keptEnd int64)
 		{Topic: p.Name, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{asked}},
 	}
 	insist(ctx, "the end of the former epoch", func(ctx context.Context) {
-		now := a.listOffset(ctx, p, latest, false)
 		result := must.Get(request.RequestWith(ctx, a.anyBroker())).Topics[0].Partitions[0]
 		must.Do(kerr.ErrorForCode(result.ErrorCode))
-		if result.EndOffset < keptEnd || result.EndOffset > now.Offset {
+		if result.EndOffset < keptEnd || result.EndOffset > restoredEnd {
 			a.observer.Fail("a restore hides its truncation: the former epoch of %s ends at %d, and its records at %d",
 				p, result.EndOffset, keptEnd)
 		}

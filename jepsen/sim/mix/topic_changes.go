@@ -57,7 +57,8 @@ func (a *actor) passTopic(ctx context.Context, name string) *topic {
 	s.sendWindow(ctx)
 	deleteTopic := func(ctx context.Context) { must.Do(must.Get(a.admin.DeleteTopic(ctx, name)).Err) }
 	undelete := func(ctx context.Context) {
-		must.Get(a.control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: t.id}))
+		response := must.Get(a.control.UndeleteTopic(ctx, &ops.UndeleteTopicRequest{TopicID: t.id}))
+		must.Hold(response.Error == ops.None, "%s", response.Error) // a fault may have outlasted the trash
 	}
 	if attempt(ctx, deleteTopic) != nil {
 		return nil

@@ -106,8 +106,12 @@ func parse(args []string) (o options) {
 	must.Hold(!o.shape.Long || o.shape.With == nil, "--with is for short seeds, so leave out --long")
 	must.Hold(o.reach == "" || !o.exact, "--reach and --exact each need a build of their own, so give only one")
 	must.Hold(o.overlay == "" || o.exact, "--overlay is for --exact")
-	must.Hold(flags.NArg() == 0 && o.seeds >= 0 && o.parallel >= 1 && o.times >= 1 && o.stop >= 1,
-		"there are no arguments but flags; --parallel, --times and --failures are at least 1")
+	must.Hold(flags.NArg() == 0, "there are no arguments but flags")
+	must.Hold(o.seeds >= 0 && min(o.parallel, o.times, o.stop) >= 1, "--seeds, --parallel, --times and --failures are at least 1")
+	faults := len(o.shape.scenario(o.seed).Faults)
+	for _, number := range o.keep {
+		must.Hold(number >= 0 && number < faults, "--keep: seed %d has the faults 0 to %d", o.seed, faults-1)
+	}
 	return o
 }
 

@@ -51,6 +51,8 @@ func TestCommand(t *testing.T) {
 	require.Contains(t, out.String(), "seeds 7 to 7: 1 runs")
 	require.Contains(t, out.String(), "verdict: no violation")
 	require.Error(t, start(t.Context(), []string{"--keep", "x"}, &out))
+	require.ErrorContains(t, start(t.Context(), []string{"--seed", "7", "--keep", "99"}, &out), "seed 7 has the faults 0 to")
+	require.ErrorContains(t, start(t.Context(), []string{"--with", "balancer,share-groups"}, &out), "leave out balancer")
 	require.Error(t, start(t.Context(), []string{"more"}, &out))
 }
 

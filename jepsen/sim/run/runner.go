@@ -123,8 +123,10 @@ func add[K comparable](to, from map[K]int) {
 // show prints a failure: what was to happen, what did, and what is wrong with it.
 func (r *runner) show(t try, result *sim.Result) {
 	fmt.Fprintf(r.out, "seed %d FAILS\n\n%s\n\n", t.seed, t.scenario().Describe())
-	for i, f := range t.scenario().Faults {
-		fmt.Fprintf(r.out, "  fault %2d  %s\n", i, f)
+	for i, f := range t.shape.scenario(t.seed).Faults {
+		if t.keep == nil || slices.Contains(t.keep, i) {
+			fmt.Fprintf(r.out, "  fault %2d  %s\n", i, f)
+		}
 	}
 	fmt.Fprintln(r.out)
 	for _, line := range result.Diary {
@@ -134,7 +136,11 @@ func (r *runner) show(t try, result *sim.Result) {
 	for _, text := range result.Failures {
 		fmt.Fprintf(r.out, "  WRONG: %s\n", text)
 	}
-	fmt.Fprintf(r.out, "\nto run it again: %s --seed %d\n\n", r.again(), t.seed)
+	again := fmt.Sprintf("%s --seed %d", r.again(), t.seed)
+	if t.keep != nil {
+		again += " --keep " + list(t.keep)
+	}
+	fmt.Fprintf(r.out, "\nto run it again: %s\n\n", again)
 }
 
 // again is the command that runs this one.
@@ -155,11 +161,12 @@ func (r *runner) summarize(took time.Duration) {
 	for _, kind := range slices.Sorted(maps.Keys(r.total.Faults)) {
 		fmt.Fprintf(w, "%s\t%d\t%d\n", kind, r.total.Faults[kind], r.total.Skipped[kind])
 	}
-	fmt.Fprintf(w, "\nOPERATION\tTIMES\n")
-	operations, faults := 0, 0
+	if len(r.total.Operations) > 0 { // short seeds keep no history
+		fmt.Fprintf(w, "\nOPERATION\tTIMES\n")
+	}
+	faults := 0
 	for _, name := range slices.Sorted(maps.Keys(r.total.Operations)) {
 		fmt.Fprintf(w, "%s\t%d\n", name, r.total.Operations[name])
-		operations += r.total.Operations[name]
 	}
 	if r.shape.Brokers {
 		reportSituations(w, r.total.Situations)
@@ -168,8 +175,8 @@ func (r *runner) summarize(took time.Duration) {
 		faults += n
 	}
 	_ = w.Flush() // as little can be done as about the lines before
-	fmt.Fprintf(r.out, "\nseeds %d to %d: %d runs, %d operations, %d faults\n",
-		r.seed, r.seed+uint64(max(0, r.next-1)/r.times), r.runs, operations, faults)
+	fmt.Fprintf(r.out, "\nseeds %d to %d: %d runs, %d faults\n",
+		r.seed, r.seed+uint64(max(0, r.next-1)/r.times), r.runs, faults)
 	if !r.shape.Brokers {
 		fmt.Fprintf(r.out, "%d batches went by time, %d since remote storage has them; %d times an operator had to clean that first\n",
 			r.total.Expired, r.total.Pruned, r.total.Blocked)

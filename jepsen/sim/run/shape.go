@@ -36,6 +36,10 @@ func (s *shape) addFeatures(list string) error {
 		}
 		s.With = append(s.With, mix.Feature(name))
 	}
+	hasShares := slices.Contains(s.With, mix.ShareGroups) || slices.Contains(s.With, mix.ShareMembers)
+	if hasShares && slices.Contains(s.With, mix.Balancer) {
+		return fmt.Errorf("share groups need an address for each broker, so leave out %s", mix.Balancer)
+	}
 	return nil
 }
 

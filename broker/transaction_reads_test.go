@@ -316,7 +316,7 @@ func TestAnEndThatWaitedForTheLeaderNeedsALiveProducer(t *testing.T) {
 	forEachNumberedRequest(t, func(t *testing.T, c *distantCase) {
 		c.broker.send(c.endRequest(true)) // on a connection that has added nothing
 		require.Eventually(t, func() bool { return c.plane.answered.Load() == 1 }, patience, time.Millisecond)
-		time.Sleep(promptRead)
+		time.Sleep(promptRead + time.Millisecond)
 		close(c.plane.arrive)
 		require.Equal(t, kerr.CoordinatorLoadInProgress, firstError(c.broker.receive(c.endRequest(true))))
 		require.Zero(t, c.plane.ends.Load())

@@ -15,7 +15,7 @@ const longEvery = 24
 // time-outs, and judge pauses and health.
 func GenerateCluster(seed uint64) *Scenario {
 	if seed%longEvery == 0 {
-		return GenerateLong(seed / longEvery)
+		return GenerateLong(seed)
 	}
 	return GenerateMixed(seed)
 }

@@ -64,9 +64,10 @@ RACE := go test -race -short -vet=off -count=1
 race: ## Run the short tests of PACKAGES with the race detector.
 	$(RACE) $(PACKAGES)
 
-RACY := ./api ./archive ./broker ./broker/brokertest ./broker/group ./broker/internal/clientconn ./broker/internal/link \
+# The tests on simulated time use one core each, so the longest come first.
+RACY := ./server ./broker ./api ./archive ./broker/brokertest ./broker/group ./broker/internal/clientconn ./broker/internal/link \
 	./broker/internal/read ./broker/internal/write ./broker/merge/... ./fsm ./pruner ./purger \
-	./raftnode/peer ./server ./sessions ./switch ./worker
+	./raftnode/peer ./sessions ./switch ./worker
 
 race-some: ## Run the race detector where goroutines meet and a run is short.
 	$(RACE) $(RACY)

@@ -17,7 +17,7 @@ import (
 	"github.com/cpnode/cpnode/test/tablerows"
 )
 
-// mostErasures leave a table enough rows to compare.
+// mostErasures are asked for at once, and none once a table has had so many. That leaves it enough rows to compare.
 const mostErasures = 3
 
 // erasure is a request to erase the rows of a key, or of a person.
@@ -44,7 +44,9 @@ func (a *actor) changeTable(ctx context.Context, t *table) {
 		_ = attempt(ctx, func(ctx context.Context) { // the table says which requests it has got
 			switch {
 			case a.plan.Has(Erasures) && len(t.erasures) < mostErasures && a.chance(50):
-				a.erase(ctx, t)
+				for range 1 + a.random.IntN(mostErasures) { // those that wait together share one search
+					a.erase(ctx, t)
+				}
 			case a.plan.Has(Rewrites) && a.chance(50):
 				must.Get(a.control.AlterTable(ctx, &ops.AlterTableRequest{TableID: a.describeTable(ctx, t).TableID, Rewrite: true}))
 			}
@@ -83,7 +85,9 @@ func (a *actor) erase(ctx context.Context, t *table) {
 	}
 	request.Digests = tables.Digests(before.TableID, []string{e.key + e.person})
 	count := &api.CountTableRowsRequest{TableID: before.TableID, Columns: request.Columns, Digests: request.Digests}
-	_, _ = a.control.CountTableRows(ctx, count) // the command counts first, and the result is out of date at once
+	if len(t.erasures) == 0 {
+		_, _ = a.control.CountTableRows(ctx, count) // the command counts first, and the result is out of date at once
+	}
 	a.ledger.update(func() { t.erasures = append(t.erasures, e) })
 	must.Do(must.Get(a.control.EraseTableRows(ctx, request)).Err())
 	a.ledger.update(func() { e.confirmed = time.Now() })

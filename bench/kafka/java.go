@@ -95,12 +95,18 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 	if err != nil {
 		return result, err
 	}
-	args, err := p.javaArguments(topic.Topic, records, properties)
+	return p.performanceInto(ctx, phase, topic.Topic, records, properties, transaction)
+}
+
+// performanceInto is producerPerformance with a topic that exists, and is empty.
+func (p *peer) performanceInto(ctx context.Context, phase, topic string, records int64, properties []string,
+	transaction time.Duration) (result javaResult, _ error) {
+	args, err := p.javaArguments(topic, records, properties)
 	if err != nil {
 		return result, err
 	}
 	if transaction > 0 {
-		args = append(args, "--transactional-id", topic.Topic, "--transaction-duration-ms", fmt.Sprint(transaction.Milliseconds()))
+		args = append(args, "--transactional-id", topic, "--transaction-duration-ms", fmt.Sprint(transaction.Milliseconds()))
 	}
 	var out string
 	result.phase, err = p.measure(ctx, phase, func() (err error) {
@@ -119,7 +125,7 @@ func (p *peer) producerPerformance(ctx context.Context, phase string, total floa
 	if transaction > 0 { // markers have offsets too, and a commit fails with any of its records
 		return result, err
 	}
-	return result, errors.Join(err, p.verifyCount(ctx, topic.Topic, records))
+	return result, errors.Join(err, p.verifyCount(ctx, topic, records))
 }
 
 // storedRecords is the sum of the topic's end offsets.

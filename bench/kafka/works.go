@@ -26,7 +26,7 @@ type Works struct{ list []work }
 
 // CheckoutWorks belong to `go run ./bench` alone, and new works go here. cpnode does not call this, so they are not linked into it.
 func CheckoutWorks() *Works {
-	return &Works{[]work{
+	return &Works{append([]work{
 		{name: "tail-fast", measure: tailFast, limit: 2 * time.Minute},
 		{name: "scale-reads", measure: scaleReads, limit: 4 * time.Minute},
 		{name: "scale-out", measure: scaleOut, limit: 3 * time.Minute},
@@ -72,6 +72,7 @@ func CheckoutWorks() *Works {
 		{name: "versus-commits", measure: versusCommits, limit: 6 * time.Minute, extra: true, set: versusSet},
 		{name: "versus-log", measure: versusLog, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
 		{name: "versus-large", measure: versusLarge, limit: 10 * time.Minute, extra: true, set: versusSet, needsKafka: true},
+		{name: "versus-spread", measure: versusSpread, limit: 30 * time.Minute, extra: true, set: versusSet, needsKafka: true},
 		{name: "versus-small", measure: versusSmall, limit: 6 * time.Minute, extra: true, set: versusSet},
 		{name: "versus-bill", measure: versusBill, limit: 8 * time.Minute, extra: true, set: versusSet, needsKafka: true},
 
@@ -81,7 +82,7 @@ func CheckoutWorks() *Works {
 		{name: "tables-memory", measure: tablesMemory, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-produce", measure: tablesProduce, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-files", measure: tablesFiles, limit: 3 * time.Minute, extra: true, set: tablesSet},
-	}}
+	}, panelWorks()...)}
 }
 
 // releasedWorks are those of `cpnode bench`, in the order of the table.

@@ -39,6 +39,8 @@ func main() {
 		beMember(args[1:])
 	case args[0] == "steady":
 		steady(args[1])
+	case args[0] == "rounds":
+		produceRounds(args[1:])
 	case args[0] == "prepare":
 		prepareCompacted(args[1])
 	case args[0] == "prepare-source":

@@ -30,6 +30,9 @@ func main() {
 	if len(os.Args) == 4 && os.Args[2] == "steady" {
 		steady(os.Args[3])
 	}
+	if len(os.Args) > 4 && os.Args[2] == "rounds" {
+		produceRounds(os.Args[3:])
+	}
 	if len(os.Args) == 3 {
 		readCompacted(os.Args[2])
 		return

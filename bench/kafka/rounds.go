@@ -1,0 +1,151 @@
+package kafka
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+)
+
+// roundsScript runs the clients, and describes its arguments. The path is relative to the root of a checkout.
+const roundsScript = "test/clients/rounds"
+
+// The clients of roundsScript, and the endings of its rounds.
+const (
+	java       = "java"
+	librdkafka = "confluent-kafka"
+	franzGo    = "franz-go"
+	sarama     = "sarama"
+
+	flush  = "flush"
+	commit = "commit"
+)
+
+// rounds is a load of a client with its default settings.
+type rounds struct {
+	client     string
+	partitions int
+	hasKeys    bool
+	records    int           // of a round
+	period     time.Duration // with 0, each round follows the last at once
+	ending     string        // empty if a round waits for nothing
+}
+
+// roundsProducer is a process of roundsScript.
+type roundsProducer struct {
+	kill    context.CancelFunc
+	started chan struct{} // closed at the end of its first round
+	exited  chan struct{}
+	failure error // set before exited is closed
+
+	mu   sync.Mutex
+	took latencies
+}
+
+// startRounds returns when a producer has ended its first round, on a new topic. All its partitions are at one follower.
+func (p *peer) startRounds(ctx context.Context, load rounds) (*roundsProducer, error) {
+	if out, err := exec.CommandContext(ctx, roundsScript, load.client).CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("installing %s with %s, from the root of a checkout: %w\n%s", load.client, roundsScript, err, out)
+	}
+	args, err := p.roundsArguments(ctx, load)
+	if err != nil {
+		return nil, err
+	}
+	ctx, kill := context.WithCancel(ctx)
+	producer := &roundsProducer{kill: kill, started: make(chan struct{}), exited: make(chan struct{})}
+	printed, stdout := io.Pipe()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(ctx, roundsScript, args...)
+	cmd.Stdout = stdout
+	cmd.Stderr = &stderr
+	go func() {
+		_ = stdout.CloseWithError(cmd.Run())
+	}()
+	go func() {
+		defer close(producer.exited)
+		text, err := producer.read(printed)
+		producer.failure = fmt.Errorf("%s has ended: %w\n%s%s", load.client, err, text, stderr.Bytes())
+	}()
+	select {
+	case <-producer.started:
+		return producer, nil
+	case <-producer.exited:
+		kill()
+		return nil, producer.failure
+	}
+}
+
+func (p *peer) roundsArguments(ctx context.Context, load rounds) ([]string, error) {
+	topic, err := p.createTopic(ctx, load.partitions, byDefault)
+	if err != nil {
+		return nil, err
+	}
+	zone, err := p.followerZone(ctx)
+	if err != nil {
+		return nil, err
+	}
+	values := filepath.Join(p.dir, topic.Topic)
+	if err := os.WriteFile(values, bytes.Join(jsonRecords(4000), []byte("\n")), 0o600); err != nil {
+		return nil, err
+	}
+	keys := "no-keys"
+	if load.hasKeys {
+		keys = "keys"
+	}
+	return []string{load.client, p.addrs[0], clientID(zone), topic.Topic, values, fmt.Sprint(load.records),
+		fmt.Sprint(load.period.Microseconds()), keys, cmp.Or(load.ending, "none")}, nil
+}
+
+// read collects the times of the rounds until the process ends. It returns all else that the process has printed, and why it ended.
+func (producer *roundsProducer) read(printed io.Reader) (text string, _ error) {
+	noteStart := sync.OnceFunc(func() { close(producer.started) })
+	lines := bufio.NewScanner(printed)
+	for lines.Scan() {
+		took, err := time.ParseDuration(lines.Text() + "us")
+		if err != nil {
+			text += lines.Text() + "\n"
+			continue
+		}
+		producer.mu.Lock()
+		producer.took = append(producer.took, took)
+		producer.mu.Unlock()
+		noteStart()
+	}
+	return text, cmp.Or(lines.Err(), io.EOF)
+}
+
+// watch returns the times of the rounds that end within a length of time.
+func (producer *roundsProducer) watch(ctx context.Context, length time.Duration) (latencies, error) {
+	producer.takeTimes()
+	if err := sleep.For(ctx, length); err != nil {
+		return nil, err
+	}
+	select {
+	case <-producer.exited:
+		return nil, producer.failure
+	default:
+		return producer.takeTimes(), nil
+	}
+}
+
+func (producer *roundsProducer) takeTimes() latencies {
+	producer.mu.Lock()
+	defer producer.mu.Unlock()
+	took := producer.took
+	producer.took = nil
+	return took
+}
+
+func (producer *roundsProducer) stop() {
+	producer.kill()
+	<-producer.exited
+}

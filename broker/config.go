@@ -141,7 +141,6 @@ func DefaultConfig() Config {
 		BrokerID:              1,
 		ClusterID:             "cpnode",
 		CommitInterval:        250 * time.Millisecond,
-		PaceProducers:         true,
 		RowsPerSecond:         60_000,
 		MaxMessageBytes:       1<<20 + 12,
 		MaxTimestampAhead:     time.Hour,

@@ -197,6 +197,7 @@ func (p *produceCall) validateForTopic(ctx context.Context, info *ops.TopicInfo,
 	batch := &write.Batch{
 		Log:        ops.LogRef{TopicID: info.TopicID, Partition: sent.Partition},
 		Records:    checked.Batch,
+		Lease:      p.call.lease,
 		SentBytes:  len(checked.Batch),
 		ClientID:   p.call.clientID,
 		Topic:      info.TopicName,
@@ -341,7 +342,8 @@ func (p *produceCall) respond() kmsg.Response {
 // producer is left alone, because its EndTxn would wait too.
 func (p *produceCall) pace() {
 	isPlain := p.request.TransactionID == nil && len(p.forwarded) == 0
-	if isPlain && p.broker.config.PaceProducers && p.call.needs(clientlib.Pace) {
+	isWanted := p.broker.config.PaceProducers && p.call.needs(clientlib.Pace)
+	if isPlain && isWanted {
 		pause := p.broker.writer.Pace(&p.call.conn.sender)
 		p.response.ThrottleMillis = max(p.response.ThrottleMillis, int32(pause.Milliseconds()))
 	}

@@ -10,7 +10,7 @@ import (
 var simulatedBugs = []mutation.Row{
 	{"simulated: an acknowledgement before the commit", "broker/internal/write/commit.go",
 		"w.setState(b.Batch, stateCommitting, nil)",
-		"w.setState(b.Batch, stateCommitting, nil); b.keepFrame(); b.Done(Result{BaseOffset: -1}); b.Done = func(Result) {}",
+		"w.setState(b.Batch, stateCommitting, nil); b.Frame.Hold(); b.Done(Result{BaseOffset: -1}); b.Done = func(Result) {}",
 		clusters(checker.CheckKept + "|lost write|torn transaction")},
 	{"simulated: an inline batch overtakes an object", "broker/internal/write/path.go",
 		"return pathObject, costsNoTime", "return fastest, true || costsNoTime",

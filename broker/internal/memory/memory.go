@@ -108,7 +108,7 @@ func (p *Pool) wake() {
 // Allowance counts what one connection holds outside the pool. Its zero value is ready.
 type Allowance struct{ used atomic.Int64 }
 
-// Lease is the memory of one request, for one goroutine at a time. A nil Lease is unlimited.
+// Lease is the memory of one request. One goroutine at a time may grow it. A nil Lease is unlimited.
 type Lease struct {
 	pool          *Pool
 	allowance     *Allowance
@@ -117,6 +117,7 @@ type Lease struct {
 	allowed       int64          // bytes from the allowance
 	pooled        int64          // bytes from the pool
 	held          [classes]int64 // the same by class, under the pool's lock
+	holds         atomic.Int32   // calls of Hold that no Release has matched
 }
 
 // Lease returns an empty lease for a request of a connection.
@@ -193,11 +194,20 @@ func (l *Lease) GrowIfIdle(bytes int64) bool {
 	return p.grant(l, c, bytes)
 }
 
-// Release gives back all that the lease holds. It may grow again afterwards.
+// Hold makes the lease outlast one more Release, for a holder that keeps the request's bytes. Any goroutine may call it while the lease
+// is held.
+func (l *Lease) Hold() {
+	if l != nil {
+		l.holds.Add(1)
+	}
+}
+
+// Release gives back all that the lease holds, unless it has another holder. It may grow again afterwards.
 func (l *Lease) Release() {
-	if l == nil {
+	if l == nil || l.holds.Add(-1) >= 0 {
 		return
 	}
+	l.holds.Store(0)
 	l.allowance.used.Add(-l.allowed)
 	l.allowed = 0
 	if l.pooled == 0 {

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/cpnode/cpnode/broker/internal/buffers"
+	"github.com/cpnode/cpnode/broker/internal/memory"
 	"github.com/cpnode/cpnode/internal/recordbatch"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -16,6 +17,8 @@ type Batch struct {
 	Records recordbatch.Batch
 	// Frame is the request that Records lies in, or nil. The caller may release it once the batch has its result.
 	Frame *buffers.Buffer
+	// Lease accounts for the memory of Records, and may be nil. The caller releases it in the same way.
+	Lease *memory.Lease
 	// SentBytes is the size as the producer sent it. It is set if Records may have been recompressed.
 	SentBytes int
 	// ClientID and Topic name a producer that is held back.
@@ -52,9 +55,6 @@ type Batch struct {
 }
 
 func (b *Batch) isIdempotent() bool { return b.Records.ProducerID() >= 0 }
-
-// keepFrame keeps the frame from ever being reused. It is for a batch that leaves a buffer whose content may still have to be copied.
-func (b *Batch) keepFrame() { b.Frame.Hold() }
 
 // Result is the outcome of a batch.
 type Result struct {

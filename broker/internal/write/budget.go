@@ -30,12 +30,22 @@ func (b *budget) cost(bytes int) time.Duration {
 // debt is negative while unused budget has accumulated.
 func (b *budget) debt(now time.Time) time.Duration { return max(b.paidUntil.Sub(now), -burst) }
 
+// share is the bytes a second that a sender can expect.
+func (b *budget) share(now time.Time) float64 {
+	if b.debt(now) <= 0 {
+		return float64(b.perSecond)
+	}
+	return float64(b.perSecond / b.activeSenders())
+}
+
+func (b *budget) activeSenders() int64 { return max(b.senders, b.previousSenders, 1) }
+
 // delay is how long a sender would wait after a request.
 func (b *budget) delay(bytes int, now time.Time) time.Duration {
 	if b.debt(now) <= 0 {
 		return 0
 	}
-	return b.cost(bytes) * time.Duration(max(b.senders, b.previousSenders, 1))
+	return b.cost(bytes) * time.Duration(b.activeSenders())
 }
 
 func (b *budget) spend(s *Sender, bytes int, now time.Time) (delay time.Duration) {
@@ -44,8 +54,8 @@ func (b *budget) spend(s *Sender, bytes int, now time.Time) (delay time.Duration
 		b.senders = 0
 		b.second = second
 	}
-	if s.counted != b.second {
-		s.counted = b.second
+	if s.trial.counted != b.second {
+		s.trial.counted = b.second
 		b.senders++
 	}
 	b.paidUntil = now.Add(b.debt(now) + b.cost(bytes))

@@ -8,7 +8,7 @@ import (
 )
 
 // buffer is the batches of one commit. Its content is uploaded as an object, or sent inline. Its fields need the writer's mu, except
-// that key, path and ctx never change, and batches and bytes do not once it is closed.
+// that key, path and ctx never change. Once it is closed, only the goroutine that stores it changes batches, and bytes does not change.
 type buffer struct {
 	key  string
 	path path
@@ -18,6 +18,7 @@ type buffer struct {
 
 	// batches are its content. A batch that leaves a closed buffer stays in the content, but is not committed.
 	batches  []*Batch
+	left     []*Batch // those of them that have left, whose frames and leases it holds
 	bytes    int
 	weight   int
 	pending  int // the batches that have not left
@@ -64,11 +65,26 @@ func (buf *buffer) add(b *Batch) {
 func (buf *buffer) remove(b *Batch) {
 	buf.pending--
 	if buf.isClosed {
+		// The batch may now get its result, after which its request is released. But the content is still to be copied or uploaded.
+		b.Frame.Hold()
+		b.Lease.Hold()
+		buf.left = append(buf.left, b)
 		return
 	}
 	buf.weight -= b.weight()
 	buf.bytes -= len(b.Records)
 	buf.batches = without(buf.batches, b)
+}
+
+// shed drops the batches that have left a closed buffer from its content, and gives back their memory. It is for the goroutine that
+// stores the buffer, once that needs their bytes no more.
+func (buf *buffer) shed() {
+	buf.batches = buf.remaining()
+	for _, b := range buf.left {
+		b.Frame.Release()
+		b.Lease.Release()
+	}
+	buf.left = nil
 }
 
 // without removes a batch from a list that has it. That is cheap for the first, which is the usual one.

@@ -49,22 +49,21 @@ func TestObjectsCloseEarlyOnlyIfFullOrStalled(t *testing.T) {
 
 func TestSmallObjectsCloseEarlyOnlyForABacklog(t *testing.T) {
 	for name, c := range map[string]struct {
-		kibibytes []int // of each request
-		linger    time.Duration
-		closed    int
+		kibibytes    []int // of each request
+		mostRequests int   // that the producer has had in flight before
+		closed       int
 	}{
 		"all requests are full":      {[]int{160, 160, 160, 160, 160}, 0, 1},
 		"the producer has caught up": {[]int{700, 30, 30, 30, 30}, 0, 0},
-		"it sends at its own pace":   {[]int{160, 160, 160, 160, 160}, 30 * time.Millisecond, 0},
+		"it has a higher limit":      {[]int{160, 160, 160, 160, 160}, usualInFlight + 1, 0},
 		"the PUT would cost much":    {[]int{16, 16, 16, 16, 16}, 0, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWritten()
 			w.store.takes = func(int) time.Duration { return time.Second }
 			w.objects.lastClosed = time.Now()
-			var sender Sender
+			sender := Sender{mostRequests: c.mostRequests}
 			for _, kibibytes := range c.kibibytes {
-				time.Sleep(c.linger)
 				records := batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Records = make([]byte, kibibytes<<10) })
 				w.Add(&sender, []*Batch{{Log: ops.LogRef{TopicID: store.TopicID{1}}, Records: records,
 					Deadline: time.Now().Add(time.Minute), Done: func(Result) {}}})

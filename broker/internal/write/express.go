@@ -21,7 +21,10 @@ const (
 // isLight reports whether a batch's sender had little pending, for what the store takes now. A batch with acks=0 never is, because its
 // producer waits for nothing.
 func (w *Writer) isLight(b *Batch) bool {
-	return !b.Unacknowledged && b.request.senderBytes <= min(lightBytes, w.uploader.window.objectBytes()/lightPerObject)
+	if b.Unacknowledged || b.request.senderBytes > lightBytes {
+		return false
+	}
+	return b.request.senderBytes <= w.uploader.window.objectBytes()/lightPerObject
 }
 
 func (w *Writer) hasExpressLane() bool {
@@ -31,7 +34,9 @@ func (w *Writer) hasExpressLane() bool {
 // moveIfLight takes a light route out of the objects that were filled before the store slowed down.
 func (w *Writer) moveIfLight(r *route) {
 	isHeavy := func(b *Batch) bool { return !w.isLight(b) }
-	if r.canMove() && w.hasExpressLane() && !slices.ContainsFunc(r.batches[:r.placed], isHeavy) {
+	isLight := !slices.ContainsFunc(r.batches[:r.placed], isHeavy) // a route moves as a whole, which keeps its order
+	canPassQueue := r.canMove() && w.hasExpressLane()
+	if isLight && canPassQueue {
 		w.reroute(r)
 	}
 }

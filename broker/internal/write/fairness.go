@@ -22,21 +22,6 @@ const (
 	allQuietDivisor = 2
 )
 
-// countPending counts a batch that was accepted (1), or that has its result (-1). It needs mu.
-func (w *Writer) countPending(b *Batch, change int64) {
-	r := b.request
-	s := r.sender
-	w.pendingBatches.Add(change)
-	s.pendingBatches.Add(change)
-	s.pendingBytes += int(change) * len(b.Records)
-	before := r.pending
-	r.pending += int(change)
-	if before == 0 || r.pending == 0 {
-		s.pendingRequests += int(change)
-		s.mostRequests = max(s.mostRequests, s.pendingRequests)
-	}
-}
-
 // addsToBacklog reports whether a sender must wait for commits. It needs no lock.
 func (w *Writer) addsToBacklog(s *Sender) bool {
 	return s.pendingBatches.Load() > lightBatches && w.pendingBatches.Load() > backlogCommits*int64(w.maxBatches)
@@ -71,5 +56,7 @@ func (inline *inlinePath) countSmall(b *Batch, now time.Time) {
 
 // hasRateFor reports whether the rate of small batches lets one go inline.
 func (inline *inlinePath) hasRateFor(b *Batch) bool {
-	return !inline.rate.high || (b.request.quiet && !inline.quietRate.high) || (b.request.steady && !inline.steadyRate.high)
+	hasQuietRate := b.request.quiet && !inline.quietRate.isHigh()
+	hasSteadyRate := b.request.steady && !inline.steadyRate.isHigh()
+	return !inline.rate.isHigh() || hasQuietRate || hasSteadyRate
 }

@@ -28,8 +28,6 @@ const (
 	bulkBytes = 512 << 10
 	// bulkBuffers bounds the bulk queue. The log needs about as long for that many as one upload takes.
 	bulkBuffers = 64
-	// tinyRequest is the largest request that a producer of the bulk queue may send through the small one.
-	tinyRequest = 4 << 10
 
 	// rejectionPause is how long a queue accepts no batches after the control plane has rejected inline bytes.
 	rejectionPause = 5 * time.Second

@@ -100,6 +100,7 @@ func (w *Writer) sendInline(q *inlineQueue) {
 			} else {
 				w.conclude(outcome)
 			}
+			buf.shed()
 			q.next = began.Add(q.interval)
 		})
 	}
@@ -111,12 +112,13 @@ func (w *Writer) nextInlineBuffer(q *inlineQueue) *buffer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	hasBacklog := q.path == pathBulk && len(q.buffers) > 1
-	if wait := time.Until(q.next); wait > 0 && len(q.buffers) > 0 && !hasBacklog {
+	mayWait := len(q.buffers) > 0 && !hasBacklog // waiting lets batches share a commit, which a backlog does already
+	if wait := time.Until(q.next); wait > 0 && mayWait {
 		w.mu.Unlock()
 		time.Sleep(wait)
 		w.mu.Lock()
 	}
-	w.awaitMore(q)
+	w.awaitRefill(q)
 	if len(q.buffers) == 0 {
 		q.running = false
 		return nil
@@ -136,7 +138,9 @@ func (w *Writer) rerouteRejected(q *inlineQueue, rejected *buffer, rejection err
 	w.inline.rejectionLog.Say("", func() {
 		w.logger.Warn("kafka: inline writes are unavailable; small writes are using the object store", "reason", rejection)
 	})
-	if rejected.bytes > reservedCommitBytes && q.path == pathSmall && ops.HasCode(rejection, ops.InlineRefused) {
+	// A rejection for lack of room says nothing of the reserve, unless the commit would have fitted into that.
+	reserveMayBeLeft := rejected.bytes > reservedCommitBytes && ops.HasCode(rejection, ops.InlineRefused)
+	if reserveMayBeLeft && q.path == pathSmall {
 		q.limitedAt = time.Now()
 	} else {
 		q.rejectedAt = time.Now()

@@ -84,6 +84,7 @@ type inlineWriter struct {
 
 	withoutAcks bool
 	timeout     time.Duration     // 0 is an hour
+	warmUp      time.Duration     // of steadyState; 0 is 8 s
 	observe     func([]*produced) // optional; steadyState calls it when it begins to count
 }
 
@@ -216,8 +217,7 @@ func TestHighTrafficGoesByTheBucket(t *testing.T) {
 		l := newInlineWriter()
 		require.True(t, l.steadily(3000, 12*time.Second))
 		require.False(t, l.steadily(5000, 12*time.Second))
-		require.False(t, l.steadily(3000, 12*time.Second))
-		require.True(t, l.steadily(1000, 12*time.Second))
+		require.True(t, l.steadily(3000, 12*time.Second), "the same rate takes the same path, whatever came before")
 		l.verify(t)
 	})
 }

@@ -5,13 +5,15 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"github.com/cpnode/cpnode/internal/wake"
 )
 
 // maxInFlight is lane.maxInFlight for pathObject.
 const maxInFlight = 8
 
 // lane is a path through the object store. One object is open, while earlier ones are uploaded side by side. Its fields need the writer's
-// mu, as all functions in this file but the last two do.
+// mu, as all functions in this file but the last three do.
 type lane struct {
 	path path
 	// With maxInFlight objects being uploaded or committed, the open one stays open past its time, until it is full.
@@ -23,6 +25,12 @@ type lane struct {
 	lastClosed   time.Time
 	closedOnTime bool            // the object that was closed last had used up its time
 	lastDone     <-chan struct{} // closed when the object that was closed last has its results
+}
+
+func newLane(p path, maxInFlight int) lane {
+	none := make(chan struct{})
+	close(none)
+	return lane{path: p, maxInFlight: maxInFlight, lastDone: none}
 }
 
 func (w *Writer) laneOf(p path) *lane {
@@ -67,7 +75,8 @@ func (w *Writer) openObject(l *lane) {
 func (l *lane) isOverdue() bool { return !time.Now().Before(l.closesAt) }
 
 func (w *Writer) closeIfOverdue(l *lane) {
-	if l.open != nil && l.isOverdue() && l.inFlight < l.maxInFlight {
+	isDue := l.open != nil && l.isOverdue()
+	if isDue && l.inFlight < l.maxInFlight {
 		w.closeObject(l)
 	}
 }
@@ -90,18 +99,28 @@ func (w *Writer) closeObject(l *lane) {
 		w.update(func() {
 			l.inFlight--
 			w.conclude(outcome)
+			o.shed()
 			close(done)
 			w.closeIfOverdue(l)
 		})
 	}()
 }
 
-// storeObject uploads an object, and commits it once the previous one of its lane has its results. The upload is retried until the last
-// deadline of its batches.
+// storeObject uploads and commits an object. It returns only after the previous one of its lane has its results, even if it has failed.
 func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struct{}) outcome {
+	if placed := o.layOut(); w.uploadInTurn(o, placed, place, previousDone) {
+		return w.commit(file{buffer: o}, placed)
+	}
+	w.update(o.shed) // the previous one may wait for the store for minutes
+	<-previousDone
+	return outcome{file: file{buffer: o}, err: errNotUploaded}
+}
+
+// uploadInTurn uploads an object, and reports whether it is to be committed now. The upload is retried until the last deadline of its
+// batches.
+func (w *Writer) uploadInTurn(o *buffer, placed []placedBatch, place *upload, previousDone <-chan struct{}) bool {
 	ctx, cancel := context.WithDeadline(o.ctx, o.deadline())
 	defer cancel()
-	placed := o.layOut()
 	body := o.content(placed)
 	defer body.Release()
 	if o.path == pathObject {
@@ -111,19 +130,16 @@ func (w *Writer) storeObject(o *buffer, place *upload, previousDone <-chan struc
 	err := w.uploader.put(ctx, place, o.key, body)
 	w.metrics.putTime.Observe(time.Since(began).Seconds())
 	w.metrics.written.Observe(float64(o.bytes))
-	if previousDone != nil {
-		<-previousDone
-	}
-	if err == nil {
-		w.awaitOtherPaths(o)
-		w.config.Uploaded(o.key, body)
-		return w.commit(file{buffer: o}, placed)
-	}
-	if !errors.Is(ctx.Err(), context.Canceled) {
+	if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
 		w.warn("kafka: uploading records to the object store timed out; producers will retry",
 			"object", o.key, "bytes", o.bytes, "error", err)
 	}
-	return outcome{file: file{buffer: o}, placed: placed, err: errNotUploaded}
+	if err != nil || wake.Wait(o.ctx, previousDone) != nil {
+		return false
+	}
+	w.awaitOtherPaths(o)
+	w.config.Uploaded(o.key, body)
+	return true
 }
 
 // awaitOtherPaths returns once no batch of an object has a predecessor on another path. None can get one afterwards.

@@ -86,20 +86,31 @@ func (w *Writer) respond(o outcome) {
 	for _, b := range leaveGaps {
 		w.failSuccessors(b, kerr.NotEnoughReplicas)
 	}
+	if o.inlineBytes == nil {
+		w.endRounds(o.placed, now)
+	}
+}
+
+// endRounds ends the rounds that the responses to an object complete.
+func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
+	for _, b := range placed {
+		if s := b.request.sender; b.serial > s.rounds.afterSerial {
+			s.endRound(now, w.longestRound())
+			w.considerTrial(s, now)
+		}
+	}
 }
 
 // noteResponse records what the classification of a sender needs to know of a committed batch.
 func (w *Writer) noteResponse(b *Batch, now time.Time) {
 	s := b.request.sender
-	s.noteSilence(now)
 	if w.inline.queueOf(b.buffer.path) == nil {
-		s.lastResponse = now
-		s.lastCommitted = max(s.lastCommitted, b.serial)
-		s.inObjects.add(len(b.Records), now)
+		if w.inline.canForceInline(b) {
+			s.rounds.bytes += len(b.Records)
+		}
 		return
 	}
 	s.lastInline = max(s.lastInline, b.serial)
-	s.pacing.until = time.Time{} // its next request may not need an object either
 	if b.request.heldBack && b.Latency == ops.LatencyInline {
 		w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)
 	}

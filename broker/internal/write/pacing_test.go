@@ -78,7 +78,8 @@ func TestADistantProducerIsPacedToArriveInTime(t *testing.T) {
 func TestNobodyIsPacedWhileObjectsFillUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(0)
-		paced := &Sender{pacing: pacing{until: time.Now().Add(time.Hour)}}
+		paced := new(Sender)
+		paced.rounds.ended[0].verdict = roundKeptUp
 		l.store.takes = func(int) time.Duration { return 0 }
 		<-l.send(bucketPartition, 10)
 		require.Equal(t, l.config.CommitInterval-paceLead, l.Pace(paced))

@@ -25,7 +25,9 @@ const (
 func (w *Writer) choosePath(r *route, now time.Time) (_ path, mayGo bool) {
 	b := r.batches[r.placed]
 	fastest := w.fastestPath(b, now)
-	if r.placed == 0 || fastest == r.path() || fastest == pathObject {
+	// Each path keeps the order of its own batches, and an object waits for the other paths.
+	staysInOrder := r.placed == 0 || fastest == r.path() || fastest == pathObject
+	if staysInOrder {
 		if q := w.inline.queueOf(fastest); q != nil && !w.hasQueueRoom(q, b) {
 			return pathObject, true
 		}
@@ -44,7 +46,7 @@ func (w *Writer) fastestPath(b *Batch, now time.Time) path {
 	if q := w.queueFor(b, now); q != nil && q.accepts(b, now) {
 		return q.path
 	}
-	if b.request.senderBytes <= lightBytes && w.hasExpressLane() && w.isLight(b) {
+	if w.isLight(b) && w.hasExpressLane() {
 		return pathExpress
 	}
 	return pathObject
@@ -53,13 +55,10 @@ func (w *Writer) fastestPath(b *Batch, now time.Time) path {
 // queueFor returns the inline queue that suits a batch, or nil if the batch belongs in an object.
 func (w *Writer) queueFor(b *Batch, now time.Time) *inlineQueue {
 	inline := w.inline
-	mustGoInline := w.mustGoInline(b)
-	// A producer that must go inline may use the small queue for its occasional tiny request, while that delays nobody.
-	isHarmless := b.request.tiny && inline.isSmall(b) && len(inline.small.buffers) <= 1 && inline.small.accepts(b, now)
 	switch {
-	case mustGoInline && !isHarmless:
+	case w.mustGoInline(b):
 		return &inline.bulk
-	case !mustGoInline && !inline.takesAsSmall(b):
+	case !inline.takesAsSmall(b):
 		return nil
 	// A small batch follows its route onto the other fast paths, since it would have to wait for them anyway.
 	case b.route.isOn(pathExpress):
@@ -72,6 +71,7 @@ func (w *Writer) queueFor(b *Batch, now time.Time) *inlineQueue {
 
 // mustGoInline reports whether a batch goes inline whatever the rate of small batches.
 func (w *Writer) mustGoInline(b *Batch) bool {
+	// Its producer would be slow through the store, its topic asks for it, or an upload might lose it.
 	isWanted := b.request.heldBack || b.Latency == ops.LatencyLow || w.isAtRisk(b)
 	return isWanted && w.inline.canForceInline(b)
 }

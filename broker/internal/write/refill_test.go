@@ -1,7 +1,6 @@
 package write
 
 import (
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -62,73 +61,4 @@ func TestTheWaitForARefillIsBounded(t *testing.T) {
 		require.Less(t, l.sendInWindow(usualInFlight, usualInFlight), 2*distantCommit+distantCommit/refillDivisor)
 		l.verify(t)
 	})
-}
-
-// commitsOf runs a client that becomes held back. It returns its records a second, and the inline commits of a second.
-func commitsOf(t *testing.T, c client) (perSecond float64, commits int64) {
-	synctest.Test(t, func(t *testing.T) {
-		l := newBulkWriter(defaultBudget)
-		var counted atomic.Int64
-		l.plane.meddle = func(*ops.CommitFileRequest) error {
-			counted.Add(1)
-			time.Sleep(2 * time.Millisecond)
-			return nil
-		}
-		l.observe = func([]*produced) { counted.Store(0) }
-		perSecond, _ = l.steadyState(t, c)
-		commits = counted.Load() / int64(steadyTime/time.Second)
-	})
-	return perSecond, commits
-}
-
-func TestHeldBackRequestsShareCommits(t *testing.T) {
-	t.Parallel()
-	steady := java.with(func(c *client) { c.perSecond = 3000 })
-	const requests = 200
-	perSecond, commits := commitsOf(t, steady)
-	require.InEpsilon(t, 3000, perSecond, 0.05)
-	require.LessOrEqual(t, commits, int64(requests/4))
-
-	for name, impatient := range map[string]client{
-		"low latency":   steady.with(func(c *client) { c.latency = ops.LatencyLow }),
-		"transactional": steady.with(func(c *client) { c.transactional = true }),
-		"small writes":  steady.with(func(c *client) { c.perSecond = 200 }),
-	} {
-		_, commits = commitsOf(t, impatient)
-		require.InEpsilon(t, requests, commits, 0.05, name)
-	}
-}
-
-func TestNoBacklogOrBurstLingers(t *testing.T) {
-	if testing.Short() {
-		t.Skip("-short: simulates several kinds of producer under load")
-	}
-	t.Parallel()
-	// With a commit of 2 ms, and 1 ms for each request, a round takes that much longer than its requests. Lingering would take 25 ms.
-	for _, limit := range []int{1, 2, usualInFlight} {
-		perSecond, _ := commitsOf(t, client{perSecond: 1_000_000, inFlight: limit, batchRecords: 8, partitions: 1, linger: java.linger})
-		require.GreaterOrEqual(t, perSecond, float64(8*limit*1000/(limit+3)), "%d in flight", limit)
-	}
-	perSecond, _ := commitsOf(t, flushes)
-	require.InEpsilon(t, flushes.perSecond, perSecond, 0.1)
-}
-
-func TestALimitOfRequestsIsLearned(t *testing.T) {
-	for _, limit := range []int{1, 2, usualInFlight} {
-		synctest.Test(t, func(t *testing.T) {
-			l := newBulkWriter(defaultBudget)
-			fillWindow := func(partition int32) (last <-chan time.Duration) {
-				for range limit {
-					last = l.send(partition, 16<<10)
-				}
-				return last
-			}
-			<-fillWindow(bucketPartition)
-			l.startTrial(l.sender, 0, time.Now())
-			require.Zero(t, <-fillWindow(0), "%d in flight", limit)
-			if limit > 1 {
-				require.Equal(t, bulkLinger, <-l.send(0, 16<<10))
-			}
-		})
-	}
 }

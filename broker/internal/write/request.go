@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -17,11 +16,9 @@ type request struct {
 	firstSerial uint64
 	senderBytes int  // that its sender had pending, with this request
 	inOutage    bool // uploads were failing when it arrived
-	heldBack    bool // the latency of the object store would cap its sender's throughput: see sender.go
-	tiny        bool // it has at most tinyRequest bytes
+	heldBack    bool // the latency of the object store would cap its sender's throughput: see trial.go
 	quiet       bool // its sender adds little to the rate of small batches
 	steady      bool // its sender is quiet, and has been sending for a while
-	patient     bool // its producer is held back, and waits for no response while it can send more: see inline_wait.go
 	pending     int  // its batches without a result
 }
 
@@ -32,18 +29,17 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 	defer w.mu.Unlock()
 	now := time.Now()
 	s.small.began = w.inline.rate.began
-	s.inObjects.began = w.inline.rate.began
 	summary, bytes := w.summarizeRequest(batches)
 	r := &request{
 		sender: s, arrived: now, firstSerial: w.lastSerial + 1, senderBytes: s.pendingBytes + bytes,
-		inOutage: w.uploader.window.failingFor() > 0, tiny: bytes <= tinyRequest,
+		inOutage: w.uploader.window.failingFor() > 0,
 	}
-	if w.budget.configured > 0 && (summary.bytes > 0 || summary.large) {
+	canChoose := summary.bytes > 0 || summary.large // a large batch counts even if it fits into no log entry
+	if canChoose && w.budget.configured > 0 {
 		r.heldBack, delay = w.classifySender(s, summary, now)
 	}
 	r.quiet = w.inline.isQuiet(s, bytes, now)
 	r.steady = r.quiet && s.isSteady(now)
-	r.patient = r.heldBack && !s.bursts && !summary.transactional && !s.waitsForResponses(now)
 	overloaded := w.uploader.window.isSlow()
 	w.beginRequest(bytes)
 	for _, b := range batches {
@@ -61,13 +57,9 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		}
 		w.accept(b, r)
 	}
-	s.window.add(sentRequest{w.lastSerial, bytes, now})
-	s.silence.since = now
-	s.notePace(now)
+	s.noteRequest(bytes, now)
+	s.pacing.noteRequest(now)
 	w.endRequest(s)
-	if r.heldBack { // even a request that took another path may have been the last that its producer can send
-		wake.One(w.inline.bulk.arrived)
-	}
 	if s.endTurn != nil {
 		s.endTurn()
 		s.endTurn = nil
@@ -106,11 +98,12 @@ func (w *Writer) summarizeRequest(batches []*Batch) (r requestSummary, bytes int
 		if b.Latency != ops.LatencyInline {
 			continue
 		}
-		r.large = r.large || (cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1)
+		// A single large record says nothing of the producer's batch size.
+		isLarge := cmp.Or(b.SentBytes, len(b.Records)) > w.inline.small.maxBytes && b.Records.Count() > 1
+		r.large = r.large || isLarge
 		r.transactional = r.transactional || b.TransactionalID != ""
 		if w.inline.canForceInline(b) {
 			r.bytes += len(b.Records)
-			r.batches++
 		}
 	}
 	return r, bytes

@@ -54,7 +54,9 @@ func ownRouteKey(b *Batch) routeKey {
 func (w *Writer) enterRoute(b *Batch) {
 	key := ownRouteKey(b)
 	hasOwnRoute := w.routes[key] != nil // as after splitRoute
-	if b.isIdempotent() || (b.Unacknowledged && !hasOwnRoute) {
+	// Its id names an idempotent producer on any connection, and those with acks=0 have nothing that would.
+	spansConnections := b.isIdempotent() || (b.Unacknowledged && !hasOwnRoute)
+	if spansConnections {
 		key.sender = nil
 	}
 	w.appendToRoute(key, b)
@@ -103,7 +105,6 @@ func (w *Writer) advanceRoutes(now time.Time) {
 // committed, or ever will be from its present buffer.
 func (w *Writer) reroute(r *route) {
 	for _, b := range r.batches[:r.placed] {
-		b.keepFrame()
 		w.setState(b, stateWaiting, nil)
 	}
 }

@@ -100,7 +100,6 @@ func (w *Writer) finish(b *Batch, result Result) {
 
 // failAlone gives a batch an error, and leaves the later batches of its producer to the caller.
 func (w *Writer) failAlone(b *Batch, e *kerr.Error) {
-	b.keepFrame()
 	w.metrics.notCommitted.Inc()
 	w.finish(b, errorResult(e))
 }

@@ -1,0 +1,111 @@
+package write
+
+import (
+	"slices"
+	"time"
+)
+
+// A round of a sender lasts from one response through the object store until the response to a request that it has sent since. Whether
+// the store limits a producer shows in the number and the sizes of its requests in a round, which a busy machine hardly changes.
+// Everything here needs the writer's mu.
+
+// verdict is what a round shows of its producer.
+type verdict uint8
+
+const (
+	// roundIdle is the verdict on a producer that could have sent more, and did not wait for the response.
+	roundIdle verdict = iota
+	// roundKeptUp is that on one that has used all its requests, and had little left for the last ones.
+	roundKeptUp
+	// roundBlocked is that on one that has used all its requests and had more to send, or that has waited for the response.
+	roundBlocked
+)
+
+// round is one that has ended.
+type round struct {
+	verdict verdict
+	bytes   int // that were stored in objects, and could have gone inline
+	took    time.Duration
+}
+
+// rounds is the current round of a sender, and the last ones that have ended.
+type rounds struct {
+	ended [3]round // the oldest first
+
+	began        time.Time
+	afterSerial  uint64    // its batches have higher serials
+	firstRequest time.Time // zero until it has one
+	mostRequests int       // in flight
+	bytes        int
+
+	sizes [usualInFlight]int // of the sender's latest requests, the oldest first
+}
+
+// noteRequest follows each request of a sender.
+func (s *Sender) noteRequest(bytes int, now time.Time) {
+	r := &s.rounds
+	copy(r.sizes[:], r.sizes[1:])
+	r.sizes[len(r.sizes)-1] = bytes
+	r.mostRequests = max(r.mostRequests, s.pendingRequests)
+	if r.firstRequest.IsZero() {
+		r.firstRequest = now
+	}
+}
+
+// isCaughtUp reports whether the last two requests together had less than half of the largest before them. A producer that keeps up puts
+// what has accumulated into its first requests, and spends the others on the records of its linger time.
+func (r *rounds) isCaughtUp() bool {
+	last := len(r.sizes) - 1
+	return 2*(r.sizes[last-1]+r.sizes[last]) < slices.Max(r.sizes[:])
+}
+
+// longestRound is more than a round takes on a healthy store. A rate that was measured with longer ones would keep a producer inline long
+// after the store has recovered.
+func (w *Writer) longestRound() time.Duration { return w.config.CommitInterval + 3*putLatency }
+
+// endRound must be called after the batches of the object have their results. The round counts as no longer than longest.
+func (s *Sender) endRound(now time.Time, longest time.Duration) {
+	r := &s.rounds
+	copy(r.ended[:], r.ended[1:])
+	r.ended[len(r.ended)-1] = round{s.judgeRound(now), r.bytes, min(now.Sub(r.began), longest)}
+	*r = rounds{ended: r.ended, sizes: r.sizes, began: now, afterSerial: s.lastSent}
+}
+
+func (s *Sender) judgeRound(now time.Time) verdict {
+	r := &s.rounds
+	usedAllRequests := r.mostRequests == usualInFlight && s.mostRequests == usualInFlight
+	// Before its first request it was busy with something else. If that took most of the round, a quicker response gains it little.
+	beganLate := !r.began.IsZero() && r.firstRequest.Sub(r.began) > now.Sub(r.firstRequest)
+	wasSilentDuringUpload := s.pendingRequests == 0
+	switch {
+	case r.mostRequests >= usualInFlight && r.isCaughtUp():
+		return roundKeptUp
+	case beganLate:
+		return roundIdle
+	case usedAllRequests || wasSilentDuringUpload:
+		return roundBlocked
+	}
+	return roundIdle
+}
+
+// areBlocked reports whether the last round and one of the two before were blocked. A burst that takes two rounds may look blocked in
+// only one of them. A steady producer looks blocked in its first rounds, but no longer once its records have accumulated.
+func (r *rounds) areBlocked() bool {
+	wasBlocked := r.ended[0].verdict == roundBlocked || r.ended[1].verdict == roundBlocked
+	return wasBlocked && r.ended[2].verdict == roundBlocked
+}
+
+// haveKeptUp reports whether the producer has kept up in any of the last rounds.
+func (r *rounds) haveKeptUp() bool {
+	return slices.ContainsFunc(r.ended[:], func(ended round) bool { return ended.verdict == roundKeptUp })
+}
+
+// bucketRate returns the bytes a second that the object store has taken from the sender, or 0 if it has had too few rounds. It takes
+// the better pair of rounds: a burst may need two of them, and a single one may have had a slow upload.
+func (r *rounds) bucketRate() float64 {
+	if r.ended[0].bytes == 0 {
+		return 0
+	}
+	rateOf := func(x, y round) float64 { return float64(x.bytes+y.bytes) / (x.took + y.took).Seconds() }
+	return max(rateOf(r.ended[0], r.ended[1]), rateOf(r.ended[1], r.ended[2]))
+}

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/storestall"
@@ -29,13 +31,18 @@ func (stallError) Temporary() bool { return true }
 // send makes one attempt under a watchdog, which goes on until the body of the response is closed.
 func (t *Transport) send(request *http.Request) (*http.Response, error) {
 	w := t.watch(request)
-	watched := request.WithContext(w.ctx)
+	var isConnected atomic.Bool
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { isConnected.Store(true) }}
+	watched := request.WithContext(httptrace.WithClientTrace(w.ctx, trace))
 	if request.Body != nil && request.Body != http.NoBody {
 		watched.Body = &sentBody{request.Body, w}
 	}
-	response, err := t.pool.RoundTrip(watched)
+	response, err := w.pool.RoundTrip(watched)
 	silence := w.responded()
 	if err != nil {
+		if isConnected.Load() { // while no new connection can be made, the old ones are all that works
+			w.noteFailure()
+		}
 		err = w.explain(err)
 		w.cancel(nil)
 		return nil, err
@@ -43,6 +50,9 @@ func (t *Transport) send(request *http.Request) (*http.Response, error) {
 	t.limits.responded(request, silence)
 	response.Request = request
 	response.Body = &receivedBody{response.Body, w, storestall.ProgressOf(request.Context())}
+	if blamesServer(response) {
+		w.pool.hasFailed.Store(true)
+	}
 	return response, nil
 }
 
@@ -50,6 +60,7 @@ func (t *Transport) send(request *http.Request) (*http.Response, error) {
 type watchdog struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
+	pool   *pool
 	limit  time.Duration
 	timer  *time.Timer
 
@@ -59,13 +70,13 @@ type watchdog struct {
 }
 
 func (t *Transport) watch(request *http.Request) *watchdog {
-	w := &watchdog{limit: t.limits.of(request), movedAt: time.Now()}
+	w := &watchdog{pool: t.pools.get(), limit: t.limits.of(request), movedAt: time.Now()}
 	w.ctx, w.cancel = context.WithCancelCause(request.Context())
 	w.timer = time.AfterFunc(w.limit, func() {
 		t.limits.stalled(request, w.limit)
 		storestall.Note(request.Context())
 		// What silenced this connection has probably silenced the idle ones too, and the retry must not take one of them.
-		t.pool.CloseIdleConnections()
+		t.pools.noteSilence(w.limit)
 		w.cancel(stallError{w.limit})
 	})
 	return w
@@ -88,6 +99,13 @@ func (w *watchdog) responded() time.Duration {
 	w.hasResponse = true
 	w.timer.Stop()
 	return time.Since(w.movedAt)
+}
+
+// noteFailure fails the request's pool, unless the request was canceled, as the loser of a hedged one is.
+func (w *watchdog) noteFailure() {
+	if !errors.Is(w.ctx.Err(), context.Canceled) {
+		w.pool.hasFailed.Store(true)
+	}
 }
 
 // explain replaces the error of a request that the watchdog has canceled.
@@ -125,6 +143,7 @@ func (b *receivedBody) Read(p []byte) (int, error) {
 		b.progress.Note()
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
+		w.noteFailure()
 		err = w.explain(err)
 	}
 	return n, err

@@ -20,10 +20,10 @@ const (
 	writeBytes = 256 << 10
 )
 
-// Transport carries the requests to one store. It gives up a request that makes no progress (stall.go), and repeats those
-// of a patient caller (retry.go).
+// Transport carries the requests to one store. It gives up a request that makes no progress (stall.go), replaces
+// connections that are old or have failed (pool.go), and repeats the requests of a patient caller (retry.go).
 type Transport struct {
-	pool   *http.Transport
+	pools  *pools
 	limits *stallLimits
 }
 
@@ -36,6 +36,9 @@ func NewTransport(secure bool) (*Transport, error) {
 	}
 	pool.MaxIdleConns = idleConnections
 	pool.MaxIdleConnsPerHost = idleConnections
+	// HTTP/2 would put all transfers on one TCP connection, and keep that connection when a stalled request is canceled.
+	pool.Protocols = new(http.Protocols)
+	pool.Protocols.SetHTTP1(true)
 	dial := pool.DialContext
 	pool.DialContext = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := dial(ctx, network, addr)
@@ -49,7 +52,7 @@ func NewTransport(secure bool) (*Transport, error) {
 		}
 		return bulkConn{conn}, nil
 	}
-	return &Transport{pool: pool, limits: newStallLimits()}, nil
+	return &Transport{pools: &pools{template: pool}, limits: newStallLimits()}, nil
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -61,7 +64,7 @@ func (t *Transport) RoundTrip(request *http.Request) (*http.Response, error) {
 }
 
 // CloseIdleConnections closes the connections that carry no request.
-func (t *Transport) CloseIdleConnections() { t.pool.CloseIdleConnections() }
+func (t *Transport) CloseIdleConnections() { t.pools.closeIdleConnections() }
 
 // bulkConn sends request bodies in few system calls.
 type bulkConn struct{ net.Conn }

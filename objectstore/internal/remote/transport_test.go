@@ -24,6 +24,9 @@ type service struct {
 	*Transport
 	conns  chan net.Conn
 	dialed atomic.Int32
+	closed atomic.Int32
+	// isUnreachable fails new connections.
+	isUnreachable atomic.Bool
 }
 
 type connectionNumber struct{}
@@ -47,8 +50,11 @@ func newService(t *testing.T, handle func(connection int32, w http.ResponseWrite
 	transport, err := NewTransport(false)
 	require.NoError(t, err)
 	s := &service{Transport: transport, conns: make(chan net.Conn)}
-	transport.pool.Proxy = nil
-	transport.pool.DialContext = func(context.Context, string, string) (net.Conn, error) {
+	transport.pools.template.Proxy = nil
+	transport.pools.template.DialContext = func(context.Context, string, string) (net.Conn, error) {
+		if s.isUnreachable.Load() {
+			return nil, &net.DNSError{Err: "no such host"}
+		}
 		client, server := net.Pipe()
 		s.conns <- numberedConn{server, s.dialed.Add(1)}
 		return client, nil
@@ -56,6 +62,11 @@ func newService(t *testing.T, handle func(connection int32, w http.ResponseWrite
 	server := &http.Server{
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, connectionNumber{}, c.(numberedConn).number)
+		},
+		ConnState: func(_ net.Conn, state http.ConnState) {
+			if state == http.StateClosed {
+				s.closed.Add(1)
+			}
 		},
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			handle(r.Context().Value(connectionNumber{}).(int32), w, r)

@@ -16,6 +16,7 @@ var s3Causes = map[string]Cause{
 	"AccessDenied": CauseDenied, "AllAccessDisabled": CauseDenied,
 	"InvalidAccessKeyId": CauseBadCredentials, "SignatureDoesNotMatch": CauseBadCredentials,
 	"ExpiredToken": CauseBadCredentials, "InvalidToken": CauseBadCredentials,
+	"TokenRefreshRequired": CauseBadCredentials, "InvalidTokenId": CauseBadCredentials,
 	"AuthorizationHeaderMalformed": CauseWrongRegion, "PermanentRedirect": CauseWrongRegion, "InvalidRegion": CauseWrongRegion,
 	"RequestTimeTooSkewed": CauseClockSkew, "RequestTimeout": CauseTimeout,
 	"SlowDown": CauseThrottled, "SlowDownRead": CauseThrottled, "SlowDownWrite": CauseThrottled,

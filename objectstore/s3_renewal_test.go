@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -49,4 +52,26 @@ func TestCredentialsOutlastAFailedRenewal(t *testing.T) {
 	failure = nil
 	key := keyAfter(time.Second)
 	require.Equal(t, fmt.Sprint(searches), key)
+}
+
+type cannedResponse struct {
+	status int
+	code   string
+}
+
+func (c cannedResponse) RoundTrip(*http.Request) (*http.Response, error) {
+	return &http.Response{StatusCode: c.status, Body: io.NopCloser(strings.NewReader("<Error><Code>" + c.code + "</Code></Error>"))}, nil
+}
+
+func TestResponsesThatRejectCredentials(t *testing.T) {
+	t.Parallel()
+	for response, want := range map[cannedResponse]bool{
+		{400, "ExpiredToken"}: true, {400, "TokenRefreshRequired"}: true, {403, "InvalidTokenId"}: true, {401, "Unauthorized"}: true,
+		{403, "AccessDenied"}: false, {400, "BadDigest"}: false,
+	} {
+		isRejected := false
+		_, err := rejectionWatch{response, func() { isRejected = true }}.RoundTrip(nil)
+		require.NoError(t, err)
+		require.Equal(t, want, isRejected, response)
+	}
 }

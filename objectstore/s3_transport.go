@@ -73,7 +73,8 @@ func (w rejectionWatch) RoundTrip(request *http.Request) (*http.Response, error)
 	response.Body.Close()
 	response.Body = io.NopCloser(bytes.NewReader(body))
 	var reason struct{ Code string }
-	if xml.Unmarshal(body, &reason) == nil && s3Causes[reason.Code] == CauseBadCredentials {
+	_ = xml.Unmarshal(body, &reason) // a 401 needs no code
+	if response.StatusCode == http.StatusUnauthorized || s3Causes[reason.Code] == CauseBadCredentials {
 		w.rejected()
 	}
 	return response, nil

@@ -36,6 +36,7 @@ const (
 type store struct {
 	container *container.Client
 	transport *remote.Transport
+	tokens    *entraTokens // unused with a key or a signature
 }
 
 var _ remote.RangeReader = (*store)(nil)
@@ -45,11 +46,12 @@ func open(ctx context.Context, c *objectstore.Config) (objectstore.Store, error)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	client, err := connect(c, transport)
+	tokens := newEntraTokens(c.Logger)
+	client, err := connect(c, transport, tokens)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	s := &store{client, transport}
+	s := &store{client, transport, tokens}
 	// A listing proves that the container exists, without a permission on the container itself.
 	_, err = client.NewListBlobsFlatPager(&container.ListBlobsFlatOptions{Prefix: optional(c.Prefix), MaxResults: new(int32(1))}).NextPage(ctx)
 	if err = classify(err); err != nil && objectstore.CauseOf(err) != objectstore.CauseDenied {
@@ -214,6 +216,7 @@ func (s *store) Delete(ctx context.Context, keys []string) []error {
 
 // Close implements objectstore.Store.
 func (s *store) Close() error {
+	s.tokens.cache.Close()
 	s.transport.CloseIdleConnections()
 	return nil
 }

@@ -171,7 +171,7 @@ func TestConfiguredKeyPrecedesTheConnectionString(t *testing.T) {
 	t.Setenv("AZURE_STORAGE_ACCOUNT", "acme")
 	t.Setenv("AZURE_STORAGE_CONNECTION_STRING", "AccountName=other;AccountKey=a2V5")
 	for key, want := range map[string]string{"": "//other.", "a2V5": "//acme."} {
-		client, err := connect(&objectstore.Config{S3: objectstore.S3Config{Bucket: "records", SecretKey: key}}, nil) // sends nothing
+		client, err := connect(&objectstore.Config{S3: objectstore.S3Config{Bucket: "records", SecretKey: key}}, nil, nil) // sends nothing
 		require.NoError(t, err)
 		assert.Contains(t, client.URL(), want)
 	}

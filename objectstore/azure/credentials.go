@@ -26,8 +26,8 @@ var retries = policy.RetryOptions{MaxRetries: 2, RetryDelay: 200 * time.Millisec
 // entraID finds credentials as Azure's tools do. Tests replace it, because it asks the instance's metadata service.
 var entraID = func() (azcore.TokenCredential, error) { return azidentity.NewDefaultAzureCredential(nil) }
 
-// connect prefers the configuration to the variables of the Azure CLI, and both to Microsoft Entra ID.
-func connect(config *objectstore.Config, transport http.RoundTripper) (*container.Client, error) {
+// connect prefers the configuration to the variables of the Azure CLI, and both to Microsoft Entra ID, for which it uses tokens.
+func connect(config *objectstore.Config, transport http.RoundTripper, tokens *entraTokens) (*container.Client, error) {
 	c := &config.S3
 	options := &container.ClientOptions{ClientOptions: azcore.ClientOptions{
 		Transport: &http.Client{Transport: transport}, Retry: retries, PerCallPolicies: []policy.Policy{startFrom{}},
@@ -58,11 +58,8 @@ func connect(config *objectstore.Config, transport http.RoundTripper) (*containe
 	if signature := textfile.Getenv("AZURE_STORAGE_SAS_TOKEN"); signature != "" {
 		return container.NewClientWithNoCredential(address+"?"+strings.TrimPrefix(signature, "?"), options)
 	}
-	tokens, err := entraID()
-	if err != nil {
-		return nil, credentialError(objectstore.CauseNoCredentials, "no Azure credentials found", err)
-	}
-	return container.NewClient(address, classifiedTokens{tokens}, options)
+	options.PerRetryPolicies = append(options.PerRetryPolicies, tokens)
+	return container.NewClient(address, tokens, options)
 }
 
 // renewKey has each request signed with the present account key.

@@ -9,19 +9,22 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"github.com/cpnode/cpnode/objectstore/internal/bearer"
 )
 
 // maxJSONBytes bounds a JSON response. The largest is a page of 1,000 names of 1,024 bytes, at six characters for an escaped byte.
 const maxJSONBytes = 16 << 20
 
-// client sends the JSON API's requests for one bucket. Each call is one attempt.
+// client sends the JSON API's requests for one bucket. Each call is one attempt, except that a rejected token is replaced.
 type client struct {
-	http *http.Client
+	http   *http.Client
+	tokens *bearer.Cache // nil for an emulator
 	// objectsURL is the bucket's collection of objects, and uploadURL takes new ones.
 	objectsURL, uploadURL string
 }
 
-func newClient(endpoint, bucket string, transport http.RoundTripper) (*client, error) {
+func newClient(endpoint, bucket string, transport http.RoundTripper, tokens *bearer.Cache) (*client, error) {
 	root, err := url.Parse(endpoint)
 	if err != nil {
 		return nil, err
@@ -31,6 +34,7 @@ func newClient(endpoint, bucket string, transport http.RoundTripper) (*client, e
 	objects := "/storage/v1/b/" + escape(bucket) + "/o"
 	return &client{
 		http:       &http.Client{Transport: transport},
+		tokens:     tokens,
 		objectsURL: host.String() + strings.TrimSuffix(root.EscapedPath(), "/") + objects,
 		uploadURL:  host.String() + "/upload" + objects,
 	}, nil
@@ -87,7 +91,7 @@ func (c *client) delete(ctx context.Context, key string) error {
 // send returns a response whose status is 2xx. Any other status is a *responseError.
 func (c *client) send(request *http.Request) (*http.Response, error) {
 	request.Header.Set("User-Agent", "cpnode")
-	response, err := c.http.Do(request)
+	response, err := c.sendAuthorized(request)
 	if err != nil {
 		// net/http reports a context's cause, which would hide from the caller that its context has ended.
 		return nil, cmp.Or(request.Context().Err(), err)
@@ -97,6 +101,46 @@ func (c *client) send(request *http.Request) (*http.Response, error) {
 		return nil, readError(response)
 	}
 	return response, nil
+}
+
+// sendAuthorized repeats a request once if its token is rejected and another is to be had.
+func (c *client) sendAuthorized(request *http.Request) (*http.Response, error) {
+	// With GetBody, net/http would repeat an upload by itself, and the transport would not see that body's progress.
+	newBody := request.GetBody
+	request.GetBody = nil
+	if c.tokens == nil {
+		return c.http.Do(request)
+	}
+	ctx := request.Context()
+	token, err := c.tokens.Get(ctx)
+	if err != nil { // the type says that the request got no response, so that it is retried
+		return nil, &url.Error{Op: request.Method, URL: request.URL.Redacted(), Err: err}
+	}
+	response, err := c.sendWithToken(request.Clone(ctx), token)
+	if err != nil || response.StatusCode != http.StatusUnauthorized {
+		return response, err
+	}
+	rejection := readError(response)
+	response.Body.Close()
+	next, err := c.tokens.Get(ctx)
+	if err != nil || next.Value == token.Value {
+		return nil, rejection
+	}
+	if newBody != nil {
+		if request.Body, err = newBody(); err != nil {
+			return nil, err
+		}
+	}
+	return c.sendWithToken(request, next)
+}
+
+func (c *client) sendWithToken(request *http.Request, token bearer.Token) (*http.Response, error) {
+	request.Header.Set("Authorization", "Bearer "+token.Value)
+	response, err := c.http.Do(request)
+	if err == nil && response.StatusCode == http.StatusUnauthorized {
+		c.tokens.Reject(token.Value)
+	}
+	return response, err
 }
 
 // sendForJSON reads the whole response before it decodes it. A broken connection thus leaves result untouched for the

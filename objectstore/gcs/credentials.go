@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/objectstore/internal/bearer"
 )
 
 const (
@@ -26,32 +27,50 @@ const (
 	credentialSources = "GOOGLE_APPLICATION_CREDENTIALS, `gcloud auth application-default login`, or the node's service account"
 )
 
-// authorize returns the endpoint, and a transport that adds credentials. As in Google's libraries,
-// STORAGE_EMULATOR_HOST names an emulator, which takes none.
-func authorize(endpoint string, base http.RoundTripper) (string, http.RoundTripper, error) {
-	if emulator := textfile.Getenv("STORAGE_EMULATOR_HOST"); emulator != "" && endpoint == "" {
+// tokenClient keeps no connections. Its requests are rare, and a silent HTTP/2 connection would fail one after the other.
+var tokenClient = &http.Client{
+	Timeout: tokenTimeout, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+}
+
+// authorize returns the endpoint and its tokens. As in Google's libraries, STORAGE_EMULATOR_HOST names an emulator, which
+// takes none.
+func authorize(c *objectstore.Config) (string, *bearer.Cache, error) {
+	if emulator := textfile.Getenv("STORAGE_EMULATOR_HOST"); emulator != "" && c.S3.Endpoint == "" {
 		if !strings.Contains(emulator, "://") {
 			emulator = "http://" + emulator
 		}
-		return emulator, base, nil
+		return emulator, nil, nil
 	}
-	// The token source keeps this context for renewals, so it must outlive Open.
-	ctx := context.WithValue(context.Background(), oauth2.HTTPClient, &http.Client{Timeout: tokenTimeout})
-	found, err := findCredentials(ctx)
+	source, err := findCredentials()
 	if err != nil {
 		return "", nil, &objectstore.Error{
 			Cause: objectstore.CauseNoCredentials, Check: credentialSources, Err: fmt.Errorf("no Google credentials found: %w", err),
 		}
 	}
-	return cmp.Or(endpoint, googleEndpoint), &oauth2.Transport{Source: classifiedTokens{found.TokenSource}, Base: base}, nil
+	return cmp.Or(c.S3.Endpoint, googleEndpoint), bearer.NewCache(source.fetch, c.Logger), nil
 }
 
-// findCredentials finds Application Default Credentials. It reads their file itself, to trim its name and contents.
-func findCredentials(ctx context.Context) (*google.Credentials, error) {
+// tokenSource fetches tokens with Application Default Credentials.
+type tokenSource struct {
+	path string // of GOOGLE_APPLICATION_CREDENTIALS, or empty
+	json []byte // the credentials; nil for the service account of the VM or pod
+}
+
+func findCredentials() (*tokenSource, error) {
 	path := textfile.Path(os.Getenv("GOOGLE_APPLICATION_CREDENTIALS"))
-	if path == "" {
-		return google.FindDefaultCredentials(ctx, scope)
+	if path != "" {
+		json, err := readCredentials(path)
+		return &tokenSource{path: path, json: json}, err
 	}
+	found, err := google.FindDefaultCredentials(context.Background(), scope)
+	if err != nil {
+		return nil, err
+	}
+	return &tokenSource{json: found.JSON}, nil
+}
+
+// readCredentials trims the file's contents, which Google's library does not, and checks them.
+func readCredentials(path string) ([]byte, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
@@ -62,20 +81,65 @@ func findCredentials(ctx context.Context) (*google.Credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	found, err := google.CredentialsFromJSON(ctx, data, scope) //nolint:staticcheck // the operator's own file, of any type
-	if err != nil {
+	if _, err := newLibrarySource(context.Background(), data); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return found, nil
+	return data, nil
 }
 
-// classifiedTokens gives a refused token request its cause.
-type classifiedTokens struct{ oauth2.TokenSource }
-
-func (c classifiedTokens) Token() (*oauth2.Token, error) {
-	token, err := c.TokenSource.Token()
-	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok && refused.Response.StatusCode < http.StatusTooManyRequests {
-		err = &objectstore.Error{Cause: objectstore.CauseBadCredentials, Check: credentialSources, Err: err}
+func newLibrarySource(ctx context.Context, json []byte) (oauth2.TokenSource, error) {
+	if json == nil {
+		return google.ComputeTokenSource("", scope), nil
 	}
-	return token, err
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, tokenClient)
+	found, err := google.CredentialsFromJSON(ctx, json, scope) //nolint:staticcheck // the operator's own file, of any type
+	if err != nil {
+		return nil, err
+	}
+	return found.TokenSource, nil
+}
+
+// fetch implements bearer.Fetch. It makes a new source each time, because the library's sources keep their token until its
+// last seconds, and cannot be told to drop it.
+func (s *tokenSource) fetch(ctx context.Context, _ bool) (bearer.Token, error) {
+	if s.path != "" {
+		// The key may have been rotated. A file that is missing or half written leaves the previous key in use.
+		if json, err := readCredentials(s.path); err == nil {
+			s.json = json
+		}
+	}
+	source, err := newLibrarySource(ctx, s.json)
+	if err != nil {
+		return bearer.Token{}, err
+	}
+	// Some sources ignore the context, and Close must not wait for their timeouts.
+	var token *oauth2.Token
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		token, err = source.Token()
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return bearer.Token{}, ctx.Err()
+	case err := <-done:
+		if err != nil {
+			return bearer.Token{}, tokenError(err)
+		}
+		return bearer.Token{Value: token.AccessToken, ExpiresAt: token.Expiry}, nil
+	}
+}
+
+// tokenError gives a failed request for a token its cause.
+func tokenError(err error) error {
+	rejected, ok := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case !ok:
+		return err
+	case rejected.Response.StatusCode >= http.StatusTooManyRequests: // it says nothing of the credentials
+		cause := objectstore.CauseOfStatus(rejected.Response.StatusCode)
+		return &objectstore.Error{Cause: cause, Check: "the status of Google's token service", Err: err}
+	}
+	return &objectstore.Error{Cause: objectstore.CauseBadCredentials, Check: credentialSources, Err: err}
 }

@@ -51,11 +51,11 @@ func open(ctx context.Context, c *objectstore.Config) (objectstore.Store, error)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	endpoint, authorized, err := authorize(c.S3.Endpoint, transport)
+	endpoint, tokens, err := authorize(c)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
-	api, err := newClient(endpoint, c.S3.Bucket, authorized)
+	api, err := newClient(endpoint, c.S3.Bucket, transport, tokens)
 	if err != nil {
 		return nil, fmt.Errorf("object store: %w", err)
 	}
@@ -185,6 +185,9 @@ func (s *store) Delete(ctx context.Context, keys []string) []error {
 
 // Close implements objectstore.Store.
 func (s *store) Close() error {
+	if s.client.tokens != nil {
+		s.client.tokens.Close()
+	}
 	s.transport.CloseIdleConnections()
 	return nil
 }

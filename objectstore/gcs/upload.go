@@ -29,17 +29,20 @@ func (c *client) upload(ctx context.Context, object newObject, kmsKey string, co
 	head := fmt.Sprintf("--%[1]s\r\nContent-Type: application/json\r\n\r\n%[2]s\r\n"+
 		"--%[1]s\r\nContent-Type: application/octet-stream\r\n\r\n", boundary, metadata)
 	tail := "\r\n--" + boundary + "--\r\n"
-	body := io.MultiReader(strings.NewReader(head), content, strings.NewReader(tail))
+	newBody := func() io.ReadCloser {
+		return io.NopCloser(io.MultiReader(strings.NewReader(head), io.NewSectionReader(content, 0, content.Size()), strings.NewReader(tail)))
+	}
 
 	query := jsonQuery("name")
 	query.Set("uploadType", "multipart")
 	if kmsKey != "" {
 		query.Set("kmsKeyName", kmsKey)
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.uploadURL+"?"+query.Encode(), body)
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.uploadURL+"?"+query.Encode(), newBody())
 	if err != nil {
 		return err
 	}
+	request.GetBody = func() (io.ReadCloser, error) { return newBody(), nil }
 	request.Header.Set("Content-Type", "multipart/related; boundary="+boundary)
 	// The transport gives a large upload more time, if it knows the size.
 	request.ContentLength = int64(len(head)+len(tail)) + content.Size()

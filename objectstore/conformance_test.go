@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/objectstore/s3sim"
 	"github.com/cpnode/cpnode/objectstore/s3test"
@@ -111,6 +112,9 @@ func TestStores(t *testing.T) {
 			t.Run("list", func(t *testing.T) { listInOrder(t, s) })
 			t.Run("list pages", func(t *testing.T) { listPages(t, s) })
 			t.Run("delete", func(t *testing.T) { deleteKeyByKey(t, s) })
+			t.Run("broken overwrite", func(t *testing.T) {
+				require.NoError(t, storeprobe.BreakOffOverwrite(t.Context(), s, func(context.Context) {}))
+			})
 			t.Run("ended context", func(t *testing.T) { endedContext(t, s) })
 		})
 	}

@@ -48,8 +48,9 @@ func checkCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Put, get, list and delete a small object, and print the latencies",
 		Long: `Tries the requests that a node needs on the object store, which is configured as
-for serve. It needs no running cluster. If a request fails, or the bucket announces
-that it will expire objects, it says why and what to check, and exits 1.
+for serve. It needs no running cluster. It also breaks off an overwrite, which must
+leave the object whole. If a request fails, the object is damaged, or the bucket
+announces that it will expire objects, it says why and what to check, and exits 1.
 
 --load is an acceptance test of a minute or two. Three local nodes take 10 MB/s,
 compact, lose their disks and restore themselves, and every record is verified. It
@@ -107,11 +108,14 @@ func checkStore(ctx context.Context, l *config.Loaded) (*Result, error) {
 	results := storeprobe.Probe(ctx, objects)
 	hazards := objectstore.HazardsOf(objects)
 	problem := cmp.Or(storeprobe.Problem(results), hazards.Expiration)
-	var slow string
+	var slow, untested string
 	if problem == "" {
 		problem, slow = CheckLarge(ctx, objects)
 	}
-	checked := &Result{OK: problem == "", Problem: problem, Warning: cmp.Or(slow, hazards.Versioning), slow: slow != ""}
+	if problem == "" {
+		problem, untested = CheckOverwrite(ctx, objects)
+	}
+	checked := &Result{OK: problem == "", Problem: problem, Warning: cmp.Or(slow, untested, hazards.Versioning), slow: slow != ""}
 	for _, r := range results {
 		checked.Requests = append(checked.Requests,
 			storeRequest{r.Request, float64(r.Took.Microseconds()) / 1000, objectstore.CauseOf(r.Err), objectstore.Explain(r.Err)})
@@ -154,4 +158,17 @@ func CheckLarge(ctx context.Context, objects objectstore.Store) (problem, warnin
 		return "", fmt.Sprintf("a %s of %d MiB timed out: %s", request, storeprobe.LargeBytes>>20, cure)
 	}
 	return fmt.Sprintf("a %s of %d MiB failed (%v): %s", request, storeprobe.LargeBytes>>20, err, cure), ""
+}
+
+// CheckOverwrite finds a store that writes uploads in place. A failed request proves nothing about that, so it is only a warning.
+func CheckOverwrite(ctx context.Context, objects objectstore.Store) (problem, warning string) {
+	err := storeprobe.BreakOffOverwrite(ctx, objects, storeprobe.Settle)
+	switch {
+	case err == nil:
+		return "", ""
+	case errors.Is(err, storeprobe.ErrNotAtomic):
+		return err.Error() + ". Nodes repeat and cancel uploads, so this store would lose acknowledged records: " +
+			"use one that replaces an object only when its upload is complete, such as SeaweedFS, versitygw or a file:// directory", ""
+	}
+	return "", "it is not known whether an object survives an overwrite that breaks off, so run the check again: " + objectstore.Explain(err)
 }

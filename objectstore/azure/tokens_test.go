@@ -59,7 +59,8 @@ func (e *tenant) RoundTrip(request *http.Request) (*http.Response, error) {
 }
 
 func newTenant(t *testing.T) *tenant {
-	e, previous := &tenant{}, entraID
+	e := &tenant{}
+	previous := entraID
 	entraID = func() (azcore.TokenCredential, error) { return &cachingCredential{tenant: e}, nil }
 	t.Cleanup(func() { entraID = previous })
 	for _, name := range []string{"KEY", "SAS_TOKEN"} {

@@ -35,12 +35,13 @@ func newRevoking(t *testing.T) *revoking {
 			return
 		}
 		s.requests.Add(1)
-		if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPost {
+		body, _ := io.ReadAll(r.Body)
+		if r.Method == http.MethodPost {
 			assert.Contains(t, string(body), "\r\ncontent\r\n")
 		}
 		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
-		isRevoked := s.revokesAll.Load() || s.revokesFirst.Load() && token == "old-1"
-		if isRevoked {
+		isRevokedFirst := s.revokesFirst.Load() && token == "old-1"
+		if isRevokedFirst || s.revokesAll.Load() {
 			http.Error(w, "Invalid Credentials", http.StatusUnauthorized)
 			return
 		}

@@ -30,7 +30,8 @@ func (c *client) upload(ctx context.Context, object newObject, kmsKey string, co
 		"--%[1]s\r\nContent-Type: application/octet-stream\r\n\r\n", boundary, metadata)
 	tail := "\r\n--" + boundary + "--\r\n"
 	newBody := func() io.ReadCloser {
-		return io.NopCloser(io.MultiReader(strings.NewReader(head), io.NewSectionReader(content, 0, content.Size()), strings.NewReader(tail)))
+		fromStart := io.NewSectionReader(content, 0, content.Size())
+		return io.NopCloser(io.MultiReader(strings.NewReader(head), fromStart, strings.NewReader(tail)))
 	}
 
 	query := jsonQuery("name")

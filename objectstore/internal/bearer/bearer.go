@@ -96,7 +96,8 @@ func (c *Cache) Reject(value string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if value == c.token.Value && time.Since(c.rejectedAt) >= minPause {
-		c.isRejected, c.rejectedAt = true, time.Now()
+		c.isRejected = true
+		c.rejectedAt = time.Now()
 	}
 }
 
@@ -138,7 +139,9 @@ func (c *Cache) renew(delay time.Duration, wasRejected bool) {
 	if err != nil {
 		pause = min(pause, retryPause)
 	}
-	c.failure, c.isRejected, c.renewAt = err, false, time.Now().Add(max(pause, minPause))
+	c.failure = err
+	c.isRejected = false
+	c.renewAt = time.Now().Add(max(pause, minPause))
 	close(c.renewing)
 	c.renewing = nil
 }

@@ -170,5 +170,5 @@ func CheckOverwrite(ctx context.Context, objects objectstore.Store) (problem, wa
 		return err.Error() + ". Nodes repeat and cancel uploads, so this store would lose acknowledged records: " +
 			"use one that replaces an object only when its upload is complete, such as SeaweedFS, versitygw or a file:// directory", ""
 	}
-	return "", "it is not known whether an object survives an overwrite that breaks off, so run the check again: " + objectstore.Explain(err)
+	return "", "the test of an overwrite that breaks off has no result, so run the check again: " + objectstore.Explain(err)
 }

@@ -44,6 +44,7 @@ func TestBrokenOverwriteExposesAServerThatWritesInPlace(t *testing.T) {
 					assert.Error(t, err, "the body must be incomplete")
 					object.Store(new(c.remains(*object.Load(), received.Bytes())))
 					steps <- struct{}{}
+					panic(http.ErrAbortHandler) // after a response, the server would linger for half a second
 				case r.Header.Get("Range") != "" && *object.Load() != nil:
 					http.ServeContent(w, r, "", time.Now(), bytes.NewReader(*object.Load()))
 				default:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"sync"
 
 	"github.com/hashicorp/raft"
 	"github.com/klauspost/compress/zstd"
@@ -47,17 +48,13 @@ var (
 		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 		zstd.WithWindowSize(compressionWindow), zstd.WithSingleSegment(false),
 	}
-	// Both are complete when the process starts. They contain channels, and a channel that a test on simulated time has created
-	// cannot be used by any other test.
-	segmentEncoder    = newSegmentEncoder()
-	segmentDecoder, _ = zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxSegmentBytes))
+	// Decoders are pooled, and each PendingSegment has its own encoder. Both contain channels, so one that lived as long as the process
+	// would belong to the first test on simulated time that used it. The pools are emptied after each such test.
+	segmentDecoders = sync.Pool{New: func() any {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxSegmentBytes)) // the options are valid
+		return d
+	}}
 )
-
-func newSegmentEncoder() *zstd.Encoder {
-	e, _ := zstd.NewWriter(nil, encoderOptions...) // the options are constant, so it cannot fail
-	e.EncodeAll([]byte{0}, nil)                    // an encoder creates its channel at its first use
-	return e
-}
 
 // PendingSegment collects committed entries until they are uploaded.
 type PendingSegment struct {
@@ -68,16 +65,17 @@ type PendingSegment struct {
 	Changes     bool   // an entry is worth a put
 	DigestIndex uint64
 	Digest      store.Digest
+	encoder     *zstd.Encoder // nil until its first use
 }
 
 // Full reports whether the segment is due by its size.
 func (p *PendingSegment) Full() bool { return p.framed+len(p.entries) >= segmentBytes }
 
-// Reset keeps the buffer of a frame for the next segment, unless the load has dropped.
+// Reset keeps the encoder for the next segment, and also the buffer of a frame unless the load has dropped.
 func (p *PendingSegment) Reset() {
 	buffer := p.entries
 	busy := p.framed > 0
-	*p = PendingSegment{}
+	*p = PendingSegment{encoder: p.encoder}
 	if busy && cap(buffer) <= 4*frameBytes {
 		p.entries = buffer[:0]
 	}
@@ -103,11 +101,19 @@ func (p *PendingSegment) Add(entry *raft.Log) error {
 		if cap(p.frames)-len(p.frames) < len(p.entries) { // append grows by only a quarter
 			p.frames = slices.Grow(p.frames, max(len(p.entries), min(len(p.frames), segmentBytes/2)))
 		}
-		p.frames = segmentEncoder.EncodeAll(p.entries, p.frames)
+		p.frames = p.appendFrame(p.frames)
 		p.framed = p.framed + len(p.entries)
 		p.entries = p.entries[:0]
 	}
 	return nil
+}
+
+// appendFrame compresses the entries that are in no frame yet.
+func (p *PendingSegment) appendFrame(to []byte) []byte {
+	if p.encoder == nil {
+		p.encoder, _ = zstd.NewWriter(nil, encoderOptions...) // the options are constant, so it cannot fail
+	}
+	return p.encoder.EncodeAll(p.entries, to)
 }
 
 // Encode returns the object of the segment.
@@ -116,7 +122,7 @@ func (p *PendingSegment) Encode(at Location) []byte {
 	copy(h.Cluster[:], at)
 	copy(h.Digest[:], p.Digest.String())
 	content, _ := binary.Append(make([]byte, 0, len(p.frames)+len(p.entries)+1<<10), binary.BigEndian, h) // h has a fixed size
-	content = segmentEncoder.EncodeAll(p.entries, append(content, p.frames...))
+	content = p.appendFrame(append(content, p.frames...))
 	return binary.BigEndian.AppendUint32(content, crc32.Checksum(content, castagnoli))
 }
 
@@ -149,7 +155,9 @@ func DecodeSegment(at Location, s Segment, content []byte) (_ segmentHeader, ent
 		return h, nil, err
 	}
 	damaged := damagedSegment(at, s)
-	raw, err := segmentDecoder.DecodeAll(frames, nil)
+	decoder := segmentDecoders.Get().(*zstd.Decoder)
+	defer segmentDecoders.Put(decoder)
+	raw, err := decoder.DecodeAll(frames, nil)
 	if err != nil {
 		return h, nil, damaged(err.Error())
 	}

@@ -166,6 +166,8 @@ type call struct {
 	// repeatable says that the write may be sent again after its first attempt was cut off, because the control plane rejects
 	// duplicates of it. See isFenced.
 	repeatable bool
+	// mayUndoLater says that a delayed attempt of the write could undo a later one. See awaitOtherAttempts.
+	mayUndoLater bool
 }
 
 // do implements caller: it applies the options, executes the named operation over HTTP, and stores the response's Info if an option
@@ -186,6 +188,7 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 // call executes one call, in as many attempts as are needed and safe.
 func (c *Client) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (_ any, _ Info, err error) {
 	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale, repeatable: isFenced(req)}
+	cl.mayUndoLater = c.pin != nil && setsTopicConfig(req) // only for the writes of a Remote is the delay bounded
 	if cl.body, err = encodeRequest(c.config.Format, req); err != nil {
 		return nil, Info{}, protocol.RefusedField(err)
 	}

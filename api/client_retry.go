@@ -39,6 +39,8 @@ type retries struct {
 	inFlight int
 	// last is the endpoint of the latest attempt.
 	last int
+	// lastSentAt is when that attempt began.
+	lastSentAt time.Time
 	// hedged means that the call counts in Client.hedged.
 	hedged   bool
 	outcomes chan outcome
@@ -85,6 +87,9 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 				return nil, o.info, r.unknown
 			}
 			if o.err == nil {
+				if err := r.awaitOtherAttempts(ctx); err != nil {
+					return nil, o.info, err
+				}
 				return o.response, o.info, nil
 			}
 			r.recordFailure(&o)
@@ -112,7 +117,8 @@ func (r *retries) run(ctx context.Context) (any, Info, error) {
 // startAttempt sends the call to an endpoint that has no attempt in flight.
 func (r *retries) startAttempt(ctx context.Context, endpoint int) {
 	r.last = endpoint
-	r.sentAt[endpoint] = time.Now()
+	r.lastSentAt = time.Now()
+	r.sentAt[endpoint] = r.lastSentAt
 	r.inFlight++
 	attempt := r.client.attemptCoalescing
 	// Only the writes of a Remote carry their time and are rejected if they are delayed, so only those can be abandoned safely.

@@ -74,7 +74,7 @@ func (s *scene) query(erasures []*erasure, ids ...int) {
 		}
 		v.rows = append(v.rows, row)
 	}
-	s.compareTable(&table{s.log.topic, erasures}, v)
+	s.compareTable(&table{topic: s.log.topic, erasures: erasures}, v)
 }
 
 func (s *scene) lookUp(id int, result int) {

@@ -63,7 +63,11 @@ func (a *actor) changeTable(ctx context.Context, t *table) {
 func (a *actor) enableTable(ctx context.Context, t *table, isEnabled bool) {
 	change := []kadm.AlterConfig{{Name: "table.enable", Value: new(fmt.Sprint(isEnabled))}}
 	insist(ctx, "table.enable of "+t.Name, func(ctx context.Context) {
-		must.Do(must.Get(a.admin.AlterTopicConfigs(ctx, change, t.Name))[0].Err)
+		err := must.Try(func() { must.Do(must.Get(a.admin.AlterTopicConfigs(ctx, change, t.Name))[0].Err) })
+		if err != nil && !isEnabled {
+			t.hasPauseInDoubt.Store(true)
+		}
+		must.Do(err)
 	})
 }
 

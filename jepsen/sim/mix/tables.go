@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/objectstore"
@@ -19,6 +20,8 @@ import (
 type table struct {
 	*topic
 	erasures []*erasure // needs the ledger's lock
+	// hasPauseInDoubt says that a request to pause it has failed. Such a request may still take effect, even after later ones.
+	hasPauseInDoubt atomic.Bool
 }
 
 // version is what an engine has found in a table.
@@ -90,7 +93,10 @@ func (a *actor) watchTable(ctx context.Context, t *table) {
 func (a *actor) awaitTable(ctx context.Context, t *table) (v version) {
 	insist(ctx, "the table of "+t.Name+" to catch up", func(ctx context.Context) {
 		described := a.describeTable(ctx, t)
-		if described.State == ops.TablePaused { // by a request that has arrived after its retry, and after the next change
+		if described.State == ops.TablePaused {
+			if !t.hasPauseInDoubt.Load() {
+				a.observer.Fail("an acknowledged change of a config is undone: the table of %s is paused", t.Name)
+			}
 			a.enableTable(ctx, t, true)
 		}
 		must.Hold(described.Damage == "", "it is damaged: %s", described.Damage)

@@ -32,7 +32,9 @@ const patience = time.Minute
 // countingPlane counts the partitions that the control plane is asked for, and the rows that it finds.
 type countingPlane struct {
 	*api.Embedded
-	asked, found atomic.Int64
+	// missesDeletions has stale reads report a log start of 0, as a node does that has not applied a deletion yet.
+	missesDeletions atomic.Bool
+	asked, found    atomic.Int64
 }
 
 func (p *countingPlane) FindBatches(ctx context.Context, r *ops.FindBatchesRequest, o ...api.Option) (*ops.FindBatchesResponse, error) {
@@ -41,6 +43,9 @@ func (p *countingPlane) FindBatches(ctx context.Context, r *ops.FindBatchesReque
 	if err == nil {
 		for i := range response.Responses {
 			p.found.Add(int64(len(response.Responses[i].Batches)))
+			if len(o) > 0 && p.missesDeletions.Load() {
+				response.Responses[i].LogStartOffset = 0
+			}
 		}
 	}
 	return response, err

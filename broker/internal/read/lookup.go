@@ -41,6 +41,8 @@ type search struct {
 	finished bool
 	// listed is where the control plane has the first match, or the end of the log.
 	listed int64
+	// keptFrom is an offset that the leader had not deleted when the search began, or math.MaxInt64 if none is known.
+	keptFrom int64
 	// limit is the offset from which on no record is found.
 	limit int64
 	verifyBudget
@@ -73,6 +75,26 @@ func (r *Reader) Offsets(ctx context.Context, lookups []*Lookup, isolationLevel 
 			s.Timestamp = -1
 		}
 	}
+	r.rejectDeleted(ctx, searches)
+}
+
+// rejectDeleted gives a retriable error to the searches whose result lies below the log start.
+//
+// A search reads this node's state, which may not have the latest deletion yet. A consumer that seeks to a deleted offset resets its
+// position, by default to the end of the log, and so skips records. The leader's own match is in the log, so only a result before that
+// match costs a further linearizable read.
+func (r *Reader) rejectDeleted(ctx context.Context, searches []*search) {
+	doubtful := filter(searches, func(s *search) bool { return s.Offset >= 0 && s.Offset < s.keptFrom })
+	cursors := make([]*cursor, len(doubtful))
+	for i, s := range doubtful {
+		cursors[i] = &cursor{log: s.log, offset: s.Offset}
+	}
+	r.query(ctx, cursors, rowLimits{rows: 1})
+	for i, s := range doubtful {
+		if c := cursors[i]; c.code == kerr.NotLeaderForPartition.Code || s.Offset < c.logStart {
+			s.end(kerr.NotLeaderForPartition.Code)
+		}
+	}
 }
 
 // listOffsets resolves what the control plane can, and returns searches for the rest.
@@ -95,6 +117,10 @@ func (r *Reader) listOffsets(ctx context.Context, lookups []*Lookup, level isola
 		listed := &response.Responses[i]
 		s := &search{cursor: cursor{log: l.Log, offset: listed.Offset}, Lookup: l, listed: listed.Offset, limit: math.MaxInt64}
 		s.claimed = listed.Timestamp
+		s.keptFrom = listed.Offset
+		if listed.Offset < 0 {
+			s.keptFrom = math.MaxInt64
+		}
 		if request.ReadCommitted {
 			s.limit = listed.LastStableOffset
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/cpnode/cpnode/internal/recordbatch"
@@ -47,6 +48,25 @@ func TestLookupFindsTheRecord(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, [2]int64{4, 400}, h.lookUp(300), "the first row's only match is deleted")
 	require.Equal(t, [2]int64{2, 110}, h.lookUp(101))
+}
+
+func TestLookupAtALaggingNodeFindsNoDeletedRecord(t *testing.T) {
+	h := newHarness(t, defaultCache)
+	h.create("t", 1)
+	h.writeTimes(500, 100, 400)
+	_, err := h.plane.DeleteRecords(t.Context(),
+		&ops.DeleteRecordsRequest{Requests: []ops.DeleteRecords{{TopicID: h.topics["t"].TopicID, Offset: 1}}})
+	require.NoError(t, err)
+
+	h.plane.missesDeletions.Store(true)
+	for _, time := range []int64{300, MaxTimestamp} {
+		l := Lookup{Log: h.ref("t", 0), Time: time}
+		h.Offsets(t.Context(), []*Lookup{&l}, 0)
+		require.EqualValues(t, -1, l.Offset)
+		require.Equal(t, kerr.NotLeaderForPartition.Code, l.Code)
+	}
+	h.plane.missesDeletions.Store(false)
+	require.Equal(t, [2]int64{2, 400}, h.lookUp(300))
 }
 
 // writeClaiming commits so many rows as earlier releases did for a client with a wrong largest timestamp. Each has one record,

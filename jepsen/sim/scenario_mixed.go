@@ -57,8 +57,19 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 	for range 1 + r.IntN(6) {
 		s.Faults = append(s.Faults, s.mixedFault(r, oneOf(r, kinds...)))
 	}
+	if r.IntN(3) == 0 {
+		s.Faults = append(s.Faults, slowCommits(r))
+	}
 	s.sortFaults()
 	return s
+}
+
+// slowCommits makes a commit take longer than an upload, so that a producer's inline batches race with its objects. The other faults
+// do that only for moments.
+func slowCommits(r *rand.Rand) Fault {
+	const length = 3 * time.Second
+	at := ms(1000 + r.Int64N((mixedLength - length - time.Second).Milliseconds()))
+	return Fault{Kind: SlowLog, Node: Leader, At: at, For: length, Arg: slowCommit.Milliseconds()}
 }
 
 func oneOf[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }

@@ -43,7 +43,8 @@ type log struct {
 type write struct {
 	id  int
 	log partition
-	// producer names an idempotent producer, whose records must be stored in the order of their ids. It is empty for others.
+	// producer is the same for records that must be stored in the order of their ids: those of an idempotent producer, or the
+	// acknowledged ones that a plain producer has pipelined. It is empty for others.
 	producer    string
 	transaction *transaction
 	key         string

@@ -68,7 +68,7 @@ func (log *log) stored() []*write {
 	return stored
 }
 
-// checkOrder demands one record for each offset, in the order of each idempotent producer, and in the order of time.
+// checkOrder demands one record for each offset, in the order of each producer, and in the order of time.
 func (l *ledger) checkOrder() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

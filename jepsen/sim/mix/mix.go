@@ -77,6 +77,7 @@ func (m *Mix) Stop() {
 func (g *generation) startWriters() {
 	g.write("producer", (*actor).produce)
 	g.write("sequencer", (*actor).produceRaw)
+	g.write("pipeliner", (*actor).producePlain)
 	if g.plan.Has(Bulk) {
 		g.write("bulk", (*actor).produceBulk)
 	}

@@ -13,7 +13,7 @@ import (
 // Feature is a part of the product that a seed may use.
 type Feature string
 
-// The features. Idempotent producers and consumers without a group are in every seed.
+// The features. Idempotent and plain producers, and consumers without a group, are in every seed.
 const (
 	Transactions   Feature = "transactions"
 	Compaction     Feature = "compaction"
@@ -141,7 +141,7 @@ func (p *Plan) drop(features ...Feature) {
 func (p *Plan) drawTopic(r *rand.Rand, number int) Topic {
 	gets := func(f Feature, certainAt int) bool { return p.Has(f) && (number == certainAt || r.IntN(3) == 0) }
 	t := Topic{Name: fmt.Sprint("shared-", number), Partitions: 1 + r.Int32N(3), AppendTime: r.IntN(6) == 0, Format: PlainJSON}
-	t.Latency = oneOf(r, "", "", "", "bucket")
+	t.Latency = oneOf(r, "", "", "", "", "", "", topicconfig.LatencyLow, topicconfig.LatencyBucket)
 	t.Compression = oneOf(r, "", "", "", "", "uncompressed", "gzip", "snappy", "lz4", "zstd")
 	if gets(Compaction, 0) {
 		t.Compacted = true

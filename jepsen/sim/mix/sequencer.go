@@ -35,7 +35,7 @@ type batch struct {
 	encoded []byte
 }
 
-// produceRaw has a sequencer for each partition, and also sends batches without a producer id.
+// produceRaw has a sequencer for each partition.
 func (a *actor) produceRaw(ctx context.Context) {
 	sequencers := map[partition]*sequencer{}
 	for a.goesOn(200 * time.Millisecond) {
@@ -45,13 +45,11 @@ func (a *actor) produceRaw(ctx context.Context) {
 		}
 		s := sequencers[p]
 		switch n := a.random.IntN(100); {
-		case n < 20:
-			a.sendPlain(ctx, p)
-		case n < 55 || len(s.recent) == 0:
+		case n < 45 || len(s.recent) == 0:
 			s.sendWindow(ctx)
-		case n < 85:
+		case n < 81:
 			s.repeat(ctx)
-		case n < 93:
+		case n < 91:
 			s.sendInvalid(ctx, s.epoch, s.sequence+1+1000*a.random.Int32N(2), sequenceGap)
 		default:
 			s.bumpEpoch(ctx)
@@ -71,11 +69,19 @@ func (a *actor) newSequencer(ctx context.Context, p partition) *sequencer {
 }
 
 func (a *actor) newBatch(p partition, producer string, id int64, epoch int16, sequence int32) *batch {
-	b := &batch{log: p}
+	drafts := make([]sent, 1+a.random.IntN(4))
+	for i := range drafts {
+		drafts[i] = a.draft(p)
+		drafts[i].producer = producer
+	}
+	return a.batchOf(drafts, id, epoch, sequence)
+}
+
+// batchOf enters records of one partition in the ledger, and encodes them.
+func (a *actor) batchOf(drafts []sent, id int64, epoch int16, sequence int32) *batch {
+	b := &batch{log: drafts[0].log}
 	var records []*kgo.Record
-	for range 1 + a.random.IntN(4) {
-		s := a.draft(p)
-		s.producer = producer
+	for _, s := range drafts {
 		a.ledger.send(s.write, s.record)
 		b.writes = append(b.writes, s.write)
 		records = append(records, s.record)
@@ -104,29 +110,6 @@ func (a *actor) submit(ctx context.Context, to *kgo.Broker, b *batch) error {
 		a.ledger.acknowledge(w, offset, err)
 	}
 	return err
-}
-
-// sendPlain pipelines batches without a producer id. Each is sent once, so it is stored at most once. If none fails, they are in order.
-func (a *actor) sendPlain(ctx context.Context, p partition) {
-	to := a.anyBroker()
-	failures := make([]error, 1+a.random.IntN(maxInFlight))
-	var writes []*write
-	var inFlight sync.WaitGroup
-	for i := range failures {
-		b := a.newBatch(p, "", -1, -1, -1)
-		writes = append(writes, b.writes...)
-		inFlight.Go(func() { failures[i] = a.submit(ctx, to, b) })
-		a.stagger()
-	}
-	inFlight.Wait()
-	if errors.Join(failures...) != nil {
-		return
-	}
-	a.ledger.update(func() {
-		for _, w := range writes {
-			w.producer = fmt.Sprint("plain-", writes[0].id)
-		}
-	})
 }
 
 // stagger lets a request leave before the next.

@@ -90,7 +90,11 @@ func (c children) run(ctx context.Context, t try) (*sim.Result, error) {
 	}
 	data, err := os.ReadFile(filepath.Join(dir, resultFile))
 	if errors.Is(err, os.ErrNotExist) {
-		return &sim.Result{Failures: []string{fmt.Sprintf("the process ended: %v\n%s", ended, c.excerpt(t, said.Bytes()))}}, nil
+		cause := "the process ended"
+		if limited.Err() != nil {
+			cause = fmt.Sprintf("the run took longer than its --limit of %s", c.limit)
+		}
+		return &sim.Result{Failures: []string{fmt.Sprintf("%s: %v\n%s", cause, ended, c.excerpt(t, said.Bytes()))}}, nil
 	}
 	r := &sim.Result{}
 	if err := errors.Join(err, json.Unmarshal(data, r)); err != nil {

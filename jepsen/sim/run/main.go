@@ -13,6 +13,7 @@ package main
 import (
 	"context"
 	"flag"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -68,6 +69,8 @@ func start(ctx context.Context, args []string, out io.Writer) (err error) {
 	case o.exact:
 		r.children.binary = must.Get(exact.Build(ctx, built, o.overlay))
 	case o.reach != "":
+		must.In("--reach", func() { must.Do(os.WriteFile(o.reach, nil, 0o600)) }) // a wrong path must not cost the whole run
+		fmt.Fprintln(out, "building the simulator with counters, which takes minutes the first time")
 		r.children.binary = buildCounting(ctx, built)
 		r.children.counts = must.Get(os.MkdirTemp(dir, "counts-"))
 		defer reportStatements(ctx, out, r.children.counts, o.reach)
@@ -108,6 +111,8 @@ func parse(args []string) (o options) {
 	must.Hold(o.overlay == "" || o.exact, "--overlay is for --exact")
 	must.Hold(flags.NArg() == 0, "there are no arguments but flags")
 	must.Hold(o.seeds >= 0 && min(o.parallel, o.times, o.stop) >= 1, "--seeds, --parallel, --times and --failures are at least 1")
+	must.Hold(o.length >= 0 && o.tries >= 0, "--for and --tries cannot be negative")
+	must.Hold(o.limit > 0, "--limit must be above 0")
 	faults := len(o.shape.scenario(o.seed).Faults)
 	for _, number := range o.keep {
 		must.Hold(number >= 0 && number < faults, "--keep: seed %d has the faults 0 to %d", o.seed, faults-1)

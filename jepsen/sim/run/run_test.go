@@ -54,6 +54,8 @@ func TestCommand(t *testing.T) {
 	require.ErrorContains(t, start(t.Context(), []string{"--seed", "7", "--keep", "99"}, &out), "seed 7 has the faults 0 to")
 	require.ErrorContains(t, start(t.Context(), []string{"--with", "balancer,share-groups"}, &out), "leave out balancer")
 	require.Error(t, start(t.Context(), []string{"more"}, &out))
+	require.ErrorContains(t, start(t.Context(), []string{"--for", "-1s"}, &out), "cannot be negative")
+	require.ErrorIs(t, start(t.Context(), []string{"--reach", t.TempDir() + "/missing/reach.out"}, &out), os.ErrNotExist)
 }
 
 // A run that takes too long fails, and shows what its goroutines were at.
@@ -62,6 +64,7 @@ func TestLimit(t *testing.T) {
 	var out bytes.Buffer
 	require.ErrorContains(t, start(t.Context(), []string{"--seed", "7", "--limit", "500ms", "--tries", "0"}, &out),
 		"1 of 1 runs do not hold")
+	require.Contains(t, out.String(), "longer than its --limit of 500ms")
 	require.Contains(t, out.String(), "SIGQUIT")
 	require.Contains(t, out.String(), "goroutine ")
 }

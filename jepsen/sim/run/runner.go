@@ -37,6 +37,7 @@ func (r *runner) run(ctx context.Context) error {
 	began := time.Now()
 	r.traces, r.differ = map[uint64]string{}, map[uint64]bool{}
 	r.total = sim.NewResult()
+	fmt.Fprintf(r.out, "running seeds from %d on; the report follows at the end\n\n", r.seed)
 	var all sync.WaitGroup
 	for range r.parallel {
 		all.Go(func() {
@@ -157,8 +158,10 @@ func (r *runner) again() string {
 
 func (r *runner) summarize(took time.Duration) {
 	w := tabwriter.NewWriter(r.out, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "FAULT\tTIMES\tNOT THE TIME FOR IT\n")
-	for _, kind := range slices.Sorted(maps.Keys(r.total.Faults)) {
+	fmt.Fprintf(w, "FAULT\tTIMES\tSKIPPED\n")
+	drawn := maps.Clone(r.total.Faults)
+	add(drawn, r.total.Skipped)
+	for _, kind := range slices.Sorted(maps.Keys(drawn)) {
 		fmt.Fprintf(w, "%s\t%d\t%d\n", kind, r.total.Faults[kind], r.total.Skipped[kind])
 	}
 	if len(r.total.Operations) > 0 { // short seeds keep no history
@@ -191,6 +194,9 @@ func (r *runner) summarize(took time.Duration) {
 	} else {
 		fmt.Fprintf(r.out, "verdict: %d FAILED\n", len(r.failed))
 	}
+	for _, t := range r.failed { // the tables have pushed its report off the screen
+		fmt.Fprintf(r.out, "  see \"seed %d FAILS\" above\n", t.seed)
+	}
 }
 
 // shrink looks for fewer faults with which a seed fails, and says which.
@@ -198,6 +204,7 @@ func (r *runner) shrink(ctx context.Context, t try) {
 	if r.tries == 0 || r.times > 1 {
 		return
 	}
+	fmt.Fprintf(r.out, "looking for fewer faults with which seed %d fails, in up to %d runs; --tries 0 skips this\n", t.seed, r.tries)
 	s := shrinking{tries: r.tries, times: unsure, fails: func(keep []int) bool {
 		result, err := r.children.run(ctx, try{seed: t.seed, shape: t.shape, keep: keep})
 		return err == nil && len(result.Failures) > 0

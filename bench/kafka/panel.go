@@ -31,15 +31,16 @@ var panel = []panelRow{
 	{name: "java-flush-12", rounds: rounds{client: java, partitions: 12, records: 100, period: 100 * time.Millisecond, ending: flush}},
 	{name: "java-flush-100", rounds: rounds{client: java, partitions: 100, hasKeys: true, records: 300, period: 100 * time.Millisecond,
 		ending: flush}},
-	{name: "java-commit-12", rounds: rounds{client: java, partitions: 12, records: 200, period: 300 * time.Millisecond, ending: commit}},
+	{name: "java-commit-12", rounds: rounds{client: java, partitions: 12, records: 500, period: 600 * time.Millisecond, ending: commit}},
 	{name: "librdkafka-steady-100", rounds: rounds{client: librdkafka, partitions: 100, records: 10, period: 3 * time.Millisecond}},
 	{name: "librdkafka-flush-1", rounds: rounds{client: librdkafka, partitions: 1, records: 200, ending: flush}},
 	{name: "librdkafka-commit-100", rounds: rounds{client: librdkafka, partitions: 100, hasKeys: true, records: 50, ending: commit}},
 	{name: "franz-go-backlog-100", rounds: rounds{client: franzGo, partitions: 100, hasKeys: true, records: 100}},
-	{name: "franz-go-flush-1", rounds: rounds{client: franzGo, partitions: 1, records: 500, period: 600 * time.Millisecond, ending: flush}},
-	{name: "sarama-steady-100", rounds: rounds{client: sarama, partitions: 100, records: 4, period: 2 * time.Millisecond}},
-	{name: "sarama-single-1", rounds: rounds{client: sarama, partitions: 1, records: 1, period: 10 * time.Millisecond, ending: flush},
+	{name: "franz-go-flush-1", rounds: rounds{client: franzGo, partitions: 1, records: 400, period: 600 * time.Millisecond, ending: flush}},
+	{name: "franz-go-beside-1", rounds: rounds{client: franzGo, partitions: 1, records: 1, period: 10 * time.Millisecond},
 		neighbor: &javaBacklog},
+	{name: "sarama-steady-100", rounds: rounds{client: sarama, partitions: 100, records: 4, period: 2 * time.Millisecond}},
+	{name: "sarama-single-1", rounds: rounds{client: sarama, partitions: 1, records: 1, ending: flush}},
 }
 
 func panelWorks() (works []work) {
@@ -52,20 +53,22 @@ func panelWorks() (works []work) {
 
 func (row panelRow) measure(ctx context.Context, p *peer) error {
 	r := p.run
-	if row.neighbor != nil {
-		neighbor, err := p.startRounds(ctx, *row.neighbor)
-		if err != nil {
-			return err
-		}
-		defer neighbor.stop()
-	}
 	producer, err := p.startRounds(ctx, row.rounds)
 	if err != nil {
 		return err
 	}
 	defer producer.stop()
 	// The first 3.9 MB of small batches go through the Raft log at any rate, and a path is judged only after those.
-	_ = sleep.For(ctx, size(r, 8*time.Second, time.Second))
+	warmUp := size(r, 8*time.Second, time.Second)
+	if row.neighbor != nil {
+		neighbor, err := p.startRounds(ctx, *row.neighbor)
+		if err != nil {
+			return err
+		}
+		defer neighbor.stop()
+		warmUp /= 2 // its start is what may disturb the row
+	}
+	_ = sleep.For(ctx, warmUp)
 
 	var measured phase
 	var took latencies

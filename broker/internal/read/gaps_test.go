@@ -112,6 +112,9 @@ func TestEmptyBatchTakesAClientToTheLastStableOffset(t *testing.T) {
 	h.writeGaps(0, 1000, record, 4, 5)
 	open := h.producer("a")
 	h.transact(open)
+	// A fetch does not wait long for a second object, so each is fetched by itself first.
+	require.Equal(t, "0", batchesOf(h.patient(0).from(0))[0])
+	require.Equal(t, []string{"10"}, batchesOf(h.patient(0).from(10)))
 	require.Equal(t, []string{"0", "10"}, batchesOf(h.patient(0).from(0)))
 
 	c := h.patient(1)

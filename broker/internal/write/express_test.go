@@ -44,16 +44,22 @@ func TestALightProducerPassesTheQueueOfAnOverloadInOrder(t *testing.T) {
 		}
 		f.end()
 
+		reviewed := 0
 		for sequence := range int32(batches) {
 			a := <-answers
 			require.Equal(t, sequence, a.sequence)
 			require.Zero(t, a.code, sequence)
-			limit := 2 * time.Second
 			if sequence < 150 { // it shares objects with the others until the store is known to be slow
-				limit = 2 * overdueAfter
+				require.Less(t, a.took, 2*overdueAfter, sequence)
+				continue
 			}
-			require.Less(t, a.took, limit, sequence)
+			require.Less(t, a.took, reviewAfter+2*expressLinger, sequence)
+			if a.took >= reviewAfter {
+				reviewed++
+			}
 		}
+		// A batch that arrives in an instant without any queued upload enters a shared object, and leaves it at its review.
+		require.LessOrEqual(t, reviewed, 10)
 		require.Greater(t, float64(f.acknowledged.Load()), 0.85*100*rate, "the others still use the store")
 	})
 }

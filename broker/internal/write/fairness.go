@@ -56,7 +56,7 @@ func (inline *inlinePath) countSmall(b *Batch, now time.Time) {
 
 // hasRateFor reports whether the rate of small batches lets one go inline.
 func (inline *inlinePath) hasRateFor(b *Batch) bool {
-	hasQuietRate := b.request.quiet && !inline.quietRate.isHigh()
-	hasSteadyRate := b.request.steady && !inline.steadyRate.isHigh()
-	return !inline.rate.isHigh() || hasQuietRate || hasSteadyRate
+	hasQuietRate := b.request.quiet && !inline.quietRate.high
+	hasSteadyRate := b.request.steady && !inline.steadyRate.high
+	return !inline.rate.high || hasQuietRate || hasSteadyRate
 }

@@ -217,7 +217,8 @@ func TestHighTrafficGoesByTheBucket(t *testing.T) {
 		l := newInlineWriter()
 		require.True(t, l.steadily(3000, 12*time.Second))
 		require.False(t, l.steadily(5000, 12*time.Second))
-		require.True(t, l.steadily(3000, 12*time.Second), "the same rate takes the same path, whatever came before")
+		require.False(t, l.steadily(3000, 12*time.Second))
+		require.True(t, l.steadily(1000, 12*time.Second))
 		l.verify(t)
 	})
 }

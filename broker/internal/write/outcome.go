@@ -110,6 +110,7 @@ func (w *Writer) noteResponse(b *Batch, now time.Time) {
 		}
 		return
 	}
+	s.restartRound(now)
 	s.lastInline = max(s.lastInline, b.serial)
 	if b.request.heldBack && b.Latency == ops.LatencyInline {
 		w.heldBack.add(b.ClientID, b.Topic, len(b.Records), now)

@@ -4,13 +4,15 @@ import "time"
 
 const rateSeconds = 10
 
-// rate is a sliding window of bytes.
+// rate is a sliding window of bytes. It has hysteresis: high is set above the limit, and cleared below half of it. Otherwise a load near
+// the limit would change paths each second, and its short rounds would look blocked.
 type rate struct {
 	limit  int64 // bytes a second
 	began  time.Time
 	second int64 // of the latest add, counted from began
 	bytes  [rateSeconds]int64
 	sum    int64
+	high   bool
 }
 
 func (r *rate) add(bytes int, now time.Time) {
@@ -22,13 +24,15 @@ func (r *rate) add(bytes int, now time.Time) {
 	}
 	r.bytes[r.second%rateSeconds] += int64(bytes)
 	r.sum += int64(bytes)
+	perSecond := r.sum / rateSeconds
+	staysHigh := r.high && perSecond >= r.limit/2
+	r.high = perSecond > r.limit || staysHigh
 }
 
-// isHigh reports whether the rate was above its limit at the latest add.
-func (r *rate) isHigh() bool { return r.isHighWith(0) }
-
-// isHighWith reports whether the rate will be above its limit once so many bytes are added.
-func (r *rate) isHighWith(bytes int) bool { return (r.sum+int64(bytes))/rateSeconds > r.limit }
+// isHighWith reports whether high is set, or will be once so many bytes are added.
+func (r *rate) isHighWith(bytes int) bool {
+	return r.high || (r.sum+int64(bytes))/rateSeconds > r.limit
+}
 
 // remove subtracts part from r, and resets part. part must have counted a subset of r's bytes, from the same start.
 func (r *rate) remove(part *rate, now time.Time) {
@@ -40,4 +44,5 @@ func (r *rate) remove(part *rate, now time.Time) {
 		r.bytes[i] = r.bytes[i] - bytes
 	}
 	*part = rate{began: r.began}
+	r.add(0, now)
 }

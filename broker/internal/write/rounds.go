@@ -50,6 +50,20 @@ func (s *Sender) noteRequest(bytes int, now time.Time) {
 	if r.firstRequest.IsZero() {
 		r.firstRequest = now
 	}
+	if r.began.IsZero() {
+		r.began = now
+	}
+}
+
+// restartRound is for an inline commit. Unless the sender also waits for an object, its round has not begun.
+func (s *Sender) restartRound(now time.Time) {
+	if s.objectBytes.Load() == 0 {
+		s.rounds.beginRound(now, s.rounds.afterSerial)
+	}
+}
+
+func (r *rounds) beginRound(now time.Time, afterSerial uint64) {
+	*r = rounds{ended: r.ended, sizes: r.sizes, began: now, afterSerial: afterSerial}
 }
 
 // isCaughtUp reports whether the last two requests together had less than half of the largest before them. A producer that keeps up puts
@@ -68,14 +82,14 @@ func (s *Sender) endRound(now time.Time, longest time.Duration) {
 	r := &s.rounds
 	copy(r.ended[:], r.ended[1:])
 	r.ended[len(r.ended)-1] = round{s.judgeRound(now), r.bytes, min(now.Sub(r.began), longest)}
-	*r = rounds{ended: r.ended, sizes: r.sizes, began: now, afterSerial: s.lastSent}
+	r.beginRound(now, s.lastSent)
 }
 
 func (s *Sender) judgeRound(now time.Time) verdict {
 	r := &s.rounds
 	usedAllRequests := r.mostRequests == usualInFlight && s.mostRequests == usualInFlight
 	// Before its first request it was busy with something else. If that took most of the round, a quicker response gains it little.
-	beganLate := !r.began.IsZero() && r.firstRequest.Sub(r.began) > now.Sub(r.firstRequest)
+	beganLate := r.firstRequest.Sub(r.began) > now.Sub(r.firstRequest)
 	wasSilentDuringUpload := s.pendingRequests == 0
 	switch {
 	case r.mostRequests >= usualInFlight && r.isCaughtUp():
@@ -100,12 +114,14 @@ func (r *rounds) haveKeptUp() bool {
 	return slices.ContainsFunc(r.ended[:], func(ended round) bool { return ended.verdict == roundKeptUp })
 }
 
-// bucketRate returns the bytes a second that the object store has taken from the sender, or 0 if it has had too few rounds. It takes
-// the better pair of rounds: a burst may need two of them, and a single one may have had a slow upload.
+// bucketRate returns the bytes a second that the object store can take from the sender, or 0 if it has had too few rounds. That is its
+// largest round in the median time. A steady producer sends in each round what has accumulated in the one before, so the result is never
+// below its rate, and one slow upload does not lower it.
 func (r *rounds) bucketRate() float64 {
 	if r.ended[0].bytes == 0 {
 		return 0
 	}
-	rateOf := func(x, y round) float64 { return float64(x.bytes+y.bytes) / (x.took + y.took).Seconds() }
-	return max(rateOf(r.ended[0], r.ended[1]), rateOf(r.ended[1], r.ended[2]))
+	times := []time.Duration{r.ended[0].took, r.ended[1].took, r.ended[2].took}
+	slices.Sort(times)
+	return float64(max(r.ended[0].bytes, r.ended[1].bytes, r.ended[2].bytes)) / times[1].Seconds()
 }

@@ -45,9 +45,13 @@ func TestAProducerThatFlushesGoesInlineHoweverItsBurstsAreSplit(t *testing.T) {
 		for _, pause := range []time.Duration{0, 15 * time.Millisecond} {
 			synctest.Test(t, func(t *testing.T) {
 				l := newBusyWriter()
-				for range 3 {
-					l.sendBurst(kibibytes, pause)
+				uploaded := 0
+				for range 30 {
+					if !l.sendBurst(kibibytes, pause) {
+						uploaded++
+					}
 				}
+				require.LessOrEqual(t, uploaded, 4*requiredPasses, "%s, with pauses of %s", name, pause)
 				for range 200 {
 					require.True(t, l.sendBurst(kibibytes, pause), "%s, with pauses of %s", name, pause)
 				}
@@ -75,10 +79,7 @@ func TestOneSlowUploadDoesNotLowerTheRateThatATrialMustExceed(t *testing.T) {
 			r.ended[i] = round{bytes: 250, took: 250 * time.Millisecond}
 		}
 		r.ended[slowRound].took *= 2
-		if next := slowRound + 1; next < len(r.ended) { // a steady producer then has more to send
-			r.ended[next].bytes *= 2
-		}
-		require.GreaterOrEqual(t, r.bucketRate(), 1000.0)
+		require.InDelta(t, 1000, r.bucketRate(), 0)
 	}
 }
 
@@ -107,6 +108,27 @@ func TestASteadyProducerDoesNotPassItsTrialWithABacklog(t *testing.T) {
 		for range 210 { // that outlasts the trial
 			l.sendBurst([]int{4}, 10*time.Millisecond)
 		}
+		require.False(t, l.sender.trial.heldBack)
+		l.verify(t)
+	})
+}
+
+func TestAProducerThatWasSlowAtItsStartReturnsToTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBusyWriter()
+		// It has one request in flight, with all that has accumulated.
+		sendSteadily := func(kibibytesPerSecond float64, length time.Duration) {
+			last := time.Now().Add(-l.config.CommitInterval)
+			for end := time.Now().Add(length); time.Now().Before(end); {
+				accumulated := int(kibibytesPerSecond * time.Since(last).Seconds())
+				last = time.Now()
+				l.sendBurst([]int{accumulated}, 0)
+				time.Sleep(20 * time.Millisecond)
+			}
+		}
+		sendSteadily(100, 600*time.Millisecond)
+		require.True(t, l.sender.trial.heldBack)
+		sendSteadily(250, 6*time.Second)
 		require.False(t, l.sender.trial.heldBack)
 		l.verify(t)
 	})

@@ -180,6 +180,7 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		"Java, tuned":           {java.with(func(c *client) { c.batchRecords, c.linger = 1000, 100*time.Millisecond }), false, 1000},
 		"Java, 500 partitions":  {java.with(func(c *client) { c.partitions = 500 }), false, 1000},
 		"Java, 16 partitions":   {java.with(func(c *client) { c.partitions, c.perSecond = 16, 700 }), false, 700},
+		"Java, a marginal rate": {java.with(func(c *client) { c.partitions, c.perSecond = 16, 375 }), false, 375},
 		"franz-go":              {franzGo, false, 1000},
 		"franz-go, wide":        {franzGo.with(func(c *client) { c.partitions = 100 }), false, 1000},
 		"flushes":               {flushes, true, 10_000},
@@ -258,7 +259,7 @@ func TestWideProducerWithABacklogGoesThroughTheLog(t *testing.T) {
 
 func TestProducerThatStopsWaitingForItsBurstsGoesBack(t *testing.T) {
 	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{}, time.Now()
-	w.startTrial(s, 1000, now)
+	s.startTrial(1000, now)
 	heldBack, _ := w.classifySender(s, requestSummary{bytes: maxBurst, large: true}, now)
 	require.True(t, heldBack)
 	heldBack, _ = w.classifySender(s, requestSummary{bytes: maxBurst + 1, large: true}, now)
@@ -314,12 +315,12 @@ func TestHeldBackProducerLeavesSmallWritesTheirRate(t *testing.T) {
 
 func TestProofThatTheLogIsNeededExpires(t *testing.T) {
 	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{trial: trial{pause: maxTrialPause}}, time.Now()
-	w.startTrial(s, 1000, now)
+	s.startTrial(1000, now)
 	for _, step := range []struct {
 		after    time.Duration
 		bytes    int
 		heldBack bool
-	}{{time.Second, 3000, true}, {50 * time.Second, 60_000, true}, {50 * time.Second, 10, true}, {20 * time.Second, 10, false}} {
+	}{{clearPassTime, 3000, true}, {50 * time.Second, 60_000, true}, {50 * time.Second, 10, true}, {20 * time.Second, 10, false}} {
 		now = now.Add(step.after)
 		for range step.bytes / 10 {
 			w.classifySender(s, requestSummary{bytes: 10}, now)

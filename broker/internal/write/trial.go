@@ -10,6 +10,10 @@ const (
 	// achieves with the records that have accumulated in its last round.
 	speedUp   = 1.5
 	trialTime = 2 * time.Second
+	// requiredPasses is 2 because a producer that is still starting up gets faster on any path. After the first pass it returns to the
+	// object store, which then shows whether it is slow there again. A pass within clearPassTime is too clear to need that.
+	requiredPasses = 2
+	clearPassTime  = trialTime / 4
 	// recheckInterval is the period over which a producer must keep exceeding its bucketRate to stay inline.
 	recheckInterval = time.Minute
 	// The pause after a failed trial doubles each time.
@@ -23,7 +27,7 @@ const (
 // trial is whether a sender is held back, and what it must achieve to stay so.
 type trial struct {
 	heldBack   bool
-	hasPassed  bool    // it has met its first requirement
+	passes     int     // of trials in a row
 	bucketRate float64 // the bytes a second that the object store would take from it
 	// It has sent so many bytes since its trial began, or since it last met its requirement.
 	sentBytes int
@@ -56,9 +60,10 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	case t.heldBack && !r.transactional:
 		// The store takes in each round what a producer has in flight. Without this, a steady one would pass with a backlog of its start.
 		t.bucketRate = max(t.bucketRate, float64(inFlight)/w.longestRound().Seconds())
-		t.checkSpeedup(r.bytes, now)
+		w.checkSpeedup(s, r.bytes, now)
 	case waitsForEnd && t.mayBegin(now):
-		w.startTrial(s, 0, now)
+		s.startTrial(0, now)
+		w.confirmTrial(s, now)
 	}
 	if !t.heldBack {
 		return false, 0
@@ -79,48 +84,60 @@ func (w *Writer) considerTrial(s *Sender, now time.Time) {
 	bucketRate := s.rounds.bucketRate()
 	canPass := bucketRate > 0 && speedUp*bucketRate <= w.budget.share(now)
 	if canPass && s.rounds.areBlocked() {
-		w.startTrial(s, bucketRate, now)
+		s.startTrial(bucketRate, now)
 	}
-}
-
-// startTrial marks a producer as held back. Its earlier bytes are removed from the rate of small batches, where they would
-// keep the small writes of other producers from going inline.
-func (w *Writer) startTrial(s *Sender, bucketRate float64, now time.Time) {
-	t := &s.trial
-	t.heldBack = true
-	t.hasPassed = false
-	t.bucketRate = bucketRate
-	t.sentBytes = 0
-	t.since = now
-	s.rounds = rounds{afterSerial: s.lastSent}
-	w.inline.rate.remove(&s.small, now)
 }
 
 func (t *trial) mayBegin(now time.Time) bool { return !t.heldBack && !now.Before(t.notBefore) }
 
+func (s *Sender) startTrial(bucketRate float64, now time.Time) {
+	t := &s.trial
+	t.heldBack = true
+	t.passes %= requiredPasses // what an earlier load has shown does not count
+	t.bucketRate = bucketRate
+	t.sentBytes = 0
+	t.since = now
+	s.rounds = rounds{afterSerial: s.lastSent}
+}
+
 // checkSpeedup counts a request, and ends the inline writes of a producer that has not sent enough in time.
-func (t *trial) checkSpeedup(bytes int, now time.Time) {
+func (w *Writer) checkSpeedup(s *Sender, bytes int, now time.Time) {
+	t := &s.trial
+	isConfirmed := t.passes == requiredPasses
 	factor := speedUp
 	period := trialTime
-	if t.hasPassed {
+	if isConfirmed {
 		factor = 1
 		period = recheckInterval
 	}
 	t.sentBytes += bytes
-	switch isLate := now.Sub(t.since) > period; {
-	case isLate && t.hasPassed: // its load has fallen, and may rise again
+	switch elapsed := now.Sub(t.since); {
+	case elapsed > period && isConfirmed: // its load has fallen, and may rise again
 		t.returnToBucket(now, 0)
-	case isLate:
+	case elapsed > period:
 		t.fail(now)
-	case float64(t.sentBytes) >= factor*t.bucketRate*period.Seconds():
-		t.hasPassed = true
-		t.pause = 0
-		t.sentBytes = 0
-		t.since = now
+	case float64(t.sentBytes) < factor*t.bucketRate*period.Seconds():
+	case t.passes+1 < requiredPasses && elapsed > clearPassTime:
+		t.passes++
+		t.returnToBucket(now, 0)
+	default:
+		w.confirmTrial(s, now)
 	}
 }
 
+// confirmTrial keeps a producer inline for another recheckInterval. Its earlier bytes are removed from the rate of small batches, where
+// they would keep the small writes of other producers from going inline.
+func (w *Writer) confirmTrial(s *Sender, now time.Time) {
+	t := &s.trial
+	t.passes = requiredPasses
+	t.pause = 0
+	t.sentBytes = 0
+	t.since = now
+	w.inline.rate.remove(&s.small, now)
+}
+
 func (t *trial) fail(now time.Time) {
+	t.passes = 0
 	t.pause = min(max(2*t.pause, minTrialPause), maxTrialPause)
 	t.returnToBucket(now, t.pause)
 }

@@ -20,7 +20,7 @@ var inlineMutations = []mutation.Row{
 	{"inline: a broker ignores its share of the cluster's budget", "broker/internal/cluster/registration.go",
 		"r.setShare(response.InlineShare)", "r.setShare(0)", test("./broker/internal/write", "TestBrokersShareTheBudgetOfTheCluster")},
 	{"inline: a producer that seldom waits gets a trial", "broker/internal/write/rounds.go",
-		"case beganLate:", "case beganLate && false:", test("./broker/internal/write", "TestAProducerThatSeldomWaitsGetsNoTrial")},
+		"case beganLate ||", "case (beganLate && false) ||", test("./broker/internal/write", "TestAProducerThatSeldomWaitsGetsNoTrial")},
 	{"inline: a backlog passes a trial", "broker/internal/write/trial.go",
 		"float64(inFlight)/", "0/", test("./broker/internal/write", "TestASteadyProducerDoesNotPassItsTrialWithABacklog")},
 	{"inline: one pass is enough", "broker/internal/write/trial.go",

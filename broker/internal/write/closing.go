@@ -34,7 +34,7 @@ func (w *Writer) endRequest(s *Sender) {
 		return
 	}
 	// The PUT costs little for so many bytes, or the producer would send no more of them in the rest of the interval either.
-	isWorthPut := o.bytes >= stalledBytes || (o.bytes >= backlogBytes && !s.rounds.isCaughtUp())
+	isWorthPut := o.bytes >= stalledBytes || (o.bytes >= backlogBytes && s.rounds.hasBacklog())
 	if !isWorthPut {
 		return
 	}

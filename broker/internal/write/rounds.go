@@ -13,7 +13,7 @@ import (
 type verdict uint8
 
 const (
-	// roundIdle is the verdict on a producer that could have sent more, and did not wait for the response.
+	// roundIdle is the verdict on a producer that the store has not limited, unless the next one fits.
 	roundIdle verdict = iota
 	// roundKeptUp is that on one that has used all its requests, and had little left for the last ones.
 	roundKeptUp
@@ -37,6 +37,8 @@ type rounds struct {
 	firstRequest time.Time // zero until it has one
 	mostRequests int       // in flight
 	bytes        int
+	// It had a large batch, and in the second case also too much in flight for the Raft log.
+	hasLargeBatch, suitsObjects bool
 
 	sizes [usualInFlight]int // of the sender's latest requests, the oldest first
 }
@@ -73,6 +75,9 @@ func (r *rounds) isCaughtUp() bool {
 	return 2*(r.sizes[last-1]+r.sizes[last]) < slices.Max(r.sizes[:])
 }
 
+// hasBacklog reports whether the last request was still about as large as any before it.
+func (r *rounds) hasBacklog() bool { return 2*r.sizes[len(r.sizes)-1] >= slices.Max(r.sizes[:]) }
+
 // longestRound is more than a round takes on a healthy store. A rate that was measured with longer ones would keep a producer inline long
 // after the store has recovered.
 func (w *Writer) longestRound() time.Duration { return w.config.CommitInterval + 3*putLatency }
@@ -88,15 +93,17 @@ func (s *Sender) endRound(now time.Time, longest time.Duration) {
 func (s *Sender) judgeRound(now time.Time) verdict {
 	r := &s.rounds
 	usedAllRequests := r.mostRequests == usualInFlight && s.mostRequests == usualInFlight
+	// Only small batches limit what five requests can carry.
+	isAtItsLimit := usedAllRequests && !r.hasLargeBatch
 	// Before its first request it was busy with something else. If that took most of the round, a quicker response gains it little.
 	beganLate := r.firstRequest.Sub(r.began) > now.Sub(r.firstRequest)
 	wasSilentDuringUpload := s.pendingRequests == 0
 	switch {
 	case r.mostRequests >= usualInFlight && r.isCaughtUp():
 		return roundKeptUp
-	case beganLate:
+	case beganLate || r.suitsObjects:
 		return roundIdle
-	case usedAllRequests || wasSilentDuringUpload:
+	case isAtItsLimit || wasSilentDuringUpload:
 		return roundBlocked
 	}
 	return roundIdle

@@ -257,13 +257,15 @@ func TestWideProducerWithABacklogGoesThroughTheLog(t *testing.T) {
 	})
 }
 
-func TestProducerThatStopsWaitingForItsBurstsGoesBack(t *testing.T) {
+func TestOnlyTheLargeBurstsOfAHeldBackProducerGoIntoObjects(t *testing.T) {
 	w, s, now := newBulkWriter(defaultBudget).Writer, &Sender{}, time.Now()
 	s.startTrial(1000, now)
 	heldBack, _ := w.classifySender(s, requestSummary{bytes: maxBurst, large: true}, now)
 	require.True(t, heldBack)
 	heldBack, _ = w.classifySender(s, requestSummary{bytes: maxBurst + 1, large: true}, now)
 	require.False(t, heldBack)
+	heldBack, _ = w.classifySender(s, requestSummary{bytes: maxBurst / 2, large: true}, now)
+	require.True(t, heldBack)
 }
 
 func TestSmallTransactionsNeverWaitForAPut(t *testing.T) {

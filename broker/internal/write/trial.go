@@ -54,8 +54,10 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	suitsObjects := r.large && (r.transactional || inFlight > maxBurst)
 	// A transaction waits for its records before it ends, so it needs no rounds to show that, and never has to show it again.
 	waitsForEnd := r.transactional && w.inline.rate.isHighWith(r.bytes)
+	s.rounds.hasLargeBatch = s.rounds.hasLargeBatch || r.large
+	s.rounds.suitsObjects = s.rounds.suitsObjects || suitsObjects
 	switch {
-	case suitsObjects:
+	case suitsObjects && r.transactional: // or its next small batch would make it held back again
 		t.returnToBucket(now, minTrialPause)
 	case t.heldBack && !r.transactional:
 		// The store takes in each round what a producer has in flight. Without this, a steady one would pass with a backlog of its start.
@@ -65,7 +67,7 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 		s.startTrial(0, now)
 		w.confirmTrial(s, now)
 	}
-	if !t.heldBack {
+	if !t.heldBack || suitsObjects {
 		return false, 0
 	}
 	if w.budget.share(now) < t.bucketRate || w.budget.delay(r.bytes, now) > maxDelay {

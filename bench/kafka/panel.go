@@ -39,6 +39,7 @@ var panel = []panelRow{
 	{name: "franz-go-flush-1", rounds: rounds{client: franzGo, partitions: 1, records: 400, period: 600 * time.Millisecond, ending: flush}},
 	{name: "franz-go-beside-1", rounds: rounds{client: franzGo, partitions: 1, records: 1, period: 10 * time.Millisecond},
 		neighbor: &javaBacklog},
+	{name: "sarama-steady-1", rounds: rounds{client: sarama, partitions: 1, records: 1, period: 3500 * time.Microsecond}},
 	{name: "sarama-steady-100", rounds: rounds{client: sarama, partitions: 100, records: 4, period: 2 * time.Millisecond}},
 	{name: "sarama-single-1", rounds: rounds{client: sarama, partitions: 1, records: 1, ending: flush}},
 }

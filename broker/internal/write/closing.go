@@ -7,11 +7,9 @@ import "slices"
 const (
 	// fullBytes closes an object after the request that reaches it. On a slow store fewer do: see window.
 	fullBytes = 8 << 20
-	// stalledBytes closes an object if none of its producers can send more. That adds at most a few PUTs, at the rates where
-	// objects are neither small nor full.
-	stalledBytes = 4 << 20
-	// backlogBytes does the same if the last of them has more to send. Its objects are then as large as they would have become,
-	// so a byte costs no more. The size is the budget: four PUTs for a MiB cost a quarter of what Kafka pays to replicate it.
+	// backlogBytes closes an object if none of its producers can send more, and the last of them has more to send. Its objects are then
+	// as large as they would have become, so a byte costs no more. The size is the budget: four PUTs for a MiB cost a quarter of what
+	// Kafka pays to replicate it.
 	backlogBytes = 256 << 10
 )
 
@@ -33,8 +31,7 @@ func (w *Writer) endRequest(s *Sender) {
 		w.closeObject(&w.objects)
 		return
 	}
-	// The PUT costs little for so many bytes, or the producer would send no more of them in the rest of the interval either.
-	isWorthPut := o.bytes >= stalledBytes || (o.bytes >= backlogBytes && s.rounds.hasBacklog())
+	isWorthPut := o.bytes >= backlogBytes && s.rounds.hasBacklog()
 	if !isWorthPut {
 		return
 	}

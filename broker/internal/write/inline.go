@@ -22,8 +22,6 @@ const (
 	// smallBuffers bounds the small queue. A longer backlog is a burst, for which an object is faster.
 	smallBuffers = 8
 
-	// bulkInterval is about the time in which a producer refills its requests in flight.
-	bulkInterval = 2 * time.Millisecond
 	// bulkBytes is the size of a bulk buffer. All other commits of the cluster wait while one is replicated.
 	bulkBytes = 512 << 10
 	// bulkBuffers bounds the bulk queue. The log needs about as long for that many as one upload takes.
@@ -63,10 +61,7 @@ func newInlinePath(config *Config) *inlinePath {
 		path: pathSmall, maxBytes: config.InlineMaxBytes, entryRoom: room, maxBuffers: smallBuffers,
 		interval: min(inlineInterval, config.CommitInterval),
 	}
-	inline.bulk = inlineQueue{
-		path: pathBulk, maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers,
-		interval: min(bulkInterval, config.CommitInterval),
-	}
+	inline.bulk = inlineQueue{path: pathBulk, maxBytes: bulkBytes, entryRoom: room, maxBuffers: bulkBuffers}
 	inline.small.arrived = make(chan struct{}, 1)
 	inline.bulk.arrived = make(chan struct{}, 1)
 	return inline

@@ -18,7 +18,7 @@ type inlineQueue struct {
 	maxBytes   int // of a buffer, unless it has one batch only
 	entryRoom  int // bytes that a log entry has for records and their batches
 	maxBuffers int
-	interval   time.Duration // between two commits, unless the bulk queue has a backlog
+	interval   time.Duration // the least between the beginnings of two commits
 
 	compressor compression.Compressor // used only by sendInline, as spareBody is
 	spareBody  []byte                 // of the last commit, if the Raft log got a compressed copy of it
@@ -111,14 +111,12 @@ func (w *Writer) sendInline(q *inlineQueue) {
 func (w *Writer) nextInlineBuffer(q *inlineQueue) *buffer {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	hasBacklog := q.path == pathBulk && len(q.buffers) > 1
-	mayWait := len(q.buffers) > 0 && !hasBacklog // waiting lets batches share a commit, which a backlog does already
-	if wait := time.Until(q.next); wait > 0 && mayWait {
+	if wait := time.Until(q.next); wait > 0 && len(q.buffers) > 0 {
 		w.mu.Unlock()
 		time.Sleep(wait)
 		w.mu.Lock()
 	}
-	w.awaitRefill(q)
+	w.awaitMore(q)
 	if len(q.buffers) == 0 {
 		q.running = false
 		return nil

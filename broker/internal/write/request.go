@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -57,9 +58,13 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		}
 		w.accept(b, r)
 	}
+	s.lastRequest = now
 	s.noteRequest(bytes, now)
 	s.pacing.noteRequest(now)
 	w.endRequest(s)
+	if r.heldBack { // even a request that took another path may have been the last that its producer can send
+		wake.One(w.inline.bulk.arrived)
+	}
 	if s.endTurn != nil {
 		s.endTurn()
 		s.endTurn = nil

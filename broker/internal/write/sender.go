@@ -24,6 +24,9 @@ type Sender struct {
 	small                rate      // its contribution to the broker's rate of small batches
 	smallSince           time.Time // when it began to send small batches, after a pause of the rate's window
 
+	lastRequest    time.Time
+	impatientUntil time.Time // until then no commit lingers for it: see inline_wait.go
+
 	rounds rounds
 	trial  trial
 	pacing pacing

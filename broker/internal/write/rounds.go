@@ -13,11 +13,11 @@ import (
 type verdict uint8
 
 const (
-	// roundIdle is the verdict on a producer that the store has not limited, unless the next one fits.
-	roundIdle verdict = iota
-	// roundKeptUp is that on one that has used all its requests, and had little left for the last ones.
+	// roundUnclear says that nothing suggests a need for the Raft log, or for pacing.
+	roundUnclear verdict = iota
+	// roundKeptUp says that the producer has used all its requests, and had little left for the last ones.
 	roundKeptUp
-	// roundBlocked is that on one that has used all its requests and had more to send, or that has waited for the response.
+	// roundBlocked says that it has used all its requests and had more to send, or that it has waited for the response.
 	roundBlocked
 )
 
@@ -32,13 +32,13 @@ type round struct {
 type rounds struct {
 	ended [3]round // the oldest first
 
-	began        time.Time
-	afterSerial  uint64    // its batches have higher serials
-	firstRequest time.Time // zero until it has one
-	mostRequests int       // in flight
-	bytes        int
-	// It had a large batch, and in the second case also too much in flight for the Raft log.
-	hasLargeBatch, suitsObjects bool
+	began         time.Time
+	afterSerial   uint64    // its batches have higher serials
+	firstRequest  time.Time // zero until it has one
+	mostRequests  int       // in flight
+	bytes         int
+	hasLargeBatch bool
+	suitsObjects  bool // a request with such a batch was kept out of the Raft log
 
 	sizes [usualInFlight]int // of the sender's latest requests, the oldest first
 }
@@ -102,11 +102,11 @@ func (s *Sender) judgeRound(now time.Time) verdict {
 	case r.mostRequests >= usualInFlight && r.isCaughtUp():
 		return roundKeptUp
 	case beganLate || r.suitsObjects:
-		return roundIdle
+		return roundUnclear
 	case isAtItsLimit || wasSilentDuringUpload:
 		return roundBlocked
 	}
-	return roundIdle
+	return roundUnclear
 }
 
 // areBlocked reports whether the last round and one of the two before were blocked. A burst that takes two rounds may look blocked in

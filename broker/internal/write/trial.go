@@ -57,7 +57,7 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	s.rounds.hasLargeBatch = s.rounds.hasLargeBatch || r.large
 	s.rounds.suitsObjects = s.rounds.suitsObjects || suitsObjects
 	switch {
-	case suitsObjects && r.transactional: // or its next small batch would make it held back again
+	case suitsObjects && r.transactional: // without a pause, its next small batch would go inline again
 		t.returnToBucket(now, minTrialPause)
 	case t.heldBack && !r.transactional:
 		// The store takes in each round what a producer has in flight. Without this, a steady one would pass with a backlog of its start.
@@ -118,7 +118,7 @@ func (w *Writer) checkSpeedup(s *Sender, bytes int, now time.Time) {
 		t.returnToBucket(now, 0)
 	case elapsed > period:
 		t.fail(now)
-	case float64(t.sentBytes) < factor*t.bucketRate*period.Seconds():
+	case float64(t.sentBytes) < factor*t.bucketRate*period.Seconds(): // it still has time
 	case t.passes+1 < requiredPasses && elapsed > clearPassTime:
 		t.passes++
 		t.returnToBucket(now, 0)

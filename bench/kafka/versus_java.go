@@ -21,6 +21,8 @@ func versusLatency(ctx context.Context, r *run) error {
 		target    float64
 		p50, puts turns
 	}{{put: s3sim.S3Latency().Put, target: 270}, {put: 5 * time.Millisecond, target: 180}}
+	r.setting("`produce.pacing.enable=true`, except for the baseline")
+	r.flags = append(slices.Clone(r.flags), "--produce.pacing.enable=true")
 	err := r.versus(ctx, func(ctx context.Context, p *peer) error {
 		for i := range buckets {
 			b := &buckets[i]
@@ -40,7 +42,8 @@ func versusLatency(ctx context.Context, r *run) error {
 		return err
 	}
 	for _, b := range buckets {
-		r.compare(b.p50.means(" ms").capped(fmt.Sprintf("Java with its defaults, a PUT of %d ms: p50", b.put.Milliseconds()), b.target))
+		figure := fmt.Sprintf("Java with its defaults and pacing, a PUT of %d ms: p50", b.put.Milliseconds())
+		r.compare(b.p50.means(" ms").capped(figure, b.target))
 		r.compare(b.puts.means("").held("the same: PUTs", atMost, noWorse))
 	}
 	return nil

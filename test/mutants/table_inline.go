@@ -25,6 +25,8 @@ var inlineMutations = []mutation.Row{
 		"float64(inFlight)/", "0/", test("./broker/internal/write", "TestASteadyProducerDoesNotPassItsTrialWithABacklog")},
 	{"inline: one pass is enough", "broker/internal/write/trial.go",
 		"elapsed > clearPassTime", "false", test("./broker/internal/write", "TestAProducerThatWasSlowAtItsStartReturnsToTheBucket")},
+	{"inline: a slow store keeps a producer inline for good", "broker/internal/write/trial.go",
+		"t.term > 0 &&", "t.term < 0 &&", test("./broker/internal/write", "TestAProducerThatASlowStoreHasHeldBackReturnsAfterItsRecovery")},
 	{"inline: a trial never fails", "broker/internal/write/trial.go",
 		"case elapsed > period:", "case false:", test("./broker/internal/write", "TestProducerThatIsNoFasterOnTheLogGoesBack")},
 	{"a batch that fails early returns its lease", "broker/internal/write/buffer.go",

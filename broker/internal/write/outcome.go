@@ -95,7 +95,7 @@ func (w *Writer) respond(o outcome) {
 func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
 	for _, b := range placed {
 		if s := b.request.sender; b.serial > s.rounds.afterSerial {
-			s.endRound(now, w.longestRound())
+			s.endRound(now)
 			w.considerTrial(s, now)
 		}
 	}
@@ -105,9 +105,6 @@ func (w *Writer) endRounds(placed []placedBatch, now time.Time) {
 func (w *Writer) noteResponse(b *Batch, now time.Time) {
 	s := b.request.sender
 	if w.inline.queueOf(b.buffer.path) == nil {
-		if w.inline.canForceInline(b) {
-			s.rounds.bytes += len(b.Records)
-		}
 		return
 	}
 	s.restartRound(now)

@@ -43,7 +43,7 @@ func (w *Writer) choosePath(r *route, now time.Time) (_ path, mayGo bool) {
 
 // fastestPath returns the path that a batch would take if it had no predecessors to wait for.
 func (w *Writer) fastestPath(b *Batch, now time.Time) path {
-	if q := w.queueFor(b, now); q != nil && q.accepts(b, now) {
+	if q := w.queueFor(b); q != nil && q.accepts(b, now) {
 		return q.path
 	}
 	if w.isLight(b) && w.hasExpressLane() {
@@ -53,7 +53,7 @@ func (w *Writer) fastestPath(b *Batch, now time.Time) path {
 }
 
 // queueFor returns the inline queue that suits a batch, or nil if the batch belongs in an object.
-func (w *Writer) queueFor(b *Batch, now time.Time) *inlineQueue {
+func (w *Writer) queueFor(b *Batch) *inlineQueue {
 	inline := w.inline
 	switch {
 	case w.mustGoInline(b):

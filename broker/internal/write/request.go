@@ -59,7 +59,7 @@ func (w *Writer) Add(s *Sender, batches []*Batch) (delay time.Duration) {
 		w.accept(b, r)
 	}
 	s.lastRequest = now
-	s.noteRequest(bytes, now)
+	s.noteRequest(summary, bytes, now)
 	s.pacing.noteRequest(now)
 	w.endRequest(s)
 	if r.heldBack { // even a request that took another path may have been the last that its producer can send

@@ -24,7 +24,7 @@ const (
 // round is one that has ended.
 type round struct {
 	verdict verdict
-	bytes   int // that were stored in objects, and could have gone inline
+	bytes   int // that the sender has sent in it, and that could go inline
 	took    time.Duration
 }
 
@@ -43,9 +43,11 @@ type rounds struct {
 	sizes [usualInFlight]int // of the sender's latest requests, the oldest first
 }
 
-// noteRequest follows each request of a sender.
-func (s *Sender) noteRequest(bytes int, now time.Time) {
+// noteRequest follows each request of a sender. bytes is its whole size.
+func (s *Sender) noteRequest(summary requestSummary, bytes int, now time.Time) {
 	r := &s.rounds
+	r.bytes += summary.bytes
+	r.hasLargeBatch = r.hasLargeBatch || summary.large
 	copy(r.sizes[:], r.sizes[1:])
 	r.sizes[len(r.sizes)-1] = bytes
 	r.mostRequests = max(r.mostRequests, s.pendingRequests)
@@ -78,15 +80,11 @@ func (r *rounds) isCaughtUp() bool {
 // hasBacklog reports whether the last request was still about as large as any before it.
 func (r *rounds) hasBacklog() bool { return 2*r.sizes[len(r.sizes)-1] >= slices.Max(r.sizes[:]) }
 
-// longestRound is more than a round takes on a healthy store. A rate that was measured with longer ones would keep a producer inline long
-// after the store has recovered.
-func (w *Writer) longestRound() time.Duration { return w.config.CommitInterval + 3*putLatency }
-
-// endRound must be called after the batches of the object have their results. The round counts as no longer than longest.
-func (s *Sender) endRound(now time.Time, longest time.Duration) {
+// endRound must be called after the batches of the object have their results.
+func (s *Sender) endRound(now time.Time) {
 	r := &s.rounds
 	copy(r.ended[:], r.ended[1:])
-	r.ended[len(r.ended)-1] = round{s.judgeRound(now), r.bytes, min(now.Sub(r.began), longest)}
+	r.ended[len(r.ended)-1] = round{s.judgeRound(now), r.bytes, now.Sub(r.began)}
 	r.beginRound(now, s.lastSent)
 }
 
@@ -128,7 +126,11 @@ func (r *rounds) bucketRate() float64 {
 	if r.ended[0].bytes == 0 {
 		return 0
 	}
+	return float64(max(r.ended[0].bytes, r.ended[1].bytes, r.ended[2].bytes)) / r.medianTime().Seconds()
+}
+
+func (r *rounds) medianTime() time.Duration {
 	times := []time.Duration{r.ended[0].took, r.ended[1].took, r.ended[2].took}
 	slices.Sort(times)
-	return float64(max(r.ended[0].bytes, r.ended[1].bytes, r.ended[2].bytes)) / times[1].Seconds()
+	return times[1]
 }

@@ -133,3 +133,21 @@ func TestAProducerThatWasSlowAtItsStartReturnsToTheBucket(t *testing.T) {
 		l.verify(t)
 	})
 }
+
+func TestAProducerThatASlowStoreHasHeldBackReturnsAfterItsRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBusyWriter()
+		recovery := time.Now().Add(7 * time.Second)
+		l.store.takes = func(int) time.Duration {
+			if time.Now().Before(recovery) {
+				return time.Second
+			}
+			return putLatency
+		}
+		l.warmUp = 45 * time.Second
+		// A healthy store takes 1,280 records a second from it.
+		_, slow := l.steadyState(t, javaWith(4, 700))
+		require.NotEmpty(t, l.heldBack.named, "it was held back")
+		require.InDelta(t, 1, slow, 0, "the share that waited for a put")
+	})
+}

@@ -45,6 +45,14 @@ func (c client) with(change func(*client)) client {
 	return c
 }
 
+// javaWith returns Java's producer for so many partitions and records a second.
+func javaWith(partitions, perSecond int) client {
+	c := java
+	c.partitions = partitions
+	c.perSecond = perSecond
+	return c
+}
+
 // produced counts what was acknowledged, in records.
 type produced struct {
 	records, slow atomic.Int64
@@ -173,14 +181,14 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 		perSecond float64 // 0: it depends on how the requests fall into objects
 	}{
 		"Java":                  {java, true, 1000},
-		"Java, ten partitions":  {java.with(func(c *client) { c.partitions, c.perSecond = 10, 5000 }), true, 5000},
-		"Java over the budget":  {java.with(func(c *client) { c.partitions, c.perSecond = 10, 50_000 }), true, 16 << 10},
+		"Java, ten partitions":  {javaWith(10, 5000), true, 5000},
+		"Java over the budget":  {javaWith(10, 50_000), true, 16 << 10},
 		"Java, single records":  {java.with(func(c *client) { c.batchRecords, c.perSecond = 1, 600 }), true, 600},
 		"one request at a time": {java.with(func(c *client) { c.inFlight = 1 }), true, 1000},
 		"Java, tuned":           {java.with(func(c *client) { c.batchRecords, c.linger = 1000, 100*time.Millisecond }), false, 1000},
 		"Java, 500 partitions":  {java.with(func(c *client) { c.partitions = 500 }), false, 1000},
-		"Java, 16 partitions":   {java.with(func(c *client) { c.partitions, c.perSecond = 16, 700 }), false, 700},
-		"Java, a marginal rate": {java.with(func(c *client) { c.partitions, c.perSecond = 16, 375 }), false, 375},
+		"Java, 16 partitions":   {javaWith(16, 700), false, 700},
+		"Java, a marginal rate": {javaWith(16, 375), false, 375},
 		"franz-go":              {franzGo, false, 1000},
 		"franz-go, wide":        {franzGo.with(func(c *client) { c.partitions = 100 }), false, 1000},
 		"flushes":               {flushes, true, 10_000},
@@ -228,7 +236,7 @@ func TestSteadyProducerStaysOnTheBucketAfterABacklog(t *testing.T) {
 	}{
 		"100 partitions": {java.with(func(c *client) { c.partitions, c.perSecond, c.backlog = 64, 3300, 30_000 }), false},
 		"33 partitions":  {java.with(func(c *client) { c.partitions, c.perSecond, c.backlog = 33, 1100, 15_000 }), false},
-		"10 partitions":  {java.with(func(c *client) { c.partitions, c.perSecond = 10, 500 }), true},
+		"10 partitions":  {javaWith(10, 500), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -252,7 +260,7 @@ func TestSteadyProducerStaysOnTheBucketAfterABacklog(t *testing.T) {
 func TestWideProducerWithABacklogGoesThroughTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(defaultBudget)
-		_, slow := l.steadyState(t, java.with(func(c *client) { c.partitions, c.perSecond = 20, 10_000 }))
+		_, slow := l.steadyState(t, javaWith(20, 10_000))
 		require.Zero(t, slow)
 	})
 }
@@ -294,7 +302,7 @@ func TestNarrowProducerGetsItsShareOfTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newBulkWriter(4 << 20)
 		ctx, cancel := context.WithCancel(t.Context())
-		l.produce(ctx, java.with(func(c *client) { c.partitions, c.perSecond = 4, 10_000 }), 1)
+		l.produce(ctx, javaWith(4, 10_000), 1)
 		defer time.Sleep(time.Second)
 		defer cancel()
 		perSecond, _ := l.steadyState(t, java.with(func(c *client) { c.perSecond = 10_000 }))

@@ -16,7 +16,7 @@ const (
 	clearPassTime  = trialTime / 4
 	// recheckInterval is the period over which a producer must keep exceeding its bucketRate to stay inline.
 	recheckInterval = time.Minute
-	// The pause after a failed trial doubles each time.
+	// The pause after a failed trial doubles each time, as does the term of a trial that began on a slow store.
 	minTrialPause, maxTrialPause = 10 * time.Second, 10 * time.Minute
 	// maxBurst is the most that a producer of large batches may have in flight. Through the object store such bursts reach 2 MB/s.
 	maxBurst = 512 << 10
@@ -32,6 +32,9 @@ type trial struct {
 	// It has sent so many bytes since its trial began, or since it last met its requirement.
 	sentBytes int
 	since     time.Time
+	// A rate that was measured on a slow store is valid only until expiresAt, because the store may recover unseen. term is 0 otherwise.
+	term      time.Duration
+	expiresAt time.Time
 
 	notBefore time.Time     // until then it gets no trial
 	pause     time.Duration // after the last failed trial
@@ -54,7 +57,6 @@ func (w *Writer) classifySender(s *Sender, r requestSummary, now time.Time) (hel
 	suitsObjects := r.large && (r.transactional || inFlight > maxBurst)
 	// A transaction waits for its records before it ends, so it needs no rounds to show that, and never has to show it again.
 	waitsForEnd := r.transactional && w.inline.rate.isHighWith(r.bytes)
-	s.rounds.hasLargeBatch = s.rounds.hasLargeBatch || r.large
 	s.rounds.suitsObjects = s.rounds.suitsObjects || suitsObjects
 	switch {
 	case suitsObjects && r.transactional: // without a pause, its next small batch would go inline again
@@ -85,10 +87,23 @@ func (w *Writer) considerTrial(s *Sender, now time.Time) {
 	}
 	bucketRate := s.rounds.bucketRate()
 	canPass := bucketRate > 0 && speedUp*bucketRate <= w.budget.share(now)
-	if canPass && s.rounds.areBlocked() {
-		s.startTrial(bucketRate, now)
+	if !canPass || !s.rounds.areBlocked() {
+		return
 	}
+	t := &s.trial
+	if s.rounds.medianTime() > w.longestRound() {
+		t.term = doubled(t.term)
+		t.expiresAt = now.Add(t.term)
+	} else {
+		t.term = 0
+	}
+	s.startTrial(bucketRate, now)
 }
+
+// longestRound is more than a round takes on a healthy store, even if that is three times as slow as S3.
+func (w *Writer) longestRound() time.Duration { return w.config.CommitInterval + 7*putLatency/2 }
+
+func doubled(d time.Duration) time.Duration { return min(max(2*d, minTrialPause), maxTrialPause) }
 
 func (t *trial) mayBegin(now time.Time) bool { return !t.heldBack && !now.Before(t.notBefore) }
 
@@ -114,6 +129,8 @@ func (w *Writer) checkSpeedup(s *Sender, bytes int, now time.Time) {
 	}
 	t.sentBytes += bytes
 	switch elapsed := now.Sub(t.since); {
+	case t.term > 0 && now.After(t.expiresAt):
+		t.returnToBucket(now, 0)
 	case elapsed > period && isConfirmed: // its load has fallen, and may rise again
 		t.returnToBucket(now, 0)
 	case elapsed > period:
@@ -140,7 +157,7 @@ func (w *Writer) confirmTrial(s *Sender, now time.Time) {
 
 func (t *trial) fail(now time.Time) {
 	t.passes = 0
-	t.pause = min(max(2*t.pause, minTrialPause), maxTrialPause)
+	t.pause = doubled(t.pause)
 	t.returnToBucket(now, t.pause)
 }
 

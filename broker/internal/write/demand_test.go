@@ -119,7 +119,7 @@ func TestBrokersShareTheBudgetOfTheCluster(t *testing.T) {
 	t.Parallel()
 	share(t, []uint64{shared, shared, shared, shared}, func(s *sharing) {
 		s.load(0, 8000)
-		s.expect(3*time.Second, 4, 0, 0, 0)
+		s.expect(5*time.Second, 4, 0, 0, 0)
 		stops := []func(){s.load(1, 8000), s.load(2, 8000), s.load(3, 8000)}
 		s.expect(3*time.Second, 1, 1, 1, 1)
 		s.elect()

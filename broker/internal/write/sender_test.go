@@ -201,7 +201,7 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				l := newBulkWriter(defaultBudget)
-				l.warmUp = 11 * time.Second // the slowest producer exceeds the rate of small writes after 6 s, and must then catch up
+				l.warmUp = 14 * time.Second // the slowest producer needs 6 s to exceed the rate of small writes, and then two trials
 				perSecond, slow := l.steadyState(t, test.client)
 				require.Equal(t, test.log && test.client.latency != ops.LatencyLow, len(l.heldBack.named) > 0, "whether it was ever tried")
 				if test.perSecond > 0 {

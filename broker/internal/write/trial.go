@@ -13,7 +13,7 @@ const (
 	// requiredPasses is 2 because a producer that is still starting up gets faster on any path. After the first pass it returns to the
 	// object store, which then shows whether it is slow there again. A pass within clearPassTime is too clear to need that.
 	requiredPasses = 2
-	clearPassTime  = trialTime / 4
+	clearPassTime  = trialTime / 8
 	// recheckInterval is the period over which a producer must keep exceeding its bucketRate to stay inline.
 	recheckInterval = time.Minute
 	// The pause after a failed trial doubles each time, as does the term of a trial that began on a slow store.

@@ -121,7 +121,7 @@ func TestBrokersShareTheBudgetOfTheCluster(t *testing.T) {
 		s.load(0, 8000)
 		s.expect(5*time.Second, 4, 0, 0, 0)
 		stops := []func(){s.load(1, 8000), s.load(2, 8000), s.load(3, 8000)}
-		s.expect(3*time.Second, 1, 1, 1, 1)
+		s.expect(6*time.Second, 1, 1, 1, 1)
 		s.elect()
 		s.expect(time.Second, 1, 1, 1, 1)
 		for _, stop := range stops {

@@ -201,7 +201,10 @@ func TestWhoGoesThroughTheLog(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {
 				l := newBulkWriter(defaultBudget)
-				l.warmUp = 14 * time.Second // the slowest producer needs 6 s to exceed the rate of small writes, and then two trials
+				l.warmUp = 11 * time.Second // a marginal rate needs that long to exceed the limit of small writes
+				if test.log {
+					l.warmUp += 3 * time.Second // for two trials, and to catch up
+				}
 				perSecond, slow := l.steadyState(t, test.client)
 				require.Equal(t, test.log && test.client.latency != ops.LatencyLow, len(l.heldBack.named) > 0, "whether it was ever tried")
 				if test.perSecond > 0 {

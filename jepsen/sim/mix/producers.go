@@ -122,9 +122,16 @@ const movingPrefix = "moving"
 func (a *actor) moveKeys(ctx context.Context) {
 	p := a.newProducer()
 	defer p.closeClient()
+	isDeleted := map[string]bool{}
 	for a.goesOn(300 * time.Millisecond) {
 		s := a.draft(oneOf(a.random, partitionsOf(a.shared[0])...))
 		s.key = fmt.Sprint(movingPrefix, a.random.IntN(hotKeys/2))
+		deletes := s.document == nil || s.document.isDeletion
+		isPartialUpdate := !deletes && s.document.omitsNote
+		if isPartialUpdate && isDeleted[s.key] { // a database inserts a deleted row again with all its values
+			continue
+		}
+		isDeleted[s.key] = deletes
 		s.record.Key = s.log.encodeKey(s.key)
 		s.record.Timestamp = time.Now().Truncate(time.Millisecond)
 		p.send(s)

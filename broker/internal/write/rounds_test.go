@@ -27,6 +27,12 @@ func (l *inlineWriter) sendBurst(kibibytes []int, pause time.Duration) (wasInlin
 	return l.store.heal() == puts
 }
 
+func (l *inlineWriter) isHeldBack() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.sender.trial.heldBack
+}
+
 func newBusyWriter() *inlineWriter {
 	l := newBulkWriter(defaultBudget)
 	l.inline.rate.limit = 0
@@ -103,12 +109,12 @@ func TestASteadyProducerDoesNotPassItsTrialWithABacklog(t *testing.T) {
 		for range 3 { // it starts slowly
 			l.sendBurst([]int{50}, 0)
 		}
-		require.True(t, l.sender.trial.heldBack)
+		require.True(t, l.isHeldBack())
 		l.sendBurst([]int{500}, 0)
 		for range 210 { // that outlasts the trial
 			l.sendBurst([]int{4}, 10*time.Millisecond)
 		}
-		require.False(t, l.sender.trial.heldBack)
+		require.False(t, l.isHeldBack())
 		l.verify(t)
 	})
 }
@@ -127,14 +133,17 @@ func TestAProducerThatWasSlowAtItsStartReturnsToTheBucket(t *testing.T) {
 			}
 		}
 		sendSteadily(100, 600*time.Millisecond)
-		require.True(t, l.sender.trial.heldBack)
+		require.True(t, l.isHeldBack())
 		sendSteadily(250, 6*time.Second)
-		require.False(t, l.sender.trial.heldBack)
+		require.False(t, l.isHeldBack())
 		l.verify(t)
 	})
 }
 
 func TestAProducerThatASlowStoreHasHeldBackReturnsAfterItsRecovery(t *testing.T) {
+	if testing.Short() {
+		t.Skip("-short: simulates most of a minute under load")
+	}
 	synctest.Test(t, func(t *testing.T) {
 		l := newBusyWriter()
 		recovery := time.Now().Add(7 * time.Second)

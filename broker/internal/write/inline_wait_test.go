@@ -135,6 +135,8 @@ func TestNoCommitLingersForAFullWindow(t *testing.T) {
 
 // holdBack makes the sender held back for good.
 func (l *inlineWriter) holdBack() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.sender.startTrial(0, time.Now())
 	l.confirmTrial(l.sender, time.Now())
 }

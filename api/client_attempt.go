@@ -69,7 +69,7 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	c.acceptCompressed(req, cl)
 	c.pin.addClusterID(req)
 	if c.pin != nil { // only a Remote has one
-		req.Header.Set(protocol.HeaderBroker, "1")
+		req.Header.Set(protocol.HeaderBroker, strconv.Itoa(ops.FeatureLevel))
 	}
 	if cl.verb.write {
 		c.pin.addSendTime(req, endpoint)

@@ -44,11 +44,7 @@ var adminVerbs = []*verb{
 			return &ClusterTransferResponse{e.node.LeaderID()}, err
 		}),
 	adminVerb("cluster-upgrade", "Raise the feature level of the cluster.", true,
-		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent),
-		func(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
-			from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
-			return &ClusterUpgradeResponse{int64(from), int64(to)}, err
-		}),
+		policy.Write(policy.Administrators, policy.Audited, policy.Idempotent), clusterUpgrade),
 	adminQuery("access-status", "Get whether access control is enabled, and which clients are still unauthenticated.",
 		policy.Observers, accessStatus),
 	adminVerb("archive-claim", "Take the object store prefix over, and end its other owners.", true,
@@ -65,6 +61,8 @@ var adminVerbs = []*verb{
 		policy.Write(policy.Administrators, policy.Audited, policy.NotIdempotent), runWorker),
 	adminVerb("report-health", "Report the health of a node or a broker to the leader.", true,
 		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), reportHealth),
+	adminVerb("look-up-object", "Ask the nodes whether their object stores have an object.", true,
+		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), lookUpObject),
 	adminVerb("report-remote-offsets", "Report tiered storage offsets to the consolidation pruner and the cross-tier reporter.", true,
 		policy.Write(policy.Brokers, policy.NotAudited, policy.Idempotent), reportRemoteOffsets),
 }
@@ -104,6 +102,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	// Errors are ignored, because the members matter most when the state cannot be read.
 	if brokers, err := e.brokers(ctx); err == nil && len(brokers) > 0 {
 		response.Brokers = brokers
+		response.OlderBrokers = e.addReleases(brokers, s.Members)
 	}
 	_, _ = e.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) (err error) {
 		response.Storage, err = tx.ObjectBytes()
@@ -112,6 +111,7 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 	response.MergeLagMs = e.sessions.MergeLagMs()
 	response.HeldBack = e.sessions.HeldBack()
 	response.BrokerProblems = e.health.problems()
+	response.StrandedObjects = e.health.strandedObjects()
 	response.TimedOutBrokers = e.timedOutBrokers()
 	if w := e.workers.Load(); w != nil && w.MergeLag != nil {
 		response.MergeLagMs = max(response.MergeLagMs, w.MergeLag().Milliseconds())
@@ -129,7 +129,8 @@ func clusterStatus(ctx context.Context, e *Embedded, _ *ClusterStatusRequest) (*
 			CommitIndex: int64(m.CommitIndex), AppliedIndex: int64(m.AppliedIndex),
 			ClockOffsetMs: m.ClockOffset.Milliseconds(), FeatureLevel: int64(m.FeatureLevel),
 			DiskFreeBytes: m.DiskFreeBytes, Problem: m.Problem,
-			StoreProblem: m.Store.Problem, StoreMarker: markerOf(m.Store),
+			StoreProblem: m.Store.Problem, StoreMarker: markerOf(m.Store), Release: m.Release,
+			CatchUp: CatchUp{m.CatchUp.SentBytes, m.CatchUp.StateBytes, int64(m.CatchUp.BacklogEntries), int64(m.CatchUp.Transfers)},
 		}
 	}
 	return response, nil
@@ -205,6 +206,8 @@ type Workers struct {
 	Deletion DeletionHooks
 	// Tables is how the node reads the files of tables.
 	Tables TableHooks
+	// LookUpObject asks all nodes for an object. If it is nil, such requests are rejected.
+	LookUpObject func(context.Context, *LookUpObjectRequest) *LookUpObjectResponse
 }
 
 // SetWorkers connects the node's workers. Until it is called, calls about workers are rejected.

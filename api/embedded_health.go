@@ -150,6 +150,17 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 	return all
 }
 
+// strandedObjects returns those of the current reports, ordered by name.
+func (b *healthBoard) strandedObjects() (all []StrandedObjects) {
+	for _, r := range b.current() {
+		if len(r.StrandedObjects) > 0 {
+			all = append(all, StrandedObjects{r.Name, r.IsNode, r.StrandedObjects})
+		}
+	}
+	slices.SortFunc(all, func(x, y StrandedObjects) int { return cmp.Compare(x.Name, y.Name) })
+	return all
+}
+
 // reportHealth stores a report and returns the verdict on it. For a healthy process that costs the same however many there are.
 func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*ReportHealthResponse, error) {
 	// A leader whose disk hangs has stopped leading before it knows its successor. It could not have a broker fenced, so it must not
@@ -175,7 +186,7 @@ func reportHealth(ctx context.Context, e *Embedded, r *ReportHealthRequest) (*Re
 		response.HasSuccessor = false
 	}
 	response.Dial, response.Missed = e.health.addresses.add(r)
-	response.NonConverters = e.health.nonConverters.add(r)
+	response.NonConverters = append(e.health.nonConverters.add(r), e.olderNonConverters()...)
 	return response, nil
 }
 

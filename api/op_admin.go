@@ -31,6 +31,8 @@ type ClusterStatusResponse struct {
 	Brokers            []BrokerStatus         `json:"brokers,omitzero" doc:"The Kafka brokers; absent from one node's local view."`
 	BrokerProblems     []BrokerProblem        `json:"broker_problems,omitzero" doc:"What nodes and brokers report about themselves."`
 	TimedOutBrokers    []TimedOutBroker       `json:"timed_out_brokers,omitzero" doc:"Brokers without disks lost in the last ten minutes."`
+	OlderBrokers       []OlderBroker          `json:"older_brokers,omitzero" doc:"Brokers without disks whose release is older than the leader's."`
+	StrandedObjects    []StrandedObjects      `json:"stranded_objects,omitzero" doc:"Objects with records that lie only in another object store."`
 
 	ErasureBoundMs int64 `json:"erasure_bound_ms,omitzero" doc:"The responding node's reclaim.max.dead.age.ms."`
 
@@ -57,6 +59,17 @@ type MemberStatus struct {
 	Problem       string `json:"problem" doc:"The member's problem; empty if it is healthy."`
 	StoreProblem  string `json:"object_store_problem,omitzero" doc:"Which of its requests to the object store fail and why, or that its store is not that of the other nodes."`
 	StoreMarker   string `json:"object_store_marker,omitzero" doc:"Content of its marker in the object store, by which a broker recognizes the cluster's store."`
+
+	Release string  `json:"release,omitzero" doc:"Absent before release 0.7.0."`
+	CatchUp CatchUp `json:"catch_up,omitzero" doc:"Only while it is sent the leader's state, and the entries after that."`
+}
+
+// CatchUp is the progress of a member that was too far behind for the leader's Raft log.
+type CatchUp struct {
+	SentBytes      int64 `json:"sent_bytes"`
+	StateBytes     int64 `json:"state_bytes"`
+	BacklogEntries int64 `json:"backlog_entries" doc:"Committed entries that it needs after that state."`
+	Transfers      int64 `json:"transfers" doc:"How often this leader has begun to send it the state."`
 }
 
 // ClusterJoinRequest adds a running node that has an empty directory. It is a learner until it has caught up, and then a
@@ -96,8 +109,12 @@ type ClusterTransferResponse struct {
 }
 
 // ClusterUpgradeRequest raises the feature level if every member responds and supports it.
+//
+// From level 11, every broker without disks that is in service must support it too, unless `allow_older_brokers` is set.
 type ClusterUpgradeRequest struct {
 	Level int64 `json:"level" min:"0" default:"0" doc:"0 = the level that the leader's version supports."`
+
+	AllowOlderBrokers bool `json:"allow_older_brokers,omitzero" default:"false" doc:"Such brokers keep serving, without the new rules."`
 }
 
 // ClusterUpgradeResponse is the level before and after.

@@ -22,6 +22,7 @@ type ArchiveStatus struct {
 	InheritedHoldUntil  int64  `json:"inherited_hold_until,omitzero" doc:"Unix ms at which the last hold from before a restore ends."`
 	Forked              bool   `json:"forked,omitzero" doc:"The problem is that two copies of the cluster's data directories have run."`
 	Disabled            bool   `json:"disabled,omitzero" doc:"The problem is that archive.enable is false on the leader of an owner."`
+	StoreFull           bool   `json:"store_full,omitzero" doc:"The problem is that the object store has no space, or is at its quota."`
 	Location            string `json:"location,omitzero" doc:"The leader's bucket or directory, and its prefix."`
 }
 
@@ -143,6 +144,15 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 	case a.State == "owner" && a.Owner != "":
 		found = append(found, Finding{Degraded, "", "the leader has another cluster's object store", "cluster " + a.Owner + " owns it",
 			"Correct the object.store.* settings, the prefix included, and restart the nodes."})
+	case a.State == "owner" && a.StoreFull:
+		found = append(found, Finding{Degraded, "", "the object store is full",
+			"no objects are deleted until the archive has caught up, and the archive waits for space: " + a.Problem,
+			"Raise the quota, or add space. Otherwise delete topics, and run `cpnode archive abandon`, after which their objects go. " +
+				"That deletes the archive, so the cluster cannot be restored from the bucket until you start a new one."})
+	case a.State == "abandoned" && a.StoreFull:
+		found = append(found, Finding{Degraded, "", "the object store is full", a.Problem,
+			"The objects of deleted records go after `file.cleaner.retention.period.ms`. " +
+				"Once there is space, `cpnode archive claim` starts a new archive."})
 	case lag >= archiveLagLimit || a.Problem != "":
 		cause := cmp.Or(a.Problem, "a base is still being uploaded or read back")
 		if lag > 0 && a.State == "owner" {

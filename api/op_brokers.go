@@ -19,6 +19,9 @@ type BrokerStatus struct {
 	Fenced    bool           `json:"fenced" doc:"True while it is out of service."`
 	Listeners []ops.Listener `json:"listeners" doc:"Its advertised addresses."`
 	ClusterID string         `json:"cluster_id,omitzero" doc:"Only in GET /brokers: the cluster that its addresses should lead to."`
+
+	Release      string `json:"release,omitzero" doc:"Only in cluster-status; absent before release 0.7.0."`
+	FeatureLevel int64  `json:"feature_level,omitzero" doc:"Only in cluster-status: the highest that it supports, if that is known."`
 }
 
 // TimedOutBroker is a broker without disks whose session has timed out, and that has not returned.

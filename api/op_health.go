@@ -37,6 +37,9 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 		return []Finding{s.noLeaderFinding()}
 	}
 	found := append([]Finding{}, append(s.storeFindings(), s.Archive.findings()...)...)
+	for _, stranded := range s.StrandedObjects {
+		found = append(found, stranded.finding())
+	}
 	found = s.addBrokerProblems(found)
 	for _, m := range s.Members {
 		if !m.Reachable || m.Problem != "" {
@@ -45,6 +48,9 @@ func (s *ClusterStatusResponse) Findings() []Finding {
 	}
 	for _, b := range s.TimedOutBrokers {
 		found = append(found, b.finding())
+	}
+	if len(s.OlderBrokers) > 0 {
+		found = append(found, s.olderBrokersFinding())
 	}
 	if lag := time.Duration(s.MergeLagMs) * time.Millisecond; lag >= mergeBehindAfter {
 		found = append(found, Finding{Degraded, "", "merging is lagging",
@@ -114,6 +120,11 @@ type remedy struct{ problem, title, cure string }
 
 // remedies match the texts of raftnode's errors, since a leader of an earlier release sends no code.
 var remedies = []remedy{
+	{"not kept for it, because the leader had less", "cannot catch up",
+		"Free or add space on the leader's disk, which holds all that is written during the transfer. Do not stop another node."},
+	{"not kept for it, because it stored", "cannot catch up",
+		"Give it a faster disk or link, or lower `inline.budget.bytes` until it has caught up. Do not stop another node."},
+	{"is catching up", "is catching up", "It needs no help. Do not stop another node, and keep the leader, or the transfer begins again."},
 	{"does not keep up", "is lagging", "Check its disk and network. Do not stop another node until it has caught up."},
 	{"cannot connect to the leader", "cannot connect to the leader", "Check the firewall and the network between it and the leader."},
 	{"lead: disk_hangs", "has a hung disk", "Check its disk."},

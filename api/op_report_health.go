@@ -40,6 +40,8 @@ type ReportHealthRequest struct {
 	HasAuditLog bool         `json:"has_audit_log,omitzero" default:"false" doc:"It writes an audit log."`
 
 	NoConversion bool `json:"no_conversion,omitzero" default:"false" doc:"Its broker converts no tables."`
+
+	StrandedObjects []string `json:"stranded_objects,omitzero" default:"[]" maxlen:"2048" doc:"From level 11: keys that the nodes lack."`
 }
 
 // ProbeRound is one run of the probe with which a process tests its path to the object store.
@@ -107,7 +109,7 @@ type BrokerProblem struct {
 
 // Validate requires a name, and a cause that this release knows.
 func (r *ReportHealthRequest) Validate(ops.Limits) error {
-	const maxListeners, maxSettings, maxRounds = 64, 32, 64
+	const maxListeners, maxSettings, maxRounds, maxStranded = 64, 32, 64, 1024
 	causes := []string{
 		"", CauseObjectStore, CauseStaleState, CauseObjectStoreSlow, CauseObjectStoreThrottled, CauseObjectStoreSilent, CauseAddress,
 		CauseUnreadable, CausePeer, CauseLeaderPath,
@@ -126,6 +128,9 @@ func (r *ReportHealthRequest) Validate(ops.Limits) error {
 	}
 	if len(r.Rounds) > maxRounds {
 		return ops.Errorf(ops.RequestTooLarge, "rounds: %d elements, the limit is %d", len(r.Rounds), maxRounds)
+	}
+	if len(r.StrandedObjects) > maxStranded {
+		return ops.Errorf(ops.RequestTooLarge, "stranded_objects: %d elements, the limit is %d", len(r.StrandedObjects), maxStranded)
 	}
 	return requireField("name", r.Name)
 }
@@ -171,8 +176,8 @@ func (p *BrokerProblem) finding() Finding {
 		f.Cure = "Correct the files before it restarts. It uses the previous ones until then, but a restart has only these."
 	case CauseUnreadable:
 		f.Title += " cannot read some records"
-		f.Cure = "Its log names the objects. If a node or broker has run with other `object.store.*` settings, copy them from that " +
-			"store or prefix. Otherwise restore them from bucket versioning or a backup."
+		f.Cure = "Its log names the objects. If a node or broker has written to another store, prefix or replica, copy them from " +
+			"there. Otherwise restore them from bucket versioning or a backup."
 	case CauseObjectStoreSlow:
 		f.Title += " finds the object store slow"
 		f.Cure = "Check its network, and the load on the store. Clients are held back to what the store takes."

@@ -819,6 +819,7 @@ func (o Operations) ClusterTransfer(ctx context.Context, r *ClusterTransferReque
 }
 
 // ClusterUpgrade raises the feature level if every member responds and supports it.
+// See [ClusterUpgradeRequest].
 func (o Operations) ClusterUpgrade(ctx context.Context, r *ClusterUpgradeRequest, opts ...Option) (*ClusterUpgradeResponse, error) {
 	return do[ClusterUpgradeResponse](ctx, o.by, "cluster-upgrade", r, opts)
 }
@@ -865,6 +866,12 @@ func (o Operations) GetOverview(ctx context.Context, r *GetOverviewRequest, opts
 // it would break `reclaim.max.dead.age.ms`.
 func (o Operations) HoldObjects(ctx context.Context, r *HoldObjectsRequest, opts ...Option) (*HoldObjectsResponse, error) {
 	return do[HoldObjectsResponse](ctx, o.by, "hold-objects", r, opts)
+}
+
+// LookUpObject asks all nodes whether their object stores have an object, and returns what most of them say. cpnode's own
+// processes send it for objects that they have just written, to notice an endpoint that leads to another bucket or to a replica.
+func (o Operations) LookUpObject(ctx context.Context, r *LookUpObjectRequest, opts ...Option) (*LookUpObjectResponse, error) {
+	return do[LookUpObjectResponse](ctx, o.by, "look-up-object", r, opts)
 }
 
 // MigrationStatus describes the migrations that are not finished.

@@ -13,6 +13,10 @@ import (
 
 // atLevel returns the report that any leader at a feature level understands.
 func (r *ReportHealthRequest) atLevel(level uint64) *ReportHealthRequest {
+	if r.StrandedObjects != nil && level < ops.StrandedObjectsLevel {
+		r = new(*r)
+		r.StrandedObjects = nil
+	}
 	if r.Version == 0 || level >= ops.HealthEvidenceLevel {
 		return r
 	}

@@ -87,7 +87,10 @@ func (s *Server) parse(w http.ResponseWriter, r *http.Request, c *wireCall, b *b
 	if rejection = cmp.Or(rejection, acceptErr); rejection != nil {
 		return rejection
 	}
-	c.fromBroker = r.Header.Get(protocol.HeaderBroker) != ""
+	if level := r.Header.Get(protocol.HeaderBroker); level != "" {
+		c.fromBroker = true
+		c.brokerLevel, _ = strconv.ParseUint(level, 10, 64) // other text is no level
+	}
 	var err error
 	// The login comes before the body is read, so that an unauthenticated client cannot use up the budget for requests.
 	if c.identity, err = s.identify(r); err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
@@ -23,6 +24,8 @@ type Status struct {
 	Problem string
 	// Forked says that the problem is a fork: two copies of the cluster's data directories have run.
 	Forked bool
+	// StoreFull says that the problem is a store without space, or at its quota.
+	StoreFull bool
 }
 
 // Status returns the current status.
@@ -31,7 +34,7 @@ func (a *Archiver) Status() Status {
 	h := &a.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	s := Status{Index: h.index, Problem: h.problem, Forked: h.forked}
+	s := Status{Index: h.index, Problem: h.problem, Forked: h.forked, StoreFull: h.problem != "" && h.cause == objectstore.CauseFull}
 	switch {
 	case !h.behindSince.IsZero():
 		s.Lag = time.Since(h.behindSince)
@@ -50,6 +53,7 @@ type health struct {
 	index       uint64
 	behindSince time.Time
 	problem     string
+	cause       objectstore.Cause // of the problem
 	forked      bool
 	loggedAt    time.Time
 	// The log ended at readIndex when it was last read, at readAt. Later entries may be as old as that, since an upload can take long.
@@ -113,6 +117,7 @@ func (t *term) report(err error) {
 	switch {
 	case err != nil:
 		t.metrics.errors.Inc()
+		h.cause = objectstore.CauseOf(err)
 		h.forked = errors.Is(err, errForked) || errors.Is(err, errCopied)
 		if h.problem = err.Error(); time.Since(h.loggedAt) >= logInterval {
 			h.loggedAt = time.Now()

@@ -36,6 +36,8 @@ type writer struct {
 
 	removedEnded bool // the archives of earlier owners are gone
 	scrubber     scrubber
+	presence     *presenceCheck // in progress, or nil
+	presenceAt   time.Time      // when the last one began
 
 	next    uint64           // the index to read next
 	queued  []encodedSegment // full segments before pending, which are not archived yet
@@ -119,6 +121,7 @@ func (w *writer) explainMissingClaim(owners []layout.Owner) error {
 }
 
 func (w *writer) step(ctx context.Context, now bool) error {
+	w.stepPresence()
 	var listErr error
 	if w.listDue || time.Since(w.listedAt) >= cmp.Or(w.config.ListInterval, defaultListInterval) {
 		listErr = w.list(ctx)
@@ -243,6 +246,10 @@ func (w *writer) cancel() {
 	if s := w.scrubber.running; s != nil {
 		s.cancel()
 		<-s.done
+	}
+	if c := w.presence; c != nil {
+		c.cancel()
+		<-c.done
 	}
 	if w.base != nil {
 		w.base.cancel()

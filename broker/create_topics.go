@@ -108,7 +108,7 @@ func askedLists(view *cluster.View, r *kmsg.CreateTopicsRequestTopic) (lists []s
 	namesOurs := false
 	for _, p := range r.ReplicaAssignment {
 		lists = append(lists, store.ReplicaList{Partition: p.Partition, Brokers: p.Replicas})
-		namesOurs = namesOurs || slices.ContainsFunc(p.Replicas, func(id int32) bool { return view.ByID(id) != nil })
+		namesOurs = namesOurs || slices.ContainsFunc(p.Replicas, view.Knows)
 	}
 	if !namesOurs {
 		return nil

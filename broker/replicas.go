@@ -47,15 +47,16 @@ func (b *Broker) topicOfReplicas(ctx context.Context, c *call, name string) (*op
 	return info, itemStatus{}
 }
 
-// checkReplicas accepts a list that Metadata would show for a topic with that requested replication factor.
+// checkReplicas accepts a list that Metadata would show for a topic with that requested replication factor, now or once the nodes that
+// are away have returned. Kafka too accepts a replica on a broker that is restarting.
 func checkReplicas(view *cluster.View, factor int16, replicas []int32) itemStatus {
-	if n := view.ReplicationFactor(factor); len(replicas) != n {
+	if n := view.ReplicationFactor(factor); len(replicas) != n && len(replicas) != view.FullReplicationFactor(factor) {
 		return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("name %d replicas: the object store provides durability, so the "+
 			"replication factor does not change", n))
 	}
 	for i, id := range replicas {
-		if view.ByID(id) == nil || slices.Contains(replicas[:i], id) {
-			return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is not in service, or is named twice", id))
+		if !view.Knows(id) || slices.Contains(replicas[:i], id) {
+			return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is unknown, or is named twice", id))
 		}
 	}
 	return itemStatus{}

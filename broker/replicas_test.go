@@ -195,3 +195,15 @@ func TestClientsGuessARecentVersion(t *testing.T) {
 		require.Regexp(t, `^(between|at least) v[3-9]\.`, kversion.FromApiVersionsResponse(versions).VersionGuess())
 	})
 }
+
+func TestAReplicaMayBeOnANodeThatIsRestarting(t *testing.T) {
+	var brokers []cluster.Broker
+	for id := range int32(2) {
+		brokers = append(brokers, cluster.Broker{ID: id, Listeners: map[string]cluster.Endpoint{"": {Host: "h", Port: id}}})
+	}
+	view := cluster.NewView(brokers, "", "", "").WithNodes([]int32{0, 1, 2})
+	require.Zero(t, checkReplicas(view, 2, []int32{2, 0}).code)
+	require.Zero(t, checkReplicas(view, 0, []int32{2, 0, 1}).code, "a topic that asked for no factor has three replicas again soon")
+	require.Equal(t, kerr.InvalidReplicaAssignment.Code, checkReplicas(view, 2, []int32{3, 0}).code)
+	require.Equal(t, kerr.InvalidReplicaAssignment.Code, checkReplicas(view, 2, []int32{2, 0, 1}).code)
+}

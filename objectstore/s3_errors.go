@@ -21,7 +21,7 @@ var s3Causes = map[string]Cause{
 	"RequestTimeTooSkewed": CauseClockSkew, "RequestTimeout": CauseTimeout,
 	"SlowDown": CauseThrottled, "SlowDownRead": CauseThrottled, "SlowDownWrite": CauseThrottled,
 	"KMS.ThrottlingException": CauseThrottled, "ThrottlingException": CauseThrottled,
-	"InternalError": CauseUnavailable, "QuotaExceeded": CauseFull,
+	"InternalError": CauseUnavailable, "QuotaExceeded": CauseFull, "XMinioAdminBucketQuotaExceeded": CauseFull,
 	"InvalidObjectState": CauseArchived,
 	// Services that take only virtual-hosted addresses each have a code of their own.
 	"PathStyleDomainForbidden": CauseAddressing, "PathStyleRequestNotAllowed": CauseAddressing, "InvalidPathAccess": CauseAddressing,

@@ -143,6 +143,13 @@ const HealthLevel = 9
 // HealthEvidenceLevel is the first feature level at which health reports carry the rounds of the probe.
 const HealthEvidenceLevel = 10
 
+// BrokerReleasesLevel is the first feature level whose brokers report their release. From it on, brokers that do not support the
+// cluster's level convert no tables.
+const BrokerReleasesLevel = 11
+
+// StrandedObjectsLevel is the first feature level at which health reports name the objects that went into another object store.
+const StrandedObjectsLevel = 11
+
 // PrunedTopicsLevel is the first feature level at which the trash remembers which topics a prune has deleted.
 const PrunedTopicsLevel = 10
 

@@ -62,3 +62,44 @@ func (n *Node) Notes(ctx context.Context) map[string]json.RawMessage {
 	}
 	return notes
 }
+
+type questionHandler = func(ctx context.Context, question json.RawMessage) json.RawMessage
+
+// HandleQuestions sets the function that supplies this node's response to Ask. It must return JSON of under 200 KiB, or nil.
+func (n *Node) HandleQuestions(respond func(ctx context.Context, question json.RawMessage) json.RawMessage) {
+	n.questionHandler.Store(&respond)
+}
+
+func (n *Node) respondTo(ctx context.Context, question json.RawMessage) json.RawMessage {
+	if respond := n.questionHandler.Load(); respond != nil {
+		return (*respond)(ctx, question)
+	}
+	return nil
+}
+
+// Reply is what one member has made of a question.
+type Reply struct {
+	NodeID string
+	// Content is the result of its HandleQuestions function. It is nil if it has none.
+	Content json.RawMessage
+	// Err is set if it has not responded in time, or is of a release that takes no questions.
+	Err error
+}
+
+// Ask puts a question to all members, including this node. The channel gets one reply for each as it arrives, and has room for all, so
+// the caller may stop reading once it knows enough. It should then cancel ctx.
+func (n *Node) Ask(ctx context.Context, question json.RawMessage) (members int, _ <-chan Reply) {
+	others := n.otherServers(n.servers())
+	replies := make(chan Reply, len(others)+1)
+	go func() { replies <- Reply{NodeID: n.config.NodeID, Content: n.respondTo(ctx, question)} }()
+	for _, s := range others {
+		go func() {
+			response, err := n.members.askMember(ctx, s.ID, controlRequest{Verb: verbAsk, Question: question})
+			if err == nil && response.Error != nil {
+				err = response.Error
+			}
+			replies <- Reply{peer.NameOf(s.ID), response.Note, err}
+		}()
+	}
+	return cap(replies), replies
+}

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// maxClockSampleAge is how long a measurement of another node's clock remains usable.
+	// maxClockSampleAge is how long a measurement of another node's clock counts as current.
 	maxClockSampleAge = 5 * time.Second
 	// clockPollInterval is how often a new leader polls the members for their clocks, and clockCheckInterval is how
 	// often it evaluates the responses.
@@ -37,6 +37,7 @@ type voterClock struct {
 	id        raft.ServerID
 	offset    time.Duration // the voter's clock minus this node's
 	known     bool          // false if there is no recent measurement
+	measured  bool          // false if there is none in this term
 	stableFor time.Duration // how long the clock has run without a jump
 }
 
@@ -48,6 +49,7 @@ func (k *clocks) voterClocks() []voterClock {
 		c := voterClock{id: s.ID}
 		if s.ID == k.id() {
 			c.known = true
+			c.measured = true
 		} else if p := k.members.polls.of(s.ID); p.report != nil {
 			// The offset was measured at the last poll. If this node's wall clock has since moved relative to its
 			// monotonic clock, because it was set or the machine was suspended, the offset is corrected by that amount.
@@ -56,6 +58,7 @@ func (k *clocks) voterClocks() []voterClock {
 			moved := time.Duration(wall-p.wallMs)*time.Millisecond - passed
 			c.offset = p.offset - moved
 			c.known = passed <= maxClockSampleAge
+			c.measured = true
 			c.stableFor = p.report.stableFor() + passed
 		}
 		all = append(all, c)
@@ -85,9 +88,20 @@ func (k *clocks) skewProblem() (reason string, skewed bool) {
 		}
 	}
 	if count(all, func(c voterClock) bool { return c.known }) <= len(all)/2 {
-		return "this node does not know the clocks of a quorum", false
+		return k.lapsedPollsProblem(all), false
 	}
 	return fmt.Sprintf("this node's clock is more than %s from the clocks of a quorum%s", k.config.ClockMaxSkew, far), true
+}
+
+// lapsedPollsProblem is skewProblem while too few measurements are current. Polls are the first thing to time out on an overloaded
+// machine, and writes must not stop for that. An earlier agreement still vouches for this node's clock, because the offsets follow any jump
+// that it has made since. Deletion by age accepts only current measurements: see updateStableSince.
+func (k *clocks) lapsedPollsProblem(all []voterClock) string {
+	agreed := count(all, func(c voterClock) bool { return c.measured && c.offset.Abs() <= k.config.ClockMaxSkew })
+	if agreed > len(all)/2 {
+		return ""
+	}
+	return "this node does not know the clocks of a quorum"
 }
 
 // checkSkew returns a NO_LEADER error if this node's clock must not be used for a write.

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"fmt"
+	"maps"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -149,4 +150,27 @@ func TestAgrees(t *testing.T) {
 	} {
 		require.Equal(t, c.want, own.quorumAgrees(c.clocks, c.offset), "%v", c)
 	}
+}
+
+// Under an overload the polls time out, while raft still commits.
+func TestWritesGoOnWhenThePollsOfTheClocksLapse(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		c, skews := startSkewed(t)
+		at := c.leader()
+		leader := c.nodes[at]
+		createTopic(t, leader)
+		others := leader.otherServers(leader.servers())
+		held := map[raft.ServerID]*poll{}
+		eventually(t, func() bool {
+			maps.Copy(held, leader.members.polls.begin(others)) // no poll begins while another seems to be in flight
+			return len(held) == len(others)
+		}, "the polls stop")
+		time.Sleep(2 * maxClockSampleAge)
+		mustCommit(t, leader, "overloaded", 0)
+		require.Less(t, leader.clocks.stableFor(time.Hour), maxClockSampleAge, "deletion by age waits")
+
+		skews[at].Store(int64(time.Hour))
+		_, err := commit(t.Context(), leader, "after a jump", 0)
+		requireCode(t, err, ops.NoLeader)
+	})
 }

@@ -33,6 +33,8 @@ type MemberStatus struct {
 	DiskFreeBytes                        int64         // -1 when unknown
 	Problem                              string        // why it is unreachable, stopped, lagging or not eligible to lead
 	Store                                StoreReport   // from its last response
+	Release                              string        // empty before 0.7.0
+	CatchUp                              CatchUp
 }
 
 // ClusterStatus describes the cluster as its leader sees it.
@@ -105,6 +107,10 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 		m.ClockOffset = p.offset
 		m.fill(p.report)
 	}
+	m.CatchUp = n.catchUps.progressOf(s.ID)
+	if m.Problem == "" && m.CatchUp.Transfers > 0 {
+		m.Problem = m.CatchUp.describe()
+	}
 	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.unreachableAfter() {
 		m.Problem = fmt.Sprintf("does not keep up: its log lacks what was committed %s ago", lag.Round(time.Second))
 	}
@@ -119,6 +125,7 @@ func (m *MemberStatus) fill(r *nodeReport) {
 	m.HTTPSAddr = r.HTTPSAddr
 	m.Problem = r.Problem
 	m.FeatureLevel = r.FeatureLevel
+	m.Release = r.Release
 	m.DiskFreeBytes = r.DiskFree
 	m.Store = r.Store
 	m.LastIndex = r.LastIndex

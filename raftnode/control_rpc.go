@@ -20,6 +20,9 @@ type controlRequest struct {
 	Verb  string `json:"verb"`
 	ID    string `json:"id,omitempty"`
 	Force bool   `json:"force,omitempty"`
+
+	SlowAppend time.Duration   `json:"slow_append_ns,omitempty"` // only in the leader's polls: see slowAppendLimit
+	Question   json.RawMessage `json:"question,omitempty"`
 }
 
 // Verbs of control requests.
@@ -29,6 +32,7 @@ const (
 	verbRemove  = "remove"  // remove the node named by ID
 	verbRetire  = "retire"  // prepare for removal: see Node.Retire
 	verbNote    = "note"    // return the node's note: see Node.Notes
+	verbAsk     = "ask"     // respond to Question with a note: see Node.Ask
 )
 
 // controlResponse is the response to a controlRequest. Which field is set depends on the verb.
@@ -73,10 +77,13 @@ func (n *Node) handleControl(request *controlRequest, from peer.Party) controlRe
 	switch request.Verb {
 	case verbReport:
 		n.members.polls.recordCall(from.ServerID())
+		if request.SlowAppend > 0 {
+			n.log.CompareWithPeers(request.SlowAppend)
+		}
 		return controlResponse{Report: n.report(from)}
 	case verbReadmit:
 		return controlResponse{Error: toOpsError(n.members.readmit(ctx, from))}
-	case verbRemove, verbRetire, verbNote:
+	case verbRemove, verbRetire, verbNote, verbAsk:
 		if n.members.isNonMember(from.ServerID()) || from.Cluster != n.identity.Load().Cluster {
 			return controlResponse{Error: ops.Errorf(ops.Unauthorized, "node %s is not a member of the cluster", from.NodeID)}
 		}
@@ -91,6 +98,8 @@ func (n *Node) handleMemberControl(ctx context.Context, request *controlRequest)
 	switch request.Verb {
 	case verbNote:
 		return controlResponse{Note: n.ownNote()}
+	case verbAsk:
+		return controlResponse{Note: n.respondTo(ctx, request.Question)}
 	case verbRetire:
 		return controlResponse{Retiring: !n.retireSelf()}
 	}

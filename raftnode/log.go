@@ -51,7 +51,7 @@ const slowFraction = 10
 // openLog opens the raft log in dir, or on Surroundings.Log if that is set.
 func (n *Node) openLog(dir string) (err error) {
 	o := raftlog.Options{
-		Kind: n.config.RaftLogStore, Snapshots: n.snapshots, Timed: n.metrics.observeLogCall,
+		Kind: n.config.RaftLogStore, Snapshots: n.snapshots, KeepFrom: n.catchUps.oldestNeeded, Timed: n.metrics.observeLogCall,
 		Appended: n.trace.Stored, SlowWrite: n.config.LeaderSlowDisk / slowFraction,
 		Starved:      n.health.retryOnNoSpace("the raft log", &n.health.space.logBlocked),
 		BeforeAppend: n.config.beforeAppend, BeforeTerm: n.config.beforeTerm,

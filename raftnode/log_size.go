@@ -30,6 +30,9 @@ func (n *Node) truncateLargeLog() error {
 	if err != nil || first == 0 || last <= first {
 		return err
 	}
+	if needed := n.catchUps.oldestNeeded(); needed != 0 && needed <= first {
+		return nil // a member that is catching up needs all of it
+	}
 	// raft compacts the log only after a snapshot, and then keeps TrailingLogs entries. So that setting is lowered for
 	// one snapshot, to the number of average-sized entries that fill half of the limit.
 	usual := n.raft.ReloadableConfig()

@@ -205,6 +205,6 @@ func (m *members) requestReport(ctx context.Context, id raft.ServerID, entry *po
 		m.polls.mu.Unlock()
 	}
 	sent := time.Now()
-	response, err := askControl(ctx, entry.conn, controlRequest{Verb: verbReport})
+	response, err := askControl(ctx, entry.conn, controlRequest{Verb: verbReport, SlowAppend: m.slowAppendLimit()})
 	return response.Report, sent, err
 }

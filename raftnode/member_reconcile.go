@@ -22,6 +22,7 @@ func (m *members) reconcile(ctx context.Context) {
 		if sleep.For(ctx, m.config.pollInterval) != nil {
 			return
 		}
+		m.log.CompareWithPeers(m.slowAppendLimit())
 		if _, ok := m.nextChange(); ok {
 			m.applyNextChange(ctx)
 		}

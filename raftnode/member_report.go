@@ -6,6 +6,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/release"
 	"github.com/cpnode/cpnode/raftnode/peer"
 	"github.com/cpnode/cpnode/store"
 )
@@ -34,6 +35,9 @@ type nodeReport struct {
 	Checkpoints  []checkpoint  `json:"checkpoints,omitempty"` // its most recent state digests
 
 	CutOff *cutOff `json:"cut_off,omitempty"` // older releases omit it
+
+	Release       string        `json:"release,omitempty"`           // releases before 0.7.0 omit it
+	TypicalAppend time.Duration `json:"typical_append_ns,omitempty"` // to its raft log; 0 if unknown
 
 	Store      StoreReport `json:"object_store,omitzero"`
 	MayNotForm bool        `json:"may_not_form,omitempty"` // Config.MayForm has not agreed; only meaningful without a cluster
@@ -110,6 +114,9 @@ func (n *Node) report(from peer.Party) *nodeReport {
 		Unread:       n.hasNoReaders(),
 		MayNotForm:   n.config.MayForm != nil && !n.members.mayForm.Load(),
 		CutOff:       n.members.cutOff.Load(),
+
+		Release:       release.Version(),
+		TypicalAppend: n.log.TypicalAppend(),
 	}
 	if reason := n.health.checkHost(time.Now()); reason != nil {
 		r.Unfit = reason.kind

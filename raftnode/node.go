@@ -32,25 +32,27 @@ type Node struct {
 	members    *members
 	clocks     *clocks
 	health     *health
+	catchUps   *catchUps
 	repair     *repair
 	divergence *divergence
 	forwarding *forwarding
 
-	lock          *datadir.Lock // exclusive lock on the data directory
-	throttle      writeThrottle
-	trace         writetrace.Trace
-	confirmer     *confirmer                             // runs the ReadIndex rounds of linearizable reads
-	backups       atomic.Int32                           // number of backups that are being read
-	noteHandler   atomic.Pointer[func() json.RawMessage] // set by HandleNotes
-	retireHandler atomic.Pointer[func() bool]            // set by HandleRetire
-	retiring      atomic.Bool                            // retireHandler has been called
-	storeReport   atomic.Pointer[StoreReport]
-	flusher       flusher
-	syncedFrom    atomic.Uint64 // applied index when the last sync of the state began
-	syncDue       chan struct{} // signals that enough changes have accumulated to sync the state
-	inlineDropped chan struct{} // signals that a transaction has removed many inline records
-	readers       readActivity
-	inlineBytes   atomic.Int64 // bytes of inline records in the state after the last transaction
+	lock            *datadir.Lock // exclusive lock on the data directory
+	throttle        writeThrottle
+	trace           writetrace.Trace
+	confirmer       *confirmer                             // runs the ReadIndex rounds of linearizable reads
+	backups         atomic.Int32                           // number of backups that are being read
+	noteHandler     atomic.Pointer[func() json.RawMessage] // set by HandleNotes
+	questionHandler atomic.Pointer[questionHandler]        // set by HandleQuestions
+	retireHandler   atomic.Pointer[func() bool]            // set by HandleRetire
+	retiring        atomic.Bool                            // retireHandler has been called
+	storeReport     atomic.Pointer[StoreReport]
+	flusher         flusher
+	syncedFrom      atomic.Uint64 // applied index when the last sync of the state began
+	syncDue         chan struct{} // signals that enough changes have accumulated to sync the state
+	inlineDropped   chan struct{} // signals that a transaction has removed many inline records
+	readers         readActivity
+	inlineBytes     atomic.Int64 // bytes of inline records in the state after the last transaction
 
 	raftStopped     chan struct{} // closed when all of raft's goroutines have exited
 	raftShutdownErr error         // result of raft's Shutdown; valid once raftStopped is closed
@@ -87,6 +89,7 @@ func newNode(config Config) *Node {
 	n.members = newMembers(c, n.leadership)
 	n.clocks = &clocks{core: c, leadership: n.leadership, members: n.members}
 	n.health = &health{core: c, leadership: n.leadership, members: n.members, clocks: n.clocks}
+	n.catchUps = &catchUps{core: c, members: n.members, space: &n.health.space}
 	n.repair = &repair{core: c, members: n.members}
 	n.divergence = &divergence{core: c, members: n.members}
 	n.forwarding = &forwarding{core: c, leadership: n.leadership}
@@ -223,7 +226,7 @@ func (n *Node) openRaft() (err error) {
 	config.Logger = logger
 	config.NotifyCh = notices
 	n.cachedLog.Store = n.log
-	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &n.cachedLog, n.log, n.snapshots, n.transport)
+	n.raft, err = raft.NewRaft(config, &timedFSM{n.fsm, n}, &n.cachedLog, n.log, n.snapshots, watchedTransport{n.transport, n.catchUps})
 	if err != nil {
 		return err
 	}
@@ -272,6 +275,7 @@ func (n *Node) start() {
 	n.spawn(func() { n.confirmer.run(n.ctx) })
 	n.spawn(n.syncState)
 	n.spawn(n.limitLogSize)
+	n.spawn(n.catchUps.reviewRegularly)
 	n.spawn(n.eraseRegularly)
 	n.spawn(n.health.monitor)
 	n.spawn(n.members.probeLeader)

@@ -265,3 +265,33 @@ func TestANodeWithASlowDiskDoesNotBlameTheQuorum(t *testing.T) {
 		require.ErrorContains(t, n.noLeaderError(), "check its disk")
 	})
 }
+
+func TestADiskIsSlowBesideThoseOfTheOthers(t *testing.T) {
+	const fsync = 300 * time.Millisecond
+	write := func(c *cluster) {
+		for until := time.Now().Add(15 * time.Second); time.Now().Before(until); time.Sleep(100 * time.Millisecond) {
+			_, _ = commit(c.t.Context(), c.nodes[c.leader()], time.Now().String(), 0)
+		}
+	}
+	simtime.Run(t, func(t *testing.T) {
+		c, brakes := startBraked(t, DefaultConfig().LeaderSlowDisk, steady)
+		old := c.leader()
+		for _, b := range brakes {
+			b.delay.Store(int64(fsync))
+		}
+		write(c)
+		require.Equal(t, old, c.leader(), "no disk is better")
+
+		for _, i := range c.followers() {
+			brakes[i].delay.Store(int64(2 * time.Millisecond))
+		}
+		write(c)
+		require.NotEqual(t, old, c.leader())
+		write(c)
+		require.Contains(t, c.status()[c.configs[old].NodeID].Problem, "disk_slow")
+
+		brakes[old].delay.Store(0)
+		write(c)
+		require.Empty(t, c.status()[c.configs[old].NodeID].Problem)
+	})
+}

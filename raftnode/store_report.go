@@ -22,8 +22,8 @@ type StoreReport struct {
 	// UnconfirmedToken stands in for Token until then, for the comparison between nodes. It is a field of its own so that a
 	// leader of an earlier release does not pass it on to brokers.
 	UnconfirmedToken string `json:"unconfirmed_token,omitempty"`
-	// HasClaim, Agreeing and StartedMs decide which of two different stores is the right one: whether it holds the
-	// cluster's claim, how many other nodes use it, and when this node started.
+	// HasClaim, Agreeing and StartedMs say whether the store held the cluster's claim at this node's start, how many other nodes
+	// used it then, and when that was. Nodes up to release 0.6.0 decide by them which of two different stores is the right one.
 	HasClaim  bool  `json:"has_claim,omitempty"`
 	Agreeing  int   `json:"agreeing,omitempty"`
 	StartedMs int64 `json:"started_ms,omitempty"`

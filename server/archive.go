@@ -110,8 +110,9 @@ func (s *Server) warnOfAbandonedArchive(context.Context) {
 func archiveStatus(l store.Lineage, s archive.Status) api.ArchiveStatus {
 	status := api.ArchiveStatus{
 		State: l.Archive.String(), Owner: l.Other, FloorIndex: int64(l.Floor), ArchivedIndex: int64(s.Index), Problem: s.Problem,
-		LagMs:  (s.Lag + time.Millisecond - 1).Milliseconds(), // rounded up, because 0 means up to date
-		Forked: s.Forked && l.Archive == store.ArchiveOwned,   // the problem outlasts archive abandon by one step
+		LagMs:     (s.Lag + time.Millisecond - 1).Milliseconds(), // rounded up, because 0 means up to date
+		Forked:    s.Forked && l.Archive == store.ArchiveOwned,   // the problem outlasts archive abandon by one step
+		StoreFull: s.StoreFull,
 	}
 	switch {
 	case l.Unclaimed():

@@ -127,7 +127,7 @@ func (b *Broker) connect() (err error) {
 		b.client.Close()
 		return nil
 	})
-	b.store = storehealth.NewBrokerStore(b.plane, b.client, b.objects, c.StoreProbeInterval, b.logger, b.registry)
+	b.store = storehealth.NewBrokerStore(b.plane, b.client, b.monitorConfig(b.plane))
 	b.monitor = b.store.Monitor
 	b.guardObjects(b.store)
 	b.plane.ReportUsage(b.measureUsage(b.store))

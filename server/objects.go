@@ -36,7 +36,7 @@ func (s *Server) watchObjects() error {
 		return nil
 	}
 	if s.config.durableStore() && !s.config.PrivateObjects {
-		s.monitor = storehealth.NewMonitor(s.node, s.objects, s.config.StoreProbeInterval, s.logger, s.registry)
+		s.monitor = storehealth.NewMonitor(s.node, s.monitorConfig(s.plane))
 		s.background(func(ctx context.Context) { s.monitor.RespondToRollCalls(ctx, s.node) })
 	}
 	if s.config.durableStore() {
@@ -45,6 +45,10 @@ func (s *Server) watchObjects() error {
 	}
 	s.guardObjects(s.node)
 	return nil
+}
+
+func (h *host) monitorConfig(plane storehealth.Plane) storehealth.Config {
+	return storehealth.Config{Objects: h.objects, Plane: plane, Interval: h.config.StoreProbeInterval, Logger: h.logger, Registerer: h.registry}
 }
 
 // ReachedObjectStore reports whether the object store has worked since the start, and no kind of request fails now. It is true

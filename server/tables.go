@@ -48,12 +48,24 @@ func (h *host) openTableStore(lineage func() store.Lineage) error {
 		objects = lazy
 	}
 	guarded := objectstore.Intercept(objects, func(ctx context.Context, kind objectstore.Request, do func() error) error {
-		if (kind == objectstore.RequestPut || kind == objectstore.RequestDelete) && !ops.OwnsTables(lineage()) {
-			return errors.New("this cluster does not own its object store prefix")
+		if kind == objectstore.RequestPut || kind == objectstore.RequestDelete {
+			if err := h.checkTablesWritable(lineage()); err != nil {
+				return err
+			}
 		}
 		return h.meter.Observe(ctx, kind, do)
 	})
 	h.tableStore = &tables.Store{Objects: guarded, URL: url}
+	return nil
+}
+
+func (h *host) checkTablesWritable(lineage store.Lineage) error {
+	if !ops.OwnsTables(lineage) {
+		return errors.New("this cluster does not own its object store prefix")
+	}
+	if h.monitor != nil && h.config.Tables.StoreURL == "" { // the tables lie behind the same endpoint as the records
+		return h.monitor.CheckShared()
+	}
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/cpnode/cpnode/pruner"
 	"github.com/cpnode/cpnode/purger"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/server/internal/storehealth"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/worker"
 )
@@ -86,6 +87,9 @@ func (s *Server) startWorkers() error {
 	w.hooks.Deletion = s.deletionHooks()
 	w.hooks.Tables = s.tableHooks()
 	s.plane.SetSchedule(s.cleanupSchedule())
+	w.hooks.LookUpObject = func(ctx context.Context, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
+		return storehealth.LookUp(ctx, s.node, r)
+	}
 	s.plane.SetWorkers(w.hooks)
 	return nil
 }

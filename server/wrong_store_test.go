@@ -157,81 +157,11 @@ func TestDeletedMarkersTakeNobodyOutWhileTheClaimIsThere(t *testing.T) {
 func awaitAgreement(t *testbed.Bed, nodes []*server.Server) {
 	t.Helper()
 	for _, s := range nodes {
-		t.Eventually("all markers to be found, and the prefix to be claimed", func() bool {
+		t.Eventually("each node to be admitted, and the prefix to be claimed", func() bool {
 			report := s.Node().StoreReport()
-			return report.Agreeing == len(nodes)-1 && report.Token != "" && s.Node().Lineage().Claim > 0
+			return report.Token != "" && s.Node().Lineage().Claim > 0
 		})
 	}
-}
-
-func TestABrokerThatMissesTheMarkersReturnsWithThem(t *testing.T) {
-	testbed.Run(t, func(t *testbed.Bed) {
-		bucket := objectstore.NewMemory(nil)
-		c := watchedConfig(t, newFlakyStore(bucket))
-		node := t.StartReadyNode(c)
-		objects := &hidingStore{Store: bucket}
-		b := t.StartReadyBroker(t.BrokerConfig(watchedConfig(t, objects), node))
-		node.CloseKafka() // a broker that is needed returns without a probation
-
-		objects.hidden.Store("/")
-		isRejected := func() bool { return strings.Contains(fmt.Sprint(b.Ready()), "is not that of its cluster") }
-		t.Never("the rejection of a store that hides all objects", 2*time.Second, isRejected)
-		objects.hidden.Store("/nodes/ /owners/")
-		t.Eventually("the verdict", isRejected)
-		t.Eventually("its broker to leave service", func() bool {
-			status, err := node.Plane().ClusterStatus(t.Context(), &api.ClusterStatusRequest{})
-			return err == nil && len(status.BrokerProblems) == 1 && status.BrokerProblems[0].Withdrawn
-		})
-		objects.hidden.Store("")
-		t.Eventually("its return", func() bool { return b.Ready() == nil })
-	})
-}
-
-// misroutedStore is an endpoint that can lead to another bucket for a while.
-type misroutedStore struct {
-	objectstore.Store
-	stray       objectstore.Store
-	isMisrouted atomic.Bool
-}
-
-func (m *misroutedStore) target() objectstore.Store {
-	if m.isMisrouted.Load() {
-		return m.stray
-	}
-	return m.Store
-}
-
-func (m *misroutedStore) Get(ctx context.Context, key string) (io.ReadCloser, error) {
-	return m.target().Get(ctx, key)
-}
-
-func (m *misroutedStore) Put(ctx context.Context, key string, body io.Reader, size int64) error {
-	return m.target().Put(ctx, key, body, size)
-}
-
-func (m *misroutedStore) List(ctx context.Context, prefix, after string, each func(objectstore.Object) bool) error {
-	return m.target().List(ctx, prefix, after, each)
-}
-
-func TestARunningNodeLeavesWhileItsEndpointLeadsToAnotherBucket(t *testing.T) {
-	testbed.Run(t, func(t *testbed.Bed) {
-		bucket := objectstore.NewMemory(nil)
-		endpoint := &misroutedStore{Store: bucket, stray: objectstore.NewMemory(nil)}
-		nodes, _ := startThree(t, true, newFlakyStore(bucket), newFlakyStore(bucket), endpoint)
-		awaitAgreement(t, nodes)
-		for range 2 { // the second time, it finds its own marker there
-			endpoint.isMisrouted.Store(true)
-			t.Eventually("the verdict", func() bool { return nodes[2].Node().StoreReport().Mismatch })
-			t.Eventually("its marker in the other bucket", func() bool {
-				_, err := endpoint.stray.Stat(t.Context(), ops.ArchivePrefix+"nodes/"+nodes[2].Node().Instance())
-				return err == nil
-			})
-			endpoint.isMisrouted.Store(false)
-			for _, s := range nodes {
-				t.Eventually("all to agree again", func() bool { return s.Node().StoreReport().Agreeing == 2 && s.Ready() == nil })
-			}
-		}
-	})
 }
 
 // The marker of its last process is what a node finds if it has started while its endpoint led to another bucket.

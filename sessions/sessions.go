@@ -58,11 +58,13 @@ type Sessions struct {
 	config  Config
 	metrics *metrics
 
-	// mu guards brokers and lost. It may be taken inside a read transaction, and is never held while calling Node.View or
+	// mu guards the fields below. It may be taken inside a read transaction, and is never held while calling Node.View or
 	// Node.Propose.
 	mu      sync.Mutex
 	brokers map[int32]session // the sessions of unfenced brokers; nil unless Run is running
 	lost    []lostBroker      // oldest first
+	// isReconciled says that brokers has been compared with the state in this term.
+	isReconciled bool
 }
 
 // session is the leader's in-memory state for one broker.
@@ -72,6 +74,12 @@ type session struct {
 	// events is the value of Node.Events at which the broker was last confirmed to be unfenced with this epoch. While that
 	// counter is unchanged, the confirmation still holds.
 	events uint64
+	// isReconciled says that the session has been compared with the broker's row. transientName is then set for a broker without disks.
+	isReconciled  bool
+	transientName string
+	// release is from the first heartbeat, and nil until then.
+	release *reportedRelease
+
 	// The remaining fields are copied from the broker's last heartbeat.
 	mergeLagMs int64
 	heldBack   string
@@ -85,6 +93,9 @@ func (s *session) recordReport(r *ops.BrokerHeartbeatRequest) {
 	s.heldBack = r.HeldBack
 	s.usage = r.Usage
 	s.inline = inlineUseOf(r)
+	if s.release == nil {
+		s.release = releaseIn(r.Usage)
+	}
 }
 
 // New returns the session tracker for node. It keeps sessions only while Run is running.
@@ -156,10 +167,15 @@ func (s *Sessions) renewSession(r *ops.BrokerHeartbeatRequest) bool {
 func (s *Sessions) storeSession(id int32, confirmed session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.brokers != nil {
-		confirmed.lastHeartbeat = s.config.Clock.Now()
-		s.brokers[id] = confirmed
+	if s.brokers == nil {
+		return
 	}
+	if known := s.brokers[id]; known.epoch == confirmed.epoch {
+		confirmed.isReconciled = known.isReconciled
+		confirmed.transientName = known.transientName
+	}
+	confirmed.lastHeartbeat = s.config.Clock.Now()
+	s.brokers[id] = confirmed
 }
 
 // MergeLagMs returns the longest merge lag that an unfenced broker reports. It returns 0 unless this node is the leader.
@@ -224,6 +240,7 @@ func (s *Sessions) reset(brokers map[int32]session) {
 	defer s.mu.Unlock()
 	s.brokers = brokers
 	s.lost = nil
+	s.isReconciled = false
 }
 
 // fenceExpired fences the brokers whose sessions have expired. It stops at the first error, and leaves the rest to the next
@@ -261,17 +278,24 @@ func (s *Sessions) reconcileSessions(tx *store.ReadTx) (expired []ops.FenceSilen
 		live[id] = !b.Fenced
 		switch {
 		case b.Fenced:
+			return true
 		case !ok || known.epoch != b.Epoch:
-			s.brokers[id] = session{epoch: b.Epoch, lastHeartbeat: now}
+			known = session{epoch: b.Epoch, lastHeartbeat: now}
 		case now.Sub(known.lastHeartbeat) > s.config.Timeout:
 			expired = append(expired, ops.FenceSilentBroker{BrokerID: id, BrokerEpoch: b.Epoch})
 		}
+		known.isReconciled = true
+		if b.Transient {
+			known.transientName = b.NodeID
+		}
+		s.brokers[id] = known
 		return true
 	})
 	// Fencing removes the row of a transient broker, so a session may have no row at all. After a failed scan, live is
 	// incomplete and must not be used.
 	if err == nil {
 		maps.DeleteFunc(s.brokers, func(id int32, _ session) bool { return !live[id] })
+		s.isReconciled = true
 	}
 	return expired, err
 }

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -187,7 +188,7 @@ func (f *follower) note(ctx context.Context, t *ops.DescribeTableResponse, err e
 	switch {
 	case err == nil:
 		f.failed = 0
-		err = f.upkeep.obstacle
+		err = cmp.Or(f.upkeep.obstacle, f.checkMode(t))
 	case ctx.Err() != nil || errors.Is(err, errOvertaken) || worker.Unavailable(err):
 		return
 	default:
@@ -205,6 +206,16 @@ func (f *follower) note(ctx context.Context, t *ops.DescribeTableResponse, err e
 	if problem != t.Problem {
 		_, _ = f.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: f.id, Text: problem}) // the next step repeats it
 	}
+}
+
+// checkMode returns an error for an upsert table that a broker of release 0.5.0 has created. That release knows no modes, and without the
+// hashes of the keys no later broker can replace a row.
+func (f *follower) checkMode(t *ops.DescribeTableResponse) error {
+	if f.table == nil || !isKeyed(&t.TableInfo) || f.table.Schema().IsKeyed {
+		return nil
+	}
+	return fmt.Errorf("a broker of release 0.5.0 has written this upsert table as append-only, so it keeps replaced and deleted rows: "+
+		"run cpnode table drop %s, and set table.enable=true again, which converts the records that the topic still has", t.TopicName)
 }
 
 // current returns the table as the leader has it, with its metadata in f.table.

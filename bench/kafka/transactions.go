@@ -214,7 +214,7 @@ func (p *peer) smallTransactions(ctx context.Context, producers, version int, le
 	return measured, count.Load(), err
 }
 
-func each(all []*transactor, do func(*transactor) error) error {
+func each[T any](all []T, do func(T) error) error {
 	var group errgroup.Group
 	for _, t := range all {
 		group.Go(func() error { return do(t) })

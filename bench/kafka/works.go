@@ -48,6 +48,7 @@ func CheckoutWorks() *Works {
 		{name: "share-idle", measure: shareIdle, limit: 2 * time.Minute, extra: true},
 		{name: "share-failover", measure: shareFailover, limit: 3 * time.Minute, extra: true},
 
+		{name: "ceilings", measure: ceilings, limit: 5 * time.Minute, extra: true},
 		{name: "commit-interval", measure: commitIntervals, limit: 12 * time.Minute, extra: true},
 		{name: "large-state", measure: largeState, limit: 40 * time.Minute, extra: true},
 

@@ -17,8 +17,8 @@ import (
 	"github.com/cpnode/cpnode/access"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/demo"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/release"
 	nodes "github.com/cpnode/cpnode/internal/localcluster"
+	"github.com/cpnode/cpnode/internal/release"
 )
 
 // Who finds nothing is told what there is none of, and how to get some; who is refused is

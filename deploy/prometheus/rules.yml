@@ -78,8 +78,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: {{ $labels.peer }} is lagging by {{ $value }} entries"
           action: >-
-            Check the disk and CPU of that node. If cpnode_peer_log_margin_entries is near 0 it will need a snapshot; if it falls
-            behind repeatedly, raise raft.trailing.logs.
+            If "cpnode cluster status" says that it is catching up, wait, and keep the leader. If it says that the log was not kept, free
+            space on the leader, or lower inline.budget.bytes. Otherwise check the disk and CPU of that node.
 
       - alert: CpnodeFollowerNotKeepingUp
         expr: cpnode_peer_lag_seconds > 30

@@ -23,7 +23,7 @@ type Condition struct {
 	InDoubt, Sick bool
 	// Recovered says that what made the broker leave has ended.
 	Recovered bool
-	// WrongStore says that its object store may not be the cluster's. Records that it accepted could then not be read.
+	// WrongStore says that its object store was rejected at its start. Records that it accepted could not be read.
 	WrongStore bool
 	// HasJobs says that members of share groups hold locks at the broker.
 	HasJobs bool

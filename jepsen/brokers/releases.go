@@ -67,7 +67,7 @@ func (r *running) upgradeNodes(ctx context.Context) {
 		return
 	}
 	must.Await(ctx, "the feature level to be raised", func() bool {
-		_, err := r.Control.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
+		_, err := r.Control.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel, AllowOlderBrokers: true})
 		return err == nil
 	})
 	fmt.Fprintf(r.Out, "%d nodes upgraded, and the feature level is %d\n", upgraded, ops.FeatureLevel)

@@ -42,24 +42,25 @@ const (
 
 // The further kinds of faults of a cluster with brokers. In such a cluster, Stop drains first.
 const (
-	Join         Kind = "join"           // a broker without disks is added
-	Leave        Kind = "leave"          // one drains, and never returns
-	Lose         Kind = "lose"           // the machine of one goes off for good
-	BucketFails  Kind = "bucket fails"   // a percentage of the requests is rejected
-	BucketSilent Kind = "bucket silent"  // or has no effect and no response
-	BucketUnsure Kind = "bucket unsure"  // or has its effect and no response
-	BucketBusy   Kind = "bucket busy"    // or is throttled
-	BucketDenies Kind = "bucket denies"  // all reads of objects that exist
-	BucketAway   Kind = "bucket away"    // a proxy responds to everything with 404
-	BucketSlow   Kind = "bucket slow"    // each request is delayed
-	BucketNarrow Kind = "bucket narrow"  // its bandwidth is limited
-	BucketLags   Kind = "bucket lags"    // new objects appear late
-	LostReplies  Kind = "lost replies"   // a percentage of what a node sends to other machines breaks its connection
-	LateRequests Kind = "late requests"  // or of what they send to it does, and arrives all the same, after its retry
-	LateApply    Kind = "late apply"     // a node applies entries late
-	KillInCommit Kind = "kill in commit" // while the commit of an object that it has uploaded is in flight
-	StopInCommit Kind = "stop in commit" // the same with a proper stop, but without a drain
-	CutInCommit  Kind = "cut in commit"  // or it hears nothing from then on
+	Join          Kind = "join"           // a broker without disks is added
+	Leave         Kind = "leave"          // one drains, and never returns
+	Lose          Kind = "lose"           // the machine of one goes off for good
+	BucketFails   Kind = "bucket fails"   // a percentage of the requests is rejected
+	BucketSilent  Kind = "bucket silent"  // or has no effect and no response
+	BucketUnsure  Kind = "bucket unsure"  // or has its effect and no response
+	BucketBusy    Kind = "bucket busy"    // or is throttled
+	BucketDenies  Kind = "bucket denies"  // all reads of objects that exist
+	BucketAway    Kind = "bucket away"    // a proxy responds to everything with 404
+	BucketSlow    Kind = "bucket slow"    // each request is delayed
+	BucketNarrow  Kind = "bucket narrow"  // its bandwidth is limited
+	BucketLags    Kind = "bucket lags"    // new objects appear late
+	BucketReplica Kind = "bucket replica" // the endpoint leads to a copy of the bucket
+	LostReplies   Kind = "lost replies"   // a percentage of what a node sends to other machines breaks its connection
+	LateRequests  Kind = "late requests"  // or of what they send to it does, and arrives all the same, after its retry
+	LateApply     Kind = "late apply"     // a node applies entries late
+	KillInCommit  Kind = "kill in commit" // while the commit of an object that it has uploaded is in flight
+	StopInCommit  Kind = "stop in commit" // the same with a proper stop, but without a drain
+	CutInCommit   Kind = "cut in commit"  // or it hears nothing from then on
 )
 
 // The values of Fault.Node that are no machine's number.

@@ -35,7 +35,7 @@ func (c *cluster) disturb(ctx context.Context, clock *history.Recorder) (done []
 			}
 			d := disturbance{Fault: f}
 			d.Begin = time.Duration(clock.Now())
-			if slices.Contains(bucketKinds, f.Kind) {
+			if f.Kind.isOfBucket() {
 				d.victims = names(n.bucketVictims(f))
 			}
 			carriedOut := n.carryOut(ctx, f)
@@ -64,10 +64,14 @@ func (n *nemesis) carryOut(ctx context.Context, f Fault) bool {
 		n.living.Go(func() { joined.supervise(ctx) })
 		return true
 	}
-	if slices.Contains(bucketKinds, f.Kind) {
+	if f.Kind.isOfBucket() {
 		victims := n.bucketVictims(f)
 		n.say("%s for %v for %s", f.Kind, names(victims), f.For)
-		disturbBucket(ctx, f, victims...)
+		if f.Kind == BucketReplica {
+			n.leadToReplica(ctx, f, victims)
+		} else {
+			disturbBucket(ctx, f, victims...)
+		}
 		return len(victims) > 0
 	}
 	at := n.victim(f)

@@ -11,6 +11,9 @@ var bucketKinds = []Kind{
 	BucketFails, BucketSilent, BucketUnsure, BucketBusy, BucketDenies, BucketAway, BucketSlow, BucketNarrow, BucketLags,
 }
 
+// isOfBucket includes BucketReplica. That is only ever a scenario's sole fault, because it loses records if its victim is killed.
+func (k Kind) isOfBucket() bool { return k == BucketReplica || slices.Contains(bucketKinds, k) }
+
 // plannedKinds are what an operator does to a healthy cluster.
 var plannedKinds = []Kind{Stop, Stop, Stop, Transfer, Join, Leave}
 
@@ -61,6 +64,9 @@ func (s *Scenario) planSickness(r *rand.Rand) {
 	}
 	f.At = ms(r.Int64N(15_000))
 	f.For = ms(25_000 + r.Int64N(15_000))
+	if r.IntN(5) == 0 {
+		f.Kind = BucketReplica
+	}
 	s.Faults = append(s.Faults, f)
 }
 
@@ -108,7 +114,7 @@ func (s *Scenario) brokerFault(r *rand.Rand, kind Kind) Fault {
 // isOutage reports whether a fault can keep a broker from sending its clients elsewhere. The bound on their pauses then counts from
 // its end.
 func (f Fault) isOutage() bool {
-	return !slices.Contains(plannedKinds, f.Kind) && !slices.Contains(bucketKinds, f.Kind)
+	return !slices.Contains(plannedKinds, f.Kind) && !f.Kind.isOfBucket()
 }
 
 // isCalm reports whether the faults come one at a time, and none is an outage. Then no process ends without a drain, and a majority
@@ -125,5 +131,5 @@ func (s *Scenario) isCalm() bool {
 
 // disturbsBucket reports whether any fault is one of the bucket.
 func (s *Scenario) disturbsBucket() bool {
-	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return slices.Contains(bucketKinds, f.Kind) })
+	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind.isOfBucket() })
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -24,11 +23,11 @@ func TestScenariosWithBrokers(t *testing.T) {
 		for _, f := range s.Faults {
 			kinds[f.Kind] = true
 			require.Less(t, f.Node, s.Nodes+s.Diskless)
-			require.True(t, f.Node >= Leader || slices.Contains(bucketKinds, f.Kind), f.String())
+			require.True(t, f.Node >= Leader || f.Kind.isOfBucket(), f.String())
 		}
 	}
 	require.InDelta(t, seeds*3/5, calm, seeds/10)
-	require.Len(t, kinds, len(weights)+len(bucketKinds)+len([]Kind{Join, Leave, Lose}))
+	require.Len(t, kinds, len(weights)+len(bucketKinds)+len([]Kind{Join, Leave, Lose, BucketReplica}))
 }
 
 func seconds(begin, end time.Duration) verify.Span {

@@ -16,6 +16,7 @@ const (
 	failedOver      = "the cluster fails over to the mirror's copy"
 	mirrorKilled    = "the mirror is killed"
 	copySwept       = "deleted records leave the mirror's copy"
+	strandedNamed   = "the status names objects that lie only in a replica"
 )
 
 // countedSituations are reached when a counter of any process is above 0.
@@ -40,13 +41,14 @@ var countedSituations = map[string]string{
 	"cpnode_compactor_batches_refused_total":   "a compaction pass is overtaken",
 	"cpnode_schema_registry_conflicts_total":   "two registrations race",
 	"cpnode_table_failures_total":              "a table's round fails",
+	"cpnode_leader_yields_total":               "an unfit leader hands over",
 	"cpnode_archive_errors_total":              "the archive fails",
 	"cpnode_mirror_failures_total":             "a step of the mirror fails",
 }
 
 // Situations returns the names of all that the seeds of whole clusters are meant to reach.
 func Situations() []string {
-	all := []string{drilled, restored, restoredEarlier, failedOver, mirrorKilled, copySwept}
+	all := []string{drilled, restored, restoredEarlier, failedOver, mirrorKilled, copySwept, strandedNamed}
 	for _, s := range mix.Situations() {
 		all = append(all, string(s))
 	}

@@ -19,6 +19,8 @@ type Options struct {
 	Kind string
 	// Snapshots limits compaction: the oldest entries are only deleted up to the newest snapshot.
 	Snapshots raft.SnapshotStore
+	// KeepFrom limits compaction further. It returns the oldest index that must stay, or 0 if there is none.
+	KeepFrom func() uint64
 	// Timed receives the duration of each call. call is one of Calls.
 	Timed func(call string, d time.Duration)
 	// Appended is called after each successful append, with its last index and its start time.

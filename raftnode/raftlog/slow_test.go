@@ -13,7 +13,7 @@ func TestPace(t *testing.T) {
 	p := slowTracker{threshold: 500 * time.Millisecond}
 	now := time.Unix(0, 0)
 	write := func(d time.Duration) {
-		p.begin(now)
+		p.begin(now, 0)
 		now = now.Add(d)
 		p.end(now)
 	}
@@ -31,7 +31,7 @@ func TestPace(t *testing.T) {
 		now = now.Add(time.Hour) // nothing to write is no slowness
 	}
 	requireRun(4*time.Second, 0)
-	p.begin(now)
+	p.begin(now, 0)
 	now = now.Add(400 * time.Millisecond)
 	requireRun(4*time.Second, 0)
 	now = now.Add(time.Second)
@@ -39,7 +39,24 @@ func TestPace(t *testing.T) {
 	p.reset()
 	requireRun(1400*time.Millisecond, 1400*time.Millisecond)
 	off := slowTracker{}
-	off.begin(now)
+	off.begin(now, 0)
 	run, _ := off.streak(now.Add(time.Hour))
 	require.Zero(t, run)
+}
+
+func TestALargeAppendMayTakeLongerThanThoseOfThePeers(t *testing.T) {
+	t.Parallel()
+	p := slowTracker{threshold: 500 * time.Millisecond, peersLimit: 50 * time.Millisecond}
+	isSlow := func(took time.Duration, bytes int) bool {
+		p.reset()
+		p.begin(time.Unix(0, 0), bytes)
+		p.end(time.Unix(0, 0).Add(took))
+		return p.streakTotal > 0
+	}
+	require.False(t, isSlow(49*time.Millisecond, 100))
+	require.True(t, isSlow(60*time.Millisecond, 100))
+	require.False(t, isSlow(140*time.Millisecond, 8<<20))
+	require.True(t, isSlow(300*time.Millisecond, 8<<20))
+	require.True(t, isSlow(500*time.Millisecond, 1<<30))
+	require.Equal(t, 140*time.Millisecond, p.typical())
 }

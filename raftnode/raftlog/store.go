@@ -112,6 +112,12 @@ func (s *Store) WasSlowWithin(now time.Time, within time.Duration) bool {
 // ForgetSlow resets the total that Slow returns, so that earlier slowness does not count against a new leader.
 func (s *Store) ForgetSlow() { s.slowness.reset() }
 
+// TypicalAppend returns the median duration of the latest appends, or 0 if there have been none.
+func (s *Store) TypicalAppend() time.Duration { return s.slowness.typical() }
+
+// CompareWithPeers makes a small append count as slow from limit on, if that is below Options.SlowWrite.
+func (s *Store) CompareWithPeers(limit time.Duration) { s.slowness.setPeersLimit(limit) }
+
 // LastSeen returns the highest index at or below index that raft passes to the state machine. It skips no-op and barrier
 // entries.
 func (s *Store) LastSeen(index uint64) uint64 { return s.gaps.lastSeen(index) }
@@ -232,7 +238,7 @@ func (s *Store) StoreLog(entry *raft.Log) error { return s.StoreLogs([]*raft.Log
 // writes.
 func (s *Store) StoreLogs(entries []*raft.Log) error {
 	start := time.Now()
-	s.slowness.begin(start)
+	s.slowness.begin(start, dataBytes(entries))
 	defer func() { s.slowness.end(time.Now()) }()
 	defer s.observeCall("append", start)
 	if s.options.BeforeAppend != nil {
@@ -266,6 +272,13 @@ func (s *Store) StoreLogs(entries []*raft.Log) error {
 		(*halt)(fmt.Errorf("raft log: append: %w", err))
 	}
 	return err
+}
+
+func dataBytes(entries []*raft.Log) (bytes int) {
+	for _, entry := range entries {
+		bytes += len(entry.Data)
+	}
+	return bytes
 }
 
 // retryOnNoSpace calls retry for as long as err means lack of space and Options.Starved says to continue. It returns the
@@ -317,7 +330,19 @@ func (s *Store) DeleteRange(first, last uint64) error {
 	if last > snapshot.Index {
 		s.placeholder.Store(&raft.Log{Index: snapshot.Index, Term: snapshot.Term, Type: raft.LogNoop})
 	}
+	if keep := s.keptByCompaction(last); keep > 0 {
+		return s.deleteOldestBefore(min(keep, last+1, snapshot.Index+1))
+	}
 	return s.deleteOldest(min(last, snapshot.Index))
+}
+
+// keptByCompaction returns Options.KeepFrom if a deletion up to last is a compaction, and otherwise 0. One that reaches the end of the log
+// follows the installation of a snapshot. It must keep nothing, or the next append would leave a gap.
+func (s *Store) keptByCompaction(last uint64) uint64 {
+	if newest, err := s.LastIndex(); s.options.KeepFrom == nil || err != nil || last >= newest {
+		return 0
+	}
+	return s.options.KeepFrom()
 }
 
 // newestSnapshot returns the metadata of the newest snapshot, or nil if there is none.

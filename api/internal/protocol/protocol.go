@@ -36,7 +36,8 @@ const (
 	HeaderClock   = "X-Cpnode-Clock"
 )
 
-// HeaderBroker marks the calls of a broker without disks, for the audit log.
+// HeaderBroker marks the calls of a broker without disks, for the audit log. Its value is the highest feature level that the broker
+// supports, or 1 before release 0.7.0.
 const HeaderBroker = "X-Cpnode-Broker"
 
 // HeaderRack is the zone of a caller, percent-encoded. A node in the same zone does not compress its response.

@@ -91,6 +91,9 @@ func IsSharedID(id int32) bool { return id >= firstSharedID }
 // ByID returns a broker that is in service or listed; nil if there is none.
 func (v *View) ByID(id int32) *Broker { return cmp.Or(v.All.ByID(id), v.Listed.ByID(id)) }
 
+// Knows reports whether a broker is in service, listed, or that of a node which is away.
+func (v *View) Knows(id int32) bool { return v.ByID(id) != nil || slices.Contains(v.absent, id) }
+
 // zonePrefix is how a client names its zone in its client.id.
 const zonePrefix = "diskless_az="
 
@@ -168,6 +171,11 @@ func (v *View) ReplicationFactor(asked int16) int {
 		brokers += len(v.absent)
 	}
 	return replicationFactor(asked, len(v.zones), brokers)
+}
+
+// FullReplicationFactor is what ReplicationFactor will be once all nodes are back.
+func (v *View) FullReplicationFactor(asked int16) int {
+	return replicationFactor(asked, len(v.zones), len(v.All)+len(v.absent))
 }
 
 // ReplicaIn returns the replica of a partition in a zone; nil if it has none there.

@@ -44,6 +44,14 @@ func (c *Client) alive() error {
 	}
 }
 
+// objects are those that the path leads to at this moment.
+func (c *Client) objects() objectstore.Store {
+	if replica := c.path.condition().Replica; replica != nil {
+		return replica.objects
+	}
+	return c.bucket.objects
+}
+
 func (c *Client) isHidden(key string) bool {
 	return c.bucket.isYoungerThan(key, c.path.condition().HiddenFor)
 }
@@ -55,7 +63,7 @@ func (c *Client) read(ctx context.Context, key string, carryOut func() error) er
 		if c.isHidden(key) {
 			return notFound
 		}
-		if _, err := c.bucket.objects.Stat(ctx, key); err == nil && c.path.condition().ReadsDenied {
+		if _, err := c.objects().Stat(ctx, key); err == nil && c.path.condition().ReadsDenied {
 			return errDenied
 		}
 		if err := c.alive(); err != nil {
@@ -73,7 +81,7 @@ func (c *Client) read(ctx context.Context, key string, carryOut func() error) er
 func (c *Client) List(ctx context.Context, prefix, after string, fn func(objectstore.Object) bool) error {
 	var listed []objectstore.Object
 	err := c.path.request(ctx, readLatency, func() error {
-		return c.bucket.objects.List(ctx, prefix, after, func(o objectstore.Object) bool {
+		return c.objects().List(ctx, prefix, after, func(o objectstore.Object) bool {
 			if !c.isHidden(o.Key) {
 				listed = append(listed, o)
 			}
@@ -94,7 +102,7 @@ func (c *Client) List(ctx context.Context, prefix, after string, fn func(objects
 // Stat implements objectstore.Store.
 func (c *Client) Stat(ctx context.Context, key string) (o objectstore.Object, _ error) {
 	err := c.read(ctx, key, func() (err error) {
-		o, err = c.bucket.objects.Stat(ctx, key)
+		o, err = c.objects().Stat(ctx, key)
 		return err
 	})
 	return o, err
@@ -103,11 +111,11 @@ func (c *Client) Stat(ctx context.Context, key string) (o objectstore.Object, _ 
 // Get implements objectstore.Store.
 func (c *Client) Get(ctx context.Context, key string) (body io.ReadCloser, _ error) {
 	err := c.read(ctx, key, func() error {
-		o, err := c.bucket.objects.Stat(ctx, key)
+		o, err := c.objects().Stat(ctx, key)
 		if err != nil {
 			return err
 		}
-		if body, err = c.bucket.objects.Get(ctx, key); err != nil {
+		if body, err = c.objects().Get(ctx, key); err != nil {
 			return err
 		}
 		return c.path.transfer(ctx, o.Size)
@@ -122,7 +130,7 @@ func (c *Client) Get(ctx context.Context, key string) (body io.ReadCloser, _ err
 func (c *Client) FillRange(ctx context.Context, key string, from int64, into []byte) error {
 	return c.read(ctx, key, func() error {
 		c.bucket.noteRangeRead(key)
-		if err := objectstore.ReadRange(ctx, c.bucket.objects, key, from, into); err != nil {
+		if err := objectstore.ReadRange(ctx, c.objects(), key, from, into); err != nil {
 			return err
 		}
 		return c.path.transfer(ctx, int64(len(into)))
@@ -151,6 +159,9 @@ func (c *Client) put(ctx context.Context, key string, body io.Reader, size int64
 		if err != nil {
 			return err
 		}
+		if replica := c.path.condition().Replica; replica != nil {
+			return replica.put(ctx, c.path, key, content)
+		}
 		return c.bucket.change(key, func() error {
 			if err := c.bucket.objects.Put(ctx, key, bytes.NewReader(content), size); err != nil {
 				return err
@@ -166,6 +177,10 @@ func (c *Client) Delete(ctx context.Context, keys []string) (errs []error) {
 	err := c.path.request(ctx, writeLatency, func() error {
 		if err := c.alive(); err != nil {
 			return err
+		}
+		if replica := c.path.condition().Replica; replica != nil {
+			errs = replica.objects.Delete(ctx, keys)
+			return nil
 		}
 		for _, key := range keys {
 			errs = append(errs, c.bucket.change(key, func() error {

@@ -1,6 +1,7 @@
 package simbucket
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -29,6 +30,8 @@ type Fault struct {
 	BytesPerSecond int64
 	// HiddenFor is how long a new object seems not to exist.
 	HiddenFor time.Duration
+	// Replica, unless nil, is where the path leads instead.
+	Replica *Replica
 }
 
 // Path is one machine's way to the bucket.
@@ -119,6 +122,7 @@ func (p *Path) condition() Fault {
 		worst.ErrorPage = worst.ErrorPage || f.ErrorPage
 		worst.Delay = max(worst.Delay, f.Delay)
 		worst.HiddenFor = max(worst.HiddenFor, f.HiddenFor)
+		worst.Replica = cmp.Or(worst.Replica, f.Replica)
 		if f.BytesPerSecond > 0 {
 			worst.BytesPerSecond = min(worst.BytesPerSecond, f.BytesPerSecond)
 		}

@@ -53,7 +53,8 @@ func (w *Watcher) examine() *examination {
 	w.noteService(e.broker, serves, isStale)
 	// After a partition the session is renewed before the state has caught up. The broker would take its clients only to send them away.
 	staleForLong := isStale && time.Since(w.service.lastOutAt) >= outlier.SickAfter
-	failsOver := w.StoreFailover && !isStale
+	// An operator may prefer small writes to a failover. But an isolated broker cannot even read the others' new records.
+	failsOver := (w.StoreFailover || e.Isolated) && !isStale
 	doubtsStore := failsOver && e.Doubts()
 	failsStore := failsOver && e.Fails()
 	if serves || e.leads {

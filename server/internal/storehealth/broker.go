@@ -1,16 +1,10 @@
 package storehealth
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"sync"
 	"sync/atomic"
-	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/backoff"
@@ -55,14 +49,18 @@ var (
 )
 
 // NewBrokerStore returns a monitor that does nothing until it runs.
-func NewBrokerStore(
-	cluster Cluster, nodes StatusReader, objects objectstore.Store, interval time.Duration, logger *slog.Logger, r prometheus.Registerer,
-) *BrokerStore {
+func NewBrokerStore(cluster Cluster, nodes StatusReader, config Config) *BrokerStore {
 	b := &BrokerStore{cluster: cluster, nodes: nodes}
 	b.verdict.Store(&errVerifying)
-	b.Monitor = newMonitor(b, raftnode.StoreReport{}, objects, interval, logger, r)
-	b.marker, b.compare = func() string { return "" }, b.verify
-	b.isStarting = func() bool { return cluster.ClusterID() == "" }
+	b.Monitor = newMonitor(b, raftnode.StoreReport{}, config)
+	b.awaitCluster = func(ctx context.Context) {
+		for cluster.ClusterID() == "" && sleep.For(ctx, memberPoll) == nil {
+		}
+	}
+	b.admit = func(ctx context.Context) {
+		b.awaitAdmission(ctx)
+		b.watchMarkers(ctx)
+	}
 	return b
 }
 
@@ -83,48 +81,47 @@ func (b *BrokerStore) SetStoreReport(r raftnode.StoreReport) { b.published.Store
 // Verified returns nil once the store is known to be the cluster's, and otherwise why it is not.
 func (b *BrokerStore) Verified() error { return *b.verdict.Load() }
 
-// verify keeps the verdict up to date. Once the store was verified, only proof of a difference takes that back, and only while it lasts.
-func (b *BrokerStore) verify(ctx context.Context) {
-	done := sync.OnceFunc(func() { close(b.compared) })
-	retryBackoff := backoff.Policy{First: confirmPause, Max: b.interval}
-	for differing, retry := 0, 0; ctx.Err() == nil; retry++ {
+// awaitAdmission returns once the broker has found a marker. It is not ready until then.
+func (b *BrokerStore) awaitAdmission(ctx context.Context) {
+	retryBackoff := backoff.Policy{First: confirmPause, Max: b.Interval}
+	differing := 0
+	for retry := 0; ctx.Err() == nil; retry++ {
 		for b.cluster.Ready() != nil && sleep.For(ctx, memberPoll) == nil {
 		}
-		err := b.round(ctx)
-		verified := b.Verified() == nil
-		if verified && errors.Is(err, errOtherStore) {
-			err = cmp.Or(b.path.checkReadBack(ctx), err)
-		}
+		err := b.survey(ctx)
+		isOther := errors.Is(err, errOtherStore)
 		differing++
-		if !errors.Is(err, errOtherStore) {
+		if !isOther {
 			differing = 0
 		}
-		pause := retryBackoff.Delay(retry)
 		switch {
-		case differing > 0 && differing < confirmations:
-			pause, retry = confirmPause, 0
 		case err == nil:
-			b.publish(nil)
-			done()
-			pause = b.interval
-		case differing > 0, !verified && !b.StoreReport().Mismatch: // a wrong store that fails is still the wrong one
-			b.publish(err)
+			b.update(func() { b.admission = admission{state: admitted} })
+			b.verdict.Store(new(error))
+			return
+		case isOther && differing < confirmations:
+			retry = 0
+		case isOther:
+			b.update(func() { b.admission = admission{state: rejected, reason: err.Error()} })
+			b.verdict.Store(&err)
+		case !b.StoreReport().Mismatch: // a wrong store that fails is still the wrong one
+			b.verdict.Store(&err)
 		}
-		sleep.For(ctx, pause)
+		sleep.For(ctx, retryBackoff.Delay(retry))
 	}
 }
 
-func (b *BrokerStore) publish(verdict error) {
-	b.update(func() {
-		if b.report.Mismatch = errors.Is(verdict, errOtherStore); b.report.Mismatch {
-			b.report.Problem = verdict.Error()
+// watchMarkers lets an idle broker notice that its endpoint has begun to lead to another bucket. The rounds then show whether it has.
+func (b *BrokerStore) watchMarkers(ctx context.Context) {
+	for sleep.For(ctx, b.Interval) == nil {
+		if errors.Is(b.survey(ctx), errOtherStore) {
+			b.path.noteTrouble()
 		}
-	})
-	b.verdict.Store(&verdict)
+	}
 }
 
-// round first asks one node about itself, which costs the leader nothing and waits for no node that is down.
-func (b *BrokerStore) round(ctx context.Context) (err error) {
+// survey first asks one node about itself, which costs the leader nothing and waits for no node that is down.
+func (b *BrokerStore) survey(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()
 	if b.findMarker(ctx, api.Stale()) == nil {
@@ -144,19 +141,17 @@ func (b *BrokerStore) findMarker(ctx context.Context, opts ...api.Option) error 
 	if status.ClusterID != b.cluster.ClusterID() {
 		return fmt.Errorf("%w: an endpoint is a node of another cluster, %s", errVerifying, status.ClusterID)
 	}
-	// Somebody may have deleted the markers. So for a store that was the cluster's until now, the claim decides if they are missing.
-	trustsClaim := b.Verified() == nil && b.cluster.Lineage().Claim > 0
 	verdict := errNoMarker
 	for _, node := range status.Members {
 		if node.StoreMarker == "" {
 			continue
 		}
-		switch token, err := storeprobe.Read(ctx, b.objects, markerPrefix+node.Instance); {
+		switch token, err := storeprobe.Read(ctx, b.Objects, markerPrefix+node.Instance); {
 		case err == nil && token == node.StoreMarker:
 			return nil
 		case err != nil && !errors.Is(err, objectstore.ErrNotFound):
 			return unreadable(objectstore.RequestGet, err)
-		case err == nil, !trustsClaim:
+		default:
 			verdict = errOtherStore
 		}
 	}

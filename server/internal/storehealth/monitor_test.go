@@ -3,7 +3,6 @@ package storehealth
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -34,9 +33,8 @@ func TestTheFailuresOfAnOutageEndWithIt(t *testing.T) {
 			return do()
 		})
 		node := &member{}
-		m := newMonitor(node, raftnode.StoreReport{}, objects, DefaultInterval, slog.New(slog.DiscardHandler), nil)
-		m.marker = func() string { return "" }
-		m.compare = func(context.Context) { close(m.compared) }
+		m := newMonitor(node, raftnode.StoreReport{}, alone(objects))
+		m.admit = func(context.Context) { m.update(func() { m.admission.state = admitted }) }
 		down.Store(true)
 		go m.Run(t.Context())
 		for range failuresInARow {
@@ -51,16 +49,15 @@ func TestTheFailuresOfAnOutageEndWithIt(t *testing.T) {
 }
 
 func TestNothingIsUploadedBeforeTheMarkersWereRead(t *testing.T) {
-	m := newMonitor(&member{}, raftnode.StoreReport{}, objectstore.NewMemory(nil), DefaultInterval, slog.New(slog.DiscardHandler), nil)
-	close(m.compared)
+	m := newMonitor(&member{}, raftnode.StoreReport{}, alone(objectstore.NewMemory(nil)))
 	uploads := 0
 	upload := func() error {
 		uploads++
 		return nil
 	}
-	m.unread = errors.New("503")
+	m.update(func() { m.admission = admission{state: unchecked, reason: "its store has not been compared"} })
 	require.ErrorContains(t, m.Observe(t.Context(), objectstore.RequestPut, upload), "has not been compared")
-	m.unread = nil
+	m.update(func() { m.admission = admission{state: admitted} })
 	require.NoError(t, m.Observe(t.Context(), objectstore.RequestPut, upload))
 	require.Equal(t, 1, uploads)
 }

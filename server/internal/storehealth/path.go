@@ -8,10 +8,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeprobe"
 	"github.com/cpnode/cpnode/internal/storestall"
+	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 )
 
@@ -20,7 +22,7 @@ const (
 	// After quickRounds within the window, rounds come every slowRoundEvery. That bounds the cost of a fault that lasts.
 	quickRounds    = 8
 	slowRoundEvery = 3 * outlier.RoundEvery
-	// lookUpPause keeps the look-ups of a busy broker below a hundredth of the cost of its uploads.
+	// lookUpPause keeps the look-ups of a busy broker at about a hundredth of the cost of its uploads.
 	lookUpPause = 5 * time.Second
 )
 
@@ -29,11 +31,13 @@ const (
 type Path struct {
 	prober
 	mayProbe func() bool
-	uploads  chan string // the keys to look up; unbuffered, so most are passed over
+	sharing  *sharing
+	uploaded chan struct{} // there is a new latestUpload
 
 	mu                sync.Mutex // guards these, and the rounds' tallies
 	rounds            []*round   // the newest first
 	requests          requests
+	latestUpload      string
 	troubled          bool // a real request has had trouble since the last small round began
 	asked, askedLarge bool
 }
@@ -43,13 +47,21 @@ type Reading struct {
 	outlier.Evidence
 	// Problem describes why the evidence fails, if it does.
 	Problem string
+	// Isolated says that the nodes cannot read what the process writes. Stranded are the objects that it has written meanwhile.
+	Isolated bool
+	Stranded []string
 	// Slow, Throttled, Silent and Unreadable each describe a way in which the store works, but not well. They move no work.
 	Slow, Throttled, Silent, Unreadable string
 }
 
-func newPath(objects objectstore.Store, mayProbe, mayWrite func() bool) *Path {
-	p := &Path{mayProbe: mayProbe, uploads: make(chan string)}
-	p.prober = prober{objects: objects, mayWrite: mayWrite, prefix: storeprobe.Prefix + rand.Text() + "-", note: p.noteProbeRequest}
+func newPath(config Config, mayProbe, mayWrite func() bool) *Path {
+	p := &Path{mayProbe: mayProbe, uploaded: make(chan struct{}, 1)}
+	p.prober = prober{objects: config.Objects, mayWrite: mayWrite, prefix: storeprobe.Prefix + rand.Text() + "-", note: p.noteProbeRequest}
+	p.sharing = &sharing{
+		objects: config.Objects, plane: config.Plane, logger: config.Logger, key: p.prefix + "shared", due: make(chan struct{}, 1),
+		changed:  func() {},
+		stranded: strandedObjects{plane: config.Plane, logger: config.Logger, searchDue: make(chan struct{}, 1)},
+	}
 	return p
 }
 
@@ -87,6 +99,8 @@ func (p *Path) Read() Reading {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r := p.requests.symptoms(p.evidence())
+	r.Isolated = p.sharing.check() != nil
+	r.Stranded = p.sharing.stranded.keys()
 	if r.Fails() {
 		isLarge := !r.FailsSmall()
 		newest := slices.IndexFunc(p.rounds, func(o *round) bool { return o.large == isLarge && o.tally.Result() == outlier.Failed })
@@ -133,10 +147,9 @@ func (p *Path) observe(ctx context.Context, kind objectstore.Request, do func() 
 	p.requests.end(ctx, kind, time.Since(began), err)
 	p.troubled = p.troubled || objectstore.Failed(ctx, err)
 	if key := storestall.Object(ctx); key != "" && err == nil {
-		select {
-		case p.uploads <- key:
-		default:
-		}
+		p.latestUpload = key
+		wake.One(p.uploaded)
+		return p.sharing.noteUpload(key)
 	}
 	return err
 }
@@ -155,6 +168,8 @@ func (p *Path) run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { p.lookUpUploads(ctx) })
+	running.Go(func() { p.sharing.run(ctx) })
+	running.Go(func() { p.sharing.stranded.run(ctx) })
 	for sleep.For(ctx, pathPoll) == nil {
 		if !p.mayProbe() {
 			continue
@@ -171,13 +186,35 @@ func (p *Path) beginDueRounds() (due []*round) {
 	e := p.evidence()
 	if p.isSmallDue(e) {
 		p.troubled = false
-		due = append(due, p.newRound(false))
+		due = append(due, p.newSmallRound(e))
 	}
 	if p.isLargeDue(e) {
 		due = append(due, p.newRound(true))
 	}
 	p.rounds = slices.Concat(due, p.rounds)
 	return due
+}
+
+// newSmallRound also has the nodes look for an object of this process. While they cannot read its objects, the round has failed from its
+// start, because a store that the others do not share is of no use to the process.
+func (p *Path) newSmallRound(e outlier.Evidence) *round {
+	isolation := p.sharing.check()
+	if isolation != nil || !e.DoubtsSmall() { // otherwise the process could not read that object itself
+		p.testSharing()
+	}
+	r := p.newRound(false)
+	if isolation != nil {
+		r.keys = nil
+		r.tally.Failed = r.tally.Attempts
+		r.problem = isolation.Error()
+	}
+	return r
+}
+
+func (p *Path) testSharing() {
+	if p.mayWrite() {
+		wake.One(p.sharing.due)
+	}
 }
 
 // roundsOf returns the rounds of one size, the newest first. It needs mu.
@@ -188,7 +225,7 @@ func (p *Path) roundsOf(large bool) []*round {
 // isSmallDue needs mu.
 func (p *Path) isSmallDue(e outlier.Evidence) bool {
 	earlier := p.roundsOf(false)
-	isUrgent := p.asked || e.Doubts()
+	isUrgent := p.asked || e.Doubts() || p.sharing.check() != nil
 	pause := outlier.SickAfter
 	switch {
 	case !isUrgent && !p.troubled:
@@ -230,20 +267,29 @@ func (p *Path) runRound(ctx context.Context, r *round) {
 	})
 }
 
-// lookUpUploads finds a path that acknowledges uploads and drops them. Only the consumers of other brokers would notice that.
+// lookUpUploads has the nodes look for a sample of the real uploads. That finds an endpoint that leads to a replica, and a path that
+// acknowledges uploads and drops them. Otherwise only the consumers of other brokers would notice either. A miss proves nothing yet,
+// because the object may have been deleted on purpose.
 func (p *Path) lookUpUploads(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case key := <-p.uploads:
-			bounded, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
-			_, err := p.objects.Stat(bounded, key)
-			cancel()
-			if errors.Is(err, objectstore.ErrNotFound) {
+	for wake.Wait(ctx, p.uploaded) == nil {
+		p.mu.Lock()
+		key := p.latestUpload
+		p.mu.Unlock()
+		if response := lookUp(ctx, p.sharing.plane, &api.LookUpObjectRequest{ObjectKey: key}); !response.Found {
+			if len(response.MissedBy) > 0 {
+				p.testSharing()
+			}
+			if p.hasDropped(ctx, key) {
 				p.noteMissingUpload()
 			}
-			sleep.For(ctx, lookUpPause)
 		}
+		sleep.For(ctx, lookUpPause)
 	}
+}
+
+func (p *Path) hasDropped(ctx context.Context, key string) bool {
+	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
+	defer cancel()
+	_, err := p.objects.Stat(ctx, key)
+	return errors.Is(err, objectstore.ErrNotFound)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/outlier"
 	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/storeprobe"
@@ -89,12 +91,23 @@ func delaying(by time.Duration, fromBytes int64) *proxy {
 	}}
 }
 
+// absentPlane has no leader.
+type absentPlane struct{ Plane }
+
+func (absentPlane) LookUpObject(context.Context, *api.LookUpObjectRequest, ...api.Option) (*api.LookUpObjectResponse, error) {
+	return nil, errors.New("no leader")
+}
+
+func alone(objects objectstore.Store) Config {
+	return Config{Objects: objects, Plane: absentPlane{}, Interval: DefaultInterval, Logger: slog.New(slog.DiscardHandler)}
+}
+
 func always() bool { return true }
 
 // behind runs a path with a producer and a consumer, until stop is called.
 func behind(t *testing.T, through *proxy) (p *Path, stop func()) {
 	through.Store = objectstore.NewMemory(nil)
-	p = newPath(through, always, always)
+	p = newPath(alone(through), always, always)
 	go p.run(t.Context())
 	objects := objectstore.Intercept(through, p.observe)
 	record := make([]byte, 20_000)
@@ -201,7 +214,7 @@ func TestALargeRoundExplainsStuckTransfersOnlyWhenAsked(t *testing.T) {
 func TestDroppedUploadsAreFoundWithoutAConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		through := &proxy{Store: objectstore.NewMemory(nil), dropsFrom: 2 * smallBytes}
-		p := newPath(through, always, always)
+		p := newPath(alone(through), always, always)
 		go p.run(t.Context())
 		synctest.Wait()
 		records := make([]byte, through.dropsFrom)
@@ -224,7 +237,7 @@ func TestALargeDownloadFailsOnlyIfItStalls(t *testing.T) {
 				}
 				return sleep.For(ctx, time.Hour)
 			}}
-			p := newPath(through, always, always)
+			p := newPath(alone(through), always, always)
 			go p.run(t.Context())
 			p.Ask(false, true)
 			time.Sleep(2*outlier.Limit + time.Second)
@@ -235,7 +248,7 @@ func TestALargeDownloadFailsOnlyIfItStalls(t *testing.T) {
 
 func TestACanceledTransferIsNotStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPath(objectstore.NewMemory(nil), always, always)
+		p := newPath(alone(objectstore.NewMemory(nil)), always, always)
 		ctx, cancel := context.WithCancel(storestall.WithSize(t.Context(), 1<<20))
 		time.AfterFunc(time.Second, cancel)
 		require.Error(t, p.observe(ctx, objectstore.RequestGet, func() error { return sleep.For(ctx, time.Hour) }))
@@ -254,7 +267,7 @@ func TestTheProbeCostsLittleWhileTroubleLasts(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			test.through.Store = objectstore.NewMemory(nil)
-			p := newPath(test.through, always, always)
+			p := newPath(alone(test.through), always, always)
 			go p.run(t.Context())
 			for range time.Minute / time.Second {
 				p.NoteDamage()
@@ -271,7 +284,7 @@ func TestTheProbeCostsLittleWhileTroubleLasts(t *testing.T) {
 func TestAClusterThatMayNotWriteOnlyReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		through := &proxy{Store: objectstore.NewMemory(nil)}
-		p := newPath(through, always, func() bool { return false })
+		p := newPath(alone(through), always, func() bool { return false })
 		go p.run(t.Context())
 		p.Ask(true, true)
 		time.Sleep(outlier.SickAfter)
@@ -282,7 +295,7 @@ func TestAClusterThatMayNotWriteOnlyReads(t *testing.T) {
 
 func TestRequestsThatLoseToTheirHedgesShowSilentConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPath(objectstore.NewMemory(nil), always, always)
+		p := newPath(alone(objectstore.NewMemory(nil)), always, always)
 		for range silentBy {
 			ctx, cancel := context.WithCancel(t.Context())
 			time.AfterFunc(outlier.Quick, cancel)
@@ -305,7 +318,7 @@ func TestSilentConnectionsAreToldFromASlowStore(t *testing.T) {
 		"the retries are slow too": {silentBy, 2 * outlier.Quick, false},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			p := newPath(objectstore.NewMemory(nil), always, always)
+			p := newPath(alone(objectstore.NewMemory(nil)), always, always)
 			for range test.requests {
 				ctx := storestall.Track(t.Context())
 				require.NoError(t, p.observe(ctx, objectstore.RequestPut, func() error {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/outlier"
@@ -33,11 +34,12 @@ type round struct {
 
 // prober puts objects and reads them back.
 type prober struct {
-	objects  objectstore.Store
-	mayWrite func() bool
-	prefix   string // of this process's keys
-	note     func(kind objectstore.Request, took time.Duration, err error)
-	begun    int // rounds
+	objects   objectstore.Store
+	mayWrite  func() bool
+	prefix    string // of this process's keys
+	note      func(kind objectstore.Request, took time.Duration, err error)
+	begun     int // rounds
+	readBacks atomic.Uint64
 }
 
 // newRound must not be called concurrently.
@@ -55,7 +57,7 @@ func (p *prober) newRound(large bool) *round {
 
 // probe makes a round's attempts at once. It changes the round only in functions that it gives to locked.
 func (p *prober) probe(ctx context.Context, r *round, locked func(func())) {
-	if p.mayWrite() {
+	if p.mayWrite() && len(r.keys) > 0 {
 		defer storeprobe.Remove(ctx, p.objects, r.keys...)
 	}
 	size := int64(smallBytes)
@@ -158,10 +160,9 @@ func problemOf(kind objectstore.Request, err error) string {
 	return storeprobe.Problem([]storeprobe.Result{{Request: kind, Err: err}})
 }
 
-// checkReadBack returns nil if the store shows this process an object that it has just put. Only then does a marker that is missing
-// prove anything: a proxy's error page, or a store whose new objects appear late, hides markers too.
+// checkReadBack returns nil if the store shows this process an object that it has just put. Calls may overlap, so each has a key of its own.
 func (p *prober) checkReadBack(ctx context.Context) error {
-	key := p.prefix + "read-back"
+	key := fmt.Sprintf("%sread-back-%d", p.prefix, p.readBacks.Add(1)%(keySets*outlier.Attempts))
 	if p.mayWrite() {
 		defer storeprobe.Remove(ctx, p.objects, key)
 	}

@@ -50,7 +50,7 @@ func CallRoll(ctx context.Context, objects objectstore.Store, cluster string, in
 
 // RespondToRollCalls responds for the node's cluster until ctx ends.
 func (m *Monitor) RespondToRollCalls(ctx context.Context, node *raftnode.Node) {
-	for sleep.For(ctx, rollCallPoll*m.interval) == nil {
+	for sleep.For(ctx, rollCallPoll*m.Interval) == nil {
 		if cluster := node.Status().ClusterID; cluster != "" && m.mayWrite() {
 			m.respond(ctx, rollCallKey(cluster))
 		}
@@ -60,11 +60,11 @@ func (m *Monitor) RespondToRollCalls(ctx context.Context, node *raftnode.Node) {
 func (m *Monitor) respond(ctx context.Context, key string) {
 	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
 	defer cancel()
-	if _, err := storeprobe.Read(ctx, m.objects, key); err != nil { // the probes report a failing store
+	if _, err := storeprobe.Read(ctx, m.Objects, key); err != nil { // the probes report a failing store
 		return
 	}
-	m.logger.Warn("an empty node on this object store prefix has this running cluster as its restore.cluster.id")
-	if err := m.objects.Delete(ctx, []string{key})[0]; err != nil {
-		m.logger.Error("that node could not be told that this cluster is running: stop it", "error", err)
+	m.Logger.Warn("an empty node on this object store prefix has this running cluster as its restore.cluster.id")
+	if err := m.Objects.Delete(ctx, []string{key})[0]; err != nil {
+		m.Logger.Error("that node could not be told that this cluster is running: stop it", "error", err)
 	}
 }

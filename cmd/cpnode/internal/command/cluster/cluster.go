@@ -127,14 +127,19 @@ func upgradeCommand() *cobra.Command {
 		Short: "Raise the feature level to the highest that this version supports",
 		Long: `Enables the features of this version once it runs on every node. Until then the
 cluster behaves as before and any node can be downgraded; afterwards none can. The
-upgrade is rejected, naming the node, while a member is unreachable or runs an older
-version. Any effects on existing topics are shown before the confirmation prompt.`,
+upgrade is rejected, naming the process, while a member is unreachable, or a node or
+a broker in service runs an older version. Any effects on existing topics are shown
+before the confirmation prompt.`,
 		Example: "  cpnode cluster upgrade",
 	}
 	yes := guard.AddYesFlag(c)
+	allowsOlder := c.Flags().Bool("allow-older-brokers", false, "upgrade although brokers without disks run an older version")
 	return connection.Command(c, func(ctx context.Context, s *connection.Session, _ []string) error {
 		status, err := s.ClusterStatus(ctx, &api.ClusterStatusRequest{})
 		if err != nil {
+			return err
+		}
+		if err := checkOlderBrokers(s.Cmd, status, *allowsOlder); err != nil {
 			return err
 		}
 		effects, err := UpgradeEffects(ctx, s.Client, status.FeatureLevel)
@@ -146,7 +151,7 @@ version. Any effects on existing topics are shown before the confirmation prompt
 			"downgraded afterwards."); err != nil {
 			return err
 		}
-		answer, err := s.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel})
+		answer, err := s.ClusterUpgrade(ctx, &api.ClusterUpgradeRequest{Level: ops.FeatureLevel, AllowOlderBrokers: *allowsOlder})
 		return s.Report(answer, err, func(p *output.Printer) {
 			if answer.From == answer.To {
 				p.Linef("the cluster is already at feature level %d; this version supports %d", answer.To, ops.FeatureLevel)
@@ -155,4 +160,21 @@ version. Any effects on existing topics are shown before the confirmation prompt
 			p.Linef("feature level %d -> %d", answer.From, answer.To)
 		})
 	})
+}
+
+// checkOlderBrokers speaks up before the confirmation prompt. The leader checks again, for brokers that join meanwhile.
+func checkOlderBrokers(cmd *cobra.Command, status *api.ClusterStatusResponse, isAllowed bool) error {
+	if len(status.OlderBrokers) == 0 {
+		return nil
+	}
+	var names []string
+	for _, b := range status.OlderBrokers {
+		names = append(names, b.Name)
+	}
+	older := "these brokers run an older release: " + output.FirstNames(names)
+	if !isAllowed && status.FeatureLevel < ops.FeatureLevel {
+		return fmt.Errorf("%s; upgrade or stop them first, or let them go on without the new rules with --allow-older-brokers", older)
+	}
+	output.Warn(cmd, older+"; they serve clients without the rules of later releases, such as schema validation, and convert no tables")
+	return nil
 }

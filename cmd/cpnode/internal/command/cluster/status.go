@@ -78,17 +78,18 @@ func printBrokers(p *output.Printer, brokers []api.BrokerStatus) {
 		if b.Fenced {
 			up = "NO"
 		}
+		level := output.Known(cmp.Or(b.FeatureLevel, -1))
 		for _, l := range b.Listeners {
 			listener := l.Name
 			if l.Name != l.Protocol {
 				listener += " (" + l.Protocol + ")"
 			}
-			p.Row(b.BrokerID, b.Name, up, output.OrDash(b.Rack), l.Addr, listener)
+			p.Row(b.BrokerID, b.Name, up, output.OrDash(b.Rack), l.Addr, listener, output.OrDash(b.Release), level)
 		}
 	}
 	if len(p.Rows) > 0 {
 		p.Line("")
-		p.Table("BROKER", "NAME", "UP", "ZONE", "KAFKA ADDRESS", "LISTENER")
+		p.Table("BROKER", "NAME", "UP", "ZONE", "KAFKA ADDRESS", "LISTENER", "RELEASE", "LEVEL")
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/cli"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/nodefiles"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/output"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/release"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/replay"
+	"github.com/cpnode/cpnode/internal/release"
 	"github.com/cpnode/cpnode/raftnode"
 	"github.com/cpnode/cpnode/store"
 )

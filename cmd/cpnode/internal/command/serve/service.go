@@ -17,9 +17,9 @@ import (
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/console"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/heaplimit"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/logging"
-	"github.com/cpnode/cpnode/cmd/cpnode/internal/release"
 	"github.com/cpnode/cpnode/cmd/cpnode/internal/shutdown"
 	"github.com/cpnode/cpnode/internal/asyncwriter"
+	"github.com/cpnode/cpnode/internal/release"
 	"github.com/cpnode/cpnode/raftnode/raftmetrics"
 	"github.com/cpnode/cpnode/server"
 )

@@ -1,0 +1,136 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/sessions"
+)
+
+// A broker without disks is no member of Raft, so nothing stops one of an older release from serving a newer cluster. It applies only
+// the rules that it knows. That is harmless for records and groups, but a table that it writes by older rules stays wrong for good.
+
+// OlderBroker is a broker without disks that does not support the newest feature level of the nodes.
+type OlderBroker struct {
+	BrokerID     int32  `json:"broker_id"`
+	Name         string `json:"name"`
+	Release      string `json:"release" doc:"Empty before release 0.7.0."`
+	FeatureLevel int64  `json:"feature_level" doc:"The highest that it supports; -1 if it reports none, which means below 11."`
+}
+
+// describeOlderBrokers names a bounded number of brokers, with their releases.
+func describeOlderBrokers(brokers []OlderBroker) string {
+	const shown = 10
+	var names []string
+	for _, b := range brokers[:min(len(brokers), shown)] {
+		names = append(names, fmt.Sprintf("%s (%s)", b.Name, cmp.Or(b.Release, "0.6.0 or older")))
+	}
+	if len(brokers) > shown {
+		names = append(names, fmt.Sprintf("and %d more", len(brokers)-shown))
+	}
+	return strings.Join(names, ", ")
+}
+
+// olderBrokersFinding is informational, because every rolling upgrade passes through this state.
+func (s *ClusterStatusResponse) olderBrokersFinding() Finding {
+	f := Finding{
+		Severity: Healthy, Title: "some brokers run an older release", Cause: describeOlderBrokers(s.OlderBrokers),
+		Cure: "Upgrade or stop them before `cpnode cluster upgrade`.",
+	}
+	if s.FeatureLevel >= ops.FeatureLevel {
+		f.Cure = "Upgrade or stop them. They serve clients without the rules of later releases, and convert no tables."
+	}
+	return f
+}
+
+// brokersBelow returns the brokers without disks that are in service and do not support a level, by id. isComplete is false while this
+// leader has yet to hear from one of the brokers.
+func (e *Embedded) brokersBelow(level uint64) (older []OlderBroker, isComplete bool) {
+	releases, isComplete := e.sessions.Releases()
+	for _, r := range releases {
+		if r.FeatureLevel < level && level >= ops.BrokerReleasesLevel {
+			older = append(older, OlderBroker{r.BrokerID, r.Name, r.Release, cmp.Or(int64(r.FeatureLevel), -1)})
+		}
+	}
+	return older, isComplete
+}
+
+// addReleases fills in the release of each broker, and returns those that are older than this node.
+func (e *Embedded) addReleases(brokers []BrokerStatus, members []raftnode.MemberStatus) []OlderBroker {
+	releases, _ := e.sessions.Releases()
+	for i := range brokers {
+		b := &brokers[i]
+		if at, found := slices.BinarySearchFunc(releases, b.BrokerID, compareBrokerID); found {
+			b.Release = releases[at].Release
+			b.FeatureLevel = int64(releases[at].FeatureLevel)
+		} else if at := slices.IndexFunc(members, func(m raftnode.MemberStatus) bool { return m.ID == b.Name }); at >= 0 {
+			b.Release = members[at].Release
+			b.FeatureLevel = int64(members[at].FeatureLevel)
+		}
+	}
+	older, _ := e.brokersBelow(ops.FeatureLevel)
+	return older
+}
+
+func compareBrokerID(r sessions.BrokerRelease, id int32) int { return cmp.Compare(r.BrokerID, id) }
+
+func clusterUpgrade(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) (*ClusterUpgradeResponse, error) {
+	level := cmp.Or(uint64(r.Level), ops.FeatureLevel)
+	raisesLevel := level > e.node.FeatureLevel() && level <= ops.FeatureLevel
+	if raisesLevel && level >= ops.BrokerReleasesLevel && !r.AllowOlderBrokers {
+		if err := e.checkBrokersSupport(ctx, level); err != nil {
+			return nil, err
+		}
+	}
+	from, to, err := e.node.Upgrade(ctx, uint64(r.Level))
+	return &ClusterUpgradeResponse{int64(from), int64(to)}, err
+}
+
+// checkBrokersSupport waits until a new leader has heard from each broker, or has fenced it.
+func (e *Embedded) checkBrokersSupport(ctx context.Context, level uint64) error {
+	const poll = 50 * time.Millisecond
+	for {
+		if e.node.LeaderID() != e.id {
+			return raftnode.ErrNotLeader
+		}
+		older, isComplete := e.brokersBelow(level)
+		if len(older) > 0 {
+			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: these brokers run an older release: %s; upgrade or stop them first, "+
+				"or let them go on without the new rules with --allow-older-brokers", level, describeOlderBrokers(older))
+		}
+		if isComplete {
+			return nil
+		}
+		if sleep.For(ctx, poll) != nil {
+			return ops.Errorf(ops.NoLeader, "the leader has not heard from all brokers yet")
+		}
+	}
+}
+
+// olderNonConverters returns the names under which only older brokers are in service. The others take their share of the tables.
+func (e *Embedded) olderNonConverters() []string {
+	level := e.node.FeatureLevel()
+	if level < ops.BrokerReleasesLevel {
+		return nil
+	}
+	return e.sessions.NamesBelow(level)
+}
+
+// hideTablesFromOlderBroker tells such a broker that none shares the conversion, so it finds no table that is its own. Release 0.5.0 knows
+// no other way to be told.
+func (e *Embedded) hideTablesFromOlderBroker(c *wireCall, response any) {
+	listed, isList := response.(*ops.ListTablesResponse)
+	if !isList || c.brokerLevel == 0 {
+		return
+	}
+	if level := e.node.FeatureLevel(); level >= ops.BrokerReleasesLevel && c.brokerLevel < level {
+		listed.Brokers = []string{}
+	}
+}

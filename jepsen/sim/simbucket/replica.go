@@ -1,0 +1,89 @@
+package simbucket
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// Replica has a bucket's objects as of one moment. Nothing that is written to either reaches the other.
+type Replica struct {
+	of      *Bucket
+	objects *objectstore.Memory
+
+	mu           sync.Mutex
+	uploads      []string
+	firstUploads map[*Path]time.Time
+}
+
+// Replicate copies the bucket, which takes no time.
+func (b *Bucket) Replicate(ctx context.Context) (*Replica, error) {
+	r := &Replica{of: b, objects: objectstore.NewMemory(nil), firstUploads: map[*Path]time.Time{}}
+	var failed error
+	err := b.objects.List(ctx, "", "", func(o objectstore.Object) bool {
+		failed = copyObject(ctx, b.objects, r.objects, o.Key)
+		return failed == nil
+	})
+	return r, errors.Join(err, failed)
+}
+
+// copyObject passes over an object that is missing.
+func copyObject(ctx context.Context, from, to objectstore.Store, key string) error {
+	body, err := from.Get(ctx, key)
+	if errors.Is(err, objectstore.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	content, err := io.ReadAll(body)
+	if err != nil {
+		return err
+	}
+	return to.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
+}
+
+func (r *Replica) put(ctx context.Context, through *Path, key string, content []byte) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !strings.HasPrefix(key, storeprobe.Prefix) {
+		r.uploads = append(r.uploads, key)
+		if r.firstUploads[through].IsZero() {
+			r.firstUploads[through] = time.Now()
+		}
+	}
+	return r.objects.Put(ctx, key, bytes.NewReader(content), int64(len(content)))
+}
+
+// FirstUpload is when a path first carried anything but a probe to the replica, or zero.
+func (r *Replica) FirstUpload(through *Path) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.firstUploads[through]
+}
+
+// Uploads returns the keys that have been put, without those of probes.
+func (r *Replica) Uploads() []string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.uploads[:len(r.uploads):len(r.uploads)]
+}
+
+// CopyBack copies objects to the bucket, as an operator would.
+func (r *Replica) CopyBack(ctx context.Context, keys []string) error {
+	for _, key := range keys {
+		if err := copyObject(ctx, r.objects, r.of.objects, key); err != nil {
+			return err
+		}
+		r.of.notePut(key)
+	}
+	return nil
+}

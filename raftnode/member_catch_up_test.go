@@ -1,0 +1,110 @@
+package raftnode
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/test/simtime"
+)
+
+// lateMember is a node that needs the state, behind a link on which that takes longer than the log reaches back.
+type lateMember struct {
+	*cluster
+	leader *Node
+	at     int
+	link   *link
+	free   atomic.Int64 // on each disk
+}
+
+func startLateMember(t *testing.T) *lateMember {
+	m := &lateMember{}
+	m.free.Store(100 << 30)
+	m.cluster, m.at, m.link = startLinked(t, func(c *Config) {
+		c.TrailingLogs = 5
+		c.SnapshotThreshold = 5
+		c.SnapshotInterval = 200 * time.Millisecond
+		c.pollInterval = 500 * time.Millisecond
+		c.Surroundings.FreeBytes = m.free.Load
+	})
+	m.leader = m.nodes[m.cluster.leader()]
+	m.stop(m.at)
+	for i := range 200 {
+		mustCommit(t, m.leader, fmt.Sprint(strings.Repeat("x", 1000), i), 0)
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	var writer sync.WaitGroup
+	t.Cleanup(func() {
+		cancel()
+		writer.Wait()
+		m.link.set(false, 0)
+	})
+	writer.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			_, _ = commit(ctx, m.leader, fmt.Sprint(i), 0)
+			time.Sleep(100 * time.Millisecond)
+		}
+	})
+	eventually(t, func() bool { return m.logLength() < 50 }, "the log is cut")
+	m.link.set(false, 200_000)
+	m.start(m.at)
+	eventually(t, func() bool { return m.member().CatchUp.SentBytes > 0 }, "the transfer begins")
+	return m
+}
+
+func (m *lateMember) member() MemberStatus { return m.status()[m.configs[m.at].NodeID] }
+
+func (m *lateMember) logLength() uint64 {
+	first, err := m.leader.log.FirstIndex()
+	require.NoError(m.t, err)
+	return m.leader.raft.LastIndex() - first
+}
+
+func TestOneTransferOfTheStateSufficesWhileClientsWrite(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		m := startLateMember(t)
+		eventually(t, func() bool { return strings.HasPrefix(m.member().Problem, "is catching up") }, "the status shows it")
+		var longest uint64
+		for began := time.Now(); m.member().CatchUp != (CatchUp{}); time.Sleep(100 * time.Millisecond) {
+			require.LessOrEqual(t, m.member().CatchUp.Transfers, 1)
+			require.Less(t, time.Since(began), time.Minute)
+			longest = max(longest, m.logLength())
+		}
+		require.Greater(t, longest, uint64(25), "the transfer has outlasted the usual log")
+		eventually(t, func() bool { return m.logLength() < 15 }, "the log is cut again")
+	})
+}
+
+func TestTheLogIsNotKeptForAMemberAtTheCostOfTheLeadersDisk(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		m := startLateMember(t)
+		m.free.Store(900 << 20)
+		eventually(t, func() bool { return strings.Contains(m.member().Problem, "the leader had less than 1024 MiB free") }, "it says why")
+		require.Zero(t, m.leader.catchUps.oldestNeeded())
+		mustCommit(t, m.leader, "still writable", 0)
+	})
+}
+
+func TestWhenALeaderGivesUpOnAMember(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		n := single(t, func(c *Config) { c.TrailingLogs = 1 })
+		all := n.catchUps
+		member := &catchUp{reached: n.raft.CommitIndex()}
+		silent := &poll{}
+		require.Empty(t, all.whyGiveUp(member, silent), "it may be busy with the state")
+		member.installedAt = time.Now()
+		time.Sleep(catchUpSilence + time.Second)
+		require.Equal(t, "it stopped responding", all.whyGiveUp(member, silent))
+		require.Empty(t, all.whyGiveUp(member, &poll{respondedAt: time.Now()}))
+		for range readyLag + 2 {
+			require.NoError(t, n.raft.Barrier(0).Error())
+		}
+		require.Contains(t, all.whyGiveUp(member, &poll{respondedAt: time.Now()}), "more slowly")
+	})
+}

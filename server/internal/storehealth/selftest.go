@@ -1,0 +1,144 @@
+package storehealth
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/objectstore"
+)
+
+// The self-test tells operators which requests fail, and why. It moves no work: a failure only makes the Path run its rounds.
+
+const (
+	// failuresInARow of the process's own requests are a problem even if self-tests pass: a policy may deny only some keys.
+	failuresInARow = 3
+	// failuresLast is how many intervals they stay one, if no further request of their kind is made.
+	failuresLast = 6
+	// testSpacing divides the interval into the shortest time between two self-tests, however many requests fail.
+	testSpacing = 10
+)
+
+// failures are those since the last success of a kind of request.
+type failures struct {
+	count int
+	last  error
+	at    time.Time
+}
+
+// testRegularly tries every kind of request at the start, and after any trouble. Otherwise it makes one GET, which costs a twelfth of a PUT.
+func (m *Monitor) testRegularly(ctx context.Context) {
+	m.awaitCluster(ctx)
+	isFullTestDue := true
+	for {
+		var problem string
+		if isFullTestDue && m.mayWrite() {
+			isFullTestDue = false
+			problem = m.testAllRequests(ctx)
+		} else {
+			problem = m.testGet(ctx)
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		m.recordTest(problem)
+		hasRequestFailed := m.awaitNextTest(ctx)
+		if hasRequestFailed || problem != "" || m.lacksMarker() {
+			isFullTestDue = true
+		}
+	}
+}
+
+func (m *Monitor) recordTest(problem string) {
+	m.update(func() {
+		if m.tested != "" && problem == "" { // the outage that has ended explains them, and a DELETE may not follow for long
+			for _, f := range m.failures {
+				*f = failures{}
+			}
+		}
+		m.tested = problem
+		m.hasWorked = m.hasWorked || problem == "" || m.report.Token != ""
+	})
+	if problem != "" {
+		m.path.noteTrouble()
+	}
+}
+
+// awaitNextTest returns early if one of the process's own requests fails.
+func (m *Monitor) awaitNextTest(ctx context.Context) (hasRequestFailed bool) {
+	sleep.For(ctx, m.Interval/testSpacing)
+	rest, cancel := context.WithTimeout(ctx, m.Interval-m.Interval/testSpacing)
+	defer cancel()
+	return wake.Wait(rest, m.failed) == nil
+}
+
+func (m *Monitor) lacksMarker() bool { return m.markerKey != "" && !m.HasMarker() }
+
+// HasMarker reports whether the store has accepted the node's marker.
+func (m *Monitor) HasMarker() bool { return tokenOf(m.member.StoreReport()) != "" }
+
+func (m *Monitor) testAllRequests(ctx context.Context) (problem string) {
+	if m.lacksMarker() { // first, because the other nodes may be waiting for it
+		bounded, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
+		err := m.Objects.Put(bounded, m.markerKey, strings.NewReader(m.token), int64(len(m.token)))
+		cancel()
+		if objectstore.CauseOf(err) == objectstore.CauseTimeout {
+			return problemOf(objectstore.RequestPut, err)
+		}
+		if err == nil {
+			m.update(func() { m.report.Token = m.token })
+		}
+	}
+	return storeprobe.Problem(storeprobe.Probe(ctx, m.Objects))
+}
+
+// testGet reads the node's marker. If that is gone, it is put again, and the endpoint may have begun to lead to another bucket.
+func (m *Monitor) testGet(ctx context.Context) (problem string) {
+	ctx, cancel := context.WithTimeout(ctx, storeprobe.RequestTimeout)
+	defer cancel()
+	found, err := storeprobe.Read(ctx, m.Objects, cmp.Or(m.markerKey, storeprobe.Prefix+"absent"))
+	if err != nil && !errors.Is(err, objectstore.ErrNotFound) {
+		return problemOf(objectstore.RequestGet, err)
+	}
+	if found != m.token && m.HasMarker() {
+		m.path.noteTrouble()
+		m.update(func() { m.report.Token = "" })
+	}
+	return ""
+}
+
+// countOutcome follows each of the process's own requests. A failure starts a self-test.
+func (m *Monitor) countOutcome(ctx context.Context, kind objectstore.Request, err error) {
+	hasFailed := err != nil && !errors.Is(err, objectstore.ErrNotFound) && !errors.Is(err, objectstore.ErrShort)
+	if hasFailed && errors.Is(ctx.Err(), context.Canceled) { // the loser of a hedged request, or a node that stops
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f := m.failures[kind]
+	if !hasFailed {
+		*f = failures{}
+		return
+	}
+	*f = failures{f.count + 1, err, time.Now()}
+	m.errors.WithLabelValues(string(kind)).Inc()
+	wake.One(m.failed)
+}
+
+// repeatedFailures needs mu.
+func (m *Monitor) repeatedFailures() string {
+	var results []storeprobe.Result
+	for _, kind := range slices.Sorted(maps.Keys(m.failures)) {
+		if f := m.failures[kind]; f.count >= failuresInARow && time.Since(f.at) < failuresLast*m.Interval {
+			results = append(results, storeprobe.Result{Request: kind, Err: f.last})
+		}
+	}
+	return storeprobe.Problem(results)
+}

@@ -1,0 +1,155 @@
+package storehealth
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/outlier"
+	"github.com/cpnode/cpnode/internal/sleep"
+	"github.com/cpnode/cpnode/internal/storeprobe"
+	"github.com/cpnode/cpnode/internal/wake"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+)
+
+// An endpoint can begin to lead to another bucket at any time. A replica has all the markers, so the only proof is that the nodes cannot
+// read what this process has just written. While that is so, the process is isolated: it uploads nothing, and its small rounds fail.
+
+const (
+	// sightingPause lies between two look-ups of an object that was missing. Together they wait out a cache that is briefly behind.
+	sightingPause = outlier.RoundEvery
+	missesNeeded  = 3
+)
+
+// Plane is what a monitor needs of the control plane.
+type Plane interface {
+	LookUpObject(context.Context, *api.LookUpObjectRequest, ...api.Option) (*api.LookUpObjectResponse, error)
+	IsSafeToDeleteFile(context.Context, *ops.IsSafeToDeleteFileRequest, ...api.Option) (*ops.IsSafeToDeleteFileResponse, error)
+}
+
+// sharing tests whether the nodes can read what this process writes.
+type sharing struct {
+	objects  objectstore.Store
+	plane    Plane
+	logger   *slog.Logger
+	key      string        // of the test's object, under this process's prefix
+	due      chan struct{} // asks for a test
+	changed  func()        // is called after each test
+	stranded strandedObjects
+
+	mu        sync.Mutex
+	isolation error // nil unless the last test with a result found the object missing
+	// dispute is set if the last test had no result, although some node missed the object.
+	dispute    string
+	disputedAt time.Time
+}
+
+// check returns why the process is isolated, or nil.
+func (s *sharing) check() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.isolation
+}
+
+// problem is a line for operators, or empty.
+func (s *sharing) problem() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.isolation != nil:
+		return s.isolation.Error()
+	case time.Since(s.disputedAt) < degradedFor:
+		return s.dispute
+	}
+	return ""
+}
+
+// noteUpload follows each upload that has succeeded. It fails one that was in flight when the process was found to be isolated, so that its
+// records are not acknowledged.
+func (s *sharing) noteUpload(key string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isolation == nil {
+		s.stranded.noteUpload(key)
+	}
+	return s.isolation
+}
+
+// run makes the tests that are asked for, one at a time, until ctx ends.
+func (s *sharing) run(ctx context.Context) {
+	for wake.Wait(ctx, s.due) == nil {
+		if response := s.test(ctx); response != nil {
+			s.record(response)
+			s.changed()
+		}
+	}
+}
+
+// test returns nil if the process cannot even read its own object. The rounds show that.
+func (s *sharing) test(ctx context.Context) (response *api.LookUpObjectResponse) {
+	// The key is used again, so only the content tells this object from one that an earlier test has left in the cluster's store.
+	request := &api.LookUpObjectRequest{ObjectKey: s.key, Content: rand.Text(), CheckClaim: true}
+	defer storeprobe.Remove(ctx, s.objects, s.key)
+	if !s.writeAndReadBack(ctx, request.Content) {
+		return nil
+	}
+	for misses := 1; ; misses++ {
+		response = lookUp(ctx, s.plane, request)
+		if len(response.MissedBy) == 0 || response.Found || misses == missesNeeded {
+			return response
+		}
+		if sleep.For(ctx, sightingPause) != nil {
+			return nil
+		}
+	}
+}
+
+func (s *sharing) writeAndReadBack(ctx context.Context, content string) bool {
+	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
+	defer cancel()
+	if s.objects.Put(ctx, s.key, strings.NewReader(content), int64(len(content))) != nil {
+		return false
+	}
+	found, err := storeprobe.Read(ctx, s.objects, s.key)
+	return err == nil && found == content
+}
+
+// record changes the isolation only for a result of a majority. A test that could not look neither begins nor ends it.
+func (s *sharing) record(response *api.LookUpObjectResponse) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	missedBy := "node " + strings.Join(response.MissedBy, " and node ")
+	s.dispute = ""
+	switch {
+	case response.Found && s.isolation != nil:
+		s.isolation = nil
+		s.logger.Info("the nodes can read what this process writes again")
+	case response.Missing && s.isolation == nil:
+		s.isolation = errors.New(missedBy + " cannot read what this process has just written, so it uploads nothing: " +
+			"check whether its endpoint leads to a replica, or to another bucket")
+		s.logger.Error("this process has another object store than the cluster", "reason", s.isolation)
+		s.stranded.beginSearch()
+	case !response.Found && len(response.MissedBy) > 0:
+		s.dispute = fmt.Sprintf("%s cannot read what this process has just written, and no majority of the nodes shows whose store is "+
+			"the cluster's: check where the endpoints of both lead, and start the nodes that are down", missedBy)
+		s.disputedAt = time.Now()
+	}
+}
+
+// lookUp returns a response without a result if the nodes cannot be asked, as under a leader of release 0.6.0.
+func lookUp(ctx context.Context, plane Plane, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
+	ctx, cancel := context.WithTimeout(ctx, outlier.Limit+outlier.RoundEvery)
+	defer cancel()
+	response, err := plane.LookUpObject(ctx, r)
+	if err != nil {
+		return &api.LookUpObjectResponse{}
+	}
+	return response
+}

@@ -1,0 +1,63 @@
+package server_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/api"
+	"github.com/cpnode/cpnode/internal/release"
+	"github.com/cpnode/cpnode/objectstore"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/server"
+	"github.com/cpnode/cpnode/store"
+	"github.com/cpnode/cpnode/test/testbed"
+)
+
+// joinOlderBroker does what a broker before release 0.7.0 does at its start.
+func joinOlderBroker(t *testbed.Bed, s *server.Server, name string) {
+	registered, err := s.Plane().RegisterNodeBroker(t.Context(),
+		&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{"old:9092"}, Transient: true})
+	require.NoError(t, err)
+	_, err = s.Plane().BrokerHeartbeat(t.Context(), &ops.BrokerHeartbeatRequest{BrokerID: registered.BrokerID, BrokerEpoch: registered.BrokerEpoch})
+	require.NoError(t, err)
+}
+
+func TestAnOlderBrokerIsNamedAndConvertsNoTables(t *testing.T) {
+	testbed.Run(t, func(t *testbed.Bed) {
+		c := t.NodeConfig()
+		c.Objects = nil
+		c.ObjectStore = objectstore.Config{Type: objectstore.TypeDirectory, Directory: t.TempDir()}
+		s := t.StartReadyNode(c)
+		t.StartReadyBroker(t.BrokerConfig(c, s))
+		joinOlderBroker(t, s, "forgotten")
+		t.Eventually("the releases", func() bool {
+			status := statusAt(t, s)
+			return len(status.OlderBrokers) > 0 && status.Brokers[1].Release != ""
+		})
+		status := statusAt(t, s)
+		require.Equal(t, []api.OlderBroker{{BrokerID: status.Brokers[2].BrokerID, Name: "forgotten", FeatureLevel: -1}}, status.OlderBrokers)
+		require.Empty(t, status.BrokerProblems)
+		for _, b := range status.Brokers[:2] {
+			require.Equal(t, release.Version(), b.Release)
+			require.EqualValues(t, ops.FeatureLevel, b.FeatureLevel)
+		}
+
+		verdict, err := s.Plane().ReportHealth(t.Context(), &api.ReportHealthRequest{Name: "any"})
+		require.NoError(t, err)
+		require.Equal(t, []string{"forgotten"}, verdict.NonConverters)
+		topic := ops.CreateTopic{TopicID: store.TopicID{1}, TopicName: "t", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}}
+		_, err = s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
+		require.NoError(t, err)
+		listAs := func(level int) string {
+			header := map[string]string{"Content-Type": "application/json", "X-Cpnode-Broker": fmt.Sprint(level)}
+			code, body := t.Request(http.MethodPost, testbed.URL(s)+"/v1/list-tables", "{}", header)
+			require.Equal(t, http.StatusOK, code, body)
+			return body
+		}
+		require.Contains(t, listAs(1), `"brokers":[]`)
+		require.NotContains(t, listAs(ops.FeatureLevel), `"brokers":[]`)
+	})
+}

@@ -90,10 +90,10 @@ func TestIdleNodeOnlyReadsAndNoticesAFailingStore(t *testing.T) {
 		c := watchedConfig(t, objects)
 		c.KafkaAddr, c.Archive.Enable = "", false
 		s := t.StartReadyNode(c)
-		t.Eventually("the first probe", func() bool { return objects.count(objectstore.RequestDelete) == 1 })
+		t.Eventually("the first probes", func() bool { return objects.count(objectstore.RequestDelete) == 2 })
 		gets := objects.count(objectstore.RequestGet)
 		t.Eventually("idle probes", func() bool { return objects.count(objectstore.RequestGet) > gets+5 })
-		require.Equal(t, 2, objects.count(objectstore.RequestPut), "the marker and one probe")
+		require.Equal(t, 3, objects.count(objectstore.RequestPut), "the marker, one self-test, and one test of sharing")
 
 		objects.deny(objectstore.RequestGet)
 		awaitFinding(t, s, "GET failed")

@@ -49,6 +49,14 @@ type admission struct {
 	by     string // the node whose store differs, if it is rejected
 }
 
+// setAdmission needs mu. A replica has the markers and the claim too, so a process that is admitted goes on to test the sharing.
+func (m *Monitor) setAdmission(next admission) {
+	if next.state == admitted && m.admission.state != admitted {
+		m.path.testSharing()
+	}
+	m.admission = next
+}
+
 // survey is what a starting node finds of the other nodes in its own store.
 type survey struct {
 	// nodes counts the members that have a store, or may have one, including this node. The markers of some are still pending.
@@ -153,7 +161,7 @@ func (a *nodeAdmission) pauseIn(state admissionState) time.Duration {
 
 func (a *nodeAdmission) publish(current admission, found *survey) {
 	a.update(func() {
-		a.admission = current
+		a.setAdmission(current)
 		// Nodes of release 0.6.0 and older rank their own store by these.
 		a.report.Agreeing = len(found.sharing)
 		a.report.HasClaim = found.hasClaim

@@ -96,13 +96,13 @@ func (b *BrokerStore) awaitAdmission(ctx context.Context) {
 		}
 		switch {
 		case err == nil:
-			b.update(func() { b.admission = admission{state: admitted} })
+			b.update(func() { b.setAdmission(admission{state: admitted}) })
 			b.verdict.Store(new(error))
 			return
 		case isOther && differing < confirmations:
 			retry = 0
 		case isOther:
-			b.update(func() { b.admission = admission{state: rejected, reason: err.Error()} })
+			b.update(func() { b.setAdmission(admission{state: rejected, reason: err.Error()}) })
 			b.verdict.Store(&err)
 		case !b.StoreReport().Mismatch: // a wrong store that fails is still the wrong one
 			b.verdict.Store(&err)

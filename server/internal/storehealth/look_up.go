@@ -15,6 +15,9 @@ import (
 
 // This file is the nodes' side of look-up-object. The cluster's store is the one that most nodes have.
 
+// lookUpTimeout allows for the five requests with which a node confirms a miss, on a store that is slow but passes the rounds.
+const lookUpTimeout = 2 * outlier.Limit
+
 // sighting is one node's reply. Nodes of different releases exchange it as JSON.
 type sighting struct {
 	Node string `json:"-"`
@@ -29,7 +32,7 @@ type sighting struct {
 
 // LookUp asks all nodes for an object. It returns as soon as a majority agrees, so a node whose store hangs delays nobody.
 func LookUp(ctx context.Context, node *raftnode.Node, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
-	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
+	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
 	defer cancel()
 	question, _ := json.Marshal(r) // strings and a flag
 	members, replies := node.Ask(ctx, question)
@@ -81,7 +84,7 @@ func (l *lookUpResponder) respond(ctx context.Context, question json.RawMessage)
 	if json.Unmarshal(question, &r) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
+	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout)
 	defer cancel()
 	reply, _ := json.Marshal(l.look(ctx, &r)) // flags
 	return reply

@@ -275,15 +275,26 @@ func (p *Path) lookUpUploads(ctx context.Context) {
 		p.mu.Lock()
 		key := p.latestUpload
 		p.mu.Unlock()
-		if response := lookUp(ctx, p.sharing.plane, &api.LookUpObjectRequest{ObjectKey: key}); !response.Found {
-			if len(response.MissedBy) > 0 {
-				p.testSharing()
-			}
-			if p.hasDropped(ctx, key) {
-				p.noteMissingUpload()
-			}
-		}
+		p.lookUpUpload(ctx, key)
 		sleep.For(ctx, lookUpPause)
+	}
+}
+
+func (p *Path) lookUpUpload(ctx context.Context, key string) {
+	response := lookUp(ctx, p.sharing.plane, &api.LookUpObjectRequest{ObjectKey: key})
+	if response.Found {
+		return
+	}
+	if len(response.MissedBy) > 0 {
+		p.testSharing()
+	}
+	if response.Missing { // the endpoint may be right again before the test ends
+		p.sharing.stranded.beginSearch()
+	}
+	if p.hasDropped(ctx, key) {
+		p.noteMissingUpload()
+	} else if !response.Missing { // the nodes could not tell, and this upload may be the last for long
+		wake.One(p.uploaded)
 	}
 }
 

@@ -23,9 +23,9 @@ import (
 // read what this process has just written. While that is so, the process is isolated: it uploads nothing, and its small rounds fail.
 
 const (
-	// sightingPause lies between two look-ups of an object that was missing. Together they wait out a cache that is briefly behind.
-	sightingPause = outlier.RoundEvery
-	missesNeeded  = 3
+	// A test looks again for an object that some node has missed, to wait out a cache that is briefly behind.
+	lookUpAgainAfter = outlier.RoundEvery
+	maxLookUps       = 3
 )
 
 // Plane is what a monitor needs of the control plane.
@@ -97,26 +97,32 @@ func (s *sharing) test(ctx context.Context) (response *api.LookUpObjectResponse)
 	// The key is used again, so only the content tells this object from one that an earlier test has left in the cluster's store.
 	request := &api.LookUpObjectRequest{ObjectKey: s.key, Content: rand.Text(), CheckClaim: true}
 	defer storeprobe.Remove(ctx, s.objects, s.key)
-	if !s.writeAndReadBack(ctx, request.Content) {
+	if !s.write(ctx, request.Content) || !s.canRead(ctx, request.Content) {
 		return nil
 	}
-	for misses := 1; ; misses++ {
+	for lookUps := 1; ; lookUps++ {
 		response = lookUp(ctx, s.plane, request)
-		if len(response.MissedBy) == 0 || response.Found || misses == missesNeeded {
+		if response.Found || len(response.MissedBy) == 0 {
 			return response
 		}
-		if sleep.For(ctx, sightingPause) != nil {
+		if !s.canRead(ctx, request.Content) { // the DELETE of an earlier test may have arrived late
 			return nil
+		}
+		if lookUps == maxLookUps || sleep.For(ctx, lookUpAgainAfter) != nil {
+			return response
 		}
 	}
 }
 
-func (s *sharing) writeAndReadBack(ctx context.Context, content string) bool {
+func (s *sharing) write(ctx context.Context, content string) bool {
 	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
 	defer cancel()
-	if s.objects.Put(ctx, s.key, strings.NewReader(content), int64(len(content))) != nil {
-		return false
-	}
+	return s.objects.Put(ctx, s.key, strings.NewReader(content), int64(len(content))) == nil
+}
+
+func (s *sharing) canRead(ctx context.Context, content string) bool {
+	ctx, cancel := context.WithTimeout(ctx, outlier.Limit)
+	defer cancel()
 	found, err := storeprobe.Read(ctx, s.objects, s.key)
 	return err == nil && found == content
 }
@@ -145,7 +151,7 @@ func (s *sharing) record(response *api.LookUpObjectResponse) {
 
 // lookUp returns a response without a result if the nodes cannot be asked, as under a leader of release 0.6.0.
 func lookUp(ctx context.Context, plane Plane, r *api.LookUpObjectRequest) *api.LookUpObjectResponse {
-	ctx, cancel := context.WithTimeout(ctx, outlier.Limit+outlier.RoundEvery)
+	ctx, cancel := context.WithTimeout(ctx, lookUpTimeout+outlier.RoundEvery)
 	defer cancel()
 	response, err := plane.LookUpObject(ctx, r)
 	if err != nil {

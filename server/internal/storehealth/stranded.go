@@ -13,7 +13,7 @@ import (
 	"github.com/cpnode/cpnode/ops"
 )
 
-// A process has acknowledged some seconds of records by the time it finds that it is isolated. Their objects are stranded in the other
+// A process has acknowledged some seconds of records by the time the nodes miss one of its uploads. Their objects are stranded in the other
 // store, and only this process knows which they are.
 
 const (
@@ -34,8 +34,14 @@ type strandedObjects struct {
 	searchDue chan struct{}
 
 	mu      sync.Mutex
-	uploads []string // the latest objects with records, the oldest first
-	missing []string // the next one to look up again comes first
+	uploads []string        // the latest objects with records, the oldest first
+	missing []missingObject // the next one to look up again comes first
+}
+
+type missingObject struct {
+	key string
+	// isNamed says that the state refers to the object. Otherwise its commit is still on the way, or it was deleted on purpose.
+	isNamed bool
 }
 
 func (s *strandedObjects) noteUpload(key string) {
@@ -50,10 +56,16 @@ func (s *strandedObjects) noteUpload(key string) {
 func (s *strandedObjects) beginSearch() { wake.One(s.searchDue) }
 
 // keys returns nil if no object is stranded.
-func (s *strandedObjects) keys() []string {
+func (s *strandedObjects) keys() (keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Sorted(slices.Values(s.missing))
+	for _, o := range s.missing {
+		if o.isNamed {
+			keys = append(keys, o.key)
+		}
+	}
+	slices.Sort(keys)
+	return keys
 }
 
 func (s *strandedObjects) run(ctx context.Context) {
@@ -65,8 +77,9 @@ func (s *strandedObjects) run(ctx context.Context) {
 			return
 		case <-s.searchDue:
 			s.search(ctx)
-			recheck.Reset(recheckInterval) // their commits may still be on the way
+			recheck.Reset(outlier.SickAfter) // the commits that were on the way have ended by then
 		case <-recheck.C:
+			recheck.Reset(recheckInterval)
 			s.recheck(ctx)
 		}
 	}
@@ -88,33 +101,52 @@ func (s *strandedObjects) search(ctx context.Context) {
 			continue
 		}
 		found = 0
-		s.logger.Error("an object lies only in the other store; copy it to the cluster's bucket", "key", key)
-		s.add(key)
+		o := missingObject{key: key}
+		s.nameIfNeeded(ctx, &o)
+		s.add(o)
+	}
+	if found == 0 && len(uploads) == maxStranded {
+		s.logger.Error("earlier objects may lie only in the other store too; cpnode check --objects lists all that the cluster lacks")
 	}
 }
 
-func (s *strandedObjects) add(key string) {
+// nameIfNeeded reports whether the state refers to the object, and logs that once.
+func (s *strandedObjects) nameIfNeeded(ctx context.Context, o *missingObject) bool {
+	if !s.isNeeded(ctx, o.key) {
+		return false
+	}
+	if !o.isNamed {
+		o.isNamed = true
+		s.logger.Error("an object lies only in another store; copy it to the cluster's bucket", "key", o.key)
+	}
+	return true
+}
+
+func (s *strandedObjects) add(o missingObject) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.missing) < maxStranded && !slices.Contains(s.missing, key) {
-		s.missing = append(s.missing, key)
+	if len(s.missing) < maxStranded {
+		s.missing = append(s.missing, o)
 	}
 }
 
+// recheck looks at every object that is not named yet, and at the next few that are.
 func (s *strandedObjects) recheck(ctx context.Context) {
 	s.mu.Lock()
-	keys := slices.Clone(s.missing)
+	objects := slices.Clone(s.missing)
 	s.mu.Unlock()
-	var kept []string
-	for len(keys) > 0 && len(kept) < keptPerRecheck {
-		if key := keys[0]; !s.isFound(ctx, key) && s.isNeeded(ctx, key) {
-			kept = append(kept, key)
+	var passedOver, kept []missingObject
+	for _, o := range objects {
+		switch {
+		case o.isNamed && len(kept) >= keptPerRecheck:
+			passedOver = append(passedOver, o)
+		case !s.isFound(ctx, o.key) && s.nameIfNeeded(ctx, &o):
+			kept = append(kept, o)
 		}
-		keys = keys[1:]
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.missing = append(keys, kept...)
+	s.missing = slices.Concat(passedOver, kept)
 }
 
 func (s *strandedObjects) isFound(ctx context.Context, key string) bool {

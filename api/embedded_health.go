@@ -150,12 +150,18 @@ func (b *healthBoard) problems() (all []BrokerProblem) {
 	return all
 }
 
-// strandedObjects returns those of the current reports, ordered by name.
+// strandedObjects returns those of the current reports, ordered by name. A broker that has returned under a new id has two for a moment.
 func (b *healthBoard) strandedObjects() (all []StrandedObjects) {
+	byProcess := map[reporter][]string{}
 	for _, r := range b.current() {
 		if len(r.StrandedObjects) > 0 {
-			all = append(all, StrandedObjects{r.Name, r.IsNode, r.StrandedObjects})
+			process := reporter{name: r.Name, isNode: r.IsNode}
+			byProcess[process] = append(byProcess[process], r.StrandedObjects...)
 		}
+	}
+	for process, keys := range byProcess {
+		slices.Sort(keys)
+		all = append(all, StrandedObjects{process.name, process.isNode, slices.Compact(keys)})
 	}
 	slices.SortFunc(all, func(x, y StrandedObjects) int { return cmp.Compare(x.Name, y.Name) })
 	return all

@@ -101,7 +101,7 @@ func (e *Embedded) checkBrokersSupport(ctx context.Context, level uint64) error 
 			return raftnode.ErrNotLeader
 		}
 		older, isComplete := e.brokersBelow(level)
-		if len(older) > 0 {
+		if isComplete && len(older) > 0 {
 			return ops.Errorf(ops.UnsupportedFeatureLevel, "level %d: these brokers run an older release: %s; upgrade or stop them first, "+
 				"or let them go on without the new rules with --allow-older-brokers", level, describeOlderBrokers(older))
 		}

@@ -120,6 +120,9 @@ func (e *Embedded) lineage() store.Lineage { return e.optional.lineage() }
 // archiveLagLimit is twelve default intervals, and the threshold of the alert.
 const archiveLagLimit = time.Minute
 
+const sharedObjectsStay = "Topics share objects, and one goes only `file.cleaner.retention.period.ms` after all its records, " +
+	"so delete the oldest records of every topic."
+
 // findings returns what the archive's status means for an operator.
 func (a *ArchiveStatus) findings() (found []Finding) {
 	switch lag := time.Duration(a.LagMs) * time.Millisecond; {
@@ -147,12 +150,11 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 	case a.State == "owner" && a.StoreFull:
 		found = append(found, Finding{Degraded, "", "the object store is full",
 			"no objects are deleted until the archive has caught up, and the archive waits for space: " + a.Problem,
-			"Raise the quota, or add space. Otherwise delete topics, and run `cpnode archive abandon`, after which their objects go. " +
-				"That deletes the archive, so the cluster cannot be restored from the bucket until you start a new one."})
+			"Raise the quota, or add space. Otherwise delete records, and run `cpnode archive abandon`. " +
+				"That deletes the archive, so the cluster cannot be restored from the bucket until you start a new one. " + sharedObjectsStay})
 	case a.State == "abandoned" && a.StoreFull:
 		found = append(found, Finding{Degraded, "", "the object store is full", a.Problem,
-			"The objects of deleted records go after `file.cleaner.retention.period.ms`. " +
-				"Once there is space, `cpnode archive claim` starts a new archive."})
+			sharedObjectsStay + " Once there is space, `cpnode archive claim` starts a new archive."})
 	case lag >= archiveLagLimit || a.Problem != "":
 		cause := cmp.Or(a.Problem, "a base is still being uploaded or read back")
 		if lag > 0 && a.State == "owner" {

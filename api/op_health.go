@@ -118,12 +118,15 @@ func (b *TimedOutBroker) finding() Finding {
 // remedy has the title and the cure for the problems whose text contains a phrase.
 type remedy struct{ problem, title, cure string }
 
+const slowMemberCure = "Give it a faster disk or link, or write less until it has caught up; `inline.budget.bytes` bounds the records " +
+	"in the Raft log. Do not stop another node."
+
 // remedies match the texts of raftnode's errors, since a leader of an earlier release sends no code.
 var remedies = []remedy{
 	{"not kept for it, because the leader had less", "cannot catch up",
 		"Free or add space on the leader's disk, which holds all that is written during the transfer. Do not stop another node."},
-	{"not kept for it, because it stored", "cannot catch up",
-		"Give it a faster disk or link, or lower `inline.budget.bytes` until it has caught up. Do not stop another node."},
+	{"not kept for it, because it stored", "cannot catch up", slowMemberCure},
+	{"falls further behind", "cannot catch up", slowMemberCure},
 	{"is catching up", "is catching up", "It needs no help. Do not stop another node, and keep the leader, or the transfer begins again."},
 	{"does not keep up", "is lagging", "Check its disk and network. Do not stop another node until it has caught up."},
 	{"cannot connect to the leader", "cannot connect to the leader", "Check the firewall and the network between it and the leader."},

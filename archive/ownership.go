@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/cpnode/cpnode/archive/internal/layout"
+	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
 )
@@ -159,11 +161,15 @@ func (t *term) clearAbandoned(ctx context.Context) error {
 		return nil
 	}
 	c, err := t.bucket.Catalog(ctx, string(t.at))
-	if err == nil && !c.Abandoned {
+	if err != nil {
+		return err
+	}
+	if !c.Abandoned {
 		err = t.bucket.Put(ctx, t.at.Abandoned(), []byte("\n"))
 	}
-	if err == nil {
-		err = t.bucket.Delete(ctx, c.DropAll()...)
+	// The marker comes first, so that no restore takes the remains for an archive. But a full store has room for it only afterwards.
+	if err == nil || objectstore.CauseOf(err) == objectstore.CauseFull {
+		err = cmp.Or(t.bucket.Delete(ctx, c.DropAll()...), err)
 	}
 	if err == nil && c.Forked {
 		err = t.bucket.Delete(ctx, t.at.Forked())

@@ -55,5 +55,9 @@ func TestTheStatusNamesTheWayOutOfAFullBucket(t *testing.T) {
 		require.Error(t, n.run("archiver"))
 		status := api.ClusterStatusResponse{Complete: true, Archive: n.status()}
 		require.Contains(t, status.Findings()[0].Cure, "`cpnode archive abandon`")
+
+		_, err := n.Plane().ArchiveAbandon(t.Context(), &api.ArchiveAbandonRequest{})
+		require.NoError(t, err)
+		eventually(t, func() bool { return len(objects.keys(t, "/bases/")) == 0 }, "the archive's own space is freed")
 	})
 }

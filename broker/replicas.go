@@ -55,8 +55,11 @@ func checkReplicas(view *cluster.View, factor int16, replicas []int32) itemStatu
 			"replication factor does not change", n))
 	}
 	for i, id := range replicas {
-		if !view.Knows(id) || slices.Contains(replicas[:i], id) {
-			return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is unknown, or is named twice", id))
+		if !view.Knows(id) {
+			return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is unknown", id))
+		}
+		if slices.Contains(replicas[:i], id) {
+			return errorStatus(kerr.InvalidReplicaAssignment, fmt.Sprintf("broker %d is named twice", id))
 		}
 	}
 	return itemStatus{}

@@ -18,8 +18,11 @@ import (
 // state again as soon as it has received it.
 
 const (
-	// catchUpSilence is how long a member that has received the state may be silent. It is enough for a restart.
-	catchUpSilence = time.Minute
+	// catchUpPatience is how long a member that has received the state may be silent, which is enough for a restart. It is also by how
+	// much its lag may exceed twice the time of the transfer.
+	catchUpPatience = time.Minute
+	// fallingBehindBy is the growth of its lag from which the status says that it does not catch up.
+	fallingBehindBy = 15 * time.Second
 	// bufferedBytes can be written to a connection before it shows that the member has gone.
 	bufferedBytes = 1 << 20
 )
@@ -32,6 +35,8 @@ type CatchUp struct {
 	BacklogEntries uint64
 	// Transfers counts the states that this leader has begun to send since the member was last up to date.
 	Transfers int
+	// FallsBehind says that it has the state, but stores entries more slowly than they are committed.
+	FallsBehind bool
 	// GivenUp is why the leader last stopped keeping its log for the member, or empty.
 	GivenUp string
 }
@@ -48,10 +53,24 @@ type catchUp struct {
 	keepsLog bool
 	// goal is what was committed at the previous poll. A member that has reached it is up to date.
 	goal uint64
-	// installedAt is zero while the state is being sent. firstBacklog is the number of entries that the member lacked at that time.
-	installedAt  time.Time
-	firstBacklog uint64
+	// installedAt is zero while the state is being sent.
+	beganAt, installedAt time.Time
+	stateIndex           uint64
 }
+
+// lostTime returns by how much the member is further behind than at the end of the transfer. Until it has appended after the state, it
+// reports the position that it had before.
+func (c *catchUp) lostTime(p *poll) time.Duration {
+	if c.installedAt.IsZero() {
+		return 0
+	}
+	if c.reached == c.stateIndex {
+		return time.Since(c.installedAt)
+	}
+	return p.replication.lag(time.Now()) - c.transferTime()
+}
+
+func (c *catchUp) transferTime() time.Duration { return c.installedAt.Sub(c.beganAt) }
 
 // catchUps follows the members to which this leader has sent its state, until they are up to date.
 type catchUps struct {
@@ -94,7 +113,10 @@ func (r countedReader) Read(p []byte) (int, error) {
 func (all *catchUps) begin(id raft.ServerID, request *raft.InstallSnapshotRequest) *catchUp {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	c := &catchUp{stateBytes: request.Size, transfers: 1, reached: request.LastLogIndex, keepsLog: true, goal: all.raft.CommitIndex()}
+	c := &catchUp{
+		stateBytes: request.Size, stateIndex: request.LastLogIndex, reached: request.LastLogIndex, goal: all.raft.CommitIndex(),
+		transfers: 1, keepsLog: true, beganAt: time.Now(),
+	}
 	if earlier := all.byMember[id]; earlier != nil {
 		c.transfers += earlier.transfers
 		c.givenUp = earlier.givenUp
@@ -111,7 +133,6 @@ func (all *catchUps) endTransfer(c *catchUp, isInstalled bool) {
 	defer all.mu.Unlock()
 	if isInstalled {
 		c.installedAt = time.Now()
-		c.firstBacklog = all.backlog(c)
 		return
 	}
 	c.keepsLog = false
@@ -179,9 +200,9 @@ func (all *catchUps) whyGiveUp(c *catchUp, p *poll) string {
 		return fmt.Sprintf("the leader had less than %d MiB free for the entries written meanwhile", reserve>>20)
 	case c.installedAt.IsZero():
 		return ""
-	case min(time.Since(p.respondedAt), time.Since(c.installedAt)) > catchUpSilence:
+	case min(time.Since(p.respondedAt), time.Since(c.installedAt)) > catchUpPatience:
 		return "it stopped responding"
-	case all.backlog(c) > 2*c.firstBacklog+all.config.TrailingLogs+readyLag:
+	case c.lostTime(p) > c.transferTime()+catchUpPatience:
 		return "it stored entries more slowly than clients wrote them"
 	}
 	return ""
@@ -195,14 +216,18 @@ func (all *catchUps) progressOf(id raft.ServerID) CatchUp {
 	if c == nil || c.transfers == 0 {
 		return CatchUp{}
 	}
-	return CatchUp{c.sent.Load(), c.stateBytes, all.backlog(c), c.transfers, c.givenUp}
+	p := all.members.polls.of(id)
+	return CatchUp{c.sent.Load(), c.stateBytes, all.backlog(c), c.transfers, c.lostTime(&p) > fallingBehindBy, c.givenUp}
 }
 
 // describe is the member's problem in the status.
 func (c CatchUp) describe() string {
-	text := fmt.Sprintf("is catching up: it has the leader's state, and lacks %d entries", c.BacklogEntries)
+	text := fmt.Sprintf("is catching up: it has been sent the leader's state, and lacks %d entries", c.BacklogEntries)
 	if c.SentBytes < c.StateBytes {
 		text = fmt.Sprintf("is catching up: it has been sent %d of the %d MiB of the leader's state", c.SentBytes>>20, c.StateBytes>>20)
+	}
+	if c.FallsBehind {
+		text += "; it falls further behind"
 	}
 	if c.Transfers > 1 {
 		text += fmt.Sprintf("; this is transfer %d", c.Transfers)

@@ -93,18 +93,32 @@ func TestTheLogIsNotKeptForAMemberAtTheCostOfTheLeadersDisk(t *testing.T) {
 
 func TestWhenALeaderGivesUpOnAMember(t *testing.T) {
 	simtime.Run(t, func(t *testing.T) {
-		n := single(t, func(c *Config) { c.TrailingLogs = 1 })
-		all := n.catchUps
-		member := &catchUp{reached: n.raft.CommitIndex()}
-		silent := &poll{}
-		require.Empty(t, all.whyGiveUp(member, silent), "it may be busy with the state")
+		all := single(t, nil).catchUps
+		member := &catchUp{beganAt: time.Now(), stateIndex: 10, reached: 11}
+		slow := &poll{}
+		slow.replication.recordPoll(0, 20, time.Now())
+		time.Sleep(10 * time.Second)
+		require.Empty(t, all.whyGiveUp(member, slow), "it may be busy with the state")
 		member.installedAt = time.Now()
-		time.Sleep(catchUpSilence + time.Second)
-		require.Equal(t, "it stopped responding", all.whyGiveUp(member, silent))
-		require.Empty(t, all.whyGiveUp(member, &poll{respondedAt: time.Now()}))
-		for range readyLag + 2 {
-			require.NoError(t, n.raft.Barrier(0).Error())
+		time.Sleep(catchUpPatience + time.Second)
+		require.Equal(t, "it stopped responding", all.whyGiveUp(member, slow))
+		slow.respondedAt = time.Now()
+		require.Empty(t, all.whyGiveUp(member, slow))
+		time.Sleep(10 * time.Second)
+		require.Contains(t, all.whyGiveUp(member, slow), "more slowly")
+	})
+}
+
+// A node whose log is empty after one transfer takes a snapshot of its own during the next.
+func TestASecondTransferOfTheStateIsTheLast(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		m := startLateMember(t)
+		m.leader.catchUps.mu.Lock()
+		m.leader.catchUps.byMember[m.nodes[m.at].id()].keepsLog = false
+		m.leader.catchUps.mu.Unlock()
+		for began := time.Now(); m.member().CatchUp != (CatchUp{}); time.Sleep(100 * time.Millisecond) {
+			require.LessOrEqual(t, m.member().CatchUp.Transfers, 2)
+			require.Less(t, time.Since(began), time.Minute)
 		}
-		require.Contains(t, all.whyGiveUp(member, &poll{respondedAt: time.Now()}), "more slowly")
 	})
 }

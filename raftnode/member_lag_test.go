@@ -24,3 +24,15 @@ func TestKeeping(t *testing.T) {
 	k.recordPoll(300, 300, at(31))
 	require.Zero(t, k.lag(at(40)))
 }
+
+func TestAMemberThatFollowsAtADistanceNeverLooksUpToDate(t *testing.T) {
+	t.Parallel()
+	var k replicationLag
+	const distance = 100
+	for s := range uint64(1000) {
+		now := time.Unix(int64(s), 0)
+		k.recordPoll(s, s+distance, now)
+		require.GreaterOrEqual(t, k.lag(now), time.Duration(min(s, distance/4))*time.Second)
+		require.LessOrEqual(t, len(k.goals), maxGoals)
+	}
+}

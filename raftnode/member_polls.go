@@ -33,6 +33,7 @@ type poll struct {
 	wallMs        int64         // this node's wall clock at that time, in Unix ms
 	caughtUpCount int           // consecutive reports within readyLag of the commit index
 	replication   replicationLag
+	needsState    bool   // its log ends before the leader's begins
 	problem       string // error of the last attempt; empty if it succeeded
 	absence       absence
 	calledAt      time.Time // when it last requested this node's report, as a member without a leader does
@@ -158,6 +159,7 @@ func (m *members) pollOne(ctx context.Context, id raft.ServerID, entry *poll) {
 	// The commit index is read before the request, so that entries committed in the meantime do not count as lag.
 	committed := m.raft.CommitIndex()
 	commit := m.lastFSMIndex(committed)
+	first, _ := m.log.FirstIndex() // 0 while the node closes
 	began := time.Now()
 	r, sent, err := m.requestReport(ctx, id, entry)
 	now := time.Now()
@@ -181,6 +183,7 @@ func (m *members) pollOne(ctx context.Context, id raft.ServerID, entry *poll) {
 		p.offset = time.UnixMilli(r.ClockMs).Sub(middle)
 		p.wallMs = m.nowMs()
 		p.replication.recordPoll(r.CommitIndex, committed, now)
+		p.needsState = r.LastIndex+1 < first
 		if r.AppliedIndex+readyLag >= commit {
 			p.caughtUpCount++
 		} else {

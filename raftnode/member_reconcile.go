@@ -140,7 +140,8 @@ func (m *members) nextPromotion(servers []raft.Server) (change, bool) {
 		// A learner is not promoted while the directory that it replaces is still a member. One node would count as two
 		// voters, one of them dead, which raises the quorum without adding fault tolerance.
 		hasPredecessor := len(serversNamed(servers, peer.NameOf(s.ID))) > 1
-		if s.Suffrage != raft.Voter && !hasPredecessor && m.polls.of(s.ID).caughtUpCount >= pollsToPromote {
+		hasCaughtUp := m.polls.of(s.ID).caughtUpCount >= pollsToPromote && m.isReplicating(s)
+		if s.Suffrage != raft.Voter && !hasPredecessor && hasCaughtUp {
 			return addVoter(s.ID, s.Address, "it has caught up"), true
 		}
 	}

@@ -53,7 +53,8 @@ func (m *members) isReachable(id raft.ServerID) bool {
 
 // isReplicating reports whether the member is reachable and its log is not lagging, so that it counts towards commits.
 func (m *members) isReplicating(s raft.Server) bool {
-	return m.isReachable(s.ID) && m.lag(s.ID) < m.unreachableAfter()
+	keepsUp := m.lag(s.ID) < m.unreachableAfter() && !m.polls.of(s.ID).needsState
+	return m.isReachable(s.ID) && keepsUp
 }
 
 // lag returns how long the member's log has been missing committed entries.

@@ -16,7 +16,11 @@ func (f *follower) reportSplits(ctx context.Context, t *ops.DescribeTableRespons
 	if !f.hasLevel10() || f.table == nil || f.table.Path != t.Metadata {
 		return
 	}
-	if text := describeSplits(f.table.Schema().Splits(convert.PlainKind(t.Config) == 0)); text != t.Split {
+	var text string
+	if f.checkMode(t) == nil { // otherwise no rewrite can mend the table
+		text = describeSplits(f.table.Schema().Splits(convert.PlainKind(t.Config) == 0))
+	}
+	if text != t.Split {
 		_, _ = f.Plane.ReportTable(ctx, &ops.ReportTableRequest{TableID: f.id, IsSplit: true, Text: text}) // the next step repeats it
 	}
 }

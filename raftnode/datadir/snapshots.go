@@ -29,9 +29,10 @@ type Snapshots struct {
 	Stream func() (*store.Snapshot, error)
 
 	// mu guards the fields below. It is held while calling Store.Receive, so it is taken before the store's locks.
-	mu          sync.Mutex
-	received    *snapshotSink // a snapshot that is completely received, but not yet opened
-	abandonedID string        // ID of the last received snapshot that Receive abandoned
+	mu            sync.Mutex
+	received      *snapshotSink // a snapshot that is completely received, but not yet opened
+	abandonedID   string        // ID of the last received snapshot that Receive abandoned
+	receivedIndex uint64        // of the last snapshot that was completely received
 }
 
 var _ raft.SnapshotStore = (*Snapshots)(nil)
@@ -224,10 +225,10 @@ func (s *snapshotSink) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// Close verifies and syncs a received snapshot, and keeps it for Open. For a local snapshot it does nothing.
+// Close verifies and syncs a received snapshot, and keeps it for Open. For a local snapshot it writes nothing.
 func (s *snapshotSink) Close() error {
 	if s.receiver == nil {
-		return nil
+		return s.to.checkNotOvertaken(s.at.Index)
 	}
 	if _, err := s.receiver.Finish(); err != nil {
 		return err
@@ -236,6 +237,19 @@ func (s *snapshotSink) Close() error {
 	defer s.to.mu.Unlock()
 	s.to.received = s
 	s.to.abandonedID = ""
+	s.to.receivedIndex = s.at.Index
+	return nil
+}
+
+// checkNotOvertaken fails a local snapshot that began before one from the leader was installed. raft takes its position, waits for the
+// installation, and would then make that older position its latest. The node would reject the entries after the received state, and be sent
+// the state again and again.
+func (s *Snapshots) checkNotOvertaken(index uint64) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if index < s.receivedIndex {
+		return fmt.Errorf("the leader's state at entry %d has replaced this node's at %d", s.receivedIndex, index)
+	}
 	return nil
 }
 

@@ -183,7 +183,7 @@ var nodeMutations = []mutation.Row{
 		"m.probeMember(ctx, s.ID); err == nil {", "m.probeMember(ctx, s.ID); err == nil && addr == \"\" {",
 		test("./raftnode", "TestSecondNodeOfANameIsNotReadmitted")},
 	{"a learner promoted before it has caught up", "raftnode/member_reconcile.go",
-		".caughtUpCount >= pollsToPromote", ".caughtUpCount >= 0", test("./raftnode", "TestPromotionOnlyWhenCaughtUp")},
+		".caughtUpCount >= pollsToPromote && m.isReplicating(s)", ".caughtUpCount >= 0", test("./raftnode", "TestPromotionOnlyWhenCaughtUp")},
 	{"a dead voter removed from three", "raftnode/member_reconcile.go",
 		"len(all) <= minVoters", "len(all) < minVoters", test("./raftnode", "TestDeadNodeCleanup")},
 	{"a majority removed", "raftnode/members.go",

@@ -20,6 +20,8 @@ var storeHealthMutations = []mutation.Row{
 		test("./server", "TestANodeOnAReplicaLeavesAndNamesWhatItHasWrittenThere")},
 	{"catch-up: the log is cut during the transfer", "raftnode/member_catch_up.go",
 		"if c.keepsLog && (index == 0", "if !c.keepsLog && (index == 0", test("./raftnode", "TestOneTransferOfTheStateSufficesWhileClientsWrite")},
+	{"catch-up: an older local snapshot replaces the received one", "raftnode/datadir/snapshots.go",
+		"if index < s.receivedIndex {", "if index < 0*s.receivedIndex {", test("./raftnode", "TestASecondTransferOfTheStateIsTheLast")},
 	{"slow disk: no comparison with the others", "raftnode/raftlog/slow.go",
 		"if p.peersLimit > 0 {", "if p.peersLimit < 0 {", test("./raftnode", "TestADiskIsSlowBesideThoseOfTheOthers")},
 	{"archive: a loss waits for the hourly listing", "archive/presence.go",

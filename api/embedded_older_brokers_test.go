@@ -24,7 +24,8 @@ func TestAnUpgradeIsRefusedBesideAnOlderBroker(t *testing.T) {
 			b, err := e.RegisterNodeBroker(t.Context(),
 				&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{name + ":9092"}, Transient: true})
 			require.NoError(t, err)
-			_, err = e.BrokerHeartbeat(t.Context(), &ops.BrokerHeartbeatRequest{BrokerID: b.BrokerID, BrokerEpoch: b.BrokerEpoch, Usage: usage})
+			beat := &ops.BrokerHeartbeatRequest{BrokerID: b.BrokerID, BrokerEpoch: b.BrokerEpoch, Usage: usage}
+			_, err = e.BrokerHeartbeat(t.Context(), beat)
 			require.NoError(t, err)
 			return b.BrokerID
 		}

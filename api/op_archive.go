@@ -151,7 +151,8 @@ func (a *ArchiveStatus) findings() (found []Finding) {
 		found = append(found, Finding{Degraded, "", "the object store is full",
 			"no objects are deleted until the archive has caught up, and the archive waits for space: " + a.Problem,
 			"Raise the quota, or add space. Otherwise delete records, and run `cpnode archive abandon`. " +
-				"That deletes the archive, so the cluster cannot be restored from the bucket until you start a new one. " + sharedObjectsStay})
+				"That deletes the archive, so the cluster cannot be restored from the bucket until you start a new one. " +
+				sharedObjectsStay})
 	case a.State == "abandoned" && a.StoreFull:
 		found = append(found, Finding{Degraded, "", "the object store is full", a.Problem,
 			sharedObjectsStay + " Once there is space, `cpnode archive claim` starts a new archive."})

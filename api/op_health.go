@@ -127,6 +127,9 @@ var remedies = []remedy{
 		"Free or add space on the leader's disk, which holds all that is written during the transfer. Do not stop another node."},
 	{"not kept for it, because it stored", "cannot catch up", slowMemberCure},
 	{"falls further behind", "cannot catch up", slowMemberCure},
+	{"this is transfer", "needs the state again",
+		"An earlier transfer has failed. If that repeats although the node keeps running, check its log, its free space and its link. " +
+			"Do not stop another node."},
 	{"is catching up", "is catching up", "It needs no help. Do not stop another node, and keep the leader, or the transfer begins again."},
 	{"does not keep up", "is lagging", "Check its disk and network. Do not stop another node until it has caught up."},
 	{"cannot connect to the leader", "cannot connect to the leader", "Check the firewall and the network between it and the leader."},

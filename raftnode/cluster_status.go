@@ -108,8 +108,10 @@ func (n *Node) memberStatus(s raft.Server) MemberStatus {
 		m.fill(p.report)
 	}
 	m.CatchUp = n.catchUps.progressOf(s.ID)
-	if m.Problem == "" && m.CatchUp.Transfers > 0 {
-		m.Problem = m.CatchUp.describe()
+	if m.CatchUp.Transfers > 0 {
+		m.Problem = cmp.Or(m.Problem, m.CatchUp.describe())
+	} else if p.needsState {
+		m.Problem = cmp.Or(m.Problem, "is catching up: it is about to be sent the leader's state")
 	}
 	if lag := n.members.lag(s.ID); m.Problem == "" && m.Role == "voter" && lag >= n.members.unreachableAfter() {
 		m.Problem = fmt.Sprintf("does not keep up: its log lacks what was committed %s ago", lag.Round(time.Second))

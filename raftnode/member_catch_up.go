@@ -91,7 +91,8 @@ type watchedTransport struct {
 
 // InstallSnapshot implements raft.Transport. It returns once the member has installed the state.
 func (t watchedTransport) InstallSnapshot(
-	id raft.ServerID, target raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse, state io.Reader,
+	id raft.ServerID, target raft.ServerAddress, request *raft.InstallSnapshotRequest, response *raft.InstallSnapshotResponse,
+	state io.Reader,
 ) error {
 	c := t.catchUps.begin(id, request)
 	err := t.Transport.InstallSnapshot(id, target, request, response, countedReader{state, &c.sent})

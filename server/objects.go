@@ -48,7 +48,9 @@ func (s *Server) watchObjects() error {
 }
 
 func (h *host) monitorConfig(plane storehealth.Plane) storehealth.Config {
-	return storehealth.Config{Objects: h.objects, Plane: plane, Interval: h.config.StoreProbeInterval, Logger: h.logger, Registerer: h.registry}
+	return storehealth.Config{
+		Objects: h.objects, Plane: plane, Interval: h.config.StoreProbeInterval, Logger: h.logger, Registerer: h.registry,
+	}
 }
 
 // ReachedObjectStore reports whether the object store has worked since the start, and no kind of request fails now. It is true

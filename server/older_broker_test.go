@@ -21,7 +21,8 @@ func joinOlderBroker(t *testbed.Bed, s *server.Server, name string) {
 	registered, err := s.Plane().RegisterNodeBroker(t.Context(),
 		&ops.RegisterNodeBrokerRequest{NodeID: name, IncarnationID: name, Endpoints: []string{"old:9092"}, Transient: true})
 	require.NoError(t, err)
-	_, err = s.Plane().BrokerHeartbeat(t.Context(), &ops.BrokerHeartbeatRequest{BrokerID: registered.BrokerID, BrokerEpoch: registered.BrokerEpoch})
+	_, err = s.Plane().BrokerHeartbeat(t.Context(),
+		&ops.BrokerHeartbeatRequest{BrokerID: registered.BrokerID, BrokerEpoch: registered.BrokerEpoch})
 	require.NoError(t, err)
 }
 
@@ -38,7 +39,8 @@ func TestAnOlderBrokerIsNamedAndConvertsNoTables(t *testing.T) {
 			return len(status.OlderBrokers) > 0 && status.Brokers[1].Release != ""
 		})
 		status := statusAt(t, s)
-		require.Equal(t, []api.OlderBroker{{BrokerID: status.Brokers[2].BrokerID, Name: "forgotten", FeatureLevel: -1}}, status.OlderBrokers)
+		forgotten := api.OlderBroker{BrokerID: status.Brokers[2].BrokerID, Name: "forgotten", FeatureLevel: -1}
+		require.Equal(t, []api.OlderBroker{forgotten}, status.OlderBrokers)
 		require.Empty(t, status.BrokerProblems)
 		for _, b := range status.Brokers[:2] {
 			require.Equal(t, release.Version(), b.Release)
@@ -48,7 +50,8 @@ func TestAnOlderBrokerIsNamedAndConvertsNoTables(t *testing.T) {
 		verdict, err := s.Plane().ReportHealth(t.Context(), &api.ReportHealthRequest{Name: "any"})
 		require.NoError(t, err)
 		require.Equal(t, []string{"forgotten"}, verdict.NonConverters)
-		topic := ops.CreateTopic{TopicID: store.TopicID{1}, TopicName: "t", NumPartitions: 1, Config: map[string]string{"table.enable": "true"}}
+		topic := ops.CreateTopic{TopicID: store.TopicID{1}, TopicName: "t", NumPartitions: 1}
+		topic.Config = map[string]string{"table.enable": "true"}
 		_, err = s.Plane().CreateTopics(t.Context(), &ops.CreateTopicsRequest{Topics: []ops.CreateTopic{topic}})
 		require.NoError(t, err)
 		listAs := func(level int) string {

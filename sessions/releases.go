@@ -62,7 +62,8 @@ func (s *Sessions) NamesBelow(level uint64) []string {
 	slices.Sort(older)
 	older = slices.Compact(older)
 	for _, known := range s.brokers {
-		if at, found := slices.BinarySearch(older, known.transientName); found && known.release != nil && known.release.FeatureLevel >= level {
+		supportsLevel := known.release != nil && known.release.FeatureLevel >= level
+		if at, found := slices.BinarySearch(older, known.transientName); found && supportsLevel {
 			older = slices.Delete(older, at, at+1)
 		}
 	}

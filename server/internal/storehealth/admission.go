@@ -14,6 +14,7 @@ import (
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
 )
 
 // Admission keeps a process that starts with the wrong store from writing to it. Each node puts a marker with a random token, and then
@@ -65,7 +66,7 @@ type survey struct {
 	sharing, differing []raftnode.MemberStore
 	silent             []string // the members that have not responded
 	hasClaim           bool
-	// cannotCompare is set in a cluster that puts no markers, and for a store that denies all reads.
+	// cannotCompare is set in a restored cluster that has yet to find the owner of its prefix, and for a store that denies all reads.
 	cannotCompare bool
 	failure       error // of a request to the store
 }
@@ -108,8 +109,8 @@ func (s *survey) decide(current admission, isPatient bool) (next admission, isCe
 }
 
 func describeDifference(other string) string {
-	return fmt.Sprintf("this node's object store is not that of node %s: give all nodes the same object.store.* settings, the prefix included",
-		other)
+	return fmt.Sprintf("this node's object store is not that of node %s: "+
+		"give all nodes the same object.store.* settings, the prefix included", other)
 }
 
 // nodeAdmission finds out whether a starting node's store is the cluster's.
@@ -120,7 +121,7 @@ type nodeAdmission struct {
 
 // run ends once the node is admitted, and its store also agrees with its state. From then on, sharing watches the store.
 func (a *nodeAdmission) run(ctx context.Context) {
-	for a.node.LeaderID() == "" && sleep.For(ctx, memberPoll) == nil { // until then the members are not known
+	for !a.knowsMembers() && sleep.For(ctx, memberPoll) == nil {
 	}
 	began := time.Now()
 	var current, previous admission
@@ -141,6 +142,11 @@ func (a *nodeAdmission) run(ctx context.Context) {
 		}
 		sleep.For(ctx, pause)
 	}
+}
+
+// knowsMembers is false for a node that has joined, and has only had the leader's heartbeats so far.
+func (a *nodeAdmission) knowsMembers() bool {
+	return a.node.LeaderID() != "" && len(a.node.Status().Peers) > 0
 }
 
 func (a *nodeAdmission) isFinal() bool {
@@ -177,10 +183,14 @@ func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	defer cancel()
 	hadMarker := a.HasMarker()
 	status := a.node.Status()
-	s := &survey{nodes: max(len(status.Peers), 1)}
+	s := &survey{nodes: 1}
 	others := a.node.MemberStores(ctx)
 	for _, member := range status.Peers {
-		if member.ID != status.NodeID && !slices.ContainsFunc(others, func(o raftnode.MemberStore) bool { return o.ID == member.ID }) {
+		if member.ID == status.NodeID {
+			continue
+		}
+		s.nodes++
+		if !slices.ContainsFunc(others, func(o raftnode.MemberStore) bool { return o.ID == member.ID }) {
 			s.silent = append(s.silent, member.ID)
 			s.pending++
 		}
@@ -188,10 +198,15 @@ func (a *nodeAdmission) survey(ctx context.Context) *survey {
 	for _, other := range others {
 		a.lookForMarker(ctx, s, other)
 	}
-	if len(s.sharing) < s.nodes-1 && s.failure == nil {
-		s.hasClaim, s.failure = a.hasClaim(ctx, status.ClusterID)
+	lineage := a.node.Lineage()
+	owner := status.ClusterID
+	if ops.NotOwner(lineage) != nil { // the nodes of a read-only cluster put no markers
+		owner = lineage.Other
 	}
-	s.cannotCompare = !a.mayWrite() || IsWriteOnly(hadMarker, s.failure)
+	if len(s.sharing) < s.nodes-1 && s.failure == nil {
+		s.hasClaim, s.failure = a.hasClaim(ctx, owner)
+	}
+	s.cannotCompare = lineage.Archive == store.ArchiveRestored || IsWriteOnly(hadMarker, s.failure)
 	return s
 }
 

@@ -59,8 +59,10 @@ func newPath(config Config, mayProbe, mayWrite func() bool) *Path {
 	p.prober = prober{objects: config.Objects, mayWrite: mayWrite, prefix: storeprobe.Prefix + rand.Text() + "-", note: p.noteProbeRequest}
 	p.sharing = &sharing{
 		objects: config.Objects, plane: config.Plane, logger: config.Logger, key: p.prefix + "shared", due: make(chan struct{}, 1),
-		changed:  func() {},
-		stranded: strandedObjects{plane: config.Plane, logger: config.Logger, searchDue: make(chan struct{}, 1)},
+		changed: func() {},
+		stranded: strandedObjects{
+			plane: config.Plane, logger: config.Logger, searchDue: make(chan struct{}, 1), audit: uploadAudit{objects: config.Objects},
+		},
 	}
 	return p
 }

@@ -160,7 +160,7 @@ func problemOf(kind objectstore.Request, err error) string {
 	return storeprobe.Problem([]storeprobe.Result{{Request: kind, Err: err}})
 }
 
-// checkReadBack returns nil if the store shows this process an object that it has just put. Calls may overlap, so each has a key of its own.
+// checkReadBack returns nil if the store shows this process an object that it has just put. Calls may overlap, so their keys differ.
 func (p *prober) checkReadBack(ctx context.Context) error {
 	key := fmt.Sprintf("%sread-back-%d", p.prefix, p.readBacks.Add(1)%(keySets*outlier.Attempts))
 	if p.mayWrite() {

@@ -33,7 +33,7 @@ type failures struct {
 	at    time.Time
 }
 
-// testRegularly tries every kind of request at the start, and after any trouble. Otherwise it makes one GET, which costs a twelfth of a PUT.
+// testRegularly tries every kind of request at the start, and after any trouble. Otherwise it makes one GET, which is far cheaper.
 func (m *Monitor) testRegularly(ctx context.Context) {
 	m.awaitCluster(ctx)
 	isFullTestDue := true

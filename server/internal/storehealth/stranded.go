@@ -32,6 +32,7 @@ type strandedObjects struct {
 	plane     Plane
 	logger    *slog.Logger
 	searchDue chan struct{}
+	audit     uploadAudit
 
 	mu      sync.Mutex
 	uploads []string        // the latest objects with records, the oldest first
@@ -48,6 +49,7 @@ func (s *strandedObjects) noteUpload(key string) {
 	if !ops.IsBrokerKey(key) { // the archive replaces what it lacks by itself
 		return
 	}
+	s.audit.noteUpload(key)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.uploads = append(s.uploads[max(0, len(s.uploads)+1-maxStranded):], key)
@@ -80,6 +82,9 @@ func (s *strandedObjects) run(ctx context.Context) {
 			recheck.Reset(outlier.SickAfter) // the commits that were on the way have ended by then
 		case <-recheck.C:
 			recheck.Reset(recheckInterval)
+			for _, key := range s.audit.findAbsent(ctx, len(s.keys()) > 0) {
+				s.add(missingObject{key: key})
+			}
 			s.recheck(ctx)
 		}
 	}
@@ -102,7 +107,9 @@ func (s *strandedObjects) search(ctx context.Context) {
 		}
 		found = 0
 		o := missingObject{key: key}
-		s.nameIfNeeded(ctx, &o)
+		if s.isNeeded(ctx, key) {
+			s.name(&o)
+		}
 		s.add(o)
 	}
 	if found == 0 && len(uploads) == maxStranded {
@@ -110,22 +117,18 @@ func (s *strandedObjects) search(ctx context.Context) {
 	}
 }
 
-// nameIfNeeded reports whether the state refers to the object, and logs that once.
-func (s *strandedObjects) nameIfNeeded(ctx context.Context, o *missingObject) bool {
-	if !s.isNeeded(ctx, o.key) {
-		return false
-	}
+func (s *strandedObjects) name(o *missingObject) {
 	if !o.isNamed {
 		o.isNamed = true
 		s.logger.Error("an object lies only in another store; copy it to the cluster's bucket", "key", o.key)
 	}
-	return true
 }
 
 func (s *strandedObjects) add(o missingObject) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.missing) < maxStranded {
+	isKnown := slices.ContainsFunc(s.missing, func(known missingObject) bool { return known.key == o.key })
+	if !isKnown && len(s.missing) < maxStranded {
 		s.missing = append(s.missing, o)
 	}
 }
@@ -140,7 +143,8 @@ func (s *strandedObjects) recheck(ctx context.Context) {
 		switch {
 		case o.isNamed && len(kept) >= keptPerRecheck:
 			passedOver = append(passedOver, o)
-		case !s.isFound(ctx, o.key) && s.nameIfNeeded(ctx, &o):
+		case s.isNeeded(ctx, o.key) && !s.isFound(ctx, o.key): // most objects that the audit misses were deleted on purpose
+			s.name(&o)
 			kept = append(kept, o)
 		}
 	}

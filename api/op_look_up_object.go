@@ -60,6 +60,7 @@ func (s *StrandedObjects) finding() Finding {
 		Severity: Degraded, Title: "some records lie only in another object store",
 		Cause: writer + " has put these objects where the others cannot read them: " + keys,
 		Cure: "Copy them from the store that its endpoint led to, such as a replica, into the cluster's bucket under the same keys. " +
-			"Consumers wait at those records until then. Save the list before you restart that process.",
+			"Consumers wait at those records until then. The list can still grow, and a restart of that process loses it, " +
+			"so keep the other store until `cpnode check --objects` finds nothing missing.",
 	}
 }

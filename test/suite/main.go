@@ -44,7 +44,7 @@ var longest = []string{
 // Less frequent garbage collection saves a fifth of the compiler's CPU time, and a tenth of the tests'. The tests keep a
 // collector that follows their heap, because many of them run at once.
 const (
-	toolEnvironment = "GOGC=off GOMEMLIMIT=1GiB"
+	toolCommand     = "env GOGC=off GOMEMLIMIT=1GiB"
 	testEnvironment = "GOGC=400"
 )
 
@@ -112,14 +112,6 @@ func longestFirst(args []string) []string {
 }
 
 // matches reports whether an argument of go test, such as ./api or ./api/..., selects a package.
-// toolCommand gives each compiler one thread on a small machine. The other packages keep its cores busy, so more threads only add overhead.
-func toolCommand() string {
-	if runtime.NumCPU() <= 2 {
-		return "env GOMAXPROCS=1 " + toolEnvironment
-	}
-	return "env " + toolEnvironment
-}
-
 func matches(pattern, name string) bool {
 	tree, isTree := strings.CutSuffix(pattern, "...")
 	return pattern == name || (isTree && strings.HasPrefix(name+"/", tree))
@@ -128,7 +120,7 @@ func matches(pattern, name string) bool {
 // test runs go test with these arguments, and returns what failed.
 func test(ctx context.Context, dir string, args []string, out io.Writer) (failures, error) {
 	// On a busy machine, the long tests of cmd/cpnode take more than Go's ten minutes.
-	fixed := []string{"test", "-json", "-vet=off", "-timeout=20m", "-toolexec", toolCommand()}
+	fixed := []string{"test", "-json", "-vet=off", "-timeout=20m", "-toolexec", toolCommand}
 	cmd := exec.CommandContext(ctx, "go", append(fixed, args...)...)
 	cmd.Env = slices.Concat([]string{testEnvironment}, os.Environ(), []string{"TMPDIR=" + dir})
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }

@@ -93,7 +93,7 @@ func clusterUpgrade(ctx context.Context, e *Embedded, r *ClusterUpgradeRequest) 
 	return &ClusterUpgradeResponse{int64(from), int64(to)}, err
 }
 
-// checkBrokersSupport waits until a new leader has heard from each broker, or has fenced it.
+// checkBrokersSupport waits a few seconds, until a new leader has heard from each broker that is running.
 func (e *Embedded) checkBrokersSupport(ctx context.Context, level uint64) error {
 	const poll = 50 * time.Millisecond
 	for {

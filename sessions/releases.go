@@ -2,9 +2,18 @@ package sessions
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"slices"
+	"time"
+
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/store"
 )
+
+// liveWithin is how long a new leader waits for a broker's first heartbeat. A registered broker that stays silent for longer counts as not
+// running, however long its session lasts.
+const liveWithin = 5 * time.Second
 
 // BrokerRelease is what a broker without disks runs.
 type BrokerRelease struct {
@@ -27,7 +36,20 @@ func releaseIn(usage string) *reportedRelease {
 	return &r
 }
 
-// Releases returns the brokers without disks that this leader has heard from, by id. isComplete is false while others are in service, and
+// transientName returns "" unless the state has a broker without disks under that id. If it cannot be read, the next check of the sessions
+// fills the name in.
+func (s *Sessions) transientName(ctx context.Context, id int32) (name string) {
+	_, _ = s.node.View(ctx, raftnode.ReadOptions{Level: raftnode.Stale}, func(tx *store.ReadTx) error {
+		b, _, err := tx.Broker(id)
+		if b.Transient {
+			name = b.NodeID
+		}
+		return err
+	})
+	return name
+}
+
+// Releases returns the brokers without disks that this leader has heard from, by id. isComplete is false while others may still be live, and
 // unless this node is the leader.
 func (s *Sessions) Releases() (all []BrokerRelease, isComplete bool) {
 	s.mu.Lock()
@@ -35,9 +57,10 @@ func (s *Sessions) Releases() (all []BrokerRelease, isComplete bool) {
 	isComplete = s.isReconciled
 	for id, known := range s.brokers {
 		switch {
-		case !known.isReconciled, known.transientName != "" && known.release == nil:
-			isComplete = false
-		case known.transientName != "":
+		case known.transientName == "":
+		case known.release == nil:
+			isComplete = isComplete && s.config.Clock.Since(known.lastHeartbeat) >= liveWithin
+		default:
 			all = append(all, BrokerRelease{id, known.transientName, known.release.Release, known.release.FeatureLevel})
 		}
 	}

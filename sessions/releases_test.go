@@ -27,6 +27,9 @@ func TestReleasesAreCompleteOnceEachBrokerWasHeard(t *testing.T) {
 	_, isComplete = c.Releases()
 	require.False(t, isComplete)
 	require.Empty(t, c.NamesBelow(11))
+	c.clock.Advance(liveWithin)
+	_, isComplete = c.Releases()
+	require.True(t, isComplete, "a broker that stays silent is not running")
 
 	beat(older, `{"requests":{}}`)
 	all, isComplete := c.Releases()

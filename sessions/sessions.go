@@ -74,8 +74,7 @@ type session struct {
 	// events is the value of Node.Events at which the broker was last confirmed to be unfenced with this epoch. While that
 	// counter is unchanged, the confirmation still holds.
 	events uint64
-	// isReconciled says that the session has been compared with the broker's row. transientName is then set for a broker without disks.
-	isReconciled  bool
+	// transientName is set for a broker without disks.
 	transientName string
 	// release is from the first heartbeat, and nil until then.
 	release *reportedRelease
@@ -140,6 +139,7 @@ func (s *Sessions) Heartbeat(
 	if response.Error == ops.None {
 		response.SessionMs = s.config.Timeout.Milliseconds()
 		response.InlineShare = s.inlineShare(r)
+		confirmed.transientName = s.transientName(ctx, r.BrokerID)
 		s.storeSession(r.BrokerID, confirmed)
 	}
 	return response, result.Index, nil
@@ -169,10 +169,6 @@ func (s *Sessions) storeSession(id int32, confirmed session) {
 	defer s.mu.Unlock()
 	if s.brokers == nil {
 		return
-	}
-	if known := s.brokers[id]; known.epoch == confirmed.epoch {
-		confirmed.isReconciled = known.isReconciled
-		confirmed.transientName = known.transientName
 	}
 	confirmed.lastHeartbeat = s.config.Clock.Now()
 	s.brokers[id] = confirmed
@@ -284,7 +280,6 @@ func (s *Sessions) reconcileSessions(tx *store.ReadTx) (expired []ops.FenceSilen
 		case now.Sub(known.lastHeartbeat) > s.config.Timeout:
 			expired = append(expired, ops.FenceSilentBroker{BrokerID: id, BrokerEpoch: b.Epoch})
 		}
-		known.isReconciled = true
 		if b.Transient {
 			known.transientName = b.NodeID
 		}

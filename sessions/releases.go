@@ -49,8 +49,8 @@ func (s *Sessions) transientName(ctx context.Context, id int32) (name string) {
 	return name
 }
 
-// Releases returns the brokers without disks that this leader has heard from, by id. isComplete is false while others may still be live, and
-// unless this node is the leader.
+// Releases returns the brokers without disks that this leader has heard from, by id. isComplete is false while others may still be live,
+// and unless this node is the leader.
 func (s *Sessions) Releases() (all []BrokerRelease, isComplete bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/cpnode/cpnode/internal/sleep"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/ops"
@@ -132,6 +133,7 @@ func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func
 		if err := wake.Wait(ctx, m.decided); err != nil {
 			return err
 		}
+		m.awaitNextSurveys(ctx)
 		if err := cmp.Or(m.checkAdmitted(), m.CheckShared()); err != nil {
 			return err
 		}
@@ -139,6 +141,22 @@ func (m *Monitor) Observe(ctx context.Context, kind objectstore.Request, do func
 	err := m.path.observe(ctx, kind, do)
 	m.countOutcome(ctx, kind, err)
 	return err
+}
+
+// awaitNextSurveys gives an unchecked node the time in which the markers are put and read, in case an outage has just ended.
+func (m *Monitor) awaitNextSurveys(ctx context.Context) {
+	const surveys, pollsPerSurvey = 4, 10
+	for range surveys * pollsPerSurvey {
+		if m.admissionState() != unchecked || sleep.For(ctx, m.Interval/testSpacing/pollsPerSurvey) != nil {
+			return
+		}
+	}
+}
+
+func (m *Monitor) admissionState() admissionState {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.admission.state
 }
 
 func (m *Monitor) checkAdmitted() error {

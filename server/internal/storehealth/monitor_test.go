@@ -50,6 +50,7 @@ func TestTheFailuresOfAnOutageEndWithIt(t *testing.T) {
 
 func TestNothingIsUploadedBeforeTheMarkersWereRead(t *testing.T) {
 	m := newMonitor(&member{}, raftnode.StoreReport{}, alone(objectstore.NewMemory(nil)))
+	m.Interval = time.Millisecond
 	uploads := 0
 	upload := func() error {
 		uploads++

@@ -74,6 +74,9 @@ func (m *Monitor) recordTest(problem string) {
 // awaitNextTest returns early if one of the process's own requests fails.
 func (m *Monitor) awaitNextTest(ctx context.Context) (hasRequestFailed bool) {
 	sleep.For(ctx, m.Interval/testSpacing)
+	if m.lacksMarker() && m.admissionState() != admitted { // the other nodes' uploads may wait for it
+		return false
+	}
 	rest, cancel := context.WithTimeout(ctx, m.Interval-m.Interval/testSpacing)
 	defer cancel()
 	return wake.Wait(rest, m.failed) == nil

@@ -356,7 +356,7 @@ func (g *guardedNode) testLogins(t *testing.T) {
 func (g *guardedNode) testLists(t *testing.T) {
 	g.topic(t, "t-list", "1\n2\n3\n")
 	runSteps(t, []step{
-		{exitOK, "", "cluster status" + g.admin, `BROKER .*\n1000001 +dev +yes +eu-1a +` + g.kafka + ` +PLAINTEXT\n`},
+		{exitOK, "", "cluster status" + g.admin, `BROKER .*\n1000001 +dev +yes +eu-1a +` + g.kafka + ` +PLAINTEXT +\S+ +\d+\n`},
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "3 partitions, previously 1\n"},
 		{exitOK, "", "topic alter t-list --partitions 3" + g.admin, "^topic t-list already has 3 partitions\n$"},
 		{exitFailed, "", "topic alter t-list --partitions 2" + g.admin, "has 3 partitions, and none can be removed"},

@@ -102,6 +102,15 @@ func (buf *buffer) remaining() []*Batch {
 	return slices.DeleteFunc(slices.Clone(buf.batches), func(b *Batch) bool { return b.buffer != buf })
 }
 
+func (buf *buffer) bytesOf(s *Sender) (bytes int) {
+	for _, b := range buf.batches {
+		if b.request.sender == s {
+			bytes += len(b.Records)
+		}
+	}
+	return bytes
+}
+
 // deadline returns the latest deadline of the content.
 func (buf *buffer) deadline() time.Time {
 	return slices.MaxFunc(buf.batches, func(x, y *Batch) int { return x.Deadline.Compare(y.Deadline) }).Deadline

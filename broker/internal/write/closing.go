@@ -40,9 +40,17 @@ func (w *Writer) endRequest(s *Sender) {
 	// A producer with a higher limit of requests may only trickle beside others, so its own bytes must be worth the PUT.
 	gains := s.hasFullWindow() || s.pendingBytes >= backlogBytes
 	willNotGrow := gains && !slices.ContainsFunc(o.batches, maySend)
-	if keepsUp && willNotGrow {
+	if keepsUp && willNotGrow && !w.canJoinWindow(s) {
 		w.closeObject(&w.objects)
 	}
+}
+
+// canJoinWindow reports whether earlier objects hold a part of the sender's full window, although all of it would fit into one. Their
+// responses will let it add to the open object. If that closed now, the window would stay split, and every round would cost two PUTs.
+func (w *Writer) canJoinWindow(s *Sender) bool {
+	window := int(s.objectBytes.Load())
+	fitsOneObject := s.hasFullWindow() && window < w.uploader.window.objectBytes()
+	return fitsOneObject && w.objects.open.bytesOf(s) < window
 }
 
 // isWaiting reports whether the sender has as many requests in flight as most producers allow.

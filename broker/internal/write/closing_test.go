@@ -75,6 +75,37 @@ func TestSmallObjectsCloseEarlyOnlyForABacklog(t *testing.T) {
 	}
 }
 
+func TestASplitWindowIsJoinedIfItFitsIntoOneObject(t *testing.T) {
+	for name, c := range map[string]struct {
+		mebibytes int // of each request
+		closed    int // when the window is full for the first time
+	}{
+		"it fits":         {1, 1},
+		"it is too large": {2, 2},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w, sender := newWritten(), Sender{}
+			defer w.Close(t.Context())
+			w.store.takes = func(int) time.Duration { return 100 * time.Millisecond }
+			records := batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Records = make([]byte, c.mebibytes<<20) })
+			send := func(requests int) {
+				for range requests {
+					w.Add(&sender, []*Batch{{Log: ops.LogRef{TopicID: store.TopicID{1}}, Records: records,
+						Deadline: time.Now().Add(time.Minute), Done: func(Result) {}}})
+				}
+				synctest.Wait()
+			}
+			send(2)
+			time.Sleep(20 * time.Millisecond) // the first object closes after an idle time
+			send(3)
+			require.Equal(t, c.closed, w.store.puts, name)
+			time.Sleep(90 * time.Millisecond) // the first two requests have their responses
+			send(2)
+			require.Equal(t, c.closed+1, w.store.puts, name)
+		})
+	}
+}
+
 func TestALargeBatchBehindASmallOneEntersItsObjectAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newInlineWriter()

@@ -55,9 +55,11 @@ func (l *mixedLoad) start(ctx context.Context) {
 
 func (l *mixedLoad) site() mix.Site {
 	site := mix.Site{Network: l.steady, Erratic: l.erratic, Objects: l.nodes[0].bucket.Load().Bucket().Objects(), Dir: l.dir}
-	for _, m := range l.inUse() {
+	machines := l.inUse()
+	for _, m := range machines {
 		site.Brokers = append(site.Brokers, kafka.Broker{Node: m.name, Addr: m.addr(kafkaPort), Zone: m.zone})
 	}
+	site.HasLeft = func(i int) bool { return machines[i].retired.Load() && machines[i].running() == nil }
 	for _, n := range l.nodes {
 		site.Endpoints = append(site.Endpoints, "http://"+n.addr(httpPort))
 		site.Registries = append(site.Registries, "http://"+n.addr(registryPort))

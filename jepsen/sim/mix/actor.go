@@ -155,8 +155,16 @@ func (a *actor) release() kgo.Opt {
 	return kgo.MaxVersions(oneOf(a.random, kversion.Stable, kversion.Stable, kversion.V3_7_0, kversion.V2_8_0, kversion.V2_1_0)())
 }
 
-// anyBroker may be one that is down, or out of service.
-func (a *actor) anyBroker() *kgo.Broker { return oneOf(a.random, a.direct.SeedBrokers()...) }
+// anyBroker may be one that is down, or out of service. It is none that has left, because a step of many requests would then fail for ever.
+func (a *actor) anyBroker() *kgo.Broker {
+	var remaining []*kgo.Broker
+	for i, b := range a.direct.SeedBrokers() {
+		if !a.site.HasLeft(i) {
+			remaining = append(remaining, b)
+		}
+	}
+	return oneOf(a.random, remaining...)
+}
 
 func (a *actor) chance(percent int) bool { return a.random.IntN(100) < percent }
 

@@ -11,6 +11,8 @@ import (
 type Site struct {
 	// Brokers has those of the nodes first. The others have no disks, and may leave for good.
 	Brokers []kafka.Broker
+	// HasLeft reports whether the broker with that index has left for good.
+	HasLeft func(index int) bool
 	// Endpoints are the URLs of the nodes' HTTP API, and Registries those of the schema registry.
 	Endpoints, Registries []string
 	// Network is that of most clients. Erratic also loses responses, and delivers requests after their senders have given them up.

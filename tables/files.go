@@ -3,10 +3,10 @@ package tables
 import (
 	"cmp"
 	"context"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/internal/longlock"
 	"github.com/cpnode/cpnode/objectstore"
 	"github.com/cpnode/cpnode/store"
 	"github.com/cpnode/cpnode/tables/internal/iceberg"
@@ -42,7 +42,7 @@ const concurrentLists = 4
 type fileWalk struct {
 	folder *iceberg.Folder
 
-	mu     sync.Mutex
+	mu     longlock.Mutex // fn may wait, as the mirror's does for a free download
 	fn     func(path string, size int64) bool
 	damage error // the first
 }

@@ -12,7 +12,7 @@ var inlineMutations = []mutation.Row{
 	{"inline: a partition stays in the bucket", "broker/internal/write/path.go",
 		"].buffer == w.objects.open", "].buffer != nil", test("./broker/internal/write", "TestSmallBatchesPassThoseOfOtherPartitionsOnly")},
 	{"inline: a batch overtakes the other queue", "broker/internal/write/path.go",
-		"fastest == r.path()", "r.path() != pathObject", test("./broker/internal/write", "TestEachBatchOnceAndInOrderWhicheverWayItTakes")},
+		"fastest == r.path()", "r.path() != pathObject", test("./broker/internal/write", "TestBulkDoesNotPassASmallBatchOfItsPartition")},
 	{"inline: a producer that has sent all it had is held back", "broker/internal/write/rounds.go",
 		" && r.isCaughtUp():", " && false:", test("./broker/internal/write", "TestWhoGoesThroughTheLog")},
 	{"inline: the budget is never used up", "broker/internal/write/budget.go",

@@ -83,6 +83,7 @@ type inlineWriter struct {
 	sender *Sender
 
 	withoutAcks bool
+	latency     ops.Latency       // optional; it replaces latencyOf
 	timeout     time.Duration     // 0 is an hour
 	warmUp      time.Duration     // of steadyState; 0 is 8 s
 	observe     func([]*produced) // optional; steadyState calls it when it begins to count
@@ -113,7 +114,7 @@ func (l *inlineWriter) send(partition int32, size int) <-chan time.Duration {
 		Log:      ops.LogRef{Partition: partition},
 		Records:  records,
 		Deadline: began.Add(cmp.Or(l.timeout, time.Hour)),
-		Latency:  latencyOf[partition],
+		Latency:  cmp.Or(l.latency, latencyOf[partition]),
 		Done:     func(Result) { took <- time.Since(began) },
 
 		Unacknowledged: l.withoutAcks,
@@ -168,6 +169,23 @@ func TestSmallBatchesDoNotWaitBehindBulk(t *testing.T) {
 		}
 		require.Zero(t, <-l.send(0, 10))
 		require.Less(t, <-last, 300*time.Millisecond)
+		require.Zero(t, l.store.puts)
+		l.verify(t)
+	})
+}
+
+func TestBulkDoesNotPassASmallBatchOfItsPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newBulkWriter(0)
+		l.plane.meddle = func(r *ops.CommitFileRequest) error {
+			if r.FileSize < largeBatch {
+				time.Sleep(time.Second)
+			}
+			return nil
+		}
+		l.send(0, 10)
+		l.latency = ops.LatencyLow
+		require.Equal(t, time.Second, <-l.send(0, largeBatch))
 		require.Zero(t, l.store.puts)
 		l.verify(t)
 	})

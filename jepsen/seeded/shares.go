@@ -24,7 +24,8 @@ var shareBugs = []mutation.Row{
 	{"simulated: a new holder forgets dead letters", "broker/internal/share/window.go",
 		"		case r.Finished:\n", "		case r.Finished || r.DeadLetter != 0:\n",
 		tool{simulator, []string{"--brokers", "--with", "share-groups", "--seed", "1", "--for", "10m", "--tries", "0"},
-			"finished without its dead letter"}},
+			// If all deliveries of a record were lost, its letter is the only way in which it arrives.
+			"finished without its dead letter|a record was never delivered"}},
 }
 
 // shares finds a bug with one fault of that workload.

@@ -8,6 +8,7 @@ package shares
 import (
 	"context"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -111,8 +112,15 @@ func (t *running) startAll(ctx context.Context) {
 	must.Do(t.diskless.AwaitReady(ctx))
 }
 
-// connect returns a client of the present cluster.
+// connect returns a client of the present cluster. With its default timeouts, a client can wait for a broker that has lost power for
+// longer than the patience of a round.
 func (t *running) connect(options ...kgo.Opt) *kgo.Client {
-	options = append(options, kgo.SeedBrokers(t.KafkaAddrs()...), kgo.Dialer(kafka.DialOver(t.Network)))
-	return must.Get(kgo.NewClient(append(options, kgo.MetadataMinAge(200*time.Millisecond))...))
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		return t.Network.Dial(ctx, addr)
+	}
+	options = append(options, kgo.SeedBrokers(t.KafkaAddrs()...), kgo.Dialer(dial), kgo.MetadataMinAge(200*time.Millisecond),
+		kgo.ProduceRequestTimeout(writeTimeout), kgo.RequestTimeoutOverhead(writeTimeout))
+	return must.Get(kgo.NewClient(options...))
 }

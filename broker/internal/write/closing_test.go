@@ -84,7 +84,8 @@ func TestASplitWindowIsJoinedIfItFitsIntoOneObject(t *testing.T) {
 		"it is too large": {2, 2},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			w, sender := newWritten(), Sender{}
+			w := newWritten()
+			var sender Sender
 			defer w.Close(t.Context())
 			w.store.takes = func(int) time.Duration { return 100 * time.Millisecond }
 			records := batchtest.Of(1, func(b *kmsg.RecordBatch) { b.Records = make([]byte, c.mebibytes<<20) })

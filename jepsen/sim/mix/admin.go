@@ -31,6 +31,10 @@ func (a *actor) administer(ctx context.Context) {
 	for a.goesOn(700 * time.Millisecond) {
 		_ = attempt(ctx, do(oneOf(a.random, chores...)))
 	}
+	// A client sends some of its requests to each seed broker in turn, so a long chore would always meet one that has left for good.
+	client, closeClient := a.connect(kgo.RequestRetries(0), kgo.SeedBrokers(a.site.nodeAddrs()...))
+	defer closeClient()
+	a.admin = kadm.NewClient(client)
 	for i, c := range chores {
 		insist(ctx, fmt.Sprint("chore ", i), do(c))
 	}

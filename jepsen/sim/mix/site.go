@@ -41,3 +41,6 @@ func (s *Site) kafkaAddrs() (addrs []string) {
 	}
 	return addrs
 }
+
+// nodeAddrs are those of the brokers that never leave.
+func (s *Site) nodeAddrs() []string { return s.kafkaAddrs()[:len(s.Endpoints)] }

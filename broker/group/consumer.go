@@ -56,7 +56,8 @@ type consumerMember struct {
 	reached  bool // it has all of target that it can get, and nothing else
 	informed bool // this coordinator has sent it its assignment
 
-	unstored *change // its last change, until that is stored
+	unstored    *change           // its last change, until that is stored
+	waitingJoin *heartbeatRequest // its last request, if that is a join that waits for its first target
 
 	// These are for a member of a streams group.
 	offsets        taskOffsets

@@ -82,6 +82,7 @@ func (c *Coordinator) firstAssignment(
 	}
 	next := *b
 	next.MemberEpoch = joined.response.MemberEpoch
+	next.continues = b
 	if result := send(ctx, &next); result.response != nil {
 		return result
 	}
@@ -127,6 +128,9 @@ func (c *consumerGroup) memberHeartbeat(b *heartbeatRequest, reply chan<- heartb
 	switch {
 	case rejection != nil:
 		reply <- heartbeatResult{response: rejection}
+	case b.continues != nil && b.continues != m.waitingJoin:
+		// The member has given up that join and sent another request, so it may own partitions that the join does not list.
+		reply <- heartbeatResult{}
 	case b.MemberEpoch < 0:
 		if c.streams != nil { // a member that fails asks for the shutdown as it leaves
 			c.streams.updateState(b.streams)
@@ -246,6 +250,10 @@ func (c *consumerGroup) handleHeartbeat(m *consumerMember, b *heartbeatRequest, 
 	awaitsFirstTarget := b.MemberEpoch == joinEpoch && !m.targeted
 	if awaitsFirstTarget {
 		result.computed = c.nextTarget()
+	}
+	m.waitingJoin = nil
+	if result.computed != nil {
+		m.waitingJoin = b
 	}
 	m.whenStored(respondWhenStored(result, reply))
 }

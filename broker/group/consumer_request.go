@@ -25,6 +25,8 @@ type heartbeatRequest struct {
 	keepsViewer bool
 	// streams is nil unless the request is a StreamsGroupHeartbeat, whose tasks are in listed.
 	streams *streamsRequest
+	// continues is the member's join, if the coordinator sends this heartbeat in the member's place.
+	continues *heartbeatRequest
 }
 
 func newHeartbeatRequest(

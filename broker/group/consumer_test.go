@@ -34,6 +34,7 @@ func inWorlds(t *testing.T, tests map[string]func(*testing.T, *world)) {
 func TestConsumerProtocol(t *testing.T) {
 	inWorlds(t, map[string]func(*testing.T, *world){
 		"first assignment":         testFirstAssignment,
+		"abandoned join":           testAbandonedJoin,
 		"release before grant":     testReleaseBeforeGrant,
 		"lost answers":             testLostAnswers,
 		"timeouts":                 testMemberTimeouts,
@@ -61,6 +62,26 @@ func testFirstAssignment(t *testing.T, w *world) {
 	require.NoError(t, a.step())
 	require.Len(t, a.holds(), 4, "the first member of a group gets no empty assignment")
 	require.EqualValues(t, 5000, a.answer.HeartbeatIntervalMillis)
+}
+
+// A client gives up a join that waits, and joins again. The first join must not then report that the member owns nothing.
+func testAbandonedJoin(t *testing.T, w *world) {
+	a := w.modern("a", "t")
+	b := w.modern("b", "t")
+	abandoned, rejection := newHeartbeatRequest(t.Context(), Client{}, Viewer{}, a.full())
+	require.Nil(t, rejection)
+	joined := w.callHeartbeat(t.Context(), abandoned)
+	require.NotNil(t, joined.computed)
+	w.idle()
+
+	require.NoError(t, a.step())
+	require.Len(t, a.holds(), 4)
+	require.NoError(t, b.step())
+	w.idle()
+	w.firstAssignment(t.Context(), abandoned, joined, w.callHeartbeat)
+	require.NoError(t, b.step())
+	requireDisjoint(t, a, b)
+	w.settle([]int{2, 2}, a, b)
 }
 
 func testReleaseBeforeGrant(t *testing.T, w *world) {

@@ -27,11 +27,9 @@ func (a *actor) awaitCleanup(ctx context.Context) {
 			a.observer.Reach(expiredLog)
 		}
 		if p.Compacted {
-			insist(ctx, "compaction", func(ctx context.Context) {
-				read := a.newRead(p, 0, false)
+			a.scanUntil(ctx, "compaction", p, false, func(ctx context.Context, read verify.Read) {
 				read.Phase = verify.Converged
 				end := a.listEnd(ctx, p, false)
-				a.scan(ctx, a.anyBroker(), p, &read)
 				must.Hold(read.Next >= end && a.ledger.isCompacted(read), "%s: %s", verify.NotCompacted, p)
 				a.ledger.addRead(p, read)
 			})

@@ -44,9 +44,7 @@ func (a *actor) serve(ctx context.Context, au *audience, members int, member fun
 	}
 	<-a.settled.Done()
 	for _, p := range partitionsOf(a.shared...) {
-		insist(ctx, "the delivery of all records", func(ctx context.Context) {
-			read := a.newRead(p, 0, true)
-			a.scan(ctx, a.anyBroker(), p, &read)
+		a.scanUntil(ctx, "the delivery of all records", p, true, func(_ context.Context, read verify.Read) {
 			for _, r := range read.Records {
 				must.Hold(au.has(r.ID), "a record was never delivered: offset %d of %s", r.Offset, p)
 			}

@@ -111,6 +111,17 @@ func (a *actor) skipToStart(ctx context.Context, p partition, read *verify.Read)
 	return a.listEnd(ctx, p, read.Committed)
 }
 
+// scanUntil reads a whole log again and again, until check accepts a read. An interrupted read goes on where it was, because small
+// fetches of a long log take more than one attempt.
+func (a *actor) scanUntil(ctx context.Context, what string, p partition, isCommitted bool, check func(context.Context, verify.Read)) {
+	read := a.newRead(p, 0, isCommitted)
+	insist(ctx, what, func(ctx context.Context) {
+		a.scan(ctx, a.anyBroker(), p, &read)
+		defer func() { read = a.newRead(p, 0, isCommitted) }()
+		check(ctx, read)
+	})
+}
+
 // readWhole reads a log that nobody writes to.
 func (a *actor) readWhole(ctx context.Context, p partition, isCommitted bool, phase verify.Phase) verify.Read {
 	read := a.newRead(p, 0, isCommitted)

@@ -61,13 +61,17 @@ type produced struct {
 	paused             atomic.Int64 // nanoseconds
 }
 
+// clientTick is slightly more than a millisecond. At whole milliseconds, a client would wake together with the writer's timers and the
+// store's responses, and the scheduler would decide which comes first.
+const clientTick = time.Millisecond + time.Nanosecond
+
 // produce runs a client on its own partitions until ctx ends.
 func (l *inlineWriter) produce(ctx context.Context, c client, number int) *produced {
 	var o produced
 	go func() {
 		var inFlight, resumesAt atomic.Int64
 		s, began, sentAt, sent := &Sender{}, time.Now(), time.Now(), 0
-		for sleep.For(ctx, time.Millisecond) == nil {
+		for sleep.For(ctx, clientTick) == nil {
 			if time.Now().UnixNano() < resumesAt.Load() {
 				continue
 			}

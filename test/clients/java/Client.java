@@ -199,6 +199,9 @@ public class Client {
                 }
                 field(manager, "producerIdAndEpoch").set(manager, checkpoint);
                 field(manager, "transactionStarted").set(manager, true);
+                // A producer that learns of transaction version 2 before it commits bumps its epoch afterwards. That
+                // would fence the second restart, on Apache Kafka too, so this one ignores the brokers' features.
+                field(manager, "latestFinalizedFeaturesEpoch").set(manager, Long.MAX_VALUE);
                 restarted.commitTransaction();
             }
             expect("read_committed", "first", "second", "third", "fourth", "fifth");

@@ -157,13 +157,16 @@ async function cannotCommit(transaction) {
 // expect checks that both partitions of the ledger begin with these values.
 async function expect(isolation, ...values) {
   const consumer = kafka.consumer({ groupId: `${ledger}-${process.hrtime.bigint()}`, maxWaitTimeInMs: 300, ...isolation })
-  const read = [[], []]
+  let read = [[], []]
+  // kafkajs joins again when a leader changes. It then starts over, because it has committed nothing.
+  consumer.on(consumer.events.GROUP_JOIN, () => { read = [[], []] })
   await consumer.connect()
   await consumer.subscribe({ topic: ledger, fromBeginning: true })
   await consumer.run({ autoCommit: false, eachMessage: async m => { read[m.partition].push(`${m.message.value}`) } })
   await until(`${values} are read`, () => read.every(some => some.length >= values.length))
+  const complete = read
   await consumer.disconnect()
-  check(read.every(some => `${some}` === `${values}`), `${JSON.stringify(isolation)} reads ${read}, not ${values} twice`)
+  check(complete.every(some => `${some}` === `${values}`), `${JSON.stringify(isolation)} reads ${complete}, not ${values} twice`)
 }
 
 const seen = new Set() // numbers of the records that members read

@@ -30,7 +30,7 @@ const (
 	commit = "commit"
 )
 
-// rounds is a load of a client with its default settings.
+// rounds is the load of one process of roundsScript.
 type rounds struct {
 	client     string
 	partitions int
@@ -38,6 +38,14 @@ type rounds struct {
 	records    int           // of a round
 	period     time.Duration // with 0, each round follows the last at once
 	ending     string        // empty if a round waits for nothing
+	instances  int           // of the client, which receive the records in turn; 0 means 1
+	settings   []string      // KEY=VALUE pairs that replace defaults of the client
+}
+
+// roundsEndpoint tells a process of roundsScript where it runs, and what it writes to.
+type roundsEndpoint struct {
+	zone, bootstrap, topic string
+	valuesFile             string // has the value of a record on each line
 }
 
 // roundsProducer is a process of roundsScript.
@@ -53,18 +61,46 @@ type roundsProducer struct {
 
 // startRounds returns when a producer has ended its first round, on a new topic. All its partitions are at one follower.
 func (p *peer) startRounds(ctx context.Context, load rounds) (*roundsProducer, error) {
-	if out, err := exec.CommandContext(ctx, roundsScript, load.client).CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("installing %s with %s, from the root of a checkout: %w\n%s", load.client, roundsScript, err, out)
+	if err := installClient(ctx, load.client); err != nil {
+		return nil, err
 	}
-	args, err := p.roundsArguments(ctx, load)
+	topic, err := p.createTopic(ctx, load.partitions, byDefault)
 	if err != nil {
 		return nil, err
 	}
+	zone, err := p.followerZone(ctx)
+	if err != nil {
+		return nil, err
+	}
+	valuesFile, err := p.writeValues(topic.Topic, jsonRecords(4000))
+	if err != nil {
+		return nil, err
+	}
+	return load.start(ctx, roundsEndpoint{zone: zone, bootstrap: p.addrs[0], topic: topic.Topic, valuesFile: valuesFile})
+}
+
+// installClient downloads and builds a client of roundsScript, unless it is cached.
+func installClient(ctx context.Context, client string) error {
+	if out, err := exec.CommandContext(ctx, roundsScript, client).CombinedOutput(); err != nil {
+		return fmt.Errorf("installing %s with %s, from the root of a checkout: %w\n%s", client, roundsScript, err, out)
+	}
+	return nil
+}
+
+// writeValues stores the values of a topic's records in a file for roundsScript.
+func (p *peer) writeValues(topic string, values [][]byte) (path string, _ error) {
+	path = filepath.Join(p.dir, topic)
+	return path, os.WriteFile(path, bytes.Join(values, []byte("\n")), 0o600)
+}
+
+// start runs roundsScript until ctx ends or the producer is stopped. It returns at the end of the first round.
+func (load rounds) start(ctx context.Context, at roundsEndpoint) (*roundsProducer, error) {
 	ctx, kill := context.WithCancel(ctx)
 	producer := &roundsProducer{kill: kill, started: make(chan struct{}), exited: make(chan struct{})}
 	printed, stdout := io.Pipe()
 	var stderr bytes.Buffer
-	cmd := exec.CommandContext(ctx, roundsScript, args...)
+	cmd := exec.CommandContext(ctx, roundsScript, load.arguments(at)...)
+	cmd.Env = append(os.Environ(), zoneVariable+"="+at.zone)
 	cmd.Stdout = stdout
 	cmd.Stderr = &stderr
 	go func() {
@@ -84,25 +120,14 @@ func (p *peer) startRounds(ctx context.Context, load rounds) (*roundsProducer, e
 	}
 }
 
-func (p *peer) roundsArguments(ctx context.Context, load rounds) ([]string, error) {
-	topic, err := p.createTopic(ctx, load.partitions, byDefault)
-	if err != nil {
-		return nil, err
-	}
-	zone, err := p.followerZone(ctx)
-	if err != nil {
-		return nil, err
-	}
-	values := filepath.Join(p.dir, topic.Topic)
-	if err := os.WriteFile(values, bytes.Join(jsonRecords(4000), []byte("\n")), 0o600); err != nil {
-		return nil, err
-	}
+func (load rounds) arguments(at roundsEndpoint) []string {
 	keys := "no-keys"
 	if load.hasKeys {
 		keys = "keys"
 	}
-	return []string{load.client, p.addrs[0], clientID(zone), topic.Topic, values, fmt.Sprint(load.records),
-		fmt.Sprint(load.period.Microseconds()), keys, cmp.Or(load.ending, "none")}, nil
+	positional := []string{load.client, at.bootstrap, clientID(at.zone), at.topic, at.valuesFile, fmt.Sprint(load.records),
+		fmt.Sprint(load.period.Microseconds()), keys, cmp.Or(load.ending, "none"), fmt.Sprint(max(load.instances, 1))}
+	return append(positional, load.settings...)
 }
 
 // read collects the times of the rounds until the process ends. It returns all else that the process has printed, and why it ended.
@@ -129,6 +154,11 @@ func (producer *roundsProducer) watch(ctx context.Context, length time.Duration)
 	if err := sleep.For(ctx, length); err != nil {
 		return nil, err
 	}
+	return producer.collect()
+}
+
+// collect returns the times of the rounds that have ended since the last call. It fails if the process has exited.
+func (producer *roundsProducer) collect() (latencies, error) {
 	select {
 	case <-producer.exited:
 		return nil, producer.failure

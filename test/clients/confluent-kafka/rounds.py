@@ -3,6 +3,7 @@ import functools
 import itertools
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
@@ -19,27 +20,44 @@ def delivered(timed_since: float | None, error: KafkaError | None, _: Message) -
         print_since(timed_since)
 
 
-def main(addr: str, client_id: str, topic: str, file: str, records: str, period: str, keys: str, ending: str) -> None:
-    config = {"bootstrap.servers": addr, "client.id": client_id}
-    producer = Producer(config | {"transactional.id": topic} if ending == "commit" else config)
+def send(producer: Producer, topic: str, value: bytes, key: str | None, on_delivery: Callable) -> None:
+    """Queues a record. While the queue is full, it waits as the other clients do."""
+    while True:
+        try:
+            producer.produce(topic, value, key, on_delivery=on_delivery)
+            return
+        except BufferError:
+            producer.poll(0.01)
+
+
+def main(addr: str, client_id: str, topic: str, file: str, records: str, period: str, keys: str, ending: str, instances: str,
+         *settings: str) -> None:
+    config = {"bootstrap.servers": addr, "client.id": client_id} | dict(setting.split("=", 1) for setting in settings)
     if ending == "commit":
-        producer.init_transactions()
-    producer.list_topics(topic)
+        config["transactional.id"] = topic
+    producers = [Producer(config) for _ in range(int(instances))]
+    for producer in producers:
+        if ending == "commit":
+            producer.init_transactions()
+        producer.list_topics(topic)
     values = enumerate(itertools.cycle(Path(file).read_bytes().splitlines()))
+    untimed = functools.partial(delivered, None)
     for due in itertools.count(time.monotonic(), int(period) / 1e6):
-        producer.poll(0)
+        for producer in producers:
+            producer.poll(0)
         time.sleep(max(due - time.monotonic(), 0))
         began = time.monotonic()
         if ending == "commit":
-            producer.begin_transaction()
+            producers[0].begin_transaction()
         for left in reversed(range(int(records))):
             number, value = next(values)
-            timed_since = began if ending == "none" and left == 0 else None
-            producer.produce(topic, value, str(number) if keys == "keys" else None, on_delivery=functools.partial(delivered, timed_since))
+            on_delivery = functools.partial(delivered, began) if ending == "none" and left == 0 else untimed
+            send(producers[number % len(producers)], topic, value, str(number) if keys == "keys" else None, on_delivery)
         if ending == "commit":
-            producer.commit_transaction()
+            producers[0].commit_transaction()
         elif ending == "flush":
-            producer.flush()
+            for producer in producers:
+                producer.flush()
         if ending != "none":
             print_since(began)
 

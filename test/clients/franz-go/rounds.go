@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,9 +22,18 @@ func produceRounds(args []string) {
 	must(err)
 	hasKeys := args[5] == "keys"
 	waits := args[6] == "flush"
-
-	producer, err := kgo.NewClient(seed, kgo.ClientID(args[0]), kgo.DefaultProduceTopic(args[1]))
+	instances, err := strconv.Atoi(args[7])
 	must(err)
+
+	options := []kgo.Opt{seed, kgo.ClientID(args[0]), kgo.DefaultProduceTopic(args[1])}
+	for _, setting := range args[8:] {
+		options = append(options, kgo.ProducerLinger(parseLinger(setting)))
+	}
+	producers := make([]*kgo.Client, instances)
+	for i := range producers {
+		producers[i], err = kgo.NewClient(options...)
+		must(err)
+	}
 	sent := 0
 	for due := time.Now(); ; due = due.Add(period) {
 		time.Sleep(time.Until(due))
@@ -34,7 +44,7 @@ func produceRounds(args []string) {
 				record.Key = strconv.AppendInt(nil, int64(sent), 10)
 			}
 			sent++
-			producer.Produce(ctx, record, func(_ *kgo.Record, err error) {
+			producers[sent%instances].Produce(ctx, record, func(_ *kgo.Record, err error) {
 				must(err)
 				if !waits && i == records-1 {
 					fmt.Println(time.Since(began).Microseconds())
@@ -42,8 +52,21 @@ func produceRounds(args []string) {
 			})
 		}
 		if waits {
-			must(producer.Flush(ctx))
+			for _, producer := range producers {
+				must(producer.Flush(ctx))
+			}
 			fmt.Println(time.Since(began).Microseconds())
 		}
 	}
+}
+
+// parseLinger returns the value of a setting, which must be linger.ms.
+func parseLinger(setting string) time.Duration {
+	ms, isLinger := strings.CutPrefix(setting, "linger.ms=")
+	if !isLinger {
+		must(fmt.Errorf("unsupported setting %q: only linger.ms is supported", setting))
+	}
+	linger, err := time.ParseDuration(ms + "ms")
+	must(err)
+	return linger
 }

@@ -1,5 +1,6 @@
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,27 +19,36 @@ public class Rounds {
         boolean hasKeys = args[6].equals("keys");
         boolean waits = !args[7].equals("none");
         boolean commits = args[7].equals("commit");
+        int instances = Integer.parseInt(args[8]);
 
         var config = new HashMap<String, Object>(Map.of("bootstrap.servers", args[0], "client.id", args[1]));
+        for (String setting : List.of(args).subList(9, args.length)) {
+            String[] keyAndValue = setting.split("=", 2);
+            config.put(keyAndValue[0], keyAndValue[1]);
+        }
         if (commits) {
             config.put("transactional.id", topic);
         }
-        var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
-        if (commits) {
-            producer.initTransactions();
+        var producers = new ArrayList<KafkaProducer<String, String>>();
+        for (int i = 0; i < instances; i++) {
+            var producer = new KafkaProducer<>(config, new StringSerializer(), new StringSerializer());
+            if (commits) {
+                producer.initTransactions();
+            }
+            producer.partitionsFor(topic);
+            producers.add(producer);
         }
-        producer.partitionsFor(topic);
         long sent = 0;
         for (long due = System.nanoTime(); ; due += periodNanos) {
             LockSupport.parkNanos(due - System.nanoTime());
             long began = System.nanoTime();
             if (commits) {
-                producer.beginTransaction();
+                producers.get(0).beginTransaction();
             }
             for (int i = 1; i <= records; i++, sent++) {
                 boolean isTimed = !waits && i == records;
                 var record = new ProducerRecord<>(topic, hasKeys ? Long.toString(sent) : null, values.get((int) (sent % values.size())));
-                producer.send(record, (stored, error) -> {
+                producers.get((int) (sent % instances)).send(record, (stored, error) -> {
                     exitOn(error);
                     if (isTimed) {
                         printSince(began);
@@ -46,9 +56,9 @@ public class Rounds {
                 });
             }
             if (commits) {
-                producer.commitTransaction();
+                producers.get(0).commitTransaction();
             } else if (waits) {
-                producer.flush();
+                producers.forEach(KafkaProducer::flush);
             }
             if (waits) {
                 printSince(began);

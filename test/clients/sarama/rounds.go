@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -22,14 +23,22 @@ func produceRounds(args []string) {
 	must(err)
 	hasKeys := args[5] == "keys"
 	waits := args[6] == "flush"
+	instances, err := strconv.Atoi(args[7])
+	must(err)
 
 	c := sarama.NewConfig()
 	c.ClientID = args[0]
 	c.Producer.Return.Successes = true
-	producer, err := sarama.NewAsyncProducer(os.Args[1:2], c)
-	must(err)
+	for _, setting := range args[8:] {
+		c.Producer.Flush.Frequency = parseLinger(setting)
+	}
 	var pending sync.WaitGroup
-	go awaitResults(producer, &pending)
+	producers := make([]sarama.AsyncProducer, instances)
+	for i := range producers {
+		producers[i], err = sarama.NewAsyncProducer(os.Args[1:2], c)
+		must(err)
+		go awaitResults(producers[i], &pending)
+	}
 	sent := 0
 	for due := time.Now(); ; due = due.Add(period) {
 		time.Sleep(time.Until(due))
@@ -44,7 +53,7 @@ func produceRounds(args []string) {
 				record.Metadata = began
 			}
 			sent++
-			producer.Input() <- record
+			producers[sent%instances].Input() <- record
 		}
 		if waits {
 			pending.Wait()
@@ -66,4 +75,15 @@ func awaitResults(producer sarama.AsyncProducer, pending *sync.WaitGroup) {
 			must(err)
 		}
 	}
+}
+
+// parseLinger returns the value of a setting, which must be linger.ms.
+func parseLinger(setting string) time.Duration {
+	ms, isLinger := strings.CutPrefix(setting, "linger.ms=")
+	if !isLinger {
+		must(fmt.Errorf("unsupported setting %q: only linger.ms is supported", setting))
+	}
+	linger, err := time.ParseDuration(ms + "ms")
+	must(err)
+	return linger
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,22 +37,33 @@ type billCounts struct {
 	zoneTraffic
 	written, read int64 // records
 	logGrowth     int64 // bytes, of all replicas
+	valueBytes    int   // the size of a record's value; 0 means recordBytes
 }
+
+// megabytesOf returns the size of the values of so many records.
+func (c billCounts) megabytesOf(records int64) float64 {
+	return float64(records) * float64(cmp.Or(c.valueBytes, recordBytes)) / mega
+}
+
+// rate returns the MB/s of so many records in the counted period.
+func (c billCounts) rate(records int64) float64 { return c.megabytesOf(records) / c.took.Seconds() }
 
 // bill is a month without machines, in dollars.
 type bill struct{ storage, requests, zones float64 }
 
 func (b bill) total() float64 { return b.storage + b.requests + b.zones }
 
-func (b bill) String() string {
-	return fmt.Sprintf("$%s: storage %s, requests %s, zones %s", number(b.total()), number(b.storage), number(b.requests), number(b.zones))
+func (b bill) String() string { return fmt.Sprintf("$%s: %s", number(b.total()), b.breakdown()) }
+
+func (b bill) breakdown() string {
+	return fmt.Sprintf("storage %s, requests %s, zones %s", number(b.storage), number(b.requests), number(b.zones))
 }
 
 // billAt prices the counts as if so many MB/s had been written. All grows with the bytes, except the objects that brokers
 // write, and their commits: those follow the clock until the objects are full.
 func (c billCounts) billAt(rate float64) (b bill) {
 	prices, seconds := cost.ListPrices(), c.took.Seconds()
-	perSecond := func(n int64) float64 { return float64(n) / megabytes(c.written) * rate }
+	perSecond := func(n int64) float64 { return float64(n) / c.megabytesOf(c.written) * rate }
 	if c.produced == 0 { // Apache Kafka
 		b.zones = prices.OfZones(perSecond(c.clientsAcross + c.brokersAcross))
 		b.storage = perSecond(c.logGrowth) * billRetention.Seconds() / cost.Gigabyte * gp3Price
@@ -170,7 +182,7 @@ func (p *peer) countBill(ctx context.Context, load billLoad) (c billCounts, _ er
 		if err = errors.Join(err, sleep.For(running, p.billWarmUp(load))); err != nil {
 			return err
 		}
-		c, err = p.countSteady(running, admin, topic.Topic, load, &read)
+		c, err = p.countSteady(running, admin, topic.Topic, fmt.Sprint(load.partitions, "-", load.lz4), &read)
 		return err
 	})
 	if err := group.Wait(); err != nil {
@@ -189,7 +201,8 @@ func (p *peer) billWarmUp(load billLoad) time.Duration {
 	return size(p.run, full, 5*time.Second)
 }
 
-func (p *peer) countSteady(ctx context.Context, admin *kgo.Client, topic string, load billLoad, read *atomic.Int64) (c billCounts, err error) {
+// countSteady counts one phase of a load that is already running.
+func (p *peer) countSteady(ctx context.Context, admin *kgo.Client, topic, phaseName string, read *atomic.Int64) (c billCounts, err error) {
 	totals := func(sign int64) error {
 		written, writtenErr := storedRecords(ctx, admin, topic)
 		dirs, dirsErr := kadm.NewClient(admin).DescribeAllLogDirs(ctx, nil)
@@ -198,7 +211,7 @@ func (p *peer) countSteady(ctx context.Context, admin *kgo.Client, topic string,
 		return errors.Join(writtenErr, dirsErr)
 	}
 	c.counters, err = p.count(ctx, func() (err error) {
-		c.phase, err = p.measure(ctx, fmt.Sprint(load.partitions, "-", load.lz4), func() error {
+		c.phase, err = p.measure(ctx, phaseName, func() error {
 			beforeErr := totals(-1)
 			c.zoneTraffic, err = p.countTraffic(ctx, p.run.length(20*time.Second, 2*time.Second))
 			return errors.Join(beforeErr, err, totals(1))

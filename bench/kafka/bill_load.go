@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cpnode/cpnode/internal/localcluster"
 	"github.com/cpnode/cpnode/internal/sleep"
 )
 
@@ -51,9 +52,15 @@ const distinctRecords = 20_000
 // inSubnets has cpnode tell zones by subnets. Its brokers have a name that a hosts file can lead to a proxy.
 func inSubnets(p *peer) {
 	for _, n := range p.cluster.Nodes {
-		n.Env[zoneVariable] = n.ID
-		n.Flags = append(n.Flags, "--client.subnet.zone.map", subnetMap(), "--kafka.advertised.addr", byName(n.KafkaAddr))
+		placeInZone(n, n.ID)
+		n.Flags = append(n.Flags, "--kafka.advertised.addr", byName(n.KafkaAddr))
 	}
+}
+
+// placeInZone attributes the traffic of a process to a zone, and gives the process the subnets of all zones.
+func placeInZone(n *localcluster.Node, zone string) {
+	n.Env[zoneVariable] = zone
+	n.Flags = append(n.Flags, "--client.subnet.zone.map", subnetMap())
 }
 
 func byName(addr string) string { return strings.ReplaceAll(addr, "127.0.0.1", "localhost") }
@@ -110,8 +117,9 @@ func (p *peer) runLoad(ctx context.Context, topic string, load billLoad, read *a
 	return clients.Wait()
 }
 
-func (p *peer) consumeInZone(ctx context.Context, zone, topic string, read *atomic.Int64) error {
-	c, err := p.zoneClient(zone, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()))
+func (p *peer) consumeInZone(ctx context.Context, zone, topic string, read *atomic.Int64, options ...kgo.Opt) error {
+	options = append(options, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic), kgo.Balancers(kgo.RoundRobinBalancer()))
+	c, err := p.zoneClient(zone, options...)
 	if err != nil {
 		return err
 	}

@@ -63,6 +63,9 @@ func (p *peer) addBrokers(ctx context.Context, in []string) error {
 		if err != nil {
 			return err
 		}
+		if p.adjustBroker != nil {
+			p.adjustBroker(b, zone)
+		}
 		if err := errors.Join(p.equip(b, zone), b.Start()); err != nil {
 			return err
 		}

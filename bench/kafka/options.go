@@ -45,6 +45,11 @@ type Options struct {
 	More     *Works        // offered beside the released workloads; optional, and set before AddFlags
 
 	MirrorMaker string // its Java class path; optional
+
+	// The remaining options change the selected rows of the matrix.
+	ProducerConfig []string // KEY=VALUE settings of the producers
+	TopicConfig    []string // KEY=VALUE configs of the topic
+	Producers      int      // how many of a row's 60 producers run; 0 is the row's default
 }
 
 // AddFlags binds all options but Quick and Baseline to flags.
@@ -58,6 +63,10 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 	if o.More != nil {
 		flags.StringVar(&o.Charts, "charts", "", "existing `directory` for charts as SVG; they need --kafka")
 		flags.StringVar(&o.MirrorMaker, "mirrormaker", "", "Java `classpath` of MirrorMaker 2, which migrate-copy then compares with")
+		flags.StringArrayVar(&o.ProducerConfig, "producer-config", nil,
+			"`KEY=VALUE` for the producers of the matrix, repeatable; franz-go and sarama accept only linger.ms")
+		flags.StringArrayVar(&o.TopicConfig, "topic-config", nil, "`KEY=VALUE` for the topic of the matrix, repeatable")
+		flags.IntVar(&o.Producers, "producers", 0, "run only this `number` of the 60 producers in a row of the matrix, a multiple of 3")
 	}
 	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
 	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")
@@ -77,11 +86,15 @@ func (o Options) resolve() (options, error) {
 	if info, err := os.Stat(o.Charts); o.Charts != "" && (err != nil || !info.IsDir()) {
 		return options{}, fmt.Errorf("--charts: %s is not a directory", o.Charts)
 	}
+	matrix := matrixOptions{producerConfig: o.ProducerConfig, topicConfig: o.TopicConfig, producers: o.Producers}
+	if err := matrix.validate(); err != nil {
+		return options{}, err
+	}
 	works, err := o.selectWorks()
 	return options{
 		kafka: o.Script, binary: o.Binary, baseline: o.Baseline, works: works, quick: o.Quick, duration: o.Duration,
 		profiles: o.Profiles, charts: o.Charts, objects: cmp.Or(o.Objects, objectsDirectory()), keep: o.Keep, flags: strings.Fields(o.Serve),
-		mirrorMaker: o.MirrorMaker,
+		mirrorMaker: o.MirrorMaker, matrix: matrix,
 	}, err
 }
 
@@ -100,6 +113,7 @@ type options struct {
 	flags    []string // of cpnode serve
 
 	mirrorMaker string // class path
+	matrix      matrixOptions
 }
 
 // Run measures the selected workloads and logs its progress to stderr. A failed workload does not stop

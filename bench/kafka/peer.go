@@ -42,6 +42,8 @@ type peer struct {
 	pprofAddrs []string             // of processes
 	stopWatch  func()
 	peakMemory int64 // of one process, in bytes; stopWatch sets it
+	// adjustBroker, if set, changes each stateless broker before it starts.
+	adjustBroker func(b *localcluster.Node, zone string)
 
 	cleanups []func()
 }

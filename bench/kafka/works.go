@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -88,7 +89,7 @@ func CheckoutWorks() *Works {
 		{name: "tables-memory", measure: tablesMemory, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-produce", measure: tablesProduce, limit: 4 * time.Minute, extra: true, set: tablesSet},
 		{name: "tables-files", measure: tablesFiles, limit: 3 * time.Minute, extra: true, set: tablesSet},
-	}, panelWorks()...)}
+	}, slices.Concat(panelWorks(), matrixWorks())...)}
 }
 
 // releasedWorks are those of `cpnode bench`, in the order of the table.

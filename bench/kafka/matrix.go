@@ -1,0 +1,170 @@
+package kafka
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// matrixSet selects the rows that measure the monthly cost of real clients with their default settings.
+	matrixSet = "matrix"
+	// matrixTunedSet selects the rows that measure what a changed setting gains.
+	matrixTunedSet = "matrix-tuned"
+
+	matrixPartitions = 100
+	idempotence      = "enable.idempotence=true"
+)
+
+// matrixClient is a client library with the settings that distinguish it in the matrix.
+type matrixClient struct {
+	name     string
+	program  string // of roundsScript
+	settings []string
+}
+
+var (
+	javaClient           = matrixClient{name: "java", program: java}
+	librdkafkaClient     = matrixClient{name: "librdkafka", program: librdkafka}
+	idempotentLibrdkafka = matrixClient{name: "librdkafka-idempotent", program: librdkafka, settings: []string{idempotence}}
+	franzGoClient        = matrixClient{name: "franz-go", program: franzGo}
+	saramaClient         = matrixClient{name: "sarama", program: sarama}
+)
+
+// fleet is a number of producers that together write billRate, and the size of their records.
+type fleet struct{ producers, valueBytes int }
+
+var (
+	fewProducers  = fleet{producers: 3, valueBytes: recordBytes}
+	manyProducers = fleet{producers: 60, valueBytes: 200}
+)
+
+// matrixRow is one load on a new cluster. Its producers are spread evenly over the zones.
+type matrixRow struct {
+	client matrixClient
+	fleet
+	hasKeys bool
+	// stateless adds a stateless broker in each zone, and closes the Kafka ports of the nodes.
+	stateless bool
+	// running, unless 0, scales the row down to so many producers. Each keeps its rate, so that the size of a record batch stays the same.
+	running int
+
+	tuning                      string   // ends the name of a row of matrixTunedSet
+	producerConfig, topicConfig []string // KEY=VALUE pairs
+}
+
+// defaultRows returns the rows of matrixSet.
+func defaultRows() (rows []matrixRow) {
+	for _, client := range []matrixClient{javaClient, librdkafkaClient, idempotentLibrdkafka, franzGoClient, saramaClient} {
+		for _, f := range []fleet{fewProducers, manyProducers} {
+			rows = append(rows, matrixRow{client: client, fleet: f}, matrixRow{client: client, fleet: f, hasKeys: true})
+		}
+	}
+	return append(rows,
+		matrixRow{client: javaClient, fleet: manyProducers, hasKeys: true, stateless: true},
+		matrixRow{client: franzGoClient, fleet: manyProducers, hasKeys: true, stateless: true},
+	)
+}
+
+// tunedRows returns the rows of matrixTunedSet, which all have keys.
+func tunedRows() (rows []matrixRow) {
+	for _, f := range []fleet{fewProducers, manyProducers} {
+		add := func(client matrixClient, lingerMs int, route route) {
+			row := matrixRow{client: client, fleet: f, hasKeys: true, tuning: fmt.Sprint("linger", lingerMs)}
+			row.producerConfig = []string{fmt.Sprint("linger.ms=", lingerMs)}
+			if route != byDefault {
+				row.tuning += "-" + string(route)
+				row.topicConfig = []string{"diskless.latency=" + string(route)}
+			}
+			rows = append(rows, row)
+		}
+		for _, client := range []matrixClient{javaClient, librdkafkaClient, franzGoClient, saramaClient} {
+			add(client, 25, byDefault)
+		}
+		add(idempotentLibrdkafka, 100, byDefault)
+		add(idempotentLibrdkafka, 1000, byDefault)
+		add(idempotentLibrdkafka, 1000, viaBucket)
+	}
+	return rows
+}
+
+func matrixWorks() (works []work) {
+	add := func(set string, rows []matrixRow) {
+		for _, row := range rows {
+			works = append(works, work{name: set + "-" + row.name(), measure: row.measure, limit: 8 * time.Minute, extra: true, set: set})
+		}
+	}
+	add(matrixSet, defaultRows())
+	add(matrixTunedSet, tunedRows())
+	return works
+}
+
+// name returns, for example, "java-60-keys".
+func (row matrixRow) name() string {
+	name := fmt.Sprint(row.client.name, "-", row.producers)
+	if row.hasKeys {
+		name += "-keys"
+	}
+	if row.stateless {
+		name += "-stateless"
+	}
+	if row.tuning != "" {
+		name += "-" + row.tuning
+	}
+	return name
+}
+
+func (row matrixRow) runningProducers() int { return cmp.Or(row.running, row.producers) }
+
+// offeredRate returns the MB/s that the running producers try to write.
+func (row matrixRow) offeredRate() float64 {
+	return billRate * ratio(row.runningProducers(), row.producers)
+}
+
+// zoneLoad returns the load of the process that runs the producers of one zone.
+func (row matrixRow) zoneLoad() rounds {
+	// A round is shorter than the default linger.ms of the clients, so that the rounds do not shape the record batches.
+	const roundSeconds = 0.002
+	perSecond := row.offeredRate() * mega / float64(row.valueBytes*len(zones))
+	records := math.Ceil(perSecond * roundSeconds)
+	return rounds{
+		client:    row.client.program,
+		hasKeys:   row.hasKeys,
+		records:   int(records),
+		period:    time.Duration(records / perSecond * float64(time.Second)),
+		instances: row.runningProducers() / len(zones),
+		settings:  slices.Concat(row.client.settings, row.producerConfig),
+	}
+}
+
+// matrixOptions are the changes that the command line makes to the selected rows.
+type matrixOptions struct {
+	producerConfig, topicConfig []string
+	producers                   int
+}
+
+func (o matrixOptions) validate() error {
+	for _, pair := range slices.Concat(o.producerConfig, o.topicConfig) {
+		if key, _, ok := strings.Cut(pair, "="); !ok || key == "" {
+			return fmt.Errorf("--producer-config and --topic-config need KEY=VALUE, not %q", pair)
+		}
+	}
+	inRange := o.producers >= 0 && o.producers <= manyProducers.producers
+	if !inRange || o.producers%len(zones) != 0 {
+		return fmt.Errorf("--producers must be a multiple of %d, and at most %d", len(zones), manyProducers.producers)
+	}
+	return nil
+}
+
+// apply returns the changed row. Of two values for a key, the later one takes effect.
+func (o matrixOptions) apply(row matrixRow) matrixRow {
+	row.producerConfig = slices.Concat(row.producerConfig, o.producerConfig)
+	row.topicConfig = slices.Concat(row.topicConfig, o.topicConfig)
+	if o.producers > 0 {
+		row.running = min(o.producers, row.producers)
+	}
+	return row
+}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -47,7 +48,7 @@ func addReleasedData(t *testing.T, file string) {
 	n := newReleasedNode(t, dir, data.Node, link)
 	n.Flags = []string{
 		"--peers", nodes.Peers(n), "--inline.gather.max.age.ms=86400000", "--produce.commit.interval.ms=5",
-		"--schema.registry.addr=127.0.0.1:0", fmt.Sprint("--transaction.max.timeout.ms=", math.MaxInt32),
+		"--schema.registry.addr=127.0.0.1:0", "--scrub.period.ms=30d", fmt.Sprint("--transaction.max.timeout.ms=", math.MaxInt32),
 	}
 	require.NoError(t, n.Start())
 	require.NoError(t, n.AwaitReady(t.Context()))
@@ -112,6 +113,9 @@ func storeSamples(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	do("", "topic create validated --config confluent.value.schema.validation=true")
 	storeReplicaLists(t, n)
 	storeTable(t, n, do)
+	storeStreamsGroup(t, n)
+	storeDeadLetterConfig(t, n, do)
+	do("", "worker run scrubber")
 
 	producer := releasedClient(t, n.KafkaAddr, kgo.TransactionalID("payments"), kgo.TransactionTimeout(math.MaxInt32*time.Millisecond))
 	begin := func(value string) {
@@ -154,4 +158,38 @@ func storeTable(t *testing.T, n *nodes.Node, do func(input, line string)) {
 	produce(`a={"visits": 1}`+"\n"+`b={"visits": 1}`+"\n", 2)
 	produce(`a={"visits": 2}`+"\n"+`c={"visits": 1}`+"\n", 3)
 	do("", "table erase customers --key b --yes")
+}
+
+// storeStreamsGroup leaves a streams group with one member and its topology.
+func storeStreamsGroup(t *testing.T, n *nodes.Node) {
+	coordinator := releasedClient(t, n.KafkaAddr, kgo.MaxVersions(nil)).SeedBrokers()[0]
+	request := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+	request.Group = "counting"
+	request.MemberID = "thread-1"
+	request.ProcessID = new("instance-1")
+	request.RebalanceTimeoutMillis = 60_000
+	request.ActiveTasks = []kmsg.TaskIDs{}
+	request.StandbyTasks = []kmsg.TaskIDs{}
+	request.WarmupTasks = []kmsg.TaskIDs{}
+	request.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+		Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}},
+	}
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		response, err := request.RequestWith(t.Context(), coordinator)
+		require.NoError(c, err)
+		require.NoError(c, kerr.ErrorForCode(response.ErrorCode))
+	}, time.Minute, 50*time.Millisecond)
+}
+
+// storeDeadLetterConfig gives the share group a dead-letter topic.
+func storeDeadLetterConfig(t *testing.T, n *nodes.Node, do func(input, line string)) {
+	do("", "topic create dlq.orders --config errors.deadletterqueue.group.enable=true")
+	request := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	request.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "workers",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "errors.deadletterqueue.topic.name", Value: new("dlq.orders")}},
+	}}
+	response, err := request.RequestWith(t.Context(), releasedClient(t, n.KafkaAddr))
+	require.NoError(t, err)
+	require.NoError(t, kerr.ErrorForCode(response.Resources[0].ErrorCode))
 }

@@ -26,11 +26,12 @@ import (
 //   - 9: what docs/feature-levels.md lists for this level.
 //   - 10: what it lists for release 0.6.0.
 //   - 11: what it lists for release 0.7.0.
-const FeatureLevel = 11
+//   - 12: what it lists for release 0.8.0.
+const FeatureLevel = 12
 
 // NewestFeatureLevel is the highest level for which the code has rules. If it is above FeatureLevel, it is not released yet: only
 // tests and the replay tool can reach it.
-const NewestFeatureLevel = 11
+const NewestFeatureLevel = 12
 
 // TiersLevel is the first feature level at which reports about tiered storage are checked (tiers.go). Below it, an entry has the
 // same effect as in the releases without these checks.

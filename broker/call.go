@@ -33,8 +33,6 @@ type call struct {
 	created  int32  // the number of partitions that the request has created
 	written  uint64 // the log index of its last change of a topic
 
-	awaitsUpload bool // see clientconn.Reply
-
 	guard     *access.Guard // nil if the client may do everything
 	user      *access.Identity
 	lastAsked access.Right // the permission that was checked last

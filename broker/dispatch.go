@@ -57,7 +57,7 @@ func (c *connection) Handle(ctx context.Context, r clientconn.Request) clientcon
 	latency := c.broker.metrics.requests.WithLabelValues(api.name)
 	wait := c.broker.route(ctx, request)
 	c.watchTransaction(request.Request)
-	return clientconn.Reply{Wait: wait, Latency: latency, AwaitsUpload: request.awaitsUpload}
+	return clientconn.Reply{Wait: wait, Latency: latency}
 }
 
 // AwaitRoom implements clientconn.Handler. It holds back a producer while the write path is behind.

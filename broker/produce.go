@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -79,7 +78,6 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 	}
 	p.forwardToSource(ctx)
 	p.bindToTransaction(ctx)
-	c.awaitsUpload = len(p.batches) > 0 && !slices.ContainsFunc(p.batches, mayGoInline)
 	if delay := b.writer.Add(&c.conn.sender, p.batches); delay > 0 {
 		c.conn.mutedUntil = time.Now().Add(delay)
 	}
@@ -98,8 +96,6 @@ func (b *Broker) produce(ctx context.Context, c *call, r *kmsg.ProduceRequest) f
 		return response
 	}
 }
-
-func mayGoInline(b *write.Batch) bool { return b.Latency != ops.LatencyBucket }
 
 // dismiss is respond for a producer with acks=0 at a broker that is out of service. Only the end of its connection makes it ask for
 // metadata. That comes once its records are stored, and loses none in transit. But if the broker has lost the control plane too, the

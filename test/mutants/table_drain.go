@@ -30,7 +30,7 @@ var drainMutations = []mutation.Row{
 	{"records with acks=0 are given up early", "broker/internal/write/window.go",
 		" && !u.notResent", "", test("./broker/internal/write", "TestRecordsWithoutAcksWaitForAStoreThatHasRecovered")},
 	{"drain: few requests with acks=0 are read ahead", "broker/internal/clientconn/queue.go",
-		"limit = maxProduceRequests", "limit = maxPipelined",
+		"return &q.produces, maxProduceRequests", "return &q.produces, maxPipelined",
 		test("./broker/internal/clientconn", "TestRecordsWithoutAcksAreReadWhileEarlierOnesWait")},
 	{"drain: a request without a response is served", "broker/internal/clientconn/disconnect.go",
 		"return c.disconnected.Load() && ", "return false && ", test("./broker", "TestBusyProducerHasAResponseToAllThatIsStored")},

@@ -83,8 +83,7 @@ func (h *stubHandler) LookupAPI(key int16) (API, bool) {
 func (h *stubHandler) Handle(_ context.Context, r Request) Reply {
 	release := make(chan struct{})
 	h.handled <- release
-	_, isProduce := r.Body.(*kmsg.ProduceRequest)
-	return Reply{AwaitsUpload: isProduce && !lacksResponse(r.Body), Wait: func() kmsg.Response {
+	return Reply{Wait: func() kmsg.Response {
 		<-release
 		if lacksResponse(r.Body) {
 			return nil
@@ -181,11 +180,15 @@ func TestRecordsWithoutAcksAreReadWhileEarlierOnesWait(t *testing.T) {
 	s.receive(1)
 }
 
-func TestRecordsForTheObjectStoreAreReadWhileEarlierOnesWait(t *testing.T) {
+func TestProduceRequestsAreReadWhileEarlierOnesWait(t *testing.T) {
 	t.Parallel()
 	s := serve(t)
 	for i := range 4 * maxPipelined {
-		s.send(&kmsg.ProduceRequest{Version: 3, Acks: -1}, int32(i))
+		var request kmsg.Request = &kmsg.ProduceRequest{Version: 3, Acks: -1}
+		if i == 2*maxPipelined { // another kind of request must not stop the reader either
+			request = &kmsg.ApiVersionsRequest{}
+		}
+		s.send(request, int32(i))
 		select {
 		case release := <-s.handler.handled:
 			defer close(release)

@@ -1,22 +1,30 @@
 package clientconn
 
-import "sync"
+import (
+	"sync"
 
-const (
-	// maxPipelined is the length of the queue at which a request with a response has to wait.
-	maxPipelined = 64
-	// maxProduceRequests is the same for a Produce request that gains nothing by waiting in the socket. With acks=0 it would be lost
-	// there when the broker exits, and a request that awaits an upload would miss the open object. librdkafka sends 200 requests a
-	// second for each partition, so this covers slow uploads. The memory pool and the writer's backpressure bound their bytes.
-	maxProduceRequests = 16 << 10
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// responseQueue passes the handled requests from the reader to the writer. It takes memory only for those that wait.
+const (
+	// maxProduceRequests is how many Produce requests of a connection may wait for their responses. librdkafka sends one partition in
+	// each request, and up to 200 requests a second for each partition, so thousands arrive during one upload. A request that stays in
+	// the socket misses the open object, and with acks=0 it is lost when the broker exits. The memory pool and the writer's
+	// backpressure bound the bytes of these requests.
+	maxProduceRequests = 16 << 10
+	// maxPipelined is the same limit for all other requests together.
+	maxPipelined = 64
+)
+
+// responseQueue passes the handled requests from the reader to the writer. It takes memory only for the requests that wait.
 type responseQueue struct {
 	mu      sync.Mutex
 	changed *sync.Cond
 	waiting []*pendingResponse
-	closed  bool
+	// produces and others count the requests in waiting. The limits are separate, so that a Metadata request behind many Produce
+	// requests does not stop the reader.
+	produces, others int
+	closed           bool
 }
 
 func newResponseQueue() *responseQueue {
@@ -25,17 +33,23 @@ func newResponseQueue() *responseQueue {
 	return q
 }
 
-// add blocks while the queue is too long for this kind of request.
-func (q *responseQueue) add(pending *pendingResponse) {
-	limit := maxPipelined
-	if lacksResponse(pending.request) || pending.AwaitsUpload {
-		limit = maxProduceRequests
+// countOf returns the counter and the limit for this kind of request.
+func (q *responseQueue) countOf(pending *pendingResponse) (count *int, limit int) {
+	if _, isProduce := pending.request.(*kmsg.ProduceRequest); isProduce {
+		return &q.produces, maxProduceRequests
 	}
+	return &q.others, maxPipelined
+}
+
+// add blocks while the queue has too many requests of this kind.
+func (q *responseQueue) add(pending *pendingResponse) {
+	count, limit := q.countOf(pending)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for len(q.waiting) >= limit {
+	for *count >= limit {
 		q.changed.Wait()
 	}
+	*count++
 	q.waiting = append(q.waiting, pending)
 	q.changed.Broadcast()
 }
@@ -53,6 +67,8 @@ func (q *responseQueue) next() *pendingResponse {
 	first := q.waiting[0]
 	q.waiting[0] = nil
 	q.waiting = q.waiting[1:]
+	count, _ := q.countOf(first)
+	*count--
 	q.changed.Broadcast()
 	return first
 }

@@ -19,8 +19,6 @@ type Reply struct {
 	Wait func() kmsg.Response
 	// Latency records the seconds from the arrival of the request until its response is ready. It may be nil.
 	Latency prometheus.Observer
-	// AwaitsUpload says that the request's records can only go through the object store. Many such requests may wait.
-	AwaitsUpload bool
 }
 
 func readyReply(response kmsg.Response) Reply {

@@ -37,9 +37,8 @@ func (w *Writer) endRequest(s *Sender) {
 	}
 	keepsUp := w.objects.inFlight < maxInFlight && w.interval() == w.config.CommitInterval // the store and the control plane
 	maySend := func(b *Batch) bool { return !b.request.sender.isWaiting() }
-	// A producer with a higher limit of requests may only trickle beside others, so its own bytes must be worth the PUT.
-	gains := s.hasFullWindow() || s.pendingBytes >= backlogBytes
-	willNotGrow := gains && !slices.ContainsFunc(o.batches, maySend)
+	// A producer with a higher limit of requests is never stalled. An early close would only lower its latency, for up to ten times the PUTs.
+	willNotGrow := s.hasFullWindow() && !slices.ContainsFunc(o.batches, maySend)
 	if keepsUp && willNotGrow && !w.canJoinWindow(s) {
 		w.closeObject(&w.objects)
 	}
@@ -49,7 +48,7 @@ func (w *Writer) endRequest(s *Sender) {
 // responses will let it add to the open object. If that closed now, the window would stay split, and every round would cost two PUTs.
 func (w *Writer) canJoinWindow(s *Sender) bool {
 	window := int(s.objectBytes.Load())
-	fitsOneObject := s.hasFullWindow() && window < w.uploader.window.objectBytes()
+	fitsOneObject := window < w.uploader.window.objectBytes()
 	return fitsOneObject && w.objects.open.bytesOf(s) < window
 }
 

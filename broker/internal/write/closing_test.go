@@ -55,7 +55,7 @@ func TestSmallObjectsCloseEarlyOnlyForABacklog(t *testing.T) {
 	}{
 		"all requests are full":      {[]int{160, 160, 160, 160, 160}, 0, 1},
 		"the producer has caught up": {[]int{700, 30, 30, 30, 30}, 0, 0},
-		"it has a higher limit":      {[]int{160, 160, 160, 160, 160}, usualInFlight + 1, 1},
+		"it has a higher limit":      {[]int{160, 160, 160, 160, 160}, usualInFlight + 1, 0},
 		"the PUT would cost much":    {[]int{16, 16, 16, 16, 16}, 0, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -11,10 +11,8 @@ package simtime
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"runtime"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -27,14 +25,14 @@ import (
 	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 )
 
-// windDown lets the goroutines end that a Close does not wait for, such as some of raft's. They would keep their node in memory.
+// windDown lets the goroutines end that a Close does not wait for, such as some of raft's. They would count as leaked.
 const windDown = time.Minute
 
 // networks holds the *network of each test that is on simulated time. The key is its name, since helpers embed a *testing.T in
 // types of their own.
 var networks sync.Map
 
-// Run runs a test on simulated time, which begins at the real time.
+// Run runs a test on simulated time, which begins at the real time. The test fails if it leaks a goroutine.
 //
 // The test cannot have subtests, so call Run inside each of them. Neither it nor a parent may call t.Parallel.
 func Run(t *testing.T, test func(*testing.T)) {
@@ -44,7 +42,8 @@ func Run(t *testing.T, test func(*testing.T)) {
 	// and the pools must be empty afterwards.
 	t.Setenv("CPNODE_TEST_IS_SERIAL", "true")
 	defer emptyPools()
-	defer allowAbandonedGoroutines()
+	leaks := &leakCheck{t: t}
+	defer leaks.report()
 	if detectsRaces {
 		// In Go 1.26 all timers of a simulation share one context of the race detector, which can abort with "CHECK failed" if two
 		// threads use it at once.
@@ -54,6 +53,7 @@ func Run(t *testing.T, test func(*testing.T)) {
 
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {
+		leaks.bubble = currentBubble()
 		time.Sleep(time.Until(began)) // files get real modification times, which would otherwise lie decades ahead
 		n := newNetwork()
 		networks.Store(t.Name(), n)
@@ -64,15 +64,6 @@ func Run(t *testing.T, test func(*testing.T)) {
 		})
 		test(t)
 	})
-}
-
-// allowAbandonedGoroutines must be deferred. It recovers from the panic with which synctest reports goroutines that outlive their
-// test. Some futures of raft never complete after a shutdown, so a node that is closed during a write can leave one behind.
-func allowAbandonedGoroutines() {
-	cause := recover()
-	if cause != nil && !strings.Contains(fmt.Sprint(cause), "main bubble goroutine has exited") {
-		panic(cause)
-	}
 }
 
 // emptyPools relies on a sync.Pool dropping what has not been used for two collections.

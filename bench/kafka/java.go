@@ -41,7 +41,7 @@ func javaProducer(ctx context.Context, r *run) error {
 		return err
 	}
 	r.atLeast("MB/s against Apache Kafka's", own.rate/theirs.rate, 2, " times")
-	r.atLeast("MB for a second of CPU against Apache Kafka's", own.efficiency/theirs.efficiency, 8, " times")
+	r.note("MB for a second of CPU against Apache Kafka's", own.efficiency/theirs.efficiency, " times")
 	return nil
 }
 

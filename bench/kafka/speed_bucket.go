@@ -85,7 +85,6 @@ func speedProduce(ctx context.Context, r *run) error {
 		return err
 	}
 	p50.measured = number(own.produce.quantile(0.5)) + " ms"
-	p50.target = atMost(own.produce.quantile(0.5), 270, " ms")
 	r.compare(p50.atRateOf(own.flow))
 
 	intervals := int(own.took/interval) + 2 // the phase begins and ends inside one

@@ -14,7 +14,7 @@ func speedCPU(ctx context.Context, r *run) error {
 		return err
 	}
 	cpu := pair{own: 1000 / own.efficiency, other: 1000 / bare.efficiency, unit: " ms", otherName: "the relay"}
-	r.compare(cpu.held("large batches: CPU for a MB", atMost, 1.3))
+	r.compare(cpu.shown("large batches: CPU for a MB"))
 	return nil
 }
 

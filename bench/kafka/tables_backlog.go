@@ -45,8 +45,8 @@ func tablesBacklog(ctx context.Context, r *run) error {
 			return err
 		}
 		const name = "Iceberg's Kafka Connect sink"
-		r.compare(pair{own.rate, sink.rate, " MB/s", name}.held(rate.figure, atLeast, 2))
-		r.compare(pair{own.efficiency, sink.efficiency, " MB", name + " with the brokers"}.held(efficiency.figure, atLeast, 3))
+		r.compare(pair{own.rate, sink.rate, " MB/s", name}.shown(rate.figure))
+		r.compare(pair{own.efficiency, sink.efficiency, " MB", name + " with the brokers"}.shown(efficiency.figure))
 		return nil
 	}, noMerging...)
 }

@@ -30,7 +30,7 @@ func untuned(ctx context.Context, r *run) error {
 	if r.kafka == "" {
 		title = "franz-go with the batches of Java's producer, partitions: %d"
 	}
-	widths, routes, least := []int{1, 10}, []route{byDefault, viaLog}, map[route]float64{byDefault: 1, viaLog: 1.5}
+	widths, routes := []int{1, 10}, []route{byDefault, viaLog}
 	rates := map[int]map[route]float64{}
 	for _, partitions := range widths {
 		r.describe(title, partitions)
@@ -64,9 +64,9 @@ func untuned(ctx context.Context, r *run) error {
 				return err
 			}
 			r.reportUntuned(p.name, result)
-			for _, route := range routes {
-				r.atLeast(route.String()+" against Apache Kafka", ratio(rates[partitions][route], result.rate), least[route], " times")
-			}
+			// The default route has no target, because the inline budget limits its rate.
+			r.note(byDefault.String()+" against Apache Kafka", ratio(rates[partitions][byDefault], result.rate), " times")
+			r.atLeast(viaLog.String()+" against Apache Kafka", ratio(rates[partitions][viaLog], result.rate), 1.5, " times")
 		}
 		return nil
 	})

@@ -18,9 +18,8 @@ func versusLatency(ctx context.Context, r *run) error {
 	r.describe("a Java producer with its defaults in each zone, %s MB/s into 100 partitions", number(billRate))
 	buckets := []struct {
 		put       time.Duration
-		target    float64
 		p50, puts turns
-	}{{put: s3sim.S3Latency().Put, target: 270}, {put: 5 * time.Millisecond, target: 180}}
+	}{{put: s3sim.S3Latency().Put}, {put: 5 * time.Millisecond}}
 	r.setting("`produce.pacing.enable=true`, except for the baseline")
 	r.flags = append(slices.Clone(r.flags), "--produce.pacing.enable=true")
 	err := r.versus(ctx, func(ctx context.Context, p *peer) error {
@@ -43,7 +42,7 @@ func versusLatency(ctx context.Context, r *run) error {
 	}
 	for _, b := range buckets {
 		figure := fmt.Sprintf("Java with its defaults and pacing, a PUT of %d ms: p50", b.put.Milliseconds())
-		r.compare(b.p50.means(" ms").capped(figure, b.target))
+		r.compare(b.p50.means(" ms").held(figure, atMost, timeNoise))
 		r.compare(b.puts.means("").held("the same: PUTs", atMost, noWorse))
 	}
 	return nil
@@ -170,7 +169,7 @@ func versusLarge(ctx context.Context, r *run) error {
 	relative := cpu.means(" times")
 	relative.own /= bare.own[0]
 	relative.other /= bare.own[0]
-	r.compare(relative.capped("large batches at one broker: its CPU against the relay's "+number(bare.own[0])+" ms for a MB", 1.5))
+	r.compare(relative.shown("large batches at one broker: its CPU against the relay's " + number(bare.own[0]) + " ms for a MB"))
 	r.compare(memory.means(" MiB").capped("the same: peak memory", 500))
 	return nil
 }

@@ -37,7 +37,6 @@ func versusSmall(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	const timeNoise = 1.15
 	own := p50.means(" ms")
 	r.compare(own.held("small writes, 1 ms between zones: p50", atMost, timeNoise))
 	if r.kafka == "" {

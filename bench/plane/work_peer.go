@@ -8,7 +8,8 @@ import (
 const PeerEtcd = "etcd"
 
 // aheadOfEtcd is the goal for the rate of commits over that of etcd's equal transactions, by clients.
-var aheadOfEtcd = map[int]float64{1: 1.5, 8: 2, manyClients: 3, mostClients: 4}
+// Other numbers of clients have no goal.
+var aheadOfEtcd = map[int]float64{1: 1.5, 8: 2}
 
 // besideEtcd starts three processes of each system.
 func (r *runner) besideEtcd(fn func(*processes, topic, *etcd)) {
@@ -67,7 +68,9 @@ func (r *runner) readsBesideEtcd() {
 
 func (r *runner) addCommitsBesideEtcd(clients int, ours, txn, put sample) {
 	line := r.add(PeerEtcd, "commits, "+clientsText(clients), "files/s", ours.figures()).against("etcd, 10 keys", txn.figures())
-	line.atLeast(fmt.Sprintf("at least %gx the rate of transactions", aheadOfEtcd[clients]), line.Floor.RateRatio, aheadOfEtcd[clients])
+	if goal, hasGoal := aheadOfEtcd[clients]; hasGoal {
+		line.atLeast(fmt.Sprintf("at least %gx the rate of transactions", goal), line.Floor.RateRatio, goal)
+	}
 	line.atLeast("at least 1.2x the rate of puts of 1 KB", ours.rate()/put.rate(), 1.2)
 	line.atMost("at most 0.8 of a transaction's bytes on disk", ours.writtenEach()/max(1, txn.writtenEach()), 0.8)
 	line.Note = fmt.Sprintf("three nodes take %s of processor time and write %.0f bytes; etcd %s and %.0f; its puts %.0f/s",

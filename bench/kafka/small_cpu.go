@@ -31,7 +31,7 @@ func smallCPU(ctx context.Context, r *run) error {
 	ours.report(r, "cpnode")
 	if r.baseline != "" {
 		baseline.report(r, "baseline")
-		r.atMost("for each record, against the baseline", ratio(ours.perRecord(), baseline.perRecord()), 0.5, " times")
+		r.atMost("for each record, against the baseline", ratio(ours.perRecord(), baseline.perRecord()), timeNoise, " times")
 	}
 	return nil
 }

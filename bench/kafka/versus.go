@@ -40,7 +40,7 @@ func (p pair) capped(figure string, limit float64) speedRow {
 // noWorse is the ratio up to which two figures count as equal. Counts vary by less from turn to turn.
 const noWorse = 1.05
 
-// timeNoise is the same ratio for latencies and CPU times, which vary more.
+// timeNoise is the same ratio for figures that depend on timing, which vary more.
 const timeNoise = 1.15
 
 // inTurns calls run for this release and the baseline, in order and then in reverse, to cancel out drift. run starts nodes that choose

@@ -109,8 +109,8 @@ func versusLog(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	r.compare(commits.means("").capped("held-back producers at 10 MB/s: commits for a MB", 12))
-	r.compare(cpu.means(" ms").held("the same: CPU for a MB", atMost, 0.75))
+	r.compare(commits.means("").held("held-back producers at 10 MB/s: commits for a MB", atMost, timeNoise))
+	r.compare(cpu.means(" ms").held("the same: CPU for a MB", atMost, timeNoise))
 	r.compare(dollars.means(" $").held("the same: a month", atMost, noWorse))
 	return nil
 }

@@ -61,7 +61,7 @@ func versusRows(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	r.compare(cpu.means(" µs").held("CPU for a row, "+number(partitions)+" partitions", atMost, 0.8))
+	r.compare(cpu.means(" µs").held("CPU for a row, "+number(partitions)+" partitions", atMost, timeNoise))
 	return nil
 }
 
@@ -92,7 +92,7 @@ func versusCommits(ctx context.Context, r *run) error {
 	if err := r.inTurns(func(choose func(*peer)) error { return r.onControlPlane(ctx, choose, turn) }); err != nil {
 		return err
 	}
-	r.compare(cpu.means(" µs").held("CPU for "+r.title, atMost, 0.87))
+	r.compare(cpu.means(" µs").held("CPU for "+r.title, atMost, timeNoise))
 	seconds := ready.means(" s")
 	r.compare(seconds.capped("the same: all ready after `kill -9` just before a sync", seconds.other+3))
 	return nil

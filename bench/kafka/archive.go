@@ -189,7 +189,7 @@ func (p *peer) duringBase(ctx context.Context, f *filler, l *live, without laten
 	r.note("time of the base", time.Since(began).Seconds(), " s")
 	r.noteLatency("produce without an archive", without)
 	r.noteLatency("produce during the base", during)
-	r.atMost("p99 during the base to that without", ratio(during.quantile(0.99), without.quantile(0.99)), 2, "")
+	r.atMost("p99 during the base", during.quantile(0.99), maxDisturbedP99, " ms")
 	r.atMost("additional memory of the leader", float64(peak-first)/mebi, archiveMemory, " MiB")
 	return nil
 }

@@ -248,7 +248,7 @@ func smallBesideCompaction(ctx context.Context, r *run) error {
 		err = errors.Join(err, pass.Wait())
 		r.noteLatency("produce without a pass", without.produce)
 		r.withRequests(during.phase).noteLatency(fmt.Sprintf("produce in the first %s of the pass's %s s", number(length.Seconds()), number(took.Seconds())), during.produce)
-		r.atMost("p99 against that without", during.produce.quantile(0.99)/without.produce.quantile(0.99), 2, " times")
+		r.atMost("p99 during the pass", during.produce.quantile(0.99), maxDisturbedP99, " ms")
 		return err
 	}, unthrottled...)
 }

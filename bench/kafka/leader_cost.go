@@ -41,7 +41,7 @@ func (p *peer) costOfConsumers(ctx context.Context) error {
 		percent = append(percent, 100*ratio(f.leader, f.took))
 		r.withRequests(f.phase).note(fmt.Sprint("leader's CPU, consumers: ", consumers), percent[len(percent)-1], " % of a core")
 	}
-	r.atMost("ratio", ratio(percent[1], percent[0]), 1.2, "")
+	r.atMost("added", percent[1]-percent[0], 3, " % of a core")
 	return nil
 }
 

@@ -144,7 +144,7 @@ func smallBesideBulk(ctx context.Context, r *run) error {
 func (r *run) reportBesideBulk(alone, beside flow, whole counters) {
 	r.withRequests(alone.phase).noteLatency("alone, produce", alone.produce)
 	r.withRequests(beside.phase).noteLatency("beside them, produce", beside.produce)
-	r.atMost("ratio of p99", ratio(beside.produce.quantile(0.99), alone.produce.quantile(0.99)), 3, "")
+	r.atMost("p99 beside them", beside.produce.quantile(0.99), maxDisturbedP99, " ms")
 	r.atMost("elections", math.Ceil(whole.terms/float64(len(zones))), 0, "")
 	r.reportLogShare(whole)
 }

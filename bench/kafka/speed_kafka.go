@@ -73,7 +73,7 @@ func speedCopy(ctx context.Context, r *run, source *peer) error {
 			return err
 		}
 	}
-	middle := median(runs, func(b besideCopy) float64 { return b.p99.ratio() })
-	r.compare(middle.p99.held(fmt.Sprintf("small writes beside a copy of %s MB/s: p99", number(middle.copyRate)), atMost, 3))
+	middle := median(runs, func(b besideCopy) float64 { return b.p99.own })
+	r.compare(middle.p99.capped(fmt.Sprintf("small writes beside a copy of %s MB/s: p99", number(middle.copyRate)), maxDisturbedP99))
 	return nil
 }

@@ -9,6 +9,10 @@ import (
 // smallRate is records a second, where latency and idle cost count.
 const smallRate = 100
 
+// maxDisturbedP99 bounds the p99 of small writes beside another load, in ms. Undisturbed writes take about 2 ms, so a ratio to them
+// would measure mostly noise.
+const maxDisturbedP99 = 25
+
 var smallStream = streamConfig{partitions: 3, producers: zones[:1]}
 
 // steady is a flow at the small rate, after a while in which brokers finish with new clients.
@@ -24,11 +28,11 @@ func (l *live) steady(ctx context.Context, name string) (flow, error) {
 	return l.flow(ctx, name, smallRate, r.length(12*time.Second, time.Second))
 }
 
-// compareCPU reports what a load adds to the brokers' CPU time.
-func (r *run) compareCPU(baseName string, base flow, loadedName string, loaded flow) {
+// compareCPU reports what a load adds to the brokers' CPU time. maxAdded is in percent of a core.
+func (r *run) compareCPU(baseName string, base flow, loadedName string, loaded flow, maxAdded float64) {
 	r.withRequests(base.phase).note("brokers' CPU "+baseName, base.cpuPercent(), " % of a core")
 	r.withRequests(loaded.phase).note("brokers' CPU "+loadedName, loaded.cpuPercent(), " % of a core")
-	r.atMost("ratio", loaded.cpuPercent()/base.cpuPercent(), 1.2, "")
+	r.atMost("added", loaded.cpuPercent()-base.cpuPercent(), maxAdded, " % of a core")
 	r.reportArrivals(loaded)
 }
 
@@ -57,7 +61,7 @@ func idleConsumers(ctx context.Context, r *run) error {
 		if err = errors.Join(err, idle.stop()); err != nil {
 			return err
 		}
-		r.compareCPU("without them", alone, "with them", beside)
+		r.compareCPU("without them", alone, "with them", beside, 20)
 		r.noteLatency("without them, produce", alone.produce)
 		r.noteLatency("with them, produce", beside.produce)
 		r.note("idle consumers that have a fetch session", float64(idle.sessions.Load()), "")
@@ -91,7 +95,7 @@ func wideConsumer(ctx context.Context, r *run) error {
 		if err != nil {
 			return err
 		}
-		r.compareCPU("with the narrow one", narrow, "with the wide one", wide)
+		r.compareCPU("with the narrow one", narrow, "with the wide one", wide, 5)
 		r.noteLatency("narrow, delivery", narrow.delivery)
 		r.noteLatency("wide, delivery", wide.delivery)
 		return nil

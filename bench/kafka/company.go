@@ -76,7 +76,9 @@ type companyRun struct {
 
 // companyFigures are the results of one cluster. Each field has one writer, and is read when the load has ended.
 type companyFigures struct {
-	counts          billCounts
+	// These counts all start with the counted period. They end with the period, when the node is stopped, and when it is started again.
+	counts, beforeAbsence, untilReturn billCounts
+
 	bucketBytes     int64 // stored at the end of the counted period
 	nodes           nodeUsage
 	awayID          string

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 	"time"
 
@@ -18,52 +19,90 @@ type companyClock struct {
 	isAroundAbsence atomic.Bool
 }
 
-// countPeriod fills c.counts. It cannot use peer.measure and peer.count, which need the same processes from beginning to end.
+// companyPeriod is the state at the start of the counted period, and the traffic since then.
+type companyPeriod struct {
+	began    time.Time
+	counters counters
+	written  int64
+	cpu      time.Duration
+	traffic  *trafficMeter
+}
+
+// countPeriod fills c.counts, c.beforeAbsence and c.untilReturn. It cannot use peer.measure and peer.count, which need the same
+// processes from beginning to end.
 func (c *companyRun) countPeriod(ctx context.Context) error {
-	before, err := c.counters(ctx)
+	period, err := c.beginPeriod(ctx)
 	if err != nil {
 		return err
 	}
-	writtenBefore, _ := c.bulk.acknowledged()
-	cpuBefore := c.nodes.cpu()
-	c.bucket.Reset()
-	began := time.Now()
 	c.clock.isCounting.Store(true)
 
 	var lost counters
 	tasks, during := errgroup.WithContext(ctx)
-	period, endPeriod := context.WithCancel(during)
-	defer endPeriod()
+	sampling, endSampling := context.WithCancel(during)
+	defer endSampling()
 	tasks.Go(func() (err error) {
-		defer endPeriod()
-		if lost, err = c.takeNodeAway(during); err != nil {
+		defer endSampling()
+		if lost, err = c.takeNodeAway(during, period); err != nil {
 			return err
 		}
 		// A node that is slow to return lengthens the period, which matters only where the minute is short.
-		return sleep.For(during, time.Until(began.Add(c.counted)))
+		return sleep.For(during, time.Until(period.began.Add(c.counted)))
 	})
-	tasks.Go(func() (err error) {
-		c.counts.zoneTraffic, err = c.countTrafficIn(during, period)
-		return err
+	tasks.Go(func() error {
+		// The samples are frequent, because a connection that ends takes with it what it has sent since the last sample.
+		for sleep.For(sampling, max(c.minute/12, time.Second/2)) == nil {
+			if _, err := period.traffic.sample(during); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	if err := tasks.Wait(); err != nil {
 		return err
 	}
 
 	c.clock.isCounting.Store(false)
-	written, _ := c.bulk.acknowledged()
-	c.counts.written = written - writtenBefore
-	c.counts.phase = phase{billed: c.bucket.Stats(), took: time.Since(began), cpu: c.nodes.cpu() - cpuBefore}
+	c.counts, err = c.countWithRecordBytes(ctx, period)
+	c.counts.produced += lost.produced
+	c.counts.inline += lost.inline
 	c.bucketBytes = c.counts.billed.StoredBytes
-	after, err := c.counters(ctx)
-	c.counts.produced = after.produced + lost.produced - before.produced
-	c.counts.inline = after.inline + lost.inline - before.inline
 	return err
+}
+
+func (c *companyRun) beginPeriod(ctx context.Context) (period companyPeriod, err error) {
+	if period.counters, err = c.counters(ctx); err != nil {
+		return period, err
+	}
+	period.traffic, err = startTrafficMeter(ctx, c.nodes.pids)
+	period.written, _ = c.bulk.acknowledged()
+	period.cpu = c.nodes.cpu()
+	c.bucket.Reset()
+	period.began = time.Now()
+	return period, err
+}
+
+// countSoFar returns the counts since the start of the period, except the metrics of the nodes. It works while a node is down.
+func (c *companyRun) countSoFar(ctx context.Context, period companyPeriod) (counts billCounts, err error) {
+	written, _ := c.bulk.acknowledged()
+	counts.written = written - period.written
+	counts.phase = phase{billed: c.bucket.Stats(), took: time.Since(period.began), cpu: c.nodes.cpu() - period.cpu}
+	counts.zoneTraffic, err = period.traffic.sample(ctx)
+	return counts, err
+}
+
+// countWithRecordBytes is countSoFar with the bytes of records from the metrics, which needs all nodes.
+func (c *companyRun) countWithRecordBytes(ctx context.Context, period companyPeriod) (billCounts, error) {
+	counts, countErr := c.countSoFar(ctx, period)
+	now, metricsErr := c.counters(ctx)
+	counts.produced = now.produced - period.counters.produced
+	counts.inline = now.inline - period.counters.inline
+	return counts, errors.Join(countErr, metricsErr)
 }
 
 // takeNodeAway stops the leader, so that both clusters lose the same role, and starts it again.
 // It returns the node's counters from before, because the new process counts from zero.
-func (c *companyRun) takeNodeAway(ctx context.Context) (lost counters, _ error) {
+func (c *companyRun) takeNodeAway(ctx context.Context, period companyPeriod) (lost counters, _ error) {
 	if err := sleep.For(ctx, c.leavesAfter()); err != nil {
 		return lost, err
 	}
@@ -72,6 +111,9 @@ func (c *companyRun) takeNodeAway(ctx context.Context) (lost counters, _ error) 
 		return lost, err
 	}
 	c.awayID = node.ID
+	if c.beforeAbsence, err = c.countWithRecordBytes(ctx, period); err != nil {
+		return lost, err
+	}
 	metrics, err := node.Metrics(ctx)
 	if err != nil {
 		return lost, err
@@ -84,6 +126,9 @@ func (c *companyRun) takeNodeAway(ctx context.Context) (lost counters, _ error) 
 		return lost, err
 	}
 	if err := sleep.For(ctx, time.Until(returnsAt)); err != nil {
+		return lost, err
+	}
+	if c.untilReturn, err = c.countSoFar(ctx, period); err != nil {
 		return lost, err
 	}
 	if err := c.bringBack(ctx, node); err != nil {
@@ -99,18 +144,4 @@ func (c *companyRun) bringBack(ctx context.Context, node *localcluster.Node) err
 	c.nodes.add(node)
 	c.watchNodes()
 	return node.AwaitReady(ctx)
-}
-
-// countTrafficIn counts until period ends.
-// It samples often, because a connection that ends takes with it what it has sent since the last sample.
-func (c *companyRun) countTrafficIn(ctx, period context.Context) (zoneTraffic, error) {
-	interval := max(c.minute/12, time.Second/2)
-	before := sockets{}
-	after := sockets{}
-	err := before.sample(ctx, c.nodes.pids())
-	for err == nil && period.Err() == nil {
-		sleep.For(period, interval) // The last sample follows the end of the period.
-		err = after.sample(ctx, c.nodes.pids())
-	}
-	return after.since(before), err
 }

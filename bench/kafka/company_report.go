@@ -15,25 +15,31 @@ func (c *companyRun) tableFiles() s3sim.Stats {
 	return c.counts.billed.WithPrefix(tables.DefaultPrefix + "/")
 }
 
-// countsBeyondTables leaves out the PUTs of table files and their bytes. The GETs of those files stay in.
-func (c *companyRun) countsBeyondTables() billCounts {
-	counts := c.counts
-	own := c.tableFiles()
-	counts.billed.Puts -= own.Puts
-	counts.billed.PutBytes -= own.PutBytes
-	counts.Stats = counts.billed.Matching(func(key string) bool { return !ops.IsArchiveKey(key) })
-	return counts
+// beyondTables omits the PUTs of table files and their bytes. The GETs of those files stay in.
+func (c billCounts) beyondTables() billCounts {
+	own := c.billed.WithPrefix(tables.DefaultPrefix + "/")
+	c.billed.Puts -= own.Puts
+	c.billed.PutBytes -= own.PutBytes
+	c.Stats = c.billed.Matching(func(key string) bool { return !ops.IsArchiveKey(key) })
+	return c
 }
 
-// monthly is the bill without the tables' own PUTs and storage.
-func (c *companyRun) monthly() bill { return c.countsBeyondTables().billAt(c.rate) }
+// monthly is the bill of a month with all nodes, without the tables' own PUTs and storage.
+func (c *companyRun) monthly() bill { return c.beforeAbsence.beyondTables().billAt(c.rate) }
 
-// monthlyInZones also leaves out the bytes of clients that cross zones. Nearly all of those cross while the node is away, which is
-// over half of the counted period and far less of a real month. They raise both bills alike, and so they flatter the ratio.
-func (c *companyRun) monthlyInZones() bill {
-	counts := c.countsBeyondTables()
-	counts.clientsAcross = 0
-	return counts.billAt(c.rate)
+// wholePeriod prices the whole counted period at the rate of a month. It includes the absence of the node, so it serves only to compare
+// the two clusters. The shorter period of monthly would miss most commits of the tables.
+func (c *companyRun) wholePeriod() bill { return c.counts.beyondTables().billAt(c.rate) }
+
+// hourlyCost returns the dollars for an hour of the requests and the cross-zone traffic between two cumulative counts.
+func hourlyCost(from, to billCounts) bill {
+	prices := cost.ListPrices()
+	perSecond := func(before, after int64) float64 { return float64(after-before) / (to.took - from.took).Seconds() }
+	puts := perSecond(from.billed.Puts+from.billed.Lists, to.billed.Puts+to.billed.Lists)
+	gets := perSecond(from.billed.Gets+from.billed.Heads, to.billed.Gets+to.billed.Heads)
+	crossZone := perSecond(from.clientsAcross+from.brokersAcross, to.clientsAcross+to.brokersAcross)
+	hours := cost.Month.Hours()
+	return bill{requests: prices.OfRequests(puts, gets) / hours, zones: prices.OfZones(crossZone) / hours}
 }
 
 // monthlyOfTables prices the tables' own PUTs, and the storage of their files for as long as the topics keep their records.
@@ -83,23 +89,31 @@ func (c *companyRun) reportBucket(r *run) {
 	r.withRequests(phase{Stats: billed}).note("GETs", c.perSecond(billed.Gets), " a second")
 	r.note("downloaded", c.perSecond(billed.GetBytes)/mega, " MB/s")
 	r.note("in the bucket at the end", float64(c.bucketBytes)/cost.Gigabyte, " GB")
+	c.reportHours(r)
 	if !c.withTables {
-		r.report("a month", c.monthly().String(), target{})
+		r.report("a month with all nodes", c.monthly().String(), target{})
 		return
 	}
 	own := c.tableFiles()
 	r.withRequests(phase{Stats: own}).note("GETs of table files", c.perSecond(own.Gets), " a second")
-	r.report("a month, without the tables' own PUTs and storage", c.monthly().String(), target{})
 	r.report("the tables' own PUTs and storage", c.monthlyOfTables().String(), target{})
 }
 
+// reportHours omits storage, which the absence of a node does not change.
+func (c *companyRun) reportHours(r *run) {
+	show := func(figure string, b bill) {
+		r.report(figure, fmt.Sprintf("$%s: requests %s, zones %s", number(b.total()), number(b.requests), number(b.zones)), target{})
+	}
+	show("an hour with all nodes", hourlyCost(billCounts{}, c.beforeAbsence.beyondTables()))
+	show("an hour without a node", hourlyCost(c.beforeAbsence.beyondTables(), c.untilReturn.beyondTables()))
+}
+
 func compareCompanies(r *run, with, without *companyRun) {
-	const mostAdded = 1.1
+	const maxAddedDollars = 50
 	r.describe("%d tables, of which %d are upsert tables, against none", with.quiet, with.upserts)
-	whole := ratio(with.monthly().total(), without.monthly().total())
-	r.atMost("the bill, beyond the tables' own PUTs and storage", whole, mostAdded, " times")
-	inZones := ratio(with.monthlyInZones().total(), without.monthlyInZones().total())
-	r.note("the same without the clients' bytes between zones", inZones, " times")
+	added := with.wholePeriod().total() - without.wholePeriod().total()
+	r.atMost("added to a month, beyond the tables' own PUTs and storage", added, maxAddedDollars, " dollars")
+	r.report("a month with all nodes, without the tables' own PUTs and storage", "$"+number(without.monthly().total()+added), target{})
 	limit := with.tableLag().Seconds()
 	r.atMost("largest age of a record that a table lacks", max(with.lag.aroundAbsence, with.lag.otherwise).Seconds(), limit, " s")
 	r.atMost("the same around the node's absence", with.lag.aroundAbsence.Seconds(), limit, " s")

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cpnode/cpnode/internal/sleep"
@@ -166,4 +167,25 @@ func (p *peer) countTraffic(ctx context.Context, length time.Duration) (zoneTraf
 		err = errors.Join(err, sleep.For(ctx, length/samples), after.sample(ctx, p.pids))
 	}
 	return after.since(before), err
+}
+
+// trafficMeter counts the traffic of brokers whose processes may change. It is safe for concurrent use.
+type trafficMeter struct {
+	brokerPIDs func() []int
+
+	mu            sync.Mutex
+	first, latest sockets
+}
+
+func startTrafficMeter(ctx context.Context, brokerPIDs func() []int) (*trafficMeter, error) {
+	m := &trafficMeter{brokerPIDs: brokerPIDs, first: sockets{}, latest: sockets{}}
+	return m, m.first.sample(ctx, brokerPIDs())
+}
+
+// sample reads the counters of the connections, and returns the traffic since the start of the meter.
+func (m *trafficMeter) sample(ctx context.Context) (zoneTraffic, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	err := m.latest.sample(ctx, m.brokerPIDs())
+	return m.latest.since(m.first), err
 }

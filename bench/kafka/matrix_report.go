@@ -21,6 +21,7 @@ type matrixResult struct {
 	steady          billCounts
 	recordsPerBatch float64
 	produce         latencies
+	idlePercent     float64 // of the machine's cores
 }
 
 // batches returns the number of record batches that the producers wrote.
@@ -83,6 +84,7 @@ func (m matrixResult) report(r *run) {
 	r.report("cross-zone traffic of brokers and nodes for a batch", number(m.crossZoneBytesPerBatch())+" bytes", m.crossZoneTarget())
 	cpuPerBatch := float64(c.cpu.Microseconds()) / m.batches()
 	r.report("their CPU for a batch; in total", fmt.Sprintf("%s µs; %s %% of a core", number(cpuPerBatch), number(c.cpuPercent())), target{})
+	r.note("idle time of the machine", m.idlePercent, " %")
 	r.atMost("bytes of clients that cross zones", 100*ratio(c.clientsAcross, c.clients), 1, " %")
 	r.report("a month "+atFullRate, m.fullBill().String(), m.costTarget())
 }

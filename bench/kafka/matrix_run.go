@@ -160,12 +160,16 @@ func (m *matrixRun) countAndReport(ctx context.Context) error {
 	m.fetched.takeRecordsPerBatch()
 	duringWarmUp := m.bucket.Stats() // the phase resets the bucket's counts
 
-	steady, err := m.countSteady(ctx, m.admin, m.topic, "steady", &m.read)
+	var steady billCounts
+	idlePercent, err := idlePercentDuring(func() (err error) {
+		steady, err = m.countSteady(ctx, m.admin, m.topic, "steady", &m.read)
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	steady.valueBytes = m.row.valueBytes
-	result := matrixResult{row: m.row, steady: steady, recordsPerBatch: m.fetched.takeRecordsPerBatch()}
+	result := matrixResult{row: m.row, steady: steady, recordsPerBatch: m.fetched.takeRecordsPerBatch(), idlePercent: idlePercent}
 	if result.produce, err = m.collectLatencies(); err != nil {
 		return err
 	}

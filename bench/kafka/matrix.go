@@ -24,14 +24,19 @@ type matrixClient struct {
 	name     string
 	program  string // of roundsScript
 	settings []string
+	// maxPlain and maxKeyed, unless 0, are the most producers without and with keys that two cores can carry beside the brokers.
+	// With fewer than 15, a broker would receive so little that it stores all small batches inline.
+	maxPlain, maxKeyed int
 }
 
 var (
-	javaClient           = matrixClient{name: "java", program: java}
-	librdkafkaClient     = matrixClient{name: "librdkafka", program: librdkafka}
-	idempotentLibrdkafka = matrixClient{name: "librdkafka-idempotent", program: librdkafka, settings: []string{idempotence}}
-	franzGoClient        = matrixClient{name: "franz-go", program: franzGo}
-	saramaClient         = matrixClient{name: "sarama", program: sarama}
+	javaClient           = matrixClient{name: "java", program: java, maxKeyed: 30}
+	librdkafkaClient     = matrixClient{name: "librdkafka", program: librdkafka, maxPlain: 30, maxKeyed: 15}
+	idempotentLibrdkafka = matrixClient{
+		name: "librdkafka-idempotent", program: librdkafka, settings: []string{idempotence}, maxPlain: 30, maxKeyed: 15,
+	}
+	franzGoClient = matrixClient{name: "franz-go", program: franzGo}
+	saramaClient  = matrixClient{name: "sarama", program: sarama}
 )
 
 // fleet is a number of producers that together write billRate, and the size of their records.
@@ -49,8 +54,8 @@ type matrixRow struct {
 	hasKeys bool
 	// stateless adds a stateless broker in each zone, and closes the Kafka ports of the nodes.
 	stateless bool
-	// running, unless 0, scales the row down to so many producers. Each keeps its rate, so that the size of a record batch stays the same.
-	running int
+	// maxProducers, unless 0, replaces the client's limit.
+	maxProducers int
 
 	tuning                      string   // ends the name of a row of matrixTunedSet
 	producerConfig, topicConfig []string // KEY=VALUE pairs
@@ -117,7 +122,15 @@ func (row matrixRow) name() string {
 	return name
 }
 
-func (row matrixRow) runningProducers() int { return cmp.Or(row.running, row.producers) }
+// runningProducers returns how many of the row's producers run. In a row that is scaled down, each producer keeps its rate, so that the
+// size of a record batch stays the same.
+func (row matrixRow) runningProducers() int {
+	clientLimit := row.client.maxPlain
+	if row.hasKeys {
+		clientLimit = row.client.maxKeyed
+	}
+	return min(cmp.Or(row.maxProducers, clientLimit, row.producers), row.producers)
+}
 
 // offeredRate returns the MB/s that the running producers try to write.
 func (row matrixRow) offeredRate() float64 {
@@ -163,8 +176,6 @@ func (o matrixOptions) validate() error {
 func (o matrixOptions) apply(row matrixRow) matrixRow {
 	row.producerConfig = slices.Concat(row.producerConfig, o.producerConfig)
 	row.topicConfig = slices.Concat(row.topicConfig, o.topicConfig)
-	if o.producers > 0 {
-		row.running = min(o.producers, row.producers)
-	}
+	row.maxProducers = o.producers
 	return row
 }

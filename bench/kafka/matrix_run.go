@@ -50,6 +50,7 @@ func (row matrixRow) measure(ctx context.Context, r *run) error {
 	if err := installClient(ctx, row.client.program); err != nil {
 		return err
 	}
+	r.setting(fmt.Sprintf("%s, JSON records of %d bytes; `merge.min.age.ms=%s`", row.client.program, row.valueBytes, billMergeAge))
 	for _, setting := range slices.Concat(m.row.zoneLoad().settings, m.row.topicConfig) {
 		r.setting("`" + setting + "`")
 	}

@@ -33,6 +33,14 @@ func TestScaledRowKeepsTheRateOfEachProducer(t *testing.T) {
 	}
 }
 
+func TestRunningProducers(t *testing.T) {
+	row := matrixRow{client: librdkafkaClient, fleet: manyProducers, hasKeys: true}
+	require.Equal(t, librdkafkaClient.maxKeyed, row.runningProducers())
+	require.Equal(t, 60, matrixOptions{producers: 60}.apply(row).runningProducers())
+	row.fleet = fewProducers
+	require.Equal(t, 3, matrixOptions{producers: 60}.apply(row).runningProducers())
+}
+
 func TestMatrixOptions(t *testing.T) {
 	row := matrixRow{client: idempotentLibrdkafka, fleet: fewProducers, producerConfig: []string{"linger.ms=100"}}
 	load := matrixOptions{producerConfig: []string{"linger.ms=5"}}.apply(row).zoneLoad()
@@ -50,7 +58,7 @@ func quarterOfTheLoad(recordsPerBatch float64) matrixResult {
 	steady.took = 10 * time.Second
 	steady.billed = s3sim.Stats{Puts: 120, PutBytes: 25e6}
 	steady.Stats = steady.billed
-	row := matrixRow{client: javaClient, fleet: manyProducers, hasKeys: true, running: 15}
+	row := matrixRow{client: javaClient, fleet: manyProducers, hasKeys: true, maxProducers: 15}
 	return matrixResult{row: row, steady: steady, recordsPerBatch: recordsPerBatch}
 }
 

@@ -66,7 +66,8 @@ func (o *Options) AddFlags(flags *pflag.FlagSet) {
 		flags.StringArrayVar(&o.ProducerConfig, "producer-config", nil,
 			"`KEY=VALUE` for the producers of the matrix, repeatable; franz-go and sarama accept only linger.ms")
 		flags.StringArrayVar(&o.TopicConfig, "topic-config", nil, "`KEY=VALUE` for the topic of the matrix, repeatable")
-		flags.IntVar(&o.Producers, "producers", 0, "run only this `number` of the 60 producers in a row of the matrix, a multiple of 3")
+		flags.IntVar(&o.Producers, "producers", 0,
+			"run this `number` of the 60 producers in a row of the matrix, a multiple of 3 (default: as many as two cores can carry)")
 	}
 	flags.StringVar(&o.Objects, "objects", "", "`directory` for the bucket's objects, up to 12 GB (default: shared memory, or the temporary directory)")
 	flags.BoolVar(&o.Keep, "keep", false, "keep the brokers' logs")

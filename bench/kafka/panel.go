@@ -33,6 +33,8 @@ var panel = []panelRow{
 		ending: flush}},
 	{name: "java-commit-12", rounds: rounds{client: java, partitions: 12, records: 500, period: 600 * time.Millisecond, ending: commit}},
 	{name: "librdkafka-steady-100", rounds: rounds{client: librdkafka, partitions: 100, records: 10, period: 3 * time.Millisecond}},
+	{name: "librdkafka-keys-100", rounds: rounds{client: librdkafka, partitions: 100, hasKeys: true, records: 4,
+		period: 2 * time.Millisecond}},
 	{name: "librdkafka-flush-1", rounds: rounds{client: librdkafka, partitions: 1, records: 200, ending: flush}},
 	{name: "librdkafka-commit-100", rounds: rounds{client: librdkafka, partitions: 100, hasKeys: true, records: 50, ending: commit}},
 	{name: "franz-go-backlog-100", rounds: rounds{client: franzGo, partitions: 100, hasKeys: true, records: 100}},

@@ -31,7 +31,7 @@ func (p *peer) estimateCost(ctx context.Context) (estimate cost.Estimate, _ erro
 		return estimate, fmt.Errorf("decoding the output of cpnode cost: %w", err)
 	}
 	if !estimate.Ready || estimate.Silent > 0 {
-		return estimate, fmt.Errorf("cpnode cost is incomplete: ready is %t, and %d processes have not reported", estimate.Ready, estimate.Silent)
+		return estimate, fmt.Errorf("cpnode cost is incomplete: ready is %t, with %d silent processes", estimate.Ready, estimate.Silent)
 	}
 	return estimate, nil
 }

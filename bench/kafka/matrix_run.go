@@ -123,7 +123,8 @@ func (m *matrixRun) startProducers(ctx context.Context) error {
 	var starting errgroup.Group
 	for i, zone := range zones {
 		starting.Go(func() (err error) {
-			m.processes[i], err = m.row.zoneLoad().start(ctx, roundsEndpoint{zone: zone, bootstrap: m.addrs[i], topic: m.topic, valuesFile: valuesFile})
+			at := roundsEndpoint{zone: zone, bootstrap: m.addrs[i], topic: m.topic, valuesFile: valuesFile}
+			m.processes[i], err = m.row.zoneLoad().start(ctx, at)
 			return err
 		})
 	}

@@ -42,7 +42,7 @@ type rounds struct {
 	settings   []string      // KEY=VALUE pairs that replace defaults of the client
 }
 
-// roundsEndpoint tells a process of roundsScript where it runs, and what it writes to.
+// roundsEndpoint holds the zone of a process of roundsScript, and the topic that the process writes to.
 type roundsEndpoint struct {
 	zone, bootstrap, topic string
 	valuesFile             string // has the value of a record on each line

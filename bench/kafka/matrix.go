@@ -77,21 +77,19 @@ func defaultRows() (rows []matrixRow) {
 // tunedRows returns the rows of matrixTunedSet, which all have keys.
 func tunedRows() (rows []matrixRow) {
 	for _, f := range []fleet{fewProducers, manyProducers} {
-		add := func(client matrixClient, lingerMs int, route route) {
-			row := matrixRow{client: client, fleet: f, hasKeys: true, tuning: fmt.Sprint("linger", lingerMs)}
-			row.producerConfig = []string{fmt.Sprint("linger.ms=", lingerMs)}
-			if route != byDefault {
-				row.tuning += "-" + string(route)
-				row.topicConfig = []string{"diskless.latency=" + string(route)}
-			}
-			rows = append(rows, row)
+		add := func(client matrixClient, tuning string, producerConfig ...string) {
+			rows = append(rows, matrixRow{client: client, fleet: f, hasKeys: true, tuning: tuning, producerConfig: producerConfig})
 		}
 		for _, client := range []matrixClient{javaClient, librdkafkaClient, franzGoClient, saramaClient} {
-			add(client, 25, byDefault)
+			add(client, "linger25", "linger.ms=25")
 		}
-		add(idempotentLibrdkafka, 100, byDefault)
-		add(idempotentLibrdkafka, 1000, byDefault)
-		add(idempotentLibrdkafka, 1000, viaBucket)
+		// Idempotent librdkafka either sends larger batches through the Raft log, or accepts the latency of the bucket.
+		add(idempotentLibrdkafka, "linger100", "linger.ms=100")
+		add(idempotentLibrdkafka, "linger1000", "linger.ms=1000")
+		add(idempotentLibrdkafka, "linger1000-zstd", "linger.ms=1000", "compression.type=zstd")
+		rows = append(rows, matrixRow{
+			client: idempotentLibrdkafka, fleet: f, hasKeys: true, tuning: "bucket", topicConfig: []string{"diskless.latency=bucket"},
+		})
 	}
 	return rows
 }

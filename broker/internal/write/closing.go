@@ -37,7 +37,7 @@ func (w *Writer) endRequest(s *Sender) {
 	}
 	keepsUp := w.objects.inFlight < maxInFlight && w.interval() == w.config.CommitInterval // the store and the control plane
 	maySend := func(b *Batch) bool { return !b.request.sender.isWaiting() }
-	// A producer with a higher limit of requests is never stalled. An early close would only lower its latency, for up to ten times the PUTs.
+	// A producer with a higher limit of requests is never stalled. An early close would lower its latency, but multiply the PUTs.
 	willNotGrow := s.hasFullWindow() && !slices.ContainsFunc(o.batches, maySend)
 	if keepsUp && willNotGrow && !w.canJoinWindow(s) {
 		w.closeObject(&w.objects)

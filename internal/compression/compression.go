@@ -1,5 +1,6 @@
-// Package compression compresses inline records with zstd on their way between zones. A [Compressor] decides where that
-// pays. [Decompress] runs while a Raft log entry is applied, so its result depends only on its arguments.
+// Package compression compresses inline records and metadata with zstd on their way between zones. A [Compressor] decides where
+// that pays, and a [Conn] compresses a connection. [Decompress] runs while a Raft log entry is applied, so its result depends only
+// on its arguments.
 package compression
 
 import (
@@ -59,14 +60,27 @@ func (c *Compressor) Compress(payload []byte) (compressed []byte, ok bool) {
 		c.wasted.Add(-int64(size / (sampled - 1)))
 		return nil, false
 	}
-	c.start.Do(c.newEncoder)
-	compressed = c.encoder.EncodeAll(payload, make([]byte, 0, size/2))
-	if len(compressed) > size-size/minSaving {
+	if compressed, ok = c.Append(make([]byte, 0, size/2), payload); !ok {
 		c.wasted.Add(int64(size))
 		return nil, false
 	}
 	c.wasted.Store(0)
 	return compressed, true
+}
+
+// Append appends the payload to dst as one zstd frame, or returns dst and false if that would save too little. Unlike Compress, it
+// tries every payload, so it suits a stream in which metadata alternates with records that are already compressed.
+func (c *Compressor) Append(dst, payload []byte) (_ []byte, ok bool) {
+	size := len(payload)
+	if size < minBytes || size > MaxBytes {
+		return dst, false
+	}
+	c.start.Do(c.newEncoder)
+	appended := c.encoder.EncodeAll(payload, dst)
+	if len(appended)-len(dst) > size-size/minSaving {
+		return dst, false
+	}
+	return appended, true
 }
 
 func (c *Compressor) newEncoder() {
@@ -88,9 +102,14 @@ func Decompress(compressed []byte, size int64) ([]byte, error) {
 
 // DecompressFrame is Decompress for a frame that declares its size, as those of a Compressor do.
 func DecompressFrame(frame []byte) ([]byte, error) {
+	return Decompress(frame, DeclaredSize(frame))
+}
+
+// DeclaredSize returns the size of the payload according to a frame's header. The result is not positive if the frame has no such size.
+func DeclaredSize(frame []byte) int64 {
 	var header zstd.Header
 	if header.Decode(frame) != nil {
-		return nil, ErrDamaged
+		return 0
 	}
-	return Decompress(frame, int64(header.FrameContentSize))
+	return int64(header.FrameContentSize)
 }

@@ -63,6 +63,10 @@ func (n *Node) RaftAddr() string { return n.network.Addr() }
 // RaftAdvertised returns the raft address that the node advertises to the others.
 func (n *Node) RaftAdvertised() string { return n.advertised }
 
+// BytesByNode returns the bytes that this node has exchanged with each other node since its start, by node ID. It counts both directions
+// of the connections that this node has opened, so the sum over all nodes has each byte once.
+func (n *Node) BytesByNode() map[string]int64 { return n.network.BytesByNode() }
+
 // readyLag is how many committed entries a node may have left to apply and still count as caught up.
 const readyLag = 1000
 

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/cpnode/cpnode/internal/lograte"
+	"github.com/cpnode/cpnode/internal/nodebytes"
 )
 
 const (
@@ -34,6 +35,7 @@ type Network struct {
 	logLimiter lograte.Lines                  // rate-limits the log lines about rejected connections
 	refusals   atomic.Uint64
 	handshakes chan struct{} // semaphore of size maxPendingHandshakes
+	exchanged  nodebytes.Counter
 
 	// mu guards closed and conns. A connection is added to done under it, so that Close either closes and waits for a
 	// connection or keeps it from being served. No other lock of this package is taken under it.
@@ -86,6 +88,9 @@ func (nw *Network) Heard(id raft.ServerID) string { return nw.book.lookup(id) }
 
 // Refusals returns the number of incoming connections whose handshake failed.
 func (nw *Network) Refusals() uint64 { return nw.refusals.Load() }
+
+// BytesByNode returns the bytes in both directions of the connections that this node has dialed, by the ID of the other node.
+func (nw *Network) BytesByNode() map[string]int64 { return nw.exchanged.Totals() }
 
 // Start begins accepting connections.
 func (nw *Network) Start() { nw.done.Go(nw.accept) }
@@ -240,10 +245,11 @@ func (nw *Network) sendHelloResponse(conn net.Conn, from *Hello, response helloR
 func (nw *Network) Dial(ctx context.Context, addr string, kind Kind, want raft.ServerID) (net.Conn, Party, error) {
 	ctx, cancel := context.WithTimeout(ctx, helloTimeout)
 	defer cancel()
-	raw, err := nw.options.Dial(ctx, addr)
+	socket, err := nw.options.Dial(ctx, addr)
 	if err != nil {
 		return nil, Party{}, err
 	}
+	raw := nodebytes.NewConn(socket)
 	stop := context.AfterFunc(ctx, func() { raw.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	conn, other, err := nw.dialHandshake(raw, kind, want)
@@ -256,6 +262,7 @@ func (nw *Network) Dial(ctx context.Context, addr string, kind Kind, want raft.S
 		return nil, Party{}, fmt.Errorf("%s: %w", addr, err)
 	}
 	nw.book.record(other.ServerID(), other.Addr)
+	raw.CountAs(nw.exchanged.Of(other.NodeID))
 	return conn, other, nil
 }
 

@@ -23,6 +23,9 @@ import (
 // The numbers are sizes in bytes. The kind selects the protocol that follows. Each MAC covers the sender's role, the
 // hello and the response. Both of those contain a nonce, so a MAC cannot be replayed.
 //
+// If both sides agree, the protocol travels in the blocks of a compression.Conn. The handshake decides that, and no feature level, so a
+// node never receives blocks that it cannot decode.
+//
 // Each protocol has its own size limits and deadlines. Only the wait for the next request has no deadline: TCP
 // keep-alive ends it if the other node is gone.
 const networkVersion = 2
@@ -38,6 +41,10 @@ const (
 	KindControl Kind = 5 // status reports and membership requests
 	KindState   Kind = 6 // a copy of the state, for a node whose own is damaged
 )
+
+// carriesCommits reports whether connections of this kind carry the metadata of record batches. That metadata is most of the cross-zone
+// traffic, and compresses to a fraction of its size.
+func (k Kind) carriesCommits() bool { return k == KindRaft || k == KindForward }
 
 // Verdict tells the dialer that its connection is accepted, or why it is rejected.
 type Verdict byte
@@ -78,12 +85,16 @@ type Hello struct {
 	// TrimsSecret asks for the shared secret without its file's byte-order mark. Earlier releases count the mark as
 	// part of the secret and ignore this field, so the dialer accepts a MAC of either form.
 	TrimsSecret bool `json:"trims_secret,omitempty"`
+	// Compresses offers to compress the connection after the handshake. Releases before 0.8.0 ignore the offer.
+	Compresses bool `json:"compresses,omitempty"`
 }
 
 // helloResponse is the acceptor's response to a Hello.
 type helloResponse struct {
 	Party
 	Verdict Verdict `json:"verdict"`
+	// Compresses accepts the offer in Hello.Compresses.
+	Compresses bool `json:"compresses,omitempty"`
 }
 
 const (

@@ -12,14 +12,14 @@ func TestCheckAnswer(t *testing.T) {
 	t.Parallel()
 	wanted := Party{Cluster: ClusterID{1}, NodeID: "n2", Instance: InstanceID{2}}
 	mine := &Hello{Party: Party{Cluster: ClusterID{1}, NodeID: "n1"}, Want: wanted.ServerID()}
-	require.NoError(t, checkHelloResponse(KindRaft, mine, &helloResponse{wanted, Accepted}))
+	require.NoError(t, checkHelloResponse(KindRaft, mine, &helloResponse{Party: wanted, Verdict: Accepted}))
 	for _, change := range []func(*helloResponse){
 		func(a *helloResponse) { a.Instance[0]++ },
 		func(a *helloResponse) { a.NodeID = "n3" },
 		func(a *helloResponse) { a.Cluster[0]++ },
 		func(a *helloResponse) { a.Verdict = RefusedMember },
 	} {
-		a := helloResponse{wanted, Accepted}
+		a := helloResponse{Party: wanted, Verdict: Accepted}
 		change(&a)
 		require.ErrorIs(t, checkHelloResponse(KindRaft, mine, &a), ErrRefused)
 	}

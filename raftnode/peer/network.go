@@ -14,6 +14,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/internal/lograte"
 	"github.com/cpnode/cpnode/internal/nodebytes"
 )
@@ -24,6 +25,8 @@ const (
 	// so that unauthenticated clients cannot exhaust the node's memory.
 	maxPendingHandshakes = 256
 	acceptRetry          = 50 * time.Millisecond
+	// compressors is how many connections compress a block at a time. A leader sends each entry to all followers at once.
+	compressors = 4
 )
 
 // Network is a node's raft port. It accepts and dials connections, and runs the handshake on both.
@@ -35,6 +38,7 @@ type Network struct {
 	logLimiter lograte.Lines                  // rate-limits the log lines about rejected connections
 	refusals   atomic.Uint64
 	handshakes chan struct{} // semaphore of size maxPendingHandshakes
+	compressor *compression.Compressor
 	exchanged  nodebytes.Counter
 
 	// mu guards closed and conns. A connection is added to done under it, so that Close either closes and waits for a
@@ -73,6 +77,7 @@ func Listen(addr string, o Options) (*Network, error) {
 	return &Network{
 		listener: l, options: o, handlers: map[Kind]func(net.Conn, Party){},
 		handshakes: make(chan struct{}, maxPendingHandshakes), conns: map[net.Conn]struct{}{},
+		compressor: &compression.Compressor{Concurrency: compressors},
 	}, nil
 }
 
@@ -186,13 +191,16 @@ func (nw *Network) acceptHandshake(raw net.Conn) (net.Conn, Kind, Party, error) 
 	if secret != nil && from.TrimsSecret {
 		secret = trimmed(secret)
 	}
-	response := helloResponse{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret)}
+	response := helloResponse{Party: nw.options.Self(), Verdict: nw.verdict(head, from, secret), Compresses: from.Compresses}
 	if err := nw.sendHelloResponse(conn, from, response, helloFrame, secret); err != nil {
 		return fail(err)
 	}
 	if response.Verdict != Accepted {
 		return fail(fmt.Errorf("%w: node %q of cluster %s: %s",
 			ErrRefused, from.NodeID, from.Cluster, describeRefusal(response.Verdict, &response.Party, from)))
+	}
+	if response.Compresses {
+		conn = compression.NewConn(conn, nw.compressor)
 	}
 	return conn, kind, from.Party, conn.SetDeadline(time.Time{})
 }
@@ -275,7 +283,7 @@ func (nw *Network) dialHandshake(raw net.Conn, kind Kind, want raft.ServerID) (n
 		return fail(err)
 	}
 	secret := nw.options.Security.sharedSecret(conn)
-	mine := &Hello{Party: nw.options.Self(), Want: want}
+	mine := &Hello{Party: nw.options.Self(), Want: want, Compresses: kind.carriesCommits()}
 	if secret != nil {
 		mine.Nonce = newNonce()
 		mine.TrimsSecret = true
@@ -299,6 +307,9 @@ func (nw *Network) dialHandshake(raw net.Conn, kind Kind, want raft.ServerID) (n
 		if _, err := conn.Write(mac(secret, macDialer, helloFrame, answerFrame)); err != nil {
 			return fail(err)
 		}
+	}
+	if mine.Compresses && other.Compresses {
+		conn = compression.NewConn(conn, nw.compressor)
 	}
 	return conn, other.Party, checkHelloResponse(kind, mine, &other)
 }

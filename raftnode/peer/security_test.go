@@ -34,17 +34,22 @@ func openPortWith(t *testing.T, id string, config SecurityConfig) *Network {
 		Judge: func(Kind, *Hello) Verdict { return Accepted },
 	})
 	require.NoError(t, err)
-	nw.Handle(KindControl, func(conn net.Conn, _ Party) {
-		for {
-			frame, err := ReadFrame(conn, 1024)
-			if err != nil || WriteFrame(conn, frame) != nil {
-				return
-			}
-		}
-	})
+	nw.Handle(KindControl, echo)
+	nw.Handle(KindForward, echo)
+	nw.Handle(KindRaft, echo)
 	nw.Start()
 	t.Cleanup(func() { require.NoError(t, nw.Close()) })
 	return nw
+}
+
+// echo sends each frame back.
+func echo(conn net.Conn, _ Party) {
+	for {
+		frame, err := ReadFrame(conn, 1<<20)
+		if err != nil || WriteFrame(conn, frame) != nil {
+			return
+		}
+	}
 }
 
 func TestWhoIsNotLetIn(t *testing.T) {

@@ -208,7 +208,7 @@ func (d *decoder) array(p *plan, v reflect.Value) error {
 		if i == 0 {
 			v.Grow(room(n))
 		} else if i == v.Cap() {
-			v.Grow(1)
+			v.Grow(max(min(n-i, 3*i), 1)) // the memory stays in proportion to the elements that have arrived
 		}
 		v.SetLen(i + 1)
 		if err := d.value(p.elem, v.Index(i)); err != nil {

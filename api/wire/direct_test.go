@@ -107,3 +107,19 @@ func benchmarkRoundTrip[T any](b *testing.B, item T) {
 
 func BenchmarkDirectBatches(b *testing.B)  { benchmarkRoundTrip(b, usualBatch) }
 func BenchmarkGeneralBatches(b *testing.B) { benchmarkRoundTrip(b, generalBatch(usualBatch)) }
+
+func TestLargeCommitIsEncodedWithoutRegrowing(t *testing.T) {
+	request := &ops.CommitFileRequest{ObjectKey: "k"}
+	for i := range int64(5000) {
+		request.Batches = append(request.Batches, ops.PlainBatch(store.TopicID{1}, int32(i/50), 2).At(500*i, 500).From(1<<40+i%20, 0, 7))
+	}
+	allocations := func(batches int) float64 {
+		part := *request
+		part.Batches = part.Batches[:batches]
+		return testing.AllocsPerRun(3, func() {
+			_, err := Append(MsgpackRaw, nil, &part)
+			require.NoError(t, err)
+		})
+	}
+	require.LessOrEqual(t, allocations(5000), allocations(1)+2)
+}

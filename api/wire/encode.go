@@ -73,12 +73,23 @@ func (e *encoder) string(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
 func (e *encoder) array(dst []byte, p *plan, v reflect.Value) ([]byte, error) {
 	var err error
 	dst = e.openArray(dst, v.Len())
+	start := len(dst)
 	for i := range v.Len() {
 		if dst, err = e.value(e.next(dst, i), p.elem, v.Index(i)); err != nil {
 			return dst, at(i, err)
 		}
+		if i == 0 && p.elem.direct != nil {
+			dst = slices.Grow(dst, reservedBytes(len(dst)-start, v.Len()-1))
+		}
 	}
 	return e.closeArray(dst), nil
+}
+
+// reservedBytes returns the capacity to reserve for the remaining elements of an array with direct code, given the size of its first
+// element. Such elements differ by only a few bytes, and a commit has thousands, which a growing buffer would copy about four times.
+func reservedBytes(firstBytes, remaining int) int {
+	const largestUsual = 256 // a larger element has a long transactional ID, which the others may lack
+	return remaining * min(firstBytes+firstBytes/8, largestUsual)
 }
 
 // mapping writes a map in the order of its keys, so that equal values have equal bytes.

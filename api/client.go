@@ -98,8 +98,8 @@ type Client struct {
 	route  *router
 	// pin is nil unless the Client belongs to a Remote.
 	pin *pin
-	// rack is the zone of that Remote.
-	rack       string
+	// remote is that Remote, or nil.
+	remote     *Remote
 	coalescers []coalescer // by endpoint
 	paths      pathChecks
 	// silence is defaultSilence, except in tests.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/raftnode"
 )
@@ -64,9 +65,13 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	if cl.query != "" {
 		target += "?" + cl.query
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, bytes.NewReader(cl.body))
+	body, isCompressed := c.compressRequest(cl)
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, target, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
+	}
+	if isCompressed {
+		req.Header.Set("Content-Encoding", compression.Name)
 	}
 	mediaType := protocol.MediaTypes[c.config.Format]
 	if cl.plainJSON {
@@ -75,7 +80,7 @@ func (c *Client) request(ctx context.Context, endpoint int, cl *call) (*http.Req
 	req.Header["Content-Type"] = []string{mediaType}
 	req.Header["Accept"] = []string{mediaType}
 	c.addCredentials(req)
-	c.acceptCompressed(req, cl)
+	c.acceptCompressed(req)
 	c.pin.addClusterID(req)
 	if c.pin != nil { // only a Remote has one
 		req.Header.Set(protocol.HeaderBroker, strconv.Itoa(ops.FeatureLevel))

@@ -6,17 +6,32 @@ import (
 
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/ops"
 )
 
-// acceptCompressed asks for a compressed response to a Remote's find-batches, which can carry inline records. It also names the
-// broker's zone, because only traffic between zones is billed. Nodes of earlier releases ignore both headers.
-func (c *Client) acceptCompressed(req *http.Request, cl *call) {
-	if c.pin == nil || cl.verb.name != findBatchesName {
+// The calls of a Remote are compressed in both directions, because they often cross zones. Commits and their responses shrink to a
+// twentieth, and find-batches can carry inline records.
+
+// compressRequest returns the body to send for a call, and whether that body is compressed.
+func (c *Client) compressRequest(cl *call) (body []byte, isCompressed bool) {
+	if c.remote == nil || c.remote.FeatureLevel() < ops.CompressedRequestsLevel {
+		return cl.body, false
+	}
+	if compressed, ok := c.remote.compressor.Append(nil, cl.body); ok {
+		return compressed, true
+	}
+	return cl.body, false
+}
+
+// acceptCompressed requests a compressed response for a Remote. It also sends the broker's zone, because only cross-zone traffic is
+// billed. Nodes of earlier releases compress only find-batches, or nothing.
+func (c *Client) acceptCompressed(req *http.Request) {
+	if c.remote == nil {
 		return
 	}
 	req.Header.Set("Accept-Encoding", compression.Name)
-	if c.rack != "" {
-		req.Header.Set(protocol.HeaderRack, url.QueryEscape(c.rack))
+	if rack := c.remote.config.Rack; rack != "" {
+		req.Header.Set(protocol.HeaderRack, url.QueryEscape(rack))
 	}
 }
 

@@ -42,6 +42,9 @@ func (c *Client) roundTrip(req *http.Request) (*http.Response, error) {
 		resp.Body.Close()
 		return nil, fmt.Errorf("%w: %s uses TLS, use https://", ErrScheme, req.URL.Host)
 	}
+	if c.remote != nil {
+		c.remote.countExchange(req, resp)
+	}
 	return resp, nil
 }
 

@@ -15,6 +15,8 @@ import (
 	"github.com/cpnode/cpnode/access/oauth"
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/internal/nodebytes"
 	"github.com/cpnode/cpnode/internal/wake"
 	"github.com/cpnode/cpnode/ops"
 	"github.com/cpnode/cpnode/store"
@@ -45,6 +47,9 @@ type Remote struct {
 	config  RemoteConfig
 	metrics *remoteMetrics
 	mirror  *access.Mirror
+
+	compressor compression.Compressor // of requests
+	exchanged  nodebytes.Counter
 
 	facts atomic.Pointer[feedFacts]
 	// minReadIndex is the Raft index that every stale read must see. It never falls, so reads are monotonic even if they go to
@@ -88,7 +93,7 @@ func NewRemote(client *Client, config RemoteConfig) *Remote {
 	r := &Remote{client: newClientWith(own, client.http), config: config, problem: errors.New("connecting to the control plane")}
 	r.Operations = Operations{r}
 	r.client.pin = &pin{clocks: map[int]nodeClock{}}
-	r.client.rack = config.Rack
+	r.client.remote = r
 	r.mirror = access.NewMirror(access.Config{
 		Logger: config.Logger, Registerer: config.Registerer, OAuth: config.OAuth, Audit: config.Audit,
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/cpnode/cpnode/api/internal/protocol"
 	"github.com/cpnode/cpnode/api/wire"
 	"github.com/cpnode/cpnode/internal/budget"
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/internal/textfile"
 	"github.com/cpnode/cpnode/ops"
 )
@@ -123,6 +124,8 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request, b *buffers) (b
 	}
 	_, tooLarge := errors.AsType[*http.MaxBytesError](err)
 	switch {
+	case err == nil && r.Header.Get("Content-Encoding") == compression.Name:
+		return s.decompressRequest(b.in, b)
 	case err == nil:
 		return b.in, nil
 	case tooLarge:

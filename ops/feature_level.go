@@ -203,6 +203,9 @@ const LostRecordsLevel = 11
 // internal topics are reserved.
 const OffsetsFeedLevel = 11
 
+// CompressedRequestsLevel is the first feature level at which every node decompresses the bodies of HTTP requests.
+const CompressedRequestsLevel = 12
+
 // ProducerFilterLevel is the first feature level at which every node can read the state of selected producers.
 const ProducerFilterLevel = 9
 

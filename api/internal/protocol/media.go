@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/compression"
 	"github.com/cpnode/cpnode/ops"
 )
 
@@ -48,12 +49,13 @@ func BodyFormat(h http.Header) (wire.Format, *ops.Error) {
 	return f, checkContentEncoding(h)
 }
 
-// checkContentEncoding rejects a request whose body is compressed or otherwise encoded.
+// checkContentEncoding rejects a request whose body has another encoding than zstd.
 func checkContentEncoding(h http.Header) *ops.Error {
-	if coding := h.Get("Content-Encoding"); coding != "" && coding != "identity" {
-		return ops.Errorf(ops.UnsupportedMediaType, "Content-Encoding: %q is not supported", coding)
+	coding := h.Get("Content-Encoding")
+	if coding == "" || coding == "identity" || coding == compression.Name {
+		return nil
 	}
-	return nil
+	return ops.Errorf(ops.UnsupportedMediaType, "Content-Encoding: %q is not supported; use %s or none", coding, compression.Name)
 }
 
 // AnswerFormat returns the format of the response: the supported one with the highest quality in the Accept header. If there

@@ -1,0 +1,91 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/cpnode/cpnode/api/wire"
+	"github.com/cpnode/cpnode/internal/compression"
+	"github.com/cpnode/cpnode/internal/hostnet"
+	"github.com/cpnode/cpnode/internal/nodebytes"
+	"github.com/cpnode/cpnode/ops"
+	"github.com/cpnode/cpnode/raftnode"
+	"github.com/cpnode/cpnode/test/simtime"
+)
+
+// countingNetwork counts the bytes of the connections that it dials.
+type countingNetwork struct {
+	hostnet.Network
+	total atomic.Int64
+}
+
+func (n *countingNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	socket, err := n.Network.Dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	conn := nodebytes.NewConn(socket)
+	conn.CountAs(&n.total)
+	return conn, nil
+}
+
+func TestRemoteCompressesAndCountsItsCommits(t *testing.T) {
+	const batches = 1000
+	boundsByLevel := map[uint64][2]int64{ops.CompressedRequestsLevel - 1: {200, 260}, ops.CompressedRequestsLevel: {1, 20}}
+	for level, bytesPerBatch := range boundsByLevel {
+		simtime.Run(t, func(t *testing.T) {
+			s := single(t, nil)
+			node := &atLevel{Node: s.node}
+			node.level.Store(level)
+			server := simtime.HTTPServer(t, NewServer(NewEmbedded(node, EmbeddedConfig{}), ServerConfig{}))
+			t.Cleanup(server.Close)
+			network := &countingNetwork{Network: simtime.Network(t)}
+			config := DefaultClientConfig(server.URL)
+			hostnet.Set(&config, network)
+			client, err := NewClient(config)
+			require.NoError(t, err)
+			t.Cleanup(client.Close)
+			r := NewRemote(client, RemoteConfig{})
+			t.Cleanup(r.Close)
+			requireProblem(t, r, "<nil>")
+			_, err = r.CreateTopics(t.Context(), newTopic(1))
+			require.NoError(t, err)
+
+			before := network.total.Load()
+			committed, err := r.CommitFile(t.Context(), commitOf("k", batches))
+			require.NoError(t, err)
+			require.Len(t, committed.Batches, batches)
+			exchanged := (network.total.Load() - before) / batches
+			require.GreaterOrEqual(t, exchanged, bytesPerBatch[0], "level %d", level)
+			require.LessOrEqual(t, exchanged, bytesPerBatch[1], "level %d", level)
+			require.InEpsilon(t, network.total.Load(), r.BytesByNode()[s.config.NodeID], 0.05)
+		})
+	}
+}
+
+func TestCompressedRequestIsBoundedByItsContent(t *testing.T) {
+	simtime.Run(t, func(t *testing.T) {
+		follower := three(t, func(c *raftnode.Config) { c.Settings.Limits.RequestBytes = 2 << 20 })[1]
+		body, err := wire.Append(wire.JSON, nil, newTopic(1))
+		require.NoError(t, err)
+		padded := func(spaces int) []byte {
+			compressed, ok := new(compression.Compressor).Compress(append(bytes.Repeat([]byte(" "), spaces), body...))
+			require.True(t, ok)
+			return compressed
+		}
+		post := func(body []byte) reply {
+			return follower.send(t, http.MethodPost, "/v1/create-topics", body, "Content-Encoding", "zstd")
+		}
+		post(padded(2<<20)).requireCode(t, http.StatusRequestEntityTooLarge, ops.RequestTooLarge, "after decompression")
+		post(body).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "must be one zstd frame")
+		post(append(padded(1000), padded(1<<20)...)).requireCode(t, http.StatusBadRequest, ops.InvalidRequest, "must be one zstd frame")
+		created := post(padded(1 << 20))
+		require.Equal(t, http.StatusOK, created.status, "%s", created.body)
+	})
+}

@@ -24,7 +24,7 @@ func (r *Remote) usageText() string {
 	// The leader would reject a heartbeat with a longer report, and the broker would lose its session.
 	for {
 		text, _ := json.Marshal(report) // strings and numbers
-		if len(text) <= maxReportBytes || !halveProblems(report.Usage) {
+		if len(text) <= maxReportBytes || !halveDetails(report.Usage) {
 			return string(text)
 		}
 	}
@@ -33,14 +33,20 @@ func (r *Remote) usageText() string {
 // maxReportBytes is the limit of ops.BrokerHeartbeatRequest.Usage.
 const maxReportBytes = 8192
 
-// halveProblems drops the lower half of each list of problems. It returns false if there are none.
-func halveProblems(usage *console.Usage) bool {
+// halveDetails drops the lower half of each list of problems, or else that of the topics and the clients. It returns false if all those
+// lists are empty.
+func halveDetails(usage *console.Usage) bool {
 	if usage == nil || usage.Flows == nil {
 		return false
 	}
-	p := &usage.Flows.Problems
-	hadAny := len(p.Rejected)+len(p.Throttled) > 0
-	p.Rejected = p.Rejected[:len(p.Rejected)/2]
-	p.Throttled = p.Throttled[:len(p.Throttled)/2]
+	flows := usage.Flows
+	if p := &flows.Problems; len(p.Rejected)+len(p.Throttled) > 0 {
+		p.Rejected = p.Rejected[:len(p.Rejected)/2]
+		p.Throttled = p.Throttled[:len(p.Throttled)/2]
+		return true
+	}
+	hadAny := len(flows.Topics)+len(flows.Clients) > 0
+	flows.Topics = flows.Topics[:len(flows.Topics)/2]
+	flows.Clients = flows.Clients[:len(flows.Clients)/2]
 	return hadAny
 }

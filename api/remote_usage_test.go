@@ -22,3 +22,14 @@ func TestProblemsOfClientsCannotOverfillAHeartbeat(t *testing.T) {
 	require.NoError(t, wire.Check(&ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, Usage: text}))
 	require.Equal(t, 8, strings.Count(text, `"user"`))
 }
+
+func TestTopicsCannotOverfillAHeartbeat(t *testing.T) {
+	r := new(Remote)
+	r.ReportUsage(func() console.Usage {
+		return console.Usage{Flows: &console.Flows{Total: console.Flow{Batches: 7}, Topics: make([]console.TopicFlow, 256)}}
+	})
+	text := r.usageText()
+	require.NoError(t, wire.Check(&ops.BrokerHeartbeatRequest{BrokerID: 1, BrokerEpoch: 1, Usage: text}))
+	require.Equal(t, 128, strings.Count(text, `"id"`))
+	require.Contains(t, text, `"batches":7`)
+}

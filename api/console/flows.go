@@ -23,6 +23,8 @@ type Flow struct {
 	// zone is unknown.
 	CrossZone   int64 `json:"cross,omitempty"`
 	UnknownZone int64 `json:"unknown,omitempty"`
+	// Batches counts the record batches that were stored. It is 0 for a broker of a release before 0.8.0.
+	Batches int64 `json:"batches,omitempty"`
 }
 
 // Add adds the counts of more to f.
@@ -31,6 +33,7 @@ func (f *Flow) Add(more Flow) {
 	f.Log += more.Log
 	f.CrossZone += more.CrossZone
 	f.UnknownZone += more.UnknownZone
+	f.Batches += more.Batches
 }
 
 // TopicFlow is the flow of one topic.

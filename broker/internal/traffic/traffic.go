@@ -50,9 +50,10 @@ type Meter struct {
 	clock  clockwork.Clock
 	series *prometheus.CounterVec
 
-	// mu guards both generations of tables. No other lock of this package is taken while it is held.
+	// mu guards the fields below. No other lock of this package is taken while it is held.
 	mu                sync.Mutex
 	previous, current *tables
+	logBytes          int64 // since the start
 }
 
 type tables struct {
@@ -88,16 +89,24 @@ func NewMeter(clock clockwork.Clock, r prometheus.Registerer) *Meter {
 // Produced counts a batch that was stored. Its size differs from what was sent if its topic has another codec. logged is what
 // it added to the log; 0 if it went into an object.
 func (m *Meter) Produced(c Client, topic store.TopicID, sent, stored, logged int) {
-	flow := console.Flow{Log: int64(logged)}
+	flow := console.Flow{Log: int64(logged), Batches: 1}
 	if logged == 0 {
 		flow.Bucket = int64(stored)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.logBytes += int64(logged)
 	if row := m.add(c, topic, flow, sent); row != nil {
 		row.Produced += int64(sent)
 		row.produced.Add(float64(sent))
 	}
+}
+
+// LogBytes returns what all batches since the start have added to the Raft log.
+func (m *Meter) LogBytes() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.logBytes
 }
 
 // Fetched counts records that were sent.
@@ -192,8 +201,9 @@ func (m *Meter) Report() *console.Flows {
 		}
 	}
 	// A byte in the log crosses zones about three times, and one in an object costs about a tenth of a crossing.
+	const metadataBytes = 40 // that cross zones for each batch
 	report.Topics = highest(topics, reportedTopics, func(f console.TopicFlow) int64 {
-		return 3*f.Log + f.CrossZone + f.UnknownZone + f.Bucket/10
+		return 3*f.Log + f.CrossZone + f.UnknownZone + f.Bucket/10 + metadataBytes*f.Batches
 	})
 	report.Clients = highest(clients, reportedClients, func(f console.ClientFlow) int64 { return f.Produced + f.Fetched })
 	return report

@@ -26,7 +26,7 @@ func TestReportCoversTwoPeriods(t *testing.T) {
 	m.Fetched(Client{"far", "b", CrossZone}, topic, 400)
 	m.Fetched(Client{"lost", "b", UnknownZone}, topic, 5)
 
-	total := console.Flow{Bucket: 200, Log: 10, CrossZone: 600, UnknownZone: 5}
+	total := console.Flow{Bucket: 200, Log: 10, CrossZone: 600, UnknownZone: 5, Batches: 2}
 	require.Equal(t, &console.Flows{Ms: period.Milliseconds(), Total: total, Topics: []console.TopicFlow{{TopicID: topic, Flow: total}},
 		Clients: []console.ClientFlow{{ClientID: "far", Zone: "b", Produced: 200, Fetched: 400}, {ClientID: "lost", Fetched: 5}}},
 		m.Report())
@@ -44,4 +44,15 @@ func TestClientsCannotFillAHeartbeatOrTheMetrics(t *testing.T) {
 	text, err := json.Marshal(m.Report())
 	require.NoError(t, err)
 	require.Less(t, len(text), 6500, "a heartbeat has 8,192 bytes for all of the usage")
+}
+
+func TestReportListsATopicForItsBatches(t *testing.T) {
+	m := NewMeter(clockwork.NewFakeClock(), nil)
+	for i := range reportedTopics {
+		m.Produced(Client{}, store.TopicID{1, byte(i)}, 20_000, 20_000, 0)
+	}
+	for range 100 {
+		m.Produced(Client{}, store.TopicID{2}, 100, 100, 0)
+	}
+	require.Equal(t, console.TopicFlow{TopicID: store.TopicID{2}, Flow: console.Flow{Bucket: 10_000, Batches: 100}}, m.Report().Topics[0])
 }

@@ -1,5 +1,5 @@
-// Package usage measures the Kafka traffic of a process and its requests to the object store, for the web UI. Unlike
-// metrics, its reports are rates, so that a page has figures as soon as it opens.
+// Package usage measures a process's Kafka traffic, its traffic with the nodes, and its requests to the object store, for the web UI
+// and the cost estimate. Unlike metrics, its reports are rates, so that a page has figures as soon as it opens.
 package usage
 
 import (
@@ -25,16 +25,25 @@ type Meter struct {
 	clock clockwork.Clock
 	began time.Time
 
-	mu      sync.Mutex
-	traffic func() broker.Traffic
-	totals  console.Counts
-	samples []console.Counts // earlier totals, oldest first; never empty
+	mu          sync.Mutex
+	traffic     func() broker.Traffic
+	bytesByNode func() map[string]int64
+	totals      totals
+	samples     []totals // earlier totals, oldest first; never empty
+}
+
+// totals are the counts since the start. The map in nodes is replaced, and never changed, so a copy stays valid.
+type totals struct {
+	console.Counts
+	nodes console.NodeTraffic
 }
 
 // NewMeter begins to count.
 func NewMeter(clock clockwork.Clock) *Meter {
 	return &Meter{
-		clock: clock, began: clock.Now(), samples: []console.Counts{{}}, traffic: func() broker.Traffic { return broker.Traffic{} },
+		clock: clock, began: clock.Now(), samples: []totals{{}},
+		traffic:     func() broker.Traffic { return broker.Traffic{} },
+		bytesByNode: func() map[string]int64 { return nil },
 	}
 }
 
@@ -45,14 +54,22 @@ func (m *Meter) SetTraffic(traffic func() broker.Traffic) {
 	m.traffic = traffic
 }
 
+// SetBytesByNode sets the function that returns what the process has exchanged with each node since its start.
+func (m *Meter) SetBytesByNode(bytesByNode func() map[string]int64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.bytesByNode = bytesByNode
+}
+
 // Observe is an objectstore.Interceptor.
 func (m *Meter) Observe(ctx context.Context, kind objectstore.Request, do func() error) error {
 	began := m.clock.Now()
 	err := do()
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := requestsOf(&m.totals, kind)
-	r.Count, r.Micros = r.Count+1, r.Micros+m.clock.Since(began).Microseconds()
+	r := requestsOf(&m.totals.Counts, kind)
+	r.Count++
+	r.Micros += m.clock.Since(began).Microseconds()
 	if objectstore.Failed(ctx, err) {
 		r.Failed++
 	}
@@ -95,7 +112,10 @@ func (m *Meter) sample() {
 func (m *Meter) refresh() (connections int64) {
 	t := m.traffic()
 	m.totals.Ms = m.clock.Since(m.began).Milliseconds()
-	m.totals.ProducedBytes, m.totals.InlineBytes, m.totals.FetchedBytes = t.ProducedBytes, t.InlineBytes, t.FetchedBytes
+	m.totals.ProducedBytes = t.ProducedBytes
+	m.totals.InlineBytes = t.InlineBytes
+	m.totals.FetchedBytes = t.FetchedBytes
+	m.totals.nodes = console.NodeTraffic{Bytes: m.bytesByNode(), LogBytes: t.LogBytes}
 	return t.Connections
 }
 
@@ -114,11 +134,28 @@ func (m *Meter) Report() console.Usage {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	connections := m.refresh()
-	return console.Usage{Connections: connections, Recent: m.within(recent), Long: m.within(console.LongPeriod)}
+	return console.Usage{
+		Connections: connections, Recent: m.within(recent), Long: m.within(console.LongPeriod),
+		NodeTraffic: m.nodeTrafficWithin(console.LongPeriod),
+	}
+}
+
+// nodeTrafficWithin omits the nodes without traffic in the window, such as those that were removed.
+func (m *Meter) nodeTrafficWithin(window time.Duration) *console.NodeTraffic {
+	now := m.totals.nodes
+	was := m.samples[m.startOf(window)].nodes
+	traffic := &console.NodeTraffic{Bytes: map[string]int64{}, LogBytes: now.LogBytes - was.LogBytes}
+	for id, total := range now.Bytes {
+		if bytes := total - was.Bytes[id]; bytes > 0 {
+			traffic.Bytes[id] = bytes
+		}
+	}
+	return traffic
 }
 
 func (m *Meter) within(window time.Duration) console.Counts {
-	now, was := m.totals, m.samples[m.startOf(window)]
+	now := m.totals
+	was := m.samples[m.startOf(window)]
 	minus := func(a, b console.Requests) console.Requests {
 		return console.Requests{Count: a.Count - b.Count, Failed: a.Failed - b.Failed, Micros: a.Micros - b.Micros}
 	}

@@ -94,6 +94,7 @@ func visibleCost(
 		return nil, readInfo, err
 	}
 	topics := slices.DeleteFunc(estimate.Topics, func(t cost.Topic) bool { return v.hidesTopic(t.TopicName) })
+	mostBatches := slices.DeleteFunc(estimate.MostBatches, func(t cost.TopicBatches) bool { return v.hidesTopic(t.TopicName) })
 	if !v.cluster {
 		estimate = cost.Estimate{
 			Ready: estimate.Ready, Priced: estimate.Priced, MeasuredMs: estimate.MeasuredMs, Silent: estimate.Silent,
@@ -101,6 +102,7 @@ func visibleCost(
 		}
 	}
 	estimate.Topics = topics[:min(len(topics), int(r.Limit))]
+	estimate.MostBatches = mostBatches[:min(len(mostBatches), int(r.Limit))]
 	return &GetCostResponse{estimate}, readInfo, nil
 }
 

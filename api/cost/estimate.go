@@ -7,6 +7,7 @@ import (
 
 	"github.com/cpnode/cpnode/api/console"
 	"github.com/cpnode/cpnode/api/survey"
+	"github.com/cpnode/cpnode/store"
 )
 
 // Estimate is the projected cost of the next 30 days at the current rates, excluding machines. Amounts are rounded to two
@@ -22,6 +23,8 @@ type Estimate struct {
 	Topics  []Topic  `json:"topics" doc:"The most expensive first, among the 1,000 largest."`
 	Clients []Client `json:"clients" doc:"Those that move most between zones, or whose zone is unknown."`
 	Scrub   Item     `json:"scrub,omitzero" doc:"One period of a scrub at the present size. The bill has its requests only while it runs."`
+
+	MostBatches []TopicBatches `json:"most_batches,omitzero" default:"[]" doc:"Topics with 1,000 batches a second or more."`
 }
 
 // Bill is a total cost, and its breakdown by cause.
@@ -117,21 +120,26 @@ func (c *Cluster) Estimate(given *Prices, limit int) Estimate {
 		{Zones, "Records through the log", roundToTwoDigits(r.total.log * month), cents(prices.OfZones(r.total.log))},
 		{Zones, "Clients in another zone", roundToTwoDigits(r.total.cross * month), cents(prices.OfZones(r.total.cross))},
 		{Zones, "Clients of unknown zone", roundToTwoDigits(r.total.unknown * month), cents(prices.OfZones(r.total.unknown))},
+		{Zones, "Cross-zone metadata", roundToTwoDigits(r.metadata * month), cents(prices.OfZones(r.metadata))},
 	}...)
-	all := dollars{prices.OfStorage(stored + dead + tables), prices.OfRequests(r.puts, r.gets), prices.OfZones(r.total.betweenZones())}
+	all := dollars{
+		storage:  prices.OfStorage(stored + dead + tables),
+		requests: prices.OfRequests(r.puts, r.gets),
+		zones:    prices.OfZones(r.total.betweenZones() + r.metadata),
+	}
 	e.Bill = all.bill()
 	objects := float64(c.Objects)
 	e.Scrub = Item{Requests, "One period of a scrub", roundToTwoDigits(objects), cents(prices.OfRequests(0, objects/month))}
-	e.Topics = c.topicCosts(r, prices, all.requests, limit)
+	flows := c.topicFlows(r)
+	e.Topics = c.topicCosts(r, flows, prices, all.requests, limit)
+	e.MostBatches = c.topicsWithMostBatches(r, flows, prices, limit)
 	e.Clients = r.busiestClients(prices)
 	return e
 }
 
-// topicCosts returns the most expensive topics, up to limit. Each topic is charged for its own storage and cross-zone
-// traffic. Topics share objects, so requests, the total cost of all requests, is divided in proportion to the bytes written.
-func (c *Cluster) topicCosts(r *rates, prices Prices, requests float64, limit int) []Topic {
-	// Brokers report only their busiest topics individually. The remaining traffic is divided among the other topics in
-	// proportion to their write rates.
+// topicFlows returns the traffic of each topic of the overview. Brokers report only their busiest topics individually. The remaining
+// traffic is divided among the other topics in proportion to their write rates.
+func (c *Cluster) topicFlows(r *rates) map[store.TopicID]flow {
 	rest := r.total
 	restWritten := float64(c.Overview.BytesPerSecond)
 	for _, t := range c.Overview.Topics {
@@ -140,15 +148,28 @@ func (c *Cluster) topicCosts(r *rates, prices Prices, requests float64, limit in
 			restWritten -= float64(t.BytesPerSecond)
 		}
 	}
-	exact := map[string]float64{}
-	all := []Topic{}
+	flows := map[store.TopicID]flow{}
 	for _, t := range c.Overview.Topics {
 		own, named := r.topics[t.TopicID]
 		if !named {
 			own = flow{}.plusScaled(rest, ratio(float64(t.BytesPerSecond), restWritten))
 		}
+		flows[t.TopicID] = own
+	}
+	return flows
+}
+
+// topicCosts returns the most expensive topics, up to limit. Each topic is charged for its own storage and cross-zone
+// traffic. Topics share objects, so requests, the total cost of all requests, is divided in proportion to the bytes written.
+func (c *Cluster) topicCosts(r *rates, flows map[store.TopicID]flow, prices Prices, requests float64, limit int) []Topic {
+	exact := map[string]float64{}
+	all := []Topic{}
+	for _, t := range c.Overview.Topics {
+		own := flows[t.TopicID]
 		d := dollars{
-			prices.OfStorage(float64(t.MonthBytes)), requests * ratio(own.written, r.total.written), prices.OfZones(own.betweenZones()),
+			storage:  prices.OfStorage(float64(t.MonthBytes)),
+			requests: requests * ratio(own.written, r.total.written),
+			zones:    prices.OfZones(own.betweenZones() + r.metadataOf(own)),
 		}
 		exact[t.TopicName] = d.total()
 		all = append(all, Topic{t.TopicName, t.BytesPerSecond, t.MonthBytes, d.bill()})

@@ -13,26 +13,43 @@ type rates struct {
 	billed     bool  // some process uses an object store that charges for its use
 	silent     int64 // the number of processes that have not reported
 	puts, gets float64
-	total      flow
-	topics     map[store.TopicID]flow
-	clients    map[clientKey]*clientRates
+	// metadata is the cross-zone traffic among nodes and brokers in bytes, without the records in the Raft log.
+	metadata float64
+	total    flow
+	topics   map[store.TopicID]flow
+	clients  map[clientKey]*clientRates
 }
 
-// flow holds rates in bytes per second. written is all produced bytes. The others are cross-zone traffic by its cause:
-// replication of the Raft log, clients in another zone, and clients whose zone is unknown.
-type flow struct{ written, log, cross, unknown float64 }
+// flow holds the rates of records, per second.
+type flow struct {
+	// written counts all produced bytes, and batches their record batches.
+	written, batches float64
+	// These are cross-zone bytes by their cause: replication of the Raft log, clients in another zone, and clients whose zone is unknown.
+	log, cross, unknown float64
+}
 
 func (f flow) betweenZones() float64 { return f.log + f.cross + f.unknown }
 
 // plusScaled returns f + factor*more. A factor of -1 subtracts.
 func (f flow) plusScaled(more flow, factor float64) flow {
-	return flow{f.written + factor*more.written, f.log + factor*more.log, f.cross + factor*more.cross, f.unknown + factor*more.unknown}
+	f.written += factor * more.written
+	f.batches += factor * more.batches
+	f.log += factor * more.log
+	f.cross += factor * more.cross
+	f.unknown += factor * more.unknown
+	return f
 }
 
 // process is a node, or a broker without disks.
 type process struct {
 	name, zone string
 	usage      *console.Usage
+}
+
+// isInOtherZone reports whether the traffic between two processes crosses zones. A process without a zone is assumed to be in a zone of
+// its own.
+func (p process) isInOtherZone(other process) bool {
+	return p.name != other.name && (p.zone == "" || p.zone != other.zone)
 }
 
 // processes returns all nodes, followed by the brokers without disks. A node that has no zone gets the zone of its broker.
@@ -68,6 +85,7 @@ func (c *Cluster) MeasuredPeriod() time.Duration {
 func (c *Cluster) sumRates() *rates {
 	r := &rates{topics: map[store.TopicID]flow{}, clients: map[clientKey]*clientRates{}}
 	all := c.processes()
+	nodes := all[:len(c.Nodes)]
 	for _, p := range all {
 		if p.usage == nil {
 			r.silent++
@@ -77,8 +95,11 @@ func (c *Cluster) sumRates() *rates {
 		r.billed = r.billed || !slices.Contains([]string{"none", "directory", "memory"}, p.usage.Store)
 		r.puts += perSecond(long.Put.Count+long.List.Count, long.Ms)
 		r.gets += perSecond(long.Get.Count, long.Ms)
-		c.addFlows(r, p, c.logCrossings(all[:len(c.Nodes)], p))
+		crossings := c.logCrossings(nodes, p)
+		c.addFlows(r, p, crossings)
+		r.metadata += metadataRate(nodes, p, crossings)
 	}
+	r.metadata = max(r.metadata, 0)
 	return r
 }
 
@@ -95,8 +116,13 @@ func (c *Cluster) addFlows(r *rates, p process, crossings float64) {
 	}
 	crossZoneShare := c.assumedCrossZoneShare(p.zone)
 	rate := func(f console.Flow) flow {
-		return flow{written: perSecond(f.Bucket+f.Log, flows.Ms), log: crossings * perSecond(f.Log, flows.Ms),
-			cross: perSecond(f.CrossZone, flows.Ms), unknown: crossZoneShare * perSecond(f.UnknownZone, flows.Ms)}
+		return flow{
+			written: perSecond(f.Bucket+f.Log, flows.Ms),
+			batches: perSecond(f.Batches, flows.Ms),
+			log:     crossings * perSecond(f.Log, flows.Ms),
+			cross:   perSecond(f.CrossZone, flows.Ms),
+			unknown: crossZoneShare * perSecond(f.UnknownZone, flows.Ms),
+		}
 	}
 	r.total = r.total.plusScaled(rate(flows.Total), 1)
 	for _, t := range flows.Topics {
@@ -108,14 +134,14 @@ func (c *Cluster) addFlows(r *rates, p process, crossings float64) {
 }
 
 // logCrossings returns how many times a byte in the Raft log crosses a zone boundary, on its way from the writer to the
-// leader and from there to the other nodes. A process without a zone is assumed to be in a zone of its own.
+// leader and from there to the other nodes.
 func (c *Cluster) logCrossings(nodes []process, writer process) (crossings float64) {
 	if len(nodes) == 0 {
 		return 0
 	}
 	leader := nodes[max(slices.IndexFunc(nodes, func(n process) bool { return n.name == c.LeaderID }), 0)]
 	for _, p := range append([]process{writer}, nodes...) {
-		if p.name != leader.name && (p.zone == "" || p.zone != leader.zone) {
+		if p.isInOtherZone(leader) {
 			crossings++
 		}
 	}

@@ -110,11 +110,28 @@ func printCost(p *output.Printer, e *cost.Estimate) {
 			money(t.Bill.Cents))
 	}
 	p.TableOr("no topics", "TOPIC", "WRITTEN", "STORAGE", "REQUESTS", "ZONES", "COST")
-	if len(e.Clients) == 0 {
+	printCrossZoneClients(p, e.Clients, money)
+	printMostBatches(p, e.MostBatches, money)
+}
+
+func printMostBatches(p *output.Printer, topics []cost.TopicBatches, money func(cents int64) string) {
+	if len(topics) == 0 {
 		return
 	}
 	p.Line("")
-	for _, c := range e.Clients {
+	for _, t := range topics {
+		p.Row(t.TopicName, humanize.Comma(t.BatchesPerSecond)+"/s", output.Size(t.BatchBytes), money(t.Cents))
+	}
+	p.Table("TOPIC", "BATCHES", "MEAN SIZE", "CROSS-ZONE METADATA")
+	p.Line(topics[0].Remedy)
+}
+
+func printCrossZoneClients(p *output.Printer, clients []cost.Client, money func(cents int64) string) {
+	if len(clients) == 0 {
+		return
+	}
+	p.Line("")
+	for _, c := range clients {
 		p.Row(output.OrDash(c.ClientID), output.OrDash(c.Zone), output.Size(c.ProducePerSecond+c.FetchPerSecond)+"/s", money(c.Cents),
 			c.Cure)
 	}

@@ -1,0 +1,70 @@
+package cost
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cpnode/cpnode/store"
+)
+
+// Each record batch is described in a commit, in the response to that commit, and in the Raft log entry that the leader replicates. So
+// the cross-zone metadata grows with the number of batches, and not with their size.
+
+// manyBatches is the rate from which a topic is listed for its batches. Its metadata then costs about $2 a month.
+const manyBatches = 1000
+
+// batchesRemedy is the advice for such a topic.
+const batchesRemedy = "Raise `linger.ms` of the topic's producers, for example to 100, so that each batch holds more records. " +
+	"Fewer partitions have the same effect."
+
+// TopicBatches describes a topic with many record batches, and what their cross-zone metadata costs.
+type TopicBatches struct {
+	TopicName        string `json:"topic_name"`
+	BatchesPerSecond int64  `json:"batches_per_second"`
+	BatchBytes       int64  `json:"batch_bytes" doc:"The mean size of a batch."`
+	Cents            int64  `json:"cents"`
+	Remedy           string `json:"remedy"`
+}
+
+// metadataRate returns one process's term in the sum of cross-zone metadata, in bytes per second. That is the traffic on its connections
+// to the nodes of other zones, less all crossings of the records that it has sent through the Raft log. The term can be negative, because
+// the leader counts the replication of those records.
+func metadataRate(nodes []process, p process, logCrossings float64) float64 {
+	traffic := p.usage.NodeTraffic
+	if traffic == nil {
+		return 0
+	}
+	var crossZone int64
+	for id, bytes := range traffic.Bytes {
+		node := slices.IndexFunc(nodes, func(n process) bool { return n.name == id })
+		if node < 0 || p.isInOtherZone(nodes[node]) {
+			crossZone += bytes
+		}
+	}
+	return perSecond(crossZone, p.usage.Long.Ms) - logCrossings*perSecond(traffic.LogBytes, p.usage.Long.Ms)
+}
+
+// metadataOf returns a topic's share of the cross-zone metadata, in proportion to its batches.
+func (r *rates) metadataOf(topic flow) float64 {
+	return r.metadata * ratio(topic.batches, r.total.batches)
+}
+
+// topicsWithMostBatches returns up to limit topics with many batches, those with the most first. flows has the traffic of each topic.
+func (c *Cluster) topicsWithMostBatches(r *rates, flows map[store.TopicID]flow, prices Prices, limit int) []TopicBatches {
+	all := []TopicBatches{}
+	for _, t := range c.Overview.Topics {
+		own := flows[t.TopicID]
+		if own.batches < manyBatches {
+			continue
+		}
+		all = append(all, TopicBatches{
+			TopicName:        t.TopicName,
+			BatchesPerSecond: roundToTwoDigits(own.batches),
+			BatchBytes:       roundToTwoDigits(own.written / own.batches),
+			Cents:            cents(prices.OfZones(r.metadataOf(own))),
+			Remedy:           batchesRemedy,
+		})
+	}
+	slices.SortStableFunc(all, func(a, b TopicBatches) int { return cmp.Compare(b.BatchesPerSecond, a.BatchesPerSecond) })
+	return all[:min(len(all), limit)]
+}

@@ -2,7 +2,7 @@
 // The object store: whether it works, how fast, how much it is used, and what that costs.
 /** @import {Cluster, Estimate, Overview, View} from './types.js' */
 /** @import {Process} from './usage.js' */
-import { changePrices, crossZoneSection, estimate, itemTable, monthlyCost, priceForm, topicCosts } from './cost.js';
+import { batchesSection, changePrices, crossZoneSection, estimate, itemTable, monthlyCost, priceForm, topicCosts } from './cost.js';
 import { h } from './dom.js';
 import { about, capital, count, dash, exact, latency, size, span } from './format.js';
 import { empty, facts, from, heading, name, prose, section, table, tag, tile } from './parts.js';
@@ -82,6 +82,7 @@ const costs = e => h('div',
   section('Prices', 'Preset to AWS list prices; changes stay in this browser', priceForm()),
   section('Cost by topic', 'The 100 most expensive',
     h('p.note.lead', 'Topics share objects, so requests are divided by the bytes written.'), topicCosts(e)),
+  batchesSection(e),
   crossZoneSection());
 
 /** The bill of a user who sees only some topics. @returns {View} */
@@ -92,6 +93,7 @@ export function costsView() {
       h('p.note.lead', 'If your topics grow at their present rate up to their retention. Topics share objects, so requests are divided by the bytes written.',
         leftOut(e)),
       topicCosts(e)),
+    batchesSection(e),
     section('Prices', 'Preset to AWS list prices; changes stay in this browser', priceForm()),
   ];
   const draw = () => [heading('Costs', 'The cost of the topics that you may describe.'), from(estimate, e => (e.ready ? body(e) : empty('Counting…')))];

@@ -70,6 +70,18 @@ export const topicCosts = e => (e.topics.length === 0 ? empty('No topics yet.') 
   ['Zones', t => cost(e, t.bill.zone_cents), 'num.wide'], ['Cost', t => h('b', cost(e, t.bill.cents)), 'num'],
 ], t => to('topic', { name: t.topic_name })));
 
+/** Shown only while a topic has many record batches. @param {Estimate} e */
+export function batchesSection(e) {
+  const topics = e.most_batches;
+  if (!topics?.length) return false;
+  return section('Topics with the most record batches', 'Each batch causes cross-zone metadata', h('div.remedy',
+    table(topics, [
+      ['Topic', t => name(t.topic_name)], ['Batches', t => `${about(t.batches_per_second)}/s`, 'num'],
+      ['Mean size', t => size(t.batch_bytes), 'num.wide'], ['In 30 days', t => cost(e, t.cents), 'num'],
+    ], t => to('topic', { name: t.topic_name })),
+    h('p.note.legend', 'Remedy for each of these topics: ', prose(topics[0].remedy))));
+}
+
 /** Shown only while there are any. Clients with the same remedy share a table, so each remedy is given once. */
 export function crossZoneSection() {
   const e = estimate.value;

@@ -81,7 +81,8 @@
  *   items: {cause: string, title: string, amount: number, cents: number}[],
  *   topics: {topic_name: string, bytes_per_second: number, month_bytes: number, bill: Bill}[],
  *   clients: {client_id: string, zone: string, produce_bytes_per_second: number, fetch_bytes_per_second: number, cents: number,
- *   cure: string}[]}} Estimate
+ *   cure: string}[],
+ *   most_batches?: {topic_name: string, batches_per_second: number, batch_bytes: number, cents: number, remedy: string}[]}} Estimate
  * @typedef {{rejected?: {topic: string, reason: string, batches: number}[],
  *   throttled?: {user: string, request: string, ms: number}[]}} ClientProblems
  * @typedef {{user: string, sees_cluster: boolean, sees_all_topics: boolean, sees_all_groups: boolean, sees_all_subjects: boolean,

@@ -155,6 +155,7 @@ func (n *Node) openFiles(dir string) (err error) {
 	n.divergence.checkpoints.wake = make(chan struct{}, 1)
 	n.fsm.OnCheckpoint(n.divergence.checkpoints.add)
 	n.snapshots = &datadir.Snapshots{Store: n.store, Instead: n.repair.missingPosition, Stream: n.fsm.Stream}
+	n.snapshots.FirstIndex = func() (uint64, error) { return n.log.FirstIndex() } // the log is opened below
 	return n.openLog(dir)
 }
 

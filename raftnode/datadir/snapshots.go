@@ -27,6 +27,8 @@ type Snapshots struct {
 	Instead func() *fsm.Position
 	// Stream pins the current state for sending.
 	Stream func() (*store.Snapshot, error)
+	// FirstIndex, if set, returns the first index of the log, or 0 if the log is empty.
+	FirstIndex func() (uint64, error)
 
 	// mu guards the fields below. It is held while calling Store.Receive, so it is taken before the store's locks.
 	mu            sync.Mutex
@@ -230,6 +232,10 @@ func (s *snapshotSink) Close() error {
 	if s.receiver == nil {
 		return s.to.checkNotOvertaken(s.at.Index)
 	}
+	if err := s.to.checkReachesLog(s.at.Index); err != nil {
+		s.receiver.Abort()
+		return err
+	}
 	if _, err := s.receiver.Finish(); err != nil {
 		return err
 	}
@@ -249,6 +255,24 @@ func (s *Snapshots) checkNotOvertaken(index uint64) error {
 	defer s.mu.Unlock()
 	if index < s.receivedIndex {
 		return fmt.Errorf("the leader's state at entry %d has replaced this node's at %d", s.receivedIndex, index)
+	}
+	return nil
+}
+
+// checkReachesLog rejects a received snapshot whose following entries this node has already deleted. The network can deliver a snapshot
+// after the node has caught up without it. raft would apply all entries after the snapshot again, and panic at the first missing one.
+func (s *Snapshots) checkReachesLog(index uint64) error {
+	if s.FirstIndex == nil {
+		return nil
+	}
+	first, err := s.FirstIndex()
+	switch {
+	case err != nil:
+		return err
+	case first == 0: // the installation of a snapshot may have emptied the log
+		return s.checkNotOvertaken(index)
+	case first > index+1:
+		return fmt.Errorf("the snapshot at entry %d is older than this node's log, which begins at entry %d", index, first)
 	}
 	return nil
 }

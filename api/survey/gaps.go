@@ -76,6 +76,10 @@ type position struct {
 	topic     string
 	partition int32
 	offset    int64
+	// committed is the group's committed offset, which identifies its gap. It is below offset once the log start has passed it.
+	// Retention then moves offset all the time, and a new gap for each move would have the records of every abandoned group read again
+	// and again. So a gap that was closed stays closed until the group commits, and the lag remains an upper bound.
+	committed int64
 }
 
 // gap is the offsets from a group's position up to end, none of which holds a record for the consumer. It may be empty. Its
@@ -103,10 +107,11 @@ func (g *gapCache) knownEnd(at position, nowMs int64) int64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	known := g.all[at.gapKey]
-	if known == nil || known.offset != at.offset {
+	if known == nil || known.committed != at.committed {
 		return at.offset
 	}
 	known.usedAt = nowMs
+	known.end = max(known.end, at.offset)
 	return known.end
 }
 
@@ -131,7 +136,7 @@ func (g *gapCache) requestRead(at position, committedAt, nowMs int64) {
 // returns a new gap without storing it, so changes to that gap are lost. The caller holds mu.
 func (g *gapCache) findOrAdd(at position, nowMs int64) *gap {
 	known := g.all[at.gapKey]
-	if known != nil && known.offset == at.offset {
+	if known != nil && known.committed == at.committed {
 		return known
 	}
 	fresh := &gap{position: at, end: at.offset, since: nowMs, usedAt: nowMs}
@@ -157,12 +162,12 @@ func (g *gapCache) dueReads(nowMs int64) (wanted []gap) {
 	return wanted
 }
 
-// finishRead stores the result of reading a copy from dueReads, unless the group's position has changed in the meantime.
+// finishRead stores the result of reading a copy from dueReads, unless the group has committed another offset in the meantime.
 func (g *gapCache) finishRead(read *gap, nowMs int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	known := g.all[read.gapKey]
-	if known == nil || known.offset != read.offset {
+	if known == nil || known.committed != read.committed {
 		return
 	}
 	if read.end <= known.end {

@@ -82,3 +82,31 @@ func TestMarkerInAnObjectIsReadOnce(t *testing.T) {
 	s.surveyor.readGaps(t.Context())
 	require.Empty(t, s.surveyor.gaps.all)
 }
+
+// Retention moves the first unread offset of an abandoned group again and again. Each move caused another read from the object store.
+func TestRetentionCausesNoFurtherReads(t *testing.T) {
+	s := newState(t)
+	s.create("a", 1)
+	for range 3 {
+		s.produce("a", 1)
+	}
+	s.consume("abandoned", "a", 0)
+	reads := 0
+	s.surveyor.SetSources(Sources{Records: func(_ context.Context, r *console.RecordsRequest) (*console.RecordsPage, error) {
+		reads++
+		return &console.RecordsPage{Records: []console.Record{{Offset: r.Offset}}, Scanned: 1}, nil
+	}})
+	for start := int64(0); start < 30; start += 5 {
+		s.post("delete-records", `{"requests":[{"topic_id":"%s","partition":0,"offset":%d}]}`, idOf("a"), start)
+		lag := s.after(2 * time.Minute).Groups[0]
+		require.Equal(t, 30-start, lag.LagRecords)
+		require.Positive(t, lag.LagMs)
+		s.surveyor.readGaps(t.Context())
+	}
+	require.Equal(t, 1, reads)
+
+	s.consume("abandoned", "a", 28)
+	s.after(2 * time.Minute)
+	s.surveyor.readGaps(t.Context())
+	require.Equal(t, 2, reads, "a commit begins another gap")
+}

@@ -183,7 +183,8 @@ func (q *lagQuery) reportSharePartition(t *store.Topic, k store.LogKey, l *store
 		p.CommittedAt = row.AdvancedAt
 	}
 	if lag := row.Lag(l); ok && lag > 0 {
-		if err := q.measureLag(&p, t, k, l, &store.GroupOffset{CommittedAt: row.AdvancedAt, UnreadSince: row.UnreadSince}); err != nil {
+		start := store.GroupOffset{Offset: row.StartOffset, CommittedAt: row.AdvancedAt, UnreadSince: row.UnreadSince}
+		if err := q.measureLag(&p, t, k, l, &start); err != nil {
 			return err
 		}
 		p.LagRecords = lag
@@ -206,7 +207,7 @@ func (q *lagQuery) measureLag(p *PartitionLag, t *store.Topic, k store.LogKey, l
 	p.LagRecords = l.HighWatermark - unread
 	// Markers and aborted records do not count as time lag. Skip those that the cache knows, and then those that the state
 	// still identifies.
-	at := position{gapKey{q.group, l.ID}, t.Name, k.Partition, unread}
+	at := position{gapKey{q.group, l.ID}, t.Name, k.Partition, unread, o.Offset}
 	known := q.gaps.knownEnd(at, q.nowMs)
 	first, err := skipMarkers(q.tx, l, known)
 	if err != nil {

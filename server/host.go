@@ -69,6 +69,8 @@ type host struct {
 	stopKafka func()
 	closers   []func() error // in the order of starting
 	close     func() error
+
+	storeRequests *prometheus.CounterVec // by kind of request
 }
 
 func newHost(config Config) *host {
@@ -76,6 +78,7 @@ func newHost(config Config) *host {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	h := &host{config: config, logger: config.Logger, registry: cmp.Or(config.Registry, prometheus.NewRegistry())}
 	h.drained = make(chan struct{})
+	h.storeRequests = newStoreRequests(h.registry)
 	h.meter = usage.NewMeter(clockwork.NewRealClock())
 	h.running, h.fail = context.WithCancelCause(context.Background())
 	h.kafkaFailed = func(err error) { h.logger.Error("the Kafka listener has stopped", "error", err) }

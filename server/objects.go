@@ -66,7 +66,7 @@ func (s *Server) ReachedObjectStore() bool {
 
 // guardObjects runs the monitor, if there is one, and keeps a cluster that does not own its prefix from changing it.
 func (h *host) guardObjects(member storehealth.Member) {
-	h.observed = objectstore.Intercept(h.objects, h.meter.Observe)
+	h.observed = objectstore.Intercept(h.objects, h.countRequest)
 	if h.monitor != nil {
 		h.observed = objectstore.Intercept(h.observed, h.monitor.Observe)
 		h.background(h.monitor.Run)

@@ -23,7 +23,7 @@ func (w *workerSet) startScrubber() {
 		w.unavailable(scrubber, "is off; set scrub.period.ms on all nodes and restart them")
 		return
 	}
-	place := walk.Place{Objects: objectstore.Intercept(w.objects, w.meter.Observe)}
+	place := walk.Place{Objects: objectstore.Intercept(w.objects, w.countRequest)}
 	if w.tableStore != nil {
 		place.OwnTables = w.tableStore.Objects
 	}

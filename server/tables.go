@@ -53,7 +53,7 @@ func (h *host) openTableStore(lineage func() store.Lineage) error {
 				return err
 			}
 		}
-		return h.meter.Observe(ctx, kind, do)
+		return h.countRequest(ctx, kind, do)
 	})
 	h.tableStore = &tables.Store{Objects: guarded, URL: url}
 	return nil

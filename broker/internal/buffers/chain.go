@@ -5,6 +5,9 @@ import "slices"
 // partOverhead is what a chain needs for a part: its slice and its end.
 const partOverhead = 32
 
+// chainOverhead is about what a Chain and its map take, and bufferOverhead what a Buffer and its entry in that map take.
+const chainOverhead, bufferOverhead = 256, 72
+
 // Chain is a sequence of bytes whose parts lie in buffers, which it holds until its own last holder has released it.
 type Chain struct {
 	parts   [][]byte
@@ -47,6 +50,16 @@ func (c *Chain) Size() int64 {
 
 // Memory returns how many bytes the chain keeps from being reused, including those of its buffers that are no part of it.
 func (c *Chain) Memory() int64 { return c.memory }
+
+// Footprint returns Memory plus the size of the chain's own structures, which exceeds that of a small content.
+func (c *Chain) Footprint() int64 {
+	return c.memory + chainOverhead + bufferOverhead*int64(len(c.buffers))
+}
+
+// FootprintOf returns the Footprint of a chain that consists of one new buffer.
+func FootprintOf(size int64) int64 {
+	return Capacity(size) + partOverhead + chainOverhead + bufferOverhead
+}
 
 // Range returns the parts of a range within the chain. They are valid while the caller holds it.
 func (c *Chain) Range(from, size int64) (parts [][]byte) {

@@ -18,8 +18,8 @@ import (
 const (
 	// minCapacity leaves room for reads in flight, however small the cache is configured.
 	minCapacity = 16 << 20
-	// extentOverhead is about what an extent takes besides its content.
-	extentOverhead = 256
+	// extentOverhead is about what an extent takes besides its key and its content: the struct, and its entries in a list and the index.
+	extentOverhead = 288
 	// The limits on concurrent reads of each pool. Together they leave most of a process's default 1,024 file descriptors to the node.
 	tailLoads, replayLoads = 64, 128
 	// A read at the tail of up to urgentBytes passes larger ones, which leave it one part in urgentShare of the pool's memory
@@ -36,7 +36,7 @@ const (
 type extent struct {
 	key      string
 	from, to int64
-	memory   int64 // that its content takes, or will take
+	memory   int64 // that its content takes or will take, including the chain
 	pool     *cachePool
 	urgent   bool // it is small and at the tail
 	optional bool // on a narrow link it would have been planned smaller
@@ -62,7 +62,7 @@ const (
 	dropped
 )
 
-func (e *extent) size() int64 { return e.memory + extentOverhead }
+func (e *extent) size() int64 { return e.memory + extentOverhead + int64(len(e.key)) }
 
 // cachePool is a share of the cache's memory and connections. Consumers at the tail have one pool and replays the other, so
 // that no replay can evict or delay the tail. Either pool may borrow the other's free memory for unpinned extents.
@@ -166,7 +166,7 @@ func (c *cache) pin(s *span, mustWait bool, notify chan<- struct{}) *extent {
 }
 
 func (c *cache) create(s *span, mustWait bool) *extent {
-	e := &extent{key: s.key, from: s.from, to: s.to, memory: buffers.Capacity(s.to - s.from), pool: &c.replay, optional: s.optional}
+	e := &extent{key: s.key, from: s.from, to: s.to, memory: buffers.FootprintOf(s.to - s.from), pool: &c.replay, optional: s.optional}
 	if s.live {
 		e.pool = &c.tail
 		e.urgent = s.to-s.from <= urgentBytes
@@ -312,7 +312,7 @@ func (c *cache) keep(key string, content *buffers.Chain) {
 	content.Hold()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := &extent{key: key, to: content.Size(), memory: content.Memory(), pool: &c.tail}
+	e := &extent{key: key, to: content.Size(), memory: content.Footprint(), pool: &c.tail}
 	c.tail.bytes += e.size()
 	c.index(e)
 	c.finish(e, content)

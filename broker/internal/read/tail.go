@@ -36,8 +36,8 @@ type tailSegment struct {
 	found   time.Time
 }
 
-// rowOverhead is about what a row takes beside its inline records.
-const rowOverhead = 320
+// rowOverhead is about what a row takes beside its inline records, and abortBytes is the size of a store.Abort.
+const rowOverhead, abortBytes = 320, 24
 
 // from is the first offset that the tail has.
 func (t *tail) from() int64 {
@@ -89,6 +89,7 @@ func (t *tail) extend(from int64, found *ops.FoundBatches, seen uint64) *tailSeg
 		t.forget(from)
 	}
 	c := &tailSegment{tail: t, from: from, rows: found.Batches, aborted: found.Aborted, found: time.Now()}
+	c.bytes = abortBytes * int64(len(c.aborted))
 	for i := range c.rows {
 		c.bytes += rowOverhead + int64(len(c.rows[i].Bytes))
 	}

@@ -84,7 +84,11 @@ func (l *mixedLoad) finish(ctx context.Context) {
 		return
 	}
 	l.checkObjects(ctx, l.bucket.WasDeleted)
+	if plan.Has(mix.CleanShutdown) {
+		l.shutDownCleanly(ctx)
+	}
 	switch {
+	case l.hasFailed():
 	case plan.Has(mix.Restore):
 		l.restore(ctx)
 	case plan.Has(mix.Damage) && !l.hasLostTableFile.Load():

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/cpnode/cpnode/jepsen/kafka"
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 )
 
@@ -47,6 +48,9 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 		s.Diskless = r.IntN(2)
 	}
 	s.Limits = drawLimits(r)
+	if s.Mix.Has(mix.UnknownCommits) {
+		s.provokeUnknownCommits(r)
+	}
 	kinds := mixedKinds
 	if s.Diskless > 0 {
 		kinds = slices.Concat(kinds, disklessKinds)
@@ -62,6 +66,20 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 	}
 	s.sortFaults()
 	return s
+}
+
+// provokeUnknownCommits makes a stateless broker repeat commits of records whose outcome it does not know. The state has so little
+// capacity for inline records that it rejects some of those retries, while the first attempt has been applied or is still in flight.
+func (s *Scenario) provokeUnknownCommits(r *rand.Rand) {
+	const percent = 25
+	s.Diskless = max(s.Diskless, 1)
+	s.Limits.InlineMaxBytes = kafka.LargeBytes
+	s.Limits.InlineRateBytes = 384 << 10
+	s.Limits.InlineBytes = oneOf[int64](r, 8<<10, 16<<10)
+	length := mixedLength / 2
+	at := ms(r.Int64N(length.Milliseconds()))
+	kind := oneOf(r, LateRequests, LateRequests, LostReplies)
+	s.Faults = append(s.Faults, Fault{Kind: kind, Node: Leader, At: at, For: length, Arg: percent})
 }
 
 // slowCommits makes a commit take longer than an upload, so that a producer's inline batches race with its objects. The other faults

@@ -60,6 +60,8 @@ type write struct {
 	provisionalOffset int64
 	// hasFailed says that its producer got an error, and isRejected that this error rules the record out.
 	hasFailed, isRejected bool
+	// mustBeStored is for a record with acks=0 that nothing may have lost.
+	mustBeStored bool
 }
 
 func (w *write) String() string {

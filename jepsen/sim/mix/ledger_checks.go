@@ -99,7 +99,8 @@ func (l *ledger) checkEnd(p partition, end int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, w := range l.logOf(p).writes {
-		isMissing := !w.acknowledged.IsZero() && !w.isStored() && p.keepsAll()
+		isPromised := !w.acknowledged.IsZero() || w.mustBeStored
+		isMissing := isPromised && !w.isStored() && p.keepsAll()
 		if isMissing || w.offset >= end {
 			l.observer.Fail("a record is lost: %s, in a log that ends at %d", w, end)
 		}

@@ -45,6 +45,7 @@ func (m *Mix) Start(ctx context.Context, site Site) {
 	g.startWriters()
 	g.startReaders()
 	g.startChanges()
+	g.startRaces()
 	g.startGuests()
 }
 
@@ -132,6 +133,24 @@ func (g *generation) startReaders() {
 	}
 	for _, t := range g.tables {
 		g.read("the table of "+t.Name, func(a *actor, ctx context.Context) { a.watchTable(ctx, t) })
+	}
+}
+
+// startRaces starts the clients that provoke races. Each has a topic of its own.
+func (g *generation) startRaces() {
+	for _, row := range []struct {
+		feature Feature
+		actors  int
+		work    func(*actor, context.Context)
+	}{
+		{ReplacedMembers, 2, (*actor).replaceMembers},
+		{PendingOffsets, 1, (*actor).fetchPendingOffsets},
+		{UnknownCommits, 1, (*actor).commitWithUnknownOutcomes},
+		{IdlePartitions, 2, (*actor).watchIdlePartition},
+	} {
+		for i := 0; i < row.actors && g.plan.Has(row.feature); i++ {
+			g.read(fmt.Sprint(row.feature, "-", i), row.work)
+		}
 	}
 }
 

@@ -41,6 +41,13 @@ const (
 	Restore        Feature = "restore" // from the mirror's copy if there is one
 	Damage         Feature = "damage"  // in the bucket and the mirror's copy, with a scrub and a repair
 
+	// These are clients that provoke races.
+	ReplacedMembers Feature = "replaced-members"
+	PendingOffsets  Feature = "pending-offsets"
+	UnknownCommits  Feature = "unknown-commits" // of offsets, and of records at a stateless broker
+	IdlePartitions  Feature = "idle-partitions"
+	CleanShutdown   Feature = "clean-shutdown"
+
 	// These are workloads of the fault runner.
 	Copiers      Feature = "copiers"
 	GroupMembers Feature = "group-members"
@@ -56,6 +63,7 @@ var percentages = []struct {
 	{TopicChanges, 20}, {ClassicGroups, 20}, {ConsumerGroups, 20}, {ShareGroups, 20}, {Offsets, 25}, {Administration, 15}, {Balancer, 12},
 	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
 	{Copiers, 18}, {GroupMembers, 20}, {ShareMembers, 18}, {Damage, 50}, {OffsetsFeed, 25}, {StreamsGroups, 12},
+	{ReplacedMembers, 40}, {PendingOffsets, 40}, {UnknownCommits, 20}, {IdlePartitions, 30}, {CleanShutdown, 35},
 }
 
 // Features returns all that there are.

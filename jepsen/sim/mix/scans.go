@@ -67,18 +67,27 @@ func (a *actor) scan(ctx context.Context, at *kgo.Broker, p partition, read *ver
 	}
 }
 
-// fetch adds one response to a read, and returns where the broker says that the log ends.
-func (a *actor) fetch(ctx context.Context, at *kgo.Broker, p partition, read *verify.Read, maxBytes int32) (end int64) {
+// fetchRequest returns a request for one partition that does not wait.
+func fetchRequest(p partition, offset int64, isCommitted bool, maxBytes int32) *kmsg.FetchRequest {
 	asked := kmsg.NewFetchRequestTopicPartition()
 	asked.Partition = p.index
-	asked.FetchOffset = read.Next
+	asked.FetchOffset = offset
 	asked.PartitionMaxBytes = maxBytes
 	request := kmsg.NewPtrFetchRequest()
-	request.IsolationLevel = isolationLevel(read.Committed)
+	request.IsolationLevel = isolationLevel(isCommitted)
 	request.Topics = []kmsg.FetchRequestTopic{{Topic: p.Name, TopicID: p.id, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
-	response := must.Get(request.RequestWith(ctx, at))
-	must.Hold(len(response.Topics) > 0, "the response lacks %s: %v", p, kerr.ErrorForCode(response.ErrorCode))
-	result := &response.Topics[0].Partitions[0]
+	return request
+}
+
+// onlyPartition returns the result of a fetchRequest.
+func onlyPartition(response *kmsg.FetchResponse) *kmsg.FetchResponseTopicPartition {
+	must.Hold(len(response.Topics) > 0, "the response has no partition: %v", kerr.ErrorForCode(response.ErrorCode))
+	return &response.Topics[0].Partitions[0]
+}
+
+// fetch adds one response to a read, and returns where the broker says that the log ends.
+func (a *actor) fetch(ctx context.Context, at *kgo.Broker, p partition, read *verify.Read, maxBytes int32) (end int64) {
+	result := onlyPartition(must.Get(fetchRequest(p, read.Next, read.Committed, maxBytes).RequestWith(ctx, at)))
 	options := kgo.ProcessFetchPartitionOpts{Offset: read.Next, IsolationLevel: isolation(read.Committed)}
 	fetched, next := kgo.ProcessFetchPartition(options, result, kgo.DefaultDecompressor(), nil)
 	if errors.Is(fetched.Err, kerr.OffsetOutOfRange) {

@@ -90,12 +90,17 @@ func (a *actor) batchOf(drafts []sent, id int64, epoch int16, sequence int32) *b
 	return b
 }
 
-// submit sends a batch once, and enters the outcome in the ledger.
-func (a *actor) submit(ctx context.Context, to *kgo.Broker, b *batch) error {
+func produceRequest(p partition, records []byte) *kmsg.ProduceRequest {
 	request := kmsg.NewPtrProduceRequest()
 	request.Topics = []kmsg.ProduceRequestTopic{{
-		Topic: b.log.Name, TopicID: b.log.id, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: b.log.index, Records: b.encoded}},
+		Topic: p.Name, TopicID: p.id, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: p.index, Records: records}},
 	}}
+	return request
+}
+
+// submit sends a batch once, and enters the outcome in the ledger.
+func (a *actor) submit(ctx context.Context, to *kgo.Broker, b *batch) error {
+	request := produceRequest(b.log, b.encoded)
 	var base int64
 	err := attempt(ctx, func(ctx context.Context) {
 		result := must.Get(request.RequestWith(ctx, to)).Topics[0].Partitions[0]

@@ -49,3 +49,17 @@ var (
 	completedTour     = situation("all administrative requests are checked")
 	unauthorizedWrite = situation("a user without permission is rejected")
 )
+
+// The situations of the clients that provoke races.
+var (
+	rejectedMembers = map[protocol]Situation{
+		classicProtocol:  situation("a replaced member of the classic protocol cannot commit"),
+		consumerProtocol: situation("a replaced member of the consumer protocol cannot commit"),
+		streamsProtocol:  situation("a replaced member of the streams protocol cannot commit"),
+	}
+	unstableOffset        = situation("an offset fetch meets pending offsets")
+	rejectedAfterUnknown  = situation("an offset commit of unknown outcome is followed by a rejected one")
+	failedAfterUnknownEnd = situation("an EndTxn of unknown outcome is followed by one that fails")
+	wokenFetch            = situation("a single record wakes a waiting fetch")
+	cleanShutdown         = situation("a broker shuts down under producers with acks=0")
+)

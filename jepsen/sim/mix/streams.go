@@ -94,6 +94,14 @@ func (a *actor) coordinatorOf(ctx context.Context, group string) kmsg.Requestor 
 	return a.direct.Broker(int(found.NodeID))
 }
 
+// taskIDs lists tasks of the only subtopology. It never returns nil, which would mean that the tasks have not changed.
+func taskIDs(numbers []int32) []kmsg.TaskIDs {
+	if len(numbers) == 0 {
+		return []kmsg.TaskIDs{}
+	}
+	return []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: numbers}}
+}
+
 func taskNumbers(ids []kmsg.TaskIDs) (numbers []int32) {
 	for _, each := range ids {
 		numbers = append(numbers, each.Partitions...)
@@ -121,15 +129,9 @@ func (m *streamThread) live(ctx context.Context) {
 }
 
 func (m *streamThread) send(ctx context.Context) *kmsg.StreamsGroupHeartbeatResponse {
-	listed := func(numbers []int32) []kmsg.TaskIDs {
-		if len(numbers) == 0 {
-			return []kmsg.TaskIDs{}
-		}
-		return []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: numbers}}
-	}
 	r := &kmsg.StreamsGroupHeartbeatRequest{
 		Group: m.app.group, MemberID: m.id, MemberEpoch: m.epoch, RebalanceTimeoutMillis: -1,
-		ActiveTasks: listed(m.active), StandbyTasks: listed(m.standby), WarmupTasks: listed(nil),
+		ActiveTasks: taskIDs(m.active), StandbyTasks: taskIDs(m.standby), WarmupTasks: taskIDs(nil),
 	}
 	if m.epoch == 0 {
 		r.ProcessID = &m.process

@@ -46,6 +46,14 @@ func partitionsOf(topics ...*topic) (all []partition) {
 	return all
 }
 
+// indexes returns the numbers of the topic's partitions.
+func (t *topic) indexes() (all []int32) {
+	for index := range t.partitions.Load() {
+		all = append(all, index)
+	}
+	return all
+}
+
 func (m *Mix) sharedNames() (names []string) {
 	for _, t := range m.shared {
 		names = append(names, t.Name)

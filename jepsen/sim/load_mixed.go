@@ -96,6 +96,9 @@ func (l *mixedLoad) finish(ctx context.Context) {
 	case l.mirror != nil:
 		l.awaitCopy(ctx, l.mirror.target)
 	}
+	if plan.Has(mix.GiveUp) && !l.hasFailed() {
+		l.loseAndGiveUp(ctx)
+	}
 	if l.hasFailed() {
 		return
 	}

@@ -17,6 +17,7 @@ const (
 	mirrorKilled    = "the mirror is killed"
 	copySwept       = "deleted records leave the mirror's copy"
 	repaired        = "damage is repaired from the mirror's copy"
+	givenUp         = "the records of a lost object are given up"
 	strandedNamed   = "the status names objects that lie only in a replica"
 )
 
@@ -49,7 +50,7 @@ var countedSituations = map[string]string{
 
 // Situations returns the names of all that the seeds of whole clusters are meant to reach.
 func Situations() []string {
-	all := []string{drilled, restored, restoredEarlier, failedOver, mirrorKilled, copySwept, repaired, strandedNamed}
+	all := []string{drilled, restored, restoredEarlier, failedOver, mirrorKilled, copySwept, repaired, givenUp, strandedNamed}
 	for _, s := range mix.Situations() {
 		all = append(all, string(s))
 	}

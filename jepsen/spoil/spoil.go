@@ -133,10 +133,12 @@ func (s Stores) Spoil(ctx context.Context, random *rand.Rand, v Victim) {
 	must.Do(s.storeOf(v).Put(ctx, v.Key, bytes.NewReader(content), int64(len(content))))
 }
 
+// firstChecked is the first byte of a record batch that its checksum covers.
+const firstChecked = 21
+
 // flip spares the bytes that mean nothing, and that no checksum covers: the offset and the leader epoch of a stored record batch, which
 // a broker overwrites, and the header of a compressed file.
 func flip(random *rand.Rand, key string, content []byte) {
-	const firstChecked = 21
 	end := len(content)
 	if ops.IsBrokerKey(key) {
 		first, _, _ := recordbatch.Cut(content)

@@ -36,6 +36,7 @@ type Write struct {
 	Offset      int64
 	Sent        time.Time
 	Transaction string // empty without
+	GivenUp     bool   // its object was lost, and an operator has given the record up
 }
 
 // Transaction is in a history from when its commit was sent. One without an acknowledgement has committed if the final read

@@ -26,6 +26,7 @@ func (c *checker) checkRead(r *Read) {
 			continue
 		}
 		switch lastSent = w.Sent; {
+		case !got[w] && w.GivenUp:
 		case !got[w] && !c.Logs[r.Log].Marked && (w.committed || !r.Committed):
 			c.found.add(OldCompacted, "%s lacks %s", r, w)
 		case !w.committed:

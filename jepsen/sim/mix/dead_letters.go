@@ -43,11 +43,14 @@ type deadLetters struct {
 	accepted   map[position]bool
 }
 
+// deadLetterPrefix begins the names of dead-letter topics.
+const deadLetterPrefix = "dlq."
+
 func (a *actor) newDeadLetters(group string, au *audience) *deadLetters {
 	return &deadLetters{
 		group: group, copies: a.chance(70), audience: au,
 		settings: Topic{
-			Name: "dlq." + group, Partitions: 1 + a.random.Int32N(2), Latency: oneOf(a.random, "", "bucket"),
+			Name: deadLetterPrefix + group, Partitions: 1 + a.random.Int32N(2), Latency: oneOf(a.random, "", "bucket"),
 			Compression: oneOf(a.random, "", "zstd"), DeadLetters: true,
 		},
 		next: map[int32]int64{}, stored: map[position]bool{}, unfinished: map[position]*kgo.Record{}, accepted: map[position]bool{},
@@ -118,7 +121,7 @@ func (a *actor) checkFinished(d *deadLetters, p partition, start int64, runs []o
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for at := range d.unfinished {
-		if at.partition != p || d.stored[at] {
+		if at.partition != p || d.stored[at] || a.ledger.isGivenUpAt(p, at.offset) {
 			continue
 		}
 		isFinished := at.offset < start

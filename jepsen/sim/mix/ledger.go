@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 )
 
@@ -37,6 +38,9 @@ type log struct {
 	// end follows the newest record that was acknowledged.
 	end     int64
 	lookups []lookup
+	// givenUp has the offsets that were reported as lost. The topic's table had taken those below inTableBeforeLoss.
+	givenUp           []api.RecordRange
+	inTableBeforeLoss int64
 }
 
 // write is a record that was sent.

@@ -32,6 +32,7 @@ func (l *ledger) history(reads []verify.Read) *verify.History {
 	}
 	for _, w := range l.writes {
 		sent := verify.Write{Log: w.log.String(), Key: w.key, Tombstone: w.isTombstone(), Digest: w.digest, Offset: w.offset, Sent: w.sent}
+		sent.GivenUp = l.logs[w.log].isGivenUp(w.offset)
 		if w.isRejected {
 			sent.Log = ""
 		}
@@ -118,7 +119,9 @@ func (l *ledger) checkStarts(p partition, log *log) {
 		exceedsSize := p.RetentionBytes > 0 && log.bytesFrom(from, at) > p.RetentionBytes
 		for _, w := range log.writes {
 			isRemoved := w.offset >= max(from, log.deletedBelow) && w.offset < start
-			if isRemoved && !exceedsSize && !w.mayHaveExpired(at) && !log.mayBeCompacted(w) {
+			// Retention may find a batch without the record.
+			mayBeGone := log.mayBeCompacted(w) || (p.expires() && log.isGivenUp(w.offset))
+			if isRemoved && !exceedsSize && !w.mayHaveExpired(at) && !mayBeGone {
 				l.observer.Fail("a record was deleted early: %s, and the log started at %d at %s", w, start, at.Format(time.StampMilli))
 				return
 			}

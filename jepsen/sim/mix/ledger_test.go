@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/cpnode/cpnode/api"
 	"github.com/cpnode/cpnode/internal/topicconfig"
 	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/ops"
@@ -119,6 +120,20 @@ func TestLedgerTellsRightFromWrong(t *testing.T) {
 		"an early expiry": {
 			topic: Topic{Retention: 1500 * time.Millisecond}, play: func(s *scene) { s.noteStart(s.log, 2) }, finding: "deleted early",
 		},
+		"a given-up record": {play: func(s *scene) {
+			s.giveUp([]api.RecordRange{{FirstOffset: 1, LastOffset: 1}})
+			s.read(0, 2)
+			s.query(nil, 0, 2)
+		}},
+		"a gap beside a given-up record": {finding: verify.OldCompacted, play: func(s *scene) {
+			s.giveUp([]api.RecordRange{{FirstOffset: 1, LastOffset: 1}})
+			s.read(2)
+		}},
+		"a row that is lost with its record": {finding: "has no row", play: func(s *scene) {
+			s.logs[s.log].inTableBeforeLoss = 2
+			s.giveUp([]api.RecordRange{{FirstOffset: 1, LastOffset: 1}})
+			s.query(nil, 0, 2)
+		}},
 		"a look-up":           {play: func(s *scene) { s.lookUp(1, 1) }},
 		"a late look-up":      {play: func(s *scene) { s.lookUp(1, 2) }, finding: "hides a record"},
 		"a whole table":       {play: func(s *scene) { s.query(nil, 0, 1, 2) }},

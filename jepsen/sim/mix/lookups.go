@@ -127,6 +127,9 @@ func (l *ledger) wasThere(w *write, during lookup) bool {
 	if w.acknowledged.IsZero() || !w.acknowledged.Before(during.began) || w.offset < during.startAfter {
 		return false
 	}
+	if l.logs[w.log].isGivenUp(w.offset) {
+		return false
+	}
 	return !w.log.Compacted || slices.ContainsFunc(l.reads, func(read verify.Read) bool {
 		return read.Phase == verify.Converged && slices.ContainsFunc(read.Records, func(r verify.Record) bool { return r.ID == w.id })
 	})

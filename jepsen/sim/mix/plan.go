@@ -40,6 +40,7 @@ const (
 	Mirror         Feature = "mirror"
 	Restore        Feature = "restore" // from the mirror's copy if there is one
 	Damage         Feature = "damage"  // in the bucket and the mirror's copy, with a scrub and a repair
+	GiveUp         Feature = "give-up" // of objects that no copy has
 
 	// These are clients that provoke races.
 	ReplacedMembers Feature = "replaced-members"
@@ -63,7 +64,7 @@ var percentages = []struct {
 	{TopicChanges, 20}, {ClassicGroups, 20}, {ConsumerGroups, 20}, {ShareGroups, 20}, {Offsets, 25}, {Administration, 15}, {Balancer, 12},
 	{Registry, 15}, {Tables, 22}, {Upserts, 22}, {Rewrites, 40}, {Erasures, 40}, {Mirror, 22}, {Restore, 25},
 	{Copiers, 18}, {GroupMembers, 20}, {ShareMembers, 18}, {Damage, 50}, {OffsetsFeed, 25}, {StreamsGroups, 12},
-	{ReplacedMembers, 40}, {PendingOffsets, 40}, {UnknownCommits, 20}, {IdlePartitions, 30}, {CleanShutdown, 35},
+	{ReplacedMembers, 40}, {PendingOffsets, 40}, {UnknownCommits, 20}, {IdlePartitions, 30}, {CleanShutdown, 35}, {GiveUp, 30},
 }
 
 // Features returns all that there are.

@@ -95,8 +95,10 @@ func (c *comparison) compareWrites() {
 			keys[w.key] = &keyHistory{}
 		}
 		mayBeTaken := !w.isStored() && !w.isRejected && w.isVisible() && !w.log.keepsAll()
-		keys[w.key].isUncertain = keys[w.key].isUncertain || mayBeTaken
-		if w.isStored() {
+		// A record that was lost on its way to the table may have deleted or replaced the key's row, or may never have arrived.
+		mayBeMissed := c.rows[w] == nil && c.logs[w.log].mayMissTable(w)
+		keys[w.key].isUncertain = keys[w.key].isUncertain || mayBeTaken || (mayBeMissed && w.isVisible())
+		if w.isStored() && !mayBeMissed {
 			stored = append(stored, w)
 		}
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"github.com/cpnode/cpnode/jepsen/checker"
+	compactionverify "github.com/cpnode/cpnode/jepsen/compaction/verify"
 	"github.com/cpnode/cpnode/jepsen/progress/verify"
 	"github.com/cpnode/cpnode/test/mutation"
 )
@@ -37,6 +38,28 @@ var simulatedBugs = []mutation.Row{
 	{"simulated: a fenced stream thread commits an offset", "broker/group/streams_tasks.go",
 		"return !s.mayCommit(m, r.Generation, active)", "return r.Generation > m.Epoch",
 		withFeature("streams-groups", "an offset from a fenced member")},
+	{"simulated: a classic member commits in an earlier generation", "broker/group/commits.go",
+		"if r.Generation != g.generationOf(", "if r.Generation > g.generationOf(",
+		withFeature("replaced-members", "a replaced member has committed|a successor has missed a commit")},
+	{"simulated: a member commits in an epoch before it got its partition back", "broker/group/reconcile.go",
+		"return held.Since <= epoch", "return held.Since <= m.Epoch", withFeature("replaced-members", "a replaced member has committed")},
+	{"simulated: a fetch of all offsets ignores the pending ones", "broker/offset_fetch.go",
+		"if len(g.pending) == 0 {", "if len(g.pending) == 0 || g.request.Topics == nil {",
+		withFeature("pending-offsets", "while a later one was pending")},
+	{"simulated: a broker closes its writer before it has read the records with acks=0", "broker/shutdown.go",
+		"\tb.awaitFinished((*connection).MayProduceWithoutAcks)\n", "", withFeature("clean-shutdown", "a record is lost")},
+	{"simulated: a commit to several partitions wakes the fetches of only some", "broker/internal/read/notifier.go",
+		"range changes.Logs {", "range changes.Logs[len(changes.Logs)/2:] {",
+		withFeature("idle-partitions", "a waiting fetch was not woken")},
+	{"simulated: a rejection hides the unknown outcome of the commit before it", "broker/internal/write/commit.go",
+		"\t\tcase !unknown:", "\t\tcase !unknown || (inline && isInlineRejection(err)):",
+		withFeature("unknown-commits", "a record is doubled")},
+	{"simulated: giving up records drops the markers of aborted transactions", "internal/scrub/give_up.go",
+		"abortedBy[first]; isMarker {", "abortedBy[first]; isMarker && producer < 0 {",
+		withFeature("give-up,transactions", compactionverify.OldCompacted+"|"+compactionverify.LostValue+"|a committed record has no row")},
+	{"simulated: giving up records drops the intact batches behind a corrupt one", "internal/scrub/finding.go",
+		"return salvaged{row, front, back}", "return salvaged{row, front, recordbatch.Part{Batches: back.Batches[:0]}}",
+		withFeature("give-up", "intact records would be given up")},
 }
 
 // clusters finds a bug within ten minutes of long seeds.

@@ -11,7 +11,9 @@ import (
 	"github.com/cpnode/cpnode/test/mutation"
 )
 
-var bugs = slices.Concat(clusterBugs, simulatedBugs, migrationBugs, shareBugs, schemaBugs, tableBugs, mirrorBugs, progressBugs)
+var bugs = slices.Concat(
+	clusterBugs, simulatedBugs, migrationBugs, shareBugs, schemaBugs, tableBugs, mirrorBugs, progressBugs, leakBugs,
+)
 
 var clusterBugs = []mutation.Row{
 	{"linearizable read of a node that thinks it leads", "raftnode/view.go",

@@ -172,10 +172,11 @@ func (a *actor) takeDeadLetter(d *deadLetters, letter *kgo.Record) {
 	original := d.unfinished[at]
 	isBare := letter.Key == nil && letter.Value == nil
 	content := fmt.Sprintf("key %q and value %.50q", letter.Key, letter.Value)
+	mayBeGone := !at.keepsAll() || a.ledger.isGivenUpAt(at.partition, at.offset)
 	switch {
 	case !d.copies:
 		must.Hold(isBare, "it has %s, and the group wants no copies", content)
-	case original == nil || (isBare && !at.keepsAll()):
+	case original == nil || (isBare && mayBeGone):
 	default:
 		isCopy := bytes.Equal(letter.Key, original.Key) && bytes.Equal(letter.Value, original.Value)
 		must.Hold(isCopy, "it has %s, unlike offset %d of %s", content, at.offset, at.partition)

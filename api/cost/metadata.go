@@ -13,9 +13,9 @@ import (
 // manyBatches is the rate from which a topic is listed for its batches. Its metadata then costs about $2 a month.
 const manyBatches = 1000
 
-// batchesRemedy is the advice for such a topic.
-const batchesRemedy = "Raise `linger.ms` of the topic's producers, for example to 100, so that each batch holds more records. " +
-	"Fewer partitions have the same effect."
+// batchesRemedy is the advice for such a topic. A much lower value gains nothing for a producer with five requests in flight, because its
+// records already accumulate during an upload.
+const batchesRemedy = "Set `linger.ms=500` on the topic's producers if they can accept that delay, so that each batch holds more records."
 
 // TopicBatches describes a topic with many record batches, and what their cross-zone metadata costs.
 type TopicBatches struct {

@@ -83,13 +83,12 @@ func tunedRows() (rows []matrixRow) {
 		for _, client := range []matrixClient{javaClient, librdkafkaClient, franzGoClient, saramaClient} {
 			add(client, "linger25", "linger.ms=25")
 		}
-		// Idempotent librdkafka either sends larger batches through the Raft log, or accepts the latency of the bucket.
-		add(idempotentLibrdkafka, "linger100", "linger.ms=100")
+		// No setting of idempotent librdkafka raises its five record batches in flight, so the topic's config must choose a path.
 		add(idempotentLibrdkafka, "linger1000", "linger.ms=1000")
-		add(idempotentLibrdkafka, "linger1000-zstd", "linger.ms=1000", "compression.type=zstd")
-		rows = append(rows, matrixRow{
-			client: idempotentLibrdkafka, fleet: f, hasKeys: true, tuning: "bucket", topicConfig: []string{"diskless.latency=bucket"},
-		})
+		for _, latency := range []string{"low", "bucket"} {
+			topicConfig := []string{"diskless.latency=" + latency}
+			rows = append(rows, matrixRow{client: idempotentLibrdkafka, fleet: f, hasKeys: true, tuning: latency, topicConfig: topicConfig})
+		}
 	}
 	return rows
 }

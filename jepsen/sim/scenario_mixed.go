@@ -71,15 +71,16 @@ func GenerateMixed(seed uint64, with ...mix.Feature) *Scenario {
 // provokeUnknownCommits makes a stateless broker repeat commits of records whose outcome it does not know. The state has so little
 // capacity for inline records that it rejects some of those retries, while the first attempt has been applied or is still in flight.
 func (s *Scenario) provokeUnknownCommits(r *rand.Rand) {
-	const percent = 25
-	s.Diskless = max(s.Diskless, 1)
+	const percent = 30
+	s.Diskless = max(s.Diskless, 1) // each broker meets a rejection at most every 5 s
+	if s.Nodes == 1 {
+		s.Diskless = 2
+	}
 	s.Limits.InlineMaxBytes = kafka.LargeBytes
 	s.Limits.InlineRateBytes = 384 << 10
-	s.Limits.InlineBytes = oneOf[int64](r, 8<<10, 16<<10)
-	length := mixedLength / 2
-	at := ms(r.Int64N(length.Milliseconds()))
+	s.Limits.InlineBytes = 8 << 10
 	kind := oneOf(r, LateRequests, LateRequests, LostReplies)
-	s.Faults = append(s.Faults, Fault{Kind: kind, Node: Leader, At: at, For: length, Arg: percent})
+	s.Faults = append(s.Faults, Fault{Kind: kind, Node: Leader, For: mixedLength - 2*time.Second, Arg: percent})
 }
 
 // slowCommits makes a commit take longer than an upload, so that a producer's inline batches race with its objects. The other faults

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cpnode/cpnode/jepsen/sim/mix"
 	"github.com/cpnode/cpnode/jepsen/sim/simbucket"
+	"github.com/cpnode/cpnode/jepsen/sim/simnet"
 	"github.com/cpnode/cpnode/test/must"
 )
 
@@ -36,12 +37,17 @@ func (l *mixedLoad) shutDownCleanly(ctx context.Context) {
 	}
 }
 
-// stopCleanly returns when the process of a machine has exited. Commits or uploads may be slow meanwhile, so that some are in flight.
+// stopCleanly returns when the process of a machine has exited. Commits, uploads and requests may be slow meanwhile, so that some
+// are in flight.
 func (l *mixedLoad) stopCleanly(ctx context.Context, m *machine, random *rand.Rand) {
 	o := order{down: shutdownPause, skipsDrain: random.IntN(2) == 0}
 	logDelay := ms(oneOf[int64](random, 0, 0, 10, 50))
 	bucketDelay := ms(oneOf[int64](random, 0, 0, 500))
-	l.say("%s shuts down; without a drain: %t; the log takes %s longer, and the bucket %s", m.name, o.skipsDrain, logDelay, bucketDelay)
+	networkDelay := ms(oneOf[int64](random, 0, 10, 40))
+	l.say("%s shuts down; without a drain: %t; delays of the log, the bucket and the clients: %s, %s, %s",
+		m.name, o.skipsDrain, logDelay, bucketDelay, networkDelay)
+	l.delayClients(m, networkDelay)
+	defer l.delayClients(m, -networkDelay)
 	stopping, stopped := context.WithCancel(ctx)
 	var slow sync.WaitGroup
 	defer slow.Wait()
@@ -51,4 +57,11 @@ func (l *mixedLoad) stopCleanly(ctx context.Context, m *machine, random *rand.Ra
 	must.Sleep(ctx, ms(random.Int64N(300)))
 	must.Hold((&nemesis{cluster: l.cluster}).order(ctx, m, o), "%s does not run", m.name)
 	within(ctx, exitWithin, "a clean shutdown takes too long", func() { must.Hold(m.isVacant(), "%s is still running", m.name) })
+}
+
+// delayClients changes the latency between the clients and a machine, in both directions.
+func (l *mixedLoad) delayClients(m *machine, by time.Duration) {
+	for _, link := range []direction{{clientsIP, m.ip}, {m.ip, clientsIP}} {
+		l.network.Change(link.from, link.to, func(link *simnet.Link) { link.Delay += by })
+	}
 }

@@ -146,6 +146,7 @@ func (g *generation) startRaces() {
 		{ReplacedMembers, 2, (*actor).replaceMembers},
 		{PendingOffsets, 1, (*actor).fetchPendingOffsets},
 		{UnknownCommits, 1, (*actor).commitWithUnknownOutcomes},
+		{UnknownCommits, 1, (*actor).produceAtStatelessBrokers},
 		{IdlePartitions, 2, (*actor).watchIdlePartition},
 	} {
 		for i := 0; i < row.actors && g.plan.Has(row.feature); i++ {

@@ -2,7 +2,10 @@ package mix
 
 import (
 	"context"
+	"sync"
 	"time"
+
+	"github.com/cpnode/cpnode/jepsen/compaction/verify"
 )
 
 // committer is a client without membership whose offset commits have all outcomes.
@@ -30,6 +33,21 @@ func (a *actor) commitWithUnknownOutcomes(ctx context.Context) {
 		}))
 	}
 	a.checkHistory(&c.history, name, a.awaitOffset(ctx, name, c.log))
+}
+
+// produceAtStatelessBrokers puts records without a producer id into most commits of those brokers. Nothing but the broker keeps such a
+// record from being stored twice when a commit of unknown outcome is rejected at its retry.
+func (a *actor) produceAtStatelessBrokers(ctx context.Context) {
+	p := partition{a.createTopic(ctx, Topic{Name: "unknown-outcomes" + a.suffix, Partitions: 1, Format: PlainJSON}), 0}
+	var inFlight sync.WaitGroup
+	for a.goesOn(50 * time.Millisecond) {
+		to := oneOf(a.random, a.direct.SeedBrokers()[len(a.site.Endpoints):]...)
+		b := a.newPlainBatch(p, false)
+		inFlight.Go(func() { _ = a.submit(ctx, to, b) }) // the ledger has the outcome
+	}
+	inFlight.Wait()
+	<-a.settled.Done()
+	a.ledger.checkEnd(p, a.readWhole(ctx, p, false, verify.Final).Next)
 }
 
 func (c *committer) newCommit() offsetCommit {

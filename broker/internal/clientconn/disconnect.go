@@ -134,6 +134,16 @@ func (c *Conn) Finish(disconnect bool) {
 	c.unmute()
 }
 
+// disconnectIfFinishing disconnects a producer whose first request with acks=0 arrives after Finish. The producer would otherwise keep
+// sending until MaxFinishTime, and lose the records that are in transit then.
+func (c *Conn) disconnectIfFinishing() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.finishBy.IsZero() && !c.staysConnectedLocked() {
+		c.disconnectLocked()
+	}
+}
+
 // renewFinishDeadline starts the grace period anew. It does nothing before Finish. A disconnected connection is read until its
 // responses are sent, because closing a socket with unread data resets it, and the client could then lose them.
 func (c *Conn) renewFinishDeadline() {

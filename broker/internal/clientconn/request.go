@@ -91,7 +91,9 @@ func (c *Conn) dispatch(ctx context.Context, frame *buffers.Buffer, lease *memor
 		return pending, nil
 	}
 	if lacksResponse(body) {
-		c.unacknowledged.Store(true)
+		if !c.unacknowledged.Swap(true) {
+			c.disconnectIfFinishing()
+		}
 		defer c.renewFinishDeadline()
 	}
 	if !isOpening(body) {

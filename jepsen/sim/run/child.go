@@ -88,6 +88,9 @@ func (c children) run(ctx context.Context, t try) (*sim.Result, error) {
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
+	if reportsRace(said.Bytes()) { // even if the child has written a result without failures
+		return &sim.Result{Failures: []string{"the race detector has found a data race:\n" + c.excerpt(t, said.Bytes())}}, nil
+	}
 	data, err := os.ReadFile(filepath.Join(dir, resultFile))
 	if errors.Is(err, os.ErrNotExist) {
 		cause := "the process ended"
@@ -141,7 +144,7 @@ func (c children) environment() []string {
 	if c.counts != "" {
 		fixed = append(fixed, "GOCOVERDIR="+c.counts)
 	}
-	return slices.Concat([]string{"GOGC=400"}, os.Environ(), fixed)
+	return slices.Concat([]string{"GOGC=400", raceOptions}, os.Environ(), fixed)
 }
 
 // maxSaid bounds what is shown of what a process said that died.

@@ -4,6 +4,7 @@
 //	go run -tags synctests ./jepsen/sim/run --brokers [--with tables,mirror] [--long] [--reach FILE] [the same flags]
 //
 // The first simulates the control plane, and the second whole clusters with Kafka clients.
+// With go run -race, a data race fails its seed.
 //
 // Each seed runs in a process of its own, so that whatever becomes of it is known. One
 // that fails is shown with what happened, the fewest faults found that make it fail

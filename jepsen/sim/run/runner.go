@@ -150,9 +150,9 @@ func (r *runner) show(t try, result *sim.Result) {
 
 // again is the command that runs this one.
 func (r *runner) again() string {
-	command := "go run ./jepsen/sim/run"
+	command := "go run" + raceFlag + " ./jepsen/sim/run"
 	if r.shape.Brokers {
-		command = "go run -tags " + exact.Tag + " ./jepsen/sim/run" + r.shape.flags()
+		command = "go run" + raceFlag + " -tags " + exact.Tag + " ./jepsen/sim/run" + r.shape.flags()
 	}
 	if r.exact {
 		command += " --exact"

@@ -74,7 +74,16 @@ race-core: ## Run the race detector on Raft, and on the broker's writes, reads a
 	$(RACE) -run 'Reads|Close|Overload|Answer|SameState' ./raftnode
 	$(RACE) -run 'Stream|Snapshot|Close|Received|Readers' ./store
 
-race-some: race-core ## Run it also on whole servers, merging, the HTTP API and the archive.
+# The short seed has both kinds of tables, the mirror and the scrub. With the race detector, a seed takes half a minute of CPU or more.
+# In the long seed the leader loses the bucket, so the health checks must withdraw its broker and move the leadership.
+RACE_SIM      := go run -race -tags synctests ./jepsen/sim/run --brokers --tries 0 --limit 20m
+RACE_FEATURES := tables,upserts,rewrites,erasures,mirror,damage
+
+race-brokers: ## Run it on simulated clusters with tables, the mirror, the scrub and a broker that becomes unhealthy.
+	$(RACE_SIM) --with $(RACE_FEATURES) --seed 2
+	$(RACE_SIM) --long --seed 477
+
+race-some: race-core ## Run race-core, and the tests of whole servers, merging, the HTTP API and the archive.
 	$(RACE) $(RACY_REST)
 
 golden: build ## Replay the recorded traces with the built binary.
@@ -140,6 +149,11 @@ duration.transactions := 30m
 jepsen: ## Run real processes under faults. It takes WORKLOAD=transactions, FAULTS=kill,cut, FOR=10m, STORE=directory and RUN=DIR.
 	go run ./jepsen $(strip --workloads $(WORKLOAD) $(if $(FAULTS),--faults $(FAULTS)) $(if $(FOR),--for $(FOR)) \
 		$(if $(STORE),--store $(STORE)) $(if $(OLD),--old "$(OLD)")) $(RUN)
+
+# The gate leaves these workloads to the simulator, which finds the bugs that their quick faults find.
+jepsen-quick: ## Run the quick faults of the workloads tables and progress, for a minute each.
+	go run ./jepsen --workloads tables --faults quick $(RUN)-tables
+	go run ./jepsen --workloads progress --franz-go --faults quick $(RUN)-progress
 
 # Earlier names of make jepsen with variables.
 NAMED := $(addprefix jepsen-,transactions compaction schemas tables groups shares scaling migration progress)
@@ -262,7 +276,7 @@ bench-kafka: ## Measure three brokers on a bucket as slow as S3. It takes BENCH=
 release: ## Build binaries, SBOMs, notices, packages, images, the chart and the manifests in dist/.
 	tools/release/build
 
-release-check: reproducible lint-proof package-test race-some mutants conformance ## Run what the gate leaves out, which takes an hour or more.
+release-check: reproducible lint-proof package-test race-some mutants conformance jepsen-quick ## Run what the gate leaves out, which takes an hour or more.
 	go test -run '^TestExact$$' ./jepsen/sim/run
 	go run ./jepsen/seeded -only simulated:
 
@@ -281,9 +295,10 @@ vulncheck: ## Look for known vulnerabilities in what the binaries call; needs Go
 goflags: ## Print the flags with which a go command shares the build cache with these targets.
 	@echo "$$GOFLAGS"
 
-precompile: ## Fill the build cache for race-core and test-all.
+precompile: ## Fill the build cache for race-core, race-brokers and test-all.
 	$(GO) list -tags=long -export -test ./... >/dev/null
 	$(GO) list -race -export -test $(RACY_CORE) ./raftnode ./store >/dev/null
+	$(GO) list -race -export -tags synctests ./jepsen/sim/run >/dev/null
 	$(GO) tool -C objectstore/s3server/versitygw -n versitygw >/dev/null
 
 DARWIN := CGO_ENABLED=0 GOOS=darwin GOARCH=arm64

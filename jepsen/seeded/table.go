@@ -12,7 +12,7 @@ import (
 )
 
 var bugs = slices.Concat(
-	clusterBugs, simulatedBugs, migrationBugs, shareBugs, schemaBugs, tableBugs, mirrorBugs, progressBugs, leakBugs,
+	clusterBugs, simulatedBugs, migrationBugs, shareBugs, schemaBugs, tableBugs, mirrorBugs, progressBugs, leakBugs, raceBugs,
 )
 
 var clusterBugs = []mutation.Row{

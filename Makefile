@@ -105,6 +105,9 @@ fuzz: ## Run every fuzz target FUZZTIME times.
 		go test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$package" || exit 1; \
 	done
 
+fuzz-long: ## Run every fuzz target ten times as often.
+	@$(MAKE) --no-print-directory fuzz FUZZTIME=100000x
+
 cover: ## Measure the test coverage of PACKAGES.
 	mkdir -p bin
 	go test -coverprofile bin/cover.out $(PACKAGES)
@@ -127,6 +130,18 @@ sim-brokers: ## Simulate whole clusters with Kafka clients for three minutes.
 sim-reach: ## Report the packages and the named situations that ten minutes of those seeds reach on one core.
 	mkdir -p bin
 	go run -tags synctests ./jepsen/sim/run --brokers --seed 1 --for 10m --parallel 1 --reach bin/reach.out
+
+# The gate repeats the same seeds. Without --seed, each of these commands begins at a random seed, and prints it.
+sim-new: ## Simulate the control plane and whole clusters for 45 minutes from new seeds, some with the race detector.
+	go run ./jepsen/sim/run --for 5m
+	go run -tags synctests ./jepsen/sim/run --brokers --for 30m
+	$(RACE_SIM) --for 10m
+
+sim-exact: ## Check that --exact repeats a seed exactly. It compiles everything again with a patched runtime.
+	go test -run '^TestExact$$' ./jepsen/sim/run
+
+sim-seeded: ## Check that the simulator finds its seeded bugs.
+	go run ./jepsen/seeded -only simulated:
 
 # The run and its verdict are left in RUN. OLD names the binary of an earlier release for the workload scaling.
 WORKLOAD ?= general
@@ -276,9 +291,13 @@ bench-kafka: ## Measure three brokers on a bucket as slow as S3. It takes BENCH=
 release: ## Build binaries, SBOMs, notices, packages, images, the chart and the manifests in dist/.
 	tools/release/build
 
-release-check: reproducible lint-proof package-test race-some mutants conformance jepsen-quick ## Run what the gate leaves out, which takes an hour or more.
-	go test -run '^TestExact$$' ./jepsen/sim/run
-	go run ./jepsen/seeded -only simulated:
+# The workflow release-check.yml runs each part as a job of its own.
+RELEASE_PARTS := reproducible lint-proof package-test race-some mutants conformance sim-exact sim-seeded sim-new jepsen-quick fuzz-long
+
+release-check: $(RELEASE_PARTS) ## Run what the gate leaves out, which takes hours.
+
+release-parts: ## Print the targets that release-check consists of.
+	@echo $(RELEASE_PARTS)
 
 reproducible: ## Build the release twice, in different surroundings, and compare the checksums.
 	go test -C tools ./release/...

@@ -60,6 +60,12 @@ jobs:
       - name: Test
         run: .ci/run
 
+  release-check:
+    needs: check
+    permissions:
+      contents: read
+    uses: ./.github/workflows/release-check.yml
+
   build:
     needs: check
     runs-on: ubuntu-24.04
@@ -96,7 +102,7 @@ jobs:
 
   # Only this job can write or sign, and it runs neither the tests nor the product.
   publish:
-    needs: [check, test, build]
+    needs: [check, test, release-check, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release

@@ -71,6 +71,7 @@ func FuzzParse(f *testing.F) {
 	for _, a := range answers(f)[:20] {
 		f.Add(a.Text)
 	}
+	f.Add("// only a comment")
 	f.Add(orderProto + `message N { option (a).b = { c: [1, "d"] }; enum E { A = 1; } }`)
 	f.Add(`{"$id": "#/a", "required": [], "items": [{"$ref": "#/$defs/a"}], "definitions": {"a": {"examples": 1}}}`)
 	f.Fuzz(func(t *testing.T, text string) {

@@ -36,6 +36,9 @@ func (s *Schema) Stored(normalize bool) string {
 		}
 		l.add(next)
 	}
+	if l.out.Len() == 0 { // the text has only comments, and an empty text cannot be parsed again
+		return s.canonical
+	}
 	return l.out.String()
 }
 

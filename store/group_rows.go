@@ -16,10 +16,13 @@ func appendGroup(b []byte, g *Group) []byte {
 	b = binary.AppendVarint(b, int64(g.Members))
 	b = binary.AppendVarint(b, g.EmptySince)
 	b = binary.AppendVarint(b, g.GenerationEpoch)
-	if g.Sequence != 0 { // omitted otherwise, so that the row stays as earlier releases wrote it
+	// A sequence of 0 is omitted, so that the row stays as earlier releases wrote it. Before a mark the sequence is always written,
+	// because the decoder would otherwise read the mark as the sequence.
+	hasMark := g.Share || g.Streams
+	if g.Sequence != 0 || hasMark {
 		b = appendBool(binary.AppendVarint(b, g.Sequence), g.Consumer)
 	}
-	switch { // these types always have a sequence
+	switch {
 	case g.Share:
 		b = append(b, shareGroupMark)
 	case g.Streams:

@@ -14,7 +14,6 @@ record Result(Status status, String name, long millis, String message) {
     }
 
     String line() {
-        String text = message.replaceAll("\\s+", " ");
-        return status + "\t" + name + "\t" + millis + "\t" + text.substring(0, Math.min(text.length(), 500));
+        return status + "\t" + name + "\t" + millis + "\t" + message.replaceAll("\\s+", " ");
     }
 }

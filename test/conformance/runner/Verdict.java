@@ -40,10 +40,12 @@ final class Verdict {
         } else if (result.status() == Result.Status.PASSED) {
             passed++;
             reason.ifPresent(listed -> report("passes, but is listed: " + result.name()));
-        } else if (reason.isPresent()) {
+        } else if (reason.isEmpty()) {
+            report("fails: " + result.name() + ": " + result.message());
+        } else if (expectations.expectsMessage(result.name(), result.message())) {
             failedByKind.merge(reason.get().kind(), 1, Integer::sum);
         } else {
-            report("fails: " + result.name() + ": " + result.message());
+            report("fails with a message that is not listed: " + result.name() + ": " + result.message());
         }
     }
 

@@ -99,7 +99,7 @@ public final class Worker implements TestExecutionListener {
     public void executionFinished(TestIdentifier test, TestExecutionResult outcome) {
         Optional<Throwable> failure = outcome.getThrowable();
         failure.ifPresent(Throwable::printStackTrace);
-        String message = failure.map(Worker::describe).orElse("");
+        String message = failure.map(thrown -> Messages.of(thrown, method.substring(method.indexOf('#') + 1))).orElse("");
         Result.Status status = switch (outcome.getStatus()) {
             case ABORTED -> Result.Status.SKIPPED;
             case FAILED -> test.isTest() && !message.contains("NoClassDefFoundError") ? Result.Status.FAILED : Result.Status.BROKEN;
@@ -109,14 +109,5 @@ public final class Worker implements TestExecutionListener {
         if (test.isTest() || failure.isPresent()) {
             results.add(new Result(status, method, System.currentTimeMillis() - startedAt, message));
         }
-    }
-
-    private static String describe(Throwable failure) {
-        Throwable cause = failure;
-        while (cause.getCause() != null) {
-            cause = cause.getCause();
-        }
-        String text = failure.getClass().getSimpleName() + ": " + failure.getMessage();
-        return text.contains(String.valueOf(cause.getMessage())) ? text : text + ", caused by " + cause;
     }
 }

@@ -87,6 +87,12 @@
           <version>4.4.0</version>
         </dependency>
         <dependency>
+          <groupId>org.apache.kafka</groupId>
+          <artifactId>kafka-streams</artifactId>
+          <version>4.4.0</version>
+          <classifier>test-fixtures</classifier>
+        </dependency>
+        <dependency>
           <groupId>junit</groupId>
           <artifactId>junit</artifactId>
           <version>4.13.2</version>
@@ -111,6 +117,12 @@
         </dependency>
         <dependency>
           <groupId>org.apache.kafka</groupId>
+          <artifactId>kafka-storage-api</artifactId>
+          <version>4.4.0</version>
+          <classifier>test-fixtures</classifier>
+        </dependency>
+        <dependency>
+          <groupId>org.apache.kafka</groupId>
           <artifactId>kafka-test-common-runtime</artifactId>
           <version>4.4.0</version>
         </dependency>
@@ -123,6 +135,18 @@
           <groupId>org.apache.logging.log4j</groupId>
           <artifactId>log4j-slf4j-impl</artifactId>
           <version>2.25.5</version>
+        </dependency>
+        <!-- The OAuth provider of ClientOAuthIntegrationTest. It comes last, so that Kafka's versions of shared libraries win. -->
+        <dependency>
+          <groupId>no.nav.security</groupId>
+          <artifactId>mock-oauth2-server</artifactId>
+          <version>2.2.1</version>
+          <exclusions>
+            <exclusion>
+              <groupId>ch.qos.logback</groupId>
+              <artifactId>*</artifactId>
+            </exclusion>
+          </exclusions>
         </dependency>
       </dependencies>
     </profile>

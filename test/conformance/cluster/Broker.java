@@ -18,7 +18,7 @@ import org.apache.kafka.server.authorizer.Authorizer;
 
 /** One process of cpnode broker. Its public methods stand in for those of Kafka's BrokerServer, and of its parts. */
 final class Broker {
-    private static final Set<String> MECHANISMS = Set.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512");
+    private static final Set<String> MECHANISMS = Set.of("PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER");
 
     private final Cluster cluster;
     private final KafkaConfig config;

@@ -73,6 +73,11 @@ final class Cluster {
         }
     }
 
+    /** Returns whether a method of this test class has opened the cluster. The folder of its logs is named Class#method. */
+    boolean belongsTo(String testClass) {
+        return folder.getParent().getFileName().toString().startsWith(testClass + "#");
+    }
+
     Broker addBroker(KafkaConfig config) {
         Broker broker = new Broker(this, config);
         brokers.add(broker);

@@ -83,15 +83,20 @@ final class Listener {
     }
 
     String boundAddress() {
-        return name + "://127.0.0.1:" + brokerPort;
+        return nameInCpnode() + "://127.0.0.1:" + brokerPort;
     }
 
     String advertisedAddress() {
-        return name + "://localhost:" + clientPort;
+        return nameInCpnode() + "://localhost:" + clientPort;
     }
 
     String protocolEntry() {
-        return name + ":" + (relayedUser == null ? protocol : SecurityProtocol.SASL_PLAINTEXT);
+        return nameInCpnode() + ":" + (relayedUser == null ? protocol : SecurityProtocol.SASL_PLAINTEXT);
+    }
+
+    /** A relayed listener uses SASL, and cpnode rejects that for a listener named PLAINTEXT. */
+    private String nameInCpnode() {
+        return relayedUser != null && name.equals(SecurityProtocol.PLAINTEXT.name) ? "RELAYED" : name;
     }
 
     boolean hasTls() {

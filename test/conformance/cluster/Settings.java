@@ -22,6 +22,9 @@ final class Settings {
         "log.retention.check.interval.ms", "retention.enforcement.interval.ms",
         "log.message.timestamp.after.max.ms", "message.timestamp.after.max.ms");
 
+    /** Kafka configures OAuth for each listener, and cpnode for the whole process. */
+    private static final Pattern OAUTH_PREFIX = Pattern.compile("^listener\\.name\\.\\w+\\.oauthbearer\\.");
+
     private Settings() {}
 
     static Map<String, String> of(Map<?, ?> kafka) {
@@ -31,11 +34,13 @@ final class Settings {
         // Tests write old timestamps, and end before Kafka first looks at them. cpnode would choose a random moment.
         settings.put("retention.enforcement.interval.ms", "31536000000");
         kafka.forEach((name, value) -> {
-            String key = RENAMED.getOrDefault(name.toString(), name.toString());
+            String unprefixed = OAUTH_PREFIX.matcher(name.toString()).replaceFirst("");
+            String key = RENAMED.getOrDefault(unprefixed, unprefixed);
             if (KEYS.contains(key) && !NOT_PASSED_ON.contains(key) && value != null) {
                 settings.put(key, text(value));
             }
         });
+        settings.replace("group.min.session.timeout.ms", "0", "1"); // cpnode's lowest value, which also allows every timeout
         settings.put("clock.settle.ms", "0");
         settings.put("broker.drain.ms", "0");
         settings.put("broker.session.timeout.ms", "60000"); // no broker crashes here, and a busy machine must fence none

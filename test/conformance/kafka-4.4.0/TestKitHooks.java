@@ -17,6 +17,8 @@ import org.apache.kafka.common.test.TestKitNodes;
 /** Puts cpnode behind KafkaClusterTestKit, which runs the tests that are annotated with ClusterTest. */
 public final class TestKitHooks {
     private static final String INSTANCE = "org.apache.kafka.common.test.ClusterInstance";
+    /** The tests of this class compare the list of all topics halfway, and expect that their groups have created __consumer_offsets. */
+    private static final String NEEDS_OFFSETS_TOPIC = "ResetIntegrationTest";
 
     private TestKitHooks() {}
 
@@ -60,8 +62,11 @@ public final class TestKitHooks {
             // cpnode needs no formatting.
         }
 
-        public void startup() {
+        public void startup() throws Exception {
             brokers.values().forEach(BrokerServer::startup);
+            if (cluster.belongsTo(NEEDS_OFFSETS_TOPIC)) {
+                cluster.createOffsetsTopic();
+            }
         }
 
         public void waitForReadyBrokers() throws Exception {

@@ -71,6 +71,19 @@ func TestABatchThatHoldsUpItsClientsSmallWritesFailsEarly(t *testing.T) {
 	}
 }
 
+func TestAProducerWithManyRequestsKeepsItsOrderInAnOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newOutage()
+		for range 200 {
+			l.send(bucketPartition, 1000)
+			<-l.send(lowPartition, 10)
+			time.Sleep(100 * time.Millisecond)
+		}
+		l.store.heal()
+		l.verify(t)
+	})
+}
+
 func TestABrokerThatLeavesKeepsNoBatchWaitingForAFailingStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWritten()

@@ -43,13 +43,18 @@ func (w *Writer) review(o *buffer) {
 // failEarly fails the batches that do harm by waiting for the end of an outage. A connection's responses are sent in order, so such a
 // batch can hold up the responses to its client's small writes, which are stored already. And if the broker drains, the producer is
 // better off at another one. Any other batch waits for the store until its deadline.
+//
+// A producer without idempotence appends its retries behind its later records. If it has many requests in flight, as librdkafka has,
+// early failures would reorder thousands of records. Its responses wait instead, while its small writes are still read and stored.
 func (w *Writer) failEarly(o *buffer) {
 	e := kerr.NotEnoughReplicas
 	if w.isDraining {
 		e = kerr.NotLeaderForPartition
 	}
 	for _, b := range o.remaining() {
-		holdsUpResponses := b.request.sender.lastInline >= b.request.firstSerial
+		s := b.request.sender
+		wouldReorder := !b.isIdempotent() && s.pendingRequests > usualInFlight
+		holdsUpResponses := s.lastInline >= b.request.firstSerial && !wouldReorder
 		hasWaited := b.state == stateBuffered && time.Since(b.request.arrived) >= reviewAfter
 		if hasWaited && !b.Unacknowledged && (holdsUpResponses || w.isDraining) {
 			w.fail(b, e)

@@ -119,6 +119,7 @@ func printMostBatches(p *output.Printer, topics []cost.TopicBatches, money func(
 		return
 	}
 	p.Line("")
+	p.Line("topics with the most record batches:")
 	for _, t := range topics {
 		p.Row(t.TopicName, humanize.Comma(t.BatchesPerSecond)+"/s", output.Size(t.BatchBytes), money(t.Cents))
 	}

@@ -163,6 +163,8 @@ type call struct {
 	query string
 	stale bool
 	body  []byte
+	// inlineBytes is the part of body that is inline records.
+	inlineBytes int64
 	// repeatable says that the write may be sent again after its first attempt was cut off, because the control plane rejects
 	// duplicates of it. See isFenced.
 	repeatable bool
@@ -195,6 +197,7 @@ func (c *Client) do(ctx context.Context, name string, req ops.Request, opts []Op
 // call executes one call, in as many attempts as are needed and safe.
 func (c *Client) call(ctx context.Context, v *verb, req ops.Request, read raftnode.ReadOptions) (_ any, _ Info, err error) {
 	cl := call{verb: v, query: protocol.QueryOf(read), stale: read.Level == raftnode.Stale, repeatable: isFenced(req)}
+	cl.inlineBytes = inlineBytesOf(req)
 	if v.filters {
 		cl.query = consoleQuery(read.Level)
 	}

@@ -34,6 +34,9 @@ func (c *Client) attempt(ctx context.Context, endpoint int, cl *call) (any, Info
 		return nil, Info{}, noResponseError(cl, err)
 	}
 	defer resp.Body.Close()
+	if c.remote != nil && cl.inlineBytes > 0 {
+		c.remote.subtractRecords(cl, resp)
+	}
 	body, err := c.readBody(resp)
 	if err != nil {
 		c.noteNoResponse(ctx, endpoint)

@@ -43,7 +43,7 @@ type coalescer struct {
 // queuedCommit is an attempt that shares a request.
 type queuedCommit struct {
 	ctx  context.Context
-	body []byte
+	call *call
 	// done gets one outcome, or is closed if the commit must be sent on its own.
 	done chan outcome
 }
@@ -59,7 +59,7 @@ func (c *Client) attemptCoalescing(ctx context.Context, endpoint int, cl *call) 
 	coalescer := &c.coalescers[endpoint]
 	coalescer.commits.Add(1)
 	defer coalescer.commits.Add(-1)
-	queued := coalescer.enter(ctx, cl.body)
+	queued := coalescer.enter(ctx, cl)
 	if queued == nil {
 		defer c.finishRequest(endpoint)
 		return c.attempt(ctx, endpoint, cl)
@@ -81,7 +81,7 @@ func (c *Client) attemptCoalescing(ctx context.Context, endpoint int, cl *call) 
 }
 
 // enter returns nil if the commit may be sent at once, and counts its request. Otherwise it queues the commit.
-func (g *coalescer) enter(ctx context.Context, body []byte) *queuedCommit {
+func (g *coalescer) enter(ctx context.Context, cl *call) *queuedCommit {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	lightLoad := len(g.waiting) == 0 && g.commits.Load() <= coalesceAbove
@@ -90,7 +90,7 @@ func (g *coalescer) enter(ctx context.Context, body []byte) *queuedCommit {
 		g.requests++
 		return nil
 	}
-	r := &queuedCommit{ctx, body, make(chan outcome, 1)}
+	r := &queuedCommit{ctx, cl, make(chan outcome, 1)}
 	g.waiting = append(g.waiting, r)
 	return r
 }
@@ -131,15 +131,17 @@ func (c *Client) sendCoalesced(endpoint int, queued []*queuedCommit) {
 	defer cancel()
 	var gone atomic.Int32
 	bodies := make([][]byte, len(queued))
+	var inlineBytes int64
 	for i, r := range queued {
-		bodies[i] = r.body
+		bodies[i] = r.call.body
+		inlineBytes += r.call.inlineBytes
 		defer context.AfterFunc(r.ctx, func() {
 			if int(gone.Add(1)) == len(queued) {
 				cancel()
 			}
 		})()
 	}
-	cl := &call{verb: verbs[commitFilesName], body: wire.JoinList(c.config.Format, "files", bodies)}
+	cl := &call{verb: verbs[commitFilesName], body: wire.JoinList(c.config.Format, "files", bodies), inlineBytes: inlineBytes}
 	response, info, err := c.attempt(ctx, endpoint, cl)
 	if err == nil && len(response.(*CommitFilesResponse).Files) != len(queued) {
 		err = noResponseError(cl, errors.New("the response has a different number of files than the request"))

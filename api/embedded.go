@@ -117,6 +117,7 @@ type Embedded struct {
 	feedClients feedAnonymousClients
 	// compressor compresses responses.
 	compressor compression.Compressor
+	inline     inlineTraffic
 }
 
 // Moved returns a channel that is closed once stale reads of this node may see something new. To wait for a record, call Moved before

@@ -167,6 +167,9 @@ func (e *Embedded) run(
 		resources = e.describeResources(ctx, req) // afterwards, a deleted topic would have no name
 	}
 	response, info, err := op.verb.run(context.WithValue(ctx, callerKey{}, identity), e, req, read)
+	if bytes := inlineBytesOf(req); bytes > 0 && err == nil {
+		e.inline.replicated.Add(bytes)
+	}
 	if !op.write && err == nil && e.node.AccessVersion() != version {
 		// The read may have waited for a newer state with other ACLs, such as the first state of a wiped node. Its result must not
 		// reach a caller whom that state denies.

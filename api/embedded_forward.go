@@ -42,6 +42,9 @@ func (e *Embedded) forwardRequest(ctx context.Context, identity *access.Identity
 	if err != nil {
 		return nil, Info{}, err
 	}
+	if bytes := inlineBytesOf(req); bytes > 0 {
+		e.inline.forwarded.Of(e.node.LeaderID()).Add(bytes)
+	}
 	response, err := op.decodeResponse(format, a.code != "", a.body)
 	return response, a.info, err
 }

@@ -25,6 +25,7 @@ type optionalMethods struct {
 	retire              func(ctx context.Context, id string, force bool) (drained bool, err error)
 	storeReport         func() raftnode.StoreReport
 	instance            func() string
+	bytesByNode         func() map[string]int64
 }
 
 // fallbacksFor returns what Embedded does without each method.
@@ -46,6 +47,7 @@ func fallbacksFor(node Node) optionalMethods {
 		retire:              func(context.Context, string, bool) (bool, error) { return true, nil },
 		storeReport:         func() raftnode.StoreReport { return raftnode.StoreReport{} },
 		instance:            func() string { return "" },
+		bytesByNode:         func() map[string]int64 { return nil },
 	}
 }
 
@@ -86,6 +88,9 @@ func findOptionalMethods(node Node, logger *slog.Logger) optionalMethods {
 	if n, ok := optional.As[storeReporter](check, "letting brokers compare their object store (StoreReport, Instance)"); ok {
 		methods.storeReport = n.StoreReport
 		methods.instance = n.Instance
+	}
+	if n, ok := optional.As[interface{ BytesByNode() map[string]int64 }](check, "estimating the cost of metadata (BytesByNode)"); ok {
+		methods.bytesByNode = n.BytesByNode
 	}
 	check.Report(logger, "api: the node lacks methods, so these features are disabled; a wrapper keeps them by embedding *raftnode.Node")
 	return methods

@@ -11,8 +11,14 @@ import (
 // A Remote counts its traffic by HTTP exchange, and not by connection, because a proxy can pass the requests of one connection to
 // different nodes. The counts omit TLS, and the few bytes that the broker sends on its feed.
 
-// BytesByNode returns the bytes that this Remote has exchanged with each node since its start, in both directions, by node ID.
-func (r *Remote) BytesByNode() map[string]int64 { return r.exchanged.Totals() }
+// MetadataByNode returns the bytes that this Remote has exchanged with each node since its start, in both directions, without the inline
+// records of its commits.
+func (r *Remote) MetadataByNode() map[string]int64 { return r.exchanged.Totals() }
+
+// subtractRecords removes the inline records of a call from the count of the node that has responded.
+func (r *Remote) subtractRecords(cl *call, resp *http.Response) {
+	r.exchanged.Of(resp.Header.Get(protocol.HeaderNode)).Add(-cl.inlineBytes)
+}
 
 // countExchange counts a request and the head of its response. The body of the response counts while it is read.
 func (r *Remote) countExchange(req *http.Request, resp *http.Response) {

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"net"
 	"net/http"
 	"sync/atomic"
@@ -64,9 +65,41 @@ func TestRemoteCompressesAndCountsItsCommits(t *testing.T) {
 			exchanged := (network.total.Load() - before) / batches
 			require.GreaterOrEqual(t, exchanged, bytesPerBatch[0], "level %d", level)
 			require.LessOrEqual(t, exchanged, bytesPerBatch[1], "level %d", level)
-			require.InEpsilon(t, network.total.Load(), r.BytesByNode()[s.config.NodeID], 0.05)
+			require.InEpsilon(t, network.total.Load(), r.MetadataByNode()[s.config.NodeID], 0.05)
 		})
 	}
+}
+
+func TestInlineRecordsAreNotCountedAsMetadata(t *testing.T) {
+	const size = 200 << 10
+	simtime.Run(t, func(t *testing.T) {
+		nodes := three(t, func(c *raftnode.Config) { c.Settings.InlineBytes = ops.DefaultInlineBytes })
+		leader := nodes[0]
+		remote := remoteAt(t, "", leader.url)
+		requireProblem(t, remote, "<nil>")
+		_, err := remote.CreateTopics(t.Context(), newTopic(1))
+		require.NoError(t, err)
+		for key, writer := range map[string]ControlPlane{"leader": leader.embedded, "follower": nodes[1].embedded, "broker": remote} {
+			records := make([]byte, size)
+			rand.Read(records)
+			_, err = writer.CommitFile(t.Context(), &ops.CommitFileRequest{
+				ObjectKey: key, FileSize: size, Bytes: records, Batches: []ops.CommitBatch{ops.PlainBatch(testTopic, 0, 1).At(0, size)},
+			})
+			require.NoError(t, err)
+		}
+		for _, follower := range nodes[1:] {
+			require.NoError(t, follower.embedded.CatchUp(t.Context()))
+			require.Greater(t, leader.node.BytesByNode()[follower.config.NodeID], int64(3*size))
+		}
+		all := []map[string]int64{leader.embedded.MetadataByNode(), nodes[1].embedded.MetadataByNode(), remote.MetadataByNode()}
+		for _, totals := range all {
+			require.NotEmpty(t, totals)
+			for id, bytes := range totals {
+				require.Positive(t, bytes, id)
+				require.Less(t, bytes, int64(size/2), id)
+			}
+		}
+	})
 }
 
 func TestCompressedRequestIsBoundedByItsContent(t *testing.T) {

@@ -12,17 +12,12 @@ type Traffic struct {
 	// InlineBytes are the part of ProducedBytes that went through the log.
 	ProducedBytes, InlineBytes, FetchedBytes int64
 	Connections                              int64
-	// LogBytes is the size of InlineBytes in the Raft log, after compression.
-	LogBytes int64
 }
 
-// Traffic returns the current values.
+// Traffic returns the values of the corresponding metrics.
 func (b *Broker) Traffic() Traffic {
 	produced, inline := b.writer.Counters()
-	return Traffic{
-		ProducedBytes: valueOf(produced), InlineBytes: valueOf(inline), FetchedBytes: valueOf(b.reader.Fetched()),
-		Connections: valueOf(b.metrics.connections), LogBytes: b.meter.LogBytes(),
-	}
+	return Traffic{valueOf(produced), valueOf(inline), valueOf(b.reader.Fetched()), valueOf(b.metrics.connections)}
 }
 
 // DamagedReads counts the reads that found an object missing, truncated, or with a wrong checksum.

@@ -130,7 +130,7 @@ func (b *Broker) connect() (err error) {
 	b.store = storehealth.NewBrokerStore(b.plane, b.client, b.monitorConfig(b.plane))
 	b.monitor = b.store.Monitor
 	b.guardObjects(b.store)
-	b.meter.SetBytesByNode(b.plane.BytesByNode)
+	b.meter.SetMetadataByNode(b.plane.MetadataByNode)
 	b.plane.ReportUsage(b.measureUsage(b.store))
 	return nil
 }

@@ -25,7 +25,7 @@ func (s *Server) startHTTP() error {
 	if s.tableStore != nil {
 		config.Catalog = tables.NewCatalog(s.plane, *s.tableStore, s.plane.Guard())
 	}
-	s.meter.SetBytesByNode(s.node.BytesByNode)
+	s.meter.SetMetadataByNode(s.plane.MetadataByNode)
 	s.plane.ReportUsage(s.measureUsage(s.node))
 	s.startSurveyor()
 	server := api.NewServer(s.plane, config)

@@ -95,19 +95,16 @@ type Usage struct {
 	Long   Counts `json:"long"`
 	// Flows is nil for a process without a broker, and for one of release 0.3.0.
 	Flows *Flows `json:"flows,omitempty"`
-	// NodeTraffic covers the period of Long. It is nil for a process of a release before 0.8.0.
-	NodeTraffic *NodeTraffic `json:"node_traffic,omitempty"`
+	// Metadata covers the period of Long. It is nil for a process of a release before 0.8.0.
+	Metadata *MetadataTraffic `json:"metadata,omitempty"`
 	// Source is nil for a process without migration.source.file.
 	Source *Source `json:"source,omitempty"`
 }
 
-// NodeTraffic counts what one process has exchanged with the nodes.
-type NodeTraffic struct {
-	// Bytes counts both directions of the connections that the process has opened, by the ID of the node. The ID is empty if it is
-	// unknown.
-	Bytes map[string]int64 `json:"bytes,omitempty"`
-	// LogBytes counts the records that the process's broker has sent through the Raft log, after compression.
-	LogBytes int64 `json:"log,omitempty"`
+// MetadataTraffic counts what one process has exchanged with the nodes, without inline records.
+type MetadataTraffic struct {
+	// ByNode has the bytes in both directions of the connections that the process has opened, by node ID. An unknown ID is empty.
+	ByNode map[string]int64 `json:"by_node,omitempty"`
 }
 
 // Source identifies the cluster that a process migrates from, or says why it is unreachable. It is empty before the first

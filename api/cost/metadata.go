@@ -26,22 +26,19 @@ type TopicBatches struct {
 	Remedy           string `json:"remedy"`
 }
 
-// metadataRate returns one process's term in the sum of cross-zone metadata, in bytes per second. That is the traffic on its connections
-// to the nodes of other zones, less all crossings of the records that it has sent through the Raft log. The term can be negative, because
-// the leader counts the replication of those records.
-func metadataRate(nodes []process, p process, logCrossings float64) float64 {
-	traffic := p.usage.NodeTraffic
-	if traffic == nil {
+// metadataRate returns the bytes per second of metadata on a process's connections to the nodes of other zones.
+func metadataRate(nodes []process, p process) float64 {
+	if p.usage.Metadata == nil {
 		return 0
 	}
 	var crossZone int64
-	for id, bytes := range traffic.Bytes {
+	for id, bytes := range p.usage.Metadata.ByNode {
 		node := slices.IndexFunc(nodes, func(n process) bool { return n.name == id })
 		if node < 0 || p.isInOtherZone(nodes[node]) {
 			crossZone += bytes
 		}
 	}
-	return perSecond(crossZone, p.usage.Long.Ms) - logCrossings*perSecond(traffic.LogBytes, p.usage.Long.Ms)
+	return perSecond(crossZone, p.usage.Long.Ms)
 }
 
 // metadataOf returns a topic's share of the cross-zone metadata, in proportion to its batches.
@@ -54,7 +51,7 @@ func (c *Cluster) topicsWithMostBatches(r *rates, flows map[store.TopicID]flow, 
 	all := []TopicBatches{}
 	for _, t := range c.Overview.Topics {
 		own := flows[t.TopicID]
-		if own.batches < manyBatches {
+		if own.batches < manyBatches || r.metadata == 0 { // within one zone, batches cost nothing
 			continue
 		}
 		all = append(all, TopicBatches{

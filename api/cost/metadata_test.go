@@ -17,7 +17,7 @@ func withManyBatches() *Cluster {
 	logs := store.TopicID{2}
 	bulk := store.TopicID{3}
 	usage := func(bytes map[string]int64) *console.Usage {
-		return &console.Usage{Store: "s3", Long: console.Counts{Ms: 10_000}, NodeTraffic: &console.NodeTraffic{Bytes: bytes}}
+		return &console.Usage{Store: "s3", Long: console.Counts{Ms: 10_000}, Metadata: &console.MetadataTraffic{ByNode: bytes}}
 	}
 	broker := usage(map[string]int64{"a": 10e6, "b": 500e6})
 	broker.Flows = &console.Flows{Ms: 1000, Total: console.Flow{Bucket: 30e6, Batches: 20_000}, Topics: []console.TopicFlow{
@@ -45,10 +45,8 @@ func TestMetadataIsTheMeasuredTrafficBetweenZones(t *testing.T) {
 		"traffic within a zone is free":                   {func(*Cluster) {}, 2e6},
 		"a follower shares the leader's zone":             {func(c *Cluster) { c.Nodes[2].Zone = "zone-a" }, 1.5e6},
 		"a broker without a zone is in a zone of its own": {func(c *Cluster) { c.Brokers[0].Zone = "" }, 52e6},
-		"an unknown node is in another zone":              {func(c *Cluster) { c.Brokers[0].Usage.NodeTraffic.Bytes[""] = 10e6 }, 3e6},
-		"records in the Raft log have their own item":     {func(c *Cluster) { c.Brokers[0].Usage.NodeTraffic.LogBytes = 4e6 }, 0.8e6},
-		"an earlier release reports no traffic":           {func(c *Cluster) { c.Nodes[0].Usage.NodeTraffic = nil }, 1e6},
-		"the sum is never negative":                       {func(c *Cluster) { c.Brokers[0].Usage.NodeTraffic.LogBytes = 100e6 }, 0},
+		"an unknown node is in another zone":              {func(c *Cluster) { c.Brokers[0].Usage.Metadata.ByNode[""] = 10e6 }, 3e6},
+		"an earlier release reports no traffic":           {func(c *Cluster) { c.Nodes[0].Usage.Metadata = nil }, 1e6},
 	} {
 		c := withManyBatches()
 		test.change(c)
@@ -71,4 +69,12 @@ func TestTopicsPayForMetadataByTheirBatches(t *testing.T) {
 	}
 	require.Equal(t, map[string]int64{"keyed": 7800, "logs": 2300, "bulk": 260}, zoneCents)
 	require.Equal(t, e.MostBatches[:1], withManyBatches().Estimate(nil, 1).MostBatches)
+}
+
+func TestBatchesWithinOneZoneNeedNoRemedy(t *testing.T) {
+	c := withManyBatches()
+	for i := range c.Nodes {
+		c.Nodes[i].Zone = "zone-b"
+	}
+	require.Empty(t, c.Estimate(nil, 10).MostBatches)
 }

@@ -95,11 +95,9 @@ func (c *Cluster) sumRates() *rates {
 		r.billed = r.billed || !slices.Contains([]string{"none", "directory", "memory"}, p.usage.Store)
 		r.puts += perSecond(long.Put.Count+long.List.Count, long.Ms)
 		r.gets += perSecond(long.Get.Count, long.Ms)
-		crossings := c.logCrossings(nodes, p)
-		c.addFlows(r, p, crossings)
-		r.metadata += metadataRate(nodes, p, crossings)
+		c.addFlows(r, p, c.logCrossings(nodes, p))
+		r.metadata += metadataRate(nodes, p)
 	}
-	r.metadata = max(r.metadata, 0)
 	return r
 }
 

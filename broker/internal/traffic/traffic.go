@@ -50,10 +50,9 @@ type Meter struct {
 	clock  clockwork.Clock
 	series *prometheus.CounterVec
 
-	// mu guards the fields below. No other lock of this package is taken while it is held.
+	// mu guards both generations of tables. No other lock of this package is taken while it is held.
 	mu                sync.Mutex
 	previous, current *tables
-	logBytes          int64 // since the start
 }
 
 type tables struct {
@@ -95,18 +94,10 @@ func (m *Meter) Produced(c Client, topic store.TopicID, sent, stored, logged int
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.logBytes += int64(logged)
 	if row := m.add(c, topic, flow, sent); row != nil {
 		row.Produced += int64(sent)
 		row.produced.Add(float64(sent))
 	}
-}
-
-// LogBytes returns what all batches since the start have added to the Raft log.
-func (m *Meter) LogBytes() int64 {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.logBytes
 }
 
 // Fetched counts records that were sent.

@@ -25,25 +25,25 @@ type Meter struct {
 	clock clockwork.Clock
 	began time.Time
 
-	mu          sync.Mutex
-	traffic     func() broker.Traffic
-	bytesByNode func() map[string]int64
-	totals      totals
-	samples     []totals // earlier totals, oldest first; never empty
+	mu             sync.Mutex
+	traffic        func() broker.Traffic
+	metadataByNode func() map[string]int64
+	totals         totals
+	samples        []totals // earlier totals, oldest first; never empty
 }
 
-// totals are the counts since the start. The map in nodes is replaced, and never changed, so a copy stays valid.
+// totals are the counts since the start. The map is replaced, and never changed, so a copy stays valid.
 type totals struct {
 	console.Counts
-	nodes console.NodeTraffic
+	metadataByNode map[string]int64
 }
 
 // NewMeter begins to count.
 func NewMeter(clock clockwork.Clock) *Meter {
 	return &Meter{
 		clock: clock, began: clock.Now(), samples: []totals{{}},
-		traffic:     func() broker.Traffic { return broker.Traffic{} },
-		bytesByNode: func() map[string]int64 { return nil },
+		traffic:        func() broker.Traffic { return broker.Traffic{} },
+		metadataByNode: func() map[string]int64 { return nil },
 	}
 }
 
@@ -54,11 +54,11 @@ func (m *Meter) SetTraffic(traffic func() broker.Traffic) {
 	m.traffic = traffic
 }
 
-// SetBytesByNode sets the function that returns what the process has exchanged with each node since its start.
-func (m *Meter) SetBytesByNode(bytesByNode func() map[string]int64) {
+// SetMetadataByNode sets the function that returns the metadata that the process has exchanged with each node since its start.
+func (m *Meter) SetMetadataByNode(metadataByNode func() map[string]int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.bytesByNode = bytesByNode
+	m.metadataByNode = metadataByNode
 }
 
 // Observe is an objectstore.Interceptor.
@@ -115,7 +115,7 @@ func (m *Meter) refresh() (connections int64) {
 	m.totals.ProducedBytes = t.ProducedBytes
 	m.totals.InlineBytes = t.InlineBytes
 	m.totals.FetchedBytes = t.FetchedBytes
-	m.totals.nodes = console.NodeTraffic{Bytes: m.bytesByNode(), LogBytes: t.LogBytes}
+	m.totals.metadataByNode = m.metadataByNode()
 	return t.Connections
 }
 
@@ -136,18 +136,17 @@ func (m *Meter) Report() console.Usage {
 	connections := m.refresh()
 	return console.Usage{
 		Connections: connections, Recent: m.within(recent), Long: m.within(console.LongPeriod),
-		NodeTraffic: m.nodeTrafficWithin(console.LongPeriod),
+		Metadata: m.metadataWithin(console.LongPeriod),
 	}
 }
 
-// nodeTrafficWithin omits the nodes without traffic in the window, such as those that were removed.
-func (m *Meter) nodeTrafficWithin(window time.Duration) *console.NodeTraffic {
-	now := m.totals.nodes
-	was := m.samples[m.startOf(window)].nodes
-	traffic := &console.NodeTraffic{Bytes: map[string]int64{}, LogBytes: now.LogBytes - was.LogBytes}
-	for id, total := range now.Bytes {
-		if bytes := total - was.Bytes[id]; bytes > 0 {
-			traffic.Bytes[id] = bytes
+// metadataWithin omits the nodes without traffic in the window, such as those that were removed.
+func (m *Meter) metadataWithin(window time.Duration) *console.MetadataTraffic {
+	was := m.samples[m.startOf(window)].metadataByNode
+	traffic := &console.MetadataTraffic{ByNode: map[string]int64{}}
+	for id, total := range m.totals.metadataByNode {
+		if bytes := total - was[id]; bytes > 0 {
+			traffic.ByNode[id] = bytes
 		}
 	}
 	return traffic

@@ -29,7 +29,9 @@ func Command() *cobra.Command {
 		Long: `Estimates the next 30 days without machines, if the rates of the last minutes go on
 and topics grow up to their retention. Amounts are rounded to two digits. Prices default
 to those of AWS in dollars; a directory has none unless you give one. Without the
-permission describe on the cluster, it is the bill of the topics that you may describe.`,
+permission describe on the cluster, it is the bill of the topics that you may describe.
+It also lists the topics with 1,000 record batches a second or more, because each
+batch causes cross-zone metadata. A restarted broker has lost its earlier rates.`,
 		Example: "  cpnode cost\n  cpnode cost --storage-price 0.02 --zone-price 0.01 --topics 100 -o json",
 	}
 	request, list := &api.GetCostRequest{}, cost.ListPrices()

@@ -185,7 +185,7 @@ func TestForwardLeavesAFrozenLeader(t *testing.T) {
 		forward := func(n *Node, bytes int) <-chan error {
 			done := make(chan error, 1)
 			go func() {
-				_, err := n.Forward(t.Context(), make([]byte, bytes))
+				_, err := n.Forward(t.Context(), incompressible(bytes))
 				done <- err
 			}()
 			return done

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"strings"
 	"sync"
@@ -35,8 +36,8 @@ func startLateMember(t *testing.T) *lateMember {
 	})
 	m.leader = m.nodes[m.cluster.leader()]
 	m.stop(m.at)
-	for i := range 200 {
-		mustCommit(t, m.leader, fmt.Sprint(strings.Repeat("x", 1000), i), 0)
+	for range 400 {
+		mustCommit(t, m.leader, base64.RawURLEncoding.EncodeToString(incompressible(750)), 0)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
@@ -52,7 +53,7 @@ func startLateMember(t *testing.T) *lateMember {
 		}
 	})
 	eventually(t, func() bool { return m.logLength() < 50 }, "the log is cut")
-	m.link.set(false, 200_000)
+	m.link.set(false, 100_000)
 	m.start(m.at)
 	eventually(t, func() bool { return m.member().CatchUp.SentBytes > 0 }, "the transfer begins")
 	return m

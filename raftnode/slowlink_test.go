@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"flag"
 	"io"
@@ -149,6 +150,13 @@ func (l *link) set(frozen bool, rate int) {
 	l.changed = make(chan struct{})
 }
 
+// incompressible returns bytes that take their full size on a link, although nodes compress their connections.
+func incompressible(size int) []byte {
+	random := make([]byte, size)
+	rand.Read(random)
+	return random
+}
+
 // startLinked starts a cluster whose last node is behind a link, and does not lead.
 func startLinked(t *testing.T, changes ...func(*Config)) (c *cluster, at int, l *link) {
 	t.Helper()
@@ -193,7 +201,7 @@ func TestFollowerBehindASlowLink(t *testing.T) {
 		require.NoError(t, leader.log.GetLog(leader.raft.LastIndex(), &entry))
 		const padding = 90_000 // which the state does not look at
 		for range *linkBehind / padding {
-			require.NoError(t, leader.raft.ApplyLog(raft.Log{Data: entry.Data, Extensions: make([]byte, padding)}, 0).Error())
+			require.NoError(t, leader.raft.ApplyLog(raft.Log{Data: entry.Data, Extensions: incompressible(padding)}, 0).Error())
 		}
 		l.set(false, *linkRate)
 		began := time.Now()

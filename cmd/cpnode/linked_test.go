@@ -3,14 +3,16 @@ package main
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-// maxLinkedPackages leaves room for some new packages of our own, but not for a cloud's whole SDK.
-const maxLinkedPackages = 950
+// maxLinkedPackages bounds the packages of the standard library and of other modules, so that no import adds a cloud's whole SDK
+// unnoticed. cpnode's own packages do not count, because splitting one adds no code.
+const maxLinkedPackages = 707
 
 // Each linked package adds to the binary's size, to every build, and to what a vulnerability can be in.
 func TestLinkedPackagesAreBounded(t *testing.T) {
@@ -25,5 +27,6 @@ func TestLinkedPackagesAreBounded(t *testing.T) {
 	require.NoError(t, err)
 	packages := strings.Fields(string(out))
 	require.Contains(t, packages, "github.com/cpnode/cpnode/server")
-	require.LessOrEqual(t, len(packages), maxLinkedPackages, "see what a new import brings with: go list -deps PACKAGE")
+	foreign := slices.DeleteFunc(packages, func(name string) bool { return strings.HasPrefix(name, "github.com/cpnode/cpnode/") })
+	require.LessOrEqual(t, len(foreign), maxLinkedPackages, "see what a new import brings with: go list -deps PACKAGE")
 }

@@ -73,8 +73,7 @@ export const topicCosts = e => (e.topics.length === 0 ? empty('No topics yet.') 
 /** Shown only while a topic has many record batches. @param {Estimate} e */
 export function batchesSection(e) {
   const topics = e.most_batches;
-  if (!topics?.length) return false;
-  return section('Topics with the most record batches', 'Each batch causes cross-zone metadata', h('div.remedy',
+  return !!topics?.length && section('Topics with the most record batches', 'Each batch causes cross-zone metadata', h('div.remedy',
     table(topics, [
       ['Topic', t => name(t.topic_name)], ['Batches', t => `${about(t.batches_per_second)}/s`, 'num'],
       ['Mean size', t => size(t.batch_bytes), 'num.wide'], ['In 30 days', t => cost(e, t.cents), 'num'],
